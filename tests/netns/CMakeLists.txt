@@ -4,6 +4,13 @@ add_test(NAME netns_classifier COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/classifier_te
 set_tests_properties(netns_classifier PROPERTIES LABELS netns TIMEOUT 120)
 
 if(TARGET ginnel)
+  file(GLOB guides CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/guides/*.md)
+  foreach(guide IN LISTS guides)
+    cmake_path(GET guide STEM name)
+    add_test(NAME guide_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guides.py
+             --ginnel $<TARGET_FILE:ginnel> ${guide})
+    set_tests_properties(guide_${name} PROPERTIES LABELS netns TIMEOUT 300 SKIP_RETURN_CODE 77)
+  endforeach()
   add_test(NAME netns_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/names_test.py
            --ginnel $<TARGET_FILE:ginnel>)
   set_tests_properties(netns_names PROPERTIES LABELS netns TIMEOUT 120)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the command blocks of README.md as they stand there, on hosts where nothing is prepared.
+"""Runs the command blocks of README.md and docs/library.md as they stand there, on hosts where nothing is prepared.
 
 usage: readme.py --build BUILD --source SOURCE [--only NAME]
 
@@ -38,9 +38,6 @@ exec sleep infinity
 """
 
 EXCUSED = {
-    "hub$   ginnel invite --hub > hub-token": "hubs_alike.py and master.py let in more hubs in the same way",
-    "./dev demo     # installs": "the test demo_nat is this, and this test is part of ./dev test",
-    "ginnel join --token-file token && systemctl": "no systemd runs in a test; units_test.py tries the units",
     '#include "proto/kcp/kcp.h"': "install.py builds examples/cores with these headers",
     "find_package(ginnel REQUIRED COMPONENTS kcp)": "install.py builds examples/cores so",
 }
@@ -50,12 +47,14 @@ class Failed(Exception):
     pass
 
 
-def blocks_of(path):
-    """(language, lines) of each fenced block."""
-    with open(path, encoding="utf-8") as file:
-        text = file.read()
+def blocks_of(source):
+    """(language, lines) of each fenced block. One that both pages have counts once."""
+    text = ""
+    for page in ("README.md", "docs/library.md"):
+        with open(os.path.join(source, page), encoding="utf-8") as file:
+            text += file.read()
     return [(language, body.rstrip("\n").split("\n"))
-            for language, body in re.findall(r"^```(\w*)\n(.*?)^```$", text, re.M | re.S)]
+            for language, body in dict.fromkeys(re.findall(r"^```(\w*)\n(.*?)^```$", text, re.M | re.S))]
 
 
 class Running:
@@ -157,7 +156,8 @@ class Story:
 
     def install(self, lines):
         """`./dev` finds what was built for this test in place of build/release, and has nothing to compile.
-        The host knows no packages: its /var/lib is empty."""
+        The host knows no packages: its /var/lib is empty. Of the lines before `./dev install`, demo_nat tests the
+        first, and this test is part of the second."""
         source = os.path.join(self.folder, "source")
         os.makedirs(os.path.join(source, "build"))
         shutil.copy(os.path.join(self.options.source, "dev"), source)
@@ -165,7 +165,7 @@ class Story:
         os.symlink(self.options.build, os.path.join(source, "build", "release"))
         host = self.host("alice", "203.0.113.21")
         nothing_missing = "ninja() { :; }; dpkg-query() { echo ok installed; }; export -f ninja dpkg-query"
-        host.run(f"cd {source} && {nothing_missing} && {lines[0]}", as_root=True)
+        host.run(f"cd {source} && {nothing_missing} && {lines[-1]}", as_root=True)
         self.installed = host
 
     def hand_over_token(self, to):
@@ -173,65 +173,15 @@ class Story:
         if self.user:
             os.chown(os.path.join(to.home, "token"), USER, USER)
 
-    def make_hub(self, lines):
-        hub = self.host("hub", re.search(r"--public ([0-9.]+)", "\n".join(lines))[1])
-        for line in lines:
-            hub.run(line)
-
-    def join(self, lines):
-        for name, address in (("alice", "203.0.113.21"), ("bob", "203.0.113.22")):
-            host = self.host(name, address)
-            self.hand_over_token(host)
-            for line in lines:
-                host.run(line.replace("alice", name))
-            self.hosts["hub"].run("ginnel invite > token")  # each by a token of its own
-
-    def talk(self, lines):
-        """`bob$ command   # what it does`, one after the other. Two of them go on until interrupted."""
-        going_on = {}
-        with open(os.path.join(self.hosts["alice"].home, "photo.jpg"), "w", encoding="ascii") as photo:
-            photo.write("a photo")
+    def make_network(self, lines):
+        addresses = {"hub": re.search(r"--public ([0-9.]+)", lines[0])[1], "alice": "203.0.113.21",
+                     "bob": "203.0.113.22"}
         for line in lines:
             name, command = re.match(r"(\w+)\$ +(.*)", line).groups()
-            command = command.split("   #")[0].split("  #")[0].strip()
-            host = self.hosts[name]
-            if command in ("ginnel sub", "ginnel recv inbox"):
-                going_on[command] = host.go_on(command)
-            else:
-                host.run(command)
-            said = re.search(r"# bob prints: (.*)", line)
-            if said:
-                going_on["ginnel sub"].wait_for(said[1])
-        going_on["ginnel recv inbox"].wait_for("photo.jpg")
-        for program in going_on.values():
-            program.interrupt()
-
-    def gossip(self, lines):
-        """The first line goes on; the others are typed in another shell of that host."""
-        first, others = lines[0], lines[1:]
-        address, seed = re.search(r"--bind ([0-9.]+) --join ([0-9.]+)", first).groups()
-        there = self.host("seed", "203.0.113.31")
-        here = self.host("member", "203.0.113.32")
-        for host, own in ((there, seed), (here, address)):
-            subprocess.run(["nsenter", "-t", host.pid, "-n", "ip", "addr", "replace", own + "/24", "dev",
-                            "eth0"], check=True)
-        old = there.go_on(f"ginnel gossip --bind {seed} --app ginnel" if "--app ginnel" in first else
-                          f"serf agent -bind={seed} -node=seed")
-        old.wait_for(seed)
-        new = here.go_on(first)
-        old.wait_for(address)
-        with open(os.path.join(here.home, "state.json"), "w", encoding="ascii") as state:
-            state.write("{}")
-        for line in others:
-            if "watch" in line:
-                watch = here.go_on(line)
-                watch.wait_for("put db/leader web-1")
-                watch.interrupt()
-            else:
-                here.run(line)
-        if new.process.poll() is None:
-            new.interrupt()
-        old.interrupt()
+            host = self.host(name, addresses[name])
+            if "--token-file" in command:
+                self.hand_over_token(host)
+            host.run(command)
 
     def greet(self, start, environment):
         """`start(host)` begins the README's program as alice; bob hears it."""
@@ -246,12 +196,9 @@ class Story:
     def program(self, name):
         """The snippet as a program's main, under a name that nobody has yet."""
         language = {"cpp": "cpp", "python": "python"}[name]
-        lines = next(lines for kind, lines in blocks_of(self.readme()) if kind == language and
+        lines = next(lines for kind, lines in blocks_of(self.options.source) if kind == language and
                      any("token_from_env" in line for line in lines))
         return "\n".join(lines).replace('"carol"', f'"{name}"')
-
-    def readme(self):
-        return os.path.join(self.options.source, "README.md")
 
     def in_cpp(self, lines):
         """The CMake block, with the C++ block as my_program."""
@@ -287,17 +234,13 @@ class Story:
 
 
 STORY = [  # in the order of the README; with the first words of the block
-    ("./dev install", Story.install),
-    ("ginnel init --hub", Story.make_hub),
-    ("ginnel join --token-file token --name alice", Story.join),
-    ("bob$   ginnel sub", Story.talk),
-    ("ginnel gossip --bind 10.0.0.5 --join 10.0.0.2     #", Story.gossip),
-    ("ginnel gossip --bind 10.0.0.5 --join 10.0.0.2 --app ginnel", Story.gossip),
+    ("./dev demo", Story.install),
+    ("hub$   ginnel init --hub", Story.make_network),
     ("#include <ginnel/ginnel.h>", Story.cpp_is_built_later),
     ("find_package(ginnel REQUIRED)", Story.in_cpp),
     ("import ginnel", Story.in_python),
 ]
-AS_USER = 6  # of these; the programs of one's own are built once
+AS_USER = 2  # of these; the programs of one's own are built once
 
 
 def told_how(first_line):
@@ -309,7 +252,7 @@ def tell(options, folder, user):
     good = True
     who = "an ordinary user" if user else "root"
     story = Story(options, folder, user)
-    blocks = blocks_of(story.readme())
+    blocks = blocks_of(options.source)
     try:
         for start, method in STORY[:AS_USER] if user else STORY:
             lines = [lines for _, lines in blocks if lines[0].startswith(start)]
@@ -343,7 +286,7 @@ def main():
     for command in ("ip link add readme type bridge", "ip link set readme up"):
         subprocess.run(command.split(), check=True)
     good = True
-    for _, lines in blocks_of(os.path.join(options.source, "README.md")):
+    for _, lines in blocks_of(options.source):
         if not told_how(lines[0]):
             good = False
             print(f"FAILED  nobody runs this block of README.md, and nobody says why not: {lines[0]}")
