@@ -6,6 +6,7 @@
 
 #include "node/forward/checksum.h"
 #include "node/forward/testing/link.h"
+#include "proto/access/testing/rules.h"
 
 namespace {
 
@@ -18,6 +19,17 @@ constexpr std::size_t kSegment = 1340;
 void count(benchmark::State& state, std::size_t datagrams, std::size_t bytes) {
   state.SetItemsProcessed(static_cast<std::int64_t>(datagrams));
   state.SetBytesProcessed(static_cast<std::int64_t>(bytes));
+}
+
+// The worst case: all rules are about these two nodes, and only the last one has the port.
+std::shared_ptr<const Gate> gate_of(std::int64_t rules) {
+  if (rules == 0) return nullptr;
+  access::Rules all(static_cast<std::size_t>(rules), access::testing::rule("a", "b", "tcp/22"));
+  all.back() = access::testing::rule("a", "b", "tcp/443 udp/443");
+  const std::vector<access::Party> nodes{{.name = "a", .addresses = {testing::v4_of(0)}},
+                                         {.name = "b", .addresses = {testing::v4_of(1)}}};
+  const auto flows = std::make_shared<access::Flows>(testing::sip_key(1));
+  return std::make_shared<const Gate>(Gate{access::Filter({all, {}}, nodes, flows)});
 }
 
 void ChecksumOf(benchmark::State& state) {
@@ -82,7 +94,7 @@ void SplitAndSeal(benchmark::State& state) {
 BENCHMARK(SplitAndSeal)->ArgName("relayed")->Arg(0)->Arg(1);
 
 void SealOne(benchmark::State& state) {
-  testing::Link link;
+  testing::Link link({.gate = gate_of(state.range(1))});
   const auto payload = static_cast<std::size_t>(state.range(0)) - 28;
   const ByteVector read = testing::as_plain_read(make_packet(link.shape(true, false, payload)));
   Transmitter transmitter;
@@ -95,11 +107,11 @@ void SealOne(benchmark::State& state) {
   const auto n = static_cast<std::size_t>(state.iterations());
   count(state, n, n * static_cast<std::size_t>(state.range(0)));
 }
-BENCHMARK(SealOne)->Arg(64)->Arg(1392);
+BENCHMARK(SealOne)->ArgNames({"bytes", "rules"})->ArgsProduct({{64, 1392}, {0, 10}});
 
 // Sealing anew each time, since a datagram opens once, outside the measured time.
 void OpenAndJoin(benchmark::State& state) {
-  testing::Link link;
+  testing::Link link({.gate = gate_of(state.range(0))});
   const ByteVector read =
       testing::as_read(make_packet(link.shape(true, true, kSuperPayload)), kSegment);
   Transmitter transmitter;
@@ -124,7 +136,7 @@ void OpenAndJoin(benchmark::State& state) {
   }
   count(state, datagrams, datagrams * (kSegment + 52));
 }
-BENCHMARK(OpenAndJoin);
+BENCHMARK(OpenAndJoin)->ArgName("rules")->Arg(0)->Arg(10)->Arg(256);
 
 }  // namespace
 

@@ -1,5 +1,6 @@
 # One fuzz target per parser: fuzz/NAME_fuzz.cc, its corpus in fuzz/corpus/NAME.
 add_custom_target(fuzz_targets)
+ginnel_fuzz(access DEPS ginnel::access)
 ginnel_fuzz(address DEPS ginnel::base)
 ginnel_fuzz(bench_message DEPS ginnel::control)
 target_sources(bench_message_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/src/runtime/bench/message.cc)

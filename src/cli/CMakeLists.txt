@@ -32,7 +32,7 @@ ginnel_module(cli NOT_INSTALLED
           tag_words.cc tar.cc verb.cc verbs_admin.cc verbs_backup.cc verbs_bench.cc verbs_cluster.cc verbs_cluster_key.cc verbs_config.cc verbs_end.cc verbs_files.cc verbs_forward.cc verbs_gossip.cc verbs_host.cc verbs_hub_moved.cc
           verbs_key.cc verbs_lock.cc verbs_look.cc verbs_map.cc verbs_master.cc verbs_metadata.cc verbs_request.cc verbs_start.cc verbs_try.cc verbs_use.cc
           verbs_wg.cc
-          forward/bridge.cc forward/forwarder.cc forward/service.cc
+          verbs_acl.cc verbs_amend.cc forward/bridge.cc forward/forwarder.cc forward/service.cc
           ${CMAKE_CURRENT_BINARY_DIR}/version.cc
   DEPS ginnel_cli_files ginnel_demo ginnel_runtime ginnel_runtime_gossip ginnel_runtime_host nlohmann_json::nlohmann_json
   TESTS bugreport_test.cc completion_test.cc document_test.cc filter_test.cc files/progress_test.cc

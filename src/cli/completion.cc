@@ -41,7 +41,11 @@ Choices all_choices() {
       out[""].push_back({name, std::string(verb.purpose)});
     } else {
       const std::string noun = name.substr(0, space);
-      if (nouns.insert(noun).second) out[""].push_back({noun, std::string(kNounAbout)});
+      if (nouns.insert(noun).second) {
+        // `nodes` is a verb, too.
+        std::erase_if(out[""], [&](const Choice& choice) { return choice.word == noun; });
+        out[""].push_back({noun, std::string(kNounAbout)});
+      }
       out[noun].push_back({name.substr(space + 1), std::string(verb.purpose)});
     }
     add_flags(verb, out[name]);

@@ -85,6 +85,18 @@ constexpr std::array kMeanings = {
     Meaning{"wireguard.peer.keepalive", "Seconds between two keepalives. 0: none are sent."},
 };
 
+constexpr std::string_view kAllowHelp = R"(
+[[allow]] is an access rule. With a first one, only what a rule lists passes,
+to this node and from it; replies always pass. The network's rules (`ginnel acl
+set`) have the same form, and both must allow. Each key is a list:
+  from, to
+      A tag such as role=db, a name, an Id, a range such as 192.168.7.0/24, or
+      * for all. 0.0.0.0/0 and ::/0 mean all addresses that are no node's.
+  what
+      tcp/22, udp/6000-6100, tcp/*, icmp, ip/47, channel/jobs, channel/jobs.*,
+      files, or * for all.
+)";
+
 std::string key_lines(const config::Key& key) {
   const auto row = std::ranges::find(kMeanings, key.path, &Meaning::path);
   std::string text(row == kMeanings.end() ? "" : row->text);
@@ -113,7 +125,7 @@ std::string config_help() {
   for (const config::Key& key : config::keys()) out += key_lines(key);
   out += "\n[[wireguard.peer]] lets a stock WireGuard peer in:\n";
   for (const config::Key& key : config::wireguard_peer_keys()) out += key_lines(key);
-  return out + lacking_lines();
+  return out + std::string(kAllowHelp) + lacking_lines();
 }
 
 std::string key_help(std::string_view path) {

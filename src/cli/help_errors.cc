@@ -93,9 +93,10 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kNoQuorum,
               "There is no Master, since a majority of the hubs cannot be reached. Data goes on "
               "flowing. Start the hubs that are down."},
-    Paragraph{Errc::kNotMaster,
-              "The Master changed meanwhile; or a lock is lost, because no Master has confirmed it in "
-              "time. Try again. What was written meanwhile is safe if its store looks at the fence."},
+    Paragraph{
+        Errc::kNotMaster,
+        "The Master changed meanwhile; or a lock is lost, because no Master has confirmed it in "
+        "time. Try again. What was written meanwhile is safe if its store looks at the fence."},
     Paragraph{Errc::kPortBusy,
               "Another program holds the UDP port; the message names it where it can. End it, or "
               "set another one: `ginnel config set node.listen PORT`. A hub "
@@ -127,7 +128,8 @@ constexpr std::array kParagraphs = {
               "The program that replies failed. Its own messages are on the stderr of `ginnel "
               "reply` there."},
     Paragraph{Errc::kDenied,
-              "The receiver refused: the path or the peer is not allowed there. If `join` says it, "
+              "The receiver refused: the path or the peer is not allowed there. If access rules "
+              "refused, `ginnel why PEER` and `ginnel acl test` name them. If `join` says it, "
               "the message has the hub's reason. If `status` says it:"},
     Paragraph{Errc::kExists, "It exists there already, with other content, and was kept."},
     Paragraph{Errc::kWrongNetwork,

@@ -122,7 +122,7 @@ std::set<std::string> verbs_of_row(const std::string& row) {
         std::regex_replace(std::regex_replace((*code)[1].str(), kOptional, ""), kBar, "|"));
     std::string first, second;
     words >> first >> second;
-    if (!is_noun(first)) out.insert(first);
+    if (!is_noun(first) || second.empty()) out.insert(first);
     std::istringstream choices(is_noun(first) ? second : "");
     for (std::string choice; std::getline(choices, choice, '|');) out.insert(first + " " + choice);
   }

@@ -61,8 +61,11 @@ Result<Found, Error> find_in(const std::vector<std::string>& words) {
   if (first == words.size()) return out;
   std::string name = words[first];
   std::size_t second = words.size();
-  if (is_noun(name)) {
-    second = next_word(words, first + 1);
+  // `nodes` is a verb of its own, and the noun of others.
+  const std::size_t next = next_word(words, first + 1);
+  const bool has_second = next < words.size() && find_verb(name + " " + words[next]);
+  if (is_noun(name) && (has_second || !find_verb(name))) {
+    second = next;
     if (second == words.size()) {
       const bool help = std::ranges::any_of(
           words, [](const std::string& w) { return w == "-h" || w == "--help"; });

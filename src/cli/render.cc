@@ -215,12 +215,22 @@ std::string let_in_by(const Json& node) {
 
 }  // namespace
 
+std::string render_node_tags(const Json& node) {
+  std::string out;
+  const Json& tags = child(node, "tags");
+  for (const auto& tag : tags.items()) {
+    out += (out.empty() ? "" : ",") + tag.key() + "=" + text_at(tags, tag.key());
+  }
+  return out;
+}
+
 std::string render_nodes(const Json& nodes, const Style& style) {
-  Table table({"NAME", "ID", "ADDRESS", "STATE", "SINCE", "LET IN BY"});
+  Table table({"NAME", "ID", "ADDRESS", "STATE", "SINCE", "LET IN BY", "TAGS"});
   for (const Json& node : child(nodes, "nodes")) {
     table.add({or_dash(text_at(node, "name")), text_at(node, "id"),
                or_dash(text_at(node, "address")), state_text(node, style),
-               minute_text(text_at(node, "since")), let_in_by(node)});
+               minute_text(text_at(node, "since")), let_in_by(node),
+               or_dash(render_node_tags(node))});
   }
   return table.text();
 }
@@ -271,6 +281,9 @@ std::string render_why(const Json& why, const Style& style) {
   std::string out = text_at(peer, "name") + "  " + or_dash(text_at(peer, "address")) + "  " +
                     path_text(child(why, "path")) + "\n" + move_line(child(why, "hub")) +
                     repair_line(child(why, "repair"));
+  for (const Json& refused : child(why, "refused")) {
+    out += "refused (" + age_at(refused, "at", style) + "): " + text_at(refused, "text") + "\n";
+  }
   const Json& away = child(why, "away");
   if (away.is_object()) out += away_text(away, style) + "\n";
   if (away.is_object() && child(why, "attempts").empty()) return out;

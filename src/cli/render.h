@@ -25,6 +25,8 @@ std::string render_hubs(const Json& hubs, const Style& style);
 // Renders /v1/nodes: the nodes that are registered at a hub.
 std::string render_nodes(const Json& nodes, const Style& style);
 // Renders /v1/invites: the tokens of a hub.
+// "role=db,site=berlin"
+std::string render_node_tags(const Json& node);
 std::string render_invites(const Json& invites, const Style& style);
 std::string render_why(const Json& why, const Style& style);
 // `pong from bob (10.66.0.3) via punched udp4 198.51.100.7:4164 in 3.1 ms`, without a newline.

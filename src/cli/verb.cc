@@ -6,7 +6,7 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr std::array<std::string_view, 4> kFutureVerbs = {"top", "route", "acl", "selftest"};
+constexpr std::array<std::string_view, 3> kFutureVerbs = {"top", "route", "selftest"};
 
 std::vector<Verb> collect() {
   std::vector<Verb> out;

@@ -93,6 +93,8 @@ std::vector<Verb> request_verbs();
 std::vector<Verb> forward_verbs();
 std::vector<Verb> file_verbs();
 std::vector<Verb> admin_verbs();
+std::vector<Verb> amend_verbs();  // included in admin_verbs()
+std::vector<Verb> acl_verbs();    // the same
 std::vector<Verb> gossip_verbs();
 std::vector<Verb> cluster_verbs();
 std::vector<Verb> cluster_key_verbs();

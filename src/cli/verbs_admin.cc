@@ -106,12 +106,18 @@ std::vector<Verb> admin_verbs() {
        {"ginnel nodes", "ginnel nodes --json", "ginnel nodes --keep hub-b"},
        {{"Nodes",
          {{"--keep", "NODE",
-           "keep this node when the hub that let it in is revoked; for a hub: all that it let in"}}}},
+           "keep this node when the hub that let it in is revoked; for a hub: all that it let "
+           "in"}}}},
        {1, 3, 4, 5},
        0,
        0,
-       run_nodes},
+       run_nodes,
+       {},
+       {},
+       "`ginnel nodes tag` and `ginnel nodes rename` change a node."},
   };
+  for (Verb& verb : amend_verbs()) out.push_back(std::move(verb));
+  for (Verb& verb : acl_verbs()) out.push_back(std::move(verb));
   for (Verb& verb : backup_verbs()) out.push_back(std::move(verb));
   for (Verb& verb : own_key_verbs()) out.push_back(std::move(verb));
   for (Verb& verb : wg_verbs()) out.push_back(std::move(verb));

@@ -172,11 +172,11 @@ Result<void, Error> check_certified(const identity::Places& places, const std::s
         "config set network.cidr: the network has " + enrolment.cidr.text() + ", and that stays",
         "only `ginnel init` chooses the range of a new network"});
   }
-  if (key != "node.name" || enrolment.name == value) return {};
-  return Fail(Error{
-      Errc::kConfigValue,
-      "config set node.name: the network knows this node as " + enrolment.name + ", and that stays",
-      "another name needs another identity: ginnel leave --forget, then join again"});
+  if (key != "node.name" || enrolment.present_name() == value) return {};
+  return Fail(
+      Error{Errc::kConfigValue,
+            "config set node.name: the network knows this node as " + enrolment.present_name(),
+            "`ginnel nodes rename` on a hub gives it another name"});
 }
 
 Outcome run_set(Context& context, const Arguments& arguments) {

@@ -424,12 +424,12 @@ TEST_F(Verbs, NodesSaysWhenAndByWhichTokenEachCame) {
   answer(
       R"({"v":1,"nodes":[{"id":"C1","name":"bob","state":"left","address":"10.1.0.1",)"
       R"("since":"2026-12-20T12:28:23.000Z","token":"7f25","let_in_by":null,"kept":false},)"
-      R"({"id":"C2","name":"eve","state":"online","address":"10.1.0.2",)"
+      R"({"id":"C2","name":"eve","state":"online","address":"10.1.0.2","tags":{"role":"db","a":"b"},)"
       R"("since":"2026-12-20T12:29:23.000Z","token":"82bf","let_in_by":"hub-b","kept":false}]})");
   EXPECT_EQ(ginnel({"nodes"}).out,
-            "NAME  ID  ADDRESS   STATE   SINCE              LET IN BY\n"
-            "bob   C1  10.1.0.1  left    2026-12-20T12:28Z  token 7f25\n"
-            "eve   C2  10.1.0.2  online  2026-12-20T12:29Z  token 82bf of hub-b\n");
+            "NAME  ID  ADDRESS   STATE   SINCE              LET IN BY            TAGS\n"
+            "bob   C1  10.1.0.1  left    2026-12-20T12:28Z  token 7f25           -\n"
+            "eve   C2  10.1.0.2  online  2026-12-20T12:29Z  token 82bf of hub-b  a=b,role=db\n");
 }
 
 TEST_F(Verbs, MsgSendsOneMessage) {

@@ -1,5 +1,6 @@
 ginnel_module(node
-  SOURCES attachment/gone_hubs.cc attachment/hub_inquiry.cc attachment/hub_link.cc
+  SOURCES access/access.cc access/amender.cc access/network_rules.cc messaging/refused.cc
+    attachment/gone_hubs.cc attachment/hub_inquiry.cc attachment/hub_link.cc
     attachment/hub_list.cc attachment/hub_news.cc attachment/last_peers.cc identity/stored_peers.cc
     attachment/hub_places.cc attachment/hub_trouble.cc attachment/learned_hubs.cc
     attachment/link.cc attachment/table.cc attachment/table_copy.cc attachment/troubles.cc
@@ -41,5 +42,6 @@ ginnel_module(node
     secret_network_test.cc session/absence_test.cc session/authority_test.cc
     session/hello_exchange_test.cc shut_out_test.cc stock/stock_peers_test.cc stock_peer_test.cc
     streams_test.cc to_master_test.cc undelivered_test.cc ways_in_test.cc)
+ginnel_test(node_access_test SOURCES access/access_test.cc DEPS ginnel::node)
 # A source of its own where others are compiled together: tests/mutants changes it again and again.
 set_source_files_properties(session/authority.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -155,7 +155,7 @@ struct ForwardingChanged {};
 struct RelayChanged {
   forward::RelayChange change;
 };
-// Our own overlay addresses or session key have changed: see Node::self().
+// Our own name, overlay addresses or session key have changed: see Node::self().
 struct SelfChanged {};
 // A rotation of the session key has ended: the new key is in use, or the error says why not.
 struct KeyRotated {

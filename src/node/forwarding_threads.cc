@@ -21,6 +21,12 @@ bool has_changed(const std::atomic<std::int64_t>& at, std::int64_t& seen) {
 
 }  // namespace
 
+forward::TableContents Node::forwarding_table() const {
+  forward::TableContents out = tables_.make();
+  out.gate = access_.gate();
+  return out;
+}
+
 void Node::handle_opened(Instant now, Instant arrived, wg::ReceiverIndex index,
                          const wg::Route& from, Bytes plaintext) {
   Session* session = sessions_.find(index);

@@ -87,6 +87,7 @@ void Node::accept_hello(Instant now, Session& session, const control::Hello& hel
   attachment_.handle_hello(now, session, !was_ready || is_newer);
   if (lanes != Messaging::Lanes::kSame) cluster_.session_up(now, session);
   admission_.watch_end(record.not_after);
+  if (!was_ready || is_newer) access_.greet(now, session);
   hub_.greet(now, session);
   hub_news_.greet(session);
   mastership_.greet(now, session);

@@ -65,12 +65,14 @@ Node::Node(Config config, OwnIdentity identity, const Stored& stored, std::uint6
       stock_(surroundings(), trust_, handshakes_),
       connector_(surroundings()),
       tables_(surroundings(), paths_, repairs_, stock_, connector_),
+      access_(surroundings(), identity_, trust_, hub_, certificate_, tables_),
       overview_(surroundings(), place_, paths_, hub_, attachment_),
       link_map_(surroundings(), hub_) {
   if (auto pins = Pins::parse(stored.pins)) trust_.pins() = *std::move(pins);
   if (!identity_.is_by_secret()) trust_.revoked().read(stored.revocations, wall);
   self_ = own_record(identity_, trust_, wall);
   (void)trust_.pins().claim(self_);
+  access_.start(now, stored);
   if (config_.gossip) cluster_.start(now, stored.tags, rng_.fork("gossip"));
   if (config_.hub) hub_.start(now, stored);
   attachment_.start(now, stored.hubs);
@@ -236,10 +238,12 @@ void Node::master_changed(Instant now) {
 void Node::self_changed(Instant now, const PeerRecord& before) {
   const bool moved = self_.addresses != before.addresses;
   const bool other_key = self_.session_key != before.session_key;
+  const bool renamed = self_.name != before.name;
   if (other_key) attachment_.change_key(before.session_key, self_.session_key);
   if (trust_.pins().claim(self_)) admission_.store_soon(now);
   hub_.set_certificate(now, self_);
   cluster_.set_certified(now, self_);
+  if (renamed) cluster_.rename(now, rng_.fork("gossip"));
   // Hubs get the new certificate in a HELLO, and tell the others by a row. Some nodes must know it
   // at once, so we tell them directly: they check our address with each packet, and our key with
   // each handshake. No row tells about a hub itself, and its sessions would end with the old
@@ -251,7 +255,7 @@ void Node::self_changed(Instant now, const PeerRecord& before) {
     if (session->is_to_hub()) attachment_.announce_to(now, *session);
     sessions_.wake(*session);
   }
-  if (moved || other_key) out_.raise(SelfChanged{});
+  if (moved || other_key || renamed) out_.raise(SelfChanged{});
   out_.forwarding_changed();
 }
 

@@ -8,6 +8,7 @@
 //
 // It only decides the order in which things happen; its parts own the state (part.h).
 #pragma once
+#include "node/access/access.h"
 #include "node/attachment/hub_news.h"
 #include "node/attachment/last_peers.h"
 #include "node/connector.h"
@@ -52,6 +53,7 @@ class Node final : private Reach {
   const HubRole& hub() const { return hub_; }
   Mastership& mastership() { return mastership_; }
   const Mastership& mastership() const { return mastership_; }
+  Access& access() { return access_; }
   Locks& locks() { return locks_; }
   StockPeers& stock_peers() { return stock_; }
   OwnCertificate& certificate() { return certificate_; }
@@ -112,7 +114,7 @@ class Node final : private Reach {
   // --- for forwarding threads, which open and seal data (Config::forwarding_threads). Then
   // handle_datagram gets everything except data messages; a relayed one comes without its header.
   // Each key pair comes back as KeyPairDone when no later table names it.
-  forward::TableContents forwarding_table() const { return tables_.make(); }
+  forward::TableContents forwarding_table() const;
   // True: the last table has (or had) a key pair under this index.
   bool knows_index(wg::ReceiverIndex index) const { return sessions_.knows(index); }
   // Inner frames that were opened under `index`.
@@ -141,6 +143,9 @@ class Node final : private Reach {
   Result<PeerRecord, Refusal> admit(Instant now, ConstBytes chain) override;
   void report_refusal(Instant now, Session& session, const Refusal& why) override;
   bool is_allowed(const Id& id) const override { return admission_.is_allowed(id); }
+  std::optional<Error> refusal_of(const Id& from, const Id& to, const LaneKey& lane) override {
+    return access_.refusal_of(from, to, lane);
+  }
   bool still_holds(Instant now, const PeerRecord& record) const override;
   bool may_check_signature(Instant now, Session& session) override;
   void adopt_revocations(Instant now, const control::Revocations& batch) override;
@@ -204,7 +209,7 @@ class Node final : private Reach {
   void handle_frame(Instant now, Session& session, const wg::Route& from,
                     const control::Frame& frame);
   void handle_fragment(Instant now, Session& session, const wg::Route& from, ConstBytes body);
-  void handle_ip(Session& session, ConstBytes packet);
+  void handle_ip(Instant now, Session& session, ConstBytes packet);
   Sender sender_of(const Session& session) const;
   bool may_say(Instant now, Session& session, const control::Frame& frame);
   bool may_ask_for_vote(Instant now, const Session& session, ConstBytes election);
@@ -270,6 +275,7 @@ class Node final : private Reach {
   StockPeers stock_;
   Connector connector_;
   ForwardingTableMaker tables_;
+  Access access_;
   Overview overview_;
   LinkMap link_map_;
 };

@@ -41,8 +41,10 @@ class Outputs {
     return tickets_;
   }
   void forwarding_changed() {
+    ++forwarding_changes_;
     if (forwarding_threads_) raise(ForwardingChanged{});
   }
+  std::uint64_t forwarding_changes() const { return forwarding_changes_; }
   // `sender`: the relay index of the node that sent it.
   void send(Transmit transmit, ConstBytes bytes, std::uint32_t sender = kOurs) {
     if (!shares_.has_room(sender)) return;
@@ -77,6 +79,7 @@ class Outputs {
     std::uint32_t sender = kOurs;
   };
   bool forwarding_threads_;
+  std::uint64_t forwarding_changes_ = 0;
   std::uint64_t tickets_ = 0;
   std::deque<Event> events_;
   std::deque<Datagram> datagrams_;

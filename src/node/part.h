@@ -40,6 +40,8 @@ class Reach {
   virtual Result<PeerRecord, Refusal> admit(Instant now, ConstBytes chain) = 0;
   virtual void report_refusal(Instant now, Session& session, const Refusal& why) = 0;
   virtual bool is_allowed(const Id& id) const = 0;
+  // Why the access rules forbid this lane; the refusal is reported. nullopt: they allow it.
+  virtual std::optional<Error> refusal_of(const Id& from, const Id& to, const LaneKey& lane) = 0;
   // True: the record may still be trusted.
   virtual bool still_holds(Instant now, const PeerRecord& record) const = 0;
   // Call it before each signature that another node makes us check. If it refuses, the message is

@@ -10,7 +10,6 @@
 #include "base/reader.h"
 #include "node/forward/ip_packet.h"
 #include "node/node.h"
-#include "proto/control/datagram.h"
 #include "proto/election/message.h"
 
 namespace ginnel::node {
@@ -109,7 +108,7 @@ void Node::handle_plaintext(Instant now, Session& session, const wg::Route& from
       if (connector_.is_stopped(session)) return;
       if (session.stock || session.is_ready()) {
         session.use(now);
-        handle_ip(session, plaintext);
+        handle_ip(now, session, plaintext);
       }
       return;
     case control::InnerKind::kFrames: {
@@ -194,7 +193,7 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
     case FrameType::kRepaired:
     case FrameType::kLosses:
       return repairs_.handle_frame(now, session, frame, paths_.rtt(session),
-                                   [&](ConstBytes packet) { handle_ip(session, packet); });
+                                   [&](ConstBytes packet) { handle_ip(now, session, packet); });
     case FrameType::kRegister:
       hub_.handle_register(now, session, from, body);
       // Hubs attach to each other. The first one learns of the others by their registrations.
@@ -219,12 +218,7 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
     case FrameType::kKcpBack:
       messaging_.handle_packet(now, session, frame.type, body);
       return handle_lanes(now, session);
-    case FrameType::kDatagram:
-      if (const auto datagram = control::parse_datagram(body)) {
-        out_.raise(DatagramReceived{*session.id, std::string(datagram->channel),
-                               to_vector(datagram->data)});
-      }
-      return;
+    case FrameType::kDatagram: return messaging_.messages().handle_datagram(session, body);
     case FrameType::kFragment: return handle_fragment(now, session, from, body);
     case FrameType::kGossip: return cluster_.handle_frame(now, session, body);
     case FrameType::kElection:
@@ -241,12 +235,13 @@ bool Node::may_ask_for_vote(Instant now, const Session& session, ConstBytes elec
   return !is_question || questions_.take(now, *session.id);
 }
 
-void Node::handle_ip(Session& session, ConstBytes packet) {
+void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
   const auto header = forward::IpPacket::parse(packet);
   if (!header || !tables_.may_send_from(session, header->source)) {
     ++sessions_.losses_of(session).ip_packets;
     return;
   }
+  if (!access_.lets_in(now, session, packet, *header)) return;
   out_.raise(TunPacket{to_vector(packet.first(header->size))});
 }
 
@@ -344,6 +339,7 @@ void Node::handle_control(Instant now, Session& session, control::ControlType ty
   if (!may_send(type, sender_of(session), is_hub())) {
     return ignore(now, session, name_of(type));
   }
+  if (access_.handle_control(now, session, type, body)) return;
   switch (type) {
     case ControlType::kSnapshotBegin:
     case ControlType::kRows:

@@ -22,6 +22,7 @@ void Node::adopt_revocations(Instant now, const control::Revocations& batch, con
   hub_.handle_revoked(now, news);
   review_sessions(now);
   forget_revoked();
+  access_.amender().review(now);
   admission_.store_soon(now);
   const ByteVector message = control::to_bytes(news);
   for (const auto& [id, row] : hub_.attached()) {

@@ -6,6 +6,7 @@
 #include "node/hub/token_book.h"
 #include "node/identity/handshake_memory.h"
 #include "node/identity/pins.h"
+#include "proto/access/messages.h"
 #include "proto/control/revocation.h"
 #include "proto/election/ballot.h"
 #include "proto/election/mandate.h"
@@ -39,6 +40,10 @@ std::vector<std::string_view> damaged_files(const Stored& stored,
         [](ConstBytes b) { return election::Ballot::read(b).has_value(); });
   check("master", stored.master,
         [](ConstBytes b) { return election::parse_mandate(b).has_value(); });
+  check("rules", stored.rules, [&](ConstBytes b) {
+    const auto rules = access::parse_signed_rules(b);
+    return rules && rules->is_signed_by(network);
+  });
   check("holders", stored.holders,
         [&](ConstBytes b) { return KeyHolders::parse(b, network).has_value(); });
   return out;

@@ -23,6 +23,8 @@ struct Stored {
   ByteVector invitations{};  // hubs: SharedTokens
   ByteVector members{};      // hubs: the certificates that Replica tells
   ByteVector holders{};     // hubs: KeyHolders
+  ByteVector rules{};       // NetworkRules
+  ByteVector amendments{};  // Amender
 };
 
 // The names of the files that hold something and cannot be read. The node goes on without them.

@@ -21,6 +21,7 @@ void Node::handle_timeout(Instant now) {
   }
   if (config_.forwarding_threads) sweep_traffic(now);
   hub_.handle_timeout(now);
+  access_.handle_timeout(now);
   messaging_.handle_timeout(now);
   cluster_.handle_timeout(now);
   attachment_.refresh_stun_servers(now);
@@ -47,7 +48,7 @@ std::optional<Instant> Node::next_timeout() const {
   for (const auto& next :
        {next_sweep_, hub_.next_timeout(), messaging_.next_timeout(), cluster_.next_timeout(),
         place_.nat().next_timeout(), attachment_.next_timeout(), last_peers_.next_timeout(),
-        mastership_.next_timeout(), locks_.next_timeout(),
+        mastership_.next_timeout(), locks_.next_timeout(), access_.next_timeout(),
         handshakes_.next_timeout(), connector_.next_timeout(), certificate_.next_timeout(),
         admission_.next_timeout(), farewell_.next_timeout()}) {
     out = earlier(out, next);
@@ -84,7 +85,7 @@ void Node::run_session(Instant now, Session& session) {
     device_.begin_handshake(now, session.handle);
   }
   paths_.run_due(now, session);
-  repairs_.run(now, session, [&](ConstBytes packet) { handle_ip(session, packet); });
+  repairs_.run(now, session, [&](ConstBytes packet) { handle_ip(now, session, packet); });
   handle_lanes(now, session);  // it may end the session
 }
 

@@ -26,6 +26,7 @@ static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRela
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   if (messaging_.take_freed_budget()) use_freed_budget(now);
   certificate_.finish_rotation(now);
+  if (access_.pump(now)) messaging_.apply_rules();
   cluster_.pump(now);
   if (auto transmit = poll_device(now, slot)) return transmit;
   if (auto transmit = out_.poll_datagram(slot)) return transmit;
@@ -248,7 +249,7 @@ std::size_t Node::write_hello(Instant now, Session& session, Bytes out) {
 
 void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   const auto header = forward::IpPacket::parse(packet);
-  if (!header) return;
+  if (!header || !access_.lets_out(now, packet, *header)) return;
   Session* session = nullptr;
   if (const Peer* peer = directory_.find_address(header->destination)) {
     session = session_with(now, peer->record.id);

@@ -21,7 +21,7 @@ ginnel_module(runtime
           daemon/daemon.cc daemon/device_upkeep.cc daemon/disk_tag.cc daemon/documents.cc daemon/message_api.cc
           daemon/lock_api.cc daemon/node_cluster.cc daemon/node_events.cc daemon/patience.cc daemon/peers.cc
           daemon/ping_api.cc daemon/recent_warnings.cc daemon/register_api.cc daemon/request_api.cc
-          daemon/spare_memory.cc daemon/stock_peers.cc daemon/stream_api.cc
+          daemon/access_api.cc daemon/spare_memory.cc daemon/stock_peers.cc daemon/stream_api.cc
           daemon/subscription_api.cc daemon/traffic_rates.cc daemon/tun_link.cc
           daemon/map_api.cc daemon/master_api.cc daemon/undelivered_log.cc daemon/wait_api.cc daemon/watch_api.cc daemon/wg_export.cc
           embedded/embedded_driver.cc embedded/polled_driver.cc engine/engine.cc

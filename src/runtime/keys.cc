@@ -31,13 +31,13 @@ constexpr std::string_view kKind = "ginnel node";
 constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;  // a hub's tokens and pins
 // The order in which the files are written. If enrolment.json exists, all the others exist too. The
 // number of the last run is not among them: the next one is made from the clock.
-constexpr std::array<std::string_view, 20> kExported = {
-    "identity.key",  "session.key", "session-next.key", "network.key",
-    "pins",          "revocations", "tokens",           "consents",
-    "issued",        "peers",       "handshakes",       "hubs",
-    "tags",          "port",        "election",         "master",
-    "invitations",   "members",     "holders",
-    "enrolment.json"};
+constexpr std::array<std::string_view, 22> kExported = {
+    "identity.key", "session.key",   "session-next.key", "network.key",
+    "pins",         "revocations",   "tokens",           "consents",
+    "issued",       "peers",         "handshakes",       "hubs",
+    "tags",         "port",          "election",         "master",
+    "invitations",  "members",       "holders",          "rules",
+    "amendments",   "enrolment.json"};
 
 Error no_export(const std::string& why) {
   return {Errc::kKeyUnreadable, "this is no backup and no export of a node: " + why,
@@ -131,7 +131,8 @@ Result<NodeSummary, Error> write_node(const identity::Places& places, const json
   const auto identity = identity::load_identity(*store);
   if (!identity) return Fail(identity.error());
   const auto& own = **identity;
-  return NodeSummary{own.id(), own.enrolment.name, own.enrolment.network_name, own.addresses()};
+  return NodeSummary{own.id(), own.enrolment.present_name(), own.enrolment.network_name,
+                     own.addresses()};
 }
 
 // If a key is missing or has another type in the document, nlohmann::json throws.
@@ -206,7 +207,7 @@ Result<KeyFacts, Error> key_facts(const identity::Places& places) {
   const control::Certificate& leaf = chain->leaf;
   KeyFacts out;
   out.id = own->id();
-  out.name = own->enrolment.name;
+  out.name = own->enrolment.present_name();
   out.network_name = own->enrolment.network_name;
   out.network = own->enrolment.network.hex();
   out.by_secret = own->enrolment.by_secret;

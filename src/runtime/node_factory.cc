@@ -62,8 +62,9 @@ Result<void, Error> check_name(const Options& options) {
 Result<Prepared, Error> prepare(const Options& options, const identity::Places& places) {
   auto prepared = runtime::prepare(places, no_environment);
   if (!prepared) return prepared;
-  const std::string& name = prepared->identity.enrolment.name;
-  if (options.name.empty() || options.name == name) return prepared;
+  const identity::Enrolment& own = prepared->identity.enrolment;
+  const std::string name = own.present_name();
+  if (options.name.empty() || options.name == name || options.name == own.name) return prepared;
   return Fail(Error{Errc::kExists,
                     places.state.string() + " holds the identity of " + name + ", not of " +
                         options.name,

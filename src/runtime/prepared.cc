@@ -23,10 +23,12 @@ Result<void, Error> check_certified(const ConfigFile& file, const identity::Enro
   const auto wrong = [&](const std::string& text, std::string hint) {
     return Fail(Error{Errc::kConfigValue, file.path.string() + ": " + text, std::move(hint)});
   };
-  if (!config.node.name.empty() && config.node.name != own.name) {
-    return wrong("node.name is \"" + config.node.name + "\", the certificate says \"" + own.name +
-                     "\"",
-                 "take the line back; for another name leave --forget, and join again");
+  // A hub renames a node without its file, which may be read-only. It must still start.
+  const bool was_renamed = own.present_name() != own.name;
+  if (!was_renamed && !config.node.name.empty() && config.node.name != own.name) {
+    return wrong(
+        "node.name is \"" + config.node.name + "\", the certificate says \"" + own.name + "\"",
+        "take the line back; `ginnel nodes rename` on a hub gives another name");
   }
   if (config.network.cidr && *config.network.cidr != own.cidr) {
     return wrong("network.cidr is " + config.network.cidr->text() + ", the network has " +

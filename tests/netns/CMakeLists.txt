@@ -22,6 +22,9 @@ if(TARGET ginnel)
   add_test(NAME netns_overlays COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/overlays.py
            --ginnel $<TARGET_FILE:ginnel>)
   set_tests_properties(netns_overlays PROPERTIES LABELS netns TIMEOUT 240)
+  add_test(NAME netns_access COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/access.py
+           --ginnel $<TARGET_FILE:ginnel>)
+  set_tests_properties(netns_access PROPERTIES LABELS netns TIMEOUT 300)
   add_test(NAME netns_masters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/masters.py
            --ginnel $<TARGET_FILE:ginnel> --seconds 25)
   set_tests_properties(netns_masters PROPERTIES LABELS netns TIMEOUT 300)

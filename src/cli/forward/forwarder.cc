@@ -15,6 +15,7 @@ constexpr Nanoseconds kOpenLimit = 1800ms;
 Errc told_code(Errc code) {
   switch (code) {
     case Errc::kNotServed: return Errc::kNotServed;
+    case Errc::kDenied: return Errc::kDenied;
     case Errc::kRefused:
     case Errc::kWouldBlock: return Errc::kRefused;
     default: return Errc::kTimeout;

@@ -21,6 +21,8 @@ enum class Drop : std::uint8_t {
   kUnknownInner,   // neither an IP packet nor a frame
   kReservedOuter,  // first byte 0x81..0xff
   kRelay,          // a relay header that was not for us, or that the hub refused
+  // In both directions.
+  kRefused,  // by the access rules
   kCount,
 };
 

@@ -15,7 +15,9 @@ constexpr std::uint8_t kHopLimit = 64;
 constexpr std::uint8_t kV4Unreachable = 3;
 constexpr std::uint8_t kV4HostUnreachable = 1;
 constexpr std::uint8_t kV4FragmentationNeeded = 4;
+constexpr std::uint8_t kV4Prohibited = 13;
 constexpr std::uint8_t kV6Unreachable = 1;
+constexpr std::uint8_t kV6Prohibited = 1;
 constexpr std::uint8_t kV6AddressUnreachable = 3;
 constexpr std::uint8_t kV6TooBig = 2;
 constexpr std::uint8_t kV6InformationalTypes = 128;  // RFC 4443 section 2.1: errors are below
@@ -60,6 +62,12 @@ ConstBytes IcmpAnswers::unreachable(Instant now, ConstBytes packet, const IpPack
   if (!may_be_answered(packet, ip) || !take(now)) return {};
   if (ip.is_v4) return answer4({kV4Unreachable, kV4HostUnreachable, 0}, packet, ip);
   return answer6({kV6Unreachable, kV6AddressUnreachable, 0}, packet, ip);
+}
+
+ConstBytes IcmpAnswers::prohibited(Instant now, ConstBytes packet, const IpPacket& ip) {
+  if (!may_be_answered(packet, ip) || !take(now)) return {};
+  if (ip.is_v4) return answer4({kV4Unreachable, kV4Prohibited, 0}, packet, ip);
+  return answer6({kV6Unreachable, kV6Prohibited, 0}, packet, ip);
 }
 
 ConstBytes IcmpAnswers::too_big(Instant now, ConstBytes packet, const IpPacket& ip,

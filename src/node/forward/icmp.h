@@ -28,6 +28,8 @@ class IcmpAnswers {
  public:
   // Empty: no answer is allowed, or the rate limit is reached.
   ConstBytes unreachable(Instant now, ConstBytes packet, const IpPacket& ip);
+  // "Communication administratively prohibited".
+  ConstBytes prohibited(Instant now, ConstBytes packet, const IpPacket& ip);
   // `mtu_bytes`: for IPv6 at least 1280.
   ConstBytes too_big(Instant now, ConstBytes packet, const IpPacket& ip, std::size_t mtu_bytes);
 

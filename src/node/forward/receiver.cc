@@ -207,6 +207,9 @@ void Receiver::handle_ip(const Arrival& arrival, const Origin& origin, Bytes pla
   if (!ip) return lose(origin, ip.error());
   const Destination* const sender = arrival.table.route(ip->source);
   if (sender == nullptr || sender->peer != origin.peer) return lose(origin, Drop::kWrongSource);
+  if (arrival.table.gate() && !passes_gate(arrival, origin, plaintext.first(ip->size), *ip, out)) {
+    return drops_.count(Drop::kRefused);
+  }
   if (!(ip->is_v4 ? families_.v4 : families_.v6)) {
     if (!out.answer.empty()) return;
     const ConstBytes answer = icmp_.unreachable(arrival.now, plaintext, *ip);
@@ -215,6 +218,20 @@ void Receiver::handle_ip(const Arrival& arrival, const Origin& origin, Bytes pla
   }
   origin.traffic->note_received(arrival.now, 1, ip->size);
   out.tun.add(plaintext.first(ip->size), *ip);
+}
+
+bool Receiver::passes_gate(const Arrival& arrival, const Origin& origin, ConstBytes packet,
+                           const IpPacket& ip, ReceiveOutput& out) {
+  const auto verdict = arrival.table.gate()->judge(arrival.now, access::Direction::kIn, packet);
+  if (verdict.error_about) {
+    const Destination* const about = arrival.table.route(*verdict.error_about);
+    if (about == nullptr || about->peer != origin.peer) return false;
+  }
+  if (verdict.refused && out.answer.empty()) {
+    const ConstBytes answer = icmp_.prohibited(arrival.now, packet, ip);
+    if (!answer.empty()) out.answer = answer.subspan(kVnetHeaderBytes);
+  }
+  return verdict.passes;
 }
 
 }  // namespace ginnel::forward

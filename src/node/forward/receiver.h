@@ -13,6 +13,7 @@
 //   3. open              receiver index -> key pair, in place
 //   4. look inside       keepalive, frames (for control), or IP packet
 //   5. check the source  the inner source address must be routed to the same peer
+//                        if there are access rules, they must allow the packet  (gate.h)
 //   6. TUN               joined with its neighbours  (coalescer.h)
 //
 // All output refers to bytes in the receive buffer. For one thread; never allocates after
@@ -141,6 +142,8 @@ class Receiver {
   void handle_opened(const Arrival& arrival, const Origin& origin, Bytes plaintext,
                      ReceiveOutput& out);
   void handle_ip(const Arrival& arrival, const Origin& origin, Bytes plaintext, ReceiveOutput& out);
+  bool passes_gate(const Arrival& arrival, const Origin& origin, ConstBytes packet,
+                   const IpPacket& ip, ReceiveOutput& out);
   void note_facts(const Arrival& arrival, const Origin& origin, ReceiveOutput& out);
   void lose(const Origin& origin, Drop why);
   void forward(const Transmit& transmit, Bytes bytes, ReceiveOutput& out);

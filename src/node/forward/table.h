@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/address.h"
+#include "node/forward/gate.h"
 #include "node/forward/range_map.h"
 #include "node/forward/traffic.h"
 #include "proto/relay/wire.h"
@@ -80,6 +81,7 @@ struct TableContents {
   std::vector<Origin> origins{};
   std::vector<Address> own_addresses{};  // never routed to a peer, even if a prefix covers them
   std::vector<RelayAttachment> attachments{};
+  std::shared_ptr<const Gate> gate{};  // null: there are no access rules
 };
 
 class ForwardingTable {
@@ -91,6 +93,7 @@ class ForwardingTable {
   // The destination with the longest prefix that contains the address; null: there is none.
   const Destination* route(const Address& address) const;
   const Origin* origin(wg::ReceiverIndex index) const;
+  const Gate* gate() const { return contents_.gate.get(); }
   std::span<const RelayAttachment> attachments() const { return contents_.attachments; }
   std::span<const Destination> destinations() const { return contents_.destinations; }
 

@@ -72,6 +72,10 @@ Pushed Transmitter::push(Instant now, const ForwardingTable& table, ConstBytes r
   if (!packet) return drop(packet.error());
   const Destination* const to = table.route(packet->ip().destination);
   if (to == nullptr) return refuse(now, *packet, nullptr);
+  if (const Gate* const gate = table.gate()) {
+    const auto verdict = gate->judge(now, access::Direction::kOut, packet->bytes());
+    if (!verdict.passes) return prohibit(now, *packet);
+  }
   const bool is_too_big = packet->segment_bytes(0) > to->mtu_bytes;
   if (is_too_big) {
     const bool can_be_told =
@@ -92,6 +96,12 @@ Pushed Transmitter::refuse(Instant now, const TunPacket& packet, const Destinati
   } else if (packet.ip().is_v4 || to->mtu_bytes >= kIpv6MtuBytesMin) {
     out.answer = icmp_.too_big(now, packet.bytes(), packet.ip(), to->mtu_bytes);
   }
+  return out;
+}
+
+Pushed Transmitter::prohibit(Instant now, const TunPacket& packet) {
+  Pushed out = drop(Drop::kRefused);
+  out.answer = icmp_.prohibited(now, packet.bytes(), packet.ip());
   return out;
 }
 

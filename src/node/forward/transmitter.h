@@ -7,6 +7,7 @@
 //
 //   1. parse        virtio header, IP header                       (tun_packet.h)
 //   2. route        the longest prefix -> destination              (table.h)
+//                   if there are access rules, they must allow it  (gate.h)
 //   3. check size   larger than the path's MTU? ICMP, or FRAGMENTs (icmp.h, control/fragment.h)
 //   4. seal         each segment is written into its slot, padded and sealed; then the relay header
 //
@@ -46,6 +47,7 @@ class Transmitter {
   Pushed seal_fragments(Instant now, const TunPacket& packet, const Destination& to,
                         SealedBatch& batch);
   Pushed refuse(Instant now, const TunPacket& packet, const Destination* to);
+  Pushed prohibit(Instant now, const TunPacket& packet);
   Pushed progress(const TunPacket& packet);
   Pushed drop(Drop why);
   Pushed lose(const Destination& to);

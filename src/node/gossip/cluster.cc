@@ -101,6 +101,13 @@ void Cluster::set_certified(Instant now, const PeerRecord& self) {
   if (gossip_) gossip_->set_certified(now, self);
 }
 
+void Cluster::rename(Instant now, Rng rng) {
+  if (!gossip_) return;
+  gossip_->rename(
+      {.self = self_, .identity = identity_, .config = *config_.gossip, .wall = wall(now)},
+      std::move(rng), now);
+}
+
 void Cluster::set_clock(Instant now, Wall wall) {
   if (gossip_) gossip_->agent().set_clock(now, wall);
 }
@@ -125,6 +132,7 @@ void Cluster::refresh(Instant now) {
   gossip_->set_reach({.hubs = FlatSet(std::move(hubs)),
                       .others = FlatSet(std::move(others)),
                       .live = FlatSet(std::move(live))});
+  if (trust_.amendments().has_names()) gossip_->dismiss_former_names(now);
   refresh_due_ = now + kReachInterval;
   drop_idle_sessions();
 }

@@ -52,6 +52,8 @@ class Cluster : Part {
   void resume(Instant now, const Id& id);
   void handle_path_change(Instant now, const Id& id);
   void set_certified(Instant now, const PeerRecord& self);
+  // This node has another name.
+  void rename(Instant now, Rng rng);
   void set_clock(Instant now, Wall wall);
   void handle_frame(Instant now, const Session& session, ConstBytes body);
   void handle_frames(Instant now, Session& session, const FrameKinds& kinds) const;

@@ -23,6 +23,9 @@ Address overlay_address(const PeerRecord& record) {
   return found == record.addresses.end() ? Address{} : *found;
 }
 
+// Members ignore a new name until the hubs' tables have brought them its certificate.
+constexpr Nanoseconds kRejoinDelay = 1s;
+
 OwnTags own_tags(const PeerRecord& self, ConstBytes stored) {
   OwnTags out;
   out.set_certified(self.id.role(), self.tags);
@@ -320,6 +323,32 @@ Result<void, Error> Gossip::change_tags(Instant now, const OwnTags::Tags& set,
 void Gossip::set_certified(Instant now, const PeerRecord& self) {
   tags_.set_certified(self.id.role(), self.tags);
   if (tags_.all() != agent_.tags()) (void)agent_.set_tags(now, tags_.all());
+}
+
+void Gossip::rename(const Options& options, Rng rng, Instant now) {
+  if (agent_.is_leaving()) return;
+  now_ = now;
+  while (!streams_.empty()) close_stream({streams_.begin()->first});
+  swim::metadata::Store rows = agent_.shared().store();
+  const std::string former_name = agent_.swim().config().name;
+  std::destroy_at(&agent_);
+  std::construct_at(&agent_, agent_config(options, tags_, authority_), std::move(rng));
+  agent_.set_neighbourhood(this);
+  agent_.set_clock(now, options.wall);
+  agent_.start(now);
+  agent_.inherit(now, std::move(rows), former_name);
+  joining_ = false;
+  join_wait_ = {};
+  timers_.set(Timer::kJoin, now + kRejoinDelay);
+}
+
+// A hub that was renamed knows no members, so its nodes join it again.
+void Gossip::dismiss_former_names(Instant now) {
+  const std::size_t before = agent_.swim().alive_count();
+  agent_.dismiss_unadmitted(now);
+  if (agent_.swim().alive_count() == before) return;
+  join_wait_ = {};
+  timers_.set(Timer::kJoin, now + kRejoinDelay);
 }
 
 void Gossip::leave(Instant now) {

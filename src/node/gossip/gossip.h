@@ -92,6 +92,10 @@ class Gossip final : private swim::Neighbourhood {
   ByteVector stored_tags() const { return tags_.write(); }
   // We have a new certificate.
   void set_certified(Instant now, const PeerRecord& self);
+  // A member is known by its name, so we join as a new one. agent() stays at the same address.
+  void rename(const Options& options, Rng rng, Instant now);
+  // Members whose nodes have other names now count as left.
+  void dismiss_former_names(Instant now);
   // Tells the other members that we leave. Gone follows within kLeaveTime, or at once if they know
   // already.
   void leave(Instant now);

@@ -69,6 +69,8 @@ class HubRole : Part {
 
   // The hubs that hold the network key, as far as this hub knows.
   std::vector<Id> key_holders(Instant now) const;
+  // The hint of an error: on which hubs a command works that needs the network key.
+  std::string at_key_holder(Instant now) const;
   // True: this hub has held it once, so its copies may still be somewhere.
   bool has_held_network_key(const Id& hub) const { return holders_.contains(hub); }
   // Of what this hub relays, in bytes per second.
@@ -78,6 +80,10 @@ class HubRole : Part {
   // True: the network uses a shared secret, so everybody who has it has the same rights.
   bool is_by_secret() const { return own_.is_by_secret(); }
   const Issued& issued() const { return issued_; }
+  // As Reach::resolve, but it also finds the nodes that only the register knows.
+  Result<Id, Error> resolve_issued(std::string_view peer) const;
+  // The newest certificate of a node that may be offline; empty: this hub has none.
+  ConstBytes chain_of_member(const Id& id) const { return replica_.chain_of_member(id); }
   // For the revoked node itself.
   std::string why_revoked(const Id& id) const;
   const TokenBook& tokens() const { return tokens_; }
@@ -165,7 +171,6 @@ class HubRole : Part {
   void say_we_hold_key(Instant now);
   void share_key_holders();
   void tell_key_holders(Session& session);
-  std::string at_key_holder(Instant now) const;
   std::vector<control::HubRecord> hub_list();
   void send_hubs(Session& session);
   void send_hubs_to_all();
@@ -184,7 +189,6 @@ class HubRole : Part {
                                          const crypto::SessionPublic& key,
                                          const control::Consent& consent) const;
   void certify_confirmed(Instant now, Session& session);
-  Result<Id, Error> resolve_issued(std::string_view peer) const;
 
   const OwnIdentity& own_;
   Trust& trust_;

@@ -224,7 +224,7 @@ Result<ByteVector, IssueError> HubRole::certify(Instant now, const PeerRecord& r
                              .consent = consent,
                              .after_serial = std::max(row ? row->serial : 0, record.serial),
                              .admission = admission_of(record)};
-  for (const auto& [tag, value] : record.tags) request.tags.push_back({tag, value});
+  for (const auto& [tag, value] : trust_.tags_of(record)) request.tags.push_back({tag, value});
   request.ipv4 = record.ipv4();
   return issuer_->issue(request, trust_, wall(now));
 }
@@ -233,10 +233,15 @@ void HubRole::handle_renew(Instant now, Session& session, ConstBytes body) {
   const auto renew = control::parse_renew(body);
   const Peer* peer = session.id ? directory_.find(*session.id) : nullptr;
   if (!renew || !peer || !config_.hub || !issuer_ || !session.has_lanes()) return;
-  const PeerRecord& record = peer->record;
-  const control::ConsentTerms terms{renew->session, record.name};
-  if (!control::verify_consent(renew->consent, record.identity_key, own_.network, terms))
-    return;
+  PeerRecord record = peer->record;
+  const auto agrees_to = [&](std::string_view name) {
+    return control::verify_consent(renew->consent, record.identity_key, own_.network,
+                                   {renew->session, name});
+  };
+  if (!agrees_to(record.name)) {
+    record.name = trust_.next_name_of(peer->record);
+    if (record.name == peer->record.name || !agrees_to(record.name)) return;
+  }
   if (recall_.is_under_way()) return recall_.hold(session.handle, body);
   const auto refuse_renewal = [&](RefusedCode code) {
     sessions_.send_control(session, ControlType::kNotRenewed,

@@ -55,6 +55,11 @@ class Replica : Part {
   std::vector<Id> handle_held(Instant now, Session& hub, ConstBytes body);
   std::vector<Id> handle_records(Instant now, Session& hub, ConstBytes body);
 
+  // Empty: no certificate of this node is known.
+  ConstBytes chain_of_member(const Id& id) const {
+    const auto found = members_.find(id);
+    return found == members_.end() ? ConstBytes() : ConstBytes(found->second.chain);
+  }
   // True: another node had the last use of its token.
   bool was_late_for_token(const Id& id) const;
 

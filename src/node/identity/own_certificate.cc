@@ -65,11 +65,13 @@ void OwnCertificate::clock_was_set(Instant now) {
 }
 
 std::optional<Instant> OwnCertificate::next_timeout() const {
-  return rotation_ ? earlier(renew_at_, rotation_->deadline) : renew_at_;
+  const auto next = earlier(renew_at_, amend_at_);
+  return rotation_ ? earlier(next, rotation_->deadline) : next;
 }
 
 void OwnCertificate::renew(Instant now) {
   renew_at_ = now + kRenewRetry;
+  is_amending_ = false;
   if (!own_.network_key) {
     unwilling_.clear();
     if (!ask_hub(now, own_.session)) renew_at_ = now + kHubWait;
@@ -77,6 +79,19 @@ void OwnCertificate::renew(Instant now) {
   }
   const auto chain = certify(now, device_.public_key(), self_.ipv4());
   if (chain) adopt(now, *chain);
+}
+
+void OwnCertificate::amend(Instant now) {
+  amend_at_.reset();
+  if (trust_.tags_of(self_) == self_.tags && trust_.next_name_of(self_) == self_.name) return;
+  amend_at_ = now + kHubWait;
+  if (rotation_) return;
+  is_amending_ = true;
+  unwilling_.clear();
+  if (!own_.network_key && !ask_hub(now, own_.session)) return;
+  amend_at_ = now + kRenewRetry;
+  if (!own_.network_key) return;
+  if (const auto chain = certify(now, device_.public_key(), self_.ipv4())) adopt(now, *chain);
 }
 
 // Certifies with the network key, which we have. Without an address: takes the next free one.
@@ -87,12 +102,12 @@ Result<ByteVector, IssueError> OwnCertificate::certify(Instant now,
   CertificateRequest request{.role = self_.id.role(),
                              .identity = self_.identity_key,
                              .session = key,
-                             .name = self_.name,
+                             .name = asked_name(),
                              .consent = consent_to(now, key),
                              .after_serial = self_.serial,
                              .ipv4 = ipv4,
                              .reserved = sessions_.stock_prefixes()};
-  for (const auto& [tag, value] : self_.tags) request.tags.push_back({tag, value});
+  for (const auto& [tag, value] : trust_.tags_of(self_)) request.tags.push_back({tag, value});
   if (const auto taken = self_.ipv4(); taken && !ipv4) {
     request.reserved.push_back(Prefix::host(*taken));
   }
@@ -100,7 +115,7 @@ Result<ByteVector, IssueError> OwnCertificate::certify(Instant now,
 }
 
 control::Consent OwnCertificate::consent_to(Instant now, const crypto::SessionPublic& key) const {
-  return control::consent_to(own_.identity, own_.network, {key, self_.name},
+  return control::consent_to(own_.identity, own_.network, {key, asked_name()},
                              control::next_consent(wall(now), self_.consent.number));
 }
 
@@ -109,6 +124,7 @@ bool OwnCertificate::ask_hub(Instant now, const crypto::SessionSecret& key) {
   for (const auto& [handle, session] : sessions_.hubs()) {
     if (!session->is_to_online_hub() || !session->has_lanes()) continue;
     if (unwilling_.contains(*session->id)) continue;
+    if (is_amending_ && (session->hello.features() & control::kAccessRules) == 0) continue;
     control::Renew message;
     const bool is_proven =
         control::prove_session(message, key, self_.identity_key, own_.network, session->key);
@@ -163,6 +179,8 @@ void OwnCertificate::become(Instant now, const PeerRecord& record) {
   const PeerRecord before = std::exchange(record_, record);
   own_.chain = to_vector(record.chain);
   plan_renewal(now);
+  // A second amendment may have come while we waited for this certificate.
+  if (before.tags != record.tags || before.name != record.name) amend_at_ = now + kHubWait;
   reach_.self_changed(now, before);
 }
 
@@ -202,6 +220,7 @@ Result<void, Error> OwnCertificate::rotate_session_key(Instant now, crypto::Sess
   }
   const crypto::SessionPublic fresh = crypto::public_of(key);
   rotation_.emplace(Rotation{std::move(key), now + kRotationTime, {}, {}, false});
+  is_amending_ = false;
   if (own_.network_key) {
     const auto chain = certify(now, fresh, self_.ipv4());
     if (chain) adopt(now, *chain);
@@ -238,6 +257,7 @@ void OwnCertificate::end_rotation(std::optional<Error> error) {
 
 void OwnCertificate::handle_timeout(Instant now) {
   if (renew_at_ && *renew_at_ <= now) renew(now);
+  if (amend_at_ && *amend_at_ <= now) amend(now);
   if (!rotation_ || rotation_->deadline > now) return;
   end_rotation(Error{Errc::kTimeout, "key rotate: the new key was not certified and stored in time",
                      "ginnel hubs; the old key is still in use"});

@@ -22,6 +22,8 @@ class OwnCertificate : Part {
 
   // Uses the dates of our present certificate.
   void plan_renewal(Instant now);
+  // A hub has given us other tags or another name: we ask for a certificate that has them.
+  void follow_amendments(Instant now) { amend_at_ = now; }
   // This host's clock was wrong until now.
   void clock_was_set(Instant now);
   // Uses this session key as soon as it is certified and stored. The Id and the sessions stay.
@@ -53,6 +55,10 @@ class OwnCertificate : Part {
     bool is_stored = false;
   };
   void renew(Instant now);
+  void amend(Instant now);
+  const std::string& asked_name() const {
+    return is_amending_ ? trust_.next_name_of(self_) : self_.name;
+  }
   Result<ByteVector, IssueError> certify(Instant now, const crypto::SessionPublic& key,
                                          std::optional<Address> ipv4) const;
   control::Consent consent_to(Instant now, const crypto::SessionPublic& key) const;
@@ -66,6 +72,9 @@ class OwnCertificate : Part {
   PeerRecord& record_;  // the same as self_, for writing
   const Trust& trust_;
   std::optional<Instant> renew_at_;
+  std::optional<Instant> amend_at_;
+  // Only such a request has the new name, so a name that hubs refuse does not prevent renewals.
+  bool is_amending_ = false;
   std::optional<Id> certifier_;  // the hub that was asked for our next certificate
   // Hubs that refused it. Only some hold the network key, which the certificate of a hub needs.
   std::set<Id> unwilling_;

@@ -78,6 +78,15 @@ void Pins::release(const Id& id) {
   held_.erase(it);
 }
 
+void Pins::release_name(const Id& id) {
+  const auto it = held_.find(id);
+  if (it == held_.end()) return;
+  Held rest = it->second;
+  rest.name.clear();
+  release(id);
+  put(id, std::move(rest));
+}
+
 void Pins::release_if(const std::function<bool(const Id&, const control::HubTag&)>& is_out) {
   std::vector<Id> out;
   for (const auto& [id, held] : held_) {

@@ -51,6 +51,8 @@ class Pins {
   std::optional<Clash> clash_of(const PeerRecord& record) const;
   // Frees everything that this Id holds, since it was revoked or left for good.
   void release(const Id& id);
+  // Its addresses stay pinned.
+  void release_name(const Id& id);
   // Does the same for each Id for which `is_out` returns true. It also gets the hub that let the Id
   // in (zeros: the network key).
   void release_if(const std::function<bool(const Id&, const control::HubTag&)>& is_out);

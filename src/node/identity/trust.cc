@@ -85,7 +85,25 @@ Result<PeerRecord, Refusal> Trust::admit(ConstBytes bytes, Wall wall) {
   return record;
 }
 
+std::vector<std::pair<std::string, std::string>> Trust::tags_of(const PeerRecord& record) const {
+  const access::Amendment* amended = amendments_.find(Amendments::Kind::kTags, record.id);
+  if (!amended) return record.tags;
+  std::vector<std::pair<std::string, std::string>> out;
+  for (const auto& [key, value] : amended->tags) out.emplace_back(key, value);
+  return out;
+}
+
+const std::string& Trust::next_name_of(const PeerRecord& record) const {
+  const access::Amendment* amended = amendments_.find(Amendments::Kind::kName, record.id);
+  return amended ? amended->name : record.name;
+}
+
 Result<bool, Refusal> Trust::pin(const PeerRecord& record) {
+  // The former holder of the name may have been renamed while we were offline.
+  if (const auto holder = pins_.holder_of_name(record.name); holder && *holder != record.id) {
+    const access::Amendment* renamed = amendments_.find(Amendments::Kind::kName, *holder);
+    if (renamed && renamed->name != record.name) pins_.release_name(*holder);
+  }
   if (const auto claimed = pins_.claim(record)) return *claimed;
   auto clash = pins_.clash_of(record);
   const std::string what = clash ? clash->what + " belongs to " + clash->holder.text()

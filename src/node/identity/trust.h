@@ -7,6 +7,7 @@
 //
 // Pure; the parts that must survive a restart (pins, revocations) are written and parsed as bytes.
 #pragma once
+#include "node/identity/amendments.h"
 #include "node/identity/peer_record.h"
 #include "node/identity/pins.h"
 #include "node/identity/revoked.h"
@@ -53,6 +54,13 @@ class Trust {
   Revoked& revoked() { return revoked_; }
   const Revoked& revoked() const { return revoked_; }
 
+  Amendments& amendments() { return amendments_; }
+  const Amendments& amendments() const { return amendments_; }
+  // The tags that count: those of an amendment, else those of the certificate.
+  std::vector<std::pair<std::string, std::string>> tags_of(const PeerRecord& record) const;
+  // The name for the node's next certificate. The present name counts until the node has that.
+  const std::string& next_name_of(const PeerRecord& record) const;
+
   Pins& pins() { return pins_; }
   const Pins& pins() const { return pins_; }
 
@@ -60,6 +68,7 @@ class Trust {
   crypto::NetworkPublic network_;
   Revoked revoked_;
   Pins pins_;
+  Amendments amendments_;
 };
 
 }  // namespace ginnel::node

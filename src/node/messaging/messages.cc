@@ -41,6 +41,7 @@ Result<void, Error> Messages::send(Instant now, std::string_view peer, std::stri
   }
   if (*id == self_.id) return send_to_self(channel, data);
   const LaneKey lane{LaneKind::kMessages, std::string(channel)};
+  if (auto refusal = reach_.refusal_of(self_.id, *id, lane)) return Fail(*std::move(refusal));
   if (is_waiting(peer, lane)) {
     refuse_until_writable(*id, lane);
     return Fail(error_of(Channels::SendError::kWouldBlock));
@@ -129,6 +130,8 @@ Result<void, Error> Messages::send_datagram(Instant now, std::string_view peer,
   }
   const auto id = reach_.resolve(peer);
   if (!id) return Fail(id.error());
+  const LaneKey lane{LaneKind::kMessages, std::string(channel)};
+  if (auto refusal = reach_.refusal_of(self_.id, *id, lane)) return Fail(*std::move(refusal));
   Session* session = reach_.session_with(now, *id);
   const bool queued =
       session && sessions_.push_frame(*session, control::Datagram{channel, data});
@@ -154,7 +157,16 @@ void Messages::subscribe_all() {
   for (const OwnMessage& message : own_) raise(MessageReady{self_.id, message.channel});
 }
 
+void Messages::handle_datagram(const Session& session, ConstBytes body) {
+  const auto datagram = control::parse_datagram(body);
+  if (!datagram) return;
+  const LaneKey lane{LaneKind::kMessages, std::string(datagram->channel)};
+  if (reach_.refusal_of(*session.id, self_.id, lane)) return;
+  raise(DatagramReceived{*session.id, lane.channel, to_vector(datagram->data)});
+}
+
 void Messages::handle_arrived(Session& session, const LaneKey& lane) {
+  if (drop_refused(session, lane)) return;
   if (subscriptions_.contains(lane)) return subscriptions_.announce(*session.id, lane);
   // The sender is told why nothing is acknowledged. The message stays here for a later subscriber.
   if (const auto waiting = session.messages.channels->peek(lane); waiting && *waiting != 0) {

@@ -46,7 +46,7 @@ class Messages : Part {
 
   // If the peer restarts, leaves, or is silent for Config::retain, the messages that are not known
   // to have arrived are returned as Undelivered. Errors: kWouldBlock, kTooLarge, kUsage (channel
-  // name), kUnknownPeer (ambiguous).
+  // name), kUnknownPeer (ambiguous), kDenied (access rules).
   Result<void, Error> send(Instant now, std::string_view peer, std::string_view channel,
                            ConstBytes data);
   // For each peer one AckSettled event with this `call` reports the result.
@@ -94,6 +94,9 @@ class Messages : Part {
   void leave_former_master();
   bool has_waiting() const { return !waiting_.empty(); }
   void handle_arrived(Session& session, const LaneKey& lane);
+  void handle_datagram(const Session& session, ConstBytes body);
+  // True: the access rules refuse this lane of the peer, and its messages are dropped.
+  bool drop_refused(Session& session, const LaneKey& lane);
   void handle_writable(Session& session, const LaneKey& lane);
   // The lanes of the session belong to the right run now: messages that waited for that enter them.
   void flush_early(Session& session);

@@ -71,6 +71,8 @@ class Messaging : Part {
 
   // A name became known, or a session was established.
   void resume(Instant now);
+  // The access rules have changed: streams and waiting messages that they refuse end.
+  void apply_rules();
   void handle_arrived(Session& session, const LaneKey& lane);
   void handle_writable(Instant now, Session& session, const LaneKey& lane);
   void handle_control(Session& session, control::ControlType type, ConstBytes body);

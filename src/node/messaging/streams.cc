@@ -33,6 +33,9 @@ Error error_of(Code code, const std::string& channel) {
       return {Errc::kNotServed, "no program there takes streams of channel " + channel, ""};
     case Code::kRefused: return {Errc::kRefused, "the peer takes no more streams", ""};
     case Code::kGone: return {Errc::kUnreachable, "the peer gave the stream up", ""};
+    case Code::kDenied:
+      return {Errc::kDenied, "the access rules at the peer refuse it",
+              "run `ginnel acl show` there"};
     case Code::kProgram: break;
   }
   return {Errc::kCancelled, "the peer reset the stream", ""};
@@ -82,6 +85,7 @@ std::optional<Error> Streams::try_opening(Instant now, Opening& opening) {
     return std::nullopt;
   }
   if (*peer == self_.id) return Error{Errc::kUsage, "a node opens no stream to itself", ""};
+  if (auto no = reach_.refusal_of(self_.id, *peer, {LaneKind::kStream, opening.channel})) return no;
   Session* session = reach_.session_with(now, *peer);
   if (!session) return std::nullopt;
   wake(*session);
@@ -128,6 +132,7 @@ void Streams::handle_opened(Session& session, const LaneKey& lane) {
   if (!session.id) return;
   const StreamId id{*session.id, lane.kind == LaneKind::kStreamBack, lane.stream};
   if (id.ours) return handle_accepted(id, lane);
+  if (end_if_refused(id, lane.channel)) return;
   if (!subscriptions_.contains({LaneKind::kStream, lane.channel})) {
     return end_lanes(id, lane.channel, Code::kNotServed);
   }

@@ -18,7 +18,7 @@ class Streams : Part {
 
   // One StreamOpened event with this `call` reports the result, at the latest at `deadline`
   // (counted from now). Success means that a program there has accepted the stream. Errors:
-  // kNotServed, kRefused, kTimeout, kUnknownPeer, kWouldBlock, kUsage.
+  // kNotServed, kRefused, kTimeout, kUnknownPeer, kWouldBlock, kUsage, kDenied (access rules).
   void open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
             Nanoseconds deadline);
   void cancel(std::uint64_t call);
@@ -53,6 +53,8 @@ class Streams : Part {
   // The peer's run is over, or the peer was silent for too long. A stream that is still being
   // opened is tried again until its deadline.
   void fail_all_of(const Session& session, const Error& why);
+  // Ends the streams that the access rules refuse now.
+  void apply_rules();
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
 
@@ -67,6 +69,7 @@ class Streams : Part {
   void handle_data(const StreamId& id);
   void handle_room(const StreamId& id);
   void end_lanes(const StreamId& id, const std::string& channel, control::StreamReset::Code code);
+  std::optional<Error> end_if_refused(const StreamId& id, const std::string& channel);
   void break_stream(const StreamId& id, Stream& stream, const Error& why);
 
   MessageIds& ids_;

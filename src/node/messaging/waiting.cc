@@ -154,6 +154,14 @@ bool Messages::hand_over(Instant now, std::uint64_t order, const Waiting& messag
     settle(order, Error{Errc::kUsage, "a node does not message itself", ""});
     return true;
   }
+  if (const auto refusal = reach_.refusal_of(self_.id, *id, message.lane)) {
+    if (!acked) {
+      raise_undelivered(
+          {*id, message.peer_text, message.lane.channel, message.data, false, *refusal});
+    }
+    settle(order, refusal);
+    return true;
+  }
   Session* session = reach_.session_with(now, *id);
   if (!session) return false;
   const std::uint64_t message_id = acked ? order : message.reply_to;
@@ -248,6 +256,11 @@ void Messages::handle_not_taken(const Session& session, const control::NotTaken&
   if (message.code == control::NotTaken::Code::kNoSubscriber) {
     if (std::exchange(send->no_subscriber, true)) return;  // a subscriber may still come in time
     return raise(NotServedYet{send->call, send->peer_text, send->lane.channel});
+  }
+  if (message.code == control::NotTaken::Code::kRefused) {
+    const std::string& who = send->peer_text;
+    const std::string text = "the access rules at " + who + " refuse channel/" + send->lane.channel;
+    return settle(message.message_id, Error{Errc::kDenied, text, "ginnel why " + who});
   }
   settle(message.message_id, Error{Errc::kDenied, "the receiver did not take the message", ""});
 }

@@ -54,6 +54,9 @@ constexpr std::array kControl = std::to_array<AuthorityRow<ControlType>>({
     {ControlType::kIssuer, From::kOurHub, To::kAnyNode, "ISSUER"},
     {ControlType::kSnapshotRequest, From::kAttached, To::kHub, "SNAPSHOT_REQUEST"},
     {ControlType::kRevocations, From::kMember, To::kAnyNode, "REVOCATIONS"},
+    {ControlType::kRules, From::kMember, To::kAnyNode, "RULES"},  // signed by the network key
+    {ControlType::kAmendment, From::kMember, To::kAnyNode, "AMENDMENT"},  // by that, or by a hub
+    {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
     {ControlType::kRecall, From::kOurHub, To::kAnyNode, "RECALL"},
     {ControlType::kRenew, From::kMember, To::kHub, "RENEW"},
     {ControlType::kRenewed, From::kOurHub, To::kAnyNode, "RENEWED"},

@@ -34,6 +34,7 @@ struct FakeReach final : Reach {
   Result<PeerRecord, Refusal> admit(Instant, ConstBytes) override { return Fail(Refusal{}); }
   void report_refusal(Instant, Session&, const Refusal&) override {}
   bool is_allowed(const Id&) const override { return true; }
+  std::optional<Error> refusal_of(const Id&, const Id&, const LaneKey&) override { return {}; }
   bool still_holds(Instant, const PeerRecord&) const override { return true; }
   bool may_check_signature(Instant, Session&) override { return true; }
   void adopt_revocations(Instant, const control::Revocations&) override { ++revocations; }

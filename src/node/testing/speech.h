@@ -7,18 +7,19 @@
 #include <functional>
 
 #include "node/session/authority.h"
+#include "node/testing/forged_access.h"
 #include "node/testing/forged_renew.h"
 #include "node/testing/impostor.h"
 #include "proto/control/acknowledgement.h"
 #include "proto/control/datagram.h"
 #include "proto/control/fragment.h"
+#include "proto/control/hub_records.h"
 #include "proto/control/join.h"
 #include "proto/control/link_map.h"
 #include "proto/control/lock.h"
 #include "proto/control/losses.h"
 #include "proto/control/network_key.h"
 #include "proto/control/ping.h"
-#include "proto/control/hub_records.h"
 #include "proto/control/recall.h"
 #include "proto/control/revocation.h"
 #include "proto/control/signing.h"
@@ -234,6 +235,9 @@ class Speech {
     to.say(control::LockAnswer{rng_.below(9), all[rng_.below(std::size(all))]});
   }
 
+  void rules(Impostor& to) { to.say(forged_rules(rng_)); }
+  void amendment(Impostor& to) { to.say(forged_name(facts_.speaker, anybody().id())); }
+  void denied(Impostor& to) { to.say(access::Denied{}); }
   void key_holders(Impostor& to) {
     to.say(control::KeyHolders{{{anybody().id(), 1'700'000'000 + rng_.below(99), {}}}});
   }
@@ -359,6 +363,9 @@ inline const std::vector<Speech::Phrase>& Speech::phrases() {
       {"ISSUER", &Speech::issuer},
       {"SNAPSHOT_REQUEST", &Speech::snapshot_request},
       {"REVOCATIONS", &Speech::revocations},
+      {"RULES", &Speech::rules},
+      {"AMENDMENT", &Speech::amendment},
+      {"DENIED", &Speech::denied},
       {"RECALL", &Speech::recall},
       {"KNOWN", &Speech::known},
       {"HELD", &Speech::held},

@@ -48,7 +48,7 @@ Result<StreamReset, Drop> parse_stream_reset(ConstBytes body) {
   const std::uint64_t stream = r.u64le();
   const std::uint8_t receivers = r.u8();  // 0: the sender's, 1: the receiver's
   const std::uint8_t code = r.u8();
-  if (stream == 0 || receivers > 1 || code < 1 || code > 4) return refused(r);
+  if (stream == 0 || receivers > 1 || code < 1 || code > 5) return refused(r);
   return finish(r, StreamReset{stream, receivers == 0, static_cast<StreamReset::Code>(code)});
 }
 

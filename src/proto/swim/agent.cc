@@ -136,6 +136,11 @@ Result<void, Drop> Agent::set_meta(Instant now, ConstBytes meta) {
   return {};
 }
 
+void Agent::dismiss_unadmitted(Instant now) {
+  swim_.dismiss_unadmitted(now);
+  settle(now);
+}
+
 void Agent::set_heartbeats(Instant now, bool on) {
   swim_.set_heartbeats(now, on);
   settle(now);

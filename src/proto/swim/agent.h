@@ -62,7 +62,8 @@ class Agent {
   // Says goodbye, which takes at most 5 s; then comes Gone. Once, until the next join.
   void leave(Instant now);
 
-  // Swim::set_heartbeats, answer_alive and answer_merge.
+  // Swim::dismiss_unadmitted, set_heartbeats, answer_alive and answer_merge.
+  void dismiss_unadmitted(Instant now);
   void set_heartbeats(Instant now, bool on);
   void answer_alive(Instant now, AskId id, bool accept);
   void answer_merge(Instant now, AskId id, bool accept);
@@ -84,6 +85,10 @@ class Agent {
       Instant now, const metadata::Key& key,
       const std::optional<metadata::Version>& if_seen = std::nullopt);
   const metadata::Metadata& shared() const { return metadata_; }
+  // See Metadata::inherit. Call it right after start().
+  void inherit(Instant now, metadata::Store rows, const std::string& former_name) {
+    metadata_.inherit(now, std::move(rows), former_name);
+  }
   // The key of our own row with this name, which others can read but not write.
   metadata::Key own_key(std::string_view name) const;
 

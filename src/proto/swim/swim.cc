@@ -185,4 +185,13 @@ std::optional<MemberInfo> Swim::member(std::string_view name) const {
   return member == nullptr ? std::nullopt : std::optional(member->info());
 }
 
+void Swim::dismiss_unadmitted(Instant now) {
+  std::vector<std::pair<std::string, Incarnation>> former;
+  for (const auto& [name, member] : members_.table().all()) {
+    if (member->is_gone() || members_.is_self(*member) || admits(name, member->endpoint)) continue;
+    former.emplace_back(name, member->incarnation);
+  }
+  for (const auto& [name, incarnation] : former) members_.apply(now, Dead{incarnation, name, name});
+}
+
 }  // namespace ginnel::swim

@@ -57,6 +57,8 @@ class Swim {
   // Without heartbeats (pekonode's Stop) we answer no probe and refute nothing, but listen, probe
   // and pass messages on. When they are switched on again, we tell everybody that we are here.
   void set_heartbeats(Instant now, bool on);
+  // Members that the Neighbourhood no longer admits under their name count as left.
+  void dismiss_unadmitted(Instant now);
 
   // What others know about us; each call raises our incarnation. Errors: kTooLarge (unchanged).
   Result<void, Drop> set_meta(Instant now, ConstBytes meta);

@@ -15,6 +15,7 @@
 #include "base/address.h"
 #include "base/instant.h"
 #include "crypto/keys.h"
+#include "proto/access/rule.h"
 
 namespace ginnel::config {
 
@@ -96,6 +97,7 @@ struct Config {
     LogFormat format = LogFormat::kAuto;
   } log;
   std::vector<WireguardPeer> wireguard_peers;
+  access::Rules allow;
 };
 
 inline constexpr std::uint16_t kDefaultHubPort = 7700;

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "runtime/config/nearest.h"
+#include "runtime/config/rules.h"
 #include "runtime/config/schema.h"
 
 namespace ginnel::config {
@@ -53,6 +54,7 @@ class Loader {
   void read_top(const Field& field) {
     if (const auto* row = find_lacking(field.key, field.value)) return lacks(*row, field.at);
     if (field.key == "wireguard") return read_wireguard(field);
+    if (field.key == "allow") return read_allow(field);
     const auto sections = section_names();
     if (std::ranges::find(sections, field.key) == sections.end()) {
       return complain(
@@ -115,6 +117,16 @@ class Loader {
       at = wrong.find('"', end + 1);
     }
     return std::string(nearest(value.text, words));
+  }
+
+  void read_allow(const Field& allow) {
+    out_.config.allow = read_rules(allow, out_.problems);
+    for (std::size_t i = 0; i < out_.config.allow.size(); ++i) {
+      for (const Field& field : allow.value.items[i].fields) {
+        rule_settings_.push_back({"allow[" + std::to_string(i) + "]." + field.key,
+                                  toml_text(field.value), origin_of(field)});
+      }
+    }
   }
 
   void read_wireguard(const Field& section) {
@@ -192,6 +204,7 @@ class Loader {
         out_.settings.push_back({path, toml_text(given->second->value), origin_of(*given->second)});
       }
     }
+    std::ranges::move(rule_settings_, std::back_inserter(out_.settings));
     std::ranges::move(peer_settings_, std::back_inserter(out_.settings));
   }
 
@@ -211,6 +224,7 @@ class Loader {
 
   Loaded out_;
   std::map<std::string, const Field*, std::less<>> given_;
+  std::vector<Setting> rule_settings_;
   std::vector<Setting> peer_settings_;
 };
 

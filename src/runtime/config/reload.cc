@@ -43,10 +43,19 @@ std::string path_of_peer(std::size_t index) {
   return "wireguard.peer[" + std::to_string(index) + "].";
 }
 
+// The rules change as a whole. True: they are different now.
+bool take_rules(Loaded& running, const Loaded& file) {
+  const auto is_rule = [](const Setting& setting) { return setting.path.starts_with("allow["); };
+  std::erase_if(running.settings, is_rule);
+  std::ranges::copy_if(file.settings, std::back_inserter(running.settings), is_rule);
+  return std::exchange(running.config.allow, file.config.allow) != file.config.allow;
+}
+
 }  // namespace
 
 ReloadPlan take_changes(Loaded& running, const Loaded& file) {
   ReloadPlan out;
+  if (take_rules(running, file)) out.changed.emplace_back("allow");
   for (const std::string& path : all_paths(running, file)) {
     const Setting* before = find_setting(running.settings, path);
     const Setting* after = find_setting(file.settings, path);

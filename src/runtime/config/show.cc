@@ -10,6 +10,7 @@ namespace {
 std::string section_of(std::string_view path) {
   const std::string_view section = path.substr(0, path.rfind('.'));
   if (section.starts_with("wireguard.peer[")) return "[[wireguard.peer]]";
+  if (section.starts_with("allow[")) return "[[allow]]";
   return "[" + std::string(section) + "]";
 }
 

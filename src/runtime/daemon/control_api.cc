@@ -25,6 +25,7 @@ ControlApi::ControlApi(Daemon& daemon, const std::filesystem::path& socket)
       waits_(daemon),
       watch_(daemon),
       register_(daemon),
+      access_(daemon.node()),
       master_(daemon),
       map_(daemon),
       locks_(daemon),
@@ -49,9 +50,9 @@ void ControlApi::dispatch(const control_api::Request& request, const Responder& 
   const auto answers = [&](auto& part) { return part.answer(request, body, responder); };
   // WaitApi is asked before ClusterApi, because both answer /v1/wait, for different conditions.
   if (answer_own(request, body, responder) || answers(messages_) || answers(subscriptions_) ||
-      answers(requests_) || answers(streams_) || answers(pings_) || answers(waits_) ||
-      answers(watch_) || answers(register_) || answers(master_) || answers(map_) ||
-      answers(locks_) || answers(bench_) || answers(cluster_)) {
+      answers(access_) || answers(requests_) || answers(streams_) || answers(pings_) ||
+      answers(waits_) || answers(watch_) || answers(register_) || answers(master_) ||
+      answers(map_) || answers(locks_) || answers(bench_) || answers(cluster_)) {
     return;
   }
   responder.fail({Errc::kUsage, "this daemon knows no " + request.method + " " + request.target,
@@ -141,6 +142,7 @@ void ControlApi::why(const std::string& peer, const Responder& responder) {
            {"peer", peer_name_json(info)},
            {"path", path_json(info.path)},
            {"repair", repair_json(info.repair)},
+           {"refused", access_.refusals(info.name)},
            {"attempts", std::move(attempts)}};
   const std::vector<node::HubStatus> hubs = daemon_.node().look().status(io::now()).hubs;
   if (info.state == PeerState::kDown) out["away"] = away_json(info, hubs);

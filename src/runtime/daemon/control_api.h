@@ -9,6 +9,7 @@
 #include "node/node.h"
 #include "runtime/control/line_ring.h"
 #include "runtime/control/message.h"
+#include "runtime/daemon/access_api.h"
 #include "runtime/daemon/bench_api.h"
 #include "runtime/daemon/lock_api.h"
 #include "runtime/daemon/map_api.h"
@@ -70,6 +71,7 @@ class ControlApi {
   WaitApi waits_;
   WatchApi watch_;
   RegisterApi register_;
+  AccessApi access_;
   MasterApi master_;
   MapApi map_;
   LockApi locks_;

@@ -85,6 +85,7 @@ json RegisterApi::node_json(const Id& id, const node::IssuedRow& row) const {
       {"address", row.ipv4 ? json(row.ipv4->text()) : json()},
       {"state", state},
       {"role", id.is_hub() ? "hub" : "peer"},
+      {"tags", tags_json(daemon_.node().access().amender().tags_of(id))},
       {"since", date_or_null(row.since_seconds)},
       {"until", date_or_null(row.until_seconds)},
       {"serial", row.serial},

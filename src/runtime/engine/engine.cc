@@ -179,6 +179,7 @@ Result<void, Error> Engine::open_core() {
   if (!stored) return Fail(stored.error());
   node_ = std::make_unique<node::Node>(core_config(), own_identity(), *stored, next_epoch(),
                                        Rng(*key), io::now(), io::wall());
+  node_->access().set_own_rules(config().allow);
   alarm_ = loop_->add_alarm([this] { node_->handle_timeout(io::now()); });
   slept_ = io::slept();
   loop_->after_round([this] {
@@ -333,6 +334,7 @@ Result<config::ReloadPlan, Error> Engine::reload() {
                           .probes_per_second = config().punch.probes_per_second,
                           .resolve_timeout = config().network.resolve_timeout,
                           .retain = config().network.retain});
+  node_->access().set_own_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
   return plan;
 }

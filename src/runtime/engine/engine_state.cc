@@ -18,6 +18,8 @@ Result<node::Stored, Error> Engine::load_stored() {
   node::Stored out;
   const std::pair<std::string_view, ByteVector*> files[] = {{"pins", &out.pins},
                                                             {"revocations", &out.revocations},
+                                                            {"rules", &out.rules},
+                                                            {"amendments", &out.amendments},
                                                             {"tokens", &out.tokens},
                                                             {"peers", &out.peers},
                                                             {"handshakes", &out.handshakes},

@@ -98,6 +98,11 @@ Result<void, Error> save_pair(const StateStore& store, std::string_view identity
 
 }  // namespace
 
+std::string Enrolment::present_name() const {
+  const auto parsed = control::parse_chain(chain);
+  return parsed ? parsed->leaf.name : name;
+}
+
 Id Identity::id() const {
   return control::derive_id(enrolment.network, enrolment.role, crypto::public_of(identity));
 }

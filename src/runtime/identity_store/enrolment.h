@@ -14,13 +14,16 @@ namespace ginnel::identity {
 
 struct Enrolment {
   Role role = Role::kPeer;
-  std::string name;
+  std::string name;  // with which the node joined; ginnel.toml has the same
   std::string network_name;
   crypto::NetworkPublic network;
   Prefix cidr;                          // the overlay's IPv4 range
   ByteVector chain;                     // the certificate and its issuer's, in wire format
   std::vector<control::HubEntry> hubs;  // from the last JOINED or HUBS message
   bool by_secret = false;               // the network key follows from a shared secret
+
+  // The name in the certificate. It differs from `name` after `ginnel nodes rename`.
+  std::string present_name() const;
 };
 
 struct Identity {

@@ -269,7 +269,7 @@ std::optional<std::string> name_left_behind(const Places& places) {
   const Identity& own = **identity;
   const bool is_alone = own.network_key && own.enrolment.hubs.empty();
   if (is_alone || own.enrolment.by_secret) return std::nullopt;
-  return own.enrolment.name;
+  return own.enrolment.present_name();
 }
 
 }  // namespace ginnel::runtime

@@ -29,7 +29,7 @@ Result<std::string, Error> name_for(std::string given, const config::Config& con
 }
 
 NodeSummary summary_of(const Identity& identity) {
-  return {identity.id(), identity.enrolment.name, identity.enrolment.network_name,
+  return {identity.id(), identity.enrolment.present_name(), identity.enrolment.network_name,
           identity.addresses()};
 }
 

@@ -39,6 +39,7 @@ struct LinkOptions {
   std::uint64_t reject_after_messages = ~std::uint64_t{0} - (1 << 13);
   std::vector<ForwardingRoute> more_routes = {};
   std::optional<Address> third_party = {};  // another peer's address
+  std::shared_ptr<const Gate> gate = {};
 };
 
 class Link {
@@ -95,6 +96,7 @@ class Link {
       contents.routes.push_back({Prefix::host(*options_.third_party), 1});
     }
     contents.origins = {from};
+    contents.gate = options_.gate;
     contents.own_addresses = {v4_of(i), v6_of(i)};
     if (options_.relayed) {
       contents.attachments = {{i == 0 ? kIndex0 : kIndex1, relay_key(i), kHubPath}};

@@ -23,6 +23,13 @@ void Metadata::start(Instant now) {
   timers_.set(Timer::kExchange, now + rng_.between(0s, kExchangeInterval));
 }
 
+void Metadata::inherit(Instant now, Store rows, const std::string& former_name) {
+  store_ = std::move(rows);
+  for (const Item& item : list({Space::kOwn, former_name, ""})) {
+    (void)put(now, {Space::kOwn, own_name(), item.key.name}, item.value, std::nullopt);
+  }
+}
+
 bool Metadata::handle(Instant now, const swim::Event& event) {
   if (const auto* joined = std::get_if<JoinDone>(&event)) return met(now, joined->via), false;
   const auto* user = std::get_if<UserMessage>(&event);

@@ -59,6 +59,8 @@ class Metadata {
   void set_clock(Instant now, Wall wall) { store_.clock().set(now, wall); }
   // From here on it takes part.
   void start(Instant now);
+  // Takes over the rows that this member held under its former name, and writes its own ones again.
+  void inherit(Instant now, Store rows, const std::string& former_name);
   // Handles an event of Swim. True: it was only for us, and nobody else needs it.
   bool handle(Instant now, const swim::Event& event);
 

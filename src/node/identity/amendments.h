@@ -1,0 +1,57 @@
+// The tags and names that hubs have given to nodes after they joined (docs/decisions/0112). It
+// holds the latest amendment of each kind for each node; the caller has checked the signatures.
+#pragma once
+#include <map>
+
+#include "proto/access/amendment.h"
+
+namespace ginnel::node {
+
+class Amendments {
+ public:
+  using Kind = access::Amendment::Kind;
+  using Key = std::pair<Kind, Id>;
+  struct Entry {
+    access::Amendment amendment;
+    Id signer;  // nil: the network key
+  };
+  // At these limits an amendment for a further node is refused. The second one is for each hub
+  // without the network key, and the network key has room besides all of them.
+  static constexpr std::size_t kOfHubsMax = 4096;
+  static constexpr std::size_t kOfOneHubMax = 1024;
+  static constexpr std::size_t kEntriesMax = 2 * kOfHubsMax;
+
+  const access::Amendment* find(Kind kind, const Id& id) const {
+    const auto found = entries_.find({kind, id});
+    return found == entries_.end() ? nullptr : &found->second.amendment;
+  }
+  const std::map<Key, Entry>& all() const { return entries_; }
+  bool has_names() const {
+    return !entries_.empty() && entries_.rbegin()->first.first == Kind::kName;
+  }
+
+  // False: there is no room.
+  bool put(Entry entry) {
+    const Key key(entry.amendment.kind, entry.amendment.id);
+    if (!entries_.contains(key) && !has_room(entry.signer)) return false;
+    entries_.insert_or_assign(key, std::move(entry));
+    return true;
+  }
+  // True: some were removed.
+  template <class Predicate>
+  bool remove_if(const Predicate& is_over) {
+    return std::erase_if(entries_, [&](const auto& row) { return is_over(row.second); }) > 0;
+  }
+
+ private:
+  bool has_room(const Id& signer) const {
+    if (signer.is_nil()) return entries_.size() < kEntriesMax;
+    const auto is_its = [&](const auto& row) { return row.second.signer == signer; };
+    return entries_.size() < kOfHubsMax &&
+           static_cast<std::size_t>(std::ranges::count_if(entries_, is_its)) < kOfOneHubMax;
+  }
+
+  std::map<Key, Entry> entries_;
+};
+
+}  // namespace ginnel::node

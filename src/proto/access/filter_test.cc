@@ -1,0 +1,130 @@
+#include "proto/access/filter.h"
+
+#include <gtest/gtest.h>
+
+#include "base/rng.h"
+#include "proto/access/testing/rules.h"
+
+namespace ginnel::access::testing {
+namespace {
+
+const Address kUs = Address::v4(10, 66, 0, 1), kUs6 = *Address::parse("fd66::1");
+const Address kThem = Address::v4(10, 66, 0, 2), kThem6 = *Address::parse("fd66::2");
+const Address kPhone = Address::v4(10, 66, 0, 3);
+
+struct FilterTest : ::testing::Test {
+  void set(Rules network, Rules own = {}) {
+    filter.emplace(Policy{std::move(network), std::move(own)},
+                   std::vector<Party>{{{}, "us", {{"role", "db"}}, {kUs, kUs6}},
+                                      {{}, "them", {}, {kThem, kThem6}},
+                                      {{}, "phone", {}, {kPhone}, true}},
+                   flows);
+  }
+  bool in(ConstBytes packet) { return filter->judge(now, Direction::kIn, packet).passes; }
+  bool out(ConstBytes packet) { return filter->judge(now, Direction::kOut, packet).passes; }
+
+  Instant now{1'000'000'000};
+  std::shared_ptr<Flows> flows = std::make_shared<Flows>(crypto::SipKey{1});
+  std::optional<Filter> filter;
+  const ByteVector question = ip(kUs, kThem, kUdp, udp(4000, 53));
+  const ByteVector reply = ip(kThem, kUs, kUdp, udp(53, 4000));
+};
+
+TEST_F(FilterTest, AServerMayAnswerButNotConnectFromItsPort) {
+  set({rule("us", "them", "tcp/22")});
+  EXPECT_TRUE(in(ip(kThem, kUs, kTcp, tcp(22, 80, kSynFlag | kAckFlag))));
+  EXPECT_FALSE(in(ip(kThem, kUs, kTcp, tcp(22, 80, kSynFlag))));
+  EXPECT_FALSE(in(ip(kThem, kUs, kTcp, tcp(22, 80, 0xff - kAckFlag))));
+  EXPECT_FALSE(in(ip(kThem, kUs, kTcp, tcp(23, 80, kAckFlag))));
+}
+
+TEST_F(FilterTest, ADatagramIsAReplyUntilItsFlowIsIdleForLong) {
+  set({rule("us", "them", "udp/53")});
+  EXPECT_FALSE(in(reply));
+  EXPECT_TRUE(out(question));
+  EXPECT_FALSE(in(ip(kThem, kUs, kUdp, udp(53, 4001))));
+  for (const auto step : {-1s, FlowTable::kIdleTime, FlowTable::kIdleTime}) {
+    now = now + step;
+    EXPECT_TRUE(in(reply));
+  }
+  now = now + FlowTable::kIdleTime + 1s;
+  EXPECT_FALSE(in(reply));
+}
+
+TEST_F(FilterTest, AFlowLastsAsLongAsItsRule) {
+  set({rule("us", "them", "udp/53")});
+  EXPECT_TRUE(out(question));
+  set({rule("us", "*", "udp/*")});
+  EXPECT_TRUE(in(reply));
+  set({rule("us", "them", "udp/54")});
+  EXPECT_FALSE(in(reply));
+}
+
+TEST_F(FilterTest, AFloodOfFlowsFromAPeerPushesOutNoneOfOurs) {
+  set({rule("us", "them", "udp/53"), rule("phone", "us", "udp/*")});
+  EXPECT_TRUE(out(question));
+  now = now + 5s;
+  for (std::uint16_t from = 0; from < 400; ++from) {
+    for (std::uint16_t to = 0; to < 400; ++to) in(ip(kPhone, kUs, kUdp, udp(from, to)));
+  }
+  EXPECT_TRUE(in(reply));
+}
+
+// RFC 1858 sections 3 and 4.
+TEST_F(FilterTest, NoFragmentHidesOrOverwritesTheFlagsOfTcp) {
+  set({rule("us", "them", "tcp/22")});
+  EXPECT_FALSE(in(ip(kThem, kUs, kTcp, udp(22, 80), 0x2000)));
+  EXPECT_FALSE(in(ip(kThem, kUs, kTcp, ByteVector(16), 1)));
+  EXPECT_TRUE(in(ip(kThem, kUs, kTcp, ByteVector(16), 3)));
+  EXPECT_FALSE(in(ip(kPhone, kUs, kTcp, ByteVector(16), 3)));
+}
+
+TEST_F(FilterTest, ExtensionHeadersHideNoPort) {
+  set({rule("them", "us", "tcp/22")});
+  EXPECT_TRUE(in(ip(kThem6, kUs6, 60, header(44, header(kTcp, tcp(9, 22, kSynFlag), 1)))));
+  EXPECT_FALSE(in(ip(kThem6, kUs6, 60, header(44, header(kTcp, tcp(9, 23, kSynFlag), 1)))));
+  EXPECT_FALSE(in(ip(kThem6, kUs6, 44, header(60, header(kTcp), 1))));
+  EXPECT_FALSE(in(ip(kThem6, kUs6, 43, header(kTcp, tcp(9, 22, kSynFlag)))));
+}
+
+TEST_F(FilterTest, AnIcmpErrorPassesAboutAllowedTrafficAndOpensNoFlow) {
+  set({rule("us", "them", "udp/53")});
+  EXPECT_TRUE(in(ip(kThem, kUs, kIcmp, header(3, question))));
+  EXPECT_FALSE(in(reply));
+  EXPECT_FALSE(in(ip(kThem, kUs, kIcmp, header(5, question))));
+  EXPECT_FALSE(in(ip(kThem, kPhone, kIcmp, header(3, question))));
+  EXPECT_FALSE(in(ip(kThem, kUs, kIcmp, header(3, ip(kUs, kThem, kUdp, udp(1, 2))))));
+  EXPECT_TRUE(in(ip(kThem6, kUs6, kIcmp6, header(2, ip(kUs6, kThem6, kUdp, udp(1, 53))))));
+}
+
+TEST_F(FilterTest, OnlyOurStockPeersMayAlwaysAskUsForNames) {
+  set({rule("us", "them", "icmp")});
+  EXPECT_TRUE(in(ip(kPhone, kUs, kUdp, udp(9, 53))));
+  EXPECT_TRUE(out(ip(kUs, kPhone, kUdp, udp(53, 9))));
+  EXPECT_FALSE(in(ip(kPhone, kThem, kUdp, udp(9, 53))));
+  EXPECT_FALSE(in(ip(kThem, kUs, kUdp, udp(9, 53))));
+}
+
+// `acl test` and messages ask the policy; packets meet the filter.
+TEST_F(FilterTest, TheFilterAgreesWithThePolicy) {
+  Rng rng = Rng::from_seed(3);
+  const auto who = words<Who>("* us them role=db 10.66.0.0/16 192.168.7.0/24 0.0.0.0/0 ::/0");
+  const std::array hosts{kUs, kThem, Address::v4(192, 168, 7, 1), Address::v4(198, 51, 100, 1)};
+  const auto port = [&] { return static_cast<std::uint16_t>(rng.below(20)); };
+  const auto rules = [&] {
+    Rules all(rng.below(5) * 64);
+    for (Rule& one : all)
+      one = {{who[rng.below(8)]}, {who[rng.below(8)]}, {What::ip(kTcp, port())}};
+    return all;
+  };
+  for (int i = 0; i < 5000; ++i) {
+    if (i % 200 == 0) set(rules(), rules());
+    const Address from = hosts[rng.below(4)], to = hosts[rng.below(4)];
+    const What use = What::ip(kTcp, port());
+    ASSERT_EQ(in(ip(from, to, kTcp, tcp(1, use.first_port, kSynFlag))),
+              !filter->policy().refuser(filter->party_at(from), filter->party_at(to), use));
+  }
+}
+
+}  // namespace
+}  // namespace ginnel::access::testing

@@ -1,0 +1,79 @@
+// Remembers which flows of datagrams were seen lately, so that their replies may pass.
+//
+//   table.note(now, flow);
+//   if (table.refresh(now, reply.reversed())) pass();
+//
+// An entry is one atomic word: 36 bits of a keyed hash, and the second of its last use. So any
+// thread may use the table without a lock. If two threads take the same free entry at once, one
+// flow is forgotten until its next packet. Never allocates after construction.
+#pragma once
+#include <atomic>
+#include <vector>
+
+#include "base/instant.h"
+#include "base/writer.h"
+#include "crypto/siphash.h"
+#include "proto/access/flow.h"
+
+namespace ginnel::access {
+
+class FlowTable {
+ public:
+  // RFC 4787 section 4.3 recommends five minutes for a NAT, so programs expect no more.
+  static constexpr std::chrono::seconds kIdleTime = 300s;
+  // In a full bucket a new flow replaces the one that was idle longest.
+  static constexpr std::size_t kBuckets = 4096;
+  static constexpr std::size_t kBucketEntries = 8;
+
+  // Nobody else may know the key.
+  explicit FlowTable(const crypto::SipKey& key) : key_(key), entries_(kBuckets * kBucketEntries) {}
+
+  void note(Instant now, const Flow& flow) {
+    const std::uint64_t hash = hash_of(flow);
+    if (touch(now, hash)) return;
+    const auto idle = [&](const Entry& entry) { return idle_seconds(now, entry.load(kRelaxed)); };
+    std::ranges::max_element(bucket(hash), {}, idle)->store(word_of(now, hash), kRelaxed);
+  }
+  // True: the flow is known, and its idle time begins again.
+  bool refresh(Instant now, const Flow& flow) { return touch(now, hash_of(flow)); }
+
+ private:
+  using Entry = std::atomic<std::uint64_t>;
+  static constexpr std::uint64_t kTimeMask = (std::uint64_t{1} << 28) - 1;  // eight years
+  static constexpr auto kRelaxed = std::memory_order_relaxed;
+  // Another thread may have read the clock later than this one.
+  static constexpr std::chrono::seconds kLead = 10s;
+
+  static std::uint64_t word_of(Instant now, std::uint64_t hash) {
+    return (hash & ~kTimeMask) | (static_cast<std::uint64_t>((now - Instant{}) / 1s) & kTimeMask);
+  }
+  // Includes kLead.
+  static std::uint64_t idle_seconds(Instant now, std::uint64_t word) {
+    return word == 0 ? kTimeMask : (word_of(now + kLead, 0) - word) & kTimeMask;
+  }
+  std::span<Entry> bucket(std::uint64_t hash) {
+    return std::span(entries_).subspan(hash % kBuckets * kBucketEntries, kBucketEntries);
+  }
+  std::uint64_t hash_of(const Flow& flow) const {
+    std::array<std::byte, 2 * 16 + 1 + 2 * 2> bytes;
+    Writer w(bytes);
+    w.array(flow.source.bytes).array(flow.destination.bytes).u8(flow.protocol);
+    w.u16le(flow.source_port).u16le(flow.destination_port);
+    return crypto::siphash(key_, bytes);
+  }
+  bool touch(Instant now, std::uint64_t hash) {
+    constexpr std::uint64_t kIdleMax = (kIdleTime + kLead).count();
+    for (Entry& entry : bucket(hash)) {
+      const std::uint64_t word = entry.load(kRelaxed);
+      if ((word ^ hash) > kTimeMask || idle_seconds(now, word) > kIdleMax) continue;
+      if (word != word_of(now, hash)) entry.store(word_of(now, hash), kRelaxed);
+      return true;
+    }
+    return false;
+  }
+
+  crypto::SipKey key_;
+  std::vector<Entry> entries_;
+};
+
+}  // namespace ginnel::access

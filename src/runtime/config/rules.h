@@ -1,0 +1,17 @@
+// Reads the sections [[allow]], in ginnel.toml and in the file of `ginnel acl set`.
+#pragma once
+#include "proto/access/rule.h"
+#include "runtime/config/toml_file.h"
+
+namespace ginnel::config {
+
+// For messages about a wrong word.
+inline constexpr std::string_view kWhatWords =
+    "tcp/PORT, udp/PORT, icmp, ip/NUMBER, channel/NAME or files";
+
+// `allow`: the field with this key. Problems are added to `problems`.
+access::Rules read_rules(const Field& allow, std::vector<Problem>& problems);
+// A file that has nothing but rules.
+Result<access::Rules, std::vector<Problem>> load_rules(std::string_view text);
+
+}  // namespace ginnel::config

@@ -1,0 +1,42 @@
+#include "runtime/config/rules.h"
+
+#include <gtest/gtest.h>
+
+#include "runtime/config/reload.h"
+#include "runtime/config/show.h"
+
+namespace ginnel::config {
+namespace {
+
+const std::string kOneRule =
+    "[[allow]]\nfrom = [\"role=ops\"]\nto = [\"*\"]\nwhat = [\"tcp/22\"]\n";
+
+// Without rules everything is allowed, so no mistake may be read as that.
+TEST(Rules, AMistakeIsAProblemAndNotAnEmptySet) {
+  for (const char* text : {"[[alow]]", "[allow]", "allow = []", "[[allow]]", "[[allow"}) {
+    EXPECT_FALSE(load_rules(text)) << text;
+    EXPECT_FALSE(load(text).problems.empty()) << text;
+  }
+  EXPECT_TRUE(load_rules("# nothing\n").value().empty());
+}
+
+TEST(Rules, EachProblemHasItsPlace) {
+  const auto problems =
+      load("[[allow]]\nfrom = []\nto = [\"*\"]\nwhat = [\"icmp\", \"ssh\"]").problems;
+  ASSERT_EQ(problems.size(), 2u);
+  EXPECT_EQ(problems[0].at.line, 2u);
+  EXPECT_TRUE(problem_line("f", problems[1]).starts_with("f:4:17: \"ssh\" in what must be"));
+}
+
+TEST(Rules, AReloadTakesThemWithoutARestart) {
+  Loaded running = load(kOneRule);
+  EXPECT_TRUE(take_changes(running, load(kOneRule)).changed.empty());
+  const ReloadPlan plan = take_changes(running, load(kOneRule + kOneRule));
+  EXPECT_EQ(plan.changed, std::vector<std::string>{"allow"});
+  EXPECT_TRUE(plan.restart.empty());
+  EXPECT_EQ(running.config.allow.size(), 2u);
+  EXPECT_EQ(load(show(running.settings, {})).config.allow, running.config.allow);
+}
+
+}  // namespace
+}  // namespace ginnel::config
