@@ -33,9 +33,10 @@ ginnel_module(cli NOT_INSTALLED
           verbs_key.cc verbs_lock.cc verbs_look.cc verbs_map.cc verbs_master.cc verbs_metadata.cc verbs_request.cc verbs_start.cc verbs_try.cc verbs_use.cc
           verbs_wg.cc
           verbs_acl.cc verbs_amend.cc forward/bridge.cc forward/forwarder.cc forward/service.cc
+          top/screen.cc top/top_view.cc verbs_top.cc
           ${CMAKE_CURRENT_BINARY_DIR}/version.cc
   DEPS ginnel_cli_files ginnel_demo ginnel_runtime ginnel_runtime_gossip ginnel_runtime_host nlohmann_json::nlohmann_json
-  TESTS bugreport_test.cc completion_test.cc document_test.cc filter_test.cc files/progress_test.cc
+  TESTS bugreport_test.cc completion_test.cc document_test.cc filter_test.cc files/progress_test.cc top/top_view_test.cc
         help_test.cc parse_test.cc render_bench_test.cc render_test.cc standard_streams_test.cc verbs_test.cc)
 target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11)
 

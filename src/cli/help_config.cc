@@ -52,7 +52,8 @@ constexpr std::array kMeanings = {
     Meaning{"punch.probes_per_second", "At most so many packets look for ways, from 1 to 10000."},
     Meaning{"gossip.preset",
             "How soon members are probed and given up: lan, wan or local, as memberlist has them."},
-    Meaning{"hub.public", "HOST:PORT where others reach this hub. A DNS name is resolved again when the hub "
+    Meaning{"hub.public",
+            "HOST:PORT where others reach this hub. A DNS name is resolved again when the hub "
             "falls silent, so the hub may move."},
     Meaning{
         "hub.probe_port",
@@ -73,6 +74,14 @@ constexpr std::array kMeanings = {
             "used up, each node that sends has an equal part."},
     Meaning{"control.group",
             "A group of this host whose members may use the node. Without it, its user and root."},
+    Meaning{"http.listen",
+            "Where the page and /metrics are served: ADDR:PORT, a port of 127.0.0.1, off, or auto: "
+            "the first free one from 7780. Beyond loopback, everybody who reaches it may look."},
+    Meaning{"http.users",
+            "Users of this host who may look at the page and /metrics on loopback, besides the "
+            "node's user and root. * means all."},
+    Meaning{"http.names",
+            "Host names that may stand in the page's URL, besides localhost and the node's own."},
     Meaning{"log.level", "What is logged: trace, debug, info, warn or error."},
     Meaning{"log.format", "text, json, journald, or auto: the journal under systemd, else text."},
     Meaning{"wireguard.peer.name", "What the peer is called here: a-z, 0-9 and -."},

@@ -8,18 +8,6 @@
 #include "cli/table.h"
 
 namespace ginnel::cli {
-namespace {
-
-std::string first_address(const Json& row) {
-  const Json& addresses = child(row, "addresses");
-  return addresses.is_array() && !addresses.empty() && addresses[0].is_string()
-             ? addresses[0].get<std::string>()
-             : "-";
-}
-
-std::string udp_word(std::string_view endpoint) {
-  return endpoint.starts_with('[') ? "udp6" : "udp4";
-}
 
 std::string coloured(std::string text, const Style& style, const char* code) {
   return style.colour ? std::string("\x1b[") + code + "m" + text + "\x1b[0m" : text;
@@ -48,6 +36,30 @@ std::string repair_text(const Json& row) {
   const auto overhead = number_at(repair, "overhead");
   if (mode.empty() || mode == "off" || !overhead) return or_dash(mode);
   return mode + " +" + std::to_string(static_cast<int>(*overhead * 100 + 0.5)) + "%";
+}
+
+// Repair counts every packet, other paths only pings.
+std::optional<double> loss_of(const Json& peer) {
+  const Json& repair = child(peer, "repair");
+  return number_at(text_at(repair, "mode") == "on" ? repair : peer, "loss");
+}
+
+std::string loss_text(const Json& peer) {
+  const auto loss = loss_of(peer);
+  return loss ? percent_text(*loss) : "-";
+}
+
+namespace {
+
+std::string first_address(const Json& row) {
+  const Json& addresses = child(row, "addresses");
+  return addresses.is_array() && !addresses.empty() && addresses[0].is_string()
+             ? addresses[0].get<std::string>()
+             : "-";
+}
+
+std::string udp_word(std::string_view endpoint) {
+  return endpoint.starts_with('[') ? "udp6" : "udp4";
 }
 
 // The time that has passed since the time at `key`; "-": there is no such time.
@@ -94,6 +106,7 @@ std::string own_line(const Json& self) {
     const std::string text = listen.get<std::string>();  // "udp://[::]:7700"
     out += "  udp/" + text.substr(text.rfind(':') + 1);
   }
+  if (const auto page = text_at(self, "page"); !page.empty()) out += "  " + page;
   return out + "\n";
 }
 
@@ -111,13 +124,10 @@ Table peer_table() {
 }
 
 void add_peer(Table& table, const Json& peer, const Style& style) {
-  // Repair counts every packet, other paths only pings.
-  const Json& repair = child(peer, "repair");
-  const auto loss = number_at(text_at(repair, "mode") == "on" ? repair : peer, "loss");
   table.add({or_dash(text_at(peer, "name")), first_address(peer), state_text(peer, style),
-             path_text(child(peer, "path")), rtt_text(peer), loss ? percent_text(*loss) : "-",
-             repair_text(peer), rate_cell(peer, "rx_rate", style),
-             rate_cell(peer, "tx_rate", style), age_at(peer, "last_seen", style)});
+             path_text(child(peer, "path")), rtt_text(peer), loss_text(peer), repair_text(peer),
+             rate_cell(peer, "rx_rate", style), rate_cell(peer, "tx_rate", style),
+             age_at(peer, "last_seen", style)});
 }
 
 }  // namespace

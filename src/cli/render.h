@@ -34,5 +34,14 @@ std::string render_pong(const Json& line);
 
 // "direct udp4 198.51.100.7:4164", "relay hub-b udp (symmetric NAT)", "-".
 std::string path_text(const Json& path);
+// The other cells of a peer's row.
+std::string state_text(const Json& row, const Style& style);
+std::string rtt_text(const Json& row);
+std::string loss_text(const Json& peer);
+std::string repair_text(const Json& row);
+std::string rate_cell(const Json& row, std::string_view key, const Style& style);
+std::optional<double> loss_of(const Json& peer);
+// `code`: of the terminal, such as "31" for red.
+std::string coloured(std::string text, const Style& style, const char* code);
 
 }  // namespace ginnel::cli

@@ -6,7 +6,7 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr std::array<std::string_view, 3> kFutureVerbs = {"top", "route", "selftest"};
+constexpr std::array<std::string_view, 2> kFutureVerbs = {"route", "selftest"};
 
 std::vector<Verb> collect() {
   std::vector<Verb> out;

@@ -83,6 +83,7 @@ std::vector<Verb> end_verbs();        // included in start_verbs()
 std::vector<Verb> hub_moved_verbs();  // the same
 std::vector<Verb> look_verbs();
 Verb map_verb();  // included in look_verbs()
+Verb top_verb();  // the same
 std::vector<Verb> master_verbs();
 std::vector<Verb> lock_verbs();  // included in master_verbs()
 std::vector<Verb> try_verbs();

@@ -182,6 +182,7 @@ std::vector<Verb> look_verbs() {
        0,
        run_hubs},
       map_verb(),
+      top_verb(),
       {"events",
        "",
        "What happened, and why: peers, paths, hubs, addresses",

@@ -131,10 +131,12 @@ void Node::handle_nat_changes(Instant now) {
 void Node::handle_device_events(Instant now) {
   while (auto event = device_.poll_event()) {
     if (auto* up = std::get_if<wg::SessionEstablished>(&*event)) {
+      ++overview_.counts().handshakes;
       if (Session* session = find(up->peer)) handle_established(now, *session);
     } else if (auto* packet = std::get_if<wg::Authenticated>(&*event)) {
       handle_source(now, *packet);
     } else if (auto* failed = std::get_if<wg::HandshakeFailed>(&*event)) {
+      ++overview_.counts().handshakes_failed;
       if (Session* session = find(failed->peer)) handle_failed(now, *session);
     } else if (auto* unknown = std::get_if<wg::UnknownInitiator>(&*event)) {
       handle_unknown_initiator(now, *unknown);

@@ -62,7 +62,7 @@ void Node::handle_relayed(Instant now, std::size_t relays, Bytes bytes) {
 void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes) {
   const auto opened = device_.open(now, path, from, bytes);
   handle_device_events(now);
-  if (!opened) return;
+  if (!opened) return overview_.counts().note(opened.error());
   Session* session = find(opened->peer);
   if (!session) return;
   if (opened->is_held) return handle_held(now, *session, {path, from}, opened->plaintext);

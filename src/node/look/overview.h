@@ -3,6 +3,7 @@
 #pragma once
 #include "node/attachment/attachment.h"
 #include "node/hub/hub_role.h"
+#include "node/look/counts.h"
 #include "node/part.h"
 #include "node/snapshot.h"
 
@@ -22,6 +23,8 @@ class Overview : Part {
   std::vector<Attempt> why(Instant now, const Id& id) const;
   // Table F, as it is sent to hubs. Hubs come first, then the other nodes, the last heard first.
   std::vector<control::LinkReport> links() const;
+  Counts& counts() { return counts_; }
+  const Counts& counts() const { return counts_; }
 
  private:
   PathInfo path_of(const Session& session) const;
@@ -35,6 +38,7 @@ class Overview : Part {
   const Paths& paths_;
   const HubRole& hub_;
   const Attachment& attachment_;
+  Counts counts_;
 };
 
 }  // namespace ginnel::node

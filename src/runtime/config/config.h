@@ -92,6 +92,12 @@ struct Config {
   struct Control {
     std::string group;  // may use the daemon, besides its user; empty: nobody else
   } control;
+  struct Http {
+    bool enable = true;
+    std::optional<Endpoint> listen;  // nullopt: the first free port of a range, on loopback
+    std::vector<std::string> users;  // who may look on loopback, besides the node's user and root
+    std::vector<std::string> names;  // further host names that may stand in a URL
+  } http;
   struct Log {
     LogLevel level = LogLevel::kInfo;
     LogFormat format = LogFormat::kAuto;

@@ -13,14 +13,16 @@ struct Live {
 
 constexpr std::array kLive = {
     Live{"network.allow", [](Config& c, const Config& f) { c.network.allow = f.network.allow; }},
-    Live{"network.retain",
-         [](Config& c, const Config& f) { c.network.retain = f.network.retain; }},
+    Live{"network.retain", [](Config& c, const Config& f) { c.network.retain = f.network.retain; }},
     Live{"network.resolve_timeout",
          [](Config& c, const Config& f) { c.network.resolve_timeout = f.network.resolve_timeout; }},
     Live{"dns.names", [](Config& c, const Config& f) { c.dns.names = f.dns.names; }},
     Live{"punch.enable", [](Config& c, const Config& f) { c.punch.enable = f.punch.enable; }},
     Live{"punch.probes_per_second",
          [](Config& c, const Config& f) { c.punch.probes_per_second = f.punch.probes_per_second; }},
+    Live{"http.listen", [](Config& c, const Config& f) { c.http = f.http; }},
+    Live{"http.users", [](Config& c, const Config& f) { c.http = f.http; }},
+    Live{"http.names", [](Config& c, const Config& f) { c.http = f.http; }},
     Live{"log.level", [](Config& c, const Config& f) { c.log.level = f.log.level; }},
 };
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <vector>
 
+#include "base/host_port.h"
 #include "runtime/config/values.h"
 
 namespace ginnel::config {
@@ -222,6 +223,31 @@ Wrong set_control_group(Config& c, const Value& v) {
   return std::nullopt;
 }
 
+// A port alone means loopback, so that nobody opens the page to other hosts by mistake.
+Wrong set_http_listen(Config& c, const Value& v) {
+  const std::string text = v.type == ValueType::kInteger ? std::to_string(v.integer) : v.text;
+  c.http.enable = text != "off";
+  if (text == "auto" || text == "off") return std::nullopt;
+  c.http.listen = Endpoint::parse(text.find(':') == text.npos ? "127.0.0.1:" + text : text);
+  if (c.http.listen && c.http.listen->port != 0) return std::nullopt;
+  return "must be \"auto\", \"off\", a port or \"ADDR:PORT\", such as \"10.66.0.2:7780\"";
+}
+Wrong set_http_users(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    if (item.text.empty()) return "must hold names or numbers of users, or \"*\"";
+    c.http.users.push_back(item.text);
+  }
+  return std::nullopt;
+}
+Wrong set_http_names(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    const auto name = HostPort::parse(item.text);
+    if (!name || name->port) return "must hold host names such as \"ginnel.example.net\"";
+    c.http.names.push_back(name->host);
+  }
+  return std::nullopt;
+}
+
 Wrong set_log_level(Config& c, const Value& v) {
   return choose(c.log.level, v.text,
                 std::array{Choice{std::string_view("trace"), LogLevel::kTrace},
@@ -303,6 +329,9 @@ constexpr std::array kKeys = {
     Key{"hub.etcd_ttl", Form::kText, "", set_etcd_ttl},
     Key{"hub.relay_rate", Form::kText, "\"unlimited\"", set_relay_rate},
     Key{"control.group", Form::kText, "", set_control_group},
+    Key{"http.listen", Form::kTextOrInteger, "\"auto\"", set_http_listen},
+    Key{"http.users", Form::kTexts, "[]", set_http_users},
+    Key{"http.names", Form::kTexts, "[]", set_http_names},
     Key{"log.level", Form::kText, "\"info\"", set_log_level},
     Key{"log.format", Form::kText, "\"auto\"", set_log_format},
 };
@@ -316,8 +345,8 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.keepalive", Form::kInteger, "0", set_peer_keepalive},
 };
 
-constexpr std::array<std::string_view, 10> kSections = {
-    "node", "network", "tun", "dns", "punch", "link", "gossip", "hub", "control", "log"};
+constexpr std::array<std::string_view, 11> kSections = {
+    "node", "network", "tun", "dns", "punch", "link", "gossip", "hub", "control", "http", "log"};
 
 // Remove a row when its feature exists.
 constexpr std::array kLacking = {
@@ -329,7 +358,6 @@ constexpr std::array kLacking = {
     Lacking{"hub.etcd_key", "", "a protected etcd"},
     Lacking{"hub.etcd_password_file", "", "a protected etcd"},
     Lacking{"hub.etcd_prefix", "", "more networks in one etcd by a prefix"},
-    Lacking{"http", "", "the status page"},
 };
 
 constexpr auto kKeyPaths = [] {

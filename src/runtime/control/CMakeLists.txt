@@ -3,7 +3,8 @@ find_package(nlohmann_json 3.11 REQUIRED)
 find_package(Threads REQUIRED)
 
 ginnel_module(runtime_control
-  SOURCES body_values.cc call.cc client.cc connection.cc error_document.cc http_client.cc line_ring.cc server.cc service.cc target.cc
+  SOURCES body_values.cc call.cc client.cc connection.cc error_document.cc http_client.cc line_ring.cc metrics_text.cc
+          server.cc service.cc target.cc tcp_user.cc
   DEPS ginnel_base ginnel_crypto Threads::Threads
   TESTS body_values_test.cc control_test.cc document_test.cc error_document_test.cc http_client_test.cc line_ring_test.cc)
 # Only headers: programs that link the installed library do not need them.

@@ -12,6 +12,7 @@
 #include "runtime/control/body_values.h"
 #include "runtime/control/client.h"
 #include "runtime/control/error_document.h"
+#include "runtime/control/tcp_user.h"
 
 namespace ginnel::control_api {
 namespace {
@@ -24,10 +25,11 @@ constexpr std::size_t kWatchBytes = 512;
 constexpr std::chrono::milliseconds kLastWriteTime{1000};
 
 ucred client_of(int fd) {
+  if (const auto user = tcp_user(fd)) return {.pid = 0, .uid = *user};
   ucred credentials{};
   socklen_t size = sizeof credentials;
   if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) == 0) return credentials;
-  return {.pid = 0, .uid = static_cast<uid_t>(-1), .gid = static_cast<gid_t>(-1)};
+  return {.pid = 0, .uid = kUnknownUser, .gid = static_cast<gid_t>(-1)};
 }
 
 // RFC 9112 section 7.1: the size in hexadecimal, then the bytes, with CR LF after each of them.
@@ -50,7 +52,7 @@ void Connection::read_request() {
   since_ = Clock::now();
   parser_ = std::make_unique<http::request_parser<http::string_body>>();
   parser_->header_limit(kRequestHeaderMax);
-  parser_->body_limit(kRequestBodyMax);
+  parser_->body_limit(service_->options.body_bytes_max);
   set_deadline(service_->options.io_timeout);
   http::async_read_header(
       socket_, buffer_, *parser_,
@@ -108,7 +110,8 @@ void Connection::on_request(error_code error) {
   call_ = call;
   watch_client();
   service_->handler({std::string(message.method_string()), std::string(message.target()),
-                     std::move(message.body()), uid(), std::exchange(turn_, nullptr)},
+                     std::move(message.body()), uid(), std::exchange(turn_, nullptr),
+                     std::string(message[http::field::host])},
                     Responder(call));
 }
 
@@ -155,6 +158,7 @@ void Connection::send_answer(int status, std::string body, const std::string& co
   if (phase_ != Phase::kHandling) return;
   auto message = std::make_shared<Answer>(static_cast<http::status>(status), 11);
   message->set(http::field::content_type, content_type);
+  for (const auto& [name, value] : service_->options.headers) message->set(name, value);
   message->keep_alive(keep_alive_);
   message->body() = std::move(body);
   message->prepare_payload();
@@ -197,9 +201,9 @@ void Connection::send_note(const std::string& text) {
 void Connection::begin_stream() {
   if (phase_ != Phase::kHandling) return;
   phase_ = Phase::kStreaming;
-  push(
-      {"HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\nConnection: close\r\n"
-       "Transfer-Encoding: chunked\r\n\r\n"});
+  std::string head = "HTTP/1.1 200 OK\r\nContent-Type: " + service_->options.stream_type + "\r\n";
+  for (const auto& [name, value] : service_->options.headers) head += name + ": " + value + "\r\n";
+  push({head + "Connection: close\r\nTransfer-Encoding: chunked\r\n\r\n"});
 }
 
 void Connection::send_line(std::string line) {

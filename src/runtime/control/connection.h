@@ -37,7 +37,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void read_request();
   void close();
   bool is_closed() const { return phase_ == Phase::kClosed; }
-  // The user and the process at the other end. Over TCP they are not known, and all are the same.
+  // The user and the process at the other end. Over TCP only a user of this host is known.
   uid_t uid() const { return client_.uid; }
   pid_t pid() const { return client_.pid; }
   // True: we wait for the client, for the rest of a request or until it reads the answer. Otherwise

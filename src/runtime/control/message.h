@@ -16,14 +16,17 @@
 
 namespace ginnel::control_api {
 
+inline constexpr uid_t kUnknownUser = static_cast<uid_t>(-1);
+
 struct Request {
   std::string method;  // "GET", "POST"
   std::string target;  // "/v1/why/bob"
   std::string body;    // JSON, or empty
-  uid_t uid = 0;       // of the client's process (SO_PEERCRED)
+  uid_t uid = 0;       // of the client's process; kUnknownUser: it runs on another host
   // Held while a large request is handled. The next large request is read when the last copy is
   // gone.
   std::shared_ptr<void> turn = {};
+  std::string host = {};  // the header Host
 };
 
 // The answer's side of one connection. The server implements it. Every call is thread-safe.
@@ -52,8 +55,8 @@ class Responder {
   // "nobody is called bob yet". Only clients that asked for notes get them (client.h).
   void note(std::string text) const { exchange_->note(std::move(text)); }
   // Sends the whole answer. Later calls do nothing.
-  void answer(int status, std::string body) const {
-    exchange_->answer(status, std::move(body), "application/json");
+  void answer(int status, std::string body, std::string_view type = "application/json") const {
+    exchange_->answer(status, std::move(body), type);
   }
   // Like answer(200, …), but the body has the format of Prometheus and not JSON.
   void metrics(std::string body) const {

@@ -13,6 +13,7 @@
 #include <chrono>
 #include <filesystem>
 #include <memory>
+#include <vector>
 
 #include "base/address.h"
 #include "runtime/control/message.h"
@@ -50,6 +51,10 @@ struct ServerOptions {
   std::chrono::milliseconds idle_timeout{60'000};
   std::size_t stream_bytes_max = kStreamBytesMax;
   std::size_t stream_lines_max = kStreamLinesMax;
+  std::size_t body_bytes_max = kRequestBodyMax;
+  std::string stream_type = "application/x-ndjson";
+  // Names and values of further headers, for every answer and stream.
+  std::vector<std::pair<std::string, std::string>> headers = {};
 };
 
 // Allows the members of a group to use one of our sockets, which has mode 0660, and to enter its
@@ -66,7 +71,7 @@ class Server {
   static Result<std::unique_ptr<Server>, Error> listen(const std::filesystem::path& path,
                                                        Handler handler,
                                                        const ServerOptions& options = {});
-  // The same server over TCP, for documents that anybody may read. Requests have no uid, so the
+  // The same server over TCP, to which anybody may connect. The
   // handler decides what it answers. Errors: kPortBusy, kPermission, kConfigValue (this host does
   // not have the address).
   static Result<std::unique_ptr<Server>, Error> listen_http(const Endpoint& bind, Handler handler,

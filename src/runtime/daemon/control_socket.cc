@@ -72,6 +72,12 @@ void ControlSocket::let_group_in() const {
                 entry == nullptr ? "this host has none of that name" : std::strerror(errno));
 }
 
+void ControlSocket::answer(const control_api::Request& request,
+                           const control_api::Responder& responder) {
+  if (api_) return api_->answer(request, responder);
+  responder.fail({Errc::kFile, "the node has no control socket", "ginnel help E_DISK"});
+}
+
 void ControlSocket::handle(const node::Event& event) {
   if (api_) api_->handle(event);
 }

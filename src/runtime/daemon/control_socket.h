@@ -31,6 +31,8 @@ class ControlSocket {
   // socket is then opened when there is room. Errors: kAlreadyRunning, kPermission, kFile.
   Result<void, Error> open();
   void handle(const node::Event& event);
+  // Answers a request of this process as if it had come over the socket.
+  void answer(const control_api::Request& request, const control_api::Responder& responder);
 
  private:
   Result<void, Error> listen();

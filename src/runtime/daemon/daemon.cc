@@ -10,6 +10,7 @@
 #include "runtime/config/ports.h"
 #include "runtime/control/document.h"
 #include "runtime/daemon/control_socket.h"
+#include "runtime/daemon/node_page.h"
 #include "runtime/daemon/peers.h"
 #include "runtime/daemon/spare_memory.h"
 #include "runtime/daemon/stock_peers.h"
@@ -50,7 +51,9 @@ Daemon::Daemon(Prepared prepared, std::filesystem::path socket, const control_ap
 Daemon::~Daemon() {
   event_lines_.finish();
   log_lines_.finish();
-  control_.reset();  // its thread posts to the loop
+  // Their threads post to the loop.
+  page_.reset();
+  control_.reset();
 }
 
 Result<void, Error> Daemon::open() {
@@ -75,6 +78,7 @@ Result<void, Error> Daemon::open() {
   memory_alarm_ = loop().add_alarm([this] { tidy_memory(); });
   tidy_memory();
   log_start();
+  page_ = std::make_unique<NodePage>(engine_, *control_, rates_);
   tell(NodeEvents::plain("started", "ginnel " + std::string(kVersion) + " runs", this_moment()));
   return loop().watch(signals_->fd(), {.read = true}, [this](io::Ready) {
     while (const auto number = signals_->next()) {
@@ -125,6 +129,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   auto plan = engine_.reload();
   if (!plan) return plan;
   set_log_level(config().log.level);
+  page_->configure();
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
   return plan;
@@ -370,6 +375,7 @@ DaemonFacts Daemon::facts() const {
   }
   out.lacks_public = config::lacks_public(engine_.config());
   out.rates = &rates_;
+  if (page_) page_->describe(out);
   const config::Config& config = engine_.config();
   out.mtu = config.tun.mtu.value_or(TunLinkOptions{}.mtu_bytes);
   out.hub = config.hub.has_value();

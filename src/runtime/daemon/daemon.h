@@ -25,6 +25,7 @@
 namespace ginnel::runtime {
 
 class ControlSocket;
+class NodePage;
 
 class Daemon {
  public:
@@ -119,6 +120,7 @@ class Daemon {
   std::uint64_t calls_ = 0;
   const std::filesystem::path socket_path_;
   std::unique_ptr<ControlSocket> control_;
+  std::unique_ptr<NodePage> page_;
 };
 
 }  // namespace ginnel::runtime

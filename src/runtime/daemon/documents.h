@@ -14,10 +14,11 @@ struct DaemonFacts {
   std::string version;
   double uptime_seconds = 0;
   std::string listen;      // "ADDR:PORT"
+  std::string page;        // its URL; empty: none is served
   bool tun = false;
   std::optional<Error> no_tun;  // why there is no TUN device; empty: it exists or is not wanted
-  // Address ranges and short names that this host uses for something else. They do not lead to the
-  // overlay.
+  // Address ranges, short names and ports that this host uses for something else. They do not lead
+  // to this node.
   std::vector<Error> had_by_others;
   std::vector<Error> full_disks;  // of other hubs
   std::size_t mtu = 0;

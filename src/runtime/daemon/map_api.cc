@@ -37,7 +37,7 @@ bool MapApi::answer(const control_api::Request& request, const nlohmann::json&,
 void MapApi::handle(const node::Event& event) {
   const auto* known = std::get_if<node::LinksKnown>(&event);
   if (known == nullptr || waiting_.empty()) return;
-  const std::string document = dump(map_json(known->links));
+  const std::string document = dump(map_json(daemon_.node(), io::now(), asked_, known->links));
   for (const auto& responder : std::exchange(waiting_, {})) responder.ok(document);
   daemon_.loop().set(alarm_, std::nullopt);
 }
@@ -49,10 +49,10 @@ void MapApi::give_up() {
   for (const auto& responder : std::exchange(waiting_, {})) responder.fail(silent);
 }
 
-nlohmann::json MapApi::map_json(const control::Links& links) const {
-  const node::Node& node = daemon_.node();
+nlohmann::json map_json(const node::Node& node, Instant now, const Id& hub,
+                        const control::Links& links) {
   std::set<Id> all{node.self().id};
-  for (const PeerInfo& peer : node.look().status(io::now()).peers) {
+  for (const PeerInfo& peer : node.look().status(now).peers) {
     if (!peer.id.is_nil() && peer.state == PeerState::kOnline) all.insert(peer.id);
   }
   nlohmann::json rows = nlohmann::json::array();
@@ -73,7 +73,7 @@ nlohmann::json MapApi::map_json(const control::Links& links) const {
     nodes.back()["hub"] = id.is_hub();
   }
   return {{"v", 1},
-          {"said_by", sender_json(node, asked_)},
+          {"said_by", sender_json(node, hub)},
           {"nodes", std::move(nodes)},
           {"links", std::move(rows)},
           {"has_more", links.has_more}};

@@ -13,6 +13,10 @@ namespace ginnel::runtime {
 
 class Daemon;
 
+// The document of `ginnel map --json`. `hub` has told the links.
+nlohmann::json map_json(const node::Node& node, Instant now, const Id& hub,
+                        const control::Links& links);
+
 class MapApi {
  public:
   explicit MapApi(Daemon& daemon);
@@ -26,7 +30,6 @@ class MapApi {
   void handle(const node::Event& event);
 
  private:
-  nlohmann::json map_json(const control::Links& links) const;
   void give_up();
 
   Daemon& daemon_;

@@ -18,11 +18,13 @@ void TrafficRates::sample(Instant now, const std::vector<node::PeerPulse>& peers
     if (!is_new) {
       row.rate = {.rx = bits_per_second(row.rx_bytes, peer.rx_bytes, now - row.at),
                   .tx = bits_per_second(row.tx_bytes, peer.tx_bytes, now - row.at)};
+      history_.add(now, it->first, row.rate.rx, row.rate.tx);
     }
     row.at = now;
     row.rx_bytes = peer.rx_bytes;
     row.tx_bytes = peer.tx_bytes;
   }
+  history_.forget_old(now);
   std::erase_if(rows_, [now](const auto& entry) { return entry.second.at != now; });
 }
 

@@ -15,6 +15,7 @@
 
 #include "base/instant.h"
 #include "node/snapshot.h"
+#include "runtime/page/rate_history.h"
 
 namespace ginnel::runtime {
 
@@ -31,6 +32,7 @@ class TrafficRates {
   void sample(Instant now, const std::vector<node::PeerPulse>& peers);
   // 0 for a peer with fewer than two samples.
   TrafficRate of(const PeerInfo& peer) const;
+  const page::RateHistory& history() const { return history_; }
 
  private:
   // The Id, and for a stock WireGuard peer its name, because such a peer has no Id.
@@ -42,6 +44,7 @@ class TrafficRates {
     TrafficRate rate{};
   };
   std::map<Key, Row> rows_;
+  page::RateHistory history_;
 };
 
 }  // namespace ginnel::runtime

@@ -1,0 +1,141 @@
+#include "cli/top/top_view.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <numeric>
+#include <sstream>
+
+#include "cli/human.h"
+#include "cli/table.h"
+#include "runtime/page/rate_history.h"
+
+namespace ginnel::cli {
+namespace {
+
+using Cells = std::vector<std::string>;
+
+std::string top_key(const Json& peer) { return text_at(peer, "id", text_at(peer, "name")); }
+
+// Heartbeats count as nothing, so that idle peers keep their places.
+double traffic_of(const Json& peer) {
+  const double both =
+      number_at(peer, "rx_rate").value_or(0) + number_at(peer, "tx_rate").value_or(0);
+  return both < page::RateHistory::kIdleRate ? 0 : both;
+}
+
+std::string trend_text(const std::deque<double>& rates) {
+  constexpr std::array kBars = {"▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
+  const double most = std::max(std::ranges::max(rates), 1.0);
+  std::string out(TopView::kSamples - rates.size(), ' ');
+  for (const double rate : rates) {
+    out += kBars[static_cast<std::size_t>(std::ceil(rate / most * (kBars.size() - 1)))];
+  }
+  return out;
+}
+
+std::string table_of(const std::vector<Cells>& rows) {
+  Table table(rows.front());
+  for (std::size_t i = 1; i < rows.size(); ++i) table.add(rows[i]);
+  return table.text();
+}
+
+bool fits_width(const std::string& text, std::size_t columns) {
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (display_width(line) > columns) return false;
+  }
+  return true;
+}
+
+void drop_column(std::vector<Cells>& rows, const std::string& title) {
+  const auto index = std::ranges::find(rows.front(), title) - rows.front().begin();
+  if (index == std::ssize(rows.front())) return;
+  for (Cells& row : rows) row.erase(row.begin() + index);
+}
+
+}  // namespace
+
+void TopView::add(Json status) {
+  status_ = std::move(status);
+  auto before = std::exchange(traffic_, {});
+  for (const Json& peer : child(status_, "peers")) {
+    auto& rates = traffic_[top_key(peer)] = before[top_key(peer)];
+    rates.push_back(traffic_of(peer));
+    if (rates.size() > kSamples) rates.pop_front();
+  }
+}
+
+void TopView::sort_by(char key) {
+  if (std::string_view("tnrl").find(key) != std::string_view::npos) order_ = key;
+}
+
+double TopView::weight(const Json& peer) const {
+  if (order_ == 'n') return 0;
+  if (order_ == 'r') return number_at(peer, "rtt").value_or(-1);
+  if (order_ == 'l') return loss_of(peer).value_or(-1);
+  const auto& rates = traffic_.at(top_key(peer));
+  return text_at(peer, "state") == "down" ? -1 : std::accumulate(rates.begin(), rates.end(), 0.0);
+}
+
+std::vector<const Json*> TopView::sorted() const {
+  std::multimap<std::pair<double, std::string>, const Json*> ranks;
+  for (const Json& peer : child(status_, "peers")) {
+    ranks.emplace(std::pair(-weight(peer), text_at(peer, "name")), &peer);
+  }
+  std::vector<const Json*> out;
+  for (const auto& [rank, peer] : ranks) out.push_back(peer);
+  return out;
+}
+
+std::string TopView::summary() const {
+  const Json& peers = child(status_, "peers");
+  double rx = 0, tx = 0;
+  std::size_t online = 0;
+  for (const Json& peer : peers) {
+    rx += number_at(peer, "rx_rate").value_or(0);
+    tx += number_at(peer, "tx_rate").value_or(0);
+    if (text_at(peer, "state") == "online") ++online;
+  }
+  return text_at(child(status_, "self"), "name") + " in " + text_at(status_, "network") + " · " +
+         std::to_string(online) + " of " + std::to_string(peers.size()) + " online · in " +
+         rate_text(rx) + "bit/s · out " + rate_text(tx) + "bit/s";
+}
+
+Cells TopView::cells(const Json& peer, const Style& style) const {
+  const Json& path = child(peer, "path");
+  const std::string kind = text_at(path, "kind");
+  return {or_dash(text_at(peer, "name")),
+          state_text(peer, style),
+          rate_cell(peer, "rx_rate", style),
+          rate_cell(peer, "tx_rate", style),
+          coloured(trend_text(traffic_.at(top_key(peer))), style, "36"),
+          kind == "none" ? "-" : kind,
+          rtt_text(peer),
+          loss_text(peer),
+          repair_text(peer),
+          text_at(path, "via", text_at(path, "endpoint", "-"))};
+}
+
+std::string TopView::text(const Style& style, const ScreenSize& size) const {
+  constexpr std::size_t kOtherLines = 3;  // the summary, the titles, and "… and N more"
+  Json health = Json::array();
+  for (const Json& problem : child(status_, "health")) {
+    if (health.size() < size.rows / 6) health.push_back(problem);
+  }
+  const auto peers = sorted();
+  const std::size_t room = size.rows - std::min(size.rows, kOtherLines + health.size());
+  std::vector<Cells> rows{
+      {"NAME", "STATE", "RX/s", "TX/s", "TREND", "PATH", "RTT", "LOSS", "REPAIR", "VIA"}};
+  for (std::size_t i = 0; i < std::min(room, peers.size()); ++i)
+    rows.push_back(cells(*peers[i], style));
+  if (!style.terminal) drop_column(rows, "TREND");
+  for (const char* title : {"VIA", "REPAIR", "TREND", "LOSS", "RTT"}) {
+    if (!fits_width(table_of(rows), size.columns)) drop_column(rows, title);
+  }
+  std::string out = coloured(summary(), style, "1") + "\n" + table_of(rows);
+  if (peers.size() > room) out += "… and " + std::to_string(peers.size() - room) + " more\n";
+  return out + render_health(health, style);
+}
+
+}  // namespace ginnel::cli

@@ -1,0 +1,18 @@
+// What a node has counted since its start, for metrics. Forwarding threads have their own counters.
+#pragma once
+#include <array>
+#include <cstdint>
+
+#include "proto/wg/wire.h"
+
+namespace ginnel::node {
+
+struct Counts {
+  std::uint64_t handshakes = 0;
+  std::uint64_t handshakes_failed = 0;
+  std::array<std::uint64_t, static_cast<std::size_t>(wg::Drop::kCount)> drops{};
+
+  void note(wg::Drop why) { ++drops[static_cast<std::size_t>(why)]; }
+};
+
+}  // namespace ginnel::node

@@ -1,0 +1,13 @@
+// Asks the kernel which user of this host has the other end of a TCP connection (sock_diag(7)).
+#pragma once
+#include <sys/types.h>
+
+#include <optional>
+
+namespace ginnel::control_api {
+
+// nullopt: `fd` is no TCP connection, its other end is on another host or closed, or the kernel
+// does not tell.
+std::optional<uid_t> tcp_user(int fd);
+
+}  // namespace ginnel::control_api

@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""Builds a lab of three hubs and six peers behind NATs, and runs browser.mjs on alice's host.
+
+usage: browser.py --ginnel PROGRAM --crowd PROGRAM --folder FOLDER [--traffic SECONDS]
+
+FOLDER has playwright-core in node_modules, and gets the screenshots. Needs root.
+"""
+import argparse
+import json
+import os
+import random
+import subprocess
+import sys
+import threading
+import time
+
+from common import HERE
+from lab import World
+from nodes import Mesh
+
+KINDS = ["samelan", "portrestricted", "open", "symmetric", "fullcone"]
+NAMES = ["hub-a", "hub-b", "hub-c", "alice", "nas", "bob", "db", "ship", "carol"]
+TALKS = [("nas", "db"), ("bob", "db"), ("carol", "db"), ("bob", "ship"), ("bob", "carol")]
+
+
+def shape(world):
+    """Gives the links different delays, a loss, and one pair no direct path."""
+    home, bob, _, ship, carol = world.sites
+    world.block(home, ship)
+    for site, seconds in ((home, 0.008), (bob, 0.024), (ship, 0.13), (carol, 0.045)):
+        world.delay(site, seconds)
+    world.loss(ship, 1)
+
+
+def traffic(source, target, level):
+    """Datagrams through the tunnel, at a rate that wanders around `level` each tenth of a second."""
+    sink, sender = target.ns.socket(), source.ns.socket()
+    sink.bind((target.addresses[0], 0))
+
+    def send(count):
+        for _ in range(36000):
+            count = max(0, count + random.gauss(0, level / 14) + (level - count) / 150)
+            for _ in range(int(count)):
+                try:
+                    sender.sendto(bytes(1200), sink.getsockname())
+                except OSError:  # its node was killed
+                    return
+            time.sleep(0.1)
+    threading.Thread(target=send, args=[level], daemon=True).start()
+
+
+def use(mesh):
+    for a, b in TALKS:
+        mesh.node(a).cli("ping", b, "-c", "3", "-i", "0.3", check=False)
+    for a, b, level in (("nas", "alice", 20), ("alice", "db", 7), ("bob", "alice", 3)):
+        traffic(mesh.node(a), mesh.node(b), level)
+    mesh.node("db").cli("tags", "set", "app=postgres", "zone=eu-1")
+    mesh.node("alice").cli("wg", "export", "phone", "--endpoint", "203.0.113.10:7700")
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    for name in ("--ginnel", "--crowd", "--folder"):
+        parser.add_argument(name, required=True, type=os.path.abspath)
+    parser.add_argument("--traffic", type=int, default=35, help="before the page is opened")
+    options = parser.parse_args()
+    with open(os.path.join(options.folder, "crowd.jsonl"), "wb") as lines:
+        subprocess.run([options.crowd], stdout=lines, check=True)
+    with World(KINDS, hubs=3) as world:
+        for host, name in zip(world.hubs + world.peers, NAMES):
+            host.name = name
+        shape(world)
+        with Mesh(options.ginnel, world, hubs=3, network="home") as mesh:
+            use(mesh)
+            time.sleep(options.traffic)
+            nodes = {node.name: {"dir": node.dir, "pid": node.process.pid} for node in mesh.hubs + mesh.peers}
+            lab = json.dumps({"ginnel": options.ginnel, "folder": options.folder, "nodes": nodes})
+            return subprocess.call(mesh.node("alice").ns.command("node", f"{HERE}/browser.mjs", lab))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
