@@ -18,7 +18,7 @@ set(GINNEL_CORE_HEADERS_DIR "${CMAKE_INSTALL_INCLUDEDIR}/ginnel-cores")
 set(GINNEL_PACKAGE_DIR "${CMAKE_INSTALL_LIBDIR}/cmake/ginnel")
 # The folders of the cores, below src/.
 set(GINNEL_CORES base crypto proto/access proto/control proto/election proto/fec proto/kcp proto/kcpgo proto/pace proto/path proto/relay proto/repair proto/stun proto/swim
-  proto/wg)
+  proto/transport proto/wg)
 
 # `./dev install` builds this: what is installed and no more. Its property GINNEL_FILES has the files.
 add_custom_target(installed)

@@ -440,7 +440,7 @@ typedef struct ginnel_peer {
   const char *name;
   const char *address; /* in the overlay; may be empty */
   const char *state;   /* online, connecting, down */
-  const char *path;    /* none, lan, direct, punched, relay-udp, relay-tcp */
+  const char* path;    /* none, lan, direct, punched, direct-tcp, relay-udp, relay-tcp */
   double rtt_seconds;  /* negative: not known */
   uint64_t rx_bytes;
   uint64_t tx_bytes;

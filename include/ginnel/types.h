@@ -13,12 +13,13 @@ namespace ginnel {
 
 // How packets travel to a peer now. The words of `path.kind` in docs/cli.md.
 enum class PathKind : std::uint8_t {
-  kNone,      // no session yet, or every path is dead
-  kLan,       // an address in a subnet of an own interface
-  kDirect,    // the other's own or mapped address, as configured or bound
-  kPunched,   // hole punching opened it (after a call-me-maybe)
-  kRelayUdp,  // through a hub
-  kRelayTcp,  // through a hub, over TCP
+  kNone,       // no session yet, or every path is dead
+  kLan,        // an address in a subnet of an own interface
+  kDirect,     // the other's own or mapped address, as configured or bound
+  kPunched,    // hole punching opened it (after a call-me-maybe)
+  kRelayUdp,   // through a hub
+  kRelayTcp,   // through a hub, over TCP
+  kDirectTcp,  // a TCP connection of the two nodes
 };
 std::string_view path_kind_name(PathKind kind);
 

@@ -16,6 +16,9 @@ namespace ginnel {
 // A way that datagrams take: a socket, a relay, a stream.
 using PathId = StrongInt<struct PathIdTag, std::uint32_t>;
 inline constexpr PathId kSocket{0};  // plain UDP
+inline constexpr PathId kTcp{2};     // the connection whose other end is the endpoint
+// Not through a relay.
+constexpr bool is_underlay(PathId path) { return path == kSocket || path == kTcp; }
 
 // One send: the first `size` bytes of the buffer given to poll_transmit.
 struct Transmit {

@@ -8,6 +8,7 @@ std::string_view path_kind_name(PathKind kind) {
     case PathKind::kLan: return "lan";
     case PathKind::kDirect: return "direct";
     case PathKind::kPunched: return "punched";
+    case PathKind::kDirectTcp: return "direct-tcp";
     case PathKind::kRelayUdp: return "relay-udp";
     case PathKind::kRelayTcp: return "relay-tcp";
   }

@@ -48,6 +48,11 @@ constexpr std::array kMeanings = {
             "auto: programs of this host find the other nodes by name. off: they do not."},
     Meaning{"link.repair",
             "auto: packets to a peer are sent again when the path loses some; off: never."},
+    Meaning{
+        "network.proxy",
+        "The way to hubs where only a proxy leads out: \"http://[USER:PASSWORD@]HOST:PORT\", or "
+        "\"none\". By default that of HTTPS_PROXY and NO_PROXY."},
+    Meaning{"link.tcp", "\"auto\": TCP where UDP is blocked or throttled. \"off\": only UDP."},
     Meaning{"punch.enable", "Whether holes through NATs are tried: true or false."},
     Meaning{"punch.probes_per_second", "At most so many packets look for ways, from 1 to 10000."},
     Meaning{"gossip.preset",
@@ -69,6 +74,13 @@ constexpr std::array kMeanings = {
         "which hub is Master. All hubs need the same."},
     Meaning{"hub.etcd_ttl",
             "How long etcd waits for a silent Master, from 2s to 60s. Without it, 5s."},
+    Meaning{
+        "hub.tcp",
+        "More TCP ports, for nodes without UDP: 443, or [\"ADDR:PORT\", ...]. The hub's own port "
+        "always takes TCP. New tokens name them."},
+    Meaning{"hub.tcp_front",
+            "A web server that passes /ginnel on to this hub's port, with the Upgrade header: "
+            "\"www.example.net:443\". New tokens name it."},
     Meaning{"hub.relay_rate",
             "What the hub relays for all nodes together, such as 200mbit, or unlimited. When it is "
             "used up, each node that sends has an equal part."},

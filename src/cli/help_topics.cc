@@ -46,8 +46,9 @@ constexpr std::array kTopics = {
           "  lan        an address in a subnet of an own interface\n"
           "  direct     the other's own or mapped address\n"
           "  punched    through a hole in the NATs that both ends made\n"
+          "  direct-tcp a TCP connection, where UDP is blocked or throttled\n"
           "  relay-udp  through a hub\n"
-          "  relay-tcp  through a hub, over TCP\n"
+          "  relay-tcp  through a hub, which this node reaches over TCP\n"
           "  none       no session yet, or every path is dead\n\n"
           "The first message goes through a hub at once; direct ways are tried\n"
           "behind it. `ginnel why PEER` shows each attempt.\n"},

@@ -58,7 +58,22 @@ std::string nat_line(const Json& nat) {
 std::string udp_text(const Json& document) {
   const Json& udp = child(document, "udp");
   if (!udp.is_boolean()) return "no hub is known yet";
-  return udp.get<bool>() ? "ok" : "blocked, or no hub is up";
+  if (udp.get<bool>()) return "ok";
+  const auto is_by_tcp = [](const Json& hub) { return text_at(hub, "state") == "tcp"; };
+  const Json& hubs = child(document, "hubs");
+  return std::any_of(hubs.begin(), hubs.end(), is_by_tcp) ? "blocked" : "blocked, or no hub is up";
+}
+
+std::string tcp_lines(const Json& document) {
+  const std::string verdict = text_at(document, "verdict");
+  if (verdict.empty()) return "";
+  const auto said = [&](const char* way, const char* if_not_tried) {
+    const std::string text = text_at(child(child(document, "tcp"), way), "text");
+    return text.empty() ? if_not_tried : text;
+  };
+  return labelled("TCP", said("port", "not tried")) +
+         labelled("443", said("443", "not tried: no hub has this port (hub.tcp)")) +
+         labelled("proxy", said("proxy", "none")) + labelled("so", verdict);
 }
 
 std::string mtu_cell(const Json& row) {
@@ -90,6 +105,7 @@ std::string render_checks(const Json& document, const Style& style) {
 std::string render_netcheck(const Json& document, const Style&) {
   const auto mtu = number_at(document, "mtu");
   std::string out = labelled("UDP", udp_text(document));
+  out += tcp_lines(document);
   out += labelled("NAT", nat_line(child(document, "nat")));
   out += labelled("IPv4", family_text(child(document, "ipv4")));
   out += labelled("IPv6", family_text(child(document, "ipv6")));

@@ -10,6 +10,7 @@
 #include "cli/render_host.h"
 #include "runtime/host/doctor.h"
 #include "runtime/host/netcheck.h"
+#include "runtime/host/tcp_survey.h"
 
 namespace ginnel::cli {
 namespace {
@@ -103,8 +104,9 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
   if (node.identity_error) return Fail(*node.identity_error);
   host::SurveyOptions options{.want_nat = !status};
   if (node.config.node.listen) options.bind = node.config.node.listen->address;
-  const host::Survey survey = host::survey_hubs(node.hubs, options);
+  host::Survey survey = host::survey_hubs(node.hubs, options);
   if (survey.error) return Fail(*survey.error);
+  if (node.config.link.tcp) host::survey_tcp(node.tcp, survey);
   const auto network = runtime::read_host_network();
   const Json nat = status ? child(child(*status, "self"), "nat") : Json();
   const Json document = host::netcheck_json({.survey = survey,
@@ -114,7 +116,8 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
                                              .daemon_filtering = text_at(nat, "filtering")});
   context.out << (arguments.json ? dump(document) + "\n"
                                  : render_netcheck(for_people(context, document), style_of(context)));
-  return node.hubs.empty() || survey.any_answer() ? 0 : kNobodyAnswered;
+  const bool by_tcp = std::ranges::any_of(survey.hubs, &host::SurveyedHub::answers_by_tcp);
+  return node.hubs.empty() || survey.any_answer() || by_tcp ? 0 : kNobodyAnswered;
 }
 
 }  // namespace

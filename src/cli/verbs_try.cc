@@ -19,7 +19,8 @@ constexpr std::int64_t kPingBytesMax = 1440;
 
 bool is_direct(const Json& line) {
   const std::string kind = text_at(child(line, "path"), "kind");
-  return number_at(line, "rtt") && (kind == "lan" || kind == "direct" || kind == "punched");
+  return number_at(line, "rtt") &&
+         (kind == "lan" || kind.starts_with("direct") || kind == "punched");
 }
 
 // The number of pings if the output is not a terminal and -c is missing, so that a script ends. On

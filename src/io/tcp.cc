@@ -7,6 +7,7 @@
 #include "io/port_owner.h"
 #include "io/socket_address.h"
 #include "io/system_error.h"
+#include "io/underlay.h"
 
 namespace ginnel::io {
 namespace {
@@ -41,17 +42,47 @@ Error bind_error(int number, const Endpoint& bind) {
   return system_error(number, Errc::kInternal, what);
 }
 
-}  // namespace
+sa_family_t family_of(const Endpoint& at) { return at.address.is_v4() ? AF_INET : AF_INET6; }
 
-std::optional<TcpStream> TcpStream::dial(const Endpoint& to) {
-  const sa_family_t family = to.address.is_v4() ? AF_INET : AF_INET6;
-  Fd fd(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+Fd socket_for(const Endpoint& at) {
+  return Fd(::socket(family_of(at), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+}
+
+std::optional<TcpStream> begin_connect(Fd fd, const Endpoint& to) {
   if (!fd) return std::nullopt;
   set(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
   SocketAddress name{};
-  const socklen_t size = to_socket_address(to, family, name);
+  const socklen_t size = to_socket_address(to, family_of(to), name);
   if (::connect(fd.get(), &name.any, size) != 0 && errno != EINPROGRESS) return std::nullopt;
   return TcpStream(std::move(fd), to);
+}
+
+bool bind_shared(int fd, Endpoint from, sa_family_t family) {
+  if (from.address.is_unspecified()) from.address = family == AF_INET ? Address::v4(0) : Address();
+  if (family_of(from) != family) return false;
+  set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+  set(fd, SOL_SOCKET, SO_REUSEPORT, 1);
+  SocketAddress name{};
+  const socklen_t size = to_socket_address(from, family, name);
+  return ::bind(fd, &name.any, size) == 0;
+}
+
+}  // namespace
+
+std::optional<TcpStream> TcpStream::dial(const Endpoint& to) {
+  return begin_connect(socket_for(to), to);
+}
+
+std::optional<TcpStream> TcpStream::dial_underlay(const Endpoint& to,
+                                                  const std::optional<Endpoint>& from) {
+  Fd fd = socket_for(to);
+  if (!fd || (from && !bind_shared(fd.get(), *from, family_of(to)))) return std::nullopt;
+  mark_as_underlay(fd.get());
+  return begin_connect(std::move(fd), to);
+}
+
+TcpStream::Outcome TcpStream::peek(Bytes out) {
+  return outcome(::recv(fd_.get(), out.data(), out.size(), MSG_PEEK));
 }
 
 TcpStream::Outcome TcpStream::read(Bytes out) {
@@ -68,6 +99,25 @@ TcpStream::Outcome TcpStream::write(ConstBytes bytes) {
 void TcpStream::give_up_after(Nanoseconds silence) {
   const auto count = std::chrono::duration_cast<std::chrono::milliseconds>(silence).count();
   set(fd_.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(count));
+}
+
+void TcpStream::limit_unsent(std::size_t bytes) {
+  set(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
+}
+
+std::string TcpStream::swap_congestion_control(const std::string& name) {
+  std::array<char, 32> before{};
+  socklen_t size = before.size() - 1;
+  (void)::getsockopt(fd_.get(), IPPROTO_TCP, TCP_CONGESTION, before.data(), &size);
+  size = static_cast<socklen_t>(name.size());
+  (void)::setsockopt(fd_.get(), IPPROTO_TCP, TCP_CONGESTION, name.data(), size);
+  return before.data();
+}
+
+Endpoint TcpStream::local() const {
+  SocketAddress name{};
+  socklen_t size = sizeof name;
+  return ::getsockname(fd_.get(), &name.any, &size) == 0 ? to_endpoint(name) : Endpoint();
 }
 
 bool TcpStream::is_connected() const {
@@ -92,8 +142,9 @@ void TcpStream::shut_down() { ::shutdown(fd_.get(), SHUT_WR); }
 
 Result<std::unique_ptr<TcpListener>, Error> TcpListener::open(const Endpoint& bind) {
   const bool both = bind.address == Address{};
-  const sa_family_t family = bind.address.is_v4() ? AF_INET : AF_INET6;
-  Fd fd(::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  const sa_family_t family = family_of(bind);
+  Fd fd = socket_for(bind);
+  if (!fd && both && errno == EAFNOSUPPORT) return open({Address::v4(0), bind.port});
   if (!fd) return Fail(system_error(errno, Errc::kInternal, "open a TCP socket"));
   // Connections of an earlier run may still exist. A running listener still keeps its port.
   set(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
@@ -107,6 +158,9 @@ Result<std::unique_ptr<TcpListener>, Error> TcpListener::open(const Endpoint& bi
   if (::getsockname(fd.get(), &name.any, &size) != 0) return Fail(bind_error(errno, bind));
   return std::unique_ptr<TcpListener>(new TcpListener(std::move(fd), to_endpoint(name)));
 }
+
+// Set only after the bind, which so has failed if another program has the port.
+void TcpListener::share_port() { set(fd_.get(), SOL_SOCKET, SO_REUSEPORT, 1); }
 
 Result<TcpStream, TcpListener::Refusal> TcpListener::accept() {
   SocketAddress name{};

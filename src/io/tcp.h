@@ -1,8 +1,8 @@
 // TCP that never waits: a listener and its streams, for an event loop.
 //
 //   auto listener = TcpListener::open(*Endpoint::parse("127.0.0.1:7946"));
-// after the last one, a Refusal says why it stopped
-// when it becomes writable, it is open or has failed
+//   while (auto stream = (*listener)->accept()) …   // then a Refusal says why it stopped
+//   auto stream = TcpStream::dial(to);              // once writable, it is open or has failed
 //
 // One thread each. Only accept and dial allocate.
 #pragma once
@@ -33,10 +33,19 @@ class TcpStream {
 
   // Begins to connect. nullopt: the system refused at once (no route, no descriptors).
   static std::optional<TcpStream> dial(const Endpoint& to);
+  // The same, never through our own tunnel (underlay.h). `from`: a listener's port, see
+  // share_port().
+  static std::optional<TcpStream> dial_underlay(const Endpoint& to,
+                                                const std::optional<Endpoint>& from);
   TcpStream(Fd fd, const Endpoint& peer) : fd_(std::move(fd)), peer_(peer) {}
 
   Outcome read(Bytes out);
+  Outcome peek(Bytes out);  // the bytes stay for the next read
   Outcome write(ConstBytes bytes);
+  // Writes wait while the kernel holds so many bytes that it has not sent yet.
+  void limit_unsent(std::size_t bytes);
+  // Returns the name of the one before. One that the kernel does not allow changes nothing.
+  std::string swap_congestion_control(const std::string& name);
   // The connection fails if the other side acknowledges nothing of what was sent for this long.
   void give_up_after(Nanoseconds silence);
   // For a dialled stream that has become writable: true if it is open.
@@ -52,6 +61,7 @@ class TcpStream {
   void shut_down();
 
   int fd() const { return fd_.get(); }
+  Endpoint local() const;
   const Endpoint& peer() const { return peer_; }
 
  private:
@@ -70,6 +80,8 @@ class TcpListener {
     kExhausted,  // somebody waits, but descriptors or memory are short: try again later
   };
   Result<TcpStream, Refusal> accept();
+  // From now on this user may dial from its port.
+  void share_port();
   int fd() const { return fd_.get(); }
   const Endpoint& local() const { return local_; }
 

@@ -32,6 +32,13 @@ struct Received {
   Bytes bytes;                   // inside the batch; valid until its next receive
   std::size_t segment_size = 0;  // bytes; 0: one datagram
   std::uint8_t ecn = 0;          // RFC 3168 codepoint
+
+  void for_each_datagram(auto&& take) const {
+    const std::size_t step = segment_size == 0 ? bytes.size() : segment_size;
+    for (std::size_t at = 0; at < bytes.size(); at += step) {
+      take(bytes.subspan(at, std::min(step, bytes.size() - at)));
+    }
+  }
 };
 
 class ReceiveBatch {

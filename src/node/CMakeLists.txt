@@ -21,8 +21,9 @@ ginnel_module(node
     place/nat_discovery.cc place/place.cc receive.cc repair/link_repair.cc repair/repairs.cc revocations.cc rivals.cc route.cc
     session/admission.cc session/authority.cc session/hello_exchange.cc session/sessions.cc stored.cc
     stock/stock_peers.cc timers.cc transmit.cc
+    transport/describe.cc transport/frames.cc transport/lead.cc transport/transports.cc
   DEPS ginnel::base ginnel::crypto ginnel::wg ginnel::kcp ginnel::stun ginnel::path ginnel::relay
-       ginnel::control ginnel::election ginnel::channels ginnel::forward ginnel::pace ginnel::repair ginnel::swim
+       ginnel::control ginnel::election ginnel::channels ginnel::forward ginnel::pace ginnel::repair ginnel::swim ginnel::transport
   TESTS attachment/attachment_test.cc attachment/hub_inquiry_test.cc attachment/hub_link_test.cc
     attachment/hub_places_test.cc attachment/hub_table_test.cc attachment/hub_trouble_test.cc
     attachment/learned_hubs_test.cc attack_test.cc claimed_key_test.cc connector_test.cc

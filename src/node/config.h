@@ -49,6 +49,10 @@ struct HubConfig {
   Nanoseconds election_timeout = 500ms;
   // The driver asks a service who is Master (Mastership::set_outside), and the hubs elect nobody.
   bool outside_master = false;
+  // More places at which others reach this hub by TCP: ports of its public address, and the
+  // "HOST:PORT" of a web server in front of it.
+  std::vector<std::uint16_t> tcp_ports{};
+  std::string tcp_front{};
 };
 
 // The part of Config that may change while the node runs. `punch` applies to sessions that begin
@@ -74,6 +78,7 @@ struct Config {
   Nanoseconds retain = 30s;
   Nanoseconds hub_heartbeat = 2s;
   bool repair = true;  // of IP packets on paths that lose some
+  bool tcp = false;    // the driver has TCP connections (Transports)
   // WireGuard's REKEY_AFTER_TIME; tests rekey each second.
   Nanoseconds rekey_after = 120s;
   // The nodes that are accepted besides the configured hubs; nullopt: every node with a valid

@@ -75,6 +75,7 @@ void Node::handle_unknown_initiator(Instant now, const wg::UnknownInitiator& who
   if (!handle) return;
   Session& session = add_session(*handle, who.key);
   set_route(now, session, who.from);
+  transports_.follow(now, session, who.from);
 }
 
 // --- its route
@@ -90,20 +91,32 @@ std::optional<wg::Route> Node::first_route(const Peer& peer) const {
   return std::nullopt;
 }
 
-void Node::set_route(Instant now, Session& session, const wg::Route& route) {
+void Node::set_route(Instant now, Session& session, const wg::Route& found) {
+  const wg::Route route = transports_.choose(session, found);
   if (session.route == route) return;
+  const bool is_other_transport = session.goes_by(kTcp) != (route.path == kTcp);
   session.route = route;
-  Messaging::handle_path_change(now, session);
-  repairs_.handle_route(now, session, Paths::moves_route(session));
-  if (session.id) cluster_.handle_path_change(now, *session.id);
-  sessions_.wake(session);
+  handle_new_way(now, session);
+  if (is_other_transport && session.is_to_hub()) {
+    for (const auto& [handle, other] : sessions_.all()) {
+      if (other->goes_by(route_of(ByRelay{session.handle, {}}).path)) handle_new_way(now, *other);
+    }
+  }
   device_.set_endpoint(now, session.handle, route.path, route.endpoint);
   if (session.id) {
-    out_.raise(PeerChanged{*session.id});
     attachment_.announce(now);
     hub_.move_relay(*session.id, route);
   }
   out_.forwarding_changed();
+}
+
+void Node::handle_new_way(Instant now, Session& session) {
+  Messaging::handle_path_change(now, session);
+  repairs_.handle_route(now, session, Paths::moves_route(session));
+  sessions_.wake(session);
+  if (!session.id) return;
+  cluster_.handle_path_change(now, *session.id);
+  out_.raise(PeerChanged{*session.id});
 }
 
 // After this silence another machine may take the session over: see rivals.cc.
@@ -118,6 +131,7 @@ void Node::try_everything(Instant now) {
   place_.nat().network_changed(now);
   attachment_.announce(now);
   paths_.network_changed(now);
+  transports_.network_changed(now);
 }
 
 void Node::handle_nat_changes(Instant now) {
@@ -163,6 +177,7 @@ void Node::handle_source(Instant now, const wg::Authenticated& packet) {
   const bool knows_no_relay = session && (session->is_to_hub() || session->stock);
   const bool ignored = knows_no_relay && is_relay_path(packet.from.path);
   if (session && !Paths::moves_route(*session) && !ignored) set_route(now, *session, packet.from);
+  if (session && !session->is_ready()) transports_.follow(now, *session, packet.from);
 }
 
 void Node::handle_established(Instant now, Session& session) {
@@ -216,6 +231,7 @@ void Node::drop_session(wg::PeerHandle handle, const Error& why) {
   }
   messaging_.end_session(*session, why);
   place_.forget_observed(handle);
+  transports_.forget(handle);
   device_.remove_peer(handle);
   sessions_.remove(handle);
   out_.forwarding_changed();

@@ -27,6 +27,7 @@ forward::Destination ForwardingTableMaker::destination_to(const Session& session
   out.slow = session.is_repaired() || repairs_.is_untried(session, paths_.rtt(session));
   if (!session.route || !session.has_key_pair || !(session.stock || session.is_ready())) return out;
   out.to = session.route->endpoint;
+  out.path = sessions_.leaves_by_tcp(session) ? kTcp : kSocket;
   const Way way = way_of(*session.route);
   if (const auto* relay = std::get_if<ByRelay>(&way)) {
     const Session* hub = find(relay->hub);

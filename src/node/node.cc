@@ -54,6 +54,7 @@ Node::Node(Config config, OwnIdentity identity, const Stored& stored, std::uint6
       hub_(surroundings(), identity_, trust_, directory_, place_, rng_, epoch),
       attachment_(surroundings(), identity_, trust_, directory_, place_, paths_,
                   rng_.fork("inquiry")),
+      transports_(surroundings(), place_, paths_, attachment_),
       hub_news_(surroundings(), attachment_, place_),
       last_peers_(surroundings(), directory_),
       mastership_(surroundings(), identity_, trust_, rng_.fork("master")),
@@ -66,7 +67,7 @@ Node::Node(Config config, OwnIdentity identity, const Stored& stored, std::uint6
       connector_(surroundings()),
       tables_(surroundings(), paths_, repairs_, stock_, connector_),
       access_(surroundings(), identity_, trust_, hub_, certificate_, tables_),
-      overview_(surroundings(), place_, paths_, hub_, attachment_),
+      overview_(surroundings(), place_, paths_, hub_, attachment_, transports_),
       link_map_(surroundings(), hub_) {
   if (auto pins = Pins::parse(stored.pins)) trust_.pins() = *std::move(pins);
   if (!identity_.is_by_secret()) trust_.revoked().read(stored.revocations, wall);

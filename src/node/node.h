@@ -61,6 +61,7 @@ class Node final : private Reach {
   const Overview& look() const { return overview_; }
   LinkMap& link_map() { return link_map_; }
   Repairs& repairs() { return repairs_; }
+  Transports& transports() { return transports_; }
   const PeerRecord& self() const { return self_; }
   bool is_hub() const { return config_.hub.has_value(); }
   // Reads the name as base/peer_text.h does. Errors: kUnknownPeer (no node has it, or the name is
@@ -164,6 +165,7 @@ class Node final : private Reach {
   Session& add_session(wg::PeerHandle handle, const crypto::SessionPublic& key);
   bool only_claims_key(const Session& session) const;
   std::optional<wg::Route> first_route(const Peer& peer) const;
+  void handle_new_way(Instant now, Session& session);
   void handle_device_events(Instant now);
   void handle_source(Instant now, const wg::Authenticated& packet);
   void handle_established(Instant now, Session& session);
@@ -264,6 +266,7 @@ class Node final : private Reach {
   Pings pings_;
   HubRole hub_;
   Attachment attachment_;
+  Transports transports_;
   HubNews hub_news_;
   LastPeers last_peers_;
   Mastership mastership_;

@@ -83,7 +83,7 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
     return hub_.handle_stun(now, path, from, bytes);
   }
   const bool ours = place_.nat().handle_answer(now, path, from, bytes) ||
-                    (path == kSocket && attachment_.handle_stun_answer(now, from, bytes));
+                    (is_underlay(path) && attachment_.handle_stun_answer(now, from, bytes));
   if (!ours) return;
   handle_nat_changes(now);
   attachment_.handle_certificates(now);
@@ -168,6 +168,7 @@ void Node::ignore(Instant now, Session& session, std::string_view what) {
 void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
                         const control::Frame& frame) {
   const ConstBytes body = frame.body;
+  transports_.handle_frame(now, session, from, frame);
   switch (frame.type) {
     case FrameType::kHello: return handle_hello(now, session, from, body);
     case FrameType::kJoin: return hub_.handle_join(now, session, body);

@@ -42,7 +42,9 @@ struct StatusSnapshot {
   std::vector<std::string> addresses;
   std::string session_key;  // base64: WireGuard's public key
   stun::NatClass nat;
-  std::string_view udp;  // "ok": a node is heard; "silent": no node answers; "unknown"
+  // "ok": a node is heard; "blocked", "slow": hubs are reached over TCP; "silent": no node answers;
+  // "unknown"
+  std::string_view udp;
   std::vector<HubStatus> hubs;
   std::vector<PeerInfo> peers;
   Wall certificate_not_after;

@@ -28,6 +28,7 @@ void Node::handle_timeout(Instant now) {
   place_.nat().handle_timeout(now);
   handle_nat_changes(now);
   attachment_.handle_timeout(now);
+  transports_.handle_timeout(now);
   last_peers_.handle_timeout(now);
   mastership_.handle_timeout(now);
   locks_.handle_timeout(now);
@@ -48,7 +49,7 @@ std::optional<Instant> Node::next_timeout() const {
   for (const auto& next :
        {next_sweep_, hub_.next_timeout(), messaging_.next_timeout(), cluster_.next_timeout(),
         place_.nat().next_timeout(), attachment_.next_timeout(), last_peers_.next_timeout(),
-        mastership_.next_timeout(), locks_.next_timeout(), access_.next_timeout(),
+        mastership_.next_timeout(), locks_.next_timeout(), access_.next_timeout(), transports_.next_timeout(),
         handshakes_.next_timeout(), connector_.next_timeout(), certificate_.next_timeout(),
         admission_.next_timeout(), farewell_.next_timeout()}) {
     out = earlier(out, next);

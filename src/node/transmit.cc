@@ -59,7 +59,7 @@ std::optional<Transmit> Node::poll_device(Instant now, Bytes slot) {
     handle_device_events(now);
     if (!transmit) return std::nullopt;
     const wg::Route route{transmit->path, transmit->to};
-    if (!is_relay_path(route.path)) {
+    if (route.path == kSocket) {
       // Others may have named a victim's address as a hub's. So the handshake is limited like other
       // probes.
       const bool is_probe = attachment_.is_unproven(route.endpoint);
@@ -110,7 +110,9 @@ void Node::relay_on(const Transmit& to, ConstBytes relayed) {
 std::optional<Transmit> Node::poll_probe(Instant now, Session& session, Bytes slot) {
   const Bytes plaintext =
       slot.subspan(wg::kDataHeaderBytes, slot.size() - wg::kDataOverheadBytes - kRelayRoomMax);
-  if (const auto probe = paths_.poll(now, session, plaintext)) {
+  auto probe = transports_.poll(session, plaintext);
+  if (!probe) probe = paths_.poll(now, session, plaintext);
+  if (probe) {
     const wg::Route route{probe->path, probe->to};
     std::memmove(plaintext.data() + relay_room(route), plaintext.data(), probe->size);
     auto out = seal(now, session, route, probe->size, slot);

@@ -1,3 +1,4 @@
+add_subdirectory(carrier)
 add_subdirectory(config)
 add_subdirectory(control)
 add_subdirectory(etcd)
@@ -27,7 +28,7 @@ ginnel_module(runtime
           daemon/map_api.cc daemon/master_api.cc daemon/undelivered_log.cc daemon/wait_api.cc daemon/watch_api.cc daemon/wg_export.cc
           daemon/counters.cc daemon/node_page.cc
           embedded/embedded_driver.cc embedded/polled_driver.cc engine/engine.cc
-          engine/engine_host.cc engine/engine_state.cc engine/forwarding_plane.cc engine/host_network.cc
+          engine/engine_host.cc engine/engine_state.cc engine/engine_tcp.cc engine/forwarding_plane.cc engine/host_network.cc
           engine/hub_names.cc engine/network_watch.cc engine/state_writer.cc host_name.cc hub_sources.cc keys.cc
           network_key.cc
           node_factory.cc outbox.cc prepared.cc redeem.cc setup/init.cc setup/join.cc

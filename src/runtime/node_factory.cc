@@ -24,8 +24,10 @@ using runtime::EmbeddedDriver;
 using runtime::Prepared;
 
 const char* environment(const char* name) { return std::getenv(name); }
-// Only ginnel.toml counts here. The variables of the environment are for the daemon.
-const char* no_environment(const char*) { return nullptr; }
+// Only ginnel.toml counts here. Our own variables of the environment are for the daemon.
+const char* foreign_environment(const char* name) {
+  return std::string_view(name).starts_with("GINNEL_") ? nullptr : std::getenv(name);
+}
 
 std::string name_of(const Options& options) {
   if (!options.name.empty()) return options.name;
@@ -60,7 +62,7 @@ Result<void, Error> check_name(const Options& options) {
 }
 
 Result<Prepared, Error> prepare(const Options& options, const identity::Places& places) {
-  auto prepared = runtime::prepare(places, no_environment);
+  auto prepared = runtime::prepare(places, foreign_environment);
   if (!prepared) return prepared;
   const identity::Enrolment& own = prepared->identity.enrolment;
   const std::string name = own.present_name();

@@ -1,12 +1,13 @@
 #include "runtime/outbox.h"
 
+#include "io/clock.h"
 #include "node/forward/sealed_batch.h"
-#include "node/node.h"
+#include "node/sockets.h"
 
 namespace ginnel::runtime {
 
-SocketOutbox::SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe)
-    : memory_(kMemoryBytes), main_{&main}, probe_{probe} {}
+SocketOutbox::SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe, carrier::Bundles* tcp)
+    : memory_(kMemoryBytes), main_{&main}, probe_{probe}, tcp_(tcp) {}
 
 std::span<std::byte> SocketOutbox::slot() {
   const bool full = runs_ == kRunsMax || memory_.size() - used_ < kSlotBytes;
@@ -25,8 +26,9 @@ bool SocketOutbox::joins(const Lane& lane, const Transmit& transmit) const {
 }
 
 void SocketOutbox::commit(const Transmit& transmit) {
-  Lane& lane = transmit.path == node::kProbeSocket ? probe_ : main_;
-  if (!lane.socket) return;
+  Lane& udp = transmit.path == node::kProbeSocket ? probe_ : main_;
+  if (!udp.socket) return;
+  Lane& lane = transmit.path == kTcp ? by_tcp_ : udp;
   const ConstBytes datagram = ConstBytes(memory_).subspan(used_, transmit.size);
   used_ += transmit.size;
   if (joins(lane, transmit)) {
@@ -57,6 +59,8 @@ bool SocketOutbox::flush(Lane& lane) {
 
 bool SocketOutbox::flush() {
   close_run();
+  if (tcp_ && !by_tcp_.batch.empty()) tcp_->send(io::now(), by_tcp_.batch.pending());
+  by_tcp_.batch.clear();
   if (!(flush(main_) & flush(probe_))) return false;
   used_ = runs_ = 0;
   return true;

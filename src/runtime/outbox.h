@@ -7,18 +7,19 @@
 #pragma once
 #include "base/core.h"
 #include "io/udp_socket.h"
+#include "runtime/carrier/bundles.h"
 
 namespace ginnel::runtime {
 
 class SocketOutbox {
  public:
-  // The most runs in one flush(). `probe` may be null: then datagrams for it are dropped.
+  // The most runs in one flush(). `probe` and `tcp` may be null: then their datagrams are dropped.
   static constexpr std::size_t kRunsMax = 64;
   static constexpr std::size_t kMemoryBytes = std::size_t{128} << 10;
   // The longest datagram of the control thread: a WireGuard message with 2048 bytes inside.
   static constexpr std::size_t kSlotBytes = 2112;
 
-  SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe);
+  SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe, carrier::Bundles* tcp = nullptr);
 
   std::span<std::byte> slot();
   void commit(const Transmit& transmit);
@@ -46,6 +47,8 @@ class SocketOutbox {
   Run run_;
   Lane main_;
   Lane probe_;
+  Lane by_tcp_{nullptr};
+  carrier::Bundles* tcp_;
 };
 
 }  // namespace ginnel::runtime

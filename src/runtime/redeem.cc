@@ -8,8 +8,8 @@
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/event_loop.h"
-#include "io/resolve.h"
 #include "node/identity/joiner.h"
+#include "runtime/carrier/carrier.h"
 #include "runtime/config/values.h"
 #include "runtime/outbox.h"
 
@@ -64,12 +64,12 @@ struct Tried {
   std::string text;                              // a text for people
 };
 
-Tried resolve_hubs(const control::Token& token) {
+Tried resolve_hubs(const control::Token& token, carrier::Ways& ways) {
   Tried out;
   for (const control::TokenHub& hub : token.hubs) {
     auto& endpoints = out.endpoints.emplace_back();
     for (const std::string& name : hub.endpoints) {
-      const auto found = io::resolve(name);
+      const auto found = ways.resolve(name);
       endpoints.insert(endpoints.end(), found.begin(), found.end());
       if (!out.text.empty()) out.text += ", ";
       out.text += name;
@@ -89,16 +89,51 @@ control::Token copy_of(const control::Token& token) {
   return out;
 }
 
-// Receives the datagrams that wait and gives them to the joiner.
-void receive_all(io::UdpSocket& socket, io::ReceiveBatch& batch, node::Joiner& joiner) {
-  for (;;) {
-    const auto received = socket.receive(batch);
-    if (received.empty()) return;
-    for (const io::Received& one : received) {
-      joiner.handle_datagram(io::now(), kSocket, one.from, one.bytes);
-    }
+void give(node::Joiner& joiner, PathId path, std::span<const io::Received> received) {
+  for (const io::Received& one : received) {
+    one.for_each_datagram(
+        [&](Bytes bytes) { joiner.handle_datagram(io::now(), path, one.from, bytes); });
   }
 }
+
+// Dials the hubs while UDP has brought no result.
+class TcpRace {
+ public:
+  TcpRace(io::EventLoop& loop, node::Joiner& joiner, const Tried& hubs)
+      : loop_(loop), joiner_(joiner), hubs_(hubs), alarm_(loop.add_alarm([this] { dial(); })) {}
+
+  Result<void, Error> start(carrier::Ways ways) {
+    auto made =
+        carrier::Carrier::make(loop_, std::move(ways), [this](const transport::Report& told) {
+          joiner_.set_connected(io::now(), told.to, told.kind == transport::Report::Kind::kOpen);
+          failure_ = std::max(failure_, told.why);
+        });
+    if (!made) return Fail(made.error());
+    carrier_ = *std::move(made);
+    loop_.set(alarm_, io::now() + transport::kRaceAfter);
+    return loop_.watch(bundles()->fd(), {.read = true},
+                       [this](io::Ready) { give(joiner_, kTcp, bundles()->receive(io::now())); });
+  }
+  carrier::Bundles* bundles() { return carrier_ ? &carrier_->bundles() : nullptr; }
+  path::Reason failure() const { return failure_; }
+
+ private:
+  static constexpr Nanoseconds kDialEvery = 1500ms;
+
+  void dial() {
+    for (const auto& endpoints : hubs_.endpoints) {
+      for (const Endpoint& at : endpoints) carrier_->take({transport::Order::Kind::kDialHub, at});
+    }
+    loop_.set(alarm_, io::now() + kDialEvery);
+  }
+
+  io::EventLoop& loop_;
+  node::Joiner& joiner_;
+  const Tried& hubs_;
+  io::Alarm alarm_;
+  std::unique_ptr<carrier::Carrier> carrier_;
+  path::Reason failure_ = path::Reason::kOk;
+};
 
 // After this time the user is told that it still waits.
 constexpr Nanoseconds kSilence = 2s;
@@ -140,17 +175,23 @@ Result<Redeemed, Error> redeem_token(const RedeemRequest& request) {
   identity.identity = request.identity.clone();
   identity.session = request.session.clone();
   identity.network = request.token.network;
-  Tried tried = resolve_hubs(request.token);
+  carrier::Ways ways = request.tcp.value_or(carrier::Ways());
+  const Tried tried = resolve_hubs(request.token, ways);
   const Instant start = io::now();
   node::Joiner joiner({.token = copy_of(request.token),
-                       .endpoints = std::move(tried.endpoints),
+                       .endpoints = tried.endpoints,
                        .name = request.name,
                        .own_endpoints = request.own_endpoints},
                       identity, Rng(*key), start, io::wall());
   io::ReceiveBatch batch(16, 2048);
-  SocketOutbox outbox(**socket, nullptr);
-  auto watched = (*loop)->watch((*socket)->fd(), {.read = true},
-                                [&](io::Ready) { receive_all(**socket, batch, joiner); });
+  TcpRace race(**loop, joiner, tried);
+  if (request.tcp) {
+    if (auto started = race.start(std::move(ways)); !started) return Fail(started.error());
+  }
+  SocketOutbox outbox(**socket, nullptr, race.bundles());
+  auto watched = (*loop)->watch((*socket)->fd(), {.read = true}, [&](io::Ready) {
+    give(joiner, kSocket, (*socket)->receive(batch));
+  });
   if (!watched) return Fail(watched.error());
   const auto say = [&](const std::string& text) {
     if (request.say) request.say(text);
@@ -177,8 +218,10 @@ Result<Redeemed, Error> redeem_token(const RedeemRequest& request) {
   }
   if (joiner.outcome()) return Fail(error_of(joiner.outcome()->error()));
   if (joiner.last_refusal()) return Fail(error_of(*joiner.last_refusal()));
-  return Fail(Error{Errc::kHubUnreachable, "join: no hub answered at " + tried.text,
-                    "check that the hub is up and that UDP reaches it"});
+  Error silence{Errc::kHubUnreachable, "join: no hub answered at " + tried.text,
+                "check that the hub is up and that UDP or TCP reaches it"};
+  transport::add_cause(race.failure(), silence);
+  return Fail(std::move(silence));
 }
 
 }  // namespace ginnel::runtime

@@ -13,6 +13,7 @@
 #include "base/instant.h"
 #include "proto/control/hub_list.h"
 #include "proto/control/token.h"
+#include "runtime/carrier/ways.h"
 
 namespace ginnel::runtime {
 
@@ -24,6 +25,7 @@ struct RedeemRequest {
   std::vector<std::string> own_endpoints;  // for a hub: "host:port" where others reach it
   Nanoseconds timeout = 15s;
   std::function<void(const std::string&)> say{};  // progress for the user, such as the hub it asks
+  std::optional<carrier::Ways> tcp{};             // nullopt: only UDP is tried
 };
 
 struct Redeemed {

@@ -34,6 +34,11 @@ if(TARGET ginnel)
   add_test(NAME netns_far_hub COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/far_hub.py
            --ginnel $<TARGET_FILE:ginnel>)
   set_tests_properties(netns_far_hub PROPERTIES LABELS netns TIMEOUT 300)
+  # `./dev soak no-udp` has all its cases.
+  add_test(NAME netns_no_udp COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/no_udp.py
+           --ginnel $<TARGET_FILE:ginnel>
+           --only three_sites,wrong_password,udp_comes_and_goes,between_peers,throttled,by_secret,siege)
+  set_tests_properties(netns_no_udp PROPERTIES LABELS netns TIMEOUT 400)
   add_test(NAME netns_lossy_link COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lossy_link.py
            --ginnel $<TARGET_FILE:ginnel> --link $<TARGET_FILE:ginnel-link>)
   set_tests_properties(netns_lossy_link PROPERTIES LABELS netns TIMEOUT 240)

@@ -108,7 +108,7 @@ def udp_blocked(options):
         peer = mesh.peers[0]
         until(CLASS_SECONDS, lambda: peer.status()["self"]["udp"], "ok")
         world.rekind(world.sites[0], "udpblocked")
-        took = until(BLOCKED_SECONDS, lambda: peer.status()["self"]["udp"], "silent")
+        took = until(BLOCKED_SECONDS, lambda: peer.status()["self"]["udp"], "blocked")
         print(f"  said to be blocked after {took:.1f} s")
 
 

@@ -171,7 +171,7 @@ def check_kinds(pairs, when):
 def allowed(pair):
     if pair.must_be_direct:
         return DIRECT
-    return RELAYED if pair.expect == "relay" else DIRECT + RELAYED
+    return (*RELAYED, "direct-tcp", *(() if pair.expect == "relay" else DIRECT))
 
 
 def hold(pairs, seconds):
@@ -228,7 +228,7 @@ def cell_text(pairs):
         return f"{failed}/{len(pairs)} BAD"
     if all(pair.kind in DIRECT for pair in pairs):
         return f"{max(pair.direct or 0 for pair in pairs):.2f}"
-    kinds = {pair.kind if pair.kind in RELAYED else "direct" for pair in pairs}
+    kinds = {"direct" if pair.kind in DIRECT else pair.kind for pair in pairs}
     return "mixed" if len(kinds) > 1 else kinds.pop()
 
 

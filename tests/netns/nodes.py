@@ -43,6 +43,7 @@ class Node:
         with open(self.hosts, "w", encoding="ascii") as file:
             file.write(f"127.0.0.1 localhost {name}\n::1 localhost\n")
         self.addresses = []
+        self.environment = {}  # more variables for its commands
         self.process = None
         self.failure = ""  # why it is not in the network, if it is not
 
@@ -52,7 +53,7 @@ class Node:
     def start(self, *arguments, **options):
         """Popen with the environment of a node; its pid is the program's own."""
         environment = {k: v for k, v in os.environ.items() if not k.startswith("GINNEL_")}
-        environment["NO_COLOR"] = "1"
+        environment |= {"NO_COLOR": "1", **self.environment}
         return subprocess.Popen(self.command(*arguments), env=environment, **options)
 
     def cli(self, *arguments, text="", check=True, timeout=COMMAND_SECONDS):

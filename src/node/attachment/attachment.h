@@ -112,6 +112,13 @@ class Attachment : Part {
   // A hub's endpoint, as an example of a destination outside; nullopt: no hub is known.
   std::optional<Endpoint> endpoint() const;
   std::vector<HubStatus> statuses() const;
+  // The first few places at which this hub may be.
+  static std::vector<Endpoint> endpoints_of(const Session& hub);
+  // The places of configured hubs whose key we ask for.
+  std::vector<Endpoint> unmet_endpoints() const;
+  static bool is_late(Instant now, const Session& hub) {
+    return hub.hub.link && hub.hub.link->is_late(now);
+  }
 
   // --- the driver's side
 
@@ -120,6 +127,8 @@ class Attachment : Part {
     return inquiry_.handle_answer(now, from, bytes);
   }
   void handle_certificates(Instant now);
+  // There is a connection to this place: configured hubs are asked for their key over it.
+  void ask_by_tcp(Instant now, const Endpoint& at);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot) {
     return inquiry_.poll_transmit(now, slot);
   }

@@ -1,5 +1,7 @@
 #include "node/attachment/hub_inquiry.h"
 
+#include <utility>
+
 #include "base/timers.h"
 
 namespace ginnel::node {
@@ -12,6 +14,17 @@ void HubInquiry::ask(Instant now, std::size_t hub, std::vector<Endpoint> endpoin
   asked.paused_until.reset();
   asked.retry.stop();
   if (!asked.endpoints.empty()) asked.retry.start(now);
+}
+
+void HubInquiry::ask_by_tcp(Instant now, std::size_t hub, const Endpoint& at) {
+  const auto it = asked_.find(hub);
+  if (it == asked_.end() || it->second.paused_until) return;
+  Asked& asked = it->second;
+  const auto place = std::ranges::find(asked.endpoints, at);
+  if (place == asked.endpoints.end()) return;
+  asked.next = static_cast<std::size_t>(place - asked.endpoints.begin());
+  asked.path = kTcp;
+  asked.retry.start(now);
 }
 
 void HubInquiry::pause(std::size_t hub, Instant at) {
@@ -59,7 +72,8 @@ std::optional<Transmit> HubInquiry::poll_transmit(Instant now, Bytes slot) {
     const std::size_t size = stun::write_request(
         {.transaction = asked.transaction, .want_certificate = true, .size = asked.request_bytes},
         slot);
-    if (size > 0) return Transmit{.path = kSocket, .to = asked.sent_to, .size = size};
+    const PathId path = std::exchange(asked.path, kSocket);
+    if (size > 0) return Transmit{.path = path, .to = asked.sent_to, .size = size};
   }
   return std::nullopt;
 }

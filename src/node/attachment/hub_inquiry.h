@@ -41,6 +41,8 @@ class HubInquiry {
   void ask(Instant now, std::size_t hub, std::vector<Endpoint> endpoints);
   // Sends no request before `at`, since the answer that came was of no use.
   void pause(std::size_t hub, Instant at);
+  // If this hub is being asked at `at`, the next question goes there now, over TCP.
+  void ask_by_tcp(Instant now, std::size_t hub, const Endpoint& at);
   void stop(std::size_t hub) { asked_.erase(hub); }
   bool is_asking(std::size_t hub) const { return asked_.contains(hub); }
 
@@ -55,6 +57,7 @@ class HubInquiry {
   struct Asked {
     std::vector<Endpoint> endpoints;
     std::size_t next = 0;  // index into endpoints
+    PathId path = kSocket;  // of the next question
     std::size_t request_bytes = stun::kCertRequestBytes;
     RetrySchedule retry{{.first = 500ms, .longest = 5s}};
     std::optional<Instant> paused_until;

@@ -43,6 +43,12 @@ control::Register HubLink::take_register(Instant now) {
   return out;
 }
 
+bool HubLink::is_late(Instant now) const {
+  const Instant asked = std::max(last_heartbeat_, last_register_.value_or(last_heartbeat_));
+  const Nanoseconds patience = kHeartbeatRetry / 2 + 2 * rtt().value_or(0ns);
+  return unanswered_ > 1 || (unanswered_ == 1 && now - asked >= patience);
+}
+
 bool HubLink::heartbeat_due(Instant now) const {
   return state_ == State::kOnline && next_heartbeat_ && *next_heartbeat_ <= now;
 }

@@ -61,6 +61,8 @@ class HubLink {
   bool handle_registered(Instant now, const control::Registered& message);
   // The round trip time of this heartbeat, if the message answers one of the last ones.
   std::optional<Nanoseconds> handle_heartbeat_ack(Instant now, const control::HeartbeatAck& ack);
+  // True: the answer to a heartbeat or a REGISTER should be here by now.
+  bool is_late(Instant now) const;
   // True once per silence: kUnansweredDoubted messages had no answer. A new handshake may get one.
   bool take_doubted(Instant now);
   // True once: the hub has been silent for kHeartbeatsLost intervals, and we have asked it for all

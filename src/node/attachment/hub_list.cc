@@ -302,7 +302,8 @@ void Attachment::refresh_stun_servers(Instant now) {
     const Endpoint& first = session->hub.tries->endpoints[0];
     if (!online && !answered && learned_.is_unproven(first)) continue;
     StunServer& server = servers.emplace_back();
-    server.main = online || answered ? session->route->endpoint : first;
+    server.main =
+        (online || answered) && session->goes_by(kSocket) ? session->route->endpoint : first;
     const auto& registration = session->hub.link->registration();
     if (registration) server.probe_port = registration->probe_port;
   }

@@ -115,6 +115,30 @@ void Attachment::go_directly(Instant now, const HubCertificate& found) {
   announce_to(now, *hub);
 }
 
+// --- for Transports
+
+std::vector<Endpoint> Attachment::endpoints_of(const Session& hub) {
+  constexpr std::size_t kPlacesMax = 6;
+  std::vector<Endpoint> out = hub.hub.tries->endpoints;
+  out.resize(std::min(out.size(), kPlacesMax));
+  const auto& last = hub.hub.tries->answered_at;
+  if (last && std::ranges::count(out, *last) == 0) out.push_back(*last);
+  return out;
+}
+
+std::vector<Endpoint> Attachment::unmet_endpoints() const {
+  std::vector<Endpoint> out;
+  for (const ConfiguredHub& hub : configured_) {
+    if (hub.key || hub.wrong_network || hub.is_revoked) continue;
+    std::ranges::copy(places_of(hub), std::back_inserter(out));
+  }
+  return out;
+}
+
+void Attachment::ask_by_tcp(Instant now, const Endpoint& at) {
+  for (std::size_t i = 0; i < configured_.size(); ++i) inquiry_.ask_by_tcp(now, i, at);
+}
+
 // --- registration and heartbeat
 
 void Attachment::send_register(Instant now, Session& hub,
@@ -162,6 +186,8 @@ void Attachment::handle_registered(Instant now, Session& hub, const control::Reg
   const bool was_online = hub.is_to_online_hub();
   if (hub.route && !is_far(hub)) {
     learned_.note_answer(*hub.id, hub.route->endpoint);
+  }
+  if (hub.goes_by(kSocket)) {
     note_move(hub);
     note_place(hub);
   }

@@ -33,7 +33,7 @@ void Receiver::apply(const RelayChange& change) {
 
 std::size_t Receiver::handle(Instant now, const ForwardingTable& table, const ReceivedRun& run,
                              std::size_t at, ReceiveOutput& out) {
-  const Arrival arrival{now, table, {kSocket, run.from}, run.local};
+  const Arrival arrival{now, table, {run.path, run.from}, run.local};
   const std::size_t begin = at;
   while (at < run.bytes.size() && !out.full()) {
     const std::size_t left = run.bytes.size() - at;
@@ -71,7 +71,7 @@ void Receiver::handle_relay(const Arrival& arrival, Bytes bytes, ReceiveOutput& 
   if (!header) return drops_.count(Drop::kRelay);
   if (header->hops == relay::kHopsFromHub) return handle_from_hub(arrival, bytes, out);
   // With a third header hubs could be made to send it back and forth.
-  const bool is_second = arrival.from.path != kSocket;
+  const bool is_second = !is_underlay(arrival.from.path);
   if (!relay_ || (is_second && relay::is_nested(bytes))) return drops_.count(Drop::kRelay);
   const auto transmit = relay_->forward(arrival.now, bytes);
   if (!transmit) return drops_.count(Drop::kRelay);  // RelayTable::dropped counts the reason
@@ -79,7 +79,7 @@ void Receiver::handle_relay(const Arrival& arrival, Bytes bytes, ReceiveOutput& 
 }
 
 void Receiver::forward(const Transmit& transmit, Bytes bytes, ReceiveOutput& out) {
-  if (transmit.path != kSocket) {
+  if (!is_underlay(transmit.path)) {
     out.control.push_back({.kind = ToControl::Kind::kRelayed,
                            .from = {transmit.path, transmit.to},
                            .bytes = bytes});
@@ -90,14 +90,15 @@ void Receiver::forward(const Transmit& transmit, Bytes bytes, ReceiveOutput& out
     Relayed& last = out.relayed.back();
     const bool follows = last.bytes.data() + last.bytes.size() == bytes.data() &&
                          last.bytes.size() == last.segments * last.segment_size;
-    if (follows && last.to == transmit.to && bytes.size() <= last.segment_size &&
+    const bool is_same_way = last.to == transmit.to && last.path == transmit.path;
+    if (follows && is_same_way && bytes.size() <= last.segment_size &&
         last.segments < kSegmentsMax && last.bytes.size() + bytes.size() <= kMessageBytesMax) {
       last.bytes = Bytes(last.bytes.data(), last.bytes.size() + bytes.size());
       ++last.segments;
       return;
     }
   }
-  out.relayed.push_back({transmit.to, bytes, bytes.size(), 1});
+  out.relayed.push_back({transmit.to, bytes, bytes.size(), 1, transmit.path});
 }
 
 // Several attachments may have this index; the tag shows which one it is.
@@ -110,7 +111,7 @@ void Receiver::handle_from_hub(const Arrival& arrival, Bytes bytes, ReceiveOutpu
                           {hub.path, {Address::v4(opened->source.value()), 0}},
                           arrival.local};
     // A second relay header: this hub, or the one that sent it, was reached through another hub.
-    const bool is_first = arrival.from.path == kSocket;
+    const bool is_first = is_underlay(arrival.from.path);
     if (is_first && relay::is_relay(opened->payload))
       return handle_relay(relayed, opened->payload, out);
     const std::uint32_t type = Reader(opened->payload).u32le();

@@ -32,6 +32,7 @@ struct ReceivedRun {
   Address local;  // the destination address
   Bytes bytes;
   std::size_t segment_size = 0;  // bytes per datagram, the last may be shorter; 0: one datagram
+  PathId path = kSocket;         // or kTcp
 };
 
 // Something for the control thread.
@@ -60,6 +61,7 @@ struct Relayed {
   Bytes bytes;
   std::size_t segment_size = 0;  // of each datagram but the last
   std::size_t segments = 1;
+  PathId path = kSocket;  // or kTcp
 };
 
 class ReceiveOutput {

@@ -11,6 +11,7 @@
 
 #include "base/address.h"
 #include "base/bytes.h"
+#include "base/core.h"
 
 namespace ginnel::forward {
 
@@ -27,6 +28,7 @@ struct SealedMessage {
   Bytes bytes;
   std::size_t segment_size = 0;  // of each datagram except the last
   std::size_t segments = 0;
+  PathId path = kSocket;
 };
 
 class SealedBatch {
@@ -41,15 +43,16 @@ class SealedBatch {
 
   // Returns room for one datagram of `size` bytes, 1..kMessageBytesMax; the caller fills it. The
   // datagram joins the last message if possible.
-  Bytes claim(const Endpoint& to, const Address& source, std::size_t size) {
+  Bytes claim(PathId path, const Endpoint& to, const Address& source, std::size_t size) {
     if (size > buffer_.size() - used_) return {};
     const Bytes slot = Bytes(buffer_).subspan(used_, size);
-    if (!messages_.empty() && can_join(messages_.back(), to, source, size)) {
+    if (!messages_.empty() && messages_.back().path == path &&
+        can_join(messages_.back(), to, source, size)) {
       SealedMessage& last = messages_.back();
       last.bytes = Bytes(last.bytes.data(), last.bytes.size() + size);
       ++last.segments;
     } else if (messages_.size() < messages_max_) {
-      messages_.push_back({to, source, slot, size, 1});
+      messages_.push_back({to, source, slot, size, 1, path});
     } else {
       return {};
     }

@@ -41,13 +41,14 @@ struct Destination {
   wg::PeerHandle peer;
   wg::KeyPair* key_pair = nullptr;  // null: packets go to control, which starts a handshake
   Endpoint to;                      // the endpoint of the peer, or of the hub
+  PathId path = kSocket;            // or kTcp
   Address source;                   // unspecified: the kernel chooses
   std::optional<RelayVia> relay;
   std::size_t mtu_bytes = 1392;  // largest inner packet that this path carries
   // False: the MTU is an assumption, while the path is still being searched. Then no sender gets a
   // packet-too-big, since hosts remember it for minutes; larger packets are sent as fragments.
   bool mtu_is_known = true;
-  bool slow = false;             // under repair, or over a stream: packets go to control
+  bool slow = false;             // under repair, or by two relays: packets go to control
   bool takes_frames = true;      // false: a stock WireGuard peer, which knows no FRAGMENT
   // Shared with control and with the tables before and after this one.
   std::shared_ptr<Traffic> traffic = std::make_shared<Traffic>();

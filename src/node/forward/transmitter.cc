@@ -124,7 +124,7 @@ Pushed Transmitter::seal(Instant now, const TunPacket& packet, const Destination
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < count; ++i, ++next_segment_) {
     const std::size_t size = packet.segment_bytes(next_segment_);
-    const Bytes slot = batch.claim(to.to, to.source, sealed_bytes(to, size));
+    const Bytes slot = batch.claim(to.path, to.to, to.source, sealed_bytes(to, size));
     GINNEL_ASSERT(!slot.empty());
     packet.write_segment(next_segment_, plaintext_of(to, slot));
     seal_slot(to, *first + i, size, slot);
@@ -153,7 +153,7 @@ Pushed Transmitter::seal_fragments(Instant now, const TunPacket& packet, const D
     for (const control::Fragment& part : *parts) {
       const std::size_t frame =
           control::kFrameHeaderBytes + control::kFragmentHeaderBytes + part.part.size();
-      const Bytes slot = batch.claim(to.to, to.source, sealed_bytes(to, frame));
+      const Bytes slot = batch.claim(to.path, to.to, to.source, sealed_bytes(to, frame));
       GINNEL_ASSERT(control::write_frame(part, plaintext_of(to, slot)) == frame);
       seal_slot(to, *first + part.index, frame, slot);
     }

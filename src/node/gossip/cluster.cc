@@ -216,6 +216,9 @@ void FrameKinds::add(control::FrameType type) {
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
     case FrameType::kProbeAnswer:
+    case FrameType::kCheck:
+    case FrameType::kChecked:
+    case FrameType::kDialMe:
     case FrameType::kFragment: return;  // its content counts
     default: use = true;
   }

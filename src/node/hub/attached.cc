@@ -108,8 +108,8 @@ std::vector<control::HubRecord> HubRole::hub_list() {
 
 void HubRole::handle_register(Instant now, Session& session, const wg::Route& from, ConstBytes body) {
   if (!config_.hub || !session.id) return;
-  // Through another hub's relay we do not see where it is.
-  const Endpoint observed = is_relay_path(from.path) ? Endpoint{} : from.endpoint;
+  // Through another hub's relay, or over TCP, we do not see where its UDP socket is.
+  const Endpoint observed = from.path == kSocket ? from.endpoint : Endpoint{};
   const auto message = control::parse_register(body);
   const Peer* peer = directory_.find(*session.id);
   if (!message || !peer) return;
@@ -183,7 +183,7 @@ void HubRole::handle_heartbeat(Instant now, Session& session, const wg::Route& f
   ack.state = *heartbeat;
   ack.state.table = registry_.position();
   ack.state.revocations = trust_.revoked().digest();
-  if (!is_relay_path(from.path)) ack.observed = from.endpoint;
+  if (from.path == kSocket) ack.observed = from.endpoint;
   ack.held_us = static_cast<std::uint32_t>((now - *session.last_received) / 1us);
   (void)sessions_.push_frame(session, ack);
   reach_.compare_revocations(now, session, heartbeat->revocations);
@@ -224,7 +224,8 @@ void HubRole::handle_stun(Instant now, PathId path, const Endpoint& from, ConstB
   std::array<std::byte, 1500> out{};
   const auto answer = stun_server_->handle_request(now, from, port, bytes, out);
   if (!answer) return;
-  const PathId via = answer->from == stun::ServerPort::kProbe ? kProbeSocket : kSocket;
+  const PathId udp = answer->from == stun::ServerPort::kProbe ? kProbeSocket : kSocket;
+  const PathId via = path == kTcp ? kTcp : udp;
   out_.send({.path = via, .to = from, .size = answer->size}, Bytes(out).first(answer->size));
 }
 

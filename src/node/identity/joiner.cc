@@ -94,6 +94,22 @@ void Joiner::handle_datagram(Instant now, PathId path, const Endpoint& from, Byt
   if (opened && !opened->plaintext.empty()) handle_frames(now, opened->peer, opened->plaintext);
 }
 
+void Joiner::set_connected(Instant now, const Endpoint& at, bool is_connected) {
+  for (auto& [peer, attempt] : attempts_) {
+    const auto place = std::ranges::find(attempt.endpoints, at);
+    const auto index = static_cast<std::size_t>(place - attempt.endpoints.begin());
+    const bool is_news = attempt.path == kTcp ? !is_connected && index == attempt.endpoint
+                                              : is_connected && place != attempt.endpoints.end();
+    if (!is_news || attempt.refused || attempt.busy) continue;
+    attempt.path = is_connected ? kTcp : kSocket;
+    attempt.endpoint = index;
+    attempt.endpoint_since = now;
+    attempt.established = false;
+    device_.set_endpoint(now, peer, attempt.path, at);
+    device_.begin_handshake(now, peer);
+  }
+}
+
 void Joiner::handle_device_events(Instant now) {
   while (auto event = device_.poll_event()) {
     if (const auto* up = std::get_if<wg::SessionEstablished>(&*event)) {
@@ -195,9 +211,10 @@ void Joiner::handle_timeout(Instant now) {
   for (auto& [peer, attempt] : attempts_) {
     if (attempt.established || now - attempt.endpoint_since < kEndpointTime) continue;
     attempt.endpoint_since = now;
-    if (attempt.endpoints.size() < 2 && !attempt.busy) continue;
+    if (attempt.endpoints.size() < 2 && attempt.path == kSocket && !attempt.busy) continue;
+    if (!attempt.busy) attempt.path = kSocket;
     if (!attempt.busy) attempt.endpoint = (attempt.endpoint + 1) % attempt.endpoints.size();
-    device_.set_endpoint(now, peer, kSocket, attempt.endpoints[attempt.endpoint]);
+    device_.set_endpoint(now, peer, attempt.path, attempt.endpoints[attempt.endpoint]);
     device_.begin_handshake(now, peer);
   }
   device_.handle_timeout(now);
@@ -228,7 +245,7 @@ std::optional<Transmit> Joiner::transmit_join(Instant now, wg::PeerHandle peer, 
   const std::size_t size = control::write_frame(join, plaintext);
   const auto sealed = device_.seal(now, peer, Bytes(plaintext).first(size), slot);
   if (!sealed) return std::nullopt;
-  return Transmit{.path = kSocket, .to = attempt.endpoints[attempt.endpoint], .size = *sealed};
+  return Transmit{.path = attempt.path, .to = attempt.endpoints[attempt.endpoint], .size = *sealed};
 }
 
 std::optional<Instant> Joiner::next_timeout() const {

@@ -47,6 +47,8 @@ class Joiner {
   Joiner(Options options, const OwnIdentity& identity, Rng rng, Instant now, Wall wall);
 
   void handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes);
+  // The driver has a TCP connection to this endpoint, or has it no more.
+  void set_connected(Instant now, const Endpoint& at, bool is_connected);
   void handle_timeout(Instant now);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
   std::optional<Event> poll_event() { return std::nullopt; }
@@ -63,6 +65,7 @@ class Joiner {
   struct Attempt {
     std::vector<Endpoint> endpoints;  // not empty
     std::size_t endpoint = 0;         // the one that is tried now
+    PathId path = kSocket;
     Instant endpoint_since;
     bool established = false;
     bool refused = false;     // for good

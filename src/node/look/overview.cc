@@ -32,6 +32,7 @@ std::chrono::system_clock::time_point date_of(Wall wall) {
 
 PathInfo Overview::path_of(const Session& session) const {
   PathInfo out = paths_.info(session);
+  transports_.explain(session, out);
   const bool is_measured = Paths::moves_route(session) || session.is_to_hub();
   if (out.kind != PathKind::kNone && !is_measured) describe_by_report(session, out);
   return out;
@@ -60,6 +61,7 @@ std::vector<Attempt> Overview::why(Instant now, const Id& id) const {
   const Session* session = find(id);
   std::vector<Attempt> out;
   if (session) out = paths_.attempts(now, *session);
+  if (session) transports_.explain(now, *session, out);
   const Peer* peer = directory_.find(id);
   if (peer && state_of(now, *peer, session) != PeerState::kDown) return out;
   // The selected path belongs to the time when the peer could be reached.
@@ -92,8 +94,7 @@ PeerState Overview::state_of(Instant now, const Peer& peer, const Session* sessi
   // lost together with its hub.
   const bool has_way = session && session->has_key_pair && !refused;
   const PathKind kind = has_way ? path_of(*session).kind : PathKind::kNone;
-  const bool idle =
-      kind == PathKind::kLan || kind == PathKind::kDirect || kind == PathKind::kPunched;
+  const bool idle = kind != PathKind::kNone && !is_relay_path(session->route->path);
   // A hub that does not list the peer as online knows that better than our attempts to reach it.
   const bool is_told = config_.hub || attachment_.has_online_hub();
   if (idle && !is_told) return PeerState::kOnline;
@@ -161,6 +162,7 @@ StatusSnapshot Overview::status(Instant now) const {
     out.hubs.push_back(std::move(self));
   }
   for (HubStatus& hub : attachment_.statuses()) out.hubs.push_back(std::move(hub));
+  for (HubStatus& hub : out.hubs) transports_.explain(hub);
   out.nat = place_.nat().nat();
   out.udp = udp_state(now);
   for (const auto& [id, peer] : directory_.peers()) {
@@ -188,7 +190,11 @@ PeerInfo Overview::stock_info(Instant now, const Session& session) const {
 std::string_view Overview::udp_state(Instant now) const {
   for (const auto& [handle, session] : sessions_.all()) {
     const auto heard = session->heard();
-    if (heard && now - *heard < kFresh) return "ok";
+    if (heard && now - *heard < kFresh && session->goes_by(kSocket)) return "ok";
+  }
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    const auto why = hub->is_to_online_hub() ? transports_.reason_for_tcp(*hub) : std::nullopt;
+    if (why) return why == path::Reason::kUdpSlow ? "slow" : "blocked";
   }
   if (place_.nat().udp_blocked()) return "silent";
   return place_.nat().mapped().empty() ? "unknown" : "ok";
@@ -211,7 +217,8 @@ std::vector<control::LinkReport> Overview::links() const {
     const auto rtt_us = std::clamp<std::int64_t>(rtt.count(), 0, 0xffff'ffff);
     const double loss = std::min(path.loss.value_or(0) * 65536, 65535.0);
     out.push_back({.peer = *session->id,
-                   .path = path.kind,
+                   // Earlier versions refuse a kind that they do not know.
+                   .path = path.kind == PathKind::kDirectTcp ? PathKind::kDirect : path.kind,
                    .rtt_us = static_cast<std::uint32_t>(rtt_us),
                    .loss_per_65536 = static_cast<std::uint16_t>(loss)});
   }

@@ -6,14 +6,20 @@
 #include "node/look/counts.h"
 #include "node/part.h"
 #include "node/snapshot.h"
+#include "node/transport/transports.h"
 
 namespace ginnel::node {
 
 class Overview : Part {
  public:
   Overview(const Surroundings& node, const Place& place, const Paths& paths, const HubRole& hub,
-           const Attachment& attachment)
-      : Part(node), place_(place), paths_(paths), hub_(hub), attachment_(attachment) {}
+           const Attachment& attachment, const Transports& transports)
+      : Part(node),
+        place_(place),
+        paths_(paths),
+        hub_(hub),
+        attachment_(attachment),
+        transports_(transports) {}
 
   StatusSnapshot status(Instant now) const;
   std::vector<PeerPulse> pulses(Instant now) const;  // for the peers in status()
@@ -39,6 +45,7 @@ class Overview : Part {
   const HubRole& hub_;
   const Attachment& attachment_;
   Counts counts_;
+  const Transports& transports_;
 };
 
 }  // namespace ginnel::node

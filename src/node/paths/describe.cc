@@ -26,11 +26,15 @@ PathInfo Paths::info(const Session& session) const {
   }
   if (session.is_to_hub()) out.loss = session.loss();
   if (is_relay_path(session.route->path)) {
-    out.kind = PathKind::kRelayUdp;
+    out.kind = sessions_.leaves_by_tcp(session) ? PathKind::kRelayTcp : PathKind::kRelayUdp;
     out.via = relay_name(session.route->path);
     return out;
   }
   out.endpoint = session.route->endpoint.text();
+  if (session.goes_by(kTcp)) {
+    out.kind = PathKind::kDirectTcp;
+    return out;
+  }
   if (session.path.agent && session.path.agent->selected()) {
     out.kind = session.path.agent->kind();
     return out;
@@ -57,9 +61,11 @@ std::vector<Attempt> Paths::attempts(Instant now, const Session& session) const 
   const bool direct = session.path.agent->reason() == path::Reason::kOk;
   for (const path::Attempt& attempt : session.path.agent->attempts()) {
     const bool relayed = is_relay_path(attempt.path);
+    const Session* hub = relayed ? find(hub_of(attempt.path)) : nullptr;
+    const PathKind kind = hub && sessions_.leaves_by_tcp(*hub) ? PathKind::kRelayTcp : attempt.kind;
     out.push_back({.local = attempt.local.port != 0 ? attempt.local.text() : "",
                    .remote = relayed ? relay_name(attempt.path) : attempt.remote.text(),
-                   .kind = std::string(path_kind_name(attempt.kind)),
+                   .kind = std::string(path_kind_name(kind)),
                    .result = std::string(path::attempt_result_name(attempt.result)),
                    .reason = std::string(path::reason_code(attempt.reason)),
                    .fix = direct ? "" : std::string(path::reason_fix(attempt.reason)),

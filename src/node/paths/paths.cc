@@ -84,7 +84,7 @@ void Paths::run(Instant now, Session& session) {
 
 void Paths::handle_frame(Instant now, Session& session, const wg::Route& from,
                          const control::Frame& frame) {
-  if (!session.path.agent) return;
+  if (!session.path.agent || from.path == kTcp) return;
   switch (frame.type) {
     case control::FrameType::kCallMeMaybe:
       (void)session.path.agent->handle_call_me_maybe(now, frame.body);

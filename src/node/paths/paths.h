@@ -53,6 +53,11 @@ class Paths : Part {
   static void close(Session& session) { session.path.agent.reset(); }
   static bool moves_route(const Session& session) { return session.path.agent != nullptr; }
 
+  // True: the peer may make us send to this endpoint. Only if moves_route().
+  static bool is_acceptable(const Session& session, const Endpoint& at) {
+    return session.path.agent->filter().acceptable(at);
+  }
+
   // --- what changed
   void network_changed(Instant now);
   void relay_lost(Instant now, const Session& hub);

@@ -30,6 +30,7 @@ std::size_t Paths::overhead_to(const wg::Route& route) const {
 }
 
 std::size_t Paths::room(const Session& session) const {
+  if (session.goes_by(kTcp)) return config_.tun_mtu;
   if (session.path.agent) return session.path.agent->inner_mtu_bytes();
   if (session.stock || !session.route) return config_.tun_mtu;
   const std::size_t mtu = session.path.size ? session.path.size->confirmed() : path::kMtuAssumedBytes;
@@ -61,7 +62,7 @@ void Paths::search_size(Instant now, Session& session) {
 
 // The path of a stock peer is not searched: it gets packets up to the device's MTU.
 bool Paths::mtu_is_known(const Session& session) const {
-  if (session.stock) return true;
+  if (session.stock || session.goes_by(kTcp)) return true;
   return session.path.agent ? session.path.agent->mtu_is_settled() : session.path.size && session.path.size->is_settled();
 }
 
@@ -74,6 +75,7 @@ void Paths::announce_size(Session& session) {
 // nullopt: never, or not before there is a session. A deadline that cannot be met must not be set.
 std::optional<Instant> Paths::size_test_due(const Session& session) const {
   if (!session.path.size || !session.route || !session.is_ready()) return std::nullopt;
+  if (session.goes_by(kTcp)) return std::nullopt;  // every size passes
   return device_.current_key_pair(session.handle) ? session.path.size->next() : std::nullopt;
 }
 

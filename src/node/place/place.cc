@@ -63,12 +63,13 @@ std::vector<Prefix> Place::local_subnets() const {
   return out;
 }
 
-// Hubs that are down do not answer either. So UDP counts as blocked only if there is no session at
-// all.
+// Hubs that are down do not answer either. So UDP counts as blocked only if there is no session
+// over UDP.
 bool Place::is_udp_blocked() const {
   if (!nat_.udp_blocked()) return false;
-  return std::ranges::none_of(sessions_.all(),
-                              [](const auto& entry) { return entry.second->has_key_pair; });
+  return std::ranges::none_of(sessions_.all(), [](const auto& entry) {
+    return entry.second->has_key_pair && entry.second->goes_by(kSocket);
+  });
 }
 
 std::vector<path::Candidate> Place::candidates() const {
@@ -83,6 +84,10 @@ std::vector<path::Candidate> Place::candidates() const {
   };
   if (config_.hub && config_.hub->public_endpoint) {
     add(Kind::kPublic, *config_.hub->public_endpoint);
+    for (const std::uint16_t port : config_.hub->tcp_ports) {
+      add(Kind::kPublic, {config_.hub->public_endpoint->address, port});
+    }
+    add(Kind::kPublic, Endpoint::parse(config_.hub->tcp_front).value_or(Endpoint()));
   }
   for (const auto& [hub, endpoint] : observed_) add(Kind::kServerReflexive, endpoint);
   for (const Endpoint& endpoint : nat_.mapped()) add(Kind::kServerReflexive, endpoint);

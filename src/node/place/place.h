@@ -35,6 +35,7 @@ class Place : Part {
   const NatDiscovery& nat() const { return nat_; }
 
   // --- results
+  std::uint16_t port() const { return port_; }
   std::size_t interface_mtu() const { return interface_mtu_; }
   const path::TunnelRanges& tunnels() const { return tunnels_; }
   // The address ranges of this network's overlay.

@@ -105,7 +105,7 @@ std::size_t Repairs::room() const {
 }
 
 void Repairs::look(Instant now, Session& session) {
-  if (session.stock || !session.is_ready()) return;
+  if (session.stock || !session.is_ready() || sessions_.leaves_by_tcp(session)) return;
   if (!session.repair) {  // most sessions are idle, and have no memory for this
     const auto is_busy = [](const wg::KeyPair* pair) {
       return pair->arrived().packets >= LossMeter::kPacketsLeast;
@@ -123,6 +123,7 @@ void Repairs::look(Instant now, Session& session) {
 
 void Repairs::begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt) {
   if (!config_.repair || !(session.hello.features() & control::kRepairs)) return;
+  if (sessions_.leaves_by_tcp(session)) return;  // it repairs itself, and drops only when full
   if (session.repair && now < session.repair->held_until) return;
   LinkRepair& link = link_of(session);
   session.repair->needed = now;
@@ -136,7 +137,8 @@ void Repairs::begin(Instant now, Session& session, double loss, std::optional<Na
 
 bool Repairs::is_untried(const Session& session, std::optional<Nanoseconds> rtt) const {
   return config_.repair && session.is_ready() && !session.was_tried && !session.is_repaired() &&
-         (session.hello.features() & control::kRepairs) != 0 && rtt.value_or(0ns) >= kLongTrip;
+         (session.hello.features() & control::kRepairs) != 0 && rtt.value_or(0ns) >= kLongTrip &&
+         !sessions_.leaves_by_tcp(session);
 }
 
 void Repairs::try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
@@ -263,7 +265,7 @@ std::optional<Instant> Repairs::next_deadline(const Session& session) {
 void Repairs::handle_route(Instant now, Session& session, bool is_proven) {
   session.was_tried = false;
   if (!session.has_repair()) return;
-  if (session.is_repaired() && !is_proven) end(now, session);
+  if (session.is_repaired() && (!is_proven || sessions_.leaves_by_tcp(session))) end(now, session);
   session.repair->link->restart(now);
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/route.h"
+
 namespace ginnel::node {
 
 Session* Sessions::find(wg::PeerHandle handle) const {
@@ -142,6 +144,14 @@ std::vector<Prefix> Sessions::stock_prefixes() const {
 Losses Sessions::losses(const Id& id) const {
   const auto it = losses_.find(id);
   return it == losses_.end() ? Losses() : it->second;
+}
+
+const Session& Sessions::first_leg(const Session& session) const {
+  const Session* out = &session;
+  for (std::size_t i = 0; i < kRelaysMax && out->route && is_relay_path(out->route->path); ++i) {
+    if (const Session* hub = find(hub_of(out->route->path))) out = hub;
+  }
+  return *out;
 }
 
 }  // namespace ginnel::node

@@ -33,6 +33,9 @@ class Sessions {
 
   // Null: there is none.
   Session* find(wg::PeerHandle handle) const;
+  // The session whose way the packets of this one take first: its hub's, or itself.
+  const Session& first_leg(const Session& session) const;
+  bool leaves_by_tcp(const Session& session) const { return first_leg(session).goes_by(kTcp); }
   Session* find(const Id& id) const;
   Session* find(wg::ReceiverIndex index) const;
   const All& all() const { return all_; }

@@ -22,7 +22,8 @@ inline constexpr std::uint8_t kWireVersion = 1;
 // Bits of Hello::features.
 inline constexpr std::uint64_t kRepairs = 1;  // takes REPAIRED, NUMBERED and LOSSES
 inline constexpr std::uint64_t kAccessRules = 1 << 12;  // takes RULES, AMENDMENT and DENIED
-inline constexpr std::uint64_t kOwnFeatures = kRepairs | kAccessRules;
+inline constexpr std::uint64_t kChecksTransports = 1 << 10;  // CHECK, CHECKED, DIAL_ME
+inline constexpr std::uint64_t kOwnFeatures = kRepairs | kAccessRules | kChecksTransports;
 
 // Borrows from the frame it was parsed from.
 struct Hello {

@@ -164,6 +164,7 @@ class PathAgent {
   // True if that was measured, not just assumed.
   bool mtu_is_settled() const;
   std::vector<Attempt> attempts() const;
+  const CandidateFilter& filter() const { return filter_; }
   const stun::NatClass& remote_nat() const { return remote_nat_; }
 
  private:

@@ -37,6 +37,24 @@ constexpr std::array<Row, static_cast<std::size_t>(Reason::kCount)> kRows = {{
      "wait a minute, or raise [punch] probes_per_second"},
     {"R_NO_PATH", "neither a hub nor a direct path leads to the peer",
      "see that a hub is reachable: ginnel hubs"},
+    {"R_UDP_SLOW", "UDP is throttled or lost here, and TCP carries more",
+     "lift the network's limit on UDP; it is tried again from time to time"},
+    {"R_TCP_OFF", "the peer's version of Ginnel has no TCP", "update the peer"},
+    {"R_TCP_NOT_NEEDED", "UDP works, so TCP is not used", ""},
+    {"R_TCP_NO_BETTER", "TCP was measured beside UDP, and is not better", ""},
+    {"R_TCP_CLOSED", "the TCP connection has ended", "wait a moment: it is made again if needed"},
+    {"R_TCP_NO_ANSWER", "a TCP connection was tried, and nothing came back",
+     "let TCP in at one of the two nodes, on the port that it has for UDP"},
+    {"R_TCP_REFUSED", "the TCP connection was refused",
+     "let TCP in at one of the two nodes, on the port that it has for UDP"},
+    {"R_TCP_FOREIGN", "something that is not Ginnel answers over TCP",
+     "log in if this network has a login page; a web server in front of the hub must pass /ginnel "
+     "on"},
+    {"R_PROXY_UNREACHABLE", "the proxy does not answer", "correct HTTPS_PROXY or network.proxy"},
+    {"R_PROXY_REFUSED", "the proxy does not connect to the hub",
+     "most proxies allow only port 443: set hub.tcp = 443 on the hub, and make a new token"},
+    {"R_PROXY_LOGIN", "the proxy wants another user or password",
+     "write http://USER:PASSWORD@HOST:PORT into HTTPS_PROXY or network.proxy"},
 }};
 
 const Row& row_of(Reason reason) {

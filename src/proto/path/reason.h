@@ -20,6 +20,18 @@ enum class Reason : std::uint8_t {
   kPathDied,       // R_PATH_DIED: it worked, then nothing came back
   kBudget,         // R_BUDGET: the probe budget is used up
   kNoPath,         // R_NO_PATH: neither a relay nor a direct path
+  kUdpSlow,        // R_UDP_SLOW: TCP carries much more
+  kTcpOff,         // R_TCP_OFF: the peer's version has no TCP
+  kTcpNotNeeded,   // R_TCP_NOT_NEEDED: UDP works
+  kTcpNoBetter,    // R_TCP_NO_BETTER: it was measured
+  // Why there is no connection. Of two such reasons the later one tells more.
+  kTcpClosed,         // R_TCP_CLOSED
+  kTcpNoAnswer,       // R_TCP_NO_ANSWER
+  kTcpRefused,        // R_TCP_REFUSED
+  kTcpForeign,        // R_TCP_FOREIGN: something else than a node answers
+  kProxyUnreachable,  // R_PROXY_UNREACHABLE
+  kProxyRefused,      // R_PROXY_REFUSED
+  kProxyLogin,        // R_PROXY_LOGIN
   kCount,
 };
 

@@ -34,7 +34,7 @@ PeerState state_at(const json& object) {
 
 PathKind path_kind_of(const std::string& text) {
   for (const PathKind kind : {PathKind::kLan, PathKind::kDirect, PathKind::kPunched,
-                              PathKind::kRelayUdp, PathKind::kRelayTcp}) {
+                              PathKind::kDirectTcp, PathKind::kRelayUdp, PathKind::kRelayTcp}) {
     if (text == path_kind_name(kind)) return kind;
   }
   return PathKind::kNone;

@@ -60,6 +60,7 @@ struct Config {
     Nanoseconds retain = 30s;
     std::string secret_file;                // empty: nodes join by token; relative as psk_file
     std::optional<std::vector<Id>> allow;   // nullopt: everybody with a valid certificate
+    std::string proxy = "auto";             // a URL, "none", or that of the environment
     Connect connect = Connect::kOnDemand;
     WhenHubsLost when_hubs_lost = WhenHubsLost::kContinue;
   } network;
@@ -75,6 +76,7 @@ struct Config {
     std::uint32_t probes_per_second = 500;
   } punch;
   struct Link {
+    bool tcp = true;
     bool repair = true;
   } link;
   struct Gossip {
@@ -83,6 +85,8 @@ struct Config {
   struct Hub {
     std::optional<HubName> public_at;         // where others reach it; its key is never set
     std::optional<std::uint16_t> probe_port;  // nullopt: port + 1
+    std::vector<Endpoint> tcp;                // where it listens, besides its own port
+    std::optional<HubName> tcp_front;         // a web server that passes connections on
     Nanoseconds election_timeout = 500ms;
     std::vector<Endpoint> etcd;  // its members; empty: the hubs elect the Master themselves
     Nanoseconds etcd_ttl = 5s;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/host_port.h"
+#include "runtime/config/tcp_keys.h"
 #include "runtime/config/values.h"
 
 namespace ginnel::config {
@@ -306,6 +307,7 @@ constexpr std::array kKeys = {
     Key{"node.name", Form::kText, "", set_name},
     Key{"node.listen", Form::kListen, "", set_listen},
     Key{"network.hubs", Form::kTexts, "[]", set_hubs},
+    Key{"network.proxy", Form::kText, "", set_proxy},
     Key{"network.cidr", Form::kText, "", set_cidr},
     Key{"network.secret_file", Form::kText, "", set_secret_file},
     Key{"network.allow", Form::kTexts, "", set_allow},
@@ -320,10 +322,13 @@ constexpr std::array kKeys = {
     Key{"dns.names", Form::kText, "\"auto\"", set_dns_names},
     Key{"punch.enable", Form::kBoolean, "true", set_punch_enable},
     Key{"punch.probes_per_second", Form::kInteger, "500", set_probes},
+    Key{"link.tcp", Form::kText, "\"auto\"", set_link_tcp},
     Key{"link.repair", Form::kText, "\"auto\"", set_link_repair},
     Key{"gossip.preset", Form::kText, "\"wan\"", set_gossip_preset},
     Key{"hub.public", Form::kText, "", set_hub_public},
     Key{"hub.probe_port", Form::kInteger, "", set_probe_port},
+    Key{"hub.tcp", Form::kListen, "", set_hub_tcp},
+    Key{"hub.tcp_front", Form::kText, "", set_hub_tcp_front},
     Key{"hub.election_timeout", Form::kText, "", set_election_timeout},
     Key{"hub.etcd", Form::kTexts, "", set_etcd},
     Key{"hub.etcd_ttl", Form::kText, "", set_etcd_ttl},
@@ -352,7 +357,6 @@ constexpr std::array<std::string_view, 11> kSections = {
 constexpr std::array kLacking = {
     Lacking{"routes", "", "routes behind a node"},
     Lacking{"link.overhead_max", "", "a limit for what repair adds"},
-    Lacking{"hub.tcp", "", "the relay over TCP"},
     Lacking{"hub.etcd_ca", "", "a protected etcd"},
     Lacking{"hub.etcd_cert", "", "a protected etcd"},
     Lacking{"hub.etcd_key", "", "a protected etcd"},
@@ -396,7 +400,8 @@ const Lacking* find_lacking(std::string_view path, const Value& value) {
 
 bool is_secret(std::string_view path) {
   const std::string_view last = path.substr(path.rfind('.') + 1);
-  constexpr std::array<std::string_view, 5> kWords = {"secret", "key", "token", "password", "psk"};
+  constexpr std::array<std::string_view, 6> kWords = {"proxy", "secret",   "key",
+                                                      "token", "password", "psk"};
   return std::ranges::any_of(
       kWords, [&](std::string_view word) { return last.find(word) != std::string_view::npos; });
 }

@@ -42,6 +42,7 @@ Result<void, Error> Engine::open() {
   write_alarm_ = loop_->add_alarm([this] { write_again(); });
   if (auto done = open_main_socket(); !done) return done;
   if (auto done = open_probe_socket(); !done) return done;
+  if (auto done = open_carrier(); !done) return done;
   if (auto done = watch_sockets(); !done) return done;
   return open_core();
 }
@@ -78,7 +79,7 @@ Result<void, Error> Engine::open_probe_socket() {
 }
 
 Result<void, Error> Engine::watch_sockets() {
-  outbox_.emplace(*main_, probe_.get());
+  outbox_.emplace(*main_, probe_.get(), tcp());
   // If there are forwarding threads, one of them reads the main socket, and this thread only writes
   // to it.
   auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_},
@@ -117,6 +118,7 @@ node::Config Engine::core_config() const {
   out.overlay_v4 = enrolment.cidr;
   out.punch = config.punch.enable;
   out.repair = config.link.repair;
+  out.tcp = config.link.tcp;
   out.probes_per_second = config.punch.probes_per_second;
   out.forwarding_threads = forwarding_threads_;
   out.tun_mtu = config.tun.mtu.value_or(out.tun_mtu);
@@ -136,6 +138,7 @@ node::Config Engine::core_config() const {
                               .relay_rate = config.hub->relay_rate / 8,
                               .election_timeout = config.hub->election_timeout,
                               .outside_master = !config.hub->etcd.empty()};
+    add_tcp_places(*out.hub);
   }
   for (const config::WireguardPeer& peer : config.wireguard_peers) {
     node::StockPeer& stock = out.stock_peers.emplace_back();
@@ -192,7 +195,7 @@ Result<void, Error> Engine::open_core() {
 }
 
 Result<void, Error> Engine::start_forwarding(const io::Tun* tun, forward::Families families) {
-  auto plane = ForwardingPlane::start(*node_, *main_, tun, families);
+  auto plane = ForwardingPlane::start(*node_, *main_, tcp(), tun, families);
   if (!plane) return Fail(plane.error());
   plane_ = *std::move(plane);
   return loop_->watch(plane_->fd(), {.read = true}, [this](io::Ready) { plane_->receive(); });
@@ -208,15 +211,14 @@ void Engine::receive(io::UdpSocket& socket, PathId path) {
   for (int round = 0; round < 16; ++round) {
     const auto received = socket.receive(batch_);
     if (received.empty()) return;
-    const Instant now = io::now();
-    for (const io::Received& one : received) {
-      const std::size_t step = one.segment_size ? one.segment_size : one.bytes.size();
-      for (Bytes rest = one.bytes; !rest.empty();) {
-        const std::size_t size = std::min(step, rest.size());
-        node_->handle_datagram(now, path, one.from, rest.first(size));
-        rest = rest.subspan(size);
-      }
-    }
+    give_to_core(path, received);
+  }
+}
+
+void Engine::give_to_core(PathId path, std::span<const io::Received> received) {
+  const Instant now = io::now();
+  for (const io::Received& one : received) {
+    one.for_each_datagram([&](Bytes bytes) { node_->handle_datagram(now, path, one.from, bytes); });
   }
 }
 
@@ -238,6 +240,10 @@ void Engine::pump() {
       more = true;
     }
     if (loop_->is_forked()) return;
+    while (const auto order = node_->transports().poll_order()) {
+      if (carrier_) carrier_->take(*order);
+      more = true;
+    }
   }
   // The receiving thread must know a new key pair before the peer may use it.
   if (plane_) plane_->publish();

@@ -19,6 +19,7 @@
 #include "io/event_loop.h"
 #include "io/udp_socket.h"
 #include "node/node.h"
+#include "runtime/carrier/carrier.h"
 #include "runtime/config/reload.h"
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_names.h"
@@ -123,6 +124,7 @@ class Engine {
   void set_aside(std::string_view name);
   std::uint64_t next_epoch();
   void receive(io::UdpSocket& socket, PathId path);
+  void give_to_core(PathId path, std::span<const io::Received> received);
   void handle(node::Event event);
   void store(const node::StoreRequest& request);
   void keep_number(std::string_view name, std::uint64_t value);
@@ -133,6 +135,13 @@ class Engine {
   void write_again();
   void tell_disk(node::Notice::Level level, std::string text);
   void tell(node::Notice notice);
+  // engine_tcp.cc has these.
+  Result<void, Error> open_carrier();
+  Result<void, Error> listen_for_tcp();
+  carrier::Bundles* tcp() { return carrier_ ? &carrier_->bundles() : nullptr; }
+  void add_tcp_places(node::HubConfig& hub) const;
+  std::vector<Endpoint> name_for_tcp(const std::vector<std::string>& texts,
+                                     std::vector<Endpoint> found);
   // engine_host.cc has these: they connect the node with its host.
   std::vector<HubSource> hub_sources() const;
   std::vector<node::HubAddress> hub_addresses() const;
@@ -155,6 +164,7 @@ class Engine {
   std::unique_ptr<io::EventLoop> loop_;
   std::unique_ptr<io::UdpSocket> main_;
   std::unique_ptr<io::UdpSocket> probe_;  // node::kProbeSocket
+  std::unique_ptr<carrier::Carrier> carrier_;  // null: link.tcp is "off"
   std::optional<SocketOutbox> outbox_;
   io::ReceiveBatch batch_{16};
   std::unique_ptr<node::Node> node_;

@@ -49,14 +49,18 @@ void Engine::watch_host() {
 void Engine::watch_hub_names() {
   std::vector<std::vector<std::string>> texts;
   for (HubSource& hub : hub_sources()) texts.push_back(std::move(hub.texts));
-  const std::size_t own = texts.size();
+  const std::size_t proxy = texts.size(), own = proxy + 1;
+  texts.emplace_back();
+  if (carrier_ && carrier_->ways().proxy()) texts[proxy] = {carrier_->ways().proxy()->place};
   if (config().hub && config().hub->public_at) {
     texts.push_back({config::hub_name_text(*config().hub->public_at)});
   }
-  hub_names_.emplace(*loop_, std::move(texts), resolver_,
-                     [this, own](std::size_t hub, std::vector<Endpoint> endpoints) {
+  hub_names_.emplace(*loop_, texts, resolver_,
+                     [this, own, proxy, texts](std::size_t hub, std::vector<Endpoint> endpoints) {
                        if (hub == own) return tell_own_place(endpoints);
-                       node_->set_hub_endpoints(io::now(), hub, std::move(endpoints));
+                       if (hub == proxy) return carrier_->ways().set_proxy_endpoints(endpoints);
+                       node_->set_hub_endpoints(io::now(), hub,
+                                                name_for_tcp(texts[hub], endpoints));
                      });
 }
 
@@ -85,6 +89,7 @@ std::optional<io::InterfaceIndex> Engine::uplink(const HostNetwork& network) con
 
 void Engine::tell_network(const HostNetwork& network) {
   if (network_handler_) network_handler_(network);
+  if (carrier_) carrier_->set_addresses(network.addresses);
   const auto out = uplink(network);
   OwnAddresses own = addresses_of(network, out);
   node_->set_tunnels(io::now(), tunnels_of(network, out));

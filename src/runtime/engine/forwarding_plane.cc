@@ -8,11 +8,13 @@ using forwarding::ControlItem;
 
 Result<std::unique_ptr<ForwardingPlane>, Error> ForwardingPlane::start(node::Node& node,
                                                                        io::UdpSocket& socket,
+                                                                       carrier::Bundles* tcp,
                                                                        const io::Tun* tun,
                                                                        forward::Families families) {
   forwarding::ForwardingOptions options;
   options.relay_places = node::ForwardingControl::relay_places(node);
   options.relay_rate = node::ForwardingControl::relay_rate(node);
+  options.tcp = tcp;
   options.families = families;
   auto threads = forwarding::ForwardingThreads::start(socket, tun, options);
   if (!threads) return Fail(threads.error());

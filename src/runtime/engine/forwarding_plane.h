@@ -26,6 +26,7 @@ class ForwardingPlane {
   // not forwarded. `families` says which IP versions the device carries. Errors: kInternal.
   static Result<std::unique_ptr<ForwardingPlane>, Error> start(node::Node& node,
                                                                io::UdpSocket& socket,
+                                                               carrier::Bundles* tcp,
                                                                const io::Tun* tun,
                                                                forward::Families families);
   ForwardingPlane(const ForwardingPlane&) = delete;

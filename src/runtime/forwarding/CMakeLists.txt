@@ -2,6 +2,6 @@ find_package(Threads REQUIRED)
 
 ginnel_module(runtime_forwarding
   SOURCES forwarding_threads.cc receive_loop.cc sender.cc transmit_loop.cc
-  DEPS ginnel_base ginnel_forward ginnel_io ginnel_wg Threads::Threads
+  DEPS ginnel_base ginnel_forward ginnel_io ginnel_runtime_carrier ginnel_wg Threads::Threads
   TESTS control_queue_test.cc forwarding_threads_test.cc publication_threads_test.cc
   TEST_DEPS ginnel_allocations)

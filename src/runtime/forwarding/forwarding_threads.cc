@@ -24,12 +24,12 @@ ForwardingThreads::ForwardingThreads(io::UdpSocket& socket, const io::Tun* tun,
     : wakeups_(std::move(wakeups)),
       from_receive_(options.items_max, wakeups_.control),
       from_transmit_(options.items_max, wakeups_.control) {
-  receive_ = std::make_unique<ReceiveLoop>(
-      ReceiveLoop::Parts{socket, tun, tables_.add_reader(), from_receive_, wakeups_.receive, stop_,
-                         options.relay_places, options.relay_rate, options.families});
+  receive_ = std::make_unique<ReceiveLoop>(ReceiveLoop::Parts{
+      socket, options.tcp, tun, tables_.add_reader(), from_receive_, wakeups_.receive, stop_,
+      options.relay_places, options.relay_rate, options.families});
   if (tun != nullptr) {
     transmit_ = std::make_unique<TransmitLoop>(TransmitLoop::Parts{
-        socket, *tun, tables_.add_reader(), from_transmit_, wakeups_.transmit, stop_});
+        socket, options.tcp, *tun, tables_.add_reader(), from_transmit_, wakeups_.transmit, stop_});
   }
   // The threads start last, so that they see only complete objects.
   receive_thread_ = io::thread_without_signals([this] { receive_->run(); });

@@ -31,6 +31,7 @@ struct ForwardingOptions {
   forward::Families families = {};
   // The most items of each thread that wait for control. At the limit new ones are dropped.
   std::size_t items_max = 1024;
+  carrier::Bundles* tcp = nullptr;  // used like the socket; it outlives the threads
 };
 
 struct ForwardingCounters {

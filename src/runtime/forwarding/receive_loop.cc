@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "io/clock.h"
+#include "runtime/carrier/bundles.h"
 
 namespace ginnel::forwarding {
 
@@ -13,7 +14,7 @@ ReceiveLoop::ReceiveLoop(const Parts& parts)
       receiver_(parts.relay_places, parts.families, parts.relay_rate),
       out_({.tcp = true, .udp = parts.tun != nullptr && parts.tun->offloads().udp}),
       batch_(kReceiveSlots),
-      sender_(parts.socket, forward::ReceiveOutput::kRelayedMax, parts.control),
+      sender_(parts.socket, parts.tcp, forward::ReceiveOutput::kRelayedMax, parts.control),
       relay_changes_(kRelayChangesMax),
       injected_(kInjectedMax) {}
 
@@ -41,12 +42,17 @@ bool ReceiveLoop::inject(const forward::ToControl& early) {
 bool ReceiveLoop::move_batch() {
   const Instant now = io::now();
   take_from_control(now);
-  const auto received = parts_.socket.receive(batch_);
+  const std::size_t by_udp = move(now, kSocket, parts_.socket.receive(batch_));
+  const auto by_tcp = parts_.tcp ? parts_.tcp->receive(now) : std::span<const io::Received>();
+  return by_udp + (by_tcp.empty() ? 0 : move(now, kTcp, by_tcp)) > 1;
+}
+
+std::size_t ReceiveLoop::move(Instant now, PathId path, std::span<const io::Received> received) {
   // The table is taken after the receive, so that it is not older than the packets.
   const forward::ForwardingTable& table = *parts_.tables.enter();
   std::size_t bytes = 0;
   for (const io::Received& one : received) {
-    handle(now, table, {one.from, one.local, one.bytes, one.segment_size});
+    handle(now, table, {one.from, one.local, one.bytes, one.segment_size, path});
     bytes += one.bytes.size();
     if (bytes < kFlushBytes) continue;
     flush(now);
@@ -54,7 +60,7 @@ bool ReceiveLoop::move_batch() {
   }
   flush(now);
   parts_.tables.leave();
-  return received.size() > 1;
+  return received.size();
 }
 
 void ReceiveLoop::take_from_control(Instant now) {
@@ -79,9 +85,9 @@ void ReceiveLoop::handle(Instant now, const forward::ForwardingTable& table,
 void ReceiveLoop::flush(Instant now) {
   write_tun();
   for (const forward::Relayed& relayed : out_.relayed) {
-    sender_.add({.to = relayed.to,
-                 .bytes = relayed.bytes,
-                 .segment_size = relayed.segments > 1 ? relayed.segment_size : 0});
+    sender_.add(relayed.path, {.to = relayed.to,
+                               .bytes = relayed.bytes,
+                               .segment_size = relayed.segments > 1 ? relayed.segment_size : 0});
   }
   sender_.flush();
   for (const forward::ToControl& one : out_.control) {
@@ -107,11 +113,13 @@ void ReceiveLoop::write_tun() {
 }
 
 void ReceiveLoop::wait() {
-  pollfd ready[] = {{parts_.wakeup.fd(), POLLIN, 0}, {parts_.socket.fd(), POLLIN, 0}};
+  pollfd ready[] = {{parts_.wakeup.fd(), POLLIN, 0},
+                    {parts_.socket.fd(), POLLIN, 0},
+                    {parts_.tcp ? parts_.tcp->fd() : -1, POLLIN, 0}};
   const auto due = parts_.control.next_wake();
   timespec patience{};
   if (due) patience.tv_nsec = std::clamp(*due - io::now(), 0ns, kGatherTime).count();
-  ::ppoll(ready, 2, due ? &patience : nullptr, nullptr);
+  ::ppoll(ready, std::size(ready), due ? &patience : nullptr, nullptr);
   if (ready[0].revents != 0) parts_.wakeup.acknowledge();
 }
 

@@ -26,6 +26,7 @@ class ReceiveLoop {
 
   struct Parts {
     io::UdpSocket& socket;
+    carrier::Bundles* tcp;         // may be null
     const io::Tun* tun = nullptr;  // null: IP packets are dropped
     Tables::Reader& tables;
     ControlQueue& control;
@@ -49,6 +50,7 @@ class ReceiveLoop {
 
  private:
   bool move_batch();
+  std::size_t move(Instant now, PathId path, std::span<const io::Received> received);
   void take_from_control(Instant now);
   void handle(Instant now, const forward::ForwardingTable& table, const forward::ReceivedRun& run);
   void flush(Instant now);

@@ -2,9 +2,14 @@
 
 #include <poll.h>
 
+#include "io/clock.h"
+#include "runtime/carrier/bundles.h"
+
 namespace ginnel::forwarding {
 
 void Sender::flush() {
+  if (tcp_ && !by_tcp_.empty()) tcp_->send(io::now(), by_tcp_);
+  by_tcp_.clear();
   while (!batch_.empty()) {
     const io::SendReport report = socket_.send(batch_);
     for (const io::SendFailure& failure : report.failures) this->report(failure);

@@ -1,12 +1,16 @@
 // Sends for one forwarding thread. It waits when the socket is full, and reports failed sends to
 // control.
 //
-// Only one thread may use it. Allocates only in the constructor.
+// Only one thread may use it. Allocates only in the constructor, and for what goes by TCP.
 #pragma once
 #include <atomic>
 
 #include "io/udp_socket.h"
 #include "runtime/forwarding/control_queue.h"
+
+namespace ginnel::carrier {
+class Bundles;
+}
 
 namespace ginnel::forwarding {
 
@@ -16,11 +20,15 @@ class Sender {
   // drop it.
   static constexpr int kPatienceMs = 200;
 
-  Sender(io::UdpSocket& socket, std::size_t messages, ControlQueue& control)
-      : socket_(socket), batch_(messages), control_(control) {}
+  // `tcp` may be null.
+  Sender(io::UdpSocket& socket, carrier::Bundles* tcp, std::size_t messages, ControlQueue& control)
+      : socket_(socket), tcp_(tcp), batch_(messages), control_(control) {
+    by_tcp_.reserve(messages);
+  }
 
   // The bytes must stay in place until flush().
-  void add(const io::Outgoing& message) {
+  void add(PathId path, const io::Outgoing& message) {
+    if (path == kTcp) return by_tcp_.push_back(message);
     if (batch_.full()) flush();
     batch_.add(message);
   }
@@ -32,7 +40,9 @@ class Sender {
   bool wait_writable() const;
 
   io::UdpSocket& socket_;
+  carrier::Bundles* tcp_;
   io::SendBatch batch_;
+  std::vector<io::Outgoing> by_tcp_;
   ControlQueue& control_;
   std::atomic<std::uint64_t> dropped_{0};  // the number of messages
 };

@@ -12,7 +12,7 @@ using forward::Outcome;
 
 TransmitLoop::TransmitLoop(const Parts& parts)
     : parts_(parts),
-      sender_(parts.socket, forward::SealedBatch::kMessages, parts.control),
+      sender_(parts.socket, parts.tcp, forward::SealedBatch::kMessages, parts.control),
       buffer_(io::kTunBufferBytes),
       segment_(io::kTunPacketBytesMax) {}
 
@@ -68,10 +68,10 @@ void TransmitLoop::hand_to_control(ConstBytes read, std::size_t first_segment) {
 
 void TransmitLoop::send() {
   for (const forward::SealedMessage& message : batch_.messages()) {
-    sender_.add({.to = message.to,
-                 .source = message.source,
-                 .bytes = message.bytes,
-                 .segment_size = message.segments > 1 ? message.segment_size : 0});
+    sender_.add(message.path, {.to = message.to,
+                               .source = message.source,
+                               .bytes = message.bytes,
+                               .segment_size = message.segments > 1 ? message.segment_size : 0});
   }
   sender_.flush();
   batch_.clear();

@@ -24,6 +24,7 @@ class TransmitLoop {
 
   struct Parts {
     io::UdpSocket& socket;
+    carrier::Bundles* tcp;  // may be null
     const io::Tun& tun;
     Tables::Reader& tables;
     ControlQueue& control;

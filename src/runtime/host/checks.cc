@@ -6,6 +6,7 @@
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
+#include "runtime/host/tcp_survey.h"
 
 namespace ginnel::host {
 namespace {
@@ -194,6 +195,14 @@ Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemo
           "make it writable (mount -o remount,rw, or chattr -i); or set dns.names = \"off\""};
 }
 
+// Its hub answers UDP at another one.
+static bool is_port_for_tcp(const SurveyedHub& hub, const Survey& survey) {
+  return !hub.finding.rtt && hub.answers_by_tcp() &&
+         std::ranges::any_of(survey.hubs, [&](const SurveyedHub& other) {
+           return other.name == hub.name && other.finding.rtt;
+         });
+}
+
 Check check_hubs(const NodeFacts& node, const Survey& survey) {
   constexpr std::string_view kCode = "E_HUB_UNREACHABLE";
   if (survey.error) return {kCode, Severity::kError, survey.error->text, survey.error->hint};
@@ -202,16 +211,23 @@ Check check_hubs(const NodeFacts& node, const Survey& survey) {
   }
   std::vector<std::string> silent;
   std::vector<std::string> fine;
+  bool by_tcp = false;
   bool refused = false;
   for (const SurveyedHub& hub : survey.hubs) {
+    by_tcp = by_tcp || hub.answers_by_tcp();
+    if (is_port_for_tcp(hub, survey)) continue;
     const std::string who = who_is(hub);
     (hub.finding.rtt ? fine : silent).push_back(who);
     refused = refused || hub.finding.trouble == SendTrouble::kRefused;
   }
   if (silent.empty() && fine.empty()) return ok(kCode, "no hub has an address to ask");
   if (silent.empty()) return ok(kCode, "every hub answers over UDP: " + joined(fine));
+  if (fine.empty() && by_tcp && !refused) {
+    return {kCode, Severity::kWarning, "no UDP gets to " + joined(silent) + ": " + verdict_of(survey),
+            "for faster paths let UDP through each firewall on the way"};
+  }
   // A hub with several addresses needs only one that works, and a node needs only one hub.
-  const Severity severity = fine.empty() ? Severity::kError : Severity::kWarning;
+  const Severity severity = fine.empty() && !by_tcp ? Severity::kError : Severity::kWarning;
   if (refused) {
     return {kCode, severity, "a firewall of this host refuses UDP to " + joined(silent),
             "let UDP out to these addresses (nft list ruleset shows the rule)"};

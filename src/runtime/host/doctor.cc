@@ -8,6 +8,7 @@
 #include "runtime/host/disk_check.h"
 #include "runtime/host/leftovers.h"
 #include "runtime/host/network_key_check.h"
+#include "runtime/host/tcp_survey.h"
 
 namespace ginnel::host {
 namespace {
@@ -99,7 +100,10 @@ Diagnosis examine(const DoctorOptions& options) {
     }
   }
   const auto bound = try_port(node, daemon);
-  const Survey survey = survey_hubs(node.hubs, {.bind = bind_address(node)});
+  Survey survey = survey_hubs(node.hubs, {.bind = bind_address(node)});
+  const auto is_silent = [](const SurveyedHub& hub) { return !hub.finding.rtt; };
+  if (node.config.link.tcp && std::ranges::any_of(survey.hubs, is_silent))
+    survey_tcp(node.tcp, survey);
   // Trying the own public address takes over a second if nobody answers.
   const bool in_doubt = check_public(host, node, daemon, survey, false).severity != Severity::kOk;
   const bool answers = in_doubt && answers_at_its_public(node, daemon);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "runtime/host/tcp_survey.h"
+
 namespace ginnel::host {
 namespace {
 
@@ -17,7 +19,9 @@ Document hub_document(const SurveyedHub& hub) {
   const bool answered = finding.rtt.has_value();
   return {{"name", hub.name},
           {"endpoint", finding.endpoint.text()},
-          {"state", answered ? "online" : "down"},
+          {"state", answered               ? "online"
+                    : hub.answers_by_tcp() ? "tcp"
+                                           : "down"},
           {"rtt", seconds_of(finding.rtt)},
           {"mtu", answered ? Document(finding.mtu_bytes) : Document()},
           {"black_hole", finding.is_black_hole()},
@@ -87,6 +91,8 @@ Document netcheck_json(const NetcheckInput& input) {
   }
   return {{"v", 1},
           {"udp", hubs.empty() ? Document() : Document(input.survey.any_answer())},
+          {"tcp", tcp_json(input.survey)},
+          {"verdict", verdict_of(input.survey)},
           {"nat", nat_document(input)},
           {"ipv4", family_document(input, true)},
           {"ipv6", family_document(input, false)},

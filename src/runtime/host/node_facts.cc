@@ -61,7 +61,7 @@ void take_hubs(NodeFacts& facts, const identity::Identity& own, const identity::
     hub.name = source.name.empty() ? source.texts.front() : source.name;
     hub.texts = source.texts;
     for (const std::string& text : source.texts) {
-      const auto found = io::resolve(text);
+      const auto found = facts.tcp.resolve(text);
       hub.endpoints.insert(hub.endpoints.end(), found.begin(), found.end());
     }
   }
@@ -125,6 +125,7 @@ NodeFacts read_node_facts(const identity::Places& places,
   NodeFacts out;
   read_config(out, places, get_environment);
   out.cidr = out.config.network.cidr;
+  out.tcp = carrier::Ways(out.config.network.proxy, get_environment);
   look_at_modes(out, places.state);
   read_identity(out, places);
   return out;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/carrier/ways.h"
 #include "runtime/config_file.h"
 #include "runtime/identity_store/enrolment.h"
 #include "runtime/identity_store/places.h"
@@ -40,6 +41,7 @@ struct NodeFacts {
   std::vector<std::string> addresses;    // of the overlay
   std::optional<std::uint16_t> kept_port;  // of a peer, from its last run
   std::vector<KnownHub> hubs;
+  carrier::Ways tcp;             // to them
   std::vector<LooseFile> loose;  // files that others can read
 };
 

@@ -21,6 +21,8 @@ namespace ginnel::host {
 struct SurveyedHub {
   std::string name;
   ProbeFinding finding;
+  std::optional<path::Reason> tcp{}, proxy{};  // kOk: it works; nullopt: not tried
+  bool answers_by_tcp() const { return tcp == path::Reason::kOk || proxy == path::Reason::kOk; }
 };
 
 struct Survey {
@@ -29,10 +31,11 @@ struct Survey {
   std::optional<stun::NatClass> nat;    // if it was wanted and a hub answered
   std::optional<Error> error;           // no socket could be opened: nothing was probed
   Wall clock{};                         // of this host, when the answers came
+  bool has_unusable_proxy = false;
 
   // What most clocks are ahead of this one. nullopt: no answer has a clock.
   std::optional<Nanoseconds> clock_ahead() const;
-  bool any_answer() const;
+  bool any_answer() const;  // over UDP
 };
 
 struct SurveyOptions {

@@ -111,11 +111,12 @@ Result<std::string, Error> config_after(const NodeFolder& before,
 
 // Asks the hubs, and notes in the enrolment what they say.
 Result<void, Error> redeem(const control::Token& token, const JoinOptions& options,
-                           Identity& identity) {
+                           const config::Config& config, Identity& identity) {
   auto& enrolment = identity.enrolment;
   RedeemRequest request{token, identity.identity, identity.session, enrolment.name,
                         {},    options.timeout,   options.say};
   if (!options.public_at.empty()) request.own_endpoints.push_back(options.public_at);
+  if (config.link.tcp) request.tcp.emplace(config.network.proxy, std::getenv);
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());
   // A token may fix the name.
@@ -160,7 +161,7 @@ Result<NodeSummary, Error> join_first(const NodeFolder& before, const control::T
   if (!expected) return Fail(expected.error());
   const auto attempt = JoinAttempt::begin(options.places, *identity, before, *expected);
   if (!attempt) return Fail(attempt.error());
-  if (const auto redeemed = redeem(token, options, *identity); !redeemed) {
+  if (const auto redeemed = redeem(token, options, before.config, *identity); !redeemed) {
     const Error& error = redeemed.error();
     if (error.code == Errc::kRevoked)
       attempt->undo_with_earlier_keys();
@@ -209,7 +210,7 @@ Result<NodeSummary, Error> join_again(NodeFolder& before, const control::Token& 
     say_unchanged(options, "");
     return unchanged;
   }
-  if (const auto redeemed = redeem(token, options, identity); !redeemed) {
+  if (const auto redeemed = redeem(token, options, before.config, identity); !redeemed) {
     const Errc code = redeemed.error().code;
     if (code == Errc::kRevoked || code == Errc::kNameTaken) return Fail(redeemed.error());
     say_unchanged(options, because(redeemed.error()));

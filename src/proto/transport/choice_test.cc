@@ -1,0 +1,156 @@
+#include "proto/transport/choice.h"
+
+#include <gtest/gtest.h>
+
+namespace ginnel::transport {
+namespace {
+
+// One leg, without delay, and a program that sends as much as it may.
+struct Leg {
+  explicit Leg(bool to_hub = true) : choice(now, to_hub) {}
+
+  void run(Nanoseconds time) {
+    for (const Instant end = now + time; now < end; now = now + 100ms) step();
+  }
+  void step() {
+    const bool by_udp = choice.mode() == Mode::kUdp;
+    const double arrived = std::min(demand, by_udp ? udp_rate : tcp_rate) / 10;
+    facts.load = {.out = {arrived, by_udp ? arrived * loss : 0}};
+    const Choice::Actions todo = choice.step(now, facts);
+    dials += todo.dial, closes += todo.close, udp_checks += todo.check_udp, fills += !!todo.fill;
+    changes += by_udp != (choice.mode() == Mode::kUdp);
+    if (todo.dial && tcp_rate > 0) choice.handle_open(now);
+    if (todo.check_tcp && tcp_rate > 0) choice.handle_answer(now, kTcp, now, false);
+    const bool passes = udp_rate > 0 && !(passes_only_checks && choice.mode() == Mode::kUdp);
+    if (todo.check_udp && passes) choice.handle_answer(now, kSocket, now, false);
+    const int answers = demand > udp_rate ? todo.burst / 2 : todo.burst;
+    for (int i = 0; i < answers; ++i) choice.handle_answer(now, kSocket, now, true);
+    if (todo.fill && static_cast<double>(todo.fill->bytes) <= tcp_rate) choice.handle_filled(now);
+  }
+
+  Instant now = Instant{} + 1h;
+  Choice choice;
+  Choice::Facts facts{.can_check = true, .is_direct = true, .is_busy = true};
+  double udp_rate = 1e7, tcp_rate = 1e7, demand = 0;  // bytes per second
+  double loss = 0;
+  bool passes_only_checks = false;
+  int dials = 0, closes = 0, udp_checks = 0, fills = 0, changes = 0;
+};
+
+TEST(Choice, AnIdleNodeWithUdpSendsOneCheckAndNeverDials) {
+  Leg leg;
+  leg.facts.is_busy = false;
+  leg.run(1h);
+  EXPECT_EQ(leg.udp_checks, 1);
+  EXPECT_EQ(leg.dials, 0);
+}
+
+TEST(Choice, TcpIsRacedAfter300Milliseconds) {
+  Leg leg;
+  leg.facts = {.is_direct = true, .is_offline = true};
+  leg.run(300ms);
+  EXPECT_EQ(leg.dials, 0);
+  leg.run(200ms);
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
+}
+
+TEST(Choice, AConnectionOnWhichNoHubAnswersIsLeft) {
+  Leg leg;
+  leg.facts = {.is_direct = true, .is_offline = true};
+  leg.run(3600ms);
+  EXPECT_EQ(leg.closes, 1);
+  EXPECT_EQ(leg.choice.mode(), Mode::kUdp);
+}
+
+TEST(Choice, ItFollowsUdpThatClosesAndOpens) {
+  Leg leg;
+  for (int round = 0; round < 3; ++round) {
+    leg.run(10s);
+    EXPECT_EQ(leg.choice.mode(), Mode::kUdp);
+    leg.udp_rate = 0;
+    leg.run(1500ms);
+    EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
+    leg.udp_rate = 1e7;
+  }
+  EXPECT_EQ(leg.dials, 1);
+}
+
+TEST(Choice, UdpThatFailsUnderTrafficIsTriedMoreAndMoreSeldom) {
+  Leg leg;
+  leg.passes_only_checks = true;
+  leg.run(10min);
+  EXPECT_LE(leg.changes, 20);
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
+}
+
+TEST(Choice, ThrottledUdpIsLeftAndTriedAgainLater) {
+  for (const bool to_hub : {true, false}) {
+    Leg leg(to_hub);
+    leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05;
+    leg.run(7s);
+    EXPECT_EQ(leg.choice.contest().state(), Contest::State::kWon);
+    EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
+    leg.udp_rate = 1e7, leg.loss = 0;
+    leg.run(3min);
+    EXPECT_EQ(leg.choice.mode(), Mode::kUdp);
+  }
+}
+
+TEST(Choice, ALineThatIsFullForBothKeepsUdpAndIsSeldomTested) {
+  Leg leg;
+  leg.demand = 1e8, leg.loss = 0.01;
+  leg.run(1h);
+  EXPECT_EQ(leg.changes, 0);
+  EXPECT_EQ(leg.fills, 5);
+  leg.udp_rate /= 20;  // now it is throttled
+  leg.run(8s);
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
+}
+
+TEST(Choice, LossBehindTheHubCostsNoFiller) {
+  Leg leg;
+  leg.demand = 1e6, leg.loss = 0.05;
+  leg.run(1min);
+  EXPECT_EQ(leg.dials, 0);
+}
+
+TEST(Choice, TrafficThatDoesNotGrowOnTcpGoesBack) {
+  Leg leg(false);
+  leg.demand = 1e5, leg.loss = 0.02;
+  leg.run(20s);
+  EXPECT_EQ(leg.changes, 2);
+  EXPECT_EQ(leg.choice.mode(), Mode::kUdp);
+}
+
+TEST(Choice, PeersTakeTcpBeforeARelayAndUdpBeforeTcp) {
+  Leg leg(false);
+  leg.facts.is_direct = false;
+  leg.run(3s);
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
+  leg.facts.is_direct = true;
+  leg.run(100ms);
+  EXPECT_EQ(leg.choice.mode(), Mode::kUdp);
+  leg.run(11min);
+  EXPECT_EQ(leg.closes, 1);
+}
+
+TEST(Choice, ASpareConnectionThatWasCutWithUdpGetsNoTraffic) {
+  Leg leg(false);
+  leg.choice.handle_open(leg.now);
+  leg.run(3s);
+  leg.facts.is_direct = false;
+  leg.tcp_rate = 0;
+  leg.run(10s);
+  EXPECT_EQ(leg.changes, 0);
+}
+
+TEST(Choice, AHopelessPeerIsSeldomDialled) {
+  Leg leg(false);
+  leg.facts.is_direct = false;
+  leg.tcp_rate = 0;
+  leg.run(1h);
+  EXPECT_LE(leg.dials, 20);
+}
+
+}  // namespace
+}  // namespace ginnel::transport

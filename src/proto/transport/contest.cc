@@ -1,0 +1,137 @@
+#include "proto/transport/contest.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "proto/transport/frames.h"
+
+namespace ginnel::transport {
+namespace {
+
+constexpr Nanoseconds kSample = 500ms;
+constexpr double kRateLeast = 32'000;  // bytes per second; calls and terminals need less
+constexpr double kFillerLeast = 512 << 10;
+constexpr Nanoseconds kQueueLeast = 5ms;
+constexpr Nanoseconds kBurstTime = 1s;
+constexpr Nanoseconds kLastAnswers = 300ms;  // after the last burst
+constexpr Nanoseconds kDialTime = 6s;
+constexpr Nanoseconds kLongest = 1h;  // of a rest, and of kWon
+
+double seconds(Nanoseconds span) { return std::chrono::duration<double>(span).count(); }
+void shift_in(std::uint8_t& bits, bool bit) { bits = static_cast<std::uint8_t>(bits << 1 | bit); }
+// One bad moment is no narrow place.
+bool lasts(std::uint8_t bits) { return std::popcount(bits) >= 3; }
+
+}  // namespace
+
+Flow Contest::Side::mean(std::size_t from, std::size_t count) const {
+  Flow sum;
+  for (std::size_t i = from; i < from + count; ++i) sum.add(last[i]);
+  return {sum.arrived / static_cast<double>(count), sum.lost / static_cast<double>(count)};
+}
+
+bool Contest::is_loaded() const {
+  return std::max(sides_[0].mean(0, 2).arrived, sides_[1].mean(0, 2).arrived) >= kRateLeast;
+}
+
+// Then TCP wins if it is as fast, since it loses nothing.
+bool Contest::is_heavy_loss() const { return udp_.lost > 0.15 * (udp_.arrived + udp_.lost); }
+
+void Contest::step(Instant now, const Load& load) {
+  sides_[0].current.add(load.out);
+  sides_[1].current.add(load.in);
+  if (!sampled_) sampled_ = now;
+  if (state_ != State::kWatching && now >= until_) expire(now);
+  if (now - *sampled_ < kSample) return;
+  sample(now);
+  if (state_ == State::kWatching) return watch(now);
+  const double enough = udp_.arrived * (is_heavy_loss() ? 1 : 1.5);
+  if (state_ == State::kProving && sides_[side_].mean(0, 2).arrived >= enough) {
+    enter(State::kWon, now + std::exchange(hold_, std::min(2 * hold_, kLongest)));
+  }
+}
+
+void Contest::sample(Instant now) {
+  const double time = seconds(now - *std::exchange(sampled_, now));
+  for (Side& side : sides_) {
+    const Flow flow = std::exchange(side.current, {});
+    std::shift_right(side.last.begin(), side.last.end(), 1);
+    side.last[0] = {flow.arrived / time, flow.lost / time};
+    shift_in(side.lossy, flow.lost > 0);
+  }
+  const auto trip = std::exchange(sample_trip_, std::nullopt);
+  shift_in(delayed_, trip && *trip > trips(5) / 4 + kQueueLeast);
+}
+
+void Contest::watch(Instant now) {
+  side_ = sides_[0].mean(0, 4).arrived >= sides_[1].mean(0, 4).arrived ? 0 : 1;
+  const Side& side = sides_[side_];
+  udp_ = side.mean(0, 4);
+  const auto [less, more] = std::minmax({side.mean(0, 2).arrived, side.mean(2, 2).arrived});
+  const bool is_steady = less >= kRateLeast && more <= 2 * less;
+  // A rate that has fallen far is another matter than the one that was tested.
+  const bool rests = now < side.rests_until && 3 * udp_.arrived > side.lost_at_rate;
+  if (!is_steady || rests || !least_trip_ || 2 * udp_.arrived > Fill::kBytesMax) return;
+  if (lasts(delayed_) || (lasts(side.lossy) && !is_relay_)) {
+    enter(State::kDialling, now + kDialTime);
+  } else if (lasts(side.lossy)) {
+    padded_sent_ = padded_answered_ = 0;
+    enter(State::kLocating, now + kBurstTime + kLastAnswers + trips(1));
+  }
+}
+
+// Ten bursts a second add about as much as the traffic has, so a policer must drop some.
+int Contest::take_burst(Instant now) {
+  if (state_ != State::kLocating || now + kLastAnswers + trips(1) >= until_) return 0;
+  const int count = std::clamp(static_cast<int>(udp_.arrived / 10 / Check::kPaddingMax), 4, 48);
+  padded_sent_ += count;
+  return count;
+}
+
+// TCP needs some round trips to reach its rate.
+std::optional<Fill> Contest::take_fill(Instant now) {
+  if (state_ != State::kDialling) return std::nullopt;
+  const Nanoseconds time = std::clamp<Nanoseconds>(trips(16), 1s, Fill::kTimeMax);
+  const double bytes = (is_heavy_loss() ? 1 : 2) * udp_.arrived * seconds(time);
+  enter(State::kFilling, now + time + trips(1));
+  return Fill{side_ == 0,
+              static_cast<std::size_t>(std::clamp<double>(bytes, kFillerLeast, Fill::kBytesMax)),
+              time};
+}
+
+void Contest::handle_udp_answer(Nanoseconds round_trip, bool is_padded) {
+  padded_answered_ += is_padded && padded_answered_ < padded_sent_;
+  least_trip_ = std::min(least_trip_.value_or(round_trip), round_trip);
+  sample_trip_ = std::min(sample_trip_.value_or(round_trip), round_trip);
+}
+
+void Contest::handle_filled(Instant now) {
+  if (state_ == State::kFilling) enter(State::kProving, now + 3s + trips(30));
+}
+
+void Contest::handle_closed() {
+  if (state_ == State::kWon) enter(State::kWatching, {});
+  if (state_ > State::kDialling) until_ = {};
+}
+
+void Contest::expire(Instant now) {
+  if (state_ == State::kWon) return enter(State::kWatching, now);
+  const bool is_our_leg = state_ == State::kLocating && padded_answered_ < 0.97 * padded_sent_;
+  is_our_leg ? enter(State::kDialling, now + kDialTime) : lose(now);
+}
+
+void Contest::lose(Instant now) {
+  Side& side = sides_[side_];
+  side.rests_until = now + std::exchange(side.rest, std::min(4 * side.rest, kLongest));
+  side.lost_at_rate = udp_.arrived;
+  enter(State::kWatching, now);
+}
+
+void Contest::enter(State state, Instant until) {
+  state_ = state;
+  until_ = until;
+  if (state == State::kWatching) delayed_ = sides_[0].lossy = sides_[1].lossy = 0;
+}
+
+}  // namespace ginnel::transport

@@ -1,0 +1,35 @@
+#include "proto/transport/stream.h"
+
+#include <gtest/gtest.h>
+
+#include "proto/transport/frames.h"
+
+namespace ginnel::transport {
+namespace {
+
+using namespace std::string_view_literals;
+
+// docs/wire/ginnel.md section 23.
+TEST(TransportWire, HasTheBytesOfTheSpecification) {
+  ByteVector bytes = write_preface({Lane::kExpress, {7}});
+  write_record(bytes_of("hello"sv), 3, bytes);
+  EXPECT_EQ(text_of(bytes), "\x89ginnel\1\1\7\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\5\0\3\0hello"sv);
+  bytes.resize(control::write_frame(Check{9, Mode::kTcpIsFaster, 0x10000, 1000, 1}, bytes));
+  EXPECT_EQ(text_of(bytes), "\x23\x10\0\x09\0\0\0\0\0\0\0\2\0\0\1\0\xe8\3\0"sv);
+}
+
+TEST(TransportWire, ARecordIsTakenOnlyWhenItIsWhole) {
+  ByteVector bytes;
+  write_record(ByteVector(65), 1, bytes);
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    Bytes part = Bytes(bytes).first(size);
+    EXPECT_FALSE(take_record(part));
+    EXPECT_EQ(part.size(), size);
+  }
+  Bytes whole = bytes;
+  EXPECT_FALSE(take_record(whole)->is_valid());  // 65 datagrams
+  EXPECT_TRUE(whole.empty());
+}
+
+}  // namespace
+}  // namespace ginnel::transport

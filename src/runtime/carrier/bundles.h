@@ -1,0 +1,96 @@
+// All open connections of a node, used like one more UDP socket: datagrams go to an endpoint, and
+// come from one. The one or two connections to an endpoint are a bundle.
+//
+//   bundles.send(now, messages);                                // any thread
+//   for (const io::Received& run : bundles.receive(now)) ...    // one thread, when fd() is
+//   readable
+//
+// Nothing waits: what a connection does not take is queued, and dropped when it is too old. So a
+// receiver that does not read holds up nobody. The other calls are for the Carrier's thread.
+#pragma once
+#include <atomic>
+#include <map>
+#include <mutex>
+#include <set>
+
+#include "io/udp_batch.h"
+#include "io/wakeup.h"
+#include "runtime/carrier/connection.h"
+
+namespace ginnel::carrier {
+
+class Bundles {
+ public:
+  // What may wait for one connection; and the same while all together hold more than kQueuedMax.
+  static constexpr std::size_t kQueueBytes = 4 << 20;
+  static constexpr std::size_t kScarceQueueBytes = 128 << 10;
+  static constexpr std::size_t kQueuedMax = 32 << 20;
+
+  enum class News : std::uint8_t {
+    kBusy,    // it has carried enough to be worth an express lane
+    kFilled,  // all filler of the other end has arrived
+    kBroken,  // call remove()
+  };
+
+  // Errors: kInternal (no descriptors left).
+  static Result<std::unique_ptr<Bundles>, Error> make();
+
+  // Messages to an endpoint without a connection are dropped.
+  void send(Instant now, std::span<const io::Outgoing> messages);
+  int fd() const { return epoll_.get(); }
+  // Valid until the next call. Also goes on writing where a socket was full.
+  std::span<const io::Received> receive(Instant now);
+
+  // The main lane comes first.
+  void add(const Endpoint& to, transport::Lane lane, Stream stream);
+  void remove(const Endpoint& to);
+  void fill(Instant now, const Endpoint& to, std::size_t bytes, Instant until);
+  int news_fd() const { return wakeup_.fd(); }
+  std::set<std::pair<Endpoint, News>> take_news();
+
+ private:
+  // So many connections are served by one receive().
+  static constexpr std::size_t kReadyMax = 8;
+
+  struct Member {
+    Connection connection;
+    bool is_watched_for_room = false;
+    std::size_t counted = 0;  // of queued_
+  };
+  using Slot = std::optional<Member>;
+  struct Bundle {
+    Endpoint to;
+    std::uint64_t number = 0;
+    std::mutex mutex;           // guards the members below
+    std::array<Slot, 2> lanes;  // by transport::Lane
+    Instant crowded_until;      // the main lane was full a moment ago
+    std::size_t carried = 0;    // bytes of datagrams
+  };
+
+  Bundles(io::Fd epoll, io::Wakeup wakeup) : epoll_(std::move(epoll)), wakeup_(std::move(wakeup)) {}
+  std::shared_ptr<Bundle> find(const Endpoint& to);
+  std::shared_ptr<Bundle> find(std::uint64_t number);
+  // These need the bundle's mutex.
+  void push(Instant now, Bundle& bundle, const io::Outgoing& message);
+  void read(Bundle& bundle, Connection& connection, Bytes room);
+  void settle(Instant now, Bundle& bundle, std::size_t lane);
+  bool watch(int operation, Bundle& bundle, std::size_t lane);
+  void close(Bundle& bundle, std::size_t lane);
+  void count(Bundle& bundle, std::size_t bytes);
+  void tell(const Bundle& bundle, News news);
+
+  io::Fd epoll_;
+  io::Wakeup wakeup_;
+  std::atomic<std::size_t> queued_{0};  // bytes, of all connections
+  std::atomic<bool> is_empty_{true};
+  std::unique_ptr<std::byte[]> memory_;  // the receiving thread's, as is received_
+  std::vector<io::Received> received_;
+
+  std::mutex mutex_;  // guards the members below; no bundle's mutex is taken under it
+  std::map<Endpoint, std::shared_ptr<Bundle>> by_endpoint_;
+  std::map<std::uint64_t, std::shared_ptr<Bundle>> by_number_;
+  std::uint64_t last_number_ = 0;
+  std::set<std::pair<Endpoint, News>> news_;
+};
+
+}  // namespace ginnel::carrier
