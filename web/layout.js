@@ -2,13 +2,11 @@
     BSD-3-Clause. */
 // Finds a place for each node of the map. The map stands still until the set of nodes changes.
 import { forceCollide, forceLink, forceManyBody, forceSimulation, forceX, forceY } from "d3-force";
+import { isRoutine } from "./network.js";
 
 const SLICE_MS = 8; // of each frame, so that the page stays fluid meanwhile
-const TICKS = 120;
+const TICKS = 80;
 const WHEEL_NODES_MAX = 16;
-
-// Every node has a link to every hub, so those links say little about where it belongs.
-const isToHub = (link) => link.from.role === "hub" || link.to.role === "hub";
 
 // A small network is a wheel around this node, so that each of its links has room for a label.
 function wheel([self, ...others]) {
@@ -19,12 +17,14 @@ function wheel([self, ...others]) {
   return new Map([[self.key, [0.5, 0.5]], ...others.map(place)]);
 }
 
-// Hubs stand on a small circle in the middle.
+// Hubs stand on a small circle in the middle. The others begin on a spiral, in the order of their
+// names, because nodes with like names often belong together.
 function pointsOf(nodes) {
   const hubs = nodes.filter((node) => node.role === "hub");
   const radius = hubs.length > 1 ? 25 + 9 * Math.sqrt(nodes.length) : 0;
-  return nodes.map((node) => {
-    if (node.role !== "hub") return { key: node.key, room: 34 };
+  return nodes.map((node, i) => {
+    const [far, turn] = [2 * radius + 35 * Math.sqrt(i), Math.sqrt(i)];
+    if (node.role !== "hub") return { key: node.key, room: 24, x: far * Math.cos(turn), y: far * Math.sin(turn) };
     const angle = (2 * Math.PI * hubs.indexOf(node)) / hubs.length + 0.3;
     const [x, y] = [radius * Math.cos(angle), radius * Math.sin(angle)];
     return { key: node.key, room: 36 + 4 * Math.sqrt(nodes.length), x, y, fx: x, fy: y };
@@ -32,11 +32,11 @@ function pointsOf(nodes) {
 }
 
 function simulate(nodes, links) {
-  const springs = links.filter((link) => !isToHub(link) || link.to.role === "stock")
+  const springs = links.filter((link) => !isRoutine(link))
     .map(({ from, to }) => ({ source: from.key, target: to.key }));
   return forceSimulation(pointsOf(nodes)).stop().alphaDecay(1 - 0.001 ** (1 / TICKS))
-    .force("links", forceLink(springs).id((point) => point.key).distance(110).strength(0.04))
-    .force("apart", forceManyBody().strength(-220))
+    .force("links", forceLink(springs).id((point) => point.key).distance(45))
+    .force("apart", forceManyBody().strength(-300).theta(1.2))
     .force("room", forceCollide((point) => point.room))
     .force("x", forceX()).force("y", forceY());
 }
@@ -70,10 +70,10 @@ export function layout(done) {
   return (nodes, links, hasAllLinks) => {
     if (nodes.length <= WHEEL_NODES_MAX) return wheel(nodes);
     const wanted = [hasAllLinks, ...nodes.map((node) => node.key)].join();
-    if (wanted !== subject && !simulation) {
+    if (wanted !== subject && (!simulation || !places.size)) {
+      if (!simulation) requestAnimationFrame(work);
       subject = wanted;
       simulation = simulate(nodes, links);
-      requestAnimationFrame(work);
     }
     return places;
   };

@@ -26,7 +26,8 @@ function hubsCard({ hubs, witnesses = [], master, provisional }) {
 }
 
 const routesCard = (routes) =>
-  card("Routes", "", routes.map(({ range, via, state }) => item(range, via && `via ${via}`, state)));
+  card("Routes", "", routes.map(({ range, via, state, note }) =>
+    item(range, [via && `via ${via}`, h("small", {}, note)], state)));
 
 function membersCard(members, matches) {
   const tags = (member) => Object.entries(member.tags).map((pair) => pair.join("="));

@@ -2,10 +2,11 @@
 // so that pointing never repaints a large map.
 import { ARROWS, byId, h, patch } from "./dom.js";
 import { layout } from "./layout.js";
-import { grade } from "./network.js";
+import { grade, isRoutine } from "./network.js";
 import { counted, cut, qualityText } from "./words.js";
 
 const AREA_PER_NAME = 7000; // px²; with less for each node, only hubs and this node have names
+const NAME_ROOM_PX = 45;
 const LABELS_MAX = 40; // more would hide the map
 const SHAPES = {
   hub: "M-7-12H7q5 0 5 5V7q0 5-5 5H-7q-5 0-5-5V-7q0-5 5-5z",
@@ -34,22 +35,22 @@ function labels({ at }, links, nodes) {
   });
 }
 
-function symbol({ at, self, status }, node, isNamed, attributes = {}) {
+function symbol({ at, self, status, height }, node, isNamed, attributes = {}) {
   const isLarge = isNamed || node === self || node.role === "hub";
-  const style = `node ${node.role} ${node.state}${node === self ? " self" : ""}`;
-  const transform = `translate(${at(node)})${isLarge ? "" : " scale(.45)"}`;
+  const look = node === self ? "self" : isLarge || node.state !== "online" ? "" : `dot ${grade(node)}`;
+  const style = `node ${node.role} ${node.state} ${look}`;
+  const transform = `translate(${at(node)})${isLarge ? "" : ` scale(${look ? 0.35 : 0.55})`}`;
   const mark = node.state !== "online" ? "×" : node.key === status.master?.id && "★";
   return h("g", { "data-key": node.key, class: style, transform, ...attributes },
     node === self && h("circle", { class: "halo", r: 19 }),
     h("path", { d: SHAPES[node.role] }),
     isLarge && mark && h("text", { class: "mark", y: 4 }, mark),
-    isLarge && h("text", { y: 27 }, cut(node.name, 16)));
+    isLarge && h("text", { y: at(node)[1] < height / 4 ? -19 : 27 }, cut(node.name, 16)));
 }
 
 function baseLayer(scene, controls) {
   const { self, nodes, links, isCrowded } = scene;
-  const isRoutine = (link) => (link.from.role === "hub") !== (link.to.role === "hub") && link.to.role !== "stock";
-  const weight = (link) => (!isCrowded && touches(link, self) ? "" : isRoutine(link) || link.rtt == null ? "faint" : "thin");
+  const weight = (link) => (!isCrowded && touches(link, self) ? "" : isRoutine(link) ? "faint" : "thin");
   const drawn = isCrowded ? links.filter((link) => !isRoutine(link)) : links;
   const labelled = links.filter((link) => touches(link, self) || links.length <= 12);
   return [
@@ -63,10 +64,12 @@ function focusLayer(scene, node) {
   const links = scene.links.filter((link) => touches(link, node));
   const others = links.map((link) => (link.from === node ? link.to : link.from));
   const isFew = links.length <= LABELS_MAX;
+  const distance = (a, b) => Math.hypot(...scene.at(a).map((value, axis) => value - scene.at(b)[axis]));
+  const hasRoom = (a) => !scene.isCrowded || [node, ...others].every((b) => a === b || distance(a, b) > NAME_ROOM_PX);
   return [
     links.map((link) => line(scene, link, isFew ? "" : "faint")),
     isFew && labels(scene, links, [node, ...others]),
-    others.map((other) => symbol(scene, other, isFew)),
+    others.map((other) => symbol(scene, other, isFew && hasRoom(other))),
     h("circle", { class: "ring", r: 17, transform: `translate(${scene.at(node)})` }),
     symbol(scene, node, true),
   ];
@@ -75,7 +78,7 @@ function focusLayer(scene, node) {
 function noteOf({ nodes, links, isCrowded }, map) {
   if (map?.error) return `only this node's links: ${map.error.text}`;
   const size = `${counted(nodes.length, "node")}, ${map?.has_more ? "the first " : ""}${counted(links.length, "link")}`;
-  return `${size} · point at a node for ${isCrowded ? "its links to hubs" : "its figures"}`;
+  return `${size} · point at a node for ${isCrowded ? "all its links" : "its figures"}`;
 }
 
 export function mapView({ redraw, explain }) {
@@ -121,9 +124,9 @@ export function mapView({ redraw, explain }) {
     const links = all.filter(({ from, to }) => places.has(from.key) && places.has(to.key));
     const at = ({ key }) => {
       const [x, y] = places.get(key);
-      return [Math.round(48 + x * (width - 96)), Math.round(24 + y * (height - 62))];
+      return [Math.round(48 + x * (width - 96)), Math.round(34 + y * (height - 68))];
     };
-    scene = { ...network, nodes, links, at, isCrowded: nodes.length * AREA_PER_NAME > width * height };
+    scene = { ...network, nodes, links, at, height, isCrowded: nodes.length * AREA_PER_NAME > width * height };
     patch(base, baseLayer(scene, controls));
     patch(byId("map-note"), noteOf(scene, map));
     point(pointed);

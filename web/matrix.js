@@ -106,6 +106,7 @@ export function matrixView({ explain }) {
   return (network) => {
     const nodes = network.nodes.filter((node) => node.role !== "stock"); // they measure nothing
     const size = clamp(Math.floor((box.clientWidth - NAME_PX) / CELL_PX), 1, nodes.length);
+    if (size !== scene?.size) corner = [0, 0];
     scene = { nodes, links: network.links, size };
     draw();
   };

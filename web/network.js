@@ -3,6 +3,9 @@
 export const byName = new Intl.Collator("en", { numeric: true }).compare;
 export const pairKey = (a, b) => (a.key < b.key ? `${a.key} ${b.key}` : `${b.key} ${a.key}`);
 export const isRelay = (kind) => kind.startsWith("relay");
+// Every node has links to all hubs, and idle ones for gossip. They do not show who works with whom.
+export const isRoutine = ({ from, to, rtt }) =>
+  to.role !== "stock" && (rtt == null || (from.role === "hub") !== (to.role === "hub"));
 
 // The class that gives a link its colour. index.html has the same limits in its legend.
 export function grade({ rtt, loss }) {

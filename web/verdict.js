@@ -10,7 +10,7 @@ function clauses(peers) {
     (state) => peers.filter((peer) => peer.state === state));
   const relayed = online.filter((peer) => peer.relayed);
   const latest = Math.min(...down.map((peer) => peer.age ?? Infinity));
-  const since = latest < Infinity ? ` for ${duration(latest)}${down.length > 1 ? " or more" : ""}` : "";
+  const since = latest >= 60 && latest < Infinity ? ` for ${duration(latest)}${down.length > 1 ? " or more" : ""}` : "";
   return [
     [online.length ? "plain" : "bad", `${counted(online.length, "peer")} reachable`],
     relayed.length && ["slow", `${relayed.length} relayed`],

@@ -38,6 +38,9 @@ function advice({ attempts = [], error }, { path, state }) {
   return fixes.map((fix) => h("p", { class: "note fair fix" }, fix));
 }
 
+const refusals = ({ refused = [] }) => refused.map(({ at, text }) =>
+  h("p", { class: "note warning" }, text, h("small", {}, `refused at ${new Date(at).toLocaleTimeString()}`)));
+
 const tried = ({ attempts = [] }) =>
   attempts.length > 0 && [h("h3", {}, "What was tried"), h("ul", { class: "list" }, attempts.map(attempt))];
 
@@ -51,7 +54,7 @@ export function whyView() {
       h("header", {}, h("h2", { id: "why-name" }, peer.name), stateBadge(peer.state),
         h("button", { class: "pill", onclick: () => dialog.close() }, "Close")),
       h("p", { class: "summary" }, summary(peer, why)),
-      why && advice(why, peer),
+      why && [advice(why, peer), refusals(why)],
       h("div", { class: "traffic" }, h("p", {}, ratePair(peer.rx_rate, peer.tx_rate)), chart(peer.history)),
       facts(peer),
       why && tried(why)));

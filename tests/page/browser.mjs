@@ -1,7 +1,7 @@
 // Looks at alice's page with Chromium. browser.py starts it, and describes the lab in its argument.
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { execFileSync, execSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -119,7 +119,7 @@ await check("light, dark and 360 px, where nothing is wider than the screen", as
   await shot("light");
   await page.emulateMedia({ colorScheme: "dark" });
   await shot("dark");
-  await shot("readme", false);
+  await page.screenshot({ path: `${lab.folder}/readme.png`, clip: { x: 0, y: 0, width: 1280, height: 698 } });
   await page.emulateMedia({ colorScheme: "light" });
   await page.setViewportSize({ width: 360, height: 740 });
   await soon(async () => deepEqual(await page.$$eval("html, .card", (all) =>
@@ -138,6 +138,22 @@ await check("a click shows what `why` says", async () => {
   await shot("why", false);
   await press("Escape");
   await page.mouse.move(0, 0);
+});
+
+await check("and what the access rules have refused", async () => {
+  const file = `${lab.nodes.alice.dir}/ginnel.toml`;
+  const before = readFileSync(file, "utf8");
+  const configure = (text) => {
+    writeFileSync(file, text);
+    ginnel("alice", "config", "reload");
+  };
+  configure(`${before}\n[[allow]]\nfrom = ["alice"]\nto = ["db"]\nwhat = ["tcp/5432"]\n`);
+  await page.click("#peers button:text-is('nas')");
+  await soon(async () => ok((await texts("dialog"))[0].includes(ask("why", "nas").refused[0].text)));
+  await sleep(3000);
+  await soon(async () => match((await texts("h1"))[0], /^8 peers reachable/)); // our pings still pass
+  configure(before);
+  await press("Escape");
 });
 
 await check("the keyboard reaches everything, and updates keep its focus", async () => {

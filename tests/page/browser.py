@@ -20,7 +20,8 @@ from nodes import Mesh
 
 KINDS = ["samelan", "portrestricted", "open", "symmetric", "fullcone"]
 NAMES = ["hub-a", "hub-b", "hub-c", "alice", "nas", "bob", "db", "ship", "carol"]
-TALKS = [("nas", "db"), ("bob", "db"), ("carol", "db"), ("bob", "ship"), ("bob", "carol")]
+TALKS = [("nas", "alice", 20), ("alice", "db", 7), ("bob", "alice", 3), ("nas", "db", 2), ("bob", "db", 2),
+         ("carol", "db", 2), ("bob", "ship", 2), ("bob", "carol", 2)]
 
 
 def shape(world):
@@ -50,9 +51,7 @@ def traffic(source, target, level):
 
 
 def use(mesh):
-    for a, b in TALKS:
-        mesh.node(a).cli("ping", b, "-c", "3", "-i", "0.3", check=False)
-    for a, b, level in (("nas", "alice", 20), ("alice", "db", 7), ("bob", "alice", 3)):
+    for a, b, level in TALKS:
         traffic(mesh.node(a), mesh.node(b), level)
     mesh.node("db").cli("tags", "set", "app=postgres", "zone=eu-1")
     mesh.node("alice").cli("wg", "export", "phone", "--endpoint", "203.0.113.10:7700")
@@ -62,7 +61,7 @@ def main():
     parser = argparse.ArgumentParser()
     for name in ("--ginnel", "--crowd", "--folder"):
         parser.add_argument(name, required=True, type=os.path.abspath)
-    parser.add_argument("--traffic", type=int, default=35, help="before the page is opened")
+    parser.add_argument("--traffic", type=int, default=300, help="before the page is opened")
     options = parser.parse_args()
     with open(os.path.join(options.folder, "crowd.jsonl"), "wb") as lines:
         subprocess.run([options.crowd], stdout=lines, check=True)

@@ -17,8 +17,7 @@ std::string_view drop_reason(forward::Drop drop) {
     case kWrongSource: return "wrong_source";
     case kUnknownInner: return "unknown_inner";
     case kReservedOuter: return "reserved_outer";
-    case kRefused:
-      return "refused";
+    case kRefused: return "refused";
     case kRelay: return "relay";
     case kCount: break;
   }
