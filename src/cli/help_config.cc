@@ -18,7 +18,15 @@ constexpr std::array kMeanings = {
     Meaning{
         "node.listen",
         "The UDP port to listen on, or ADDR:PORT. Without it a hub takes the port of hub.public, "
-        "else 7700; a peer takes a free one and keeps it."},
+        "else 7700; a peer takes that of node.public, else a free one, which it keeps."},
+    Meaning{"node.public",
+            "HOST:PORT of a router that you have set to forward this UDP port to the node. Others "
+            "then reach it directly. HOST may be a name whose address changes."},
+    Meaning{"portmap.enable",
+            "Whether a peer asks its router to forward its UDP port, by PCP, NAT-PMP or UPnP: true "
+            "or false."},
+    Meaning{"portmap.lease",
+            "How long the router keeps the port if the node does not renew it, from 4s to 24h."},
     Meaning{"network.hubs",
             "The hubs to go to: a list of HOST:PORT or KEY@HOST:PORT. `ginnel join` writes it."},
     Meaning{"network.cidr",

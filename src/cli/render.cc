@@ -106,6 +106,8 @@ std::string own_line(const Json& self) {
     const std::string text = listen.get<std::string>();  // "udp://[::]:7700"
     out += "  udp/" + text.substr(text.rfind(':') + 1);
   }
+  const std::string external = text_at(child(self, "port_mapping"), "external");
+  if (!external.empty()) out += ", forwarded from " + external;
   if (const auto page = text_at(self, "page"); !page.empty()) out += "  " + page;
   return out + "\n";
 }

@@ -76,6 +76,21 @@ std::string tcp_lines(const Json& document) {
          labelled("proxy", said("proxy", "none")) + labelled("so", verdict);
 }
 
+// Advice is given only behind a NAT that needs it: through the others, holes are punched.
+std::string port_mapping_lines(const Json& document) {
+  const Json& mapping = child(document, "port_mapping");
+  if (!mapping.is_object()) return "";
+  const std::string state = text_at(mapping, "state");
+  const std::string nat = text_at(child(document, "nat"), "mapping");
+  std::string out = labelled("port map", text_at(mapping, "text"));
+  if ((state == "silent" || state == "refused") && (nat == "adm" || nat == "apdm")) {
+    out += labelled("",
+                    "-> for direct paths, allow UPnP in the router; or forward a UDP port by hand "
+                    "and set node.public");
+  }
+  return out;
+}
+
 std::string mtu_cell(const Json& row) {
   const auto mtu = number_at(row, "mtu");
   if (!mtu) return "-";
@@ -109,6 +124,7 @@ std::string render_netcheck(const Json& document, const Style&) {
   out += labelled("NAT", nat_line(child(document, "nat")));
   out += labelled("IPv4", family_text(child(document, "ipv4")));
   out += labelled("IPv6", family_text(child(document, "ipv6")));
+  out += port_mapping_lines(document);
   out += labelled("MTU", mtu ? std::to_string(static_cast<int>(*mtu)) + " bytes to the hubs" : "-");
   out += labelled("clock", clock_text(document));
   if (child(document, "hubs").empty()) return out;

@@ -8,6 +8,7 @@
 #include "cli/daemon.h"
 #include "cli/help.h"
 #include "cli/render_host.h"
+#include "runtime/engine/forwarded_port.h"
 #include "runtime/host/doctor.h"
 #include "runtime/host/netcheck.h"
 #include "runtime/host/tcp_survey.h"
@@ -98,6 +99,17 @@ std::vector<Address> overlay_of(const host::NodeFacts& node) {
   return out;
 }
 
+Json port_mapping_json(const std::optional<Json>& status, const host::NodeFacts& node,
+                       const host::Survey& survey) {
+  if (status) return child(child(*status, "self"), "port_mapping");
+  std::optional<Address> hub;
+  for (const host::SurveyedHub& one : survey.hubs) {
+    if (one.finding.rtt) hub = one.finding.endpoint.address;
+  }
+  const auto network = runtime::read_host_network();
+  return network ? runtime::survey_router(node.config, *network, hub).document<Json>() : Json();
+}
+
 Outcome run_netcheck(Context& context, const Arguments& arguments) {
   const auto status = running_status(context, arguments);
   const auto node = host::read_node_facts(places_of(context, arguments), context.get_environment);
@@ -109,11 +121,12 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
   if (node.config.link.tcp) host::survey_tcp(node.tcp, survey);
   const auto network = runtime::read_host_network();
   const Json nat = status ? child(child(*status, "self"), "nat") : Json();
-  const Json document = host::netcheck_json({.survey = survey,
-                                             .network = network ? &*network : nullptr,
-                                             .overlay = overlay_of(node),
-                                             .daemon_mapping = text_at(nat, "mapping"),
-                                             .daemon_filtering = text_at(nat, "filtering")});
+  Json document = host::netcheck_json({.survey = survey,
+                                       .network = network ? &*network : nullptr,
+                                       .overlay = overlay_of(node),
+                                       .daemon_mapping = text_at(nat, "mapping"),
+                                       .daemon_filtering = text_at(nat, "filtering")});
+  document["port_mapping"] = port_mapping_json(status, node, survey);
   context.out << (arguments.json ? dump(document) + "\n"
                                  : render_netcheck(for_people(context, document), style_of(context)));
   const bool by_tcp = std::ranges::any_of(survey.hubs, &host::SurveyedHub::answers_by_tcp);

@@ -183,6 +183,12 @@ void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
   if (place_.set_tunnels(std::move(tunnels))) paths_.refresh_all(now);
 }
 
+void Node::set_forwarded(Instant now, const std::optional<path::Candidate>& forwarded) {
+  if (!place_.set_forwarded(forwarded)) return;
+  attachment_.announce(now);
+  paths_.refresh_all(now);
+}
+
 void Node::set_interface_mtu(std::size_t bytes) {
   place_.set_interface_mtu(bytes);
   paths_.interface_mtu_changed();

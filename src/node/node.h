@@ -99,6 +99,8 @@ class Node final : private Reach {
   // The ranges that the host reaches through tunnels, this network included. An address in them is
   // never used as a path to a peer or hub, and we tell nobody such an address of ours.
   void set_tunnels(Instant now, path::TunnelRanges tunnels);
+  // The endpoint that a router forwards to our socket: kMapped, or kPublic if a person says so.
+  void set_forwarded(Instant now, const std::optional<path::Candidate>& forwarded);
   void set_interface_mtu(std::size_t bytes);
   // The endpoints to which the name of `Config::hubs[hub]` resolves now.
   void set_hub_endpoints(Instant now, std::size_t hub, std::vector<Endpoint> endpoints);

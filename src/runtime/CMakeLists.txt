@@ -9,6 +9,7 @@ add_subdirectory(identity_store)
 add_subdirectory(log)
 add_subdirectory(names)
 add_subdirectory(page)
+add_subdirectory(portmap)
 add_subdirectory(upkeep)
 
 find_package(nlohmann_json 3.11 REQUIRED)
@@ -27,7 +28,7 @@ ginnel_module(runtime
           daemon/subscription_api.cc daemon/traffic_rates.cc daemon/tun_link.cc
           daemon/map_api.cc daemon/master_api.cc daemon/undelivered_log.cc daemon/wait_api.cc daemon/watch_api.cc daemon/wg_export.cc
           daemon/counters.cc daemon/node_page.cc
-          embedded/embedded_driver.cc embedded/polled_driver.cc engine/engine.cc
+          embedded/embedded_driver.cc embedded/polled_driver.cc engine/engine.cc engine/forwarded_port.cc
           engine/engine_host.cc engine/engine_state.cc engine/engine_tcp.cc engine/forwarding_plane.cc engine/host_network.cc
           engine/hub_names.cc engine/network_watch.cc engine/state_writer.cc host_name.cc hub_sources.cc keys.cc
           network_key.cc
@@ -36,7 +37,7 @@ ginnel_module(runtime
   DEPS ginnel_runtime_cluster ginnel_runtime_config ginnel_runtime_control ginnel_runtime_etcd
        ginnel_runtime_forwarding ginnel_runtime_page
        ginnel_runtime_identity_store ginnel_runtime_log ginnel_runtime_names ginnel_runtime_upkeep
-       ginnel_control ginnel_api ginnel_io ginnel_node
+       ginnel_control ginnel_api ginnel_io ginnel_node ginnel_runtime_portmap
   TESTS attached/documents_test.cc attached/open_query_test.cc bench/message_test.cc bench/plan_test.cc daemon/documents_test.cc
         daemon/node_events_test.cc
         daemon/recent_warnings_test.cc daemon/traffic_rates_test.cc daemon/tun_link_test.cc

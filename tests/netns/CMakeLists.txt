@@ -45,6 +45,9 @@ if(TARGET ginnel)
   add_test(NAME netns_bench COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/bench.py
            --ginnel $<TARGET_FILE:ginnel> --link $<TARGET_FILE:ginnel-link>)
   set_tests_properties(netns_bench PROPERTIES LABELS netns TIMEOUT 120)
+  add_test(NAME netns_port_mapping COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/port_mapping.py
+           --ginnel $<TARGET_FILE:ginnel>)
+  set_tests_properties(netns_port_mapping PROPERTIES LABELS netns TIMEOUT 400)
   add_test(NAME netns_voters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/voters.py
            --ginnel $<TARGET_FILE:ginnel>)
   set_tests_properties(netns_voters PROPERTIES LABELS netns TIMEOUT 300)

@@ -89,6 +89,7 @@ std::vector<path::Candidate> Place::candidates() const {
     }
     add(Kind::kPublic, Endpoint::parse(config_.hub->tcp_front).value_or(Endpoint()));
   }
+  if (forwarded_) add(forwarded_->kind, forwarded_->endpoint);
   for (const auto& [hub, endpoint] : observed_) add(Kind::kServerReflexive, endpoint);
   for (const Endpoint& endpoint : nat_.mapped()) add(Kind::kServerReflexive, endpoint);
   for (const Address& address : addresses_) add(Kind::kHost, {address, port_});
@@ -116,6 +117,10 @@ const ByteVector& Place::network_info() {
 
 std::optional<Endpoint> Place::reachable_at() const {
   if (config_.hub && config_.hub->public_endpoint) return config_.hub->public_endpoint;
+  if (forwarded_) {
+    const bool chosen = forwarded_->kind == path::CandidateKind::kPublic;
+    if (chosen || !forwarded_->endpoint.address.is_private()) return forwarded_->endpoint;
+  }
   for (const auto& [hub, endpoint] : observed_) {  // an own address: no NAT in between
     if (std::ranges::count(addresses_, endpoint.address) > 0) return endpoint;
   }

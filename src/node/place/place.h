@@ -24,6 +24,9 @@ class Place : Part {
   bool set_interfaces(std::vector<Prefix> subnets, std::vector<Address> addresses,
                       std::uint16_t port);
   bool set_tunnels(path::TunnelRanges tunnels);
+  bool set_forwarded(const std::optional<path::Candidate>& forwarded) {
+    return std::exchange(forwarded_, forwarded) != forwarded;
+  }
   void set_interface_mtu(std::size_t bytes) {
     interface_mtu_ = std::min(bytes, kInterfaceMtuBytes);
   }
@@ -65,6 +68,7 @@ class Place : Part {
   std::vector<Prefix> subnets_;
   std::vector<Address> addresses_;
   path::TunnelRanges tunnels_;
+  std::optional<path::Candidate> forwarded_;  // where the router forwards to our socket
   std::uint16_t port_ = 0;
   std::size_t interface_mtu_ = kInterfaceMtuBytes;
   std::map<wg::PeerHandle, Endpoint> observed_;  // by hub: the endpoint from which it sees us

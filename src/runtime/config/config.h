@@ -51,6 +51,7 @@ struct Config {
   struct Node {
     std::string name;                // empty: the name of the host
     std::optional<Endpoint> listen;  // nullopt: ports.h chooses
+    std::optional<HubName> public_at;  // a port that was forwarded by hand; its key is never set
   } node;
   struct Network {
     std::vector<HubName> hubs;
@@ -75,6 +76,10 @@ struct Config {
     bool enable = true;
     std::uint32_t probes_per_second = 500;
   } punch;
+  struct Portmap {
+    bool enable = true;
+    Nanoseconds lease = 10min;
+  } portmap;
   struct Link {
     bool tcp = true;
     bool repair = true;

@@ -5,8 +5,8 @@
 namespace ginnel::config {
 
 std::optional<Endpoint> listen_of(const Config& config) {
-  if (config.node.listen || !config.hub) return config.node.listen;
-  const auto& reached_at = config.hub->public_at;
+  if (config.node.listen || (!config.hub && !config.node.public_at)) return config.node.listen;
+  const auto& reached_at = config.hub ? config.hub->public_at : config.node.public_at;
   return Endpoint{{}, reached_at ? reached_at->port : kDefaultHubPort};
 }
 

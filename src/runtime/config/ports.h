@@ -11,8 +11,8 @@
 
 namespace ginnel::config {
 
-// node.listen if it is set. Otherwise a hub listens on the port of hub.public, or on 7700. nullopt:
-// the node is a peer, and its port is kept in state/.
+// node.listen if it is set. Otherwise a hub listens on the port of hub.public, or on 7700, and a
+// peer on that of node.public. nullopt: the node is a peer, and its port is kept in state/.
 std::optional<Endpoint> listen_of(const Config& config);
 
 // What a router or container must forward, if hub.public has another port than the one on which the

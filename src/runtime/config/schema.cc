@@ -65,6 +65,17 @@ Wrong set_listen(Config& c, const Value& v) {
   return std::nullopt;
 }
 
+Wrong set_node_public(Config& c, const Value& v) {
+  c.node.public_at = parse_public(v.text);
+  if (!c.node.public_at) return "must be the router's address or name, and the port: \"HOST:PORT\"";
+  return std::nullopt;
+}
+Wrong set_portmap_enable(Config& c, const Value& v) {
+  c.portmap.enable = v.boolean;
+  return std::nullopt;
+}
+Wrong set_lease(Config& c, const Value& v) { return duration(c.portmap.lease, v.text, 4s, 24h); }
+
 // More hubs than this in one configuration are surely a mistake.
 constexpr std::size_t kHubsMax = 64;
 
@@ -306,6 +317,7 @@ Wrong set_peer_keepalive(Config& c, const Value& v) {
 constexpr std::array kKeys = {
     Key{"node.name", Form::kText, "", set_name},
     Key{"node.listen", Form::kListen, "", set_listen},
+    Key{"node.public", Form::kText, "", set_node_public},
     Key{"network.hubs", Form::kTexts, "[]", set_hubs},
     Key{"network.proxy", Form::kText, "", set_proxy},
     Key{"network.cidr", Form::kText, "", set_cidr},
@@ -320,6 +332,8 @@ constexpr std::array kKeys = {
     Key{"tun.address", Form::kText, "\"auto\"", only_auto},
     Key{"tun.mtu", Form::kTextOrInteger, "\"auto\"", set_tun_mtu},
     Key{"dns.names", Form::kText, "\"auto\"", set_dns_names},
+    Key{"portmap.enable", Form::kBoolean, "true", set_portmap_enable},
+    Key{"portmap.lease", Form::kText, "\"10m\"", set_lease},
     Key{"punch.enable", Form::kBoolean, "true", set_punch_enable},
     Key{"punch.probes_per_second", Form::kInteger, "500", set_probes},
     Key{"link.tcp", Form::kText, "\"auto\"", set_link_tcp},
@@ -350,8 +364,8 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.keepalive", Form::kInteger, "0", set_peer_keepalive},
 };
 
-constexpr std::array<std::string_view, 11> kSections = {
-    "node", "network", "tun", "dns", "punch", "link", "gossip", "hub", "control", "http", "log"};
+constexpr std::array<std::string_view, 12> kSections = {
+    "node", "network", "tun", "dns", "portmap", "punch", "link", "gossip", "hub", "control", "http", "log"};
 
 // Remove a row when its feature exists.
 constexpr std::array kLacking = {

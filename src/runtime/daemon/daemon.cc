@@ -359,6 +359,7 @@ DaemonFacts Daemon::facts() const {
   out.version = kVersion;
   out.uptime_seconds = std::chrono::duration<double>(io::now() - started_).count();
   out.listen = engine_.local().text();
+  out.port_mapping = engine_.port_mapping();
   out.tun = tun_ && !no_tun_;
   out.no_tun = no_tun_;
   if (out.tun) out.had_by_others = tun_->left_out();

@@ -154,6 +154,7 @@ json status_json(const node::StatusSnapshot& status, const DaemonFacts& facts) {
             {"nat",
              {{"mapping", stun::mapping_name(status.nat.mapping)},
               {"filtering", stun::filtering_name(status.nat.filtering)}}},
+            {"port_mapping", facts.port_mapping.document<json>()},
             {"page", text_or_null(facts.page)},
             {"version", facts.version},
             {"uptime", facts.uptime_seconds},

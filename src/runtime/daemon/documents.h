@@ -7,6 +7,7 @@
 #include "node/events.h"
 #include "node/snapshot.h"
 #include "runtime/daemon/traffic_rates.h"
+#include "runtime/portmap/report.h"
 
 namespace ginnel::runtime {
 
@@ -14,6 +15,7 @@ struct DaemonFacts {
   std::string version;
   double uptime_seconds = 0;
   std::string listen;      // "ADDR:PORT"
+  portmap::Report port_mapping;
   std::string page;        // its URL; empty: none is served
   bool tun = false;
   std::optional<Error> no_tun;  // why there is no TUN device; empty: it exists or is not wanted

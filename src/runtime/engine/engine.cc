@@ -358,6 +358,7 @@ void Engine::say_goodbye() {
   const io::Alarm end = loop_->add_alarm([this] {
     node_->leave(io::now());  // sent twice (docs/wire/ginnel.md section 6, GOODBYE)
     pump();
+    port_.reset();  // only now, because the goodbye may need the mapping
     loop_->stop();
   });
   loop_->set(end, io::now() + kGoodbyeTime);

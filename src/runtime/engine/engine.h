@@ -21,6 +21,7 @@
 #include "node/node.h"
 #include "runtime/carrier/carrier.h"
 #include "runtime/config/reload.h"
+#include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_names.h"
 #include "runtime/engine/network_watch.h"
@@ -99,6 +100,7 @@ class Engine {
   const node::Node& node() const { return *node_; }
   // The reason why the disk does not accept the node's state. nullopt: everything is stored.
   const std::optional<Error>& disk_trouble() const { return writer_.trouble(); }
+  portmap::Report port_mapping() const { return port_ ? port_->report() : portmap::Report(); }
   // True: open() has succeeded.
   bool is_open() const { return node_ != nullptr; }
   io::EventLoop& loop() { return *loop_; }
@@ -147,6 +149,7 @@ class Engine {
   std::vector<node::HubAddress> hub_addresses() const;
   void watch_host();
   void watch_hub_names();
+  void watch_router();
   void tell_own_place(const std::vector<Endpoint>& endpoints);
   std::optional<io::InterfaceIndex> uplink(const HostNetwork& network) const;
   void tell_network(const HostNetwork& network);
@@ -175,6 +178,7 @@ class Engine {
   io::Alarm wall_alarm_;
   std::unique_ptr<NetworkWatch> network_;
   std::optional<HubNames> hub_names_;
+  std::optional<ForwardedPort> port_;
   StateWriter writer_{
       [this](std::string_view name, ConstBytes bytes) { return write_state(name, bytes); }};
   io::Alarm write_alarm_;

@@ -40,10 +40,18 @@ std::vector<node::HubAddress> Engine::hub_addresses() const {
 // A sandbox may forbid news of the network. Then the node uses the addresses that hubs see.
 void Engine::watch_host() {
   watch_hub_names();
+  watch_router();
   wall_alarm_ = loop_->add_alarm([this] { tell_wall(); });
   tell_wall();
   auto watch = NetworkWatch::start(*loop_, [this](const HostNetwork& now) { tell_network(now); });
   if (watch) network_ = *std::move(watch);
+}
+
+void Engine::watch_router() {
+  const crypto::Digest secret =
+      crypto::hmac(prepared_.identity.identity.bytes(), {bytes_of("ginnel port mapping")});
+  port_.emplace(*loop_, *node_, ForwardedPort::Options{config(), local(), secret, resolver_},
+                [this](node::Notice notice) { tell(std::move(notice)); });
 }
 
 void Engine::watch_hub_names() {
@@ -97,6 +105,7 @@ void Engine::tell_network(const HostNetwork& network) {
   node_->set_interfaces(io::now(), std::move(own.subnets), std::move(own.addresses),
                         main_->local().port);
   if (const auto mtu = out ? mtu_of(network, *out) : std::nullopt) node_->set_interface_mtu(*mtu);
+  if (port_) port_->look(network);
 }
 
 // The boot-time clock continues while the machine sleeps, so a timer that ended meanwhile wakes the

@@ -1,0 +1,118 @@
+#include "runtime/engine/forwarded_port.h"
+
+#include <algorithm>
+
+#include "base/reader.h"
+#include "io/clock.h"
+#include "runtime/config/values.h"
+#include "runtime/portmap/lan.h"
+#include "runtime/portmap/router_link.h"
+
+namespace ginnel::runtime {
+namespace {
+
+// nullopt: the configuration lets the node ask its router.
+std::optional<portmap::Report> fixed_port_report(const config::Config& config) {
+  if (config.node.public_at) {
+    const std::string at = config::hub_name_text(*config.node.public_at);
+    return portmap::Report{"manual", at + " leads to this node, says node.public", at};
+  }
+  if (config.hub) return portmap::Report{"off", "not asked: a hub is reached at hub.public"};
+  if (!config.portmap.enable) return portmap::Report{"off", "not asked: portmap.enable is false"};
+  return std::nullopt;
+}
+
+// A network that is all on this host, as in tests and demos, never disturbs the host's router.
+std::optional<portmap::Lan> lan_toward(const HostNetwork& network,
+                                       const std::optional<Address>& hub, const Endpoint& socket) {
+  if (!hub || std::ranges::count(network.addresses, *hub, &io::InterfaceAddress::address) > 0) {
+    return std::nullopt;
+  }
+  const auto uplink = uplink_toward(network, *hub, {});
+  if (!uplink) return std::nullopt;
+  return portmap::find_lan(network.addresses, network.routes, *uplink, socket);
+}
+
+}  // namespace
+
+struct ForwardedPort::Mapping {
+  explicit Mapping(const portmap::Mapper::Options& options) : mapper(options, io::now()) {}
+  portmap::Mapper mapper;
+  std::optional<portmap::RouterLink> link;
+};
+
+ForwardedPort::ForwardedPort(io::EventLoop& loop, node::Node& node, const Options& options,
+                             Tell tell)
+    : loop_(loop), node_(node), options_(options), tell_(std::move(tell)) {
+  const auto& setting = options.config.node.public_at;
+  if (!setting) return;
+  if (const auto literal = setting->endpoint()) use_setting({*literal});
+  const std::vector<std::vector<std::string>> texts = {{config::hub_name_text(*setting)}};
+  name_.emplace(loop, texts, options.resolver,
+                [this](std::size_t, const std::vector<Endpoint>& found) { use_setting(found); });
+}
+
+ForwardedPort::~ForwardedPort() {
+  if (!mapping_) return;
+  mapping_->link.reset();
+  mapping_->mapper.release(io::now());
+  portmap::run_to_end(mapping_->mapper, kReleaseTime);
+}
+
+// If the router's name has addresses of both families, it is the IPv4 one that forwards.
+void ForwardedPort::use_setting(const std::vector<Endpoint>& endpoints) {
+  if (endpoints.empty()) return;
+  const Endpoint best =
+      std::ranges::max(endpoints, {}, [](const Endpoint& at) { return at.address.is_v4(); });
+  node_.set_forwarded(io::now(), path::Candidate{path::CandidateKind::kPublic, best});
+}
+
+// A hub that is lost or comes back may mean that the router has restarted. On another LAN the old
+// router cannot be reached, and its lease ends by itself.
+void ForwardedPort::look(const HostNetwork& network) {
+  if (fixed_port_report(options_.config)) return;
+  const auto hub = node_.attachment().endpoint();
+  if (hub && node_.attachment().has_online_hub()) hub_ = hub->address;
+  const auto lan = lan_toward(network, hub_, options_.socket);
+  if (mapping_ && lan == mapping_->mapper.lan()) {
+    mapping_->mapper.check(io::now());
+    return mapping_->link->pump();
+  }
+  mapping_.reset();
+  if (lan) start(*lan);
+  publish();
+}
+
+void ForwardedPort::start(const portmap::Lan& lan) {
+  const crypto::Mac nonce = crypto::mac16(options_.secret, {bytes_of(lan.host.text())});
+  const auto seconds = static_cast<std::uint32_t>(options_.config.portmap.lease / 1s);
+  mapping_ =
+      std::make_unique<Mapping>(portmap::Mapper::Options{lan, Reader(nonce).array<12>(), seconds});
+  mapping_->link.emplace(loop_, mapping_->mapper, [this] { publish(); });
+}
+
+void ForwardedPort::publish() {
+  const auto lease = mapping_ ? mapping_->mapper.status().lease : std::nullopt;
+  if (std::exchange(lease_, lease) == lease) return;
+  std::optional<path::Candidate> candidate;
+  if (lease) candidate = {path::CandidateKind::kMapped, lease->external};
+  node_.set_forwarded(io::now(), candidate);
+  tell_({.text = std::string(lease ? "port mapped: " : "port mapping lost: ") + report().text});
+}
+
+portmap::Report ForwardedPort::report() const {
+  if (mapping_) return portmap::report_of(mapping_->mapper);
+  return fixed_port_report(options_.config).value_or(portmap::Report{});
+}
+
+portmap::Report survey_router(const config::Config& config, const HostNetwork& network,
+                              const std::optional<Address>& hub) {
+  if (const auto fixed = fixed_port_report(config)) return *fixed;
+  const auto lan = lan_toward(network, hub, config.node.listen.value_or(Endpoint{}));
+  if (!lan) return {};
+  portmap::Mapper mapper({.lan = *lan, .only_search = true}, io::now());
+  portmap::run_to_end(mapper, 1min);  // the search ends by itself
+  return portmap::report_of(mapper);
+}
+
+}  // namespace ginnel::runtime

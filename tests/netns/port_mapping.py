@@ -1,0 +1,201 @@
+#!/usr/bin/env python3
+"""Port mapping against Debian's miniupnpd: both peers are behind symmetric NATs, and one router maps.
+
+usage: port_mapping.py --ginnel PROGRAM [--only PCP,NAT-PMP,UPnP,settings]
+"""
+import argparse
+import os
+import re
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from lab import World
+from nodes import Mesh, NodeFailed
+
+SECONDS = 60  # for whatever is waited for: far more than it takes
+LEASE_SECONDS = 4
+# miniupnpd maps nothing on the lab's addresses, which are reserved for documentation. No packet
+# leaves the lab.
+EXTERNAL = "203.0.114.10"
+
+# miniupnpd has one switch for PCP and NAT-PMP, so the firewall hides the better protocols.
+HIDDEN = {"PCP": "", "NAT-PMP": "udp dport 5351 @th,64,8 2 drop", "UPnP": "udp dport 5351 drop"}
+TABLE = """
+add table inet upnp
+delete table inet upnp
+table inet upnp {{
+  chain miniupnpd {{ }}
+  chain prerouting_miniupnpd {{ }}
+  chain postrouting_miniupnpd {{ }}
+  chain prerouting {{ type nat hook prerouting priority -100; jump prerouting_miniupnpd; }}
+  chain input {{
+    type filter hook input priority 0
+    udp dport {{ 1900, 5351 }} counter
+    {hidden}
+  }}
+}}
+"""
+CONFIG = """
+ext_ifname=wan
+listening_ip=lan
+enable_natpmp=yes
+enable_upnp=yes
+secure_mode=yes
+min_lifetime=2
+upnp_table_name=upnp
+upnp_nat_table_name=upnp
+uuid=00000000-0000-4000-8000-000000000001
+lease_file={leases}
+{rule} 0-65535 0.0.0.0/0 0-65535
+"""
+
+
+class Router:
+    def __init__(self, site, folder, hidden):
+        self.site, self.hidden, self.process = site, hidden, None
+        self.path = os.path.join(folder, "miniupnpd")
+
+    def boot(self, rule="allow"):
+        """As after a power cut: it knows no mapping and no flow, and has another port for HTTP."""
+        self.stop()
+        self.site.edge.run("nft", "-f", "-", text=TABLE.format(hidden=self.hidden))
+        self.site.forget_flows()
+        for suffix, text in ((".leases", ""), (".conf", CONFIG.format(leases=self.path + ".leases", rule=rule))):
+            with open(self.path + suffix, "w", encoding="ascii") as file:
+                file.write(text)
+        with open(self.path + ".log", "ab") as log:
+            self.process = subprocess.Popen(
+                self.site.edge.command("miniupnpd", "-d", "-f", self.path + ".conf", "-P", self.path + ".pid"),
+                stdout=log, stderr=log)
+        until("miniupnpd listens", lambda: ":5351" in self.site.edge.run("ss", "-uln"))
+
+    def stop(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def _listed(self, pattern):
+        return re.findall(pattern, self.site.edge.run("nft", "list", "table", "inet", "upnp"))
+
+    def targets(self):
+        return self._listed(r"dnat (?:ip )?to ([0-9.]+)")
+
+    def questions(self):
+        return int(self._listed(r"5351 } counter packets (\d+)")[0])
+
+    def lease_end(self):
+        with open(self.path + ".leases", encoding="ascii") as file:
+            return max((int(line.split(":")[4]) for line in file), default=0)
+
+
+def until(what, holds):
+    start = time.monotonic()
+    while not holds():
+        expect(what, time.monotonic() < start + SECONDS)
+        time.sleep(0.1)
+    return f"{what} after {time.monotonic() - start:.1f} s"
+
+
+def expect(what, holds):
+    if not holds:
+        raise NodeFailed("not true: " + what)
+    return what
+
+
+def mapping(node):
+    return node.status()["self"]["port_mapping"]
+
+
+def is_direct(far, near):
+    said = far.cli("ping", near.name, "-c", "2", "-i", "0.1", "--until-direct", check=False)
+    return f"via direct udp4 {mapping(near)['external']} " in said
+
+
+def restart(node, key, value):
+    """By kill -9, so a mapping stays in the router."""
+    node.kill()
+    node.cli("config", "set", key, value)
+    node.up()
+
+
+def life_of_a_lease(protocol, router, near, far):
+    ours = [router.site.peers[0].address]
+    yield until("mapped", lambda: mapping(near)["protocol"] == protocol)
+    yield until("direct", lambda: is_direct(far, near))
+    external = mapping(near)["external"]
+    for verb in ("status", "netcheck", "events"):
+        expect(f"{verb} names the mapping", external in near.cli(verb))
+    is_back = lambda: mapping(near).items() >= {"external": external, "protocol": protocol}.items()
+    if protocol != "UPnP":
+        router.boot()
+        yield until("the router announces a restart: mapped again", lambda: router.targets() == ours)
+    restart(near, "portmap.lease", f"{LEASE_SECONDS}s")
+    yield until("kill -9: the same mapping", is_back)
+    end = time.time() + LEASE_SECONDS + 1
+    yield until("renewed", lambda: end < router.lease_end() < end + 2 * SECONDS)
+    until("there is one mapping", lambda: router.targets() == ours)
+    router.boot()
+    yield until("the router restarts: mapped again", lambda: router.targets() == ours)
+    yield until("direct again", lambda: is_direct(far, near))
+    restart(near, "portmap.lease", "1h")
+    until("a long lease", is_back)
+    near.cli("down")
+    yield until("down: gone", lambda: not router.targets())
+
+
+def settings(_, router, near, far):
+    near.kill()
+    offers = lambda: near.json("netcheck", check=False)["port_mapping"]["offers"]
+    yield until("netcheck finds all three without a node", lambda: offers() == ["PCP", "NAT-PMP", "UPnP"])
+    router.hidden = HIDDEN["UPnP"]  # to refuse the others, miniupnpd takes seconds
+    router.boot("deny")
+    near.up()
+    yield until("a refusal is told", lambda: mapping(near)["state"] == "refused")
+    near.kill()
+    router.boot()
+    restart(near, "portmap.enable", "false")
+    until("relayed", lambda: "via relay" in far.cli("ping", near.name, "-c", "1", check=False))
+    yield expect("without a mapping no path is direct", Mesh.ping_until_direct(far, near, 10).direct is None)
+    yield expect("switched off, it asks nothing", mapping(near)["state"] == "off" and router.questions() == 0)
+    router.site.edge.run("nft", "add rule inet upnp prerouting iifname wan udp dport 7777 dnat ip to "
+                         + router.site.peers[0].address)
+    restart(near, "node.public", EXTERNAL + ":7777")
+    yield until("direct by node.public", lambda: is_direct(far, near))
+
+
+def run(name, world, ginnel):
+    with world:
+        site = world.sites[0]
+        site.addresses[1] = EXTERNAL
+        world.roam(site)
+        mesh = Mesh(ginnel, world)
+        router = Router(site, mesh.folder, HIDDEN.get(name, ""))
+        router.boot()
+        with mesh:
+            try:
+                for line in (life_of_a_lease if name in HIDDEN else settings)(name, router, *mesh.peers):
+                    print(f"ok      {name}: {line}\n", end="", flush=True)
+            except NodeFailed as failure:
+                print(f"FAILED  {name}: {failure}")
+                mesh.failed = True
+                mesh.show_logs(mesh.peers[:1])
+            router.stop()
+    return not mesh.failed
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--ginnel", required=True, type=os.path.abspath)
+    parser.add_argument("--only", default=",".join([*HIDDEN, "settings"]))
+    options = parser.parse_args()
+    with ThreadPoolExecutor() as pool:
+        runs = [pool.submit(run, name, World(["symmetric"] * 2), options.ginnel) for name in options.only.split(",")]
+    results = [one.result() for one in runs]
+    print(f"{results.count(True)} passed, {results.count(False)} failed")
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
