@@ -1,6 +1,7 @@
 # What `./dev install --prefix P` puts where:
 #
 #   P/bin/ginnel                 the program
+#   P/share/                     its manual pages and completions
 #   P/include/ginnel/            the public headers
 #   P/include/ginnel-cores/      the headers of the cores, spelled as here: "proto/kcp/kcp.h"
 #   P/lib/libginnel_*.a          every module of src/ but the command line, and the simulator

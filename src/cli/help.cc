@@ -33,11 +33,8 @@ constexpr std::array kExits = {
 
 std::string exits_line(const Verb& verb) {
   std::string text = "Exit:";
-  for (const Exit& exit : kExits) {
-    const bool always = exit.code == 0 || exit.code == 2;
-    if (!always && std::ranges::find(verb.exits, exit.code) == verb.exits.end()) continue;
-    text +=
-        (exit.code == 0 ? " " : ", ") + std::to_string(exit.code) + " " + std::string(exit.meaning);
+  for (const auto& [code, meaning] : exit_codes(verb)) {
+    text += (code == 0 ? " " : ", ") + std::to_string(code) + " " + std::string(meaning);
   }
   return wrapped(text, "") + "\n";
 }
@@ -106,6 +103,17 @@ std::string wrapped(std::string_view text, std::string_view indent) {
     }
     out += (out.empty() ? "" : "\n") + std::string(indent) + std::string(text.substr(0, size));
     text.remove_prefix(std::min(size + 1, text.size()));
+  }
+  return out;
+}
+
+std::span<const Flag> common_flags() { return kEverywhere; }
+
+std::vector<std::pair<int, std::string_view>> exit_codes(const Verb& verb) {
+  std::vector<std::pair<int, std::string_view>> out;
+  for (const auto& [code, meaning] : kExits) {
+    if (code == 0 || code == 2 || std::ranges::count(verb.exits, code) > 0)
+      out.emplace_back(code, meaning);
   }
   return out;
 }

@@ -10,6 +10,9 @@
 namespace ginnel::cli {
 
 std::string verb_help(const Verb& verb);
+// Two parts of it that the manual pages have, too.
+std::span<const Flag> common_flags();
+std::vector<std::pair<int, std::string_view>> exit_codes(const Verb& verb);
 // All verbs by group, and where to find more help.
 std::string overview();
 // The help on a verb, a noun ("config"), an error code or a topic. nullopt: it is none of these.

@@ -48,6 +48,8 @@ class Place : Part {
   bool is_in_overlay(const Address& address) const;
   // True: the address is in one of our own subnets.
   bool is_local(const Address& address) const;
+  // True: a hub is reached by loopback.
+  bool is_on_loopback() const;
   // Includes loopback if the whole network is on this host.
   std::vector<Prefix> local_subnets() const;
   // True: no node answers, so the access network seems to block UDP.
@@ -61,8 +63,6 @@ class Place : Part {
   std::optional<Endpoint> reachable_at() const;
 
  private:
-  bool is_on_loopback() const;
-
   const OwnIdentity& own_;
   std::uint64_t epoch_;
   std::vector<Prefix> subnets_;

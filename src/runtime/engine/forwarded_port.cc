@@ -70,7 +70,7 @@ void ForwardedPort::use_setting(const std::vector<Endpoint>& endpoints) {
 // A hub that is lost or comes back may mean that the router has restarted. On another LAN the old
 // router cannot be reached, and its lease ends by itself.
 void ForwardedPort::look(const HostNetwork& network) {
-  if (fixed_port_report(options_.config)) return;
+  if (fixed_port_report(options_.config) || node_.place().is_on_loopback()) return;
   const auto hub = node_.attachment().endpoint();
   if (hub && node_.attachment().has_online_hub()) hub_ = hub->address;
   const auto lan = lan_toward(network, hub_, options_.socket);

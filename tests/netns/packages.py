@@ -1,0 +1,227 @@
+#!/usr/bin/env python3
+"""The packages on a fresh Debian 12 with its own systemd: install, use, upgrade under ssh, purge.
+
+usage: packages.py FOLDER [--debian ROOT]
+
+FOLDER is what `./dev package` has made. `bob` is the fresh Debian, behind a NAT of the lab. `hub` and
+`alice` run the static program. With --debian, what debootstrap makes is kept in ROOT for the next run.
+The steps are written as in guides.py.
+"""
+import argparse
+import contextlib
+import glob
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+import guides
+from guides import Failed, Reader, steps_of
+
+SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
+LAB = "<!-- lab: hub=hub alice=portrestricted bob=portrestricted -->"
+APT = "DEBIAN_FRONTEND=noninteractive apt-get -y -qq --no-install-recommends"
+HOST_STATE = "{ ip -br link; ip route show table all; ip rule; cat /etc/hosts; }"
+LEFT = "find / /run -xdev -path /tmp -prune -o -iname '*ginnel*' -print"
+NO_NODE = "! grep -sx ginnel /proc/*/comm"
+
+# Sends a byte through `ssh bob cat` every 10 ms until the file `done` exists.
+ECHO = """
+import os, subprocess, time
+ssh = subprocess.Popen("ssh -i key -o UserKnownHostsFile=known -o StrictHostKeyChecking=no bob cat".split(),
+                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+def echo():
+    start = time.monotonic()
+    ssh.stdin.write(b"x")
+    assert ssh.stdout.read(1) == b"x"
+    return time.monotonic() - start
+echo()
+print("ssh is open")
+longest = 0
+while not os.path.exists("done"):
+    time.sleep(0.01)
+    longest = max(longest, echo())
+open("pause", "w").write(f"{max(longest, echo()):.2f}")
+"""
+
+INSTALL = f"""
+bob$ systemctl is-active ssh   # after a moment
+bob$ {HOST_STATE} > before
+bob$ {APT} install ./ginnel_*.deb
+bob$ systemctl is-enabled ginnel && {NO_NODE}
+bob$ zcat /usr/share/man/man1/ginnel-join.1.gz
+token…file
+bob$ . /usr/share/bash-completion/completions/ginnel && complete -p ginnel
+"""
+SERVICES = """
+bob$ systemctl start ginnel && ginnel status && ip link show ginnel0
+hub$ ginnel invite --uses 3 > token
+bob$ ginnel --dir /var/lib/ginnel-nodes/lab join --token-file token --name lab --no-tun
+bob$ systemctl enable --now ginnel@lab
+alice$ ginnel ping lab -c 1 && ginnel ping bob --until-direct   # after a moment
+alice$ ssh-keygen -q -t ed25519 -N '' -f key
+bob$ install -D -m 600 key.pub /root/.ssh/authorized_keys
+"""
+OPEN_SSH = """
+alice$ rm -f done pause; python3 echo.py   # until ^C
+ssh is open
+"""
+UPGRADE = f"""
+bob$ sed -i '/^Version/s/$/+1/' next/DEBIAN/control && dpkg-deb -Znone -b next next.deb
+bob$ {APT} install ./next.deb
+Unpacking ginnel … over
+bob$ for unit in ginnel ginnel@lab; do [ /proc/$(systemctl show -P MainPID $unit)/exe -ef /usr/bin/ginnel ] || exit; done
+alice$ ginnel ping bob --until-direct   # after a moment
+alice$ touch done && test -s pause      # after a moment
+"""
+LIBRARIES = f"""
+bob$ {APT} install ./libginnel1_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
+bob$ cc hello.c $(pkg-config --cflags --libs ginnel) && cmake -B b . && cmake --build b
+bob$ ginnel sub chat -n 2   # until ^C
+carol chat hello
+dave chat hello
+bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) GINNEL_DIR=py exec python3 my.py   # until ^C
+bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) GINNEL_DIR=cc exec b/my_program    # until ^C
+"""
+REMOVE = f"""
+bob$ kill $(cat pids); {APT} purge libginnel1 && {APT} remove ginnel
+bob$ {NO_NODE} && {HOST_STATE} | diff before -
+bob$ ! {LEFT} | grep -e ^/usr -e ^/run/ginnel
+"""
+PURGE_UNASKED = f"""
+bob$ {APT} purge ginnel
+keys and settings stay
+bob$ {APT} install ./ginnel_*.deb
+alice$ ping -c 1 -W 1 bob   # after a moment
+"""
+PURGE = f"""
+bob$ systemctl stop ginnel && ginnel up
+bob$ echo yes | DEBIAN_FRONTEND=teletype dpkg --purge ginnel
+Delete the keys
+bob$ {NO_NODE} && {HOST_STATE} | diff before -
+bob$ ! {LEFT} | grep .
+"""
+
+
+def sh(line):
+    done = subprocess.run(["bash", "-ec", line], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    if done.returncode != 0:
+        raise Failed(f"{line}\n{done.stdout[-4000:]}")
+    return done.stdout.strip()
+
+
+def block(page, language):
+    with open(os.path.join(SOURCE, page), encoding="utf-8") as file:
+        return re.search(rf"^```{language}\n(.*?)^```$", file.read(), re.M | re.S)[1]
+
+
+def make_debian(kept, root, packages):
+    """The lab has no way out, so apt downloads now what it will install later."""
+    if not os.path.exists(kept + "/usr/sbin/sshd"):
+        sh("unshare -m debootstrap --variant=minbase "
+           f"--include=systemd-sysv,dbus,openssh-server,iproute2,iputils-ping bookworm {kept}")
+    sh(f"""cp -a {kept} {root}; cp {packages}/*.deb {root}/tmp
+           echo bob > {root}/etc/hostname; echo 127.0.0.1 localhost > {root}/etc/hosts
+           chroot {root} sh -ec '{APT} update; {APT} install --download-only /tmp/*.deb g++ cmake make'
+           : > {root}/etc/resolv.conf""")
+
+
+def own_cgroups(stack):
+    """New cgroups below ours, for the container's systemd. They are removed at the end."""
+    with open("/proc/self/cgroup", encoding="ascii") as file:
+        ours = dict(line.strip().split(":", 2)[1:] for line in file)
+    mounts = {"name=systemd": "/systemd", "": "/unified"} if "name=systemd" in ours else {"": ""}
+    for name, mount in mounts.items():
+        path = f"/sys/fs/cgroup{mount}{ours[name]}/packages-{os.getpid()}"
+        os.mkdir(path)
+        stack.callback(sh, f"find '{path}' -depth -type d -delete")
+        yield path
+
+
+class Container:
+    """Boots `root` in a namespace of the lab. It stands in for a guides.Host."""
+
+    def __init__(self, root, ns, folder, stack):
+        enter = "".join(f"echo $$ > '{path}/cgroup.procs'; " for path in own_cgroups(stack))
+        log = stack.enter_context(open(root + ".log", "wb"))
+        process = subprocess.Popen(
+            ["sh", "-ec", f"{enter} exec systemd-nspawn -q -b -D {root} --register=no --keep-unit --console=passive "
+             "--capability=CAP_NET_ADMIN --resolv-conf=off --link-journal=no "
+             f"--bind={folder} --network-namespace-path=/run/netns/{ns.name}"],
+            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        stack.callback(process.wait)
+        stack.callback(process.terminate)
+        while not (found := re.search(r"(\d+) systemd$", sh(f"ps -o pid=,comm= --ppid {process.pid} || :"), re.M)):
+            if process.poll() is not None:
+                raise Failed("the container does not boot\n" + sh(f"cat {log.name}"))
+            time.sleep(0.1)
+        self.pid = found[1]
+
+    def shell(self, line):
+        return ["nsenter", "-t", self.pid, "-a", "--", "bash", "-c", line]
+
+
+def put_files(folder, packages):
+    project = "cmake_minimum_required(VERSION 3.25)\nproject(mine CXX)\nadd_executable(my_program my.cc)\n"
+    for name, text in {"echo.py": ECHO, "my.py": block("README.md", "python"),
+                       "my.cc": block("docs/library.md", "cpp").replace("carol", "dave"),
+                       "CMakeLists.txt": project + block("docs/library.md", "cmake")}.items():
+        with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
+            file.write(text)
+    sh(f"cd {folder}; cp {packages}/*.deb {SOURCE}/examples/hello.c .; dpkg-deb -R ginnel_*.deb next")
+
+
+def story(options, stack):
+    """Yields a line for each thing that holds."""
+    scratch = stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-packages-"))
+    sh(f"tar -xf {options.packages}/*.tar.gz --strip-components=1 -C {scratch}")
+    yield "the static program runs in a root without libraries: " + sh(f"chroot {scratch} /bin/ginnel version")
+    options.ginnel = scratch + "/bin/ginnel"
+    make_debian(options.debian or scratch + "/debian", scratch + "/bob", options.packages)
+    reader = Reader(LAB, options, stack)
+    put_files(reader.folder, options.packages)
+    reader.hosts["bob"] = Container(scratch + "/bob", reader.namespaces["bob"], reader.folder, stack)
+
+    def follow(text, what=None):
+        reader.follow(steps_of(text.strip()))
+        return what
+    yield follow(INSTALL, "apt installs it, and nothing runs yet")
+    yield follow(block("README.md", "console").replace("203.0.113.9", "203.0.113.2"), "the README's commands")
+    yield follow(SERVICES, "ginnel.service takes the node over, and ginnel@lab runs beside it")
+    for _ in range(5):
+        follow(OPEN_SSH)
+        follow(UPGRADE)
+        yield f"an upgrade restarts both; an open ssh pauses for {sh(f'cat {reader.folder}/pause')} s"
+    yield follow(LIBRARIES, "a C program links; C++ and Python programs send a message")
+    yield follow(REMOVE, "remove leaves no process, device, route, name or program file")
+    yield follow(PURGE_UNASKED, "purge keeps the keys if nobody can be asked; installed again, the node is back")
+    yield follow(PURGE, "purge asks, ends a node that was started by hand, and leaves nothing")
+    said = sh(f"lintian --allow-root --fail-on error,warning {options.packages}/*.deb")
+    yield "lintian has no error and no warning " + said
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("packages", type=os.path.abspath)
+    parser.add_argument("--debian", type=os.path.abspath)
+    parser.add_argument("--show", action="store_true", help="print what each command says")
+    options = parser.parse_args()
+    guides.SECONDS = 300  # apt installs a compiler
+    for path in sorted(glob.glob(options.packages + "/*ginnel*")):
+        print(f"{os.path.getsize(path) / 1e6:5.1f} MB  {os.path.basename(path)}")
+    passed = failed = 0
+    with contextlib.ExitStack() as stack:
+        try:
+            for passed, line in enumerate(story(options, stack), 1):
+                print("ok      " + line, flush=True)
+        except Failed as failure:
+            failed = 1
+            print(f"FAILED  {failure}")
+    print(f"{passed} passed, {failed} failed")
+    return failed
+
+
+if __name__ == "__main__":
+    sys.exit(main())
