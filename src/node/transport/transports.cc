@@ -49,6 +49,7 @@ void Transports::follow(Instant now, Session& session, const wg::Route& from) {
   Link& link = link_of(now, session);
   if (by_tcp && link.tcp != from.endpoint) adopt(now, link, from.endpoint);
   if (!by_tcp) link.udp = from;
+  link.failure.reset();
   const Mode mode = by_tcp ? std::max(link.mode, Mode::kTcpForLackOfUdp) : Mode::kUdp;
   if (link.choice) link.choice->follow(now, mode);
   set_mode(now, session, link, mode);

@@ -24,7 +24,10 @@ Opening::State Opening::advance(Tls& tls) {
     while (!out_.empty()) {
       const auto [status, size] = stream_.write(out_);
       if (status == Stream::Status::kWait) return State::kWaiting;
-      if (status != Stream::Status::kOk) return State::kFailed;
+      if (status != Stream::Status::kOk) {
+        if (step_ == Step::kUpgradeAnswer) failure_ = Reason::kTcpForeign;  // it speaks no TLS
+        return State::kFailed;
+      }
       out_.erase(out_.begin(), out_.begin() + static_cast<std::ptrdiff_t>(size));
     }
     if (step_ == Step::kOpen) return State::kOpen;
@@ -85,7 +88,8 @@ Stream::Status Opening::read(std::size_t up_to) {
   in_.resize(up_to);
   const auto [status, size] = stream_.read(Bytes(in_).subspan(had));
   in_.resize(had + size);
-  if (size > 0 && step_ != Step::kProxyAnswer) failure_ = Reason::kTcpForeign;
+  const bool has_answered = size > 0 || status == Stream::Status::kEnd;
+  if (has_answered && step_ != Step::kProxyAnswer) failure_ = Reason::kTcpForeign;
   return status;
 }
 
