@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A hub's relay beside coturn, and over TCP: run.py --ginnel FILE [cost] [rate] [fair]
 
-cost  packets of 1200 bytes for each second of the relay's CPU time, in bursts of 40 and one by one
+cost  packets of 1200 bytes for each second of the relay's CPU time: bulk (runs of 40), lone packets
+      (64 under way), and one at a time, so that the relay sleeps in between
 rate  TCP through the relay beside plain TCP on the slower leg
 fair  round trips of two nodes while a third one sends ten times its share
 Medians of 3 rounds, taken in turns. Needs root, iperf3 and coturn. Prints rows for docs/benchmarks.md.
@@ -22,7 +23,7 @@ import no_udp  # noqa: E402
 from no_udp import iperf, lab_of, spawn, until  # noqa: E402
 
 SIZE, SECONDS, ROUNDS = 1200, 2, 3
-UDP_SEGMENT = 103
+UDP_SEGMENT, SO_RCVBUFFORCE = 103, 33
 COOKIE = 0x2112A442
 
 
@@ -35,13 +36,15 @@ def cpu_seconds(pid):
                for path in glob.glob(f"/proc/{pid}/task/*/schedstat")) / 1e9
 
 
-def packets_per_cpu_second(pid, sender, receiver, datagram, burst):
+def packets_per_cpu_second(pid, sender, receiver, datagram, burst, bursts):
+    """So many bursts are sent, and then awaited."""
     sender.setsockopt(socket.SOL_UDP, UDP_SEGMENT, len(datagram) if burst > 1 else 0)
     count, before, end = 0, cpu_seconds(pid), time.monotonic() + SECONDS
     while time.monotonic() < end:
-        sender.send(datagram * burst)
+        for _ in range(bursts):
+            sender.send(datagram * burst)
         with contextlib.suppress(TimeoutError):
-            for _ in range(burst):
+            for _ in range(burst * bursts):
                 count += len(receiver.recv(2048)) == SIZE
     return count / (cpu_seconds(pid) - before)
 
@@ -67,15 +70,18 @@ def cost():
         a.ns.run("ping", "-c", "10", "-i", "0.2", "-s", "1300", b.addresses[0])
         ours, theirs, receiver = a.ns.socket(), a.ns.socket(), b.ns.socket()
         receiver.bind(("0.0.0.0", 9000))
+        receiver.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 8 << 20)
         receiver.settimeout(0.2)
         theirs.settimeout(5)
         ours.connect((b.addresses[0], 9000))
         theirs.connect((lab.hub_address, 3478))
         header = bind_channel(theirs, lab.world.sites[1].external, 9000)
-        for name, burst in (("in bursts of 40", 40), ("one by one", 1)):
+        for name, *load in (("bulk", 40, 8), ("lone packets", 1, 64), ("a wake-up for each", 1, 1)):
+            # Else our sender would join lone packets.
+            a.ns.ip([f"link set wan gso_max_segs {1 if load[0] == 1 else 65535}"])
             hub, turn = medians(
-                lambda: packets_per_cpu_second(lab.hub.process.pid, ours, receiver, bytes(SIZE), burst),
-                lambda: packets_per_cpu_second(coturn.pid, theirs, receiver, header + bytes(SIZE), burst))
+                lambda: packets_per_cpu_second(lab.hub.process.pid, ours, receiver, bytes(SIZE), *load),
+                lambda: packets_per_cpu_second(coturn.pid, theirs, receiver, header + bytes(SIZE), *load))
             print(f"| packets per CPU second, {name} | {hub:.0f} | coturn: {turn:.0f} | {hub / turn:.2f} |")
 
 
