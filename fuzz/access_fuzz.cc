@@ -29,7 +29,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto amendment = round_trip(parse_amendment(input), input)) {
     GINNEL_ASSERT(amendment->signed_bytes({}).size() + 64 > input.size());
   }
-  round_trip(parse_denied(input), input);
+  (void)round_trip(parse_denied(input), input);
   if (const auto what = What::parse(text_of(input)))
     GINNEL_ASSERT(What::parse(what->text()) == what);
   (void)Who::parse(text_of(input));
