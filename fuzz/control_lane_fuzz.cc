@@ -6,6 +6,7 @@
 #include "proto/control/link_map.h"
 #include "proto/control/lock.h"
 #include "proto/control/network_key.h"
+#include "proto/control/offer.h"
 #include "proto/control/recall.h"
 #include "proto/control/renewal.h"
 #include "proto/control/table.h"
@@ -31,6 +32,12 @@ void check_rows(ConstBytes body) {
   GINNEL_ASSERT(w.ok());
   GINNEL_ASSERT(equal(w.written(), body.first(w.size())));
   if (!rows.drop()) GINNEL_ASSERT(w.size() == body.size());
+}
+
+void check_offer(ConstBytes body) {
+  const auto offer = parse_offer(body);
+  check(offer, body);
+  if (offer) (void)verify_offer(*offer, crypto::NetworkPublic());
 }
 
 // Nobody signs for the all-zero key.
@@ -94,6 +101,7 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kStreamReset:
       return check(parse_stream_reset(body), body);
     case ControlType::kLinksRequest: return check(parse_links_request(body), body);
+    case ControlType::kOffer: return check_offer(body);
     case ControlType::kLinks: return check(parse_links(body), body);
     case ControlType::kLock: return check(parse_lock_request(body), body);
     case ControlType::kLocked: return check(parse_lock_answer(body), body);

@@ -31,14 +31,14 @@ ginnel_module(cli NOT_INSTALLED
           help_config.cc help_errors.cc help_topics.cc human.cc known_peers.cc lock_holder.cc no_daemon.cc other_networks.cc parse.cc render.cc render_bench.cc render_host.cc run.cc standard_streams.cc table.cc files/progress.cc
           tag_words.cc tar.cc verb.cc verbs_admin.cc verbs_backup.cc verbs_bench.cc verbs_cluster.cc verbs_cluster_key.cc verbs_config.cc verbs_end.cc verbs_files.cc verbs_forward.cc verbs_gossip.cc verbs_host.cc verbs_hub_moved.cc
           verbs_key.cc verbs_lock.cc verbs_look.cc verbs_map.cc verbs_master.cc verbs_metadata.cc verbs_request.cc verbs_start.cc verbs_try.cc verbs_use.cc
-          verbs_wg.cc
+          qr_code.cc verbs_route.cc verbs_wg.cc
           verbs_acl.cc verbs_amend.cc forward/bridge.cc forward/forwarder.cc forward/service.cc
           top/screen.cc top/top_view.cc verbs_top.cc
           ${CMAKE_CURRENT_BINARY_DIR}/version.cc
   DEPS ginnel_cli_files ginnel_demo ginnel_runtime ginnel_runtime_gossip ginnel_runtime_host nlohmann_json::nlohmann_json
   TESTS bugreport_test.cc completion_test.cc document_test.cc filter_test.cc files/progress_test.cc top/top_view_test.cc
         help_test.cc parse_test.cc render_bench_test.cc render_test.cc standard_streams_test.cc verbs_test.cc)
-target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11)
+target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11 qrcodegen)
 
 add_executable(ginnel main.cc)
 target_link_libraries(ginnel PRIVATE ginnel_cli ginnel_options)

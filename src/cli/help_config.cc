@@ -54,6 +54,12 @@ constexpr std::array kMeanings = {
     Meaning{"tun.mtu", "The largest IP packet, from 1280 to 1420 bytes, or auto."},
     Meaning{"dns.names",
             "auto: programs of this host find the other nodes by name. off: they do not."},
+    Meaning{"routes.advertise",
+            "The subnets that this node offers, each as RANGE or as RANGE no-masquerade. 0.0.0.0/0 "
+            "and ::/0 make it an exit. `ginnel route add` writes it."},
+    Meaning{"routes.accept",
+            "The routes that this node uses, each as RANGE via NODE. RANGE may be any, and NODE a "
+            "tag such as role=router. `ginnel route accept` writes it."},
     Meaning{"link.repair",
             "auto: packets to a peer are sent again when the path loses some; off: never."},
     Meaning{
@@ -94,6 +100,9 @@ constexpr std::array kMeanings = {
             "used up, each node that sends has an equal part."},
     Meaning{"control.group",
             "A group of this host whose members may use the node. Without it, its user and root."},
+    Meaning{"control.wg_admins",
+            "The nodes, by name or tag, that may let WireGuard peers in at this node (`ginnel wg "
+            "export --via`) and revoke them."},
     Meaning{"http.listen",
             "Where the page and /metrics are served: ADDR:PORT, a port of 127.0.0.1, off, or auto: "
             "the first free one from 7780. Beyond loopback, everybody who reaches it may look."},
@@ -111,6 +120,9 @@ constexpr std::array kMeanings = {
             "A list of the addresses that are the peer's, such as 10.66.9.1/32."},
     Meaning{"wireguard.peer.psk_file",
             "The file with the preshared key. Without it, there is none."},
+    Meaning{"wireguard.peer.reach",
+            "node: the peer reaches only this host. network: also the other nodes and the routes."},
+    Meaning{"wireguard.peer.tags", "The peer's tags for access rules, such as role=ops."},
     Meaning{"wireguard.peer.keepalive", "Seconds between two keepalives. 0: none are sent."},
 };
 

@@ -105,7 +105,8 @@ constexpr std::array kParagraphs = {
         Errc::kAddressInUse,
         "This machine uses the overlay's IPv4 range for something else, on the interface in the "
         "message. The network runs here on IPv6 alone. Free the range and restart the node, or "
-        "make the network with another --cidr."},
+        "make the network with another --cidr. For a route: this host reaches the range by "
+        "itself, so the route is not used."},
     Paragraph{Errc::kNameClash,
               "Two Ids claim one name or overlay address; the message has both. The first one seen "
               "keeps it. Rename the other, or revoke the old one if it is gone for good. A "

@@ -239,7 +239,7 @@ std::string render_node_tags(const Json& node) {
 std::string render_nodes(const Json& nodes, const Style& style) {
   Table table({"NAME", "ID", "ADDRESS", "STATE", "SINCE", "LET IN BY", "TAGS"});
   for (const Json& node : child(nodes, "nodes")) {
-    table.add({or_dash(text_at(node, "name")), text_at(node, "id"),
+    table.add({or_dash(text_at(node, "name")), or_dash(text_at(node, "id")),
                or_dash(text_at(node, "address")), state_text(node, style),
                minute_text(text_at(node, "since")), let_in_by(node),
                or_dash(render_node_tags(node))});

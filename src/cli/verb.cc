@@ -6,7 +6,7 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr std::array<std::string_view, 2> kFutureVerbs = {"route", "selftest"};
+constexpr std::array<std::string_view, 1> kFutureVerbs = {"selftest"};
 
 std::vector<Verb> collect() {
   std::vector<Verb> out;

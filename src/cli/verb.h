@@ -96,6 +96,7 @@ std::vector<Verb> file_verbs();
 std::vector<Verb> admin_verbs();
 std::vector<Verb> amend_verbs();  // included in admin_verbs()
 std::vector<Verb> acl_verbs();    // the same
+std::vector<Verb> route_verbs();  // included in admin_verbs()
 std::vector<Verb> gossip_verbs();
 std::vector<Verb> cluster_verbs();
 std::vector<Verb> cluster_key_verbs();

@@ -120,6 +120,7 @@ std::vector<Verb> admin_verbs() {
   for (Verb& verb : acl_verbs()) out.push_back(std::move(verb));
   for (Verb& verb : backup_verbs()) out.push_back(std::move(verb));
   for (Verb& verb : own_key_verbs()) out.push_back(std::move(verb));
+  for (Verb& verb : route_verbs()) out.push_back(std::move(verb));
   for (Verb& verb : wg_verbs()) out.push_back(std::move(verb));
   for (Verb& verb : config_verbs()) out.push_back(std::move(verb));
   out.push_back({"completion",

@@ -255,7 +255,7 @@ TEST_F(Verbs, ReplyRunsItsCommandForEachRequestAndAnswers) {
 TEST_F(Verbs, UsageErrorsExitWithTwo) {
   const std::vector<std::vector<std::string>> lines = {{"stauts"},
                                                        {"status", "--chek"},
-                                                       {"route"},
+                                                       {"selftest"},
                                                        {"ping"},
                                                        {"ping", "b", "-c", "0"},
                                                        {"ping", "b", "-c", "x"},
@@ -545,6 +545,7 @@ TEST_F(Verbs, DownReturnsOnceTheDaemonIsGone) {
 
 const char* const kExported =
     R"({"v":1,"name":"phone","public_key":"KEY","addresses":["10.66.9.7","fd12::7"],"mtu":1392,)"
+    R"("allowed_ips":["10.66.0.0/16","fd12::/48"],"dns":["10.66.0.1","home.ginnel.internal"],)"
     R"("node":{"name":"hub-a","public_key":"HUBKEY","endpoint":"203.0.113.9:7700",)"
     R"("addresses":["10.66.0.1","fd12::1"]}})";
 TEST_F(Verbs, WgExportWithAKeyPrintsAConfigurationWithoutASecret) {
@@ -554,7 +555,7 @@ TEST_F(Verbs, WgExportWithAKeyPrintsAConfigurationWithoutASecret) {
   EXPECT_EQ(ran.out, golden_file("wg_export.conf"));
   EXPECT_EQ(asked(),
             "POST /v1/wg/export {\"name\":\"phone\",\"public_key\":\"KEY\","
-            "\"via\":\"hub-a\",\"endpoint\":null}\n");
+            "\"via\":\"hub-a\",\"endpoint\":null,\"tags\":[],\"exit\":false}\n");
 }
 TEST_F(Verbs, WgExportMakesAKeyAndTellsTheDaemonItsPublicHalf) {
   answer(kExported);
@@ -575,6 +576,12 @@ TEST_F(Verbs, WgExportAsJsonHasTheConfigurationInIt) {
   const Json json = parse_document(ginnel({"--json", "wg", "export", "phone"}).out);
   EXPECT_EQ(text_at(child(json, "node"), "name"), "hub-a");
   EXPECT_THAT(text_at(json, "config"), HasSubstr("\nPrivateKey = "));
+}
+TEST_F(Verbs, WgExportTakesNoCommandFromAnotherNode) {
+  answer(R"({"name":"x\nPostUp = a","dns":["\nPostUp = b"],"node":{"endpoint":"\nPostUp = c"}})");
+  const Ran ran = ginnel({"wg", "export", "phone", "--via", "mallory"});
+  EXPECT_THAT(ran.out, HasSubstr("PostUp"));
+  EXPECT_EQ(ran.out.find("\nPostUp"), std::string::npos) << ran.out;
 }
 TEST_F(Verbs, WgExportThatIsRefusedShowsNoKey) {
   refuse({Errc::kNameTaken, "the WireGuard peer bob cannot be let in: another one has this name",
@@ -670,14 +677,14 @@ TEST_F(Verbs, UpWithoutAnIdentityIsNotJoined) {
 }
 
 TEST_F(Verbs, ConfigCheckListsEveryProblemOneALine) {
-  write("ginnel.toml", "[node]\nnmae = \"x\"\n[routes]\naccept = true\n");
+  write("ginnel.toml", "[node]\nnmae = \"x\"\n[hub]\netcd_ca = true\n");
   const std::string path = (dir_ / "ginnel.toml").string();
   const Ran ran = ginnel({"config", "check"});
   EXPECT_EQ(ran.exit, 7);
   EXPECT_EQ(ran.out, "");
   EXPECT_EQ(ran.err,
             path + ":2:1: unknown key \"nmae\" in [node] [E_CONFIG_KEY] did you mean \"name\"?\n" +
-                path + ":3:2: routes: this version lacks routes behind a node [E_CONFIG_KEY]\n" +
+                path + ":4:1: hub.etcd_ca: this version lacks a protected etcd [E_CONFIG_KEY]\n" +
                 "ginnel: config check: " + path +
                 ": 2 problems [E_CONFIG_KEY]\n  -> mend the file, then ginnel config check\n");
   const Json error = child(parse_document(ginnel({"config", "check", "--json"}).err), "error");
@@ -821,7 +828,7 @@ TEST_F(Verbs, HelpIsDataAndExitsWithZero) {
                                                                  {"help", "config", "set"},
                                                                  {"help", "E_USAGE"},
                                                                  {"config", "--help"},
-                                                                 {"help", "route"}}) {
+                                                                 {"help", "selftest"}}) {
     const Ran ran = bare(words);
     EXPECT_EQ(ran.exit, 0);
     EXPECT_NE(ran.out, "");

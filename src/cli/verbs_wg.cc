@@ -2,7 +2,9 @@
 // The private key is printed once to standard output, and is stored nowhere.
 #include "cli/verbs_wg.h"
 
+#include "base/printable.h"
 #include "cli/daemon.h"
+#include "cli/qr_code.h"
 #include "crypto/dh.h"
 #include "io/entropy.h"
 
@@ -20,37 +22,59 @@ Outcome run_wg_show(Context& context, const Arguments& arguments) {
   });
 }
 
-// "10.66.9.7/32, fd12::7/128"
-std::string host_ranges(const Json& addresses) {
-  std::string out;
-  for (const Json& address : addresses) {
-    if (!address.is_string()) continue;
-    const std::string text = address.get<std::string>();
-    out +=
-        (out.empty() ? "" : ", ") + text + (text.find(':') == std::string::npos ? "/32" : "/128");
-  }
-  return out;
+// "10.66.9.7/32", "fd12::7/128"
+std::vector<std::string> host_ranges(std::vector<std::string> addresses) {
+  for (std::string& text : addresses) text += text.find(':') == std::string::npos ? "/32" : "/128";
+  return addresses;
 }
 
-// Makes a configuration for wg-quick(8). `private_key`: base64; empty: only the peer has the key.
+// Another node may have written the values. A newline in one could add a PostUp command.
+std::string wg_line(const std::string& key, const std::vector<std::string>& values) {
+  std::string list;
+  for (const std::string& value : values) list += (list.empty() ? "" : ", ") + printable(value);
+  return list.empty() ? "" : key + " = " + list + "\n";
+}
+
+// Makes a configuration for wg-quick(8) and WireGuard's apps. `private_key`: base64; empty: only
+// the peer has the key.
 std::string wg_quick_config(const Json& exported, const std::string& private_key) {
   const Json& node = child(exported, "node");
-  const std::string via = text_at(node, "name");
-  std::string out = "# " + text_at(exported, "name") + ", a stock WireGuard peer of " + via + "\n";
-  out += "# The tunnel ends at " + via + " and reaches that host.\n[Interface]\n";
-  if (private_key.empty()) {
-    out += "# PrivateKey = the one of " + text_at(exported, "public_key") + "\n";
-  } else {
-    out +=
-        "# This key was shown once and is kept nowhere else.\nPrivateKey = " + private_key + "\n";
+  const Json& mtu = child(exported, "mtu");
+  return "[Interface]\n" + wg_line("PrivateKey", {private_key}) +
+         wg_line("Address", host_ranges(texts_at(exported, "addresses"))) +
+         wg_line("DNS", texts_at(exported, "dns")) +
+         wg_line("MTU", {mtu.is_number() ? dump(mtu) : ""}) + "\n[Peer]\n" +
+         wg_line("PublicKey", {text_at(node, "public_key")}) +
+         wg_line("Endpoint", {text_at(node, "endpoint")}) +
+         wg_line("AllowedIPs", texts_at(exported, "allowed_ips")) +
+         wg_line("PersistentKeepalive", {std::to_string(kKeepaliveSeconds)});
+}
+
+std::string wg_comments(const Json& exported, bool has_private_key) {
+  const std::string who = text_at(exported, "name") + ", a stock WireGuard peer of " +
+                          text_at(child(exported, "node"), "name");
+  const std::string key =
+      has_private_key ? "The private key was shown once and is kept nowhere else."
+                      : "Add the PrivateKey that belongs to " + text_at(exported, "public_key");
+  return "# " + printable(who) + "\n# " + printable(key) + "\n";
+}
+
+void print_exported(Context& context, const Arguments& arguments, Json exported,
+                    const std::string& private_key) {
+  const std::string settings = wg_quick_config(exported, private_key);
+  const std::string config = wg_comments(exported, !private_key.empty()) + settings;
+  if (arguments.json) {
+    exported["config"] = config;
+    context.out << dump(exported) << "\n";
+    return;
   }
-  out += "Address = " + host_ranges(child(exported, "addresses")) + "\n";
-  if (const auto mtu = number_at(exported, "mtu"))
-    out += "MTU = " + std::to_string(static_cast<int>(*mtu)) + "\n";
-  out += "\n[Peer]\nPublicKey = " + text_at(node, "public_key") + "\n";
-  out += "Endpoint = " + text_at(node, "endpoint") + "\n";
-  out += "AllowedIPs = " + host_ranges(child(node, "addresses")) + "\n";
-  return out + "PersistentKeepalive = " + std::to_string(kKeepaliveSeconds) + "\n";
+  const std::string warning = printable(text_at(exported, "warning"));
+  if (!warning.empty()) context.err << "warning: " << warning << "\n";
+  const auto code = arguments.has("--qr") ? qr_code(settings, context.colour) : std::nullopt;
+  if (arguments.has("--qr") && !code) context.err << "warning: it is too long for a QR code\n";
+  context.out << code.value_or(config);
+  if (code)
+    context.err << "Scan it with the WireGuard app. It has the private key, and is shown once.\n";
 }
 
 struct KeyTexts {
@@ -67,6 +91,9 @@ Result<KeyTexts, Error> keys_of(const Arguments& arguments) {
 }
 
 Outcome run_wg_export(Context& context, const Arguments& arguments) {
+  if (arguments.has("--qr") && arguments.has("--public-key")) {
+    return Fail(usage("wg export", "a QR code needs the private key, so leave --public-key out"));
+  }
   const auto keys = keys_of(arguments);
   if (!keys) return Fail(keys.error());
   auto client = connect(context, arguments);
@@ -74,16 +101,12 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
   const auto text_or_null = [&](std::string_view flag) {
     return arguments.has(flag) ? Json(arguments.get(flag)) : Json();
   };
-  const Json body = {{"name", arguments.words[0]},
-                     {"public_key", keys->public_key},
-                     {"via", text_or_null("--via")},
-                     {"endpoint", text_or_null("--endpoint")}};
+  const Json body = {{"name", arguments.words[0]},     {"public_key", keys->public_key},
+                     {"via", text_or_null("--via")},   {"endpoint", text_or_null("--endpoint")},
+                     {"tags", arguments.all("--tag")}, {"exit", arguments.has("--exit")}};
   const auto answer = client->call({"POST", "/v1/wg/export", dump(body)});
   if (!answer) return Fail(answer.error());
-  Json exported = parse_document(*answer);
-  const std::string config = wg_quick_config(exported, keys->private_key);
-  exported["config"] = config;
-  context.out << (arguments.json ? dump(exported) + "\n" : config);
+  print_exported(context, arguments, parse_document(*answer), keys->private_key);
   return 0;
 }
 
@@ -103,17 +126,23 @@ std::vector<Verb> wg_verbs() {
       {"wg export",
        "NAME",
        "Let a stock WireGuard peer in and print its configuration",
-       {"ginnel wg export phone > phone.conf", "ginnel wg export laptop --public-key KEY"},
+       {"ginnel wg export phone --via hub-a --qr", "ginnel wg export pc > pc.conf",
+        "ginnel wg export laptop --public-key KEY"},
        {{"Export",
          {{"--via", "NODE", "which node lets it in", "this one"},
+          {"--qr", "", "a QR code for the WireGuard app instead of the text"},
+          {"--exit", "", "all its traffic goes through the network's exit"},
+          {"--tag", "K=V", "a tag for access rules; may be repeated", "", "", true},
           {"--public-key", "KEY", "the peer's own key; else one is made and shown once"},
-          {"--endpoint", "HOST:PORT", "where the peer reaches this node", "as this node knows"}}}},
-       {1, 3, 4, 5},
+          {"--endpoint", "HOST:PORT", "where the peer reaches that node", "its public address"}}}},
+       {1, 3, 4, 5, 6},
        1,
        1,
        run_wg_export,
        {},
-       "the key is lost: take this [[wireguard.peer]] out of ginnel.toml, then export it anew"},
+       "the key is lost: `ginnel revoke` this peer, then export it anew",
+       "The peer reaches all nodes by name, and the routes of the node that lets it in. That node "
+       "needs a public address. If it is another one, its control.wg_admins must name this node."},
   };
 }
 

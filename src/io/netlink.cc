@@ -10,6 +10,7 @@
 #include "io/netlink_message.h"
 #include "io/network_parse.h"
 #include "io/system_error.h"
+#include "io/underlay.h"
 
 namespace ginnel::io {
 namespace {
@@ -158,6 +159,7 @@ std::optional<InterfaceIndex> Netlink::interface_toward(const Address& destinati
   header.rtm_dst_len = wire_length(destination, 128);
   NetlinkRequest request(RTM_GETROUTE, NLM_F_ACK, header);
   request.attribute(RTA_DST, destination.wire());
+  request.attribute_u32(RTA_MARK, kUnderlayMark);
   std::optional<InterfaceIndex> out;
   const Reply reply = exchange(request, [&](std::uint16_t, ConstBytes payload) {
     if (payload.size() < sizeof(rtmsg)) return;
@@ -212,6 +214,21 @@ Result<void, Error> Netlink::add_route(const Route& route) {
 Result<void, Error> Netlink::remove_route(const Route& route) {
   NetlinkRequest request = route_request(RTM_DELROUTE, NLM_F_ACK, route);
   return change(request, "remove route " + route.target.text(), ESRCH);
+}
+
+Result<std::vector<RoutingRule>, Error> Netlink::rules() {
+  NetlinkRequest request(RTM_GETRULE, NLM_F_DUMP, rtmsg{});
+  return dump<RoutingRule>(request, "list routing rules", parse_rule);
+}
+
+Result<void, Error> Netlink::add_rule(const RoutingRule& rule) {
+  NetlinkRequest request = rule_request(RTM_NEWRULE, NLM_F_ACK | NLM_F_CREATE, rule);
+  return change(request, "add a routing rule");
+}
+
+Result<void, Error> Netlink::remove_rule(const RoutingRule& rule) {
+  NetlinkRequest request = rule_request(RTM_DELRULE, NLM_F_ACK, rule);
+  return change(request, "remove a routing rule", ENOENT);
 }
 
 }  // namespace ginnel::io

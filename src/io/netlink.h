@@ -15,6 +15,7 @@
 
 #include "io/fd.h"
 #include "io/network_state.h"
+#include "io/routing_rule.h"
 
 namespace ginnel::io {
 
@@ -36,8 +37,8 @@ class Netlink {
   Result<std::vector<InterfaceAddress>, Error> addresses();  // both families
   // Both families, all tables but the kernel's local one.
   Result<std::vector<Route>, Error> routes();
-  // The interface through which a packet leaves now, by all tables and rules. nullopt: there is
-  // none.
+  // The interface through which a packet of the node leaves now, by all tables and rules. nullopt:
+  // there is none.
   std::optional<InterfaceIndex> interface_toward(const Address& destination);
 
   Result<void, Error> set_link(InterfaceIndex index, const LinkChange& change);
@@ -54,6 +55,12 @@ class Netlink {
   Result<void, Error> add_route(const Route& route);
   // Succeeds if the route is not there.
   Result<void, Error> remove_route(const Route& route);
+
+  // Only the rules that add_rule has made, in any process.
+  Result<std::vector<RoutingRule>, Error> rules();
+  Result<void, Error> add_rule(const RoutingRule& rule);
+  // Succeeds if the rule is not there.
+  Result<void, Error> remove_rule(const RoutingRule& rule);
 
  private:
   explicit Netlink(Fd fd) : fd_(std::move(fd)), buffer_(kReplyBytes) {}

@@ -5,9 +5,6 @@
 namespace ginnel::io {
 namespace {
 
-// Default routes in parts, which VPNs add: 0.0.0.0/1 and 128.0.0.0/1, 2000::/3.
-constexpr std::uint8_t kDefaultBitsMax = 3;
-
 std::string name_of(InterfaceIndex index, std::span<const Interface> interfaces) {
   const auto it = std::ranges::find(interfaces, index, &Interface::index);
   return it == interfaces.end() ? "interface " + std::to_string(index.value()) : it->name;

@@ -16,6 +16,9 @@ namespace ginnel::io {
 using InterfaceIndex = StrongInt<struct InterfaceIndexTag, std::uint32_t>;  // 0: none
 // Where an IPv4 address begins in the 128-bit form.
 inline constexpr std::uint8_t kV4Offset = 96;
+// Default routes in parts, which VPNs add: 0.0.0.0/1 and 128.0.0.0/1, 2000::/3.
+inline constexpr std::uint8_t kDefaultBitsMax = 3;
+inline constexpr std::uint32_t kMainTable = 254;  // RT_TABLE_MAIN
 
 struct Interface {
   InterfaceIndex index{};
@@ -44,7 +47,7 @@ struct Route {
   Address gateway{};     // unspecified: on link
   Address source{};      // preferred source; unspecified: the kernel's choice
   std::uint32_t metric = 0;
-  std::uint32_t table = 254;  // RT_TABLE_MAIN
+  std::uint32_t table = kMainTable;
   bool unicast = true;        // false: blackhole, unreachable, local, broadcast, ...
   bool is_default() const;    // also the halves that VPNs use: up to 3 bits long
   friend bool operator==(const Route&, const Route&) = default;

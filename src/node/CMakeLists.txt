@@ -19,6 +19,7 @@ ginnel_module(node
     messaging/waiting.cc master/lock_book.cc master/locks.cc master/mastership.cc
     master/outside.cc master/own_locks.cc master/wishes.cc node.cc paths/describe.cc paths/paths.cc paths/size.cc
     place/nat_discovery.cc place/place.cc receive.cc repair/link_repair.cc repair/repairs.cc revocations.cc rivals.cc route.cc
+    routes/offer_book.cc routes/offers.cc routes/route_policy.cc routes/router_watch.cc routes/routes.cc
     session/admission.cc session/authority.cc session/hello_exchange.cc session/sessions.cc stored.cc
     stock/stock_peers.cc timers.cc transmit.cc
     transport/describe.cc transport/frames.cc transport/lead.cc transport/transports.cc
@@ -44,5 +45,6 @@ ginnel_module(node
     session/hello_exchange_test.cc shut_out_test.cc stock/stock_peers_test.cc stock_peer_test.cc
     streams_test.cc to_master_test.cc undelivered_test.cc ways_in_test.cc)
 ginnel_test(node_access_test SOURCES access/access_test.cc DEPS ginnel::node)
+ginnel_test(routes_test SOURCES routes/routes_test.cc DEPS ginnel_node)
 # A source of its own where others are compiled together: tests/mutants changes it again and again.
 set_source_files_properties(session/authority.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -34,6 +34,8 @@ struct StockPeer {
   std::vector<Prefix> allowed;
   std::optional<std::array<std::byte, 32>> preshared;  // wiped after the device has it
   std::uint16_t keepalive_seconds = 0;  // 0: off
+  bool is_guest = false;                // it reaches the whole network, not only this node
+  std::vector<std::pair<std::string, std::string>> tags{};
 };
 
 struct HubConfig {

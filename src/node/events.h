@@ -155,6 +155,8 @@ struct ForwardingChanged {};
 struct RelayChanged {
   forward::RelayChange change;
 };
+// Routes::rows, Routes::guests or the router of a range have changed.
+struct RoutesChanged {};
 // Our own name, overlay addresses or session key have changed: see Node::self().
 struct SelfChanged {};
 // A rotation of the session key has ended: the new key is in use, or the error says why not.
@@ -187,9 +189,9 @@ using EventVariant =
     std::variant<MessageReady, ChannelWritable, AckSettled, Undelivered, RequestReady,
                  RequestSettled, DatagramReceived, PongReceived, PeerChanged, HubChanged, TunPacket,
                  StoreRequest, ForwardingChanged, RelayChanged, KeyPairDone, Gossiped, Notice,
-                 SelfChanged, KeyRotated, StreamOpened, StreamOffered, StreamReadable,
-                 StreamWritable, NotServedYet, IdentityEnded, MasterChanged, LinksKnown,
-                 LockGranted, LockWaiting, LockEnded, LocksListed>;
+                 RoutesChanged, SelfChanged, KeyRotated, StreamOpened, StreamOffered,
+                 StreamReadable, StreamWritable, NotServedYet, IdentityEnded, MasterChanged,
+                 LinksKnown, LockGranted, LockWaiting, LockEnded, LocksListed>;
 // Holds one of these events. It is a type of its own so that the code to move and destroy all the
 // alternatives is compiled once, in events.cc, and not in every file that includes this one.
 struct Event : EventVariant {

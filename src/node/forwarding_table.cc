@@ -7,7 +7,36 @@ namespace ginnel::node {
 bool ForwardingTableMaker::may_send_from(const Session& session, const Address& source) const {
   if (std::ranges::count(self_.addresses, source) > 0) return false;
   if (const Peer* peer = directory_.find_address(source)) return session.id == peer->record.id;
-  return session.stock && stock_.find_for(source) == &session;
+  if (const Session* stock = stock_.find_for(source)) return stock == &session;
+  return session.id && routes_.may_send_from(*session.id, source);
+}
+
+bool ForwardingTableMaker::passes_on(const Session& from, const Address& destination) const {
+  if (sessions_.stock().empty() || std::ranges::count(self_.addresses, destination) > 0)
+    return false;
+  if (from.stock && !from.is_guest()) return false;
+  if (directory_.find_address(destination)) return from.is_guest();
+  if (const Session* stock = stock_.find_for(destination)) return stock->is_guest();
+  return from.is_guest() && routes_.leads_to(destination);
+}
+
+void ForwardingTableMaker::add_routed_ranges(forward::TableContents& out) const {
+  for (const auto& [range, routers] : routes_.ranges()) {
+    if (routers.all.empty()) {
+      out.local_ranges.push_back(range);
+      continue;
+    }
+    // Packets for a router that is gone go to control, which then looks for another one.
+    const Session* session = find(routers.current);
+    const bool is_usable = session && !connector_.is_stopped(*session);
+    auto to =
+        is_usable ? destination_to(*session) : forward::Destination{.mtu_bytes = config_.tun_mtu};
+    for (const Id& router : routers.all) {
+      if (const Session* other = find(router)) to.routers.push_back(other->handle);
+    }
+    out.routes.push_back({range, out.destinations.size()});
+    out.destinations.push_back(std::move(to));
+  }
 }
 
 bool ForwardingTableMaker::is_reachable(const Peer& peer, const Session* session) const {
@@ -22,6 +51,7 @@ forward::Destination ForwardingTableMaker::destination_to(const Session& session
   out.peer = session.handle;
   out.traffic = session.traffic;
   out.takes_frames = !session.stock;
+  out.is_guest = session.is_guest();
   out.mtu_bytes = paths_.mtu_to(session);
   out.mtu_is_known = paths_.mtu_is_known(session);
   out.slow = session.is_repaired() || repairs_.is_untried(session, paths_.rtt(session));
@@ -51,7 +81,8 @@ forward::TableContents ForwardingTableMaker::make() const {
     for (const Prefix& prefix : prefixes) out.routes.push_back({prefix, out.destinations.size()});
     out.destinations.push_back(to);
   };
-  // Stock peers come first: if two prefixes are equal, the later one counts, and that must be the
+  add_routed_ranges(out);
+  // Nodes come last: if two prefixes are equal, the later one counts, and that must be the
   // certificate's.
   for (const auto& [handle, session] : sessions_.all()) {
     if (session->stock) add(destination_to(*session), session->stock->allowed);

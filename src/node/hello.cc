@@ -86,6 +86,8 @@ void Node::accept_hello(Instant now, Session& session, const control::Hello& hel
   paths_.open(now, session);
   attachment_.handle_hello(now, session, !was_ready || is_newer);
   if (lanes != Messaging::Lanes::kSame) cluster_.session_up(now, session);
+  if (lanes != Messaging::Lanes::kSame || !was_ready) routes_.greet(session);
+  routes_.review_soon(now);
   admission_.watch_end(record.not_after);
   if (!was_ready || is_newer) access_.greet(now, session);
   hub_.greet(now, session);
@@ -216,6 +218,7 @@ void Node::review_sessions(Instant now) {
 void Node::set_allowed(Instant now, std::optional<std::vector<Id>> allow) {
   if (config_.allow == allow) return;
   config_.allow = std::move(allow);
+  routes_.review_soon(now);
   std::vector<wg::PeerHandle> ended;
   for (const auto& [handle, session] : sessions_.all()) {
     if (session->id && !is_allowed(*session->id)) ended.push_back(handle);

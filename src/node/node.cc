@@ -64,8 +64,9 @@ Node::Node(Config config, OwnIdentity identity, const Stored& stored, std::uint6
       farewell_(surroundings(), identity_),
       cluster_(surroundings(), identity_, trust_),
       stock_(surroundings(), trust_, handshakes_),
+      routes_(surroundings(), identity_, trust_, place_, stock_),
       connector_(surroundings()),
-      tables_(surroundings(), paths_, repairs_, stock_, connector_),
+      tables_(surroundings(), paths_, repairs_, stock_, routes_, connector_),
       access_(surroundings(), identity_, trust_, hub_, certificate_, tables_),
       overview_(surroundings(), place_, paths_, hub_, attachment_, transports_),
       link_map_(surroundings(), hub_) {
@@ -84,6 +85,7 @@ Node::Node(Config config, OwnIdentity identity, const Stored& stored, std::uint6
     out_.notice(Notice::Level::kError, std::string(code_name(added.error().code)),
                 added.error().text);
   }
+  routes_.start(now, stored.offers);
   if (!identity_.is_by_secret()) mastership_.start(now, stored);
   locks_.start(stored);
   certificate_.plan_renewal(now);
@@ -105,8 +107,9 @@ void Node::change_settings(const Settings& settings) {
 
 bool Node::stays_unknown(std::string_view peer) const {
   if (peer == kMasterText) return identity_.is_by_secret();
-  return directory_.is_ambiguous(peer) || stock_.has(peer) ||
-         PeerText::parse(peer, config_.network_name).is_elsewhere();
+  const PeerText text = PeerText::parse(peer, config_.network_name);
+  return directory_.is_ambiguous(peer) || stock_.has(peer) || guests().find(text.name) ||
+         text.is_elsewhere();
 }
 
 Result<Id, Error> Node::resolve(std::string_view peer) const {
@@ -121,7 +124,7 @@ Result<Id, Error> Node::resolve(std::string_view peer) const {
   const bool by_name = !text.name.empty() && text.name == self_.name;
   if (by_name || by_address || text.id == self_.id) return self_.id;
   const std::string who(peer);
-  if (stock_.has(peer)) {
+  if (stock_.has(peer) || guests().find(text.name)) {
     return Fail(Error{Errc::kUnknownPeer,
                       who + " is a stock WireGuard peer: it has no Id and takes IP packets only",
                       "the system's ping reaches its address, which `ginnel peers` shows"});
@@ -227,6 +230,7 @@ bool Node::may_check_signature(Instant now, Session& session) {
 
 void Node::nodes_changed(Instant now) {
   connector_.connect_to_all(now);
+  routes_.review_soon(now);
   messaging_.resume(now);
 }
 

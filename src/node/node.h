@@ -56,6 +56,9 @@ class Node final : private Reach {
   Access& access() { return access_; }
   Locks& locks() { return locks_; }
   StockPeers& stock_peers() { return stock_; }
+  Routes& routes() { return routes_; }
+  const Routes& routes() const { return routes_; }
+  const GuestList& guests() const override { return routes_.guests(); }
   OwnCertificate& certificate() { return certificate_; }
   const Attachment& attachment() const { return attachment_; }
   const Overview& look() const { return overview_; }
@@ -278,6 +281,7 @@ class Node final : private Reach {
   Farewell farewell_;
   Cluster cluster_;
   StockPeers stock_;
+  Routes routes_;
   Connector connector_;
   ForwardingTableMaker tables_;
   Access access_;

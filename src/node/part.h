@@ -4,9 +4,10 @@
 #include "node/clock.h"
 #include "node/config.h"
 #include "node/directory.h"
-#include "node/outputs.h"
-#include "node/session/sessions.h"
 #include "node/identity/trust.h"
+#include "node/outputs.h"
+#include "node/routes/guest_list.h"
+#include "node/session/sessions.h"
 
 namespace ginnel::node {
 
@@ -19,6 +20,7 @@ class Reach {
   virtual Result<Id, Error> resolve(std::string_view peer) const = 0;
   // True: resolve() cannot find this name later, whichever node registers.
   virtual bool stays_unknown(std::string_view peer) const = 0;
+  virtual const GuestList& guests() const = 0;
 
   // --- sessions
   // Opens a session if there is none. Null: no node with this Id is known, or it is not allowed.

@@ -243,6 +243,7 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
     return;
   }
   if (!access_.lets_in(now, session, packet, *header)) return;
+  if (tables_.passes_on(session, header->destination)) return handle_tun_packet(now, packet);
   out_.raise(TunPacket{to_vector(packet.first(header->size))});
 }
 
@@ -357,6 +358,7 @@ void Node::handle_control(Instant now, Session& session, control::ControlType ty
       return;
     case ControlType::kLinksRequest: return link_map_.handle_request(now, session);
     case ControlType::kLinks: return link_map_.handle_answer(session, body);
+    case ControlType::kOffer: return routes_.handle_offer(now, session, body);
     case ControlType::kRecall:
       if (const auto recall = control::parse_recall(body)) tell_known(now, session, *recall);
       return;

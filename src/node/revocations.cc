@@ -24,6 +24,7 @@ void Node::adopt_revocations(Instant now, const control::Revocations& batch, con
   forget_revoked();
   access_.amender().review(now);
   admission_.store_soon(now);
+  routes_.review_soon(now);
   const ByteVector message = control::to_bytes(news);
   for (const auto& [id, row] : hub_.attached()) {
     Session* session = find(id);
@@ -44,6 +45,7 @@ void Node::forget_revoked() {
   for (const Id& id : out) {
     directory_.forget(id);
     attachment_.forget(id);
+    routes_.forget(id);
     out_.raise(PeerChanged{id});
   }
   trust_.pins().release_if([&](const Id& id, const control::HubTag& let_in_by) {

@@ -25,6 +25,7 @@ struct Stored {
   ByteVector holders{};     // hubs: KeyHolders
   ByteVector rules{};       // NetworkRules
   ByteVector amendments{};  // Amender
+  ByteVector offers{};      // OfferBook
 };
 
 // The names of the files that hold something and cannot be read. The node goes on without them.

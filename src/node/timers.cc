@@ -30,6 +30,7 @@ void Node::handle_timeout(Instant now) {
   attachment_.handle_timeout(now);
   transports_.handle_timeout(now);
   last_peers_.handle_timeout(now);
+  routes_.handle_timeout(now);
   mastership_.handle_timeout(now);
   locks_.handle_timeout(now);
   handshakes_.note_sent(now, device_.last_timestamp_sent());
@@ -51,7 +52,7 @@ std::optional<Instant> Node::next_timeout() const {
         place_.nat().next_timeout(), attachment_.next_timeout(), last_peers_.next_timeout(),
         mastership_.next_timeout(), locks_.next_timeout(), access_.next_timeout(), transports_.next_timeout(),
         handshakes_.next_timeout(), connector_.next_timeout(), certificate_.next_timeout(),
-        admission_.next_timeout(), farewell_.next_timeout()}) {
+        admission_.next_timeout(), farewell_.next_timeout(), routes_.next_timeout()}) {
     out = earlier(out, next);
   }
   return out;

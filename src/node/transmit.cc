@@ -255,6 +255,8 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   Session* session = nullptr;
   if (const Peer* peer = directory_.find_address(header->destination)) {
     session = session_with(now, peer->record.id);
+  } else if (const auto router = routes_.next_hop(now, header->destination)) {
+    session = session_with(now, *router);
   } else {
     session = stock_.find_for(header->destination);
   }

@@ -10,6 +10,7 @@ add_subdirectory(log)
 add_subdirectory(names)
 add_subdirectory(page)
 add_subdirectory(portmap)
+add_subdirectory(routes)
 add_subdirectory(upkeep)
 
 find_package(nlohmann_json 3.11 REQUIRED)
@@ -24,6 +25,7 @@ ginnel_module(runtime
           daemon/daemon.cc daemon/device_upkeep.cc daemon/disk_tag.cc daemon/documents.cc daemon/message_api.cc
           daemon/lock_api.cc daemon/node_cluster.cc daemon/node_events.cc daemon/patience.cc daemon/peers.cc
           daemon/ping_api.cc daemon/recent_warnings.cc daemon/register_api.cc daemon/request_api.cc
+          daemon/guest_api.cc daemon/guest_names.cc daemon/route_api.cc daemon/route_keeper.cc daemon/run_daemon.cc
           daemon/access_api.cc daemon/spare_memory.cc daemon/stock_peers.cc daemon/stream_api.cc
           daemon/subscription_api.cc daemon/traffic_rates.cc daemon/tun_link.cc
           daemon/map_api.cc daemon/master_api.cc daemon/undelivered_log.cc daemon/wait_api.cc daemon/watch_api.cc daemon/wg_export.cc
@@ -35,7 +37,7 @@ ginnel_module(runtime
           node_factory.cc outbox.cc prepared.cc redeem.cc setup/init.cc setup/join.cc
           setup/join_attempt.cc setup/node_folder.cc streams/packet.cc
   DEPS ginnel_runtime_cluster ginnel_runtime_config ginnel_runtime_control ginnel_runtime_etcd
-       ginnel_runtime_forwarding ginnel_runtime_page
+       ginnel_runtime_forwarding ginnel_runtime_page ginnel_runtime_routes
        ginnel_runtime_identity_store ginnel_runtime_log ginnel_runtime_names ginnel_runtime_upkeep
        ginnel_control ginnel_api ginnel_io ginnel_node ginnel_runtime_portmap
   TESTS attached/documents_test.cc attached/open_query_test.cc bench/message_test.cc bench/plan_test.cc daemon/documents_test.cc

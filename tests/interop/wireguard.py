@@ -127,7 +127,7 @@ allowed_ips = ["{OFFICE_RANGE}"]
         config = self.hub.cli("wg", "export", "tablet")
         address = re.search(r"Address = ([\d.]+)/32, (\S+)", config)
         self.tablet.load("".join(line + "\n" for line in config.splitlines()
-                                 if not line.startswith(("Address", "MTU"))))
+                                 if not line.startswith(("Address", "DNS", "MTU"))))
         mtu = int(re.search(r"MTU = (\d+)", config)[1])
         self.tablet.up([f"{address[1]}/32", address[2]], [f"{self.v4}/32", f"{self.v6}/128"], mtu)
         self.checks.that(answered(self.tablet.ns, self.v4), "an exported peer reaches the node")

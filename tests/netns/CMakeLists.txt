@@ -48,6 +48,9 @@ if(TARGET ginnel)
   add_test(NAME netns_port_mapping COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/port_mapping.py
            --ginnel $<TARGET_FILE:ginnel>)
   set_tests_properties(netns_port_mapping PROPERTIES LABELS netns TIMEOUT 400)
+  add_test(NAME netns_routes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/routes.py
+           --ginnel $<TARGET_FILE:ginnel>)
+  set_tests_properties(netns_routes PROPERTIES LABELS netns TIMEOUT 300)
   add_test(NAME netns_voters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/voters.py
            --ginnel $<TARGET_FILE:ginnel>)
   set_tests_properties(netns_voters PROPERTIES LABELS netns TIMEOUT 300)

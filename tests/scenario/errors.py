@@ -218,7 +218,7 @@ def usage(story):
     story.fails("status", "--wach", exit_code=2, code="E_USAGE")
     story.fails("msg", "bob", exit_code=2, code="E_USAGE")
     story.fails("ping", "bob", "-c", "many", exit_code=2, code="E_USAGE")
-    story.fails("route", "ls", exit_code=2, code="E_USAGE")
+    story.fails("selftest", exit_code=2, code="E_USAGE")
     story.fails("help", "E_HUB_UN", exit_code=2, code="E_USAGE")
 
 

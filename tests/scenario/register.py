@@ -146,7 +146,7 @@ class Story:
         hub, checks = self.hub, self.checks
         with open(os.path.join(hub.dir, "ginnel.toml"), encoding="utf-8") as file:
             before = file.read()
-        hub.run("wg", "export", "phone", "--public-key", KEY)
+        hub.run("wg", "export", "phone", "--public-key", KEY, "--endpoint", "vpn.example.org:7700")
         checks.that(hub.run("revoke", "phone") == "revoked phone\n", "phone is revoked")
         with open(os.path.join(hub.dir, "ginnel.toml"), encoding="utf-8") as file:
             checks.that(file.read().strip() == before.strip(), "ginnel.toml does not name it")

@@ -50,6 +50,8 @@ class Checks:
 
 
 def wg(hub, line):
+    if "--endpoint" not in line:
+        line += " --endpoint vpn.example.org:7700"  # a hub on loopback has no public address
     command = [hub.program, "--dir", hub.dir, "wg", *line.split()]
     return subprocess.run(command, text=True, capture_output=True, timeout=20, check=False)
 
@@ -69,7 +71,7 @@ def check_first(hub, checks):
     checks.that("\nPrivateKey" not in done.stdout, "no private key is made where there is one")
     address = re.search(r"^Address = (\S+), (\S+)$", done.stdout, re.M)
     section = (f'\n[[wireguard.peer]]\nname = "phone"\npublic_key = "{KEY}"\n'
-               f'allowed_ips = ["{address[1]}", "{address[2]}"]\n')
+               f'allowed_ips = ["{address[1]}", "{address[2]}"]\nreach = "network"\n')
     checks.that(toml(hub) == before + section, "ginnel.toml has the section and is as it was else")
     hub.run("config", "check")
     plan = json.loads(hub.run("--json", "config", "reload"))

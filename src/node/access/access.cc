@@ -11,10 +11,20 @@ constexpr std::size_t kUnreportedMax = 256;
 
 // The ranges behind a stock peer are subnets; only its single addresses have its name.
 access::Party party_of_stock(const StockPeer& stock) {
-  access::Party out{.name = stock.name, .uses_our_dns = true};
+  access::Party out{.name = stock.name, .tags = stock.tags, .uses_our_dns = true};
   for (const Prefix& prefix : stock.allowed) {
     if (prefix.is_host()) out.addresses.push_back(prefix.address);
   }
+  return out;
+}
+
+// A peer must not gain rights by a guest. So its guest has only tags that it has itself, and a name
+// that no rule can have.
+access::Party party_of_guest(const KnownGuest& guest, const access::Party& via) {
+  access::Party out{.name = guest.name, .tags = guest.tags, .addresses = guest.addresses};
+  if (via.id.is_hub()) return out;
+  out.name += " via " + via.text();
+  std::erase_if(out.tags, [&](const auto& tag) { return std::ranges::count(via.tags, tag) == 0; });
   return out;
 }
 
@@ -46,6 +56,9 @@ std::vector<access::Party> Access::parties() const {
   for (const auto& [handle, session] : sessions_.stock()) {
     out.push_back(party_of_stock(*session->stock));
   }
+  for (const auto& [name, guest] : reach_.guests().all()) {
+    if (guest.via != self_.id) out.push_back(party_of_guest(guest, party_of(guest.via)));
+  }
   return out;
 }
 
@@ -56,6 +69,8 @@ Result<access::Party, Error> Access::find_party(std::string_view text) const {
     if (address ? std::ranges::count(party.addresses, *address) > 0 : party.name == text)
       return party;
   }
+  if (const auto* guest = reach_.guests().find(text))
+    return party_of_guest(*guest, party_of(guest->via));
   if (address) return access::Party::host(*address);
   const auto id = hub_.resolve_issued(text);
   if (!id) return Fail(id.error());
@@ -130,6 +145,7 @@ ConstBytes Access::refuse(Instant now, access::Direction direction, const access
 
 std::optional<Error> Access::refusal_of(const Id& from, const Id& to, const LaneKey& lane) {
   if (!gate() || lane.kind == LaneKind::kReplies || from == to) return std::nullopt;
+  if (lane.kind == LaneKind::kRequests && lane.channel == kGuestChannel) return std::nullopt;
   const Refused asked{
       to == self_.id ? access::Direction::kIn : access::Direction::kOut, party_of(from),
       party_of(to),

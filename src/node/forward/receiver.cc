@@ -170,6 +170,11 @@ void Receiver::handle_opened(const Arrival& arrival, const Origin& origin, Bytes
     case control::InnerKind::kFrames: break;
   }
   if (!origin.takes_frames) return lose(origin, Drop::kNotReady);
+  hand_to_control(arrival, origin, plaintext, out);
+}
+
+void Receiver::hand_to_control(const Arrival& arrival, const Origin& origin, Bytes plaintext,
+                               ReceiveOutput& out) {
   out.control.push_back({.kind = ToControl::Kind::kFrames,
                          .from = arrival.from,
                          .local = arrival.local,
@@ -207,7 +212,10 @@ void Receiver::handle_ip(const Arrival& arrival, const Origin& origin, Bytes pla
   const auto ip = IpPacket::parse(plaintext);
   if (!ip) return lose(origin, ip.error());
   const Destination* const sender = arrival.table.route(ip->source);
-  if (sender == nullptr || sender->peer != origin.peer) return lose(origin, Drop::kWrongSource);
+  if (sender == nullptr || !sender->is_behind(origin.peer)) return lose(origin, Drop::kWrongSource);
+  if (arrival.table.passes_on(*sender, ip->destination)) {
+    return hand_to_control(arrival, origin, plaintext, out);
+  }
   if (arrival.table.gate() && !passes_gate(arrival, origin, plaintext.first(ip->size), *ip, out)) {
     return drops_.count(Drop::kRefused);
   }
@@ -226,7 +234,7 @@ bool Receiver::passes_gate(const Arrival& arrival, const Origin& origin, ConstBy
   const auto verdict = arrival.table.gate()->judge(arrival.now, access::Direction::kIn, packet);
   if (verdict.error_about) {
     const Destination* const about = arrival.table.route(*verdict.error_about);
-    if (about == nullptr || about->peer != origin.peer) return false;
+    if (about == nullptr || !about->is_behind(origin.peer)) return false;
   }
   if (verdict.refused && out.answer.empty()) {
     const ConstBytes answer = icmp_.prohibited(arrival.now, packet, ip);

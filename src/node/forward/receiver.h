@@ -143,6 +143,8 @@ class Receiver {
   void handle_wireguard(const Arrival& arrival, Bytes bytes, ReceiveOutput& out);
   void handle_opened(const Arrival& arrival, const Origin& origin, Bytes plaintext,
                      ReceiveOutput& out);
+  static void hand_to_control(const Arrival& arrival, const Origin& origin, Bytes plaintext,
+                              ReceiveOutput& out);
   void handle_ip(const Arrival& arrival, const Origin& origin, Bytes plaintext, ReceiveOutput& out);
   bool passes_gate(const Arrival& arrival, const Origin& origin, ConstBytes packet,
                    const IpPacket& ip, ReceiveOutput& out);

@@ -15,6 +15,7 @@ ForwardingTable::ForwardingTable(TableContents contents) : contents_(std::move(c
   for (Destination& destination : contents_.destinations) {
     destination.mtu_bytes = std::min(destination.mtu_bytes, kMtuBytesMax);
     GINNEL_ASSERT(destination.traffic != nullptr);
+    has_guests_ = has_guests_ || destination.is_guest;
   }
   build_routes();
   build_origins();
@@ -41,6 +42,7 @@ void ForwardingTable::build_routes() {
       v6.push_back({first, first | hosts, value});
     }
   };
+  for (const Prefix& local : contents_.local_ranges) add(local, RangeMap<std::uint32_t>::kNothing);
   for (const ForwardingRoute& route : contents_.routes) {
     GINNEL_ASSERT(route.destination < contents_.destinations.size());
     add(route.prefix, static_cast<std::uint32_t>(route.destination));

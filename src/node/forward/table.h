@@ -52,6 +52,12 @@ struct Destination {
   bool takes_frames = true;      // false: a stock WireGuard peer, which knows no FRAGMENT
   // Shared with control and with the tables before and after this one.
   std::shared_ptr<Traffic> traffic = std::make_shared<Traffic>();
+  bool is_guest = false;                  // a stock peer that reaches other peers through this node
+  std::vector<wg::PeerHandle> routers{};  // of a subnet: they may send from it, too
+
+  bool is_behind(wg::PeerHandle sender) const {
+    return sender == peer || std::ranges::count(routers, sender) > 0;
+  }
 };
 
 // A key pair under which packets arrive.
@@ -83,6 +89,7 @@ struct TableContents {
   std::vector<Address> own_addresses{};  // never routed to a peer, even if a prefix covers them
   std::vector<RelayAttachment> attachments{};
   std::shared_ptr<const Gate> gate{};  // null: there are no access rules
+  std::vector<Prefix> local_ranges{};  // wider routes do not apply to them
 };
 
 class ForwardingTable {
@@ -95,6 +102,11 @@ class ForwardingTable {
   const Destination* route(const Address& address) const;
   const Origin* origin(wg::ReceiverIndex index) const;
   const Gate* gate() const { return contents_.gate.get(); }
+  // True: a packet goes from one peer to another, and one of the two is a guest.
+  bool passes_on(const Destination& from, const Address& destination) const {
+    const Destination* const to = has_guests_ ? route(destination) : nullptr;
+    return to != nullptr && (from.is_guest || to->is_guest);
+  }
   std::span<const RelayAttachment> attachments() const { return contents_.attachments; }
   std::span<const Destination> destinations() const { return contents_.destinations; }
 
@@ -107,6 +119,7 @@ class ForwardingTable {
   TableContents contents_;
   RangeMap<std::uint32_t> v4_;
   RangeMap<Key6> v6_;
+  bool has_guests_ = false;
   // A hash table with open addressing. The index itself is the hash, since it is random. At most
   // half of the slots are used; their number is a power of two.
   std::vector<std::uint32_t> slots_;  // place in origins, plus 1; 0: empty

@@ -101,19 +101,21 @@ void HubRole::handle_join(Instant now, Session& session, ConstBytes body) {
   }
   const ByteVector* before = tokens_.redeemed(join->secret, join->identity);
   if (before && answer_again(now, session, *before, name)) return;
+  if (reach_.guests().find(name)) return refuse_join(RefusedCode::kNameTaken);
   const IssuedRow* row = issued_.find(id);
-  const auto chain = issuer_->issue({.role = join->role,
-                                     .identity = join->identity,
-                                     .session = join->session,
-                                     .name = name,
-                                     .consent = join->consent,
-                                     .tags = (*terms)->tags,
-                                     .after_serial = row ? row->serial : 0,
-                                     .former = row ? row->ipv4 : std::nullopt,
-                                     .reserved = sessions_.stock_prefixes(),
-                                     .resting = issued_.resting_addresses(wall(now)),
-                                     .admission = admission_by(join->secret)},
-                                    trust_, wall(now));
+  const auto chain = issuer_->issue(
+      {.role = join->role,
+       .identity = join->identity,
+       .session = join->session,
+       .name = name,
+       .consent = join->consent,
+       .tags = (*terms)->tags,
+       .after_serial = row ? row->serial : 0,
+       .former = row ? row->ipv4 : std::nullopt,
+       .reserved = sessions_.stock_prefixes(),
+       .resting = reach_.guests().addresses_and(issued_.resting_addresses(wall(now))),
+       .admission = admission_by(join->secret)},
+      trust_, wall(now));
   if (!chain && chain.error() == IssueError::kNameTaken) {
     return refuse_join(RefusedCode::kNameTaken);
   }

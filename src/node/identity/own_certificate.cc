@@ -106,7 +106,8 @@ Result<ByteVector, IssueError> OwnCertificate::certify(Instant now,
                              .consent = consent_to(now, key),
                              .after_serial = self_.serial,
                              .ipv4 = ipv4,
-                             .reserved = sessions_.stock_prefixes()};
+                             .reserved = sessions_.stock_prefixes(),
+                             .resting = reach_.guests().addresses_and({})};
   for (const auto& [tag, value] : trust_.tags_of(self_)) request.tags.push_back({tag, value});
   if (const auto taken = self_.ipv4(); taken && !ipv4) {
     request.reserved.push_back(Prefix::host(*taken));

@@ -3,18 +3,16 @@
 #include <algorithm>
 
 #include "node/repair/repairs.h"
+#include "node/stock/stock_peers.h"
 
 namespace ginnel::node {
 namespace {
 
 // A session that was silent for longer does not show that its peer is online.
 constexpr Nanoseconds kFresh = 5s;
-// WireGuard's REJECT_AFTER_TIME: after a longer silence a stock peer has no valid key pair.
-constexpr Nanoseconds kHeardLately = 180s;
 
 PeerState state_of_stock(Instant now, const Session& session) {
-  const auto heard = session.heard();
-  return heard && now - *heard < kHeardLately ? PeerState::kOnline : PeerState::kDown;
+  return StockPeers::is_online(now, session) ? PeerState::kOnline : PeerState::kDown;
 }
 
 std::vector<std::string> texts_of(const std::vector<Address>& addresses) {
@@ -172,6 +170,20 @@ StatusSnapshot Overview::status(Instant now) const {
   for (const auto& [handle, session] : sessions_.all()) {
     if (session->stock) out.peers.push_back(stock_info(now, *session));
   }
+  for (const auto& [name, guest] : reach_.guests().all()) {
+    const Peer* via = directory_.find(guest.via);
+    if (via && reach_.is_allowed(guest.via)) out.peers.push_back(guest_info(now, guest, *via));
+  }
+  return out;
+}
+
+PeerInfo Overview::guest_info(Instant now, const KnownGuest& guest, const Peer& via) const {
+  PeerInfo out;
+  out.name = guest.name;
+  out.addresses = texts_of(guest.addresses);
+  if (guest.is_online) out.state = state_of(now, via, find(guest.via));
+  if (out.state == PeerState::kOnline) out.path.kind = PathKind::kRelayUdp;
+  out.path.via = via.record.name;
   return out;
 }
 

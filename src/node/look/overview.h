@@ -37,6 +37,7 @@ class Overview : Part {
   void describe_by_report(const Session& session, PathInfo& out) const;
   void describe_traffic(Instant now, const Session& session, PeerInfo& out) const;
   PeerInfo stock_info(Instant now, const Session& session) const;
+  PeerInfo guest_info(Instant now, const KnownGuest& guest, const Peer& via) const;
   PeerState state_of(Instant now, const Peer& peer, const Session* session) const;
   std::string_view udp_state(Instant now) const;
 

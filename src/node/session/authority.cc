@@ -75,6 +75,7 @@ constexpr std::array kControl = std::to_array<AuthorityRow<ControlType>>({
     {ControlType::kLinksRequest, From::kAttached, To::kHub, "LINKS_REQUEST"},
     {ControlType::kLinks, From::kOurHub, To::kAnyNode, "LINKS"},
     {ControlType::kKnown, From::kMember, To::kHub, "KNOWN"},
+    {ControlType::kOffer, From::kMember, To::kAnyNode, "OFFER"},  // of a peer: its own, to a hub
     {ControlType::kWish, From::kMember, To::kHub, "WISH"},  // of hubs alone; the handler looks
     {ControlType::kHolder, From::kOurHub, To::kAnyNode, "HOLDER"},
     {ControlType::kHeld, From::kHub, To::kHub, "HELD"},

@@ -101,6 +101,7 @@ struct Session {
   // Both certificates are accepted, as far as we know: both sides may send everything.
   bool is_ready() const { return hello.we_accepted_peer(); }
   bool goes_by(PathId way) const { return route && route->path == way; }
+  bool is_guest() const { return stock && stock->is_guest; }
   // The other node is a hub to which we attach, or want to.
   bool is_to_hub() const { return hub.link != nullptr; }
   bool is_to_online_hub() const { return hub.link && hub.link->state() == HubLink::State::kOnline; }

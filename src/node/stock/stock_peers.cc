@@ -9,6 +9,17 @@
 namespace ginnel::node {
 namespace {
 
+// WireGuard's REJECT_AFTER_TIME: after a longer silence a stock peer has no valid key pair.
+constexpr Nanoseconds kHeardLately = 180s;
+
+control::Guest guest_of(const StockPeer& stock) {
+  control::Guest out{.name = stock.name, .tags = stock.tags};
+  for (const Prefix& prefix : stock.allowed) {
+    if (prefix.is_host()) out.addresses.push_back(prefix.address);
+  }
+  return out;
+}
+
 Error stock_refusal(Errc code, const StockPeer& stock, const std::string& why) {
   return {code, "the WireGuard peer " + stock.name + " cannot be let in: " + why,
           "`ginnel peers` shows what is taken"};
@@ -44,7 +55,35 @@ Result<void, Error> StockPeers::check(const StockPeer& stock) const {
       return Fail(stock_refusal(Errc::kAddressInUse, stock, "another one has " + prefix.text()));
     }
   }
-  return {};
+  return check_guest(stock);
+}
+
+Result<void, Error> StockPeers::check_guest(const StockPeer& stock) const {
+  if (!stock.is_guest) return {};
+  const KnownGuest* other = reach_.guests().find(stock.name);
+  if ((other && other->via != self_.id) || trust_.pins().holder_of_name(stock.name)) {
+    return Fail(stock_refusal(Errc::kNameTaken, stock, "another one has this name"));
+  }
+  if (!guest_of(stock).is_valid()) {
+    return Fail(stock_refusal(
+        Errc::kUsage, stock, "it needs one or two addresses, and at most 4 tags of 64 characters"));
+  }
+  if (guests({}).size() < control::kGuestsMax) return {};
+  return Fail(stock_refusal(Errc::kUsage, stock, "one node lets at most 64 into the network"));
+}
+
+bool StockPeers::is_online(Instant now, const Session& session) {
+  const auto heard = session.heard();
+  return heard && now - *heard < kHeardLately;
+}
+
+std::vector<control::Guest> StockPeers::guests(Instant now) const {
+  std::vector<control::Guest> out;
+  for (const auto& [handle, session] : sessions_.stock()) {
+    if (!session->is_guest()) continue;
+    out.emplace_back(guest_of(*session->stock)).is_online = is_online(now, *session);
+  }
+  return out;
 }
 
 Result<void, Error> StockPeers::add(Instant now, StockPeer stock) {
@@ -95,7 +134,8 @@ Session* StockPeers::find_for(const Address& address) const {
 
 bool StockPeers::is_taken(const Address& address) const {
   return std::ranges::count(self_.addresses, address) > 0 || directory_.find_address(address) ||
-         trust_.pins().holder_of(address) || find_for(address);
+         trust_.pins().holder_of(address) || find_for(address) ||
+         reach_.guests().via(address).value_or(self_.id) != self_.id;
 }
 
 // Returns the addresses that a node would get if its identity key had these bytes. So they are

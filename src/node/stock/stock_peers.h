@@ -25,6 +25,10 @@ class StockPeers : Part {
   // always the same. Errors: kAddressInUse (the range is full).
   Result<std::vector<Address>, Error> free_addresses(const crypto::SessionPublic& key) const;
 
+  // Those that reach the whole network, as our offer lists them.
+  std::vector<control::Guest> guests(Instant now) const;
+  static bool is_online(Instant now, const Session& session);
+
   // Null: there is none.
   Session* find_name(std::string_view name) const;
   // The peer with the most specific allowed prefix for this address (WireGuard section 2, cryptokey
@@ -33,6 +37,7 @@ class StockPeers : Part {
 
  private:
   bool is_taken(const Address& address) const;
+  Result<void, Error> check_guest(const StockPeer& stock) const;
 
   const Trust& trust_;
   const HandshakeMemory& handshakes_;

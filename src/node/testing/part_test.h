@@ -40,6 +40,8 @@ struct FakeReach final : Reach {
   void adopt_revocations(Instant, const control::Revocations&) override { ++revocations; }
   void compare_revocations(Instant, Session&, const control::RevocationsDigest&) override {}
   bool is_attached(const Id&) const override { return false; }
+  const GuestList& guests() const override { return no_guests; }
+  GuestList no_guests;
   void nodes_changed(Instant) override {}
   void hubs_changed(Instant) override {}
   void cluster_left(Instant) override {}

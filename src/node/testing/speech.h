@@ -8,6 +8,7 @@
 
 #include "node/session/authority.h"
 #include "node/testing/forged_access.h"
+#include "node/testing/forged_offer.h"
 #include "node/testing/forged_renew.h"
 #include "node/testing/impostor.h"
 #include "proto/control/acknowledgement.h"
@@ -241,6 +242,7 @@ class Speech {
   void key_holders(Impostor& to) {
     to.say(control::KeyHolders{{{anybody().id(), 1'700'000'000 + rng_.below(99), {}}}});
   }
+  void offer(Impostor& to) { to.say(forged_offer(facts_.speaker, anybody().id(), rng_)); }
   void links_request(Impostor& to) { to.say(control::LinksRequest{}); }
   void links(Impostor& to) {
     to.say(control::Links{false, {{anybody().id(), {{anybody().id(), PathKind::kDirect, 1, 0}}}}});
@@ -354,6 +356,7 @@ inline const std::vector<Speech::Phrase>& Speech::phrases() {
       {"LOCK", &Speech::lock},
       {"LOCKED", &Speech::locked},
       {"KEY_HOLDERS", &Speech::key_holders},
+      {"OFFER", &Speech::offer},
       {"LINKS_REQUEST", &Speech::links_request},
       {"LINKS", &Speech::links},
       {"SNAPSHOT_BEGIN", &Speech::snapshot_begin},

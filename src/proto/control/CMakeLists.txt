@@ -1,7 +1,7 @@
 ginnel_module(control
   SOURCES acknowledgement.cc certificate.cc chain.cc consent.cc control_message.cc datagram.cc fields.cc
           fragment.cc frame.cc gossip.cc hello.cc hub_list.cc hub_records.cc identity.cc join.cc lane.cc lock.cc network_defaults.cc network_info.cc
-          network_key.cc
+          network_key.cc offer.cc
           link_map.cc losses.cc ping.cc recall.cc registration.cc renewal.cc revocation.cc shared_secret.cc signing.cc
           table.cc token.cc
   DEPS ginnel_base ginnel_crypto

@@ -46,6 +46,7 @@ enum class ControlType : std::uint8_t {
   kDenied = 0x36,
   kLock = 0x21,
   kLocked = 0x22,
+  kOffer = 0x3a,
   kLinksRequest = 0x27,
   kLinks = 0x28,
   kHeld = 0x1d,

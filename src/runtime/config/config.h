@@ -14,6 +14,7 @@
 
 #include "base/address.h"
 #include "base/instant.h"
+#include "base/route_rule.h"
 #include "crypto/keys.h"
 #include "proto/access/rule.h"
 
@@ -38,6 +39,8 @@ struct WireguardPeer {
   std::vector<Prefix> allowed_ips;
   std::string psk_file;                 // empty: none; relative to the folder of ginnel.toml
   std::uint16_t keepalive_seconds = 0;  // 0: off
+  bool is_guest = false;                // reach = "network"
+  NodeTags tags{};
 };
 
 enum class Connect : std::uint8_t { kOnDemand, kEager };
@@ -72,6 +75,10 @@ struct Config {
   struct Dns {
     bool names = true;
   } dns;
+  struct Routes {
+    std::vector<OwnRoute> advertise;
+    std::vector<AcceptRule> accept;
+  } routes;
   struct Punch {
     bool enable = true;
     std::uint32_t probes_per_second = 500;
@@ -100,6 +107,7 @@ struct Config {
   std::optional<Hub> hub;  // if it is set, this node is a hub
   struct Control {
     std::string group;  // may use the daemon, besides its user; empty: nobody else
+    std::vector<std::string> wg_admins;  // nodes that may let stock peers in here, and revoke them
   } control;
   struct Http {
     bool enable = true;

@@ -155,8 +155,8 @@ TEST(Config, EveryLackingKeyIsRefusedAndSaysSo) {
 }
 
 TEST(Config, WhatWouldDoNothingIsRefused) {
-  EXPECT_THAT(problems("[routes]\nadvertise = []\n"),
-              ElementsAre("g.toml:1:2: routes: this version lacks routes behind a node [E_CONFIG_KEY]"));
+  EXPECT_THAT(problems("[hub]\netcd_ca = \"ca\"\n"),
+              ElementsAre(HasSubstr("this version lacks a protected etcd [E_CONFIG_KEY]")));
   EXPECT_THAT(problems("[tun]\naddress = \"10.66.0.2/16\"\n"),
               ElementsAre(HasSubstr("must be \"auto\"")));
 }

@@ -117,11 +117,17 @@ std::optional<std::string> add_wireguard_peer(std::string_view text, const Wireg
   for (const Prefix& prefix : peer.allowed_ips) {
     ranges += (ranges.empty() ? "" : ", ") + quoted(prefix.text());
   }
+  std::string tags;
+  for (const auto& [key, value] : peer.tags) {
+    tags += (tags.empty() ? "" : ", ") + config::quoted(key + "=" + value);
+  }
+  const std::string more = (peer.is_guest ? "\nreach = \"network\"" : "") +
+                           (tags.empty() ? "" : "\ntags = [" + tags + "]");
   const std::string gap = text.empty() ? "" : "\n";
   std::string out = insert_line(text, text.size(),
                                 gap + "[[wireguard.peer]]\nname = " + quoted(peer.name) +
                                     "\npublic_key = " + quoted(peer.public_key.base64()) +
-                                    "\nallowed_ips = [" + ranges + "]");
+                                    "\nallowed_ips = [" + ranges + "]" + more);
   const std::size_t before = load(text).config.wireguard_peers.size();
   const Loaded after = load(out);
   const bool added = after.config.wireguard_peers.size() == before + 1;

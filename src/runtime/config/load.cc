@@ -74,7 +74,7 @@ class Loader {
 
   static std::string suggest_top(const Field& field) {
     std::vector<std::string_view> known(section_names().begin(), section_names().end());
-    for (const std::string_view other : {"wireguard", "link", "routes"}) known.push_back(other);
+    for (const std::string_view other : {"wireguard", "link"}) known.push_back(other);
     if (const auto close = nearest(field.key, known); !close.empty()) return std::string(close);
     for (const std::string_view path : key_paths()) {  // the key may stand in the wrong section
       if (path.substr(path.rfind('.') + 1) == field.key) return std::string(path);

@@ -6,6 +6,7 @@
 
 #include "base/host_port.h"
 #include "runtime/config/tcp_keys.h"
+#include "runtime/config/route_keys.h"
 #include "runtime/config/values.h"
 
 namespace ginnel::config {
@@ -276,40 +277,6 @@ Wrong set_log_format(Config& c, const Value& v) {
                            Choice{std::string_view("json"), LogFormat::kJson}});
 }
 
-Wrong set_peer_name(Config& c, const Value& v) {
-  if (!is_node_name(v.text)) return "must be 1 to 63 of a-z, 0-9 and -";
-  c.wireguard_peers.back().name = v.text;
-  return std::nullopt;
-}
-Wrong set_peer_key(Config& c, const Value& v) {
-  const auto key = crypto::SessionPublic::from_base64(v.text);
-  if (!key) return "must be a WireGuard public key: 44 characters of base64";
-  c.wireguard_peers.back().public_key = *key;
-  return std::nullopt;
-}
-Wrong set_peer_endpoint(Config& c, const Value& v) {
-  const auto endpoint = parse_hub_name(v.text);
-  if (!endpoint || endpoint->key) return "must be \"HOST:PORT\"";
-  c.wireguard_peers.back().endpoint = endpoint;
-  return std::nullopt;
-}
-Wrong set_peer_allowed(Config& c, const Value& v) {
-  if (v.items.empty()) return "must hold at least one range";
-  for (const Value& item : v.items) {
-    const auto prefix = Prefix::parse(item.text);
-    if (!prefix) return "must hold ranges such as \"10.66.9.1/32\"";
-    // A route for every address would lead the tunnel's own packets into the tunnel.
-    const bool everything = prefix->length == (prefix->address.is_v4() ? 96 : 0);
-    if (everything) return "must not hold everything: this version makes no default route";
-    c.wireguard_peers.back().allowed_ips.push_back(*prefix);
-  }
-  return std::nullopt;
-}
-Wrong set_peer_psk(Config& c, const Value& v) {
-  if (v.text.empty()) return "must be the name of a file";
-  c.wireguard_peers.back().psk_file = v.text;
-  return std::nullopt;
-}
 Wrong set_peer_keepalive(Config& c, const Value& v) {
   return ranged(c.wireguard_peers.back().keepalive_seconds, v.integer, 0, 65'535);
 }
@@ -332,6 +299,8 @@ constexpr std::array kKeys = {
     Key{"tun.address", Form::kText, "\"auto\"", only_auto},
     Key{"tun.mtu", Form::kTextOrInteger, "\"auto\"", set_tun_mtu},
     Key{"dns.names", Form::kText, "\"auto\"", set_dns_names},
+    Key{"routes.advertise", Form::kTexts, "[]", set_advertise},
+    Key{"routes.accept", Form::kTexts, "[]", set_accept},
     Key{"portmap.enable", Form::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", Form::kText, "\"10m\"", set_lease},
     Key{"punch.enable", Form::kBoolean, "true", set_punch_enable},
@@ -348,6 +317,7 @@ constexpr std::array kKeys = {
     Key{"hub.etcd_ttl", Form::kText, "", set_etcd_ttl},
     Key{"hub.relay_rate", Form::kText, "\"unlimited\"", set_relay_rate},
     Key{"control.group", Form::kText, "", set_control_group},
+    Key{"control.wg_admins", Form::kTexts, "[]", set_wg_admins},
     Key{"http.listen", Form::kTextOrInteger, "\"auto\"", set_http_listen},
     Key{"http.users", Form::kTexts, "[]", set_http_users},
     Key{"http.names", Form::kTexts, "[]", set_http_names},
@@ -362,14 +332,15 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.allowed_ips", Form::kTexts, "", set_peer_allowed},
     Key{"wireguard.peer.psk_file", Form::kText, "", set_peer_psk},
     Key{"wireguard.peer.keepalive", Form::kInteger, "0", set_peer_keepalive},
+    Key{"wireguard.peer.reach", Form::kText, "\"node\"", set_peer_reach},
+    Key{"wireguard.peer.tags", Form::kTexts, "", set_peer_tags},
 };
 
-constexpr std::array<std::string_view, 12> kSections = {
-    "node", "network", "tun", "dns", "portmap", "punch", "link", "gossip", "hub", "control", "http", "log"};
+constexpr std::array<std::string_view, 13> kSections = {
+    "node", "network", "tun", "dns", "routes", "portmap", "punch", "link", "gossip", "hub", "control", "http", "log"};
 
 // Remove a row when its feature exists.
 constexpr std::array kLacking = {
-    Lacking{"routes", "", "routes behind a node"},
     Lacking{"link.overhead_max", "", "a limit for what repair adds"},
     Lacking{"hub.etcd_ca", "", "a protected etcd"},
     Lacking{"hub.etcd_cert", "", "a protected etcd"},

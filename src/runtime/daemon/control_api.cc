@@ -9,7 +9,6 @@
 #include "runtime/control/target.h"
 #include "runtime/daemon/daemon.h"
 #include "runtime/daemon/peers.h"
-#include "runtime/daemon/wg_export.h"
 
 namespace ginnel::runtime {
 
@@ -24,6 +23,8 @@ ControlApi::ControlApi(Daemon& daemon, const std::filesystem::path& socket)
       pings_(daemon),
       waits_(daemon),
       watch_(daemon),
+      routes_(daemon),
+      guests_(daemon),
       register_(daemon),
       access_(daemon.node()),
       master_(daemon),
@@ -48,6 +49,8 @@ void ControlApi::dispatch(const control_api::Request& request, const Responder& 
     if (!body.is_object()) return responder.fail(control_api::malformed());
   }
   const auto answers = [&](auto& part) { return part.answer(request, body, responder); };
+  // GuestApi is asked before RegisterApi, because both answer /v1/revoke.
+  if (answers(routes_) || answers(guests_)) return;
   // WaitApi is asked before ClusterApi, because both answer /v1/wait, for different conditions.
   if (answer_own(request, body, responder) || answers(messages_) || answers(subscriptions_) ||
       answers(access_) || answers(requests_) || answers(streams_) || answers(pings_) ||
@@ -71,7 +74,6 @@ bool ControlApi::answer_own(const control_api::Request& request, const json& bod
     return why(control_api::percent_decoded(call.substr(kWhy.size())), responder), true;
   }
   if (call == "GET /v1/wg/show") return wg_show(responder), true;
-  if (call == "POST /v1/wg/export") return wg_export(body, responder), true;
   if (call == "POST /v1/key/rotate") return rotate_key(responder), true;
   if (call == "POST /v1/events") return lines(daemon_.event_lines(), body, responder), true;
   if (call == "POST /v1/log") return lines(daemon_.log_lines(), body, responder), true;
@@ -83,7 +85,7 @@ bool ControlApi::answer_own(const control_api::Request& request, const json& bod
 }
 
 void ControlApi::handle(const node::Event& event) {
-  if (bench_.handle(event)) return;
+  if (bench_.handle(event) || guests_.handle(event)) return;
   requests_.handle(event);
   streams_.handle(event);
   watch_.handle(event);
@@ -109,6 +111,7 @@ void ControlApi::handle(const node::Event& event) {
 
 void ControlApi::status(const Responder& responder) {
   json out = status_json(daemon_.node().look().status(io::now()), daemon_.facts());
+  out["routes"] = routes_.rows();
   master_.complete(out);
   responder.ok(dump(out));
 }
@@ -224,15 +227,6 @@ void ControlApi::tell_ended(const node::IdentityEnded& ended) {
 void ControlApi::wg_show(const Responder& responder) {
   const std::string key = daemon_.node().look().status(io::now()).session_key;
   responder.ok(dump({{"v", 1}, {"public_key", key}, {"port", daemon_.port()}}));
-}
-
-void ControlApi::wg_export(const json& body, const Responder& responder) {
-  const auto exported = export_peer(daemon_, {.name = text_at(body, "name"),
-                                              .via = text_at(body, "via"),
-                                              .public_key = text_at(body, "public_key"),
-                                              .endpoint = text_at(body, "endpoint")});
-  if (!exported) return responder.fail(exported.error());
-  responder.ok(dump(*exported));
 }
 
 }  // namespace ginnel::runtime

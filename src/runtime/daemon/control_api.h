@@ -11,6 +11,7 @@
 #include "runtime/control/message.h"
 #include "runtime/daemon/access_api.h"
 #include "runtime/daemon/bench_api.h"
+#include "runtime/daemon/guest_api.h"
 #include "runtime/daemon/lock_api.h"
 #include "runtime/daemon/map_api.h"
 #include "runtime/daemon/master_api.h"
@@ -19,6 +20,7 @@
 #include "runtime/daemon/ping_api.h"
 #include "runtime/daemon/register_api.h"
 #include "runtime/daemon/request_api.h"
+#include "runtime/daemon/route_api.h"
 #include "runtime/daemon/stream_api.h"
 #include "runtime/daemon/subscription_api.h"
 #include "runtime/daemon/undelivered_log.h"
@@ -57,7 +59,6 @@ class ControlApi {
   void forget(const Responder& responder);
   void tell_ended(const node::IdentityEnded& ended);
   void wg_show(const Responder& responder);
-  void wg_export(const json& body, const Responder& responder);
   void lines(const control_api::LineRing& ring, const json& body, const Responder& responder);
 
   Daemon& daemon_;
@@ -70,6 +71,8 @@ class ControlApi {
   PingApi pings_;
   WaitApi waits_;
   WatchApi watch_;
+  RouteApi routes_;
+  GuestApi guests_;
   RegisterApi register_;
   AccessApi access_;
   MasterApi master_;

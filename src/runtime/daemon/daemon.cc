@@ -1,8 +1,6 @@
 #include "runtime/daemon/daemon.h"
 
 #include <spdlog/spdlog.h>
-#include <sys/resource.h>
-#include <systemd/sd-daemon.h>
 
 #include <algorithm>
 
@@ -16,7 +14,6 @@
 #include "runtime/daemon/stock_peers.h"
 #include "runtime/daemon/version.h"
 #include "runtime/log/log.h"
-#include "runtime/setup.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -27,16 +24,6 @@ constexpr std::uint64_t kTermsAhead = 60;
 constexpr std::string_view kDeviceState = "device";
 
 NodeEvents::Time this_moment() { return std::chrono::system_clock::now(); }
-
-// A process may usually have 1024 descriptors. Streams and callers need more (stream_api.h,
-// control/server.h).
-void allow_descriptors() {
-  constexpr rlim_t kWanted = 4096;
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= kWanted) return;
-  limit.rlim_cur = std::min(limit.rlim_max, kWanted);
-  (void)setrlimit(RLIMIT_NOFILE, &limit);
-}
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
 
@@ -72,6 +59,8 @@ Result<void, Error> Daemon::open() {
   engine_.forwarding()->on_device_gone([this] { forget_tun(); });
   control_ = std::make_unique<ControlSocket>(*this, socket_path_);
   if (auto done = control_->open(); !done) return done;
+  open_routes();
+  names_changed();
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
   open_etcd();
@@ -130,6 +119,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   if (!plan) return plan;
   set_log_level(config().log.level);
   page_->configure();
+  if (routes_) routes_->update();
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
   return plan;
@@ -188,8 +178,21 @@ void Daemon::open_names() {
   names_changed();
 }
 
+void Daemon::open_routes() {
+  HostJournal::undo_leftovers(store().folder());
+  if (!tun_) return;
+  const auto tell_route = [this](const std::string& text) {
+    spdlog::info("{}", text);
+    tell(NodeEvents::plain("route", text, this_moment()));
+  };
+  routes_ = std::make_unique<RouteKeeper>(
+      engine_, *tun_, RouteKeeper::Tell{std::bind_front(&Daemon::tell_upkeep, this), tell_route});
+}
+
 void Daemon::forget_tun() {
   device_upkeep_.reset();
+  routes_.reset();
+  node().routes().set_policy(io::now(), {});
   names_.reset();
   no_tun_ = Error{Errc::kNoTun, "the device was deleted", "ginnel down, then ginnel up"};
   spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", no_tun_->text);
@@ -243,6 +246,10 @@ void Daemon::handle(const node::Event& event) {
       if (const auto info = node().look().peer_info(io::now(), changed->id)) tell_peer(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       tell_hub(*hub);
+      if (routes_) routes_->update();
+    } else if (std::holds_alternative<node::RoutesChanged>(event)) {
+      names_changed();
+      if (routes_) routes_->update();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       tell_master();
     }
@@ -282,6 +289,7 @@ void Daemon::note_host() {
   });
   engine_.on_network([this](const HostNetwork& network) {
     if (device_upkeep_) device_upkeep_->look(network);
+    if (routes_) routes_->set_network(network);
   });
   engine_.on_resumed([this](Nanoseconds slept) {
     spdlog::info("the machine slept for {} s", slept / 1s);
@@ -306,25 +314,17 @@ void Daemon::leave() {
 
 // Many changes in one round of the loop cause only one update of the names.
 void Daemon::names_changed() {
-  if (!names_ || names_posted_) return;
+  if ((!names_ && !guest_names_.is_needed()) || names_posted_) return;
   names_posted_ = loop().post([this] { tell_names(); });
 }
 
 // Updates the names of this host, so that `ssh bob` works right after `join`.
 void Daemon::tell_names() {
   names_posted_ = false;
+  guest_names_.update(tun_addresses());
   if (!names_) return;
-  NameTable::Names names;
-  names[node().self().name] = tun_->reachable(node().self().addresses);
-  for (const PeerInfo& peer : node().look().status(io::now()).peers) {
-    // A name that two nodes have is left out, because it is not clear which node it means.
-    if (node().is_ambiguous(peer.name) || peer.name == node().self().name) continue;
-    std::vector<Address> addresses;
-    for (const std::string& text : peer.addresses) {
-      if (const auto address = Address::parse(text)) addresses.push_back(*address);
-    }
-    names[peer.name] = tun_->reachable(std::move(addresses));
-  }
+  NameTable::Names names = names_of_network(node());
+  for (auto& [name, addresses] : names) addresses = tun_->reachable(std::move(addresses));
   names_->set(names);
 }
 
@@ -339,13 +339,13 @@ void Daemon::log(const node::Notice& notice) {
 
 Result<void, Error> Daemon::let_in(const config::WireguardPeer& peer) {
   auto done = let_stock_peer_in(engine_, peer);
-  if (done) names_changed();
+  if (done) tell_names();
   return done;
 }
 
 Result<bool, Error> Daemon::shut_out(const std::string& name) {
   auto done = shut_stock_peer_out(engine_, name);
-  if (done && *done) names_changed();
+  if (done && *done) tell_names();
   return done;
 }
 
@@ -365,11 +365,14 @@ DaemonFacts Daemon::facts() const {
   if (out.tun) out.had_by_others = tun_->left_out();
   if (auto names = names_ ? names_->names_elsewhere() : std::nullopt)
     out.had_by_others.push_back(*std::move(names));
+  if (routes_) out.of_routes = routes_->troubles();
+  if (out.tun && guest_names_.failure()) out.of_routes.push_back(*guest_names_.failure());
   out.warnings = warnings_.at(io::now());
   if (const auto& disk = engine_.disk_trouble())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
   out.full_disks = DiskTag::troubles(node());
   for (const std::string& trouble : {device_upkeep_ ? device_upkeep_->trouble() : std::string(),
+                                     routes_ ? routes_->given_up() : std::string(),
                                      names_ ? names_->trouble() : std::string()}) {
     if (!trouble.empty())
       out.warnings.push_back({node::Notice::Level::kError, kHostChanged, trouble});
@@ -381,22 +384,6 @@ DaemonFacts Daemon::facts() const {
   out.mtu = config.tun.mtu.value_or(TunLinkOptions{}.mtu_bytes);
   out.hub = config.hub.has_value();
   return out;
-}
-
-Result<void, Error> run_daemon(const DaemonOptions& options) {
-  auto prepared = prepare(options.places, [](const char* name) -> const char* { return getenv(name); });
-  if (!prepared) return Fail(prepared.error());
-  allow_descriptors();
-  limit_spare_memory();
-  const control_api::LineRing log;
-  open_log(prepared->config.loaded.config.log, &log);
-  Daemon daemon(*std::move(prepared), options.places.socket, log);
-  if (auto opened = daemon.open(); !opened) return opened;
-  if (options.on_ready) options.on_ready();
-  sd_notify(0, "READY=1");  // to systemd, if it started us
-  daemon.run();
-  sd_notify(0, "STOPPING=1");
-  return {};
 }
 
 }  // namespace ginnel::runtime

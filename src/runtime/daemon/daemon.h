@@ -14,8 +14,10 @@
 #include "runtime/daemon/device_upkeep.h"
 #include "runtime/daemon/disk_tag.h"
 #include "runtime/daemon/documents.h"
+#include "runtime/daemon/guest_names.h"
 #include "runtime/daemon/node_events.h"
 #include "runtime/daemon/recent_warnings.h"
+#include "runtime/daemon/route_keeper.h"
 #include "runtime/daemon/traffic_rates.h"
 #include "runtime/daemon/tun_link.h"
 #include "runtime/engine/engine.h"
@@ -52,6 +54,10 @@ class Daemon {
   bool names_in_place(std::string_view peer) {
     return !names_ || (!names_posted_ && names_->are_in_place(peer));
   }
+  // Null: there is no TUN device.
+  const RouteKeeper* routes() const { return routes_.get(); }
+  const GuestNames& guest_names() const { return guest_names_; }
+  const std::filesystem::path& config_path() const { return engine_.prepared().config.path; }
   const TrafficRates& rates() const { return rates_; }
   std::uint16_t port() const { return engine_.local().port; }
   const config::Config& config() const { return engine_.config(); }
@@ -95,6 +101,7 @@ class Daemon {
   void tell_upkeep(const UpkeepNews& news);
   void open_etcd();
   void open_names();
+  void open_routes();
   void names_changed();
   void tell_names();
   void reload_by_signal();
@@ -115,6 +122,8 @@ class Daemon {
   std::optional<etcd::Client> etcd_;  // set if it says who is Master
   std::optional<Error> no_tun_;
   std::optional<DeviceUpkeep> device_upkeep_;  // set while a TUN device is up
+  std::unique_ptr<RouteKeeper> routes_;        // the same
+  GuestNames guest_names_{engine_};
   std::unique_ptr<Names> names_;  // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;     // tell_names() is posted to the loop
   std::uint64_t calls_ = 0;

@@ -42,7 +42,9 @@ json health_of(const node::StatusSnapshot& status, const DaemonFacts& facts) {
                    {"text", "no TUN device, messages only: " + facts.no_tun->text},
                    {"fix", facts.no_tun->hint.empty() ? fix_of("E_NO_TUN") : facts.no_tun->hint}});
   }
-  for (const Error& had : facts.had_by_others) {
+  std::vector<Error> troubles = facts.had_by_others;
+  troubles.insert(troubles.end(), facts.of_routes.begin(), facts.of_routes.end());
+  for (const Error& had : troubles) {
     out.push_back({{"code", code_name(had.code)},
                    {"severity", "warning"},
                    {"text", had.text},

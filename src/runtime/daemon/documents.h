@@ -22,6 +22,7 @@ struct DaemonFacts {
   // Address ranges, short names and ports that this host uses for something else. They do not lead
   // to this node.
   std::vector<Error> had_by_others;
+  std::vector<Error> of_routes;   // what keeps routes or guests from working
   std::vector<Error> full_disks;  // of other hubs
   std::size_t mtu = 0;
   bool hub = false;

@@ -33,6 +33,19 @@ const char* state_of(const node::TokenRow& row, Wall now) {
   return row.redeemed >= row.terms->uses ? "used" : "open";
 }
 
+json guest_json(const node::Node& node, const PeerInfo& guest) {
+  json out{{"name", guest.name},
+           {"address", guest.addresses.empty() ? json() : json(guest.addresses.front())},
+           {"state", guest.state == PeerState::kOnline ? "online" : "offline"},
+           {"role", "guest"},
+           {"let_in_by", guest.path.via.empty() ? node.self().name : guest.path.via},
+           {"kept", false}};
+  for (const char* key : {"id", "since", "until", "serial", "token", "revoked", "revoked_by"}) {
+    out[key] = nullptr;
+  }
+  return out;
+}
+
 }  // namespace
 
 bool RegisterApi::answer(const control_api::Request& request, const json& body,
@@ -104,6 +117,9 @@ RegisterApi::Answer RegisterApi::nodes() const {
   }
   json rows = json::array();
   for (const auto& [id, row] : node.hub().issued().rows()) rows.push_back(node_json(id, row));
+  for (const PeerInfo& peer : node.look().status(io::now()).peers) {
+    if (peer.id.is_nil() && node.guests().find(peer.name)) rows.push_back(guest_json(node, peer));
+  }
   return json{{"v", 1}, {"nodes", std::move(rows)}};
 }
 

@@ -19,6 +19,8 @@ Result<void, Error> let_stock_peer_in(Engine& engine, const config::WireguardPee
   stock.name = peer.name;
   stock.key = peer.public_key;
   stock.allowed = peer.allowed_ips;
+  stock.is_guest = peer.is_guest;
+  stock.tags = peer.tags;
   if (auto checked = engine.node().stock_peers().check(stock); !checked) return checked;
   // Uses the present file, because somebody may have edited it since the start.
   const auto& path = engine.prepared().config.path;
@@ -32,6 +34,7 @@ Result<void, Error> let_stock_peer_in(Engine& engine, const config::WireguardPee
   auto added = engine.node().stock_peers().add(io::now(), std::move(stock));
   if (added) {
     engine.note_let_in(*edited);
+    engine.node().routes().review_soon(io::now());
   } else {
     (void)write_config_text(path, *text);
   }
@@ -51,6 +54,7 @@ Result<bool, Error> shut_stock_peer_out(Engine& engine, const std::string& name)
   if (auto written = write_config_text(path, *edited); !written) return Fail(written.error());
   engine.node().stock_peers().remove(name);
   engine.note_shut_out(name);
+  engine.node().routes().review_soon(io::now());
   return true;
 }
 

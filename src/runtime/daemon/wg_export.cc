@@ -1,6 +1,7 @@
 #include "runtime/daemon/wg_export.h"
 
 #include "io/clock.h"
+#include "runtime/config/route_keys.h"
 #include "runtime/config/values.h"
 #include "runtime/daemon/daemon.h"
 
@@ -13,15 +14,23 @@ Error export_usage(const ExportRequest& request, const std::string& why, std::st
   return {Errc::kUsage, "wg export " + request.name + ": " + why, std::move(hint)};
 }
 
-// Only the node at the other end of the tunnel has the right key, so only its own daemon can accept
-// the peer.
-Result<void, Error> check_via(Daemon& daemon, const ExportRequest& request) {
-  if (request.via.empty()) return {};
-  const auto id = daemon.node().resolve(request.via);
-  if (!id) return Fail(id.error());
-  if (*id == daemon.node().self().id) return {};
-  return Fail(export_usage(request, request.via + " lets its peers in itself",
-                           "on " + request.via + ": ginnel wg export " + request.name));
+// The overlay, and the routes that this node offers or uses now.
+Result<json, Error> exported_ranges(const Daemon& daemon, const ExportRequest& request) {
+  const node::Node& node = daemon.node();
+  std::vector<Prefix> ranges = node.place().overlay();
+  for (const OwnRoute& own : daemon.config().routes.advertise) ranges.push_back(own.range);
+  for (const node::RouteRow& row : node.routes().rows()) {
+    if (is_in_use(node, row)) ranges.push_back(row.range);
+  }
+  const bool has_exit = std::erase_if(ranges, is_exit) > 0;
+  if (request.as_exit && !has_exit) {
+    return Fail(export_usage(request, node.self().name + " is no exit, and uses none",
+                             "on " + node.self().name + ": ginnel route add 0.0.0.0/0"));
+  }
+  if (request.as_exit) ranges = {kAllIpv4, kAllIpv6};
+  json out = json::array();
+  for (const Prefix& range : ranges) out.push_back(range.text());
+  return out;
 }
 
 Result<std::string, Error> exported_endpoint(Daemon& daemon, const ExportRequest& request) {
@@ -31,9 +40,18 @@ Result<std::string, Error> exported_endpoint(Daemon& daemon, const ExportRequest
     return Fail(export_usage(request, "--endpoint " + request.endpoint + " is no HOST:PORT",
                              "for instance --endpoint vpn.example.org:7700"));
   }
-  if (const auto found = daemon.node().place().reachable_at()) return found->text();
-  return Fail(export_usage(request, "this node knows no address of its own",
-                           "say where the peer reaches it: --endpoint HOST:PORT"));
+  const auto& hub = daemon.config().hub;
+  if (hub && hub->public_at && !hub->public_at->endpoint())
+    return config::hub_name_text(*hub->public_at);
+  const auto own = daemon.node().place().reachable_at();
+  if (own && !own->address.is_private() && !own->address.is_loopback()) return own->text();
+  const std::string why = own ? ", only " + own->address.text() : "";
+  return Fail(
+      export_usage(request,
+                   daemon.node().self().name + " has no public address" + why +
+                       ", and a stock WireGuard peer can use neither hole punching nor a relay",
+                   "let it in at a public node (--via NODE), or forward UDP port " +
+                       std::to_string(daemon.port()) + " and say --endpoint HOST:PORT"));
 }
 
 }  // namespace
@@ -45,7 +63,11 @@ Result<json, Error> export_peer(Daemon& daemon, const ExportRequest& request) {
   if (!config::is_node_name(request.name)) {
     return Fail(export_usage(request, "must be 1 to 63 of a-z, 0-9 and -", ""));
   }
-  if (auto checked = check_via(daemon, request); !checked) return Fail(checked.error());
+  const auto tags = config::parse_tags(request.tags);
+  if (!tags)
+    return Fail(export_usage(request, "a tag is KEY=VALUE", "for instance --tag role=ops"));
+  peer.tags = *tags;
+  peer.is_guest = true;
   const auto key = crypto::SessionPublic::from_base64(request.public_key);
   if (!key) {
     return Fail(
@@ -54,6 +76,8 @@ Result<json, Error> export_peer(Daemon& daemon, const ExportRequest& request) {
   peer.public_key = *key;
   const auto endpoint = exported_endpoint(daemon, request);
   if (!endpoint) return Fail(endpoint.error());
+  const auto ranges = exported_ranges(daemon, request);
+  if (!ranges) return Fail(ranges.error());
   const auto addresses = node.stock_peers().free_addresses(*key);
   if (!addresses) return Fail(addresses.error());
   json texts = json::array();
@@ -63,11 +87,16 @@ Result<json, Error> export_peer(Daemon& daemon, const ExportRequest& request) {
   }
   if (auto done = daemon.let_in(peer); !done) return Fail(done.error());
   const node::StatusSnapshot status = node.look().status(io::now());
+  GuestDns* dns = daemon.guest_names().server();
+  const auto& no_dns = daemon.guest_names().failure();
   return json{{"v", 1},
               {"name", peer.name},
               {"public_key", request.public_key},
               {"addresses", std::move(texts)},
               {"mtu", daemon.facts().mtu},
+              {"allowed_ips", *ranges},
+              {"dns", dns ? json::array({dns->address().text(), dns->names().domain()}) : json()},
+              {"warning", no_dns ? json(no_dns->text) : json()},
               {"node",
                {{"name", status.name},
                 {"public_key", status.session_key},

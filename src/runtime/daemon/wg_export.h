@@ -14,15 +14,17 @@ class Daemon;
 
 struct ExportRequest {
   std::string name;
-  std::string via;         // the node that the peer connects to; empty: this node
   std::string public_key;  // the peer's key in base64
   std::string endpoint;    // "HOST:PORT" for the peer; empty: this node decides
+  std::vector<std::string> tags;  // "key=value"
+  bool as_exit = false;           // all packets of the peer go through the tunnel
 };
 
-// Errors: kUsage (the request is malformed, is meant for another node, or no address is known),
-// kUnknownPeer (`via`), and those of Daemon::let_in. After an error nothing has changed. Returns:
+// Errors: kUsage (the request is malformed, or this node has no public address or no exit), and
+// those of Daemon::let_in. After an error nothing has changed. Returns:
 //
-// {"v":1,"name","public_key","addresses","mtu","node":{"name","public_key","endpoint","addresses"}}
+// {"v":1,"name","public_key","addresses","mtu","allowed_ips","dns","warning",
+//  "node":{"name","public_key","endpoint","addresses"}}
 Result<nlohmann::json, Error> export_peer(Daemon& daemon, const ExportRequest& request);
 
 }  // namespace ginnel::runtime

@@ -9,6 +9,7 @@
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/resolve.h"
+#include "io/underlay.h"
 #include "node/identity/epoch.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
@@ -61,6 +62,7 @@ Result<void, Error> Engine::open_main_socket() {
   }
   if (!socket) return Fail(config::explain_port(socket.error(), config()));
   main_ = *std::move(socket);
+  io::mark_as_underlay(main_->fd());
   if (keep_port && main_->local().port != bind.port) keep_number(kPortState, main_->local().port);
   return {};
 }
@@ -75,6 +77,7 @@ Result<void, Error> Engine::open_probe_socket() {
   auto socket = io::UdpSocket::open({.bind = probe});
   if (!socket) return Fail(config::explain_second_port(socket.error(), config()));
   probe_ = *std::move(socket);
+  io::mark_as_underlay(probe_->fd());
   return {};
 }
 
@@ -145,6 +148,8 @@ node::Config Engine::core_config() const {
     stock.name = peer.name;
     stock.key = peer.public_key;
     stock.allowed = peer.allowed_ips;
+    stock.is_guest = peer.is_guest;
+    stock.tags = peer.tags;
     stock.keepalive_seconds = peer.keepalive_seconds;
     if (peer.endpoint) {
       const auto found = io::resolve(peer.endpoint->host, peer.endpoint->port);

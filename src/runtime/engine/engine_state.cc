@@ -24,6 +24,7 @@ Result<node::Stored, Error> Engine::load_stored() {
                                                             {"peers", &out.peers},
                                                             {"handshakes", &out.handshakes},
                                                             {"tags", &out.tags},
+                                                            {"offers", &out.offers},
                                                             {"issued", &out.issued},
                                                             {"hubs", &out.hubs},
                                                             {"consents", &out.consents},

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "io/netlink.h"
+#include "io/underlay.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -79,6 +80,7 @@ path::TunnelRanges tunnels_of(const HostNetwork& network,
     add(Prefix::make(entry.address, entry.length), entry.index);
   }
   for (const io::Route& route : network.routes) {
+    if (io::is_overlay_table(route.table)) continue;  // the node's own packets do not take these
     if (route.unicast && !route.is_default()) add(route.target, route.index);
   }
   const std::size_t tunnels = out.size();

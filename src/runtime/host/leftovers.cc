@@ -9,6 +9,7 @@
 
 #include "io/fd.h"
 #include "runtime/names/hosts_file.h"
+#include "runtime/routes/host_journal.h"
 #include "runtime/streams/packet.h"
 
 namespace ginnel::host {
@@ -45,6 +46,8 @@ std::vector<std::string> remove_leftovers(const identity::Places& places) {
     out.push_back(done ? "took the names of a killed node from /etc/hosts"
                        : "could not: " + done.error().text);
   }
+  if (runtime::HostJournal::undo_leftovers(places.state))
+    out.push_back("undid the forwarding and the routing rules of a killed node");
   const auto streams = runtime::stream_socket::path_beside(places.socket);
   for (const auto& [path, type] :
        {std::pair(places.socket, SOCK_STREAM), std::pair(streams, SOCK_SEQPACKET)}) {

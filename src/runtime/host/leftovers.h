@@ -1,5 +1,5 @@
 // Finds what a killed node left behind on this host. Its device, routes and resolver settings ended
-// with its process. Its names in /etc/hosts and its sockets remain.
+// with its process. Its names in /etc/hosts, its sockets and what it set as a router remain.
 //
 //   remove_leftovers(places);   // finds names also if the folder of their node is gone
 #pragma once

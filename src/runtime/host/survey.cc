@@ -13,6 +13,7 @@
 #include "io/entropy.h"
 #include "io/event_loop.h"
 #include "io/udp_socket.h"
+#include "io/underlay.h"
 #include "node/place/nat_discovery.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/outbox.h"
@@ -46,6 +47,8 @@ class Surveyor {
     if (!main) return Fail(main.error());
     auto probe = io::UdpSocket::open(options);
     if (!probe) return Fail(probe.error());
+    io::mark_as_underlay((*main)->fd());
+    io::mark_as_underlay((*probe)->fd());
     std::unique_ptr<Surveyor> out(new Surveyor(*std::move(loop), *std::move(main),
                                                *std::move(probe)));
     if (auto watched = out->watch(*out->main_, kSocket); !watched) return Fail(watched.error());

@@ -15,6 +15,7 @@ constexpr std::uint8_t kResponse = 0x80;
 constexpr std::uint8_t kAuthoritative = 0x04;
 constexpr std::uint8_t kTruncated = 0x02;
 constexpr std::uint8_t kRecursionDesired = 0x01;
+constexpr std::uint8_t kRecursionAvailable = 0x80;  // in byte 3
 constexpr int kOpcodeShift = 3;
 constexpr std::uint16_t kInternet = 1;
 // RFC 1035 section 4.1.4: a pointer to offset 12, where the name of the question is.
@@ -122,7 +123,8 @@ std::size_t write_answer(const Query& query, const Answer& answer, Bytes out) {
   w.u8(static_cast<std::uint8_t>(kResponse | query.opcode << kOpcodeShift |
                                  (ours ? kAuthoritative : 0) | (cut ? kTruncated : 0) |
                                  (query.recursion_desired ? kRecursionDesired : 0)));
-  w.u8(static_cast<std::uint8_t>(rcode));
+  w.u8(static_cast<std::uint8_t>(static_cast<int>(rcode) |
+                                 (answer.recursion_available ? kRecursionAvailable : 0)));
   w.u16be(query.question.empty() ? 0 : 1);
   w.u16be(static_cast<std::uint16_t>(count));
   w.u32be(0);  // no authorities, no additionals

@@ -29,6 +29,7 @@ enum class Type : std::uint16_t { kA = 1, kAaaa = 28, kAny = 255 };
 enum class Rcode : std::uint8_t {
   kNone = 0,
   kFormat = 1,          // the question cannot be read
+  kServerFailure = 2,   // the next resolver cannot be asked
   kNoName = 3,          // no node has this name (NXDOMAIN)
   kNotImplemented = 4,  // the operation is not a query
   kRefused = 5,         // not in our domain: ask another server
@@ -58,6 +59,7 @@ struct Answer {
   Rcode rcode = Rcode::kNone;
   std::uint32_t ttl_seconds = 0;
   std::vector<Address> addresses;  // of the question's type; those without room are cut (TC)
+  bool recursion_available = false;
 };
 // Returns the size, at most kMessageBytesMax. `out` must have room for that many bytes.
 std::size_t write_answer(const Query& query, const Answer& answer, Bytes out);

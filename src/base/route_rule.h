@@ -1,0 +1,57 @@
+// The entries of `routes.advertise` and `routes.accept`, as values and as text.
+//
+//   OwnRoute::parse("192.168.7.0/24");                 // or "192.168.7.0/24 no-masquerade"
+//   AcceptRule::parse("192.168.7.0/24 via gw-a");      // or "any via role=router"
+#pragma once
+#include <algorithm>
+#include <vector>
+
+#include "base/address.h"
+
+namespace ginnel {
+
+// The routes that one node offers. A further one is refused.
+inline constexpr std::size_t kOwnRoutesMax = 64;
+
+inline constexpr Prefix kAllIpv4{Address::v4(0), 96};
+inline constexpr Prefix kAllIpv6{Address{}, 0};
+
+// True for 0.0.0.0/0 and ::/0, the routes of an exit node.
+inline bool is_exit(const Prefix& range) { return range == kAllIpv4 || range == kAllIpv6; }
+// True: both are of one family, and `outer` has every address of `inner`.
+bool covers(const Prefix& outer, const Prefix& inner);
+inline bool any_covers(const std::vector<Prefix>& outers, const Prefix& inner) {
+  return std::ranges::any_of(outers, [&](const Prefix& outer) { return covers(outer, inner); });
+}
+// True for an exit, and for a unicast subnet of /8 or less. A few wider ones would add up to an
+// exit.
+bool is_routable(const Prefix& range);
+
+using NodeTags = std::vector<std::pair<std::string, std::string>>;
+// A selector is the name of a node, or a tag: "role=router".
+bool is_selector(std::string_view text);
+bool selects(std::string_view selector, std::string_view name, const NodeTags& tags);
+
+struct OwnRoute {
+  Prefix range;
+  bool masquerade = true;  // hosts in the range see the router's address as the source
+
+  static std::optional<OwnRoute> parse(std::string_view text);
+  std::string text() const;
+  friend bool operator==(const OwnRoute&, const OwnRoute&) = default;
+};
+
+struct AcceptRule {
+  std::optional<Prefix> range;  // nullopt: any subnet
+  std::string via;              // a selector
+
+  static std::optional<AcceptRule> parse(std::string_view text);
+  std::string text() const;
+  bool is_for_exit() const { return range && is_exit(*range); }
+  // A rule for an exit applies to the exits of both families, and to nothing else. Another rule
+  // applies to the subnets within its range.
+  bool applies_to(const Prefix& offered) const;
+  friend bool operator==(const AcceptRule&, const AcceptRule&) = default;
+};
+
+}  // namespace ginnel

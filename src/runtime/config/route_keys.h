@@ -1,0 +1,21 @@
+// Key::assign (schema.h) for the keys of routes and of stock WireGuard peers.
+#pragma once
+#include "runtime/config/schema.h"
+
+namespace ginnel::config {
+
+std::optional<std::string> set_advertise(Config& c, const Value& v);
+std::optional<std::string> set_accept(Config& c, const Value& v);
+std::optional<std::string> set_wg_admins(Config& c, const Value& v);
+std::optional<std::string> set_peer_name(Config& c, const Value& v);
+std::optional<std::string> set_peer_key(Config& c, const Value& v);
+std::optional<std::string> set_peer_endpoint(Config& c, const Value& v);
+std::optional<std::string> set_peer_allowed(Config& c, const Value& v);
+std::optional<std::string> set_peer_psk(Config& c, const Value& v);
+std::optional<std::string> set_peer_reach(Config& c, const Value& v);
+std::optional<std::string> set_peer_tags(Config& c, const Value& v);
+
+// Reads texts such as "role=ops". nullopt: one of them is no tag.
+std::optional<NodeTags> parse_tags(const std::vector<std::string>& texts);
+
+}  // namespace ginnel::config

@@ -1,0 +1,22 @@
+// The nftables table of a router, as text. It lets the network reach the offered ranges and nothing
+// else, and it keeps the host from forwarding what it did not forward before.
+#pragma once
+#include <set>
+
+#include "base/route_rule.h"
+
+namespace ginnel::runtime {
+
+struct Firewall {
+  std::string table;
+  std::string device;  // the TUN device
+  std::vector<Prefix> overlay;
+  std::vector<OwnRoute> routes{};
+  std::set<std::string> opened_ipv4{};  // interfaces that forward only because of this node
+  bool opened_ipv6 = false;             // the same for the whole host
+
+  // Commands for nft that replace the table.
+  std::string commands() const;
+};
+
+}  // namespace ginnel::runtime
