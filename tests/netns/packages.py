@@ -23,7 +23,7 @@ from guides import Failed, Reader, steps_of
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 LAB = "<!-- lab: hub=hub alice=portrestricted bob=portrestricted -->"
 APT = "DEBIAN_FRONTEND=noninteractive apt-get -y -qq --no-install-recommends"
-HOST_STATE = "{ ip -br link; ip route show table all; ip rule; cat /etc/hosts; }"
+HOST_STATE = "{ ip -br link; ip route show table all; ip rule; nft list ruleset; cat /etc/hosts /proc/sys/net/ipv4/ip_forward; }"
 LEFT = "find / /run -xdev -path /tmp -prune -o -iname '*ginnel*' -print"
 NO_NODE = "! grep -sx ginnel /proc/*/comm"
 
@@ -48,7 +48,7 @@ open("pause", "w").write(f"{max(longest, echo()):.2f}")
 
 INSTALL = f"""
 bob$ systemctl is-active ssh   # after a moment
-bob$ {HOST_STATE} > before
+bob$ {APT} install nftables && {HOST_STATE} > before
 bob$ {APT} install ./ginnel_*.deb
 bob$ systemctl is-enabled ginnel && {NO_NODE}
 bob$ zcat /usr/share/man/man1/ginnel-join.1.gz
@@ -63,6 +63,10 @@ bob$ systemctl enable --now ginnel@lab
 alice$ ginnel ping lab -c 1 && ginnel ping bob --until-direct   # after a moment
 alice$ ssh-keygen -q -t ed25519 -N '' -f key
 bob$ install -D -m 600 key.pub /root/.ssh/authorized_keys
+"""
+ROUTES = """
+bob$ ginnel route add 192.168.11.0/24
+alice$ ginnel route accept 192.168.11.0/24 && ping -c 1 -W 1 192.168.11.1   # after a moment
 """
 OPEN_SSH = """
 alice$ rm -f done pause; python3 echo.py   # until ^C
@@ -82,8 +86,8 @@ bob$ cc hello.c $(pkg-config --cflags --libs ginnel) && cmake -B b . && cmake --
 bob$ ginnel sub chat -n 2   # until ^C
 carol chat hello
 dave chat hello
-bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) GINNEL_DIR=py exec python3 my.py   # until ^C
-bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) GINNEL_DIR=cc exec b/my_program    # until ^C
+bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) HOME=$PWD exec python3 my.py   # until ^C
+bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) HOME=$PWD exec b/my_program    # until ^C
 """
 REMOVE = f"""
 bob$ kill $(cat pids); {APT} purge libginnel1 && {APT} remove ginnel
@@ -124,7 +128,7 @@ def make_debian(kept, root, packages):
            f"--include=systemd-sysv,dbus,openssh-server,iproute2,iputils-ping bookworm {kept}")
     sh(f"""cp -a {kept} {root}; cp {packages}/*.deb {root}/tmp
            echo bob > {root}/etc/hostname; echo 127.0.0.1 localhost > {root}/etc/hosts
-           chroot {root} sh -ec '{APT} update; {APT} install --download-only /tmp/*.deb g++ cmake make'
+           chroot {root} sh -ec '{APT} update; {APT} install --download-only /tmp/*.deb nftables g++ cmake make'
            : > {root}/etc/resolv.conf""")
 
 
@@ -147,7 +151,8 @@ class Container:
         enter = "".join(f"echo $$ > '{path}/cgroup.procs'; " for path in own_cgroups(stack))
         log = stack.enter_context(open(root + ".log", "wb"))
         process = subprocess.Popen(
-            ["sh", "-ec", f"{enter} exec systemd-nspawn -q -b -D {root} --register=no --keep-unit --console=passive "
+            ["sh", "-ec", f"{enter} SYSTEMD_NSPAWN_API_VFS_WRITABLE=network "
+             f"exec systemd-nspawn -q -b -D {root} --register=no --keep-unit --console=passive "
              "--capability=CAP_NET_ADMIN --resolv-conf=off --link-journal=no "
              f"--bind={folder} --network-namespace-path=/run/netns/{ns.name}"],
             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -194,8 +199,9 @@ def story(options, stack):
         follow(OPEN_SSH)
         follow(UPGRADE)
         yield f"an upgrade restarts both; an open ssh pauses for {sh(f'cat {reader.folder}/pause')} s"
+    yield follow(ROUTES, "the unit's restrictions let it route to its LAN")
     yield follow(LIBRARIES, "a C program links; C++ and Python programs send a message")
-    yield follow(REMOVE, "remove leaves no process, device, route, name or program file")
+    yield follow(REMOVE, "remove leaves no process, device, route, firewall rule, name or program file")
     yield follow(PURGE_UNASKED, "purge keeps the keys if nobody can be asked; installed again, the node is back")
     yield follow(PURGE, "purge asks, ends a node that was started by hand, and leaves nothing")
     said = sh(f"lintian --allow-root --fail-on error,warning {options.packages}/*.deb")

@@ -110,7 +110,7 @@ def mapping(node):
 
 def is_direct(far, near):
     said = far.cli("ping", near.name, "-c", "2", "-i", "0.1", "--until-direct", check=False)
-    return f"via direct udp4 {mapping(near)['external']} " in said
+    return f"via direct udp4 {mapping(near)['external']} ".replace("home.example", EXTERNAL) in said
 
 
 def restart(node, key, value):
@@ -161,7 +161,9 @@ def settings(_, router, near, far):
     yield expect("switched off, it asks nothing", mapping(near)["state"] == "off" and router.questions() == 0)
     router.site.edge.run("nft", "add rule inet upnp prerouting iifname wan udp dport 7777 dnat ip to "
                          + router.site.peers[0].address)
-    restart(near, "node.public", EXTERNAL + ":7777")
+    with open(near.hosts, "a", encoding="ascii") as hosts:
+        hosts.write(f"{EXTERNAL} home.example\n")
+    restart(near, "node.public", "home.example:7777")
     yield until("direct by node.public", lambda: is_direct(far, near))
 
 
