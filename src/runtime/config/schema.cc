@@ -4,9 +4,9 @@
 #include <array>
 #include <vector>
 
-#include "base/host_port.h"
-#include "runtime/config/tcp_keys.h"
+#include "runtime/config/http_keys.h"
 #include "runtime/config/route_keys.h"
+#include "runtime/config/tcp_keys.h"
 #include "runtime/config/values.h"
 
 namespace ginnel::config {
@@ -233,31 +233,6 @@ Wrong set_control_group(Config& c, const Value& v) {
   const bool odd = v.text.find_first_of(" :/\n\t") != std::string::npos;
   if (v.text.empty() || odd) return "must be the name of a group of this host";
   c.control.group = v.text;
-  return std::nullopt;
-}
-
-// A port alone means loopback, so that nobody opens the page to other hosts by mistake.
-Wrong set_http_listen(Config& c, const Value& v) {
-  const std::string text = v.type == ValueType::kInteger ? std::to_string(v.integer) : v.text;
-  c.http.enable = text != "off";
-  if (text == "auto" || text == "off") return std::nullopt;
-  c.http.listen = Endpoint::parse(text.find(':') == text.npos ? "127.0.0.1:" + text : text);
-  if (c.http.listen && c.http.listen->port != 0) return std::nullopt;
-  return "must be \"auto\", \"off\", a port or \"ADDR:PORT\", such as \"10.66.0.2:7780\"";
-}
-Wrong set_http_users(Config& c, const Value& v) {
-  for (const Value& item : v.items) {
-    if (item.text.empty()) return "must hold names or numbers of users, or \"*\"";
-    c.http.users.push_back(item.text);
-  }
-  return std::nullopt;
-}
-Wrong set_http_names(Config& c, const Value& v) {
-  for (const Value& item : v.items) {
-    const auto name = HostPort::parse(item.text);
-    if (!name || name->port) return "must hold host names such as \"ginnel.example.net\"";
-    c.http.names.push_back(name->host);
-  }
   return std::nullopt;
 }
 

@@ -148,6 +148,15 @@ std::vector<Error> RouteKeeper::troubles() const {
          "the firewall of this host (table " + blocking_table_ + ") drops forwarded packets",
          "let its forward chain accept packets from and to " + tun_.device().name()});
   }
+  for (const config::WireguardPeer& peer : engine_.config().wireguard_peers) {
+    const node::KnownGuest* guest = engine_.node().guests().find(peer.name);
+    if (!peer.is_guest || (guest && guest->via == engine_.node().self().id)) continue;
+    out.push_back(
+        {Errc::kNameTaken,
+         "the WireGuard peer " + peer.name +
+             " reaches only this node: no hub has granted its name and addresses",
+         "if a hub of this version is online, revoke it and export it under another name"});
+  }
   const bool has_exit = told_.contains(kAllIpv4) || told_.contains(kAllIpv6);
   if (!has_exit && std::ranges::any_of(engine_.config().routes.accept, &AcceptRule::is_for_exit)) {
     out.push_back({Errc::kUnreachable, "no accepted exit is offered, so this host has no internet",
