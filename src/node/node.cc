@@ -64,7 +64,7 @@ Node::Node(Config config, OwnIdentity identity, const Stored& stored, std::uint6
       farewell_(surroundings(), identity_),
       cluster_(surroundings(), identity_, trust_),
       stock_(surroundings(), trust_, handshakes_),
-      routes_(surroundings(), identity_, trust_, place_, stock_),
+      routes_(surroundings(), identity_, trust_, place_, stock_, hub_.issued()),
       connector_(surroundings()),
       tables_(surroundings(), paths_, repairs_, stock_, routes_, connector_),
       access_(surroundings(), identity_, trust_, hub_, certificate_, tables_),

@@ -129,7 +129,11 @@ class Story:
         shop, first = self.shop, self.routers[0]
         for router in self.routers:
             router.cli("route", "add", OFFICE)
-        shop.cli("route", "add", SHOP, "--no-masquerade")
+        shop.ns.run("nft", "add table ip filter; add chain ip filter FORWARD "
+                    "{ type filter hook forward priority 0; policy drop; }")
+        expect("(table ip filter) drops" in shop.cli("route", "add", SHOP, "--no-masquerade"),
+               "a firewall like Docker's is named")
+        shop.ns.run("nft", "delete table ip filter")
         soon(lambda: list(states(shop, OFFICE).values()) == ["offered"] * 2, "offers arrive")
         expect("ginnel" not in shop.ns.run("ip", "route", "get", PRINTER), "an offer alone is not used")
         expect("several nodes offer" in refusal(shop, "route", "accept", OFFICE),
@@ -168,9 +172,15 @@ class Story:
         self.world.core.ip(["address add 10.9.9.9/32 dev lo"])
         soon(lambda: pings(hub.ns, "10.9.9.9"), "the exit reaches a private address")
         expect(not pings(shop.ns, "10.9.9.9"), "its users do not")
+        self.till.run("nft", "add table inet tcp_only; add chain inet tcp_only forward "
+                      "{ type filter hook forward priority -1; }; "
+                      "add rule inet tcp_only forward meta l4proto udp drop")
         shop.kill()
         shop.up()
-        soon(lambda: pings(shop.ns, web) and pings(self.till, PRINTER), "after kill -9 and a new start too")
+        soon(lambda: pings(shop.ns, web) and "tcp" in shop.path_kind(hub),
+             "also after kill -9 and a new start, and with the tunnel over TCP")
+        self.till.run("nft", "delete table inet tcp_only")
+        soon(lambda: pings(self.till, PRINTER), "the subnet is back, too")
         hub.cli("route", "rm", "0.0.0.0/0")
         soon(lambda: "no internet" in shop.cli("route", "ls"), "a lost exit is said")
         expect(not pings(shop.ns, web), "and nothing leaves by the local network")

@@ -8,6 +8,29 @@ constexpr Allowance kRouteReviews{16, 250ms};
 // While we have guests, whose state may change, or while offers wait to be sent.
 constexpr Nanoseconds kRouteReviewInterval = 1s;
 
+// The names and addresses of revoked nodes. Programs and firewalls may still trust them, so only a hub
+// may give them to a guest.
+class FormerMembers {
+ public:
+  FormerMembers(const Issued& issued, const crypto::NetworkPublic& network) {
+    for (const auto& [id, row] : issued.rows()) {
+      if (row.revoked_seconds == 0) continue;
+      names_.insert(row.name);
+      addresses_.insert(control::overlay_ipv6(network, id));
+      if (row.ipv4) addresses_.insert(*row.ipv4);
+    }
+  }
+  bool exclude(const KnownGuest& guest) const {
+    const auto is_former = [&](const Address& address) { return addresses_.contains(address); };
+    return !guest.via.is_hub() &&
+           (names_.contains(guest.name) || std::ranges::any_of(guest.addresses, is_former));
+  }
+
+ private:
+  std::set<std::string> names_;
+  std::set<Address> addresses_;
+};
+
 }  // namespace
 
 void Routes::start(Instant now, ConstBytes stored) {
@@ -112,8 +135,9 @@ bool Routes::is_possible(const KnownGuest& guest, const std::vector<Prefix>& ove
 // True: they have changed.
 bool Routes::review_guests() {
   const std::vector<Prefix> overlay = place_.overlay();
+  const FormerMembers former(issued_, trust_.network());
   GuestList guests =
-      offers_.book().grant([&](const KnownGuest& guest) { return is_possible(guest, overlay); });
+      offers_.book().grant([&](const KnownGuest& guest) { return is_possible(guest, overlay) && !former.exclude(guest); });
   std::swap(guests, guests_);
   return guests.all() != guests_.all();
 }

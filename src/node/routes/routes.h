@@ -4,6 +4,7 @@
 //   routes.set_policy(now, {.accept = {*AcceptRule::parse("192.168.7.0/24 via gw-a")}});
 //   routes.next_hop(now, destination);     // RoutesChanged says when rows() or guests() differ
 #pragma once
+#include "node/hub/issued.h"
 #include "node/place/place.h"
 #include "node/routes/offers.h"
 #include "node/routes/route_policy.h"
@@ -31,11 +32,12 @@ struct Routers {
 class Routes : Part {
  public:
   Routes(const Surroundings& node, const OwnIdentity& identity, const Trust& trust,
-         const Place& place, const StockPeers& stock)
+         const Place& place, const StockPeers& stock, const Issued& issued)
       : Part(node),
         trust_(trust),
         place_(place),
         stock_(stock),
+        issued_(issued),
         offers_(node, identity, trust),
         watch_(node) {}
   void start(Instant now, ConstBytes stored);
@@ -80,6 +82,7 @@ class Routes : Part {
   const Trust& trust_;
   const Place& place_;
   const StockPeers& stock_;
+  const Issued& issued_;  // empty unless this node is a hub
   Offers offers_;
   RouterWatch watch_;
   RoutePolicy policy_;

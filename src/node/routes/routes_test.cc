@@ -154,6 +154,18 @@ TEST_F(Routing, AMemberTakesNoNameOrAddressByItsGuests) {
   EXPECT_EQ(late->node->routes().next_hop(wire_.now(), kPhone), id(*gw_));
 }
 
+TEST_F(Routing, AGuestInheritsNothingFromARevokedNode) {
+  const OwnIdentity mallory = enrol("mallory").second;
+  const auto mouth = speaker(mallory, *hub_);
+  const std::vector<Address> old = gw_->node->self().addresses;
+  mouth->say(signed_by(mallory, {.serial = 1,
+      .guests = {{"gw", {kPhone}}, {"a", {old[0]}}, {"b", {old[1]}}, {"honest", {Address::v4(10, 66, 9, 3)}}}}));
+  pass(1s);
+  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "gw", false));
+  pass(2s);
+  EXPECT_EQ(hub_->node->guests().all().size(), 1u);
+}
+
 TEST_F(Routing, APeerGainsNoRightsByItsGuest) {
   let_phone_in();
   const auto matches = [&](const char* who) {
