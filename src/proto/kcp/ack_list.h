@@ -2,6 +2,7 @@
 // later wait for the next flush.
 #pragma once
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "proto/kcp/wire.h"
@@ -12,6 +13,12 @@ struct Ack {
   Sn sn;
   Timestamp ts;  // the echo
 };
+
+// Not in the reference: the payload of an ACK. Bit i (the lowest of the first byte is 0) says that
+// segment sn - 1 - i has arrived. So one ACK stands for many, and repeats those that were lost.
+using AckMap = std::array<std::byte, 16>;
+inline constexpr std::uint32_t kAckMapBits = 8 * sizeof(AckMap);
+inline Sn mapped_by(Sn sn, std::uint32_t bit) { return Sn(sn.value() - 1 - bit); }
 
 class AckList {
  public:
@@ -46,6 +53,14 @@ class AckList {
   // The next ready one; nullptr: none.
   const Ack* next() const { return sent_ < ready_ ? &acks_[sent_] : nullptr; }
   void pop() { ++sent_; }
+  // After pop() of `first`, which had a map: pops the unbroken row before it. An ACK after a gap
+  // stays, since its ts tells the peer that the segment was overtaken.
+  void pop_row(Ack first) {
+    for (std::uint32_t bit = 0; bit < kAckMapBits && next(); ++bit) {
+      if (next()->sn != mapped_by(first.sn, bit) || next()->ts > first.ts) return;
+      pop();
+    }
+  }
   bool empty() const { return sent_ == acks_.size(); }
   std::size_t size() const { return acks_.size() - sent_; }
 

@@ -66,6 +66,10 @@ void Kcp::set_mtu(std::size_t mtu_bytes) {
 
 // --- input ---
 
+static bool has_map(const Segment& segment) {
+  return segment.cmd == Cmd::kAck && segment.payload.size() == sizeof(AckMap);
+}
+
 Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
   std::optional<Drop> first;
   const auto count_drop = [&](Drop drop) {
@@ -75,6 +79,7 @@ Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
   ++counters_.datagrams;
   sender_.begin_input();
   Reader reader(datagram);
+  bool has_maps = false;
   if (datagram.size() < kHeaderBytes) count_drop(Drop::kTooShort);
   while (reader.remaining() >= kHeaderBytes) {  // ikcp_input: what is shorter is ignored
     const auto segment = parse_segment(reader);
@@ -83,10 +88,21 @@ Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
       break;
     }
     if (const auto drop = handle_segment(now, *segment)) count_drop(*drop);
+    has_maps = has_maps || has_map(*segment);
   }
+  if (has_maps && !first && config_.mode == Mode::kPrompt) handle_maps(datagram);
   finish_input();
   if (first) return Fail(*first);
   return {};
+}
+
+// Maps come last: only a segment's own ACK shows that it was overtaken, and only while that is
+// news.
+void Kcp::handle_maps(ConstBytes datagram) {
+  Reader reader(datagram);
+  while (const auto segment = parse_segment(reader)) {
+    if (has_map(*segment)) sender_.on_ack_map(segment->sn, segment->payload);
+  }
 }
 
 std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segment) {
@@ -189,8 +205,13 @@ void Kcp::write_acks(Writer& writer) {
     Segment segment = header(Cmd::kAck);
     segment.sn = ack->sn;
     segment.ts = ack->ts;
-    write_header(writer, segment, 0);
+    const bool is_mapped =
+        writes_maps_ && ack->sn > receiver_.nxt() && has_room(writer, sizeof(AckMap));
+    write_header(writer, segment, is_mapped ? sizeof(AckMap) : 0);
     acks.pop();
+    if (!is_mapped) continue;
+    writer.put(receiver_.map_before(segment.sn));
+    acks.pop_row({segment.sn, segment.ts});
   }
 }
 

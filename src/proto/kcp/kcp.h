@@ -83,6 +83,8 @@ class Kcp {
   // For an owner that paces: from now on, or until the next call, poll_transmit writes no data, only
   // answers and questions.
   void hold_data(bool is_held) { is_data_held_ = is_held; }
+  // For mode kPrompt, if the peer is this core in that mode too: ACKs behind a hole have an AckMap.
+  void write_ack_maps(bool is_on) { writes_maps_ = is_on; }
   // Data waits for nothing but poll_transmit (since the last one).
   bool has_data_to_send() { return sender_.has_to_send(); }
   std::optional<Event> poll_event();
@@ -100,6 +102,7 @@ class Kcp {
  private:
   std::optional<Drop> handle_segment(Instant now, const Segment& segment);
   std::optional<Drop> handle_push(const Segment& segment);
+  void handle_maps(ConstBytes datagram);
   void finish_input();
   void flush(Instant now);
   bool is_idle() const;
@@ -119,6 +122,7 @@ class Kcp {
   std::optional<Instant> flush_at_;  // compatible: set by the first handle_timeout, never unset
   bool flush_wanted_ = false;        // prompt: something changed since the last flush
   bool is_data_held_ = false;
+  bool writes_maps_ = false;
   bool tell_wanted_ = false;      // the peer asked, or our window opened; from the next flush on:
   bool ask_ready_ = false;        // a WASK leaves
   bool tell_ready_ = false;       // a WINS leaves

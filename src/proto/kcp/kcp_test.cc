@@ -390,5 +390,36 @@ TEST(KcpCost, LossDoesNotMakeAcknowledgementsWalkTheWindow) {
   EXPECT_LT(cost_of(8192, 200'000, 0.05).steps_per_segment, 12);
 }
 
+TEST(AckMaps, OneAckStandsForARowAndRepeatsAnAckThatWasLost) {
+  Kcp sender({.conv = kOneConv}), receiver({.conv = kOneConv});
+  receiver.write_ack_maps(true);
+  const std::size_t mss = sender.mtu_bytes() - kHeaderBytes;
+  ASSERT_TRUE(sender.send(ByteVector(20 * mss)));
+  const auto sent = poll(sender);
+  ASSERT_EQ(sent.size(), 20u);
+  for (std::size_t i = 1; i < 20; ++i) {
+    if (i == 9) {
+      poll(receiver);  // segments 0 and 9 are lost, and the answer to those between them
+      continue;
+    }
+    ASSERT_TRUE(receiver.handle_segments(kNow, sent[i]));
+  }
+  const auto answers = poll(receiver);
+  ASSERT_EQ(answers.size(), 1u);
+  EXPECT_EQ(answers[0].size(), kHeaderBytes + sizeof(AckMap));
+  ASSERT_TRUE(sender.handle_segments(kNow, answers[0]));
+  EXPECT_EQ(sender.sender().arrived_bytes(), 18 * mss);
+}
+
+TEST_F(HostileInput, AMapAcknowledgesNothingThatIsNotInFlight) {
+  const ByteVector all(sizeof(AckMap), std::byte{0xff});
+  for (const std::uint32_t sn : {1u, 100u, 0x8000'0002u, 0xffff'ffffu}) {
+    Segment ack = segment(Cmd::kAck, sn);
+    ack.payload = all;
+    (void)kcp.handle_segments(kNow, datagram({ack}));
+    EXPECT_EQ(kcp.sender().arrived_bytes(), 0u) << sn;
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::kcp

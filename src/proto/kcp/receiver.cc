@@ -30,9 +30,7 @@ Result<bool, Drop> Receiver::on_push(const Segment& segment) {
   if (segment.sn >= nxt_ + window_max_) return Fail(Drop::kOutOfWindow);
   // ikcp_recv waits for frg + 1 segments in a queue that holds no more than the window.
   if (!stream_ && segment.frg >= window_max_) return Fail(Drop::kTooManyFragments);
-  const bool known =
-      segment.sn < nxt_ || (segment.sn - head_ < static_cast<std::int64_t>(segments_.capacity()) &&
-                            segments_.at(segment.sn).present);
+  const bool known = has(segment.sn);
   if (!known && !has_room_for(segment)) return Fail(Drop::kNoRoom);
   acks_.push({segment.sn, segment.ts});
   if (known) return false;
@@ -40,6 +38,19 @@ Result<bool, Drop> Receiver::on_push(const Segment& segment) {
   move_in_order();
   skip_empty();
   return true;
+}
+
+bool Receiver::has(Sn sn) const {
+  return sn < nxt_ ||
+         (sn - head_ < static_cast<std::int64_t>(segments_.capacity()) && segments_.at(sn).present);
+}
+
+AckMap Receiver::map_before(Sn sn) const {
+  AckMap out{};
+  for (std::uint32_t bit = 0; bit < kAckMapBits; ++bit) {
+    if (has(mapped_by(sn, bit))) out[bit / 8] |= std::byte{1} << bit % 8;
+  }
+  return out;
 }
 
 bool Receiver::has_room_for(const Segment& segment) const {
@@ -158,10 +169,7 @@ bool Receiver::release() {
   return true;
 }
 
-bool Receiver::is_stuck() const {
-  const bool has_holes = held_bytes_ != in_order_bytes_;
-  return !stream_ && !has_holes && window() == 0 && !has_next();
-}
+bool Receiver::is_stuck() const { return !stream_ && !has_holes() && window() == 0 && !has_next(); }
 
 // The peer counts the window from una, so segments past a hole are inside it, not taken off it.
 std::uint16_t Receiver::window() const {

@@ -43,6 +43,8 @@ class Receiver {
   void set_bytes_max(std::size_t bytes);
   AckList& acks() { return acks_; }
   const AckList& acks() const { return acks_; }
+  AckMap map_before(Sn sn) const;
+  bool has_holes() const { return held_bytes_ != in_order_bytes_; }
   std::size_t held_bytes() const { return held_bytes_; }
   std::uint32_t readable_segments() const { return static_cast<std::uint32_t>(nxt_ - head_); }
   // Everything that came was read, and the peer knows it.
@@ -58,6 +60,7 @@ class Receiver {
     std::uint8_t frg = 0;
     ByteVector payload;
   };
+  bool has(Sn sn) const;
   bool holds_nothing() const;
   bool has_room_for(const Segment& segment) const;
   void store(const Segment& segment);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "proto/kcp/ack_list.h"
 #include "proto/kcp/clock.h"
 
 namespace ginnel::kcp {
@@ -174,6 +175,15 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
   // ikcp_input, FASTACK_CONSERVE: a later ACK of the datagram counts only with a larger ts too.
   if (!newest_ack_ || (sn > newest_ack_->sn && ts > newest_ack_->ts)) newest_ack_ = {sn, ts};
   return true;
+}
+
+void Sender::on_ack_map(Sn sn, ConstBytes map) {
+  for (std::uint32_t bit = 0; bit < kAckMapBits; ++bit) {
+    const Sn other = mapped_by(sn, bit);
+    if (other.value() - una_.value() >= unsent_.value() - una_.value()) break;  // not in flight
+    if ((map[bit / 8] >> bit % 8 & std::byte{1}) != std::byte{0}) acknowledge(other);
+  }
+  release_acknowledged();
 }
 
 void Sender::finish_input() {

@@ -51,6 +51,8 @@ class Sender {
   // False: una was never sent, so the segment is not to be trusted.
   bool on_header(Sn una, std::uint16_t wnd);
   bool on_ack(Instant now, Sn sn, Timestamp ts);
+  // After all on_ack of the datagram. `map`: the bytes of an AckMap.
+  void on_ack_map(Sn sn, ConstBytes map);
   void finish_input();
 
   // Decides which segments to send now. True: ask the peer for its window.
