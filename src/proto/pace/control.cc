@@ -18,10 +18,14 @@ constexpr double kTrainGain = 10;
 // train.
 constexpr Nanoseconds kTrainsMax = 4s;
 constexpr double kLateTrainGain = 4;
+constexpr double kNearTrains = 0.85;
+constexpr double kLossOfTrains = 0.04;
+constexpr double kRateOfWindows = 4e6;  // below this, a window of some megabytes is no limit
 constexpr double kTrainMargin = 1.1;
 constexpr Nanoseconds kTrainQueue = 4ms;
 constexpr double kDrainGain = 0.7;
 constexpr double kCruiseGain = 0.99;
+constexpr double kQueuedGain = 0.96;  // the best rate of ten rounds is a little too high
 constexpr double kUpGain = 1.25;
 constexpr double kGrowth = 1.25;  // in a round of kStartup; less is the end of it
 constexpr int kFullRounds = 3;
@@ -38,12 +42,19 @@ constexpr int kRoundsUnfilled = 3;
 constexpr Nanoseconds kFilledHolds = 10min;
 // Trains that lose so much are too fast, or the link is hardly worth its name.
 constexpr double kLossTooMuch = 0.2;
+// With so much loss, chance decides whether more arrives in a probe.
+constexpr double kLossHidesGrowth = 0.02;
+constexpr double kNearCeiling = 0.9;
 constexpr int kNoiseTimes = 3;
+constexpr Nanoseconds kHostNoise = 4ms;  // more than this comes from the link
+constexpr int kLinkNoiseTimes = 4;
+constexpr int kPeakFades = 2000;  // receipts
 constexpr Nanoseconds kNoiseMax = 20ms;
 constexpr Nanoseconds kShortestHolds = 10s;
 constexpr Nanoseconds kShortLasts = 100ms;
-constexpr int kRoundsWithQueue = 4;
-constexpr Nanoseconds kQueueAccepted = 300ms;
+constexpr int kRoundsWithQueue = 2;
+// So little of the known rate arrives behind a queue: the path has become slower.
+constexpr double kFallen = 0.5;
 // Without a queue, packets are under way for so much longer than the shortest round trip.
 constexpr Nanoseconds kReceiptLate = 5ms;
 
@@ -68,20 +79,40 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
   trains_.note(
       now, delivered,
       sample.round_trip && *sample.round_trip > shortest_ + kTrainQueue + 2 * kNoiseTimes * noise_);
+  if (noise_ > kHostNoise * 5 / 4) trains_ = {};  // their spacing is chance
   note_rate(now, sample);
   if (sample.is_round_start) start_round(now, sample, in_flight);
-  losses_.steer(now, pacing_rate(), shortest_, sample.round_trip && has_queue(*sample.round_trip));
+  watch_losses(now);
+  if (crowd_) share(now, sample, delivered);
   if (!losses_.is_running()) steer(now, sample, in_flight);
+}
+
+void Control::watch_losses(Instant now) {
+  const bool is_queued = has_queue(smooth_trip_);
+  // A queue that is well below its peak has room, so it drops nothing.
+  const bool may_overflow = is_queued && smooth_trip_ > peak_trip_ - queue_of(peak_trip_) / 4;
+  const std::optional<double> before = losses_.ceiling();
+  losses_.look(now, shortest_, may_overflow);
+  losses_.steer(now, limit_ > 0 ? std::min(limit_, bandwidth_) : bandwidth_, shortest_,
+                is_queued || crowd_);
+  const std::optional<double> ceiling = losses_.ceiling();
+  const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling;
+  if (ceiling && (bandwidth_ > *ceiling || was_at_it)) set_rate(*ceiling);
+  if (losses_.is_running() && phase_ != Phase::kCruise) enter(now, Phase::kCruise);
 }
 
 void Control::note_trip(Instant now, const Sample& sample) {
   if (!sample.round_trip) return;
   const Nanoseconds trip = *sample.round_trip;
   round_shortest_ = std::min(round_shortest_, trip);
+  round_sum_ += trip;
   ++round_samples_;
   // A queue grows slowly; what changes from one receipt to the next is threads that sleep and wake.
   const Nanoseconds step = trip > last_trip_ ? trip - last_trip_ : last_trip_ - trip;
   if (last_trip_ > 0ns) noise_ += (std::min(step, kNoiseMax) - noise_) / 16;
+  smooth_trip_ = last_trip_ > 0ns ? smooth_trip_ + (trip - smooth_trip_) / 4 : trip;
+  peak_trip_ = std::max(smooth_trip_, peak_trip_ - (peak_trip_ - smooth_trip_) / kPeakFades);
+  probe_longest_ = std::max(probe_longest_, smooth_trip_);
   last_trip_ = trip;
   if (!is_shortest_known_ || trip <= shortest_ + shortest_ / 32) {
     shortest_ = is_shortest_known_ ? std::min(shortest_, trip) : trip;
@@ -92,8 +123,11 @@ void Control::note_trip(Instant now, const Sample& sample) {
 
 void Control::note_rate(Instant, const Sample& sample) {
   if (sample.rate <= 0) return;
+  losses_.note_arrived(sample.is_app_limited ? 0 : sample.rate);
   // What the link loses anyway has passed the bottleneck, too.
-  double rate = sample.rate / (1 - losses_.link_loss());
+  double rate = sample.rate / (1 - std::min(sample.loss, losses_.link_loss()));
+  round_rate_ = rate;
+  if (crowd_) return;
   if (losses_.ceiling()) rate = std::min(rate, *losses_.ceiling());
   if (sample.is_app_limited && rate <= bandwidth_) return;
   rates_[round_] = std::max(rates_[round_], rate);
@@ -102,12 +136,13 @@ void Control::note_rate(Instant, const Sample& sample) {
 
 void Control::start_round(Instant now, const Sample& sample, std::size_t in_flight) {
   const bool had_queue = round_samples_ >= kSamplesMin && has_queue(round_shortest_);
-  rounds_with_queue_ = had_queue ? rounds_with_queue_ + 1 : 0;
+  const bool is_busy =
+      !sample.is_app_limited || in_flight > std::max(product(shortest_) / 2, kWindowFirst);
+  if (is_busy && round_samples_ > 0) judge_queue(now, round_sum_ / round_samples_);
+  round_sum_ = 0ns;
   round_shortest_ = Nanoseconds::max();
   round_samples_ = 0;
-  if (phase_ == Phase::kStartup && (had_queue || losses_.lately() > kLossTooMuch)) {
-    enter(now, Phase::kDrain);
-  }
+  end_startup(now, sample, had_queue, is_busy);
   train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
   // What a connection sends that is not yet fast says nothing about the path. Paced by that, it
   // would stay slow.
@@ -119,7 +154,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
     enter(now, Phase::kStartup);
     full_rounds_ = 0;
   }
-  if (!sample.is_app_limited) {  // else the rates of before still hold
+  if (!sample.is_app_limited && !crowd_) {  // else the rates of before still hold
     round_ = (round_ + 1) % kRounds;
     rates_[round_] = 0;
     bandwidth_ = *std::max_element(rates_.begin(), rates_.end());
@@ -136,7 +171,60 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   if (full_rounds_ >= kFullRounds) enter(now, Phase::kDrain);
 }
 
+// `is_busy`: much is under way, even if the sender pauses now and then.
+void Control::end_startup(Instant now, const Sample& sample, bool had_queue, bool is_busy) {
+  // A whole round went almost as fast as the trains do.
+  const bool is_near = trains_.rate() > 0 && bandwidth_ > trains_.rate() * kNearTrains;
+  // A sender whose own window is the limit sends trains for ever, and they may be what is lost.
+  const bool keeps_losing = phase_ == Phase::kStartup && now - phase_since_ > kTrainsMax &&
+                            losses_.lately() > kLossOfTrains && bandwidth_ > kRateOfWindows;
+  const bool is_full = is_busy && (is_near || keeps_losing);
+  if (is_full) filled_at_ = now;
+  // Behind a short train a queue says nothing, unless it shows the rate.
+  const bool has_filled = had_queue && (!sample.is_app_limited || trains_.rate() > 0);
+  if (phase_ == Phase::kStartup && (has_filled || is_full || losses_.lately() > kLossTooMuch)) {
+    // One long train has made the queue, before any round was full.
+    if (had_queue && sample.is_app_limited && is_busy)
+      set_rate(std::clamp(trains_.rate(), bandwidth_, kLateTrainGain * bandwidth_));
+    has_fallen_ = true;       // this queue is our own,
+    rounds_with_queue_ = -1;  // and the next round still meets it
+    enter(now, Phase::kDrain);
+  }
+}
+
+// A queue that our window does not explain: the path has become slower, or others fill it.
+void Control::judge_queue(Instant now, Nanoseconds trip) {
+  const bool is_foreign = Crowd::is_foreign(trip, queue_of(trip), bandwidth_);
+  rounds_with_queue_ = is_foreign && phase_ != Phase::kStartup ? rounds_with_queue_ + 1 : 0;
+  if (!is_foreign) has_fallen_ = false;
+  if (!is_foreign || crowd_ || phase_ == Phase::kStartup || phase_ == Phase::kShort) return;
+  if (round_rate_ < bandwidth_ * kFallen && !has_fallen_) {
+    set_rate(round_rate_);
+    rounds_with_queue_ = 0;
+    has_fallen_ = true;
+  } else if (rounds_with_queue_ >= kRoundsWithQueue) {
+    enter(now, Phase::kCrowd);
+    crowd_.emplace(now, std::max(round_rate_, bandwidth_ * Crowd::kFirstPart), last_trip_);
+  }
+}
+
+void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) {
+  if (!sample.round_trip) return;
+  crowd_->handle(now, {.trip = *sample.round_trip,
+                       .queue = queue_of(*sample.round_trip),
+                       .delivered = delivered,
+                       .link_loss = losses_.link_loss(),
+                       .is_app_limited = sample.is_app_limited});
+  set_rate(crowd_->rate());
+}
+
+void Control::set_rate(double rate) {
+  rates_.fill(rate);
+  bandwidth_ = rate;
+}
+
 void Control::enter(Instant now, Phase phase) {
+  crowd_.reset();
   phase_ = phase;
   phase_since_ = now;
 }
@@ -146,30 +234,21 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
   switch (phase_) {
     case Phase::kStartup: return;
     case Phase::kDrain:
-      if (in_flight <= product(shortest_ + kReceiptLate + kNoiseTimes * noise_) ||
+      if (in_flight <= product(shortest_ + kReceiptLate + jitter()) ||
           lasted > 3 * shortest_ + kReceiptLate) {
         cruise_ = std::max(kCruiseRounds * shortest_, kCruiseMin);
         enter(now, Phase::kCruise);
       }
       return;
-    case Phase::kCruise:
-      if (now - shortest_at_ > kShortestHolds ||
-          (rounds_with_queue_ >= kRoundsWithQueue && lasted > kQueueAccepted)) {
-        enter(now, Phase::kShort);
-      } else if (lasted >= cruise_ && !sample.is_app_limited) {
-        rate_before_up_ = bandwidth_;
-        enter(now, Phase::kUp);
-      } else if (rate_before_up_ > 0 && lasted >= shortest_ + kSlack && lasted < cruise_) {
-        // The packets of the last kUp have arrived. More of them came through: there is more.
-        const bool grew = bandwidth_ > rate_before_up_ * 1.03;
-        surplus_ = grew ? std::min(surplus_ * 2, std::max(shortest_, kSurplus)) : kSurplus;
-        rate_before_up_ = 0;
-        if (grew) cruise_ = 0ns;
+    case Phase::kCruise: return cruise(now, sample);
+    case Phase::kCrowd:
+      if (crowd_->is_over() || now - shortest_at_ > kShortestHolds) {
+        cruise_ = 0ns;
+        enter(now, Phase::kCruise);
       }
       return;
     case Phase::kUp:
-      if (lasted * (kUpGain - 1) >= surplus_ ||
-          (sample.round_trip && has_queue(*sample.round_trip))) {
+      if (lasted * (kUpGain - 1) >= surplus_ + jitter() / 2 || has_queue(smooth_trip_)) {
         enter(now, Phase::kDrain);
       }
       return;
@@ -184,19 +263,48 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
   }
 }
 
+void Control::cruise(Instant now, const Sample& sample) {
+  const Nanoseconds lasted = now - phase_since_;
+  if (now - shortest_at_ > kShortestHolds) {
+    enter(now, Phase::kShort);
+  } else if (lasted >= cruise_ && !sample.is_app_limited) {
+    rate_before_up_ = bandwidth_;
+    probe_longest_ = 0ns;
+    enter(now, Phase::kUp);
+  } else if (rate_before_up_ > 0 && lasted >= shortest_ + kSlack && lasted < cruise_) {
+    // The packets of the last kUp have arrived. More of them came through, or they met no queue.
+    const bool met_none = queue_of(probe_longest_) < kSurplus / 4 && !losses_.was_our_doing() &&
+                          (bandwidth_ > rate_before_up_ || losses_.link_loss() > kLossHidesGrowth);
+    const bool grew = bandwidth_ > rate_before_up_ * 1.03 || met_none;
+    surplus_ = grew ? std::min(surplus_ * 2, std::max(shortest_, kSurplus)) : kSurplus;
+    rate_before_up_ = 0;
+    if (grew) cruise_ = 0ns;
+  }
+}
+
 double Control::gain() const {
   switch (phase_) {
     case Phase::kStartup: return is_app_limited_ ? train_gain_ : kStartupGain;
     case Phase::kDrain: return kDrainGain;
     case Phase::kUp: return kUpGain;
+    case Phase::kCrowd: return crowd_->pacing_rate() / bandwidth_;
     case Phase::kCruise:
     case Phase::kShort: break;
   }
-  return kCruiseGain * losses_.gain();
+  const bool is_queued = queue_of(smooth_trip_) > kSurplus;
+  return (is_queued ? kQueuedGain : kCruiseGain) * losses_.gain();
 }
 
+// How much longer than the shortest one a round trip may be without a queue. Where the link itself
+// delays packets, a late one holds up those behind it, so most of them are near the longest delay.
+Nanoseconds Control::jitter() const {
+  return kNoiseTimes * noise_ + kLinkNoiseTimes * std::max(noise_ - kHostNoise, Nanoseconds(0));
+}
+
+Nanoseconds Control::queue_of(Nanoseconds trip) const { return trip - shortest_ - jitter(); }
+
 bool Control::has_queue(Nanoseconds trip) const {
-  return is_shortest_known_ && trip > shortest_ + kQueueStands + kNoiseTimes * noise_;
+  return is_shortest_known_ && queue_of(trip) > kQueueStands;
 }
 
 std::size_t Control::product(Nanoseconds trip) const {
@@ -215,10 +323,11 @@ double Control::pacing_rate() const {
 }
 
 std::size_t Control::window() const {
-  std::size_t out = product(shortest_ + kSlack + kNoiseTimes * noise_);
+  std::size_t out = product(shortest_ + kSlack + jitter());
   if (phase_ == Phase::kStartup) out = std::max(kWindowFirst, out * 3);
-  if (phase_ == Phase::kUp) out += product(surplus_);
+  if (phase_ == Phase::kUp) out += product(surplus_ + jitter() / 2);
   if (phase_ == Phase::kShort) out = product(shortest_) / 2;
+  if (crowd_) out = crowd_->window();
   return std::max(out, kWindowMin);
 }
 

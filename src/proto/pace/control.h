@@ -3,14 +3,12 @@
 // and the shortest round trip. A loss alone changes nothing; a queue, or loss that grows with our
 // rate, does.
 //
-//              no faster for 3 rounds, a queue  no queue left
-//    kStartup -----------------------> kDrain ---------------> kCruise <---> kUp     a little more,
-//    now and then
-//                                                                 |  ^
-//                                                                 v  |               the shortest
-//                                                                 round trip is
-//                                                                kShort              old, or longer
-//                                                                for rounds
+//   kStartup   doubles the rate, until it grows no more or a queue stands
+//   kDrain     slower, until our queue is gone
+//   kCruise    the rate of the path
+//   kUp        a little more, now and then
+//   kShort     half as much under way, when the shortest round trip is old
+//   kCrowd     others fill the queue (crowd.h)
 //
 // Differences from BBR: what the link loses at any rate is added to the rate that arrived, since it
 // has passed the bottleneck, too; a probe for more puts at most 8 ms into the queue, and is
@@ -22,6 +20,7 @@
 #include <array>
 
 #include "base/instant.h"
+#include "proto/pace/crowd.h"
 #include "proto/pace/flight.h"
 #include "proto/pace/loss_cause.h"
 #include "proto/pace/train_rate.h"
@@ -50,19 +49,28 @@ class Control {
   Nanoseconds shortest_trip() const { return shortest_; }
 
  private:
-  enum class Phase : std::uint8_t { kStartup, kDrain, kCruise, kUp, kShort };
+  enum class Phase : std::uint8_t { kStartup, kDrain, kCruise, kUp, kShort, kCrowd };
   static constexpr std::size_t kRounds = 10;  // the largest rate of so many counts
 
   void note_trip(Instant now, const Sample& sample);
   void note_rate(Instant now, const Sample& sample);
   void start_round(Instant now, const Sample& sample, std::size_t in_flight);
+  void end_startup(Instant now, const Sample& sample, bool had_queue, bool is_busy);
+  void judge_queue(Instant now, Nanoseconds trip);
+  void share(Instant now, const Sample& sample, std::uint64_t delivered);
+  void set_rate(double rate);
+  void cruise(Instant now, const Sample& sample);
   void steer(Instant now, const Sample& sample, std::size_t in_flight);
   void enter(Instant now, Phase phase);
   double gain() const;
+  void watch_losses(Instant now);
+  Nanoseconds jitter() const;
+  Nanoseconds queue_of(Nanoseconds trip) const;
   bool has_queue(Nanoseconds trip) const;
   std::size_t product(Nanoseconds trip) const;
 
   LossCause losses_;
+  std::optional<Crowd> crowd_;  // in kCrowd
   Phase phase_ = Phase::kStartup;
   Instant phase_since_{};
   double limit_ = 0;  // bytes per second; 0: none
@@ -75,12 +83,18 @@ class Control {
   bool is_shortest_known_ = false;
   Instant shortest_at_{};
   Nanoseconds last_trip_{0};
+  Nanoseconds smooth_trip_{0};
+  Nanoseconds peak_trip_{0};  // of smooth_trip_; it fades
   Nanoseconds noise_ = 4ms;  // how much two round trips in a row differ
+  Nanoseconds round_sum_{0};  // of its round trips
   int round_samples_ = 0;
   int rounds_unfilled_ = 0;  // the sender had too little to send, and there was no queue
   std::optional<Instant> filled_at_;  // the path was full then, so its rate is known
   Nanoseconds round_shortest_ = Nanoseconds::max();  // in this round
-  int rounds_with_queue_ = 0;
+  int rounds_with_queue_ = 0;                        // of others
+  bool has_fallen_ = false;                          // the rate was cut for this queue
+  double round_rate_ = 0;                            // the last sample
+  Nanoseconds probe_longest_{0};                     // round trip, since the last kUp began
 
   TrainRate trains_;
   double train_gain_ = 10;

@@ -24,6 +24,7 @@ void Flight::add(Instant now, std::size_t bytes, bool is_app_limited, std::uint8
                  .first_sent = first_sent_,
                  .delivered_at = delivered_at_,
                  .delivered = delivered_,
+                 .lost = lost_,
                  .bytes = static_cast<std::uint32_t>(bytes),
                  .mark = mark,
                  .is_app_limited = delivered_ < app_limited_until_,
@@ -58,6 +59,7 @@ Result<Sample, Drop> Flight::acknowledge(Instant now, const Receipt& receipt) {
   if (!news) return Sample{};
   const bool is_newest = newest > newest_;
   newest_ = std::max(newest_, newest);
+  detect_losses(now);
   return sample(now, *news, is_newest ? receipt.held * Receipt::kHeldUnit : Nanoseconds(-1));
 }
 
@@ -71,6 +73,7 @@ void Flight::close(Number number, bool is_lost) {
   Packet& packet = at(number);
   packet.is_open = false;
   bytes_ -= packet.bytes;
+  if (is_lost) lost_ += packet.bytes;
   outcomes_.push_back({.number = number, .is_lost = is_lost, .mark = packet.mark});
 }
 
@@ -90,7 +93,10 @@ Sample Flight::sample(Instant now, const Packet& newest, Nanoseconds held) {
   const Nanoseconds interval = std::max(newest.sent - newest.first_sent, now - newest.delivered_at);
   out.is_app_limited = newest.is_app_limited;
   if (interval > 0ns) {
-    out.rate = static_cast<double>(delivered_ - newest.delivered) / seconds(interval);
+    const auto arrived = static_cast<double>(delivered_ - newest.delivered);
+    const auto lost = static_cast<double>(lost_ - newest.lost);
+    out.rate = arrived / seconds(interval);
+    out.loss = lost / std::max(arrived + lost, 1.);
   }
   return out;
 }

@@ -5,7 +5,7 @@
 // overtake each other, both wait as long as that took. The rate is sampled as in
 // draft-cheng-iccrg-delivery-rate-estimation.
 //
-// Memory: 56 bytes for each packet under way, in a ring that doubles up to 65536 packets. The work
+// Memory: 48 bytes for each packet under way, in a ring that doubles up to 65536 packets. The work
 // for a packet is constant.
 #pragma once
 #include <array>
@@ -31,6 +31,7 @@ struct Outcome {
 struct Sample {
   std::optional<Nanoseconds> round_trip;  // of the newest packet, if it is news
   double rate = 0;                        // bytes per second that arrived; 0: not known
+  double loss = 0;                        // the share of the bytes that was lost meanwhile
   bool is_app_limited = false;  // the sender had nothing more to send: `rate` says "at least"
   bool is_round_start = false;  // a round trip has passed since the last one
 };
@@ -44,6 +45,7 @@ class Flight {
     Instant first_sent{};    // the interval in which `delivered` grows: of sending,
     Instant delivered_at{};  // and of arriving
     std::uint64_t delivered = 0;
+    std::uint64_t lost = 0;  // bytes
     std::uint32_t bytes = 0;
     std::uint8_t mark = 0;  // of LossCause
     bool is_app_limited = false;
@@ -60,7 +62,7 @@ class Flight {
 
   // Drop: kNeverSent.
   Result<Sample, Drop> acknowledge(Instant now, const Receipt& receipt);
-  // Those that are lost by now. After acknowledge(), and at next_loss().
+  // Those that are lost by now. At next_loss(); acknowledge() does it too.
   void detect_losses(Instant now);
   // When a packet is lost unless it arrives before.
   std::optional<Instant> next_loss() const;
@@ -100,6 +102,7 @@ class Flight {
   Number newest_ = first_ - 1;  // the largest that arrived
   std::size_t bytes_ = 0;
   std::uint64_t delivered_ = 0;
+  std::uint64_t lost_ = 0;  // bytes
   Instant delivered_at_{};
   Instant first_sent_{};
   Instant last_sent_{};

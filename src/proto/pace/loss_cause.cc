@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace ginnel::pace {
 namespace {
@@ -12,12 +13,29 @@ constexpr double kLossHarmless = 0.015;
 // More than lower rates lose, and more than chance explains.
 constexpr double kExcess = 0.005;
 constexpr double kSigmas = 1.5;
+constexpr double kSigmasOnBadLink = 2.7;
+constexpr double kSigmasSuspect = 0.7;
 constexpr double kStep = 0.03;
 constexpr double kLossOutage = 0.5;
 constexpr Nanoseconds kTestAgain = 10s;
 constexpr Nanoseconds kTestSoon = 500ms;
 constexpr Nanoseconds kCeilingHolds = 15s;
-constexpr int kConfirmedMax = 3;
+constexpr double kLift = 0.08;  // the first step; each further one is twice as large
+constexpr Nanoseconds kLiftEach = 1500ms;
+constexpr int kLiftsMax = 3;
+constexpr int kRefutedMax = 3;  // each time the next test comes twice as late
+constexpr std::uint32_t kBatchMin = 100;
+// So much more than the last test found: the next one does not wait.
+constexpr double kRisenTimes = 1.5;
+constexpr double kRisenBy = 0.02;
+// On a slope: the loss that we aim at, and the one that needs another test.
+constexpr double kSlopeLoss = 0.018;
+constexpr double kSlopeLossMax = 0.03;
+constexpr double kSlopeGain = 8;  // the change of the ceiling, for each share of loss off the aim
+constexpr double kSlopeStepMax = 0.08;
+constexpr double kSlopeSteepest = 0.15;  // more loss below a ceiling: a policer has been lowered
+constexpr double kSlopePartMin = 0.45;
+constexpr double kSlopeFloor = 0.8;
 constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
 
 }  // namespace
@@ -30,6 +48,7 @@ std::uint8_t LossCause::mark(bool is_steady) {
 
 void LossCause::note(std::uint8_t mark, bool is_lost, bool follows_lost) {
   lately_ += ((is_lost ? 1. : 0.) - lately_) / kLately;
+  least_.note(is_lost);
   if (mark == 0) return;
   const bool is_usual = mark == usual_mark_;
   if (!is_usual && (stage_ == Stage::kWatch || mark != mark_)) return;
@@ -39,37 +58,69 @@ void LossCause::note(std::uint8_t mark, bool is_lost, bool follows_lost) {
   tally.bursts += is_lost && !follows_lost;
 }
 
-void LossCause::watch() {
+void LossCause::watch(Instant now) {
+  since_ = now;
   stage_ = Stage::kWatch;
   mark_ = usual_mark_ = static_cast<std::uint8_t>(mark_ % 255 + 1);
   usual_ = lower_ = {};
 }
 
+double LossCause::link_loss() const {
+  if (is_confirmed_ && !is_slope_) return link_loss_;
+  return std::min(std::max(link_loss_, least_.share()), kLinkLossMax);
+}
+
 void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool has_queue) {
-  if (ceiling_ && now >= ceiling_until_) ceiling_.reset();
-  if (has_queue) return watch();
+  if (ceiling_ && !is_running() && now >= ceiling_until_) lift(now);
+  if (has_queue) return watch(now);
+  const Nanoseconds lasted = now - since_;
   if (stage_ == Stage::kWatch) {
-    if (usual_.packets < kBatch) return;
-    if (usual_.share() < kLossHarmless || now < next_test_) {
-      // Between two tests the link's own loss is as it was found, or less.
-      recent_ += (usual_.share() - recent_) / 8;
-      link_loss_ = std::min(tested_, recent_);
-      return watch();
-    }
-    stage_ = Stage::kLower;
-    mark_ = static_cast<std::uint8_t>(mark_ % 255 + 1);
-    rate_ = rate;
-    since_ = now;
+    const bool is_full = usual_.packets >= (lasted > kTestMax ? kBatchMin : kBatch);
+    if (is_full && lasted >= 2 * round_trip) end_batch(now, rate);
   } else if (stage_ == Stage::kLower) {
-    if (now - since_ > std::max(kTestMax, 4 * round_trip)) return watch();
-    if (lower_.sent >= kBatch && now - since_ >= 2 * round_trip) stage_ = Stage::kWait;
-  } else if (lower_.packets >= lower_.sent || now - since_ > std::max(kTestMax, 8 * round_trip)) {
+    const bool is_full = lower_.sent >= kBatch && lasted >= 2 * round_trip;
+    if (is_full || lasted > std::max(kTestMax, 4 * round_trip)) stage_ = Stage::kWait;
+  } else if (lower_.packets >= lower_.sent || lasted > kTestMax + 8 * round_trip) {
     judge(now);
-    watch();
+    watch(now);
   }
 }
 
-bool LossCause::is_our_doing() const {
+// The limit may be gone. If it is not, small steps find it again with little loss.
+void LossCause::lift(Instant now) {
+  is_slope_ = false;
+  *ceiling_ *= 1 + kLift * (1 << lifts_);
+  ceiling_until_ = now + kLiftEach;
+  if (++lifts_ > kLiftsMax) ceiling_.reset();
+}
+
+void LossCause::end_batch(Instant now, double rate) {
+  if (follow_slope(now, rate)) return watch(now);
+  const bool has_risen =
+      std::min(usual_.share(), least_.share()) > tested_ * kRisenTimes + kRisenBy;
+  if (usual_.share() < kLossHarmless || (now < next_test_ && !has_risen)) {
+    // Between two tests the link's own loss is as it was found, or less.
+    recent_ += (usual_.share() - recent_) / 8;
+    link_loss_ = std::min(tested_, recent_);
+    return watch(now);
+  }
+  stage_ = Stage::kLower;
+  mark_ = static_cast<std::uint8_t>(mark_ % 255 + 1);
+  rate_ = rate;
+  arrived_before_ = arrived_;
+  since_ = now;
+}
+
+// False: there is no slope, or it does not explain the loss.
+bool LossCause::follow_slope(Instant now, double rate) {
+  if (!is_slope_ || usual_.share() > kSlopeLossMax || *ceiling_ < slope_floor_) return false;
+  if (rate < *ceiling_ * kSlopeFloor) return true;  // something else is the limit
+  *ceiling_ *= 1 + std::min(kSlopeGain * (kSlopeLoss - usual_.share()), kSlopeStepMax);
+  ceiling_until_ = now + kCeilingHolds;
+  return true;
+}
+
+bool LossCause::is_our_doing(double sigmas) const {
   const double packets = usual_.packets;
   const double mean = (usual_.lost + lower_.lost) / (packets + lower_.packets);
   // Losses in bursts say less than as many single ones.
@@ -77,26 +128,46 @@ bool LossCause::is_our_doing() const {
       static_cast<double>(usual_.lost + lower_.lost) / std::max(1u, usual_.bursts + lower_.bursts);
   const double chance =
       std::sqrt(mean * (1 - mean) * (1 / packets + 1. / lower_.packets) * (2 * burst - 1));
-  return usual_.share() - lower_.share() > kExcess + kSigmas * chance;
+  return usual_.share() - lower_.share() > kExcess + sigmas * chance;
 }
 
 void LossCause::judge(Instant now) {
   // Where most is lost the path was silent for a while, whatever we sent.
-  if (lower_.packets < kBatch / 2 || usual_.share() > kLossOutage) return;
-  if (!is_our_doing()) {
+  if (lower_.packets < kBatchMin || usual_.share() > kLossOutage) return;
+  // A policer loses nothing at the lower rate. Where both lose, chance explains more.
+  const bool was_suspected = std::exchange(is_suspected_, false);
+  if (!is_our_doing(lower_.lost == 0 || ceiling_ || was_suspected ? kSigmas : kSigmasOnBadLink)) {
     link_loss_ = tested_ = recent_ = std::min((usual_.share() + lower_.share()) / 2, kLinkLossMax);
-    next_test_ = now + kTestAgain;
-    confirmed_ = 0;
+    is_suspected_ = is_our_doing(kSigmasSuspect);
+    next_test_ = now + kTestSoon;
+    if (is_suspected_) return;
+    next_test_ = now + kTestAgain * (1 << refuted_);
+    refuted_ = std::min(refuted_ + 1, kRefutedMax);
+    is_confirmed_ = false;
+    if (std::exchange(is_slope_, false)) ceiling_.reset();
     return;
   }
   link_loss_ = tested_ = recent_ = std::min(lower_.share(), kLinkLossMax);
-  // What arrived is what the path carries. If loss goes on there, it grows slowly with the rate, so
-  // the steps get longer.
-  ceiling_ =
-      rate_ * (1 - usual_.share()) / (1 - lower_.share()) * (1 - kStep * std::max(confirmed_, 1));
-  confirmed_ = std::min(confirmed_ + 1, kConfirmedMax);
-  ceiling_until_ = now + kCeilingHolds;
+  set_ceiling(now);
+  refuted_ = 0;
+  is_confirmed_ = true;
   next_test_ = now + kTestSoon;
+}
+
+void LossCause::set_ceiling(Instant now) {
+  // What arrived is what the path carries.
+  const double arrived = std::clamp(arrived_before_ / rate_, 1 - usual_.share(), 1.);
+  double part = arrived / (1 - lower_.share()) * (1 - kStep);
+  is_slope_ =
+      ceiling_ && lifts_ == 0 && lower_.share() > kExcess && usual_.share() < kSlopeSteepest;
+  if (is_slope_) {  // where the line through both measurements meets the aim
+    const double steps = (usual_.share() - kSlopeLoss) / (usual_.share() - lower_.share());
+    part = std::clamp(1 - steps * (1 - kLowerGain), kSlopePartMin, 1.);
+  }
+  ceiling_ = rate_ * part;
+  lifts_ = 0;
+  slope_floor_ = *ceiling_ * kSlopeFloor;
+  ceiling_until_ = now + kCeilingHolds;
 }
 
 }  // namespace ginnel::pace

@@ -3,10 +3,13 @@
 // room). Only on the second one it helps to send less. So while more than 1.5 % is lost, we send
 // slower now and then for a moment, and compare.
 //
-//            1.5 % of a batch lost               as many packets sent                all outcomes
-//            known
-//   kWatch ----------------------> kLower ----------------------> kWait
-//   ------------------------------> kWatch
+//   kWatch -> kLower   1.5 % of a batch was lost
+//   kLower -> kWait    as many packets were sent slower
+//   kWait  -> kWatch   their outcomes are known
+//
+// If the slower ones lost less, the rate gets a ceiling: what arrived. If that happens again right
+// away, the path has no sharp limit but loses more the more it carries (a shared satellite beam).
+// Then the ceiling follows the loss, and keeps it a little below 2 %.
 //
 // Never allocates.
 #pragma once
@@ -14,6 +17,7 @@
 #include <optional>
 
 #include "base/instant.h"
+#include "proto/pace/least_loss.h"
 
 namespace ginnel::pace {
 
@@ -26,21 +30,28 @@ class LossCause {
   // After each receipt. `rate`: that of sending; `has_queue`: one stands on the path, so losses may
   // come from there.
   void steer(Instant now, double rate, Nanoseconds round_trip, bool has_queue);
+  // After each receipt too: see LeastLoss.
+  void look(Instant now, Nanoseconds round_trip, bool may_overflow) {
+    least_.look(now, round_trip, may_overflow);
+  }
+  // The rate at which packets arrived lately; 0: there was too little to send.
+  void note_arrived(double rate) { arrived_ = rate; }
 
+  bool was_our_doing() const { return is_confirmed_ || ceiling_; }
   bool is_running() const { return stage_ != Stage::kWatch; }
   // The share that was lost lately, for whatever reason.
   double lately() const { return lately_; }
   // What to multiply the rate with.
   double gain() const { return stage_ == Stage::kLower ? kLowerGain : 1; }
   // The share that is lost whatever we do: 0 to kLinkLossMax.
-  double link_loss() const { return link_loss_; }
+  double link_loss() const;
   // Bytes per second; nullopt: none is known.
   std::optional<double> ceiling() const { return ceiling_; }
 
  private:
   enum class Stage : std::uint8_t { kWatch, kLower, kWait };
   static constexpr double kLowerGain = 0.6;
-  static constexpr double kLinkLossMax = 0.25;
+  static constexpr double kLinkLossMax = 0.4;
 
   struct Tally {
     std::uint32_t sent = 0;
@@ -49,9 +60,13 @@ class LossCause {
     std::uint32_t bursts = 0;  // a row of lost packets is one
     double share() const { return packets == 0 ? 0 : static_cast<double>(lost) / packets; }
   };
-  void watch();
+  void watch(Instant now);
+  void lift(Instant now);
+  void end_batch(Instant now, double rate);
+  bool follow_slope(Instant now, double rate);
+  void set_ceiling(Instant now);
   void judge(Instant now);
-  bool is_our_doing() const;
+  bool is_our_doing(double sigmas) const;
 
   Stage stage_ = Stage::kWatch;
   std::uint8_t mark_ = 1;  // of the packets that count now; 0 counts nowhere
@@ -59,15 +74,23 @@ class LossCause {
   Tally usual_;
   Tally lower_;
   double rate_ = 0;  // before the test
+  double arrived_ = 0;
+  double arrived_before_ = 0;  // the test
   Instant since_{};
   Instant next_test_{};
+  LeastLoss least_;
   double lately_ = 0;
   double link_loss_ = 0;
   double tested_ = 0;  // by the last test
   double recent_ = 0;
   std::optional<double> ceiling_;
   Instant ceiling_until_{};
-  int confirmed_ = 0;  // how often in a row it was our doing
+  bool is_suspected_ = false;  // the last test left it open
+  bool is_slope_ = false;
+  double slope_floor_ = 0;     // a lower ceiling needs another test
+  int lifts_ = 0;              // of this ceiling
+  int refuted_ = 0;            // how often in a row it was not our doing
+  bool is_confirmed_ = false;  // by the last test it was our doing
 };
 
 }  // namespace ginnel::pace

@@ -21,6 +21,8 @@ constexpr int kProbesFrequent = 50;
 constexpr Nanoseconds kProbeGapLong = 1s;
 // A timeout that is handled so late says that the host was asleep.
 constexpr Nanoseconds kSlept = 500ms;
+constexpr Nanoseconds kSteadyAfter = 150ms;
+constexpr Nanoseconds kSteadyWaitMax = 2s;
 constexpr double kLossMemory = 1000;  // packets
 
 }  // namespace
@@ -37,7 +39,7 @@ bool Pace::may_send_urgent() const {
 void Pace::sent(Instant now, Number number, std::size_t bytes, bool is_app_limited) {
   GINNEL_ASSERT(number == flight_.next());
   notice_sleep(now);
-  flight_.add(now, bytes, is_app_limited, control_.losses().mark(control_.is_steady()));
+  flight_.add(now, bytes, is_app_limited, control_.losses().mark(is_steady(now, is_app_limited)));
   wants_probe_ = false;
   probe_at_ = now + probe_after();
 
@@ -45,6 +47,14 @@ void Pace::sent(Instant now, Number number, std::size_t bytes, bool is_app_limit
       static_cast<std::int64_t>(static_cast<double>(bytes) * 1e9 / control_.pacing_rate()));
   free_at_ = std::max(free_at_, now - kCatchUp) + takes;
   if (free_at_ > now) next_group_ = free_at_ + (takes * 2 > kGroup ? Nanoseconds(0) : kGroup);
+}
+
+// The first packets after a pause meet a path that has rested, and lose less than their rate would.
+// They count for LossCause only if there are no others.
+bool Pace::is_steady(Instant now, bool is_app_limited) {
+  if (is_app_limited || now - flight_.last_sent() > kSteadyAfter) paused_at_ = now;
+  if (now - paused_at_ >= kSteadyAfter) steady_at_ = now;
+  return control_.is_steady() && (steady_at_ == now || now - steady_at_ > kSteadyWaitMax);
 }
 
 Nanoseconds Pace::probe_after() const {

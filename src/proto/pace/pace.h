@@ -21,25 +21,15 @@
 //   if (pace.next_receipt() <= now) size = pace.write_receipt(now, out);   // send it: not
 //   numbered, not paced pace.handle_receipt(now, body);                  // of the other end
 //
-// One object for each session and path, at both ends. Single-threaded. Memory: some 6 KB, and 56
+// One object for each session and path, at both ends. Single-threaded. Memory: some 6 KB, and 48
 // bytes for each packet under way (at most 65536). The work for a packet is constant.
 #pragma once
 #include "proto/pace/arrivals.h"
 #include "proto/pace/control.h"
+#include "proto/pace/figures.h"
 #include "proto/pace/flight.h"
 
 namespace ginnel::pace {
-
-// For `status` and `why`.
-struct Figures {
-  double rate = 0;               // bytes per second that the path carries; 0: not known yet
-  Nanoseconds shortest_trip{0};  // 0: not known yet
-  Nanoseconds usual_trip{0};
-  double loss = 0;  // 0..1, of the last thousand packets or so
-  std::uint64_t packets_sent = 0;
-  std::uint64_t packets_lost = 0;  // without those that came late
-  std::size_t bytes_in_flight = 0;
-};
 
 class Pace {
  public:
@@ -112,6 +102,7 @@ class Pace {
 
  private:
   void settle(Instant now);
+  bool is_steady(Instant now, bool is_app_limited);
   void notice_sleep(Instant now);
   Nanoseconds probe_after() const;
 
@@ -120,7 +111,8 @@ class Pace {
   Arrivals arrivals_;
   Instant free_at_{};  // the last packet has been sent then, at the present rate
   Instant next_group_{};
-  Instant heard_at_{};  // the last receipt with news
+  Instant paused_at_{};  // there was nothing more to send
+  Instant steady_at_{};  // a packet went long after that
   std::optional<Instant> probe_at_;
   int probes_ = 0;  // without an answer
   bool wants_probe_ = false;

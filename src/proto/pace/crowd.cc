@@ -1,0 +1,97 @@
+#include "proto/pace/crowd.h"
+
+#include <algorithm>
+
+#include "proto/pace/round_trip.h"
+
+namespace ginnel::pace {
+namespace {
+
+constexpr double kSwing = 0.25;
+constexpr double kKept = 0.92;  // 0.9, and a little since TCP grows meanwhile
+constexpr double kCrowdPacketBytes = 1400;
+constexpr double kCrowdRateMin = 4 * kCrowdPacketBytes;
+// A stage is so long that its rate can be measured.
+constexpr Nanoseconds kSpanMin = 60ms;
+constexpr Nanoseconds kSpanMax = 500ms;
+constexpr double kSpanPackets = 30;
+constexpr Nanoseconds kForeignQueue = 18ms;
+constexpr Nanoseconds kCalmQueue = 5ms;
+constexpr int kCalmCycles = 2;
+// Three senders cannot have half each. So the aim sinks while the queue grows from the first of
+// these to the second one, where it is a quarter of the path.
+constexpr Nanoseconds kLongQueue = 50ms;
+constexpr Nanoseconds kBloatedQueue = 250ms;
+constexpr double kKeptLess = 0.07;
+
+Nanoseconds time_for(double packets, double rate) {
+  return Nanoseconds(
+      static_cast<std::int64_t>(packets * kCrowdPacketBytes * 1e9 / std::max(rate, kCrowdRateMin)));
+}
+
+}  // namespace
+
+bool Crowd::is_foreign(Nanoseconds trip, Nanoseconds queue, double rate) {
+  return queue > std::max(kForeignQueue, time_for(1.5, rate)) && trip > time_for(5, rate);
+}
+
+Crowd::Crowd(Instant now, double rate, Nanoseconds trip) : rate_(std::max(rate, kCrowdRateMin)) {
+  begin_cycle(now, trip);
+}
+
+void Crowd::begin_cycle(Instant now, Nanoseconds trip) {
+  stage_ = Stage::kFaster;
+  began_ = now;
+  trip_ = trip;
+  span_ = std::clamp(std::max(trip, time_for(kSpanPackets, rate_)), kSpanMin, kSpanMax);
+  first_.reset();
+  is_measured_ = was_app_limited_ = false;
+  least_queue_ = Nanoseconds::max();
+}
+
+void Crowd::handle(Instant now, const Answer& answer) {
+  least_queue_ = std::min(least_queue_, answer.queue);
+  if (!is_measured_) measure(now, answer);
+  if (stage_ == Stage::kFaster && now - began_ >= span_) {
+    stage_ = Stage::kSlower;
+    slower_since_ = now;
+  } else if (stage_ == Stage::kSlower && now - slower_since_ >= span_) {
+    stage_ = Stage::kEven;
+  } else if (stage_ == Stage::kEven && now - slower_since_ >= 2 * span_ && is_measured_) {
+    const bool is_calm = least_queue_ < kCalmQueue + time_for(1, rate_) || was_app_limited_;
+    calm_cycles_ = is_calm ? calm_cycles_ + 1 : 0;
+    begin_cycle(now, answer.trip);
+  }
+}
+
+// How fast the packets of kFaster arrive.
+void Crowd::measure(Instant now, const Answer& answer) {
+  const Instant sent = now - answer.trip;
+  if (sent < began_) return;
+  if (!first_) first_ = Mark{now, answer.delivered};
+  was_app_limited_ = was_app_limited_ || answer.is_app_limited;
+  if (stage_ == Stage::kFaster || sent < slower_since_) return;
+  is_measured_ = true;
+  if (was_app_limited_ || now <= first_->at) return;
+  const double arrived = static_cast<double>(answer.delivered - first_->delivered) /
+                         seconds(now - first_->at) / (1 - answer.link_loss);
+  const double bloat = seconds(least_queue_ - kLongQueue) / seconds(kBloatedQueue - kLongQueue);
+  const double kept = kKept - kKeptLess * std::clamp(bloat, 0., 1.);
+  // If much less arrives although there is no queue, a host has stood still.
+  const double least = answer.queue < kCalmQueue ? rate_ * kept : 0;
+  rate_ = std::max(std::clamp(arrived * kept, least, rate_ * (1 + kSwing)), kCrowdRateMin);
+}
+
+bool Crowd::is_over() const { return calm_cycles_ >= kCalmCycles; }
+
+double Crowd::pacing_rate() const {
+  if (stage_ == Stage::kEven) return rate_;
+  return rate_ * (stage_ == Stage::kFaster ? 1 + kSwing : 1 - kSwing);
+}
+
+// The pace decides. This is the limit for a path that carries much less all at once.
+std::size_t Crowd::window() const {
+  return static_cast<std::size_t>(rate_ * (1 + kSwing) * seconds(trip_ + span_ / 2));
+}
+
+}  // namespace ginnel::pace

@@ -1,0 +1,19 @@
+// What a Pace knows about its path.
+#pragma once
+#include <cstdint>
+
+#include "base/instant.h"
+
+namespace ginnel::pace {
+
+struct Figures {
+  double rate = 0;               // bytes per second that the path carries; 0: not known yet
+  Nanoseconds shortest_trip{0};  // 0: not known yet
+  Nanoseconds usual_trip{0};
+  double loss = 0;  // 0..1, of the last thousand packets or so
+  std::uint64_t packets_sent = 0;
+  std::uint64_t packets_lost = 0;  // without those that came late
+  std::size_t bytes_in_flight = 0;
+};
+
+}  // namespace ginnel::pace
