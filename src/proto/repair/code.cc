@@ -14,6 +14,10 @@ constexpr std::uint32_t kCodePlaceMask = Frame::kPlaces - 1;
 constexpr std::size_t kCountMax =
     240;  // so that what is missing is still in the other end's window
 constexpr std::size_t kCodedHeaderBytes = Frame::kHeaderBytes + 1;
+// Steps of work, see Decoder::work.
+constexpr std::int64_t kWorkOfTerm = 6;
+constexpr std::int64_t kWorkOfRow = 16;
+constexpr std::int64_t kComparedInStep = 16;
 
 // What the packet at `place` is multiplied with in the coded packet with this number: never 0.
 fec::Coefficient factor_of(std::uint32_t number, std::uint32_t place) {
@@ -84,7 +88,12 @@ void Decoder::note_newest(std::uint32_t place) {
   if (!newest_ || before(place, *newest_) < Frame::kPlaces / 2) newest_ = place;
 }
 
+void Decoder::pay(std::size_t bytes) {
+  paid_ = std::min(paid_ + kWorkPerByte * static_cast<std::int64_t>(bytes), work_ + kWorkAhead);
+}
+
 void Decoder::add(std::uint32_t place, ConstBytes packet) {
+  pay(packet.size());
   window_.add(place, packet);
   note_newest(place);
   if (rows_.empty()) return;
@@ -98,14 +107,17 @@ void Decoder::add(std::uint32_t place, ConstBytes packet) {
   }
   if (changed.empty()) return;
   std::erase_if(rows_, [](const Row& row) { return row.missing.empty(); });
-  for (Row& row : changed) insert(std::move(row));
+  for (Row& row : changed) {
+    if (work_ <= paid_) insert(std::move(row));
+  }
   solve();
 }
 
 void Decoder::add_coded(const Frame& frame) {
   if (frame.packet.size() < 2 || frame.packet.size() > 1 + SourceWindow::kBytesMax) return;
   const auto count = std::to_integer<std::size_t>(frame.packet[0]);
-  if (count == 0 || count > kCountMax) return;
+  pay(frame.packet.size());
+  if (count == 0 || count > kCountMax || work_ > paid_) return;
   Row row;
   for (std::size_t i = count; i-- > 0;) {
     const std::uint32_t place = before(frame.place, i);
@@ -119,6 +131,7 @@ void Decoder::add_coded(const Frame& frame) {
 
 // Takes out of the sum what is known, and what the other rows stand for.
 void Decoder::insert(Row row) {
+  work_ += kWorkOfTerm * std::ssize(row.missing);
   std::erase_if(row.missing, [&](const Term& term) {
     const ConstBytes symbol = window_.symbol(term.place);
     if (symbol.empty() || symbol.size() > row.sum.size()) return false;
@@ -126,7 +139,8 @@ void Decoder::insert(Row row) {
     return true;
   });
   if (row.missing.size() > kRowsMax) return;  // there will never be enough rows for them
-  const auto add_row = [](Row& to, fec::Coefficient factor, const Row& from) {
+  const auto add_row = [this](Row& to, fec::Coefficient factor, const Row& from) {
+    work_ += kWorkOfRow + std::ssize(from.missing) * (1 + std::ssize(to.missing) / kComparedInStep);
     if (to.sum.size() < from.sum.size()) to.sum.resize(from.sum.size());
     fec::add_scaled(to.sum, factor, from.sum);
     for (const Term& term : from.missing) {

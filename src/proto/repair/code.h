@@ -75,6 +75,13 @@ class Decoder {
   void add_coded(const Frame& frame);
   // A packet that was recovered; valid until the next call.
   std::optional<Source> poll();
+  // The steps of work so far; one takes some 10 ns.
+  std::int64_t work() const { return work_; }
+
+  // Each byte that arrives pays for so many steps. What is not paid for is not decoded, and its
+  // sender repeats it: so small packets cannot keep a core busy.
+  static constexpr std::int64_t kWorkPerByte = 2;
+  static constexpr std::int64_t kWorkAhead = 100'000;
 
  private:
   static constexpr std::size_t kRowsMax = 48;  // then the oldest one goes
@@ -88,12 +95,15 @@ class Decoder {
     std::vector<Term> missing;
     ByteVector sum;
   };
+  void pay(std::size_t bytes);
   void note_newest(std::uint32_t place);
   void insert(Row row);
   void solve();
 
   SourceWindow window_;
   std::optional<std::uint32_t> newest_;  // place
+  std::int64_t work_ = 0;
+  std::int64_t paid_ = kWorkAhead / 4;
   std::vector<Row> rows_;
   std::vector<std::uint32_t> recovered_;
 };

@@ -86,5 +86,14 @@ TEST(RepairCode, IgnoresWhatIsMalformed) {
   EXPECT_FALSE(code.decoder.poll());
 }
 
+TEST(RepairCode, TinyCodedPacketsCostNoMoreThanTheirBytesPayFor) {
+  Decoder decoder;
+  const std::array body{std::byte{48}, std::byte{1}};  // the sum of 48 packets that never came
+  constexpr std::uint32_t kPackets = 10'000;
+  for (std::uint32_t i = 0; i < kPackets; ++i)
+    decoder.add_coded({i, 5, 0, Order::kCoded, 100 + i * 7 % 200, body});
+  EXPECT_LE(decoder.work(), Decoder::kWorkAhead + Decoder::kWorkPerByte * 2 * kPackets);
+}
+
 }  // namespace
 }  // namespace ginnel::repair

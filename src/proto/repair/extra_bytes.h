@@ -1,5 +1,5 @@
 // How many bytes repair may add before anything is lost: a share of those that it sends anyway, and
-// a little each second, so that small flows have their copies.
+// a little each second, so that small flows have their copies. With a share of 0 it adds nothing.
 //
 // Never allocates.
 #pragma once
@@ -11,7 +11,7 @@ namespace ginnel::repair {
 
 class ExtraBytes {
  public:
-  static constexpr double kShare = 0.5;
+  static constexpr double kShare = 0.2;
 
   void set_share(double share) { share_ = share; }
   // Bytes that are sent for the first time.
@@ -19,10 +19,13 @@ class ExtraBytes {
     room_ = std::min(room_ + share_ * static_cast<double>(bytes), kRoomMax);
   }
   void take(std::size_t bytes) { room_ -= static_cast<double>(bytes); }
+  // They have saved a repetition, so they cost nothing.
+  void give_back(std::size_t bytes) { room_ += static_cast<double>(bytes); }
+  bool is_off() const { return share_ <= 0; }
   bool has_room(Instant now) {
     room_ = std::min(room_ + pace::seconds(now - at_) * kPerSecond, kRoomMax);
     at_ = now;
-    return room_ > 0;
+    return !is_off() && room_ > 0;
   }
 
  private:

@@ -1,6 +1,6 @@
-// How long the packets of one thick flow wait, and when its sender must hear of it: controlled delay
-// (RFC 8289) with a measure of its own. TCP needs up to a round trip of queue to keep the path busy
-// after it has slowed down, and while it waits for a repetition.
+// How long the packets of one thick flow wait, and when its sender must hear of it: controlled
+// delay (RFC 8289) with a measure of its own. TCP needs more than a round trip of queue to keep the
+// path busy after it has slowed down, and while it waits for a repetition.
 //
 // Never allocates.
 #pragma once
@@ -19,12 +19,13 @@ class QueueControl {
     const double weight = pace::seconds(now - popped_at_) / pace::seconds(4 * round_trip + kWaitMin);
     fullness_ += ((has_more ? 1.f : 0.f) - fullness_) * static_cast<float>(std::min(weight, 1.));
     popped_at_ = now;
-    if (waited < kWaitMin + round_trip || !has_more) {
+    if (waited < kWaitMin + round_trip * 3 / 2 || !has_more) {
       slow_since_ = {};
       signals_ = 0;
       return false;
     }
-    const Nanoseconds interval = round_trip * 3 / 2 + kInterval;
+    const Nanoseconds interval =
+        round_trip * 3 + kInterval;  // TCP's round trip includes this queue
     if (slow_since_ == Instant{}) {
       slow_since_ = now;
       slow_down_at_ = now + interval;

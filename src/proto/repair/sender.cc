@@ -28,7 +28,10 @@ constexpr Nanoseconds kSilence = 15s;
 // A packet that was lost twice goes out twice where the loss is above this.
 constexpr double kLossHigh = 0.02;
 // TCP answers every second packet. One answer in this time says as much, for a tenth of the bytes.
+// On a long path it is a part of the round trip.
 constexpr Nanoseconds kAckGap = 4ms;
+constexpr Nanoseconds kAckGapMax = 16ms;
+constexpr int kAcksPerTrip = 10;
 // A coded packet may still bring back what is lost as long as it is in the window, but a repetition
 // should not wait long for that.
 constexpr Nanoseconds kCodeSlack = 8ms;
@@ -79,7 +82,9 @@ bool Sender::hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const In
     store_.replace(flow.ack, packet);
     return true;
   }
-  if (flow.acked_at != Instant{} && now - flow.acked_at < kAckGap) flow.ack = store_.add(packet);
+  const Nanoseconds gap =
+      path_.rate > 0 ? std::clamp(path_.round_trip / kAcksPerTrip, kAckGap, kAckGapMax) : kAckGap;
+  if (flow.acked_at != Instant{} && now - flow.acked_at < gap) flow.ack = store_.add(packet);
   if (flow.ack == kNoSlot) {
     flow.acked_at = now;
     return false;
@@ -89,7 +94,7 @@ bool Sender::hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const In
   meta.uses = 1;
   meta.is_thin = meta.is_plain_ack = true;
   meta.pushed = now;
-  acks_.push({now + kAckGap, flow.ack});
+  acks_.push({now + gap, flow.ack});
   return true;
 }
 
@@ -209,7 +214,7 @@ std::size_t Sender::transmit(Instant now, pace::Number number, Slot slot, Bytes 
   const Frame frame{
       static_cast<std::uint32_t>(number), meta.flow, run_, meta.order, meta.place, packet};
   const std::size_t size = frame.write(out);
-  if (is_first && meta.order == Order::kPatient &&
+  if (is_first && meta.order == Order::kPatient && !extra_.is_off() &&
       coded_.is_worth_it(flows_[meta.flow].control.is_full()))
     coded_.add(now, frame, slot, !meta.is_thin);
   if (numbers_.empty()) numbers_.assign(kNumbers, kNoSlot);
@@ -233,14 +238,17 @@ void Sender::handle_note(std::uint32_t bits) {
   if (slot == kNoSlot || store_.meta(slot).uses == 0) return;
   Meta& meta = store_.meta(slot);
   if (!meta.is_placed || meta.flow != note.flow || meta.place % Note::kPlaces != note.place) return;
-  if (!meta.has_arrived) ++figures_.saved;
+  if (meta.has_arrived) return;
+  ++figures_.saved;
+  extra_.give_back(store_.packet(slot).size());
   meta.has_arrived = true;
 }
 
 // At the other end, or worth nothing there.
 bool Sender::is_there(Slot slot) {
   const Meta& meta = store_.meta(slot);
-  if (meta.is_plain_ack && meta.is_placed && !is_last(meta)) return true;
+  if (meta.is_plain_ack && meta.is_placed && (!is_last(meta) || flows_[meta.flow].ack != kNoSlot))
+    return true;
   const std::uint32_t ahead = (flows_[meta.flow].arrived_until - meta.place) % Frame::kPlaces;
   return meta.has_arrived || (ahead > 0 && ahead <= kPacketsMax);
 }
@@ -252,7 +260,7 @@ void Sender::repeat_late(Instant now) {
       release(late.slot);
     } else {
       ++figures_.repeated;
-      store_.meta(late.slot).copies = copies_wanted();
+      store_.meta(late.slot).copies = std::min<std::uint8_t>(copies_wanted(), 1);
       repeat_.push(late.slot);
     }
   }
