@@ -55,8 +55,9 @@ target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_opt
 
 # A tunnel with repair over bad links, with TCP in it.
 ginnel_module(sim_links
-  SOURCES links/bad_link.cc links/schedule.cc links/tcp_flow.cc links/trial.cc links/tunnel.cc
-  DEPS ginnel::pace ginnel::repair
+  SOURCES links/bad_link.cc links/bare_flow.cc links/schedule.cc links/tcp_flow.cc
+          links/trial.cc links/tunnel.cc
+  DEPS ginnel::channels ginnel::pace ginnel::repair
   TESTS links/links_test.cc)
 target_include_directories(ginnel_sim_links PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)

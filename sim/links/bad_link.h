@@ -19,6 +19,7 @@ struct BadLinkConfig {
   Nanoseconds queue = 50ms;
   Nanoseconds delay = 50ms;
   Nanoseconds jitter{0};  // uniform; packets may overtake each other
+  bool keeps_order = false;  // they do not: a late packet holds up those behind it
   double loss = 0;
   double burst_enter =
       0;  // Gilbert-Elliott: per packet, good to bad; in the bad state everything is lost
@@ -58,6 +59,7 @@ class BadLink {
   BadLinkConfig config_;
   Rng rng_;
   Instant free_at_{};
+  Instant last_out_{};
   Instant policed_at_{};
   double tokens_ = 0;
   bool in_burst_ = false;

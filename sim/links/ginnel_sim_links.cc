@@ -8,19 +8,27 @@
 namespace ginnel::sim::links {
 namespace {
 
-struct Row {
-  std::string_view name;  // round trip in ms / Mb/s / loss in %
-  int trip_ms;
-  double mbits;
-  double loss;
-  double burst_enter = 0;
-};
-constexpr Row kRows[] = {
-    {"20/100/1", 20, 100, 0.01},   {"100/100/0", 100, 100, 0},    {"100/100/1", 100, 100, 0.01},
-    {"100/100/5", 100, 100, 0.05}, {"200/100/1", 200, 100, 0.01}, {"200/100/10", 200, 100, 0.10},
-    {"20/20/3", 20, 20, 0.03},     {"100/20/3", 100, 20, 0.03},   {"200/20/5", 200, 20, 0.05},
-    {"200/20/10", 200, 20, 0.10},  {"200/20/0", 200, 20, 0},      {"100/20/GE", 100, 20, 0, 0.005},
-};
+// Round trip in ms / Mb/s / loss in %, or a word. Any three numbers may be given as an argument.
+constexpr std::string_view kRows[] = {
+    "20/100/1", "100/100/0", "100/100/1", "100/100/5", "200/100/1", "200/100/10",
+    "20/20/3",  "100/20/3",  "200/20/5",  "200/20/10", "200/20/0",  "100/20/30",
+    "bursts",   "policer",   "satellite", "jitter",    "reorder",   "falling"};
+
+std::optional<BadLinkConfig> link_of(std::string_view row) {
+  using Link = BadLinkConfig;
+  if (row == "bursts") return Link{.rate = 2.5e6, .burst_enter = 0.005, .burst_leave = 0.2};
+  if (row == "policer") return Link{.delay = 25ms, .policer = 2.5e6};
+  if (row == "satellite")
+    return Link{.delay = 150ms, .loss_at_rate = {{1.25e6, 0}, {5e6, 0.014}, {12.5e6, 0.1}}};
+  if (row == "jitter") return Link{.rate = 2.5e6, .jitter = 50ms, .keeps_order = true, .loss = 0.1};
+  if (row == "reorder") return Link{.rate = 2.5e6, .jitter = 20ms, .loss = 0.03};
+  // To a tenth, when the measurement begins.
+  if (row == "falling") return Link{.rate = 3.75e6, .queue = 500ms, .loss = 0.01};
+  int trip = 0;
+  double mbits = 0, loss = 0;
+  if (std::sscanf(std::string(row).c_str(), "%d/%lf/%lf", &trip, &mbits, &loss) != 3) return {};
+  return Link{.rate = mbits * 125'000, .delay = trip * 500us, .loss = loss / 100};
+}
 
 struct Options {
   std::uint64_t seed = 1;
@@ -30,12 +38,14 @@ struct Options {
   std::uint64_t tunnel = 1;
   std::uint64_t greedy = 0;
   std::uint64_t pings = 0;
-  std::uint64_t rival = 0;
+  std::uint64_t rival = 0;  // 1: cubic, 2: bbr, 3: another tunnel, 4: a stream without repair
+  std::uint64_t rival_starts = 0;  // ms
+  std::uint64_t lane = 0;
   std::uint64_t bulk = 1;
   std::uint64_t late = 0;    // ms
   std::uint64_t starts = 0;  // the tunnel, after so many seconds
   std::uint64_t schedules = 0;  // random links (schedule.h) instead of the rows, from `seed` on
-  std::string_view row;
+  std::vector<std::string_view> rows;
 };
 
 double ms_of(Nanoseconds time) { return std::chrono::duration<double, std::milli>(time).count(); }
@@ -76,15 +86,21 @@ void print_packets(const char* name, const TunnelEnd& from, const TunnelEnd& to)
       n(r.recovered), n(r.holes), n(r.dropped));
 }
 
-void run(std::string_view name, const TrialConfig& config, const Options& options, double limit,
-         double loss) {
+void run(std::string_view name, const TrialConfig& config, const Options& options) {
+  BadLinkConfig link = config.link;
+  if (name == "falling") link.rate /= 10;
+  const double loss = link.loss + link.burst_enter / (link.burst_enter + link.burst_leave);
+  const double limit = (link.policer > 0 ? link.policer : link.rate) * 8e-6 * (1 - loss) * 0.962;
   Trial trial(config);
   std::uint64_t warm = 0;
   std::uint64_t wire = 0;
   std::uint64_t rival_warm = 0;
+  std::ptrdiff_t pings = 0;
   BadLink::Counts before_all;
   for (std::uint64_t s = 0; s < options.warm + options.seconds; ++s) {
     if (s == options.warm) {
+      trial.there.link.set(link);
+      pings = std::ssize(trial.pings());
       before_all = trial.there.link.counts;
       warm = trial.arrived_bytes(), wire = trial.wire_bytes(), rival_warm = trial.rival_bytes();
     }
@@ -113,50 +129,57 @@ void run(std::string_view name, const TrialConfig& config, const Options& option
       "%5.2f %%",
       static_cast<int>(name.size()), name.data(), got, got / limit, cost - 1.039 / (1 - loss),
       share(counts.queue_drops), share(counts.lost), share(counts.policer_drops));
-  if (config.has_rival) {
+  if (config.rival != Rival::kNone) {
     const double rival =
         mbits_of(trial.rival_bytes() - rival_warm, static_cast<double>(options.seconds));
     std::printf(" | rival %6.2f, share %.2f", rival, got / (got + rival));
   }
   if (config.pings) {
-    std::printf(" | ping %3.0f/%3.0f/%4.0f ms, %zu of %zu", quantile(trial.pings(), 0.5),
-                quantile(trial.pings(), 0.99), quantile(trial.pings(), 1), trial.pings().size(),
-                trial.pings_sent());
+    const std::vector<double> times(trial.pings().begin() + pings, trial.pings().end());
+    std::printf(" | ping %3.0f/%3.0f/%4.0f ms", quantile(times, 0.5), quantile(times, 0.99),
+                quantile(times, 1));
   }
   std::printf("\n");
   std::fflush(stdout);
 }
 
-void run_rows(const Options& options) {
-  TrialConfig base{.load = options.greedy > 0 ? Load::kGreedy
-                           : options.bulk > 0 ? Load::kTcp
-                                              : Load::kNone,
-                   .pings = options.pings > 0,
-                   .has_rival = options.rival > 0,
-                   .tunnel_starts = options.tunnel == 0
-                                        ? Nanoseconds(1h)
-                                        : Nanoseconds(1s * static_cast<int>(options.starts)),
-                   .lateness = 1ms * static_cast<int>(options.late),
-                   .seed = options.seed};
-  for (const Row& row : kRows) {
-    if (!options.row.empty() && options.row != row.name) continue;
-    base.link = {.rate = row.mbits * 125'000,
-                 .delay = row.trip_ms * 1ms / 2,
-                 .loss = row.loss,
-                 .burst_enter = row.burst_enter,
-                 .burst_leave = 0.2};
-    const double loss = row.burst_enter > 0 ? 0.0244 : row.loss;
-    run(row.name, base, options, row.mbits * (1 - loss) * 0.962, loss);
+TrialConfig config_of(const Options& options, const BadLinkConfig& link) {
+  return {.link = link,
+          .load = options.lane > 0     ? Load::kLane
+                  : options.greedy > 0 ? Load::kGreedy
+                  : options.bulk > 0   ? Load::kTcp
+                                       : Load::kNone,
+          .pings = options.pings > 0,
+          .rival = static_cast<Rival>(options.rival),
+          .rival_starts = 1ms * static_cast<int>(options.rival_starts),
+          .tunnel_starts = 1s * (options.tunnel == 0 ? 3600 : static_cast<int>(options.starts)),
+          .lateness = 1ms * static_cast<int>(options.late),
+          .seed = options.seed};
+}
+
+int run_rows(Options options) {
+  if (options.rows.empty()) options.rows.assign(std::begin(kRows), std::end(kRows));
+  for (const std::string_view row : options.rows) {
+    const auto link = link_of(row);
+    if (!link) {
+      std::fprintf(stderr, "no such option or link: %s\n", std::string(row).c_str());
+      return 2;
+    }
+    run(row, config_of(options, *link), options);
   }
-  if (options.row.empty() || options.row == "policer") {
-    base.link = {.rate = 12.5e6, .delay = 25ms, .policer = 2.5e6};
-    run("policer", base, options, 20, 0);
+  return 0;
+}
+
+int run_schedules(const Options& options) {
+  int failed = 0;
+  for (std::uint64_t seed = options.seed; seed < options.seed + options.schedules; ++seed) {
+    const std::string wrong = run_schedule(seed);
+    if (!wrong.empty()) std::printf("%s\n", wrong.c_str());
+    std::fflush(stdout);
+    failed += !wrong.empty();
   }
-  if (options.row.empty() || options.row == "satellite") {
-    base.link = {
-        .rate = 15e6, .delay = 150ms, .loss_at_rate = {{1.25e6, 0}, {5e6, 0.014}, {12.5e6, 0.1}}};
-    run("satellite", base, options, 40, 0);
-  }
+  std::printf("%d schedules, %d failed\n", static_cast<int>(options.schedules), failed);
+  return failed > 0 ? 1 : 0;
 }
 
 }  // namespace
@@ -172,16 +195,10 @@ int main(int count, char** texts) {
         !take_number(t, "--verbose=", o.verbose) && !take_number(t, "--tunnel=", o.tunnel) &&
         !take_number(t, "--greedy=", o.greedy) && !take_number(t, "--pings=", o.pings) &&
         !take_number(t, "--rival=", o.rival) && !take_number(t, "--bulk=", o.bulk) &&
+        !take_number(t, "--lane=", o.lane) && !take_number(t, "--rival-starts=", o.rival_starts) &&
         !take_number(t, "--late=", o.late) && !take_number(t, "--starts=", o.starts)) {
-      o.row = t;
+      o.rows.push_back(t);
     }
   }
-  int failed = 0;
-  for (std::uint64_t seed = o.seed; seed < o.seed + o.schedules; ++seed) {
-    const std::string wrong = links::run_schedule(seed);
-    if (!wrong.empty()) std::printf("%s\n", wrong.c_str());
-    failed += !wrong.empty();
-  }
-  if (o.schedules == 0) links::run_rows(o);
-  return failed > 0 ? 1 : 0;
+  return o.schedules > 0 ? links::run_schedules(o) : links::run_rows(o);
 }

@@ -6,6 +6,26 @@
 namespace ginnel::sim::links {
 namespace {
 
+// What happens in the next `time`.
+struct Span {
+  double mbits = 0;
+  double share = 0;  // beside the rival
+  double wire_per_payload = 0;
+  double loss = 0;
+};
+Span watch(Trial& trial, Nanoseconds time) {
+  const auto counts = [&] {
+    const BadLink::Counts& link = trial.there.link.counts;
+    return std::array{trial.arrived_bytes(), trial.rival_bytes(), trial.wire_bytes(), link.lost,
+                      link.packets};
+  };
+  const auto before = counts();
+  trial.run(time);
+  const auto more = [&](std::size_t i) { return static_cast<double>(counts()[i] - before[i]); };
+  return {more(0) * 8e-6 / seconds(time), more(0) / (more(0) + more(1)), more(2) / more(0),
+          more(3) / more(4)};
+}
+
 TEST(Links, PlainTcpGetsNextToNothingOnALongLinkThatLosesOnePercent) {
   Trial trial({.link = {.delay = 50ms, .loss = 0.01}, .tunnel_starts = 1h});
   trial.run(10s);
@@ -32,6 +52,66 @@ TEST(Links, SmallMessagesWaitForNoRoundTripMore) {
   Trial trial({.link = {.delay = 50ms, .loss = 0.05}, .load = Load::kNone, .pings = true});
   trial.run(30s);
   EXPECT_LE(quantile(trial.pings(), 0.99), 135);
+}
+
+TEST(Links, WeGetAboutHalfBesideCubicAndBesideEachOther) {
+  for (const auto& [load, rival] :
+       {std::pair{Load::kGreedy, Rival::kCubic}, std::pair{Load::kLane, Rival::kCubic},
+        std::pair{Load::kGreedy, Rival::kTunnel}}) {
+    Trial trial({.link = {.rate = 2.5e6, .delay = 20ms}, .load = load, .rival = rival});
+    trial.run(10s);
+    EXPECT_NEAR(watch(trial, 20s).share, 0.5, 0.1);
+  }
+}
+
+TEST(Links, BbrDoesNotStarveUs) {
+  Trial trial(
+      {.link = {.rate = 2.5e6, .delay = 20ms}, .load = Load::kGreedy, .rival = Rival::kBbr});
+  trial.run(10s);
+  EXPECT_GT(watch(trial, 20s).share, 0.2);
+}
+
+TEST(Links, APathThatLosesMoreTheMoreItCarriesIsUsedUpToTwoPercent) {
+  Trial trial({.link = {.delay = 150ms, .loss_at_rate = {{1.25e6, 0}, {5e6, 0.014}, {12.5e6, 0.1}}},
+               .load = Load::kGreedy});
+  trial.run(15s);
+  const Span span = watch(trial, 10s);
+  EXPECT_GE(span.mbits, 36);
+  EXPECT_LT(span.loss, 0.02);
+}
+
+TEST(Links, JitterIsNotTakenForAQueue) {
+  Trial trial({.link = {.rate = 2.5e6, .jitter = 50ms, .keeps_order = true, .loss = 0.1}});
+  trial.run(10s);
+  EXPECT_GE(watch(trial, 10s).mbits, 12);
+}
+
+TEST(Links, TheQueueOfALinkThatBecomesSlowerIsSoonGone) {
+  Trial trial({.link = {.rate = 3.75e6, .queue = 500ms, .loss = 0.01}});
+  trial.run(4s);
+  trial.there.link.set({.rate = 3.75e5, .queue = 500ms, .loss = 0.01});
+  trial.run(3s);
+  for (int i = 0; i < 50; ++i) {
+    trial.run(100ms);
+    ASSERT_LT(trial.there.link.queued(trial.agenda.now()), 100ms);
+  }
+}
+
+// Repetitions and headers alone make 1.57.
+TEST(Links, ALinkThatLosesAThirdIsFilledWithoutAFlood) {
+  Trial trial({.link = {.rate = 2.5e6, .loss = 0.3}, .load = Load::kGreedy});
+  trial.run(12s);
+  const Span span = watch(trial, 10s);
+  EXPECT_GE(span.mbits, 10);
+  EXPECT_LT(span.wire_per_payload, 1.75);
+}
+
+TEST(Links, WithoutOverheadOnlyWhatIsLostGoesAgain) {
+  Trial trial({.link = {.rate = 2.5e6, .loss = 0.05}, .load = Load::kGreedy, .pings = true});
+  trial.near.sender.set_extra_max(0);
+  trial.run(10s);
+  EXPECT_EQ(trial.near.sender.figures().coded + trial.near.sender.figures().copied, 0u);
+  EXPECT_GE(watch(trial, 5s).mbits, 15);
 }
 
 TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {

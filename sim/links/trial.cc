@@ -27,6 +27,13 @@ ByteVector packet(std::uint8_t protocol, std::uint16_t port, bool is_back, std::
   return out;
 }
 
+// A packet of TCP on the link itself.
+void bare(Wire& wire, TcpFlow* flow, bool is_there, ConstBytes bytes) {
+  wire.send(bytes.size() + kEthernet, [flow, is_there, p = to_vector(bytes)] {
+    is_there ? flow->arrive_at_receiver(p) : flow->arrive_at_sender(p);
+  });
+}
+
 }  // namespace
 
 Trial::Trial(const TrialConfig& config)
@@ -39,17 +46,6 @@ Trial::Trial(const TrialConfig& config)
   far.connect(near);
   near.deliver = [this](ConstBytes p) { deliver(p, false); };
   far.deliver = [this](ConstBytes p) { deliver(p, true); };
-  const auto bare = [this](Wire& wire, TcpFlow* flow, bool is_there, ConstBytes p) {
-    wire.send(p.size() + kEthernet, [flow, is_there, p = to_vector(p)] {
-      is_there ? flow->arrive_at_receiver(p) : flow->arrive_at_sender(p);
-    });
-  };
-  const auto on_link = [this, bare](std::unique_ptr<TcpFlow>& flow, std::uint16_t port) {
-    flow = std::make_unique<TcpFlow>(
-        agenda, TcpFlow::Config{.port = port},
-        [this, bare, &flow](ConstBytes p) { bare(there, flow.get(), true, p); },
-        [this, bare, &flow](ConstBytes p) { bare(back, flow.get(), false, p); });
-  };
   near.lateness = far.lateness = config.lateness;
   const auto is_bare = [this] { return agenda.now() < Instant{} + config_.tunnel_starts; };
   tcp_ = std::make_unique<TcpFlow>(
@@ -63,9 +59,36 @@ Trial::Trial(const TrialConfig& config)
   if (config.load == Load::kTcp) tcp_->start();
   if (config.load == Load::kGreedy) feed();
   if (config.pings) ping();
-  if (!config.has_rival) return;
-  on_link(rival_, 5002);
-  agenda.at(Instant{} + config.rival_starts, [this] { rival_->start(); });
+  if (config.load == Load::kLane) (lane_ = make_lane_flow(agenda, there, back))->send();
+  agenda.at(Instant{} + config.rival_starts, [this] { start_rival(); });
+}
+
+void Trial::start_rival() {
+  switch (config_.rival) {
+    case Rival::kNone: return;
+    case Rival::kBbr:
+      return (bare_rival_ = make_bbr_flow(agenda, there, back, config_.seed))->send();
+    case Rival::kLane: return (bare_rival_ = make_lane_flow(agenda, there, back))->send();
+    case Rival::kCubic:
+      rival_ = std::make_unique<TcpFlow>(
+          agenda, TcpFlow::Config{.port = 5002},
+          [this](ConstBytes p) { bare(there, rival_.get(), true, p); },
+          [this](ConstBytes p) { bare(back, rival_.get(), false, p); });
+      return rival_->start();
+    case Rival::kTunnel:
+      rival_near_ = std::make_unique<TunnelEnd>(agenda, there);
+      rival_far_ = std::make_unique<TunnelEnd>(agenda, back);
+      rival_near_->connect(*rival_far_);
+      rival_far_->connect(*rival_near_);
+      rival_far_->deliver = [this](ConstBytes p) { rival_arrived_ += p.size() - 52; };
+      return feed_rival();
+  }
+}
+
+void Trial::feed_rival() {
+  const ByteVector data = packet(6, kGreedyPort, false, kPacketBytes, 0);
+  for (int i = 0; i < 200 && rival_near_->push(data);) ++i;
+  agenda.at(agenda.now() + 1ms, [this] { feed_rival(); });
 }
 
 void Trial::feed() {
@@ -103,7 +126,14 @@ void Trial::deliver(ConstBytes p, bool is_far) {
   }
 }
 
-std::uint64_t Trial::arrived_bytes() const { return greedy_arrived_ + tcp_->received_bytes(); }
+std::uint64_t Trial::arrived_bytes() const {
+  return lane_ ? lane_->received_bytes() : greedy_arrived_ + tcp_->received_bytes();
+}
+
+std::uint64_t Trial::rival_bytes() const {
+  if (bare_rival_) return bare_rival_->received_bytes();
+  return rival_ ? rival_->received_bytes() : rival_arrived_;
+}
 
 double quantile(std::vector<double> values, double q) {
   if (values.empty()) return 0;

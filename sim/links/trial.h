@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "sim/links/bare_flow.h"
 #include "sim/links/tcp_flow.h"
 #include "sim/links/tunnel.h"
 
@@ -16,13 +17,17 @@ enum class Load : std::uint8_t {
   kNone,
   kTcp,     // cubic in the tunnel
   kGreedy,  // a flow that always has something to send
+  kLane,    // a stream of ours, without repair
 };
+
+// Who else fills the link.
+enum class Rival : std::uint8_t { kNone, kCubic, kBbr, kTunnel, kLane };
 
 struct TrialConfig {
   BadLinkConfig link;  // both ways
   Load load = Load::kTcp;
   bool pings = false;      // 64 bytes there and back, 30 times a second, in the tunnel
-  bool has_rival = false;  // cubic on the link itself
+  Rival rival = Rival::kNone;
   Nanoseconds rival_starts{0};
   // kTcp is on the link itself until then.
   Nanoseconds tunnel_starts{0};
@@ -38,7 +43,7 @@ class Trial {
 
   void run(Nanoseconds time) { agenda.run_until(agenda.now() + time); }
   std::uint64_t arrived_bytes() const;  // of data
-  std::uint64_t rival_bytes() const { return rival_ ? rival_->received_bytes() : 0; }
+  std::uint64_t rival_bytes() const;
   std::uint64_t wire_bytes() const { return near.bytes + far.bytes; }
   // Round trips, in ms, in the order of time.
   const std::vector<double>& pings() const { return pings_; }
@@ -57,10 +62,15 @@ class Trial {
   void deliver(ConstBytes packet, bool is_far);
   void ping();
   void feed();
+  void start_rival();
+  void feed_rival();
 
   TrialConfig config_;
   std::unique_ptr<TcpFlow> tcp_;
   std::unique_ptr<TcpFlow> rival_;
+  std::unique_ptr<BareFlow> lane_, bare_rival_;
+  std::unique_ptr<TunnelEnd> rival_near_, rival_far_;
+  std::uint64_t rival_arrived_ = 0;  // through them
   std::vector<double> pings_;
   std::size_t pings_sent_ = 0;
   std::uint32_t greedy_sent_ = 0;

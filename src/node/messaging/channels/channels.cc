@@ -1,6 +1,7 @@
 #include "node/messaging/channels/channels.h"
 
 #include "base/timers.h"
+#include "node/messaging/channels/path_window.h"
 #include "proto/control/acknowledgement.h"
 #include "proto/control/signing.h"
 
@@ -17,6 +18,13 @@ bool is_acknowledgement(control::ControlType type) {
 }
 
 }  // namespace
+
+Channels::~Channels() = default;
+
+PathWindow& Channels::path() {
+  if (!path_) path_ = std::make_unique<PathWindow>();
+  return *path_;
+}
 
 Channels::Channels(const Options& options, Budget& budget)
     : options_(options), budget_(budget) {}
@@ -331,7 +339,7 @@ void Channels::rest_control() {
 std::optional<Instant> Channels::next_timeout() const {
   if (due_) return *due_;
   auto out = earlier(stall_look_, path_ ? path_->next_timeout() : std::nullopt);
-  if (holds_acks_) out = earlier(out, acked_at_ + kAcksEach);
+  if (holds_acks_) out = earlier(out, acked_at_ + acks_each());
   if (control_) {
     out = earlier(out, earlier(control_->out.kcp().next_timeout(), control_->in.kcp().next_timeout()));
   }

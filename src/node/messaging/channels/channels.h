@@ -22,7 +22,6 @@
 #include <variant>
 
 #include "node/messaging/channels/given_ids.h"
-#include "node/messaging/channels/path_window.h"
 #include "node/messaging/channels/receive_lane.h"
 #include "node/messaging/channels/seen_lanes.h"
 #include "node/messaging/channels/send_lane.h"
@@ -30,6 +29,8 @@
 #include "proto/pace/share.h"
 
 namespace ginnel::node {
+
+class PathWindow;
 
 // Lanes for each direction, without the control lane; a further one is refused.
 inline constexpr std::size_t kLanesMax = 64;
@@ -58,6 +59,8 @@ inline constexpr std::uint32_t kBulkTurn = 8;
 // One acknowledgement says that all before it arrived. So those that come sooner after the last one
 // wait for each other, unless there are many: the sender may have nothing more to send.
 inline constexpr Nanoseconds kAcksEach = 1ms;
+// Behind a hole acknowledgements are larger, and the lane waits for a round trip anyway.
+inline constexpr Nanoseconds kAcksBehindHoleEach = 4ms;
 inline constexpr std::size_t kAcksMany = 16;
 
 // If nothing of a message arrives for this time, or up to twice as long, it only keeps the budget
@@ -119,6 +122,7 @@ class Channels {
 
   // `budget` must outlive the channels.
   Channels(const Options& options, Budget& budget);
+  ~Channels();
 
   // Takes the whole message or nothing. `id`: unique, or 0.
   Result<void, SendError> send(const LaneKey& key, std::uint64_t id, ConstBytes data);
@@ -171,6 +175,8 @@ class Channels {
   std::size_t poll_data(Instant now, Bytes room);
   // Data waits that has never been sent.
   bool has_unsent() const;
+  // The other node reads maps in acknowledgements (proto/kcp/ack_list.h).
+  void set_ack_maps(bool is_on) { has_ack_maps_ = is_on; }
   // Somebody else says what may go now. nullopt: our own PathWindow does.
   void set_share(const std::optional<pace::Share>& share) { share_ = share; }
   std::optional<Event> poll_event();
@@ -240,10 +246,7 @@ class Channels {
     if (!control_) control_ = std::make_unique<Control>();
     return *control_;
   }
-  PathWindow& path() {
-    if (!path_) path_ = std::make_unique<PathWindow>();
-    return *path_;
-  }
+  PathWindow& path();
   Ids& ids() {
     if (!ids_) ids_ = std::make_unique<Ids>();
     return *ids_;
@@ -271,6 +274,7 @@ class Channels {
   void release_stalled(Instant now);
   void after_receive(Incoming& lane);
   std::size_t poll_lane(Instant now, SendLane& lane, Bytes room);
+  Nanoseconds acks_each() const;
   bool has_many_acks() const;
   bool admits(Instant now, const SendLane& lane, std::size_t in_flight);
   std::size_t in_flight();
@@ -305,7 +309,8 @@ class Channels {
   std::optional<std::size_t> in_flight_;               // bytes of all lanes of ours, once asked
   mutable std::optional<std::size_t> outstanding_;     // outstanding_messages(), once asked
   bool is_quiet_ = false;                              // no lane has data that may be sent now
-  bool holds_acks_ = false;           // until kAcksEach after acked_at_
+  bool has_ack_maps_ = false;
+  bool holds_acks_ = false;           // until acks_each() after acked_at_
   std::optional<pace::Share> share_;  // null: PathWindow decides
   Instant acked_at_;                  // acknowledgements were sent last
 };

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "node/messaging/channels/channels.h"
+#include "node/messaging/channels/path_window.h"
 
 namespace ginnel::node {
 
@@ -9,6 +10,7 @@ using control::FrameType;
 
 std::size_t Channels::frame_of(Instant now, const LaneKcp& kcp, FrameType type, Bytes room) {
   if (!kcp.live() || room.size() <= kBeforePacket) return 0;
+  kcp.live()->write_ack_maps(has_ack_maps_);
   const auto packet = kcp.live()->poll_transmit(now, room.subspan(kBeforePacket));
   if (!packet) return 0;
   Writer(room)
@@ -23,7 +25,7 @@ std::size_t Channels::frame_of(Instant now, const LaneKcp& kcp, FrameType type, 
 // the control lane, then the other lanes: those with little under way before those with much.
 std::size_t Channels::poll_acks(Instant now, Bytes room) {
   if (is_quiet_) return 0;
-  holds_acks_ = now > acked_at_ && now - acked_at_ < kAcksEach && !has_many_acks();
+  holds_acks_ = now > acked_at_ && now - acked_at_ < acks_each() && !has_many_acks();
   if (holds_acks_) return 0;
   std::size_t size = control_ ? frame_of(now, control_->in.kcp(), FrameType::kKcpBack, room) : 0;
   for (auto lane = in_.begin(); size == 0 && lane != in_.end(); ++lane) {
@@ -32,6 +34,14 @@ std::size_t Channels::poll_acks(Instant now, Bytes room) {
   if (size > 0) acked_at_ = now;
   due_.reset();
   return size;
+}
+
+Nanoseconds Channels::acks_each() const {
+  const auto has_holes = [](const auto& entry) {
+    const kcp::Kcp* kcp = entry.second->kcp().live();
+    return kcp && kcp->receiver().has_holes();
+  };
+  return has_ack_maps_ && std::ranges::any_of(in_, has_holes) ? kAcksBehindHoleEach : kAcksEach;
 }
 
 bool Channels::has_many_acks() const {
@@ -77,8 +87,10 @@ std::size_t Channels::poll_lane(Instant now, SendLane& lane, Bytes room) {
   const std::size_t before = kcp.in_flight_bytes();
   const std::size_t under_way = in_flight();
   if (!admits(now, lane, under_way)) return 0;
+  const std::size_t unsent = kcp.live()->sender().unsent_bytes();
   const std::size_t size = frame_of(now, kcp, FrameType::kKcp, room);
-  if (size > 0 && !share_) path().sent(now, under_way, size);
+  const bool is_repeated = kcp.live()->sender().unsent_bytes() == unsent;
+  if (size > 0 && !share_) path().sent(now, under_way, size, is_repeated);
   *in_flight_ += kcp.in_flight_bytes() - before;  // it may also have found losses
   return size;
 }
@@ -95,7 +107,7 @@ bool Channels::admits(Instant now, const SendLane& lane, std::size_t in_flight) 
 bool Channels::has_unsent() const {
   return std::ranges::any_of(out_, [](const auto& entry) {
     const LaneKcp& kcp = entry.second->kcp();
-    return kcp.bytes() > kcp.in_flight_bytes();
+    return kcp.live() && kcp.live()->has_data_to_send();
   });
 }
 

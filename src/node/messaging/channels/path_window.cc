@@ -1,6 +1,7 @@
 #include "node/messaging/channels/path_window.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace ginnel::node {
@@ -19,13 +20,19 @@ constexpr Nanoseconds kStanding = 8ms;
 // A shorter round would only measure when the other end is awake.
 constexpr Nanoseconds kRoundMin = 5ms;
 constexpr Nanoseconds kShortestLasts = 5s;
+constexpr Nanoseconds kShortestLastsInCrowd = 10s;
 constexpr std::size_t kProbeEach = 8;  // rounds
+constexpr int kCrowdRounds = 3;        // with a queue that is not ours
 constexpr std::size_t kMeasureRounds = 2;
 constexpr Nanoseconds kClockStep = 1ms;  // the precision of round trips
 
 // A probe asks for this much more. The measured rate shows the difference, but KCP's timeouts do
 // not, since they have a tolerance of 30 ms.
 constexpr std::uint64_t an_eighth_more(std::uint64_t value) { return value + value / 8; }
+
+Nanoseconds time_of(std::size_t bytes, double rate) {
+  return Nanoseconds(std::llround(static_cast<double>(bytes) * 1e9 / rate));
+}
 
 }  // namespace
 
@@ -36,6 +43,7 @@ bool PathWindow::admits(Instant now, std::size_t in_flight, Urgency urgency) con
 
 void PathWindow::held_back(Instant now) {
   waits_ = was_held_back_ = true;
+  held_back_at_ = now;
   if (free_at_ > now) wake_at_ = free_at_;
 }
 
@@ -50,6 +58,7 @@ std::size_t PathWindow::carried_in(Nanoseconds time) const {
 }
 
 std::size_t PathWindow::bytes() const {
+  if (crowd_) return std::max(crowd_->window(), kWindowMin);
   const std::size_t path = carried_in(shortest_);
   if (phase_ == Phase::kGrow) return grown_;
   if (phase_ == Phase::kMeasure) return std::max(path / 2, kWindowMin);
@@ -59,22 +68,31 @@ std::size_t PathWindow::bytes() const {
 
 // A whole window is sent within eight ninths of the shortest round trip. After a pause a burst may
 // be sent at once, but not more than may wait in the queue.
-void PathWindow::sent(Instant now, std::size_t in_flight, std::size_t bytes) {
+void PathWindow::sent(Instant now, std::size_t in_flight, std::size_t bytes, bool is_repeated) {
   // With a small window all of it may be acknowledged at once: that is no pause of the programs.
   if (in_flight == 0 && !waits_) after_pause_ = true;
   waits_ = false;
   const auto share = static_cast<std::int64_t>(bytes * 1'000'000 / an_eighth_more(this->bytes()));
-  free_at_ = std::max(free_at_, now - kStanding) + shortest_ * share / 1'000'000;
+  // Rates are measured by what is acknowledged, which is without headers.
+  const std::size_t data = bytes - std::min(bytes, kHeaderBytes);
+  Nanoseconds takes = shortest_ * share / 1'000'000;
+  if (crowd_) takes = time_of(data, crowd_->pacing_rate());
+  quota_.sent(now, data, is_repeated, shortest_);
+  if (const auto limit = quota_.rate(now)) takes = std::max(takes, time_of(data, *limit));
+  free_at_ = std::max(free_at_, now - kStanding) + takes;
 }
 
 void PathWindow::acknowledged(Instant now, std::size_t bytes,
                               std::optional<Nanoseconds> round_trip) {
   if (std::exchange(after_pause_, false)) begin_round(now);
   arrived_ += bytes;
+  delivered_ += bytes;
+  quota_.arrived(bytes);
   if (!round_trip) return;
   const Instant left = now - *round_trip;
   if (left < path_since_ + kClockStep) return;
   if (!shortest_at_ || *round_trip <= shortest_) note_shortest(now, *round_trip);
+  crowd_ ? share(now, *round_trip) : look_for_crowd(now, *round_trip);
   // When a queue forms, the window is large enough, even if the rate is not known yet.
   if (phase_ == Phase::kGrow && *round_trip <= shortest_ + kStanding) {
     const std::size_t arrived = std::max(arrived_, arrived_before_);
@@ -82,6 +100,35 @@ void PathWindow::acknowledged(Instant now, std::size_t bytes,
     grown_ = std::max(grown_, arrived + more);
   }
   if (left >= began_ + kClockStep && now - began_ >= kRoundMin) end_round(now, *round_trip);
+}
+
+void PathWindow::look_for_crowd(Instant now, Nanoseconds round_trip) {
+  const bool is_full = phase_ == Phase::kCruise && now - held_back_at_ < round_trip;
+  if (!is_full ||
+      !pace::Crowd::is_foreign(round_trip, round_trip - shortest_, static_cast<double>(rate()))) {
+    return queue_since_.reset();
+  }
+  if (!queue_since_) queue_since_ = now;
+  if (now - *queue_since_ < kCrowdRounds * round_trip) return;
+  crowd_ = std::make_unique<pace::Crowd>(now, static_cast<double>(rate()) * pace::Crowd::kFirstPart,
+                                         round_trip);
+  queue_since_.reset();
+}
+
+void PathWindow::share(Instant now, Nanoseconds round_trip) {
+  crowd_->handle(now, {.trip = round_trip,
+                       .queue = round_trip - shortest_,
+                       .delivered = delivered_,
+                       .is_app_limited = now - held_back_at_ > round_trip / 2});
+  if (!crowd_->is_over() && now - *shortest_at_ <= kShortestLastsInCrowd) return;
+  rates_.fill(static_cast<std::uint32_t>(std::min<double>(crowd_->rate(), ~0u)));
+  if (!crowd_->is_over()) measure();
+  crowd_.reset();
+}
+
+void PathWindow::measure() {
+  phase_ = Phase::kMeasure;
+  measure_until_ = round_ + kMeasureRounds;
 }
 
 void PathWindow::note_shortest(Instant now, Nanoseconds round_trip) {
@@ -103,7 +150,7 @@ void PathWindow::end_round(Instant now, Nanoseconds round_trip) {
   // If the programs did not use the whole rate, it may still be available.
   const std::uint64_t rate = was_held_back_ ? arrived_at : std::max(arrived_at, known);
   rates_[round_ % kRatesKept] = static_cast<std::uint32_t>(std::min<std::uint64_t>(rate, ~0u));
-  change_phase(now, arrived_at > an_eighth_more(known), round_trip);
+  if (!crowd_) change_phase(now, arrived_at > an_eighth_more(known), round_trip);
   begin_round(now);
 }
 
@@ -120,8 +167,7 @@ void PathWindow::change_phase(Instant now, bool faster, Nanoseconds round_trip) 
   } else if (phase_ == Phase::kGrow) {
     phase_ = Phase::kCruise;
   } else if (now - *shortest_at_ > kShortestLasts || carried_in(round_trip) > 2 * bytes()) {
-    phase_ = Phase::kMeasure;
-    measure_until_ = round_ + kMeasureRounds;
+    measure();
     rates_.fill(rates_[round_ % kRatesKept]);
   }
 }

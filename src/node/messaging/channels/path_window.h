@@ -7,7 +7,7 @@
 //   window.acknowledged(now, bytes, round_trip);           // when it is acknowledged
 //
 // The idea is that of BBR (draft-cardwell-iccrg-bbr-congestion-control): the window follows from
-// the rate at which data arrives and from the shortest round trip. Packet loss is ignored. The
+// the rate at which data arrives and from the shortest round trip. Only Quota looks at losses. The
 // phase is decided after each round trip:
 //
 //              faster, and no queue            the shortest round trip is old or far too short
@@ -16,17 +16,19 @@
 //                 no faster                                 two round trips later
 //
 // kGrow doubles the window. kCruise tries an eighth more in every eighth round trip. kMeasure
-// halves the bytes in flight, so that a queue of our own does not make the path look longer. A
-// queue that others fill remains, and makes the path longer for us too: this is how we share it
-// with TCP.
+// halves the bytes in flight, so that a queue of our own does not make the path look longer. While
+// others fill the queue, pace::Crowd sets window and rate in place of kCruise.
 //
-// Pure and small; never allocates.
+// Pure and small; allocates only the Crowd.
 #pragma once
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "base/instant.h"
+#include "node/messaging/channels/quota.h"
+#include "proto/pace/crowd.h"
 
 namespace ginnel::node {
 
@@ -37,12 +39,14 @@ class PathWindow {
     kBulk,
   };
 
+  static constexpr std::size_t kHeaderBytes = 31;  // of a frame with one segment
+
   // True: a packet may be sent while `in_flight` bytes are in flight.
   bool admits(Instant now, std::size_t in_flight, Urgency urgency) const;
   // A packet was not admitted, and waits.
   void held_back(Instant now);
-  // `in_flight`: the bytes before this packet.
-  void sent(Instant now, std::size_t in_flight, std::size_t bytes);
+  // `in_flight`: the bytes before this packet. `bytes`: with kHeaderBytes.
+  void sent(Instant now, std::size_t in_flight, std::size_t bytes, bool is_repeated = false);
   // `round_trip`: the time of the newest transmission that was acknowledged, in whole milliseconds.
   void acknowledged(Instant now, std::size_t bytes, std::optional<Nanoseconds> round_trip);
   // Packets take another path from now on, and nothing is known about it yet.
@@ -63,6 +67,9 @@ class PathWindow {
   void begin_round(Instant now);
   void end_round(Instant now, Nanoseconds round_trip);
   void change_phase(Instant now, bool faster, Nanoseconds round_trip);
+  void look_for_crowd(Instant now, Nanoseconds round_trip);
+  void share(Instant now, Nanoseconds round_trip);
+  void measure();
   void note_shortest(Instant now, Nanoseconds round_trip);
 
   // Used before anything is known. It is large enough that a medium message needs no second round
@@ -77,6 +84,11 @@ class PathWindow {
   Nanoseconds shortest_{0};                        // round trip; 0 also before there is one
   std::optional<Instant> shortest_at_;             // when it was last measured
   Instant path_since_;
+  std::unique_ptr<pace::Crowd> crowd_;  // while others fill the queue
+  std::optional<Instant> queue_since_;  // one that our window does not explain
+  std::uint64_t delivered_ = 0;         // bytes
+  Instant held_back_at_;
+  Quota quota_;
 
   // The current round: it ends when data that was sent in it is acknowledged.
   Instant began_;

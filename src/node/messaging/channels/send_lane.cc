@@ -16,6 +16,11 @@ SendLane::SendLane(std::uint32_t number, LaneKey key, ConstBytes opening, PeerBu
   GINNEL_ASSERT(taken && *taken == opening.size());  // an empty KCP has room for it
 }
 
+void SendLane::set_path(std::size_t path_bytes) {
+  constexpr std::size_t kRoundTrips = 5;
+  window_ = std::clamp(kRoundTrips * path_bytes, kChannelWindowBytes, kChannelWindowMax);
+}
+
 bool SendLane::has_room(std::size_t bytes) const {
   return charged_ == 0 || charged_ + bytes <= window_;
 }
@@ -89,9 +94,10 @@ std::vector<Unarrived> SendLane::give_back() {
 }
 
 bool SendLane::take_writable() {
-  // Waits until half of the window is free. A writer that is woken for every segment would spend
-  // its time on waking up.
-  if (!blocked_ || !has_room(*blocked_) || charged_ > window_ / 2) return false;
+  // Waits until half of the smallest window is free. A writer that is woken for every segment would
+  // spend its time on waking up.
+  if (!blocked_ || !has_room(*blocked_) || charged_ > window_ - kChannelWindowBytes / 2)
+    return false;
   if (*blocked_ > budget_.send_room()) {
     budget_.note_refused();
     return false;

@@ -47,10 +47,9 @@ class SendLane {
   LaneKcp& kcp() { return kcp_; }
   const LaneKcp& kcp() const { return kcp_; }
 
-  // Twice what the path has under way, since a lost packet needs another round trip.
-  void set_path(std::size_t path_bytes) {
-    window_ = std::clamp(2 * path_bytes, kChannelWindowBytes, kChannelWindowMax);
-  }
+  // The window is a multiple of what the path has under way: each loss of a packet needs another
+  // round trip.
+  void set_path(std::size_t path_bytes);
   // An empty lane accepts one message of any allowed size; otherwise everything must fit the
   // window.
   bool has_room(std::size_t bytes) const;
