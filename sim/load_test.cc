@@ -178,7 +178,7 @@ struct BusyHub {
                                     .queue_bytes = 5'000'000},
                                    wide.down}};
     network.set_relay_rate(kRelayRate);
-    network.add_hub("hub", places, places.add_site(NatKind::kOpen, line));
+    hub = network.add_hub("hub", places, places.add_site(NatKind::kOpen, line));
     world.run_for(100ms);
     const auto add = [&](const std::string& name) {
       return network.add_peer(name, places, places.add_site(NatKind::kSymmetric, {.wan = wide}));
@@ -217,7 +217,7 @@ struct BusyHub {
   Places places{world};
   Stopwatch programs{world};
   Network network{world, programs};
-  MachineId alice, bob, mallory, sink;
+  MachineId hub, alice, bob, mallory, sink;
 };
 
 // Attack case 10 (docs/testing.md).
@@ -227,6 +227,22 @@ TEST(Load, WhoSendsTenTimesWhatTheHubRelaysDoublesNobodysWait) {
   busy.wait_beside(1000);  // the sessions begin
   const Nanoseconds quiet = busy.wait_beside(0);
   EXPECT_LT(busy.wait_beside(kTenTimes), 2 * quiet);
+}
+
+TEST(Load, AHubTakesAnotherRelayRateWhileItRuns) {
+  BusyHub busy;
+  busy.wait_beside(1000);
+  const auto messages_in_a_second = [&](std::uint64_t rate) {
+    busy.network.node(busy.hub)->change_settings({.relay_rate = rate});
+    busy.world.run_for(3s);
+    busy.programs.arrived.clear();
+    for (int i = 0; i < 300; ++i)
+      (void)busy.network.send(busy.alice, busy.bob, "chat", ByteVector(1000));
+    busy.world.run_for(1s);
+    return busy.programs.arrived["chat"].size();
+  };
+  EXPECT_EQ(messages_in_a_second(relay::kUnlimited), 300U);
+  EXPECT_LE(messages_in_a_second(100'000), 110U);
 }
 
 }  // namespace

@@ -67,6 +67,9 @@ constexpr std::array kMeanings = {
         "The way to hubs where only a proxy leads out: \"http://[USER:PASSWORD@]HOST:PORT\", or "
         "\"none\". By default that of HTTPS_PROXY and NO_PROXY."},
     Meaning{"link.tcp", "\"auto\": TCP where UDP is blocked or throttled. \"off\": only UDP."},
+    Meaning{"link.overhead_max",
+            "How many bytes repair may add to save time, from 0% to 100% of the data. What is lost "
+            "is sent again in any case."},
     Meaning{"punch.enable", "Whether holes through NATs are tried: true or false."},
     Meaning{"punch.probes_per_second", "At most so many packets look for ways, from 1 to 10000."},
     Meaning{"gossip.preset",

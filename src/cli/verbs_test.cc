@@ -732,7 +732,7 @@ TEST_F(Verbs, ConfigSetKeepsCommentsAndGetReadsBack) {
 TEST_F(Verbs, ConfigSetWritesNothingThatIsWrong) {
   write("ginnel.toml", "[tun]\n");
   for (const auto& [key, value] : std::map<std::string, std::string>{
-           {"tun.mtu", "7"}, {"tun.mtuu", "1300"}, {"link.overhead_max", "20%"}}) {
+           {"tun.mtu", "7"}, {"tun.mtuu", "1300"}, {"link.overhead_max", "200%"}}) {
     EXPECT_EQ(ginnel({"config", "set", key, value}).exit, 7);
     EXPECT_EQ(read("ginnel.toml"), "[tun]\n");
   }

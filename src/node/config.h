@@ -64,6 +64,8 @@ struct Settings {
   std::uint32_t probes_per_second = 500;
   Nanoseconds resolve_timeout = 10s;
   Nanoseconds retain = 30s;
+  double overhead_max = 0.2;
+  std::uint64_t relay_rate = relay::kUnlimited;  // only for a hub
 };
 
 struct Config {
@@ -81,6 +83,8 @@ struct Config {
   Nanoseconds hub_heartbeat = 2s;
   bool repair = true;  // of IP packets on paths that lose some
   bool tcp = false;    // the driver has TCP connections (Transports)
+  // The bytes of copies and coded packets that repair may add, as a share of the data.
+  double overhead_max = 0.2;
   // WireGuard's REKEY_AFTER_TIME; tests rekey each second.
   Nanoseconds rekey_after = 120s;
   // The nodes that are accepted besides the configured hubs; nullopt: every node with a valid

@@ -102,7 +102,12 @@ void Node::change_settings(const Settings& settings) {
   config_.probes_per_second = settings.probes_per_second;
   config_.resolve_timeout = settings.resolve_timeout;
   config_.retain = settings.retain;
+  config_.overhead_max = settings.overhead_max;
   paths_.change_limits(settings.probes_per_second);
+  if (config_.hub && config_.hub->relay_rate != settings.relay_rate) {
+    config_.hub->relay_rate = settings.relay_rate;
+    hub().apply_relay_rate();
+  }
 }
 
 bool Node::stays_unknown(std::string_view peer) const {

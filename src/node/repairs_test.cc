@@ -62,6 +62,14 @@ TEST_F(RepairsTest, WhatIsLostIsSentAgainAndComesInOrder) {
   EXPECT_EQ(arrived_from(first), all);
 }
 
+TEST_F(RepairsTest, WithAnOverheadOfZeroRepairAddsOnlyWhatIsLost) {
+  alice_->node->change_settings({.overhead_max = 0});
+  lose(0.05);
+  send(3000);
+  const auto peer = alice_->node->look().peer_info(wire_.now(), bob_->node->self().id);
+  EXPECT_NEAR(peer->repair.overhead, 0.053, 0.02);  // 0.1 with coded packets
+}
+
 TEST_F(RepairsTest, TheFirstMessageGoesOverARepairedLink) {
   lose(0.05);
   send(1000);

@@ -28,6 +28,7 @@ void Receiver::apply(const RelayChange& change) {
     case RelayChange::Kind::kAdd: return relay_->add(who);
     case RelayChange::Kind::kMove: return void(relay_->move(who.index, who.path, who.to));
     case RelayChange::Kind::kRemove: return relay_->remove(who.index);
+    case RelayChange::Kind::kRate: return relay_->set_rate(change.rate);
   }
 }
 

@@ -92,9 +92,10 @@ class ReceiveOutput {
 
 // A change that the control thread makes to a hub's relay.
 struct RelayChange {
-  enum class Kind : std::uint8_t { kAdd, kMove, kRemove };
+  enum class Kind : std::uint8_t { kAdd, kMove, kRemove, kRate };
   Kind kind = Kind::kAdd;
   relay::Attachment attachment;  // kMove: index, path, to; kRemove: index
+  std::uint64_t rate = 0;        // kRate: bytes per second of all nodes together
 };
 
 // Tells which of the overlay's address families, IPv4 and IPv6, lead to this host's TUN device.

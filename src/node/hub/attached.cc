@@ -191,6 +191,10 @@ void HubRole::handle_heartbeat(Instant now, Session& session, const wg::Route& f
 
 // --- relaying
 
+void HubRole::apply_relay_rate() {
+  change_relay({.kind = forward::RelayChange::Kind::kRate, .rate = relay_rate()});
+}
+
 void HubRole::change_relay(const forward::RelayChange& change) {
   if (config_.forwarding_threads) return raise(RelayChanged{change});
   if (!relay_) return;
@@ -199,6 +203,7 @@ void HubRole::change_relay(const forward::RelayChange& change) {
     case forward::RelayChange::Kind::kAdd: return relay_->add(who);
     case forward::RelayChange::Kind::kMove: return void(relay_->move(who.index, who.path, who.to));
     case forward::RelayChange::Kind::kRemove: return relay_->remove(who.index);
+    case forward::RelayChange::Kind::kRate: return relay_->set_rate(change.rate);
   }
 }
 

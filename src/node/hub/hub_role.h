@@ -122,6 +122,8 @@ class HubRole : Part {
   void greet(Instant now, Session& session);
   // This hub has another public address; the attached nodes are told.
   void moved(Instant now);
+  // HubConfig::relay_rate has changed.
+  void apply_relay_rate();
   // A certificate was accepted.
   void record(Instant now, const PeerRecord& record);
   // The record of a node whose certificate comes from a revoked hub, if the network key confirmed

@@ -3,6 +3,10 @@
 #include <algorithm>
 
 #include "base/timers.h"
+#include "node/repair/small_copies.h"
+#include "proto/pace/pace.h"
+#include "proto/repair/receiver.h"
+#include "proto/repair/sender.h"
 
 namespace ginnel::node {
 
@@ -20,6 +24,29 @@ std::size_t write_header(FrameType type, std::size_t body_bytes, Bytes out) {
 }
 
 }  // namespace
+
+static_assert(LinkRepair::kOverheadBytes ==
+              control::kFrameHeaderBytes + repair::Sender::kOverheadBytes + 1);
+
+LinkRepair::LinkRepair()
+    : copies_(std::make_unique<SmallCopies>()), overhead_max_(repair::ExtraBytes::kShare) {}
+LinkRepair::~LinkRepair() = default;
+
+void LinkRepair::set_overhead_max(double share) {
+  overhead_max_ = share;
+  copies_->set_extra_max(share);
+  if (sender_) sender_->set_extra_max(share);
+}
+
+pace::Figures LinkRepair::path() const { return pace_ ? pace_->figures() : pace::Figures(); }
+
+double LinkRepair::overhead() const {
+  if (!sender_ || sender_->figures().bytes == 0) return 0;
+  return static_cast<double>(sender_->figures().bytes_extra) /
+         static_cast<double>(sender_->figures().bytes);
+}
+
+std::uint64_t LinkRepair::saved() const { return sender_ ? sender_->figures().saved : 0; }
 
 // The other end may remember the numbers of an earlier session, so they begin with the time: later
 // ones, as long as no more than 250 packets go in a millisecond.
@@ -41,6 +68,7 @@ void LinkRepair::begin_sending(Instant now, std::optional<Nanoseconds> round_tri
 void LinkRepair::renew_sender() {
   run_ = static_cast<std::uint8_t>((run_ + 1) % repair::Frame::kRuns);
   sender_ = std::make_unique<repair::Sender>(run_);
+  sender_->set_extra_max(overhead_max_);
 }
 
 void LinkRepair::rest() {
@@ -48,7 +76,7 @@ void LinkRepair::rest() {
   may_send_.reset();
   lanes_may_.reset();
   lanes_have_more_ = false;
-  copies_.clear();
+  copies_->clear();
 }
 
 bool LinkRepair::push(Instant now, ConstBytes packet) {
@@ -67,7 +95,7 @@ std::size_t LinkRepair::poll(Instant now, Bytes out, std::size_t overhead_bytes)
     return write_header(FrameType::kReceipt, pace_->write_receipt(now, body_of(out)), out);
   }
   if (pace_->wants_probe()) return poll_probe(now, out, overhead_bytes);
-  if (const auto copy = copies_.next(); copy && *copy <= now) {
+  if (const auto copy = copies_->next(); copy && *copy <= now) {
     if (const std::size_t size = poll_copy(now, out, overhead_bytes)) return size;
   }
   if (!sender_ || !sender_->has_packet(now)) return 0;
@@ -101,7 +129,7 @@ std::size_t LinkRepair::number(Instant now, std::size_t size, bool lanes_have_mo
                                std::size_t overhead_bytes, Bytes out) {
   last_push_ = now;
   lanes_have_more_ = lanes_have_more;
-  copies_.add(now, ConstBytes(out).first(size), pace_->figures().loss);
+  copies_->add(now, ConstBytes(out).first(size), pace_->figures().loss);
   return add_number(now, size, overhead_bytes, out);
 }
 
@@ -122,7 +150,7 @@ std::size_t LinkRepair::add_number(Instant now, std::size_t size, std::size_t ov
 }
 
 std::size_t LinkRepair::poll_copy(Instant now, Bytes out, std::size_t overhead_bytes) {
-  const ByteVector frames = copies_.take(now);
+  const ByteVector frames = copies_->take(now);
   if (frames.size() + kNumberedBytes > out.size() || !pace_->may_send_urgent()) return 0;
   std::ranges::copy(frames, out.begin());
   return add_number(now, frames.size(), overhead_bytes, out);
@@ -156,6 +184,11 @@ void LinkRepair::settle(Instant now) {
 }
 
 // --- receiving
+
+void LinkRepair::begin_receiving(std::size_t room) {
+  receiver_ = std::make_unique<repair::Receiver>(room);
+  room_ = room;
+}
 
 void LinkRepair::handle_frame(Instant now, const control::Frame& frame, const Deliver& deliver) {
   if (frame.type == FrameType::kRepaired) return take_repaired(now, frame.body, deliver);
@@ -195,7 +228,7 @@ void LinkRepair::pass_on_waiting(const Deliver& deliver) {
 // --- time
 
 std::optional<Instant> LinkRepair::next_timeout() const {
-  std::optional<Instant> out = earlier(earlier(may_send_, lanes_may_), copies_.next());
+  std::optional<Instant> out = earlier(earlier(may_send_, lanes_may_), copies_->next());
   if (pace_) out = earlier(out, earlier(pace_->next_timeout(), pace_->next_receipt()));
   // What is due already waits for the pace, which has its own time.
   if (sender_ && !waits_for_pace_) out = earlier(out, sender_->next_timeout());

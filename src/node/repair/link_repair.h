@@ -13,28 +13,43 @@
 #pragma once
 #include <functional>
 #include <memory>
+#include <optional>
 
-#include "node/repair/small_copies.h"
+#include "base/bytes.h"
 #include "proto/control/frame.h"
-#include "proto/pace/pace.h"
+#include "proto/pace/figures.h"
+#include "proto/pace/number.h"
 #include "proto/pace/share.h"
-#include "proto/repair/receiver.h"
-#include "proto/repair/sender.h"
+
+// Declared only, since every part of the node sees this header.
+namespace ginnel::pace {
+class Pace;
+}
+namespace ginnel::repair {
+class Receiver;
+class Sender;
+}  // namespace ginnel::repair
 
 namespace ginnel::node {
+
+class SmallCopies;
 
 class LinkRepair {
  public:
   using Deliver = std::function<void(ConstBytes packet)>;
 
   // What an IP packet needs more than by itself; a coded one has a count.
-  static constexpr std::size_t kOverheadBytes =
-      control::kFrameHeaderBytes + repair::Sender::kOverheadBytes + 1;
+  static constexpr std::size_t kOverheadBytes = control::kFrameHeaderBytes + 10;
   static constexpr std::size_t kNumberedBytes = control::kFrameHeaderBytes + 4;
   // Without packets for so long, sender and receiver are freed. The pace stays: its numbers go on,
   // and the next flow begins at the rate that is known.
   static constexpr Nanoseconds kIdle = 60s;
 
+  LinkRepair();
+  ~LinkRepair();
+
+  // Of copies and coded packets, as a share of the data: link.overhead_max.
+  void set_overhead_max(double share);
   // `loss`: 0..1, as far as it is known.
   void begin_sending(Instant now, std::optional<Nanoseconds> round_trip, double loss);
   // What waits is still sent.
@@ -57,10 +72,7 @@ class LinkRepair {
                      std::size_t overhead_bytes, Bytes out);
 
   // Before the first REPAIRED. `room`: packets that may wait behind lost ones.
-  void begin_receiving(std::size_t room) {
-    receiver_ = std::make_unique<repair::Receiver>(room);
-    room_ = room;
-  }
+  void begin_receiving(std::size_t room);
   bool is_receiving() const { return receiver_ != nullptr; }
   std::size_t room() const { return receiver_ ? room_ : 0; }
 
@@ -70,8 +82,11 @@ class LinkRepair {
   void handle_timeout(Instant now, const Deliver& deliver);
   // The session has another route.
   void restart(Instant now);
-  pace::Figures path() const { return pace_ ? pace_->figures() : pace::Figures(); }
-  const repair::Sender::Figures* sent() const { return sender_ ? &sender_->figures() : nullptr; }
+  pace::Figures path() const;
+  // The bytes that repair has added to IP packets, as a share of theirs.
+  double overhead() const;
+  // IP packets that arrived although they were lost at first.
+  std::uint64_t saved() const;
   Instant last_push() const { return last_push_; }
 
  private:
@@ -100,7 +115,8 @@ class LinkRepair {
   std::optional<Instant> may_send_;   // IP packets wait until then
   std::optional<Instant> lanes_may_;  // and messages
   bool lanes_have_more_ = false;      // as of their last packet
-  SmallCopies copies_;
+  std::unique_ptr<SmallCopies> copies_;
+  double overhead_max_;
   bool waits_for_pace_ = false;      // or until a receipt comes
   Instant last_push_;
   Instant last_arrival_;

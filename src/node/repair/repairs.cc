@@ -44,6 +44,12 @@ bool is_worth_it(double loss, std::optional<Nanoseconds> round_trip) {
   return loss <= kOutage && hurts(loss, round_trip.value_or(kUnknownTrip));
 }
 
+// A longer path has more under way before it is busy, and some lose packets only then.
+std::uint64_t trial_packets(Nanoseconds round_trip) {
+  return kTrialPackets *
+         static_cast<std::uint64_t>(std::max<std::int64_t>(round_trip / kLongTrip, 1));
+}
+
 double share_of(const control::Losses& losses) {
   return static_cast<double>(losses.lost) / std::max(losses.sent, 1u);
 }
@@ -93,6 +99,7 @@ void Repairs::handle_frame(Instant now, Session& session, const control::Frame& 
 LinkRepair& Repairs::link_of(Session& session) {
   if (!session.repair) session.repair = std::make_unique<SessionRepair>();
   if (!session.repair->link) session.repair->link = std::make_unique<LinkRepair>();
+  session.repair->link->set_overhead_max(config_.overhead_max);  // it may have been reloaded
   return *session.repair->link;
 }
 
@@ -161,7 +168,7 @@ void Repairs::review_trial(Instant now, Session& session) {
   const bool is_over = repair.trial_losses == 0 || now - repair.needed > LossMeter::kLongest;
   if (repair.trial_losses >= LossMeter::kLooksLeast && hurts(loss, path.usual_trip)) {
     begin(now, session, loss, std::nullopt);
-  } else if (is_over && path.packets_sent >= kTrialPackets) {
+  } else if (is_over && path.packets_sent >= trial_packets(path.shortest_trip)) {
     end(now, session);
   }
 }
@@ -222,7 +229,7 @@ void Repairs::run(Instant now, Session& session, const LinkRepair::Deliver& deli
   }
   if (session.repair->is_trial) return review_trial(now, session);
   const pace::Figures path = link.path();
-  if (hurts(path.loss, path.usual_trip)) session.repair->needed = now;
+  if (hurts(path.loss, path.shortest_trip)) session.repair->needed = now;
   const Nanoseconds idle = now - link.last_push();
   if (idle >= LinkRepair::kIdle) {
     link.rest();
@@ -247,14 +254,11 @@ RepairInfo Repairs::info(const Session& session) {
   if (!session.is_repaired() || session.repair->is_trial) return session.repair->info;
   const pace::Figures path = session.repair->link->path();
   if (path.packets_sent < kPacketsLeast) return session.repair->info;
-  const repair::Sender::Figures* figures = session.repair->link->sent();
-  const repair::Sender::Figures sent = figures ? *figures : repair::Sender::Figures();
-  const auto bytes = static_cast<double>(std::max<std::uint64_t>(sent.bytes, 1));
   return {.is_on = true,
           .rate = path.rate,
           .loss = path.loss,
-          .overhead = static_cast<double>(sent.bytes_extra) / bytes,
-          .repaired = sent.saved};
+          .overhead = session.repair->link->overhead(),
+          .repaired = session.repair->link->saved()};
 }
 
 std::optional<Instant> Repairs::next_deadline(const Session& session) {

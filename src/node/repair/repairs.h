@@ -60,7 +60,7 @@ class Repairs : Part {
 
  private:
   std::size_t room() const;
-  static LinkRepair& link_of(Session& session);
+  LinkRepair& link_of(Session& session);
   void begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
   void changed(const Session& session);
   void end(Instant now, Session& session);

@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/instant.h"
+#include "proto/repair/extra_bytes.h"
 
 namespace ginnel::node {
 
@@ -25,10 +26,14 @@ class SmallCopies {
     return loss < 0.003 ? 0 : loss < 0.02 ? 1 : loss < 0.07 ? 2 : 3;
   }
 
+  void set_extra_max(double share) { extra_.set_share(share); }
   void add(Instant now, ConstBytes frames, double loss) {
     const int copies = copies_for(loss);
     const bool is_small = frames.size() <= kPacketBytesMax && waiting_.size() < kPacketsMax;
-    if (is_small && copies > 0) waiting_.push_back({to_vector(frames), now + kEach, copies});
+    extra_.add(frames.size());
+    if (!is_small || copies == 0 || !extra_.has_room(now)) return;
+    extra_.take(frames.size() * static_cast<std::size_t>(copies));
+    waiting_.push_back({to_vector(frames), now + kEach, copies});
   }
   std::optional<Instant> next() const {
     return waiting_.empty() ? std::nullopt : std::optional(waiting_.front().at);
@@ -53,6 +58,7 @@ class SmallCopies {
     int left = 0;
   };
   std::list<Waiting> waiting_;  // by `at`
+  repair::ExtraBytes extra_;
 };
 
 }  // namespace ginnel::node

@@ -27,6 +27,12 @@ class FairShare {
       : window_bytes_(bytes_per_second * (kWindow / 1ms) / 1000),
         all_({.bytes_per_second = bytes_per_second, .burst_bytes = window_bytes_}, now) {}
 
+  void set_rate(std::uint64_t bytes_per_second) {
+    const FairShare fresh(bytes_per_second, Instant{});
+    window_bytes_ = fresh.window_bytes_;
+    all_ = fresh.all_;
+  }
+
   // False: the sender has used its part, and nothing is taken.
   bool take(Instant now, Sender& sender, std::size_t bytes) {
     if (window_bytes_ == kUnlimited) return true;

@@ -49,6 +49,7 @@ class RelayTable {
   // Only an authenticated packet moves a node. False: nobody has this index.
   bool move(Index index, PathId path, const Endpoint& to);
   void remove(Index index);
+  void set_rate(std::uint64_t bytes_per_second) { rate_.set_rate(bytes_per_second); }
 
   // Rewrites the packet in place and says where it goes (transmit.size = packet.size()).
   Result<Transmit, Drop> forward(Instant now, Bytes packet);

@@ -90,6 +90,7 @@ struct Config {
   struct Link {
     bool tcp = true;
     bool repair = true;
+    double overhead_max = 0.2;  // 0..1
   } link;
   struct Gossip {
     GossipPreset preset = GossipPreset::kWan;

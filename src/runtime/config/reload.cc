@@ -28,6 +28,12 @@ constexpr std::array kLive = {
     Live{"http.listen", [](Config& c, const Config& f) { c.http = f.http; }},
     Live{"http.users", [](Config& c, const Config& f) { c.http = f.http; }},
     Live{"http.names", [](Config& c, const Config& f) { c.http = f.http; }},
+    Live{"link.overhead_max",
+         [](Config& c, const Config& f) { c.link.overhead_max = f.link.overhead_max; }},
+    Live{"hub.relay_rate",
+         [](Config& c, const Config& f) {
+           if (c.hub && f.hub) c.hub->relay_rate = f.hub->relay_rate;
+         }},
     Live{"log.level", [](Config& c, const Config& f) { c.log.level = f.log.level; }},
 };
 

@@ -20,6 +20,15 @@ TEST(Reload, TakesWhatCanChangeAndNamesWhatCannot) {
   EXPECT_EQ(running.config.tun.mtu, 1392);
 }
 
+TEST(Reload, TheLimitsOfRepairAndOfTheRelayChangeAtOnce) {
+  Loaded running = load("[hub]\n");
+  const ReloadPlan plan = take_changes(
+      running, load("[link]\noverhead_max = \"5%\"\n[hub]\nrelay_rate = \"20mbit\"\n"));
+  EXPECT_THAT(plan.changed, ElementsAre("link.overhead_max", "hub.relay_rate"));
+  EXPECT_EQ(running.config.link.overhead_max, 0.05);
+  EXPECT_EQ(running.config.hub->relay_rate, 20'000'000u);
+}
+
 TEST(Reload, WhatWaitsForARestartIsNamedAgainNextTime) {
   Loaded running = load("");
   const Loaded file = load("[node]\nname = \"other\"\n[log]\nlevel = \"warn\"\n");

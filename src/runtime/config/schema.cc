@@ -181,6 +181,12 @@ Wrong set_link_repair(Config& c, const Value& v) {
   return choose(c.link.repair, v.text, std::array{Choice{std::string_view("auto"), true},
                                                   Choice{std::string_view("off"), false}});
 }
+Wrong set_overhead_max(Config& c, const Value& v) {
+  const auto share = parse_percent(v.text);
+  if (!share) return "must be from \"0%\" to \"100%\"";
+  c.link.overhead_max = *share;
+  return std::nullopt;
+}
 Wrong set_probes(Config& c, const Value& v) {
   return ranged(c.punch.probes_per_second, v.integer, 1, 10'000);
 }
@@ -282,6 +288,7 @@ constexpr std::array kKeys = {
     Key{"punch.probes_per_second", Form::kInteger, "500", set_probes},
     Key{"link.tcp", Form::kText, "\"auto\"", set_link_tcp},
     Key{"link.repair", Form::kText, "\"auto\"", set_link_repair},
+    Key{"link.overhead_max", Form::kText, "\"20%\"", set_overhead_max},
     Key{"gossip.preset", Form::kText, "\"wan\"", set_gossip_preset},
     Key{"hub.public", Form::kText, "", set_hub_public},
     Key{"hub.probe_port", Form::kInteger, "", set_probe_port},
@@ -316,7 +323,6 @@ constexpr std::array<std::string_view, 13> kSections = {
 
 // Remove a row when its feature exists.
 constexpr std::array kLacking = {
-    Lacking{"link.overhead_max", "", "a limit for what repair adds"},
     Lacking{"hub.etcd_ca", "", "a protected etcd"},
     Lacking{"hub.etcd_cert", "", "a protected etcd"},
     Lacking{"hub.etcd_key", "", "a protected etcd"},

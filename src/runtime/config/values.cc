@@ -181,4 +181,12 @@ std::optional<std::uint64_t> parse_rate(std::string_view text) {
   return is_rate && number <= 1'000'000 ? std::optional(number * unit->bits) : std::nullopt;
 }
 
+std::optional<double> parse_percent(std::string_view text) {
+  unsigned number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [rest, error] = std::from_chars(text.data(), end, number);
+  const bool is_percent = error == std::errc() && std::string_view(rest, end) == "%";
+  return is_percent && number <= 100 ? std::optional(number / 100.) : std::nullopt;
+}
+
 }  // namespace ginnel::config

@@ -36,5 +36,7 @@ std::optional<Endpoint> parse_listen(std::string_view text);
 
 // "200mbit", as tc writes it, in bits per second; "unlimited" is 0.
 std::optional<std::uint64_t> parse_rate(std::string_view text);
+// "0%" to "100%", in whole numbers, as 0..1.
+std::optional<double> parse_percent(std::string_view text);
 
 }  // namespace ginnel::config

@@ -65,5 +65,12 @@ TEST(Listen, TakesWhatOtherFlagsAndKeysTake) {
     EXPECT_FALSE(parse_listen(text)) << text;
 }
 
+TEST(Values, APercentageIsAWholeNumberUpToHundred) {
+  EXPECT_EQ(parse_percent("0%"), 0.);
+  EXPECT_EQ(parse_percent("100%"), 1.);
+  for (const char* wrong : {"", "%", "20", "101%", "-1%", "2.5%", "20 %"})
+    EXPECT_EQ(parse_percent(wrong), std::nullopt) << wrong;
+}
+
 }  // namespace
 }  // namespace ginnel::config

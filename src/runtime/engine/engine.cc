@@ -122,6 +122,7 @@ node::Config Engine::core_config() const {
   out.punch = config.punch.enable;
   out.repair = config.link.repair;
   out.tcp = config.link.tcp;
+  out.overhead_max = config.link.overhead_max;
   out.probes_per_second = config.punch.probes_per_second;
   out.forwarding_threads = forwarding_threads_;
   out.tun_mtu = config.tun.mtu.value_or(out.tun_mtu);
@@ -344,7 +345,9 @@ Result<config::ReloadPlan, Error> Engine::reload() {
   node_->change_settings({.punch = config().punch.enable,
                           .probes_per_second = config().punch.probes_per_second,
                           .resolve_timeout = config().network.resolve_timeout,
-                          .retain = config().network.retain});
+                          .retain = config().network.retain,
+                          .overhead_max = config().link.overhead_max,
+                          .relay_rate = config().hub ? config().hub->relay_rate / 8 : 0});
   node_->access().set_own_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
   return plan;
