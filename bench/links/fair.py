@@ -7,16 +7,15 @@ Both start together. After 10 s their shares are measured: 0.5 is even. Also pri
 link's queue dropped, which both have caused. Each pair runs --rounds times; medians.
 """
 import argparse
-import contextlib
 import statistics
 import sys
 import time
 
-from carriers import Plain, Stream, Tun
-from worlds import Row, add_options, world
+from carriers import Plain, Stream
+from worlds import add_options, each_row, record, world
 
 ROWS = ("40/20/0", "40/100/0")
-WARM, SECONDS = 10, 8
+WARM, SECONDS = 10, 10
 
 
 def share(link, sink, ours, rival):
@@ -34,6 +33,19 @@ def share(link, sink, ours, rival):
     return got[0] / max(1, sum(got)), forth["queue_full"] / max(1, forth["offered"])
 
 
+def measure(row, options):
+    pairs = []
+    with world(row, options) as (link, mesh, sink), Stream(mesh) as stream:
+        cubic, bbr = Plain("cubic"), Plain("bbr")
+        # The last pair shows what bbr leaves to plain TCP.
+        for ours, rival in ((stream, cubic), (stream, bbr), (cubic, bbr)):
+            found = [share(link, sink, ours, rival) for _ in range(options.rounds)]
+            part, dropped = (statistics.median(values) for values in zip(*found))
+            pairs.append({"who": ours.name, "beside": rival.name, "share": part,
+                          "queue_drops": dropped})
+    return pairs
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     add_options(parser)
@@ -41,16 +53,11 @@ def main():
     parser.add_argument("--rounds", type=int, default=1)
     options = parser.parse_args()
     print("| link | who | beside | its share | queue drops |\n|---|---|---|---|---|")
-    for name in options.rows.split(","):
-        with world(Row(name), options) as (link, mesh, sink), contextlib.ExitStack() as stack:
-            # TCP beside TCP shows what the link itself makes of two equal streams.
-            for ours in (Plain("cubic"), Tun(mesh), Stream(mesh)):
-                stack.enter_context(ours)
-                for rival in (Plain("cubic"), Plain("bbr")):
-                    found = [share(link, sink, ours, rival) for _ in range(options.rounds)]
-                    part, dropped = (statistics.median(values) for values in zip(*found))
-                    print(f"| {name} | {ours.name} | {rival.name} | {part:.2f} | "
-                          f"{dropped * 100:.2f} % |", flush=True)
+    for name, pairs in each_row(measure, options.rows.split(","), options):
+        record(options, "fair", name, pairs)
+        for pair in pairs:
+            print(f"| {name} | {pair['who']} | {pair['beside']} | {pair['share']:.2f} | "
+                  f"{pair['queue_drops'] * 100:.2f} % |", flush=True)
     return 0
 
 

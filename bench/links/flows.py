@@ -124,6 +124,9 @@ class Pings(Connection):
         super().__init__(ns, place, congestion)
 
     def work(self):
+        # A carrier may still be connecting at the far end; that is no delay of a message.
+        self.socket.sendall(bytes(MESSAGE_BYTES))
+        exactly(self.socket, MESSAGE_BYTES)
         threading.Thread(target=self._send, daemon=True).start()
         while len(message := exactly(self.socket, MESSAGE_BYTES)) == MESSAGE_BYTES:
             self.times.append((time.monotonic() - struct.unpack_from("<d", message)[0]) * 1000)

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Plots of goodput and of how late small messages are, against the link's loss.
+"""The plots and the tables of docs/bad-links.md.
 
-    bench/links/report.py NAME [FOLDER]     # results/NAME.json; by default into docs/plots
+    bench/links/report.py NAME     # from results/NAME.json
 
-They need rows that differ only in their loss, as 100/100/0 to 100/100/10.
+A plot needs three rows that differ only in their loss, as 100/20/0 to 100/20/10.
 """
 import json
 import os
@@ -11,9 +11,13 @@ import statistics
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, "../gossip"))
+sys.path.append(os.path.join(HERE, "../gossip"))
+sys.path.append(os.path.join(HERE, ".."))
+from page import write_section  # noqa: E402
 from svg import Axis, Chart  # noqa: E402
+from targets import median, targets  # noqa: E402
 
+DOCS = os.path.join(HERE, "../../docs")
 SHOWN = {"ginnel TUN": "ginnel TUN", "TCP bbr": "TCP bbr", "TCP cubic": "TCP cubic",
          "ginnel stream": "ginnel stream", "kcptun fast3 10+3": "kcptun"}
 CHARTS = [("goodput", "mbit", "goodput, Mbit/s"),
@@ -31,12 +35,29 @@ def series(rows, carrier, key):
     return points
 
 
-def main():
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    folder = sys.argv[2] if len(sys.argv) > 2 else os.path.join(HERE, "../../docs/plots")
-    with open(os.path.join(HERE, "results", f"{sys.argv[1]}.json"), encoding="utf-8") as file:
-        document = json.load(file)
+def cell(results):
+    """Goodput, bytes on the wire for each of payload, and the p99 of small messages."""
+    wire, late = median(results, "wire_per_payload"), median(results, "alone_p99")
+    parts = [f"**{median(results, 'mbit'):.1f}**", wire and f"{wire:.2f}", late and f"{late:.0f}"]
+    return " / ".join(part for part in parts if part)
+
+
+def table(head, lines):
+    return "\n".join(f"| {' | '.join(line)} |" for line in [head, ["---"] * len(head), *lines])
+
+
+def rows_table(rows):
+    names = sorted({name for row in rows.values() for name in row["carriers"]}, key=str.lower)
+    lines = []
+    for link, row in rows.items():
+        found = row["carriers"]
+        late = median([r for results in found.values() for r in results], "late_p99_us")
+        lines.append([link, *(cell(found[name]) if name in found else "" for name in names),
+                      f"{late / 1000:.1f} ms"])
+    return table(["link", *names, "emulator late"], lines)
+
+
+def plot(document):
     links = {}  # "100/100": {loss: row}
     for name, row in document["rows"].items():
         link, _, loss = name.rpartition("/")
@@ -51,9 +72,20 @@ def main():
                           Axis("loss, percent", ticks=sorted(rows)), Axis(label))
             for carrier, name in SHOWN.items():
                 chart.line(name, series(rows, carrier, key))
-            path = os.path.join(folder, f"links-{rtt}-{rate}-{what}.svg")
+            path = os.path.join(DOCS, "plots", f"links-{rtt}-{rate}-{what}.svg")
             chart.write(path)
-            print(path)
+
+
+def main():
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    with open(os.path.join(HERE, "results", f"{sys.argv[1]}.json"), encoding="utf-8") as file:
+        document = json.load(file)
+    plot(document)
+    for name, text in (("rows", rows_table(document["rows"])),
+                       ("targets", table(["target", "link", "measured", "holds"], targets(document)))):
+        write_section(f"<!-- {name} begin -->", f"<!-- {name} end -->", "", text,
+                      os.path.join(DOCS, "bad-links.md"))
     return 0
 
 

@@ -14,23 +14,21 @@ are there already and are not measured now stay. `--only ginnel` leaves the othe
 """
 import argparse
 import contextlib
-import json
 import os
-import statistics
+import re
 import sys
 import time
 
 from carriers import Files, Kcptun, Plain, Stream, Tun, version
 from flows import Pings
-from worlds import Row, add_options, world
+from targets import median
+from worlds import add_options, each_row, record, world
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 QUIET_BYTES = 20_000  # in a fifth of a second: what is left of the last stream is gone
 QUIET_PATIENCE = 15.0
 LATE_US = 5000  # what the emulator may add to 1 % of the packets, so that a figure is of use
-ALL_ROWS = ("20/20/3", "20/100/1", "100/20/3", "100/20/ge", "100/100/0", "100/100/1", "100/100/3",
-            "100/100/5", "100/100/10", "200/20/0", "200/20/5", "200/20/10", "200/100/1",
-            "200/100/10", "satellite", "policer")
+ALL_ROWS = ("100/20/0", "100/20/1", "100/20/5", "100/20/10", "200/20/5", "200/20/10", "100/20/ge",
+            "100/100/1", "satellite", "policer", "jitter")
 
 
 def load():
@@ -63,12 +61,11 @@ def resent_by_tcp(ns):
     return int(dict(zip(names, values))["RetransSegs"])
 
 
-def bulk(link, sink, carrier, options):
-    """A stream as fast as it goes, and small messages beside it through the same carrier."""
+def bulk(row, link, sink, carrier, options):
+    """A stream as fast as it goes, and then small messages beside it through the same carrier."""
     settle(link)
     stream = carrier.begin(link, sink)
-    pings = Pings(link.near, carrier.place, carrier.congestion) if carrier.place else None
-    time.sleep(options.warm)
+    time.sleep(options.warm + row.settles)
     link.report()
     resent = resent_by_tcp(link.near)
     start, before = time.monotonic(), stream.received()
@@ -76,8 +73,8 @@ def bulk(link, sink, carrier, options):
     payload, seconds = stream.received() - before, time.monotonic() - start
     report = link.report()
     says = carrier.says() | {"resent_by_tcp": resent_by_tcp(link.near) - resent}
+    times = messages_beside(link, carrier, options.pings / 3) if carrier.place else []
     stream.close()
-    times = pings.stop() if pings else []
     forth = report["forth"]
     return {"mbit": payload * 8 / seconds / 1e6,
             "wire_per_payload": wire(report) / payload if payload else None,
@@ -86,6 +83,12 @@ def bulk(link, sink, carrier, options):
             "lost": forth["lost"] / max(1, forth["offered"]),
             "beside_p50": percentile(times, 0.5), "beside_p99": percentile(times, 0.99),
             "late_p99_us": report["late_us"]["p99"]} | says
+
+
+def messages_beside(link, carrier, seconds):
+    pings = Pings(link.near, carrier.place, carrier.congestion)
+    time.sleep(seconds)
+    return pings.stop()
 
 
 def messages_alone(link, carriers, seconds):
@@ -104,9 +107,9 @@ def measure(row, options):
     with world(row, options) as (link, mesh, sink), contextlib.ExitStack() as stack:
         carriers = [Plain("cubic"), Plain("bbr"), Tun(mesh), Stream(mesh)]
         if not options.quick:
-            megabytes = int(row.rate * (options.warm + options.seconds) / 8 * 1.2) + 1
-            carriers += [Files(mesh, megabytes), Kcptun(link, row, 3), Kcptun(link, row, 0)]
-        carriers = [carrier for carrier in carriers if options.only in carrier.name]
+            megabytes = int(row.rate * (options.warm + row.settles + options.seconds) / 8 * 1.2) + 1
+            carriers += [Files(mesh, megabytes), Kcptun(link, row, 3)]
+        carriers = [carrier for carrier in carriers if re.search(options.only, carrier.name)]
         for carrier in carriers:
             stack.enter_context(carrier)
         for number in range(options.rounds):
@@ -114,15 +117,10 @@ def measure(row, options):
             for i in range(len(carriers)):
                 # Each round starts with another one, so that none always follows the same neighbour.
                 carrier = carriers[(i + number) % len(carriers)]
-                result = bulk(link, sink, carrier, options) | alone.get(carrier.name, {})
+                result = bulk(row, link, sink, carrier, options) | alone.get(carrier.name, {})
                 found.setdefault(carrier.name, []).append(result)
                 print(f"{row.name} {line(carrier.name, [result])}", file=sys.stderr, flush=True)
     return found
-
-
-def median(results, key):
-    values = [result[key] for result in results if result.get(key) is not None]
-    return statistics.median(values) if values else None
 
 
 def line(name, results):
@@ -139,12 +137,11 @@ def main():
     add_options(parser)
     parser.add_argument("--rows", default="")
     parser.add_argument("--all", action="store_true")
-    parser.add_argument("--only", default="", help="those whose names have this word")
+    parser.add_argument("--only", default="", help="those whose names match this")
     parser.add_argument("--rounds", type=int, default=1)
-    parser.add_argument("--seconds", type=float, default=6)
-    parser.add_argument("--warm", type=float, default=4, help="seconds before a stream is measured")
+    parser.add_argument("--seconds", type=float, default=8)
+    parser.add_argument("--warm", type=float, default=5, help="seconds before a stream is measured")
     parser.add_argument("--pings", type=float, default=10, help="seconds of small messages alone")
-    parser.add_argument("--out", help="results/NAME.json")
     options = parser.parse_args()
     options.quick = not options.rows and not options.all
     if options.quick:
@@ -152,27 +149,16 @@ def main():
     rows = ALL_ROWS if options.all else (options.rows or "100/20/3").split(",")
     sys.setswitchinterval(0.0005)  # whoever waits for a message is not to wait for a sender's thread
 
-    path = os.path.join(HERE, "results", f"{options.out}.json")
-    document = {"kernel": os.uname().release, "cores": os.cpu_count(), "rows": {}}
-    if options.out and os.path.exists(path):
-        with open(path, encoding="utf-8") as file:
-            document = json.load(file)
     print("| link, who | Mbit/s | wire/payload | queue drops | message alone p50/p99 ms | "
           "beside the stream |\n|---|---|---|---|---|---|")
-    for name in rows:
-        before = load()
-        found = measure(Row(name), options)
-        document["rows"][name] = {"ginnel": version(options.ginnel), "seed": options.seed,
-                                  "load_per_core": round(before, 1), "carriers": found}
+    for name, found in each_row(measure, rows, options):
+        record(options, "rows", name, {"ginnel": version(options.ginnel), "seed": options.seed,
+                                       "load_per_core": round(load(), 1), "carriers": found})
         for carrier, results in found.items():
             print(line(f"{name} {carrier}", results), flush=True)
             if (late := median(results, "late_p99_us")) > LATE_US:
                 print(f"{name} {carrier}: the machine was busy, and the link {late / 1000:.0f} ms "
                       "late: measure again, or with --real-time", file=sys.stderr)
-        if options.out:  # after each row, so that an interrupted run is of use
-            with open(path, "w", encoding="utf-8") as file:
-                json.dump(document, file, indent=1)
-                file.write("\n")
     return 0
 
 

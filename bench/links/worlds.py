@@ -3,7 +3,11 @@
     with world(Row("100/20/3"), options) as (link, mesh, sink):
         …
 """
+import concurrent.futures
 import contextlib
+import fcntl
+import itertools
+import json
 import os
 import sys
 from dataclasses import dataclass
@@ -27,23 +31,52 @@ class Row:
     rtt: float = 100
     rate: float = 100
     words: str = ""
+    loss: float = 0  # percent, at any rate
+    settles: float = 0  # more seconds before a stream is measured
 
     def __post_init__(self):
         if self.name == "satellite":
-            self.rtt, loss = 300, "loss_at=10:0,40:1.4,100:10"
+            self.rtt, self.settles, loss = 300, 10, "loss_at=10:0,40:1.4,100:10"
         elif self.name == "policer":
-            self.rtt, loss = 40, "police=20"
+            self.rtt, self.settles, loss = 40, 5, "police=20"
+        elif self.name == "jitter":
+            self.rate, self.loss, loss = 20, 10, "loss=10 jitter=50"
         else:
             rtt, rate, loss = self.name.split("/")
             self.rtt, self.rate = float(rtt), float(rate)
+            self.loss = 2.44 if loss == "ge" else float(loss)
             loss = "burst=0.5:20" if loss == "ge" else f"loss={loss}"
         self.words = f"delay={self.rtt / 2} rate={self.rate} queue=50 {loss}"
+
+
+def each_row(work, names, options):
+    """(name, work(Row, options)) for each row; --jobs of them run at the same time."""
+    with concurrent.futures.ProcessPoolExecutor(options.jobs) as pool:
+        yield from zip(names, pool.map(work, map(Row, names), itertools.repeat(options)))
+
+
+def record(options, part, name, value):
+    """Puts one result into results/OUT.json, and leaves the others there."""
+    if not options.out:
+        return
+    path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "results", f"{options.out}.json")
+    with open(path, "a+", encoding="utf-8") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        file.seek(0)
+        document = json.loads(file.read() or "{}")
+        document |= {"kernel": os.uname().release, "cores": os.cpu_count()}
+        rounded = json.loads(json.dumps(value), parse_float=lambda text: round(float(text), 4))
+        document.setdefault(part, {})[name] = rounded
+        file.truncate(0)
+        file.write(json.dumps(document, indent=1) + "\n")
 
 
 def add_options(parser):
     parser.add_argument("--ginnel", required=True)
     parser.add_argument("--link", required=True, help="the program ginnel-link")
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--jobs", type=int, default=1, help="links at the same time")
+    parser.add_argument("--out", help="results/NAME.json")
     parser.add_argument("--real-time", action="store_true",
                         help="the link goes before all other work of this machine")
 
@@ -57,6 +90,8 @@ def world(row, options):
         with Mesh(options.ginnel, link) as mesh:
             if mesh.peers[0].failure:
                 raise SystemExit(mesh.peers[0].failure)
+            # On a long link the node is up before it has a session.
+            mesh.peers[0].cli("ping", mesh.hubs[0].name, "-c", "3", check=False)
             sink = Sink(link.far)
             try:
                 yield link, mesh, sink
