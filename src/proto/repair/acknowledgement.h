@@ -2,10 +2,12 @@
 //
 // Never allocates.
 #pragma once
+#include <algorithm>
 #include <array>
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/instant.h"
 
 namespace ginnel::repair {
 
@@ -33,5 +35,10 @@ class Acknowledgement {
   std::array<Block, 4> blocks_{};
   std::size_t blocks_used_ = 0;
 };
+
+// TCP answers every second packet. One answer in this time says as much, for a tenth of the bytes.
+inline Nanoseconds ack_gap(Nanoseconds round_trip) {
+  return std::clamp<Nanoseconds>(round_trip / 10, 4ms, 16ms);
+}
 
 }  // namespace ginnel::repair

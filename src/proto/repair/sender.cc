@@ -27,11 +27,6 @@ constexpr Nanoseconds kPatience = 30s;
 constexpr Nanoseconds kSilence = 15s;
 // A packet that was lost twice goes out twice where the loss is above this.
 constexpr double kLossHigh = 0.02;
-// TCP answers every second packet. One answer in this time says as much, for a tenth of the bytes.
-// On a long path it is a part of the round trip.
-constexpr Nanoseconds kAckGap = 4ms;
-constexpr Nanoseconds kAckGapMax = 16ms;
-constexpr int kAcksPerTrip = 10;
 // A coded packet may still bring back what is lost as long as it is in the window, but a repetition
 // should not wait long for that.
 constexpr Nanoseconds kCodeSlack = 8ms;
@@ -82,8 +77,7 @@ bool Sender::hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const In
     store_.replace(flow.ack, packet);
     return true;
   }
-  const Nanoseconds gap =
-      path_.rate > 0 ? std::clamp(path_.round_trip / kAcksPerTrip, kAckGap, kAckGapMax) : kAckGap;
+  const Nanoseconds gap = ack_gap(path_.rate > 0 ? path_.round_trip : 0ns);
   if (flow.acked_at != Instant{} && now - flow.acked_at < gap) flow.ack = store_.add(packet);
   if (flow.ack == kNoSlot) {
     flow.acked_at = now;

@@ -19,13 +19,6 @@ bool is_acknowledgement(control::ControlType type) {
 
 }  // namespace
 
-Channels::~Channels() = default;
-
-PathWindow& Channels::path() {
-  if (!path_) path_ = std::make_unique<PathWindow>();
-  return *path_;
-}
-
 Channels::Channels(const Options& options, Budget& budget)
     : options_(options), budget_(budget) {}
 
@@ -141,10 +134,8 @@ Result<void, Channels::Drop> Channels::handle_back(Instant now, const control::L
   const kcp::Sender& sender = kcp.sender();
   const std::uint64_t arrived = sender.arrived_bytes();
   const auto fed = kcp.handle_segments(now, packet.segments);
-  if (!share_) {
-    path().acknowledged(now, sender.arrived_bytes() - arrived, sender.last_round_trip());
-  }
-  lane.set_path(share_ ? share_->path_bytes : path().bytes());
+  if (!share_) path().acknowledged(now, sender.arrived_bytes() - arrived, sender.last_round_trip());
+  lane.set_path(share_ ? share_->path_bytes : path().bytes(), share_.has_value());
   lane.pump();
   if (lane.take_writable()) events_.push_back(WritableAgain{lane.key()});
   if (lane.is_through()) {

@@ -377,7 +377,7 @@ TEST_F(ChannelsTest, AMessageThatNobodyTakesClosesItsOwnChannelOnly) {
   run(30s);
   // At most the receiver's window, the messages that are ready there, and the sender's window.
   EXPECT_GE(slow * 50'000, 2 * kChannelWindowBytes - 100'000);
-  EXPECT_LE(slow * 50'000, 2 * kChannelWindowMax + 2 * 50'000);
+  EXPECT_LE(slow * 50'000, 2 * kChannelWindowMax);
   ASSERT_TRUE(send("fast", bytes_of("x")));
   EXPECT_TRUE(run(1s, [&] { return taken_.size() == 1; }));
 }

@@ -8,6 +8,13 @@ namespace ginnel::node {
 
 using control::FrameType;
 
+Channels::~Channels() = default;
+
+PathWindow& Channels::path() {
+  if (!path_) path_ = std::make_unique<PathWindow>();
+  return *path_;
+}
+
 std::size_t Channels::frame_of(Instant now, const LaneKcp& kcp, FrameType type, Bytes room) {
   if (!kcp.live() || room.size() <= kBeforePacket) return 0;
   kcp.live()->write_ack_maps(has_ack_maps_);

@@ -16,9 +16,9 @@ SendLane::SendLane(std::uint32_t number, LaneKey key, ConstBytes opening, PeerBu
   GINNEL_ASSERT(taken && *taken == opening.size());  // an empty KCP has room for it
 }
 
-void SendLane::set_path(std::size_t path_bytes) {
-  constexpr std::size_t kRoundTrips = 5;
-  window_ = std::clamp(kRoundTrips * path_bytes, kChannelWindowBytes, kChannelWindowMax);
+void SendLane::set_path(std::size_t path_bytes, bool is_lossy) {
+  const std::size_t round_trips = is_lossy ? 5 : 2;
+  window_ = std::clamp(round_trips * path_bytes, kChannelWindowBytes, kChannelWindowMax);
 }
 
 bool SendLane::has_room(std::size_t bytes) const {

@@ -49,7 +49,7 @@ class SendLane {
 
   // The window is a multiple of what the path has under way: each loss of a packet needs another
   // round trip.
-  void set_path(std::size_t path_bytes);
+  void set_path(std::size_t path_bytes, bool is_lossy);
   // An empty lane accepts one message of any allowed size; otherwise everything must fit the
   // window.
   bool has_room(std::size_t bytes) const;
