@@ -55,6 +55,7 @@ constexpr Nanoseconds kShortLasts = 100ms;
 constexpr int kRoundsWithQueue = 2;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
+constexpr int kFallsMax = 2;
 // Without a queue, packets are under way for so much longer than the shortest round trip.
 constexpr Nanoseconds kReceiptLate = 5ms;
 
@@ -196,12 +197,14 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
 void Control::judge_queue(Instant now, Nanoseconds trip) {
   const bool is_foreign = Crowd::is_foreign(trip, queue_of(trip), bandwidth_);
   rounds_with_queue_ = is_foreign && phase_ != Phase::kStartup ? rounds_with_queue_ + 1 : 0;
-  if (!is_foreign) has_fallen_ = false;
+  if (!is_foreign) falls_ = 0;
   if (!is_foreign || crowd_ || phase_ == Phase::kStartup || phase_ == Phase::kShort) return;
-  if (round_rate_ < bandwidth_ * kFallen && !has_fallen_) {
+  // The round of the first cut was partly before the fall, so a second one follows.
+  const bool is_second = falls_ == 1 && rounds_with_queue_ >= kRoundsWithQueue;
+  if (is_second || (falls_ == 0 && round_rate_ < bandwidth_ * kFallen)) {
     set_rate(round_rate_);
     rounds_with_queue_ = 0;
-    has_fallen_ = true;
+    ++falls_;
   } else if (rounds_with_queue_ >= kRoundsWithQueue) {
     enter(now, Phase::kCrowd);
     crowd_.emplace(now, std::max(round_rate_, bandwidth_ * Crowd::kFirstPart), last_trip_);
