@@ -187,7 +187,7 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
     // One long train has made the queue, before any round was full.
     if (had_queue && sample.is_app_limited && is_busy)
       set_rate(std::clamp(trains_.rate(), bandwidth_, kLateTrainGain * bandwidth_));
-    has_fallen_ = true;       // this queue is our own,
+    falls_ = kFallsMax;       // this queue is our own,
     rounds_with_queue_ = -1;  // and the next round still meets it
     enter(now, Phase::kDrain);
   }
