@@ -16,6 +16,8 @@ constexpr Nanoseconds kSpanMin = 60ms;
 constexpr Nanoseconds kSpanMax = 500ms;
 constexpr double kSpanPackets = 30;
 constexpr Nanoseconds kForeignQueue = 18ms;
+// On a long path a rate that is a few percent too high makes more than that.
+constexpr int kForeignPart = 7;
 constexpr Nanoseconds kCalmQueue = 5ms;
 constexpr int kCalmCycles = 2;
 // Three senders cannot have half each. So the aim sinks while the queue grows from the first of
@@ -32,7 +34,8 @@ Nanoseconds time_for(double packets, double rate) {
 }  // namespace
 
 bool Crowd::is_foreign(Nanoseconds trip, Nanoseconds queue, double rate) {
-  return queue > std::max(kForeignQueue, time_for(1.5, rate)) && trip > time_for(5, rate);
+  return queue > std::max({kForeignQueue, trip / kForeignPart, time_for(1.5, rate)}) &&
+         trip > time_for(5, rate);
 }
 
 Crowd::Crowd(Instant now, double rate, Nanoseconds trip) : rate_(std::max(rate, kCrowdRateMin)) {
