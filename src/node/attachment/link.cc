@@ -187,7 +187,10 @@ void Attachment::handle_registered(Instant now, Session& hub, const control::Reg
   if (hub.route && !is_far(hub)) {
     learned_.note_answer(*hub.id, hub.route->endpoint);
   }
-  if (hub.goes_by(kSocket)) {
+  // Its port for TCP is no other place.
+  const auto before = hub.hub.tries->answered_at ? hub.hub.tries->answered_at : last_place(hub.key);
+  const bool is_elsewhere = hub.route && before && before->address != hub.route->endpoint.address;
+  if (hub.goes_by(kSocket) || (hub.goes_by(kTcp) && is_elsewhere)) {
     note_move(hub);
     note_place(hub);
   }

@@ -127,7 +127,12 @@ bool Choice::take_dial(Instant now, const Facts& facts) {
   return true;
 }
 
+// If earlier dials have failed, the hub may have been down. Then UDP gets its head start again.
 void Choice::handle_open(Instant now) {
+  if (to_hub_ && dials_ > 1) {
+    fine_at_ = now;
+    udp_ = {.unanswered_since = now - kRaceAfter};
+  }
   is_open_ = true;
   wanted_at_ = now;
   tcp_ = {};

@@ -54,6 +54,18 @@ TEST(Choice, TcpIsRacedAfter300Milliseconds) {
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
 }
 
+TEST(Choice, AHubThatComesBackIsTriedOverUdpFirst) {
+  Leg leg;
+  leg.facts = {.is_direct = true, .is_offline = true};
+  leg.tcp_rate = 0;
+  leg.run(5s);
+  leg.choice.handle_open(leg.now);
+  leg.run(300ms);
+  EXPECT_EQ(leg.choice.mode(), Mode::kUdp);
+  leg.run(100ms);
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
+}
+
 TEST(Choice, AConnectionOnWhichNoHubAnswersIsLeft) {
   Leg leg;
   leg.facts = {.is_direct = true, .is_offline = true};
