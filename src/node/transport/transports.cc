@@ -126,7 +126,9 @@ void Transports::handle_open(Instant now, Session& session, Link& link, const En
   const bool needs_keys = !session.is_to_online_hub() || link.failure;
   adopt(now, link, to);
   lead(now, session, link);
-  if (needs_keys && !session.is_shut_out()) device_.begin_handshake(now, session.handle);
+  if (!needs_keys || session.is_shut_out()) return;
+  device_.begin_handshake(now, session.handle);
+  device_.hasten_handshake(now, session.handle);
 }
 
 void Transports::handle_filled(Instant now, Session& session, Link& link) {
