@@ -97,6 +97,14 @@ TEST(Links, TheQueueOfALinkThatBecomesSlowerIsSoonGone) {
   }
 }
 
+TEST(Links, APathThatBecomesLongerIsSoonFullAgain) {
+  Trial trial({.link = {.rate = 2.5e6, .delay = 10ms, .loss = 0.01}, .load = Load::kGreedy});
+  trial.run(4s);
+  trial.there.link.set({.rate = 2.5e6, .delay = 110ms, .loss = 0.01});
+  trial.run(4s);
+  EXPECT_GE(watch(trial, 3s).mbits, 15);
+}
+
 // Repetitions and headers alone make 1.57.
 TEST(Links, ALinkThatLosesAThirdIsFilledWithoutAFlood) {
   Trial trial({.link = {.rate = 2.5e6, .loss = 0.3}, .load = Load::kGreedy});

@@ -56,6 +56,7 @@ constexpr int kRoundsWithQueue = 2;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
 constexpr int kFallsMax = 2;
+constexpr int kSameTripPart = 16;
 // Without a queue, packets are under way for so much longer than the shortest round trip.
 constexpr Nanoseconds kReceiptLate = 5ms;
 
@@ -201,10 +202,17 @@ void Control::judge_queue(Instant now, Nanoseconds trip) {
   if (!is_foreign || crowd_ || phase_ == Phase::kStartup || phase_ == Phase::kShort) return;
   // The round of the first cut was partly before the fall, so a second one follows.
   const bool is_second = falls_ == 1 && rounds_with_queue_ >= kRoundsWithQueue;
-  if (is_second || (falls_ == 0 && round_rate_ < bandwidth_ * kFallen)) {
+  if (is_second && std::chrono::abs(trip - trip_at_fall_) < trip / kSameTripPart + jitter()) {
+    // Less than half is under way, and takes as long: the path has become longer, not slower.
+    shortest_ = round_shortest_;
+    shortest_at_ = now;
+    cruise_ = 0ns;
+    surplus_ = shortest_ / 4;
+  } else if (is_second || (falls_ == 0 && round_rate_ < bandwidth_ * kFallen)) {
     set_rate(round_rate_);
     rounds_with_queue_ = 0;
     ++falls_;
+    trip_at_fall_ = last_trip_;
   } else if (rounds_with_queue_ >= kRoundsWithQueue) {
     enter(now, Phase::kCrowd);
     crowd_.emplace(now, std::max(round_rate_, bandwidth_ * Crowd::kFirstPart), last_trip_);

@@ -92,6 +92,7 @@ class Control {
   std::optional<Instant> filled_at_;  // the path was full then, so its rate is known
   Nanoseconds round_shortest_ = Nanoseconds::max();  // in this round
   int rounds_with_queue_ = 0;                        // of others
+  Nanoseconds trip_at_fall_{0};
   int falls_ = 0;  // how often the rate was cut for this queue
   double round_rate_ = 0;                            // the last sample
   Nanoseconds probe_longest_{0};                     // round trip, since the last kUp began

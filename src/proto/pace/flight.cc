@@ -11,6 +11,8 @@ constexpr Nanoseconds kOvertakingMin = 2ms;
 constexpr Nanoseconds kOvertakingHalves = 10s;
 // The other end holds its receipts back, and both ends sleep and wake.
 constexpr Nanoseconds kReceiptSlack = 6ms;
+// Nothing arrived for a round trip and so long: the path was cut, which says nothing of its rate.
+constexpr Nanoseconds kSilenceMin = 100ms;
 
 }  // namespace
 
@@ -92,7 +94,8 @@ Sample Flight::sample(Instant now, const Packet& newest, Nanoseconds held) {
   // fast.
   const Nanoseconds interval = std::max(newest.sent - newest.first_sent, now - newest.delivered_at);
   out.is_app_limited = newest.is_app_limited;
-  if (interval > 0ns) {
+  const bool spans_silence = newest.sent - newest.delivered_at > now - newest.sent + kSilenceMin;
+  if (interval > 0ns && !spans_silence) {
     const auto arrived = static_cast<double>(delivered_ - newest.delivered);
     const auto lost = static_cast<double>(lost_ - newest.lost);
     out.rate = arrived / seconds(interval);

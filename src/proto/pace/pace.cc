@@ -17,7 +17,7 @@ constexpr Nanoseconds kProbeSlack = 8ms;
 // While nothing is heard the probes become fewer, but not so few that a link would be back
 // unnoticed.
 constexpr Nanoseconds kProbeGapMax = 200ms;
-constexpr int kProbesFrequent = 50;
+constexpr int kProbesFrequent = 150;  // some 30 s, as long as messages wait by default
 constexpr Nanoseconds kProbeGapLong = 1s;
 // A timeout that is handled so late says that the host was asleep.
 constexpr Nanoseconds kSlept = 500ms;
