@@ -142,6 +142,7 @@ std::string path_text(const Json& path) {
   if (kind.empty() || kind == "none") return "-" + why;
   if (kind.starts_with("relay-"))
     return "relay " + text_at(path, "via") + " " + kind.substr(6) + why;
+  if (kind == "direct-tcp") return kind + " " + endpoint + why;
   return endpoint.empty() ? kind : kind + " " + udp_word(endpoint) + " " + endpoint;
 }
 

@@ -91,7 +91,7 @@ class Lab:
         spawn(site.edge.command("tinyproxy", "-d", "-c", conf, hosts=hosts))
         until(lambda: ":3128" in site.edge.run("ss", "-ltn"), "the proxy listens")
         router = site.peers[0].address.rsplit(".", 1)[0] + ".1"
-        node.environment = {"HTTPS_PROXY": f"http://ann:{password}@{router}:3128", "RES_OPTIONS": "attempts:0"}
+        node.environment = {"HTTPS_PROXY": f"http://ann:{password}@{router}:3128"}
 
 
 def spawn(command):
@@ -189,6 +189,10 @@ def three_sites():
                   if found and found["ok"]} for check in checks]
         assert works == [{"port", "443"}, {"443"}, {"proxy"}], works
         pings = Pings(https, proxied)
+        before, port = pings.next(), https.status()["self"]["listen"][0].rsplit(":", 1)[1]
+        lab.filter(https, f"tcp sport {port} drop")
+        pings.next(30)
+        print(f"  a middlebox drops this one flow: a pause of {pings.longest_pause(before):.2f} s")
         before = pings.next()
         lab.hub.kill()
         lab.hub.up()

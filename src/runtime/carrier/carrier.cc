@@ -138,10 +138,13 @@ std::vector<int> Carrier::dials_to(const Endpoint& to) const {
 void Carrier::dial(const Endpoint& to, const std::vector<Way>& ways) {
   if (open_.contains(to)) return reports_({Told::kOpen, to});
   for (const Way& way : ways) {
-    const bool is_tried = std::ranges::any_of(dials_to(to), [&](int fd) {
+    const auto tries = std::ranges::count_if(dials_to(to), [&](int fd) {
       const Way& other = *pending_.at(fd).opening.way();
       return other.first == way.first && other.place == way.place;
     });
+    // A middlebox may hold a dead flow of our own port. A second try gets another port, since the
+    // first one has that.
+    const bool is_tried = tries >= (way.is_to_peer() || way.proxy ? 1 : 2);
     if (is_tried || begin_dial(to, way, {Lane::kMain, rng_.array<16>()})) continue;
     note_failure(to, way.proxy ? path::Reason::kProxyUnreachable : path::Reason::kTcpNoAnswer);
   }

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <future>
 
 #include "base/writer.h"
 #include "io/resolve.h"
+#include "io/signals_blocked.h"
 
 namespace ginnel::carrier {
 namespace {
 
+constexpr Nanoseconds kResolverTime = 700ms;  // for a name that the proxy can resolve
 constexpr std::size_t kProxyEndpointsMax = 3;
 // 100::/64 leads nowhere (RFC 6666).
 constexpr Prefix kMadeUp{{{0x01}}, 64};
@@ -54,6 +57,7 @@ bool Ways::is_proxied(std::string_view place) const {
 }
 
 std::vector<Endpoint> Ways::name(const std::string& place, std::vector<Endpoint> found) {
+  if (const auto literal = Endpoint::parse(place)) return {*literal};
   std::vector<Endpoint>& known = names_[place];
   if (!found.empty()) known = std::move(found);
   if (known.empty() && is_proxied(place)) known = {make_up(place)};
@@ -62,7 +66,17 @@ std::vector<Endpoint> Ways::name(const std::string& place, std::vector<Endpoint>
 
 std::vector<Endpoint> Ways::resolve(const std::string& place) {
   if (proxy_ && proxy_endpoints_.empty()) set_proxy_endpoints(io::resolve(proxy_->place));
-  return name(place, io::resolve(place));
+  if (!is_proxied(place) || Endpoint::parse(place)) return name(place, io::resolve(place));
+  // Where only the proxy leads out, the resolver may wait many seconds for nothing.
+  const bool has_waited = std::ranges::any_of(names_, [&](const auto& known) {
+    return !known.second.empty() && known.second[0].address == make_up(place).address;
+  });
+  if (has_waited) return name(place, {});
+  const auto answer = std::make_shared<std::promise<std::vector<Endpoint>>>();
+  auto found = answer->get_future();
+  io::thread_without_signals([answer, place] { answer->set_value(io::resolve(place)); }).detach();
+  const bool is_in_time = found.wait_for(kResolverTime) == std::future_status::ready;
+  return name(place, is_in_time ? found.get() : std::vector<Endpoint>());
 }
 
 // A proxy whose name has no address is a way that fails, so that the user is told.

@@ -54,22 +54,23 @@ void Engine::watch_router() {
                 [this](node::Notice notice) { tell(std::move(notice)); });
 }
 
+// Where only a proxy leads out, the resolver may wait many seconds for the name of a hub. So the
+// proxy's own name comes first, and hubs are dialled through it before their names have an address.
 void Engine::watch_hub_names() {
-  std::vector<std::vector<std::string>> texts;
+  std::vector<std::vector<std::string>> texts(1);
+  if (carrier_ && carrier_->ways().proxy()) texts[0] = {carrier_->ways().proxy()->place};
   for (HubSource& hub : hub_sources()) texts.push_back(std::move(hub.texts));
-  const std::size_t proxy = texts.size(), own = proxy + 1;
-  texts.emplace_back();
-  if (carrier_ && carrier_->ways().proxy()) texts[proxy] = {carrier_->ways().proxy()->place};
+  const std::size_t own = texts.size();
   if (config().hub && config().hub->public_at) {
     texts.push_back({config::hub_name_text(*config().hub->public_at)});
   }
-  hub_names_.emplace(*loop_, texts, resolver_,
-                     [this, own, proxy, texts](std::size_t hub, std::vector<Endpoint> endpoints) {
-                       if (hub == own) return tell_own_place(endpoints);
-                       if (hub == proxy) return carrier_->ways().set_proxy_endpoints(endpoints);
-                       node_->set_hub_endpoints(io::now(), hub,
-                                                name_for_tcp(texts[hub], endpoints));
-                     });
+  const auto tell_found = [this, own, texts](std::size_t i, std::vector<Endpoint> found) {
+    if (i == 0) return carrier_->ways().set_proxy_endpoints(std::move(found));
+    if (i == own) return tell_own_place(found);
+    node_->set_hub_endpoints(io::now(), i - 1, name_for_tcp(texts[i], std::move(found)));
+  };
+  for (std::size_t i = 1; i < own && !texts[0].empty(); ++i) tell_found(i, {});
+  hub_names_.emplace(*loop_, texts, resolver_, tell_found);
 }
 
 // The host's own name often means 127.0.1.1 on the host itself (/etc/hosts), and nobody else could
