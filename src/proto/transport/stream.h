@@ -7,6 +7,7 @@
 // A record is a run of datagrams of `segment` bytes each; the last one may be shorter. So a hub can
 // pass a run on with one system call. With segment 0 it is filler, which measures the connection.
 #pragma once
+#include <algorithm>
 #include <array>
 #include <optional>
 
@@ -32,8 +33,10 @@ ByteVector write_preface(const Preface& preface);
 
 inline constexpr std::size_t kRecordHeaderBytes = 4;
 inline constexpr std::size_t kRecordBytesMax = 0xffff;  // without the header
-// A record with more datagrams ends the connection: it would be cheap to send and costly to read.
+// A record with more or shorter datagrams ends the connection: it would be cheap to send and costly
+// to read.
 inline constexpr std::size_t kRecordSegmentsMax = 64;
+inline constexpr std::size_t kSegmentBytesLeast = 20;  // the header of STUN
 
 struct Record {
   Bytes bytes;
@@ -43,7 +46,8 @@ struct Record {
   // The sender has written all the filler that it wanted to.
   bool ends_filler() const { return is_filler() && bytes.empty(); }
   bool is_valid() const {
-    return is_filler() || (!bytes.empty() && bytes.size() <= kRecordSegmentsMax * segment_size);
+    return is_filler() || (std::min(bytes.size(), segment_size) >= kSegmentBytesLeast &&
+                           bytes.size() <= kRecordSegmentsMax * segment_size);
   }
 };
 // Removes the first record from `stream`. nullopt: it is not complete yet.

@@ -20,7 +20,7 @@ TEST(TransportWire, HasTheBytesOfTheSpecification) {
 
 TEST(TransportWire, ARecordIsTakenOnlyWhenItIsWhole) {
   ByteVector bytes;
-  write_record(ByteVector(65), 1, bytes);
+  write_record(ByteVector(65 * 20), 20, bytes);
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     Bytes part = Bytes(bytes).first(size);
     EXPECT_FALSE(take_record(part));
@@ -29,6 +29,7 @@ TEST(TransportWire, ARecordIsTakenOnlyWhenItIsWhole) {
   Bytes whole = bytes;
   EXPECT_FALSE(take_record(whole)->is_valid());  // 65 datagrams
   EXPECT_TRUE(whole.empty());
+  EXPECT_FALSE((Record{Bytes(bytes).first(64), 1}.is_valid()));
 }
 
 }  // namespace

@@ -94,18 +94,24 @@ std::span<const io::Received> Bundles::receive(Instant now) {
     if (!bundle->lanes[lane]) continue;
     Connection& connection = bundle->lanes[lane]->connection;
     if (ready[i].events & EPOLLOUT) connection.write(now);
-    if (ready[i].events != EPOLLOUT) read(*bundle, connection, {&memory_[i * kRoom], kRoom});
+    if (ready[i].events != EPOLLOUT) read(now, *bundle, connection, {&memory_[i * kRoom], kRoom});
     settle(now, *bundle, lane);
   }
   return received_;
 }
 
-void Bundles::read(Bundle& bundle, Connection& connection, Bytes room) {
+void Bundles::read(Instant now, Bundle& bundle, Connection& connection, Bytes room) {
   Bytes records = connection.read(room);
   bool is_filled = false;
+  if (now >= bundle.second_ends) {
+    bundle.second_ends = now + 1s;
+    bundle.datagrams = 0;
+  }
   while (const auto record = transport::take_record(records)) {
     is_filled = is_filled || record->ends_filler();
     if (record->is_filler()) continue;
+    bundle.datagrams += (record->bytes.size() - 1) / record->segment_size + 1;
+    if (!bundle.is_trusted && bundle.datagrams > kStrangerDatagramsMax) continue;
     received_.push_back({bundle.to, {}, record->bytes, record->segment_size});
     count(bundle, record->bytes.size());
   }
@@ -160,6 +166,13 @@ void Bundles::add(const Endpoint& to, transport::Lane which, Stream stream) {
   close(*bundle, lane);
   bundle->lanes[lane] = Member{Connection(std::move(stream))};
   if (!watch(EPOLL_CTL_ADD, *bundle, lane)) close(*bundle, lane);
+}
+
+void Bundles::trust(const Endpoint& to) {
+  const auto bundle = find(to);
+  if (!bundle) return;
+  const std::lock_guard lock(bundle->mutex);
+  bundle->is_trusted = true;
 }
 
 void Bundles::remove(const Endpoint& to) {

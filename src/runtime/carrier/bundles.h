@@ -26,6 +26,9 @@ class Bundles {
   static constexpr std::size_t kScarceQueueBytes = 128 << 10;
   static constexpr std::size_t kQueuedMax = 32 << 20;
 
+  // Datagrams in a second, until trust() is called; further ones are dropped.
+  static constexpr std::size_t kStrangerDatagramsMax = 100;
+
   enum class News : std::uint8_t {
     kBusy,    // it has carried enough to be worth an express lane
     kFilled,  // all filler of the other end has arrived
@@ -43,6 +46,7 @@ class Bundles {
 
   // The main lane comes first.
   void add(const Endpoint& to, transport::Lane lane, Stream stream);
+  void trust(const Endpoint& to);
   void remove(const Endpoint& to);
   void fill(Instant now, const Endpoint& to, std::size_t bytes, Instant until);
   int news_fd() const { return wakeup_.fd(); }
@@ -65,6 +69,9 @@ class Bundles {
     std::array<Slot, 2> lanes;  // by transport::Lane
     Instant crowded_until;      // the main lane was full a moment ago
     std::size_t carried = 0;    // bytes of datagrams
+    bool is_trusted = false;
+    Instant second_ends;
+    std::size_t datagrams = 0;  // of a stranger in this second
   };
 
   Bundles(io::Fd epoll, io::Wakeup wakeup) : epoll_(std::move(epoll)), wakeup_(std::move(wakeup)) {}
@@ -72,7 +79,7 @@ class Bundles {
   std::shared_ptr<Bundle> find(std::uint64_t number);
   // These need the bundle's mutex.
   void push(Instant now, Bundle& bundle, const io::Outgoing& message);
-  void read(Bundle& bundle, Connection& connection, Bytes room);
+  void read(Instant now, Bundle& bundle, Connection& connection, Bytes room);
   void settle(Instant now, Bundle& bundle, std::size_t lane);
   bool watch(int operation, Bundle& bundle, std::size_t lane);
   void close(Bundle& bundle, std::size_t lane);

@@ -215,6 +215,7 @@ void Carrier::opened(Pending done) {
   const Open open{bundle, done.opening.way(), stream.tcp().local().address,
                   io::now() + transport::kLease};
   if (open_.try_emplace(done.to, open).second) bundles_->add(done.to, lane, std::move(stream));
+  if (open.way && !open.way->is_to_peer()) bundles_->trust(done.to);
   const std::vector<int> others = dials_to(done.to);
   for (const int fd : others) end(fd);
   if (open.way || !others.empty()) reports_({Told::kOpen, done.to});
@@ -232,6 +233,7 @@ void Carrier::keep(const Endpoint& to, std::uint32_t owner) {
     if (one.owner == owner) one.owner.reset();
   }
   kept->second.owner = owner;
+  bundles_->trust(to);
 }
 
 void Carrier::close(const Endpoint& to) {

@@ -54,7 +54,7 @@ class Carriers : public testing::TestWithParam<bool> {
   void connect() {
     dial(at);
     ASSERT_TRUE(until([&] { return node.was_told(Report::Kind::kOpen); }));
-    node.send(at, 1);
+    node.send(at, 32);
     ASSERT_TRUE(until([&] { return !hub.sizes.empty(); }));
     hub.carrier->take({Order::Kind::kKeep, hub.from});
   }
@@ -106,8 +106,18 @@ TEST_P(Carriers, StrangersPushOutNoMember) {
   std::byte byte;
   ASSERT_TRUE(until([&] { return strangers[9].read({&byte, 1}).status != Stream::Status::kWait; }));
   EXPECT_EQ(strangers[10].read({&byte, 1}).status, Stream::Status::kWait);
-  node.send(at, 2);
-  EXPECT_TRUE(until([&] { return hub.sizes.back() == 2; }));
+  node.send(at, 48);
+  EXPECT_TRUE(until([&] { return hub.sizes.back() == 48; }));
+}
+
+TEST_P(Carriers, AStrangerGetsFewDatagramsThrough) {
+  dial(at);
+  ASSERT_TRUE(until([&] { return node.was_told(Report::Kind::kOpen); }));
+  for (int i = 0; i < 20; ++i) node.send(at, 50 * 20, 20);
+  ASSERT_TRUE(until([&] { return !hub.sizes.empty(); }));
+  node.send(at, 1);  // too short: it ends the connection
+  ASSERT_TRUE(until([&] { return node.was_told(Report::Kind::kClosed); }));
+  EXPECT_LT(hub.sizes.size(), 4 * Bundles::kStrangerDatagramsMax);
 }
 
 // Attack case 19.
