@@ -11,6 +11,13 @@ bool ForwardingTableMaker::may_send_from(const Session& session, const Address& 
   return session.id && routes_.may_send_from(*session.id, source);
 }
 
+// The overlay's range has a broadcast address, which the host takes, too.
+access::HostRanges ForwardingTableMaker::host_ranges() const {
+  access::HostRanges out{{config_.overlay_v4}, routes_.policy().advertised};
+  for (const LocalRange& local : routes_.policy().local) out.local.push_back(local.range);
+  return out;
+}
+
 bool ForwardingTableMaker::passes_on(const Session& from, const Address& destination) const {
   if (sessions_.stock().empty() || std::ranges::count(self_.addresses, destination) > 0)
     return false;

@@ -29,6 +29,7 @@ class ForwardingTableMaker : Part {
   // True if a packet from this session is not for our host, but goes on to another peer. Only
   // packets from and to our guests do.
   bool passes_on(const Session& from, const Address& destination) const;
+  access::HostRanges host_ranges() const;
 
  private:
   bool is_reachable(const Peer& peer, const Session* session) const;

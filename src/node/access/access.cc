@@ -23,6 +23,7 @@ access::Party party_of_stock(const StockPeer& stock) {
 access::Party party_of_guest(const KnownGuest& guest, const access::Party& via) {
   access::Party out{.name = guest.name, .tags = guest.tags, .addresses = guest.addresses};
   if (via.id.is_hub()) return out;
+  out.sponsor = via.addresses;
   out.name += " via " + via.text();
   std::erase_if(out.tags, [&](const auto& tag) { return std::ranges::count(via.tags, tag) == 0; });
   return out;
@@ -97,12 +98,15 @@ void Access::make_gate() const {
   gate_as_of_ = out_.forwarding_changes();
   std::vector<access::Party> all = parties();
   access::Policy rules = policy();
-  if (gate_ && gate_->filter.parties() == all && gate_->filter.policy() == rules) return;
+  access::HostRanges host = tables_.host_ranges();
+  if (gate_ && gate_->filter.parties() == all && gate_->filter.host() == host &&
+      gate_->filter.policy() == rules)
+    return;
   if (!flows_) {
     const auto key = crypto::blake2s_256({bytes_of("ginnel flows v1"), own_.identity.bytes()});
     flows_ = std::make_shared<access::Flows>(Reader(key).array<crypto::kSipKeyBytes>());
   }
-  forward::Gate next{access::Filter(std::move(rules), std::move(all), flows_)};
+  forward::Gate next{access::Filter(std::move(rules), std::move(all), flows_, std::move(host))};
   if (gate_) {
     next.refused_in = gate_->refused_in;
     next.refused_out = gate_->refused_out;

@@ -42,6 +42,7 @@ void Routes::start(Instant now, ConstBytes stored) {
 void Routes::set_policy(Instant now, RoutePolicy policy) {
   if (policy == policy_) return;
   policy_ = std::move(policy);
+  out_.forwarding_changed();
   review(now);
 }
 

@@ -44,6 +44,7 @@ class Routes : Part {
 
   // --- the user's side
   void set_policy(Instant now, RoutePolicy policy);
+  const RoutePolicy& policy() const { return policy_; }
   const std::vector<RouteRow>& rows() const { return rows_; }
   // As RoutePolicy::clash_of, with the ranges of the overlay, of stock peers and of our own routes.
   std::optional<LocalRange> clash_of(const Prefix& range) const;

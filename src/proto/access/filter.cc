@@ -30,8 +30,21 @@ bool covers_port(const Rule& rule, std::uint8_t protocol, std::optional<std::uin
 
 }  // namespace
 
-Filter::Filter(Policy policy, std::vector<Party> parties, std::shared_ptr<Flows> flows)
-    : policy_(std::move(policy)), parties_(std::move(parties)), flows_(std::move(flows)) {
+bool HostRanges::is_closed(const Address& address) const {
+  if (address.is_multicast_or_broadcast() || address.is_unspecified()) return true;
+  const auto holds = [&](const Prefix& range) {
+    return range.length > (range.address.is_v4() ? 96 : 0) && range.contains(address);
+  };
+  const bool is_local = address.is_link_local() || std::ranges::any_of(local, holds);
+  return is_local && std::ranges::none_of(advertised, holds);
+}
+
+Filter::Filter(Policy policy, std::vector<Party> parties, std::shared_ptr<Flows> flows,
+               HostRanges host)
+    : policy_(std::move(policy)),
+      parties_(std::move(parties)),
+      flows_(std::move(flows)),
+      host_(std::move(host)) {
   GINNEL_ASSERT(policy_.network.size() <= kRulesMax && policy_.own.size() <= kRulesMax);
   for (std::size_t i = 0; i < parties_.size(); ++i) {
     End end = end_of(parties_[i]);
@@ -103,6 +116,8 @@ bool Filter::passes(Instant now, Direction direction, const Packet& packet) cons
   const Flow& flow = packet.flow;
   const End from = end_at(flow.source);
   const End to = end_at(flow.destination);
+  const bool is_for_nobody = direction == Direction::kIn && to.party == kNoParty;
+  if (is_for_nobody && host_.is_closed(flow.destination)) return false;
   // The receiver drops later fragments if the first one, which has the ports, was refused.
   if (packet.kind == Packet::Kind::kLaterFragment) {
     return allows(from, to, flow.protocol, {}) || allows(to, from, flow.protocol, {});
@@ -124,7 +139,7 @@ Verdict Filter::judge_error(const Packet& error) const {
   if (quoted->kind == Packet::Kind::kError) return {};
   // A quoted datagram must neither open a flow nor keep one open.
   if (quoted->kind == Packet::Kind::kDatagram) quoted->kind = Packet::Kind::kFollowing;
-  return {.passes = passes({}, {}, *quoted), .error_about = quoted->flow.destination};
+  return {.passes = passes({}, Direction::kOut, *quoted), .error_about = quoted->flow.destination};
 }
 
 Verdict Filter::judge(Instant now, Direction direction, ConstBytes bytes) const {

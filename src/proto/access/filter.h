@@ -36,15 +36,26 @@ struct Verdict {
   std::optional<Address> error_about{};
 };
 
+// A kernel takes packets for any of its addresses from the tunnel. Rules do not know these as the
+// node's, so a rule for the internet would open its ports. Only a route of the node opens them.
+struct HostRanges {
+  std::vector<Prefix> local;       // the host's addresses and subnets
+  std::vector<Prefix> advertised;  // an exit opens nothing local
+  bool is_closed(const Address& address) const;
+  friend bool operator==(const HostRanges&, const HostRanges&) = default;
+};
+
 class Filter {
  public:
   // The first party is this node. If two parties have the same address, the earlier one counts.
-  Filter(Policy policy, std::vector<Party> parties, std::shared_ptr<Flows> flows);
+  Filter(Policy policy, std::vector<Party> parties, std::shared_ptr<Flows> flows,
+         HostRanges host = {});
 
   Verdict judge(Instant now, Direction direction, ConstBytes bytes) const;
 
   const Policy& policy() const { return policy_; }
   const std::vector<Party>& parties() const { return parties_; }
+  const HostRanges& host() const { return host_; }
   Party party_at(const Address& address) const;
 
  private:
@@ -74,6 +85,7 @@ class Filter {
   Policy policy_;
   std::vector<Party> parties_;
   std::shared_ptr<Flows> flows_;
+  HostRanges host_;
   std::unordered_map<Address, End> named_;
   End anybody_;
   std::vector<Range> ranges_;

@@ -18,13 +18,14 @@ struct FilterTest : ::testing::Test {
                    std::vector<Party>{{{}, "us", {{"role", "db"}}, {kUs, kUs6}},
                                       {{}, "them", {}, {kThem, kThem6}},
                                       {{}, "phone", {}, {kPhone}, true}},
-                   flows);
+                   flows, host);
   }
   bool in(ConstBytes packet) { return filter->judge(now, Direction::kIn, packet).passes; }
   bool out(ConstBytes packet) { return filter->judge(now, Direction::kOut, packet).passes; }
 
   Instant now{1'000'000'000};
   std::shared_ptr<Flows> flows = std::make_shared<Flows>(crypto::SipKey{1});
+  HostRanges host;
   std::optional<Filter> filter;
   const ByteVector question = ip(kUs, kThem, kUdp, udp(4000, 53));
   const ByteVector reply = ip(kThem, kUs, kUdp, udp(53, 4000));
@@ -68,6 +69,34 @@ TEST_F(FilterTest, AFloodOfFlowsFromAPeerPushesOutNoneOfOurs) {
     for (std::uint16_t to = 0; to < 400; ++to) in(ip(kPhone, kUs, kUdp, udp(from, to)));
   }
   EXPECT_TRUE(in(reply));
+}
+
+TEST_F(FilterTest, AFloodOfFlowsFromAPeerLeavesThoseOfAnother) {
+  set({rule("them phone", "us", "udp/4000")});
+  EXPECT_TRUE(in(reply));
+  now = now + 5s;
+  for (std::uint16_t from = 1; from != 0; ++from) in(ip(kPhone, kUs, kUdp, udp(from, 4000)));
+  EXPECT_TRUE(out(question));
+}
+
+TEST_F(FilterTest, ARuleForTheInternetOpensNoOtherAddressOfThisHost) {
+  const Prefix lan = *Prefix::parse("192.168.7.0/24");
+  host = {{lan, *Prefix::parse("172.17.0.1")}, {lan, *Prefix::parse("0.0.0.0/0")}};
+  set({rule("*", "0.0.0.0/0", "*")});
+  const auto reaches = [&](const char* to) {
+    return in(ip(kThem, *Address::parse(to), kUdp, udp(1, 2)));
+  };
+  EXPECT_TRUE(reaches("198.51.100.1"));
+  EXPECT_TRUE(reaches("192.168.7.1"));
+  EXPECT_FALSE(reaches("172.17.0.1"));
+  EXPECT_FALSE(reaches("255.255.255.255"));
+}
+
+TEST_F(FilterTest, APeerGainsNoRangeByTheAddressOfItsGuest) {
+  const Party guest{
+      .name = "phone via them", .addresses = {Address::v4(10, 66, 5, 1)}, .sponsor = {kThem}};
+  EXPECT_FALSE(Who::parse("10.66.5.0/24")->matches(guest));
+  EXPECT_TRUE(Who::parse("10.66.0.0/16")->matches(guest));
 }
 
 // RFC 1858 sections 3 and 4.

@@ -24,6 +24,8 @@ class FlowTable {
   // In a full bucket a new flow replaces the one that was idle longest.
   static constexpr std::size_t kBuckets = 4096;
   static constexpr std::size_t kBucketEntries = 8;
+  // The flows of two hosts have only so many buckets, so they push out few of other hosts.
+  static constexpr std::size_t kBucketsOfPair = 256;
 
   // Nobody else may know the key.
   explicit FlowTable(const crypto::SipKey& key) : key_(key), entries_(kBuckets * kBucketEntries) {}
@@ -59,7 +61,9 @@ class FlowTable {
     Writer w(bytes);
     w.array(flow.source.bytes).array(flow.destination.bytes).u8(flow.protocol);
     w.u16le(flow.source_port).u16le(flow.destination_port);
-    return crypto::siphash(key_, bytes);
+    const std::uint64_t hash = crypto::siphash(key_, bytes);
+    const std::uint64_t first_bucket = crypto::siphash(key_, ConstBytes(bytes).first(2 * 16));
+    return (hash & ~kTimeMask) | (first_bucket + hash % kBucketsOfPair) % kBuckets;
   }
   bool touch(Instant now, std::uint64_t hash) {
     constexpr std::uint64_t kIdleMax = (kIdleTime + kLead).count();

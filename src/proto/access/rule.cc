@@ -65,9 +65,11 @@ bool has_tag(const Party& party, std::string_view tag) {
 bool is_in_range(const Party& party, const Prefix& range) {
   const bool is_default_route = range.length == (range.address.is_v4() ? 96 : 0);
   if (is_default_route && !party.name.empty()) return false;
-  return std::ranges::any_of(party.addresses, [&](const Address& address) {
+  const auto is_inside = [&](const Address& address) {
     return address.is_v4() == range.address.is_v4() && range.contains(address);
-  });
+  };
+  return std::ranges::any_of(party.addresses, is_inside) &&
+         (party.sponsor.empty() || std::ranges::any_of(party.sponsor, is_inside));
 }
 
 }  // namespace

@@ -34,6 +34,8 @@ struct Party {
   Tags tags{};
   std::vector<Address> addresses{};
   bool uses_our_dns = false;  // a stock peer that this node lets in
+  // Of the peer that lets it in and has chosen its addresses: a range must have that peer, too.
+  std::vector<Address> sponsor{};
 
   static Party host(const Address& address) { return {.addresses = {address}}; }
   // For people: the name, else the address.
