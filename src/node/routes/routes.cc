@@ -8,8 +8,8 @@ constexpr Allowance kRouteReviews{16, 250ms};
 // While we have guests, whose state may change, or while offers wait to be sent.
 constexpr Nanoseconds kRouteReviewInterval = 1s;
 
-// The names and addresses of revoked nodes. Programs and firewalls may still trust them, so only a hub
-// may give them to a guest.
+// The names and addresses of revoked nodes. Programs and firewalls may still trust them, so only a
+// hub may give them to a guest.
 class FormerMembers {
  public:
   FormerMembers(const Issued& issued, const crypto::NetworkPublic& network) {
@@ -137,8 +137,9 @@ bool Routes::is_possible(const KnownGuest& guest, const std::vector<Prefix>& ove
 bool Routes::review_guests() {
   const std::vector<Prefix> overlay = place_.overlay();
   const FormerMembers former(issued_, trust_.network());
-  GuestList guests =
-      offers_.book().grant([&](const KnownGuest& guest) { return is_possible(guest, overlay) && !former.exclude(guest); });
+  GuestList guests = offers_.book().grant([&](const KnownGuest& guest) {
+    return is_possible(guest, overlay) && !former.exclude(guest);
+  });
   std::swap(guests, guests_);
   return guests.all() != guests_.all();
 }

@@ -159,7 +159,10 @@ TEST_F(Routing, AGuestInheritsNothingFromARevokedNode) {
   const auto mouth = speaker(mallory, *hub_);
   const std::vector<Address> old = gw_->node->self().addresses;
   mouth->say(signed_by(mallory, {.serial = 1,
-      .guests = {{"gw", {kPhone}}, {"a", {old[0]}}, {"b", {old[1]}}, {"honest", {Address::v4(10, 66, 9, 3)}}}}));
+                                 .guests = {{"gw", {kPhone}},
+                                            {"a", {old[0]}},
+                                            {"b", {old[1]}},
+                                            {"honest", {Address::v4(10, 66, 9, 3)}}}}));
   pass(1s);
   ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "gw", false));
   pass(2s);
