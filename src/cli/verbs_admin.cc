@@ -22,19 +22,45 @@ std::string open_token_line(const Json& token) {
          text_at(token, "id") + "`\n";
 }
 
+std::string revoked_text(const Json& json) {
+  std::string out = "revoked";
+  for (const char* key : {"name", "id"}) {
+    if (const std::string text = text_at(json, key); !text.empty()) out += " " + text;
+  }
+  if (flag_at(json, "held_network_key")) {
+    out +=
+        "\nit held the network key: whoever has copied that can still let nodes in. If its disk "
+        "is in wrong hands, make a new network";
+  }
+  return out + "\n" + open_token_line(child(json, "open_token"));
+}
+
+// The node `via` has said that its guest is revoked. That is true when its offer no longer has it.
+Outcome check_guest_is_gone(Context& context, const Arguments& arguments, const std::string& via) {
+  const auto answer = ask(context, arguments, {"GET", "/v1/peers"});
+  if (!answer) return Fail(answer.error());
+  const Json document = parse_document(*answer);
+  for (const Json& peer : child(document, "peers")) {
+    if (text_at(peer, "name") != arguments.words[0]) continue;
+    return Fail(Error{Errc::kTimeout, via + " has agreed, but the network still lists this peer",
+                      "if it stays in `ginnel nodes` on a hub: ginnel revoke " + via});
+  }
+  return 0;
+}
+
 Outcome run_revoke(Context& context, const Arguments& arguments) {
   const Json body = {{"peer", arguments.words[0]}, {"lift", arguments.has("--lift")}};
-  return show(context, arguments, {"POST", "/v1/revoke", dump(body)}, [](const Json& json) {
-    std::string out = "revoked";
-    for (const char* key : {"name", "id"}) {
-      if (const std::string text = text_at(json, key); !text.empty()) out += " " + text;
-    }
-    if (flag_at(json, "held_network_key")) {
-      out += "\nit held the network key: whoever has copied that can still let nodes in. If its disk "
-             "is in wrong hands, make a new network";
-    }
-    return out + "\n" + open_token_line(child(json, "open_token"));
-  });
+  const auto answer = ask(context, arguments, {"POST", "/v1/revoke", dump(body)});
+  if (!answer) return Fail(answer.error());
+  const Json revoked = parse_document(*answer);
+  if (const std::string via = text_at(revoked, "via"); !via.empty()) {
+    const Outcome gone = again_while(Errc::kTimeout, std::chrono::seconds(10),
+                                     [&] { return check_guest_is_gone(context, arguments, via); });
+    if (!gone) return gone;
+  }
+  context.out << (arguments.json ? dump(revoked) + "\n"
+                                 : revoked_text(for_people(context, revoked)));
+  return 0;
 }
 
 // With --keep, tells the hub which nodes to keep, and prints only these nodes.
@@ -91,7 +117,7 @@ std::vector<Verb> admin_verbs() {
        "Shut a node out of the network, for good (on a hub)",
        {"ginnel revoke bob", "ginnel revoke C0190c3f2-6f3a-8c1d-9e2b-0011223344ff"},
        {{"Hub", {{"--lift", "", "for a hub: also undo the revocations that this hub made"}}}},
-       {1, 3, 4, 5},
+       {1, 3, 4, 5, 6},
        1,
        1,
        run_revoke,

@@ -583,6 +583,11 @@ TEST_F(Verbs, WgExportTakesNoCommandFromAnotherNode) {
   EXPECT_THAT(ran.out, HasSubstr("PostUp"));
   EXPECT_EQ(ran.out.find("\nPostUp"), std::string::npos) << ran.out;
 }
+TEST_F(Verbs, RevokeDoesNotTakeTheWordOfAGuestsNode) {
+  answer(R"({"v":1,"name":"phone","via":"mallory","peers":[]})");
+  EXPECT_EQ(ginnel({"revoke", "phone"}).out, "revoked phone\n");
+  EXPECT_THAT(asked(), HasSubstr("GET /v1/peers"));
+}
 TEST_F(Verbs, WgExportThatIsRefusedShowsNoKey) {
   refuse({Errc::kNameTaken, "the WireGuard peer bob cannot be let in: another one has this name",
           "`ginnel peers` shows what is taken"});

@@ -160,6 +160,26 @@ class Story:
         soon(lambda: "ginnel" in self.shop.ns.run("nft", "list", "tables") and pings(self.till, PRINTER),
              "table and rules are put back after another program has removed them")
 
+    def neighbour(self):
+        """The exit's provider sends into the overlay, as itself and as a subnet behind the exit."""
+        shop, hub, core, behind = self.shop, self.hub, self.world.core, "10.9.9.0/24"
+        hub.ns.sysctl({"net/ipv4/ip_forward": 1})
+        hub.ns.ip(["link add inner up type veth peer name outer", "link set outer up",
+                   f"route add {behind} dev inner"])
+        hub.cli("route", "add", behind)
+        core.ip([f"route add 10.66.0.0/16 via 203.0.113.2 dev {self.world.hubs[0].up}"])
+        with shop.ns.socket() as listener:
+            listener.bind((shop.addresses[0], 0))
+            listener.settimeout(SECONDS)
+            for ns, source in ((core, "203.0.113.1"), (core, "10.9.9.9"), (hub.ns, hub.addresses[0])):
+                with ns.socket() as sender:
+                    sender.bind((source, 0))
+                    sender.sendto(b"x", listener.getsockname())
+            expect(listener.recvfrom(1)[1][0] == hub.addresses[0], "its neighbours do not reach its users")
+        hub.ns.ip(["link del inner"])
+        hub.ns.sysctl({"net/ipv4/ip_forward": 0})
+        hub.cli("route", "rm", behind)
+
     def exit(self):
         shop, hub, web = self.shop, self.hub, self.web.addresses[0]
         hub.cli("route", "add", "0.0.0.0/0")
@@ -172,6 +192,9 @@ class Story:
         self.world.core.ip(["address add 10.9.9.9/32 dev lo"])
         soon(lambda: pings(hub.ns, "10.9.9.9"), "the exit reaches a private address")
         expect(not pings(shop.ns, "10.9.9.9"), "its users do not")
+        expect(not pings(shop.ns, "203.0.113.1"), "nor its public LAN")
+        expect(not pings(shop.ns, "203.0.113.3"), "nor its own public address")
+        self.neighbour()
         self.till.run("nft", "add table inet tcp_only; add chain inet tcp_only forward "
                       "{ type filter hook forward priority -1; }; "
                       "add rule inet tcp_only forward meta l4proto udp drop")

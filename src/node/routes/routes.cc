@@ -35,7 +35,7 @@ class FormerMembers {
 
 void Routes::start(Instant now, ConstBytes stored) {
   offers_.book().read(stored, trust_.network());
-  review_guests();
+  review_guests(now);
   review_soon(now);
 }
 
@@ -107,7 +107,7 @@ void Routes::review(Instant now) {
   kRouteReviews.take(now, reviews_spent_);
   const std::vector<control::Guest> own = stock_.guests(now);
   offers_.publish(now, policy_.advertised, own);
-  const bool guests_differ = review_guests();
+  const bool guests_differ = review_guests(now);
   const bool is_done = offers_.spread(now) && own.empty();
   next_review_ = is_done ? std::nullopt : std::optional(now + kRouteReviewInterval);
   const RoutePolicy policy = full_policy();
@@ -134,12 +134,13 @@ bool Routes::is_possible(const KnownGuest& guest, const std::vector<Prefix>& ove
 }
 
 // True: they have changed.
-bool Routes::review_guests() {
+bool Routes::review_guests(Instant now) {
   const std::vector<Prefix> overlay = place_.overlay();
   const FormerMembers former(issued_, trust_.network());
   GuestList guests = offers_.book().grant([&](const KnownGuest& guest) {
-    return is_possible(guest, overlay) && !former.exclude(guest);
+    return is_possible(guest, overlay) && !former.exclude(guest) && !former_guests_.exclude(guest);
   });
+  if (config_.hub) former_guests_.note(now, guests_, guests);
   std::swap(guests, guests_);
   return guests.all() != guests_.all();
 }

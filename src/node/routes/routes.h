@@ -6,6 +6,7 @@
 #pragma once
 #include "node/hub/issued.h"
 #include "node/place/place.h"
+#include "node/routes/former_guests.h"
 #include "node/routes/offers.h"
 #include "node/routes/route_policy.h"
 #include "node/routes/router_watch.h"
@@ -72,7 +73,7 @@ class Routes : Part {
  private:
   void review(Instant now);
   bool is_possible(const KnownGuest& guest, const std::vector<Prefix>& overlay) const;
-  bool review_guests();
+  bool review_guests(Instant now);
   RoutePolicy full_policy() const;
   std::vector<RouteRow> judge_offers(const RoutePolicy& policy) const;
   std::map<Prefix, Routers> plan_ranges(const RoutePolicy& policy) const;
@@ -88,6 +89,7 @@ class Routes : Part {
   RouterWatch watch_;
   RoutePolicy policy_;
   GuestList guests_;
+  FormerGuests former_guests_;
   std::vector<RouteRow> rows_;
   std::map<Prefix, Routers> ranges_;
   std::set<std::uint8_t, std::greater<>> lengths_;  // of the prefixes in ranges_

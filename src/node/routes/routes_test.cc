@@ -169,6 +169,22 @@ TEST_F(Routing, AGuestInheritsNothingFromARevokedNode) {
   EXPECT_EQ(hub_->node->guests().all().size(), 1u);
 }
 
+TEST_F(Routing, AMemberCannotWaitForAPhoneToBeRevoked) {
+  let_phone_in();
+  const OwnIdentity mallory = enrol("mallory").second;
+  const auto mouth = speaker(mallory, *hub_);
+  const std::vector<control::Guest> claims{{"phone", {Address::v4(10, 66, 9, 1)}}, {"a", {kPhone}}};
+  mouth->say(signed_by(mallory, {.serial = 1, .guests = claims}));
+  pass(1s);
+  gw_->node->stock_peers().remove("phone");
+  pass(2s);
+  mouth->say(signed_by(mallory, {.serial = 2, .guests = claims}));
+  pass(1s);
+  EXPECT_TRUE(hub_->node->guests().all().empty());
+  let_phone_in();
+  EXPECT_EQ(alice_->node->guests().via(kPhone), id(*gw_));
+}
+
 TEST_F(Routing, APeerGainsNoRightsByItsGuest) {
   let_phone_in();
   const auto matches = [&](const char* who) {

@@ -104,6 +104,7 @@ GuestApi::Answer GuestApi::read_reply(const node::RequestSettled& settled) const
   }
   const auto error = control_api::parse_error_document(text_of(*settled.reply));
   if (error) return Fail(Error{error->code, printable(error->text), printable(error->hint)});
+  reply["via"] = name;
   return reply;
 }
 

@@ -45,6 +45,7 @@ RouteKeeper::RouteKeeper(Engine& engine, const TunLink& tun, Tell tell)
 
 void RouteKeeper::set_network(const HostNetwork& network) {
   interfaces_ = network.interfaces;
+  router_.note_lans(network.routes);
   local_.clear();
   addresses_.clear();
   const auto add = [&](const Prefix& range, io::InterfaceIndex index) {

@@ -14,6 +14,37 @@ std::string match(const std::string& field, const Prefix& range) {
   return start + "!= { 10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16 }";
 }
 
+std::vector<Prefix> subnets_of(const Firewall& firewall) {
+  std::vector<Prefix> out;
+  for (const OwnRoute& route : firewall.routes) {
+    if (!is_exit(route.range)) out.push_back(route.range);
+  }
+  return out;
+}
+
+std::string chain(const std::string& type, const std::string& hook, const std::string& rules) {
+  return "chain " + hook + " {\ntype " + type + " hook " + hook + " priority " +
+         (type == "nat" ? "srcnat" : "filter") + ";\n" + rules + "}\n";
+}
+
+// A neighbour on another interface must not reach the network with a source of an offered subnet.
+std::string source_rules(const Firewall& firewall) {
+  std::string out;
+  for (const Prefix& subnet : subnets_of(firewall)) {
+    out += match("saddr", subnet) + " fib daddr oifname \"" + firewall.device +
+           "\" fib saddr . iif oif missing drop\n";
+  }
+  return out;
+}
+
+// Access rules take this host's other addresses for the internet, so an exit must not lead to them.
+std::string input_rules(const Firewall& firewall) {
+  std::string out = "iifname != \"" + firewall.device + "\" accept\nct direction reply accept\n";
+  for (const Prefix& range : firewall.overlay) out += match("daddr", range) + " accept\n";
+  for (const Prefix& subnet : subnets_of(firewall)) out += match("daddr", subnet) + " accept\n";
+  return out + "drop\n";
+}
+
 std::string tunnel_rules(const Firewall& firewall) {
   const std::string from = "iifname \"" + firewall.device + "\" ";
   const std::string to = "oifname \"" + firewall.device + "\" ";
@@ -24,13 +55,16 @@ std::string tunnel_rules(const Firewall& firewall) {
     out += way + "tcp flags syn tcp option maxseg size set rt mtu\n";
     out += way + "ct direction reply accept\n";
   }
+  for (const Prefix& subnet : subnets_of(firewall)) {
+    out += from + match("daddr", subnet) + " accept\n" + to + match("saddr", subnet) + " accept\n";
+  }
+  for (const Prefix& lan : firewall.public_lans) out += from + match("daddr", lan) + " drop\n";
   for (const OwnRoute& route : firewall.routes) {
-    out += from + match("daddr", route.range) + " accept\n";
-    if (!is_exit(route.range)) out += to + match("saddr", route.range) + " accept\n";
+    if (is_exit(route.range)) out += from + match("daddr", route.range) + " accept\n";
   }
   // Another network on this host has a table of its own.
-  return out + from + "drop\niifname \"ginnel*\" accept\noifname \"ginnel*\" oifname != \"" +
-         firewall.device + "\" accept\n";
+  return out + from + "drop\n" + to +
+         "drop\niifname \"ginnel*\" accept\noifname \"ginnel*\" accept\n";
 }
 
 std::string guard_rules(const Firewall& firewall) {
@@ -58,10 +92,10 @@ std::string masquerade_rules(const Firewall& firewall) {
 
 std::string Firewall::commands() const {
   return table_removal(table) + "table inet " + table + " {\n" +
-         "chain forward {\ntype filter hook forward priority filter;\n" + tunnel_rules(*this) +
-         guard_rules(*this) + "}\n" +
-         "chain postrouting {\ntype nat hook postrouting priority srcnat;\n" +
-         masquerade_rules(*this) + "}\n}\n";
+         chain("filter", "prerouting", source_rules(*this)) +
+         chain("filter", "input", input_rules(*this)) +
+         chain("filter", "forward", tunnel_rules(*this) + guard_rules(*this)) +
+         chain("nat", "postrouting", masquerade_rules(*this)) + "}\n";
 }
 
 }  // namespace ginnel::runtime

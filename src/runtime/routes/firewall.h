@@ -12,6 +12,7 @@ struct Firewall {
   std::string device;  // the TUN device
   std::vector<Prefix> overlay;
   std::vector<OwnRoute> routes{};
+  std::set<Prefix> public_lans{};       // the host's subnets that have public addresses
   std::set<std::string> opened_ipv4{};  // interfaces that forward only because of this node
   bool opened_ipv6 = false;             // the same for the whole host
 

@@ -32,6 +32,17 @@ std::set<std::string> HostRouter::closed_for_ipv4(std::span<const io::Interface>
   return out;
 }
 
+void HostRouter::note_lans(std::span<const io::Route> routes) {
+  firewall_.public_lans.clear();
+  for (const io::Route& route : routes) {
+    const bool is_on_link =
+        route.table == io::kMainTable && route.gateway.is_unspecified() && !route.is_default();
+    if (is_on_link && is_routable(route.target) && !route.target.address.is_private()) {
+      firewall_.public_lans.insert(route.target);
+    }
+  }
+}
+
 // The table comes before the settings, so that the host never forwards without it.
 Result<void, Error> HostRouter::set(const std::vector<OwnRoute>& routes,
                                     std::span<const io::Interface> interfaces) {

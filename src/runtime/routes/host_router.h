@@ -11,6 +11,8 @@ class HostRouter {
   HostRouter(HostJournal& journal, std::string device, std::vector<Prefix> overlay)
       : journal_(journal), firewall_{journal.table(), std::move(device), std::move(overlay)} {}
 
+  // For the next set(): an exit does not lead to the subnets on the links of this host.
+  void note_lans(std::span<const io::Route> routes);
   // Call it also when interfaces have changed. Without routes the host is as it was. Errors:
   // kPermission.
   Result<void, Error> set(const std::vector<OwnRoute>& routes,
