@@ -75,7 +75,7 @@ function(ginnel_module name)
 endfunction()
 
 # Modules whose tests the fuzz preset has, too: they run in CI under its sanitizers.
-set(GINNEL_SANITIZED_TESTS base crypto control fec kcp kcpgo pace path relay repair stun swim wg forward channels)
+set(GINNEL_SANITIZED_TESTS base crypto control fec kcp kcpgo pace path relay repair stun swim transport wg forward channels)
 add_custom_target(sanitized_tests)
 # `./dev test unit` builds these.
 add_custom_target(unit_tests)

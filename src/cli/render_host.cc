@@ -43,7 +43,7 @@ std::string family_text(const Json& family) {
   std::string out = address.empty() ? "no address" : address;
   if (!mapped.empty()) out += ", seen as " + mapped;
   const Json& udp = child(family, "udp");
-  if (udp.is_boolean() && !udp.get<bool>()) out += ", no hub answers";
+  if (udp.is_boolean() && !udp.get<bool>()) out += ", no hub answers over UDP";
   return out;
 }
 

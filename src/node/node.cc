@@ -132,7 +132,8 @@ Result<Id, Error> Node::resolve(std::string_view peer) const {
   if (stock_.has(peer) || guests().find(text.name)) {
     return Fail(Error{Errc::kUnknownPeer,
                       who + " is a stock WireGuard peer: it has no Id and takes IP packets only",
-                      "the system's ping reaches its address, which `ginnel peers` shows"});
+                      "the system's ping reaches its address, which `ginnel peers` shows; for another "
+                      "name or other tags, revoke it and export it again"});
   }
   if (directory_.is_ambiguous(peer)) {
     return Fail(Error{Errc::kUnknownPeer, "two peers are called " + who,

@@ -11,7 +11,7 @@ constexpr Nanoseconds kUdpDeadAfter = 700ms;
 constexpr Nanoseconds kHubDeadAfter = 3s, kPeerDeadAfter = 1s;
 constexpr int kAnswersToReturn = 3;
 // Hole punching by UDP has this long, before TCP between peers is tried.
-constexpr Nanoseconds kPunchTime = 2s;
+constexpr Nanoseconds kPunchTime = 3s;
 // UDP that fails sooner than this may let checks pass and nothing else.
 constexpr Nanoseconds kFlap = 5s;
 // A connection that carries nothing stays so long.

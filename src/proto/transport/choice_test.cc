@@ -137,7 +137,7 @@ TEST(Choice, TrafficThatDoesNotGrowOnTcpGoesBack) {
 TEST(Choice, PeersTakeTcpBeforeARelayAndUdpBeforeTcp) {
   Leg leg(false);
   leg.facts.is_direct = false;
-  leg.run(3s);
+  leg.run(4s);
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
   leg.facts.is_direct = true;
   leg.run(100ms);
