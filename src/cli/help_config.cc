@@ -59,7 +59,7 @@ constexpr std::array kMeanings = {
             "and ::/0 make it an exit. `ginnel route add` writes it."},
     Meaning{"routes.accept",
             "The routes that this node uses, each as RANGE via NODE. RANGE may be any, and NODE a "
-            "tag such as role=router. `ginnel route accept` writes it."},
+            "name, an Id or a tag such as role=router. `ginnel route accept` writes it."},
     Meaning{"link.repair",
             "auto: packets to a peer are sent again when the path loses some; off: never."},
     Meaning{

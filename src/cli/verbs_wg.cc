@@ -2,6 +2,8 @@
 // The private key is printed once to standard output, and is stored nowhere.
 #include "cli/verbs_wg.h"
 
+#include <sys/stat.h>
+
 #include "base/printable.h"
 #include "cli/daemon.h"
 #include "cli/qr_code.h"
@@ -59,8 +61,16 @@ std::string wg_comments(const Json& exported, bool has_private_key) {
   return "# " + printable(who) + "\n# " + printable(key) + "\n";
 }
 
+// The shell has made the file of `> phone.conf`, usually so that everybody can read it.
+void make_output_private(const Context& context) {
+  struct stat file {};
+  if (fstat(context.output_fd, &file) == 0 && S_ISREG(file.st_mode))
+    (void)fchmod(context.output_fd, 0600);
+}
+
 void print_exported(Context& context, const Arguments& arguments, Json exported,
                     const std::string& private_key) {
+  if (!private_key.empty()) make_output_private(context);
   const std::string settings = wg_quick_config(exported, private_key);
   const std::string config = wg_comments(exported, !private_key.empty()) + settings;
   if (arguments.json) {

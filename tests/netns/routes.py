@@ -289,6 +289,11 @@ class Story:
         self.printer.ip([f"route replace {SHOP} via 192.168.10.{2 + self.routers.index(living)}"])  # VRRP
         soon(lambda: pings(self.printer, TILL), "in both directions")
 
+    def rename(self):
+        living = next(router for router in self.routers if router is not self.dead)
+        self.hub.cli("nodes", "rename", living.name, "office")
+        soon(lambda: states(self.shop, OFFICE).get("office") == "active", "a renamed router stays in use")
+
     def clean(self):
         self.dead.up()
         self.shop.kill()
@@ -305,7 +310,7 @@ class Story:
 
 
 STEPS = (Story.sites, Story.upkeep, Story.exit, Story.export, Story.guest, Story.names, Story.rules,
-         Story.revoke, Story.failover, Story.clean)
+         Story.revoke, Story.failover, Story.rename, Story.clean)
 
 
 def main():

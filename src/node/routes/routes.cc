@@ -54,7 +54,8 @@ std::optional<LocalRange> Routes::clash_of(const Prefix& range) const {
 
 bool Routes::is_selected(std::string_view selector, const Id& node) const {
   const Peer* peer = directory_.find(node);
-  return peer && selects(selector, peer->record.name, trust_.tags_of(peer->record));
+  return peer && (Id::parse(selector) == node ||
+                  selects(selector, peer->record.name, trust_.tags_of(peer->record)));
 }
 
 // --- for packets
@@ -147,6 +148,10 @@ bool Routes::review_guests(Instant now) {
 
 RoutePolicy Routes::full_policy() const {
   RoutePolicy out = policy_;
+  for (AcceptRule& rule : out.accept) {  // an Id stands for the name that its node has now
+    const auto id = Id::parse(rule.via);
+    if (const Peer* router = id ? directory_.find(*id) : nullptr) rule.via = router->record.name;
+  }
   for (const Prefix& range : place_.overlay()) out.local.push_back({range, "for the overlay"});
   for (const Prefix& range : out.advertised) out.local.push_back({range, "as its own route"});
   for (const Prefix& range : sessions_.stock_prefixes()) {

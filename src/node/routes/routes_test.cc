@@ -93,7 +93,7 @@ TEST_F(Routing, OnlyTheAcceptedRouterGetsPacketsAndMaySendThem) {
   set(*gw_, {.advertised = {kOffice}});
   set(*mallory, {.advertised = {kOffice, Prefix::host(kPrinter), kAllIpv4}});
   EXPECT_FALSE(arrives(*alice_, address(*alice_), kPrinter, *gw_));
-  set(*alice_, {.accept = {rule("192.168.7.0/24 via gw")}});
+  set(*alice_, {.accept = {rule("192.168.7.0/24 via " + id(*gw_).text())}});
   EXPECT_TRUE(arrives(*alice_, address(*alice_), kPrinter, *gw_));
   EXPECT_TRUE(arrives(*gw_, kPrinter, address(*alice_), *alice_));
   EXPECT_FALSE(arrives(*mallory, kPrinter, address(*alice_), *alice_));

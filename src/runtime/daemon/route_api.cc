@@ -85,7 +85,10 @@ json RouteApi::rows() const {
       return rule.applies_to(row.range) && node.routes().is_selected(rule.via, row.router);
     });
     if (is_met) continue;
-    out.push_back(route_json(rule.range ? rule.range->text() : "any", rule.via, "waiting",
+    const auto id = node.resolve(rule.via);
+    const std::string name = id ? info_of(node, *id).name : "";
+    out.push_back(route_json(rule.range ? rule.range->text() : "any",
+                             name.empty() ? rule.via : name, "waiting",
                              "accepted, but not offered"));
   }
   return out;
@@ -141,7 +144,11 @@ RouteApi::Done RouteApi::accept(const json& body, Routes& routes) const {
     routers.push_back(*router);
   }
   (void)remove(json{{"range", text_at(body, "range")}}, routes);  // the earlier routers
-  for (const std::string& router : routers) routes.accept.push_back({rule->range, router});
+  for (const std::string& router : routers) {
+    // A name may go to another node later, so the rule has the Id if that is known.
+    const auto id = daemon_.node().resolve(router);
+    routes.accept.push_back({rule->range, id ? id->text() : router});
+  }
   return {};
 }
 
