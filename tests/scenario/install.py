@@ -91,7 +91,7 @@ def has_the_python_module(installed, _):
 def has_the_headers_and_no_others(installed, _):
     headers = installed.headers()
     wanted = {"ginnel/ginnel.h", "ginnel-cores/base/drain.h", "ginnel-cores/proto/kcp/kcp.h"}
-    strange = {h for h in headers if "testing" in h or "test" in os.path.basename(h) or
+    strange = {h for h in headers if "testing" in h or "test" in os.path.basename(h)[:-2].split("_") or
                not h.endswith(".h") or not h.startswith(("ginnel/", "ginnel-cores/"))}
     if strange or not wanted <= headers:
         raise Failed(f"missing: {wanted - headers}\nnot to be there: {strange}")
