@@ -66,6 +66,7 @@ class HostileMember : public NodeTest {
   // With half of the seeds she also attaches to the hostile hub.
   std::shared_ptr<Running> start_alice() {
     auto [config, identity] = enrol("alice");
+    config.tcp = true;  // no dial succeeds
     if (attaches_) config.hubs.push_back({crypto::public_of(evil_hub_.session), {kEvilHubAt}});
     return start(std::move(config), std::move(identity), next_place(), 5);
   }

@@ -145,6 +145,11 @@ class Speech {
   }
   void probe(Impostor& to) { say_path(to, path::Probe{1, 1, true, 30}); }
   void probe_answer(Impostor& to) { say_path(to, path::ProbeAnswer{1, 1, facts_.victim, 1500}); }
+  void check(Impostor& to) {
+    to.say(transport::Check{rng_.u64(), transport::Mode(rng_.below(3)), UINT32_MAX, UINT16_MAX});
+  }
+  void checked(Impostor& to) { to.say(transport::Checked{rng_.u64(), true, facts_.victim}); }
+  void dial_me(Impostor& to) { to.say(transport::DialMe{{facts_.victim}}); }
   void say_path(Impostor& to, const auto& body) {
     ByteVector out(1200);
     out.resize(body.write(out));
@@ -344,6 +349,9 @@ inline const std::vector<Speech::Phrase>& Speech::phrases() {
       {"CALL_ME_MAYBE", &Speech::call_me_maybe},
       {"PROBE", &Speech::probe},
       {"PROBE_ANSWER", &Speech::probe_answer},
+      {"CHECK", &Speech::check},
+      {"CHECKED", &Speech::checked},
+      {"DIAL_ME", &Speech::dial_me},
       {"KCP", &Speech::kcp},
       {"KCP_BACK", &Speech::kcp_back},
       {"DATAGRAM", &Speech::datagram},
