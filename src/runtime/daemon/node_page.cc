@@ -33,10 +33,8 @@ std::optional<uid_t> user_called(const std::string& name) {
   return std::nullopt;
 }
 
-std::string page_url(Endpoint at) {
-  if (at.address.is_unspecified()) at.address = Address::v4(127, 0, 0, 1);
-  return "http://" + at.text();
-}
+// Also with 0.0.0.0: a page that is open to others must not look like a private one.
+std::string page_url(const Endpoint& at) { return "http://" + at.text(); }
 
 }  // namespace
 

@@ -101,6 +101,8 @@ void add_numbers(MetricsText& out, const Named& peers) {
   for (const PeerNumber& number : kPeerNumbers) {
     out.family(number.name, number.help);
     for (const auto& [name, peer] : peers) {
+      // The packets of another node's phone are counted as that node's.
+      if (text_at(*peer, "id").empty() && !text_at(child(*peer, "path"), "via").empty()) continue;
       const json& object = number.object.empty() ? *peer : child(*peer, number.object);
       if (const auto value = number_at(object, number.key)) out.add(*value, {{"peer", name}});
     }
