@@ -66,6 +66,10 @@ void check_records(ConstBytes body) {
 
 void dispatch(ControlType type, ConstBytes body) {
   switch (type) {
+    case ControlType::kRules:
+    case ControlType::kAmendment:
+    case ControlType::kDenied:
+      return;  // proto/access has a fuzz target of its own
     case ControlType::kSnapshotBegin:
       return check(parse_snapshot_begin(body), body);
     case ControlType::kRows:
