@@ -429,7 +429,7 @@ TEST_F(Verbs, NodesSaysWhenAndByWhichTokenEachCame) {
   EXPECT_EQ(ginnel({"nodes"}).out,
             "NAME  ID  ADDRESS   STATE   SINCE              LET IN BY            TAGS\n"
             "bob   C1  10.1.0.1  left    2026-12-20T12:28Z  token 7f25           -\n"
-            "eve   C2  10.1.0.2  online  2026-12-20T12:29Z  token 82bf of hub-b  a=b,role=db\n");
+            "eve   C2  10.1.0.2  online  2026-12-20T12:29Z  token 82bf of hub-b  role=db,a=b\n");
 }
 
 TEST_F(Verbs, MsgSendsOneMessage) {
