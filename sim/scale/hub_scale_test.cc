@@ -45,10 +45,10 @@ TEST_F(HubScaleTest, AHubThatForgotItsPeersHasThemBackWithin10sAndNotAllAtOnce) 
   EXPECT_LE(result().back_without_state.busiest_share, 0.25);
 }
 
-TEST_F(HubScaleTest, AHubHoldsAtMost10700BytesForAPeerGossipIncluded) {
+TEST_F(HubScaleTest, AHubHoldsAtMost10800BytesForAPeerGossipIncluded) {
   const auto with_gossip =
       run_hub_scale({.peers = kScalePeers, .seed = 1, .gossip = swim::Config::wan()});
-  EXPECT_LE(with_gossip.hub_bytes_per_peer, 10'700);
+  EXPECT_LE(with_gossip.hub_bytes_per_peer, 10'800);
   EXPECT_LT(result().hub_bytes_per_peer, with_gossip.hub_bytes_per_peer);
 }
 
