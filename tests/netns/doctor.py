@@ -230,6 +230,10 @@ def network(host):
         raise Wrong(f"{document}")
     with firewall_far(host):
         code, document = host.ask("netcheck")
+        if code != 0 or document["udp"] is not False or not document["tcp"]["port"]["ok"]:
+            raise Wrong(f"exit {code}: {document}")
+    with host.rule(host.hub_ns, "type filter hook input priority 0", "meta l4proto { udp, tcp } drop"):
+        code, document = host.ask("netcheck")
         if code != 6 or document["udp"] is not False:
             raise Wrong(f"exit {code}: {document}")
 
