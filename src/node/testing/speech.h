@@ -30,6 +30,7 @@
 #include "proto/election/message.h"
 #include "proto/election/wish.h"
 #include "proto/path/wire.h"
+#include "proto/transport/frames.h"
 
 namespace ginnel::node {
 
