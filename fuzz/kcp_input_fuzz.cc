@@ -16,6 +16,7 @@ class Session {
   explicit Session(std::uint8_t options)
       : pair_(config(options), config(static_cast<std::uint8_t>(options >> 3)), {}, {}) {
     pair_.lose = [this](const Kcp&, ConstBytes bytes) { return intercept(bytes); };
+    for (Kcp* kcp : {&pair_.a, &pair_.b}) kcp->write_ack_maps((options & 0x40) != 0);
   }
 
   bool step(Reader& in) {
