@@ -2,6 +2,7 @@
 // so that a port scan fills neither the memory nor the log.
 #pragma once
 #include <list>
+#include <optional>
 #include <string>
 
 #include "node/session/signature_budget.h"
