@@ -109,20 +109,17 @@ const Peer* Directory::find_name(std::string_view name) const {
   const PeerText text = PeerText::parse(name, network_);
   if (text.id) return find(*text.id);
   if (text.address) return find_address(*text.address);
-  const auto it = by_name_.find(text.name);
-  if (it == by_name_.end() || it->second.size() != 1) return nullptr;
-  return find(*it->second.begin());
+  return by_name_.count(text.name) == 1 ? find(by_name_.find(text.name)->second) : nullptr;
 }
 
 bool Directory::is_ambiguous(std::string_view name) const {
-  const auto it = by_name_.find(PeerText::parse(name, network_).name);
-  return it != by_name_.end() && it->second.size() > 1;
+  return by_name_.count(PeerText::parse(name, network_).name) > 1;
 }
 
 void Directory::index(const PeerRecord& record) {
   by_session_key_.emplace(record.session_key, record.id);
   for (const Address& address : record.addresses) by_address_.emplace(address, record.id);
-  if (!record.name.empty()) by_name_[record.name].insert(record.id);
+  if (!record.name.empty()) by_name_.emplace(record.name, record.id);
 }
 
 void Directory::unindex(const PeerRecord& record) {
@@ -132,10 +129,10 @@ void Directory::unindex(const PeerRecord& record) {
   };
   by_session_key_.erase({record.session_key, record.id});
   for (const Address& address : record.addresses) drop_if_ours(by_address_, address);
-  const auto name = by_name_.find(record.name);
-  if (name == by_name_.end()) return;
-  name->second.erase(record.id);
-  if (name->second.empty()) by_name_.erase(name);
+  const auto [first, last] = by_name_.equal_range(record.name);
+  const auto name =
+      std::find_if(first, last, [&](const auto& entry) { return entry.second == record.id; });
+  if (name != last) by_name_.erase(name);
 }
 
 }  // namespace ginnel::node

@@ -90,7 +90,7 @@ class Directory {
   std::map<crypto::SessionPublic, Id> holders_;  // who has proved it by a handshake
   std::map<Id, crypto::SessionPublic> shown_;    // the same by Id
   std::map<Address, Id> by_address_;
-  std::map<std::string, std::set<Id>, std::less<>> by_name_;
+  std::multimap<std::string, Id, std::less<>> by_name_;
   std::size_t refused_ = 0;
 };
 
