@@ -156,6 +156,7 @@ class Ours(Member):
                 (name is None or e.get("member", {}).get("name") == name)]
 
     def leave(self):
+        until(f"{self.name} is ready", 30, lambda: self.said("ready"))
         self.verb("leave")
         code = self.process.wait(10)
         self.reader.join(5)

@@ -35,7 +35,7 @@ def calls(node, stream, unread):
         "open_stream": lambda: node.open_stream("nobody", "x", FOREVER),
         "run": node.run,
         "Stream.read": lambda: stream.read(1),
-        "Stream.write": lambda: stream.write(b"x" * (8 << 20)),
+        "Stream.write": lambda: [stream.write(bytes(1 << 20)) for _ in range(1000)],  # no window holds that
         "Stream.close": lambda: unread.close(FOREVER),
     }
 
