@@ -43,13 +43,16 @@ Outcome run_bench(Context& context, const Arguments& arguments) {
   if (!time) return Fail(time.error());
   const control_api::Query query{
       "POST", "/v1/bench", dump({{"peer", arguments.words[0]}, {"seconds", time->value_or(5)}})};
-  const auto answer = with_newcomers([&]() -> Result<std::string, Error> {
+  const auto measure = [&]() -> Result<std::string, Error> {
     auto client = connect(context, arguments);
     if (!client) return Fail(client.error());
     Meanwhile meanwhile(context);
     if (!arguments.json) client->on_note([&](std::string_view text) { meanwhile.tell(text); });
     return client->call(query);
-  });
+  };
+  // The other end of a measurement that has just ended hears of that a moment later.
+  const auto answer =
+      again_while(Errc::kRefused, std::chrono::seconds(1), [&] { return with_newcomers(measure); });
   if (!answer) return Fail(answer.error());
   if (arguments.json) {
     context.out << text_for_people(context, *answer) << "\n";

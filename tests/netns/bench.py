@@ -46,7 +46,8 @@ def a_clean_link_is_left_alone(link, hub, peer):
 def one_measurement_at_a_time(_, hub, peer):
     first = peer.start("bench", hub.name, "--seconds", "30", stdout=subprocess.PIPE,
                        stderr=subprocess.PIPE, text=True)
-    check("without repair" in first.stderr.readline(), "bench says what it measures")
+    said = first.stderr.readline()
+    check("without repair" in said, f"bench says what it measures: {said}")
     for node, other in ((hub, peer), (peer, hub)):
         second = node.start("bench", other.name, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                             text=True)
