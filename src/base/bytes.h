@@ -3,6 +3,8 @@
 #pragma once
 #include <algorithm>
 #include <array>
+#include <bit>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -30,6 +32,13 @@ inline std::string_view text_of(ConstBytes bytes) {
 inline ByteVector to_vector(ConstBytes bytes) { return {bytes.begin(), bytes.end()}; }
 
 inline bool equal(ConstBytes a, ConstBytes b) { return std::ranges::equal(a, b); }
+
+// Turns a number from the host's order of bytes into `kOrder`, and back.
+template <std::endian kOrder, std::unsigned_integral Int>
+constexpr Int in_order(Int value) {
+  if constexpr (kOrder == std::endian::native) return value;
+  return static_cast<Int>(__builtin_bswap64(value) >> (64 - 8 * sizeof value));
+}
 
 // Lower-case, two characters a byte.
 std::string to_hex(ConstBytes bytes);

@@ -11,6 +11,7 @@
 #pragma once
 #include <algorithm>
 #include <concepts>
+#include <cstring>
 
 #include "base/bytes.h"
 
@@ -63,23 +64,21 @@ class Reader {
   }
 
  private:
+  // g++ 12 makes one load of this. A loop over the bytes would stay a loop.
   template <std::unsigned_integral Int>
-  Int little() {
+  Int native() {
     const ConstBytes from = take(sizeof(Int));
     Int out = 0;
-    for (std::size_t i = from.size(); i-- > 0;) {
-      out = static_cast<Int>(static_cast<std::uint64_t>(out) << 8 |
-                             std::to_integer<std::uint64_t>(from[i]));
-    }
+    if (!from.empty()) std::memcpy(&out, from.data(), sizeof out);
     return out;
   }
   template <std::unsigned_integral Int>
+  Int little() {
+    return in_order<std::endian::little>(native<Int>());
+  }
+  template <std::unsigned_integral Int>
   Int big() {
-    Int out = 0;
-    for (const std::byte b : take(sizeof(Int))) {
-      out = static_cast<Int>(static_cast<std::uint64_t>(out) << 8 | std::to_integer<std::uint64_t>(b));
-    }
-    return out;
+    return in_order<std::endian::big>(native<Int>());
   }
 
   ConstBytes rest_;

@@ -9,6 +9,7 @@
 #pragma once
 #include <algorithm>
 #include <concepts>
+#include <cstring>
 
 #include "base/bytes.h"
 
@@ -60,21 +61,18 @@ class Writer {
 
  private:
   template <std::unsigned_integral Int>
-  Writer& little(Int v) {
-    for (std::byte& b : claim(sizeof v)) {
-      b = static_cast<std::byte>(v);
-      v = static_cast<Int>(static_cast<std::uint64_t>(v) >> 8);
-    }
+  Writer& native(Int v) {
+    const Bytes to = claim(sizeof v);
+    if (!to.empty()) std::memcpy(to.data(), &v, sizeof v);
     return *this;
   }
   template <std::unsigned_integral Int>
+  Writer& little(Int v) {
+    return native(in_order<std::endian::little>(v));
+  }
+  template <std::unsigned_integral Int>
   Writer& big(Int v) {
-    const Bytes to = claim(sizeof v);
-    for (std::size_t i = to.size(); i-- > 0;) {
-      to[i] = static_cast<std::byte>(v);
-      v = static_cast<Int>(static_cast<std::uint64_t>(v) >> 8);
-    }
-    return *this;
+    return native(in_order<std::endian::big>(v));
   }
 
   Bytes buffer_;
