@@ -71,6 +71,9 @@ def files_and_documents(alice):
                "the node serves all that the page refers to")
     check.that(json.load(request(at, "/v1/why/hub-a"))["peer"]["name"] == "hub-a", "why")
     check.that(request(at, "/v1/down", "POST").status == 405, "nothing can be changed")
+    head = request(at, "/", "HEAD")
+    check.that(head.status == 200 and head.headers["Content-Length"] == page.headers["Content-Length"],
+               "HEAD says what GET would bring")
     for path in ("/v1/invites", "/v1/log", "/v1/silent", "/../ginnel.toml"):
         check.that(request(at, path).status == 404, f"{path} is not served")
 

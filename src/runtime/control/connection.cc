@@ -62,6 +62,7 @@ void Connection::read_request() {
 // A large body is read only when it has its turn, so that many of them do not fill the memory.
 void Connection::on_header(error_code error) {
   if (error || phase_ != Phase::kReading) return on_request(error);
+  is_head_ = parser_->get().method() == http::verb::head;
   if (parser_->chunked()) {
     return refuse(411, Errc::kUsage, "a request says how long it is (Content-Length)");
   }
@@ -162,6 +163,7 @@ void Connection::send_answer(int status, std::string body, const std::string& co
   message->keep_alive(keep_alive_);
   message->body() = std::move(body);
   message->prepare_payload();
+  if (is_head_) message->body().clear();  // the length stays (RFC 9110 section 9.3.2)
   answering_ = true;
   if (writing_) {
     answer_ = std::move(message);

@@ -48,7 +48,8 @@ std::optional<Refusal> Gate::refusal(const control_api::Request& request) const 
                             how_to_add("http.names", "NAME")};
   }
   if (users && !users->contains(request.uid)) return Refusal{403, not_for(request.uid)};
-  if (request.method != "GET") return Refusal{405, "Only GET is allowed here.\n"};
+  if (request.method != "GET" && request.method != "HEAD")
+    return Refusal{405, "Only GET and HEAD are allowed here.\n"};
   return std::nullopt;
 }
 

@@ -36,7 +36,7 @@ control_api::ServerOptions server_options() {
                       {"X-Content-Type-Options", "nosniff"},
                       {"Referrer-Policy", "no-referrer"},
                       {"Cache-Control", "no-store"},
-                      {"Allow", "GET"},
+                      {"Allow", "GET, HEAD"},
                       {"X-Accel-Buffering", "no"}}};  // else nginx holds events back
 }
 
@@ -61,7 +61,10 @@ Result<void, Error> Site::listen(const Endpoint& at, const Gate& gate) {
                                    const control_api::Responder& client) {
     if (const auto no = gate.refusal(request))
       return client.answer(no->status, no->text, kPlainText);
-    route(request.target.substr(0, request.target.find('?')), client);
+    std::string path = request.target.substr(0, request.target.find('?'));
+    if (request.method == "HEAD" && path == kLive)
+      return client.answer(200, "", "text/event-stream");
+    route(std::move(path), client);
   };
   auto server = control_api::Server::listen_http(at, handle, server_options());
   if (!server) return Fail(server.error());
