@@ -37,8 +37,13 @@ Result<void, Error> check_renamed(const Context& context, const Arguments& argum
 
 std::string render_renamed(const Json& node) {
   const std::string former = text_at(node, "former"), name = text_at(node, "name");
-  if (flag_at(node, "done")) return former + " is now called " + name;
-  return former + " will be called " + name + " as soon as it is online with this version or later";
+  std::string out = flag_at(node, "done")
+                        ? former + " is now called " + name
+                        : former + " will be called " + name +
+                              " as soon as it is online with this version or later";
+  if (number_at(node, "rules").value_or(0) == 0) return out;
+  return out + "\nwarning: access rules name " + former + ". They no longer match this node, and " +
+         "will match the next one that gets that name. Change them: `ginnel acl show`, `acl set`";
 }
 
 Outcome run_nodes_rename(Context& context, const Arguments& arguments) {
@@ -53,7 +58,8 @@ Outcome run_nodes_rename(Context& context, const Arguments& arguments) {
                     {"id", id},
                     {"former", text_at(node, "name")},
                     {"name", arguments.words[1]},
-                    {"done", done.has_value()}};
+                    {"done", done.has_value()},
+                    {"rules", child(node, "rules")}};
   print_line(context, arguments, dump(out), render_renamed);
   return 0;
 }

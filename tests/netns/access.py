@@ -416,6 +416,13 @@ def renaming_keeps_connections(lab):
         return talk(*ends)
 
 
+def renaming_warns_of_rules_with_the_name(lab):
+    warns = lab.hub.json("nodes", "rename", "db", "database")["rules"] == 2
+    eventually(lambda: lab.db.status()["self"]["name"] == "database")
+    is_quiet = lab.hub.json("nodes", "rename", "database", "db")["rules"] == 0
+    return eventually(lambda: lab.db.status()["self"]["name"] == "db") and warns and is_quiet
+
+
 def a_trial_ends_without_the_hub(lab):
     lab.hub.cli("acl", "set", "-", "--trial", "3", text=RULES_OF_WEB)
     says(lab.db, ["events"], "1 access rule, on trial")
@@ -455,7 +462,8 @@ def run(lab):
     lab.hub.cli("acl", "confirm")
     lab.await_rules(RULES.count("[[allow]]"))
     for change in (losing_a_tag_ends_connections, a_tag_gives_rights, renaming_keeps_connections,
-                   a_trial_ends_without_the_hub, a_restart_keeps_rules_and_name):
+                   renaming_warns_of_rules_with_the_name, a_trial_ends_without_the_hub,
+                   a_restart_keeps_rules_and_name):
         lab.check(change.__name__.replace("_", " "), True, lambda: change(lab))
 
 

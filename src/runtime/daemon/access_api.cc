@@ -66,9 +66,8 @@ bool AccessApi::answer(const control_api::Request& request, const json& body,
   if (call == "POST /v1/acl/confirm") return respond(confirm());
   if (call == "POST /v1/acl/test") return respond(test(body));
   if (call == "POST /v1/nodes/tag") return respond(tag(body));
-  if (call != "POST /v1/nodes/rename") return false;
-  node::Amender& amender = node_.access().amender();
-  return respond(amended(amender.rename(io::now(), text_at(body, "peer"), text_at(body, "name"))));
+  if (call == "POST /v1/nodes/rename") return respond(rename(body));
+  return false;
 }
 
 json AccessApi::refusals(std::string_view peer) const {
@@ -161,6 +160,22 @@ AccessApi::Answer AccessApi::tag(const json& body) {
   const auto tags = body.value("set", std::map<std::string, std::string>());
   node::Amender& amender = node_.access().amender();
   return amended(amender.tag(io::now(), text_at(body, "peer"), tags, texts_at(body, "del")));
+}
+
+AccessApi::Answer AccessApi::rename(const json& body) {
+  node::Amender& amender = node_.access().amender();
+  Answer out = amended(amender.rename(io::now(), text_at(body, "peer"), text_at(body, "name")));
+  if (!out) return out;
+  const auto is_former = [name = text_at(*out, "name")](const access::Who& who) {
+    return who.kind == access::Who::Kind::kName && who.text == name;
+  };
+  const auto names_it = [&](const access::Rule& rule) {
+    return std::ranges::any_of(rule.from, is_former) || std::ranges::any_of(rule.to, is_former);
+  };
+  const access::Policy policy = node_.access().policy();
+  (*out)["rules"] =
+      std::ranges::count_if(policy.network, names_it) + std::ranges::count_if(policy.own, names_it);
+  return out;
 }
 
 AccessApi::Answer AccessApi::amended(const Result<Id, Error>& id) const {

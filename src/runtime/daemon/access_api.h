@@ -30,6 +30,7 @@ class AccessApi {
   Answer confirm();
   Answer test(const json& body) const;
   Answer tag(const json& body);
+  Answer rename(const nlohmann::json& body);
   Answer amended(const Result<Id, Error>& id) const;
 
   node::Node& node_;
