@@ -8,13 +8,10 @@
 namespace ginnel::node {
 
 const wg::Route& Paths::first_leg(const wg::Route& route) const {
-  const wg::Route* out = &route;
-  for (std::size_t i = 0; i < kRelaysMax && is_relay_path(out->path); ++i) {
-    const Session* hub = find(hub_of(out->path));
-    if (!hub || !hub->route) break;
-    out = &*hub->route;
-  }
-  return *out;
+  const Session* hub = is_relay_path(route.path) ? find(hub_of(route.path)) : nullptr;
+  if (!hub) return route;
+  const std::optional<wg::Route>& leg = sessions_.first_leg(*hub).route;
+  return leg ? *leg : route;
 }
 
 std::size_t Paths::relays_on(const wg::Route& route) const {
