@@ -199,10 +199,9 @@ void TcpFlow::measure(Nanoseconds sample) {
     last_of_train_ = agenda_.now();
     if (agenda_.now() - round_began_ > (shortest_ + kTrainSlack) / 2) return end_slow_start();
   }
-  if (round_samples_ >= 8) return;
   round_shortest_ = std::min(round_shortest_, sample);
   const Nanoseconds more = std::clamp<Nanoseconds>(shortest_ / 8, 4ms, 16ms);
-  if (++round_samples_ == 8 && round_shortest_ > shortest_ + more) end_slow_start();
+  if (++round_samples_ > 8 && round_shortest_ > shortest_ + more) end_slow_start();
 }
 
 void TcpFlow::end_slow_start() {

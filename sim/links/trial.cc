@@ -49,7 +49,7 @@ Trial::Trial(const TrialConfig& config)
   near.lateness = far.lateness = config.lateness;
   const auto is_bare = [this] { return agenda.now() < Instant{} + config_.tunnel_starts; };
   tcp_ = std::make_unique<TcpFlow>(
-      agenda, TcpFlow::Config{},
+      agenda, TcpFlow::Config{.window_max = config.tcp_window},
       [=, this](ConstBytes p) {
         is_bare() ? bare(there, tcp_.get(), true, p) : void(near.push(p));
       },

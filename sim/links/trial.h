@@ -32,6 +32,7 @@ struct TrialConfig {
   // kTcp is on the link itself until then.
   Nanoseconds tunnel_starts{0};
   Nanoseconds lateness{0};  // of both hosts
+  double tcp_window = TcpFlow::Config().window_max;  // bytes, of kTcp
   std::uint64_t seed = 1;
 };
 

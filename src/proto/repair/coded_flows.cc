@@ -13,19 +13,14 @@ constexpr double kCodeMin = 0.025;
 constexpr double kCodePerLoss = 1.25;
 constexpr double kCodeLossMax = 0.16;  // with more, a window has more holes than a Decoder has rows
 constexpr double kLossCoded = 0.003;
-constexpr double kPacketsRepeated = 700;  // under way
-constexpr double kRepetitionsLost = 5;    // in a round trip
 constexpr Nanoseconds kPauseMin = 4ms;
 constexpr Nanoseconds kPauseMax = 20ms;
 constexpr Nanoseconds kTailGap = 1ms;
 
 }  // namespace
 
-void CodedFlows::set_path(double loss, Nanoseconds round_trip, double rate) {
-  const double packets = rate * pace::seconds(round_trip) / SourceWindow::kBytesMax;
-  has_loss_ = loss >= kLossCoded && loss <= kCodeLossMax;
-  is_always_worth_it_ =
-      has_loss_ && (packets > kPacketsRepeated || packets * loss * loss > kRepetitionsLost);
+void CodedFlows::set_path(double loss, Nanoseconds round_trip) {
+  helps_ = loss >= kLossCoded && loss <= kCodeLossMax;
   packets_per_code_ =
       static_cast<std::size_t>(1 / (kCodeMin + kCodePerLoss * std::min(loss, kCodeLossMax)));
   tail_ = 1 + (loss > 0.03) + (loss > 0.08);

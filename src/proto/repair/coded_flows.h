@@ -19,14 +19,11 @@ class CodedFlows {
  public:
   static constexpr std::size_t kFlows = 4;
 
-  // The share that the path loses, how long a round trip takes on it, and its rate in bytes per
-  // second.
-  void set_path(double loss, Nanoseconds round_trip, double rate);
+  // The share that the path loses, and how long a round trip takes on it.
+  void set_path(double loss, Nanoseconds round_trip);
 
-  // A code costs more bytes than repetitions. It is worth them while the flow grows, since TCP
-  // takes a longer round trip for a full path; and where repetitions are lost so often that it
-  // would wait for some all the time, or its window is too small for two round trips.
-  bool is_worth_it(bool has_grown) const { return has_grown ? is_always_worth_it_ : has_loss_; }
+  // False: the path loses too little for a code, or too much.
+  bool helps() const { return helps_; }
 
   // A packet of a flow that is sent for the first time. `may_begin`: the flow is thick.
   void add(Instant now, const Frame& frame, Slot slot, bool may_begin);
@@ -52,8 +49,7 @@ class CodedFlows {
   };
 
   FlowSlots<Coded, kFlows> coded_;
-  bool has_loss_ = false;
-  bool is_always_worth_it_ = false;
+  bool helps_ = false;
   std::size_t packets_per_code_ = 1;
   int tail_ = 1;
   Nanoseconds pause_{0};

@@ -31,7 +31,8 @@ constexpr double kLossHigh = 0.02;
 // should not wait long for that.
 constexpr Nanoseconds kCodeSlack = 8ms;
 constexpr int kCodeWaits = 4;  // a part of the round trip
-constexpr Nanoseconds kQueueSlack = 200ms;
+// Thick flows leave so many places of the store to thin ones.
+constexpr std::size_t kThinPlaces = 256;
 constexpr std::size_t kQueueBytesMin = 512 * 1024;  // while the rate is not known yet
 
 }  // namespace
@@ -45,7 +46,8 @@ bool Sender::push(Instant now, ConstBytes packet) {
   const auto id = static_cast<std::uint16_t>(inner->flow % Frame::kFlows);
   if (inner->is_plain_ack && hold_ack(now, id, packet, *inner)) return true;
   const bool thin = is_thin(now, flows_[id], packet.size());
-  const Slot slot = thin || has_room(id, packet.size()) ? store_.add(packet) : kNoSlot;
+  const bool fits = thin || has_room(id, inner->order, packet.size());
+  const Slot slot = fits ? store_.add(packet) : kNoSlot;
   if (slot == kNoSlot) {
     ++figures_.dropped;
     return false;
@@ -111,11 +113,24 @@ bool Sender::is_thin(Instant now, Flow& flow, std::size_t bytes) const {
   return flow.load <= kThinBurst && queues_.bytes(id) == 0;  // never past its own packets
 }
 
+// TCP waits a round trip for a repetition, and two if that is lost, too.
+QueueControl::Times Sender::times_for(Order order) const {
+  const bool waits = order == Order::kPatient && path_.loss >= kLossNoticed;
+  return {path_.round_trip, waits ? path_.round_trip * 3 / 2 : 0ns};
+}
+
+// A code costs more bytes than repetitions. It is worth them until TCP's window has grown so far
+// that it can wait for these: it takes a longer round trip for a full path, and its host may allow
+// it no larger window.
+bool Sender::needs_code(std::uint16_t flow) const {
+  return coded_.helps() && !flows_[flow].control.has_spare();
+}
+
 // A flow that does not slow down when told so fills its own queue only.
-bool Sender::has_room(std::uint16_t flow, std::size_t bytes) const {
-  const double waits = seconds(path_.round_trip * 2 + kQueueSlack);
+bool Sender::has_room(std::uint16_t flow, Order order, std::size_t bytes) const {
+  const double waits = seconds(times_for(order).longest());
   const auto most = std::max(kQueueBytesMin, static_cast<std::size_t>(path_.rate * waits));
-  return queues_.bytes(flow) + bytes <= most;
+  return queues_.bytes(flow) + bytes <= most && store_.size() < kPacketsMax - kThinPlaces;
 }
 
 std::size_t Sender::write(Instant now, pace::Number number, Bytes out) {
@@ -182,7 +197,7 @@ Slot Sender::next_of_flows(Instant now) {
 bool Sender::slows_down(Instant now, Slot slot) {
   const Meta& meta = store_.meta(slot);
   const bool has_more = queues_.bytes(meta.flow) > 0;
-  if (!flows_[meta.flow].control.pop(now, now - meta.pushed, has_more, path_.round_trip))
+  if (!flows_[meta.flow].control.pop(now, now - meta.pushed, has_more, times_for(meta.order)))
     return false;
   if (!mark_congestion(store_.packet(slot))) return true;
   ++figures_.marked;
@@ -208,8 +223,7 @@ std::size_t Sender::transmit(Instant now, pace::Number number, Slot slot, Bytes 
   const Frame frame{
       static_cast<std::uint32_t>(number), meta.flow, run_, meta.order, meta.place, packet};
   const std::size_t size = frame.write(out);
-  if (is_first && meta.order == Order::kPatient && !extra_.is_off() &&
-      coded_.is_worth_it(flows_[meta.flow].control.is_full()))
+  if (is_first && meta.order == Order::kPatient && !extra_.is_off() && needs_code(meta.flow))
     coded_.add(now, frame, slot, !meta.is_thin);
   if (numbers_.empty()) numbers_.assign(kNumbers, kNoSlot);
   numbers_[number % kNumbers] = slot;
@@ -330,8 +344,7 @@ void Sender::repeat(Instant now, Slot slot) {
     if (!meta.is_plain_ack) ++figures_.given_up;
     return release(slot);
   }
-  if (!meta.is_thin && meta.repeats == 0 &&
-      coded_.is_worth_it(flows_[meta.flow].control.is_full()) && coded_.has(meta.flow)) {
+  if (!meta.is_thin && meta.repeats == 0 && needs_code(meta.flow) && coded_.has(meta.flow)) {
     meta.repeats = 1;
     const auto codes = std::min(SourceWindow::kPlaces * kPacketBytesMax / std::max(path_.rate, 1e5),
                                 seconds(path_.round_trip) / kCodeWaits);

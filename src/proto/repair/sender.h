@@ -79,7 +79,7 @@ class Sender {
   void handle_note(std::uint32_t bits);
   void set_path(const Path& path) {
     path_ = path;
-    coded_.set_path(path.loss, path.round_trip, path.rate);
+    coded_.set_path(path.loss, path.round_trip);
   }
 
   // How many bytes of copies and coded packets may go, as a share of the packets themselves. What
@@ -131,7 +131,9 @@ class Sender {
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
   void release_acks(Instant now);
   bool is_thin(Instant now, Flow& flow, std::size_t bytes) const;
-  bool has_room(std::uint16_t flow, std::size_t bytes) const;
+  QueueControl::Times times_for(Order order) const;
+  bool has_room(std::uint16_t flow, Order order, std::size_t bytes) const;
+  bool needs_code(std::uint16_t flow) const;
   Slot next_copy(Instant now);
   Slot next_of_flows(Instant now);
   bool nobody_answers(Instant now) const;
