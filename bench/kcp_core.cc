@@ -120,6 +120,55 @@ class Ours {
   bool busy_ = true;
 };
 
+// No protocol at all: it copies each message as often as any KCP must (into its window, into a
+// datagram, into the receiver's window, to the reader), with as much waiting at each place. Nothing
+// is lost for it. This is the part of the cost that belongs to the machine's memory.
+class CopiesAlone {
+ public:
+  explicit CopiesAlone(const Load& load)
+      : load_(load), message_(load.bytes), waiting_(2 * load.window * load.bytes) {}
+
+  void input(std::int64_t, ConstBytes bytes) {
+    for (; !bytes.empty(); bytes = bytes.subspan(load_.bytes)) {
+      std::copy_n(bytes.begin(), load_.bytes, place(written_++).begin());
+    }
+  }
+  std::size_t use(bool sends) {
+    sends_ = sends;
+    for (; sends && written_ - read_ < 2 * load_.window; ++written_) {
+      std::copy_n(message_.begin(), load_.bytes, place(written_).begin());
+    }
+    if (sends || written_ - read_ < load_.window) return 0;
+    for (std::size_t i = 0; i < load_.window; ++i) {
+      std::copy_n(place(read_++).begin(), load_.bytes, message_.begin());
+    }
+    return load_.window;
+  }
+  void turn(std::int64_t now_ms, Link& out) {
+    if (!sends_ || now_ms % (2 * kDelayMs) != 0) return;
+    for (std::size_t left = load_.window; left > 0;) {
+      std::size_t size = 0;
+      for (; left > 0 && size + load_.bytes <= kMtu; --left, size += load_.bytes) {
+        std::copy_n(place(read_++).begin(), load_.bytes, slot_.begin() + size);
+      }
+      out.put(now_ms, ConstBytes(slot_).first(size));
+    }
+  }
+
+ private:
+  Bytes place(std::size_t number) {  // windows are powers of two
+    return Bytes(waiting_).subspan((number & (2 * load_.window - 1)) * load_.bytes, load_.bytes);
+  }
+
+  Load load_;
+  ByteVector message_;
+  ByteVector waiting_;
+  std::array<std::byte, kMtu> slot_{};
+  std::size_t written_ = 0;
+  std::size_t read_ = 0;
+  bool sends_ = false;
+};
+
 double seconds_of_cpu() {
   timespec now{};
   clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &now);
@@ -162,13 +211,14 @@ Cost measure(const Load& load, std::size_t segments) {
 
 #ifndef GINNEL_BENCH_WITH_OTHERS  // a program that includes this file to compare another end
 int main() {
-  std::puts("bytes  window  loss   ns/segment   Mb/s in virtual time");
+  std::puts("bytes  window  loss   ns/segment   the copies alone   Mb/s in virtual time");
   for (const std::size_t bytes : {64u, 1024u}) {
     for (const double loss : {0.0, 0.05}) {
       for (const std::uint32_t window : {128u, 1024u, 8192u}) {
         const Cost cost = measure<Ours>({window, loss, bytes}, 400'000);
-        std::printf("%5zu %7u %4.0f %% %12.0f %10.1f\n", bytes, window, loss * 100,
-                    cost.ns_per_segment, cost.megabits);
+        const Cost least = measure<CopiesAlone>({window, 0, bytes}, 400'000);
+        std::printf("%5zu %7u %4.0f %% %12.0f %18.0f %10.1f\n", bytes, window, loss * 100,
+                    cost.ns_per_segment, least.ns_per_segment, cost.megabits);
       }
     }
   }

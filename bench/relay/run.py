@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """A hub's relay beside coturn, and over TCP: run.py --ginnel FILE [cost] [rate] [fair]
 
-cost  packets of 1200 bytes for each second of the relay's CPU time: bulk (runs of 40), lone packets
-      (64 under way), and one at a time, so that the relay sleeps in between
+cost  packets of 1200 bytes for each second of the relay's CPU time: bulk (runs of 40, of which 8 are
+      always under way), the same with a pause after each 8, lone packets (64 at once), and one at a
+      time, so that the relay sleeps in between
 rate  TCP through the relay beside plain TCP on the slower leg
 fair  round trips of two nodes while a third one sends ten times its share
 Medians of 3 rounds, taken in turns. Needs root, iperf3 and coturn. Prints rows for docs/benchmarks.md.
@@ -23,7 +24,7 @@ import no_udp  # noqa: E402
 from no_udp import iperf, lab_of, spawn, until  # noqa: E402
 
 SIZE, SECONDS, ROUNDS = 1200, 2, 3
-UDP_SEGMENT, SO_RCVBUFFORCE = 103, 33
+UDP_SEGMENT, UDP_GRO, SO_RCVBUFFORCE = 103, 104, 33
 COOKIE = 0x2112A442
 
 
@@ -36,16 +37,21 @@ def cpu_seconds(pid):
                for path in glob.glob(f"/proc/{pid}/task/*/schedstat")) / 1e9
 
 
-def packets_per_cpu_second(pid, sender, receiver, datagram, burst, bursts):
-    """So many bursts are sent, and then awaited."""
+def packets_per_cpu_second(pid, sender, receiver, datagram, burst, bursts, stays):
+    """So many bursts are under way; more are sent when all but `stays` of them have arrived."""
     sender.setsockopt(socket.SOL_UDP, UDP_SEGMENT, len(datagram) if burst > 1 else 0)
+    buffer, run, under_way = bytearray(1 << 16), datagram * burst, 0
     count, before, end = 0, cpu_seconds(pid), time.monotonic() + SECONDS
-    while time.monotonic() < end:
-        for _ in range(bursts):
-            sender.send(datagram * burst)
-        with contextlib.suppress(TimeoutError):
-            for _ in range(burst * bursts):
-                count += len(receiver.recv(2048)) == SIZE
+    while (goes_on := time.monotonic() < end) or under_way:
+        while goes_on and under_way + burst <= burst * bursts:
+            sender.send(run)
+            under_way += burst
+        try:
+            while under_way > (burst * stays if goes_on else 0):
+                got = receiver.recv_into(buffer) // SIZE
+                count, under_way = count + got, max(under_way - got, 0)
+        except TimeoutError:
+            under_way = 0
     return count / (cpu_seconds(pid) - before)
 
 
@@ -71,12 +77,14 @@ def cost():
         ours, theirs, receiver = a.ns.socket(), a.ns.socket(), b.ns.socket()
         receiver.bind(("0.0.0.0", 9000))
         receiver.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 8 << 20)
+        receiver.setsockopt(socket.SOL_UDP, UDP_GRO, 1)  # else this program is the slowest part
         receiver.settimeout(0.2)
         theirs.settimeout(5)
         ours.connect((b.addresses[0], 9000))
         theirs.connect((lab.hub_address, 3478))
         header = bind_channel(theirs, lab.world.sites[1].external, 9000)
-        for name, *load in (("bulk", 40, 8), ("lone packets", 1, 64), ("a wake-up for each", 1, 1)):
+        for name, *load in (("bulk", 40, 8, 7), ("bulk with pauses", 40, 8, 0), ("lone packets", 1, 64, 0),
+                            ("a wake-up for each", 1, 1, 0)):
             # Else our sender would join lone packets.
             a.ns.ip([f"link set wan gso_max_segs {1 if load[0] == 1 else 65535}"])
             hub, turn = medians(

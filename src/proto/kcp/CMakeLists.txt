@@ -3,3 +3,5 @@ ginnel_module(kcp
   DEPS ginnel::base
   TESTS kcp_pair_test.cc kcp_test.cc kcp_vectors_test.cc receiver_test.cc sender_test.cc wire_test.cc
   TEST_DEPS ginnel_allocations)
+# A segment passes many small functions: inlined, it costs a quarter less (bench/kcp_core.cc).
+target_compile_options(ginnel_kcp PRIVATE $<$<CONFIG:Release>:-O3>)
