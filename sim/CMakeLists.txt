@@ -14,10 +14,10 @@ target_link_libraries(sim_throughput PRIVATE ginnel_sim ginnel_options)
 
 # Whole nodes in the world.
 ginnel_module(sim_nodes
-  SOURCES chaos.cc mesh/idle_mesh.cc network.cc node_host.cc questions.cc scale/hub_scale.cc
+  SOURCES chaos.cc mesh/idle_mesh.cc network.cc node_host.cc node_schedule.cc questions.cc scale/hub_scale.cc
           seal_checker.cc stalls.cc stream_traffic.cc traffic.cc virtual_plane.cc
   DEPS ginnel::sim ginnel::node
-  TESTS load_test.cc mesh/mesh_test.cc questions_test.cc resume_test.cc scale/hub_scale_test.cc stall_test.cc
+  TESTS load_test.cc mesh/mesh_test.cc node_schedule_test.cc questions_test.cc resume_test.cc scale/hub_scale_test.cc stall_test.cc
         stream_test.cc stream_traffic_test.cc whole_node_test.cc)
 add_executable(ginnel-sim-mesh mesh/ginnel_sim_mesh.cc)
 target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes ginnel_options)
@@ -61,7 +61,7 @@ ginnel_module(sim_links
   TESTS links/links_test.cc)
 target_include_directories(ginnel_sim_links PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
-target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_options)
+target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes ginnel_options)
 
 # Chaos from seeds: `./dev sim`, and a small run in CTest.
 add_executable(ginnel-sim ginnel_sim.cc crypto_memo.cc)

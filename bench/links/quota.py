@@ -38,6 +38,7 @@ def main():
             mesh.hubs[0].stop()
             mesh.hubs[0].up()
         a, b = mesh.peers
+        a.ns.ip(["link set wan gso_max_segs 1"])  # else the device counts one header for many packets
         mesh.ping_until_direct(a, b)
         if a.path_kind(b) not in RELAYED:
             raise SystemExit(f"the pair is on {a.path_kind(b)}")

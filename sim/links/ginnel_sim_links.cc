@@ -3,6 +3,7 @@
 
 #include "sim/links/schedule.h"
 #include "sim/links/trial.h"
+#include "sim/node_schedule.h"
 #include "sim/number_argument.h"
 
 namespace ginnel::sim::links {
@@ -43,8 +44,10 @@ struct Options {
   std::uint64_t lane = 0;
   std::uint64_t bulk = 1;
   std::uint64_t late = 0;    // ms
+  std::uint64_t window = 4;  // of TCP, in MB
   std::uint64_t starts = 0;  // the tunnel, after so many seconds
   std::uint64_t schedules = 0;  // random links (schedule.h) instead of the rows, from `seed` on
+  std::uint64_t nodes = 0;      // these are for whole nodes (node_schedule.h)
   std::vector<std::string_view> rows;
 };
 
@@ -154,6 +157,7 @@ TrialConfig config_of(const Options& options, const BadLinkConfig& link) {
           .rival_starts = 1ms * static_cast<int>(options.rival_starts),
           .tunnel_starts = 1s * (options.tunnel == 0 ? 3600 : static_cast<int>(options.starts)),
           .lateness = 1ms * static_cast<int>(options.late),
+          .tcp_window = 1e6 * static_cast<double>(options.window),
           .seed = options.seed};
 }
 
@@ -173,7 +177,7 @@ int run_rows(Options options) {
 int run_schedules(const Options& options) {
   int failed = 0;
   for (std::uint64_t seed = options.seed; seed < options.seed + options.schedules; ++seed) {
-    const std::string wrong = run_schedule(seed);
+    const std::string wrong = options.nodes > 0 ? run_node_schedule(seed) : run_schedule(seed);
     if (!wrong.empty()) std::printf("%s\n", wrong.c_str());
     std::fflush(stdout);
     failed += !wrong.empty();
@@ -196,7 +200,8 @@ int main(int count, char** texts) {
         !take_number(t, "--greedy=", o.greedy) && !take_number(t, "--pings=", o.pings) &&
         !take_number(t, "--rival=", o.rival) && !take_number(t, "--bulk=", o.bulk) &&
         !take_number(t, "--lane=", o.lane) && !take_number(t, "--rival-starts=", o.rival_starts) &&
-        !take_number(t, "--late=", o.late) && !take_number(t, "--starts=", o.starts)) {
+        !take_number(t, "--late=", o.late) && !take_number(t, "--starts=", o.starts) &&
+        !take_number(t, "--window=", o.window) && !take_number(t, "--nodes=", o.nodes)) {
       o.rows.push_back(t);
     }
   }

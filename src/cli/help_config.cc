@@ -100,7 +100,7 @@ constexpr std::array kMeanings = {
             "\"www.example.net:443\". New tokens name it."},
     Meaning{"hub.relay_rate",
             "What the hub relays for all nodes together, such as 200mbit, or unlimited. When it is "
-            "used up, each node that sends has an equal part."},
+            "used up, each node that sends has an equal part. Nodes are told it, and keep to it."},
     Meaning{"control.group",
             "A group of this host whose members may use the node. Without it, its user and root."},
     Meaning{"control.wg_admins",

@@ -294,6 +294,10 @@ std::string render_why(const Json& why, const Style& style) {
   std::string out = text_at(peer, "name") + "  " + or_dash(text_at(peer, "address")) + "  " +
                     path_text(child(why, "path")) + "\n" + move_line(child(why, "hub")) +
                     repair_line(child(why, "repair"));
+  if (const auto rate = number_at(why, "relay_rate")) {
+    out += "limit: the hub lets this node send " + rate_text(*rate) +
+           "bit/s, to all relayed peers together (its hub.relay_rate)\n";
+  }
   for (const Json& refused : child(why, "refused")) {
     out += "refused (" + age_at(refused, "at", style) + "): " + text_at(refused, "text") + "\n";
   }

@@ -18,7 +18,7 @@ ginnel_module(node
     messaging/requests.cc messaging/streams.cc messaging/subscriptions.cc messaging/undelivered.cc
     messaging/waiting.cc master/lock_book.cc master/locks.cc master/mastership.cc
     master/outside.cc master/own_locks.cc master/wishes.cc node.cc paths/describe.cc paths/paths.cc paths/size.cc
-    place/nat_discovery.cc place/place.cc receive.cc repair/link_repair.cc repair/repairs.cc revocations.cc rivals.cc route.cc
+    place/nat_discovery.cc place/place.cc receive.cc repair/hub_rates.cc repair/link_repair.cc repair/repairs.cc revocations.cc rivals.cc route.cc
     routes/former_guests.cc routes/offer_book.cc routes/offers.cc routes/route_policy.cc routes/router_watch.cc routes/routes.cc
     session/admission.cc session/authority.cc session/hello_exchange.cc session/sessions.cc stored.cc
     stock/stock_peers.cc timers.cc transmit.cc
@@ -40,7 +40,7 @@ ginnel_module(node
     network_key_test.cc
     messaging/resting_lanes_test.cc newcomer_test.cc node_host_test.cc node_test.cc
     paths/paths_test.cc peer_shares_test.cc
-    place/nat_discovery_test.cc place/place_test.cc register_test.cc relay_choice_test.cc repair/link_repair_test.cc repair/small_copies_test.cc repairs_test.cc requests_test.cc runs_test.cc
+    place/nat_discovery_test.cc place/place_test.cc register_test.cc relay_choice_test.cc relay_rate_test.cc repair/link_repair_test.cc repair/small_copies_test.cc repairs_test.cc requests_test.cc runs_test.cc
     secret_network_test.cc session/absence_test.cc session/authority_test.cc
     session/hello_exchange_test.cc shut_out_test.cc stock/stock_peers_test.cc stock_peer_test.cc
     streams_test.cc to_master_test.cc undelivered_test.cc ways_in_test.cc)

@@ -232,6 +232,7 @@ void Node::drop_session(wg::PeerHandle handle, const Error& why) {
   messaging_.end_session(*session, why);
   place_.forget_observed(handle);
   transports_.forget(handle);
+  hub_rates_.forget(handle);
   device_.remove_peer(handle);
   sessions_.remove(handle);
   out_.forwarding_changed();

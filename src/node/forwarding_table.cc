@@ -61,7 +61,7 @@ forward::Destination ForwardingTableMaker::destination_to(const Session& session
   out.is_guest = session.is_guest();
   out.mtu_bytes = paths_.mtu_to(session);
   out.mtu_is_known = paths_.mtu_is_known(session);
-  out.slow = session.is_repaired() || repairs_.is_untried(session, paths_.rtt(session));
+  out.slow = repairs_.wants_packets(session, paths_.rtt(session));
   if (!session.route || !session.has_key_pair || !(session.stock || session.is_ready())) return out;
   out.to = session.route->endpoint;
   out.path = sessions_.leaves_by_tcp(session) ? kTcp : kSocket;

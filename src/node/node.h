@@ -64,6 +64,7 @@ class Node final : private Reach {
   const Overview& look() const { return overview_; }
   LinkMap& link_map() { return link_map_; }
   Repairs& repairs() { return repairs_; }
+  const HubRates& hub_rates() const { return hub_rates_; }
   Transports& transports() { return transports_; }
   const PeerRecord& self() const { return self_; }
   bool is_hub() const { return config_.hub.has_value(); }
@@ -234,10 +235,11 @@ class Node final : private Reach {
   std::optional<Transmit> poll_device(Instant now, Bytes slot);
   std::optional<Transmit> poll_session(Instant now, Session& session, Bytes slot);
   std::optional<Transmit> poll_probe(Instant now, Session& session, Bytes slot);
-  Composed next_repaired(Instant now, Session& session, Bytes out);
-  Composed next_packet(Instant now, Session& session, Bytes out);
-  Composed compose(Instant now, Session& session, Bytes plaintext);
-  std::size_t compose_lanes(Instant now, Session& session, Bytes out);
+  // `holds_bulk`: only those may send who send little, since a hub's rate is used up.
+  Composed next_repaired(Instant now, Session& session, bool holds_bulk, Bytes out);
+  Composed next_packet(Instant now, Session& session, bool holds_bulk, Bytes out);
+  Composed compose(Instant now, Session& session, bool holds_bulk, Bytes out);
+  std::size_t compose_lanes(Instant now, Session& session, bool holds_bulk, Bytes out);
   std::size_t write_hello(Instant now, Session& session, Bytes out);
   std::optional<Transmit> seal(Instant now, Session& session, const wg::Route& route,
                                std::size_t plaintext_size, Bytes slot);
@@ -266,6 +268,7 @@ class Node final : private Reach {
   std::optional<Instant> next_sweep_;  // when to read the forwarding threads' counters again
   Place place_;
   Paths paths_;
+  HubRates hub_rates_;
   Repairs repairs_;
   Messaging messaging_;
   Pings pings_;

@@ -212,6 +212,7 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
         attachment_.handle_heartbeat_ack(now, session, *ack);
       }
       return;
+    case FrameType::kRelayRate: return hub_rates_.handle_frame(now, session, body);
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
     case FrameType::kProbeAnswer: return paths_.handle_frame(now, session, from, frame);

@@ -20,6 +20,7 @@ void Node::handle_timeout(Instant now) {
     if (Session* session = find(handle)) run_session(now, *session);
   }
   if (config_.forwarding_threads) sweep_traffic(now);
+  hub_rates_.handle_timeout(now);
   hub_.handle_timeout(now);
   access_.handle_timeout(now);
   messaging_.handle_timeout(now);
@@ -52,7 +53,8 @@ std::optional<Instant> Node::next_timeout() const {
         place_.nat().next_timeout(), attachment_.next_timeout(), last_peers_.next_timeout(),
         mastership_.next_timeout(), locks_.next_timeout(), access_.next_timeout(), transports_.next_timeout(),
         handshakes_.next_timeout(), connector_.next_timeout(), certificate_.next_timeout(),
-        admission_.next_timeout(), farewell_.next_timeout(), routes_.next_timeout()}) {
+        admission_.next_timeout(), farewell_.next_timeout(), routes_.next_timeout(),
+        hub_rates_.next_timeout()}) {
     out = earlier(out, next);
   }
   return out;
@@ -62,6 +64,7 @@ std::optional<Instant> Node::next_timeout() const {
 std::optional<Instant> Node::next_deadline(const Session& session) const {
   std::optional<Instant> out = Messaging::next_look(session);
   if (connector_.is_stopped(session)) return out;
+  if (hub_rates_.has_stopped(session)) return earlier(out, paths_.next_deadline(session));
   if (session.is_shut_out()) return earlier(out, Attachment::next_deadline(session));
   if (session.rival) out = earlier(out, session.rival->next_timeout());
   if (session.has_key_pair && !session.stock) out = earlier(out, session.hello.next_timeout());

@@ -20,6 +20,8 @@ constexpr std::size_t kRelayRoomMax = kRelaysMax * relay::kHeaderBytes;
 // The largest plaintext of frames: it fits a 1280-byte path, also relayed, and is a multiple of 16.
 constexpr std::size_t kFramesMax = 1168;
 static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRelayRoomMax));
+// A frame of a lane that is alone in its packet may be larger, where the path is known to carry it.
+constexpr std::size_t kLaneFrameMax = path::inner_bytes(1500, 60);
 
 }  // namespace
 
@@ -130,15 +132,18 @@ std::optional<Transmit> Node::poll_session(Instant now, Session& session, Bytes 
   if (auto probe = poll_probe(now, session, slot)) return probe;
   if (!session.route) return std::nullopt;
   const std::size_t start = relay_room(*session.route) + wg::kDataHeaderBytes;
-  if (slot.size() < start + kFramesMax + 2 * crypto::kTagBytes) return std::nullopt;
+  if (slot.size() < start + kLaneFrameMax + 2 * crypto::kTagBytes) return std::nullopt;
+  const pace::Share by_hubs = hub_rates_.share(now, session);
+  if (!by_hubs.for_prompt) return std::nullopt;
+  const bool holds_bulk = !by_hubs.for_bulk;
   // After the plaintext there must be room for its padding and the tag.
   const Bytes room = slot.subspan(start, slot.size() - start - 2 * crypto::kTagBytes);
   Composed composed;
   if (session.parts.empty()) {
     const bool is_ip_next = repairs_.is_next(session);
-    if (is_ip_next) composed = next_repaired(now, session, room);
-    if (composed.size == 0) composed = next_packet(now, session, room);
-    if (composed.size == 0 && !is_ip_next) composed = next_repaired(now, session, room);
+    if (is_ip_next) composed = next_repaired(now, session, holds_bulk, room);
+    if (composed.size == 0) composed = next_packet(now, session, holds_bulk, room);
+    if (composed.size == 0 && !is_ip_next) composed = next_repaired(now, session, holds_bulk, room);
   }
   std::size_t& size = composed.size;
   if (!session.parts.empty()) {
@@ -153,23 +158,27 @@ std::optional<Transmit> Node::poll_session(Instant now, Session& session, Bytes 
   return seal(now, session, route, size, slot);
 }
 
-Node::Composed Node::next_repaired(Instant now, Session& session, Bytes out) {
+Node::Composed Node::next_repaired(Instant now, Session& session, bool holds_bulk, Bytes out) {
   if (!session.has_repair()) return {};
   const std::size_t path = paths_.mtu_to(session) + LinkRepair::kOverheadBytes;
-  const std::size_t size = repairs_.poll(now, session, out.first(std::min(out.size(), path)),
+  const std::size_t size = repairs_.poll(now, session, holds_bulk,
+                                         out.first(std::min(out.size(), path)),
                                          paths_.overhead_to(*session.route));
   return {.size = size, .is_use = size > 0};
 }
 
 // Writes frames, or else what needs a packet of its own: a large frame or an IP packet. If that is
 // too large for the path, its parts are in session.parts instead.
-Node::Composed Node::next_packet(Instant now, Session& session, Bytes out) {
+Node::Composed Node::next_packet(Instant now, Session& session, bool holds_bulk, Bytes out) {
   const bool has_large = !session.frames.empty() && session.frames.front().size() > kFramesMax;
   Composed composed;
-  if (!session.stock && !has_large) composed = compose(now, session, out.first(kFramesMax));
+  // Where IP packets and lanes wait for the same rate, chance gives half of it to each.
+  const bool is_ip_first =
+      !session.packets.empty() && hub_rates_.shapes_ip(session) && rng_.chance(0.5);
+  if (!session.stock && !has_large) composed = compose(now, session, holds_bulk || is_ip_first, out);
   ByteVector alone;
   if (composed.size == 0) {
-    const bool may_carry_ip = session.stock || session.is_ready();
+    const bool may_carry_ip = !holds_bulk && (session.stock || session.is_ready());
     std::list<ByteVector>& queue = has_large ? session.frames : session.packets;
     if (queue.empty() || (!has_large && !may_carry_ip)) return {};
     alone = std::move(queue.front());
@@ -196,12 +205,14 @@ std::optional<Transmit> Node::seal(Instant now, Session& session, const wg::Rout
   const auto sealed =
       device_.seal(now, session.handle, out.subspan(wg::kDataHeaderBytes, size), out);
   if (!sealed) return std::nullopt;
+  hub_rates_.sent(now, route, relay_room(route) + *sealed);
   return wrap(route, *sealed, slot);
 }
 
 // Writes as many frames as fit into one packet: HELLO first, then waiting frames, then lanes, then
 // gossip.
-Node::Composed Node::compose(Instant now, Session& session, Bytes plaintext) {
+Node::Composed Node::compose(Instant now, Session& session, bool holds_bulk, Bytes out) {
+  const Bytes plaintext = out.first(kFramesMax);
   std::size_t size = 0;
   if (session.hello.is_due(now)) size += write_hello(now, session, plaintext);
   const std::size_t hello_size = size;
@@ -219,24 +230,30 @@ Node::Composed Node::compose(Instant now, Session& session, Bytes plaintext) {
     session.frames.pop_front();
   }
   size += messaging_.poll_acks(now, session, plaintext.subspan(size));
-  size += compose_lanes(now, session, plaintext.subspan(size));
+  const Bytes for_lanes = size == 0 ? out.first(kLaneFrameMax) : plaintext.subspan(size);
+  size += compose_lanes(now, session, holds_bulk, for_lanes);
   const bool more = size > hello_size;
   if (more) session.use(now);
   // A HELLO alone counts as a use if we wanted the session, since the other side cannot know the
   // reason.
   const bool is_use = more || (hello_size > 0 && session.wanted);
-  size += cluster_.compose(now, session, plaintext.subspan(size), hello_size > 0);
+  if (size < plaintext.size()) {
+    size += cluster_.compose(now, session, plaintext.subspan(size), hello_size > 0);
+  }
   return {.size = size, .is_use = is_use};
 }
 
 // On a path that is repaired lanes share the rate with IP packets, so their packets have a number.
-std::size_t Node::compose_lanes(Instant now, Session& session, Bytes out) {
-  const auto share = repairs_.share(now, session);
-  if (!share) return messaging_.poll_data(now, session, share, out);
-  if (out.size() < LinkRepair::kNumberedBytes) return 0;
+std::size_t Node::compose_lanes(Instant now, Session& session, bool holds_bulk, Bytes out) {
+  if (!session.has_lanes() || out.size() < LinkRepair::kNumberedBytes) return 0;
+  const std::size_t known = paths_.mtu_is_known(session) ? paths_.frames_room(session) : 0;
+  const Channels::Way way{
+      .share = repairs_.share(now, session),
+      .holds_bulk = holds_bulk,
+      .frame_bytes = std::clamp(known, kFramesMax, kLaneFrameMax) - LinkRepair::kNumberedBytes};
   const Bytes room = out.first(out.size() - LinkRepair::kNumberedBytes);
-  const std::size_t size = messaging_.poll_data(now, session, share, room);
-  if (size == 0) return 0;
+  const std::size_t size = messaging_.poll_data(now, session, way, room);
+  if (size == 0 || !way.share) return size;
   const bool has_more = Messaging::has_unsent(session);
   return repairs_.number(now, session, size, has_more, paths_.overhead_to(*session.route), out);
 }
@@ -261,8 +278,7 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
     session = stock_.find_for(header->destination);
   }
   if (!session || connector_.is_stopped(*session)) return;
-  const auto rtt = paths_.rtt(*session);
-  if (repairs_.is_untried(*session, rtt)) repairs_.try_out(now, *session, rtt);
+  repairs_.try_out(now, *session, paths_.rtt(*session));
   if (session->is_repaired() && header->size <= paths_.mtu_to(*session) &&
       repairs_.push(now, *session, packet.first(header->size))) {
     return sessions_.wake(*session);

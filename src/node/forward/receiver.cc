@@ -75,6 +75,9 @@ void Receiver::handle_relay(const Arrival& arrival, Bytes bytes, ReceiveOutput& 
   const bool is_second = !is_underlay(arrival.from.path);
   if (!relay_ || (is_second && relay::is_nested(bytes))) return drops_.count(Drop::kRelay);
   const auto transmit = relay_->forward(arrival.now, bytes);
+  if (const auto advice = relay_->poll_advice()) {
+    out.control.push_back({.kind = ToControl::Kind::kAdvice, .advice = *advice});
+  }
   if (!transmit) return drops_.count(Drop::kRelay);  // RelayTable::dropped counts the reason
   forward(*transmit, bytes, out);
 }

@@ -43,6 +43,7 @@ struct ToControl {
     kFrames,        // plaintext of a packet that was opened under `index`
     kFacts,         // no bytes: `confirmed` and `is_new_source` about `index`
     kRelayed,       // for a node that this hub reaches by `from`, another hub's relay
+    kAdvice,        // no bytes: `advice`, of this hub's relay
   };
   Kind kind = Kind::kDatagram;
   wg::Route from;
@@ -52,6 +53,7 @@ struct ToControl {
   bool is_new_source = false;  // authenticated, and `from` is not where the table expects it
   bool can_wait = false;       // a heartbeat: its answer tells how long it waited
   Instant at;                  // kFrames: the arrival time
+  relay::Advice advice;
   Bytes bytes;
 };
 
@@ -73,7 +75,7 @@ class ReceiveOutput {
     control.reserve(kControlMax);
     relayed.reserve(kRelayedMax);
   }
-  // A datagram adds at most one item to each list, or facts and frames to `control`.
+  // A datagram adds at most one item to each list, or two to `control`.
   bool full() const {
     return tun.full() || control.size() + 2 > kControlMax || relayed.size() == kRelayedMax;
   }

@@ -153,6 +153,7 @@ void HubRole::handle_register(Instant now, Session& session, const wg::Route& fr
                              .hub_epoch = epoch_,
                              .probe_port = config_.hub->probe_port};
   (void)sessions_.push_frame(session, answer);
+  tell_rate(*session.id);
   if (is_elsewhere) store_peers_within(now, kMovesSpacing);  // contacted there after a restart
   if (is_new) {
     store_peers_within(now, kPeersSpacing);
@@ -193,6 +194,24 @@ void HubRole::handle_heartbeat(Instant now, Session& session, const wg::Route& f
 
 void HubRole::apply_relay_rate() {
   change_relay({.kind = forward::RelayChange::Kind::kRate, .rate = relay_rate()});
+  for (const auto& [id, row] : registry_.rows()) tell_rate(id);
+}
+
+void HubRole::advise(const relay::Advice& advice) {
+  const auto to = std::ranges::find(attachments_, advice.to,
+                                    [](const auto& entry) { return entry.second.first; });
+  if (to != attachments_.end()) tell_rate(to->first, advice.bytes_per_second);
+}
+
+void HubRole::tell_rate(const Id& id, std::uint64_t part) {
+  Session* session = find(id);
+  if (!session || !(session->hello.features() & control::kRelayRates)) return;
+  control::RelayRate rate;
+  if (relay_rate() != relay::kUnlimited) {
+    rate.whole = std::max(relay::FairRate::usable(relay_rate()), rate.kLeast);
+    rate.part = std::clamp(part, rate.kLeast, rate.whole);
+  }
+  (void)sessions_.push_frame(*session, rate);
 }
 
 void HubRole::change_relay(const forward::RelayChange& change) {
@@ -210,6 +229,7 @@ void HubRole::change_relay(const forward::RelayChange& change) {
 std::optional<Transmit> HubRole::relay(Instant now, Bytes datagram) {
   if (!relay_) return std::nullopt;
   const auto out = relay_->forward(now, datagram);
+  if (const auto advice = relay_->poll_advice()) advise(*advice);
   return out ? std::optional(*out) : std::nullopt;
 }
 

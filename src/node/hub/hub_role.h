@@ -124,6 +124,8 @@ class HubRole : Part {
   void moved(Instant now);
   // HubConfig::relay_rate has changed.
   void apply_relay_rate();
+  // Tells a node its part of that rate.
+  void advise(const relay::Advice& advice);
   // A certificate was accepted.
   void record(Instant now, const PeerRecord& record);
   // The record of a node whose certificate comes from a revoked hub, if the network key confirmed
@@ -161,6 +163,7 @@ class HubRole : Part {
   void start_issuing(Instant now, const Stored& stored);
   void start_stun();
   void call_stored_peers(Instant now, ConstBytes stored);
+  void tell_rate(const Id& id, std::uint64_t part = UINT64_MAX);
   void change_relay(const forward::RelayChange& change);
   void refuse(Session& session, control::FrameType of, control::RefusedCode code, std::string text);
   void turn_away(Instant now, Session& session, const std::string& why);

@@ -72,13 +72,16 @@ std::size_t Messaging::poll_acks(Instant now, Session& session, Bytes room) {
   return size;
 }
 
-std::size_t Messaging::poll_data(Instant now, Session& session,
-                                 const std::optional<pace::Share>& share, Bytes room) {
+std::size_t Messaging::poll_data(Instant now, Session& session, const Channels::Way& way,
+                                 Bytes room) {
   if (!session.has_lanes() || !may_use_lanes(session, directory_)) return 0;
   Channels& channels = *session.messages.channels;
-  channels.set_share(share);
-  std::size_t size = 0;
-  while (const std::size_t n = channels.poll_data(now, room.subspan(size))) size += n;
+  channels.set_way(way);
+  std::size_t size = channels.poll_data(now, room);
+  room = room.first(std::min(room.size(), Channels::kSmallFrameBytes));
+  for (std::size_t n = size; n > 0 && size < room.size(); size += n) {
+    n = channels.poll_data(now, room.subspan(size));
+  }
   return size;
 }
 

@@ -51,9 +51,8 @@ class Messaging : Part {
   // The frames of lanes that fit into `room`; their size. Acknowledgements first: they are not paced.
   std::size_t poll_acks(Instant now, Session& session, Bytes room);
   static bool has_unsent(const Session& session) { return session.messages.channels->has_unsent(); }
-  // `share`: as Channels::set_share.
-  std::size_t poll_data(Instant now, Session& session, const std::optional<pace::Share>& share,
-                        Bytes room);
+  // Only the first frame may use all of `room`; more follow while the packet stays small.
+  std::size_t poll_data(Instant now, Session& session, const Channels::Way& way, Bytes room);
   // The next event of the session's lanes: something arrived or became possible.
   std::optional<Channels::Event> poll_event(Session& session);
   // The peer is heard again after a silence, or packets take another path: data whose timeout has

@@ -56,9 +56,11 @@ pace::Pace& LinkRepair::pace(Instant now, std::optional<Nanoseconds> round_trip)
   return *pace_;
 }
 
-void LinkRepair::begin_sending(Instant now, std::optional<Nanoseconds> round_trip, double loss) {
+void LinkRepair::begin_sending(Instant now, std::optional<Nanoseconds> round_trip, double loss,
+                               const pace::Known& known) {
   if (is_sending()) return;
   pace(now, round_trip).assume_loss(loss);
+  pace_->take_over(now, known);
   is_sending_ = true;
   last_push_ = now;
 }
@@ -87,7 +89,7 @@ bool LinkRepair::push(Instant now, ConstBytes packet) {
 
 // --- sending
 
-std::size_t LinkRepair::poll(Instant now, Bytes out, std::size_t overhead_bytes) {
+std::size_t LinkRepair::poll(Instant now, Bytes out, std::size_t overhead_bytes, bool holds_bulk) {
   may_send_.reset();
   waits_for_pace_ = false;
   if (!pace_ || out.size() < control::kFrameHeaderBytes + pace::Receipt::kBytesMax) return 0;
@@ -100,7 +102,7 @@ std::size_t LinkRepair::poll(Instant now, Bytes out, std::size_t overhead_bytes)
   }
   if (!sender_ || !sender_->has_packet(now)) return 0;
   const bool is_urgent = sender_->is_urgent(now) && pace_->may_send_urgent();
-  if (!is_urgent && !may_send(now, may_send_)) {
+  if (!is_urgent && (holds_bulk || !may_send(now, may_send_))) {
     waits_for_pace_ = true;
     return 0;
   }

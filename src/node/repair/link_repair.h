@@ -50,8 +50,9 @@ class LinkRepair {
 
   // Of copies and coded packets, as a share of the data: link.overhead_max.
   void set_overhead_max(double share);
-  // `loss`: 0..1, as far as it is known.
-  void begin_sending(Instant now, std::optional<Nanoseconds> round_trip, double loss);
+  // `loss`: 0..1, as far as it is known. `known`: by the lanes, which have sent until now.
+  void begin_sending(Instant now, std::optional<Nanoseconds> round_trip, double loss,
+                     const pace::Known& known = {});
   // What waits is still sent.
   void end_sending() { is_sending_ = false; }
   bool is_sending() const { return is_sending_; }
@@ -61,8 +62,8 @@ class LinkRepair {
   // Only while it is_sending(). False: the packet was dropped.
   bool push(Instant now, ConstBytes packet);
   // Writes the next frame. `overhead_bytes`: what sealing, relays, UDP and IP add to it.
-  // 0: nothing may be sent now.
-  std::size_t poll(Instant now, Bytes out, std::size_t overhead_bytes);
+  // 0: nothing may be sent now. `holds_bulk`: thick flows wait, and the caller will ask again.
+  std::size_t poll(Instant now, Bytes out, std::size_t overhead_bytes, bool holds_bulk = false);
 
   // For packets with messages and streams, which share the rate: what may go now.
   pace::Share share(Instant now);

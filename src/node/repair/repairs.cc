@@ -50,6 +50,10 @@ std::uint64_t trial_packets(Nanoseconds round_trip) {
          static_cast<std::uint64_t>(std::max<std::int64_t>(round_trip / kLongTrip, 1));
 }
 
+bool is_held(Instant now, const Session& session) {
+  return session.repair && now < session.repair->held_until;
+}
+
 double share_of(const control::Losses& losses) {
   return static_cast<double>(losses.lost) / std::max(losses.sent, 1u);
 }
@@ -63,8 +67,10 @@ bool Repairs::push(Instant now, Session& session, ConstBytes packet) {
   return true;
 }
 
-std::size_t Repairs::poll(Instant now, Session& session, Bytes out, std::size_t overhead_bytes) {
-  return session.has_repair() ? session.repair->link->poll(now, out, overhead_bytes) : 0;
+std::size_t Repairs::poll(Instant now, Session& session, bool holds_bulk, Bytes out,
+                          std::size_t overhead_bytes) {
+  if (!session.has_repair()) return 0;
+  return session.repair->link->poll(now, out, overhead_bytes, holds_bulk);
 }
 
 std::optional<pace::Share> Repairs::share(Instant now, Session& session) {
@@ -129,28 +135,36 @@ void Repairs::look(Instant now, Session& session) {
 }
 
 void Repairs::begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt) {
-  if (!config_.repair || !(session.hello.features() & control::kRepairs)) return;
-  if (sessions_.leaves_by_tcp(session)) return;  // it repairs itself, and drops only when full
-  if (session.repair && now < session.repair->held_until) return;
+  if (!can_repair(session) || is_held(now, session)) return;
   LinkRepair& link = link_of(session);
   session.repair->needed = now;
   if (link.is_sending() && !session.repair->is_trial) return;
-  link.begin_sending(now, rtt, loss);
+  link.begin_sending(now, rtt, loss, session.known_path());
   session.repair->is_trial = false;
   session.repair->info = {.is_on = true, .loss = loss};
   review_soon(now, session);
   changed(session);
 }
 
-bool Repairs::is_untried(const Session& session, std::optional<Nanoseconds> rtt) const {
-  return config_.repair && session.is_ready() && !session.was_tried && !session.is_repaired() &&
-         (session.hello.features() & control::kRepairs) != 0 && rtt.value_or(0ns) >= kLongTrip &&
+// TCP repairs itself, and drops only when it is full.
+bool Repairs::can_repair(const Session& session) const {
+  return config_.repair && (session.hello.features() & control::kRepairs) != 0 &&
          !sessions_.leaves_by_tcp(session);
 }
 
+bool Repairs::needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const {
+  if (!session.is_ready() || session.is_repaired() || !can_repair(session)) return false;
+  return (!session.was_tried && rtt.value_or(0ns) >= kLongTrip) || rates_.shapes_ip(session);
+}
+
+bool Repairs::wants_packets(const Session& session, std::optional<Nanoseconds> rtt) const {
+  return session.is_repaired() || needs_trial(session, rtt) || rates_.shapes_ip(session);
+}
+
 void Repairs::try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
+  if (!needs_trial(session, rtt) || is_held(now, session)) return;
   session.was_tried = true;
-  link_of(session).begin_sending(now, rtt, 0);
+  link_of(session).begin_sending(now, rtt, 0, session.known_path());
   session.repair->is_trial = true;
   session.repair->trial_losses = 0;
   session.repair->lost = session.repair->link->path().packets_lost;
@@ -168,7 +182,11 @@ void Repairs::review_trial(Instant now, Session& session) {
   const bool is_over = repair.trial_losses == 0 || now - repair.needed > LossMeter::kLongest;
   if (repair.trial_losses >= LossMeter::kLooksLeast && hurts(loss, path.usual_trip)) {
     begin(now, session, loss, std::nullopt);
-  } else if (is_over && path.packets_sent >= trial_packets(path.shortest_trip)) {
+  } else if (now - repair.link->last_push() >= LinkRepair::kIdle) {
+    repair.link->rest();  // the trial goes on with the next packet
+    repair.next_review.reset();
+  } else if (is_over && path.packets_sent >= trial_packets(path.shortest_trip) &&
+             !rates_.shapes_ip(session)) {
     end(now, session);
   }
 }

@@ -7,12 +7,13 @@
 // A clean path has no byte and no delay of this.
 #pragma once
 #include "node/part.h"
+#include "node/repair/hub_rates.h"
 
 namespace ginnel::node {
 
 class Repairs : Part {
  public:
-  explicit Repairs(const Surroundings& node) : Part(node) {}
+  Repairs(const Surroundings& node, const HubRates& rates) : Part(node), rates_(rates) {}
   static constexpr Nanoseconds kGoodFor = 60s;
   // Packets of 1.5 KB that may wait behind lost ones. Each new peer gets a quarter of what is left,
   // and kRoomLeast in any case: so a few members cannot fill the memory.
@@ -21,8 +22,9 @@ class Repairs : Part {
 
   // True: the packet is taken care of.
   bool push(Instant now, Session& session, ConstBytes packet);
-  // Writes a frame for a packet of its own; 0: nothing. `room`: of the path.
-  std::size_t poll(Instant now, Session& session, Bytes out, std::size_t overhead_bytes);
+  // Writes a frame for a packet of its own; 0: nothing. As LinkRepair::poll.
+  std::size_t poll(Instant now, Session& session, bool holds_bulk, Bytes out,
+                   std::size_t overhead_bytes);
   // What messages and streams may send now; nullopt: the path is not repaired.
   std::optional<pace::Share> share(Instant now, Session& session);
   // Numbers a packet of theirs, which has `size` bytes in `out`; returns the new size.
@@ -32,9 +34,11 @@ class Repairs : Part {
   bool is_next(Session& session);
   void handle_frame(Instant now, Session& session, const control::Frame& frame,
                     std::optional<Nanoseconds> rtt, const LinkRepair::Deliver& deliver);
-  // Nobody knows yet if this path loses packets, and it is so long that TCP would take many seconds to
-  // recover. So the first packets to it are repaired.
-  bool is_untried(const Session& session, std::optional<Nanoseconds> rtt) const;
+  // True: IP packets to this peer must not take the fast way.
+  bool wants_packets(const Session& session, std::optional<Nanoseconds> rtt) const;
+  // Before each IP packet. It begins a trial where a path has lost nothing yet, but
+  //   - is so long that TCP would take many seconds to recover from the first losses, or
+  //   - leads through a hub with a rate: then packets need the queues of repair to wait in.
   void try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   // Packets came: it looks if some were lost.
   void look(Instant now, Session& session);
@@ -59,6 +63,8 @@ class Repairs : Part {
   void forget(Session& session);
 
  private:
+  bool can_repair(const Session& session) const;
+  bool needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const;
   std::size_t room() const;
   LinkRepair& link_of(Session& session);
   void begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
@@ -66,6 +72,8 @@ class Repairs : Part {
   void end(Instant now, Session& session);
   void review_trial(Instant now, Session& session);
   static void review_soon(Instant now, Session& session);
+
+  const HubRates& rates_;
 };
 
 }  // namespace ginnel::node

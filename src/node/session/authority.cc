@@ -25,6 +25,7 @@ constexpr std::array kFrames = std::to_array<AuthorityRow<FrameType>>({
     {FrameType::kRegistered, From::kOurHub, To::kAnyNode, "REGISTERED"},
     {FrameType::kHeartbeat, From::kMember, To::kHub, "HEARTBEAT"},  // if not attached: told so
     {FrameType::kHeartbeatAck, From::kOurHub, To::kAnyNode, "HEARTBEAT_ACK"},
+    {FrameType::kRelayRate, From::kOurHub, To::kAnyNode, "RELAY_RATE"},
     {FrameType::kCallMeMaybe, From::kMember, To::kAnyNode, "CALL_ME_MAYBE"},
     {FrameType::kProbe, From::kMember, To::kAnyNode, "PROBE"},
     {FrameType::kProbeAnswer, From::kMember, To::kAnyNode, "PROBE_ANSWER"},

@@ -122,6 +122,10 @@ struct Session {
   bool is_repaired() const { return has_repair() && repair->link->is_sending(); }
   // There are lanes for messages and control messages.
   bool has_lanes() const { return messages.channels != nullptr; }
+  // What the lanes have found out about the path.
+  pace::Known known_path() const {
+    return has_lanes() ? messages.channels->known_path() : pace::Known();
+  }
   // Something waits until the other node can be reached.
   bool has_waiting() const { return !messages.early.empty() || !packets.empty(); }
   // Values of the link to a hub; for a peer its path agent has them.

@@ -130,6 +130,10 @@ class Speech {
     const auto sent = static_cast<std::uint32_t>(rng_.below(1000));
     to.say(control::Losses{sent, static_cast<std::uint32_t>(rng_.below(sent + 2))});
   }
+  void relay_rate(Impostor& to) {
+    const std::uint64_t whole = std::uint64_t{1} << rng_.below(64);
+    to.say(control::RelayRate{whole, whole >> rng_.below(4)});
+  }
   void register_(Impostor& to) {
     const ByteVector info = network_info(facts_.speaker);
     to.say(control::Register{1, {}, info, {{anybody().id(), PathKind::kDirect, 1, 0}}});
@@ -347,6 +351,7 @@ inline const std::vector<Speech::Phrase>& Speech::phrases() {
       {"REGISTERED", &Speech::registered},
       {"HEARTBEAT", &Speech::heartbeat},
       {"HEARTBEAT_ACK", &Speech::heartbeat_ack},
+      {"RELAY_RATE", &Speech::relay_rate},
       {"CALL_ME_MAYBE", &Speech::call_me_maybe},
       {"PROBE", &Speech::probe},
       {"PROBE_ANSWER", &Speech::probe_answer},

@@ -40,6 +40,7 @@ enum class FrameType : std::uint8_t {
   kRegistered = 0x11,
   kHeartbeat = 0x12,
   kHeartbeatAck = 0x13,
+  kRelayRate = 0x14,
   kCallMeMaybe = 0x20,
   kProbe = 0x21,
   kProbeAnswer = 0x22,

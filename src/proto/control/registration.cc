@@ -116,4 +116,13 @@ void encode(const HeartbeatAck& message, Writer& w) {
   w.u32le(message.held_us);
 }
 
+Result<RelayRate, Drop> parse_relay_rate(ConstBytes body) {
+  Reader r(body);
+  const RelayRate out{.whole = r.u64le(), .part = r.u64le()};
+  if (out.part > out.whole || (out.is_limited() && out.part < RelayRate::kLeast)) return refused(r);
+  return finish(r, out);
+}
+
+void encode(const RelayRate& message, Writer& w) { w.u64le(message.whole).u64le(message.part); }
+
 }  // namespace ginnel::control

@@ -102,4 +102,18 @@ struct HeartbeatAck {
 Result<HeartbeatAck, Drop> parse_heartbeat_ack(ConstBytes body);
 void encode(const HeartbeatAck& message, Writer& w);
 
+// How fast a node may send through this hub's relay, in bytes per second (section 21).
+struct RelayRate {
+  static constexpr FrameType kType = FrameType::kRelayRate;
+  static constexpr std::uint64_t kLeast = 1000;
+
+  std::uint64_t whole = 0;  // while no other node sends; 0: no limit, and then `part` is 0, too
+  std::uint64_t part = 0;   // now; kLeast to `whole`
+  bool is_limited() const { return whole > 0; }
+  friend bool operator==(const RelayRate&, const RelayRate&) = default;
+};
+// Errors: kTooShort, kBadField.
+Result<RelayRate, Drop> parse_relay_rate(ConstBytes body);
+void encode(const RelayRate& message, Writer& w);
+
 }  // namespace ginnel::control

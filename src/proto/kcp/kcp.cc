@@ -105,7 +105,7 @@ void Kcp::handle_maps(ConstBytes datagram) {
   }
 }
 
-std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segment) {
+inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segment) {
   if (!sender_.on_header(segment.una, segment.wnd)) return Drop::kNeverSent;
   switch (segment.cmd) {
     case Cmd::kAck:
@@ -118,7 +118,7 @@ std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segment) {
   return std::nullopt;
 }
 
-std::optional<Drop> Kcp::handle_push(const Segment& segment) {
+inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
   const auto fresh = receiver_.on_push(segment);
   if (!fresh) return fresh.error();
   if (!*fresh) ++counters_.duplicates;

@@ -55,7 +55,8 @@ AckMap Receiver::map_before(Sn sn) const {
 
 bool Receiver::has_room_for(const Segment& segment) const {
   if (segment.sn == nxt_) return in_order_bytes_ < bytes_max_;
-  return held_bytes_ + segment.payload.size() <= bytes_max_;
+  const std::size_t slots = static_cast<std::size_t>(segment.sn - nxt_) * sizeof(InSegment);
+  return held_bytes_ + segment.payload.size() <= bytes_max_ && slots <= bytes_max_;
 }
 
 void Receiver::store(const Segment& segment) {

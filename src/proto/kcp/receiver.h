@@ -46,6 +46,8 @@ class Receiver {
   AckMap map_before(Sn sn) const;
   bool has_holes() const { return held_bytes_ != in_order_bytes_; }
   std::size_t held_bytes() const { return held_bytes_; }
+  // The same with the table of segments, which one segment far ahead makes large.
+  std::size_t memory_bytes() const { return held_bytes_ + segments_.capacity() * sizeof(InSegment); }
   std::uint32_t readable_segments() const { return static_cast<std::uint32_t>(nxt_ - head_); }
   // Everything that came was read, and the peer knows it.
   bool is_at_rest() const;

@@ -53,6 +53,8 @@ constexpr Nanoseconds kNoiseMax = 20ms;
 constexpr Nanoseconds kShortestHolds = 10s;
 constexpr Nanoseconds kShortLasts = 100ms;
 constexpr int kRoundsWithQueue = 2;
+// Beside bbr the queue drops packets whatever we do. So much of that does not make us slower.
+constexpr double kLossOfOthers = 0.015;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
 constexpr int kFallsMax = 2;
@@ -68,10 +70,20 @@ Control::Control(std::optional<Nanoseconds> round_trip)
       cruise_(kCruiseMin) {}
 
 void Control::restart(Instant now) {
-  const double limit = limit_;
   *this = Control();
-  limit_ = limit;
   phase_since_ = now;
+}
+
+void Control::take_over(Instant now, const Known& known) {
+  if (bandwidth_ > 0 || known.rate <= 0) return;
+  set_rate(known.rate);
+  if (known.is_crowded) {
+    shortest_ = known.shortest_trip;
+    is_shortest_known_ = true;
+    filled_at_ = shortest_at_ = now;
+    falls_ = kFallsMax;
+    enter(now, Phase::kCruise);
+  }
 }
 
 void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
@@ -81,7 +93,10 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
   trains_.note(
       now, delivered,
       sample.round_trip && *sample.round_trip > shortest_ + kTrainQueue + 2 * kNoiseTimes * noise_);
-  if (noise_ > kHostNoise * 5 / 4) trains_ = {};  // their spacing is chance
+  // With much noise their spacing is chance. One that is slower than a whole round has met a host
+  // that stood still.
+  if (noise_ > kHostNoise * 5 / 4 || (trains_.rate() > 0 && trains_.rate() < bandwidth_ * kFallen))
+    trains_ = {};
   note_rate(now, sample);
   if (sample.is_round_start) start_round(now, sample, in_flight);
   watch_losses(now);
@@ -95,8 +110,7 @@ void Control::watch_losses(Instant now) {
   const bool may_overflow = is_queued && smooth_trip_ > peak_trip_ - queue_of(peak_trip_) / 4;
   const std::optional<double> before = losses_.ceiling();
   losses_.look(now, shortest_, may_overflow);
-  losses_.steer(now, limit_ > 0 ? std::min(limit_, bandwidth_) : bandwidth_, shortest_,
-                is_queued || crowd_);
+  losses_.steer(now, bandwidth_, shortest_, is_queued || crowd_);
   const std::optional<double> ceiling = losses_.ceiling();
   const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling;
   if (ceiling && (bandwidth_ > *ceiling || was_at_it)) set_rate(*ceiling);
@@ -221,10 +235,11 @@ void Control::judge_queue(Instant now, Nanoseconds trip) {
 
 void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) {
   if (!sample.round_trip) return;
+  const double of_others = std::min(losses_.lately(), kLossOfOthers);
   crowd_->handle(now, {.trip = *sample.round_trip,
                        .queue = queue_of(*sample.round_trip),
                        .delivered = delivered,
-                       .link_loss = losses_.link_loss(),
+                       .link_loss = std::max(losses_.link_loss(), of_others),
                        .is_app_limited = sample.is_app_limited});
   set_rate(crowd_->rate());
 }
@@ -286,7 +301,7 @@ void Control::cruise(Instant now, const Sample& sample) {
     // The packets of the last kUp have arrived. More of them came through, or they met no queue.
     const bool met_none = queue_of(probe_longest_) < kSurplus / 4 && !losses_.was_our_doing() &&
                           (bandwidth_ > rate_before_up_ || losses_.link_loss() > kLossHidesGrowth);
-    const bool grew = bandwidth_ > rate_before_up_ * 1.03 || met_none;
+    const bool grew = (bandwidth_ > rate_before_up_ * 1.03 || met_none) && !losses_.has_risen();
     surplus_ = grew ? std::min(surplus_ * 2, std::max(shortest_, kSurplus)) : kSurplus;
     rate_before_up_ = 0;
     if (grew) cruise_ = 0ns;
@@ -330,7 +345,7 @@ double Control::pacing_rate() const {
   const double most = rate * gain();
   rate = phase_ == Phase::kStartup && trains > 0 ? std::clamp(trains, rate, most) : most;
   if (losses_.ceiling()) rate = std::min(rate, *losses_.ceiling());
-  return std::max(limit_ > 0 ? std::min(rate, limit_) : rate, kRateMin);
+  return std::max(rate, kRateMin);
 }
 
 std::size_t Control::window() const {

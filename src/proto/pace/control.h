@@ -21,6 +21,7 @@
 
 #include "base/instant.h"
 #include "proto/pace/crowd.h"
+#include "proto/pace/figures.h"
 #include "proto/pace/flight.h"
 #include "proto/pace/loss_cause.h"
 #include "proto/pace/train_rate.h"
@@ -35,11 +36,14 @@ class Control {
   void handle(Instant now, const Sample& sample, std::size_t in_flight, std::uint64_t delivered);
   // Another path: nothing is known about it.
   void restart(Instant now);
-  void set_limit(double rate) { limit_ = rate; }
+  // Goes on where another sender was, unless the rate is known here already.
+  void take_over(Instant now, const Known& known);
 
   LossCause& losses() { return losses_; }
   // One speed is kept now, so that losses can be compared.
   bool is_steady() const { return phase_ == Phase::kCruise; }
+  // Others fill the queue.
+  bool is_crowded() const { return phase_ == Phase::kCrowd; }
 
   double pacing_rate() const;  // bytes per second, above 0
   std::size_t window() const;  // bytes
@@ -73,7 +77,6 @@ class Control {
   std::optional<Crowd> crowd_;  // in kCrowd
   Phase phase_ = Phase::kStartup;
   Instant phase_since_{};
-  double limit_ = 0;  // bytes per second; 0: none
 
   std::array<double, kRounds> rates_{};  // the largest of each round
   std::size_t round_ = 0;

@@ -8,7 +8,7 @@ namespace ginnel::pace {
 namespace {
 
 constexpr double kSwing = 0.25;
-constexpr double kKept = 0.92;  // 0.9, and a little since TCP grows meanwhile
+constexpr double kKept = 0.929;  // 0.9, and a little since TCP grows meanwhile
 constexpr double kCrowdPacketBytes = 1400;
 constexpr double kCrowdRateMin = 4 * kCrowdPacketBytes;
 // A stage is so long that its rate can be measured.

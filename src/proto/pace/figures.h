@@ -16,4 +16,11 @@ struct Figures {
   std::size_t bytes_in_flight = 0;
 };
 
+// What another sender has found out about the same path.
+struct Known {
+  double rate = 0;  // bytes per second that arrived; 0: nothing is known
+  Nanoseconds shortest_trip{0};
+  bool is_crowded = false;  // others fill the queue, so there is no more to find
+};
+
 }  // namespace ginnel::pace

@@ -28,15 +28,18 @@ constexpr std::uint32_t kBatchMin = 100;
 // So much more than the last test found: the next one does not wait.
 constexpr double kRisenTimes = 1.5;
 constexpr double kRisenBy = 0.02;
+constexpr double kTestCovers = 1.25;  // times the rate at which it was made
 // On a slope: the loss that we aim at, and the one that needs another test.
 constexpr double kSlopeLoss = 0.018;
 constexpr double kSlopeLossMax = 0.03;
-constexpr double kSlopeGain = 8;  // the change of the ceiling, for each share of loss off the aim
+constexpr double kSlopeGain = 4;  // the change of the ceiling, for each share of loss off the aim
 constexpr double kSlopeStepMax = 0.08;
 constexpr double kSlopeSteepest = 0.15;  // more loss below a ceiling: a policer has been lowered
 constexpr double kSlopePartMin = 0.45;
 constexpr double kSlopeFloor = 0.8;
 constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
+
+bool is_far_above(double loss, double known) { return loss > known * kRisenTimes + kRisenBy; }
 
 }  // namespace
 
@@ -70,6 +73,8 @@ double LossCause::link_loss() const {
   return std::min(std::max(link_loss_, least_.share()), kLinkLossMax);
 }
 
+bool LossCause::has_risen() const { return is_far_above(lately_, std::max(tested_, link_loss())); }
+
 void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool has_queue) {
   if (ceiling_ && !is_running() && now >= ceiling_until_) lift(now);
   if (has_queue) return watch(now);
@@ -96,9 +101,10 @@ void LossCause::lift(Instant now) {
 
 void LossCause::end_batch(Instant now, double rate) {
   if (follow_slope(now, rate)) return watch(now);
-  const bool has_risen =
-      std::min(usual_.share(), least_.share()) > tested_ * kRisenTimes + kRisenBy;
-  if (usual_.share() < kLossHarmless || (now < next_test_ && !has_risen)) {
+  // At the same rate one bad batch may be chance.
+  const double share =
+      rate > rate_ * kTestCovers ? usual_.share() : std::min(usual_.share(), least_.share());
+  if (usual_.share() < kLossHarmless || (now < next_test_ && !is_far_above(share, tested_))) {
     // Between two tests the link's own loss is as it was found, or less.
     recent_ += (usual_.share() - recent_) / 8;
     link_loss_ = std::min(tested_, recent_);

@@ -41,6 +41,8 @@ class LossCause {
   bool is_running() const { return stage_ != Stage::kWatch; }
   // The share that was lost lately, for whatever reason.
   double lately() const { return lately_; }
+  // That is far more than the link is known to lose: a higher rate should wait for a test.
+  bool has_risen() const;
   // What to multiply the rate with.
   double gain() const { return stage_ == Stage::kLower ? kLowerGain : 1; }
   // The share that is lost whatever we do: 0 to kLinkLossMax.

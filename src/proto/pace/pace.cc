@@ -8,6 +8,8 @@ namespace ginnel::pace {
 namespace {
 
 constexpr Nanoseconds kGroup = 1ms;
+// A queue that is full takes the first packet of a group, and drops the others.
+constexpr Nanoseconds kGroupInCrowd = 200us;
 // A driver that wakes late catches up with so much.
 constexpr Nanoseconds kCatchUp = 12ms;
 // Of urgent packets, beyond the window.
@@ -46,7 +48,8 @@ void Pace::sent(Instant now, Number number, std::size_t bytes, bool is_app_limit
   const auto takes = Nanoseconds(
       static_cast<std::int64_t>(static_cast<double>(bytes) * 1e9 / control_.pacing_rate()));
   free_at_ = std::max(free_at_, now - kCatchUp) + takes;
-  if (free_at_ > now) next_group_ = free_at_ + (takes * 2 > kGroup ? Nanoseconds(0) : kGroup);
+  const Nanoseconds group = control_.is_crowded() ? kGroupInCrowd : kGroup;
+  if (free_at_ > now) next_group_ = free_at_ + (takes * 2 > group ? Nanoseconds(0) : group);
 }
 
 // The first packets after a pause meet a path that has rested, and lose less than their rate would.

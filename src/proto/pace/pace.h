@@ -59,8 +59,6 @@ class Pace {
   // Packets are under way and nothing is heard: one more numbered packet shows if they are lost, or
   // if the path is back. It goes whatever may_send() says. sent() ends the wish.
   bool wants_probe() const { return wants_probe_; }
-  // Not faster than this, in bytes per second: what a hub announces. 0: no limit.
-  void set_limit(double rate) { control_.set_limit(rate); }
 
   // What became of the packets, each number once. A packet "lost" may still arrive, if others
   // overtook it.
@@ -90,6 +88,9 @@ class Pace {
 
   // As many packets of the first hundred count as lost until more is known: 0 to 1.
   void assume_loss(double loss) { loss_ = loss; }
+
+  // Before the first packet. Without it the search for the rate begins at next to nothing.
+  void take_over(Instant now, const Known& known) { control_.take_over(now, known); }
 
   // -- Both
 

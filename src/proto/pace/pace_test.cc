@@ -109,23 +109,6 @@ TEST(Pace, RefusesAReceiptForWhatWasNotSent) {
   EXPECT_TRUE(ends.outcomes(false).empty());
 }
 
-TEST(Pace, SendsNoFasterThanItsLimit) {
-  Ends ends;
-  ends.sender.set_limit(100'000);
-  Instant now = kBegin + 1s;
-  std::size_t bytes = 0;
-  while (now < kBegin + 2s) {
-    const auto at = ends.sender.next_send(now);
-    ASSERT_TRUE(at);
-    now = *at;
-    ends.receiver.received(now, static_cast<std::uint32_t>(ends.send(now)));
-    bytes += 1000;
-    ends.answer(now);
-  }
-  EXPECT_LE(bytes, 104'000u);  // it may catch up with some milliseconds
-  EXPECT_GE(bytes, 98'000u);
-}
-
 TEST(Pace, AnotherPathForgetsWhatIsUnderWay) {
   Ends ends;
   ends.send(kBegin);

@@ -6,6 +6,8 @@
 //
 // Never allocates. Time that goes backwards earns nothing.
 #pragma once
+#include <algorithm>
+
 #include "proto/relay/token_bucket.h"
 
 namespace ginnel::relay {
@@ -25,7 +27,7 @@ class FairShare {
 
   FairShare(std::uint64_t bytes_per_second, Instant now)
       : window_bytes_(bytes_per_second * (kWindow / 1ms) / 1000),
-        all_({.bytes_per_second = bytes_per_second, .burst_bytes = window_bytes_}, now) {}
+        all_({.bytes_per_second = bytes_per_second, .burst_bytes = burst_bytes()}, now) {}
 
   void set_rate(std::uint64_t bytes_per_second) {
     const FairShare fresh(bytes_per_second, Instant{});
@@ -43,7 +45,7 @@ class FairShare {
       ++senders_;
     }
     const std::uint64_t part = window_bytes_ / std::max(senders_, senders_before_);
-    const bool is_busy = all_.left_bytes(now) < window_bytes_ / 2;
+    const bool is_busy = all_.left_bytes(now) < burst_bytes() / 2;
     if (is_busy && sender.used_ + bytes > part) return false;
     if (!all_.take(now, bytes)) return false;
     sender.used_ += bytes;
@@ -51,6 +53,8 @@ class FairShare {
   }
 
  private:
+  // However low the rate is, some packets of full size must fit.
+  std::uint64_t burst_bytes() const { return std::max<std::uint64_t>(window_bytes_, 8 * 1500); }
   void begin_window(Instant now) {
     if (window_ != 0 && now < window_end_) return;
     const bool is_next = now < window_end_ + kWindow;

@@ -39,6 +39,12 @@ TEST(FairShare, TwoFloodsHaveHalfEach) {
   EXPECT_NEAR(static_cast<double>(got[1]), 5e5, 1e5);
 }
 
+TEST(FairShare, ALargePacketPassesALowRate) {
+  FairShare share(12'500, kBegin);
+  FairShare::Sender sender;
+  EXPECT_TRUE(share.take(kBegin + 1s, sender, 1472));
+}
+
 TEST(FairShare, WithoutALimitNothingIsRefused) {
   EXPECT_EQ(bytes_of({50'000}, kUnlimited)[0], 50'000'000u);
 }

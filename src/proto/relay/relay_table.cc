@@ -7,7 +7,14 @@
 namespace ginnel::relay {
 
 RelayTable::RelayTable(std::size_t peers_max, std::uint64_t bytes_per_second)
-    : rate_(bytes_per_second, Instant{}), places_(places_for(peers_max)) {}
+    : share_(bytes_per_second, Instant{}),
+      rate_(bytes_per_second, peers_max),
+      places_(places_for(peers_max)) {}
+
+void RelayTable::set_rate(std::uint64_t bytes_per_second) {
+  share_.set_rate(bytes_per_second);
+  rate_.set_rate(bytes_per_second);
+}
 
 RelayTable::Place* RelayTable::find(Index index) {
   Place& place = places_[index.value() & (places_.size() - 1)];
@@ -22,12 +29,7 @@ const RelayTable::Place* RelayTable::find(Index index) const {
 void RelayTable::add(const Attachment& attachment) {
   if (attachment.index == Index(0)) return;
   Place& place = places_[attachment.index.value() & (places_.size() - 1)];
-  place = {attachment.index,
-           attachment.key,
-           attachment.path,
-           attachment.to,
-           {},
-           {}};
+  place = {attachment.index, attachment.key, attachment.path, attachment.to};
 }
 
 bool RelayTable::move(Index index, PathId path, const Endpoint& to) {
@@ -59,7 +61,9 @@ Result<RelayTable::Place*, Drop> RelayTable::admit(Instant now, ConstBytes packe
   }
   // Charged only now, so that a sender that cannot make the tag does not use up another node's
   // part.
-  if (!rate_.take(now, source->share, packet.size())) {
+  if (const auto rate = rate_.note(now, source->rate, packet.size()))
+    advice_ = {header.source, *rate};
+  if (!share_.take(now, source->share, packet.size())) {
     ++source->traffic.over_quota_packets;
     return Fail(Drop::kOverQuota);
   }
@@ -81,11 +85,7 @@ Result<Transmit, Drop> RelayTable::forward(Instant now, Bytes packet) {
   (*source)->traffic.sent_bytes += payload_bytes;
   ++destination->traffic.received_packets;
   destination->traffic.received_bytes += payload_bytes;
-  Transmit out;
-  out.path = destination->path;
-  out.to = destination->to;
-  out.size = packet.size();
-  return out;
+  return Transmit{.path = destination->path, .to = destination->to, .size = packet.size()};
 }
 
 std::optional<Traffic> RelayTable::traffic(Index index) const {

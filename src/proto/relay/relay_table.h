@@ -13,9 +13,11 @@
 #pragma once
 #include <array>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/core.h"
+#include "proto/relay/fair_rate.h"
 #include "proto/relay/fair_share.h"
 #include "proto/relay/wire.h"
 
@@ -38,6 +40,12 @@ struct Traffic {
   std::uint64_t over_quota_packets = 0;
 };
 
+// A node is to be told how fast it may send.
+struct Advice {
+  Index to;
+  std::uint64_t bytes_per_second = 0;
+};
+
 class RelayTable {
  public:
   // As many places as an IndexAllocator for the same number has. `bytes_per_second`: of all senders
@@ -49,10 +57,12 @@ class RelayTable {
   // Only an authenticated packet moves a node. False: nobody has this index.
   bool move(Index index, PathId path, const Endpoint& to);
   void remove(Index index);
-  void set_rate(std::uint64_t bytes_per_second) { rate_.set_rate(bytes_per_second); }
+  void set_rate(std::uint64_t bytes_per_second);
 
   // Rewrites the packet in place and says where it goes (transmit.size = packet.size()).
   Result<Transmit, Drop> forward(Instant now, Bytes packet);
+  // After each forward(), whatever it has returned.
+  std::optional<Advice> poll_advice() { return std::exchange(advice_, std::nullopt); }
 
   // nullopt: nobody has this index.
   std::optional<Traffic> traffic(Index index) const;
@@ -65,6 +75,7 @@ class RelayTable {
     PathId path;
     Endpoint to;
     FairShare::Sender share;
+    FairRate::Sender rate;
     Traffic traffic;
   };
   Place* find(Index index);
@@ -73,7 +84,9 @@ class RelayTable {
   Result<Place*, Drop> admit(Instant now, ConstBytes packet, const Header& header);
   Fail<Drop> drop(Drop why);
 
-  FairShare rate_;
+  FairShare share_;
+  FairRate rate_;
+  std::optional<Advice> advice_;
   std::vector<Place> places_;  // a power of two; index modulo size
   std::array<std::uint64_t, static_cast<std::size_t>(Drop::kCount)> drops_{};
 };

@@ -38,7 +38,7 @@ class RelayTableTest : public ::testing::Test {
     EXPECT_EQ(bytes, before);
   }
 
-  static constexpr std::uint64_t kRate = 11'600 * 2;  // ten packets in 50 ms
+  static constexpr std::uint64_t kRate = 116'000 * 4;  // 200 packets in 50 ms
   RelayTable table_{64, kRate};
 };
 
@@ -103,19 +103,19 @@ TEST_F(RelayTableTest, WhoeverFloodsLeavesTheOthersTheirPart) {
   ByteVector others = packet({kBob, 0, kAlice, 0}, kBobKey);
   EXPECT_TRUE(table_.forward(kNow, others));  // so there are two who send
   int relayed = 0;
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < 200; ++i) {
     ByteVector bytes = alice_to_bob();
     relayed += table_.forward(kNow, bytes) ? 1 : 0;
   }
-  EXPECT_GE(relayed, 5);
-  EXPECT_LT(relayed, 9);
-  EXPECT_EQ(table_.traffic(kAlice)->over_quota_packets, static_cast<std::uint64_t>(10 - relayed));
+  EXPECT_GE(relayed, 100);
+  EXPECT_LT(relayed, 180);
+  EXPECT_EQ(table_.traffic(kAlice)->over_quota_packets, static_cast<std::uint64_t>(200 - relayed));
   others = packet({kBob, 0, kAlice, 0}, kBobKey);
   EXPECT_TRUE(table_.forward(kNow, others));
 }
 
 TEST_F(RelayTableTest, SpoofersUseUpNobodysPart) {
-  for (int i = 0; i < 100; ++i) expect_drop(packet({kAlice, 0, kBob, 0}, {}), Drop::kBadTag);
+  for (int i = 0; i < 2000; ++i) expect_drop(packet({kAlice, 0, kBob, 0}, {}), Drop::kBadTag);
   ByteVector bytes = alice_to_bob();
   EXPECT_TRUE(table_.forward(kNow, bytes));
 }

@@ -31,8 +31,8 @@ inline constexpr std::size_t kPeerBytesMax = kLargestMessageBytes + kPeerFreeByt
 // The segments that came in a peer's lanes and were not read yet: the limit of one peer, and of the
 // node. There the windows of the lanes close. A peer with less than kPeerFreeBytes of them never
 // waits for the others.
-inline constexpr std::size_t kPeerWindowBytes = std::size_t{4} << 20;
-inline constexpr std::size_t kWindowBytesMax = 4 * kPeerWindowBytes;
+inline constexpr std::size_t kPeerWindowBytes = std::size_t{16} << 20;
+inline constexpr std::size_t kWindowBytesMax = 3 * kPeerWindowBytes;
 // Each lane may hold this much even then, so that a program which reads it always gets on.
 inline constexpr std::size_t kLaneFreeBytes = std::size_t{16} << 10;
 // Sends leave this much free. So the largest message of one peer can arrive while another peer uses

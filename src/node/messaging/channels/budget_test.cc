@@ -146,16 +146,36 @@ TEST_F(BudgetTest, OnePeerFillsNoMoreWindowsThanItsShare) {
   EXPECT_TRUE(run(60s, [&] { return bob.taken == control::kMessageBytesMax; }));
 }
 
+// One byte far ahead makes a lane's table of segments as long as the window.
+TEST_F(BudgetTest, OnePeerMakesNoMoreLongTablesThanItsShare) {
+  constexpr std::uint32_t kFarAhead = 16'000;
+  constexpr std::size_t kSlotBytes = 32;
+  Peer& mallory = add();
+  std::size_t tables = 0;
+  ByteVector body(4 + 24 + 1);
+  for (std::uint32_t lane = 1; lane <= kLanesMax + kStreamsMax; ++lane) {
+    Writer w(body);
+    w.u16le(static_cast<std::uint16_t>(mallory.here.peer_epoch())).u16le(1);
+    w.u32le(lane).u8(81).u8(0).u16le(1024).u32le(0).u32le(kFarAhead).u32le(0).u32le(1);
+    if (mallory.here.handle_kcp(now_, FrameType::kKcp, body)) ++tables;
+  }
+  EXPECT_GT(tables, 0u);
+  EXPECT_LE(tables * kFarAhead * kSlotBytes, kPeerWindowBytes);
+}
+
 // The windows of 64 lanes are larger than the share of a peer.
 TEST_F(BudgetTest, WhatWaitedForTheShareOfItsPeerArrivesOnceThereIsRoom) {
   Peer& bob = add();
   const auto each = std::size_t{400} << 10;
   takes_ = false;
-  for (std::size_t i = 0; i < kLanesMax; ++i) {
-    for (int n = 0; n < 2; ++n) (void)bob.there.send("c" + std::to_string(i), 0, ByteVector(each));
+  std::size_t sent = 0;
+  for (int round = 0; round < 4 && sent == 0; ++round) {
+    for (std::size_t i = 0; i < kLanesMax; ++i)
+      (void)bob.there.send("c" + std::to_string(i), 0, ByteVector(each));
+    run(10s, [&] { return bob.there.outstanding_messages() == 0; });
+    sent = bob.there.outstanding_messages();
   }
-  const std::size_t sent = bob.there.outstanding_messages();
-  ASSERT_FALSE(run(10s, [&] { return bob.there.outstanding_messages() == 0; }));
+  ASSERT_GT(sent, 0u);
   takes_ = true;
   EXPECT_TRUE(run(60s, [&] { return bob.there.outstanding_messages() == 0; })) << sent;
 }

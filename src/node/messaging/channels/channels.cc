@@ -136,6 +136,7 @@ Result<void, Channels::Drop> Channels::handle_back(Instant now, const control::L
   const auto fed = kcp.handle_segments(now, packet.segments);
   if (!share_) path().acknowledged(now, sender.arrived_bytes() - arrived, sender.last_round_trip());
   lane.set_path(share_ ? share_->path_bytes : path().bytes(), share_.has_value());
+  if (!is_control) lane.set_bulk_packet_bytes(frame_bytes_ - kBeforePacket);
   lane.pump();
   if (lane.take_writable()) events_.push_back(WritableAgain{lane.key()});
   if (lane.is_through()) {

@@ -26,6 +26,7 @@
 #include "node/messaging/channels/seen_lanes.h"
 #include "node/messaging/channels/send_lane.h"
 #include "proto/control/frame.h"
+#include "proto/pace/figures.h"
 #include "proto/pace/share.h"
 
 namespace ginnel::node {
@@ -48,10 +49,6 @@ inline constexpr std::size_t kControlWindowBytes = std::size_t{1} << 20;
 // deadline; a sender has at most 4096 under way.
 inline constexpr std::size_t kAcknowledgementBytes = std::size_t{256} << 10;
 
-// A lane with more than this under way is a bulk lane. The other lanes are served first, and may
-// send more than the path carries, so that a small message does not wait for the segments of a
-// large one.
-inline constexpr std::size_t kPromptBytesMax = std::size_t{64} << 10;
 // One frame out of this many comes from a bulk lane, whatever the other lanes have, so bulk lanes
 // always make progress.
 inline constexpr std::uint32_t kBulkTurn = 8;
@@ -104,6 +101,16 @@ class Channels {
   struct Options {
     std::uint64_t own_epoch = 0;
     std::uint64_t peer_epoch = 0;
+  };
+  // The bytes before a KCP packet: frame header, sender epoch u16le, receiver epoch u16le.
+  static constexpr std::size_t kEpochBytes = 4;
+  static constexpr std::size_t kBeforePacket = control::kFrameHeaderBytes + kEpochBytes;
+  static constexpr std::size_t kSmallFrameBytes = kBeforePacket + kLanePacketBytes;
+  // What the node knows of the way to the peer.
+  struct Way {
+    std::optional<pace::Share> share;  // what may go now; nullopt: our own PathWindow decides
+    bool holds_bulk = false;           // bulk lanes wait in any case; the caller will ask again
+    std::size_t frame_bytes = kSmallFrameBytes;  // bulk lanes cut their data for frames of this size
   };
   enum class SendError : std::uint8_t {
     kWouldBlock,  // no room now; a WritableAgain event follows
@@ -177,8 +184,9 @@ class Channels {
   bool has_unsent() const;
   // The other node reads maps in acknowledgements (proto/kcp/ack_list.h).
   void set_ack_maps(bool is_on) { has_ack_maps_ = is_on; }
-  // Somebody else says what may go now. nullopt: our own PathWindow does.
-  void set_share(const std::optional<pace::Share>& share) { share_ = share; }
+  void set_way(const Way& way);
+  // What our PathWindow has found out, if bulk is under way now.
+  pace::Known known_path() const;
   std::optional<Event> poll_event();
 
   // The message at the head of a lane, if it is complete.
@@ -216,9 +224,6 @@ class Channels {
  private:
   using ChannelLane = ReceiveLane<control::LaneReader>;
   using ControlLane = ReceiveLane<control::ControlReader>;
-  // The bytes before a KCP packet: frame header, sender epoch u16le, receiver epoch u16le.
-  static constexpr std::size_t kEpochBytes = 4;
-  static constexpr std::size_t kBeforePacket = control::kFrameHeaderBytes + kEpochBytes;
   static std::uint16_t low16(std::uint64_t epoch) { return static_cast<std::uint16_t>(epoch); }
 
   struct Incoming : ChannelLane {
@@ -311,7 +316,10 @@ class Channels {
   bool is_quiet_ = false;                              // no lane has data that may be sent now
   bool has_ack_maps_ = false;
   bool holds_acks_ = false;           // until acks_each() after acked_at_
-  std::optional<pace::Share> share_;  // null: PathWindow decides
+  bool holds_bulk_ = false;           // this one and the next two as in Way
+  std::optional<pace::Share> share_;
+  std::uint16_t frame_bytes_ = kSmallFrameBytes;
+  std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // so far: segments keep their size
   Instant acked_at_;                  // acknowledgements were sent last
 };
 

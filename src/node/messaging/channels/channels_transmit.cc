@@ -15,6 +15,17 @@ PathWindow& Channels::path() {
   return *path_;
 }
 
+pace::Known Channels::known_path() const {
+  return path_ && outstanding_messages() > kPromptBytesMax ? path_->known() : pace::Known();
+}
+
+void Channels::set_way(const Way& way) {
+  share_ = way.share;
+  holds_bulk_ = way.holds_bulk;
+  frame_bytes_ = static_cast<std::uint16_t>(std::max(way.frame_bytes, kSmallFrameBytes));
+  frame_bytes_max_ = std::max(frame_bytes_max_, frame_bytes_);
+}
+
 std::size_t Channels::frame_of(Instant now, const LaneKcp& kcp, FrameType type, Bytes room) {
   if (!kcp.live() || room.size() <= kBeforePacket) return 0;
   kcp.live()->write_ack_maps(has_ack_maps_);
@@ -66,8 +77,8 @@ std::size_t Channels::poll_data(Instant now, Bytes room) {
   if (size == 0) size = poll_lanes(now, room, bulk_first);
   if (size == 0) size = poll_lanes(now, room, !bulk_first);
   due_.reset();
-  const bool may_send_all = !share_ || share_->for_bulk;
-  is_quiet_ = size == 0 && may_send_all && !holds_acks_ && room.size() >= kBeforePacket + kLanePacketBytes;
+  const bool may_send_all = !holds_bulk_ && (!share_ || share_->for_bulk);
+  is_quiet_ = size == 0 && may_send_all && !holds_acks_ && room.size() >= frame_bytes_max_;
   return size;
 }
 
@@ -77,7 +88,7 @@ std::size_t Channels::poll_lanes(Instant now, Bytes room, bool bulk) {
   auto next = out_.upper_bound(last_served);
   for (std::size_t i = 0; i < out_.size(); ++i, ++next) {
     if (next == out_.end()) next = out_.begin();
-    if ((next->second->outstanding() > kPromptBytesMax) != bulk) continue;
+    if (next->second->is_bulk() != bulk) continue;
     if (const auto n = poll_lane(now, *next->second, room)) {
       last_served = next->first;
       ++turn_;
@@ -104,7 +115,8 @@ std::size_t Channels::poll_lane(Instant now, SendLane& lane, Bytes room) {
 
 bool Channels::admits(Instant now, const SendLane& lane, std::size_t in_flight) {
   using Urgency = PathWindow::Urgency;
-  const auto urgency = lane.outstanding() > kPromptBytesMax ? Urgency::kBulk : Urgency::kPrompt;
+  if (holds_bulk_ && lane.is_bulk()) return false;
+  const auto urgency = lane.is_bulk() ? Urgency::kBulk : Urgency::kPrompt;
   if (share_) return share_->for_bulk || (share_->for_prompt && urgency == Urgency::kPrompt);
   if (path().admits(now, in_flight, urgency)) return true;
   if (lane.kcp().bytes() > lane.kcp().in_flight_bytes()) path().held_back(now);

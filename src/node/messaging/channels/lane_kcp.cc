@@ -9,8 +9,9 @@ kcp::Kcp& LaneKcp::wake() {
   config.start = start_;
   config.mtu_bytes = kLanePacketBytes;
   // As many as the buffers hold: others set the limit (SendLane, PathWindow).
-  config.send_window_segments = config.receive_window_segments = 4096;
-  config.send_bytes_max = config.receive_bytes_max = kChannelWindowMax;
+  config.send_window_segments = config.receive_window_segments = 16384;
+  config.send_bytes_max = kLossyWindowMax;
+  config.receive_bytes_max = kChannelWindowMax;  // ReceiveLane changes it
   live_ = std::make_unique<kcp::Kcp>(config);
   return *live_;
 }

@@ -53,6 +53,12 @@ void PathWindow::handle_timeout(Instant now) {
 
 std::uint64_t PathWindow::rate() const { return *std::ranges::max_element(rates_); }
 
+pace::Known PathWindow::known() const {
+  return {.rate = crowd_ ? crowd_->rate() : static_cast<double>(rate()),
+          .shortest_trip = std::max(shortest_, kClockStep),
+          .is_crowded = crowd_ || queue_since_};
+}
+
 std::size_t PathWindow::carried_in(Nanoseconds time) const {
   return rate() * static_cast<std::uint64_t>(time.count() / 1000) / 1'000'000;
 }

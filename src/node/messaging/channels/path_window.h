@@ -29,6 +29,7 @@
 #include "base/instant.h"
 #include "node/messaging/channels/quota.h"
 #include "proto/pace/crowd.h"
+#include "proto/pace/figures.h"
 
 namespace ginnel::node {
 
@@ -58,6 +59,8 @@ class PathWindow {
 
   std::size_t bytes() const;
   std::uint64_t rate() const;  // bytes per second that the path carries; 0: not known yet
+  // For a pace::Pace that takes this window's place.
+  pace::Known known() const;
 
  private:
   enum class Phase : std::uint8_t { kGrow, kCruise, kMeasure };

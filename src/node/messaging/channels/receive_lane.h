@@ -77,14 +77,16 @@ class ReceiveLane {
   // window holds unread bytes, so the pull() that reads them opens it.
   void settle_window() {
     kcp::Kcp* kcp = kcp_.live();
-    const std::size_t held = kcp ? kcp->receiver().held_bytes() : 0;
+    const std::size_t held = kcp ? kcp->receiver().memory_bytes() : 0;
     if (held > held_) budget_.charge_window(held - held_);
     if (held < held_) budget_.release_window(held_ - held);
     held_ = held;
     if (!kcp) return;
     const std::size_t room = budget_.window_room();
-    kcp->set_receive_bytes_max(room < kLaneFreeBytes ? kLaneFreeBytes
-                                                     : std::min(held + room, kChannelWindowMax));
+    const std::size_t most = kcp->receiver().has_holes() ? kLossyWindowMax : kChannelWindowMax;
+    kcp->set_receive_bytes_max(room < kLaneFreeBytes
+                                   ? kLaneFreeBytes
+                                   : std::min(kcp->receiver().held_bytes() + room, most));
   }
   // Returns true once for each message that became ready.
   bool take_news() {

@@ -17,8 +17,9 @@ SendLane::SendLane(std::uint32_t number, LaneKey key, ConstBytes opening, PeerBu
 }
 
 void SendLane::set_path(std::size_t path_bytes, bool is_lossy) {
-  const std::size_t round_trips = is_lossy ? 5 : 2;
-  window_ = std::clamp(round_trips * path_bytes, kChannelWindowBytes, kChannelWindowMax);
+  const std::size_t round_trips = is_lossy ? 6 : 2;
+  window_ = std::clamp(round_trips * path_bytes, kChannelWindowBytes,
+                       is_lossy ? kLossyWindowMax : kChannelWindowMax);
 }
 
 bool SendLane::has_room(std::size_t bytes) const {
@@ -59,7 +60,9 @@ void SendLane::feed_kcp() {
     const Queued& message = *next_;
     const auto rest =
         ConstBytes(message.bytes).subspan(static_cast<std::size_t>(given_ - message.begin));
-    const auto taken = kcp_.wake().send(rest);
+    kcp::Kcp& kcp = kcp_.wake();
+    kcp.set_mtu(is_bulk() ? bulk_packet_bytes_ : kLanePacketBytes);
+    const auto taken = kcp.send(rest);
     given_ += taken ? *taken : 0;
     if (given_ < message.end()) return;
   }

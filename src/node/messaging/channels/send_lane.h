@@ -17,6 +17,11 @@
 
 namespace ginnel::node {
 
+// A lane with more than this under way is a bulk lane. The other lanes are served first, and may
+// send more than the path carries, so that a small message does not wait for the segments of a
+// large one.
+inline constexpr std::size_t kPromptBytesMax = std::size_t{64} << 10;
+
 using LaneKind = control::LaneOpen::Kind;
 // The kind of data that a lane carries, and for which channel or stream.
 struct LaneKey {
@@ -50,6 +55,12 @@ class SendLane {
   // The window is a multiple of what the path has under way: each loss of a packet needs another
   // round trip.
   void set_path(std::size_t path_bytes, bool is_lossy);
+  // While it is a bulk lane, it cuts new data for KCP packets of this size. Other lanes keep to
+  // kLanePacketBytes, so they go on at once where a path becomes smaller without notice.
+  void set_bulk_packet_bytes(std::size_t bytes) {
+    bulk_packet_bytes_ = static_cast<std::uint16_t>(bytes);
+  }
+  bool is_bulk() const { return charged_ > kPromptBytesMax; }
   // An empty lane accepts one message of any allowed size; otherwise everything must fit the
   // window.
   bool has_room(std::size_t bytes) const;
@@ -97,6 +108,7 @@ class SendLane {
   std::size_t charged_ = 0;             // not arrived, as of the last pump
   std::optional<std::size_t> blocked_;  // the smallest message for which there was no room
   std::size_t window_ = kChannelWindowBytes;  // for charged_
+  std::uint16_t bulk_packet_bytes_ = kLanePacketBytes;
   bool closed_ = false;
 };
 

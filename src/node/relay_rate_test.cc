@@ -1,0 +1,125 @@
+// Nodes that reach each other only through a hub with a `relay_rate`.
+#include <gtest/gtest.h>
+
+#include "node/forward/testing/packets.h"
+#include "node/testing/network.h"
+
+namespace ginnel::node {
+namespace {
+
+constexpr std::uint64_t kHubRate = 1'000'000;  // bytes per second
+
+class RelayRateTest : public NodeTest {
+ protected:
+  void SetUp() override {
+    NodeTest::SetUp();
+    hub_->node->change_settings({.relay_rate = kHubRate});
+    wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
+      return from.address != kHubAt.address && to.address != kHubAt.address;
+    };
+    wire_.tap = [this](const Endpoint& from, const Endpoint&, ConstBytes bytes) {
+      if (relay::is_relay(bytes)) (from == kHubAt ? passed_ : offered_) += bytes.size();
+    };
+    for (const char* name : {"alice", "bob", "carol"}) {
+      peers_[name] = join_and_start(name);
+      peers_[name]->node->messages().subscribe("bulk");
+    }
+    wire_.run(3s, [] { return false; });
+  }
+  // For so long `each_turn` is called every 5 ms.
+  void keep(Nanoseconds time, const std::function<void()>& each_turn) {
+    offered_ = passed_ = 0;
+    arrived_.clear();
+    for (const Instant end = wire_.now() + time; wire_.now() < end;) {
+      each_turn();
+      wire_.run(5ms, [] { return false; });
+      for (auto& [name, peer] : peers_) count_arrived(name, *peer);
+    }
+  }
+  void count_arrived(const std::string& name, Running& peer) {
+    for (const auto& [from, text] : std::exchange(peer.messages, {}))
+      arrived_[from + ">" + name] += static_cast<double>(text.size());
+    for (const Event& event : std::exchange(peer.events, {})) {
+      const auto* packet = std::get_if<TunPacket>(&event);
+      if (packet) arrived_["ip>" + name] += static_cast<double>(packet->bytes.size());
+    }
+  }
+  void fill(const std::string& from, const std::string& to) {
+    const ByteVector data(16'000);
+    while (peers_[from]->node->messages().send(wire_.now(), to, "bulk", data)) {
+    }
+  }
+  // Twice the hub's rate.
+  void flood_ip(const std::string& from, const std::string& to) {
+    for (int i = 0; i < 10; ++i) {
+      const ByteVector packet =
+          forward::testing::make_packet({.source = peers_[from]->node->self().addresses[0],
+                                         .destination = peers_[to]->node->self().addresses[0],
+                                         .payload = 1000});
+      peers_[from]->node->handle_tun_packet(wire_.now(), packet);
+    }
+  }
+
+  std::map<std::string, std::shared_ptr<Running>> peers_;
+  std::size_t offered_ = 0, passed_ = 0;   // bytes that came to the relay, and that left it
+  std::map<std::string, double> arrived_;  // by "sender>receiver"
+};
+
+TEST_F(RelayRateTest, TheHubDropsNothingOfWhatOneNodeSendsToTwo) {
+  keep(6s, [&] { fill("alice", "bob"), fill("alice", "carol"); });
+  wire_.run(kLeg, [] { return false; });
+  EXPECT_LT(offered_, passed_ + kHubRate / 20) << "what is under way";
+  EXPECT_NEAR(arrived_["alice>bob"], 2.5 * kHubRate, 0.4 * kHubRate);
+  EXPECT_NEAR(arrived_["alice>carol"], 2.5 * kHubRate, 0.4 * kHubRate);
+}
+
+TEST_F(RelayRateTest, TwoSendersAreToldHalfEachAndOneAloneAllAgain) {
+  const auto both = [&] { fill("alice", "carol"), fill("bob", "carol"); };
+  keep(2s, both);
+  keep(4s, both);
+  EXPECT_LT(offered_, passed_ + passed_ / 100);
+  EXPECT_NEAR(arrived_["alice>carol"], 1.8 * kHubRate, 0.2 * kHubRate);
+  EXPECT_NEAR(arrived_["bob>carol"], 1.8 * kHubRate, 0.2 * kHubRate);
+  keep(4s, [&] { fill("alice", "carol"); });
+  keep(2s, [&] { fill("alice", "carol"); });
+  EXPECT_GT(arrived_["alice>carol"], 1.7 * kHubRate);
+}
+
+TEST_F(RelayRateTest, AFloodOfIpPacketsEndsAtItsSenderAndSharesWithMessages) {
+  for (const bool can_repair : {true, false}) {
+    auto [config, identity] = enrol(can_repair ? "dave" : "erin");
+    config.repair = can_repair;
+    const std::string name = can_repair ? "dave" : "erin";
+    peers_[name] = start(std::move(config), std::move(identity), next_place(), 5);
+    keep(12s, [] {});
+    const auto both = [&] { flood_ip(name, "bob"), fill(name, "bob"); };
+    keep(2s, both);
+    keep(4s, both);
+    EXPECT_LT(offered_, passed_ + passed_ / 100) << name;
+    EXPECT_GT(arrived_["ip>bob"], 1.2 * kHubRate) << name;
+    EXPECT_GT(arrived_[name + ">bob"], 1.2 * kHubRate) << name;
+  }
+}
+
+TEST_F(RelayRateTest, ASmallMessageDoesNotWaitForBulk) {
+  keep(2s, [&] { fill("alice", "bob"); });
+  ASSERT_TRUE(peers_["alice"]->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hi")));
+  peers_["bob"]->node->messages().subscribe("chat");
+  const auto& got = peers_["bob"]->messages;
+  EXPECT_TRUE(wire_.run(2 * kLeg + 1ms, [&] {
+    return std::ranges::count(got, std::pair<std::string, std::string>("alice", "hi")) > 0;
+  }));
+}
+
+TEST_F(RelayRateTest, WhenTheLimitIsLiftedNodesGoFaster) {
+  keep(1s, [&] { fill("alice", "bob"); });
+  const Id bob = peers_["bob"]->node->self().id;
+  EXPECT_LT(peers_["alice"]->node->hub_rates().rate_to(wire_.now(), bob).value(), kHubRate);
+  hub_->node->change_settings({});
+  keep(2s, [&] { fill("alice", "bob"); });
+  EXPECT_FALSE(peers_["alice"]->node->hub_rates().rate_to(wire_.now(), bob));
+  EXPECT_GT(arrived_["alice>bob"], 4. * kHubRate);
+}
+
+}  // namespace
+}  // namespace ginnel::node

@@ -1,0 +1,55 @@
+// How fast each sender may send, so that all together stay within a hub's rate. Those who need little
+// keep what they need, and the others share the rest equally (max-min fairness; Bertsekas and
+// Gallager, Data Networks, section 6.5.2). Senders are told this rate. FairShare deals with those who
+// do not keep to it.
+//
+//   FairRate rates(25'000'000, senders_max);                          // bytes per second
+//   if (const auto rate = rates.note(now, sender, size)) tell(*rate);  // for each packet that comes
+//
+// Allocates in its constructor only. Once in a period it sorts the senders of that period.
+#pragma once
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/instant.h"
+
+namespace ginnel::relay {
+
+class FairRate {
+ public:
+  // The rate is computed anew after this time, and a sender is told it at most once in it.
+  static constexpr Nanoseconds kPeriod = 200ms;
+
+  class Sender {
+    friend class FairRate;
+    std::uint32_t period_ = 0;  // to which the others belong
+    std::uint32_t slot_ : 31 = 0;
+    std::uint32_t is_told_ : 1 = 0;
+  };
+
+  // What a sender may use of a hub's rate while it is alone.
+  static constexpr std::uint64_t usable(std::uint64_t rate) { return rate - rate / 50; }
+
+  // `bytes_per_second`: 0 for no limit. More than `senders_max` in one period are not counted.
+  FairRate(std::uint64_t bytes_per_second, std::size_t senders_max);
+  void set_rate(std::uint64_t bytes_per_second);
+
+  // Counts a packet, also one that is dropped then. Returns the rate in bytes per second if its
+  // sender is to be told now, because it sends half of that or more.
+  std::optional<std::uint64_t> note(Instant now, Sender& sender, std::size_t bytes) {
+    return all_ == 0 ? std::nullopt : count(now, sender, bytes);
+  }
+
+ private:
+  std::optional<std::uint64_t> count(Instant now, Sender& sender, std::size_t bytes);
+  void end_period(Instant now);
+
+  double all_ = 0;   // bytes per second, as the next one
+  double each_ = 0;  // the limit of those who want more
+  std::uint32_t period_ = 1;
+  Instant began_;
+  std::vector<std::uint32_t> sent_;  // bytes in this period, by Sender::slot_
+};
+
+}  // namespace ginnel::relay
