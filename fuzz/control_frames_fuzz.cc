@@ -78,8 +78,7 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
       return check(parse_heartbeat(body), body);
     case FrameType::kHeartbeatAck:
       return check(parse_heartbeat_ack(body), body);
-    case FrameType::kRelayRate:
-      return check(parse_relay_rate(body), body);
+    case FrameType::kRelayRate: return check(parse_relay_rate(body), body);
     case FrameType::kKcp:
     case FrameType::kKcpBack:
       return void(parse_lane_packet(body));

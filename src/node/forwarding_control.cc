@@ -22,7 +22,7 @@ void ForwardingControl::take(Instant now, const forward::ToControl& told) {
           {told.confirmed, told.is_new_source ? std::optional(told.from) : std::nullopt});
     case Told::kRelayed:
       return node_.relay_on({.path = told.from.path, .to = told.from.endpoint}, told.bytes);
-    case Told::kAdvice: return node_.hub().advise(told.advice);
+    case Told::kAdvice: return node_.hub().advise(now, told.advice);
   }
 }
 

@@ -261,6 +261,7 @@ void Node::self_changed(Instant now, const PeerRecord& before) {
   if (trust_.pins().claim(self_)) admission_.store_soon(now);
   hub_.set_certificate(now, self_);
   cluster_.set_certified(now, self_);
+  if (renamed) access_.renamed(before.name);
   if (renamed) cluster_.rename(now, rng_.fork("gossip"));
   // Hubs get the new certificate in a HELLO, and tell the others by a row. Some nodes must know it
   // at once, so we tell them directly: they check our address with each packet, and our key with

@@ -101,6 +101,21 @@ TEST_F(RelayRateTest, AFloodOfIpPacketsEndsAtItsSenderAndSharesWithMessages) {
   }
 }
 
+// Datagrams wait for no window, and each one wakes its session.
+TEST_F(RelayRateTest, AFloodOfDatagramsToOnePeerLeavesAnotherOneHalf) {
+  const auto both = [&] {
+    fill("alice", "carol");
+    for (int i = 0; i < 10; ++i) {
+      (void)peers_["alice"]->node->messages().send_datagram(wire_.now(), "bob", "flood",
+                                                            ByteVector(1000));
+    }
+  };
+  keep(2s, both);
+  keep(4s, both);
+  EXPECT_LT(offered_, passed_ + passed_ / 100);
+  EXPECT_NEAR(arrived_["alice>carol"], 1.8 * kHubRate, 0.2 * kHubRate);
+}
+
 TEST_F(RelayRateTest, ASmallMessageDoesNotWaitForBulk) {
   keep(2s, [&] { fill("alice", "bob"); });
   ASSERT_TRUE(peers_["alice"]->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hi")));
@@ -114,10 +129,10 @@ TEST_F(RelayRateTest, ASmallMessageDoesNotWaitForBulk) {
 TEST_F(RelayRateTest, WhenTheLimitIsLiftedNodesGoFaster) {
   keep(1s, [&] { fill("alice", "bob"); });
   const Id bob = peers_["bob"]->node->self().id;
-  EXPECT_LT(peers_["alice"]->node->hub_rates().rate_to(wire_.now(), bob).value(), kHubRate);
+  EXPECT_LT(peers_["alice"]->node->hub_rates().rate_to(bob).value(), kHubRate);
   hub_->node->change_settings({});
   keep(2s, [&] { fill("alice", "bob"); });
-  EXPECT_FALSE(peers_["alice"]->node->hub_rates().rate_to(wire_.now(), bob));
+  EXPECT_FALSE(peers_["alice"]->node->hub_rates().rate_to(bob));
   EXPECT_GT(arrived_["alice>bob"], 4. * kHubRate);
 }
 

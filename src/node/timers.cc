@@ -51,10 +51,10 @@ std::optional<Instant> Node::next_timeout() const {
   for (const auto& next :
        {next_sweep_, hub_.next_timeout(), messaging_.next_timeout(), cluster_.next_timeout(),
         place_.nat().next_timeout(), attachment_.next_timeout(), last_peers_.next_timeout(),
-        mastership_.next_timeout(), locks_.next_timeout(), access_.next_timeout(), transports_.next_timeout(),
-        handshakes_.next_timeout(), connector_.next_timeout(), certificate_.next_timeout(),
-        admission_.next_timeout(), farewell_.next_timeout(), routes_.next_timeout(),
-        hub_rates_.next_timeout()}) {
+        mastership_.next_timeout(), locks_.next_timeout(), access_.next_timeout(),
+        transports_.next_timeout(), handshakes_.next_timeout(), connector_.next_timeout(),
+        certificate_.next_timeout(), admission_.next_timeout(), farewell_.next_timeout(),
+        routes_.next_timeout(), hub_rates_.next_timeout()}) {
     out = earlier(out, next);
   }
   return out;

@@ -40,7 +40,9 @@ std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
       if (auto transmit = poll_session(now, *session, slot)) return transmit;
     }
     sessions_.rest(*next);
-    if ((session = find(*next))) rest(now, *session);
+    if (!(session = find(*next))) continue;
+    hub_rates_.rest(now, *session);
+    rest(now, *session);
   }
   return std::nullopt;
 }
@@ -161,9 +163,9 @@ std::optional<Transmit> Node::poll_session(Instant now, Session& session, Bytes 
 Node::Composed Node::next_repaired(Instant now, Session& session, bool holds_bulk, Bytes out) {
   if (!session.has_repair()) return {};
   const std::size_t path = paths_.mtu_to(session) + LinkRepair::kOverheadBytes;
-  const std::size_t size = repairs_.poll(now, session, holds_bulk,
-                                         out.first(std::min(out.size(), path)),
-                                         paths_.overhead_to(*session.route));
+  const std::size_t size =
+      repairs_.poll(now, session, holds_bulk, out.first(std::min(out.size(), path)),
+                    paths_.overhead_to(*session.route));
   return {.size = size, .is_use = size > 0};
 }
 
@@ -175,7 +177,8 @@ Node::Composed Node::next_packet(Instant now, Session& session, bool holds_bulk,
   // Where IP packets and lanes wait for the same rate, chance gives half of it to each.
   const bool is_ip_first =
       !session.packets.empty() && hub_rates_.shapes_ip(session) && rng_.chance(0.5);
-  if (!session.stock && !has_large) composed = compose(now, session, holds_bulk || is_ip_first, out);
+  if (!session.stock && !has_large)
+    composed = compose(now, session, holds_bulk || is_ip_first, out);
   ByteVector alone;
   if (composed.size == 0) {
     const bool may_carry_ip = !holds_bulk && (session.stock || session.is_ready());
@@ -205,7 +208,7 @@ std::optional<Transmit> Node::seal(Instant now, Session& session, const wg::Rout
   const auto sealed =
       device_.seal(now, session.handle, out.subspan(wg::kDataHeaderBytes, size), out);
   if (!sealed) return std::nullopt;
-  hub_rates_.sent(now, route, relay_room(route) + *sealed);
+  hub_rates_.sent(now, session, route, relay_room(route) + *sealed);
   return wrap(route, *sealed, slot);
 }
 

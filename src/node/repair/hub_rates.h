@@ -3,12 +3,15 @@
 // has cost it.
 //
 //   const pace::Share may = rates.share(now, session);   // before a packet is composed
-//   rates.sent(now, route, bytes);                       // after it is sealed
+//   rates.sent(now, session, route, bytes);              // after it is sealed
+//   rates.rest(now, session);                            // it has nothing more to send now
 //
-// A session that has to wait is woken when it may go on. Sessions take turns, so they share evenly.
+// While the rate is used up, sessions stand in a line and get one packet in turn (deficit round
+// robin). Each may send a little before its turn, so that small messages do not wait; that is taken
+// from its next turns. A session is woken when its turn has come.
 #pragma once
+#include <deque>
 #include <map>
-#include <set>
 
 #include "node/part.h"
 #include "proto/control/registration.h"
@@ -27,39 +30,46 @@ class HubRates : Part {
   void handle_frame(Instant now, const Session& hub, ConstBytes body);
   void forget(wg::PeerHandle session);
 
-  // What the session may send now. Packets of somebody who sends little go a little early.
+  // What the session may send now.
   pace::Share share(Instant now, const Session& session);
   // `bytes`: of the datagram, with its relay headers.
-  void sent(Instant now, const wg::Route& route, std::size_t bytes);
+  void sent(Instant now, const Session& session, const wg::Route& route, std::size_t bytes);
+  void rest(Instant now, const Session& session);
   // True: the session's IP packets have to pass here.
   bool shapes_ip(const Session& session) const;
   // True: it may send nothing until it is woken, whatever is due.
-  bool has_stopped(const Session& session) const { return stopped_.contains(session.handle); }
+  bool has_stopped(const Session& session) const;
   // Bytes per second that we may send on the way to this node; nullopt: no hub limits it.
-  std::optional<std::uint64_t> rate_to(Instant now, const Id& peer) const;
+  std::optional<std::uint64_t> rate_to(const Id& peer) const;
 
-  std::optional<Instant> next_timeout() const { return wake_at_; }
+  std::optional<Instant> next_timeout() const;
   void handle_timeout(Instant now);
 
  private:
+  struct Waiting {
+    wg::PeerHandle session;
+    std::size_t ahead = 0;    // bytes that it has sent beyond its turns
+    bool is_stopped = false;  // share() has allowed it nothing
+  };
   struct Shaper {
-    control::RelayRate told;
-    Instant told_at;
+    control::RelayRate rate;
+    std::optional<Instant> part_ends;
     Instant free_at;  // all that we have sent has left then, at the present rate
-    std::uint64_t rate(Instant now) const {
-      return now - told_at < kPartHolds ? told.part : told.whole;
+    std::optional<Instant> next_turn;
+    std::deque<Waiting> line;  // each session at most once
+
+    bool is_first(wg::PeerHandle session) const {
+      return !line.empty() && line.front().session == session;
     }
   };
-  using Shapers = std::map<wg::PeerHandle, Shaper>;  // by hub
 
-  // Calls visit(shaper) for each hub on the route that has a limit.
-  template <class Map, class Visit>
-  void along(Map& shapers, std::optional<wg::Route> route, Visit visit) const;
+  // The hubs on the route that have a limit, the slowest one first.
+  std::vector<wg::PeerHandle> limits_on(std::optional<wg::Route> route) const;
+  void set_rate(Shaper& shaper, const control::RelayRate& rate);
+  void call_next(Instant now, Shaper& shaper);
+  void wake_all(const Shaper& shaper);
 
-  Shapers shapers_;
-  std::set<wg::PeerHandle> waiting_;
-  std::set<wg::PeerHandle> stopped_;  // of waiting_
-  std::optional<Instant> wake_at_;
+  std::map<wg::PeerHandle, Shaper> shapers_;  // by hub
 };
 
 }  // namespace ginnel::node

@@ -34,7 +34,7 @@ std::optional<std::uint64_t> FairRate::count(Instant now, Sender& sender, std::s
   sent = static_cast<std::uint32_t>(std::min<std::size_t>(sent + bytes, UINT32_MAX));
   if (sender.is_told_ || sent < each_ * seconds_of(kPeriod) / 2) return std::nullopt;
   sender.is_told_ = 1;
-  return static_cast<std::uint64_t>(each_);
+  return each();
 }
 
 // From the smallest sender up, each gets what it has sent, until one wants more than an equal part

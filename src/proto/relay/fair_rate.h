@@ -1,10 +1,11 @@
-// How fast each sender may send, so that all together stay within a hub's rate. Those who need little
-// keep what they need, and the others share the rest equally (max-min fairness; Bertsekas and
-// Gallager, Data Networks, section 6.5.2). Senders are told this rate. FairShare deals with those who
-// do not keep to it.
+// How fast each sender may send, so that all together stay within a hub's rate. Those who need
+// little keep what they need, and the others share the rest equally (max-min fairness; Bertsekas
+// and Gallager, Data Networks, section 6.5.2). Senders are told this rate. FairShare deals with
+// those who do not keep to it.
 //
 //   FairRate rates(25'000'000, senders_max);                          // bytes per second
-//   if (const auto rate = rates.note(now, sender, size)) tell(*rate);  // for each packet that comes
+//   if (const auto rate = rates.note(now, sender, size)) tell(*rate);  // for each packet that
+//   comes
 //
 // Allocates in its constructor only. Once in a period it sorts the senders of that period.
 #pragma once
@@ -35,6 +36,8 @@ class FairRate {
   FairRate(std::uint64_t bytes_per_second, std::size_t senders_max);
   void set_rate(std::uint64_t bytes_per_second);
 
+  // The limit of those who want more, in bytes per second.
+  std::uint64_t each() const { return static_cast<std::uint64_t>(each_); }
   // Counts a packet, also one that is dropped then. Returns the rate in bytes per second if its
   // sender is to be told now, because it sends half of that or more.
   std::optional<std::uint64_t> note(Instant now, Sender& sender, std::size_t bytes) {

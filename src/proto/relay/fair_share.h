@@ -1,8 +1,9 @@
-// Shares a rate among all who send. One sender alone may use all of it. When the rate is used up, each
-// has an equal part, and whoever needs less than that loses nothing.
+// Drops what senders send beyond a rate that they share. One sender alone may use all of it. When
+// the rate is used up, each keeps the part that it was told (FairRate), and whoever needs less than
+// an equal part loses nothing.
 //
 //   FairShare share(25'000'000, now);              // bytes per second; kUnlimited: no limit
-//   if (!share.take(now, sender, size)) drop();    // `sender`: a FairShare::Sender of its own
+//   if (!share.take(now, sender, size, part)) drop();  // `sender`: a FairShare::Sender of its own
 //
 // Never allocates. Time that goes backwards earns nothing.
 #pragma once
@@ -16,7 +17,7 @@ inline constexpr std::uint64_t kUnlimited = 0;
 
 class FairShare {
  public:
-  // What was sent is counted anew after this time. It is also how much may be sent at once.
+  // What was sent is counted anew after this time. Half as much again may be sent at once.
   static constexpr Nanoseconds kWindow = std::chrono::milliseconds(50);
 
   class Sender {
@@ -26,7 +27,7 @@ class FairShare {
   };
 
   FairShare(std::uint64_t bytes_per_second, Instant now)
-      : window_bytes_(bytes_per_second * (kWindow / 1ms) / 1000),
+      : window_bytes_(per_window(bytes_per_second)),
         all_({.bytes_per_second = bytes_per_second, .burst_bytes = burst_bytes()}, now) {}
 
   void set_rate(std::uint64_t bytes_per_second) {
@@ -35,8 +36,8 @@ class FairShare {
     all_ = fresh.all_;
   }
 
-  // False: the sender has used its part, and nothing is taken.
-  bool take(Instant now, Sender& sender, std::size_t bytes) {
+  // False: the sender has used its part, and nothing is taken. `told`: in bytes per second.
+  bool take(Instant now, Sender& sender, std::size_t bytes, std::uint64_t told) {
     if (window_bytes_ == kUnlimited) return true;
     begin_window(now);
     if (sender.window_ != window_) {
@@ -44,17 +45,22 @@ class FairShare {
       sender.used_ = 0;
       ++senders_;
     }
-    const std::uint64_t part = window_bytes_ / std::max(senders_, senders_before_);
-    const bool is_busy = all_.left_bytes(now) < burst_bytes() / 2;
-    if (is_busy && sender.used_ + bytes > part) return false;
+    // The last third is for small senders that have just begun: `told` does not count them yet.
+    const std::uint64_t left = all_.left_bytes(now);
+    const std::uint64_t equal = window_bytes_ / std::max(senders_, senders_before_);
+    if (left < burst_bytes() * 2 / 3 && sender.used_ > per_window(told)) return false;
+    if (left < burst_bytes() / 3 && sender.used_ + bytes > equal) return false;
     if (!all_.take(now, bytes)) return false;
     sender.used_ += bytes;
     return true;
   }
 
  private:
+  static std::uint64_t per_window(std::uint64_t rate) { return rate * (kWindow / 1ms) / 1000; }
   // However low the rate is, some packets of full size must fit.
-  std::uint64_t burst_bytes() const { return std::max<std::uint64_t>(window_bytes_, 8 * 1500); }
+  std::uint64_t burst_bytes() const {
+    return std::max<std::uint64_t>(window_bytes_ * 3 / 2, 8 * 1500);
+  }
   void begin_window(Instant now) {
     if (window_ != 0 && now < window_end_) return;
     const bool is_next = now < window_end_ + kWindow;

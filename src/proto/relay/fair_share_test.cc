@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/relay/fair_rate.h"
+
 namespace ginnel::relay {
 namespace {
 
@@ -11,12 +13,15 @@ constexpr std::uint64_t kRate = 1'000'000;  // bytes per second
 // Senders that want so many bytes a millisecond, in packets of 100 bytes; what each gets in a second.
 std::vector<std::size_t> bytes_of(const std::vector<std::size_t>& wanted, std::uint64_t rate) {
   FairShare share(rate, kBegin);
+  FairRate told(rate, wanted.size());
   std::vector<FairShare::Sender> senders(wanted.size());
+  std::vector<FairRate::Sender> counted(wanted.size());
   std::vector<std::size_t> out(wanted.size());
   for (int ms = 0; ms < 1000; ++ms) {
     for (std::size_t i = 0; i < wanted.size(); ++i) {
       for (std::size_t sent = 0; sent < wanted[i]; sent += 100) {
-        if (share.take(kBegin + ms * 1ms, senders[i], 100)) out[i] += 100;
+        (void)told.note(kBegin + ms * 1ms, counted[i], 100);
+        if (share.take(kBegin + ms * 1ms, senders[i], 100, told.each())) out[i] += 100;
       }
     }
   }
@@ -39,10 +44,18 @@ TEST(FairShare, TwoFloodsHaveHalfEach) {
   EXPECT_NEAR(static_cast<double>(got[1]), 5e5, 1e5);
 }
 
+// An equal part among all 22 would be a ninth of what the honest one was told.
+TEST(FairShare, AFloodTakesLittleFromWhoKeepsToItsPartAmongManySmallSenders) {
+  std::vector<std::size_t> wanted(22, 100);
+  wanted[0] = 100'000;
+  wanted[1] = 3800;
+  EXPECT_GE(bytes_of(wanted, 10 * kRate)[1], 3'000'000u);  // in the first period nobody was told
+}
+
 TEST(FairShare, ALargePacketPassesALowRate) {
   FairShare share(12'500, kBegin);
   FairShare::Sender sender;
-  EXPECT_TRUE(share.take(kBegin + 1s, sender, 1472));
+  EXPECT_TRUE(share.take(kBegin + 1s, sender, 1472, 12'500));
 }
 
 TEST(FairShare, WithoutALimitNothingIsRefused) {

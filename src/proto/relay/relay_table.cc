@@ -63,7 +63,7 @@ Result<RelayTable::Place*, Drop> RelayTable::admit(Instant now, ConstBytes packe
   // part.
   if (const auto rate = rate_.note(now, source->rate, packet.size()))
     advice_ = {header.source, *rate};
-  if (!share_.take(now, source->share, packet.size())) {
+  if (!share_.take(now, source->share, packet.size(), rate_.each())) {
     ++source->traffic.over_quota_packets;
     return Fail(Drop::kOverQuota);
   }

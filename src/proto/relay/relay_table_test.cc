@@ -103,13 +103,13 @@ TEST_F(RelayTableTest, WhoeverFloodsLeavesTheOthersTheirPart) {
   ByteVector others = packet({kBob, 0, kAlice, 0}, kBobKey);
   EXPECT_TRUE(table_.forward(kNow, others));  // so there are two who send
   int relayed = 0;
-  for (int i = 0; i < 200; ++i) {
+  for (int i = 0; i < 400; ++i) {
     ByteVector bytes = alice_to_bob();
     relayed += table_.forward(kNow, bytes) ? 1 : 0;
   }
   EXPECT_GE(relayed, 100);
-  EXPECT_LT(relayed, 180);
-  EXPECT_EQ(table_.traffic(kAlice)->over_quota_packets, static_cast<std::uint64_t>(200 - relayed));
+  EXPECT_LT(relayed, 270);
+  EXPECT_EQ(table_.traffic(kAlice)->over_quota_packets, static_cast<std::uint64_t>(400 - relayed));
   others = packet({kBob, 0, kAlice, 0}, kBobKey);
   EXPECT_TRUE(table_.forward(kNow, others));
 }
