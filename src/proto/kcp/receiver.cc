@@ -54,21 +54,26 @@ AckMap Receiver::map_before(Sn sn) const {
 }
 
 bool Receiver::has_room_for(const Segment& segment) const {
+  const auto slots = static_cast<std::size_t>(segment.sn - head_) + 1;
+  if (slots > segments_.capacity() && slots * sizeof(InSegment) > bytes_max_) return false;
   if (segment.sn == nxt_) return in_order_bytes_ < bytes_max_;
-  const std::size_t slots = static_cast<std::size_t>(segment.sn - nxt_) * sizeof(InSegment);
-  return held_bytes_ + segment.payload.size() <= bytes_max_ && slots <= bytes_max_;
+  return held_bytes_ + segment.payload.size() <= bytes_max_;
 }
 
 void Receiver::store(const Segment& segment) {
   segments_.reserve(head_, static_cast<std::size_t>(segment.sn - head_) + 1);
   InSegment& slot = segments_.at(segment.sn);
   if (!spare_.empty()) {
-    slot.payload = std::move(spare_.back());
+    spare_bytes_ -= spare_.back().capacity();
+    // In a buffer that is far too large, a segment would hold more than it counts for.
+    if (spare_.back().capacity() <= 2 * segment.payload.size())
+      slot.payload = std::move(spare_.back());
     spare_.pop_back();
   }
   slot.payload.assign(segment.payload.begin(), segment.payload.end());
   slot.frg = segment.frg;
   slot.present = true;
+  ++held_segments_;
   held_bytes_ += segment.payload.size();
   segment_bytes_max_ = std::max(segment_bytes_max_, segment.payload.size());
 }
@@ -147,18 +152,14 @@ void Receiver::release_head() {
   held_bytes_ -= slot.payload.size();
   in_order_bytes_ -= slot.payload.size();
   slot.present = false;
-  if (spare_.size() < kSpareBuffersMax) spare_.push_back(std::move(slot.payload));
+  --held_segments_;
+  if (spare_.size() < kSpareBuffersMax) {
+    spare_bytes_ += slot.payload.capacity();
+    spare_.push_back(std::move(slot.payload));
+  }
   slot.payload = ByteVector();
   head_read_ = 0;
   ++head_;
-}
-
-bool Receiver::holds_nothing() const {
-  if (held_bytes_ > 0 || head_ != nxt_) return false;
-  for (std::uint32_t i = 0; i < segments_.capacity(); ++i) {
-    if (segments_.at(head_ + i).present) return false;  // an empty one, past a hole
-  }
-  return true;
 }
 
 bool Receiver::is_at_rest() const { return holds_nothing() && acks_.empty() && !reopened_; }
@@ -166,7 +167,8 @@ bool Receiver::is_at_rest() const { return holds_nothing() && acks_.empty() && !
 bool Receiver::release() {
   if (segments_.capacity() == 0 || !holds_nothing()) return false;
   segments_.release();
-  spare_ = {};
+  spare_ = std::vector<ByteVector>();
+  spare_bytes_ = 0;
   return true;
 }
 

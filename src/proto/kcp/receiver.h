@@ -46,8 +46,11 @@ class Receiver {
   AckMap map_before(Sn sn) const;
   bool has_holes() const { return held_bytes_ != in_order_bytes_; }
   std::size_t held_bytes() const { return held_bytes_; }
-  // The same with the table of segments, which one segment far ahead makes large.
-  std::size_t memory_bytes() const { return held_bytes_ + segments_.capacity() * sizeof(InSegment); }
+  // The same with spare buffers and the table of segments, which one segment far ahead makes large.
+  // The heap holds at most twice this.
+  std::size_t memory_bytes() const {
+    return held_bytes_ + spare_bytes_ + segments_.capacity() * sizeof(InSegment);
+  }
   std::uint32_t readable_segments() const { return static_cast<std::uint32_t>(nxt_ - head_); }
   // Everything that came was read, and the peer knows it.
   bool is_at_rest() const;
@@ -63,7 +66,7 @@ class Receiver {
     ByteVector payload;
   };
   bool has(Sn sn) const;
-  bool holds_nothing() const;
+  bool holds_nothing() const { return held_segments_ == 0; }
   bool has_room_for(const Segment& segment) const;
   void store(const Segment& segment);
   void move_in_order();
@@ -82,10 +85,12 @@ class Receiver {
   Sn nxt_;                          // head_ <= nxt_ <= head_ + window_max_
   std::size_t head_read_ = 0;       // bytes of the head segment that were read (stream)
   std::size_t held_bytes_ = 0;      // of all segments present
+  std::size_t held_segments_ = 0;
   std::size_t in_order_bytes_ = 0;  // of those before nxt_
   std::size_t segment_bytes_max_;   // the largest payload seen: what one segment of window costs
   bool reopened_ = false;
   std::vector<ByteVector> spare_;  // buffers of segments that were read, used again
+  std::size_t spare_bytes_ = 0;    // their capacity
 };
 
 }  // namespace ginnel::kcp

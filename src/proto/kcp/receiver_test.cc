@@ -1,6 +1,7 @@
 #include "proto/kcp/receiver.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 namespace ginnel::kcp {
 namespace {
@@ -29,6 +30,26 @@ std::string read(Receiver& receiver, std::size_t room = 1000) {
   std::string out(room, '\0');
   const auto size = receiver.read(std::as_writable_bytes(std::span(out)));
   return size ? out.substr(0, *size) : "(nothing)";
+}
+
+TEST(KcpReceiver, EmptySegmentsBehindAnUnreadByteMakeNoLargerTableThanItsLimit) {
+  Receiver receiver(config_of(Framing::kStream, 16384));
+  receiver.set_bytes_max(16 << 10);
+  ASSERT_TRUE(push(receiver, {0, "a"}));
+  for (std::uint32_t sn = 1; sn < 16384; ++sn) (void)push(receiver, {sn, ""});
+  EXPECT_LE(receiver.memory_bytes(), 2u * (16 << 10));
+  EXPECT_EQ(read(receiver), "a");
+}
+
+TEST(KcpReceiver, AnEmptySegmentBehindAHoleKeepsNoLargeBuffer) {
+  Receiver receiver(config_of(Framing::kStream, 4096));
+  const std::size_t before = mallinfo2().uordblks;
+  for (std::uint32_t sn = 0; sn < 1000; ++sn) {
+    ASSERT_TRUE(push(receiver, {sn, std::string(1400, 'x')}));
+    (void)read(receiver, 1400);
+    ASSERT_TRUE(push(receiver, {2000 + sn, ""}));
+  }
+  EXPECT_LE(mallinfo2().uordblks, before + 2 * receiver.memory_bytes());
 }
 
 TEST(KcpReceiver, PutsSegmentsInOrderAndDeliversEachOnce) {

@@ -241,13 +241,19 @@ void Sender::collect_due(Instant now) {
   due_.erase(due_.begin(), due_.begin() + static_cast<std::ptrdiff_t>(due_next_));
   due_next_ = 0;
   const SenderCounters before = counters_;
+  const std::size_t waiting = due_.size();
   is_prompt() ? collect_by_time(now) : collect_by_count(now);
-  std::ranges::sort(due_, [](Sn a, Sn b) { return a < b; });
+  if (due_.size() > waiting) sort_due();
   const auto mss = static_cast<std::uint32_t>(mss_);
   if (counters_.fast_resends != before.fast_resends) {
     congestion_.on_fast_resend(static_cast<std::uint32_t>(nxt_ - una_), config_.fast_resend, mss);
   }
   if (counters_.timeouts != before.timeouts) congestion_.on_timeout(mss);
+}
+
+void Sender::sort_due() {
+  std::sort(due_.begin() + static_cast<std::ptrdiff_t>(due_next_), due_.end(),
+            [](Sn a, Sn b) { return a < b; });
 }
 
 void Sender::make_due(Sn sn) {
@@ -273,6 +279,7 @@ void Sender::collect_by_time(Instant now) {
 void Sender::resume(Instant now) {
   if (std::exchange(backed_off_, Milliseconds(0)) == Milliseconds(0)) return;
   while (const auto sn = rack_.take_expired(now, Milliseconds(0))) make_due(*sn);
+  sort_due();
 }
 
 // The reference asks each segment in turn: timeout first, then later ACKs, in the order of sn.

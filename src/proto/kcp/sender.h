@@ -62,9 +62,9 @@ class Sender {
   bool has_to_send() {
     for (; due_next_ < due_.size(); ++due_next_) {
       const Sn sn = due_[due_next_];
-      if (sn >= una_ && segments_.at(sn).due) return true;
+      if (sn >= una_ && segments_.at(sn).due) return fits_window(sn);
     }
-    return unsent_ < nxt_;
+    return unsent_ < nxt_ && fits_window(unsent_);
   }
   Sn next_to_send() const { return due_next_ < due_.size() ? due_[due_next_] : unsent_; }
   const OutSegment& segment(Sn sn) const { return segments_.at(sn); }
@@ -121,10 +121,14 @@ class Sender {
   void release_front();
   std::uint32_t window() const;
   bool is_prompt() const { return config_.mode == Mode::kPrompt; }
+  // Deviation (prompt): the reference repeats segments beyond a window that has become smaller. The
+  // peer refuses them, and with loss detection by time they would fill the path for ever.
+  bool fits_window(Sn sn) const { return !is_prompt() || sn < una_ + remote_window_; }
   void collect_due(Instant now);
   void collect_by_time(Instant now);
   void collect_by_count(Instant now);
   void make_due(Sn sn);
+  void sort_due();
   void wait_for(Sn sn, bool is_first);
   void back_off(OutSegment& segment) const;
   // Prompt: how long any transmission waits for an answer.

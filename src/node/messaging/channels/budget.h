@@ -33,8 +33,12 @@ inline constexpr std::size_t kPeerBytesMax = kLargestMessageBytes + kPeerFreeByt
 // waits for the others.
 inline constexpr std::size_t kPeerWindowBytes = std::size_t{16} << 20;
 inline constexpr std::size_t kWindowBytesMax = 3 * kPeerWindowBytes;
-// Each lane may hold this much even then, so that a program which reads it always gets on.
+// Each lane may hold this much even then, at both ends, so that a program which reads it always
+// gets on.
 inline constexpr std::size_t kLaneFreeBytes = std::size_t{16} << 10;
+// While other lanes hold half of a share, a lane keeps only this much that is not sent yet, or not
+// read yet. So lanes that nobody reads leave room for those that somebody does.
+inline constexpr std::size_t kLaneBacklogBytes = std::size_t{128} << 10;
 // Sends leave this much free. So the largest message of one peer can arrive while another peer uses
 // up its share, and two nodes whose budgets are full of messages for each other do not wait for
 // each other for ever.
@@ -86,8 +90,9 @@ class PeerBudget {
   explicit PeerBudget(Budget& all) : all_(all) {}
 
   // False: there is no room, and nothing was charged; later Budget::take_freed() returns true.
-  bool try_charge_send(std::size_t bytes) {
-    if (bytes > send_room()) return refuse();
+  // `free`: so many bytes are taken whatever the share holds.
+  bool try_charge_send(std::size_t bytes, std::size_t free = 0) {
+    if (bytes > std::max(send_room(), free)) return refuse();
     sends_ += bytes;
     all_.charge_send(bytes);
     return true;
@@ -129,8 +134,8 @@ class PeerBudget {
   }
 
   Budget& all_;
-  std::size_t sends_ = 0;     // at most kPeerBytesMax
-  std::size_t receives_ = 0;  // the same
+  std::size_t sends_ = 0;     // at most kPeerBytesMax, and kLaneFreeBytes for each lane
+  std::size_t receives_ = 0;  // at most kPeerBytesMax
   std::size_t windows_ = 0;
 };
 

@@ -34,6 +34,7 @@ class BudgetTest : public ::testing::Test {
   void carry(Channels& from, Channels& to) {
     std::array<std::byte, 1168> room{};
     while (const std::size_t size = from.poll_frame(now_, room)) {
+      carried_ += size;
       const ConstBytes body = ConstBytes(room).first(size).subspan(control::kFrameHeaderBytes);
       (void)to.handle_kcp(now_, static_cast<FrameType>(room[0]), body);
     }
@@ -86,6 +87,7 @@ class BudgetTest : public ::testing::Test {
   Instant now_{1'000'000'000};
   Budget node_{kNodeBytes};
   std::vector<std::unique_ptr<Peer>> peers_;
+  std::size_t carried_ = 0;  // bytes, in both directions
   bool takes_ = true;  // the node's programs read what comes
 };
 
@@ -161,6 +163,45 @@ TEST_F(BudgetTest, OnePeerMakesNoMoreLongTablesThanItsShare) {
   }
   EXPECT_GT(tables, 0u);
   EXPECT_LE(tables * kFarAhead * kSlotBytes, kPeerWindowBytes);
+}
+
+// From kcptun#722: connections whose server has stopped reading.
+TEST_F(BudgetTest, LanesThatNobodyReadsSendNothingAndStopNoOtherOne) {
+  for (const auto& [stuck, least] : {std::pair{20, 20'000'000u}, std::pair{60, 1'000'000u}}) {
+    Peer& bob = add();
+    takes_ = false;
+    const auto fill = [&](const std::string& channel) {
+      while (bob.there.send(channel, 0, ByteVector(8000))) {
+      }
+    };
+    run(10s, [&] {
+      for (int i = 0; i < stuck; ++i) fill("c" + std::to_string(i));
+      return false;
+    });
+    carried_ = 0;
+    run(10s, [] { return false; });
+    EXPECT_LT(carried_, 100'000u) << "only questions for the window";
+    run(3s, [&] {
+      fill("read");
+      while (const auto message = bob.here.take("read")) bob.taken += message->data.size();
+      return false;
+    });
+    EXPECT_GE(bob.taken, least) << stuck;
+    peers_.clear();
+  }
+}
+
+TEST_F(BudgetTest, ALaneThatWasReadEmptyGivesItsTableBack) {
+  Peer& bob = add();
+  const std::size_t room = node_.window_room();
+  takes_ = false;
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(bob.there.send("bulk", 0, ByteVector(10'000)));
+  ASSERT_TRUE(run(10s, [&] { return bob.there.outstanding_messages() == 0; }));
+  EXPECT_LT(node_.window_room(), room - 900'000);
+  takes_ = true;
+  while (bob.here.take("bulk")) {
+  }
+  EXPECT_GE(node_.window_room(), room - kLaneFreeBytes);
 }
 
 // The windows of 64 lanes are larger than the share of a peer.

@@ -110,7 +110,8 @@ class Channels {
   struct Way {
     std::optional<pace::Share> share;  // what may go now; nullopt: our own PathWindow decides
     bool holds_bulk = false;           // bulk lanes wait in any case; the caller will ask again
-    std::size_t frame_bytes = kSmallFrameBytes;  // bulk lanes cut their data for frames of this size
+    std::size_t frame_bytes =
+        kSmallFrameBytes;  // bulk lanes cut their data for frames of this size
   };
   enum class SendError : std::uint8_t {
     kWouldBlock,  // no room now; a WritableAgain event follows
@@ -239,7 +240,7 @@ class Channels {
     Budget all{2 * kControlWindowBytes, 0};
     PeerBudget budget{all};
     SendLane out{control::kControlLane, {}, {}, budget};
-    ControlLane in{control::kControlLane, budget};
+    ControlLane in{control::kControlLane, budget, kControlWindowBytes + kAcknowledgementBytes};
   };
   // Ids of messages.
   struct Ids {

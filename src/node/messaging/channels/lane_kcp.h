@@ -17,12 +17,12 @@ namespace ginnel::node {
 inline constexpr std::size_t kChannelWindowBytes = std::size_t{1} << 20;
 // The same on a path that has more under way: 100 Mbit/s for 300 ms.
 inline constexpr std::size_t kChannelWindowMax = std::size_t{4} << 20;
-// The same where packets are lost. What comes behind a hole waits for a round trip, and for one more
-// each time the repetition is lost too: six round trips of 100 Mbit/s and 200 ms.
+// The same where packets are lost. What comes behind a hole waits for a round trip, and for one
+// more each time the repetition is lost too: six round trips of 100 Mbit/s and 200 ms.
 inline constexpr std::size_t kLossyWindowMax = std::size_t{16} << 20;
-// The usual size of a lane's KCP packet. With the headers of frame, session and relay it fits into the
-// smallest path (1280 bytes - IPv6 40 - UDP 8 - relay 16 - WireGuard 32 - frame header 3 - epochs
-// 4 - NUMBERED 7), also after WireGuard's padding to 16 bytes.
+// The usual size of a lane's KCP packet. With the headers of frame, session and relay it fits into
+// the smallest path (1280 bytes - IPv6 40 - UDP 8 - relay 16 - WireGuard 32 - frame header 3 -
+// epochs 4 - NUMBERED 7), also after WireGuard's padding to 16 bytes.
 inline constexpr std::size_t kLanePacketBytes = 1153;
 
 class LaneKcp {

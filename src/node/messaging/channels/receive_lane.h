@@ -21,8 +21,9 @@ namespace ginnel::node {
 template <class Stream>
 class ReceiveLane {
  public:
-  ReceiveLane(std::uint32_t number, PeerBudget& budget)
-      : number_(number), budget_(budget), kcp_(number) {}
+  // `window_max`: for a lane whose sender never has more under way.
+  ReceiveLane(std::uint32_t number, PeerBudget& budget, std::uint32_t window_max = kLossyWindowMax)
+      : number_(number), window_max_(window_max), budget_(budget), kcp_(number) {}
   ~ReceiveLane() {
     budget_.release_receive(charged_);
     budget_.release_window(held_);
@@ -77,16 +78,12 @@ class ReceiveLane {
   // window holds unread bytes, so the pull() that reads them opens it.
   void settle_window() {
     kcp::Kcp* kcp = kcp_.live();
+    if (kcp && kcp->receiver().memory_bytes() > kLaneFreeBytes) kcp->release();  // if it is empty
     const std::size_t held = kcp ? kcp->receiver().memory_bytes() : 0;
     if (held > held_) budget_.charge_window(held - held_);
     if (held < held_) budget_.release_window(held_ - held);
     held_ = held;
-    if (!kcp) return;
-    const std::size_t room = budget_.window_room();
-    const std::size_t most = kcp->receiver().has_holes() ? kLossyWindowMax : kChannelWindowMax;
-    kcp->set_receive_bytes_max(room < kLaneFreeBytes
-                                   ? kLaneFreeBytes
-                                   : std::min(kcp->receiver().held_bytes() + room, most));
+    if (kcp) kcp->set_receive_bytes_max(window_for(kcp->receiver()));
   }
   // Returns true once for each message that became ready.
   bool take_news() {
@@ -97,6 +94,14 @@ class ReceiveLane {
  private:
   static constexpr std::size_t kReadBytes = 16 * 1024;
 
+  std::size_t window_for(const kcp::Receiver& receiver) const {
+    const std::size_t room = budget_.window_room();
+    if (room < kLaneFreeBytes) return kLaneFreeBytes;
+    const bool is_tight = room + held_ < kPeerWindowBytes / 2;
+    if (is_tight && readable() >= kLaneBacklogBytes) return kLaneBacklogBytes;
+    const std::size_t most = receiver.has_holes() ? kLossyWindowMax : kChannelWindowMax;
+    return std::min({receiver.held_bytes() + room, most, std::size_t{window_max_}});
+  }
   std::size_t readable() const {
     return kcp_.live() ? kcp_.live()->next_size().value_or(0) : 0;
   }
@@ -125,6 +130,7 @@ class ReceiveLane {
   }
 
   const std::uint32_t number_;
+  const std::uint32_t window_max_;  // bytes
   PeerBudget& budget_;
   LaneKcp kcp_;
   Stream stream_;

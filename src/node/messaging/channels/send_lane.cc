@@ -18,17 +18,28 @@ SendLane::SendLane(std::uint32_t number, LaneKey key, ConstBytes opening, PeerBu
 
 void SendLane::set_path(std::size_t path_bytes, bool is_lossy) {
   const std::size_t round_trips = is_lossy ? 6 : 2;
-  window_ = std::clamp(round_trips * path_bytes, kChannelWindowBytes,
-                       is_lossy ? kLossyWindowMax : kChannelWindowMax);
+  needed_ = std::min(round_trips * path_bytes, is_lossy ? kLossyWindowMax : kChannelWindowMax);
+}
+
+std::size_t SendLane::window() const {
+  const bool is_tight = budget_.send_room() + charged_ < kPeerBytesMax / 2;
+  const std::size_t usual = std::max(needed_, kChannelWindowBytes);
+  if (!is_tight) return usual;
+  const std::size_t sent = kcp_.live() ? kcp_.bytes() - kcp_.live()->sender().unsent_bytes() : 0;
+  return std::min(usual, sent + kLaneBacklogBytes);
+}
+
+std::size_t SendLane::free_bytes() const {
+  return kLaneFreeBytes - std::min(charged_, kLaneFreeBytes);
 }
 
 bool SendLane::has_room(std::size_t bytes) const {
-  return charged_ == 0 || charged_ + bytes <= window_;
+  return charged_ == 0 || charged_ + bytes <= window();
 }
 
 std::size_t SendLane::room() const {
-  const std::size_t free =
-      std::min(window_ - std::min(charged_, window_), budget_.send_room());
+  const std::size_t free = std::min(window() - std::min(charged_, window()),
+                                    std::max(budget_.send_room(), free_bytes()));
   return free - std::min(free, control::kMessageHeaderBytes);
 }
 
@@ -44,7 +55,7 @@ std::size_t SendLane::outstanding_data() const {
 
 bool SendLane::push(std::uint64_t id, ConstBytes header, ConstBytes data) {
   const std::size_t size = header.size() + data.size();
-  if (!budget_.try_charge_send(size)) return false;
+  if (!budget_.try_charge_send(size, free_bytes())) return false;
   charged_ += size;
   queued_.push_back({id, header.size(), accepted_, to_vector(header)});
   if (next_ == queued_.end()) --next_;
@@ -99,9 +110,9 @@ std::vector<Unarrived> SendLane::give_back() {
 bool SendLane::take_writable() {
   // Waits until half of the smallest window is free. A writer that is woken for every segment would
   // spend its time on waking up.
-  if (!blocked_ || !has_room(*blocked_) || charged_ > window_ - kChannelWindowBytes / 2)
-    return false;
-  if (*blocked_ > budget_.send_room()) {
+  if (!blocked_ || !has_room(*blocked_)) return false;
+  if (charged_ > window() - std::min(window(), kChannelWindowBytes) / 2) return false;
+  if (*blocked_ > std::max(budget_.send_room(), free_bytes())) {
     budget_.note_refused();
     return false;
   }

@@ -95,6 +95,8 @@ class SendLane {
     ByteVector bytes;
     std::uint64_t end() const { return begin + bytes.size(); }
   };
+  std::size_t window() const;  // the limit of charged_
+  std::size_t free_bytes() const;
   void feed_kcp();
 
   const std::uint32_t number_;
@@ -107,7 +109,7 @@ class SendLane {
   std::uint64_t accepted_;     // bytes of the stream; given_ <= accepted_
   std::size_t charged_ = 0;             // not arrived, as of the last pump
   std::optional<std::size_t> blocked_;  // the smallest message for which there was no room
-  std::size_t window_ = kChannelWindowBytes;  // for charged_
+  std::size_t needed_ = 0;              // by the path
   std::uint16_t bulk_packet_bytes_ = kLanePacketBytes;
   bool closed_ = false;
 };
