@@ -197,8 +197,10 @@ Slot Sender::next_of_flows(Instant now) {
 bool Sender::slows_down(Instant now, Slot slot) {
   const Meta& meta = store_.meta(slot);
   const bool has_more = queues_.bytes(meta.flow) > 0;
-  if (!flows_[meta.flow].control.pop(now, now - meta.pushed, has_more, times_for(meta.order)))
-    return false;
+  const QueueControl::Times times = times_for(meta.order);
+  // Only TCP is sure to slow down. Others' packets are worth nothing after such a wait.
+  if (meta.order != Order::kPatient && has_more && now - meta.pushed > times.longest()) return true;
+  if (!flows_[meta.flow].control.pop(now, now - meta.pushed, has_more, times)) return false;
   if (!mark_congestion(store_.packet(slot))) return true;
   ++figures_.marked;
   return false;

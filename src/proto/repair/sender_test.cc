@@ -126,6 +126,19 @@ TEST(RepairSender, SlowsDownAFlowWhosePacketsWaitTooLong) {
   EXPECT_LE(world.sender.figures().dropped, 5u);
 }
 
+// From zerotier#815: a stream of UDP that is a little faster than the link.
+TEST(RepairSender, PacketsOfAFlowThatDoesNotSlowDownWaitNoSeconds) {
+  Queue world;
+  world.sender.set_path({.rate = 125e3, .round_trip = 40ms});
+  for (int ms = 0; ms < 20'000; ++ms) {
+    if (ms % 8 == 0) (void)world.sender.push(kBegin + 1ms * ms, udp(1, 1, 1200));
+    if (ms % 10 != 0) continue;
+    world.write(kBegin + 1ms * ms);
+    world.sender.handle(kBegin + 1ms * ms, {.number = world.next - 1});
+  }
+  EXPECT_LT(world.sender.packets(), 40u);  // 320 ms
+}
+
 TEST(RepairSender, OneFlowCannotFillTheQueue) {
   Queue world;
   int taken = 0;
