@@ -30,8 +30,9 @@ class NodeSchedule : public Programs {
       send_for(rng_.between(3s, 8s), true);
     }
     const auto is_done = [](const Flow& flow) { return flow.taken == flow.sent; };
-    if (wrong_.empty() && !network_.wait(5min, [&] { return std::ranges::all_of(flows_, is_done); },
-                                         kScheduleStep)) {
+    if (wrong_.empty() &&
+        !network_.wait(
+            5min, [&] { return std::ranges::all_of(flows_, is_done); }, kScheduleStep)) {
       complain("messages are missing in the end");
     }
     return wrong_;
@@ -65,6 +66,7 @@ class NodeSchedule : public Programs {
     alice_ = network_.add_peer("alice", places_, site(NatKind::kPortrestricted));
     bob_ = network_.add_peer("bob", places_, site(NatKind::kPortrestricted));
     if (!network_.wait(10s, [&] { return network_.all_know_each_other(); })) return false;
+    send_for(100ms, true);
     line().up.set_config(random_link());
     return true;
   }
@@ -74,7 +76,8 @@ class NodeSchedule : public Programs {
   Attachment& line() { return world_.net().attachment(wan(alice_)); }
 
   LinkConfig random_link() {
-    LinkConfig out{.delay = rng_.between(1ms, 150ms), .rate_bits = 1'000'000 * (1 + rng_.below(20))};
+    LinkConfig out{.delay = rng_.between(1ms, 150ms),
+                   .rate_bits = 1'000'000 * (1 + rng_.below(20))};
     out.queue_bytes = out.rate_bits / 8 * (20 + rng_.below(180)) / 1000 + 3000;
     if (rng_.chance(0.6)) out.loss = rng_.uniform() * 0.12;
     if (rng_.chance(0.2)) out.burst = {.enter = 0.005, .leave = 0.2};

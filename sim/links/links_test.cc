@@ -105,6 +105,34 @@ TEST(Links, APathThatBecomesLongerIsSoonFullAgain) {
   EXPECT_GE(watch(trial, 3s).mbits, 15);
 }
 
+// All that was sent on the new path is lost, before anything is known about it.
+TEST(Links, APathThatBeginsWithABlackoutIsSoonFull) {
+  Trial trial({.link = {.rate = 2.5e6, .loss = 0.05, .is_down = true}, .load = Load::kGreedy});
+  trial.run(5s);
+  for (Wire* wire : {&trial.there, &trial.back}) wire->link.set({.rate = 2.5e6, .loss = 0.05});
+  trial.run(3s);
+  EXPECT_GE(watch(trial, 2s).mbits, 14);
+}
+
+TEST(Links, ALinkThatWasVerySlowIsSoonFullAgain) {
+  Trial trial({.link = {.rate = 12e3, .queue = 500ms, .loss = 0.01}, .load = Load::kGreedy});
+  trial.run(20s);
+  for (Wire* wire : {&trial.there, &trial.back}) wire->link.set({.rate = 2.5e6, .loss = 0.01});
+  trial.run(8s);
+  EXPECT_GE(watch(trial, 2s).mbits, 14);
+}
+
+// Its window of 4 MB is more than the path has under way, but too small to wait for repetitions.
+TEST(Links, TcpWithASmallWindowKeepsItsCodeAndOneWithALargeOneNeedsNone) {
+  for (const double window : {4e6, 16e6}) {
+    Trial trial({.link = {.delay = 100ms, .loss = 0.01}, .tcp_window = window});
+    trial.run(20s);
+    const std::uint64_t coded = trial.near.sender.figures().coded;
+    EXPECT_GE(watch(trial, 10s).mbits, 80) << window;
+    EXPECT_EQ(trial.near.sender.figures().coded - coded > 2000, window == 4e6);
+  }
+}
+
 // Repetitions and headers alone make 1.57.
 TEST(Links, ALinkThatLosesAThirdIsFilledWithoutAFlood) {
   Trial trial({.link = {.rate = 2.5e6, .loss = 0.3}, .load = Load::kGreedy});

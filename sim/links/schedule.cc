@@ -8,6 +8,8 @@ namespace {
 constexpr int kChanges = 12;
 constexpr Nanoseconds kStep = 100ms;
 constexpr int kStepsMax = 30;  // without data, while the link carries some
+constexpr double kPartLeast = 0.25;
+constexpr int kSecondsToGetGoing = 30;
 
 BadLinkConfig random_link(Rng& rng) {
   BadLinkConfig out{.rate = 1e5 * static_cast<double>(1 + rng.below(120)),
@@ -23,6 +25,18 @@ BadLinkConfig random_link(Rng& rng) {
 std::string complaint(std::uint64_t seed, const Trial& trial, const char* what) {
   return "seed " + std::to_string(seed) + " at " +
          std::to_string((trial.agenda.now() - Instant{}) / 1ms) + " ms: " + what;
+}
+
+// True: within some seconds there is one in which a good part of the link's rate arrives.
+bool gets_going(Trial& trial) {
+  const BadLinkConfig& link = trial.there.link.config();
+  const double least = (link.policer > 0 ? link.policer : link.rate) * kPartLeast;
+  for (int second = 0; second < kSecondsToGetGoing; ++second) {
+    const std::uint64_t before = trial.arrived_bytes();
+    trial.run(1s);
+    if (static_cast<double>(trial.arrived_bytes() - before) >= least) return true;
+  }
+  return false;
 }
 
 // Both directions, or one, carry nothing for a while; or a host stands still.
@@ -65,6 +79,7 @@ std::string run_schedule(std::uint64_t seed) {
       if (steps >= kStepsMax)
         return complaint(seed, trial, "nothing arrives, though the link carries data");
     }
+    if (!gets_going(trial)) return complaint(seed, trial, "the link stays nearly unused");
   }
   if (trial.repeated() > 0) return complaint(seed, trial, "a packet came out twice");
   return "";

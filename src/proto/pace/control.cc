@@ -30,6 +30,7 @@ constexpr double kUpGain = 1.25;
 constexpr double kGrowth = 1.25;  // in a round of kStartup; less is the end of it
 constexpr int kFullRounds = 3;
 constexpr Nanoseconds kSurplus = 8ms;
+constexpr double kSurplusBytes = 1500;  // at a low rate kSurplus is less than a packet
 constexpr int kCruiseRounds = 6;
 constexpr Nanoseconds kCruiseMin = 100ms;
 // Receipts are 4 ms late, and threads of both ends sleep and wake.
@@ -41,7 +42,7 @@ constexpr int kRoundsUnfilled = 3;
 // its queue.
 constexpr Nanoseconds kFilledHolds = 10min;
 // Trains that lose so much are too fast, or the link is hardly worth its name.
-constexpr double kLossTooMuch = 0.2;
+constexpr double kLossTooMuch = 0.25;
 // With so much loss, chance decides whether more arrives in a probe.
 constexpr double kLossHidesGrowth = 0.02;
 constexpr double kNearCeiling = 0.9;
@@ -167,8 +168,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   const bool is_known = filled_at_ && now - *filled_at_ < kFilledHolds;
   if (rounds_unfilled_ >= kRoundsUnfilled && phase_ == Phase::kCruise && !is_known &&
       !losses_.ceiling() && losses_.lately() < kLossTooMuch / 2) {
-    enter(now, Phase::kStartup);
-    full_rounds_ = 0;
+    start_up(now);
   }
   if (!sample.is_app_limited && !crowd_) {  // else the rates of before still hold
     round_ = (round_ + 1) % kRounds;
@@ -220,8 +220,8 @@ void Control::judge_queue(Instant now, Nanoseconds trip) {
     // Less than half is under way, and takes as long: the path has become longer, not slower.
     shortest_ = round_shortest_;
     shortest_at_ = now;
-    cruise_ = 0ns;
-    surplus_ = shortest_ / 4;
+    losses_ = {};
+    start_up(now);
   } else if (is_second || (falls_ == 0 && round_rate_ < bandwidth_ * kFallen)) {
     set_rate(round_rate_);
     rounds_with_queue_ = 0;
@@ -255,6 +255,14 @@ void Control::enter(Instant now, Phase phase) {
   phase_since_ = now;
 }
 
+void Control::start_up(Instant now) {
+  enter(now, Phase::kStartup);
+  full_rate_ = 0;
+  full_rounds_ = 0;
+  trains_ = {};
+  surplus_ = kSurplus;
+}
+
 void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
   const Nanoseconds lasted = now - phase_since_;
   switch (phase_) {
@@ -274,13 +282,13 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       }
       return;
     case Phase::kUp:
-      if (lasted * (kUpGain - 1) >= surplus_ + jitter() / 2 || has_queue(smooth_trip_)) {
+      if (lasted * (kUpGain - 1) >= surplus() || has_queue(smooth_trip_)) {
         enter(now, Phase::kDrain);
       }
       return;
     case Phase::kShort:
       if (lasted >= kShortLasts + 2 * shortest_) {
-        if (round_shortest_ != Nanoseconds::max()) shortest_ = round_shortest_;
+        shortest_ = std::min(round_shortest_, last_trip_);
         shortest_at_ = now;
         rounds_with_queue_ = 0;
         enter(now, Phase::kCruise);
@@ -299,13 +307,25 @@ void Control::cruise(Instant now, const Sample& sample) {
     enter(now, Phase::kUp);
   } else if (rate_before_up_ > 0 && lasted >= shortest_ + kSlack && lasted < cruise_) {
     // The packets of the last kUp have arrived. More of them came through, or they met no queue.
-    const bool met_none = queue_of(probe_longest_) < kSurplus / 4 && !losses_.was_our_doing() &&
-                          (bandwidth_ > rate_before_up_ || losses_.link_loss() > kLossHidesGrowth);
-    const bool grew = (bandwidth_ > rate_before_up_ * 1.03 || met_none) && !losses_.has_risen();
+    // Of a handful of packets, neither those that arrive nor those that are lost say anything.
+    const bool is_handful = product(shortest_) < kWindowFirst / 4;
+    const bool met_none =
+        queue_of(probe_longest_) < kSurplus / 4 && !losses_.was_our_doing() &&
+        (bandwidth_ > rate_before_up_ || losses_.link_loss() > kLossHidesGrowth || is_handful);
+    const bool grew =
+        (bandwidth_ > rate_before_up_ * 1.03 || met_none) && (is_handful || !losses_.has_risen());
+    // The path carries far more than it did, and a quarter more each time would take too long.
+    const bool is_far_below = surplus_ > 2 * kSurplus || is_handful;
     surplus_ = grew ? std::min(surplus_ * 2, std::max(shortest_, kSurplus)) : kSurplus;
     rate_before_up_ = 0;
     if (grew) cruise_ = 0ns;
+    if (grew && met_none && is_far_below && !losses_.ceiling()) start_up(now);
   }
+}
+
+Nanoseconds Control::surplus() const {
+  const std::chrono::duration<double> packet(kSurplusBytes / std::max(bandwidth_, kRateMin));
+  return std::max(surplus_, std::chrono::duration_cast<Nanoseconds>(packet)) + jitter() / 2;
 }
 
 double Control::gain() const {
@@ -351,7 +371,7 @@ double Control::pacing_rate() const {
 std::size_t Control::window() const {
   std::size_t out = product(shortest_ + kSlack + jitter());
   if (phase_ == Phase::kStartup) out = std::max(kWindowFirst, out * 3);
-  if (phase_ == Phase::kUp) out += product(surplus_ + jitter() / 2);
+  if (phase_ == Phase::kUp) out += product(surplus());
   if (phase_ == Phase::kShort) out = product(shortest_) / 2;
   if (crowd_) out = crowd_->window();
   return std::max(out, kWindowMin);

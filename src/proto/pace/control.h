@@ -66,6 +66,8 @@ class Control {
   void cruise(Instant now, const Sample& sample);
   void steer(Instant now, const Sample& sample, std::size_t in_flight);
   void enter(Instant now, Phase phase);
+  void start_up(Instant now);
+  Nanoseconds surplus() const;
   double gain() const;
   void watch_losses(Instant now);
   Nanoseconds jitter() const;

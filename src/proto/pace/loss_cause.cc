@@ -96,7 +96,9 @@ void LossCause::lift(Instant now) {
   is_slope_ = false;
   *ceiling_ *= 1 + kLift * (1 << lifts_);
   ceiling_until_ = now + kLiftEach;
-  if (++lifts_ > kLiftsMax) ceiling_.reset();
+  if (++lifts_ <= kLiftsMax) return;
+  ceiling_.reset();
+  is_confirmed_ = false;
 }
 
 void LossCause::end_batch(Instant now, double rate) {

@@ -19,6 +19,7 @@ constexpr Nanoseconds kProbeSlack = 8ms;
 // While nothing is heard the probes become fewer, but not so few that a link would be back
 // unnoticed.
 constexpr Nanoseconds kProbeGapMax = 200ms;
+constexpr int kProbesOfCut = 2;       // so many without an answer: the path is cut
 constexpr int kProbesFrequent = 150;  // some 30 s, as long as messages wait by default
 constexpr Nanoseconds kProbeGapLong = 1s;
 // A timeout that is handled so late says that the host was asleep.
@@ -79,11 +80,13 @@ Result<void, Drop> Pace::handle_receipt(Instant now, ConstBytes body) {
   notes_.clear();
   for (std::size_t i = 0; i < receipt->notes_used; ++i) notes_.push_back(receipt->notes[i]);
   flight_.detect_losses(now);
+  const bool was_cut = probes_ >= kProbesOfCut;
   if (flight_.delivered() != before) {
     probes_ = 0;
     wants_probe_ = false;
     probe_at_ = now + probe_after();
   }
+  if (was_cut) (void)flight_.news();  // what a cut path has lost says nothing about it
   settle(now);
   control_.handle(now, *sample, flight_.bytes(), flight_.delivered());
   return {};
