@@ -98,9 +98,12 @@ constexpr std::array kMeanings = {
     Meaning{"hub.tcp_front",
             "A web server that passes /ginnel on to this hub's port, with the Upgrade header: "
             "\"www.example.net:443\". New tokens name it."},
-    Meaning{"hub.relay_rate",
-            "What the hub relays for all nodes together, such as 200mbit, or unlimited. When it is "
-            "used up, each node that sends has an equal part. Nodes are told it, and keep to it."},
+    Meaning{
+        "hub.relay_rate",
+        "What the hub relays for all nodes together, such as 200mbit, or unlimited. When it is "
+        "used up, each node that sends has an equal part. Nodes are told it, and keep to it. "
+        "It counts each relayed packet once, and not what the hub sends as an exit, a router or "
+        "for its phones."},
     Meaning{"control.group",
             "A group of this host whose members may use the node. Without it, its user and root."},
     Meaning{"control.wg_admins",

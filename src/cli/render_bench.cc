@@ -22,8 +22,9 @@ std::string because(const Json& way, const std::string& sender) {
   const double loss = number_at(way, "loss").value_or(0);
   const double rate = number_at(way, "rate").value_or(0);
   if (decision == "repaired" && number_at(way, "repaired_rate").value_or(0) < kGain * rate) {
-    return "repair is on since packets are lost, but little is gained: TCP fills the path without "
-           "it";
+    return "repair is on since packets are lost, but this TCP gains little or nothing: it fills "
+           "the "
+           "path anyway, as bbr does, and then causes a part of the losses itself";
   }
   if (decision == "repaired") {
     return "repair is on. TCP takes lost packets for a full path, and slows down; so they are sent "
@@ -64,7 +65,10 @@ std::string render_bench(const Json& found) {
   } else {
     out += "To " + name + ": " + why_to + ".\nFrom " + name + ": " + why_from + ".\n";
   }
-  if (text_at(path, "kind").starts_with("relay-")) {
+  if (const auto rate = number_at(found, "relay_rate")) {
+    out += "The packets go through a hub that lets this node send " + rate_text(*rate) +
+           "bit/s (its hub.relay_rate).\n";
+  } else if (text_at(path, "kind").starts_with("relay-")) {
     out += "The packets go through a hub, which may be slower than a direct path.  -> ginnel why " +
            name + "\n";
   }

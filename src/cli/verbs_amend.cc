@@ -90,7 +90,8 @@ std::vector<Verb> amend_verbs() {
        .run = run_nodes_rename,
        .notes =
            "Its Id, addresses and connections stay, and the former name becomes free. Access rules "
-           "with the former name no longer match it. The hub must hold the network key."},
+           "with the former name no longer match it, also those in the ginnel.toml of nodes. The "
+           "hub must hold the network key."},
   };
 }
 

@@ -423,6 +423,13 @@ def renaming_warns_of_rules_with_the_name(lab):
     return eventually(lambda: lab.db.status()["self"]["name"] == "db") and warns and is_quiet
 
 
+def a_renamed_node_warns_of_its_own_rules(lab):
+    lab.hub.cli("nodes", "rename", "web", "www")
+    says(lab.web, ["log"], "ginnel.toml names web")
+    lab.hub.cli("nodes", "rename", "www", "web")
+    return eventually(lambda: lab.web.status()["self"]["name"] == "web")
+
+
 def a_trial_ends_without_the_hub(lab):
     lab.hub.cli("acl", "set", "-", "--trial", "3", text=RULES_OF_WEB)
     says(lab.db, ["events"], "1 access rule, on trial")
@@ -462,8 +469,8 @@ def run(lab):
     lab.hub.cli("acl", "confirm")
     lab.await_rules(RULES.count("[[allow]]"))
     for change in (losing_a_tag_ends_connections, a_tag_gives_rights, renaming_keeps_connections,
-                   renaming_warns_of_rules_with_the_name, a_trial_ends_without_the_hub,
-                   a_restart_keeps_rules_and_name):
+                   renaming_warns_of_rules_with_the_name, a_renamed_node_warns_of_its_own_rules,
+                   a_trial_ends_without_the_hub, a_restart_keeps_rules_and_name):
         lab.check(change.__name__.replace("_", " "), True, lambda: change(lab))
 
 

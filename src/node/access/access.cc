@@ -42,6 +42,16 @@ void Access::set_own_rules(access::Rules rules) {
   out_.forwarding_changed();
 }
 
+// The hub that renames us does not know our own rules.
+void Access::renamed(const std::string& former) {
+  const auto names_us = [&](const access::Rule& rule) { return rule.has_name(former); };
+  if (std::ranges::none_of(own_rules_, names_us)) return;
+  out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDenied)),
+              "this node is now called " + self_.name +
+                  ", but [[allow]] in its ginnel.toml names " + former +
+                  ": those rules no longer match it. Change them, then ginnel config reload");
+}
+
 // --- who is who
 
 access::Party Access::party_of(const Id& id) const {

@@ -53,6 +53,8 @@ class Access : Part {
 
   // --- what the node reports
 
+  // This node had another name until now.
+  void renamed(const std::string& former);
   // A run of another node has shown its certificate.
   void greet(Instant now, const Session& session);
   // False: the message is for another part.

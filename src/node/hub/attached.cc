@@ -32,6 +32,8 @@ constexpr Nanoseconds kSilenceLooks = 250ms;
 // made when there is room. So a thousand snapshots at once need a thousand times this size, not a
 // thousand tables.
 constexpr std::size_t kFollowerAheadBytes = std::size_t{32} << 10;
+// The log says this often that hub.relay_rate holds somebody back.
+constexpr Nanoseconds kRateNoticeEach = 10min;
 
 }  // namespace
 
@@ -197,10 +199,17 @@ void HubRole::apply_relay_rate() {
   for (const auto& [id, row] : registry_.rows()) tell_rate(id);
 }
 
-void HubRole::advise(const relay::Advice& advice) {
+void HubRole::advise(Instant now, const relay::Advice& advice) {
   const auto to = std::ranges::find(attachments_, advice.to,
                                     [](const auto& entry) { return entry.second.first; });
-  if (to != attachments_.end()) tell_rate(to->first, advice.bytes_per_second);
+  if (to == attachments_.end()) return;
+  tell_rate(to->first, advice.bytes_per_second);
+  const Peer* peer = directory_.find(to->first);
+  if (!peer || now < next_rate_notice_) return;
+  next_rate_notice_ = now + kRateNoticeEach;
+  out_.notice(Notice::Level::kInfo, "",
+              "hub.relay_rate limits " + peer->record.name + " to " +
+                  std::to_string(advice.bytes_per_second / 125) + " kbit/s");
 }
 
 void HubRole::tell_rate(const Id& id, std::uint64_t part) {
@@ -229,7 +238,7 @@ void HubRole::change_relay(const forward::RelayChange& change) {
 std::optional<Transmit> HubRole::relay(Instant now, Bytes datagram) {
   if (!relay_) return std::nullopt;
   const auto out = relay_->forward(now, datagram);
-  if (const auto advice = relay_->poll_advice()) advise(*advice);
+  if (const auto advice = relay_->poll_advice()) advise(now, *advice);
   return out ? std::optional(*out) : std::nullopt;
 }
 

@@ -125,7 +125,7 @@ class HubRole : Part {
   // HubConfig::relay_rate has changed.
   void apply_relay_rate();
   // Tells a node its part of that rate.
-  void advise(const relay::Advice& advice);
+  void advise(Instant now, const relay::Advice& advice);
   // A certificate was accepted.
   void record(Instant now, const PeerRecord& record);
   // The record of a node whose certificate comes from a revoked hub, if the network key confirmed
@@ -219,6 +219,7 @@ class HubRole : Part {
   std::optional<Instant> peers_due_;     // when to store them
   std::optional<Instant> peers_stored_;  // when they were last stored
   Instant looked_for_silence_;
+  Instant next_rate_notice_;
   Instant next_turned_away_;  // when the log may say again that nobody can join
 };
 

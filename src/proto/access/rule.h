@@ -7,6 +7,7 @@
 #pragma once
 #include <ginnel/id.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -90,6 +91,13 @@ struct Rule {
 
   bool connects(const Party& source, const Party& destination) const {
     return any_matches(from, source) && any_matches(to, destination);
+  }
+  // True: `from` or `to` has this name of a node.
+  bool has_name(std::string_view name) const {
+    const auto is_it = [&](const Who& who) {
+      return who.kind == Who::Kind::kName && who.text == name;
+    };
+    return std::ranges::any_of(from, is_it) || std::ranges::any_of(to, is_it);
   }
   bool covers(const What& use) const;
   bool allows(const Party& source, const Party& destination, const What& use) const {

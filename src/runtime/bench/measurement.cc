@@ -228,7 +228,9 @@ void Measurement::tell_progress(Instant now) const {
 void Measurement::finish() {
   const PeerInfo peer = info_of(daemon_.node(), peer_);
   const bool is_known = round_trip_ > Nanoseconds{};
+  const auto limit = daemon_.node().hub_rates().rate_to(peer_);
   caller_.ok(dump({{"v", 1},
+                   {"relay_rate", rate_json(limit)},
                    {"peer", peer_name_json(peer)},
                    {"path", path_json(peer.path)},
                    {"rtt", seconds_or_null(is_known ? round_trip_ : peer.path.rtt)},

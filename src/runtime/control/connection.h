@@ -94,7 +94,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Clock::time_point since_;
   bool waits_for_turn_ = false;
   bool keep_alive_ = false;
-  bool is_head_ = false;  // the method of the request
+  bool is_head_ = false;      // the method of the request
   bool watching_ = false;     // a read is under way although phase_ is past kReading
   bool writing_ = false;      // a chunk of a stream is being written
   bool answering_ = false;    // the answer is being written

@@ -166,11 +166,8 @@ AccessApi::Answer AccessApi::rename(const json& body) {
   node::Amender& amender = node_.access().amender();
   Answer out = amended(amender.rename(io::now(), text_at(body, "peer"), text_at(body, "name")));
   if (!out) return out;
-  const auto is_former = [name = text_at(*out, "name")](const access::Who& who) {
-    return who.kind == access::Who::Kind::kName && who.text == name;
-  };
-  const auto names_it = [&](const access::Rule& rule) {
-    return std::ranges::any_of(rule.from, is_former) || std::ranges::any_of(rule.to, is_former);
+  const auto names_it = [name = text_at(*out, "name")](const access::Rule& rule) {
+    return rule.has_name(name);
   };
   const access::Policy policy = node_.access().policy();
   (*out)["rules"] =

@@ -148,7 +148,7 @@ void ControlApi::why(const std::string& peer, const Responder& responder) {
            {"refused", access_.refusals(info.name)},
            {"attempts", std::move(attempts)}};
   const std::vector<node::HubStatus> hubs = daemon_.node().look().status(io::now()).hubs;
-  if (const auto rate = daemon_.node().hub_rates().rate_to(io::now(), *id)) {
+  if (const auto rate = daemon_.node().hub_rates().rate_to(*id)) {
     out["relay_rate"] = *rate * 8;
   }
   if (info.state == PeerState::kDown) out["away"] = away_json(info, hubs);
