@@ -4,7 +4,8 @@
     bench/links/fair.py --ginnel FILE --link FILE
 
 Both start together. After 10 s their shares are measured: 0.5 is even. Also printed is what the
-link's queue dropped, which both have caused. Each pair runs --rounds times; medians.
+link's queue dropped, which both have caused, and what it drops of a stream alone.
+Each pair runs --rounds times; medians.
 """
 import argparse
 import statistics
@@ -18,9 +19,9 @@ ROWS = ("40/20/0", "40/100/0")
 WARM, SECONDS = 10, 10
 
 
-def share(link, sink, ours, rival):
-    """Our part of the payload, and that of the packets which the queue dropped."""
-    streams = [carrier.begin(link, sink) for carrier in (ours, rival)]
+def share(link, sink, carriers):
+    """The first one's part of the payload, and that of the packets which the queue dropped."""
+    streams = [carrier.begin(link, sink) for carrier in carriers if carrier]
     time.sleep(WARM)
     link.report()
     before = [stream.received() for stream in streams]
@@ -38,10 +39,10 @@ def measure(row, options):
     with world(row, options) as (link, mesh, sink), Stream(mesh) as stream:
         cubic, bbr = Plain("cubic"), Plain("bbr")
         # The last pair shows what bbr leaves to plain TCP.
-        for ours, rival in ((stream, cubic), (stream, bbr), (cubic, bbr)):
-            found = [share(link, sink, ours, rival) for _ in range(options.rounds)]
+        for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (cubic, bbr)):
+            found = [share(link, sink, (ours, rival)) for _ in range(options.rounds)]
             part, dropped = (statistics.median(values) for values in zip(*found))
-            pairs.append({"who": ours.name, "beside": rival.name, "share": part,
+            pairs.append({"who": ours.name, "beside": rival.name if rival else "nobody", "share": part,
                           "queue_drops": dropped})
     return pairs
 

@@ -60,7 +60,8 @@ def targets(document):
     for link, pairs in document.get("fair", {}).items():
         ours = {f"beside {p['beside']}": p for p in pairs if p["who"].startswith("ginnel")}
         lines.append(line("a stream's share: 0.4 to 0.6", link,
-                          {who: p["share"] for who, p in ours.items()}, lambda v: 0.4 <= v <= 0.6))
-        lines.append(line("queue drops of both, %: at most 0.1", link,
+                          {who: p["share"] for who, p in ours.items() if p["beside"] != "nobody"},
+                          lambda v: 0.4 <= v <= 0.6))
+        lines.append(line("queue drops of all flows, %: at most 0.1", link,
                           {who: p["queue_drops"] * 100 for who, p in ours.items()}, lambda v: v <= 0.1))
     return lines

@@ -36,9 +36,9 @@ class Row:
 
     def __post_init__(self):
         if self.name == "satellite":
-            self.rtt, self.settles, loss = 300, 10, "loss_at=10:0,40:1.4,100:10"
+            self.rtt, self.settles, loss = 300, 5, "loss_at=10:0,40:1.4,100:10"
         elif self.name == "policer":
-            self.rtt, self.settles, loss = 40, 5, "police=20"
+            self.rtt, loss = 40, "police=20"
         elif self.name == "jitter":
             self.rate, self.loss, loss = 20, 10, "loss=10 jitter=50"
         else:

@@ -3,9 +3,9 @@
 // and Gallager, Data Networks, section 6.5.2). Senders are told this rate. FairShare deals with
 // those who do not keep to it.
 //
-//   FairRate rates(25'000'000, senders_max);                          // bytes per second
-//   if (const auto rate = rates.note(now, sender, size)) tell(*rate);  // for each packet that
-//   comes
+//   FairRate rates(25'000'000, senders_max);           // bytes per second
+//   const auto rate = rates.note(now, sender, size);   // for each packet that comes
+//   if (rate) tell(*rate);
 //
 // Allocates in its constructor only. Once in a period it sorts the senders of that period.
 #pragma once
