@@ -98,6 +98,8 @@ class Exchange:
                 events.pop(0)[1]()
             while (wait := due - time.monotonic()) > 0:
                 self._receive(wait)
+            if i % count == 0:  # on a busy machine there is never time to wait
+                self._receive(0)
             self._send(i % count)
         deadline = time.monotonic() + DRAIN_SECONDS
         while time.monotonic() < deadline and any(flow.lost for flow in self.flows):
