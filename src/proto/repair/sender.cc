@@ -3,18 +3,12 @@
 #include <algorithm>
 #include <cmath>
 
-#include "proto/repair/acknowledgement.h"
-
 namespace ginnel::repair {
 namespace {
 
 using pace::seconds;
 
 constexpr std::size_t kNumbers = pace::Flight::kPacketsMax;
-// A flow is thin while it sends no more than this: a terminal, a call, the first packets of a
-// connection.
-constexpr float kThinBytesPerSecond = 16'000;
-constexpr float kThinBurst = 8'000;
 // After the first transmission and between the copies: the bursts of a bad link last some
 // milliseconds.
 constexpr std::array<Nanoseconds, 3> kCopyGaps = {5ms, 8ms, 20ms};
@@ -31,87 +25,10 @@ constexpr double kLossHigh = 0.02;
 // should not wait long for that.
 constexpr Nanoseconds kCodeSlack = 8ms;
 constexpr int kCodeWaits = 4;  // a part of the round trip
-// Thick flows leave so many places of the store to thin ones.
-constexpr std::size_t kThinPlaces = 256;
-constexpr std::size_t kQueueBytesMin = 512 * 1024;  // while the rate is not known yet
 
 }  // namespace
 
 Sender::Sender(std::uint8_t run) : run_(run % Frame::kRuns), store_(kPacketsMax) {}
-
-bool Sender::push(Instant now, ConstBytes packet) {
-  const auto inner = InnerPacket::parse(packet);
-  if (!inner || packet.size() > kPacketBytesMax) return false;
-  if (nobody_answers(now)) forget_packets();
-  const auto id = static_cast<std::uint16_t>(inner->flow % Frame::kFlows);
-  if (inner->is_plain_ack && hold_ack(now, id, packet, *inner)) return true;
-  const bool thin = is_thin(now, flows_[id], packet.size());
-  const bool fits = thin || has_room(id, inner->order, packet.size());
-  const Slot slot = fits ? store_.add(packet) : kNoSlot;
-  if (slot == kNoSlot) {
-    ++figures_.dropped;
-    return false;
-  }
-  Meta& meta = store_.meta(slot);
-  meta.flow = id;
-  meta.order = thin && inner->order == Order::kBrief ? Order::kLoose : inner->order;
-  meta.uses = 1;
-  meta.is_thin = thin;
-  meta.is_plain_ack = inner->is_plain_ack;
-  meta.pushed = now;
-  if (thin) {
-    urgent_.push(slot);
-  } else {
-    queues_.push(id, {slot, static_cast<std::uint32_t>(packet.size())});
-  }
-  return true;
-}
-
-// False: it goes its usual way.
-bool Sender::hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner) {
-  Flow& flow = flows_[id];
-  if (flow.ack != kNoSlot) {
-    const auto held = InnerPacket::parse(store_.packet(flow.ack));
-    const auto earlier = Acknowledgement::parse(held->ack);
-    const auto later = Acknowledgement::parse(inner.ack);
-    if (held->flow != inner.flow || !earlier || !later || !later->says_more_than(*earlier))
-      return false;
-    store_.replace(flow.ack, packet);
-    return true;
-  }
-  const Nanoseconds gap = ack_gap(path_.rate > 0 ? path_.round_trip : 0ns);
-  if (flow.acked_at != Instant{} && now - flow.acked_at < gap) flow.ack = store_.add(packet);
-  if (flow.ack == kNoSlot) {
-    flow.acked_at = now;
-    return false;
-  }
-  Meta& meta = store_.meta(flow.ack);
-  meta.flow = id;
-  meta.uses = 1;
-  meta.is_thin = meta.is_plain_ack = true;
-  meta.pushed = now;
-  acks_.push({now + gap, flow.ack});
-  return true;
-}
-
-void Sender::release_acks(Instant now) {
-  while (!acks_.empty() && acks_.front().at <= now) {
-    const Slot slot = acks_.pop().slot;
-    Flow& flow = flows_[store_.meta(slot).flow];
-    flow.ack = kNoSlot;
-    flow.acked_at = now;
-    urgent_.push(slot);
-  }
-}
-
-bool Sender::is_thin(Instant now, Flow& flow, std::size_t bytes) const {
-  const auto passed = static_cast<float>(seconds(now - flow.loaded_at)) * kThinBytesPerSecond;
-  flow.load = std::max(flow.load - passed, 0.f) + static_cast<float>(bytes);
-  flow.loaded_at = now;
-  flow.load = std::min(flow.load, 2 * kThinBurst);
-  const auto id = static_cast<std::uint16_t>(&flow - flows_.data());
-  return flow.load <= kThinBurst && queues_.bytes(id) == 0;  // never past its own packets
-}
 
 // TCP waits a round trip for a repetition, and two if that is lost, too.
 QueueControl::Times Sender::times_for(Order order) const {
@@ -124,13 +41,6 @@ QueueControl::Times Sender::times_for(Order order) const {
 // it no larger window.
 bool Sender::needs_code(std::uint16_t flow) const {
   return coded_.helps() && !flows_[flow].control.has_spare();
-}
-
-// A flow that does not slow down when told so fills its own queue only.
-bool Sender::has_room(std::uint16_t flow, Order order, std::size_t bytes) const {
-  const double waits = seconds(times_for(order).longest());
-  const auto most = std::max(kQueueBytesMin, static_cast<std::size_t>(path_.rate * waits));
-  return queues_.bytes(flow) + bytes <= most && store_.size() < kPacketsMax - kThinPlaces;
 }
 
 std::size_t Sender::write(Instant now, pace::Number number, Bytes out) {
