@@ -209,9 +209,7 @@ Wrong set_hub_public(Config& c, const Value& v) {
 }
 Wrong set_relay_rate(Config& c, const Value& v) {
   const auto rate = parse_rate(v.text);
-  if (!rate) {
-    return "must be \"unlimited\", or a whole number and kbit, mbit or gbit, such as \"1500kbit\"";
-  }
+  if (!rate) return "must be \"unlimited\", or a whole number with kbit, mbit or gbit";
   if (*rate != 0 && *rate < 100'000) return "must be 100kbit or more, so that whole packets pass";
   c.hub->relay_rate = *rate;
   return std::nullopt;

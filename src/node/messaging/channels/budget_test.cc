@@ -167,7 +167,8 @@ TEST_F(BudgetTest, OnePeerMakesNoMoreLongTablesThanItsShare) {
 
 // From kcptun#722: connections whose server has stopped reading.
 TEST_F(BudgetTest, LanesThatNobodyReadsSendNothingAndStopNoOtherOne) {
-  for (const auto& [stuck, least] : {std::pair{20, 20'000'000u}, std::pair{60, 1'000'000u}}) {
+  for (const int stuck : {20, 60}) {
+    const unsigned least = stuck == 20 ? 20'000'000 : 1'000'000;
     Peer& bob = add();
     takes_ = false;
     const auto fill = [&](const std::string& channel) {
