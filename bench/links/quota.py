@@ -20,10 +20,14 @@ from nodes import RELAYED, Mesh  # noqa: E402
 PATIENCE = 300  # seconds for the file
 
 
-def sent_bytes(ns):
-    """By all devices but loopback and tunnels."""
+def devices(ns):
+    """All but loopback and tunnels."""
     links = json.loads(ns.run("ip", "-json", "-stats", "link", "show"))
-    return sum(link["stats64"]["tx"]["bytes"] for link in links if link["link_type"] == "ether")
+    return [link for link in links if link["link_type"] == "ether"]
+
+
+def sent_bytes(ns):
+    return sum(device["stats64"]["tx"]["bytes"] for device in devices(ns))
 
 
 def main():
@@ -38,7 +42,8 @@ def main():
             mesh.hubs[0].stop()
             mesh.hubs[0].up()
         a, b = mesh.peers
-        a.ns.ip(["link set wan gso_max_segs 1"])  # else the device counts one header for many packets
+        # Else a device counts one header for many packets.
+        a.ns.ip([f"link set {device['ifname']} gso_max_segs 1" for device in devices(a.ns)])
         mesh.ping_until_direct(a, b)
         if a.path_kind(b) not in RELAYED:
             raise SystemExit(f"the pair is on {a.path_kind(b)}")

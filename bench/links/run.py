@@ -28,7 +28,7 @@ QUIET_BYTES = 20_000  # in a fifth of a second: what is left of the last stream 
 QUIET_PATIENCE = 15.0
 LATE_US = 5000  # what the emulator may add to 1 % of the packets, so that a figure is of use
 ALL_ROWS = ("100/20/0", "100/20/1", "100/20/5", "100/20/10", "200/20/5", "200/20/10", "100/20/ge",
-            "100/100/1", "100/100/5", "200/100/1", "200/100/10", "satellite", "policer", "jitter")
+            "100/100/1", "satellite", "policer", "jitter")
 
 
 def load():
