@@ -24,7 +24,8 @@ class Shares {
     std::size_t one = 0;  // of one owner
   };
 
-  explicit Shares(const Limits& limits) : limits_(limits) {}
+  // By value: g++ 12 takes a temporary in a member initializer for uninitialized.
+  explicit Shares(Limits limits) : limits_(limits) {}
 
   bool has_room(const auto& owner, std::size_t more = 1) const {
     return taken_ + more <= limits_.all && has_share(owner, more);
