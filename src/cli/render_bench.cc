@@ -11,6 +11,7 @@ namespace {
 constexpr double kOutage = 0.4;
 // Two transfers in a row differ by less.
 constexpr double kGain = 1.2;
+constexpr double kNoLoss = 0.0005;  // it is shown as 0.0%
 
 std::string rate_cell(const Json& way, std::string_view key) {
   const auto rate = number_at(way, key);
@@ -22,9 +23,13 @@ std::string because(const Json& way, const std::string& sender) {
   const double loss = number_at(way, "loss").value_or(0);
   const double rate = number_at(way, "rate").value_or(0);
   if (decision == "repaired" && number_at(way, "repaired_rate").value_or(0) < kGain * rate) {
-    return "repair is on since packets are lost, but this TCP gains little or nothing: it fills "
-           "the "
-           "path anyway, as bbr does, and then causes a part of the losses itself";
+    if (loss < kNoLoss) {
+      return "the link itself loses nothing. Packets were lost since the transfer overfilled its "
+             "queue; repair is on for a while, and keeps to the link's rate";
+    }
+    return "repair is on, but this transfer fills the path without it, too. TCP cubic on a long "
+           "path "
+           "gains most, bbr little; small messages wait less in any case";
   }
   if (decision == "repaired") {
     return "repair is on. TCP takes lost packets for a full path, and slows down; so they are sent "
@@ -57,7 +62,7 @@ std::string render_bench(const Json& found) {
   if (text_at(found, "by") == "stream") {
     out +=
         "These are streams, since TCP does not come through the tunnel: is there a TUN device on "
-        "both nodes?\n";
+        "both nodes? Access rules must allow \"*\".\n";
   }
   const std::string why_to = because(to, "this node"), why_from = because(from, name);
   if (why_to == why_from) {

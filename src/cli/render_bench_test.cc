@@ -47,6 +47,11 @@ TEST(RenderBench, SaysWhatIsNotAsItShouldBe) {
   EXPECT_THAT(text, HasSubstr("is there a TUN device on both nodes?"));
 }
 
+TEST(RenderBench, DoesNotBlameALinkForWhatTheTransferHasCaused) {
+  const char* full = R"({"rate":18e6,"repaired_rate":18e6,"loss":0,"decision":"repaired"})";
+  EXPECT_THAT(render_bench(found(full, full)), HasSubstr("the link itself loses nothing"));
+}
+
 TEST(RenderBench, AnEmptyDocumentBreaksNothing) {
   for (const char* text : {"{}", R"({"peer":[],"to":7,"from":"x","path":null,"rtt":"soon"})"}) {
     (void)render_bench(parse_document(text));

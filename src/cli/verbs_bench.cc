@@ -50,9 +50,7 @@ Outcome run_bench(Context& context, const Arguments& arguments) {
     if (!arguments.json) client->on_note([&](std::string_view text) { meanwhile.tell(text); });
     return client->call(query);
   };
-  // The other end of a measurement that has just ended hears of that a moment later.
-  const auto answer =
-      again_while(Errc::kRefused, std::chrono::seconds(1), [&] { return with_newcomers(measure); });
+  const auto answer = with_newcomers(measure);
   if (!answer) return Fail(answer.error());
   if (arguments.json) {
     context.out << text_for_people(context, *answer) << "\n";

@@ -23,8 +23,9 @@ Counterpart::Counterpart(Daemon& daemon) : daemon_(daemon) {
 void Counterpart::offer(const node::StreamOffered& offered, bool is_free) {
   node::Streams& streams = daemon_.node().streams();
   const Instant now = io::now();
-  const bool is_load = talk_ && talk_->id().peer == offered.id.peer && !load_ && flags_ &&
-                       (*flags_ & Message::kByStream) != 0;
+  const bool is_same = talk_ && talk_->id().peer == offered.id.peer;
+  const bool is_load = is_same && !load_ && flags_ && (*flags_ & Message::kByStream) != 0;
+  if (is_same && !is_load) end();  // a node makes one at a time, so it has given that one up
   const bool may = is_load || (is_free && !talk_ && allowances_.take(now, offered.id.peer));
   if (!may) return streams.refuse(offered.id, control::StreamReset::Code::kRefused);
   if (!streams.accept(offered.id)) return;
@@ -37,7 +38,7 @@ void Counterpart::offer(const node::StreamOffered& offered, bool is_free) {
   talk_.emplace(streams, offered.id);
   transfers_ = 0;
   deadline_ = now + kPauseMax;
-  ends_at_ = now + kTalkMax;
+  if (!is_same) ends_at_ = now + kTalkMax;  // nobody keeps its turn by beginning anew
   (void)handle_ready(offered.id);
 }
 

@@ -56,8 +56,8 @@ Error explained(Error why, const std::string& name) {
             "update Ginnel on " + name};
   }
   if (why.code == Errc::kRefused) {
-    return {Errc::kRefused, name + " measures with another node now, or was measured too often",
-            "try again in some minutes"};
+    return {Errc::kRefused, name + " is in another measurement, or was measured too often",
+            "try again, from one end only; after ten measurements a node allows one in 5 minutes"};
   }
   if (why.code == Errc::kTimeout) {
     return {Errc::kTimeout, name + " did not answer in time", "see why: ginnel why " + name};
@@ -104,7 +104,7 @@ bool Measurement::handle(const node::Event& event) {
   if (stream_load_ && stream_load_->id() == id) return stream_load_->move(), true;
   if (!talk_ || talk_->id() != id) return false;
   while (const auto message = talk_->hear()) hear(io::now(), *message);
-  if (talk_->is_over()) fail(no_answer(name_));
+  if (talk_->is_over()) is_leaving_ ? finish() : fail(no_answer(name_));
   return true;
 }
 
@@ -121,6 +121,7 @@ void Measurement::handle_opened(const node::StreamOpened& opened) {
 }
 
 void Measurement::hear(Instant now, const Message& message) {
+  if (is_leaving_) return;
   if (message.word == Word::kDone) return note(now, message);
   if (message.word != Word::kReady || !std::exchange(awaits_ready_, false)) return;
   first_.reset();
@@ -138,7 +139,7 @@ void Measurement::hear(Instant now, const Message& message) {
 
 void Measurement::begin(Instant now) {
   const auto leg = plan_.next();
-  if (!leg) return finish();
+  if (!leg) return leave(now);
   if (++begun_ > kTransfersMax) return fail(no_answer(name_));  // it answers, but measures nothing
   leg_ = *leg;
   Message wish{.word = Word::kMeasure};
@@ -176,6 +177,7 @@ void Measurement::tick(Instant now) {
     tell_progress(now);
   }
   if (now < deadline_) return;
+  if (is_leaving_) return finish();
   if (!address_ || !load_) return fail(no_answer(name_));
   address_.reset();  // something keeps TCP from coming through, such as a firewall
   stop(now);
@@ -225,7 +227,15 @@ void Measurement::tell_progress(Instant now) const {
   caller_.note(text.str());
 }
 
+// The findings wait until the peer has ended its part, so that the next measurement finds it free.
+void Measurement::leave(Instant now) {
+  talk_->finish();
+  is_leaving_ = true;
+  deadline_ = now + kAnswerMax;
+}
+
 void Measurement::finish() {
+  if (is_over_) return;
   const PeerInfo peer = info_of(daemon_.node(), peer_);
   const bool is_known = round_trip_ > Nanoseconds{};
   const auto limit = daemon_.node().hub_rates().rate_to(peer_);

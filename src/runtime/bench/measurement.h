@@ -48,6 +48,7 @@ class Measurement {
   void stop(Instant now);
   void note(Instant now, const Message& done);
   void tell_progress(Instant now) const;
+  void leave(Instant now);
   void finish();
   void fail(const Error& why);
 
@@ -71,6 +72,7 @@ class Measurement {
   double rate_ = 0;           // of the last transfer, bytes per second
   control::Losses losses_;    // of what came here meanwhile
   Nanoseconds round_trip_{};  // 0: not known
+  bool is_leaving_ = false;
   bool is_over_ = false;
 };
 

@@ -25,7 +25,8 @@ class Plan {
  public:
   struct Findings {
     std::optional<double> rate, repaired_rate;  // bytes per second
-    control::Losses losses;                     // without repair
+    // Of the transfer that lost less: TCP without repair may overfill the path's queue.
+    control::Losses losses;
     std::optional<Decision> decision;           // about the packets of this way
   };
 

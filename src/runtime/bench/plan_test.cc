@@ -31,7 +31,16 @@ TEST(BenchPlan, AWayThatIsRepairedIsMeasuredAgain) {
   EXPECT_EQ(plan.next(), std::nullopt);
   EXPECT_EQ(plan.found(Way::kThere).repaired_rate, std::nullopt);
   EXPECT_EQ(plan.found(Way::kBack).repaired_rate, 90);
-  EXPECT_EQ(plan.found(Way::kBack).losses.lost, 2) << "the loss is that of the plain transfer";
+  EXPECT_EQ(plan.found(Way::kBack).losses.lost, 2) << "the lesser loss";
+}
+
+TEST(BenchPlan, WhatTcpHasCausedItselfIsNotTheLossOfTheLink) {
+  Plan plan;
+  plan.note(10, {100, 30});
+  plan.note(10, {100, 0});
+  plan.decide(Way::kThere, Decision::kRepaired);
+  plan.note(10, {200, 2});
+  EXPECT_EQ(plan.found(Way::kThere).losses, (control::Losses{200, 2}));
 }
 
 }  // namespace

@@ -15,6 +15,8 @@ class Talk {
 
   const node::StreamId& id() const { return id_; }
   void say(const Message& message) { (void)streams_.write(id_, encode(message)); }
+  // We say no more. The other end then ends it.
+  void finish() { (void)streams_.finish(id_); }
   // The next message of the other node. nullopt: none came yet; StreamReadable follows.
   std::optional<Message> hear();
   // The other node has gone, or it says what we do not understand.
