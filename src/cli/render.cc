@@ -303,7 +303,11 @@ std::string render_why(const Json& why, const Style& style) {
   }
   const Json& away = child(why, "away");
   if (away.is_object()) out += away_text(away, style) + "\n";
-  if (away.is_object() && child(why, "attempts").empty()) return out;
+  const Json& hub = child(why, "hub");
+  if (hub.is_object() && text_at(hub, "state") != "online") {
+    out += "this hub does not answer now\n  -> `ginnel doctor` looks for the cause\n";
+  }
+  if ((away.is_object() || hub.is_object()) && child(why, "attempts").empty()) return out;
   Table table({"KIND", "LOCAL", "REMOTE", "RESULT", "REASON", "AT"});
   std::vector<std::string> fixes;  // in the order of the problems, without duplicates
   for (const Json& attempt : child(why, "attempts")) {

@@ -51,6 +51,11 @@ TEST(Render, WhyIsALadderWithWhatWouldHelp) {
   EXPECT_EQ(render_why(parse_document(golden("why.json")), {.terminal = true, .now = kNow}),
             golden("why.txt"));
 }
+TEST(Render, WhySaysThatAHubIsSilent) {
+  const Json why = {{"peer", {{"name", "paris"}}}, {"hub", {{"state", "suspect"}}}};
+  EXPECT_THAT(render_why(why, {}), testing::HasSubstr("this hub does not answer"));
+  EXPECT_THAT(render_why(why, {}), testing::Not(testing::HasSubstr("KIND")));
+}
 TEST(Render, PeersAndHubsHaveAHeader) {
   const Json status = parse_document(golden("status.json"));
   EXPECT_EQ(render_peers({{"peers", Json::array({status["peers"][0]})}}, {.now = kNow}),

@@ -11,7 +11,7 @@ import sys
 from bad_link import BadLink
 from nodes import Mesh
 
-BAD, CLEAN = "delay=20 rate=50 loss=2", "delay=20 rate=50 loss=0"
+BAD, CLEAN, LONG = "delay=20 rate=50 loss=2", "delay=20 rate=50 loss=0", "delay=70 rate=50 loss=0"
 PATIENCE = 90  # seconds; four transfers take nine
 
 
@@ -58,7 +58,8 @@ def one_measurement_at_a_time(_, hub, peer):
     check(first.returncode == 130, f"exit {first.returncode} after ^C")
 
 
-def without_a_device_a_stream_is_measured(_, hub, peer):
+def without_a_device_a_stream_is_measured(link, hub, peer):
+    link.tell(LONG)  # the second command is there sooner than a packet of the first one
     peer.cli("config", "set", "tun.enable", "no")
     peer.stop()
     peer.up()
@@ -67,6 +68,11 @@ def without_a_device_a_stream_is_measured(_, hub, peer):
         found = measure(node, other)
         check(found["by"] == "stream" and found["rtt"] >= 0.04, f"by stream: {found}")
         check(found["to"]["rate"] > 1e6 and found["from"]["rate"] > 1e6, f"streams get nothing: {found}")
+
+
+def ping_waits_for_a_path_that_is_longer_than_its_interval(_, hub, peer):
+    said = peer.cli("ping", hub.name, "-c", "3", "-i", "0.02")
+    check(said.count("pong from") >= 2, said)
 
 
 def main():
@@ -85,7 +91,8 @@ def run(link, options):
         hub, peer = mesh.hubs[0], mesh.peers[0]
         check(not peer.failure, peer.failure)
         for part in (a_bad_link_is_repaired, a_clean_link_is_left_alone, one_measurement_at_a_time,
-                     without_a_device_a_stream_is_measured):
+                     without_a_device_a_stream_is_measured,
+                     ping_waits_for_a_path_that_is_longer_than_its_interval):
             part(link, hub, peer)
             print("ok:", part.__name__.replace("_", " "), flush=True)
     return 0

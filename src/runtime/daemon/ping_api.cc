@@ -49,11 +49,15 @@ void PingApi::send(std::uint64_t number) {
   const auto it = runs_.find(number);
   if (it == runs_.end()) return;
   Run& run = it->second;
+  run.is_overdue = !run.answered && io::now() < run.answer_by;
+  if (run.is_overdue) return daemon_.loop().set(run.alarm, run.answer_by);
   if (run.sent > 0 && !run.answered) write(run, run.sent, std::nullopt);
   if (run.count > 0 && run.sent >= run.count) return end(number);
   run.answered = false;
   ++run.sent;
   (void)daemon_.node().pings().send(io::now(), run.peer, number, run.sent, run.size);
+  // A path may be longer than the interval. The next ping then waits for this one's answer.
+  run.answer_by = io::now() + 2 * info_of(daemon_.node(), run.id).path.rtt.value_or(0ns);
   const bool last = run.count > 0 && run.sent == run.count;
   const Nanoseconds pause = last ? std::max(run.interval, kLastAnswerTime) : run.interval;
   daemon_.loop().set(run.alarm, io::now() + pause);
@@ -68,7 +72,8 @@ void PingApi::take(const node::PongReceived& pong) {
   write(run, pong.sequence, pong.rtt);
   const bool direct = is_direct(info_of(daemon_.node(), pong.from).path.kind);
   const bool last = run.count > 0 && run.sent >= run.count;
-  if (last || (run.until_direct && direct)) end(pong.id);
+  if (last || (run.until_direct && direct)) return end(pong.id);
+  if (run.is_overdue) daemon_.loop().set(run.alarm, io::now());
 }
 
 void PingApi::write(const Run& run, std::uint32_t sequence,

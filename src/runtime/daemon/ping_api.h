@@ -34,8 +34,10 @@ class PingApi {
     Nanoseconds interval{};
     bool until_direct = false;
     std::uint32_t sent = 0;
-    bool answered = false;  // the last ping was answered
-    io::Alarm alarm = {};   // rings for the next ping
+    bool answered = false;    // the last ping was answered
+    Instant answer_by{};      // two round trips after it
+    bool is_overdue = false;  // the next ping waits for that
+    io::Alarm alarm = {};     // rings for the next ping
   };
 
   void begin(const nlohmann::json& body, const control_api::Responder& responder);

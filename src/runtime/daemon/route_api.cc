@@ -87,9 +87,10 @@ json RouteApi::rows() const {
     if (is_met) continue;
     const auto id = node.resolve(rule.via);
     const std::string name = id ? info_of(node, *id).name : "";
-    out.push_back(route_json(rule.range ? rule.range->text() : "any",
-                             name.empty() ? rule.via : name, "waiting",
-                             "accepted, but not offered"));
+    const bool is_tag = rule.via.find('=') != std::string::npos;
+    out.push_back(route_json(
+        rule.range ? rule.range->text() : "any", name.empty() ? rule.via : name, "waiting",
+        id || is_tag ? "accepted, but not offered" : "accepted, but no node has this name"));
   }
   return out;
 }
