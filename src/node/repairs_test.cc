@@ -23,13 +23,14 @@ class RepairsTest : public NodeTest {
     };
   }
   // TCP packets of one flow, whose sequence numbers count them.
-  void send(int count, Nanoseconds each = 5ms) {
+  void send(int count, Nanoseconds each = 5ms) { send_to(*bob_, count, each); }
+  void send_to(const Running& to, int count, Nanoseconds each = 5ms) {
     for (int i = 0; i < count; ++i) {
-      const ByteVector packet = forward::testing::make_packet(
-          {.source = alice_->node->self().addresses[0],
-           .destination = bob_->node->self().addresses[0],
-           .payload = 1000,
-           .sequence = sent_++});
+      const ByteVector packet =
+          forward::testing::make_packet({.source = alice_->node->self().addresses[0],
+                                         .destination = to.node->self().addresses[0],
+                                         .payload = 1000,
+                                         .sequence = sent_++});
       alice_->node->handle_tun_packet(wire_.now(), packet);
       wire_.run(each, [] { return false; });
     }
@@ -60,6 +61,20 @@ TEST_F(RepairsTest, WhatIsLostIsSentAgainAndComesInOrder) {
   std::vector<std::uint32_t> all(1000);
   std::iota(all.begin(), all.end(), first);
   EXPECT_EQ(arrived_from(first), all);
+}
+
+// A session with a hub has no path agent that would look after the size.
+TEST_F(RepairsTest, APathToAHubThatShrinksIsNoticedThoughAllPacketsAreRepaired) {
+  const auto hub = [&] {
+    return *alice_->node->look().peer_info(wire_.now(), hub_->node->self().id);
+  };
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.03); };
+  send_to(*hub_, 1000);
+  ASSERT_TRUE(hub().repair.is_on);
+  const auto before = hub().path.mtu;
+  wire_.mtu_bytes = 1300;
+  send_to(*hub_, 1000);
+  EXPECT_LT(hub().path.mtu, before);
 }
 
 TEST_F(RepairsTest, WithAnOverheadOfZeroRepairAddsOnlyWhatIsLost) {

@@ -166,6 +166,7 @@ Node::Composed Node::next_repaired(Instant now, Session& session, bool holds_bul
   const std::size_t size =
       repairs_.poll(now, session, holds_bulk, out.first(std::min(out.size(), path)),
                     paths_.overhead_to(*session.route));
+  if (size > kLeastRoom) paths_.search_size(now, session);
   return {.size = size, .is_use = size > 0};
 }
 

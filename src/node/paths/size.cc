@@ -44,7 +44,11 @@ std::size_t Paths::mtu_to(const Session& session) const {
 // be searched, and is not limited by this.
 std::size_t Paths::frames_room(const Session& session) const {
   const bool unknown = !session.path.agent && session.is_ready() && !mtu_is_known(session);
-  return unknown || session.hello.is_unanswered() ? kLeastRoom : room(session);
+  if (unknown || session.hello.is_unanswered()) return kLeastRoom;
+  if (session.goes_by(kTcp) || session.stock || !session.route) return room(session);
+  if (session.path.agent) return session.path.agent->sure_inner_bytes();
+  if (!session.path.size) return room(session);
+  return path::inner_bytes(session.path.size->sure(), overhead_to(*session.route));
 }
 
 void Paths::search_size(Instant now, Session& session) {

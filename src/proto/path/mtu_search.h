@@ -37,6 +37,7 @@ class MtuSearch {
  public:
   static constexpr int kTries = 3;  // a single lost probe does not prove that the size is too large
   static constexpr int kTriesOfConfirmed = 5;
+  static constexpr int kTriesUntilDoubt = 2;
   static constexpr Nanoseconds kTryEvery = 100ms;  // and no less than two of the path's round trips
   // When a path shrinks, full-size packets are lost for this time and that of the tries.
   static constexpr Nanoseconds kCheckEvery = 2s;
@@ -99,6 +100,12 @@ class MtuSearch {
   // Bytes of an IP packet; kMtuAssumedBytes until another size is confirmed.
   std::size_t confirmed() const {
     return confirmed_ > 0 ? confirmed_ : std::min(kMtuAssumedBytes, largest_);
+  }
+  // The same, but no more than kMtuAssumedBytes while its probes are lost: who can cut its packets
+  // need not wait for the last try.
+  std::size_t sure() const {
+    const bool is_in_doubt = running() && size_ == confirmed_ && tries_ > kTriesUntilDoubt;
+    return is_in_doubt ? std::min(confirmed_, kMtuAssumedBytes) : confirmed();
   }
 
  private:

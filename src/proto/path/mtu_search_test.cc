@@ -147,6 +147,21 @@ TEST(MtuSearch, AConfirmedSizeIsKeptThroughAFewLostProbes) {
   EXPECT_EQ(path.search.confirmed(), kInterface);
 }
 
+TEST(MtuSearch, ASizeIsInDoubtLongBeforeItIsGivenUp) {
+  Path path(1500);
+  path.search.start(path.now);
+  path.run();
+  path.search.note_used(path.now + MtuSearch::kCheckEvery);
+  for (int tries = 0; tries <= MtuSearch::kTriesUntilDoubt; ++tries) {
+    EXPECT_EQ(path.search.sure(), kInterface);
+    (void)path.search.take_due(*path.search.next(), 10ms);
+  }
+  EXPECT_EQ(path.search.sure(), kMtuAssumedBytes);
+  EXPECT_EQ(path.search.confirmed(), kInterface);
+  path.run();
+  EXPECT_EQ(path.search.sure(), kInterface);
+}
+
 TEST(MtuSearch, WhatTheKernelRefusesIsLoweredAtOnce) {
   Path path(1400);
   path.search.start(path.now);
