@@ -24,16 +24,21 @@ bool is_for_ip(const control::RelayRate& rate) {
 
 }  // namespace
 
-std::vector<wg::PeerHandle> HubRates::limits_on(std::optional<wg::Route> route) const {
-  std::vector<wg::PeerHandle> out;
-  if (shapers_.empty()) return out;
+void HubRates::for_limits_on(std::optional<wg::Route> route, const auto& each) const {
+  if (shapers_.empty()) return;
   for (std::size_t i = 0; i < kRelaysMax && route && is_relay_path(route->path); ++i) {
     const wg::PeerHandle handle = hub_of(route->path);
-    if (shapers_.contains(handle)) out.push_back(handle);
+    if (shapers_.contains(handle)) each(handle);
     const Session* hub = find(handle);
     route = hub ? hub->route : std::nullopt;
   }
-  std::ranges::sort(out, {}, [&](wg::PeerHandle hub) { return shapers_.at(hub).rate.part; });
+}
+
+std::optional<wg::PeerHandle> HubRates::slowest_on(const std::optional<wg::Route>& route) const {
+  std::optional<wg::PeerHandle> out;
+  for_limits_on(route, [&](wg::PeerHandle hub) {
+    if (!out || shapers_.at(hub).rate.part < shapers_.at(*out).rate.part) out = hub;
+  });
   return out;
 }
 
@@ -76,9 +81,9 @@ void HubRates::wake_all(const Shaper& shaper) {
 
 pace::Share HubRates::share(Instant now, const Session& session) {
   constexpr pace::Share kAll{.for_bulk = true, .for_prompt = true};
-  const auto limits = limits_on(session.route);
-  if (limits.empty()) return kAll;
-  Shaper& shaper = shapers_.at(limits.front());
+  const auto hub = slowest_on(session.route);
+  if (!hub) return kAll;
+  Shaper& shaper = shapers_.at(*hub);
   const bool is_free = shaper.free_at <= now;
   if (is_free && shaper.line.empty()) return kAll;
   auto place = std::ranges::find(shaper.line, session.handle, &Waiting::session);
@@ -92,17 +97,17 @@ pace::Share HubRates::share(Instant now, const Session& session) {
 
 void HubRates::sent(Instant now, const Session& session, const wg::Route& route,
                     std::size_t bytes) {
-  for (const wg::PeerHandle hub : limits_on(route)) {
+  for_limits_on(route, [&](wg::PeerHandle hub) {
     Shaper& shaper = shapers_.at(hub);
     const bool had_turn = shaper.free_at <= now && shaper.is_first(session.handle);
     const Nanoseconds takes(bytes * 1'000'000'000 / shaper.rate.part);
     shaper.free_at =
         std::min(std::max(shaper.free_at, now - kShaperCatchUp) + takes, now + kShaperDebtMax);
     const auto place = std::ranges::find(shaper.line, session.handle, &Waiting::session);
-    if (place == shaper.line.end()) continue;
+    if (place == shaper.line.end()) return;
     place->ahead = std::min(place->ahead + bytes, kAheadBytesMax + kTurnBytes);
     if (had_turn) call_next(now, shaper);
-  }
+  });
 }
 
 void HubRates::rest(Instant now, const Session& session) {
@@ -149,23 +154,23 @@ void HubRates::handle_timeout(Instant now) {
 // --- queries
 
 bool HubRates::has_stopped(const Session& session) const {
-  const auto limits = limits_on(session.route);
-  if (limits.empty()) return false;
-  const std::deque<Waiting>& line = shapers_.at(limits.front()).line;
+  const auto hub = slowest_on(session.route);
+  if (!hub) return false;
+  const std::deque<Waiting>& line = shapers_.at(*hub).line;
   const auto place = std::ranges::find(line, session.handle, &Waiting::session);
   return place != line.end() && place->is_stopped;
 }
 
 bool HubRates::shapes_ip(const Session& session) const {
-  const auto limits = limits_on(session.route);
-  return !limits.empty() && is_for_ip(shapers_.at(limits.front()).rate);
+  const auto hub = slowest_on(session.route);
+  return hub && is_for_ip(shapers_.at(*hub).rate);
 }
 
 std::optional<std::uint64_t> HubRates::rate_to(const Id& peer) const {
   const Session* session = find(peer);
-  const auto limits = limits_on(session ? session->route : std::nullopt);
-  if (limits.empty()) return std::nullopt;
-  return shapers_.at(limits.front()).rate.part;
+  const auto hub = slowest_on(session ? session->route : std::nullopt);
+  if (!hub) return std::nullopt;
+  return shapers_.at(*hub).rate.part;
 }
 
 }  // namespace ginnel::node

@@ -63,8 +63,9 @@ class HubRates : Part {
     }
   };
 
-  // The hubs on the route that have a limit, the slowest one first.
-  std::vector<wg::PeerHandle> limits_on(std::optional<wg::Route> route) const;
+  // Calls each(hub) for the hubs on the route that have a limit.
+  void for_limits_on(std::optional<wg::Route> route, const auto& each) const;
+  std::optional<wg::PeerHandle> slowest_on(const std::optional<wg::Route>& route) const;
   void set_rate(Shaper& shaper, const control::RelayRate& rate);
   void call_next(Instant now, Shaper& shaper);
   void wake_all(const Shaper& shaper);
