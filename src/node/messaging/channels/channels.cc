@@ -331,7 +331,7 @@ void Channels::rest_control() {
 std::optional<Instant> Channels::next_timeout() const {
   if (due_) return *due_;
   auto out = earlier(stall_look_, path_ ? path_->next_timeout() : std::nullopt);
-  if (holds_acks_) out = earlier(out, acked_at_ + acks_each());
+  if (holds_acks_) out = earlier(out, acked_at_ + kAcksEach);
   if (control_) {
     out = earlier(out, earlier(control_->out.kcp().next_timeout(), control_->in.kcp().next_timeout()));
   }

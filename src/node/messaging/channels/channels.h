@@ -55,9 +55,7 @@ inline constexpr std::uint32_t kBulkTurn = 8;
 
 // One acknowledgement says that all before it arrived. So those that come sooner after the last one
 // wait for each other, unless there are many: the sender may have nothing more to send.
-inline constexpr Nanoseconds kAcksEach = 1ms;
-// Behind a hole acknowledgements are larger, and the lane waits for a round trip anyway.
-inline constexpr Nanoseconds kAcksBehindHoleEach = 4ms;
+inline constexpr Nanoseconds kAcksEach = 4ms;
 inline constexpr std::size_t kAcksMany = 16;
 
 // If nothing of a message arrives for this time, or up to twice as long, it only keeps the budget
@@ -280,7 +278,6 @@ class Channels {
   void release_stalled(Instant now);
   void after_receive(Incoming& lane);
   std::size_t poll_lane(Instant now, SendLane& lane, Bytes room);
-  Nanoseconds acks_each() const;
   bool has_many_acks() const;
   bool admits(Instant now, const SendLane& lane, std::size_t in_flight);
   std::size_t in_flight();

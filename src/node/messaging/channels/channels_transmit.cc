@@ -43,7 +43,7 @@ std::size_t Channels::frame_of(Instant now, const LaneKcp& kcp, FrameType type, 
 // the control lane, then the other lanes: those with little under way before those with much.
 std::size_t Channels::poll_acks(Instant now, Bytes room) {
   if (is_quiet_) return 0;
-  holds_acks_ = now > acked_at_ && now - acked_at_ < acks_each() && !has_many_acks();
+  holds_acks_ = now > acked_at_ && now - acked_at_ < kAcksEach && !has_many_acks();
   if (holds_acks_) return 0;
   std::size_t size = control_ ? frame_of(now, control_->in.kcp(), FrameType::kKcpBack, room) : 0;
   for (auto lane = in_.begin(); size == 0 && lane != in_.end(); ++lane) {
@@ -52,14 +52,6 @@ std::size_t Channels::poll_acks(Instant now, Bytes room) {
   if (size > 0) acked_at_ = now;
   due_.reset();
   return size;
-}
-
-Nanoseconds Channels::acks_each() const {
-  const auto has_holes = [](const auto& entry) {
-    const kcp::Kcp* kcp = entry.second->kcp().live();
-    return kcp && kcp->receiver().has_holes();
-  };
-  return has_ack_maps_ && std::ranges::any_of(in_, has_holes) ? kAcksBehindHoleEach : kAcksEach;
 }
 
 bool Channels::has_many_acks() const {
