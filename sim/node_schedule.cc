@@ -1,5 +1,7 @@
 #include "sim/node_schedule.h"
 
+#include <cstdio>
+
 #include "base/reader.h"
 #include "base/writer.h"
 #include "sim/network.h"
@@ -13,11 +15,12 @@ constexpr Nanoseconds kScheduleStallMax = 5s;
 
 class NodeSchedule : public Programs {
  public:
-  explicit NodeSchedule(std::uint64_t seed)
+  NodeSchedule(std::uint64_t seed, Nanoseconds prints_each)
       : world_({.seed = seed, .trace_entries = 0, .hash_payloads = false}),
         rng_(world_.fork("schedule")),
         places_(world_),
-        network_(world_, *this, 0.5) {}
+        network_(world_, *this, 0.5),
+        prints_each_(prints_each) {}
 
   // Empty: all is well.
   std::string run() {
@@ -115,12 +118,28 @@ class NodeSchedule : public Programs {
       }
       send(bob_, alice_, flows_[1], 64);
       world_.run_for(kScheduleStep);
+      if (prints_each_ > 0ns && world_.now() - printed_ >= prints_each_) print(must_move);
       for (Flow& flow : flows_) {
         if (!must_move) flow.moved = world_.now();
         if (world_.now() - flow.moved > kScheduleStallMax)
           complain(&flow == &flows_[0] ? "bulk stands still" : "small messages stand still");
       }
     }
+  }
+  void print(bool is_up) {
+    printed_ = world_.now();
+    std::printf("%6lld ms%s, %llu bulk, %llu small",
+                static_cast<long long>(printed_.ns / 1'000'000), is_up ? "" : " blackout",
+                static_cast<unsigned long long>(flows_[0].taken),
+                static_cast<unsigned long long>(flows_[1].taken));
+    for (const LinkConfig& link : {line().up.config(), line().down.config()}) {
+      std::printf(" | %.0f Mb/s, %lld ms, loss %.2f, MTU %zu",
+                  static_cast<double>(link.rate_bits) / 1e6,
+                  static_cast<long long>(link.delay / 1ms), link.loss, std::size_t{link.mtu_bytes});
+    }
+    const auto bob = network_.node(alice_)->look().peer_info(printed_, network_.host(bob_).id());
+    if (bob && bob->repair.is_on) std::printf(" | repaired at %.2f Mb/s", bob->repair.rate * 8e-6);
+    std::printf(" | %s\n", network_.describe(alice_, bob_).c_str());
   }
   void complain(const char* what) {
     if (!wrong_.empty()) return;
@@ -132,6 +151,8 @@ class NodeSchedule : public Programs {
   Rng rng_;
   Places places_;
   Network network_;
+  Nanoseconds prints_each_;
+  Instant printed_;
   MachineId alice_, bob_;
   std::array<Flow, 2> flows_;  // to Bob, to Alice
   std::string wrong_;
@@ -139,8 +160,8 @@ class NodeSchedule : public Programs {
 
 }  // namespace
 
-std::string run_node_schedule(std::uint64_t seed) {
-  const std::string wrong = NodeSchedule(seed).run();
+std::string run_node_schedule(std::uint64_t seed, Nanoseconds prints_each) {
+  const std::string wrong = NodeSchedule(seed, prints_each).run();
   return wrong.empty() ? "" : "seed " + std::to_string(seed) + " " + wrong;
 }
 

@@ -35,7 +35,7 @@ struct Options {
   std::uint64_t seed = 1;
   std::uint64_t seconds = 10;
   std::uint64_t warm = 4;
-  std::uint64_t verbose = 0;
+  std::uint64_t verbose = 0;  // a line every so many ms
   std::uint64_t tunnel = 1;
   std::uint64_t greedy = 0;
   std::uint64_t pings = 0;
@@ -50,29 +50,6 @@ struct Options {
   std::uint64_t nodes = 0;      // these are for whole nodes (node_schedule.h)
   std::vector<std::string_view> rows;
 };
-
-double ms_of(Nanoseconds time) { return std::chrono::duration<double, std::milli>(time).count(); }
-double mbits_of(std::uint64_t bytes, double seconds) {
-  return static_cast<double>(bytes) * 8e-6 / seconds;
-}
-
-void print_second(Trial& trial, std::uint64_t before, std::uint64_t rival) {
-  const pace::Figures f = trial.near.pace.figures();
-  std::printf(
-      "  %3.0f s %6.2f Mb/s rival %6.2f | rate %6.2f, %7zu B under way, trip %5.1f (%5.1f) ms, "
-      "loss %.3f, queue %4.1f ms | "
-      "cubic %5.0f, trip %5.1f ms, %llu cuts, %llu rto | %zu held, %llu drops, policer %llu queue "
-      "%llu\n",
-      pace::seconds(trial.agenda.now() - Instant{}), mbits_of(trial.arrived_bytes() - before, 1),
-      mbits_of(trial.rival_bytes() - rival, 1), f.rate * 8e-6, f.bytes_in_flight,
-      ms_of(f.usual_trip), ms_of(f.shortest_trip), f.loss,
-      ms_of(trial.there.link.queued(trial.agenda.now())), trial.tcp().window(),
-      ms_of(trial.tcp().round_trip()), static_cast<unsigned long long>(trial.tcp().counts.cuts),
-      static_cast<unsigned long long>(trial.tcp().counts.timeouts), trial.far.receiver.waiting(),
-      static_cast<unsigned long long>(trial.near.sender.figures().dropped),
-      static_cast<unsigned long long>(trial.there.link.counts.policer_drops),
-      static_cast<unsigned long long>(trial.there.link.counts.queue_drops));
-}
 
 // What the tunnel's packets were, of each end.
 void print_packets(const char* name, const TunnelEnd& from, const TunnelEnd& to) {
@@ -107,10 +84,7 @@ void run(std::string_view name, const TrialConfig& config, const Options& option
       before_all = trial.there.link.counts;
       warm = trial.arrived_bytes(), wire = trial.wire_bytes(), rival_warm = trial.rival_bytes();
     }
-    const std::uint64_t before = trial.arrived_bytes();
-    const std::uint64_t rival = trial.rival_bytes();
     trial.run(1s);
-    if (options.verbose > 0) print_second(trial, before, rival);
   }
   if (options.verbose > 0) {
     print_packets("there", trial.near, trial.far);
@@ -158,7 +132,8 @@ TrialConfig config_of(const Options& options, const BadLinkConfig& link) {
           .tunnel_starts = 1s * (options.tunnel == 0 ? 3600 : static_cast<int>(options.starts)),
           .lateness = 1ms * static_cast<int>(options.late),
           .tcp_window = 1e6 * static_cast<double>(options.window),
-          .seed = options.seed};
+          .seed = options.seed,
+          .prints_each = 1ms * static_cast<int>(options.verbose)};
 }
 
 int run_rows(Options options) {
@@ -177,7 +152,9 @@ int run_rows(Options options) {
 int run_schedules(const Options& options) {
   int failed = 0;
   for (std::uint64_t seed = options.seed; seed < options.seed + options.schedules; ++seed) {
-    const std::string wrong = options.nodes > 0 ? run_node_schedule(seed) : run_schedule(seed);
+    const Nanoseconds each = 1ms * static_cast<int>(options.verbose);
+    const std::string wrong =
+        options.nodes > 0 ? run_node_schedule(seed, each) : run_schedule(seed, each);
     if (!wrong.empty()) std::printf("%s\n", wrong.c_str());
     std::fflush(stdout);
     failed += !wrong.empty();

@@ -114,6 +114,52 @@ TEST(Links, APathThatBeginsWithABlackoutIsSoonFull) {
   EXPECT_GE(watch(trial, 2s).mbits, 14);
 }
 
+// By too little for a queue of others, and with a rate that stays the same.
+TEST(Links, APathThatBecomesALittleLongerIsSoonFullAgain) {
+  Trial trial({.link = {.rate = 2.5e6, .delay = 100ms}, .load = Load::kGreedy});
+  trial.run(6s);
+  trial.there.link.set({.rate = 2.5e6, .delay = 130ms});
+  trial.run(6s);
+  EXPECT_GE(watch(trial, 3s).mbits, 17);
+}
+
+// By so little that the former round trip still counts as seen.
+TEST(Links, APathThatBecomesFasterAndAHairLongerIsSoonFull) {
+  Trial trial({.link = {.rate = 3e5, .delay = 137ms, .loss = 0.05}, .load = Load::kGreedy});
+  trial.run(10s);
+  trial.there.link.set({.rate = 3e6, .delay = 145ms, .loss = 0.05});
+  trial.run(12s);
+  EXPECT_GE(watch(trial, 3s).mbits, 15);
+}
+
+// Thousands of packets are lost, many of them twice, and these go with a copy.
+TEST(Links, CopiesOfBulkKeepToThePaceOfALinkThatHasBecomeVerySlow) {
+  Trial trial({.link = {.rate = 9e6, .delay = 100ms, .loss = 0.05}, .load = Load::kGreedy});
+  trial.run(5s);
+  trial.there.link.set({.rate = 1e5, .queue = 100ms, .delay = 15ms, .loss = 0.09});
+  trial.run(3s);
+  const BadLink::Counts before = trial.there.link.counts;
+  trial.run(3s);
+  const BadLink::Counts after = trial.there.link.counts;
+  EXPECT_LT((after.queue_drops - before.queue_drops) * 5, after.packets - before.packets);
+}
+
+TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
+  Trial trial({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
+  trial.near.pace.assume_loss(0);
+  trial.run(10s);
+  EXPECT_GT(trial.there.link.counts.queue_drops, 20u);
+  EXPECT_EQ(trial.near.sender.figures().coded, 0u);
+}
+
+TEST(Links, APolicerThatIsGoneIsSoonForgotten) {
+  Trial trial({.link = {.rate = 5e6, .delay = 25ms, .policer = 1.25e6}, .load = Load::kGreedy});
+  trial.run(3s);
+  trial.there.link.set({.rate = 5e6, .delay = 25ms});
+  trial.run(11s);
+  EXPECT_GE(watch(trial, 2s).mbits, 30);
+}
+
 TEST(Links, ALinkThatWasVerySlowIsSoonFullAgain) {
   Trial trial({.link = {.rate = 12e3, .queue = 500ms, .loss = 0.01}, .load = Load::kGreedy});
   trial.run(20s);

@@ -1,5 +1,7 @@
 #include "sim/links/schedule.h"
 
+#include <cstdio>
+
 #include "sim/links/trial.h"
 
 namespace ginnel::sim::links {
@@ -20,6 +22,16 @@ BadLinkConfig random_link(Rng& rng) {
   if (rng.chance(0.3)) out.jitter = rng.between(0ms, 20ms);
   if (rng.chance(0.2)) out.policer = out.rate / 2;
   return out;
+}
+
+void print_links(const Trial& trial) {
+  for (const Wire* wire : {&trial.there, &trial.back}) {
+    const BadLinkConfig& c = wire->link.config();
+    std::printf("%s: %.1f Mb/s, delay %.0f + %.0f ms, queue %.0f ms, loss %.3f%s%s\n",
+                wire == &trial.there ? "there" : "back", c.rate * 8e-6, seconds(c.delay) * 1e3,
+                seconds(c.jitter) * 1e3, seconds(c.queue) * 1e3, c.loss,
+                c.burst_enter > 0 ? ", bursts" : "", c.policer > 0 ? ", policed to half" : "");
+  }
 }
 
 std::string complaint(std::uint64_t seed, const Trial& trial, const char* what) {
@@ -57,9 +69,11 @@ void interrupt(Trial& trial, Rng& rng) {
 
 }  // namespace
 
-std::string run_schedule(std::uint64_t seed) {
+std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each) {
   Rng rng = Rng::from_seed(seed);
-  Trial trial({.link = random_link(rng), .load = Load::kGreedy, .seed = seed});
+  Trial trial(
+      {.link = random_link(rng), .load = Load::kGreedy, .seed = seed, .prints_each = prints_each});
+  if (prints_each > 0ns) print_links(trial);
   trial.run(3s);
   for (int change = 0; change < kChanges; ++change) {
     if (rng.chance(0.4)) interrupt(trial, rng);
@@ -69,6 +83,7 @@ std::string run_schedule(std::uint64_t seed) {
       if (rng.chance(0.3))
         trial.near.pace.restart(trial.agenda.now()), trial.far.pace.restart(trial.agenda.now());
     }
+    if (prints_each > 0ns) print_links(trial);
     const Instant end = trial.agenda.now() + rng.between(3s, 6s);
     std::uint64_t arrived = trial.arrived_bytes();
     int steps = 0;

@@ -4,11 +4,13 @@
 #include <cstdint>
 #include <string>
 
+#include "base/instant.h"
+
 namespace ginnel::sim::links {
 
 // One minute with the link of this seed. What went wrong; empty: nothing. While the link carries
 // anything, data must arrive again within 3 s of each change, a quarter of the link's rate within
-// 30 s, and no packet may come out twice.
-std::string run_schedule(std::uint64_t seed);
+// 30 s, and no packet may come out twice. `prints_each`: as in TrialConfig, and each change.
+std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each = 0ns);
 
 }  // namespace ginnel::sim::links

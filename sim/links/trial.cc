@@ -1,6 +1,7 @@
 #include "sim/links/trial.h"
 
 #include <algorithm>
+#include <cstdio>
 
 #include "base/reader.h"
 #include "base/writer.h"
@@ -61,6 +62,28 @@ Trial::Trial(const TrialConfig& config)
   if (config.pings) ping();
   if (config.load == Load::kLane) (lane_ = make_lane_flow(agenda, there, back))->send();
   agenda.at(Instant{} + config.rival_starts, [this] { start_rival(); });
+  if (config.prints_each > 0ns) print(0, 0);
+}
+
+void Trial::print(std::uint64_t arrived_before, std::uint64_t rival_before) {
+  const auto ms = [](Nanoseconds time) { return seconds(time) * 1e3; };
+  const auto n = [](std::uint64_t count) { return static_cast<unsigned long long>(count); };
+  const double time = seconds(config_.prints_each);
+  const pace::Figures f = near.pace.figures();
+  std::printf("%6.2f s %6.2f Mb/s rival %6.2f", seconds(agenda.now() - Instant{}),
+              mbits_of(arrived_bytes() - arrived_before, time),
+              mbits_of(rival_bytes() - rival_before, time));
+  std::printf(" | rate %6.2f, %7zu B under way, trip %5.1f (%5.1f) ms, loss %.3f", f.rate * 8e-6,
+              f.bytes_in_flight, ms(f.usual_trip), ms(f.shortest_trip), f.loss);
+  std::printf(" | queue %5.1f ms, %llu drops, policer %llu", ms(there.link.queued(agenda.now())),
+              n(there.link.counts.queue_drops), n(there.link.counts.policer_drops));
+  if (config_.load == Load::kTcp) {
+    std::printf(" | cubic %5.0f, trip %5.1f ms, %llu cuts, %llu rto", tcp_->window(),
+                ms(tcp_->round_trip()), n(tcp_->counts.cuts), n(tcp_->counts.timeouts));
+  }
+  std::printf(" | %zu held\n", far.receiver.waiting());
+  agenda.at(agenda.now() + config_.prints_each,
+            [this, arrived = arrived_bytes(), rival = rival_bytes()] { print(arrived, rival); });
 }
 
 void Trial::start_rival() {

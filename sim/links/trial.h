@@ -34,6 +34,7 @@ struct TrialConfig {
   Nanoseconds lateness{0};  // of both hosts
   double tcp_window = TcpFlow::Config().window_max;  // bytes, of kTcp
   std::uint64_t seed = 1;
+  Nanoseconds prints_each{0};  // a line of figures to stdout; 0: never
 };
 
 class Trial {
@@ -65,6 +66,7 @@ class Trial {
   void feed();
   void start_rival();
   void feed_rival();
+  void print(std::uint64_t arrived_before, std::uint64_t rival_before);
 
   TrialConfig config_;
   std::unique_ptr<TcpFlow> tcp_;
@@ -79,6 +81,10 @@ class Trial {
   std::vector<bool> greedy_seen_;
   std::uint64_t repeated_ = 0;
 };
+
+inline double mbits_of(std::uint64_t bytes, double seconds) {
+  return static_cast<double>(bytes) * 8e-6 / seconds;
+}
 
 // The share q (0..1) of `values` is below what this returns.
 double quantile(std::vector<double> values, double q);

@@ -29,6 +29,7 @@ bool Arrivals::insert(Number number) {
   }
   Run& run = runs_[at];
   if (run.first <= number && number <= run.last) return false;
+  run.receipts = kRunSaid;
   if (number == run.last + 1) {
     run.last = number;
     return true;
@@ -65,9 +66,12 @@ std::size_t Arrivals::write_receipt(Instant now, Bytes out) {
   receipt.held = static_cast<std::uint16_t>(
       std::clamp<std::int64_t>((now - newest_at_) / Receipt::kHeldUnit, 0, UINT16_MAX));
   receipt.runs_used = 0;
-  for (std::size_t i = 0; i < used_; ++i) {
+  std::size_t count = used_;
+  while (count > 1 && runs_[count - 1].receipts == 0) --count;
+  for (std::size_t i = 0; i < count; ++i) {
+    runs_[i].receipts = std::max(runs_[i].receipts - 1, 0);
     const Number arrived = runs_[i].last - runs_[i].first + 1;
-    const Number missing = i + 1 < used_ ? runs_[i].first - runs_[i + 1].last - 1 : 1;
+    const Number missing = i + 1 < count ? runs_[i].first - runs_[i + 1].last - 1 : 1;
     Receipt::Run& run = receipt.runs[receipt.runs_used++];
     run.arrived = static_cast<std::uint32_t>(std::min<Number>(arrived, Receipt::kRunMax));
     if (arrived > Receipt::kRunMax || missing > Receipt::kRunMax) break;

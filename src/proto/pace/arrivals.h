@@ -4,7 +4,7 @@
 //   arrivals.add(now, number);                    // of each numbered packet
 //   if (arrivals.next_receipt() <= now) size = arrivals.write_receipt(now, out);
 //
-// Remembers the last 32 runs of numbers. Never allocates.
+// Remembers the last 32 runs of numbers, and tells each one ten times. Never allocates.
 #pragma once
 #include <array>
 #include <optional>
@@ -36,9 +36,11 @@ class Arrivals {
   std::size_t write_receipt(Instant now, Bytes out);
 
  private:
+  static constexpr int kRunSaid = 10;  // in so many receipts after it has last grown
   struct Run {
     Number first = 0;
     Number last = 0;
+    int receipts = kRunSaid;  // that still say it
   };
   bool insert(Number number);
   void erase(std::size_t at);

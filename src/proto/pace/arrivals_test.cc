@@ -57,6 +57,19 @@ TEST(Arrivals, ForgetTheOldestRunsWhenThereAreTooMany) {
   EXPECT_EQ(receipt.newest, 200u);
 }
 
+TEST(Arrivals, LeaveOutRunsThatWereToldOftenUnlessTheyGrow) {
+  Arrivals arrivals;
+  for (const std::uint32_t number : {1u, 4u, 6u}) arrivals.add(kStart, number);
+  std::size_t runs = 0;
+  for (std::uint32_t number = 7; number < 30; ++number) {
+    arrivals.add(kStart, number);
+    runs = receipt_of(arrivals).runs_used;
+  }
+  EXPECT_EQ(runs, 1u);
+  arrivals.add(kStart, 2);
+  EXPECT_EQ(receipt_of(arrivals).runs_used, 3);
+}
+
 TEST(Arrivals, FollowAnEndThatCountsAnew) {
   Arrivals arrivals;
   arrivals.add(kStart, 5'000'000);

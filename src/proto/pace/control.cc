@@ -23,6 +23,7 @@ constexpr double kLossOfTrains = 0.04;
 constexpr double kRateOfWindows = 4e6;  // below this, a window of some megabytes is no limit
 constexpr double kTrainMargin = 1.1;
 constexpr Nanoseconds kTrainQueue = 4ms;
+constexpr int kTrainNoise = 6;
 constexpr double kDrainGain = 0.7;
 constexpr double kCruiseGain = 0.99;
 constexpr double kQueuedGain = 0.96;  // the best rate of ten rounds is a little too high
@@ -35,8 +36,6 @@ constexpr int kCruiseRounds = 6;
 constexpr Nanoseconds kCruiseMin = 100ms;
 // Receipts are 4 ms late, and threads of both ends sleep and wake.
 constexpr Nanoseconds kSlack = 15ms;
-constexpr Nanoseconds kQueueStands = 10ms;
-constexpr int kSamplesMin = 8;
 constexpr int kRoundsUnfilled = 3;
 // A path that was full so lately has the rate that it had then. To double it anew would only fill
 // its queue.
@@ -46,12 +45,9 @@ constexpr double kLossTooMuch = 0.25;
 // With so much loss, chance decides whether more arrives in a probe.
 constexpr double kLossHidesGrowth = 0.02;
 constexpr double kNearCeiling = 0.9;
-constexpr int kNoiseTimes = 3;
-constexpr Nanoseconds kHostNoise = 4ms;  // more than this comes from the link
-constexpr int kLinkNoiseTimes = 4;
-constexpr int kPeakFades = 2000;  // receipts
-constexpr Nanoseconds kNoiseMax = 20ms;
 constexpr Nanoseconds kShortestHolds = 10s;
+// What is measured then has the queue of the others in it, and makes us take too much.
+constexpr Nanoseconds kShortestHoldsInCrowd = 60s;
 constexpr Nanoseconds kShortLasts = 100ms;
 constexpr int kRoundsWithQueue = 2;
 // Beside bbr the queue drops packets whatever we do. So much of that does not make us slower.
@@ -66,7 +62,7 @@ constexpr Nanoseconds kReceiptLate = 5ms;
 }  // namespace
 
 Control::Control(std::optional<Nanoseconds> round_trip)
-    : shortest_(round_trip.value_or(RoundTrip::kAssumed / 2)),
+    : gauge_(round_trip.value_or(RoundTrip::kAssumed / 2)),
       surplus_(kSurplus),
       cruise_(kCruiseMin) {}
 
@@ -79,9 +75,8 @@ void Control::take_over(Instant now, const Known& known) {
   if (bandwidth_ > 0 || known.rate <= 0) return;
   set_rate(known.rate);
   if (known.is_crowded) {
-    shortest_ = known.shortest_trip;
-    is_shortest_known_ = true;
-    filled_at_ = shortest_at_ = now;
+    gauge_.set_shortest(now, known.shortest_trip);
+    filled_at_ = now;
     falls_ = kFallsMax;
     enter(now, Phase::kCruise);
   }
@@ -89,16 +84,18 @@ void Control::take_over(Instant now, const Known& known) {
 
 void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
                      std::uint64_t delivered) {
-  note_trip(now, sample);
+  if (sample.round_trip) gauge_.note(now, *sample.round_trip);
+  probe_longest_ = std::max(probe_longest_, gauge_.smooth());
   is_app_limited_ = sample.is_app_limited;
-  trains_.note(
-      now, delivered,
-      sample.round_trip && *sample.round_trip > shortest_ + kTrainQueue + 2 * kNoiseTimes * noise_);
+  trains_.note(now, delivered,
+               sample.round_trip && *sample.round_trip > gauge_.shortest() + kTrainQueue +
+                                                             kTrainNoise * gauge_.noise());
   // With much noise their spacing is chance. One that is slower than a whole round has met a host
   // that stood still.
-  if (noise_ > kHostNoise * 5 / 4 || (trains_.rate() > 0 && trains_.rate() < bandwidth_ * kFallen))
+  if (gauge_.noise() > QueueGauge::kHostNoise * 5 / 4 ||
+      (trains_.rate() > 0 && trains_.rate() < bandwidth_ * kFallen))
     trains_ = {};
-  note_rate(now, sample);
+  note_rate(sample);
   if (sample.is_round_start) start_round(now, sample, in_flight);
   watch_losses(now);
   if (crowd_) share(now, sample, delivered);
@@ -106,39 +103,16 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
 }
 
 void Control::watch_losses(Instant now) {
-  const bool is_queued = has_queue(smooth_trip_);
-  // A queue that is well below its peak has room, so it drops nothing.
-  const bool may_overflow = is_queued && smooth_trip_ > peak_trip_ - queue_of(peak_trip_) / 4;
   const std::optional<double> before = losses_.ceiling();
-  losses_.look(now, shortest_, may_overflow);
-  losses_.steer(now, bandwidth_, shortest_, is_queued || crowd_);
+  losses_.look(now, gauge_.shortest(), gauge_.may_overflow());
+  losses_.steer(now, bandwidth_, gauge_.shortest(), gauge_.has_queue() || crowd_);
   const std::optional<double> ceiling = losses_.ceiling();
   const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling;
   if (ceiling && (bandwidth_ > *ceiling || was_at_it)) set_rate(*ceiling);
   if (losses_.is_running() && phase_ != Phase::kCruise) enter(now, Phase::kCruise);
 }
 
-void Control::note_trip(Instant now, const Sample& sample) {
-  if (!sample.round_trip) return;
-  const Nanoseconds trip = *sample.round_trip;
-  round_shortest_ = std::min(round_shortest_, trip);
-  round_sum_ += trip;
-  ++round_samples_;
-  // A queue grows slowly; what changes from one receipt to the next is threads that sleep and wake.
-  const Nanoseconds step = trip > last_trip_ ? trip - last_trip_ : last_trip_ - trip;
-  if (last_trip_ > 0ns) noise_ += (std::min(step, kNoiseMax) - noise_) / 16;
-  smooth_trip_ = last_trip_ > 0ns ? smooth_trip_ + (trip - smooth_trip_) / 4 : trip;
-  peak_trip_ = std::max(smooth_trip_, peak_trip_ - (peak_trip_ - smooth_trip_) / kPeakFades);
-  probe_longest_ = std::max(probe_longest_, smooth_trip_);
-  last_trip_ = trip;
-  if (!is_shortest_known_ || trip <= shortest_ + shortest_ / 32) {
-    shortest_ = is_shortest_known_ ? std::min(shortest_, trip) : trip;
-    is_shortest_known_ = true;
-    shortest_at_ = now;
-  }
-}
-
-void Control::note_rate(Instant, const Sample& sample) {
+void Control::note_rate(const Sample& sample) {
   if (sample.rate <= 0) return;
   losses_.note_arrived(sample.is_app_limited ? 0 : sample.rate);
   // What the link loses anyway has passed the bottleneck, too.
@@ -152,13 +126,11 @@ void Control::note_rate(Instant, const Sample& sample) {
 }
 
 void Control::start_round(Instant now, const Sample& sample, std::size_t in_flight) {
-  const bool had_queue = round_samples_ >= kSamplesMin && has_queue(round_shortest_);
+  const QueueGauge::Round round = gauge_.end_round(now);
+  const bool had_queue = round.had_queue;
   const bool is_busy =
-      !sample.is_app_limited || in_flight > std::max(product(shortest_) / 2, kWindowFirst);
-  if (is_busy && round_samples_ > 0) judge_queue(now, round_sum_ / round_samples_);
-  round_sum_ = 0ns;
-  round_shortest_ = Nanoseconds::max();
-  round_samples_ = 0;
+      !sample.is_app_limited || in_flight > std::max(product(gauge_.shortest()) / 2, kWindowFirst);
+  if (is_busy && round.mean) judge_queue(now, round);
   end_startup(now, sample, had_queue, is_busy);
   train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
   // What a connection sends that is not yet fast says nothing about the path. Paced by that, it
@@ -170,13 +142,15 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
       !losses_.ceiling() && losses_.lately() < kLossTooMuch / 2) {
     start_up(now);
   }
-  if (!sample.is_app_limited && !crowd_) {  // else the rates of before still hold
+  // Else we send slower than the path allows, and the rates of before still hold.
+  if (!sample.is_app_limited && !crowd_ && !losses_.is_running()) {
     round_ = (round_ + 1) % kRounds;
     rates_[round_] = 0;
     bandwidth_ = *std::max_element(rates_.begin(), rates_.end());
   }
   // A sender that pauses now and then may fill the path all the same.
-  const bool fills = !sample.is_app_limited || in_flight > product(shortest_ * 3 / 2 + kSlack);
+  const bool fills =
+      !sample.is_app_limited || in_flight > product(gauge_.shortest() * 3 / 2 + kSlack);
   if (phase_ != Phase::kStartup || !fills) return;
   if (bandwidth_ >= full_rate_ * kGrowth) {
     full_rate_ = bandwidth_;
@@ -201,7 +175,7 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
   if (phase_ == Phase::kStartup && (has_filled || is_full || losses_.lately() > kLossTooMuch)) {
     // One long train has made the queue, before any round was full.
     if (had_queue && sample.is_app_limited && is_busy)
-      set_rate(std::clamp(trains_.rate(), bandwidth_, kLateTrainGain * bandwidth_));
+      set_rate(std::clamp(trains_.rate() / kTrainMargin, bandwidth_, kLateTrainGain * bandwidth_));
     falls_ = kFallsMax;       // this queue is our own,
     rounds_with_queue_ = -1;  // and the next round still meets it
     enter(now, Phase::kDrain);
@@ -209,27 +183,28 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
 }
 
 // A queue that our window does not explain: the path has become slower, or others fill it.
-void Control::judge_queue(Instant now, Nanoseconds trip) {
-  const bool is_foreign = Crowd::is_foreign(trip, queue_of(trip), bandwidth_);
+void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
+  const Nanoseconds trip = *round.mean;
+  const bool is_foreign = Crowd::is_foreign(trip, gauge_.queue_of(trip), bandwidth_);
   rounds_with_queue_ = is_foreign && phase_ != Phase::kStartup ? rounds_with_queue_ + 1 : 0;
   if (!is_foreign) falls_ = 0;
   if (!is_foreign || crowd_ || phase_ == Phase::kStartup || phase_ == Phase::kShort) return;
   // The round of the first cut was partly before the fall, so a second one follows.
   const bool is_second = falls_ == 1 && rounds_with_queue_ >= kRoundsWithQueue;
-  if (is_second && std::chrono::abs(trip - trip_at_fall_) < trip / kSameTripPart + jitter()) {
+  if (is_second &&
+      std::chrono::abs(trip - trip_at_fall_) < trip / kSameTripPart + gauge_.jitter()) {
     // Less than half is under way, and takes as long: the path has become longer, not slower.
-    shortest_ = round_shortest_;
-    shortest_at_ = now;
+    gauge_.set_shortest(now, round.shortest);
     losses_ = {};
     start_up(now);
   } else if (is_second || (falls_ == 0 && round_rate_ < bandwidth_ * kFallen)) {
     set_rate(round_rate_);
     rounds_with_queue_ = 0;
     ++falls_;
-    trip_at_fall_ = last_trip_;
+    trip_at_fall_ = gauge_.last();
   } else if (rounds_with_queue_ >= kRoundsWithQueue) {
     enter(now, Phase::kCrowd);
-    crowd_.emplace(now, std::max(round_rate_, bandwidth_ * Crowd::kFirstPart), last_trip_);
+    crowd_.emplace(now, std::max(round_rate_, bandwidth_ * Crowd::kFirstPart), gauge_.last());
   }
 }
 
@@ -237,7 +212,7 @@ void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) 
   if (!sample.round_trip) return;
   const double of_others = std::min(losses_.lately(), kLossOfOthers);
   crowd_->handle(now, {.trip = *sample.round_trip,
-                       .queue = queue_of(*sample.round_trip),
+                       .queue = gauge_.queue_of(*sample.round_trip),
                        .delivered = delivered,
                        .link_loss = std::max(losses_.link_loss(), of_others),
                        .is_app_limited = sample.is_app_limited});
@@ -268,28 +243,27 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
   switch (phase_) {
     case Phase::kStartup: return;
     case Phase::kDrain:
-      if (in_flight <= product(shortest_ + kReceiptLate + jitter()) ||
-          lasted > 3 * shortest_ + kReceiptLate) {
-        cruise_ = std::max(kCruiseRounds * shortest_, kCruiseMin);
+      if (in_flight <= product(gauge_.shortest() + kReceiptLate + gauge_.jitter()) ||
+          lasted > 3 * gauge_.shortest() + kReceiptLate) {
+        cruise_ = std::max(kCruiseRounds * gauge_.shortest(), kCruiseMin);
         enter(now, Phase::kCruise);
       }
       return;
     case Phase::kCruise: return cruise(now, sample);
     case Phase::kCrowd:
-      if (crowd_->is_over() || now - shortest_at_ > kShortestHolds) {
+      if (crowd_->is_over() || gauge_.is_stale(now, kShortestHoldsInCrowd)) {
         cruise_ = 0ns;
         enter(now, Phase::kCruise);
       }
       return;
     case Phase::kUp:
-      if (lasted * (kUpGain - 1) >= surplus() || has_queue(smooth_trip_)) {
+      if (lasted * (kUpGain - 1) >= surplus() || gauge_.has_queue()) {
         enter(now, Phase::kDrain);
       }
       return;
     case Phase::kShort:
-      if (lasted >= kShortLasts + 2 * shortest_) {
-        shortest_ = std::min(round_shortest_, last_trip_);
-        shortest_at_ = now;
+      if (lasted >= kShortLasts + 2 * gauge_.shortest()) {
+        gauge_.renew(now);
         rounds_with_queue_ = 0;
         enter(now, Phase::kCruise);
       }
@@ -299,24 +273,26 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
 
 void Control::cruise(Instant now, const Sample& sample) {
   const Nanoseconds lasted = now - phase_since_;
-  if (now - shortest_at_ > kShortestHolds) {
+  if (gauge_.is_stale(now, kShortestHolds)) {
     enter(now, Phase::kShort);
   } else if (lasted >= cruise_ && !sample.is_app_limited) {
     rate_before_up_ = bandwidth_;
     probe_longest_ = 0ns;
+    probe_before_ = std::clamp(gauge_.smooth() - gauge_.shortest(), 0ns, kSurplus);
     enter(now, Phase::kUp);
-  } else if (rate_before_up_ > 0 && lasted >= shortest_ + kSlack && lasted < cruise_) {
+  } else if (rate_before_up_ > 0 && lasted >= gauge_.shortest() + kSlack && lasted < cruise_) {
     // The packets of the last kUp have arrived. More of them came through, or they met no queue.
     // Of a handful of packets, neither those that arrive nor those that are lost say anything.
-    const bool is_handful = product(shortest_) < kWindowFirst / 4;
+    const bool is_handful = product(gauge_.shortest()) < kWindowFirst / 4;
     const bool met_none =
-        queue_of(probe_longest_) < kSurplus / 4 && !losses_.was_our_doing() &&
+        gauge_.queue_of(probe_longest_ - probe_before_) < kSurplus / 4 &&
+        !losses_.was_our_doing() &&
         (bandwidth_ > rate_before_up_ || losses_.link_loss() > kLossHidesGrowth || is_handful);
     const bool grew =
         (bandwidth_ > rate_before_up_ * 1.03 || met_none) && (is_handful || !losses_.has_risen());
     // The path carries far more than it did, and a quarter more each time would take too long.
     const bool is_far_below = surplus_ > 2 * kSurplus || is_handful;
-    surplus_ = grew ? std::min(surplus_ * 2, std::max(shortest_, kSurplus)) : kSurplus;
+    surplus_ = grew ? std::min(surplus_ * 2, std::max(gauge_.shortest(), kSurplus)) : kSurplus;
     rate_before_up_ = 0;
     if (grew) cruise_ = 0ns;
     if (grew && met_none && is_far_below && !losses_.ceiling()) start_up(now);
@@ -325,7 +301,7 @@ void Control::cruise(Instant now, const Sample& sample) {
 
 Nanoseconds Control::surplus() const {
   const std::chrono::duration<double> packet(kSurplusBytes / std::max(bandwidth_, kRateMin));
-  return std::max(surplus_, std::chrono::duration_cast<Nanoseconds>(packet)) + jitter() / 2;
+  return std::max(surplus_, std::chrono::duration_cast<Nanoseconds>(packet)) + gauge_.jitter() / 2;
 }
 
 double Control::gain() const {
@@ -337,20 +313,8 @@ double Control::gain() const {
     case Phase::kCruise:
     case Phase::kShort: break;
   }
-  const bool is_queued = queue_of(smooth_trip_) > kSurplus;
+  const bool is_queued = gauge_.queue() > kSurplus;
   return (is_queued ? kQueuedGain : kCruiseGain) * losses_.gain();
-}
-
-// How much longer than the shortest one a round trip may be without a queue. Where the link itself
-// delays packets, a late one holds up those behind it, so most of them are near the longest delay.
-Nanoseconds Control::jitter() const {
-  return kNoiseTimes * noise_ + kLinkNoiseTimes * std::max(noise_ - kHostNoise, Nanoseconds(0));
-}
-
-Nanoseconds Control::queue_of(Nanoseconds trip) const { return trip - shortest_ - jitter(); }
-
-bool Control::has_queue(Nanoseconds trip) const {
-  return is_shortest_known_ && queue_of(trip) > kQueueStands;
 }
 
 std::size_t Control::product(Nanoseconds trip) const {
@@ -360,7 +324,8 @@ std::size_t Control::product(Nanoseconds trip) const {
 double Control::pacing_rate() const {
   double rate = bandwidth_;
   if (phase_ == Phase::kStartup)
-    rate = std::max(rate, static_cast<double>(kWindowFirst) / seconds(shortest_) / kStartupGain);
+    rate = std::max(rate,
+                    static_cast<double>(kWindowFirst) / seconds(gauge_.shortest()) / kStartupGain);
   const double trains = trains_.rate() * kTrainMargin;
   const double most = rate * gain();
   rate = phase_ == Phase::kStartup && trains > 0 ? std::clamp(trains, rate, most) : most;
@@ -369,10 +334,10 @@ double Control::pacing_rate() const {
 }
 
 std::size_t Control::window() const {
-  std::size_t out = product(shortest_ + kSlack + jitter());
+  std::size_t out = product(gauge_.shortest() + kSlack + gauge_.jitter());
   if (phase_ == Phase::kStartup) out = std::max(kWindowFirst, out * 3);
   if (phase_ == Phase::kUp) out += product(surplus());
-  if (phase_ == Phase::kShort) out = product(shortest_) / 2;
+  if (phase_ == Phase::kShort) out = product(gauge_.shortest()) / 2;
   if (crowd_) out = crowd_->window();
   return std::max(out, kWindowMin);
 }

@@ -7,7 +7,7 @@
 //   kDrain     slower, until our queue is gone
 //   kCruise    the rate of the path
 //   kUp        a little more, now and then
-//   kShort     half as much under way, when the shortest round trip is old
+//   kShort     half as much under way, when the path may have become longer (queue_gauge.h)
 //   kCrowd     others fill the queue (crowd.h)
 //
 // Differences from BBR: what the link loses at any rate is added to the rate that arrived, since it
@@ -24,6 +24,7 @@
 #include "proto/pace/figures.h"
 #include "proto/pace/flight.h"
 #include "proto/pace/loss_cause.h"
+#include "proto/pace/queue_gauge.h"
 #include "proto/pace/train_rate.h"
 
 namespace ginnel::pace {
@@ -42,25 +43,25 @@ class Control {
   LossCause& losses() { return losses_; }
   // One speed is kept now, so that losses can be compared.
   bool is_steady() const { return phase_ == Phase::kCruise; }
+  // One stands on the path: what is lost now may have been dropped there.
+  bool has_queue() const { return gauge_.has_queue(); }
   // Others fill the queue.
   bool is_crowded() const { return phase_ == Phase::kCrowd; }
 
   double pacing_rate() const;  // bytes per second, above 0
   std::size_t window() const;  // bytes
-  double rate() const {
-    return bandwidth_;
-  }  // that the path carries, bytes per second; 0: not known
-  Nanoseconds shortest_trip() const { return shortest_; }
+  // That the path carries, bytes per second; 0: not known.
+  double rate() const { return bandwidth_; }
+  Nanoseconds shortest_trip() const { return gauge_.shortest(); }
 
  private:
   enum class Phase : std::uint8_t { kStartup, kDrain, kCruise, kUp, kShort, kCrowd };
   static constexpr std::size_t kRounds = 10;  // the largest rate of so many counts
 
-  void note_trip(Instant now, const Sample& sample);
-  void note_rate(Instant now, const Sample& sample);
+  void note_rate(const Sample& sample);
   void start_round(Instant now, const Sample& sample, std::size_t in_flight);
   void end_startup(Instant now, const Sample& sample, bool had_queue, bool is_busy);
-  void judge_queue(Instant now, Nanoseconds trip);
+  void judge_queue(Instant now, const QueueGauge::Round& round);
   void share(Instant now, const Sample& sample, std::uint64_t delivered);
   void set_rate(double rate);
   void cruise(Instant now, const Sample& sample);
@@ -70,11 +71,9 @@ class Control {
   Nanoseconds surplus() const;
   double gain() const;
   void watch_losses(Instant now);
-  Nanoseconds jitter() const;
-  Nanoseconds queue_of(Nanoseconds trip) const;
-  bool has_queue(Nanoseconds trip) const;
   std::size_t product(Nanoseconds trip) const;
 
+  QueueGauge gauge_;
   LossCause losses_;
   std::optional<Crowd> crowd_;  // in kCrowd
   Phase phase_ = Phase::kStartup;
@@ -84,23 +83,14 @@ class Control {
   std::size_t round_ = 0;
   double bandwidth_ = 0;
 
-  Nanoseconds shortest_;
-  bool is_shortest_known_ = false;
-  Instant shortest_at_{};
-  Nanoseconds last_trip_{0};
-  Nanoseconds smooth_trip_{0};
-  Nanoseconds peak_trip_{0};  // of smooth_trip_; it fades
-  Nanoseconds noise_ = 4ms;  // how much two round trips in a row differ
-  Nanoseconds round_sum_{0};  // of its round trips
-  int round_samples_ = 0;
   int rounds_unfilled_ = 0;  // the sender had too little to send, and there was no queue
-  std::optional<Instant> filled_at_;  // the path was full then, so its rate is known
-  Nanoseconds round_shortest_ = Nanoseconds::max();  // in this round
+  std::optional<Instant> filled_at_;                 // the path was full then, so its rate is known
   int rounds_with_queue_ = 0;                        // of others
   Nanoseconds trip_at_fall_{0};
   int falls_ = 0;  // how often the rate was cut for this queue
   double round_rate_ = 0;                            // the last sample
   Nanoseconds probe_longest_{0};                     // round trip, since the last kUp began
+  Nanoseconds probe_before_{0};  // by how much it was above the shortest one even before that
 
   TrainRate trains_;
   double train_gain_ = 10;

@@ -1,6 +1,7 @@
 #include "proto/pace/crowd.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "proto/pace/round_trip.h"
 
@@ -8,7 +9,7 @@ namespace ginnel::pace {
 namespace {
 
 constexpr double kSwing = 0.25;
-constexpr double kKept = 0.929;  // 0.9, and a little since TCP grows meanwhile
+constexpr double kKept = 0.922;  // 0.9, and a little since TCP grows meanwhile
 constexpr double kCrowdPacketBytes = 1400;
 constexpr double kCrowdRateMin = 4 * kCrowdPacketBytes;
 // A stage is so long that its rate can be measured.
@@ -20,6 +21,7 @@ constexpr Nanoseconds kForeignQueue = 18ms;
 constexpr int kForeignPart = 7;
 constexpr Nanoseconds kCalmQueue = 5ms;
 constexpr int kCalmCycles = 2;
+constexpr Nanoseconds kCalmLasts = 700ms;  // bbr pauses for 200 ms and a round trip now and then
 // Three senders cannot have half each. So the aim sinks while the queue grows from the first of
 // these to the second one, where it is a quarter of the path.
 constexpr Nanoseconds kLongQueue = 50ms;
@@ -38,8 +40,13 @@ bool Crowd::is_foreign(Nanoseconds trip, Nanoseconds queue, double rate) {
          trip > time_for(5, rate);
 }
 
-Crowd::Crowd(Instant now, double rate, Nanoseconds trip) : rate_(std::max(rate, kCrowdRateMin)) {
+Crowd::Crowd(Instant now, double rate, Nanoseconds trip)
+    : rate_(std::max(rate, kCrowdRateMin)), answered_(now) {
+  // The queue may be our own, and full: we first make room.
   begin_cycle(now, trip);
+  stage_ = Stage::kSlower;
+  slower_since_ = now;
+  is_measured_ = true;
 }
 
 void Crowd::begin_cycle(Instant now, Nanoseconds trip) {
@@ -53,6 +60,11 @@ void Crowd::begin_cycle(Instant now, Nanoseconds trip) {
 }
 
 void Crowd::handle(Instant now, const Answer& answer) {
+  // The path was cut for a while, which says nothing of its rate.
+  if (now - std::exchange(answered_, now) > trip_ + span_) {
+    calm_cycles_ += answer.is_app_limited;  // or we have had nothing to send
+    begin_cycle(now, answer.trip);
+  }
   least_queue_ = std::min(least_queue_, answer.queue);
   if (!is_measured_) measure(now, answer);
   if (stage_ == Stage::kFaster && now - began_ >= span_) {
@@ -82,10 +94,14 @@ void Crowd::measure(Instant now, const Answer& answer) {
   const double kept = kKept - kKeptLess * std::clamp(bloat, 0., 1.);
   // If much less arrives although there is no queue, a host has stood still.
   const double least = answer.queue < kCalmQueue ? rate_ * kept : 0;
-  rate_ = std::max(std::clamp(arrived * kept, least, rate_ * (1 + kSwing)), kCrowdRateMin);
+  // Without a queue all arrives, whatever our share is.
+  const double most = least_queue_ < kCalmQueue ? rate_ : rate_ * (1 + kSwing);
+  rate_ = std::max(std::clamp(arrived * kept, least, most), kCrowdRateMin);
 }
 
-bool Crowd::is_over() const { return calm_cycles_ >= kCalmCycles; }
+bool Crowd::is_over() const {
+  return calm_cycles_ >= kCalmCycles && calm_cycles_ * 3 * span_ >= kCalmLasts;
+}
 
 double Crowd::pacing_rate() const {
   if (stage_ == Stage::kEven) return rate_;

@@ -8,7 +8,7 @@
 // A cycle has three round trips: a quarter faster, a quarter slower, then evenly. A queue serves
 // senders in proportion to what they put in. So a sender with the share s gets 1.25 / (1 + s / 4)
 // times its rate in the first one: 1.25 with a tiny share, 1.11 with half, 1 if it is alone. The
-// next rate is about 0.93 of that: it grows below half of the path and shrinks above it. If the
+// next rate is about 0.92 of that: it grows below half of the path and shrinks above it. If the
 // queue was our own after all, it drains. (Decision 101.)
 //
 // Pure; never allocates.
@@ -56,6 +56,7 @@ class Crowd {
   void measure(Instant now, const Answer& answer);
 
   double rate_;
+  Instant answered_;
   Stage stage_ = Stage::kFaster;
   Nanoseconds trip_{0};  // when the cycle began
   Nanoseconds span_{0};  // of each stage

@@ -19,7 +19,11 @@ constexpr double kStep = 0.03;
 constexpr double kLossOutage = 0.5;
 constexpr Nanoseconds kTestAgain = 10s;
 constexpr Nanoseconds kTestSoon = 500ms;
-constexpr Nanoseconds kCeilingHolds = 15s;
+constexpr int kTestsMax = 3;  // that leave it open, one after the other
+// A new ceiling may come from chance. One that is found again holds twice as long each time.
+constexpr Nanoseconds kCeilingHolds = 4s;
+constexpr Nanoseconds kCeilingHoldsMax = 16s;
+constexpr double kSameLimit = 0.1;
 constexpr double kLift = 0.08;  // the first step; each further one is twice as large
 constexpr Nanoseconds kLiftEach = 1500ms;
 constexpr int kLiftsMax = 3;
@@ -94,6 +98,7 @@ void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool has
 // The limit may be gone. If it is not, small steps find it again with little loss.
 void LossCause::lift(Instant now) {
   is_slope_ = false;
+  if (lifts_ == 0) limit_ = *ceiling_;
   *ceiling_ *= 1 + kLift * (1 << lifts_);
   ceiling_until_ = now + kLiftEach;
   if (++lifts_ <= kLiftsMax) return;
@@ -106,7 +111,9 @@ void LossCause::end_batch(Instant now, double rate) {
   // At the same rate one bad batch may be chance.
   const double share =
       rate > rate_ * kTestCovers ? usual_.share() : std::min(usual_.share(), least_.share());
-  if (usual_.share() < kLossHarmless || (now < next_test_ && !is_far_above(share, tested_))) {
+  // What a much higher rate has not caused, this one does not cause either.
+  const bool is_tested = now < next_test_ || (refuted_ > 0 && rate < rate_ * kLowerGain);
+  if (usual_.share() < kLossHarmless || (is_tested && !is_far_above(share, tested_))) {
     // Between two tests the link's own loss is as it was found, or less.
     recent_ += (usual_.share() - recent_) / 8;
     link_loss_ = std::min(tested_, recent_);
@@ -124,58 +131,64 @@ bool LossCause::follow_slope(Instant now, double rate) {
   if (!is_slope_ || usual_.share() > kSlopeLossMax || *ceiling_ < slope_floor_) return false;
   if (rate < *ceiling_ * kSlopeFloor) return true;  // something else is the limit
   *ceiling_ *= 1 + std::min(kSlopeGain * (kSlopeLoss - usual_.share()), kSlopeStepMax);
-  ceiling_until_ = now + kCeilingHolds;
+  ceiling_until_ = now + kCeilingHoldsMax;
   return true;
 }
 
-bool LossCause::is_our_doing(double sigmas) const {
-  const double packets = usual_.packets;
-  const double mean = (usual_.lost + lower_.lost) / (packets + lower_.packets);
+bool LossCause::Evidence::shows(double sigmas) const {
+  const double lost = usual.lost + lower.lost;
+  const double mean = lost / (usual.packets + lower.packets);
   // Losses in bursts say less than as many single ones.
-  const double burst =
-      static_cast<double>(usual_.lost + lower_.lost) / std::max(1u, usual_.bursts + lower_.bursts);
+  const double burst = std::max(lost / std::max(1u, usual.bursts + lower.bursts), 1.);
   const double chance =
-      std::sqrt(mean * (1 - mean) * (1 / packets + 1. / lower_.packets) * (2 * burst - 1));
-  return usual_.share() - lower_.share() > kExcess + sigmas * chance;
+      std::sqrt(mean * (1 - mean) * (1. / usual.packets + 1. / lower.packets) * (2 * burst - 1));
+  return usual.share() - lower.share() > kExcess + sigmas * chance;
 }
 
 void LossCause::judge(Instant now) {
   // Where most is lost the path was silent for a while, whatever we sent.
-  if (lower_.packets < kBatchMin || usual_.share() > kLossOutage) return;
+  if (lower_.packets < kBatchMin || usual_.share() > kLossOutage || rate_ <= 0) return;
+  Evidence all = std::exchange(evidence_, {});
+  all.usual.add(usual_);
+  all.lower.add(lower_);
   // A policer loses nothing at the lower rate. Where both lose, chance explains more.
-  const bool was_suspected = std::exchange(is_suspected_, false);
-  if (!is_our_doing(lower_.lost == 0 || ceiling_ || was_suspected ? kSigmas : kSigmasOnBadLink)) {
+  const bool is_clean = all.lower.lost == 0 || (ceiling_ && all.lower.share() < kLossHarmless);
+  if (!all.shows(is_clean ? kSigmas : kSigmasOnBadLink)) {
     link_loss_ = tested_ = recent_ = std::min((usual_.share() + lower_.share()) / 2, kLinkLossMax);
-    is_suspected_ = is_our_doing(kSigmasSuspect);
     next_test_ = now + kTestSoon;
-    if (is_suspected_) return;
+    if (all.shows(kSigmasSuspect) && ++all.tests < kTestsMax) {
+      evidence_ = all;
+      return;
+    }
     next_test_ = now + kTestAgain * (1 << refuted_);
     refuted_ = std::min(refuted_ + 1, kRefutedMax);
     is_confirmed_ = false;
     if (std::exchange(is_slope_, false)) ceiling_.reset();
     return;
   }
-  link_loss_ = tested_ = recent_ = std::min(lower_.share(), kLinkLossMax);
-  set_ceiling(now);
+  link_loss_ = tested_ = recent_ = std::min(all.lower.share(), kLinkLossMax);
+  set_ceiling(now, all.usual.share(), all.lower.share());
   refuted_ = 0;
   is_confirmed_ = true;
   next_test_ = now + kTestSoon;
 }
 
-void LossCause::set_ceiling(Instant now) {
+// `usual` and `lower`: the shares that were lost; the first one is larger.
+void LossCause::set_ceiling(Instant now, double usual, double lower) {
   // What arrived is what the path carries.
-  const double arrived = std::clamp(arrived_before_ / rate_, 1 - usual_.share(), 1.);
-  double part = arrived / (1 - lower_.share()) * (1 - kStep);
-  is_slope_ =
-      ceiling_ && lifts_ == 0 && lower_.share() > kExcess && usual_.share() < kSlopeSteepest;
+  const double arrived = std::clamp(arrived_before_ / rate_, 1 - usual, 1.);
+  double part = arrived / (1 - lower) * (1 - kStep);
+  is_slope_ = ceiling_ && lifts_ == 0 && lower > kExcess && usual < kSlopeSteepest;
   if (is_slope_) {  // where the line through both measurements meets the aim
-    const double steps = (usual_.share() - kSlopeLoss) / (usual_.share() - lower_.share());
+    const double steps = (usual - kSlopeLoss) / (usual - lower);
     part = std::clamp(1 - steps * (1 - kLowerGain), kSlopePartMin, 1.);
   }
   ceiling_ = rate_ * part;
   lifts_ = 0;
   slope_floor_ = *ceiling_ * kSlopeFloor;
-  ceiling_until_ = now + kCeilingHolds;
+  const bool is_same = std::abs(*ceiling_ - limit_) < limit_ * kSameLimit;
+  holds_ = is_same ? std::min(2 * holds_, kCeilingHoldsMax) : kCeilingHolds;
+  ceiling_until_ = now + holds_;
 }
 
 }  // namespace ginnel::pace

@@ -7,9 +7,10 @@
 //   kLower -> kWait    as many packets were sent slower
 //   kWait  -> kWatch   their outcomes are known
 //
-// If the slower ones lost less, the rate gets a ceiling: what arrived. If that happens again right
-// away, the path has no sharp limit but loses more the more it carries (a shared satellite beam).
-// Then the ceiling follows the loss, and keeps it a little below 2 %.
+// If the slower ones lost less, the rate gets a ceiling: what arrived. It is lifted after 4 s, or
+// later if it was found before. If they lose less again right away, the path has no sharp limit but
+// loses more the more it carries (a shared satellite beam). Then the ceiling follows the loss, and
+// keeps it a little below 2 %.
 //
 // Never allocates.
 #pragma once
@@ -61,14 +62,24 @@ class LossCause {
     std::uint32_t lost = 0;
     std::uint32_t bursts = 0;  // a row of lost packets is one
     double share() const { return packets == 0 ? 0 : static_cast<double>(lost) / packets; }
+    void add(const Tally& more) {
+      packets += more.packets, lost += more.lost, bursts += more.bursts;
+    }
+  };
+  // Of the tests since the last one that was clear.
+  struct Evidence {
+    Tally usual;
+    Tally lower;
+    int tests = 0;
+    // The slower packets lost less, by so many standard deviations of chance.
+    bool shows(double sigmas) const;
   };
   void watch(Instant now);
   void lift(Instant now);
   void end_batch(Instant now, double rate);
   bool follow_slope(Instant now, double rate);
-  void set_ceiling(Instant now);
+  void set_ceiling(Instant now, double usual, double lower);
   void judge(Instant now);
-  bool is_our_doing(double sigmas) const;
 
   Stage stage_ = Stage::kWatch;
   std::uint8_t mark_ = 1;  // of the packets that count now; 0 counts nowhere
@@ -87,7 +98,9 @@ class LossCause {
   double recent_ = 0;
   std::optional<double> ceiling_;
   Instant ceiling_until_{};
-  bool is_suspected_ = false;  // the last test left it open
+  Nanoseconds holds_{0};  // the ceiling, before it is lifted
+  double limit_ = 0;      // where it was before that
+  Evidence evidence_;
   bool is_slope_ = false;
   double slope_floor_ = 0;     // a lower ceiling needs another test
   int lifts_ = 0;              // of this ceiling

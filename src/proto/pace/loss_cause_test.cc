@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/rng.h"
+
 namespace ginnel::pace {
 namespace {
 
@@ -36,6 +38,22 @@ TEST(LossCause, APathThatWasSilentForAWhileIsNotFullAtRateZero) {
   world.send(400, 1);
   world.send(1000, 0);
   EXPECT_EQ(world.cause.ceiling(), std::nullopt);
+}
+
+// The other end decides what counts as lost.
+TEST(LossCause, TheCeilingIsARateWhateverIsLost) {
+  Rng rng = Rng::from_seed(1);
+  LossCause cause;
+  Instant now;
+  for (std::uint64_t lost_of = 0, burst = 1, i = 0; i < 3'000'000; ++i) {
+    if (i % 400 == 0) lost_of = 8 << rng.below(6), burst = 1 + 9 * rng.below(2);
+    const bool is_lost = i % (lost_of * burst) < burst && lost_of < 256;
+    cause.note(cause.mark(true), is_lost, i % (lost_of * burst) > 0);
+    now = now + 1ms;
+    cause.steer(now, kRate, 100ms, false);
+    const double ceiling = cause.ceiling().value_or(kRate);
+    ASSERT_TRUE(ceiling > 0 && ceiling < 100 * kRate) << i;
+  }
 }
 
 }  // namespace

@@ -12,6 +12,8 @@ constexpr Nanoseconds kGroup = 1ms;
 constexpr Nanoseconds kGroupInCrowd = 200us;
 // A driver that wakes late catches up with so much.
 constexpr Nanoseconds kCatchUp = 12ms;
+// Urgent packets go before their time, and make others wait for at most so long.
+constexpr Nanoseconds kDebtMax = 200ms;
 // Of urgent packets, beyond the window.
 constexpr std::size_t kUrgentBytes = 16 * 1024;
 // A probe waits a round trip, as much as it varies, and for the receipt that is held back.
@@ -48,7 +50,7 @@ void Pace::sent(Instant now, Number number, std::size_t bytes, bool is_app_limit
 
   const auto takes = Nanoseconds(
       static_cast<std::int64_t>(static_cast<double>(bytes) * 1e9 / control_.pacing_rate()));
-  free_at_ = std::max(free_at_, now - kCatchUp) + takes;
+  free_at_ = std::clamp(free_at_, now - kCatchUp, now + kDebtMax) + takes;
   const Nanoseconds group = control_.is_crowded() ? kGroupInCrowd : kGroup;
   if (free_at_ > now) next_group_ = free_at_ + (takes * 2 > group ? Nanoseconds(0) : group);
 }
@@ -92,13 +94,28 @@ Result<void, Drop> Pace::handle_receipt(Instant now, ConstBytes body) {
   return {};
 }
 
+void Pace::Loss::note(bool is_lost) {
+  packets = std::min(packets + 1, kLossMemory);
+  share += ((is_lost ? 1.0 : 0.0) - share) / packets;
+}
+
+// Who tells us of losses cannot know whether a full queue caused them. If we have seen enough of
+// this link, we go by that, and learn fast.
+void Pace::assume_loss(double loss) {
+  loss_.share = loss;
+  if (link_loss_.packets < kLossMemory) link_loss_.share = loss;
+  link_loss_.packets = Loss().packets;
+}
+
 // Counts the new outcomes.
-void Pace::settle(Instant) {
+void Pace::settle(Instant now) {
+  // The last packets of a train are missed only when the next one arrives, and its queue is gone.
+  if (control_.has_queue()) drops_until_ = now + usual_trip() * 3 / 2;
   for (const Outcome& outcome : flight_.news()) {
     control_.losses().note(outcome.mark, outcome.is_lost, outcome.number == last_lost_ + 1);
     if (outcome.is_lost) last_lost_ = outcome.number;
-    outcomes_ = std::min(outcomes_ + 1, kLossMemory);
-    loss_ += ((outcome.is_lost ? 1.0 : 0.0) - loss_) / outcomes_;
+    loss_.note(outcome.is_lost);
+    if (now >= drops_until_) link_loss_.note(outcome.is_lost);
   }
   if (flight_.bytes() == 0) probe_at_.reset();
 }
@@ -150,7 +167,8 @@ Figures Pace::figures() const {
       .rate = control_.rate(),
       .shortest_trip = flight_.round_trip().is_known() ? control_.shortest_trip() : Nanoseconds(0),
       .usual_trip = flight_.round_trip().is_known() ? flight_.round_trip().usual() : Nanoseconds(0),
-      .loss = loss_,
+      .loss = loss_.share,
+      .link_loss = link_loss_.share,
       .packets_sent = flight_.sent(),
       .packets_lost = flight_.packets_lost() - flight_.packets_late(),
       .bytes_in_flight = flight_.bytes()};

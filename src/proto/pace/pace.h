@@ -18,8 +18,8 @@
 //
 //   // This end receives:
 //   pace.received(now, number);                      // of each numbered packet
-//   if (pace.next_receipt() <= now) size = pace.write_receipt(now, out);   // send it: not
-//   numbered, not paced pace.handle_receipt(now, body);                  // of the other end
+//   if (pace.next_receipt() <= now) pace.write_receipt(now, out);   // not numbered, not paced
+//   pace.handle_receipt(now, body);                  // of the other end
 //
 // One object for each session and path, at both ends. Single-threaded. Memory: some 6 KB, and 48
 // bytes for each packet under way (at most 65536). The work for a packet is constant.
@@ -87,7 +87,7 @@ class Pace {
   std::size_t write_receipt(Instant now, Bytes out) { return arrivals_.write_receipt(now, out); }
 
   // As many packets of the first hundred count as lost until more is known: 0 to 1.
-  void assume_loss(double loss) { loss_ = loss; }
+  void assume_loss(double loss);
 
   // Before the first packet. Without it the search for the rate begins at next to nothing.
   void take_over(Instant now, const Known& known) { control_.take_over(now, known); }
@@ -102,6 +102,14 @@ class Pace {
   Nanoseconds usual_trip() const { return flight_.round_trip().usual(); }
 
  private:
+  // The share that was lost lately. Who paces a path does so since it is bad: it begins as if three
+  // packets of a hundred had been lost.
+  struct Loss {
+    double share = 0.03;
+    double packets = 100;
+    void note(bool is_lost);
+  };
+
   void settle(Instant now);
   bool is_steady(Instant now, bool is_app_limited);
   void notice_sleep(Instant now);
@@ -117,10 +125,9 @@ class Pace {
   std::optional<Instant> probe_at_;
   int probes_ = 0;  // without an answer
   bool wants_probe_ = false;
-  // Who paces a path does so since it is bad: it counts as if three packets of the first hundred
-  // had been lost.
-  double loss_ = 0.03;
-  double outcomes_ = 100;
+  Loss loss_;
+  Loss link_loss_;         // without what a queue may have dropped
+  Instant drops_until_{};  // that goes for what is missed until then
   Number last_lost_ = 0;
   std::vector<std::uint32_t> notes_;  // of the last receipts; cleared with each one
 };

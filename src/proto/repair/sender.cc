@@ -26,6 +26,10 @@ constexpr double kLossHigh = 0.02;
 constexpr Nanoseconds kCodeSlack = 8ms;
 constexpr int kCodeWaits = 4;  // a part of the round trip
 
+bool is_due(Instant now, const auto& waiting) {
+  return !waiting.empty() && waiting.front().at <= now;
+}
+
 }  // namespace
 
 Sender::Sender(std::uint8_t run) : run_(run % Frame::kRuns), store_(kPacketsMax) {}
@@ -64,9 +68,11 @@ std::size_t Sender::write(Instant now, pace::Number number, Bytes out) {
 
 // The caller's use of the slot passes to the number.
 Slot Sender::next_slot(Instant now) {
-  const Slot copy = next_copy(now);
-  if (copy != kNoSlot) return copy;
+  for (std::size_t stage = 0; stage < kStages; ++stage) {
+    if (const Slot copy = next_copy(now, copies_[stage]); copy != kNoSlot) return copy;
+  }
   if (!urgent_.empty()) return urgent_.pop();
+  if (const Slot copy = next_copy(now, copies_.back()); copy != kNoSlot) return copy;
   while (!repeat_.empty()) {
     const Slot slot = repeat_.pop();
     if (!is_there(slot)) return slot;
@@ -75,19 +81,17 @@ Slot Sender::next_slot(Instant now) {
   return next_of_flows(now);
 }
 
-Slot Sender::next_copy(Instant now) {
-  for (Fifo<Copy>& stage : copies_) {
-    while (!stage.empty() && stage.front().at <= now) {
-      const Slot slot = stage.pop().slot;
-      // Where nothing else of it is under way, it is no copy any more.
-      const bool is_wanted = store_.meta(slot).under_way == 0 || extra_.has_room(now);
-      if (is_wanted && !is_there(slot)) {
-        ++figures_.copied;
-        extra_.take(store_.packet(slot).size());
-        return slot;
-      }
-      release(slot);
+Slot Sender::next_copy(Instant now, Fifo<Copy>& stage) {
+  while (is_due(now, stage)) {
+    const Slot slot = stage.pop().slot;
+    // Where nothing else of it is under way, it is no copy any more.
+    const bool is_wanted = store_.meta(slot).under_way == 0 || extra_.has_room(now);
+    if (is_wanted && !is_there(slot)) {
+      ++figures_.copied;
+      extra_.take(store_.packet(slot).size());
+      return slot;
     }
+    release(slot);
   }
   return kNoSlot;
 }
@@ -174,7 +178,7 @@ bool Sender::is_there(Slot slot) {
 }
 
 void Sender::repeat_late(Instant now) {
-  while (!late_.empty() && late_.front().at <= now) {
+  while (is_due(now, late_)) {
     const Copy late = late_.pop();
     if (is_there(late.slot)) {
       release(late.slot);
@@ -189,9 +193,10 @@ void Sender::repeat_late(Instant now) {
 void Sender::plan_copy(Instant now, Slot slot) {
   Meta& meta = store_.meta(slot);
   if (meta.copies == 0) return;
-  const std::size_t stage = std::min<std::size_t>(meta.under_way - 1u, kStages - 1);
   --meta.copies;
   ++meta.uses;
+  if (!meta.is_thin) return copies_.back().push({now + kCopyGaps[0], slot});
+  const std::size_t stage = std::min<std::size_t>(meta.under_way - 1u, kStages - 1);
   copies_[stage].push({now + kCopyGaps[stage], slot});
 }
 
@@ -297,16 +302,15 @@ std::size_t Sender::write_probe(Instant now, pace::Number number, Bytes out) {
 }
 
 bool Sender::has_packet(Instant now) const {
-  if (!late_.empty() && late_.front().at <= now) return true;
+  if (is_due(now, late_) || is_due(now, copies_.back())) return true;
   if (const auto due = coded_.next_timeout(); due && *due <= now) return true;
   return chosen_ != kNoSlot || is_urgent(now) || !repeat_.empty() || !queues_.empty();
 }
 
 bool Sender::is_urgent(Instant now) const {
-  const auto is_due = [&](const Fifo<Copy>& stage) {
-    return !stage.empty() && stage.front().at <= now;
-  };
-  return !urgent_.empty() || is_due(acks_) || std::ranges::any_of(copies_, is_due);
+  return !urgent_.empty() || is_due(now, acks_) ||
+         std::any_of(copies_.begin(), copies_.begin() + kStages,
+                     [&](const Fifo<Copy>& stage) { return is_due(now, stage); });
 }
 
 std::optional<Instant> Sender::next_timeout() const {

@@ -8,8 +8,8 @@
 //     if (size == 0) break;
 //     pace.sent(now, number, datagram_bytes(size), !sender.has_packet());
 //   }
-//   if (pace.wants_probe()) the same with sender.write_probe(), or an empty numbered packet if that
-//   gives none while (auto outcome = pace.poll_outcome()) sender.handle(now, *outcome);
+//   if (pace.wants_probe()) ... the same with write_probe(), or else an empty numbered packet ...
+//   while (auto outcome = pace.poll_outcome()) sender.handle(now, *outcome);
 //   sender.set_path(now and then: rate, round trip and loss as in pace.figures());
 //
 // The flows in it share the path evenly, and packets of thin flows (ssh, ping, DNS, the first
@@ -46,6 +46,7 @@ class Sender {
     double rate = 0;  // bytes per second; 0: not known yet
     Nanoseconds round_trip = 200ms;
     double loss = 0;  // 0..1
+    double link_loss = loss;  // without what a full queue drops: only that is worth a code
   };
   // Bytes are those of IP packets.
   struct Figures {
@@ -79,7 +80,7 @@ class Sender {
   void handle_note(std::uint32_t bits);
   void set_path(const Path& path) {
     path_ = path;
-    coded_.set_path(path.loss, path.round_trip);
+    coded_.set_path(path.link_loss, path.round_trip);
   }
 
   // How many bytes of copies and coded packets may go, as a share of the packets themselves. What
@@ -134,7 +135,7 @@ class Sender {
   QueueControl::Times times_for(Order order) const;
   bool has_room(std::uint16_t flow, Order order, std::size_t bytes) const;
   bool needs_code(std::uint16_t flow) const;
-  Slot next_copy(Instant now);
+  Slot next_copy(Instant now, Fifo<Copy>& stage);
   Slot next_of_flows(Instant now);
   bool nobody_answers(Instant now) const;
   void forget_packets();
@@ -163,7 +164,8 @@ class Sender {
   std::optional<Instant> unanswered_since_;  // nothing has arrived since then
   bool has_forgotten_ = false;               // packets, since then
   FlowQueues queues_;
-  std::array<Fifo<Copy>, kStages> copies_;  // each in order of time
+  // Each in order of time. The last one is of thick flows, which wait for the pace.
+  std::array<Fifo<Copy>, kStages + 1> copies_;
   Slot chosen_ = kNoSlot;                   // there was no room for it
   std::vector<Slot> numbers_;               // what is under way, by number
   pace::Number last_number_ = 0;

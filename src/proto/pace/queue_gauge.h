@@ -1,0 +1,81 @@
+// What round trips say about a path: how long it is without a queue, and whether one stands on it.
+//
+//   gauge.note(now, round_trip);                // of each receipt
+//   const auto round = gauge.end_round(now);    // once in a round trip
+//   if (gauge.is_stale(now, 10s)) ... send less for a moment, then gauge.renew(now) ...
+//
+// Pure; never allocates.
+#pragma once
+#include <algorithm>
+#include <optional>
+
+#include "base/instant.h"
+
+namespace ginnel::pace {
+
+class QueueGauge {
+ public:
+  // More noise than this comes from the link, not from threads that sleep and wake.
+  static constexpr Nanoseconds kHostNoise = 4ms;
+
+  struct Round {
+    std::optional<Nanoseconds> mean;  // of its round trips
+    Nanoseconds shortest = Nanoseconds::max();
+    bool had_queue = false;  // all the time
+  };
+
+  // `assumed`: the shortest round trip, until one is measured.
+  explicit QueueGauge(Nanoseconds assumed) : shortest_(assumed) {}
+
+  void note(Instant now, Nanoseconds trip);
+  Round end_round(Instant now);
+  // The path has this length from now on.
+  void set_shortest(Instant now, Nanoseconds trip);
+  // The same with the shortest of the last round trips.
+  void renew(Instant now) {
+    set_shortest(now, last_ > 0ns ? std::min(round_shortest_, last_) : shortest_);
+  }
+
+  Nanoseconds shortest() const { return shortest_; }
+  // The path may be longer now: that round trip was last seen `holds` ago, or what looks like a
+  // queue never changes.
+  bool is_stale(Instant now, Nanoseconds holds) const;
+  Nanoseconds last() const { return last_; }
+  Nanoseconds smooth() const { return smooth_; }
+  // How much two round trips in a row differ.
+  Nanoseconds noise() const { return noise_; }
+  // How much longer than the shortest one a round trip may be without a queue.
+  Nanoseconds jitter() const;
+
+  // How long a packet with this round trip has waited; below 0 if it has not.
+  Nanoseconds queue_of(Nanoseconds trip) const { return trip - shortest_ - jitter(); }
+  Nanoseconds queue() const { return queue_of(smooth_); }
+  bool has_queue() const { return is_queue(smooth_); }
+  // It is about as long as it ever gets, so it may drop packets.
+  bool may_overflow() const { return has_queue() && smooth_ > peak_ - queue_of(peak_) / 4; }
+
+ private:
+  // Rounds in a row whose round trips were too long, and all alike.
+  struct Level {
+    Nanoseconds trip{0};
+    Instant since{};
+    int rounds = 0;
+  };
+  bool is_queue(Nanoseconds trip) const;
+
+  Nanoseconds shortest_;
+  bool is_known_ = false;
+  Instant shortest_at_{};
+  Nanoseconds last_{0};
+  Nanoseconds smooth_{0};
+  Nanoseconds peak_{0};  // of smooth_; it fades
+  Nanoseconds noise_ = kHostNoise;
+  Level level_;
+
+  // Of this round.
+  Nanoseconds round_shortest_ = Nanoseconds::max();
+  Nanoseconds round_sum_{0};
+  int round_samples_ = 0;
+};
+
+}  // namespace ginnel::pace
