@@ -38,8 +38,8 @@ def measure(row, options):
     pairs = []
     with world(row, options) as (link, mesh, sink), Stream(mesh) as stream:
         cubic, bbr = Plain("cubic"), Plain("bbr")
-        # The last pair shows what bbr leaves to plain TCP.
-        for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (cubic, bbr)):
+        # The last pairs show what plain TCP gets beside bbr, and what the queue drops then.
+        for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (cubic, bbr), (bbr, bbr)):
             found = [share(link, sink, (ours, rival)) for _ in range(options.rounds)]
             part, dropped = (statistics.median(values) for values in zip(*found))
             pairs.append({"who": ours.name, "beside": rival.name if rival else "nobody", "share": part,

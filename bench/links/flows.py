@@ -40,6 +40,8 @@ class Sink:
         self.counts = {}
         self.listener = ns.socket(socket.AF_INET, socket.SOCK_STREAM)
         self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        # Answers go by cubic on every host. With bbr they would wait for 0.1 s every 10 s.
+        self.listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"cubic")
         self.listener.bind(("0.0.0.0", PORT))
         self.listener.listen(64)
         threading.Thread(target=self._accept, daemon=True).start()
