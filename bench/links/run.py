@@ -27,8 +27,9 @@ from worlds import add_options, each_row, record, world
 QUIET_BYTES = 20_000  # in a fifth of a second: what is left of the last stream is gone
 QUIET_PATIENCE = 15.0
 LATE_US = 5000  # what the emulator may add to 1 % of the packets, so that a figure is of use
-ALL_ROWS = ("100/20/0", "100/20/1", "100/20/5", "100/20/10", "200/20/5", "200/20/10", "100/20/ge",
-            "100/100/1", "satellite", "policer", "jitter")
+# The fast links are far apart, so that --jobs does not run them at the same time.
+ALL_ROWS = ("100/100/1", "100/20/0", "100/20/1", "100/20/5", "100/20/10", "200/20/10", "200/20/5",
+            "100/20/ge", "policer", "jitter", "satellite")
 
 
 def load():
@@ -69,7 +70,7 @@ def bulk(row, link, sink, carrier, options):
     link.report()
     resent = resent_by_tcp(link.near)
     start, before = time.monotonic(), stream.received()
-    time.sleep(options.seconds)
+    time.sleep(options.seconds * row.lasts)
     payload, seconds = stream.received() - before, time.monotonic() - start
     report = link.report()
     says = carrier.says() | {"resent_by_tcp": resent_by_tcp(link.near) - resent}
@@ -107,7 +108,7 @@ def measure(row, options):
     with world(row, options) as (link, mesh, sink), contextlib.ExitStack() as stack:
         carriers = [Plain("cubic"), Plain("bbr"), Tun(mesh), Stream(mesh)]
         if not options.quick:
-            megabytes = int(row.rate * (options.warm + row.settles + options.seconds) / 8 * 1.2) + 1
+            megabytes = int(row.rate * (options.warm + row.settles + options.seconds * row.lasts) / 8 * 1.2) + 1
             carriers += [Files(mesh, megabytes), Kcptun(link, row, 3)]
         carriers = [carrier for carrier in carriers if re.search(options.only, carrier.name)]
         for carrier in carriers:

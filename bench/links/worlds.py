@@ -33,6 +33,7 @@ class Row:
     words: str = ""
     loss: float = 0  # percent, at any rate
     settles: float = 0  # more seconds before a stream is measured
+    lasts: int = 1  # times as long
 
     def __post_init__(self):
         if self.name == "satellite":
@@ -45,6 +46,8 @@ class Row:
             rtt, rate, loss = self.name.split("/")
             self.rtt, self.rate = float(rtt), float(rate)
             self.loss = 2.44 if loss == "ge" else float(loss)
+            # Half a second of data waits behind a hole there, or does not, when a run begins and ends.
+            self.lasts = 2 if self.loss >= 10 else 1
             loss = "burst=0.5:20" if loss == "ge" else f"loss={loss}"
         self.words = f"delay={self.rtt / 2} rate={self.rate} queue=50 {loss}"
 
