@@ -132,6 +132,16 @@ TEST(Links, APathThatBecomesFasterAndAHairLongerIsSoonFull) {
   EXPECT_GE(watch(trial, 3s).mbits, 15);
 }
 
+// The pace then halves what is under way for a moment.
+TEST(Links, SmallMessagesDoNotWaitWhileThePathIsMeasuredAnew) {
+  Trial trial({.link = {.rate = 5e6}, .load = Load::kGreedy, .pings = true});
+  trial.run(4s);
+  const auto before = std::ssize(trial.pings());
+  trial.there.link.set({.rate = 5e6, .delay = 66ms});
+  trial.run(4s);
+  EXPECT_LT(quantile({trial.pings().begin() + before, trial.pings().end()}, 1), 140);
+}
+
 // Thousands of packets are lost, many of them twice, and these go with a copy.
 TEST(Links, CopiesOfBulkKeepToThePaceOfALinkThatHasBecomeVerySlow) {
   Trial trial({.link = {.rate = 9e6, .delay = 100ms, .loss = 0.05}, .load = Load::kGreedy});

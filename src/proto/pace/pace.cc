@@ -38,12 +38,15 @@ std::optional<Instant> Pace::next_send(Instant now) const {
 }
 
 bool Pace::may_send_urgent() const {
-  return !flight_.is_full() && flight_.bytes() < control_.window() + kUrgentBytes;
+  // A window that has just shrunk holds up bulk, not them.
+  const std::size_t window = std::max(control_.window(), filled_);
+  return !flight_.is_full() && flight_.bytes() < window + kUrgentBytes;
 }
 
 void Pace::sent(Instant now, Number number, std::size_t bytes, bool is_app_limited) {
   GINNEL_ASSERT(number == flight_.next());
   notice_sleep(now);
+  if (flight_.bytes() < control_.window()) filled_ = flight_.bytes(), filled_at_ = now;
   flight_.add(now, bytes, is_app_limited, control_.losses().mark(is_steady(now, is_app_limited)));
   wants_probe_ = false;
   probe_at_ = now + probe_after();
@@ -89,6 +92,7 @@ Result<void, Drop> Pace::handle_receipt(Instant now, ConstBytes body) {
     probe_at_ = now + probe_after();
   }
   if (was_cut) (void)flight_.news();  // what a cut path has lost says nothing about it
+  if (now - filled_at_ > 2 * usual_trip()) filled_ = 0;
   settle(now);
   control_.handle(now, *sample, flight_.bytes(), flight_.delivered());
   return {};

@@ -120,6 +120,8 @@ class Pace {
   Arrivals arrivals_;
   Instant free_at_{};  // the last packet has been sent then, at the present rate
   Instant next_group_{};
+  std::size_t filled_ = 0;  // bytes under way when the window last had room,
+  Instant filled_at_{};     // if that was lately
   Instant paused_at_{};  // there was nothing more to send
   Instant steady_at_{};  // a packet went long after that
   std::optional<Instant> probe_at_;
