@@ -10,5 +10,8 @@ TEST(NodeSchedule, WhateverALinkDoesEveryMessageComesOnceAndSoon) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) EXPECT_EQ(run_node_schedule(seed), "");
 }
 
+// The direct way is cut, and the first handshakes with the hub after a blackout are lost.
+TEST(NodeSchedules, MessagesDoNotWaitLongForTheHub) { EXPECT_EQ(run_node_schedule(419), ""); }
+
 }  // namespace
 }  // namespace ginnel::sim

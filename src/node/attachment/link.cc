@@ -79,6 +79,12 @@ void Attachment::try_next_endpoint(Instant now, Session& hub) {
   reach_.set_route(now, hub,
                    around ? *around : wg::Route{kSocket, tries.endpoints[tries.endpoint]});
   device_.begin_handshake(now, hub.handle);
+  // Each lost handshake costs two seconds, which is long for data that may have no other way.
+  const auto waits = [](const auto& entry) {
+    const Session& other = *entry.second;
+    return !other.is_to_hub() && (other.has_waiting() || other.has_lanes());
+  };
+  if (std::ranges::any_of(sessions_.all(), waits)) device_.hasten_handshake(now, hub.handle);
 }
 
 // Then it sends to us, so we know where it is, whatever it says. The table that it gets must not go
