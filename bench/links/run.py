@@ -113,6 +113,7 @@ def measure(row, options):
         carriers = [carrier for carrier in carriers if re.search(options.only, carrier.name)]
         for carrier in carriers:
             stack.enter_context(carrier)
+        messages_alone(link, carriers, options.warm / 2)  # repair begins when some have been lost
         for number in range(options.rounds):
             alone = messages_alone(link, carriers, options.pings)
             for i in range(len(carriers)):
