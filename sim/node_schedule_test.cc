@@ -11,7 +11,7 @@ TEST(NodeSchedule, WhateverALinkDoesEveryMessageComesOnceAndSoon) {
 }
 
 // The direct way is cut, and the first handshakes with the hub after a blackout are lost.
-TEST(NodeSchedules, MessagesDoNotWaitLongForTheHub) { EXPECT_EQ(run_node_schedule(419), ""); }
+TEST(NodeSchedule, MessagesDoNotWaitLongForTheHub) { EXPECT_EQ(run_node_schedule(419), ""); }
 
 }  // namespace
 }  // namespace ginnel::sim

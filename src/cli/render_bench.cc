@@ -28,8 +28,7 @@ std::string because(const Json& way, const std::string& sender) {
              "queue; repair is on for a while, and keeps to the link's rate";
     }
     return "repair is on, but this transfer fills the path without it, too. TCP cubic on a long "
-           "path "
-           "gains most, bbr little; small messages wait less in any case";
+           "path gains most, bbr little; small messages wait less in any case";
   }
   if (decision == "repaired") {
     return "repair is on. TCP takes lost packets for a full path, and slows down; so they are sent "

@@ -80,6 +80,7 @@ void Attachment::try_next_endpoint(Instant now, Session& hub) {
                    around ? *around : wg::Route{kSocket, tries.endpoints[tries.endpoint]});
   device_.begin_handshake(now, hub.handle);
   // Each lost handshake costs two seconds, which is long for data that may have no other way.
+  // Lanes count also while they are idle.
   const auto waits = [](const auto& entry) {
     const Session& other = *entry.second;
     return !other.is_to_hub() && (other.has_waiting() || other.has_lanes());

@@ -26,17 +26,18 @@ std::size_t Paths::overhead_to(const wg::Route& route) const {
   return wg::kDataOverheadBytes + relays_on(route) * relay::kHeaderBytes + kUdpBytes + ip;
 }
 
-std::size_t Paths::room(const Session& session) const {
+std::size_t Paths::room(const Session& session, path::Size size) const {
   if (session.goes_by(kTcp)) return config_.tun_mtu;
-  if (session.path.agent) return session.path.agent->inner_mtu_bytes();
+  if (session.path.agent) return session.path.agent->inner_mtu_bytes(size);
   if (session.stock || !session.route) return config_.tun_mtu;
-  const std::size_t mtu = session.path.size ? session.path.size->confirmed() : path::kMtuAssumedBytes;
+  const std::size_t mtu =
+      session.path.size ? session.path.size->bytes(size) : path::kMtuAssumedBytes;
   return path::inner_bytes(mtu, overhead_to(*session.route));
 }
 
 std::size_t Paths::mtu_to(const Session& session) const {
   const std::size_t repair = session.is_repaired() ? LinkRepair::kOverheadBytes : 0;
-  return std::min(room(session) - repair, config_.tun_mtu);
+  return std::min(room(session, path::Size::kConfirmed) - repair, config_.tun_mtu);
 }
 
 // Without an agent the search begins with the first large packet. That packet must not be lost
@@ -44,11 +45,7 @@ std::size_t Paths::mtu_to(const Session& session) const {
 // be searched, and is not limited by this.
 std::size_t Paths::frames_room(const Session& session) const {
   const bool unknown = !session.path.agent && session.is_ready() && !mtu_is_known(session);
-  if (unknown || session.hello.is_unanswered()) return kLeastRoom;
-  if (session.goes_by(kTcp) || session.stock || !session.route) return room(session);
-  if (session.path.agent) return session.path.agent->sure_inner_bytes();
-  if (!session.path.size) return room(session);
-  return path::inner_bytes(session.path.size->sure(), overhead_to(*session.route));
+  return unknown || session.hello.is_unanswered() ? kLeastRoom : room(session, path::Size::kSure);
 }
 
 void Paths::search_size(Instant now, Session& session) {

@@ -54,10 +54,6 @@ bool is_held(Instant now, const Session& session) {
   return session.repair && now < session.repair->held_until;
 }
 
-double share_of(const control::Losses& losses) {
-  return static_cast<double>(losses.lost) / std::max(losses.sent, 1u);
-}
-
 }  // namespace
 
 bool Repairs::push(Instant now, Session& session, ConstBytes packet) {
@@ -92,7 +88,7 @@ void Repairs::handle_frame(Instant now, Session& session, const control::Frame& 
                            std::optional<Nanoseconds> rtt, const LinkRepair::Deliver& deliver) {
   if (frame.type == FrameType::kLosses) {
     const auto losses = control::parse_losses(frame.body);
-    const double loss = losses ? share_of(*losses) : 0;
+    const double loss = losses ? losses->share() : 0;
     if (is_worth_it(loss, rtt)) begin(now, session, loss, rtt);
     return;
   }
@@ -219,7 +215,7 @@ bool Repairs::release(Instant now, const Id& peer, const control::Losses& losses
   if (!session || !session->repair) return false;
   session->repair->held_until = now;
   const bool goes_on = std::exchange(session->repair->was_on, false) && losses.sent == 0;
-  const double loss = goes_on ? session->repair->info.loss : share_of(losses);
+  const double loss = goes_on ? session->repair->info.loss : losses.share();
   if (goes_on || is_worth_it(loss, rtt)) begin(now, *session, loss, rtt);
   return session->is_repaired();
 }

@@ -4,6 +4,8 @@
 #pragma once
 #include <ginnel/result.h>
 
+#include <algorithm>
+
 #include "proto/control/frame.h"
 
 namespace ginnel::control {
@@ -13,6 +15,7 @@ struct Losses {
 
   std::uint32_t sent = 0;
   std::uint32_t lost = 0;
+  double share() const { return static_cast<double>(lost) / std::max(sent, 1u); }
   friend bool operator==(const Losses&, const Losses&) = default;
 };
 // Errors: kTooShort, kBadField.

@@ -160,9 +160,7 @@ class PathAgent {
   // The largest IP packet that the selected path is known to carry.
   std::size_t mtu_bytes() const;
   // The largest inner packet that the selected path carries in one piece.
-  std::size_t inner_mtu_bytes() const;
-  // The same, but no more than every path carries while that is in doubt (MtuSearch).
-  std::size_t sure_inner_bytes() const;
+  std::size_t inner_mtu_bytes(Size size = Size::kConfirmed) const;
   // True if that was measured, not just assumed.
   bool mtu_is_settled() const;
   std::vector<Attempt> attempts() const;
@@ -208,7 +206,6 @@ class PathAgent {
   const Prober* selected_prober() const;
   const RelayPath* selected_relay() const;
   const MtuSearch* selected_mtu() const;
-  std::size_t selected_overhead() const;
   RelayPath* find_relay(PathId path);
   Pair* add_pair(Instant now, const Candidate& candidate);
   // True: the selected path died.

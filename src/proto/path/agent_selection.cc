@@ -163,18 +163,13 @@ std::size_t PathAgent::mtu_bytes() const {
   return mtu ? mtu->confirmed() : kMtuAssumedBytes;
 }
 
-std::size_t PathAgent::selected_overhead() const {
-  if (const RelayPath* const relay = selected_relay()) return relay->relay().overhead_bytes;
-  return selected_ ? overhead_to(selected_->endpoint) : config_.overhead_v6_bytes;
-}
-
-std::size_t PathAgent::inner_mtu_bytes() const {
-  return inner_bytes(mtu_bytes(), selected_overhead());
-}
-
-std::size_t PathAgent::sure_inner_bytes() const {
+std::size_t PathAgent::inner_mtu_bytes(Size size) const {
+  const RelayPath* const relay = selected_relay();
+  const std::size_t overhead = relay       ? relay->relay().overhead_bytes
+                               : selected_ ? overhead_to(selected_->endpoint)
+                                           : config_.overhead_v6_bytes;
   const MtuSearch* const mtu = selected_mtu();
-  return inner_bytes(mtu ? mtu->sure() : kMtuAssumedBytes, selected_overhead());
+  return inner_bytes(mtu ? mtu->bytes(size) : kMtuAssumedBytes, overhead);
 }
 
 bool PathAgent::mtu_is_settled() const {

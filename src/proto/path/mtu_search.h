@@ -33,6 +33,9 @@ constexpr std::size_t inner_bytes(std::size_t mtu_bytes, std::size_t overhead_by
   return (std::max(mtu_bytes, kMtuLeastBytes) - overhead_bytes) / 16 * 16;
 }
 
+// Which of a search's two sizes is meant.
+enum class Size : std::uint8_t { kConfirmed, kSure };
+
 class MtuSearch {
  public:
   static constexpr int kTries = 3;  // a single lost probe does not prove that the size is too large
@@ -107,6 +110,7 @@ class MtuSearch {
     const bool is_in_doubt = running() && size_ == confirmed_ && tries_ > kTriesUntilDoubt;
     return is_in_doubt ? std::min(confirmed_, kMtuAssumedBytes) : confirmed();
   }
+  std::size_t bytes(Size size) const { return size == Size::kSure ? sure() : confirmed(); }
 
  private:
   static constexpr std::array<std::size_t, 7> kSizes = {1400, 1280, 1240, 1200, 1120, 1000, 800};

@@ -36,7 +36,7 @@ nlohmann::json rate_json(const std::optional<double>& bytes_per_second) {
 nlohmann::json way_json(const Plan::Findings& found) {
   return {{"rate", rate_json(found.rate)},
           {"repaired_rate", rate_json(found.repaired_rate)},
-          {"loss", static_cast<double>(found.losses.lost) / std::max(found.losses.sent, 1u)},
+          {"loss", found.losses.share()},
           {"decision", name_of(found.decision.value_or(Decision::kBearable))}};
 }
 
@@ -235,7 +235,6 @@ void Measurement::leave(Instant now) {
 }
 
 void Measurement::finish() {
-  if (is_over_) return;
   const PeerInfo peer = info_of(daemon_.node(), peer_);
   const bool is_known = round_trip_ > Nanoseconds{};
   const auto limit = daemon_.node().hub_rates().rate_to(peer_);

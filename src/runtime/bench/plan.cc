@@ -21,9 +21,7 @@ void Plan::note(double rate, const control::Losses& losses) {
   Findings& found = at(leg->way);
   if (leg->is_repaired) {
     found.repaired_rate = rate;
-    const bool is_less = std::uint64_t{losses.lost} * found.losses.sent <
-                         std::uint64_t{found.losses.lost} * losses.sent;
-    if (is_less) found.losses = losses;
+    if (losses.sent > 0 && losses.share() < found.losses.share()) found.losses = losses;
   } else {
     found.rate = rate;
     found.losses = losses;
