@@ -185,7 +185,7 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
       return;
     case FrameType::kPong:
       if (const auto pong = control::parse_pong(body)) {
-        if (pong->ping.id == kSizeTest) return paths_.handle_size_answer(now, session, pong->ping.sequence);
+        if (pong->ping.id == kSizeTest) return paths_.handle_size_answer(now, session, pong->ping);
         pings_.handle_pong(now, session, pong->ping);
       }
       return;

@@ -12,6 +12,7 @@
 #include "node/place/place.h"
 #include "node/route.h"
 #include "node/snapshot.h"
+#include "proto/control/ping.h"
 
 namespace ginnel::node {
 
@@ -82,7 +83,7 @@ class Paths : Part {
   void search_size(Instant now, Session& session);
   // Writes a PING of the size that is tested next; 0: none is due.
   std::size_t poll_size_test(Instant now, Session& session, Bytes plaintext);
-  void handle_size_answer(Instant now, Session& session, std::size_t bytes);
+  void handle_size_answer(Instant now, Session& session, const control::Ping& echo);
   // A datagram of ours was too large for the path to `to` (EMSGSIZE).
   void handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes);
 

@@ -91,9 +91,11 @@ std::size_t Paths::poll_size_test(Instant now, Session& session, Bytes plaintext
   return control::write_frame(ping, plaintext.first(inner));
 }
 
-void Paths::handle_size_answer(Instant now, Session& session, std::size_t bytes) {
+void Paths::handle_size_answer(Instant now, Session& session, const control::Ping& echo) {
   if (!session.path.size) return;
-  session.path.size->note_answered(now, bytes);
+  const std::uint64_t trip = static_cast<std::uint64_t>(now.ns) - echo.stamp;
+  session.path.size->note_round_trip(Nanoseconds(static_cast<std::int64_t>(trip)));
+  session.path.size->note_answered(now, echo.sequence);
   announce_size(session);
 }
 

@@ -39,9 +39,12 @@ enum class Size : std::uint8_t { kConfirmed, kSure };
 class MtuSearch {
  public:
   static constexpr int kTries = 3;  // a single lost probe does not prove that the size is too large
-  static constexpr int kTriesOfConfirmed = 5;
-  static constexpr int kTriesUntilDoubt = 2;
   static constexpr Nanoseconds kTryEvery = 100ms;  // and no less than two of the path's round trips
+  // When a probe of the confirmed size is lost, the next ones follow so many times as fast: a bad
+  // link loses two in a row once a minute.
+  static constexpr int kHaste = 4;
+  static constexpr int kTriesOfConfirmed = 1 + 4 * kHaste;
+  static constexpr int kTriesUntilDoubt = 1 + kHaste;
   // When a path shrinks, full-size packets are lost for this time and that of the tries.
   static constexpr Nanoseconds kCheckEvery = 2s;
   static constexpr Nanoseconds kSearchEvery = 10s;
@@ -75,9 +78,12 @@ class MtuSearch {
     const int tries_max = size_ == confirmed_ ? kTriesOfConfirmed : kTries;
     if (tries_ == tries_max && !lower(now)) return std::nullopt;
     ++tries_;
-    next_ = now + std::max(kTryEvery, rtt.value_or(0ns) * 2);
+    const Nanoseconds wait = std::max(kTryEvery, rtt.value_or(trip_) * 2);
+    next_ = now + (size_ == confirmed_ && tries_ > 1 ? wait / kHaste : wait);
     return size_;
   }
+  // Of an answered probe. It is used where take_due() is given none.
+  void note_round_trip(Nanoseconds trip) { trip_ = std::clamp(trip, 0ns, kTripMax); }
   // A probe of this size was answered: larger sizes are out, and the search ends. An answer for a
   // size that we never probe is forged.
   void note_answered(Instant now, std::size_t mtu_bytes) {
@@ -115,6 +121,8 @@ class MtuSearch {
  private:
   static constexpr std::array<std::size_t, 7> kSizes = {1400, 1280, 1240, 1200, 1120, 1000, 800};
 
+  static constexpr Nanoseconds kTripMax = 2s;
+
   bool is_asked_for(std::size_t size) const {
     if (size >= largest_) return size == largest_;
     return size == kMtuLeastBytes || std::ranges::count(kSizes, size) > 0;
@@ -151,6 +159,7 @@ class MtuSearch {
   std::size_t largest_;
   std::size_t size_;  // that is tried, or was last
   int tries_ = 0;
+  Nanoseconds trip_{0};
   std::optional<Instant> next_;
   std::optional<Instant> settled_at_;  // the last answer of a search or check
   Instant searched_at_;                // from the largest size on
