@@ -193,6 +193,7 @@ void LinkRepair::begin_receiving(std::size_t room) {
 }
 
 void LinkRepair::handle_frame(Instant now, const control::Frame& frame, const Deliver& deliver) {
+  if (frame.type != FrameType::kReceipt) last_numbered_ = now;
   if (frame.type == FrameType::kRepaired) return take_repaired(now, frame.body, deliver);
   if (frame.type == FrameType::kNumbered) {
     Reader r(frame.body);

@@ -89,6 +89,8 @@ class LinkRepair {
   // IP packets that arrived although they were lost at first.
   std::uint64_t saved() const;
   Instant last_push() const { return last_push_; }
+  // When a packet came that the other end has paced.
+  Instant last_numbered() const { return last_numbered_; }
 
  private:
   pace::Pace& pace(Instant now, std::optional<Nanoseconds> round_trip = std::nullopt);
@@ -120,7 +122,8 @@ class LinkRepair {
   double overhead_max_;
   bool waits_for_pace_ = false;      // or until a receipt comes
   Instant last_push_;
-  Instant last_arrival_;
+  Instant last_arrival_;  // of a REPAIRED
+  Instant last_numbered_;
 };
 
 }  // namespace ginnel::node

@@ -15,7 +15,7 @@ struct Leg {
   void step() {
     const bool by_udp = choice.mode() == Mode::kUdp;
     const double arrived = std::min(demand, by_udp ? udp_rate : tcp_rate) / 10;
-    facts.load = {.out = {arrived, by_udp ? arrived * loss : 0}};
+    facts.load = {.out = {arrived, by_udp ? arrived * loss : 0, is_paced}};
     const Choice::Actions todo = choice.step(now, facts);
     dials += todo.dial, closes += todo.close, udp_checks += todo.check_udp, fills += !!todo.fill;
     changes += by_udp != (choice.mode() == Mode::kUdp);
@@ -33,6 +33,7 @@ struct Leg {
   Choice::Facts facts{.can_check = true, .is_direct = true, .is_busy = true};
   double udp_rate = 1e7, tcp_rate = 1e7, demand = 0;  // bytes per second
   double loss = 0;
+  bool is_paced = false;
   bool passes_only_checks = false;
   int dials = 0, closes = 0, udp_checks = 0, fills = 0, changes = 0;
 };
@@ -116,6 +117,25 @@ TEST(Choice, ALineThatIsFullForBothKeepsUdpAndIsSeldomTested) {
   EXPECT_EQ(leg.fills, 5);
   leg.udp_rate /= 20;  // now it is throttled
   leg.run(8s);
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
+}
+
+TEST(Choice, ABadLinkUnderRepairIsLeftAloneForAMinute) {
+  Leg leg;
+  leg.demand = 1e8, leg.loss = 0.1, leg.is_paced = true;
+  leg.run(59s);
+  EXPECT_EQ(leg.choice.contest().state(), Contest::State::kWatching);
+  EXPECT_EQ(leg.dials, 0);
+  leg.run(6s);
+  EXPECT_EQ(leg.fills, 1);
+}
+
+TEST(Choice, APolicerThatThePaceHasFoundIsLeftAtOnce) {
+  Leg leg;
+  leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05, leg.is_paced = true;
+  leg.run(3s);
+  leg.loss = 0;
+  leg.run(5s);
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
 }
 

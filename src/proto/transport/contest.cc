@@ -16,6 +16,8 @@ constexpr Nanoseconds kQueueLeast = 5ms;
 constexpr Nanoseconds kBurstTime = 1s;
 constexpr Nanoseconds kLastAnswers = 300ms;  // after the last burst
 constexpr Nanoseconds kDialTime = 6s;
+// A contest fills the path's queue for some seconds. A bad link is left alone for so long.
+constexpr Nanoseconds kBadLinkRests = 1min;
 constexpr Nanoseconds kLongest = 1h;  // of a rest, and of kWon
 
 double seconds(Nanoseconds span) { return std::chrono::duration<double>(span).count(); }
@@ -28,7 +30,8 @@ bool lasts(std::uint8_t bits) { return std::popcount(bits) >= 3; }
 Flow Contest::Side::mean(std::size_t from, std::size_t count) const {
   Flow sum;
   for (std::size_t i = from; i < from + count; ++i) sum.add(last[i]);
-  return {sum.arrived / static_cast<double>(count), sum.lost / static_cast<double>(count)};
+  const auto samples = static_cast<double>(count);
+  return {sum.arrived / samples, sum.lost / samples, sum.is_paced};
 }
 
 bool Contest::is_loaded() const {
@@ -38,10 +41,18 @@ bool Contest::is_loaded() const {
 // Then TCP wins if it is as fast, since it loses nothing.
 bool Contest::is_heavy_loss() const { return udp_.lost > 0.15 * (udp_.arrived + udp_.lost); }
 
+// Below a policer's rate nothing is lost. So paced traffic that loses all the time is on a link
+// that loses at any rate, and repair sees to that.
+bool Contest::is_bad_link(Instant now) const {
+  const Side& side = sides_[side_];
+  return udp_.is_paced && !is_heavy_loss() && side.last[0].lost > 0 &&
+         now - side.lossless_at < kBadLinkRests;
+}
+
 void Contest::step(Instant now, const Load& load) {
   sides_[0].current.add(load.out);
   sides_[1].current.add(load.in);
-  if (!sampled_) sampled_ = now;
+  if (!sampled_) sampled_ = sides_[0].lossless_at = sides_[1].lossless_at = now;
   if (state_ != State::kWatching && now >= until_) expire(now);
   if (now - *sampled_ < kSample) return;
   sample(now);
@@ -57,7 +68,8 @@ void Contest::sample(Instant now) {
   for (Side& side : sides_) {
     const Flow flow = std::exchange(side.current, {});
     std::shift_right(side.last.begin(), side.last.end(), 1);
-    side.last[0] = {flow.arrived / time, flow.lost / time};
+    side.last[0] = {flow.arrived / time, flow.lost / time, flow.is_paced};
+    if (flow.lost == 0) side.lossless_at = now;
     shift_in(side.lossy, flow.lost > 0);
   }
   const auto trip = std::exchange(sample_trip_, std::nullopt);
@@ -73,6 +85,7 @@ void Contest::watch(Instant now) {
   // A rate that has fallen far is another matter than the one that was tested.
   const bool rests = now < side.rests_until && 3 * udp_.arrived > side.lost_at_rate;
   if (!is_steady || rests || !least_trip_ || 2 * udp_.arrived > Fill::kBytesMax) return;
+  if (is_bad_link(now)) return;
   if (lasts(delayed_) || (lasts(side.lossy) && !is_relay_)) {
     enter(State::kDialling, now + kDialTime);
   } else if (lasts(side.lossy)) {

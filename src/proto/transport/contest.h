@@ -22,7 +22,10 @@ namespace ginnel::transport {
 struct Flow {
   double arrived = 0;  // bytes
   double lost = 0;
-  void add(const Flow& more) { arrived += more.arrived, lost += more.lost; }
+  bool is_paced = false;  // its sender stays below a policer's rate, once it has found that
+  void add(const Flow& more) {
+    arrived += more.arrived, lost += more.lost, is_paced |= more.is_paced;
+  }
 };
 struct Load {
   Flow out, in;
@@ -66,6 +69,7 @@ class Contest {
     Flow current;
     std::array<Flow, 4> last;  // per second, of the last samples; the newest first
     std::uint8_t lossy = 0;    // a bit for each sample; the newest is bit 0
+    Instant lossless_at;       // the last sample without loss
     Instant rests_until;
     Nanoseconds rest = 30s;
     double lost_at_rate = 0;  // of UDP when TCP lost, bytes per second
@@ -77,6 +81,7 @@ class Contest {
   void lose(Instant now);
   void enter(State state, Instant until);
   bool is_heavy_loss() const;
+  bool is_bad_link(Instant now) const;
   Nanoseconds trips(int count) const { return count * least_trip_.value_or(0ns); }
 
   bool is_relay_;
