@@ -156,7 +156,6 @@ TEST(Links, CopiesOfBulkKeepToThePaceOfALinkThatHasBecomeVerySlow) {
 
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
   Trial trial({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
-  trial.near.pace.assume_loss(0);
   trial.run(10s);
   EXPECT_GT(trial.there.link.counts.queue_drops, 20u);
   EXPECT_EQ(trial.near.sender.figures().coded, 0u);

@@ -47,6 +47,8 @@ Trial::Trial(const TrialConfig& config)
   far.connect(near);
   near.deliver = [this](ConstBytes p) { deliver(p, false); };
   far.deliver = [this](ConstBytes p) { deliver(p, true); };
+  // A node tries repair on a long path before it knows of any loss.
+  if (config.tunnel_starts == 0ns) near.pace.assume_loss(0), far.pace.assume_loss(0);
   near.lateness = far.lateness = config.lateness;
   const auto is_bare = [this] { return agenda.now() < Instant{} + config_.tunnel_starts; };
   tcp_ = std::make_unique<TcpFlow>(

@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/instant.h"
+#include "proto/repair/copies.h"
 #include "proto/repair/extra_bytes.h"
 
 namespace ginnel::node {
@@ -21,14 +22,10 @@ class SmallCopies {
   static constexpr std::size_t kPacketBytesMax = 400;
   static constexpr std::size_t kPacketsMax = 4;
   static constexpr Nanoseconds kEach = 5ms;
-  // So many that one round trip in a hundred or less has to wait for a repetition.
-  static constexpr int copies_for(double loss) {
-    return loss < 0.003 ? 0 : loss < 0.02 ? 1 : loss < 0.07 ? 2 : 3;
-  }
 
   void set_extra_max(double share) { extra_.set_share(share); }
   void add(Instant now, ConstBytes frames, double loss) {
-    const int copies = copies_for(loss);
+    const int copies = repair::copies_for(loss);
     const bool is_small = frames.size() <= kPacketBytesMax && waiting_.size() < kPacketsMax;
     extra_.add(frames.size());
     if (!is_small || copies == 0 || !extra_.has_room(now)) return;

@@ -12,8 +12,8 @@ TEST(SmallCopies, GoAsOftenAsThePathNeeds) {
   const ByteVector few(80, std::byte{1}), many(80, std::byte{2});
   copies.add(at(0ms), few, 0.001);
   EXPECT_FALSE(copies.next());
-  copies.add(at(0ms), few, 0.01);
-  copies.add(at(1ms), many, 0.05);
+  copies.add(at(0ms), few, 0.005);
+  copies.add(at(1ms), many, 0.03);
   EXPECT_EQ(copies.next(), at(5ms));
   EXPECT_EQ(copies.take(at(5ms)), few);
   EXPECT_EQ(copies.take(at(6ms)), many);
@@ -26,7 +26,7 @@ TEST(SmallCopies, AreNotMadeOfLargePacketsOrOfMany) {
   SmallCopies copies;
   copies.add(at(0ms), ByteVector(SmallCopies::kPacketBytesMax + 1), 0.05);
   EXPECT_FALSE(copies.next());
-  for (int i = 0; i < 100; ++i) copies.add(at(0ms), ByteVector(10), 0.01);
+  for (int i = 0; i < 100; ++i) copies.add(at(0ms), ByteVector(10), 0.005);
   std::size_t count = 0;
   for (; copies.next(); ++count) (void)copies.take(at(5ms));
   EXPECT_EQ(count, SmallCopies::kPacketsMax);

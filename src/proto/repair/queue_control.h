@@ -26,7 +26,8 @@ class QueueControl {
   // Of each packet that leaves the queue. `has_more`: others wait behind it. True: its sender is to
   // slow down, so it is marked or dropped.
   bool pop(Instant now, Nanoseconds waited, bool has_more, const Times& times) {
-    if (!has_more || waited < times.spare) short_at_ = now;
+    // Without a known loss no spare is asked for, and none is there when the loss shows.
+    if (!has_more || waited < times.spare || times.spare == 0ns) short_at_ = now;
     if (now - short_at_ > kSpareTrips * times.round_trip)
       spare_until_ = now + kSpareHolds * times.round_trip;
     has_spare_ = now < spare_until_ || (has_spare_ && has_more);

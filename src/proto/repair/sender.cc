@@ -1,7 +1,6 @@
 #include "proto/repair/sender.h"
 
 #include <algorithm>
-#include <cmath>
 
 namespace ginnel::repair {
 namespace {
@@ -11,12 +10,7 @@ using pace::seconds;
 constexpr std::size_t kNumbers = pace::Flight::kPacketsMax;
 // After the first transmission and between the copies: the bursts of a bad link last some
 // milliseconds.
-constexpr std::array<Nanoseconds, 3> kCopyGaps = {5ms, 8ms, 20ms};
-// Below this loss copies cost more than they help.
-constexpr double kLossNoticed = 0.003;
-// So rarely all copies of a packet may be lost: one in a hundred round trips may wait, and each
-// holds up others.
-constexpr double kAllLost = 3e-4;
+constexpr std::array<Nanoseconds, kCopiesMax> kCopyGaps = {5ms, 8ms, 20ms};
 constexpr Nanoseconds kPatience = 30s;
 constexpr Nanoseconds kSilence = 15s;
 // A packet that was lost twice goes out twice where the loss is above this.
@@ -129,7 +123,7 @@ std::size_t Sender::transmit(Instant now, pace::Number number, Slot slot, Bytes 
     meta.place = flows_[meta.flow].next_place;
     flows_[meta.flow].next_place = (meta.place + 1) % Frame::kPlaces;
     meta.is_placed = true;
-    meta.copies = meta.is_thin ? copies_wanted() : std::uint8_t{0};
+    meta.copies = meta.is_thin ? copies_for(path_.loss) : std::uint8_t{0};
     ++figures_.packets;
     figures_.bytes += packet.size();
     extra_.add(packet.size());
@@ -184,7 +178,7 @@ void Sender::repeat_late(Instant now) {
       release(late.slot);
     } else {
       ++figures_.repeated;
-      store_.meta(late.slot).copies = std::min<std::uint8_t>(copies_wanted(), 1);
+      store_.meta(late.slot).copies = std::min<std::uint8_t>(copies_for(path_.loss), 1);
       repeat_.push(late.slot);
     }
   }
@@ -198,13 +192,6 @@ void Sender::plan_copy(Instant now, Slot slot) {
   if (!meta.is_thin) return copies_.back().push({now + kCopyGaps[0], slot});
   const std::size_t stage = std::min<std::size_t>(meta.under_way - 1u, kStages - 1);
   copies_[stage].push({now + kCopyGaps[stage], slot});
-}
-
-// So many that all of them are lost hardly ever.
-std::uint8_t Sender::copies_wanted() const {
-  if (path_.loss < kLossNoticed) return 0;
-  const double times = std::ceil(std::log(kAllLost) / std::log(std::min(path_.loss, 0.5)));
-  return static_cast<std::uint8_t>(std::clamp<double>(times - 1, 1, kStages));
 }
 
 // TCP has sent its packets anew by then.
@@ -271,7 +258,7 @@ void Sender::repeat(Instant now, Slot slot) {
   ++figures_.repeated;
   meta.repeats = static_cast<std::uint8_t>(std::min(meta.repeats + 1, 255));
   if (meta.is_thin) {
-    meta.copies = copies_wanted();
+    meta.copies = copies_for(path_.loss);
   } else if (meta.repeats > 1 && path_.loss > kLossHigh) {
     meta.copies = 1;
   }

@@ -28,6 +28,7 @@
 #include "base/instant.h"
 #include "proto/pace/flight.h"
 #include "proto/repair/coded_flows.h"
+#include "proto/repair/copies.h"
 #include "proto/repair/extra_bytes.h"
 #include "proto/repair/flow_queues.h"
 #include "proto/repair/frame.h"
@@ -127,7 +128,7 @@ class Sender {
     Slot slot = kNoSlot;
   };
   static constexpr std::uint8_t kUsesMax = 200;
-  static constexpr std::size_t kStages = 3;  // one more transmission after each
+  static constexpr std::size_t kStages = kCopiesMax;  // one more transmission after each
 
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
   void release_acks(Instant now);
@@ -145,7 +146,6 @@ class Sender {
   bool is_there(Slot slot);
   void repeat_late(Instant now);
   void plan_copy(Instant now, Slot slot);
-  std::uint8_t copies_wanted() const;
   void repeat(Instant now, Slot slot);
   bool is_last(const Meta& meta) const;
   bool is_worth_repeating(Instant now, const Meta& meta) const;

@@ -179,6 +179,17 @@ TEST(RepairSender, CopiesAndCodedPacketsEndAtTheirLimitAndRepetitionsDoNot) {
   EXPECT_GE(repeated, 1);
 }
 
+TEST(RepairSender, AFlowThatBeganBeforeAnyLossGetsItsCodeAtTheFirstOne) {
+  const Instant now = kBegin + 1h;
+  Queue world;
+  world.sender.set_path({.rate = 1e7, .round_trip = 100ms, .loss = 0});
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(world.sender.push(now, tcp(1, 1)));
+  for (int i = 0; i < 20; ++i) world.write(now);
+  world.sender.set_path({.rate = 1e7, .round_trip = 100ms, .loss = 0.05});
+  while (world.sender.has_packet(now)) world.write(now);
+  EXPECT_GT(world.sender.figures().coded, 0u);
+}
+
 TEST(RepairSender, RefusesWhatIsNoIpPacket) {
   Queue world;
   EXPECT_FALSE(world.sender.push(kBegin, *from_hex("0000")));
