@@ -49,6 +49,8 @@ constexpr Nanoseconds kShortestHolds = 10s;
 // What is measured then has the queue of the others in it, and makes us take too much.
 constexpr Nanoseconds kShortestHoldsInCrowd = 60s;
 constexpr Nanoseconds kShortLasts = 100ms;
+// Of what arrives in the shortest round trip: with so much under way a queue of our own is gone.
+constexpr double kLevelPart = 0.9;
 constexpr int kRoundsWithQueue = 2;
 // Beside bbr the queue drops packets whatever we do. So much of that does not make us slower.
 constexpr double kLossOfOthers = 0.015;
@@ -135,7 +137,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
   // What a connection sends that is not yet fast says nothing about the path. Paced by that, it
   // would stay slow.
-  rounds_unfilled_ = sample.is_app_limited && !had_queue ? rounds_unfilled_ + 1 : 0;
+  rounds_unfilled_ = !is_busy && !had_queue ? rounds_unfilled_ + 1 : 0;
   if (had_queue && !sample.is_app_limited) filled_at_ = now;
   const bool is_known = filled_at_ && now - *filled_at_ < kFilledHolds;
   if (rounds_unfilled_ >= kRoundsUnfilled && phase_ == Phase::kCruise && !is_known &&
@@ -274,6 +276,9 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
 void Control::cruise(Instant now, const Sample& sample) {
   const Nanoseconds lasted = now - phase_since_;
   if (gauge_.is_stale(now, kShortestHolds)) {
+    const double rate =
+        gauge_.is_level(now) ? std::min(round_rate_, bandwidth_) * kLevelPart : bandwidth_ / 2;
+    short_window_ = static_cast<std::size_t>(rate * seconds(gauge_.shortest()));
     enter(now, Phase::kShort);
   } else if (lasted >= cruise_ && !sample.is_app_limited) {
     rate_before_up_ = bandwidth_;
@@ -337,7 +342,7 @@ std::size_t Control::window() const {
   std::size_t out = product(gauge_.shortest() + kSlack + gauge_.jitter());
   if (phase_ == Phase::kStartup) out = std::max(kWindowFirst, out * 3);
   if (phase_ == Phase::kUp) out += product(surplus());
-  if (phase_ == Phase::kShort) out = product(gauge_.shortest()) / 2;
+  if (phase_ == Phase::kShort) out = short_window_;
   if (crowd_) out = crowd_->window();
   return std::max(out, kWindowMin);
 }

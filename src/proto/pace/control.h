@@ -7,7 +7,7 @@
 //   kDrain     slower, until our queue is gone
 //   kCruise    the rate of the path
 //   kUp        a little more, now and then
-//   kShort     half as much under way, when the path may have become longer (queue_gauge.h)
+//   kShort     less under way, when the path may have become longer (queue_gauge.h)
 //   kCrowd     others fill the queue (crowd.h)
 //
 // Differences from BBR: what the link loses at any rate is added to the rate that arrived, since it
@@ -98,6 +98,7 @@ class Control {
   double full_rate_ = 0;  // kStartup: what was to be exceeded
   int full_rounds_ = 0;
   double rate_before_up_ = 0;
+  std::size_t short_window_ = 0;  // in kShort
   Nanoseconds surplus_;  // how much the next kUp may add to the queue
   Nanoseconds cruise_;   // until the next kUp
 };

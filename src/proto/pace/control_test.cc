@@ -8,16 +8,17 @@ namespace {
 constexpr double kSmallRate = 100e3;  // bytes per second of a sender that has little to send
 
 // Its receipts, ten in each round trip.
-void let_answer(Control& control, Instant& now, int rounds, Nanoseconds trip) {
+void let_answer(Control& control, Instant& now, int rounds, Nanoseconds trip,
+                double rate = kSmallRate, std::size_t in_flight = 1000) {
   static constexpr int kEach = 10;
   for (int i = 1; i <= rounds * kEach; ++i) {
     now = now + trip / kEach;
     control.handle(now,
                    {.round_trip = trip,
-                    .rate = kSmallRate,
+                    .rate = rate,
                     .is_app_limited = true,
                     .is_round_start = i % kEach == 0},
-                   1000, static_cast<std::uint64_t>(now.ns / 10'000));
+                   in_flight, static_cast<std::uint64_t>(now.ns / 10'000));
   }
 }
 
@@ -30,6 +31,22 @@ TEST(PaceControl, AQueueBehindASmallFlowDoesNotMeanThatItFillsThePath) {
   let_answer(control, now, 10, 160ms);
   let_answer(control, now, 10, 100ms);
   EXPECT_GT(control.pacing_rate(), 1.5 * kSmallRate);
+}
+
+// TCP pauses in each round while it waits for repetitions. To begin anew would send its whole
+// window at ten times the rate.
+TEST(PaceControl, ASenderThatPausesWithMuchUnderWayKeepsItsRate) {
+  constexpr double kRate = 2e6;
+  constexpr std::size_t kUnderWay = 200'000;
+  Control control;
+  Instant now = Instant{} + 1s;
+  control.take_over(now, {.rate = kRate});
+  let_answer(control, now, 3, 100ms, kRate, kUnderWay);
+  for (int i = 0; i < 100; ++i) control.losses().note(0, true, false);  // which ends the start
+  let_answer(control, now, 1, 100ms, kRate, kUnderWay);
+  for (int i = 0; i < 1000; ++i) control.losses().note(0, false, false);
+  let_answer(control, now, 10, 100ms, kRate, kUnderWay);
+  EXPECT_LT(control.pacing_rate(), 1.5 * kRate);
 }
 
 }  // namespace

@@ -54,9 +54,8 @@ QueueGauge::Round QueueGauge::end_round(Instant now) {
   return out;
 }
 
-bool QueueGauge::is_stale(Instant now, Nanoseconds holds) const {
-  return now - shortest_at_ > holds ||
-         (level_.rounds > kLevelRounds && now - level_.since > kLevelLasts);
+bool QueueGauge::is_level(Instant now) const {
+  return level_.rounds > kLevelRounds && now - level_.since > kLevelLasts;
 }
 
 // Where the link itself delays packets, a late one holds up those behind it, so most of them are

@@ -37,9 +37,12 @@ class QueueGauge {
   }
 
   Nanoseconds shortest() const { return shortest_; }
-  // The path may be longer now: that round trip was last seen `holds` ago, or what looks like a
-  // queue never changes.
-  bool is_stale(Instant now, Nanoseconds holds) const;
+  // The path may be longer now: that round trip was last seen `holds` ago, or is_level().
+  bool is_stale(Instant now, Nanoseconds holds) const {
+    return now - shortest_at_ > holds || is_level(now);
+  }
+  // What looks like a queue never changes. It may be a longer path, or the queue of a full window.
+  bool is_level(Instant now) const;
   Nanoseconds last() const { return last_; }
   Nanoseconds smooth() const { return smooth_; }
   // How much two round trips in a row differ.
