@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "proto/kcp/kcp.h"
+#include "proto/kcp/prefetch.h"
 
 namespace {
 
@@ -40,11 +41,13 @@ class Link {
     slot.at_ms = now_ms + kDelayMs;
     slot.size = datagram.size();
     std::copy(datagram.begin(), datagram.end(), slot.bytes.begin());
+    warm(end_, slot.size);
   }
   template <class Take>
   void deliver(std::int64_t now_ms, Take&& take) {
     for (; begin_ != end_ && slots_[begin_ % slots_.size()].at_ms <= now_ms; ++begin_) {
       Slot& slot = slots_[begin_ % slots_.size()];
+      warm(begin_, slot.size);
       take(ConstBytes(slot.bytes).first(slot.size));
     }
   }
@@ -55,6 +58,12 @@ class Link {
     std::size_t size = 0;
     std::array<std::byte, kMtu> bytes;
   };
+  // A program gets each datagram in a buffer that was just written, so it is in the cache.
+  void warm(std::size_t place, std::size_t size) const {
+    if (slots_.size() * sizeof(Slot) < kcp::kCachedBytes) return;
+    const Slot& later = slots_[(place + kcp::kPrefetchAhead) % slots_.size()];
+    kcp::prefetch(ConstBytes(later.bytes).first(size));
+  }
   void grow() {
     std::vector<Slot> grown(2 * slots_.size());
     for (std::size_t i = begin_; i != end_; ++i)

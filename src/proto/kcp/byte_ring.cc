@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "proto/kcp/config.h"
+#include "proto/kcp/prefetch.h"
 
 namespace ginnel::kcp {
 
@@ -17,6 +19,7 @@ void ByteRing::append(ConstBytes bytes) {
   const ConstBytes wrapped = bytes.subspan(before_wrap);
   std::copy_n(wrapped.begin(), wrapped.size(), storage_.begin());
   end_ += bytes.size();
+  prefetch_after(at, bytes.size());
 }
 
 void ByteRing::copy(std::uint64_t offset, Bytes out) const {
@@ -27,6 +30,13 @@ void ByteRing::copy(std::uint64_t offset, Bytes out) const {
   std::copy_n(storage_.begin() + static_cast<std::ptrdiff_t>(at), before_wrap, out.begin());
   std::copy_n(storage_.begin(), out.size() - before_wrap,
               out.begin() + static_cast<std::ptrdiff_t>(before_wrap));
+  prefetch_after(at, out.size());
+}
+
+void ByteRing::prefetch_after(std::size_t at, std::size_t size) const {
+  const std::size_t later = at + kPrefetchAhead * size;
+  if (storage_.size() < kCachedBytes || size > kMtuMax || later + size > storage_.size()) return;
+  prefetch(ConstBytes(storage_).subspan(later, size));
 }
 
 void ByteRing::drop_until(std::uint64_t offset) {

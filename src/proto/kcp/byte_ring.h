@@ -29,6 +29,7 @@ class ByteRing {
 
  private:
   void grow(std::size_t size);
+  void prefetch_after(std::size_t at, std::size_t size) const;
 
   std::size_t bytes_max_;
   ByteVector storage_;  // the byte at `offset` stands at offset % size

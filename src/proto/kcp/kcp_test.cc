@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "crypto/testing/allocations.h"
+#include "proto/kcp/clock.h"
 #include "proto/kcp/testing/pair.h"
 
 namespace ginnel::kcp {
@@ -231,6 +232,25 @@ TEST(Kcp, AnAnswerAfterACutEndsTheLongWaitOfWhatWasLostInIt) {
   now = now + 50ms;
   ASSERT_TRUE(kcp.handle_segments(now, datagram({answer})));
   EXPECT_LE(*kcp.next_timeout(), now);
+}
+
+TEST(Kcp, ASegmentThatWasLostThreeTimesGoesTwice) {
+  Kcp kcp({.conv = kOneConv, .framing = Framing::kMessage});
+  const ByteVector large(1000);
+  ASSERT_TRUE(kcp.send(large));
+  Instant now = kNow;
+  std::vector<std::size_t> datagrams{poll(kcp, now).size()};
+  for (std::uint32_t later = 1; later <= 3; ++later) {
+    ASSERT_TRUE(kcp.send(large));
+    (void)poll(kcp, now);
+    Segment answer = segment(Cmd::kAck, later, 0);
+    answer.ts = timestamp_of(now);
+    ASSERT_TRUE(kcp.handle_segments(now + 10ms, datagram({answer})));
+    now = now + 15ms;
+    kcp.handle_timeout(now);
+    datagrams.push_back(poll(kcp, now).size());
+  }
+  EXPECT_EQ(datagrams, (std::vector<std::size_t>{1, 1, 1, 2}));
 }
 
 TEST(Kcp, APathThatBecameSlowIsKnownAfterSomeSeconds) {

@@ -16,6 +16,7 @@ struct OutSegment {
   std::uint8_t frg = 0;
   bool acked = false;  // by its own ACK, before una passed it
   bool due = false;    // waits to be sent again; then in no heap
+  bool goes_twice = false;  // when it is sent again
   FastList list = FastList::kNone;
   Instant sent;            // the last transmission, in whole milliseconds
   Milliseconds rto{0};     // compatible: grows with each timeout

@@ -3,17 +3,23 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/kcp/prefetch.h"
+
 namespace ginnel::kcp {
 namespace {
 
-// More spare buffers than this are freed, so that an idle conversation holds little memory.
-constexpr std::size_t kSpareBuffersMax = 64;
+// When a hole is filled, many segments are read at once, and as many come again. So buffers are
+// kept for them: at most this part of the receiver's bytes, and at most so many bytes.
+constexpr std::size_t kSparePart = 3;
+constexpr std::size_t kSpareBytesMax = std::size_t{1} << 20;
 // Room for a full window of first arrivals and as many duplicates between two flushes.
 constexpr std::size_t kAcksMin = 256;
 
 std::size_t acks_max(const Config& config) {
   return std::max<std::size_t>(kAcksMin, 2 * config.receive_window_segments);
 }
+
+std::size_t cost_of(const ByteVector& spare) { return sizeof(spare) + spare.capacity(); }
 
 }  // namespace
 
@@ -64,7 +70,7 @@ void Receiver::store(const Segment& segment) {
   segments_.reserve(head_, static_cast<std::size_t>(segment.sn - head_) + 1);
   InSegment& slot = segments_.at(segment.sn);
   if (!spare_.empty()) {
-    spare_bytes_ -= spare_.back().capacity();
+    spare_bytes_ -= cost_of(spare_.back());
     // In a buffer that is far too large, a segment would hold more than it counts for.
     if (spare_.back().capacity() <= 2 * segment.payload.size())
       slot.payload = std::move(spare_.back());
@@ -153,13 +159,14 @@ void Receiver::release_head() {
   in_order_bytes_ -= slot.payload.size();
   slot.present = false;
   --held_segments_;
-  if (spare_.size() < kSpareBuffersMax) {
-    spare_bytes_ += slot.payload.capacity();
+  if (spare_bytes_ + cost_of(slot.payload) <= std::min(bytes_max_ / kSparePart, kSpareBytesMax)) {
+    spare_bytes_ += cost_of(slot.payload);
     spare_.push_back(std::move(slot.payload));
   }
   slot.payload = ByteVector();
   head_read_ = 0;
   ++head_;
+  if (held_bytes_ > kCachedBytes) prefetch(segments_.at(head_ + kPrefetchAhead).payload);
 }
 
 bool Receiver::is_at_rest() const { return holds_nothing() && acks_.empty() && !reopened_; }

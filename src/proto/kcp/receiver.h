@@ -90,7 +90,7 @@ class Receiver {
   std::size_t segment_bytes_max_;   // the largest payload seen: what one segment of window costs
   bool reopened_ = false;
   std::vector<ByteVector> spare_;  // buffers of segments that were read, used again
-  std::size_t spare_bytes_ = 0;    // their capacity
+  std::size_t spare_bytes_ = 0;    // of memory
 };
 
 }  // namespace ginnel::kcp

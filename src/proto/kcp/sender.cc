@@ -21,6 +21,8 @@ constexpr Milliseconds kRttMax = kRtoMax;
 // only our direction is cut, we still hear the peer, and nothing tells us when our direction works
 // again.
 constexpr Milliseconds kPromptWaitMax{2000};
+// Prompt: a segment that was lost so often goes twice, since the window soon waits for it.
+constexpr std::uint32_t kLostOften = 3;
 
 std::size_t segments_for(std::size_t bytes, std::size_t mss) {
   return std::max<std::size_t>(1, (bytes + mss - 1) / mss);
@@ -264,6 +266,7 @@ void Sender::make_due(Sn sn) {
 void Sender::collect_by_time(Instant now) {
   while (const auto sn = rack_.take_lost(now)) {
     make_due(*sn);
+    segments_.at(*sn).goes_twice = segments_.at(*sn).xmit >= kLostOften;
     ++counters_.fast_resends;
   }
   const Milliseconds waited = timeout();
@@ -313,10 +316,11 @@ void Sender::sent(Instant now, Sn sn) {
   OutSegment& segment = segments_.at(sn);
   const bool is_first = sn == unsent_;
   if (is_first) ++unsent_;
+  ++counters_.sent;
+  if (std::exchange(segment.goes_twice, false)) return;  // it stays due
   segment.due = false;
   segment.sent = now;
   ++segment.xmit;
-  ++counters_.sent;
   is_prompt() ? rack_.sent(sn) : wait_for(sn, is_first);
   if (segment.xmit < config_.dead_link || dead_link_reported_) return;
   dead_link_ = dead_link_reported_ = true;

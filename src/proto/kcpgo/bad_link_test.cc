@@ -117,7 +117,7 @@ Usage use(const BadLink& link, Nanoseconds warm_up, Nanoseconds time) {
 class KcpgoBadLink : public ::testing::TestWithParam<BadLink> {};
 
 TEST_P(KcpgoBadLink, IsUsedNearlyWholeTowardAReceiverLikeTheReference) {
-  const Usage usage = use(GetParam(), 10s, 6s);
+  const Usage usage = use(GetParam(), 4s, 10s);
   EXPECT_GT(usage.of_limit, GetParam().least);
   EXPECT_LT(usage.overflowed, 0.08);  // most of it at the start, when the rate is looked for
 }
