@@ -15,7 +15,9 @@ import time
 from carriers import Plain, Stream
 from worlds import add_options, each_row, record, world
 
-ROWS = ("40/20/0", "40/100/0")
+# bbr keeps two round trips of packets under way. The queue of 50 ms has room for that at 20 ms, and
+# at 40 ms it has not.
+ROWS = ("20/20/0", "20/100/0", "40/20/0", "40/100/0")
 WARM, SECONDS = 10, 10
 
 
@@ -38,8 +40,9 @@ def measure(row, options):
     pairs = []
     with world(row, options) as (link, mesh, sink), Stream(mesh) as stream:
         cubic, bbr = Plain("cubic"), Plain("bbr")
-        # The last pairs show what plain TCP gets beside bbr, and what the queue drops then.
-        for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (cubic, bbr), (bbr, bbr)):
+        # The last pairs show what plain TCP gets in our place, and what the queue drops then.
+        for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (cubic, cubic), (cubic, bbr),
+                            (bbr, bbr)):
             found = [share(link, sink, (ours, rival)) for _ in range(options.rounds)]
             part, dropped = (statistics.median(values) for values in zip(*found))
             pairs.append({"who": ours.name, "beside": rival.name if rival else "nobody", "share": part,

@@ -74,7 +74,7 @@ def bulk(row, link, sink, carrier, options):
     payload, seconds = stream.received() - before, time.monotonic() - start
     report = link.report()
     says = carrier.says() | {"resent_by_tcp": resent_by_tcp(link.near) - resent}
-    times = messages_beside(link, carrier, options.pings / 3) if carrier.place else []
+    times = messages_beside(link, carrier, options.pings) if carrier.place else []
     stream.close()
     forth = report["forth"]
     return {"mbit": payload * 8 / seconds / 1e6,
@@ -143,7 +143,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=8)
     parser.add_argument("--warm", type=float, default=10, help="seconds before a stream is measured")
-    parser.add_argument("--pings", type=float, default=10, help="seconds of small messages alone")
+    parser.add_argument("--pings", type=float, default=10, help="seconds of small messages")
     options = parser.parse_args()
     options.quick = not options.rows and not options.all
     if options.quick:
