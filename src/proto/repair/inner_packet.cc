@@ -19,8 +19,11 @@ std::uint32_t mixed(std::uint32_t hash, ConstBytes bytes) {
   for (std::size_t i = 0; i + 4 <= bytes.size(); i += 4) {
     const std::uint32_t word = byte_at(bytes, i) | byte_at(bytes, i + 1) << 8 |
                                byte_at(bytes, i + 2) << 16 | byte_at(bytes, i + 3) << 24;
-    out = (out ^ word) * 0x9e3779b1u;
-    out ^= out >> 15;
+    // The low bits choose the queue, so each bit must reach them: MurmurHash3's last step.
+    out ^= word;
+    out = (out ^ out >> 16) * 0x85ebca6bu;
+    out = (out ^ out >> 13) * 0xc2b2ae35u;
+    out ^= out >> 16;
   }
   return out;
 }

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
+#include "proto/repair/frame.h"
 #include "proto/repair/testing/packets.h"
 
 namespace ginnel::repair {
@@ -14,6 +17,19 @@ TEST(InnerPacket, FlowsAreToldApartByTheirPorts) {
   EXPECT_EQ(InnerPacket::parse(udp(1, 7))->flow, InnerPacket::parse(udp(1, 8))->flow);
   EXPECT_NE(InnerPacket::parse(udp(1))->flow, InnerPacket::parse(udp(2))->flow);
   EXPECT_NE(InnerPacket::parse(udp(1))->flow, InnerPacket::parse(tcp(1))->flow);
+}
+
+// Linux gives the connections of a client ports that are close to each other.
+TEST(InnerPacket, NeighbouringPortsOfEitherEndGetQueuesOfTheirOwn) {
+  for (const std::size_t port_at : {20u, 22u}) {
+    std::set<std::uint32_t> queues;
+    ByteVector packet = tcp(443);
+    for (std::uint16_t port = 40'000; port < 40'128; port += 2) {
+      Writer(Bytes(packet).subspan(port_at)).u16be(port);
+      queues.insert(InnerPacket::parse(packet)->flow % Frame::kFlows);
+    }
+    EXPECT_GE(queues.size(), 58u) << port_at;
+  }
 }
 
 TEST(InnerPacket, APlainAckWaitsForNothing) {
