@@ -25,20 +25,26 @@ class RepairsTest : public NodeTest {
   // TCP packets of one flow, whose sequence numbers count them.
   void send(int count, Nanoseconds each = 5ms) { send_to(*bob_, count, each); }
   void send_to(const Running& to, int count, Nanoseconds each = 5ms) {
+    send_between(*alice_, to, count, each);
+  }
+  void send_between(Running& from, const Running& to, int count, Nanoseconds each) {
     for (int i = 0; i < count; ++i) {
       const ByteVector packet =
-          forward::testing::make_packet({.source = alice_->node->self().addresses[0],
+          forward::testing::make_packet({.source = from.node->self().addresses[0],
                                          .destination = to.node->self().addresses[0],
                                          .payload = 1000,
                                          .sequence = sent_++});
-      alice_->node->handle_tun_packet(wire_.now(), packet);
+      from.node->handle_tun_packet(wire_.now(), packet);
       wire_.run(each, [] { return false; });
     }
   }
   std::vector<std::uint32_t> arrived_from(std::uint32_t first) const {
+    return arrived_from(first, *bob_);
+  }
+  static std::vector<std::uint32_t> arrived_from(std::uint32_t first, const Running& at) {
     constexpr std::size_t kSequenceAt = 24;  // after an IPv4 header and two ports
     std::vector<std::uint32_t> out;
-    for (const Event& event : bob_->events) {
+    for (const Event& event : at.events) {
       const auto* packet = std::get_if<TunPacket>(&event);
       if (!packet) continue;
       const std::uint32_t number = Reader(ConstBytes(packet->bytes).subspan(kSequenceAt)).u32be();
@@ -75,6 +81,56 @@ TEST_F(RepairsTest, APathToAHubThatShrinksIsNoticedThoughAllPacketsAreRepaired) 
   wire_.mtu_bytes = 1300;
   send_to(*hub_, 1000);
   EXPECT_LT(hub().path.mtu, before);
+}
+
+// A hub follows the source address of a member's packets, and that may be forged.
+TEST_F(RepairsTest, WhatWasLostIsNotSentAgainToEachNewAddress) {
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.03); };
+  send_between(*hub_, *alice_, 1000, 5ms);
+  ASSERT_TRUE(hub_->node->look().peer_info(wire_.now(), alice_->node->self().id)->repair.is_on);
+  wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
+    return from == alice_->station->at || to == alice_->station->at;
+  };
+  send_between(*hub_, *alice_, 100, 1ms);
+  Endpoint victim = *Endpoint::parse("203.0.113.99:1000");
+  std::size_t to_victim = 0;
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
+    if (to.address == victim.address) to_victim += bytes.size();
+    if (from != alice_->station->at || to != kHubAt) return;
+    ++victim.port;
+    wire_.send(victim, to, bytes);
+  };
+  send_to(*hub_, 50, 20ms);
+  EXPECT_GT(victim.port, 1020);
+  EXPECT_LT(to_victim, 50'000u);
+}
+
+TEST_F(RepairsTest, PeersThatSendLittleLeaveTheRoomToOneThatSendsMuch) {
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
+  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
+  for (int i = 0; i < 24; ++i) {
+    const auto other = join_and_start("other" + std::to_string(i));
+    ASSERT_TRUE(wire_.run(20s, [&] { return knows(*other, "bob"); }));
+    send_between(*other, *hub_, 5, 5ms);
+  }
+  send_to(*hub_, 2000, 1ms);
+  hub_->events.clear();
+  const std::uint32_t first = sent_;
+  send_to(*hub_, 2000, 1ms);
+  wire_.run(3s, [] { return false; });
+  EXPECT_EQ(arrived_from(first, *hub_).size(), 2000u);
+}
+
+// One loss would end TCP's slow start, and the download would crawl for ten seconds.
+TEST_F(RepairsTest, TheFirstDownloadFromAFarHubLosesNothing) {
+  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
+  wire_.run(60s, [] { return false; });
+  send_to(*hub_, 1, 200ms);  // the request
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
+  const std::uint32_t first = sent_;
+  send_between(*hub_, *alice_, 200, 5ms);
+  wire_.run(2s, [] { return false; });
+  EXPECT_EQ(arrived_from(first, *alice_).size(), 200u);
 }
 
 TEST_F(RepairsTest, WithAnOverheadOfZeroRepairAddsOnlyWhatIsLost) {

@@ -189,7 +189,17 @@ void LinkRepair::settle(Instant now) {
 
 void LinkRepair::begin_receiving(std::size_t room) {
   receiver_ = std::make_unique<repair::Receiver>(room);
-  room_ = room;
+}
+
+std::size_t LinkRepair::room() const { return receiver_ ? receiver_->room() : 0; }
+
+bool LinkRepair::wants_room(Instant now) const {
+  return receiver_ && now >= asks_for_room_ && receiver_->wants_room();
+}
+
+void LinkRepair::offer_room(Instant now, std::size_t room) {
+  if (room <= receiver_->room()) asks_for_room_ = now + 1s;
+  receiver_->raise_room(room);
 }
 
 void LinkRepair::handle_frame(Instant now, const control::Frame& frame, const Deliver& deliver) {
@@ -209,7 +219,7 @@ void LinkRepair::handle_frame(Instant now, const control::Frame& frame, const De
 void LinkRepair::note_number(std::uint32_t number) {
   const auto step = static_cast<std::int32_t>(number - std::exchange(last_number_, number));
   constexpr std::int32_t kNear = 2 * pace::Flight::kPacketsMax;
-  if (receiver_ && (step > kNear || step < -kNear)) begin_receiving(room_);
+  if (receiver_ && (step > kNear || step < -kNear)) begin_receiving(room());
 }
 
 void LinkRepair::take_repaired(Instant now, ConstBytes body, const Deliver& deliver) {

@@ -56,7 +56,7 @@ class LinkRepair {
   // What waits is still sent.
   void end_sending() { is_sending_ = false; }
   bool is_sending() const { return is_sending_; }
-  // Nothing was sent for kIdle.
+  // Forgets what waits or is under way.
   void rest();
 
   // Only while it is_sending(). False: the packet was dropped.
@@ -75,7 +75,10 @@ class LinkRepair {
   // Before the first REPAIRED. `room`: packets that may wait behind lost ones.
   void begin_receiving(std::size_t room);
   bool is_receiving() const { return receiver_ != nullptr; }
-  std::size_t room() const { return receiver_ ? room_ : 0; }
+  std::size_t room() const;
+  // True: it needs more. After a refusal it asks again a second later.
+  bool wants_room(Instant now) const;
+  void offer_room(Instant now, std::size_t room);
 
   // REPAIRED, NUMBERED, RECEIPT.
   void handle_frame(Instant now, const control::Frame& frame, const Deliver& deliver);
@@ -111,7 +114,7 @@ class LinkRepair {
   std::unique_ptr<pace::Pace> pace_;
   std::unique_ptr<repair::Sender> sender_;
   std::unique_ptr<repair::Receiver> receiver_;
-  std::size_t room_ = 0;             // of the receiver
+  Instant asks_for_room_;
   std::uint32_t last_number_ = 0;    // of the other end
   std::uint8_t run_ = 0;             // of the last sender
   bool is_sending_ = false;          // also while there is no sender, since nothing is to be sent

@@ -94,8 +94,12 @@ void Repairs::handle_frame(Instant now, Session& session, const control::Frame& 
   }
   if (frame.type == FrameType::kReceipt && !session.has_repair()) return;
   LinkRepair& link = link_of(session);
-  if (frame.type == FrameType::kRepaired && !link.is_receiving()) link.begin_receiving(room());
+  if (frame.type == FrameType::kRepaired && !link.is_receiving()) {
+    link.begin_receiving(kRoomLeast);
+    if (needs_trial(session, rtt)) out_.forwarding_changed();
+  }
   link.handle_frame(now, frame, deliver);
+  if (link.wants_room(now)) link.offer_room(now, more_room(link));
 }
 
 LinkRepair& Repairs::link_of(Session& session) {
@@ -105,12 +109,13 @@ LinkRepair& Repairs::link_of(Session& session) {
   return *session.repair->link;
 }
 
-std::size_t Repairs::room() const {
-  std::size_t taken = 0;
+std::size_t Repairs::more_room(const LinkRepair& link) const {
+  std::size_t left = kRoomOfAll;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (session->has_repair()) taken += session->repair->link->room();
+    if (!session->has_repair() || session->repair->link.get() == &link) continue;
+    left -= std::min(left, std::max(session->repair->link->room(), kRoomLeast) - kRoomLeast);
   }
-  return std::max(kRoomLeast, (kRoomOfAll - std::min(taken, kRoomOfAll)) / 4);
+  return std::min(2 * link.room(), left / 4);
 }
 
 void Repairs::look(Instant now, Session& session) {
@@ -150,7 +155,10 @@ bool Repairs::can_repair(const Session& session) const {
 
 bool Repairs::needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const {
   if (!session.is_ready() || session.is_repaired() || !can_repair(session)) return false;
-  return (!session.was_tried && rtt.value_or(0ns) >= kLongTrip) || rates_.shapes_ip(session);
+  // A hub does not measure the way to its nodes: it does as they do.
+  const bool is_long =
+      rtt ? *rtt >= kLongTrip : session.has_repair() && session.repair->link->is_receiving();
+  return (!session.was_tried && is_long) || rates_.shapes_ip(session);
 }
 
 bool Repairs::wants_packets(const Session& session, std::optional<Nanoseconds> rtt) const {
@@ -284,6 +292,7 @@ void Repairs::handle_route(Instant now, Session& session, bool is_proven) {
   session.was_tried = false;
   if (!session.has_repair()) return;
   if (session.is_repaired() && (!is_proven || sessions_.leaves_by_tcp(session))) end(now, session);
+  if (!is_proven) session.repair->link->rest();
   session.repair->link->restart(now);
 }
 

@@ -15,10 +15,10 @@ class Repairs : Part {
  public:
   Repairs(const Surroundings& node, const HubRates& rates) : Part(node), rates_(rates) {}
   static constexpr Nanoseconds kGoodFor = 60s;
-  // Packets of 1.5 KB that may wait behind lost ones. Each new peer gets a quarter of what is left,
-  // and kRoomLeast in any case: so a few members cannot fill the memory.
+  // Packets of 1.5 KB that may wait behind lost ones. Each peer has kRoomLeast. One that needs more
+  // gets up to a quarter of what the others have left: so a few members cannot fill the memory.
   static constexpr std::size_t kRoomOfAll = 1 << 16;
-  static constexpr std::size_t kRoomLeast = 64;
+  static constexpr std::size_t kRoomLeast = 256;
 
   // True: the packet is taken care of.
   bool push(Instant now, Session& session, ConstBytes packet);
@@ -65,7 +65,7 @@ class Repairs : Part {
  private:
   bool can_repair(const Session& session) const;
   bool needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const;
-  std::size_t room() const;
+  std::size_t more_room(const LinkRepair& link) const;
   LinkRepair& link_of(Session& session);
   void begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
   void changed(const Session& session);

@@ -45,18 +45,17 @@ std::size_t size_of_packet(ConstBytes packet) {
 
 void SourceWindow::add(std::uint32_t place, ConstBytes packet) {
   if (packet.size() > kBytesMax) return;
-  if (!symbols_) symbols_ = std::make_unique<Symbol[]>(kPlaces);
+  symbols_.resize(kPlaces);
   Symbol& symbol = symbols_[place % kPlaces];
   // A packet that was sent again comes so late that its room is taken.
   if (symbol.place != UINT32_MAX && before(symbol.place, place) < Frame::kPlaces / 2) return;
   symbol.place = place;
-  std::memcpy(symbol.bytes.data(), packet.data(), packet.size());
-  symbol.size = static_cast<std::uint16_t>(packet.size());
+  symbol.bytes.assign(packet.begin(), packet.end());
 }
 
 ConstBytes SourceWindow::symbol(std::uint32_t place) const {
-  if (!symbols_ || symbols_[place % kPlaces].place != place) return {};
-  return ConstBytes(symbols_[place % kPlaces].bytes).first(symbols_[place % kPlaces].size);
+  if (symbols_.empty() || symbols_[place % kPlaces].place != place) return {};
+  return symbols_[place % kPlaces].bytes;
 }
 
 void Encoder::add(std::uint32_t place, ConstBytes packet) {

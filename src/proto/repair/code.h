@@ -20,7 +20,6 @@
 //  10  sum          where packets differ in size, the shorter ones count as if they ended in zeros
 //
 #pragma once
-#include <memory>
 #include <optional>
 #include <vector>
 
@@ -48,10 +47,9 @@ class SourceWindow {
  private:
   struct Symbol {
     std::uint32_t place = UINT32_MAX;
-    std::uint16_t size = 0;
-    std::array<std::byte, kBytesMax> bytes;
+    ByteVector bytes;
   };
-  std::unique_ptr<Symbol[]> symbols_;
+  std::vector<Symbol> symbols_;  // memory grows with what has come, since a peer decides that
 };
 
 class Encoder {

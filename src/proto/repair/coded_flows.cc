@@ -28,7 +28,7 @@ void CodedFlows::set_path(double loss, Nanoseconds round_trip) {
 }
 
 void CodedFlows::add(Instant now, const Frame& frame, Slot slot, bool may_begin) {
-  Coded* const coded = coded_.use(frame.flow, may_begin);
+  Coded* const coded = coded_.use(frame.flow, may_begin ? kFlows : 0);
   if (coded == nullptr) return;
   if (coded->slots.empty()) coded->slots.assign(kSlots, kNoSlot);
   coded->encoder.add(frame.place, frame.packet);

@@ -2,7 +2,7 @@
 // without one of its own: flows in turn that took it from each other would spend all the time on
 // making it anew.
 //
-//   if (Decoder* decoder = decoders.use(flow, is_thick)) ...   // for each packet; null: no slot
+//   if (Decoder* decoder = decoders.use(flow, is_thick ? 8 : 0)) ...   // null: no slot
 #pragma once
 #include <algorithm>
 #include <array>
@@ -21,11 +21,12 @@ class FlowSlots {
     Value value{};
   };
 
-  // A packet of this flow. `may_begin`: it may take a free slot.
-  Value* use(std::uint16_t flow, bool may_begin) {
+  // A packet of this flow. `may_take`: if it has no slot, it may take a free one of the first so
+  // many.
+  Value* use(std::uint16_t flow, std::size_t may_take) {
     ++uses_;
     auto at = std::ranges::find_if(entries_, is_of(flow));
-    if (at == entries_.end() && may_begin) at = begin(flow);
+    if (at == entries_.end() && may_take > 0) at = begin(flow, std::min(may_take, kCount));
     if (at == entries_.end()) return nullptr;
     at->used = uses_;
     return &at->value;
@@ -42,8 +43,9 @@ class FlowSlots {
   static auto is_of(std::uint16_t flow) {
     return [flow](const Entry& entry) { return entry.used > 0 && entry.flow == flow; };
   }
-  auto begin(std::uint16_t flow) {
-    const auto oldest = std::ranges::min_element(entries_, {}, &Entry::used);
+  auto begin(std::uint16_t flow, std::size_t count) {
+    const auto oldest =
+        std::ranges::min_element(entries_.begin(), entries_.begin() + count, {}, &Entry::used);
     if (oldest->used > 0 && uses_ - oldest->used < kHeldUses) return entries_.end();
     *oldest = {.flow = flow};
     return oldest;

@@ -22,6 +22,8 @@ class PacketStore {
 
   explicit PacketStore(std::size_t slots_max) : slots_max_(slots_max) {}
 
+  void raise_limit(std::size_t slots_max) { slots_max_ = slots_max; }
+
   // kNoSlot: full. At most kBytesMax bytes.
   Slot add(ConstBytes packet) {
     GINNEL_ASSERT(packet.size() <= kBytesMax);

@@ -36,6 +36,15 @@ constexpr std::uint32_t after(std::uint32_t place, std::uint32_t by = 1) {
 Receiver::Receiver(std::size_t waiting_max)
     : waiting_max_(std::min(waiting_max, kWaitingMax)), store_(waiting_max_) {}
 
+bool Receiver::wants_room() const {
+  return waiting_max_ < kWaitingMax && (store_.size() > waiting_max_ / 2 || lacks_decoder_);
+}
+
+void Receiver::raise_room(std::size_t waiting_max) {
+  waiting_max_ = std::clamp(waiting_max, waiting_max_, kWaitingMax);
+  store_.raise_limit(waiting_max_);
+}
+
 Nanoseconds Receiver::patience(Order order) const {
   if (order != Order::kPatient) return round_trip_ * 3 / 2 + kSlack;
   return std::clamp(round_trip_ * kPatientTrips, kPatientMin, kPatientMax);
@@ -233,8 +242,10 @@ void Receiver::handle_timeout(Instant now) {
 
 void Receiver::note_for_code(Instant now, const Frame& frame) {
   const bool is_coded = frame.order == Order::kCoded;
-  Decoder* const decoder =
-      decoders_.use(frame.flow, !is_coded && frame.packet.size() >= kThickBytes);
+  const bool is_thick = !is_coded && frame.packet.size() >= kThickBytes;
+  const std::size_t allowed = waiting_max_ / SourceWindow::kPlaces;
+  Decoder* const decoder = decoders_.use(frame.flow, is_thick ? allowed : 0);
+  lacks_decoder_ = decoder == nullptr && is_thick && allowed < kDecoders;
   if (decoder == nullptr) return;
   if (is_coded) {
     decoder->add_coded(frame);

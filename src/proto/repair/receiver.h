@@ -10,7 +10,7 @@
 //
 // A packet behind a hole in its flow waits for the repetition of what is missing, but not for long;
 // other flows never wait for it. One object for each session, over all its paths. Single-threaded.
-// Memory: 50 KB, and up to 8192 packets that wait.
+// Memory: 50 KB, up to 8192 packets that wait, and up to 2048 for coded ones.
 #pragma once
 #include <array>
 #include <map>
@@ -42,8 +42,13 @@ class Receiver {
 
   static constexpr std::size_t kWaitingMax = 1 << 13;  // packets; then the hole is given up
 
-  // `waiting_max`: at most kWaitingMax. Packets that come faster than holes are filled are lost then.
+  // `waiting_max`: at most kWaitingMax. Packets that come faster than holes are filled are lost
+  // then. As many again may be kept for coded packets: 256 of each thick flow.
   explicit Receiver(std::size_t waiting_max = kWaitingMax);
+  std::size_t room() const { return waiting_max_; }
+  // It may soon have too little, and can take more.
+  bool wants_room() const;
+  void raise_room(std::size_t waiting_max);
 
   // Drop: kMalformed, kOldRun, kNoRoom. With the last one the packet is gone, but its number counts
   // as arrived.
@@ -89,6 +94,7 @@ class Receiver {
     std::uint32_t first = 0;
     std::uint32_t size = 0;  // 0: none
   };
+  static constexpr std::size_t kDecoders = 8;
   static constexpr std::size_t kGaps = 256;  // then the oldest one is forgotten
 
   void begin_run(std::uint8_t run);
@@ -121,7 +127,8 @@ class Receiver {
   std::map<std::uint64_t, Slot> waiting_;  // by key()
   std::vector<std::uint16_t> open_;   // flows in which something waits
   std::vector<std::uint16_t> ready_;  // for poll()
-  FlowSlots<Decoder, 8> decoders_;    // of thick flows
+  FlowSlots<Decoder, kDecoders> decoders_;  // of thick flows
+  bool lacks_decoder_ = false;
   Fifo<std::uint32_t> notes_;
   Slot given_ = kNoSlot;  // what poll() returned last
   std::array<Gap, kGaps> gaps_{};

@@ -112,5 +112,16 @@ TEST(RepairReceiver, ASmallerLimitHoldsToo) {
   EXPECT_LE(world.receiver.waiting(), 64u);
 }
 
+TEST(RepairReceiver, AsksForRoomBeforeItHasNone) {
+  World world{Receiver(64)};
+  world.receive(0);
+  for (std::uint32_t i = 2; i < 200; ++i) {
+    world.receive(i);
+    if (world.receiver.wants_room()) world.receiver.raise_room(2 * world.receiver.room());
+  }
+  EXPECT_EQ(world.receiver.waiting(), 198u);
+  EXPECT_EQ(world.receiver.room(), 512u);
+}
+
 }  // namespace
 }  // namespace ginnel::repair

@@ -12,6 +12,10 @@ constexpr std::size_t kNumbers = pace::Flight::kPacketsMax;
 // milliseconds.
 constexpr std::array<Nanoseconds, kCopiesMax> kCopyGaps = {5ms, 8ms, 20ms};
 constexpr Nanoseconds kPatience = 30s;
+// Receipts may be forged, to make us flood somebody else.
+constexpr int kRepeatsMax = 12;
+// After so many bytes of thin flows in a row, a packet of a thick one goes.
+constexpr std::size_t kThinRowBytes = 4500;
 constexpr Nanoseconds kSilence = 15s;
 // A packet that was lost twice goes out twice where the loss is above this.
 constexpr double kLossHigh = 0.02;
@@ -62,10 +66,24 @@ std::size_t Sender::write(Instant now, pace::Number number, Bytes out) {
 
 // The caller's use of the slot passes to the number.
 Slot Sender::next_slot(Instant now) {
-  for (std::size_t stage = 0; stage < kStages; ++stage) {
-    if (const Slot copy = next_copy(now, copies_[stage]); copy != kNoSlot) return copy;
+  if (thin_row_ < kThinRowBytes) {
+    if (const Slot thin = next_thin(now); thin != kNoSlot) return thin;
   }
-  if (!urgent_.empty()) return urgent_.pop();
+  thin_row_ = 0;
+  const Slot thick = next_thick(now);
+  return thick != kNoSlot ? thick : next_thin(now);
+}
+
+Slot Sender::next_thin(Instant now) {
+  Slot out = kNoSlot;
+  for (std::size_t stage = 0; stage < kStages && out == kNoSlot; ++stage)
+    out = next_copy(now, copies_[stage]);
+  if (out == kNoSlot && !urgent_.empty()) out = urgent_.pop();
+  if (out != kNoSlot) thin_row_ += store_.packet(out).size();
+  return out;
+}
+
+Slot Sender::next_thick(Instant now) {
   if (const Slot copy = next_copy(now, copies_.back()); copy != kNoSlot) return copy;
   while (!repeat_.empty()) {
     const Slot slot = repeat_.pop();
@@ -256,7 +274,7 @@ void Sender::repeat(Instant now, Slot slot) {
     return;
   }
   ++figures_.repeated;
-  meta.repeats = static_cast<std::uint8_t>(std::min(meta.repeats + 1, 255));
+  meta.repeats = static_cast<std::uint8_t>(std::min(meta.repeats + 1, kRepeatsMax));
   if (meta.is_thin) {
     meta.copies = copies_for(path_.loss);
   } else if (meta.repeats > 1 && path_.loss > kLossHigh) {
@@ -271,6 +289,7 @@ bool Sender::is_last(const Meta& meta) const {
 
 bool Sender::is_worth_repeating(Instant now, const Meta& meta) const {
   if (meta.is_plain_ack) return is_last(meta);  // a later one says more
+  if (meta.repeats >= kRepeatsMax) return false;
   const Nanoseconds age = now - meta.pushed;
   return age < (meta.order == Order::kPatient ? kPatience : path_.round_trip * 5 / 2 + 50ms);
 }

@@ -13,10 +13,11 @@
 //   sender.set_path(now and then: rate, round trip and loss as in pace.figures());
 //
 // The flows in it share the path evenly, and packets of thin flows (ssh, ping, DNS, the first
-// packets of a connection) go first. A thin flow's packet is sent up to four times, some ms apart,
-// so that a loss costs no round trip; how often depends on the loss. A thick flow's packet is kept
-// until it arrived, and sent again when it is lost. Where a flow brings more than the path takes,
-// its packets are marked (ECN) or dropped, one for each round trip, before the queue gets long.
+// packets of a connection) go first, with up to three quarters of the path. A thin flow's packet is
+// sent up to four times, some ms apart, so that a loss costs no round trip; how often depends on
+// the loss. A thick flow's packet is kept until it arrived, and sent again when it is lost. Where a
+// flow brings more than the path takes, its packets are marked (ECN) or dropped, one for each round
+// trip, before the queue gets long.
 //
 // One object for each session, over all its paths: after pace.restart() all packets under way are
 // reported lost. Single-threaded. Memory: 300 KB, and up to 8192 packets that wait or are under
@@ -142,6 +143,8 @@ class Sender {
   void forget_packets();
   bool slows_down(Instant now, Slot slot);
   Slot next_slot(Instant now);
+  Slot next_thin(Instant now);
+  Slot next_thick(Instant now);
   std::size_t transmit(Instant now, pace::Number number, Slot slot, Bytes out);
   bool is_there(Slot slot);
   void repeat_late(Instant now);
@@ -156,6 +159,7 @@ class Sender {
   PacketStore<Meta> store_;
   std::array<Flow, Frame::kFlows> flows_{};
   Fifo<Slot> urgent_;  // of thin flows
+  std::size_t thin_row_ = 0;  // their bytes since a thick flow had its turn
   Fifo<Copy> acks_;    // that wait
   Fifo<Slot> repeat_;  // lost ones of thick flows
   Fifo<Copy> late_;    // lost ones that coded packets may have brought back

@@ -14,6 +14,7 @@ constexpr float kThinBytesPerSecond = 16'000;
 constexpr float kThinBurst = 8'000;
 // Thick flows leave so many places of the store to thin ones.
 constexpr std::size_t kThinPlaces = 256;
+constexpr std::size_t kThinWaitingMax = 1024;       // and they leave the others to thick ones
 constexpr std::size_t kQueueBytesMin = 512 * 1024;  // while the rate is not known yet
 
 }  // namespace
@@ -25,7 +26,8 @@ bool Sender::push(Instant now, ConstBytes packet) {
   const auto id = static_cast<std::uint16_t>(inner->flow % Frame::kFlows);
   if (inner->is_plain_ack && hold_ack(now, id, packet, *inner)) return true;
   const bool thin = is_thin(now, flows_[id], packet.size());
-  const bool fits = thin || has_room(id, inner->order, packet.size());
+  const bool fits =
+      thin ? urgent_.size() < kThinWaitingMax : has_room(id, inner->order, packet.size());
   const Slot slot = fits ? store_.add(packet) : kNoSlot;
   if (slot == kNoSlot) {
     ++figures_.dropped;

@@ -190,6 +190,27 @@ TEST(RepairSender, AFlowThatBeganBeforeAnyLossGetsItsCodeAtTheFirstOne) {
   EXPECT_GT(world.sender.figures().coded, 0u);
 }
 
+TEST(RepairSender, ManyThinFlowsLeaveThickOnesTheirTurnAndTheirRoom) {
+  Queue world;
+  fill(world, 1, 10);
+  for (int i = 0; i < 20'000; ++i)
+    (void)world.sender.push(kBegin, udp(static_cast<std::uint16_t>(i % 5000 + 2)));
+  fill(world, 1, 100);
+  int thick = 0;
+  for (int i = 0; i < 1000; ++i) thick += world.write().order == Order::kPatient;
+  EXPECT_GT(thick, 10);
+}
+
+// Receipts that say so may be forged, and go to somebody who never asked for these packets.
+TEST(RepairSender, APacketThatIsAlwaysLostIsGivenUp) {
+  Queue world;
+  fill(world, 1, 1);
+  while (world.next < 1000 && mark(world.write()) != 0)
+    world.sender.handle(kBegin, {.number = world.next - 1, .is_lost = true});
+  EXPECT_LT(world.next, 20u);
+  EXPECT_EQ(world.sender.figures().given_up, 1u);
+}
+
 TEST(RepairSender, RefusesWhatIsNoIpPacket) {
   Queue world;
   EXPECT_FALSE(world.sender.push(kBegin, *from_hex("0000")));
