@@ -120,12 +120,15 @@ def bytes_go_both_ways(alice, bob, echo):
                      f"{len(back)} {hashlib.sha256(back).hexdigest()} {forward.said}")
         answers = []
         threads = [threading.Thread(target=lambda n=n: answers.append(
-            through(port, bytes([n]) * 100_000) == bytes([n]) * 100_000)) for n in range(20)]
+            through(port, bytes([n]) * 20_000) == bytes([n]) * 20_000)) for n in range(100)]
+        bob.process.send_signal(signal.SIGSTOP)  # as on a long path, all are being opened at once
         for thread in threads:
             thread.start()
+        time.sleep(0.2)
+        bob.process.send_signal(signal.SIGCONT)
         for thread in threads:
             thread.join(30)
-        good &= check("20 connections at a time, each its own bytes", answers == [True] * 20, str(answers))
+        good &= check("100 connections at a time, each its own bytes", answers == [True] * 100, str(answers))
         good &= check("who reads late gets all", through(port, data, pause=1.0) == data)
     return good
 

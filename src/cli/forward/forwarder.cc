@@ -10,6 +10,8 @@ using namespace std::chrono_literals;
 
 // Shorter than 2 s, the time within which a client is reset if the stream cannot be opened.
 constexpr Nanoseconds kOpenLimit = 1800ms;
+// On a long path it has so many round trips more: two to open it, the others for lost packets.
+constexpr int kOpenTrips = 8;
 
 // Reduces an error to one of three codes for the user.
 Errc told_code(Errc code) {
@@ -44,7 +46,7 @@ void Forwarder::accept_again() {
 
 void Forwarder::accept(io::TcpListener& listener) {
   for (;;) {
-    if (waiting_.size() + bridges_.size() >= kConnectionsMax) {
+    if (waiting_.size() >= kWaitingMax || waiting_.size() + bridges_.size() >= kConnectionsMax) {
       accepting_ = false;
       return loop_.set_interest(listener.fd(), {});
     }
@@ -56,14 +58,20 @@ void Forwarder::accept(io::TcpListener& listener) {
     waiting.alarm = loop_.add_alarm([this, number] {
       refuse(number, {Errc::kTimeout, "the peer did not answer in time", ""});
     });
-    loop_.set(waiting.alarm, io::now() + kOpenLimit);
-    node_.open_stream(options_.peer, forward_channel(options_.port), kOpenLimit,
+    const Nanoseconds limit = open_limit();
+    loop_.set(waiting.alarm, io::now() + limit);
+    node_.open_stream(options_.peer, forward_channel(options_.port), limit,
                       [this, &tasks = tasks_, number](Result<Stream, Error> stream) {
                         tasks.put([this, number, stream = std::move(stream)]() mutable {
                           opened(number, std::move(stream));
                         });
                       });
   }
+}
+
+Nanoseconds Forwarder::open_limit() const {
+  const auto path = node_.path(options_.peer);
+  return kOpenLimit + kOpenTrips * (path ? path->rtt.value_or(0ns) : 0ns);
 }
 
 void Forwarder::opened(std::uint64_t number, Result<Stream, Error> stream) {
@@ -109,6 +117,7 @@ void Forwarder::connect(std::uint64_t number) {
     bridges_.erase(number);
     accept_again();
   });
+  accept_again();
 }
 
 void Forwarder::refuse(std::uint64_t number, const Error& error) {

@@ -19,6 +19,8 @@ class Forwarder {
  public:
   // Further connections wait in the kernel's backlog until one ends.
   static constexpr std::size_t kConnectionsMax = 256;
+  // The same while so many are being opened: a node takes 64 calls of a program at a time.
+  static constexpr std::size_t kWaitingMax = 48;
   struct Options {
     std::string peer;
     std::uint16_t port = 0;
@@ -40,6 +42,7 @@ class Forwarder {
 
   void accept(io::TcpListener& listener);
   void accept_again();
+  Nanoseconds open_limit() const;
   void opened(std::uint64_t number, Result<Stream, Error> stream);
   void read_verdict(std::uint64_t number);
   void connect(std::uint64_t number);
