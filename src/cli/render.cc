@@ -276,15 +276,20 @@ std::string away_text(const Json& away, const Style& style) {
 
 // What the path loses, and what repair does about it; empty: it does nothing.
 std::string repair_line(const Json& repair) {
+  constexpr double kOverheadOfBulk = 0.25;  // at most, beyond what is lost
   const auto at = [&](std::string_view key) { return number_at(repair, key).value_or(0); };
   if (text_at(repair, "mode") != "on") return "";
-  std::string out = "repair: " + percent_text(at("loss")) + " of the packets there are lost and sent again";
+  std::string out =
+      "repair: " + percent_text(at("loss")) + " of the packets there are lost and sent again";
   if (at("repaired") > 0) {
-    out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) + " were saved, for " +
+    out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) + " saved, for " +
            percent_text(at("overhead")) + " more bytes";
+    if (at("overhead") > at("loss") + kOverheadOfBulk) out += " (small packets go several times)";
   }
   if (at("rate") > 0) out += "; up to " + rate_text(at("rate")) + "bit/s got through";
-  return out + "\n";
+  return out +
+         "\n  this is about what this node sends; `ginnel why` on the other one shows the way "
+         "back\n";
 }
 
 }  // namespace

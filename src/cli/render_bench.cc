@@ -27,15 +27,18 @@ std::string because(const Json& way, const std::string& sender) {
       return "the link itself loses nothing. Packets were lost since the transfer overfilled its "
              "queue; repair is on for a while, and keeps to the link's rate";
     }
-    return "repair is on, but this transfer fills the path without it, too. TCP cubic on a long "
-           "path gains most, bbr little; small messages wait less in any case";
+    return "repair is on, but this transfer fills the path without it, too, as TCP bbr does. "
+           "Cubic on a long path gains most; small messages wait less in any case";
   }
   if (decision == "repaired") {
     return "repair is on. TCP takes lost packets for a full path, and slows down; so they are sent "
            "again before it notices";
   }
   if (decision == "nothing_lost") return "repair is off, since nothing is lost";
-  if (decision == "switched_off") return "repair is off by link.repair in ginnel.toml of " + sender;
+  if (decision == "switched_off") {
+    return "repair is off by link.repair in ginnel.toml of " + sender +
+           ". LOST includes what the transfer has lost by overfilling the path's queue";
+  }
   if (loss > kOutage) return "repair is off, since such a path is not bad but broken";
   return "repair is off, since TCP hardly suffers from so little loss";
 }

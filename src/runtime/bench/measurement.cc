@@ -125,7 +125,7 @@ void Measurement::hear(Instant now, const Message& message) {
   if (message.word == Word::kDone) return note(now, message);
   if (message.word != Word::kReady || !std::exchange(awaits_ready_, false)) return;
   first_.reset();
-  half_.reset();
+  second_half_.reset();
   before_ = daemon_.node().repairs().count(peer_);
   deadline_ = now + kAnswerMax;
   if (!address_) {
@@ -172,8 +172,10 @@ void Measurement::tick(Instant now) {
     if (!first_) first_ = sample;
     const Nanoseconds passed = now - first_->at;
     deadline_ = now + kAnswerMax;
-    if (half_ && passed >= time_) return stop(now);
-    if (!half_ && passed >= time_ / 2) begin_second_half(sample);
+    const bool is_over = second_half_ && passed >= time_;
+    if (!second_half_ && passed >= time_ / 2) begin_second_half();
+    if (second_half_) second_half_->add(seconds(passed), sample.bytes);
+    if (is_over) return stop(now);
     tell_progress(now);
   }
   if (now < deadline_) return;
@@ -184,17 +186,13 @@ void Measurement::tick(Instant now) {
 }
 
 // The first half of the time belongs to TCP: it looks for its rate, and overflows the path's queue.
-void Measurement::begin_second_half(const Sample& sample) {
-  half_ = sample;
+void Measurement::begin_second_half() {
+  second_half_.emplace();
   before_ = daemon_.node().repairs().count(peer_);
   talk_->say({.word = Word::kCount});
 }
 
 void Measurement::stop(Instant now) {
-  if (half_) {
-    const auto bytes = static_cast<double>(load_->bytes() - half_->bytes);
-    rate_ = bytes / seconds(now - half_->at);
-  }
   const Nanoseconds round_trip = load_->round_trip();
   if (round_trip_ == Nanoseconds{} || round_trip < round_trip_) round_trip_ = round_trip;
   stream_load_ = nullptr;
@@ -206,9 +204,9 @@ void Measurement::stop(Instant now) {
 
 void Measurement::note(Instant now, const Message& done) {
   if (load_) return fail(no_answer(name_));
-  if (!half_) return begin(now);  // once more, by stream
-  half_.reset();
-  plan_.note(rate_, leg_.way == Way::kThere ? done.losses : losses_);
+  if (!second_half_) return begin(now);  // once more, by stream
+  plan_.note(second_half_->rate(), leg_.way == Way::kThere ? done.losses : losses_);
+  second_half_.reset();
   if (leg_ == Leg{Way::kBack, false}) {
     const control::Losses& there = plan_.found(Way::kThere).losses;
     plan_.decide(Way::kThere, decide(daemon_, peer_, there, round_trip_));

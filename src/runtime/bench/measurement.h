@@ -4,6 +4,7 @@
 //
 // If it is destroyed early, everything is as it was before. Lives on the loop's thread.
 #pragma once
+#include "runtime/bench/fitted_rate.h"
 #include "runtime/bench/plan.h"
 #include "runtime/bench/stream_load.h"
 #include "runtime/bench/talk.h"
@@ -44,7 +45,7 @@ class Measurement {
   bool dial(std::uint16_t port);
   void handle_opened(const node::StreamOpened& opened);
   Load::Task task() const;
-  void begin_second_half(const Sample& sample);
+  void begin_second_half();
   void stop(Instant now);
   void note(Instant now, const Message& done);
   void tell_progress(Instant now) const;
@@ -68,8 +69,8 @@ class Measurement {
   node::LossMeter::Count before_;
   std::unique_ptr<Load> load_;
   StreamLoad* stream_load_ = nullptr;  // load_, if it is one
-  std::optional<Sample> first_, half_;
-  double rate_ = 0;           // of the last transfer, bytes per second
+  std::optional<Sample> first_;
+  std::optional<FittedRate> second_half_;
   control::Losses losses_;    // of what came here meanwhile
   Nanoseconds round_trip_{};  // 0: not known
   bool is_leaving_ = false;

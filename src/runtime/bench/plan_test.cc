@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "runtime/bench/fitted_rate.h"
+
 namespace ginnel::runtime::bench {
 namespace {
 
@@ -41,6 +43,13 @@ TEST(BenchPlan, WhatTcpHasCausedItselfIsNotTheLossOfTheLink) {
   plan.decide(Way::kThere, Decision::kRepaired);
   plan.note(10, {200, 2});
   EXPECT_EQ(plan.found(Way::kThere).losses, (control::Losses{200, 2}));
+}
+
+TEST(BenchFittedRate, WhatWaitedBehindAHoleAtTheFirstLookIsNoRate) {
+  FittedRate fitted;
+  for (std::uint64_t look = 0; look <= 50; ++look)
+    fitted.add(5 + static_cast<double>(look) / 10, look == 0 ? 4000 : 5000 + 100 * look);
+  EXPECT_NEAR(fitted.rate(), 1000, 30);  // the first and the last look make it 1200
 }
 
 }  // namespace
