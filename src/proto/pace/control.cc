@@ -53,7 +53,7 @@ constexpr Nanoseconds kShortLasts = 100ms;
 constexpr double kLevelPart = 0.9;
 constexpr int kRoundsWithQueue = 2;
 // Beside bbr the queue drops packets whatever we do. So much of that does not make us slower.
-constexpr double kLossOfOthers = 0.015;
+constexpr double kLossOfOthers = 0.025;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
 constexpr int kFallsMax = 2;
@@ -253,7 +253,8 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       return;
     case Phase::kCruise: return cruise(now, sample);
     case Phase::kCrowd:
-      if (crowd_->is_over() || gauge_.is_stale(now, kShortestHoldsInCrowd)) {
+      if (crowd_->is_over() || gauge_.is_stale(now, kShortestHoldsInCrowd) ||
+          gauge_.is_level(now)) {
         cruise_ = 0ns;
         enter(now, Phase::kCruise);
       }
@@ -275,10 +276,11 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
 
 void Control::cruise(Instant now, const Sample& sample) {
   const Nanoseconds lasted = now - phase_since_;
-  if (gauge_.is_stale(now, kShortestHolds)) {
+  if (gauge_.is_stale(now, kShortestHolds) || gauge_.is_level(now)) {
     const double rate =
         gauge_.is_level(now) ? std::min(round_rate_, bandwidth_) * kLevelPart : bandwidth_ / 2;
     short_window_ = static_cast<std::size_t>(rate * seconds(gauge_.shortest()));
+    gauge_.begin_renewal(now);
     enter(now, Phase::kShort);
   } else if (lasted >= cruise_ && !sample.is_app_limited) {
     rate_before_up_ = bandwidth_;

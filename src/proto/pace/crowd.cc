@@ -8,8 +8,9 @@
 namespace ginnel::pace {
 namespace {
 
-constexpr double kSwing = 0.25;
-constexpr double kKept = 0.922;  // 0.9, and a little since TCP grows meanwhile
+// With a quarter, bbr takes what we leave for its rate, and then overflows the queue.
+constexpr double kSwing = 0.15;
+constexpr double kKept = 0.95;  // 1 / 1.07, and a little since TCP grows meanwhile
 constexpr double kCrowdPacketBytes = 1400;
 constexpr double kCrowdRateMin = 4 * kCrowdPacketBytes;
 // A stage is so long that its rate can be measured.
@@ -26,7 +27,7 @@ constexpr Nanoseconds kCalmLasts = 700ms;  // bbr pauses for 200 ms and a round 
 // these to the second one, where it is a quarter of the path.
 constexpr Nanoseconds kLongQueue = 50ms;
 constexpr Nanoseconds kBloatedQueue = 250ms;
-constexpr double kKeptLess = 0.07;
+constexpr double kKeptLess = 0.045;
 
 Nanoseconds time_for(double packets, double rate) {
   return Nanoseconds(

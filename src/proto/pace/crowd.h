@@ -5,10 +5,10 @@
 //   crowd.handle(now, {...});                  // after each answer
 //   ... send at crowd.pacing_rate(), with at most crowd.window() under way, until crowd.is_over()
 //
-// A cycle has three round trips: a quarter faster, a quarter slower, then evenly. A queue serves
-// senders in proportion to what they put in. So a sender with the share s gets 1.25 / (1 + s / 4)
-// times its rate in the first one: 1.25 with a tiny share, 1.11 with half, 1 if it is alone. The
-// next rate is about 0.92 of that: it grows below half of the path and shrinks above it. If the
+// A cycle has three round trips: 15 % faster, 15 % slower, then evenly. A queue serves
+// senders in proportion to what they put in. So a sender with the share s gets 1.15 / (1 + 0.15 s)
+// times its rate in the first one: 1.15 with a tiny share, 1.07 with half, 1 if it is alone. The
+// next rate is about 0.95 of that: it grows below half of the path and shrinks above it. If the
 // queue was our own after all, it drains. (Decision 101.)
 //
 // Pure; never allocates.

@@ -55,7 +55,13 @@ QueueGauge::Round QueueGauge::end_round(Instant now) {
 }
 
 bool QueueGauge::is_level(Instant now) const {
-  return level_.rounds > kLevelRounds && now - level_.since > kLevelLasts;
+  return level_.rounds > kLevelRounds && now - level_.since > kLevelLasts &&
+         std::chrono::abs(level_.trip - tested_) > (tested_ - shortest_) / 2;
+}
+
+void QueueGauge::renew(Instant now) {
+  set_shortest(now, last_ > 0ns ? std::min(round_shortest_, last_) : shortest_);
+  if (!is_queue(tested_)) tested_ = 0ns;
 }
 
 // Where the link itself delays packets, a late one holds up those behind it, so most of them are

@@ -2,7 +2,7 @@
 //
 //   gauge.note(now, round_trip);                // of each receipt
 //   const auto round = gauge.end_round(now);    // once in a round trip
-//   if (gauge.is_stale(now, 10s)) ... send less for a moment, then gauge.renew(now) ...
+//   if (gauge.is_stale(now, 10s)) ... begin_renewal(now), send less for a moment, renew(now) ...
 //
 // Pure; never allocates.
 #pragma once
@@ -31,17 +31,16 @@ class QueueGauge {
   Round end_round(Instant now);
   // The path has this length from now on.
   void set_shortest(Instant now, Nanoseconds trip);
-  // The same with the shortest of the last round trips.
-  void renew(Instant now) {
-    set_shortest(now, last_ > 0ns ? std::min(round_shortest_, last_) : shortest_);
-  }
+  // Less is sent between these two calls. The shortest of the last round trips is the path's then.
+  void begin_renewal(Instant now) { tested_ = is_level(now) ? level_.trip : 0ns; }
+  void renew(Instant now);
 
   Nanoseconds shortest() const { return shortest_; }
-  // The path may be longer now: that round trip was last seen `holds` ago, or is_level().
-  bool is_stale(Instant now, Nanoseconds holds) const {
-    return now - shortest_at_ > holds || is_level(now);
-  }
+  // The path may be longer now: that round trip was last seen `holds` ago.
+  bool is_stale(Instant now, Nanoseconds holds) const { return now - shortest_at_ > holds; }
   // What looks like a queue never changes. It may be a longer path, or the queue of a full window.
+  // Not if a renewal has shown that this level is a queue: bbr keeps one, and takes more with each
+  // pause of ours.
   bool is_level(Instant now) const;
   Nanoseconds last() const { return last_; }
   Nanoseconds smooth() const { return smooth_; }
@@ -74,6 +73,7 @@ class QueueGauge {
   Nanoseconds peak_{0};  // of smooth_; it fades
   Nanoseconds noise_ = kHostNoise;
   Level level_;
+  Nanoseconds tested_{0};  // the level of the last renewal, if it was no longer path
 
   // Of this round.
   Nanoseconds round_shortest_ = Nanoseconds::max();
