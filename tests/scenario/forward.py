@@ -120,7 +120,7 @@ def bytes_go_both_ways(alice, bob, echo):
                      f"{len(back)} {hashlib.sha256(back).hexdigest()} {forward.said}")
         answers = []
         threads = [threading.Thread(target=lambda n=n: answers.append(
-            through(port, bytes([n]) * 20_000) == bytes([n]) * 20_000)) for n in range(100)]
+            through(port, bytes([n]) * 100_000) == bytes([n]) * 100_000)) for n in range(100)]
         bob.process.send_signal(signal.SIGSTOP)  # as on a long path, all are being opened at once
         for thread in threads:
             thread.start()
