@@ -276,9 +276,9 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
 
 void Control::cruise(Instant now, const Sample& sample) {
   const Nanoseconds lasted = now - phase_since_;
-  if (gauge_.is_stale(now, kShortestHolds) || gauge_.is_level(now)) {
-    const double rate =
-        gauge_.is_level(now) ? std::min(round_rate_, bandwidth_) * kLevelPart : bandwidth_ / 2;
+  const bool is_level = gauge_.is_level(now);
+  if (is_level || gauge_.is_stale(now, kShortestHolds)) {
+    const double rate = is_level ? std::min(round_rate_, bandwidth_) * kLevelPart : bandwidth_ / 2;
     short_window_ = static_cast<std::size_t>(rate * seconds(gauge_.shortest()));
     gauge_.begin_renewal(now);
     enter(now, Phase::kShort);
