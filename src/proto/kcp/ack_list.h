@@ -3,6 +3,7 @@
 #pragma once
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <vector>
 
 #include "proto/kcp/wire.h"
@@ -35,16 +36,22 @@ class AckList {
     ready_ = acks_.size();
   }
   // For mode kPrompt: una tells the peer of all that came in order, `una` and before. Of these it
-  // needs one answer, the newest, to measure the path. (kcp-go does the same.)
+  // needs one answer, the newest, to measure the path. (kcp-go does the same.) And it needs the
+  // oldest one if that was overtaken, to learn how late segments come.
   //
   // A C sender (ikcp.c, FASTACK_CONSERVE) counts a datagram's ACKs with equal ts only up to the
   // first one's sn. With the largest sn first it counts them all.
   void leave_out_known(Sn una) {
     drop_sent();
-    if (acks_.size() < 2) return;
-    const Ack newest = *std::ranges::max_element(acks_, [](Ack a, Ack b) { return a.ts < b.ts; });
+    if (acks_.empty()) return;
+    const auto is_older = [](Ack a, Ack b) { return a.ts < b.ts; };
+    const Ack newest = *std::ranges::max_element(acks_, is_older);
+    const Ack oldest = *std::ranges::min_element(acks_, is_older);
+    const bool was_overtaken = told_ && oldest.ts < *told_ && oldest.ts < newest.ts;
+    told_ = newest.ts;
     std::erase_if(acks_, [&](Ack ack) { return ack.sn < una; });
     if (newest.sn < una) acks_.push_back(newest);
+    if (oldest.sn < una && was_overtaken) acks_.push_back(oldest);
     // They came in the order of their numbers, nearly always.
     std::ranges::reverse(acks_);
     const auto newer = [](Ack a, Ack b) { return a.sn > b.sn; };
@@ -72,6 +79,7 @@ class AckList {
 
   std::size_t acks_max_;
   std::vector<Ack> acks_;
+  std::optional<Timestamp> told_;  // the newest echo of the last flush
   std::size_t sent_ = 0;   // of acks_, from the front: already sent
   std::size_t ready_ = 0;  // sent_ <= ready_ <= acks_.size()
 };

@@ -23,9 +23,10 @@ void Rack::forget(Sn sn) {
 
 void Rack::on_ack(Instant now, Sn sn, Milliseconds rtt, Milliseconds srtt, bool is_news) {
   const Instant sent = now - rtt;
+  if (newest_ && newest_->answered != now) answered_before_ = newest_->sent;
   if (newest_ && sent < newest_->sent) {
     // Answers that come together are in any order.
-    if (!is_news || newest_->answered == now) return;
+    if (!is_news || sent >= answered_before_) return;
     const auto late = std::chrono::ceil<Milliseconds>(newest_->sent - sent);
     reorder_ = std::clamp(late + late / 4, reorder_, std::max(srtt, reorder_));
     late_at_ = now;

@@ -55,6 +55,7 @@ class Rack {
     Instant answered;
   };
   std::optional<Newest> newest_;
+  Instant answered_before_;  // Newest::sent, without the answers of this moment
   Milliseconds reorder_ = kReorderMin;
   Instant late_at_;  // when an answer last was late
   std::uint64_t steps_ = 0;

@@ -75,6 +75,8 @@ void Receiver::store(const Segment& segment) {
     if (spare_.back().capacity() <= 2 * segment.payload.size())
       slot.payload = std::move(spare_.back());
     spare_.pop_back();
+    if (spare_bytes_ + held_bytes_ > kCachedBytes && spare_.size() > kPrefetchAhead)
+      prefetch(spare_[spare_.size() - kPrefetchAhead]);
   }
   slot.payload.assign(segment.payload.begin(), segment.payload.end());
   slot.frg = segment.frg;

@@ -169,7 +169,8 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
     if (rtt <= rtt_.rto()) backed_off_ = Milliseconds(0);
     rtt_.sample(now, rtt);
     last_round_trip_ = std::min(last_round_trip_.value_or(rtt), rtt);
-    const bool is_news = sn >= una_ && !segments_.at(sn).acked;
+    // The una of its own datagram has passed a segment that fills the first hole.
+    const bool is_news = sn >= una_ ? !segments_.at(sn).acked : sn == una_before_;
     if (is_prompt()) rack_.on_ack(now, sn, rtt, rtt_.srtt(), is_news);
   }
   if (sn >= una_) acknowledge(sn);
