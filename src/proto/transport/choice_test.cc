@@ -130,6 +130,15 @@ TEST(Choice, ABadLinkUnderRepairIsLeftAloneForAMinute) {
   EXPECT_EQ(leg.fills, 1);
 }
 
+TEST(Choice, ATransferThatOverflowsABadLinkAsItBeginsIsLeftAloneToo) {
+  Leg leg;
+  leg.demand = 1e8, leg.loss = 0.5, leg.is_paced = true;
+  leg.run(1s);
+  leg.loss = 0.03;
+  leg.run(30s);
+  EXPECT_EQ(leg.dials, 0);
+}
+
 TEST(Choice, APolicerThatThePaceHasFoundIsLeftAtOnce) {
   Leg leg;
   leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05, leg.is_paced = true;

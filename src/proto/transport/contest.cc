@@ -22,6 +22,7 @@ constexpr Nanoseconds kLongest = 1h;  // of a rest, and of kWon
 
 double seconds(Nanoseconds span) { return std::chrono::duration<double>(span).count(); }
 void shift_in(std::uint8_t& bits, bool bit) { bits = static_cast<std::uint8_t>(bits << 1 | bit); }
+bool is_heavy(const Flow& flow) { return flow.lost > 0.15 * (flow.arrived + flow.lost); }
 // One bad moment is no narrow place.
 bool lasts(std::uint8_t bits) { return std::popcount(bits) >= 3; }
 
@@ -39,13 +40,13 @@ bool Contest::is_loaded() const {
 }
 
 // Then TCP wins if it is as fast, since it loses nothing.
-bool Contest::is_heavy_loss() const { return udp_.lost > 0.15 * (udp_.arrived + udp_.lost); }
+bool Contest::is_heavy_loss() const { return is_heavy(udp_); }
 
 // Below a policer's rate nothing is lost. So paced traffic that loses all the time is on a link
-// that loses at any rate, and repair sees to that.
+// that loses at any rate, and repair sees to that. A transfer that begins loses much for a moment.
 bool Contest::is_bad_link(Instant now) const {
   const Side& side = sides_[side_];
-  return udp_.is_paced && !is_heavy_loss() && side.last[0].lost > 0 &&
+  return udp_.is_paced && !std::ranges::all_of(side.last, is_heavy) && side.last[0].lost > 0 &&
          now - side.lossless_at < kBadLinkRests;
 }
 
