@@ -18,16 +18,17 @@ std::string rate_cell(const Json& way, std::string_view key) {
   return rate ? rate_text(*rate) + "bit/s" : "-";
 }
 
-std::string because(const Json& way, const std::string& sender) {
+std::string because(const Json& way, const std::string& sender, bool is_too_short) {
   const std::string decision = text_at(way, "decision");
   const double loss = number_at(way, "loss").value_or(0);
   const double rate = number_at(way, "rate").value_or(0);
-  if (decision == "repaired" && number_at(way, "repaired_rate").value_or(0) < kGain * rate) {
+  const bool has_gained = number_at(way, "repaired_rate").value_or(0) >= kGain * rate;
+  if (decision == "repaired" && !has_gained && !is_too_short) {
     if (loss < kNoLoss) {
       return "the link itself loses nothing. Packets were lost since the transfer overfilled its "
              "queue; repair is on for a while, and keeps to the link's rate";
     }
-    return "repair is on, but this transfer fills the path without it, too, as TCP bbr does. "
+    return "repair is on, but this transfer does as well without it, as TCP bbr does. "
            "Cubic on a long path gains most; small messages wait less in any case";
   }
   if (decision == "repaired") {
@@ -66,11 +67,17 @@ std::string render_bench(const Json& found) {
         "These are streams, since TCP does not come through the tunnel: is there a TUN device on "
         "both nodes? Access rules must allow \"*\".\n";
   }
-  const std::string why_to = because(to, "this node"), why_from = because(from, name);
+  const bool is_too_short = child(found, "too_short") == true;
+  const std::string why_to = because(to, "this node", is_too_short);
+  const std::string why_from = because(from, name, is_too_short);
   if (why_to == why_from) {
     out += "Both ways: " + why_to + ".\n";
   } else {
     out += "To " + name + ": " + why_to + ".\nFrom " + name + ": " + why_from + ".\n";
+  }
+  if (is_too_short) {
+    out += "The time was too short for so long a path, which may carry more.  -> ginnel bench " +
+           name + " --seconds 30\n";
   }
   if (const auto rate = number_at(found, "relay_rate")) {
     out += "The packets go through a hub that lets this node send " + rate_text(*rate) +

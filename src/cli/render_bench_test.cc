@@ -21,6 +21,15 @@ constexpr const char* kBad =
 constexpr const char* kClean =
     R"({"rate":92e6,"repaired_rate":null,"loss":0,"decision":"nothing_lost"})";
 
+TEST(RenderBench, ATransferThatWasTooShortIsNoVerdict) {
+  const char* slow = R"({"rate":1.2e6,"repaired_rate":1.1e6,"loss":0.03,"decision":"repaired"})";
+  Json hasty = found(slow, slow);
+  EXPECT_THAT(render_bench(hasty), HasSubstr("does as well without"));
+  hasty["too_short"] = true;
+  EXPECT_THAT(render_bench(hasty), Not(HasSubstr("does as well without")));
+  EXPECT_THAT(render_bench(hasty), HasSubstr("too short"));
+}
+
 TEST(RenderBench, SaysWhatWasMeasuredAndDecidedEachWay) {
   EXPECT_EQ(render_bench(found(kBad, kClean)),
             "bob  punched udp4 198.51.100.7:4164  round trip 100ms\n"

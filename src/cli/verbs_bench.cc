@@ -41,8 +41,9 @@ class Meanwhile {
 Outcome run_bench(Context& context, const Arguments& arguments) {
   const auto time = number_of(arguments, "--seconds", {1, 30});
   if (!time) return Fail(time.error());
-  const control_api::Query query{
-      "POST", "/v1/bench", dump({{"peer", arguments.words[0]}, {"seconds", time->value_or(5)}})};
+  Json wish{{"peer", arguments.words[0]}};
+  if (*time) wish["seconds"] = **time;
+  const control_api::Query query{"POST", "/v1/bench", dump(wish)};
   const auto measure = [&]() -> Result<std::string, Error> {
     auto client = connect(context, arguments);
     if (!client) return Fail(client.error());
@@ -68,7 +69,8 @@ Verb bench_verb() {
           "Measure the link to a peer, without repair and with it",
           {"ginnel bench bob", "ginnel bench bob --seconds 20", "ginnel bench bob --json | jq .to"},
           {{"Bench",
-            {{"--seconds", "S", "length of each of the two to four transfers, up to 30", "5"}}}},
+            {{"--seconds", "S", "length of each of the two to four transfers, up to 30",
+              "5, more on a long path"}}}},
           {1, 3, 4, 5, 6, 130},
           1,
           1,

@@ -241,6 +241,7 @@ void Measurement::finish() {
                    {"peer", peer_name_json(peer)},
                    {"path", path_json(peer.path)},
                    {"rtt", seconds_or_null(is_known ? round_trip_ : peer.path.rtt)},
+                   {"too_short", time_ < kTripsLeast * round_trip_},
                    {"by", address_ ? "tcp" : "stream"},
                    {"to", way_json(plan_.found(Way::kThere))},
                    {"from", way_json(plan_.found(Way::kBack))}}));

@@ -4,8 +4,8 @@
 //
 // If it is destroyed early, everything is as it was before. Lives on the loop's thread.
 #pragma once
-#include "runtime/bench/fitted_rate.h"
 #include "runtime/bench/plan.h"
+#include "runtime/bench/steady_rate.h"
 #include "runtime/bench/stream_load.h"
 #include "runtime/bench/talk.h"
 #include "runtime/bench/tcp_load.h"
@@ -21,6 +21,11 @@ class Measurement {
  public:
   // The peer must do its part within this time.
   static constexpr Nanoseconds kAnswerMax = 10s;
+
+  // In so many round trips TCP and the pace have found their rate, and it is measured for as long.
+  static constexpr int kTripsUsual = 60;
+  // With fewer, the findings say that the time was too short.
+  static constexpr int kTripsLeast = 30;
 
   // `time`: of each transfer.
   Measurement(Daemon& daemon, const control_api::Responder& caller, const Id& peer,
@@ -70,7 +75,7 @@ class Measurement {
   std::unique_ptr<Load> load_;
   StreamLoad* stream_load_ = nullptr;  // load_, if it is one
   std::optional<Sample> first_;
-  std::optional<FittedRate> second_half_;
+  std::optional<SteadyRate> second_half_;
   control::Losses losses_;    // of what came here meanwhile
   Nanoseconds round_trip_{};  // 0: not known
   bool is_leaving_ = false;

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "runtime/bench/fitted_rate.h"
+#include "runtime/bench/steady_rate.h"
 
 namespace ginnel::runtime::bench {
 namespace {
@@ -45,11 +45,18 @@ TEST(BenchPlan, WhatTcpHasCausedItselfIsNotTheLossOfTheLink) {
   EXPECT_EQ(plan.found(Way::kThere).losses, (control::Losses{200, 2}));
 }
 
-TEST(BenchFittedRate, WhatWaitedBehindAHoleAtTheFirstLookIsNoRate) {
-  FittedRate fitted;
+TEST(BenchSteadyRate, WhatWaitedBehindAHoleAtTheFirstLookIsNoRate) {
+  SteadyRate steady;
   for (std::uint64_t look = 0; look <= 50; ++look)
-    fitted.add(5 + static_cast<double>(look) / 10, look == 0 ? 4000 : 5000 + 100 * look);
-  EXPECT_NEAR(fitted.rate(), 1000, 30);  // the first and the last look make it 1200
+    steady.add(5 + static_cast<double>(look) / 10, look < 10 ? 4000 : 5000 + 100 * look);
+  EXPECT_NEAR(steady.rate(), 1000, 1);  // the first and the last look make it 1200
+}
+
+TEST(BenchSteadyRate, WhatWaitsAtTheLastLookIsNotMissing) {
+  SteadyRate steady;
+  for (std::uint64_t look = 0; look <= 50; ++look)
+    steady.add(static_cast<double>(look) / 10, 100 * std::min<std::uint64_t>(look, 40));
+  EXPECT_NEAR(steady.rate(), 1000, 1);
 }
 
 }  // namespace

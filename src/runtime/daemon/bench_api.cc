@@ -8,7 +8,7 @@
 namespace ginnel::runtime {
 namespace {
 
-constexpr Nanoseconds kDefaultTime = 5s;
+constexpr Nanoseconds kTimeUsual = 5s;  // at least; a long path gets more
 // In less time TCP does not find its rate. In more, the other end gives up (Counterpart).
 constexpr Nanoseconds kTimeMin = 1s;
 constexpr Nanoseconds kTimeMax = 30s;
@@ -35,8 +35,9 @@ void BenchApi::begin(const nlohmann::json& body, const control_api::Responder& r
     return responder.fail(
         {Errc::kWouldBlock, "this node is in another measurement", "try again in a minute"});
   }
-  const Nanoseconds time =
-      std::clamp(seconds_at(body, "seconds", kDefaultTime), kTimeMin, kTimeMax);
+  const Nanoseconds trip = info_of(daemon_.node(), *peer).path.rtt.value_or(0ns);
+  const Nanoseconds usual = std::max(kTimeUsual, bench::Measurement::kTripsUsual * trip);
+  const Nanoseconds time = std::clamp(seconds_at(body, "seconds", usual), kTimeMin, kTimeMax);
   measurement_ = std::make_unique<bench::Measurement>(daemon_, responder, *peer, time);
   daemon_.at_end_of(responder, [this, number = ++number_] {
     if (number == number_) measurement_.reset();
