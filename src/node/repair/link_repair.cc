@@ -181,7 +181,8 @@ void LinkRepair::settle(Instant now) {
     if (sender_) sender_->handle(now, *outcome);
   }
   const pace::Figures path = pace_->figures();
-  if (sender_) sender_->set_path({path.rate, pace_->usual_trip(), path.loss, path.link_loss});
+  if (sender_)
+    sender_->set_path({path.rate, pace_->usual_trip(), path.loss, path.link_loss, path.burst});
   if (receiver_) receiver_->set_round_trip(pace_->usual_trip());
 }
 

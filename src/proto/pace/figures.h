@@ -12,6 +12,7 @@ struct Figures {
   Nanoseconds usual_trip{0};
   double loss = 0;  // 0..1, of the last thousand packets or so
   double link_loss = 0;  // the same, without what a full queue may have dropped
+  double burst = 1;      // so many packets in a row are lost then, on average
   std::uint64_t packets_sent = 0;
   std::uint64_t packets_lost = 0;  // without those that came late
   std::size_t bytes_in_flight = 0;

@@ -17,7 +17,7 @@ constexpr Nanoseconds kSilenceMin = 100ms;
 }  // namespace
 
 void Flight::add(Instant now, std::size_t bytes, bool is_app_limited, std::uint8_t mark) {
-  GINNEL_ASSERT(!is_full());
+  GINNEL_ASSERT(!is_full() && bytes <= UINT16_MAX);
   if (next_ - oldest_ >= packets_.size()) grow();
   if (bytes_ == 0) first_sent_ = delivered_at_ = now;  // nothing was under way: a new interval
   // Until all that is under way now has arrived, rates say only how much there was to send.
@@ -27,7 +27,7 @@ void Flight::add(Instant now, std::size_t bytes, bool is_app_limited, std::uint8
                  .delivered_at = delivered_at_,
                  .delivered = delivered_,
                  .lost = lost_,
-                 .bytes = static_cast<std::uint32_t>(bytes),
+                 .bytes = static_cast<std::uint16_t>(bytes),
                  .mark = mark,
                  .is_app_limited = delivered_ < app_limited_until_,
                  .is_open = true};
@@ -50,11 +50,7 @@ Result<Sample, Drop> Flight::acknowledge(Instant now, const Receipt& receipt) {
   for (std::size_t i = 0; i < receipt.runs_used && last >= oldest_; ++i) {
     const Receipt::Run& run = receipt.runs[i];
     const Number first = last >= run.arrived ? last - run.arrived + 1 : 1;
-    for (Number n = last; n >= std::max(first, oldest_); --n) {
-      if (!at(n).is_open) continue;
-      if (!news) news = at(n);
-      deliver(now, n);
-    }
+    deliver(now, std::max(first, oldest_), last, news);
     if (first <= run.missing) break;
     last = first - 1 - run.missing;
   }
@@ -65,10 +61,21 @@ Result<Sample, Drop> Flight::acknowledge(Instant now, const Receipt& receipt) {
   return sample(now, *news, is_newest ? receipt.held * Receipt::kHeldUnit : Nanoseconds(-1));
 }
 
-void Flight::deliver(Instant now, Number number) {
-  delivered_ += at(number).bytes;
-  delivered_at_ = now;
-  close(number, false);
+// Receipts say the same again and again, so what has an outcome is skipped. `newest`: set to the
+// first packet that is news, unless it has one.
+void Flight::deliver(Instant now, Number first, Number last, std::optional<Packet>& newest) {
+  for (Number n = last; n >= first; ++steps_) {
+    Packet& packet = at(n);
+    if (packet.is_open) {
+      if (!newest) newest = packet;
+      delivered_ += packet.bytes;
+      delivered_at_ = now;
+      close(n, false);
+    }
+    const std::uint16_t skipped = packet.closed_before;
+    packet.closed_before = std::max(skipped, static_cast<std::uint16_t>(n - first));
+    n -= skipped + Number{1};
+  }
 }
 
 void Flight::close(Number number, bool is_lost) {

@@ -46,8 +46,9 @@ class Flight {
     Instant delivered_at{};  // and of arriving
     std::uint64_t delivered = 0;
     std::uint64_t lost = 0;  // bytes
-    std::uint32_t bytes = 0;
-    std::uint8_t mark = 0;  // of LossCause
+    std::uint16_t bytes = 0;
+    std::uint16_t closed_before = 0;  // so many packets before this one have an outcome, at least
+    std::uint8_t mark = 0;            // of LossCause
     bool is_app_limited = false;
     bool is_open = false;   // no outcome yet
     bool is_sample = true;  // false: the host slept meanwhile, so its times say nothing
@@ -81,6 +82,7 @@ class Flight {
   std::uint64_t delivered() const { return delivered_; }
   std::uint64_t packets_lost() const { return packets_lost_; }
   std::uint64_t packets_late() const { return packets_late_; }  // taken for lost, and arrived
+  std::uint64_t steps() const { return steps_; }  // packets that receipts made us look at
   Instant last_sent() const { return last_sent_; }
   const RoundTrip& round_trip() const { return round_trip_; }
 
@@ -89,7 +91,7 @@ class Flight {
 
   Packet& at(Number number) { return packets_[number & (packets_.size() - 1)]; }
   void grow();
-  void deliver(Instant now, Number number);
+  void deliver(Instant now, Number first, Number last, std::optional<Packet>& newest);
   void close(Number number, bool is_lost);
   Sample sample(Instant now, const Packet& newest, Nanoseconds held);
   void find_late(const Receipt& receipt, Number newest);
@@ -110,6 +112,7 @@ class Flight {
   std::uint64_t app_limited_until_ = 0;
   std::uint64_t packets_lost_ = 0;
   std::uint64_t packets_late_ = 0;
+  std::uint64_t steps_ = 0;
   std::array<Number, 64> last_lost_{};  // to find those that arrive after all; 0: none
   Nanoseconds overtaking_{0};           // by how much packets overtake each other
   Instant overtaking_since_{};

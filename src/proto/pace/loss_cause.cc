@@ -16,7 +16,10 @@ constexpr double kSigmas = 1.5;
 constexpr double kSigmasOnBadLink = 2.7;
 constexpr double kSigmasSuspect = 0.7;
 constexpr double kStep = 0.03;
-constexpr double kLossOutage = 0.5;
+constexpr double kLowerGain = 0.6;
+constexpr double kLowerGainMin = 0.05;
+constexpr double kLossMost = 0.5;
+constexpr std::uint32_t kOutageBursts = 8;  // a policer lets packets through all the time
 constexpr Nanoseconds kTestAgain = 10s;
 constexpr Nanoseconds kTestSoon = 500ms;
 constexpr int kTestsMax = 3;  // that leave it open, one after the other
@@ -46,6 +49,9 @@ constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
 bool is_far_above(double loss, double known) { return loss > known * kRisenTimes + kRisenBy; }
 
 }  // namespace
+
+// Most is lost, and in a row: the path was silent for a while, whatever we sent.
+bool LossCause::Tally::is_outage() const { return share() > kLossMost && bursts < kOutageBursts; }
 
 std::uint8_t LossCause::mark(bool is_steady) {
   if (!is_steady || stage_ == Stage::kWait) return 0;
@@ -121,6 +127,9 @@ void LossCause::end_batch(Instant now, double rate) {
   }
   stage_ = Stage::kLower;
   mark_ = static_cast<std::uint8_t>(mark_ % 255 + 1);
+  // Where most is lost, a little slower would still be too fast.
+  const bool is_steep = usual_.share() > kLossMost && !usual_.is_outage();
+  lower_gain_ = is_steep ? std::max(1 - usual_.share(), kLowerGainMin) : kLowerGain;
   rate_ = rate;
   arrived_before_ = arrived_;
   since_ = now;
@@ -146,8 +155,8 @@ bool LossCause::Evidence::shows(double sigmas) const {
 }
 
 void LossCause::judge(Instant now) {
-  // Where most is lost the path was silent for a while, whatever we sent.
-  if (lower_.packets < kBatchMin || usual_.share() > kLossOutage || rate_ <= 0) return;
+  if (lower_.packets < kBatchMin || usual_.is_outage() || rate_ <= 0) return;
+  if (lower_.share() > kLossMost && usual_.share() < kLossMost) return;  // it has changed meanwhile
   Evidence all = std::exchange(evidence_, {});
   all.usual.add(usual_);
   all.lower.add(lower_);
@@ -181,7 +190,7 @@ void LossCause::set_ceiling(Instant now, double usual, double lower) {
   is_slope_ = ceiling_ && lifts_ == 0 && lower > kExcess && usual < kSlopeSteepest;
   if (is_slope_) {  // where the line through both measurements meets the aim
     const double steps = (usual - kSlopeLoss) / (usual - lower);
-    part = std::clamp(1 - steps * (1 - kLowerGain), kSlopePartMin, 1.);
+    part = std::clamp(1 - steps * (1 - lower_gain_), kSlopePartMin, 1.);
   }
   ceiling_ = rate_ * part;
   lifts_ = 0;

@@ -45,7 +45,7 @@ class LossCause {
   // That is far more than the link is known to lose: a higher rate should wait for a test.
   bool has_risen() const;
   // What to multiply the rate with.
-  double gain() const { return stage_ == Stage::kLower ? kLowerGain : 1; }
+  double gain() const { return stage_ == Stage::kLower ? lower_gain_ : 1; }
   // The share that is lost whatever we do: 0 to kLinkLossMax.
   double link_loss() const;
   // Bytes per second; nullopt: none is known.
@@ -53,7 +53,6 @@ class LossCause {
 
  private:
   enum class Stage : std::uint8_t { kWatch, kLower, kWait };
-  static constexpr double kLowerGain = 0.6;
   static constexpr double kLinkLossMax = 0.4;
 
   struct Tally {
@@ -62,6 +61,7 @@ class LossCause {
     std::uint32_t lost = 0;
     std::uint32_t bursts = 0;  // a row of lost packets is one
     double share() const { return packets == 0 ? 0 : static_cast<double>(lost) / packets; }
+    bool is_outage() const;
     void add(const Tally& more) {
       packets += more.packets, lost += more.lost, bursts += more.bursts;
     }
@@ -87,6 +87,7 @@ class LossCause {
   Tally usual_;
   Tally lower_;
   double rate_ = 0;  // before the test
+  double lower_gain_ = 1;
   double arrived_ = 0;
   double arrived_before_ = 0;  // the test
   Instant since_{};

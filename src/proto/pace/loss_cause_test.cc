@@ -17,7 +17,7 @@ struct World {
   void send(int packets, int lost_of) {
     for (int i = 1; i <= packets; ++i) {
       const std::uint8_t mark = cause.mark(true);
-      cause.note(mark, lost_of > 0 && i % lost_of == 0, false);
+      cause.note(mark, lost_of > 0 && i % lost_of == 0, lost_of == 1 && i > 1);
       now = now + 1ms;
       cause.steer(now, kRate, 100ms, false);
     }
@@ -38,6 +38,23 @@ TEST(LossCause, APathThatWasSilentForAWhileIsNotFullAtRateZero) {
   world.send(400, 1);
   world.send(1000, 0);
   EXPECT_EQ(world.cause.ceiling(), std::nullopt);
+}
+
+TEST(LossCause, APolicerAtATenthOfTheRateIsFoundByOneTest) {
+  LossCause cause;
+  Instant now;
+  double tokens = 0;
+  bool was_lost = false;
+  while (!cause.ceiling() && now < Instant{} + 6s) {
+    const auto gap = Nanoseconds(static_cast<std::int64_t>(1e6 / cause.gain()));
+    now = now + gap;
+    tokens += 0.1 / cause.gain();
+    const bool is_lost = tokens < 1;
+    if (!is_lost) tokens -= 1;
+    cause.note(cause.mark(true), is_lost, std::exchange(was_lost, is_lost));
+    cause.steer(now, kRate, 100ms, false);
+  }
+  EXPECT_NEAR(cause.ceiling().value_or(0), kRate / 10, kRate / 50);
 }
 
 // The other end decides what counts as lost.

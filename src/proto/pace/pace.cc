@@ -29,6 +29,8 @@ constexpr Nanoseconds kSlept = 500ms;
 constexpr Nanoseconds kSteadyAfter = 150ms;
 constexpr Nanoseconds kSteadyWaitMax = 2s;
 constexpr double kLossMemory = 1000;  // packets
+constexpr double kBurstMemory = 50;   // lost ones
+constexpr double kBurstMax = 16;
 
 }  // namespace
 
@@ -116,10 +118,13 @@ void Pace::settle(Instant now) {
   // The last packets of a train are missed only when the next one arrives, and its queue is gone.
   if (control_.has_queue()) drops_until_ = now + usual_trip() * 3 / 2;
   for (const Outcome& outcome : flight_.news()) {
-    control_.losses().note(outcome.mark, outcome.is_lost, outcome.number == last_lost_ + 1);
+    const bool follows_lost = outcome.number == last_lost_ + 1;
+    control_.losses().note(outcome.mark, outcome.is_lost, follows_lost);
     if (outcome.is_lost) last_lost_ = outcome.number;
     loss_.note(outcome.is_lost);
-    if (now >= drops_until_) link_loss_.note(outcome.is_lost);
+    if (now < drops_until_) continue;
+    link_loss_.note(outcome.is_lost);
+    if (outcome.is_lost) in_a_row_ += ((follows_lost ? 1. : 0.) - in_a_row_) / kBurstMemory;
   }
   if (flight_.bytes() == 0) probe_at_.reset();
 }
@@ -173,6 +178,7 @@ Figures Pace::figures() const {
       .usual_trip = flight_.round_trip().is_known() ? flight_.round_trip().usual() : Nanoseconds(0),
       .loss = loss_.share,
       .link_loss = link_loss_.share,
+      .burst = 1 / std::max(1 - in_a_row_, 1 / kBurstMax),
       .packets_sent = flight_.sent(),
       .packets_lost = flight_.packets_lost() - flight_.packets_late(),
       .bytes_in_flight = flight_.bytes()};

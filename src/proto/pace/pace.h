@@ -131,6 +131,7 @@ class Pace {
   Loss link_loss_;         // without what a queue may have dropped
   Instant drops_until_{};  // that goes for what is missed until then
   Number last_lost_ = 0;
+  double in_a_row_ = 0;               // the share of the link's losses that follow another one
   std::vector<std::uint32_t> notes_;  // of the last receipts; cleared with each one
 };
 

@@ -44,6 +44,18 @@ TEST(Pace, SaysWhatArrived) {
             50);  // without the time for which the answer was held back
 }
 
+TEST(Pace, KnowsHowManyPacketsAreLostInARow) {
+  Ends ends;
+  Instant now = kBegin;
+  for (int i = 0; i < 10'000; ++i, now = now + 1ms) {
+    const auto number = static_cast<std::uint32_t>(ends.send(now));
+    if (i % 100 < 4) continue;
+    ends.receiver.received(now, number);
+    ends.answer(now + 100us);
+  }
+  EXPECT_NEAR(ends.sender.figures().burst, 4, 0.5);
+}
+
 // RFC 9002 section 6.1.1: "The RECOMMENDED initial value for the packet reordering threshold
 // (kPacketThreshold) is 3."
 TEST(Pace, APacketIsLostWhenThreeLaterOnesArrived) {

@@ -1,6 +1,7 @@
 #include "proto/repair/coded_flows.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "proto/pace/round_trip.h"
 
@@ -12,6 +13,8 @@ namespace {
 constexpr double kCodeMin = 0.025;
 constexpr double kCodePerLoss = 1.25;
 constexpr double kCodeLossMax = 0.16;  // with more, a window has more holes than a Decoder has rows
+constexpr double kBurstByChance = 1.2;  // what a short memory finds where losses are single
+constexpr int kTailMax = 6;
 constexpr double kLossCoded = 0.003;
 constexpr Nanoseconds kPauseMin = 4ms;
 constexpr Nanoseconds kPauseMax = 20ms;
@@ -19,11 +22,13 @@ constexpr Nanoseconds kTailGap = 1ms;
 
 }  // namespace
 
-void CodedFlows::set_path(double loss, Nanoseconds round_trip) {
+void CodedFlows::set_path(double loss, double burst, Nanoseconds round_trip) {
   helps_ = loss >= kLossCoded && loss <= kCodeLossMax;
-  packets_per_code_ =
-      static_cast<std::size_t>(1 / (kCodeMin + kCodePerLoss * std::min(loss, kCodeLossMax)));
-  tail_ = 1 + (loss > 0.03) + (loss > 0.08);
+  // Losses in bursts come less evenly, and need more in reserve.
+  const double row = std::max(burst * (1 - loss) / kBurstByChance, 1.);
+  const double codes = kCodeMin * std::sqrt(row) + kCodePerLoss * std::min(loss, kCodeLossMax);
+  packets_per_code_ = static_cast<std::size_t>(1 / codes);
+  tail_ = std::max(1 + (loss > 0.03) + (loss > 0.08), std::min(static_cast<int>(row), kTailMax));
   pause_ = std::clamp<Nanoseconds>(round_trip / 8, kPauseMin, kPauseMax);
 }
 

@@ -19,8 +19,8 @@ class CodedFlows {
  public:
   static constexpr std::size_t kFlows = 4;
 
-  // The share that the path loses, and how long a round trip takes on it.
-  void set_path(double loss, Nanoseconds round_trip);
+  // The share that the path loses, how many packets in a row, and how long a round trip takes.
+  void set_path(double loss, double burst, Nanoseconds round_trip);
 
   // False: the path loses too little for a code, or too much.
   bool helps() const { return helps_; }

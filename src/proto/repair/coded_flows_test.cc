@@ -31,5 +31,24 @@ TEST(CodedFlows, AFlowThatIsOverLeavesItsCodeToOthers) {
   EXPECT_TRUE(flows.has(flow));
 }
 
+int codes_of(double loss, double burst) {
+  CodedFlows flows;
+  flows.set_path(loss, burst, 100ms);
+  const ByteVector packet(1000);
+  ByteVector out(1500);
+  int codes = 0;
+  for (std::uint32_t place = 1; place <= 1000; ++place) {
+    flows.add(Instant{}, Frame{0, 1, 0, Order::kPatient, place, packet}, Slot(0), true);
+    codes += flows.write(Instant{}, place, 0, out) > 0;
+  }
+  return codes;
+}
+
+TEST(CodedFlows, MoreLossAndLongerBurstsGetMoreCodedPackets) {
+  EXPECT_EQ(codes_of(0.02, 1), 50);
+  EXPECT_GT(codes_of(0.05, 1), 80);
+  EXPECT_GT(codes_of(0.02, 5), 70);
+}
+
 }  // namespace
 }  // namespace ginnel::repair

@@ -29,6 +29,7 @@ class FlowQueues {
   void give_back(std::uint16_t flow, std::uint32_t bytes) { queues_[flow].credit += bytes; }
 
   bool empty() const { return packets_ == 0; }
+  std::size_t flows() const { return fresh_.size() + others_.size(); }  // that take turns
   std::size_t bytes(std::uint16_t flow) const { return queues_[flow].bytes; }
 
  private:

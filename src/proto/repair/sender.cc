@@ -78,7 +78,10 @@ Slot Sender::next_thin(Instant now) {
   Slot out = kNoSlot;
   for (std::size_t stage = 0; stage < kStages && out == kNoSlot; ++stage)
     out = next_copy(now, copies_[stage]);
-  if (out == kNoSlot && !urgent_.empty()) out = urgent_.pop();
+  if (out == kNoSlot && !urgent_.empty()) {
+    out = urgent_.pop();
+    if (const Meta& meta = store_.meta(out); !meta.is_placed) --flows_[meta.flow].urgent;
+  }
   if (out != kNoSlot) thin_row_ += store_.packet(out).size();
   return out;
 }
@@ -110,7 +113,9 @@ Slot Sender::next_copy(Instant now, Fifo<Copy>& stage) {
 
 Slot Sender::next_of_flows(Instant now) {
   while (const auto flow = queues_.next()) {
+    if (flows_[*flow].urgent > 0) break;  // its earlier packets go first
     const FlowQueues::Item item = queues_.pop(*flow);
+    light_waiting_ -= store_.meta(item.slot).is_light;
     if (!slows_down(now, item.slot)) return item.slot;
     queues_.give_back(*flow, item.bytes);
     release(item.slot);
@@ -226,10 +231,12 @@ void Sender::forget_packets() {
   copies_ = {};
   coded_ = {};
   queues_ = {};
+  light_waiting_ = 0;
   numbers_.clear();
   chosen_ = kNoSlot;
   for (Flow& flow : flows_) {
     flow.ack = kNoSlot;
+    flow.urgent = 0;
     // So far ahead that the receiver waits for none of them.
     if (!has_forgotten_) flow.next_place = (flow.next_place + kPacketsMax) % Frame::kPlaces;
   }
@@ -288,8 +295,8 @@ bool Sender::is_last(const Meta& meta) const {
 }
 
 bool Sender::is_worth_repeating(Instant now, const Meta& meta) const {
-  if (meta.is_plain_ack) return is_last(meta);  // a later one says more
   if (meta.repeats >= kRepeatsMax) return false;
+  if (meta.is_plain_ack) return is_last(meta);  // a later one says more
   const Nanoseconds age = now - meta.pushed;
   return age < (meta.order == Order::kPatient ? kPatience : path_.round_trip * 5 / 2 + 50ms);
 }

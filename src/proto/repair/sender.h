@@ -49,6 +49,7 @@ class Sender {
     Nanoseconds round_trip = 200ms;
     double loss = 0;  // 0..1
     double link_loss = loss;  // without what a full queue drops: only that is worth a code
+    double burst = 1;         // packets that are lost in a row, on average
   };
   // Bytes are those of IP packets.
   struct Figures {
@@ -82,7 +83,7 @@ class Sender {
   void handle_note(std::uint32_t bits);
   void set_path(const Path& path) {
     path_ = path;
-    coded_.set_path(path.link_loss, path.round_trip);
+    coded_.set_path(path.link_loss, path.burst, path.round_trip);
   }
 
   // How many bytes of copies and coded packets may go, as a share of the packets themselves. What
@@ -109,6 +110,7 @@ class Sender {
     std::uint8_t copies = 0;     // still to be sent, of this transmission
     std::uint8_t repeats = 0;
     bool is_thin = false;
+    bool is_light = false;  // its flow sends little, but it waits in that flow's queue
     bool is_plain_ack = false;
     bool is_placed = false;  // sent at least once
     bool has_arrived = false;
@@ -119,6 +121,7 @@ class Sender {
     std::uint32_t next_place = 0;
     std::uint32_t arrived_until = 0;  // all before this place are there
     float load = 0;                   // bytes, less what a thin flow may send
+    std::uint32_t urgent = 0;         // packets in urgent_ that were never sent
     Instant loaded_at{};
     QueueControl control;
     Slot ack = kNoSlot;  // a plain ACK that waits for one that says more
@@ -133,7 +136,7 @@ class Sender {
 
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
   void release_acks(Instant now);
-  bool is_thin(Instant now, Flow& flow, std::size_t bytes) const;
+  bool sends_little(Instant now, Flow& flow, std::size_t bytes) const;
   QueueControl::Times times_for(Order order) const;
   bool has_room(std::uint16_t flow, Order order, std::size_t bytes) const;
   bool needs_code(std::uint16_t flow) const;
@@ -168,6 +171,7 @@ class Sender {
   std::optional<Instant> unanswered_since_;  // nothing has arrived since then
   bool has_forgotten_ = false;               // packets, since then
   FlowQueues queues_;
+  std::size_t light_waiting_ = 0;  // packets there
   // Each in order of time. The last one is of thick flows, which wait for the pace.
   std::array<Fifo<Copy>, kStages + 1> copies_;
   Slot chosen_ = kNoSlot;                   // there was no room for it

@@ -10,11 +10,14 @@ namespace {
 
 // A flow is thin while it sends no more than this: a terminal, a call, the first packets of a
 // connection.
-constexpr float kThinBytesPerSecond = 16'000;
+constexpr double kThinBytesPerSecond = 16'000;
 constexpr float kThinBurst = 8'000;
 // Thick flows leave so many places of the store to thin ones.
 constexpr std::size_t kThinPlaces = 256;
-constexpr std::size_t kThinWaitingMax = 1024;       // and they leave the others to thick ones
+constexpr std::size_t kLightWaitingMax = 1024;  // and flows that send little leave them the others
+// Of more thin packets at once, each waits in its own flow's queue: many flows together are no thin
+// one, and must not hold up those that are.
+constexpr std::size_t kUrgentMax = 32;
 constexpr std::size_t kQueueBytesMin = 512 * 1024;  // while the rate is not known yet
 
 }  // namespace
@@ -25,9 +28,10 @@ bool Sender::push(Instant now, ConstBytes packet) {
   if (nobody_answers(now)) forget_packets();
   const auto id = static_cast<std::uint16_t>(inner->flow % Frame::kFlows);
   if (inner->is_plain_ack && hold_ack(now, id, packet, *inner)) return true;
-  const bool thin = is_thin(now, flows_[id], packet.size());
-  const bool fits =
-      thin ? urgent_.size() < kThinWaitingMax : has_room(id, inner->order, packet.size());
+  const bool is_light = sends_little(now, flows_[id], packet.size());
+  const bool thin = is_light && queues_.bytes(id) == 0;  // never past its own packets
+  const bool fits = thin || (has_room(id, inner->order, packet.size()) &&
+                             (!is_light || light_waiting_ < kLightWaitingMax));
   const Slot slot = fits ? store_.add(packet) : kNoSlot;
   if (slot == kNoSlot) {
     ++figures_.dropped;
@@ -40,9 +44,12 @@ bool Sender::push(Instant now, ConstBytes packet) {
   meta.is_thin = thin;
   meta.is_plain_ack = inner->is_plain_ack;
   meta.pushed = now;
-  if (thin) {
+  if (thin && urgent_.size() < kUrgentMax) {
+    ++flows_[id].urgent;
     urgent_.push(slot);
   } else {
+    meta.is_light = is_light;
+    light_waiting_ += is_light;
     queues_.push(id, {slot, static_cast<std::uint32_t>(packet.size())});
   }
   return true;
@@ -81,17 +88,20 @@ void Sender::release_acks(Instant now) {
     Flow& flow = flows_[store_.meta(slot).flow];
     flow.ack = kNoSlot;
     flow.acked_at = now;
+    ++flow.urgent;
     urgent_.push(slot);
   }
 }
 
-bool Sender::is_thin(Instant now, Flow& flow, std::size_t bytes) const {
-  const auto passed = static_cast<float>(pace::seconds(now - flow.loaded_at)) * kThinBytesPerSecond;
+// Where many flows wait, one that sends more than its share is no thin one.
+bool Sender::sends_little(Instant now, Flow& flow, std::size_t bytes) const {
+  const double share = queues_.flows() > 1 ? path_.rate / static_cast<double>(queues_.flows()) : 0;
+  const double rate = share > 0 ? std::min(share, kThinBytesPerSecond) : kThinBytesPerSecond;
+  const auto passed = static_cast<float>(pace::seconds(now - flow.loaded_at) * rate);
   flow.load = std::max(flow.load - passed, 0.f) + static_cast<float>(bytes);
   flow.loaded_at = now;
   flow.load = std::min(flow.load, 2 * kThinBurst);
-  const auto id = static_cast<std::uint16_t>(&flow - flows_.data());
-  return flow.load <= kThinBurst && queues_.bytes(id) == 0;  // never past its own packets
+  return flow.load <= kThinBurst;
 }
 
 // A flow that does not slow down when told so fills its own queue only.

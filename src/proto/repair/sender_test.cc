@@ -197,8 +197,42 @@ TEST(RepairSender, ManyThinFlowsLeaveThickOnesTheirTurnAndTheirRoom) {
     (void)world.sender.push(kBegin, udp(static_cast<std::uint16_t>(i % 5000 + 2)));
   fill(world, 1, 100);
   int thick = 0;
-  for (int i = 0; i < 1000; ++i) thick += world.write().order == Order::kPatient;
-  EXPECT_GT(thick, 10);
+  for (int i = 0; i < 2300; ++i) thick += world.write().order == Order::kPatient;
+  EXPECT_EQ(thick, 110);  // of the others, two for each queue were taken
+}
+
+TEST(RepairSender, AFlowThatTurnsThickKeepsItsOrder) {
+  Queue world;
+  fill(world, 1, 20);
+  for (int i = 1; i <= 20; ++i) EXPECT_EQ(mark(world.write()), i);
+}
+
+TEST(RepairSender, ManyThinFlowsThatFillThePathDoNotHoldUpAnotherOne) {
+  Queue world;
+  world.sender.set_path({.rate = 1e6, .round_trip = 100ms});
+  int late = 0, waiting = 0;
+  for (int ms = 0; ms < 10'000; ++ms) {  // the path takes a packet in each one, and three come
+    const Instant now = kBegin + 1ms * ms;
+    for (int i = 0; i < 3; ++i) {
+      const auto port = static_cast<std::uint16_t>((3 * ms + i) % 300 + 2);
+      (void)world.sender.push(now, udp(port, 1, 1000));
+    }
+    if (ms >= 3000 && ms % 50 == 0) {
+      late += waiting + !world.sender.push(now, tcp(1, 99, 50));
+      waiting = 1;
+    }
+    if (mark(world.write(now)) == 99) waiting = 0;
+    world.sender.handle(now, {.number = world.next - 1});
+  }
+  EXPECT_EQ(late, 0);
+}
+
+TEST(RepairSender, TheLastAckIsGivenUpToo) {
+  Queue world;
+  ASSERT_TRUE(world.sender.push(kBegin, ack(1, 1)));
+  while (world.next < 1000 && acknowledged(world.write()) != 0)
+    world.sender.handle(kBegin, {.number = world.next - 1, .is_lost = true});
+  EXPECT_LT(world.next, 20u);
 }
 
 // Receipts that say so may be forged, and go to somebody who never asked for these packets.
