@@ -1,7 +1,7 @@
 """Who carries data over the bad link.
 
 Each is a context manager. `begin` starts a stream, which knows what it has `received()` at the far
-end. `place` is where the near end reaches the far one's TCP port through it; none: it carries files.
+end (a download: at the near one). `place` is where the near end reaches the far one's TCP port through it; none: it carries files.
 `congestion` is the near end's, in the connection that is carried.
 """
 import contextlib
@@ -15,7 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/netns"))
 from bad_link import FAR  # noqa: E402
 
-from flows import PORT, Bulk  # noqa: E402
+from flows import PORT, Bulk, Download  # noqa: E402
 
 KCPTUN_PORT = 29900
 KCPTUN_MTU = 1350
@@ -38,7 +38,9 @@ class Carrier:
         for program in self.programs:
             program.wait()
 
-    def begin(self, link, sink):
+    def begin(self, link, sink, is_down=False):
+        if is_down:
+            return Download(link.near, self.place, self.congestion)
         return Bulk(link.near, self.place, self.congestion, sink)
 
     def says(self):
@@ -121,24 +123,26 @@ class Files(Carrier):
         super().__init__("ginnel send")
         self.mesh, self.megabytes, self.serial = mesh, megabytes, 0
 
-    def begin(self, link, sink):
+    def begin(self, link, sink, is_down=False):
         self.serial += 1
-        return File(self.mesh, self.megabytes, os.path.join(self.mesh.folder, f"in{self.serial}"))
+        inbox = os.path.join(self.mesh.folder, f"in{self.serial}")
+        return File(self.mesh, self.megabytes, inbox, is_down)
 
 
 class File:
     """A file that is too large for the time there is."""
 
-    def __init__(self, mesh, megabytes, inbox):
+    def __init__(self, mesh, megabytes, inbox, is_down):
         hub, peer = mesh.hubs[0], mesh.peers[0]
+        sender, receiver = (hub, peer) if is_down else (peer, hub)
         self.inbox, self.source = inbox, os.path.join(mesh.folder, "large")
         os.mkdir(inbox)
         # Another one each time: of a file that it knows, a receiver takes no byte.
         subprocess.run(["dd", "if=/dev/urandom", f"of={self.source}", "bs=1M",
                         f"count={megabytes}", "status=none"], check=True)
         quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-        self.programs = [hub.start("recv", inbox, **quiet),
-                         peer.start("send", self.source, hub.name, **quiet)]
+        self.programs = [receiver.start("recv", inbox, **quiet),
+                         sender.start("send", self.source, receiver.name, **quiet)]
 
     def received(self):
         found = 0

@@ -18,6 +18,7 @@ CHUNK = bytes(1 << 16)
 MESSAGE_BYTES = 64
 PACE = 1 / 30  # seconds between two messages
 HEADER = struct.Struct("<cQ")  # what the connection is for, and its number
+NAME_BYTES = 8  # of the congestion control that a download asks for
 PATIENCE = 30  # seconds until a connection is there
 numbers = itertools.count()
 
@@ -34,7 +35,7 @@ def exactly(connection, size):
 
 
 class Sink:
-    """Listens at the far end: counts what bulk connections send, and returns messages."""
+    """Listens at the far end: counts uploads, feeds downloads, and returns messages."""
 
     def __init__(self, ns):
         self.counts = {}
@@ -60,6 +61,11 @@ class Sink:
                 while message := exactly(connection, MESSAGE_BYTES):
                     connection.sendall(message)
                 return
+            if kind == b"d":
+                congestion = exactly(connection, NAME_BYTES).rstrip()
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, congestion)
+                while True:
+                    connection.sendall(CHUNK)
             self.counts[number] = 0
             buffer = bytearray(1 << 18)
             while got := connection.recv_into(buffer):
@@ -114,6 +120,23 @@ class Bulk(Connection):
     def work(self):
         while not self.stopped:
             self.socket.sendall(CHUNK)
+
+
+class Download(Connection):
+    kind = b"d"
+
+    def __init__(self, ns, place, congestion):
+        self.congestion, self.count = congestion, 0
+        super().__init__(ns, place, congestion)
+
+    def received(self):
+        return self.count
+
+    def work(self):
+        self.socket.sendall(self.congestion.encode().ljust(NAME_BYTES))
+        buffer = bytearray(1 << 18)
+        while not self.stopped and (got := self.socket.recv_into(buffer)):
+            self.count += got
 
 
 class Pings(Connection):

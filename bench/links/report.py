@@ -61,7 +61,7 @@ def plot(document):
     links = {}  # "100/100": {loss: row}
     for name, row in document["rows"].items():
         link, _, loss = name.rpartition("/")
-        if link and loss != "ge":
+        if link and loss.isdigit():
             links.setdefault(link, {})[float(loss)] = row
     for link, rows in links.items():
         if len(rows) < 3:

@@ -6,6 +6,7 @@
     bench/links/run.py … --all --rounds 3 --out NAME          # an hour
 
 A row is a link: RTT in ms / Mbit/s / random loss in percent, both ways, with a queue of 50 ms.
+Transfers go from a peer to its hub; with `-down` after the name, the other way.
 Everything runs over the same emulated link, one after the other, and so again each round. All small
 messages alone go at the same time, since 30 a second disturb nobody.
 
@@ -29,7 +30,7 @@ QUIET_PATIENCE = 15.0
 LATE_US = 5000  # what the emulator may add to 1 % of the packets, so that a figure is of use
 # The fast links are far apart, so that --jobs does not run them at the same time.
 ALL_ROWS = ("100/100/1", "100/20/0", "100/20/1", "100/20/5", "100/20/10", "200/20/10", "200/20/5",
-            "100/20/ge", "policer", "jitter", "satellite")
+            "100/20/3-down", "100/20/ge", "policer", "jitter", "satellite")
 
 
 def load():
@@ -47,7 +48,7 @@ def settle(link):
     while time.monotonic() < end:
         time.sleep(0.2)
         report = link.report()
-        if report["forth"]["offered_bytes"] < QUIET_BYTES:
+        if wire(report) < QUIET_BYTES:
             return
 
 
@@ -65,7 +66,7 @@ def resent_by_tcp(ns):
 def bulk(row, link, sink, carrier, options):
     """A stream as fast as it goes, and then small messages beside it through the same carrier."""
     settle(link)
-    stream = carrier.begin(link, sink)
+    stream = carrier.begin(link, sink, row.is_down)
     time.sleep(options.warm + row.settles)
     link.report()
     resent = resent_by_tcp(link.near)
@@ -76,7 +77,7 @@ def bulk(row, link, sink, carrier, options):
     says = carrier.says() | {"resent_by_tcp": resent_by_tcp(link.near) - resent}
     times = messages_beside(link, carrier, options.pings) if carrier.place else []
     stream.close()
-    forth = report["forth"]
+    forth = report["back" if row.is_down else "forth"]
     return {"mbit": payload * 8 / seconds / 1e6,
             "wire_per_payload": wire(report) / payload if payload else None,
             "queue_drops": forth["queue_full"] / max(1, forth["offered"]),

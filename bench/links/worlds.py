@@ -34,6 +34,7 @@ class Row:
     loss: float = 0  # percent, at any rate
     settles: float = 0  # more seconds before a stream is measured
     lasts: int = 1  # times as long
+    is_down: bool = False  # transfers go from the hub to its peer
 
     def __post_init__(self):
         if self.name == "satellite":
@@ -43,7 +44,8 @@ class Row:
         elif self.name == "jitter":
             self.rate, self.loss, loss = 20, 10, "loss=10 jitter=50"
         else:
-            rtt, rate, loss = self.name.split("/")
+            self.is_down = self.name.endswith("-down")
+            rtt, rate, loss = self.name.removesuffix("-down").split("/")
             self.rtt, self.rate = float(rtt), float(rate)
             self.loss = 2.44 if loss == "ge" else float(loss)
             # Half a second of data waits behind a hole there, or does not, when a run begins and ends.
