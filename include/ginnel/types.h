@@ -53,6 +53,7 @@ struct RepairInfo {
   double loss = 0;            // 0..1, on the way there
   double overhead = 0;        // bytes sent again, as a share of all others
   std::uint64_t repaired = 0;  // packets that arrived because they were sent again
+  bool is_wanted = false;      // it is off by link.repair, though the path loses enough for it
 };
 
 struct PeerInfo {

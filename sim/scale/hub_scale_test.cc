@@ -28,9 +28,9 @@ TEST_F(HubScaleTest, ARowThatChangesCostsAReceiverAtMost550Bytes) {
 }
 
 // Of 1 000 rows at most 380 KB, 72 bytes of each the holder's consent to its certificate. With few
-// rows the rest of a peer's start counts too, such as who is Master.
+// rows the rest of a peer's start counts too, such as who is Master, and the hub's PING.
 TEST_F(HubScaleTest, ASnapshotCostsAtMost380BytesARow) {
-  EXPECT_LE(result().snapshot_bytes, 380.0 * kScalePeers + 4600);
+  EXPECT_LE(result().snapshot_bytes, 380.0 * kScalePeers + 4700);
 }
 
 TEST_F(HubScaleTest, ThePeersOfAHubThatRestartsAreBackWithinASecond) {

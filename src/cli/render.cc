@@ -41,7 +41,8 @@ std::string repair_text(const Json& row) {
 // Repair counts every packet, other paths only pings.
 std::optional<double> loss_of(const Json& peer) {
   const Json& repair = child(peer, "repair");
-  return number_at(text_at(repair, "mode") == "on" ? repair : peer, "loss");
+  const bool is_counted = text_at(repair, "mode") == "on" || child(repair, "wanted") == true;
+  return number_at(is_counted ? repair : peer, "loss");
 }
 
 std::string loss_text(const Json& peer) {
@@ -278,6 +279,11 @@ std::string away_text(const Json& away, const Style& style) {
 std::string repair_line(const Json& repair) {
   constexpr double kOverheadOfBulk = 0.25;  // at most, beyond what is lost
   const auto at = [&](std::string_view key) { return number_at(repair, key).value_or(0); };
+  if (child(repair, "wanted") == true) {
+    return "repair: " + percent_text(at("loss")) +
+           " of the packets there are lost, and link.repair is off\n"
+           "  -> take it out of ginnel.toml, and they are sent again\n";
+  }
   if (text_at(repair, "mode") != "on") return "";
   std::string out =
       "repair: " + percent_text(at("loss")) + " of the packets there are lost and sent again";

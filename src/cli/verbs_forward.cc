@@ -22,6 +22,7 @@ using namespace std::chrono_literals;
 // Just after its start, a node may not know its peers yet, so the verb tries again.
 constexpr int kKnownTries = 10;
 constexpr auto kKnownPause = 200ms;
+constexpr auto kOnlineLimit = 10s;
 
 std::optional<std::uint16_t> port_of(std::string_view text) {
   std::uint16_t out = 0;
@@ -73,8 +74,12 @@ Result<std::unique_ptr<Relay>, Error> relay(const Context& context, const Argume
   return std::unique_ptr<Relay>(new Relay{.loop = *std::move(loop), .node = Node(*std::move(node))});
 }
 
-bool knows(const Node& node, const std::string& peer) {
-  for (int i = 0; i < kKnownTries; ++i) {
+// Right after `up` on a long path the node knows nobody yet, and the names come a round trip or two
+// after the hub's answer.
+bool knows(Node& node, const std::string& peer) {
+  if (node.path(peer)) return true;
+  const bool is_late = !node.wait_online(0s) && node.wait_online(kOnlineLimit);
+  for (int i = 0; i < kKnownTries * (is_late ? 3 : 1); ++i) {
     if (node.path(peer)) return true;
     std::this_thread::sleep_for(kKnownPause);
   }

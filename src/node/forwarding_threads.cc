@@ -63,7 +63,7 @@ void Node::sweep_traffic(Instant now) {
     const forward::Traffic& traffic = *session->traffic;
     if (has_changed(traffic.expected_received_ns, session->swept_received_ns) && session->route) {
       handle_heard(Instant{session->swept_received_ns}, *session, *session->route);
-      repairs_.look(now, *session);
+      repairs_.look(now, *session, paths_.rtt(*session));
     }
     if (!has_changed(traffic.last_sent_ns, session->swept_sent_ns) || !session->route) continue;
     session->use(now);

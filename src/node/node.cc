@@ -144,7 +144,10 @@ Result<Id, Error> Node::resolve(std::string_view peer) const {
   const std::string nobody = text.id        ? "nobody here has the Id "
                              : text.address ? "nobody here has the address "
                                             : "nobody here is called ";
-  return Fail(Error{Errc::kUnknownPeer, nobody + who, "`ginnel peers` lists who is known"});
+  const char* hint = attachment_.is_lost() && !is_hub()
+                         ? "no hub answers this node yet, so it may not know all: ginnel status"
+                         : "`ginnel peers` lists who is known";
+  return Fail(Error{Errc::kUnknownPeer, nobody + who, hint});
 }
 
 void Node::leave_for_good(Instant now) {

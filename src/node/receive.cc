@@ -22,6 +22,11 @@ using control::FrameType;
 // data whose timeout has passed.
 constexpr Nanoseconds kCutAfter = 1s;
 
+// A packet of many small ones would cost much more than it does its sender.
+bool must_be_alone(FrameType type) {
+  return type == FrameType::kRepaired || type == FrameType::kReceipt;
+}
+
 }  // namespace
 
 void Node::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes) {
@@ -69,7 +74,7 @@ void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Byte
   sessions_.wake(*session);
   if (opened->type == wg::MessageType::kCookieReply) return;
   handle_heard(now, *session, {path, from});
-  repairs_.look(now, *session);
+  repairs_.look(now, *session, paths_.rtt(*session));
   if (opened->key_pair) session->keys_made = opened->key_pair->created();
   if (!opened->plaintext.empty()) {
     session->rx_bytes += opened->plaintext.size();
@@ -122,8 +127,7 @@ void Node::handle_plaintext(Instant now, Session& session, const wg::Route& from
         Session* live = find(handle);
         if (!live) return;
         if (!may_say(now, *live, *frame)) continue;
-        // A packet of many small ones would cost much more than it does its sender.
-        if (frame->type == FrameType::kRepaired && !control::is_lone(frame->type, plaintext)) continue;
+        if (must_be_alone(frame->type) && !control::is_lone(frame->type, plaintext)) continue;
         kinds.add(frame->type);
         handle_frame(now, *live, from, *frame);
       }
@@ -186,6 +190,7 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
     case FrameType::kPong:
       if (const auto pong = control::parse_pong(body)) {
         if (pong->ping.id == kSizeTest) return paths_.handle_size_answer(now, session, pong->ping);
+        if (pong->ping.id == kTripTest) return paths_.handle_trip_answer(now, session, pong->ping);
         pings_.handle_pong(now, session, pong->ping);
       }
       return;
@@ -197,6 +202,7 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
                                    [&](ConstBytes packet) { handle_ip(now, session, packet); });
     case FrameType::kRegister:
       hub_.handle_register(now, session, from, body);
+      paths_.measure_trip(now, session);
       // Hubs attach to each other. The first one learns of the others by their registrations.
       if (const Attached* hub = hub_.find_attached(*session.id); hub && session.id->is_hub())
         attachment_.learn(now, session, {hub->chain, hub->network_info});
@@ -206,7 +212,10 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
         attachment_.handle_registered(now, session, *message);
       }
       return;
-    case FrameType::kHeartbeat: return hub_.handle_heartbeat(now, session, from, body);
+    case FrameType::kHeartbeat:
+      hub_.handle_heartbeat(now, session, from, body);
+      if (!paths_.rtt(session)) paths_.measure_trip(now, session);
+      return;
     case FrameType::kHeartbeatAck:
       if (const auto ack = control::parse_heartbeat_ack(body)) {
         attachment_.handle_heartbeat_ack(now, session, *ack);

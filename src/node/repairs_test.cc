@@ -121,11 +121,18 @@ TEST_F(RepairsTest, PeersThatSendLittleLeaveTheRoomToOneThatSendsMuch) {
   EXPECT_EQ(arrived_from(first, *hub_).size(), 2000u);
 }
 
+TEST_F(RepairsTest, AHubKnowsHowFarItsNodesAre) {
+  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 300ms; };
+  wire_.run(60s, [] { return false; });
+  const auto rtt = hub_->node->look().peer_info(wire_.now(), alice_->node->self().id)->path.rtt;
+  ASSERT_TRUE(rtt);
+  EXPECT_NEAR(static_cast<double>(*rtt / 1ms), static_cast<double>((600ms + 2 * kLeg) / 1ms), 5);
+}
+
 // One loss would end TCP's slow start, and the download would crawl for ten seconds.
 TEST_F(RepairsTest, TheFirstDownloadFromAFarHubLosesNothing) {
   wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
   wire_.run(60s, [] { return false; });
-  send_to(*hub_, 1, 200ms);  // the request
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
   const std::uint32_t first = sent_;
   send_between(*hub_, *alice_, 200, 5ms);
@@ -139,6 +146,44 @@ TEST_F(RepairsTest, WithAnOverheadOfZeroRepairAddsOnlyWhatIsLost) {
   send(3000);
   const auto peer = alice_->node->look().peer_info(wire_.now(), bob_->node->self().id);
   EXPECT_NEAR(peer->repair.overhead, 0.053, 0.02);  // 0.1 with coded packets
+}
+
+TEST_F(RepairsTest, WhoHasSwitchedRepairOffStillSeesTheLoss) {
+  const auto repair = [&] {
+    return alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair;
+  };
+  auto [config, identity] = enrol("carol");
+  config.repair = false;
+  alice_ = start(std::move(config), std::move(identity), next_place(), 5);
+  ASSERT_TRUE(wire_.run(5s, [&] { return knows(*alice_, "bob") && knows(*bob_, "carol"); }));
+  lose(0.05);
+  send(1000);
+  EXPECT_FALSE(repair().is_on);
+  EXPECT_TRUE(repair().is_wanted);
+  EXPECT_GT(repair().loss, 0.01);
+  lose(0);
+  send(1300, 50ms);
+  EXPECT_FALSE(repair().is_wanted);
+}
+
+TEST_F(RepairsTest, ACleanWayBackCarriesFewAcknowledgementsOfARepairedTransfer) {
+  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
+  wire_.run(60s, [] { return false; });
+  send_to(*hub_, 4000, 1ms);  // alice's trial is over
+  wire_.drop = [this](const Endpoint& from, const Endpoint&) {
+    return from == kHubAt && rng_.chance(0.03);
+  };
+  for (std::uint32_t i = 0; i < 6000; ++i) {
+    if (i == 4000) hub_->events.clear();
+    send_between(*hub_, *alice_, 1, 1ms);
+    alice_->node->handle_tun_packet(
+        wire_.now(), forward::testing::make_packet({.source = alice_->node->self().addresses[0],
+                                                    .destination = hub_->node->self().addresses[0],
+                                                    .payload = 0,
+                                                    .acknowledged = 1000 * i}));
+  }
+  EXPECT_GT(arrived_from(0, *hub_).size(), 50u);
+  EXPECT_LT(arrived_from(0, *hub_).size(), 500u);  // of 2000
 }
 
 TEST_F(RepairsTest, TheFirstMessageGoesOverARepairedLink) {

@@ -36,7 +36,7 @@ PathInfo Overview::path_of(const Session& session) const {
   return out;
 }
 
-// A hub does not measure its links to peers: they measure and report them (table B).
+// Peers measure their links to a hub more often than it does, and report them (table B).
 void Overview::describe_by_report(const Session& session, PathInfo& out) const {
   const Attached* row = session.id ? hub_.find_attached(*session.id) : nullptr;
   if (!row) return;
@@ -48,7 +48,7 @@ void Overview::describe_by_report(const Session& session, PathInfo& out) const {
 
 void Overview::describe_traffic(Instant now, const Session& session, PeerInfo& out) const {
   out.path = path_of(session);
-  out.repair = Repairs::info(session);
+  out.repair = Repairs::info(now, session);
   out.rx_bytes = session.rx_total();
   out.tx_bytes = session.tx_total();
   out.losses.ip_packets += session.traffic->sent_lost.load() + session.traffic->received_lost.load();

@@ -9,11 +9,6 @@ std::string Paths::relay_name(PathId path) const {
   return via ? via->record.name : "";
 }
 
-std::optional<Nanoseconds> Paths::rtt(const Session& session) const {
-  const auto of_path = session.path.agent ? session.path.agent->rtt() : std::nullopt;
-  return of_path ? of_path : session.rtt();
-}
-
 PathInfo Paths::info(const Session& session) const {
   PathInfo out;
   if (!session.has_key_pair || !session.route) return out;

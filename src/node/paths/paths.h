@@ -16,8 +16,10 @@
 
 namespace ginnel::node {
 
-// The id of PINGs that test the packet size of a path; `ginnel ping` never uses it.
+// The ids of PINGs that test the packet size of a path, and its length; `ginnel ping` never uses
+// them.
 inline constexpr std::uint64_t kSizeTest = UINT64_MAX;
+inline constexpr std::uint64_t kTripTest = UINT64_MAX - 1;
 
 class Paths : Part {
  public:
@@ -73,8 +75,6 @@ class Paths : Part {
   std::size_t mtu_to(const Session& session) const;
   // The number of bytes that sealing, relays, UDP and IP add to an inner packet.
   std::size_t overhead_to(const wg::Route& route) const;
-  // nullopt: not measured yet.
-  std::optional<Nanoseconds> rtt(const Session& session) const;
   bool mtu_is_known(const Session& session) const;
   // The greatest size of a packet's frames.
   std::size_t frames_room(const Session& session) const;
@@ -86,6 +86,13 @@ class Paths : Part {
   void handle_size_answer(Instant now, Session& session, const control::Ping& echo);
   // A datagram of ours was too large for the path to `to` (EMSGSIZE).
   void handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes);
+
+  // --- how long a path is; round_trip.cc
+  // nullopt: not measured yet.
+  std::optional<Nanoseconds> rtt(const Session& session) const;
+  // Sends a PING, unless an agent or our heartbeats measure it: so a hub learns it of its nodes.
+  void measure_trip(Instant now, Session& session);
+  void handle_trip_answer(Instant now, Session& session, const control::Ping& echo);
 
   // --- queries; describe.cc
   PathInfo info(const Session& session) const;

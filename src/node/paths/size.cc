@@ -79,7 +79,7 @@ std::optional<Instant> Paths::size_test_due(const Session& session) const {
 
 std::size_t Paths::poll_size_test(Instant now, Session& session, Bytes plaintext) {
   if (!size_test_due(session)) return 0;
-  const auto size = session.path.size->take_due(now, session.rtt());
+  const auto size = session.path.size->take_due(now, rtt(session));
   announce_size(session);
   if (!size) return 0;
   const std::size_t inner = path::inner_bytes(*size, overhead_to(*session.route));
@@ -93,8 +93,6 @@ std::size_t Paths::poll_size_test(Instant now, Session& session, Bytes plaintext
 
 void Paths::handle_size_answer(Instant now, Session& session, const control::Ping& echo) {
   if (!session.path.size) return;
-  const std::uint64_t trip = static_cast<std::uint64_t>(now.ns) - echo.stamp;
-  session.path.size->note_round_trip(Nanoseconds(static_cast<std::int64_t>(trip)));
   session.path.size->note_answered(now, echo.sequence);
   announce_size(session);
 }

@@ -92,6 +92,7 @@ class LinkRepair {
   // IP packets that arrived although they were lost at first.
   std::uint64_t saved() const;
   Instant last_push() const { return last_push_; }
+  Instant last_repaired() const { return last_arrival_; }  // when such an IP packet came
   // When a packet came that the other end has paced.
   Instant last_numbered() const { return last_numbered_; }
 

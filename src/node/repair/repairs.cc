@@ -14,7 +14,7 @@ using control::FrameType;
 // Where TCP alone gets this much or more, repair would only cost time (bytes per second).
 constexpr double kTcpRateEnough = 300e6 / 8;
 constexpr double kSegmentBytes = 1400;
-// A hub does not measure the way to its nodes. Repair does, and ends if it is not worth it.
+// Of a path that is not measured yet. Repair measures it, and ends if it is not worth it.
 constexpr Nanoseconds kUnknownTrip = 50ms;
 // Of more the path is dead for a moment, or another one was chosen: that is no bad link.
 constexpr double kOutage = 0.4;
@@ -26,6 +26,9 @@ constexpr Nanoseconds kPathRemembered = 1h;
 constexpr Nanoseconds kLongTrip = 40ms;
 // Without a loss among so many packets, the path counts as good.
 constexpr std::uint64_t kTrialPackets = 1000;
+// So many bytes come between two looks, and this part of them goes back: we only answer a transfer.
+constexpr std::uint64_t kBulkBytes = 25'000;
+constexpr std::uint64_t kAnswersPart = 8;
 // How often an active repair is looked at.
 constexpr Nanoseconds kReviewEach = 1s;
 
@@ -89,15 +92,12 @@ void Repairs::handle_frame(Instant now, Session& session, const control::Frame& 
   if (frame.type == FrameType::kLosses) {
     const auto losses = control::parse_losses(frame.body);
     const double loss = losses ? losses->share() : 0;
-    if (is_worth_it(loss, rtt)) begin(now, session, loss, rtt);
-    return;
+    if (!is_worth_it(loss, rtt)) return;
+    return config_.repair ? begin(now, session, loss, rtt) : note_wanted(now, session, loss);
   }
   if (frame.type == FrameType::kReceipt && !session.has_repair()) return;
   LinkRepair& link = link_of(session);
-  if (frame.type == FrameType::kRepaired && !link.is_receiving()) {
-    link.begin_receiving(kRoomLeast);
-    if (needs_trial(session, rtt)) out_.forwarding_changed();
-  }
+  if (frame.type == FrameType::kRepaired && !link.is_receiving()) link.begin_receiving(kRoomLeast);
   link.handle_frame(now, frame, deliver);
   if (link.wants_room(now)) link.offer_room(now, more_room(link));
 }
@@ -118,7 +118,7 @@ std::size_t Repairs::more_room(const LinkRepair& link) const {
   return std::min(2 * link.room(), left / 4);
 }
 
-void Repairs::look(Instant now, Session& session) {
+void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
   if (session.stock || !session.is_ready() || sessions_.leaves_by_tcp(session)) return;
   if (!session.repair) {  // most sessions are idle, and have no memory for this
     const auto is_busy = [](const wg::KeyPair* pair) {
@@ -128,11 +128,28 @@ void Repairs::look(Instant now, Session& session) {
     session.repair = std::make_unique<SessionRepair>();
   }
   if (!session.repair->meter.is_due(now)) return;
+  answer_bulk(now, session, rtt);
   const auto losses = session.repair->meter.look(now, session.key_pairs);
   if (losses && (session.hello.features() & control::kRepairs)) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);
   }
+}
+
+// Repair sends one of many acknowledgements of TCP. That is worth it on a clean way back, too,
+// which may be a thin one.
+void Repairs::answer_bulk(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
+  SessionRepair& repair = *session.repair;
+  const std::uint64_t rx = session.rx_total(), tx = session.tx_total();
+  const std::uint64_t came = rx - std::exchange(repair.rx_seen, rx);
+  const std::uint64_t went = tx - std::exchange(repair.tx_seen, tx);
+  const bool comes_repaired = repair.link && now - repair.link->last_repaired() < LossMeter::kEach;
+  if (!comes_repaired || came < std::max(kAnswersPart * went, kBulkBytes)) return;
+  repair.answers_until = now + kReviewEach;
+  if (session.is_repaired() || rtt < kLongTrip || !can_repair(session) || is_held(now, session))
+    return;
+  begin_trial(now, session, rtt);
+  out_.forwarding_changed();
 }
 
 void Repairs::begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt) {
@@ -147,6 +164,13 @@ void Repairs::begin(Instant now, Session& session, double loss, std::optional<Na
   changed(session);
 }
 
+void Repairs::note_wanted(Instant now, Session& session, double loss) {
+  if (session.is_repaired()) return;
+  if (!session.repair) session.repair = std::make_unique<SessionRepair>();
+  session.repair->needed = now;
+  session.repair->info = {.loss = loss, .is_wanted = true};
+}
+
 // TCP repairs itself, and drops only when it is full.
 bool Repairs::can_repair(const Session& session) const {
   return config_.repair && (session.hello.features() & control::kRepairs) != 0 &&
@@ -155,10 +179,7 @@ bool Repairs::can_repair(const Session& session) const {
 
 bool Repairs::needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const {
   if (!session.is_ready() || session.is_repaired() || !can_repair(session)) return false;
-  // A hub does not measure the way to its nodes: it does as they do.
-  const bool is_long =
-      rtt ? *rtt >= kLongTrip : session.has_repair() && session.repair->link->is_receiving();
-  return (!session.was_tried && is_long) || rates_.shapes_ip(session);
+  return (!session.was_tried && rtt >= kLongTrip) || rates_.shapes_ip(session);
 }
 
 bool Repairs::wants_packets(const Session& session, std::optional<Nanoseconds> rtt) const {
@@ -166,7 +187,10 @@ bool Repairs::wants_packets(const Session& session, std::optional<Nanoseconds> r
 }
 
 void Repairs::try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
-  if (!needs_trial(session, rtt) || is_held(now, session)) return;
+  if (needs_trial(session, rtt) && !is_held(now, session)) begin_trial(now, session, rtt);
+}
+
+void Repairs::begin_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
   session.was_tried = true;
   link_of(session).begin_sending(now, rtt, 0, session.known_path());
   session.repair->is_trial = true;
@@ -190,14 +214,14 @@ void Repairs::review_trial(Instant now, Session& session) {
     repair.link->rest();  // the trial goes on with the next packet
     repair.next_review.reset();
   } else if (is_over && path.packets_sent >= trial_packets(path.shortest_trip) &&
-             !rates_.shapes_ip(session)) {
+             now >= repair.answers_until && !rates_.shapes_ip(session)) {
     end(now, session);
   }
 }
 
 void Repairs::end(Instant now, Session& session) {
   SessionRepair& repair = *session.repair;
-  if (!repair.is_trial) repair.info = info(session);
+  if (!repair.is_trial) repair.info = info(now, session);
   repair.info.is_on = false;
   repair.link->end_sending();
   repair.next_review = now + LinkRepair::kIdle;
@@ -271,8 +295,9 @@ void Repairs::forget(Session& session) {
   if (had_it) changed(session);
 }
 
-RepairInfo Repairs::info(const Session& session) {
+RepairInfo Repairs::info(Instant now, const Session& session) {
   if (!session.repair) return {};
+  if (session.repair->info.is_wanted && now - session.repair->needed > kGoodFor) return {};
   if (!session.is_repaired() || session.repair->is_trial) return session.repair->info;
   const pace::Figures path = session.repair->link->path();
   if (path.packets_sent < kPacketsLeast) return session.repair->info;

@@ -4,7 +4,7 @@
 //   LOSSES, and TCP would suffer       -> our packets to this peer are repaired from now on
 //   the path is good for kGoodFor      -> they take the fast way again
 //
-// A clean path has no byte and no delay of this.
+// A path that is clean both ways has no byte and no delay of this.
 #pragma once
 #include "node/part.h"
 #include "node/repair/hub_rates.h"
@@ -41,9 +41,9 @@ class Repairs : Part {
   //   - leads through a hub with a rate: then packets need the queues of repair to wait in.
   void try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   // Packets came: it looks if some were lost.
-  void look(Instant now, Session& session);
+  void look(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void run(Instant now, Session& session, const LinkRepair::Deliver& deliver);
-  static RepairInfo info(const Session& session);
+  static RepairInfo info(Instant now, const Session& session);
 
   // --- for somebody who measures the path
   // Packets to this peer take the fast way for so long, whatever they lose.
@@ -68,6 +68,9 @@ class Repairs : Part {
   std::size_t more_room(const LinkRepair& link) const;
   LinkRepair& link_of(Session& session);
   void begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
+  void begin_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  void answer_bulk(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  static void note_wanted(Instant now, Session& session, double loss);
   void changed(const Session& session);
   void end(Instant now, Session& session);
   void review_trial(Instant now, Session& session);

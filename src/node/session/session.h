@@ -75,6 +75,10 @@ struct SessionPath {
   std::unique_ptr<path::PathAgent> agent;         // between peers: it changes the route
   std::unique_ptr<path::MtuSearch> size;      // without an agent, once large packets go there
   std::pair<std::uint32_t, bool> published{}; // bytes, known; in the last forwarding table
+  // At a hub, of a node: the last round trip (0: none yet), and when it may be measured again.
+  Nanoseconds trip{0};
+  Instant next_trip_test;
+  bool awaits_trip = false;
 };
 
 // The data of Repairs in a session.
@@ -89,6 +93,8 @@ struct SessionRepair {
   bool was_on = false;                 // when that began
   RepairInfo info;                     // of the last repair: as it began, or as it ended
   LossMeter meter;
+  std::uint64_t rx_seen = 0, tx_seen = 0;  // the session's bytes at the meter's last look
+  Instant answers_until;                   // we acknowledge a repaired transfer: a trial goes on
   bool is_ip_next = true;
 };
 

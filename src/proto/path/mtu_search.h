@@ -78,12 +78,10 @@ class MtuSearch {
     const int tries_max = size_ == confirmed_ ? kTriesOfConfirmed : kTries;
     if (tries_ == tries_max && !lower(now)) return std::nullopt;
     ++tries_;
-    const Nanoseconds wait = std::max(kTryEvery, rtt.value_or(trip_) * 2);
+    const Nanoseconds wait = std::max(kTryEvery, rtt.value_or(0ns) * 2);
     next_ = now + (size_ == confirmed_ && tries_ > 1 ? wait / kHaste : wait);
     return size_;
   }
-  // Of an answered probe. It is used where take_due() is given none.
-  void note_round_trip(Nanoseconds trip) { trip_ = std::clamp(trip, 0ns, kTripMax); }
   // A probe of this size was answered: larger sizes are out, and the search ends. An answer for a
   // size that we never probe is forged.
   void note_answered(Instant now, std::size_t mtu_bytes) {
@@ -121,8 +119,6 @@ class MtuSearch {
  private:
   static constexpr std::array<std::size_t, 7> kSizes = {1400, 1280, 1240, 1200, 1120, 1000, 800};
 
-  static constexpr Nanoseconds kTripMax = 2s;
-
   bool is_asked_for(std::size_t size) const {
     if (size >= largest_) return size == largest_;
     return size == kMtuLeastBytes || std::ranges::count(kSizes, size) > 0;
@@ -159,7 +155,6 @@ class MtuSearch {
   std::size_t largest_;
   std::size_t size_;  // that is tried, or was last
   int tries_ = 0;
-  Nanoseconds trip_{0};
   std::optional<Instant> next_;
   std::optional<Instant> settled_at_;  // the last answer of a search or check
   Instant searched_at_;                // from the largest size on

@@ -167,7 +167,7 @@ TEST(MtuSearch, ASizeIsInDoubtLongBeforeItIsGivenUp) {
 }
 
 // Of an hour on a path that is in use, for how many seconds less than its size is sure.
-double seconds_of_doubt(Nanoseconds trip, double loss, bool knows_trip) {
+double seconds_of_doubt(Nanoseconds trip, double loss) {
   Rng rng = Rng::from_seed(1);
   MtuSearch search(kInterface);
   std::deque<std::pair<Instant, std::size_t>> answers;
@@ -175,11 +175,10 @@ double seconds_of_doubt(Nanoseconds trip, double loss, bool knows_trip) {
   double out = 0;
   for (Instant now; now < Instant{} + 1h; now = now + 25ms) {
     for (; !answers.empty() && answers.front().first <= now; answers.pop_front()) {
-      search.note_round_trip(trip);
       search.note_answered(now, answers.front().second);
     }
     search.note_used(now);
-    const auto size = search.take_due(now, knows_trip ? std::optional(trip) : std::nullopt);
+    const auto size = search.take_due(now, trip);
     if (size && !rng.chance(loss) && !rng.chance(loss)) answers.emplace_back(now + trip, *size);
     if (search.sure() < kInterface) out += 0.025;
   }
@@ -188,13 +187,10 @@ double seconds_of_doubt(Nanoseconds trip, double loss, bool knows_trip) {
 
 // In doubt, packets are cut in two, and the halves are not paced.
 TEST(MtuSearch, ALinkThatLosesATenthSeldomPutsItsSizeInDoubt) {
-  EXPECT_LT(seconds_of_doubt(200ms, 0.1, true), 3);
+  EXPECT_LT(seconds_of_doubt(200ms, 0.1), 3);
 }
 
-// A hub does not measure the way to its nodes.
-TEST(MtuSearch, ItsOwnAnswersSayHowLongToWaitOnAPathOfUnknownLength) {
-  EXPECT_LT(seconds_of_doubt(600ms, 0, false), 1);
-}
+TEST(MtuSearch, ALongPathHasTimeToAnswer) { EXPECT_LT(seconds_of_doubt(600ms, 0), 1); }
 
 TEST(MtuSearch, WhatTheKernelRefusesIsLoweredAtOnce) {
   Path path(1400);

@@ -60,6 +60,15 @@ Losses losses_of(const json& row) {
           .frames = count_at(losses, "frames")};
 }
 
+RepairInfo repair_of(const json& repair) {
+  return {.is_on = text_at(repair, "mode") == "on",
+          .rate = number_at(repair, "rate").value_or(0) / 8,
+          .loss = number_at(repair, "loss").value_or(0),
+          .overhead = number_at(repair, "overhead").value_or(0),
+          .repaired = count_at(repair, "repaired"),
+          .is_wanted = child(repair, "wanted") == true};
+}
+
 }  // namespace
 
 std::optional<std::string> document_of(const json& body) {
@@ -84,6 +93,7 @@ PeerInfo peer_of(const json& row) {
                .addresses = texts_at(row, "addresses"),
                .state = state_at(row),
                .path = path_of(row),
+               .repair = repair_of(child(row, "repair")),
                .rx_bytes = count_at(row, "rx_bytes"),
                .tx_bytes = count_at(row, "tx_bytes"),
                .last_seen = time_at(row, "last_seen"),

@@ -85,11 +85,9 @@ json path_json(const PathInfo& path) {
 }
 
 json repair_json(const RepairInfo& repair) {
-  return {{"mode", repair.is_on ? "on" : "off"},
-          {"overhead", repair.overhead},
-          {"loss", repair.loss},
-          {"repaired", repair.repaired},
-          {"rate", repair.rate * 8}};
+  return {{"mode", repair.is_on ? "on" : "off"}, {"wanted", repair.is_wanted},
+          {"overhead", repair.overhead},         {"loss", repair.loss},
+          {"repaired", repair.repaired},         {"rate", repair.rate * 8}};
 }
 
 json peer_json(const PeerInfo& peer, const TrafficRate& rate) {

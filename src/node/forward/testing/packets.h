@@ -21,6 +21,7 @@ struct Shape {
   bool dont_fragment = true;
   std::uint16_t source_port = 40000;
   std::uint8_t fill = 1;  // the first payload byte; each next byte is one greater
+  std::uint32_t acknowledged = 77;
 };
 
 inline std::uint16_t slow_sum(ConstBytes bytes, std::uint64_t sum = 0) {
@@ -73,7 +74,9 @@ inline ByteVector make_packet(const Shape& s) {
   w.put(s.source.wire()).put(s.destination.wire());
   w.u16be(s.source_port).u16be(443);
   if (s.tcp) {
-    w.u32be(s.sequence).u32be(77).u8(static_cast<std::uint8_t>((20 + s.options) / 4 << 4));
+    w.u32be(s.sequence)
+        .u32be(s.acknowledged)
+        .u8(static_cast<std::uint8_t>((20 + s.options) / 4 << 4));
     w.u8(s.flags).u16be(501).u16be(0).u16be(0);
     for (std::size_t i = 0; i < s.options; ++i) w.u8(1);
   } else {
