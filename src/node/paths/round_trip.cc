@@ -7,8 +7,6 @@ namespace {
 
 // The node returns the time of our PING, and may return another one.
 constexpr Nanoseconds kTripMax = 5s;
-// A path that is so much longer or shorter than it was may need repair now, or no more.
-constexpr Nanoseconds kTripNews = 20ms;
 // A node that registers all the time makes no more work for it.
 constexpr Nanoseconds kTestEach = 1s;
 
@@ -32,8 +30,7 @@ void Paths::handle_trip_answer(Instant now, Session& session, const control::Pin
   const Nanoseconds trip(
       static_cast<std::int64_t>(static_cast<std::uint64_t>(now.ns) - echo.stamp));
   if (trip < 0ns || trip > kTripMax || !std::exchange(session.path.awaits_trip, false)) return;
-  const Nanoseconds before = std::exchange(session.path.trip, std::max(trip, 1ns));
-  if (std::chrono::abs(trip - before) > kTripNews) out_.forwarding_changed();
+  session.path.trip = std::max(trip, 1ns);
 }
 
 }  // namespace ginnel::node

@@ -313,6 +313,11 @@ std::optional<Instant> Repairs::next_deadline(const Session& session) {
   return earlier(session.repair->link->next_timeout(), session.repair->next_review);
 }
 
+void Repairs::handle_trip(const Session& session, std::optional<Nanoseconds> before,
+                          std::optional<Nanoseconds> rtt) {
+  if (wants_packets(session, before) != wants_packets(session, rtt)) out_.forwarding_changed();
+}
+
 void Repairs::handle_route(Instant now, Session& session, bool is_proven) {
   session.was_tried = false;
   if (!session.has_repair()) return;

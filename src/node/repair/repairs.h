@@ -59,6 +59,9 @@ class Repairs : Part {
   // `is_proven`: the peer has answered there. Else the new address may be that of somebody whom our
   // packets would flood, and so what was lost is not sent again.
   void handle_route(Instant now, Session& session, bool is_proven);
+  // The path's round trip was measured: it may need a trial now, or no more.
+  void handle_trip(const Session& session, std::optional<Nanoseconds> before,
+                   std::optional<Nanoseconds> rtt);
   // The other end is another run of its program: its numbers begin anew.
   void forget(Session& session);
 

@@ -48,7 +48,7 @@ class AckList {
     const Ack newest = *std::ranges::max_element(acks_, is_older);
     const Ack oldest = *std::ranges::min_element(acks_, is_older);
     const bool was_overtaken = told_ && oldest.ts < *told_ && oldest.ts < newest.ts;
-    told_ = newest.ts;
+    if (!told_ || *told_ < newest.ts) told_ = newest.ts;
     std::erase_if(acks_, [&](Ack ack) { return ack.sn < una; });
     if (newest.sn < una) acks_.push_back(newest);
     if (oldest.sn < una && was_overtaken) acks_.push_back(oldest);
@@ -79,7 +79,7 @@ class AckList {
 
   std::size_t acks_max_;
   std::vector<Ack> acks_;
-  std::optional<Timestamp> told_;  // the newest echo of the last flush
+  std::optional<Timestamp> told_;  // the newest echo of earlier flushes
   std::size_t sent_ = 0;   // of acks_, from the front: already sent
   std::size_t ready_ = 0;  // sent_ <= ready_ <= acks_.size()
 };

@@ -14,8 +14,9 @@ constexpr std::array<Nanoseconds, kCopiesMax> kCopyGaps = {5ms, 8ms, 20ms};
 constexpr Nanoseconds kPatience = 30s;
 // Receipts may be forged, to make us flood somebody else.
 constexpr int kRepeatsMax = 12;
-// After so many bytes of thin flows in a row, a packet of a thick one goes.
+// After so many bytes of thin flows in a row, the others send a third as much.
 constexpr std::size_t kThinRowBytes = 4500;
+constexpr std::size_t kThinTimes = 3;
 constexpr Nanoseconds kSilence = 15s;
 // A packet that was lost twice goes out twice where the loss is above this.
 constexpr double kLossHigh = 0.02;
@@ -69,8 +70,9 @@ Slot Sender::next_slot(Instant now) {
   if (thin_row_ < kThinRowBytes) {
     if (const Slot thin = next_thin(now); thin != kNoSlot) return thin;
   }
-  thin_row_ = 0;
   const Slot thick = next_thick(now);
+  const std::size_t paid = thick == kNoSlot ? thin_row_ : kThinTimes * store_.packet(thick).size();
+  thin_row_ -= std::min(thin_row_, paid);
   return thick != kNoSlot ? thick : next_thin(now);
 }
 
@@ -80,7 +82,10 @@ Slot Sender::next_thin(Instant now) {
     out = next_copy(now, copies_[stage]);
   if (out == kNoSlot && !urgent_.empty()) {
     out = urgent_.pop();
-    if (const Meta& meta = store_.meta(out); !meta.is_placed) --flows_[meta.flow].urgent;
+    const Meta& meta = store_.meta(out);
+    Flow& flow = flows_[meta.flow];
+    flow.urgent -= !meta.is_placed && !meta.is_plain_ack;
+    if (flow.ack == out) flow.ack = kNoSlot, flow.acked_at = now;
   }
   if (out != kNoSlot) thin_row_ += store_.packet(out).size();
   return out;

@@ -121,7 +121,7 @@ class Sender {
     std::uint32_t next_place = 0;
     std::uint32_t arrived_until = 0;  // all before this place are there
     float load = 0;                   // bytes, less what a thin flow may send
-    std::uint32_t urgent = 0;         // packets in urgent_ that were never sent
+    std::uint32_t urgent = 0;         // packets in urgent_ that were never sent, but ACKs
     Instant loaded_at{};
     QueueControl control;
     Slot ack = kNoSlot;  // a plain ACK that waits for one that says more
@@ -162,7 +162,7 @@ class Sender {
   PacketStore<Meta> store_;
   std::array<Flow, Frame::kFlows> flows_{};
   Fifo<Slot> urgent_;  // of thin flows
-  std::size_t thin_row_ = 0;  // their bytes since a thick flow had its turn
+  std::size_t thin_row_ = 0;  // their bytes, less what the turns of thick flows make up for
   Fifo<Copy> acks_;    // that wait
   Fifo<Slot> repeat_;  // lost ones of thick flows
   Fifo<Copy> late_;    // lost ones that coded packets may have brought back

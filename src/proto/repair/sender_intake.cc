@@ -45,7 +45,7 @@ bool Sender::push(Instant now, ConstBytes packet) {
   meta.is_plain_ack = inner->is_plain_ack;
   meta.pushed = now;
   if (thin && urgent_.size() < kUrgentMax) {
-    ++flows_[id].urgent;
+    flows_[id].urgent += !meta.is_plain_ack;
     urgent_.push(slot);
   } else {
     meta.is_light = is_light;
@@ -68,7 +68,8 @@ bool Sender::hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const In
     return true;
   }
   const Nanoseconds gap = ack_gap(path_.rate > 0 ? path_.round_trip : 0ns);
-  if (flow.acked_at != Instant{} && now - flow.acked_at < gap) flow.ack = store_.add(packet);
+  const bool is_soon = flow.acked_at != Instant{} && now - flow.acked_at < gap;
+  if (is_soon || urgent_.size() >= kUrgentMax) flow.ack = store_.add(packet);
   if (flow.ack == kNoSlot) {
     flow.acked_at = now;
     return false;
@@ -82,15 +83,9 @@ bool Sender::hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const In
   return true;
 }
 
+// Until it is sent a later one may still take its place, so a flow has only one there.
 void Sender::release_acks(Instant now) {
-  while (!acks_.empty() && acks_.front().at <= now) {
-    const Slot slot = acks_.pop().slot;
-    Flow& flow = flows_[store_.meta(slot).flow];
-    flow.ack = kNoSlot;
-    flow.acked_at = now;
-    ++flow.urgent;
-    urgent_.push(slot);
-  }
+  while (!acks_.empty() && acks_.front().at <= now) urgent_.push(acks_.pop().slot);
 }
 
 // Where many flows wait, one that sends more than its share is no thin one.

@@ -227,6 +227,33 @@ TEST(RepairSender, ManyThinFlowsThatFillThePathDoNotHoldUpAnotherOne) {
   EXPECT_EQ(late, 0);
 }
 
+// Many downloads over a thin way back.
+TEST(RepairSender, TheAcksOfManyFlowsLeaveOthersTheirTurn) {
+  for (const int flows : {16, 32, 400}) {
+    Queue world;
+    world.sender.set_path({.rate = 125e3, .round_trip = 100ms});
+    std::array<int, 256> sent{};
+    std::ptrdiff_t room = 0;  // bytes
+    for (int ms = 1; ms <= 10'000; ++ms) {
+      const Instant now = kBegin + 1ms * ms;
+      for (int i = 4 * ms; i < 4 * ms + 4; ++i) {
+        const auto port = static_cast<std::uint16_t>(i % flows + 10);
+        (void)world.sender.push(now, ack(port, static_cast<std::uint32_t>(i)));
+      }
+      if (ms % 50 == 0) (void)world.sender.push(now, tcp(1, 1));
+      if (ms % 100 == 0) (void)world.sender.push(now, tcp(2, 2, 80));
+      for (room += 125; room > 0 && world.sender.has_packet(now);) {
+        const Frame frame = world.write(now);
+        room -= std::ssize(frame.packet);
+        if (frame.order == Order::kPatient) ++sent[static_cast<std::size_t>(mark(frame))];
+        world.sender.handle(now, {.number = world.next - 1});
+      }
+    }
+    EXPECT_GT(sent[1], flows < 100 ? 150 : 30) << flows;  // of 200
+    EXPECT_GT(sent[2], 95) << flows;   // of 100
+  }
+}
+
 TEST(RepairSender, TheLastAckIsGivenUpToo) {
   Queue world;
   ASSERT_TRUE(world.sender.push(kBegin, ack(1, 1)));
