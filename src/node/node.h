@@ -208,7 +208,7 @@ class Node final : private Reach {
   void answer_rival(Session& session, const control::Refused& why);
   void handle_two_machines(Instant now, Session& session, std::string_view text);
 
-  // receive.cc: the way of a received datagram
+  // receive.cc, sent_away.cc: the way of a received datagram
   void handle_relayed(Instant now, std::size_t relays, Bytes bytes);
   void handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes);
