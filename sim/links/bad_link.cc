@@ -34,6 +34,7 @@ std::optional<Instant> BadLink::enter(Instant now, std::size_t size) {
   }
   Instant out = free_at_ + config_.delay;
   if (config_.jitter > 0ns) out = out + rng_.between(0ns, config_.jitter);
+  out = out + std::max(config_.pause - (out - Instant{}) % config_.pause_each, 0ns);
   if (config_.keeps_order) out = last_out_ = std::max(out, last_out_);
   return out;
 }

@@ -20,6 +20,9 @@ struct BadLinkConfig {
   Nanoseconds delay = 50ms;
   Nanoseconds jitter{0};  // uniform; packets may overtake each other
   bool keeps_order = false;  // they do not: a late packet holds up those behind it
+  // At the beginning of each `pause_each`, packets are held for so long, and then come together.
+  Nanoseconds pause{0};
+  Nanoseconds pause_each = 1s;
   double loss = 0;
   double burst_enter =
       0;  // Gilbert-Elliott: per packet, good to bad; in the bad state everything is lost

@@ -11,9 +11,9 @@ namespace {
 
 // Round trip in ms / Mb/s / loss in %, or a word. Any three numbers may be given as an argument.
 constexpr std::string_view kRows[] = {
-    "20/100/1", "100/100/0", "100/100/1", "100/100/5", "200/100/1", "200/100/10",
-    "20/20/3",  "100/20/3",  "200/20/5",  "200/20/10", "200/20/0",  "100/20/30",
-    "bursts",   "policer",   "satellite", "jitter",    "reorder",   "falling"};
+    "20/100/1",  "100/100/0", "100/100/1", "100/100/5", "200/100/1", "200/100/10", "20/20/3",
+    "100/20/3",  "200/20/5",  "200/20/10", "200/20/0",  "100/20/30", "bursts",     "policer",
+    "satellite", "jitter",    "reorder",   "falling",   "pauses"};
 
 std::optional<BadLinkConfig> link_of(std::string_view row) {
   using Link = BadLinkConfig;
@@ -23,6 +23,8 @@ std::optional<BadLinkConfig> link_of(std::string_view row) {
     return Link{.delay = 150ms, .loss_at_rate = {{1.25e6, 0}, {5e6, 0.014}, {12.5e6, 0.1}}};
   if (row == "jitter") return Link{.rate = 2.5e6, .jitter = 50ms, .keeps_order = true, .loss = 0.1};
   if (row == "reorder") return Link{.rate = 2.5e6, .jitter = 20ms, .loss = 0.03};
+  if (row == "pauses")
+    return Link{.rate = 2.5e6, .delay = 20ms, .pause = 100ms, .pause_each = 500ms, .loss = 0.01};
   // To a tenth, when the measurement begins.
   if (row == "falling") return Link{.rate = 3.75e6, .queue = 500ms, .loss = 0.01};
   int trip = 0;

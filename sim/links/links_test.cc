@@ -86,6 +86,15 @@ TEST(Links, JitterIsNotTakenForAQueue) {
   EXPECT_GE(watch(trial, 10s).mbits, 12);
 }
 
+// From picoquic#1697: Wi-Fi that scans.
+TEST(Links, ALinkThatHoldsPacketsAgainAndAgainIsFilled) {
+  Trial trial(
+      {.link = {.rate = 2.5e6, .delay = 20ms, .pause = 100ms, .pause_each = 500ms, .loss = 0.01},
+       .load = Load::kGreedy});
+  trial.run(10s);
+  EXPECT_GE(watch(trial, 10s).mbits, 16.5);
+}
+
 TEST(Links, TheQueueOfALinkThatBecomesSlowerIsSoonGone) {
   Trial trial({.link = {.rate = 3.75e6, .queue = 500ms, .loss = 0.01}});
   trial.run(4s);

@@ -89,6 +89,7 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
   if (sample.round_trip) gauge_.note(now, *sample.round_trip);
   probe_longest_ = std::max(probe_longest_, gauge_.smooth());
   is_app_limited_ = sample.is_app_limited;
+  if (sample.round_trip) pauses_.note(now, sample.longest_trip, *sample.round_trip);
   trains_.note(now, delivered,
                sample.round_trip && *sample.round_trip > gauge_.shortest() + kTrainQueue +
                                                              kTrainNoise * gauge_.noise());
@@ -186,7 +187,8 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
 
 // A queue that our window does not explain: the path has become slower, or others fill it.
 void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
-  const Nanoseconds trip = *round.mean;
+  // What a pause has held, for half of its length on average, was in no queue.
+  const Nanoseconds trip = *round.mean - pauses_.length() / 2;
   const bool is_foreign = Crowd::is_foreign(trip, gauge_.queue_of(trip), bandwidth_);
   rounds_with_queue_ = is_foreign && phase_ != Phase::kStartup ? rounds_with_queue_ + 1 : 0;
   if (!is_foreign) falls_ = 0;
@@ -341,7 +343,7 @@ double Control::pacing_rate() const {
 }
 
 std::size_t Control::window() const {
-  std::size_t out = product(gauge_.shortest() + kSlack + gauge_.jitter());
+  std::size_t out = product(gauge_.shortest() + kSlack + gauge_.jitter() + pauses_.length());
   if (phase_ == Phase::kStartup) out = std::max(kWindowFirst, out * 3);
   if (phase_ == Phase::kUp) out += product(surplus());
   if (phase_ == Phase::kShort) out = short_window_;

@@ -46,7 +46,7 @@ Result<Sample, Drop> Flight::acknowledge(Instant now, const Receipt& receipt) {
   if (newest == 0 || newest >= next_) return Fail(Drop::kNeverSent);
   find_late(receipt, newest);
   Number last = newest;
-  std::optional<Packet> news;
+  News news;
   for (std::size_t i = 0; i < receipt.runs_used && last >= oldest_; ++i) {
     const Receipt::Run& run = receipt.runs[i];
     const Number first = last >= run.arrived ? last - run.arrived + 1 : 1;
@@ -54,20 +54,23 @@ Result<Sample, Drop> Flight::acknowledge(Instant now, const Receipt& receipt) {
     if (first <= run.missing) break;
     last = first - 1 - run.missing;
   }
-  if (!news) return Sample{};
+  if (!news.newest) return Sample{};
   const bool is_newest = newest > newest_;
   newest_ = std::max(newest_, newest);
   detect_losses(now);
-  return sample(now, *news, is_newest ? receipt.held * Receipt::kHeldUnit : Nanoseconds(-1));
+  Sample out =
+      sample(now, *news.newest, is_newest ? receipt.held * Receipt::kHeldUnit : Nanoseconds(-1));
+  out.longest_trip = now - news.oldest_sent;
+  return out;
 }
 
-// Receipts say the same again and again, so what has an outcome is skipped. `newest`: set to the
-// first packet that is news, unless it has one.
-void Flight::deliver(Instant now, Number first, Number last, std::optional<Packet>& newest) {
+// Receipts say the same again and again, so what has an outcome is skipped.
+void Flight::deliver(Instant now, Number first, Number last, News& news) {
   for (Number n = last; n >= first; ++steps_) {
     Packet& packet = at(n);
     if (packet.is_open) {
-      if (!newest) newest = packet;
+      if (!news.newest) news.newest = packet;
+      news.oldest_sent = packet.sent;
       delivered_ += packet.bytes;
       delivered_at_ = now;
       close(n, false);

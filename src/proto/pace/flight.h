@@ -30,6 +30,7 @@ struct Outcome {
 // What one receipt said about the path.
 struct Sample {
   std::optional<Nanoseconds> round_trip;  // of the newest packet, if it is news
+  Nanoseconds longest_trip{0};            // of the oldest one that is news
   double rate = 0;                        // bytes per second that arrived; 0: not known
   double loss = 0;                        // the share of the bytes that was lost meanwhile
   bool is_app_limited = false;  // the sender had nothing more to send: `rate` says "at least"
@@ -89,9 +90,15 @@ class Flight {
  private:
   static constexpr Number kOvertakenMin = 3;
 
+  // The packets of a receipt that had no outcome yet.
+  struct News {
+    std::optional<Packet> newest;
+    Instant oldest_sent{};
+  };
+
   Packet& at(Number number) { return packets_[number & (packets_.size() - 1)]; }
   void grow();
-  void deliver(Instant now, Number first, Number last, std::optional<Packet>& newest);
+  void deliver(Instant now, Number first, Number last, News& news);
   void close(Number number, bool is_lost);
   Sample sample(Instant now, const Packet& newest, Nanoseconds held);
   void find_late(const Receipt& receipt, Number newest);

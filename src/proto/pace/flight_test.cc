@@ -20,7 +20,8 @@ TEST(Flight, AReceiptThatSaysNothingNewCostsLittle) {
   Flight flight(1);
   for (int i = 0; i < 10; ++i) flight.add(kFirstSent, 100, false, 0);
   ASSERT_TRUE(flight.acknowledge(kFirstSent + 1s, of_run(2, 10)));
-  ASSERT_TRUE(flight.acknowledge(kFirstSent + 1s, of_run(1, 10)));  // so packets overtake each other
+  ASSERT_TRUE(
+      flight.acknowledge(kFirstSent + 1s, of_run(1, 10)));  // so packets overtake each other
   for (int i = 0; i < 20'000; ++i) flight.add(kFirstSent + 1s, 100, false, 0);
   ASSERT_TRUE(flight.acknowledge(kFirstSent + 1100ms, of_run(12, 20'010)));
   ASSERT_EQ(flight.bytes(), 100u);
