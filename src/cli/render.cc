@@ -281,7 +281,8 @@ std::string repair_line(const Json& repair) {
   const auto at = [&](std::string_view key) { return number_at(repair, key).value_or(0); };
   if (child(repair, "wanted") == true) {
     return "repair: " + percent_text(at("loss")) +
-           " of the packets there are lost, and link.repair is off\n"
+           " of the packets there were lost lately, on the link or in a full queue; link.repair is "
+           "off\n"
            "  -> take it out of ginnel.toml, and they are sent again\n";
   }
   if (text_at(repair, "mode") != "on") return "";

@@ -77,7 +77,7 @@ std::string render_bench(const Json& found) {
   }
   if (is_too_short) {
     out += "The time was too short for so long a path, which may carry more.  -> ginnel bench " +
-           name + " --seconds 30\n";
+           name + ", without --seconds\n";
   }
   if (const auto rate = number_at(found, "relay_rate")) {
     out += "The packets go through a hub that lets this node send " + rate_text(*rate) +

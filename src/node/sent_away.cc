@@ -36,10 +36,10 @@ void Node::handle_refused(Instant now, Session& session, ConstBytes body) {
   std::string text = who + " refuses us: " + std::string(refused->text);
   if (taken) text += " and is claimed by " + self_.id.text();
   out_.warn_of(now, session.next_notice,
-          taken    ? std::string(code_name(Errc::kNameClash))
-          : denied ? std::string(code_name(Errc::kDenied))
-                   : "",
-          std::move(text));
+               taken    ? std::string(code_name(Errc::kNameClash))
+               : denied ? std::string(code_name(Errc::kDenied))
+                        : "",
+               std::move(text));
   const bool is_for_address = refused->code == control::RefusedCode::kAddressTaken &&
                               refused->of == FrameType::kHello && identity_.is_by_secret();
   if (is_for_address && attachment_.decides_address(session)) certificate_.pick_address_again(now);

@@ -46,7 +46,9 @@ double LinkRepair::overhead() const {
          static_cast<double>(sender_->figures().bytes);
 }
 
-std::uint64_t LinkRepair::saved() const { return sender_ ? sender_->figures().saved : 0; }
+std::uint64_t LinkRepair::saved() const {
+  return saved_ + (sender_ ? sender_->figures().saved : 0);
+}
 
 // The other end may remember the numbers of an earlier session, so they begin with the time: later
 // ones, as long as no more than 250 packets go in a millisecond.
@@ -68,12 +70,14 @@ void LinkRepair::begin_sending(Instant now, std::optional<Nanoseconds> round_tri
 // Also when the path has become smaller than a packet that waits: programs send smaller ones then,
 // and those that are lost once more.
 void LinkRepair::renew_sender() {
+  saved_ = saved();
   run_ = static_cast<std::uint8_t>((run_ + 1) % repair::Frame::kRuns);
   sender_ = std::make_unique<repair::Sender>(run_);
   sender_->set_extra_max(overhead_max_);
 }
 
 void LinkRepair::rest() {
+  saved_ = saved();
   sender_.reset();
   may_send_.reset();
   lanes_may_.reset();

@@ -115,6 +115,7 @@ class LinkRepair {
   std::unique_ptr<pace::Pace> pace_;
   std::unique_ptr<repair::Sender> sender_;
   std::unique_ptr<repair::Receiver> receiver_;
+  std::uint64_t saved_ = 0;  // by earlier senders
   Instant asks_for_room_;
   std::uint32_t last_number_ = 0;    // of the other end
   std::uint8_t run_ = 0;             // of the last sender

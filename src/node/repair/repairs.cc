@@ -53,10 +53,6 @@ std::uint64_t trial_packets(Nanoseconds round_trip) {
          static_cast<std::uint64_t>(std::max<std::int64_t>(round_trip / kLongTrip, 1));
 }
 
-bool is_held(Instant now, const Session& session) {
-  return session.repair && now < session.repair->held_until;
-}
-
 }  // namespace
 
 bool Repairs::push(Instant now, Session& session, ConstBytes packet) {
@@ -146,19 +142,21 @@ void Repairs::answer_bulk(Instant now, Session& session, std::optional<Nanosecon
   const bool comes_repaired = repair.link && now - repair.link->last_repaired() < LossMeter::kEach;
   if (!comes_repaired || came < std::max(kAnswersPart * went, kBulkBytes)) return;
   repair.answers_until = now + kReviewEach;
-  if (session.is_repaired() || rtt < kLongTrip || !can_repair(session) || is_held(now, session))
+  if (session.is_repaired() || rtt < kLongTrip || !can_repair(session) ||
+      session.is_repair_held(now))
     return;
   begin_trial(now, session, rtt);
   out_.forwarding_changed();
 }
 
 void Repairs::begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt) {
-  if (!can_repair(session) || is_held(now, session)) return;
+  if (!can_repair(session) || session.is_repair_held(now)) return;
   LinkRepair& link = link_of(session);
   session.repair->needed = now;
   if (link.is_sending() && !session.repair->is_trial) return;
   link.begin_sending(now, rtt, loss, session.known_path());
   session.repair->is_trial = false;
+  session.repair->saved_before = link.saved();
   session.repair->info = {.is_on = true, .loss = loss};
   review_soon(now, session);
   changed(session);
@@ -187,7 +185,7 @@ bool Repairs::wants_packets(const Session& session, std::optional<Nanoseconds> r
 }
 
 void Repairs::try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
-  if (needs_trial(session, rtt) && !is_held(now, session)) begin_trial(now, session, rtt);
+  if (needs_trial(session, rtt) && !session.is_repair_held(now)) begin_trial(now, session, rtt);
 }
 
 void Repairs::begin_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
@@ -305,7 +303,7 @@ RepairInfo Repairs::info(Instant now, const Session& session) {
           .rate = path.rate,
           .loss = path.loss,
           .overhead = session.repair->link->overhead(),
-          .repaired = session.repair->link->saved()};
+          .repaired = session.repair->link->saved() - session.repair->saved_before};
 }
 
 std::optional<Instant> Repairs::next_deadline(const Session& session) {

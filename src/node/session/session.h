@@ -88,6 +88,7 @@ struct SessionRepair {
   bool is_trial = false;               // nobody knows yet if the path is bad
   int trial_losses = 0;                // reviews that found some
   std::uint64_t lost = 0;              // packets, as of the last review of a trial
+  std::uint64_t saved_before = 0;      // packets, when this repair began
   Instant needed;                      // the last time when the path was bad enough
   Instant held_until;                  // it does not begin before
   bool was_on = false;                 // when that began
@@ -126,6 +127,8 @@ struct Session {
   bool has_repair() const { return repair && repair->link; }
   // IP packets to it go through Repairs.
   bool is_repaired() const { return has_repair() && repair->link->is_sending(); }
+  // Repair is off for a measurement.
+  bool is_repair_held(Instant now) const { return repair && now < repair->held_until; }
   // There are lanes for messages and control messages.
   bool has_lanes() const { return messages.channels != nullptr; }
   // What the lanes have found out about the path.

@@ -77,7 +77,9 @@ void Transports::measure(Instant now, const Session& session) {
   if (!is_busy && !session.is_to_hub() && !find_link(session)) return;
   Link& link = link_of(now, session);
   Link& leg = link_of(now, sessions_.first_leg(session));
-  leg.load.add(link.meter.take(now, session));
+  // Without repair TCP might win, and spoil the measurement for which repair is off.
+  const transport::Load load = link.meter.take(now, session);
+  if (!session.is_repair_held(now)) leg.load.add(load);
   if (is_busy) link.busy_at = leg.busy_at = now;
 }
 

@@ -250,7 +250,7 @@ TEST(RepairSender, TheAcksOfManyFlowsLeaveOthersTheirTurn) {
       }
     }
     EXPECT_GT(sent[1], flows < 100 ? 150 : 30) << flows;  // of 200
-    EXPECT_GT(sent[2], 95) << flows;   // of 100
+    EXPECT_GT(sent[2], 95) << flows;                      // of 100
   }
 }
 

@@ -71,7 +71,8 @@ TEST(NodeEvents, RepairOfABadLinkIsToldInFigures) {
   ASSERT_EQ(began.size(), 1u);
   EXPECT_EQ(began[0]["event"], "repair_on");
   EXPECT_EQ(began[0]["text"],
-            "3.1% of the packets to bob are lost: they are sent again from now on");
+            "3.1% of the packets to bob were lost, on the link or in a full queue: they are sent "
+            "again from now on");
   EXPECT_TRUE(events.note_peer(peer, kAt).empty());
   peer.repair = {.overhead = 0.04, .repaired = 812};
   EXPECT_EQ(events.note_peer(peer, kAt).at(0)["text"],
