@@ -124,7 +124,11 @@ void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt
     session.repair = std::make_unique<SessionRepair>();
   }
   if (!session.repair->meter.is_due(now)) return;
-  answer_bulk(now, session, rtt);
+  if (answers_bulk(now, session) && rtt >= kLongTrip) keep_trial(now, session, rtt, kReviewEach);
+  // The lanes' own window would leave a path idle that pauses.
+  if (session.is_repaired() ? session.repair->link->path().has_pauses
+                            : session.known_path().has_pauses)
+    keep_trial(now, session, rtt, kGoodFor);
   const auto losses = session.repair->meter.look(now, session.key_pairs);
   if (losses && (session.hello.features() & control::kRepairs)) {
     (void)sessions_.push_frame(session, *losses);
@@ -134,17 +138,19 @@ void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt
 
 // Repair sends one of many acknowledgements of TCP. That is worth it on a clean way back, too,
 // which may be a thin one.
-void Repairs::answer_bulk(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
+bool Repairs::answers_bulk(Instant now, Session& session) {
   SessionRepair& repair = *session.repair;
   const std::uint64_t rx = session.rx_total(), tx = session.tx_total();
   const std::uint64_t came = rx - std::exchange(repair.rx_seen, rx);
   const std::uint64_t went = tx - std::exchange(repair.tx_seen, tx);
   const bool comes_repaired = repair.link && now - repair.link->last_repaired() < LossMeter::kEach;
-  if (!comes_repaired || came < std::max(kAnswersPart * went, kBulkBytes)) return;
-  repair.answers_until = now + kReviewEach;
-  if (session.is_repaired() || rtt < kLongTrip || !can_repair(session) ||
-      session.is_repair_held(now))
-    return;
+  return comes_repaired && came >= std::max(kAnswersPart * went, kBulkBytes);
+}
+
+void Repairs::keep_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt,
+                         Nanoseconds time) {
+  session.repair->trial_until = std::max(session.repair->trial_until, now + time);
+  if (session.is_repaired() || !can_repair(session) || session.is_repair_held(now)) return;
   begin_trial(now, session, rtt);
   out_.forwarding_changed();
 }
@@ -212,7 +218,7 @@ void Repairs::review_trial(Instant now, Session& session) {
     repair.link->rest();  // the trial goes on with the next packet
     repair.next_review.reset();
   } else if (is_over && path.packets_sent >= trial_packets(path.shortest_trip) &&
-             now >= repair.answers_until && !rates_.shapes_ip(session)) {
+             now >= repair.trial_until && !rates_.shapes_ip(session)) {
     end(now, session);
   }
 }

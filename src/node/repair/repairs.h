@@ -72,7 +72,9 @@ class Repairs : Part {
   LinkRepair& link_of(Session& session);
   void begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
   void begin_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  void answer_bulk(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  // A trial begins or goes on for so long, though nothing is lost.
+  void keep_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt, Nanoseconds time);
+  static bool answers_bulk(Instant now, Session& session);
   static void note_wanted(Instant now, Session& session, double loss);
   void changed(const Session& session);
   void end(Instant now, Session& session);

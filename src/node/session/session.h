@@ -95,7 +95,7 @@ struct SessionRepair {
   RepairInfo info;                     // of the last repair: as it began, or as it ended
   LossMeter meter;
   std::uint64_t rx_seen = 0, tx_seen = 0;  // the session's bytes at the meter's last look
-  Instant answers_until;                   // we acknowledge a repaired transfer: a trial goes on
+  Instant trial_until;                     // it does not end before, though nothing is lost
   bool is_ip_next = true;
 };
 

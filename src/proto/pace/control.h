@@ -48,6 +48,7 @@ class Control {
   bool has_queue() const { return gauge_.has_queue(); }
   // Others fill the queue.
   bool is_crowded() const { return phase_ == Phase::kCrowd; }
+  bool has_pauses() const { return pauses_.length() > 0ns; }
 
   double pacing_rate() const;  // bytes per second, above 0
   std::size_t window() const;  // bytes

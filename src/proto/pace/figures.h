@@ -16,6 +16,7 @@ struct Figures {
   std::uint64_t packets_sent = 0;
   std::uint64_t packets_lost = 0;  // without those that came late
   std::size_t bytes_in_flight = 0;
+  bool has_pauses = false;  // pauses.h
 };
 
 // What another sender has found out about the same path.
@@ -23,6 +24,7 @@ struct Known {
   double rate = 0;  // bytes per second that arrived; 0: nothing is known
   Nanoseconds shortest_trip{0};
   bool is_crowded = false;  // others fill the queue, so there is no more to find
+  bool has_pauses = false;  // pauses.h
 };
 
 }  // namespace ginnel::pace

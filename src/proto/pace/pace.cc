@@ -181,7 +181,8 @@ Figures Pace::figures() const {
       .burst = 1 / std::max(1 - in_a_row_, 1 / kBurstMax),
       .packets_sent = flight_.sent(),
       .packets_lost = flight_.packets_lost() - flight_.packets_late(),
-      .bytes_in_flight = flight_.bytes()};
+      .bytes_in_flight = flight_.bytes(),
+      .has_pauses = control_.has_pauses()};
 }
 
 }  // namespace ginnel::pace

@@ -30,6 +30,7 @@
 #include "node/messaging/channels/quota.h"
 #include "proto/pace/crowd.h"
 #include "proto/pace/figures.h"
+#include "proto/pace/pauses.h"
 
 namespace ginnel::node {
 
@@ -92,6 +93,7 @@ class PathWindow {
   std::uint64_t delivered_ = 0;         // bytes
   Instant held_back_at_;
   Quota quota_;
+  pace::Pauses pauses_;  // this window cannot cope with them, and says so in known()
 
   // The current round: it ends when data that was sent in it is acknowledged.
   Instant began_;

@@ -155,5 +155,18 @@ TEST(PathWindow, AnotherPathIsLearnedAnewAndAnswersOfTheOldOneDoNotCount) {
   EXPECT_GE(path.use(3s), 0.9);
 }
 
+TEST(PathWindow, SaysThatAPathPausesWhenItDoesSoAgainAndAgain) {
+  PathWindow window;
+  Instant now = Instant{} + 1s;
+  for (int pauses = 0; pauses < 4; ++pauses) {
+    EXPECT_FALSE(window.known().has_pauses);
+    for (int i = 0; i < 100; ++i) window.acknowledged(now = now + 4ms, 5000, 40ms);
+    window.acknowledged(now = now + 100ms, 50'000, 140ms);
+  }
+  EXPECT_TRUE(window.known().has_pauses);
+  for (int i = 0; i < 1000; ++i) window.acknowledged(now = now + 4ms, 5000, 40ms);
+  EXPECT_FALSE(window.known().has_pauses);
+}
+
 }  // namespace
 }  // namespace ginnel::node
