@@ -216,6 +216,7 @@ TEST(Links, WithoutOverheadOnlyWhatIsLostGoesAgain) {
 
 TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) EXPECT_EQ(run_schedule(seed), "");
+  EXPECT_EQ(run_schedule(921), "");  // a path becomes seven times as long, and loses a tenth
 }
 
 }  // namespace

@@ -49,6 +49,7 @@ constexpr Nanoseconds kShortestHolds = 10s;
 // What is measured then has the queue of the others in it, and makes us take too much.
 constexpr Nanoseconds kShortestHoldsInCrowd = 60s;
 constexpr Nanoseconds kShortLasts = 100ms;
+constexpr Nanoseconds kFarLonger = 100ms;  // more than most queues of others add
 // Of what arrives in the shortest round trip: with so much under way a queue of our own is gone.
 constexpr double kLevelPart = 0.9;
 constexpr int kRoundsWithQueue = 2;
@@ -267,13 +268,18 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       }
       return;
     case Phase::kShort:
-      if (lasted >= kShortLasts + 2 * gauge_.shortest()) {
-        gauge_.renew(now);
-        rounds_with_queue_ = 0;
-        enter(now, Phase::kCruise);
-      }
+      if (lasted >= kShortLasts + 2 * gauge_.shortest()) end_short(now);
       return;
   }
+}
+
+void Control::end_short(Instant now) {
+  const Nanoseconds before = gauge_.shortest();
+  gauge_.renew(now);
+  rounds_with_queue_ = 0;
+  // The window was far too small for so long a path, and so is the rate that it has allowed.
+  if (gauge_.shortest() > 2 * before + kFarLonger) return start_up(now);
+  enter(now, Phase::kCruise);
 }
 
 void Control::cruise(Instant now, const Sample& sample) {

@@ -68,6 +68,7 @@ class Control {
   void set_rate(double rate);
   void cruise(Instant now, const Sample& sample);
   void steer(Instant now, const Sample& sample, std::size_t in_flight);
+  void end_short(Instant now);
   void enter(Instant now, Phase phase);
   void start_up(Instant now);
   Nanoseconds surplus() const;
