@@ -41,7 +41,7 @@ class Pauses {
   };
   std::array<Pause, 4> last_{};  // the newest first
   Instant noted_at_{};
-  Nanoseconds trip_{0};  // of the newest packet then
+  Nanoseconds trip_ = 1h;  // of the newest packet then; the first one is never late
 };
 
 }  // namespace ginnel::pace

@@ -44,6 +44,7 @@ bool PathWindow::admits(Instant now, std::size_t in_flight, Urgency urgency) con
 void PathWindow::held_back(Instant now) {
   waits_ = was_held_back_ = true;
   held_back_at_ = now;
+  if (!pauses_) pauses_ = std::make_unique<pace::Pauses>();
   if (free_at_ > now) wake_at_ = free_at_;
 }
 
@@ -57,7 +58,7 @@ pace::Known PathWindow::known() const {
   return {.rate = crowd_ ? crowd_->rate() : static_cast<double>(rate()),
           .shortest_trip = std::max(shortest_, kClockStep),
           .is_crowded = crowd_ || queue_since_,
-          .has_pauses = pauses_.length() > 0ns};
+          .has_pauses = pauses_ && pauses_->length() > 0ns};
 }
 
 std::size_t PathWindow::carried_in(Nanoseconds time) const {
@@ -98,7 +99,7 @@ void PathWindow::acknowledged(Instant now, std::size_t bytes,
   if (!round_trip) return;
   const Instant left = now - *round_trip;
   if (left < path_since_ + kClockStep) return;
-  pauses_.note(now, *round_trip, *round_trip);
+  if (pauses_) pauses_->note(now, *round_trip, *round_trip);
   if (!shortest_at_ || *round_trip <= shortest_) note_shortest(now, *round_trip);
   crowd_ ? share(now, *round_trip) : look_for_crowd(now, *round_trip);
   // When a queue forms, the window is large enough, even if the rate is not known yet.

@@ -19,7 +19,7 @@
 // halves the bytes in flight, so that a queue of our own does not make the path look longer. While
 // others fill the queue, pace::Crowd sets window and rate in place of kCruise.
 //
-// Pure and small; allocates only the Crowd.
+// Pure and small; allocates only the Crowd and the Pauses.
 #pragma once
 #include <array>
 #include <cstdint>
@@ -93,7 +93,8 @@ class PathWindow {
   std::uint64_t delivered_ = 0;         // bytes
   Instant held_back_at_;
   Quota quota_;
-  pace::Pauses pauses_;  // this window cannot cope with them, and says so in known()
+  // From the first packet on that had to wait. This window cannot cope with them, and says so.
+  std::unique_ptr<pace::Pauses> pauses_;
 
   // The current round: it ends when data that was sent in it is acknowledged.
   Instant began_;

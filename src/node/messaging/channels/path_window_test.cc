@@ -158,6 +158,7 @@ TEST(PathWindow, AnotherPathIsLearnedAnewAndAnswersOfTheOldOneDoNotCount) {
 TEST(PathWindow, SaysThatAPathPausesWhenItDoesSoAgainAndAgain) {
   PathWindow window;
   Instant now = Instant{} + 1s;
+  window.held_back(now);
   for (int pauses = 0; pauses < 4; ++pauses) {
     EXPECT_FALSE(window.known().has_pauses);
     for (int i = 0; i < 100; ++i) window.acknowledged(now = now + 4ms, 5000, 40ms);
