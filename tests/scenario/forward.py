@@ -9,12 +9,15 @@ usage: forward.py --ginnel PROGRAM
     resets the connection within 2 s and `forward` goes on
  4. LOCAL in use: exit 1 E_PORT_BUSY; unknown PEER: exit 5
  5. a `serve` that ends and comes back serves again; connections that it had are reset
+ 6. a client that has said its end, and then breaks off a download, ends it for the server too
 """
 import argparse
+import contextlib
 import hashlib
 import os
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
@@ -184,6 +187,27 @@ def a_serve_that_comes_back(alice, bob, echo):
             return good & check("the next one serves", through(forward.port(), b"y") == b"y", str(forward.said))
 
 
+def a_download_that_is_broken_off(alice, bob):
+    def send_for_ever(listener):
+        with listener.accept()[0] as connection, contextlib.suppress(OSError):
+            while True:
+                connection.sendall(bytes(65536))
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        server = threading.Thread(target=send_for_ever, args=(listener,), daemon=True)
+        server.start()
+        with Program(bob, "serve", str(port)), Program(alice, "forward", "0", f"bob:{port}") as forward:
+            with socket.create_connection(("127.0.0.1", forward.port()), timeout=8) as connection:
+                connection.shutdown(socket.SHUT_WR)
+                for _ in range(20):  # meanwhile our end reaches the server
+                    connection.recv(65536)
+                    time.sleep(0.02)
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            server.join(10)
+            return check("a download that is broken off ends for its server", not server.is_alive())
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--ginnel", required=True)
@@ -199,6 +223,7 @@ def main():
             good &= refusals_are_told(alice, bob, echo)
             good &= starts_that_fail(alice, echo)
             good &= a_serve_that_comes_back(alice, bob, echo)
+            good &= a_download_that_is_broken_off(alice, bob)
         finally:
             for peer in (alice, bob):
                 if peer.process.poll() is None:

@@ -287,7 +287,10 @@ void StreamApi::claim(Bridge& bridge, ConstBytes ticket) {
 bool StreamApi::write(Bridge& bridge, ConstBytes data) {
   while (!data.empty()) {
     const auto taken = daemon_.node().streams().write(*bridge.id, data);
-    if (!taken && taken.error().code != Errc::kWouldBlock) return true;
+    if (!taken && taken.error().code != Errc::kWouldBlock) {
+      bridge.end_told = bridge.failed;  // the peer's end may have come before its reset
+      return true;
+    }
     if (!taken) break;
     bridge.written += *taken;
     data = data.subspan(*taken);
