@@ -25,6 +25,7 @@ Address overlay_address(const PeerRecord& record) {
 
 // Members ignore a new name until the hubs' tables have brought them its certificate.
 constexpr Nanoseconds kRejoinDelay = 1s;
+constexpr std::size_t kUnknownMax = 256;
 
 OwnTags own_tags(const PeerRecord& self, ConstBytes stored) {
   OwnTags out;
@@ -74,6 +75,7 @@ bool Gossip::reaches(std::string_view name) const {
 // docs/wire/ginnel.md section 15: a member cannot take over another member's name or address.
 bool Gossip::admits(std::string_view name, const Endpoint& at) const {
   const auto holder = pins_.holder_of_name(name);
+  if (!holder && joining_ && unknown_.size() < kUnknownMax) unknown_.emplace(name);
   return holder && holder == pins_.holder_of(at.address) && at.port == swim::kDefaultPort;
 }
 
@@ -280,6 +282,7 @@ void Gossip::deliver(swim::AgentEvent event) {
     const bool failed = std::holds_alternative<swim::JoinFailed>(*inner) ||
                         std::holds_alternative<swim::NameTaken>(*inner);
     if (joined) join_wait_ = 0ns;
+    if (joined && !unknown_.empty()) timers_.set(Timer::kJoin, now_ + kRejoinDelay);
     if (joined || failed) joining_ = false;
   }
   if (std::holds_alternative<swim::Gone>(event)) {

@@ -112,6 +112,19 @@ TEST_F(GossipTest, PeersThatHaveOnlyTheHubLearnOfEachOther) {
   for (const auto& side : sides_) EXPECT_EQ(side->gossip->agent().swim().alive_count(), 3u);
 }
 
+TEST_F(GossipTest, ANewcomerThatJoinsBeforeTheHubsTableComesSoonKnowsAll) {
+  sides_[2] = std::make_unique<Side>(all_[2], std::vector{all_[0], all_[2]});
+  connect(hub(), alice());
+  run(3s);
+  connect(hub(), bob());
+  run(100ms);
+  ASSERT_EQ(bob().gossip->agent().swim().alive_count(), 2u);
+  ASSERT_TRUE(bob().pins.claim(all_[1]));
+  bob().directory.set_record(all_[1]);
+  run(1100ms);
+  EXPECT_EQ(bob().gossip->agent().swim().alive_count(), 3u);
+}
+
 TEST_F(GossipTest, AnAnswerToWhomWeHaveNoSessionWithGoesByTheHub) {
   connect_to_hub();
   run(3s);
