@@ -37,7 +37,7 @@ class Link {
   void put(std::int64_t now_ms, ConstBytes datagram) {
     if (loss_ > 0 && static_cast<double>(dice_()) < loss_ * static_cast<double>(std::minstd_rand::max())) return;
     if (end_ - begin_ == slots_.size()) grow();
-    Slot& slot = slots_[end_++ % slots_.size()];
+    Slot& slot = at(end_++);
     slot.at_ms = now_ms + kDelayMs;
     slot.size = datagram.size();
     std::copy(datagram.begin(), datagram.end(), slot.bytes.begin());
@@ -45,8 +45,8 @@ class Link {
   }
   template <class Take>
   void deliver(std::int64_t now_ms, Take&& take) {
-    for (; begin_ != end_ && slots_[begin_ % slots_.size()].at_ms <= now_ms; ++begin_) {
-      Slot& slot = slots_[begin_ % slots_.size()];
+    for (; begin_ != end_ && at(begin_).at_ms <= now_ms; ++begin_) {
+      Slot& slot = at(begin_);
       warm(begin_, slot.size);
       take(ConstBytes(slot.bytes).first(slot.size));
     }
@@ -58,16 +58,16 @@ class Link {
     std::size_t size = 0;
     std::array<std::byte, kMtu> bytes;
   };
+  Slot& at(std::size_t place) { return slots_[place & (slots_.size() - 1)]; }
   // A program gets each datagram in a buffer that was just written, so it is in the cache.
-  void warm(std::size_t place, std::size_t size) const {
+  void warm(std::size_t place, std::size_t size) {
     if (slots_.size() * sizeof(Slot) < kcp::kCachedBytes) return;
-    const Slot& later = slots_[(place + kcp::kPrefetchAhead) % slots_.size()];
+    const Slot& later = at(place + kcp::kPrefetchAhead);
     kcp::prefetch(ConstBytes(later.bytes).first(size));
   }
   void grow() {
     std::vector<Slot> grown(2 * slots_.size());
-    for (std::size_t i = begin_; i != end_; ++i)
-      grown[i % grown.size()] = slots_[i % slots_.size()];
+    for (std::size_t i = begin_; i != end_; ++i) grown[i % grown.size()] = at(i);
     slots_ = std::move(grown);
   }
 

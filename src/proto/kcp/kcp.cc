@@ -23,11 +23,6 @@ Kcp::Kcp(const Config& config)
       sender_(config_),
       receiver_(config_) {}
 
-Result<std::size_t, SendError> Kcp::send(ConstBytes bytes) {
-  flush_wanted_ = true;
-  return sender_.send(bytes);
-}
-
 bool Kcp::release() {
   const bool sent = sender_.release();
   return receiver_.release() || sent;
@@ -46,8 +41,8 @@ std::optional<Start> Kcp::at_rest() const {
                .rto_ms = count(rtt.rto())};
 }
 
-std::optional<std::size_t> Kcp::read(Bytes out) {
-  const auto size = receiver_.read(out);
+std::size_t Kcp::take_next(Bytes out) {
+  const std::size_t size = receiver_.read(out);
   if (!receiver_.has_next()) readable_raised_ = false;
   if (receiver_.take_reopened()) tell_wanted_ = flush_wanted_ = true;
   return size;

@@ -46,10 +46,16 @@ class Kcp {
 
   // Stream: takes what fits and returns how much, 0 to all of it; kWritable follows if it was not
   // all. Message: takes it whole, or fails and has changed nothing.
-  Result<std::size_t, SendError> send(ConstBytes bytes);
+  Result<std::size_t, SendError> send(ConstBytes bytes) {
+    flush_wanted_ = true;
+    return sender_.send(bytes);
+  }
   // Stream: 1 to out.size() bytes. Message: one of them, of next_size() bytes.
   // nullopt: nothing to read, or the message does not fit `out` and stays.
-  std::optional<std::size_t> read(Bytes out);
+  std::optional<std::size_t> read(Bytes out) {
+    if (!receiver_.can_read(out.size())) return std::nullopt;
+    return take_next(out);
+  }
   std::optional<std::size_t> next_size() const { return receiver_.next_size(); }
   std::size_t message_bytes_max() const { return sender_.message_bytes_max(); }
   // Frees the memory that a burst took, once everything sent has arrived and everything received
@@ -103,6 +109,8 @@ class Kcp {
   std::optional<Drop> handle_segment(Instant now, const Segment& segment);
   std::optional<Drop> handle_push(const Segment& segment);
   void handle_maps(ConstBytes datagram);
+  // send() and read() are in the header: g++ 12 returns their results through memory, slowly.
+  std::size_t take_next(Bytes out);
   void finish_input();
   void flush(Instant now);
   bool is_idle() const;

@@ -119,13 +119,12 @@ std::size_t Receiver::size_of_next() const {
   return size;
 }
 
-std::optional<std::size_t> Receiver::read(Bytes out) {
-  if (!has_next() || (!stream_ && size_of_next() > out.size())) return std::nullopt;
-  const bool was_closed = window() == 0;
+std::size_t Receiver::read(Bytes out) {
+  const bool was_closed = is_closed();
   const std::size_t done = stream_ ? read_stream(out) : read_message(out);
   move_in_order();
   skip_empty();
-  if (was_closed && window() > 0) reopened_ = true;
+  if (was_closed && !is_closed()) reopened_ = true;
   return done;
 }
 
@@ -181,7 +180,12 @@ bool Receiver::release() {
   return true;
 }
 
-bool Receiver::is_stuck() const { return !stream_ && !has_holes() && window() == 0 && !has_next(); }
+bool Receiver::is_stuck() const { return !stream_ && !has_holes() && is_closed() && !has_next(); }
+
+// window() is 0; without its division.
+bool Receiver::is_closed() const {
+  return readable_segments() == window_max_ || in_order_bytes_ + segment_bytes_max_ > bytes_max_;
+}
 
 // The peer counts the window from una, so segments past a hole are inside it, not taken off it.
 std::uint16_t Receiver::window() const {
@@ -191,9 +195,9 @@ std::uint16_t Receiver::window() const {
 }
 
 void Receiver::set_bytes_max(std::size_t bytes) {
-  const bool was_closed = window() == 0;
+  const bool was_closed = is_closed();
   bytes_max_ = bytes;
-  if (was_closed && window() > 0) reopened_ = true;
+  if (was_closed && !is_closed()) reopened_ = true;
 }
 
 bool Receiver::take_reopened() { return std::exchange(reopened_, false); }

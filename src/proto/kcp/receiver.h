@@ -31,8 +31,12 @@ class Receiver {
   bool has_next() const {
     return head_ != nxt_ && (stream_ || readable_segments() > segments_.at(head_).frg);
   }
-  // Message: one of them, nullopt also if it does not fit `out`. Stream: as much as fits.
-  std::optional<std::size_t> read(Bytes out);
+  // There is something, and if it is a message it fits.
+  bool can_read(std::size_t room) const {
+    return has_next() && (stream_ || size_of_next() <= room);
+  }
+  // Only if can_read(). Message: one of them. Stream: as much as fits.
+  std::size_t read(Bytes out);
   // True if the message at the head can never be read: the buffer is full and the message is still
   // incomplete.
   bool is_stuck() const;
@@ -67,6 +71,7 @@ class Receiver {
   };
   bool has(Sn sn) const;
   bool holds_nothing() const { return held_segments_ == 0; }
+  bool is_closed() const;
   bool has_room_for(const Segment& segment) const;
   void store(const Segment& segment);
   void move_in_order();

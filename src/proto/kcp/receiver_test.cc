@@ -27,9 +27,9 @@ Result<bool, Drop> push(Receiver& receiver, const Push& push) {
 }
 
 std::string read(Receiver& receiver, std::size_t room = 1000) {
+  if (!receiver.can_read(room)) return "(nothing)";
   std::string out(room, '\0');
-  const auto size = receiver.read(std::as_writable_bytes(std::span(out)));
-  return size ? out.substr(0, *size) : "(nothing)";
+  return out.substr(0, receiver.read(std::as_writable_bytes(std::span(out))));
 }
 
 TEST(KcpReceiver, EmptySegmentsBehindAnUnreadByteMakeNoLargerTableThanItsLimit) {

@@ -48,24 +48,19 @@ Sender::Sender(const Config& config)
 
 // --- send ---
 
-Result<std::size_t, SendError> Sender::send(ConstBytes bytes) {
-  if (config_.framing == Framing::kStream) return append_stream(bytes);
-  if (bytes.size() > message_bytes_max()) return Fail(SendError::kTooLarge);
+// False: no room.
+bool Sender::append_message(ConstBytes bytes) {
   const std::size_t count = segments_for(bytes.size(), mss_);
   if (bytes.size() > bytes_.room() || !has_segment_room(count)) {
     want_room(bytes.size(), count);
-    return Fail(SendError::kNoRoom);
+    return false;
   }
   for (std::size_t i = 0; i < count; ++i) {
     const ConstBytes fragment =
         bytes.subspan(i * mss_).first(std::min(mss_, bytes.size() - i * mss_));
     append_segment(fragment, count - i - 1);
   }
-  return bytes.size();
-}
-
-std::size_t Sender::message_bytes_max() const {
-  return std::min(kFragmentsMax * mss_, bytes_.bytes_max());
+  return true;
 }
 
 std::size_t Sender::append_stream(ConstBytes bytes) {
@@ -96,7 +91,8 @@ void Sender::top_up_last(ConstBytes& bytes) {
 void Sender::append_segment(ConstBytes bytes, std::size_t frg) {
   segments_.reserve(una_, static_cast<std::size_t>(end_ - una_) + 1);
   OutSegment& segment = segments_.at(end_);
-  segment = OutSegment();
+  static constexpr OutSegment kFresh;  // a temporary would be read back while it is still written
+  segment = kFresh;
   segment.offset = bytes_.end();
   segment.size = static_cast<std::uint32_t>(bytes.size());
   segment.frg = static_cast<std::uint8_t>(frg);

@@ -42,8 +42,15 @@ class Sender {
   Sender& operator=(const Sender&) = delete;
 
   // Stream: takes what fits and says how much. Message: all or nothing.
-  Result<std::size_t, SendError> send(ConstBytes bytes);
-  std::size_t message_bytes_max() const;
+  Result<std::size_t, SendError> send(ConstBytes bytes) {
+    if (config_.framing == Framing::kStream) return append_stream(bytes);
+    if (bytes.size() > message_bytes_max()) return Fail(SendError::kTooLarge);
+    if (!append_message(bytes)) return Fail(SendError::kNoRoom);
+    return bytes.size();
+  }
+  std::size_t message_bytes_max() const {
+    return std::min(kFragmentsMax * mss_, bytes_.bytes_max());
+  }
   void set_mss(std::size_t mss) { mss_ = mss; }
 
   // One datagram: begin, then per segment on_header and perhaps on_ack, then finish.
@@ -111,6 +118,7 @@ class Sender {
   std::uint64_t steps() const { return heap_.steps() + fast_.steps() + rack_.steps() + steps_; }
 
  private:
+  bool append_message(ConstBytes bytes);
   std::size_t append_stream(ConstBytes bytes);
   void top_up_last(ConstBytes& bytes);
   void append_segment(ConstBytes bytes, std::size_t frg);
