@@ -1,5 +1,6 @@
 #include "cli/daemon.h"
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 
@@ -37,6 +38,20 @@ Result<std::string, Error> ask(const Context& context, const Arguments& argument
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   return client->call(query);
+}
+
+bool wait_for_arrival(const Context& context, const Arguments& arguments) {
+  constexpr double kYoungSeconds = 10;
+  const auto is_online = [](const Json& hub) { return text_at(hub, "state") == "online"; };
+  for (bool has_waited = false;; has_waited = true) {
+    const auto answer = ask(context, arguments, {"GET", "/v1/status"});
+    const Json status = answer ? parse_document(*answer) : Json();
+    const Json &self = child(status, "self"), &hubs = child(status, "hubs");
+    const bool is_young = number_at(self, "uptime").value_or(kYoungSeconds) < kYoungSeconds;
+    if (!is_young || text_at(self, "role") == "hub" || hubs.empty()) return false;
+    if (std::ranges::any_of(hubs, is_online)) return has_waited;
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
 }
 
 Result<void, Error> follow(control_api::Client& client, const control_api::Query& query,

@@ -31,11 +31,18 @@ auto again_while(Errc code, std::chrono::milliseconds time, const Ask& ask) {
   return done;
 }
 
-// Other nodes hear of a new node a moment later (docs/decisions/0035). So a verb right after the
-// peer's `up` must not say that nobody has this name.
+// Waits while the daemon has just started and no hub has answered yet. True: one has meanwhile.
+bool wait_for_arrival(const Context& context, const Arguments& arguments);
+
+// Other nodes hear of a new node a moment later (docs/decisions/0035), and it hears of them a round
+// trip or two after its hub's answer. So a verb right after an `up` must not say that nobody has
+// this name.
 template <class Ask>
-auto with_newcomers(const Ask& ask) {
-  return again_while(Errc::kUnknownPeer, std::chrono::seconds(1), ask);
+auto with_newcomers(const Context& context, const Arguments& arguments, const Ask& ask) {
+  auto done = ask();
+  if (done || done.error().code != Errc::kUnknownPeer) return done;
+  const std::chrono::seconds time(wait_for_arrival(context, arguments) ? 5 : 1);
+  return again_while(Errc::kUnknownPeer, time, ask);
 }
 
 // Prints a stream that has no end of its own, such as `events -f`, until `on_line` returns false:

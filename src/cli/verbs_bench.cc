@@ -51,7 +51,7 @@ Outcome run_bench(Context& context, const Arguments& arguments) {
     if (!arguments.json) client->on_note([&](std::string_view text) { meanwhile.tell(text); });
     return client->call(query);
   };
-  const auto answer = with_newcomers(measure);
+  const auto answer = with_newcomers(context, arguments, measure);
   if (!answer) return Fail(answer.error());
   if (arguments.json) {
     context.out << text_for_people(context, *answer) << "\n";

@@ -2,8 +2,6 @@
 #include <ginnel/node.h>
 
 #include <charconv>
-#include <chrono>
-#include <thread>
 
 #include "cli/allowed.h"
 #include "cli/daemon.h"
@@ -16,13 +14,6 @@
 
 namespace ginnel::cli {
 namespace {
-
-using namespace std::chrono_literals;
-
-// Just after its start, a node may not know its peers yet, so the verb tries again.
-constexpr int kKnownTries = 10;
-constexpr auto kKnownPause = 200ms;
-constexpr auto kOnlineLimit = 10s;
 
 std::optional<std::uint16_t> port_of(std::string_view text) {
   std::uint16_t out = 0;
@@ -74,18 +65,6 @@ Result<std::unique_ptr<Relay>, Error> relay(const Context& context, const Argume
   return std::unique_ptr<Relay>(new Relay{.loop = *std::move(loop), .node = Node(*std::move(node))});
 }
 
-// Right after `up` on a long path the node knows nobody yet, and the names come a round trip or two
-// after the hub's answer.
-bool knows(Node& node, const std::string& peer) {
-  if (node.path(peer)) return true;
-  const bool is_late = !node.wait_online(0s) && node.wait_online(kOnlineLimit);
-  for (int i = 0; i < kKnownTries * (is_late ? 3 : 1); ++i) {
-    if (node.path(peer)) return true;
-    std::this_thread::sleep_for(kKnownPause);
-  }
-  return false;
-}
-
 Outcome run_forward(Context& context, const Arguments& arguments) {
   const auto local = local_of(arguments.words[0]);
   const PeerPort remote = split(arguments.words[1]);
@@ -104,10 +83,12 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   auto running = relay(context, arguments);
   if (!running) return Fail(running.error());
   Relay& all = **running;
-  if (!knows(all.node, remote.host)) {
+  const Outcome known = with_newcomers(context, arguments, [&]() -> Outcome {
+    if (all.node.path(remote.host)) return 0;
     return Fail(Error{Errc::kUnknownPeer, "forward: there is no peer " + remote.host,
                       "ginnel peers lists those that are known"});
-  }
+  });
+  if (!known) return known;
   auto listener = io::TcpListener::open(*local);
   if (!listener) return Fail(listener.error());
   Forwarder forwarder(all.node, *all.loop, all.tasks, context.err,

@@ -34,7 +34,7 @@ Outcome run_route_add(Context& context, const Arguments& arguments) {
 
 Outcome run_route_accept(Context& context, const Arguments& arguments) {
   const Json body = {{"range", arguments.words[0]}, {"via", arguments.all("--via")}};
-  return with_newcomers([&] {
+  return with_newcomers(context, arguments, [&] {
     return show(context, arguments, {"POST", "/v1/route/accept", dump(body)}, render_routes);
   });
 }

@@ -85,7 +85,8 @@ Outcome run_ping(Context& context, const Arguments& arguments) {
   const auto body = ping_body(context, arguments);
   if (!body) return Fail(body.error());
   PingTotals totals;
-  const auto done = with_newcomers([&] { return ping_once(context, arguments, *body, totals); });
+  const auto done = with_newcomers(context, arguments,
+                                   [&] { return ping_once(context, arguments, *body, totals); });
   if (!done && done.error().code != Errc::kCancelled) return Fail(done.error());
   return ping_result(arguments, totals);
 }

@@ -12,6 +12,7 @@ from bad_link import BadLink
 from nodes import Mesh
 
 BAD, CLEAN, LONG = "delay=20 rate=50 loss=2", "delay=20 rate=50 loss=0", "delay=70 rate=50 loss=0"
+FAR = "delay=400 rate=50 loss=0"
 PATIENCE = 90  # seconds; four transfers take nine
 
 
@@ -75,6 +76,14 @@ def ping_waits_for_a_path_that_is_longer_than_its_interval(_, hub, peer):
     check(said.count("pong from") >= 2, said)
 
 
+def verbs_right_after_up_wait_for_a_far_hub(link, hub, peer):
+    link.tell(FAR)
+    peer.stop()
+    peer.up()
+    said = peer.cli("ping", hub.name, "-c", "2", timeout=PATIENCE)
+    check("pong from" in said, said)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--ginnel", required=True)
@@ -92,7 +101,8 @@ def run(link, options):
         check(not peer.failure, peer.failure)
         for part in (a_bad_link_is_repaired, a_clean_link_is_left_alone, one_measurement_at_a_time,
                      without_a_device_a_stream_is_measured,
-                     ping_waits_for_a_path_that_is_longer_than_its_interval):
+                     ping_waits_for_a_path_that_is_longer_than_its_interval,
+                     verbs_right_after_up_wait_for_a_far_hub):
             part(link, hub, peer)
             print("ok:", part.__name__.replace("_", " "), flush=True)
     return 0
