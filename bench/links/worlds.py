@@ -38,7 +38,7 @@ class Row:
 
     def __post_init__(self):
         if self.name == "satellite":
-            self.rtt, self.settles, loss = 300, 5, "loss_at=10:0,40:1.4,100:10"
+            self.rtt, self.settles, self.lasts, loss = 300, 5, 2, "loss_at=10:0,40:1.4,100:10"
         elif self.name == "policer":
             self.rtt, loss = 40, "police=20"
         elif self.name == "jitter":

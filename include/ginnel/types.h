@@ -46,6 +46,18 @@ struct Losses {
   std::uint64_t frames = 0;             // pings and datagrams: too many waited for room
 };
 
+// Why packets go at the rate that the path carries, small ones first, though it is no bad path.
+enum class Pacing : std::uint8_t {
+  kNone,
+  kTrial,    // the path is long, and nobody knows yet if it loses packets
+  kFull,     // this node fills it, and its queue would overflow
+  kPauses,   // it holds packets for a moment, again and again
+  kAnswers,  // they acknowledge a repaired transfer, and fewer of them do
+  kHubRate,  // a hub on the way has a rate
+};
+// "trial", "full", "pauses", "answers", "hub_rate"; empty for kNone.
+std::string_view pacing_name(Pacing pacing);
+
 // Repair of the IP packets that go to a peer over a path that loses some.
 struct RepairInfo {
   bool is_on = false;
@@ -54,6 +66,7 @@ struct RepairInfo {
   double overhead = 0;        // bytes sent again, as a share of all others
   std::uint64_t repaired = 0;  // packets that arrived because they were sent again
   bool is_wanted = false;      // it is off by link.repair, though the path loses enough for it
+  Pacing pacing = Pacing::kNone;  // only while it is off
 };
 
 struct PeerInfo {

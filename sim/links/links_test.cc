@@ -48,6 +48,29 @@ TEST(Links, APolicerIsFoundAndNotHitAgainAndAgain) {
             trial.there.link.counts.packets - packets);
 }
 
+TEST(Links, LookingIfAPolicerIsStillThereCostsFewPackets) {
+  Trial trial({.link = {.delay = 25ms, .policer = 2.5e6}, .load = Load::kGreedy});
+  trial.run(3s);
+  const std::uint64_t drops = trial.there.link.counts.policer_drops;
+  EXPECT_GE(watch(trial, 15s).mbits, 17);
+  EXPECT_LT(trial.there.link.counts.policer_drops - drops, 40u);
+}
+
+// As the test against TCP does.
+TEST(Links, WhatThisHostSendsPastThePaceIsNotTakenForABadLink) {
+  Trial trial({.link = {.delay = 25ms, .policer = 2.5e6}, .load = Load::kGreedy});
+  trial.run(3s);
+  trial.near.pace.excuse_losses(trial.agenda.now() + 2s);
+  for (int i = 0; i < 2000; ++i) {
+    trial.there.send(1400, [] {});
+    trial.run(1ms);
+  }
+  trial.run(1s);
+  const std::uint64_t drops = trial.there.link.counts.policer_drops;
+  EXPECT_GE(watch(trial, 12s).mbits, 17);
+  EXPECT_LT(trial.there.link.counts.policer_drops - drops, 40u);
+}
+
 TEST(Links, SmallMessagesWaitForNoRoundTripMore) {
   Trial trial({.link = {.delay = 50ms, .loss = 0.05}, .load = Load::kNone, .pings = true});
   trial.run(30s);

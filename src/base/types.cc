@@ -15,6 +15,18 @@ std::string_view path_kind_name(PathKind kind) {
   return "none";
 }
 
+std::string_view pacing_name(Pacing pacing) {
+  switch (pacing) {
+    case Pacing::kNone: return "";
+    case Pacing::kTrial: return "trial";
+    case Pacing::kFull: return "full";
+    case Pacing::kPauses: return "pauses";
+    case Pacing::kAnswers: return "answers";
+    case Pacing::kHubRate: return "hub_rate";
+  }
+  return "";
+}
+
 std::string_view member_state_name(MemberState state) {
   switch (state) {
     case MemberState::kAlive: return "alive";

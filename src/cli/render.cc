@@ -34,6 +34,7 @@ std::string repair_text(const Json& row) {
   const Json& repair = child(row, "repair");
   const std::string mode = text_at(repair, "mode");
   const auto overhead = number_at(repair, "overhead");
+  if (!text_at(repair, "paced").empty()) return "paced";
   if (mode.empty() || mode == "off" || !overhead) return or_dash(mode);
   return mode + " +" + std::to_string(static_cast<int>(*overhead * 100 + 0.5)) + "%";
 }
@@ -275,6 +276,18 @@ std::string away_text(const Json& away, const Style& style) {
   return seen + (hub.empty() ? "; no hub is online that could say more" : "; " + hub + " says so");
 }
 
+std::string pacing_line(const std::string& why) {
+  const std::map<std::string, std::string> reasons = {
+      {"trial", "the path is long, and it is not known yet if it loses packets"},
+      {"full", "this node fills the path, and would overflow its queue"},
+      {"pauses", "the path holds packets for a moment, again and again"},
+      {"answers", "they acknowledge a transfer, for which a few of them are enough"},
+      {"hub_rate", "a hub on the way has a rate"}};
+  const auto reason = reasons.find(why);
+  return "repair: off, but packets there are paced, and small ones go first: " +
+         (reason == reasons.end() ? why : reason->second) + "\n";
+}
+
 // What the path loses, and what repair does about it; empty: it does nothing.
 std::string repair_line(const Json& repair) {
   constexpr double kOverheadOfBulk = 0.25;  // at most, beyond what is lost
@@ -285,6 +298,7 @@ std::string repair_line(const Json& repair) {
            "off\n"
            "  -> take it out of ginnel.toml, and they are sent again\n";
   }
+  if (const std::string why = text_at(repair, "paced"); !why.empty()) return pacing_line(why);
   if (text_at(repair, "mode") != "on") return "";
   std::string out =
       "repair: " + percent_text(at("loss")) + " of the packets there are lost and sent again";

@@ -56,6 +56,12 @@ TEST(Render, WhySaysThatAHubIsSilent) {
   EXPECT_THAT(render_why(why, {}), testing::HasSubstr("this hub does not answer"));
   EXPECT_THAT(render_why(why, {}), testing::Not(testing::HasSubstr("KIND")));
 }
+TEST(Render, WhySaysWhyACleanPathIsPaced) {
+  const Json why = {{"repair", {{"mode", "off"}, {"paced", "full"}}}};
+  EXPECT_THAT(render_why(why, {}), testing::HasSubstr("this node fills the path"));
+  EXPECT_EQ(repair_text(why), "paced");
+}
+
 TEST(Render, PeersAndHubsHaveAHeader) {
   const Json status = parse_document(golden("status.json"));
   EXPECT_EQ(render_peers({{"peers", Json::array({status["peers"][0]})}}, {.now = kNow}),

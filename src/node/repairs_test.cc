@@ -186,6 +186,46 @@ TEST_F(RepairsTest, ACleanWayBackCarriesFewAcknowledgementsOfARepairedTransfer) 
   EXPECT_LT(arrived_from(0, *hub_).size(), 500u);  // of 2000
 }
 
+TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
+  const auto repair = [&] {
+    return alice_->node->look().peer_info(wire_.now(), hub_->node->self().id)->repair;
+  };
+  send_to(*hub_, 10);
+  EXPECT_EQ(repair().pacing, Pacing::kTrial);
+  send_to(*hub_, 3000, 1ms);
+  ASSERT_EQ(repair().pacing, Pacing::kNone);
+  Instant free_at;  // a line for 800 packets a second, with a long queue
+  wire_.extra_delay = [&](const Endpoint& from, const Endpoint&) {
+    if (from != alice_->station->at) return 0ns;
+    free_at = std::max(free_at, wire_.now()) + 1250us;
+    return free_at - wire_.now();
+  };
+  wire_.drop = [&](const Endpoint& from, const Endpoint&) {
+    return from == alice_->station->at && free_at - wire_.now() > 200ms && sent_ % 1000 < 10;
+  };
+  send_to(*hub_, 20'000, 1ms);
+  EXPECT_LT(free_at - wire_.now(), 30ms);
+  EXPECT_EQ(repair().pacing, Pacing::kFull);
+  EXPECT_FALSE(repair().is_on);
+  send_to(*hub_, 700, 100ms);
+  EXPECT_EQ(repair().pacing, Pacing::kNone) << "the path is no longer full";
+}
+
+TEST_F(RepairsTest, WhatWasSavedIsCountedFromTheBeginningOfThisRepair) {
+  const auto repair = [&] {
+    return alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair;
+  };
+  for (int i = 0; i < 2; ++i) {
+    lose(0.05);
+    send(2000);
+    lose(0);
+    ASSERT_TRUE(repair().is_on);
+    for (int seconds = 0; repair().is_on && seconds < 200; ++seconds) send(200);
+    EXPECT_FALSE(repair().is_on);
+    EXPECT_NEAR(static_cast<double>(repair().repaired), 90, 40);
+  }
+}
+
 TEST_F(RepairsTest, TheFirstMessageGoesOverARepairedLink) {
   lose(0.05);
   send(1000);

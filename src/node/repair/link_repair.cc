@@ -269,6 +269,10 @@ void LinkRepair::handle_timeout(Instant now, const Deliver& deliver) {
   settle(now);
 }
 
+void LinkRepair::excuse_losses(Instant until) {
+  if (pace_) pace_->excuse_losses(until);
+}
+
 void LinkRepair::restart(Instant now) {
   if (!pace_) return;
   pace_->restart(now);

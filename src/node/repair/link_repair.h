@@ -86,11 +86,13 @@ class LinkRepair {
   void handle_timeout(Instant now, const Deliver& deliver);
   // The session has another route.
   void restart(Instant now);
+  void excuse_losses(Instant until);  // as Pace's
   pace::Figures path() const;
   // The bytes that repair has added to IP packets, as a share of theirs.
   double overhead() const;
-  // IP packets that arrived although they were lost at first.
+  // IP packets that arrived although they were lost at first, since count_anew().
   std::uint64_t saved() const;
+  void count_anew() { saved_ -= saved(); }
   Instant last_push() const { return last_push_; }
   Instant last_repaired() const { return last_arrival_; }  // when such an IP packet came
   // When a packet came that the other end has paced.
@@ -115,7 +117,7 @@ class LinkRepair {
   std::unique_ptr<pace::Pace> pace_;
   std::unique_ptr<repair::Sender> sender_;
   std::unique_ptr<repair::Receiver> receiver_;
-  std::uint64_t saved_ = 0;  // by earlier senders
+  std::uint64_t saved_ = 0;  // what saved() has more than the present sender
   Instant asks_for_room_;
   std::uint32_t last_number_ = 0;    // of the other end
   std::uint8_t run_ = 0;             // of the last sender

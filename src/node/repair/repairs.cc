@@ -26,9 +26,11 @@ constexpr Nanoseconds kPathRemembered = 1h;
 constexpr Nanoseconds kLongTrip = 40ms;
 // Without a loss among so many packets, the path counts as good.
 constexpr std::uint64_t kTrialPackets = 1000;
-// So many bytes come between two looks, and this part of them goes back: we only answer a transfer.
-constexpr std::uint64_t kBulkBytes = 25'000;
-constexpr std::uint64_t kAnswersPart = 8;
+// Bytes per second of a transfer. With this part of them the other end only answers it.
+constexpr double kBulkRate = 100'000;
+constexpr double kAnswersPart = 8;
+// A faster path is not paced for being full: on a small host the control thread might be slower.
+constexpr double kFullRateMax = 150e6 / 8;
 // How often an active repair is looked at.
 constexpr Nanoseconds kReviewEach = 1s;
 
@@ -45,6 +47,10 @@ bool hurts(double loss, Nanoseconds round_trip) {
 
 bool is_worth_it(double loss, std::optional<Nanoseconds> round_trip) {
   return loss <= kOutage && hurts(loss, round_trip.value_or(kUnknownTrip));
+}
+
+bool is_full(Instant now, const pace::Figures& path) {
+  return now - path.full_at < kReviewEach && path.rate < kFullRateMax;
 }
 
 // A longer path has more under way before it is busy, and some lose packets only then.
@@ -86,16 +92,29 @@ bool Repairs::is_next(Session& session) {
 void Repairs::handle_frame(Instant now, Session& session, const control::Frame& frame,
                            std::optional<Nanoseconds> rtt, const LinkRepair::Deliver& deliver) {
   if (frame.type == FrameType::kLosses) {
-    const auto losses = control::parse_losses(frame.body);
-    const double loss = losses ? losses->share() : 0;
-    if (!is_worth_it(loss, rtt)) return;
-    return config_.repair ? begin(now, session, loss, rtt) : note_wanted(now, session, loss);
+    if (const auto losses = control::parse_losses(frame.body))
+      handle_losses(now, session, *losses, rtt);
+    return;
   }
   if (frame.type == FrameType::kReceipt && !session.has_repair()) return;
   LinkRepair& link = link_of(session);
   if (frame.type == FrameType::kRepaired && !link.is_receiving()) link.begin_receiving(kRoomLeast);
   link.handle_frame(now, frame, deliver);
   if (link.wants_room(now)) link.offer_room(now, more_room(link));
+}
+
+// TCP finds the rate of a path by filling its queue, where small packets then wait and are lost.
+// Under the pace that queue is here, and they pass it.
+void Repairs::handle_losses(Instant now, Session& session, const control::Losses& losses,
+                            std::optional<Nanoseconds> rtt) {
+  const double loss = losses.share();
+  if (losses.is_first) {
+    const double rate = session.repair ? session.repair->demand.out : 0;
+    if (rtt >= kLongTrip && loss <= kOutage && rate >= kBulkRate && rate < kFullRateMax)
+      keep_pacing(now, session, rtt, Pacing::kFull, LossMeter::kLongest);
+  } else if (is_worth_it(loss, rtt)) {
+    config_.repair ? begin(now, session, loss, rtt) : note_wanted(now, session, loss);
+  }
 }
 
 LinkRepair& Repairs::link_of(Session& session) {
@@ -124,11 +143,13 @@ void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt
     session.repair = std::make_unique<SessionRepair>();
   }
   if (!session.repair->meter.is_due(now)) return;
-  if (answers_bulk(now, session) && rtt >= kLongTrip) keep_trial(now, session, rtt, kReviewEach);
+  session.repair->demand.note(now, session.tx_total(), session.rx_total());
+  if (answers_bulk(now, session) && rtt >= kLongTrip)
+    keep_pacing(now, session, rtt, Pacing::kAnswers, kReviewEach);
   // The lanes' own window would leave a path idle that pauses.
   if (session.is_repaired() ? session.repair->link->path().has_pauses
                             : session.known_path().has_pauses)
-    keep_trial(now, session, rtt, kGoodFor);
+    keep_pacing(now, session, rtt, Pacing::kPauses, kGoodFor);
   const auto losses = session.repair->meter.look(now, session.key_pairs);
   if (losses && (session.hello.features() & control::kRepairs)) {
     (void)sessions_.push_frame(session, *losses);
@@ -138,31 +159,33 @@ void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt
 
 // Repair sends one of many acknowledgements of TCP. That is worth it on a clean way back, too,
 // which may be a thin one.
-bool Repairs::answers_bulk(Instant now, Session& session) {
-  SessionRepair& repair = *session.repair;
-  const std::uint64_t rx = session.rx_total(), tx = session.tx_total();
-  const std::uint64_t came = rx - std::exchange(repair.rx_seen, rx);
-  const std::uint64_t went = tx - std::exchange(repair.tx_seen, tx);
+bool Repairs::answers_bulk(Instant now, const Session& session) {
+  const SessionRepair& repair = *session.repair;
   const bool comes_repaired = repair.link && now - repair.link->last_repaired() < LossMeter::kEach;
-  return comes_repaired && came >= std::max(kAnswersPart * went, kBulkBytes);
+  return comes_repaired &&
+         repair.demand.in >= std::max(kAnswersPart * repair.demand.out, kBulkRate);
 }
 
-void Repairs::keep_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt,
-                         Nanoseconds time) {
-  session.repair->trial_until = std::max(session.repair->trial_until, now + time);
-  if (session.is_repaired() || !can_repair(session) || session.is_repair_held(now)) return;
-  begin_trial(now, session, rtt);
-  out_.forwarding_changed();
+void Repairs::keep_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing why,
+                          Nanoseconds time) {
+  SessionRepair& repair = *session.repair;
+  if (!session.is_repaired() && can_repair(session) && !session.is_repair_held(now)) {
+    begin_pacing(now, session, rtt, why);
+    out_.forwarding_changed();
+  }
+  if (repair.pacing == Pacing::kNone || now + time < repair.paced_until) return;
+  repair.pacing = why;
+  repair.paced_until = now + time;
 }
 
 void Repairs::begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt) {
   if (!can_repair(session) || session.is_repair_held(now)) return;
   LinkRepair& link = link_of(session);
   session.repair->needed = now;
-  if (link.is_sending() && !session.repair->is_trial) return;
+  if (link.is_sending() && session.repair->pacing == Pacing::kNone) return;
   link.begin_sending(now, rtt, loss, session.known_path());
-  session.repair->is_trial = false;
-  session.repair->saved_before = link.saved();
+  link.count_anew();
+  session.repair->pacing = Pacing::kNone;
   session.repair->info = {.is_on = true, .loss = loss};
   review_soon(now, session);
   changed(session);
@@ -191,46 +214,61 @@ bool Repairs::wants_packets(const Session& session, std::optional<Nanoseconds> r
 }
 
 void Repairs::try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
-  if (needs_trial(session, rtt) && !session.is_repair_held(now)) begin_trial(now, session, rtt);
+  if (needs_trial(session, rtt) && !session.is_repair_held(now))
+    begin_pacing(now, session, rtt, first_reason(session));
 }
 
-void Repairs::begin_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
+Pacing Repairs::first_reason(const Session& session) const {
+  return rates_.shapes_ip(session) ? Pacing::kHubRate : Pacing::kTrial;
+}
+
+void Repairs::begin_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt,
+                           Pacing why) {
+  LinkRepair& link = link_of(session);
+  SessionRepair& repair = *session.repair;
+  pace::Known known = session.known_path();
+  // TCP may have sent twice as fast as the path is.
+  if (why == Pacing::kFull && known.rate == 0) known.rate = repair.demand.out / 2;
+  link.begin_sending(now, rtt, 0, known);
   session.was_tried = true;
-  link_of(session).begin_sending(now, rtt, 0, session.known_path());
-  session.repair->is_trial = true;
-  session.repair->trial_losses = 0;
-  session.repair->lost = session.repair->link->path().packets_lost;
+  repair.pacing = why;
+  repair.paced_until = now;
+  repair.lossy_reviews = 0;
+  repair.lost = link.path().packets_lost;
+  review_soon(now, session);
 }
 
-void Repairs::review_trial(Instant now, Session& session) {
+void Repairs::review_pacing(Instant now, Session& session) {
   SessionRepair& repair = *session.repair;
   const pace::Figures path = repair.link->path();
   if (path.packets_lost > std::exchange(repair.lost, path.packets_lost)) {
-    ++repair.trial_losses;
+    ++repair.lossy_reviews;
     repair.needed = now;
   }
-  const double loss =
-      static_cast<double>(path.packets_lost) / static_cast<double>(path.packets_sent + 1);
-  const bool is_over = repair.trial_losses == 0 || now - repair.needed > LossMeter::kLongest;
-  if (repair.trial_losses >= LossMeter::kLooksLeast && hurts(loss, path.usual_trip)) {
-    begin(now, session, loss, std::nullopt);
-  } else if (now - repair.link->last_push() >= LinkRepair::kIdle) {
-    repair.link->rest();  // the trial goes on with the next packet
-    repair.next_review.reset();
-  } else if (is_over && path.packets_sent >= trial_packets(path.shortest_trip) &&
-             now >= repair.trial_until && !rates_.shapes_ip(session)) {
+  if ((repair.pacing == Pacing::kFull || repair.lossy_reviews > 0) && is_full(now, path))
+    keep_pacing(now, session, std::nullopt, Pacing::kFull, kGoodFor);
+  if (now - repair.needed > LossMeter::kLongest) repair.lossy_reviews = 0;
+  const bool is_idle = now - repair.link->last_push() >= LinkRepair::kIdle;
+  if (now >= repair.paced_until || is_idle) repair.pacing = first_reason(session);
+  if (repair.lossy_reviews >= LossMeter::kLooksLeast && hurts(path.loss, path.usual_trip)) {
+    begin(now, session, path.loss, std::nullopt);
+  } else if (repair.pacing == Pacing::kTrial && repair.lossy_reviews == 0 &&
+             path.packets_sent >= trial_packets(path.shortest_trip)) {
     end(now, session);
+  } else if (is_idle) {
+    repair.link->rest();  // it goes on with the next packet
+    repair.next_review.reset();
   }
 }
 
 void Repairs::end(Instant now, Session& session) {
   SessionRepair& repair = *session.repair;
-  if (!repair.is_trial) repair.info = info(now, session);
+  const bool was_on = std::exchange(repair.pacing, Pacing::kNone) == Pacing::kNone;
+  if (was_on) repair.info = info(now, session);
   repair.info.is_on = false;
   repair.link->end_sending();
   repair.next_review = now + LinkRepair::kIdle;
-  if (!std::exchange(repair.is_trial, false)) return changed(session);
-  out_.forwarding_changed();
+  was_on ? changed(session) : out_.forwarding_changed();
 }
 
 void Repairs::hold(Instant now, const Id& peer, Nanoseconds time) {
@@ -238,7 +276,7 @@ void Repairs::hold(Instant now, const Id& peer, Nanoseconds time) {
   if (!session) return;
   if (!session->repair) session->repair = std::make_unique<SessionRepair>();
   if (session->is_repaired()) {
-    session->repair->was_on = !session->repair->is_trial;
+    session->repair->was_on = session->repair->pacing == Pacing::kNone;
     end(now, *session);
   }
   session->was_tried = true;
@@ -277,7 +315,7 @@ void Repairs::run(Instant now, Session& session, const LinkRepair::Deliver& deli
     review.reset();
     return link.rest();
   }
-  if (session.repair->is_trial) return review_trial(now, session);
+  if (session.repair->pacing != Pacing::kNone) return review_pacing(now, session);
   const pace::Figures path = link.path();
   if (hurts(path.loss, path.shortest_trip)) session.repair->needed = now;
   const Nanoseconds idle = now - link.last_push();
@@ -285,7 +323,10 @@ void Repairs::run(Instant now, Session& session, const LinkRepair::Deliver& deli
     link.rest();
     review = link.last_push() + kPathRemembered;
   }
-  if (idle >= kPathRemembered || now - session.repair->needed >= kGoodFor + idle) end(now, session);
+  if (idle < kPathRemembered && now - session.repair->needed < kGoodFor + idle) return;
+  end(now, session);
+  // Else TCP would overflow the queue, and all would begin again.
+  if (is_full(now, path)) keep_pacing(now, session, std::nullopt, Pacing::kFull, kGoodFor);
 }
 
 void Repairs::review_soon(Instant now, Session& session) {
@@ -302,14 +343,16 @@ void Repairs::forget(Session& session) {
 RepairInfo Repairs::info(Instant now, const Session& session) {
   if (!session.repair) return {};
   if (session.repair->info.is_wanted && now - session.repair->needed > kGoodFor) return {};
-  if (!session.is_repaired() || session.repair->is_trial) return session.repair->info;
+  RepairInfo out = session.repair->info;
+  out.pacing = session.repair->pacing;
+  if (!session.is_repaired() || out.pacing != Pacing::kNone) return out;
   const pace::Figures path = session.repair->link->path();
-  if (path.packets_sent < kPacketsLeast) return session.repair->info;
+  if (path.packets_sent < kPacketsLeast) return out;
   return {.is_on = true,
           .rate = path.rate,
           .loss = path.loss,
           .overhead = session.repair->link->overhead(),
-          .repaired = session.repair->link->saved() - session.repair->saved_before};
+          .repaired = session.repair->link->saved()};
 }
 
 std::optional<Instant> Repairs::next_deadline(const Session& session) {

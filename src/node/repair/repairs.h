@@ -4,7 +4,8 @@
 //   LOSSES, and TCP would suffer       -> our packets to this peer are repaired from now on
 //   the path is good for kGoodFor      -> they take the fast way again
 //
-// A path that is clean both ways has no byte and no delay of this.
+// For some reasons (`Pacing`) they go the same way though the path is no bad one, and so nothing is
+// added to them. Any other path that is clean both ways has no byte and no delay of this.
 #pragma once
 #include "node/part.h"
 #include "node/repair/hub_rates.h"
@@ -36,7 +37,7 @@ class Repairs : Part {
                     std::optional<Nanoseconds> rtt, const LinkRepair::Deliver& deliver);
   // True: IP packets to this peer must not take the fast way.
   bool wants_packets(const Session& session, std::optional<Nanoseconds> rtt) const;
-  // Before each IP packet. It begins a trial where a path has lost nothing yet, but
+  // Before each IP packet. It begins to pace where a path has lost nothing yet, but
   //   - is so long that TCP would take many seconds to recover from the first losses, or
   //   - leads through a hub with a rate: then packets need the queues of repair to wait in.
   void try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt);
@@ -71,14 +72,18 @@ class Repairs : Part {
   std::size_t more_room(const LinkRepair& link) const;
   LinkRepair& link_of(Session& session);
   void begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
-  void begin_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  // A trial begins or goes on for so long, though nothing is lost.
-  void keep_trial(Instant now, Session& session, std::optional<Nanoseconds> rtt, Nanoseconds time);
-  static bool answers_bulk(Instant now, Session& session);
+  void begin_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing why);
+  Pacing first_reason(const Session& session) const;  // while there is no other one
+  // It begins, or goes on for so long.
+  void keep_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing why,
+                   Nanoseconds time);
+  void handle_losses(Instant now, Session& session, const control::Losses& losses,
+                     std::optional<Nanoseconds> rtt);
+  static bool answers_bulk(Instant now, const Session& session);
   static void note_wanted(Instant now, Session& session, double loss);
   void changed(const Session& session);
   void end(Instant now, Session& session);
-  void review_trial(Instant now, Session& session);
+  void review_pacing(Instant now, Session& session);
   static void review_soon(Instant now, Session& session);
 
   const HubRates& rates_;

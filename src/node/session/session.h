@@ -8,15 +8,16 @@
 #include <vector>
 
 #include "base/core.h"
-#include "node/session/absence.h"
-#include "node/messaging/channels/channels.h"
+#include "node/attachment/hub_link.h"
 #include "node/config.h"
 #include "node/forward/traffic.h"
-#include "node/session/hello_exchange.h"
-#include "node/attachment/hub_link.h"
 #include "node/identity/revoked.h"
+#include "node/messaging/channels/channels.h"
+#include "node/repair/demand.h"
 #include "node/repair/link_repair.h"
 #include "node/repair/loss_meter.h"
+#include "node/session/absence.h"
+#include "node/session/hello_exchange.h"
 #include "node/session/rival.h"
 #include "node/session/signature_budget.h"
 #include "proto/control/fragment.h"
@@ -85,17 +86,16 @@ struct SessionPath {
 struct SessionRepair {
   std::unique_ptr<LinkRepair> link;
   std::optional<Instant> next_review;  // set: our packets to the peer are repaired
-  bool is_trial = false;               // nobody knows yet if the path is bad
-  int trial_losses = 0;                // reviews that found some
-  std::uint64_t lost = 0;              // packets, as of the last review of a trial
-  std::uint64_t saved_before = 0;      // packets, when this repair began
+  Pacing pacing = Pacing::kNone;       // kNone: if they are, it is since the path is a bad one
+  Instant paced_until;                 // at least, though nothing is lost
+  int lossy_reviews = 0;               // of this pacing
+  std::uint64_t lost = 0;              // packets, as of its last review
   Instant needed;                      // the last time when the path was bad enough
   Instant held_until;                  // it does not begin before
   bool was_on = false;                 // when that began
   RepairInfo info;                     // of the last repair: as it began, or as it ended
   LossMeter meter;
-  std::uint64_t rx_seen = 0, tx_seen = 0;  // the session's bytes at the meter's last look
-  Instant trial_until;                     // it does not end before, though nothing is lost
+  Demand demand;
   bool is_ip_next = true;
 };
 

@@ -40,7 +40,7 @@ void Transports::handle_frame(Instant now, Session& session, const wg::Route& fr
   } else if (frame.type == FrameType::kLosses) {
     Link* const link = find_link(session);
     const auto losses = control::parse_losses(frame.body);
-    if (!link || !losses) return;
+    if (!link || !losses || losses->is_first) return;
     link->meter.told_loss = static_cast<double>(losses->lost) / losses->sent;
     link->meter.told_until = now + kLossesCountFor;
   }
@@ -62,10 +62,11 @@ void Transports::handle_check(Instant now, Session& session, const wg::Route& fr
   set_mode(now, session, link, link.tcp ? check.mode : Mode::kUdp);
   if (!by_tcp || check.filler_bytes == 0 || now < link.next_fill) return;
   link.next_fill = now + kFillSpacing;
-  orders_.push_back(
-      {Order::Kind::kFill, from.endpoint,
-       std::min<std::size_t>(check.filler_bytes, transport::Fill::kBytesMax),
-       now + std::min<Nanoseconds>(check.filler_ms * 1ms, transport::Fill::kTimeMax)});
+  link.flooded_until =
+      now + std::min<Nanoseconds>(check.filler_ms * 1ms, transport::Fill::kTimeMax);
+  orders_.push_back({Order::Kind::kFill, from.endpoint,
+                     std::min<std::size_t>(check.filler_bytes, transport::Fill::kBytesMax),
+                     link.flooded_until});
 }
 
 void Transports::handle_checked(Instant now, Session& session, const wg::Route& from,

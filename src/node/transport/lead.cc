@@ -24,13 +24,21 @@ bool has_traffic(Instant now, const Session& session) {
 
 }  // namespace
 
+// Since the last call. The other end tells only of losses that go on.
+double Transports::Meter::loss_of_pace(const Session& session) {
+  const pace::Figures path = session.has_repair() ? session.repair->link->path() : pace::Figures();
+  const std::uint64_t packets = path.packets_sent - std::exchange(paced, path.packets_sent);
+  const std::uint64_t lost = path.packets_lost - std::exchange(paced_lost, path.packets_lost);
+  return lost < packets ? static_cast<double>(lost) / static_cast<double>(packets) : 0;
+}
+
 transport::Load Transports::Meter::take(Instant now, const Session& session) {
   const auto more = [](std::uint64_t& last, std::uint64_t total) {
     return static_cast<double>(total - std::exchange(last, total));
   };
   const double out = more(sent, session.tx_total());
   const double in = more(received, session.rx_total());
-  const double out_loss = now < told_until ? told_loss : 0;
+  const double out_loss = std::max(now < told_until ? told_loss : 0, loss_of_pace(session));
   const LossMeter::Count count = LossMeter::count(session.key_pairs);
   const control::Losses gaps = count.since(std::exchange(arrived, count));
   const bool comes_paced =
@@ -77,8 +85,10 @@ void Transports::measure(Instant now, const Session& session) {
   if (!is_busy && !session.is_to_hub() && !find_link(session)) return;
   Link& link = link_of(now, session);
   Link& leg = link_of(now, sessions_.first_leg(session));
+  transport::Load load = link.meter.take(now, session);
+  load.out.is_relayed = load.in.is_relayed = is_busy && &leg != &link;
+  if (session.has_repair()) session.repair->link->excuse_losses(leg.flooded_until);
   // Without repair TCP might win, and spoil the measurement for which repair is off.
-  const transport::Load load = link.meter.take(now, session);
   if (!session.is_repair_held(now)) leg.load.add(load);
   if (is_busy) link.busy_at = leg.busy_at = now;
 }
@@ -135,7 +145,9 @@ void Transports::send_checks(Instant now, Session& session, Link& link,
   for (int i = 0; i < todo.burst && link.udp; ++i) {
     send(session, *link.udp, transport::Check{check.stamp, check.mode, 0, 0, check.kPaddingMax});
   }
+  if (todo.burst > 0) link.flooded_until = now + kStep;
   if (todo.fill && todo.fill->is_outward) {
+    link.flooded_until = now + todo.fill->time;
     orders_.push_back({Order::Kind::kFill, *link.tcp, todo.fill->bytes, now + todo.fill->time});
   } else if (todo.fill) {
     send(session, {kTcp, *link.tcp},

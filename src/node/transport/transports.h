@@ -61,6 +61,8 @@ class Transports : Part {
     LossMeter::Count arrived;
     double told_loss = 0;  // of what we send, 0..1
     Instant told_until{};
+    std::uint64_t paced = 0, paced_lost = 0;  // packets
+    double loss_of_pace(const Session& session);
     transport::Load take(Instant now, const Session& session);
   };
   // A session with a hub, with traffic, or with a connection. Others take no memory here.
@@ -77,6 +79,7 @@ class Transports : Part {
     std::optional<Endpoint> observed;     // where a hub has seen our connection come from
     Instant next_dial, next_fill;         // what the other node asks for is not done before
     Instant busy_at;
+    Instant flooded_until;  // by our large checks or filler
     Instant heard_by_tcp;
     Meter meter;
     transport::Load load;  // that the Choice has not seen yet; of a hub also what it relays

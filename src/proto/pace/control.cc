@@ -75,7 +75,7 @@ void Control::restart(Instant now) {
 }
 
 void Control::take_over(Instant now, const Known& known) {
-  if (bandwidth_ > 0 || known.rate <= 0) return;
+  if (phase_ != Phase::kStartup || known.rate <= bandwidth_) return;
   set_rate(known.rate);
   if (known.is_crowded) {
     gauge_.set_shortest(now, known.shortest_trip);
@@ -108,8 +108,9 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
 
 void Control::watch_losses(Instant now) {
   const std::optional<double> before = losses_.ceiling();
-  losses_.look(now, gauge_.shortest(), gauge_.may_overflow());
-  losses_.steer(now, bandwidth_, gauge_.shortest(), gauge_.has_queue() || crowd_);
+  losses_.look(now, gauge_.shortest(), gauge_.may_overflow() || is_flooded(now));
+  losses_.steer(now, bandwidth_, gauge_.shortest(),
+                gauge_.has_queue() || crowd_ || is_flooded(now));
   const std::optional<double> ceiling = losses_.ceiling();
   const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling;
   if (ceiling && (bandwidth_ > *ceiling || was_at_it)) set_rate(*ceiling);

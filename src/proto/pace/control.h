@@ -38,8 +38,12 @@ class Control {
   void handle(Instant now, const Sample& sample, std::size_t in_flight, std::uint64_t delivered);
   // Another path: nothing is known about it.
   void restart(Instant now);
-  // Goes on where another sender was, unless the rate is known here already.
+  // Goes on where another sender was, unless the rate is known here already, or a higher one was
+  // seen.
   void take_over(Instant now, const Known& known);
+
+  void excuse_losses(Instant until) { flooded_until_ = until; }
+  bool is_flooded(Instant now) const { return now < flooded_until_ + 2 * gauge_.shortest(); }
 
   LossCause& losses() { return losses_; }
   // One speed is kept now, so that losses can be compared.
@@ -82,6 +86,7 @@ class Control {
   std::optional<Crowd> crowd_;  // in kCrowd
   Phase phase_ = Phase::kStartup;
   Instant phase_since_{};
+  Instant flooded_until_ = Instant{} - 1h;
 
   std::array<double, kRounds> rates_{};  // the largest of each round
   std::size_t round_ = 0;

@@ -17,6 +17,7 @@ struct Figures {
   std::uint64_t packets_lost = 0;  // without those that came late
   std::size_t bytes_in_flight = 0;
   bool has_pauses = false;  // pauses.h
+  Instant full_at{};        // there had been more to send than the pace allows, for some time
 };
 
 // What another sender has found out about the same path.

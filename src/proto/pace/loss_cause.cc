@@ -25,11 +25,12 @@ constexpr Nanoseconds kTestSoon = 500ms;
 constexpr int kTestsMax = 3;  // that leave it open, one after the other
 // A new ceiling may come from chance. One that is found again holds twice as long each time.
 constexpr Nanoseconds kCeilingHolds = 4s;
-constexpr Nanoseconds kCeilingHoldsMax = 16s;
+constexpr Nanoseconds kCeilingHoldsMax = 8s;
 constexpr double kSameLimit = 0.1;
 constexpr double kLift = 0.08;  // the first step; each further one is twice as large
 constexpr Nanoseconds kLiftEach = 1500ms;
 constexpr int kLiftsMax = 3;
+constexpr std::uint32_t kLiftLosses = 3;
 constexpr int kRefutedMax = 3;  // each time the next test comes twice as late
 constexpr std::uint32_t kBatchMin = 100;
 // So much more than the last test found: the next one does not wait.
@@ -44,6 +45,7 @@ constexpr double kSlopeStepMax = 0.08;
 constexpr double kSlopeSteepest = 0.15;  // more loss below a ceiling: a policer has been lowered
 constexpr double kSlopePartMin = 0.45;
 constexpr double kSlopeFloor = 0.8;
+constexpr Nanoseconds kSlopeHolds = 16s;
 constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
 
 bool is_far_above(double loss, double known) { return loss > known * kRisenTimes + kRisenBy; }
@@ -88,6 +90,7 @@ bool LossCause::has_risen() const { return is_far_above(lately_, std::max(tested
 void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool has_queue) {
   if (ceiling_ && !is_running() && now >= ceiling_until_) lift(now);
   if (has_queue) return watch(now);
+  if (lift_has_failed()) return step_back(now);
   const Nanoseconds lasted = now - since_;
   if (stage_ == Stage::kWatch) {
     const bool is_full = usual_.packets >= (lasted > kTestMax ? kBatchMin : kBatch);
@@ -105,11 +108,32 @@ void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool has
 void LossCause::lift(Instant now) {
   is_slope_ = false;
   if (lifts_ == 0) limit_ = *ceiling_;
+  below_lift_ = *ceiling_;
   *ceiling_ *= 1 + kLift * (1 << lifts_);
   ceiling_until_ = now + kLiftEach;
   if (++lifts_ <= kLiftsMax) return;
   ceiling_.reset();
   is_confirmed_ = false;
+}
+
+// Where lower rates lose next to nothing, a few losses are enough to know.
+bool LossCause::lift_has_failed() const {
+  return ceiling_ && lifts_ > 0 && !is_running() && link_loss_ < kExcess &&
+         usual_.bursts >= kLiftLosses && is_far_above(lately_, link_loss_);
+}
+
+// The step before may have been a little too high already: a policer forgives that for a while.
+void LossCause::step_back(Instant now) {
+  hold(now, std::max(limit_, below_lift_ * (1 - kStep)));
+  watch(now);
+}
+
+void LossCause::hold(Instant now, double ceiling) {
+  ceiling_ = ceiling;
+  lifts_ = 0;
+  const bool is_same = std::abs(ceiling - limit_) < limit_ * kSameLimit;
+  holds_ = is_same ? std::min(2 * holds_, kCeilingHoldsMax) : kCeilingHolds;
+  ceiling_until_ = now + holds_;
 }
 
 void LossCause::end_batch(Instant now, double rate) {
@@ -140,7 +164,7 @@ bool LossCause::follow_slope(Instant now, double rate) {
   if (!is_slope_ || usual_.share() > kSlopeLossMax || *ceiling_ < slope_floor_) return false;
   if (rate < *ceiling_ * kSlopeFloor) return true;  // something else is the limit
   *ceiling_ *= 1 + std::min(kSlopeGain * (kSlopeLoss - usual_.share()), kSlopeStepMax);
-  ceiling_until_ = now + kCeilingHoldsMax;
+  ceiling_until_ = now + kSlopeHolds;
   return true;
 }
 
@@ -192,12 +216,8 @@ void LossCause::set_ceiling(Instant now, double usual, double lower) {
     const double steps = (usual - kSlopeLoss) / (usual - lower);
     part = std::clamp(1 - steps * (1 - lower_gain_), kSlopePartMin, 1.);
   }
-  ceiling_ = rate_ * part;
-  lifts_ = 0;
+  hold(now, rate_ * part);
   slope_floor_ = *ceiling_ * kSlopeFloor;
-  const bool is_same = std::abs(*ceiling_ - limit_) < limit_ * kSameLimit;
-  holds_ = is_same ? std::min(2 * holds_, kCeilingHoldsMax) : kCeilingHolds;
-  ceiling_until_ = now + holds_;
 }
 
 }  // namespace ginnel::pace

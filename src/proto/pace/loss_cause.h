@@ -8,7 +8,8 @@
 //   kWait  -> kWatch   their outcomes are known
 //
 // If the slower ones lost less, the rate gets a ceiling: what arrived. It is lifted after 4 s, or
-// later if it was found before. If they lose less again right away, the path has no sharp limit but
+// later if it was found before, and is back as soon as that loses a few packets. If the slower ones
+// lose less again right away, the path has no sharp limit but
 // loses more the more it carries (a shared satellite beam). Then the ceiling follows the loss, and
 // keeps it a little below 2 %.
 //
@@ -76,6 +77,9 @@ class LossCause {
   };
   void watch(Instant now);
   void lift(Instant now);
+  bool lift_has_failed() const;
+  void step_back(Instant now);
+  void hold(Instant now, double ceiling);
   void end_batch(Instant now, double rate);
   bool follow_slope(Instant now, double rate);
   void set_ceiling(Instant now, double usual, double lower);
@@ -101,6 +105,7 @@ class LossCause {
   Instant ceiling_until_{};
   Nanoseconds holds_{0};  // the ceiling, before it is lifted
   double limit_ = 0;      // where it was before that
+  double below_lift_ = 0;  // and before the last step
   Evidence evidence_;
   bool is_slope_ = false;
   double slope_floor_ = 0;     // a lower ceiling needs another test

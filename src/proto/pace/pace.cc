@@ -116,7 +116,7 @@ void Pace::assume_loss(double loss) {
 // Counts the new outcomes.
 void Pace::settle(Instant now) {
   // The last packets of a train are missed only when the next one arrives, and its queue is gone.
-  if (control_.has_queue()) drops_until_ = now + usual_trip() * 3 / 2;
+  if (control_.has_queue() || control_.is_flooded(now)) drops_until_ = now + usual_trip() * 3 / 2;
   for (const Outcome& outcome : flight_.news()) {
     const bool follows_lost = outcome.number == last_lost_ + 1;
     control_.losses().note(outcome.mark, outcome.is_lost, follows_lost);
@@ -182,7 +182,8 @@ Figures Pace::figures() const {
       .packets_sent = flight_.sent(),
       .packets_lost = flight_.packets_lost() - flight_.packets_late(),
       .bytes_in_flight = flight_.bytes(),
-      .has_pauses = control_.has_pauses()};
+      .has_pauses = control_.has_pauses(),
+      .full_at = steady_at_};
 }
 
 }  // namespace ginnel::pace

@@ -70,6 +70,8 @@ class Pace {
   // Drop: kMalformed; kNeverSent. Nothing has changed then.
   Result<void, Drop> handle_receipt(Instant now, ConstBytes body);
 
+  // This host floods the path past the pace until then: what is lost says nothing about the path.
+  void excuse_losses(Instant until) { control_.excuse_losses(until); }
   // The session goes another way now. Everything under way is lost, unless it arrives soon.
   void restart(Instant now);
 
@@ -89,7 +91,7 @@ class Pace {
   // As many packets of the first hundred count as lost until more is known: 0 to 1.
   void assume_loss(double loss);
 
-  // Before the first packet. Without it the search for the rate begins at next to nothing.
+  // Before it is used, or used again. Without it the search for the rate begins at next to nothing.
   void take_over(Instant now, const Known& known) { control_.take_over(now, known); }
 
   // -- Both

@@ -146,7 +146,7 @@ void Choice::handle_closed(Instant now) {
 }
 
 void Choice::network_changed(Instant now) {
-  contest_ = Contest(to_hub_);
+  contest_ = {};
   dials_ = flaps_ = 0;
   dialled_.reset();
   udp_.sent.reset();

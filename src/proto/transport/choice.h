@@ -35,7 +35,7 @@ class Choice {
     std::optional<Fill> fill;
   };
 
-  Choice(Instant now, bool to_hub) : to_hub_(to_hub), contest_(to_hub), fine_at_(now) {}
+  Choice(Instant now, bool to_hub) : to_hub_(to_hub), fine_at_(now) {}
 
   Actions step(Instant now, const Facts& facts);
   Mode mode() const { return mode_; }

@@ -7,7 +7,7 @@ namespace {
 
 // One leg, without delay, and a program that sends as much as it may.
 struct Leg {
-  explicit Leg(bool to_hub = true) : choice(now, to_hub) {}
+  explicit Leg(bool to_hub = true) : choice(now, to_hub), is_relayed(to_hub) {}
 
   void run(Nanoseconds time) {
     for (const Instant end = now + time; now < end; now = now + 100ms) step();
@@ -15,9 +15,10 @@ struct Leg {
   void step() {
     const bool by_udp = choice.mode() == Mode::kUdp;
     const double arrived = std::min(demand, by_udp ? udp_rate : tcp_rate) / 10;
-    facts.load = {.out = {arrived, by_udp ? arrived * loss : 0, is_paced}};
+    facts.load = {.out = {arrived, by_udp ? arrived * loss : 0, is_paced, is_relayed}};
     const Choice::Actions todo = choice.step(now, facts);
     dials += todo.dial, closes += todo.close, udp_checks += todo.check_udp, fills += !!todo.fill;
+    large_checks += todo.burst;
     changes += by_udp != (choice.mode() == Mode::kUdp);
     if (todo.dial && tcp_rate > 0) choice.handle_open(now);
     if (todo.check_tcp && tcp_rate > 0) choice.handle_answer(now, kTcp, now, false);
@@ -30,12 +31,13 @@ struct Leg {
 
   Instant now = Instant{} + 1h;
   Choice choice;
+  bool is_relayed;
   Choice::Facts facts{.can_check = true, .is_direct = true, .is_busy = true};
   double udp_rate = 1e7, tcp_rate = 1e7, demand = 0;  // bytes per second
   double loss = 0;
   bool is_paced = false;
   bool passes_only_checks = false;
-  int dials = 0, closes = 0, udp_checks = 0, fills = 0, changes = 0;
+  int dials = 0, closes = 0, udp_checks = 0, large_checks = 0, fills = 0, changes = 0;
 };
 
 TEST(Choice, AnIdleNodeWithUdpSendsOneCheckAndNeverDials) {
@@ -146,6 +148,35 @@ TEST(Choice, APolicerThatThePaceHasFoundIsLeftAtOnce) {
   leg.loss = 0;
   leg.run(5s);
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
+}
+
+TEST(Choice, SoIsOneThatItTouchesOnlyForAMomentNowAndThen) {
+  Leg leg;
+  leg.udp_rate = 5e5, leg.demand = 1e8, leg.is_paced = true;
+  for (int i = 0; i < 2; ++i) {
+    leg.loss = 0.02;
+    leg.run(100ms);
+    leg.loss = 0;
+    leg.run(7s);
+  }
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
+}
+
+TEST(Choice, AThrottleThatThePaceNeverOverrunsIsLeftAfterAMinute) {
+  Leg leg;
+  leg.udp_rate = 5e5, leg.demand = 1e8, leg.is_paced = true;
+  leg.run(59s);
+  EXPECT_EQ(leg.dials, 0);
+  leg.run(10s);
+  EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
+}
+
+TEST(Choice, TrafficToAHubItselfNeedsNoLargeChecks) {
+  Leg leg;
+  leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05, leg.is_relayed = false;
+  leg.run(10s);
+  EXPECT_EQ(leg.fills, 1);
+  EXPECT_EQ(leg.large_checks, 0);
 }
 
 TEST(Choice, LossBehindTheHubCostsNoFiller) {

@@ -16,23 +16,24 @@ constexpr Nanoseconds kQueueLeast = 5ms;
 constexpr Nanoseconds kBurstTime = 1s;
 constexpr Nanoseconds kLastAnswers = 300ms;  // after the last burst
 constexpr Nanoseconds kDialTime = 6s;
-// A contest fills the path's queue for some seconds. A bad link is left alone for so long.
-constexpr Nanoseconds kBadLinkRests = 1min;
+// A contest fills the path's queue for some seconds. Paced traffic is left alone for so long.
+constexpr Nanoseconds kPacedRests = 1min;
 constexpr Nanoseconds kLongest = 1h;  // of a rest, and of kWon
 
 double seconds(Nanoseconds span) { return std::chrono::duration<double>(span).count(); }
-void shift_in(std::uint8_t& bits, bool bit) { bits = static_cast<std::uint8_t>(bits << 1 | bit); }
+void shift_in(std::uint32_t& bits, bool bit) { bits = bits << 1 | bit; }
 bool is_heavy(const Flow& flow) { return flow.lost > 0.15 * (flow.arrived + flow.lost); }
 // One bad moment is no narrow place.
-bool lasts(std::uint8_t bits) { return std::popcount(bits) >= 3; }
+bool lasts(std::uint32_t bits) { return std::popcount(bits & 0xff) >= 3; }
+// In the last 2 s, and 4 to 16 s ago.
+bool recurs(std::uint32_t bits) { return (bits & 0xf) != 0 && bits > 0xff; }
 
 }  // namespace
 
 Flow Contest::Side::mean(std::size_t from, std::size_t count) const {
   Flow sum;
   for (std::size_t i = from; i < from + count; ++i) sum.add(last[i]);
-  const auto samples = static_cast<double>(count);
-  return {sum.arrived / samples, sum.lost / samples, sum.is_paced};
+  return sum.per(static_cast<double>(count));
 }
 
 bool Contest::is_loaded() const {
@@ -47,13 +48,18 @@ bool Contest::is_heavy_loss() const { return is_heavy(udp_); }
 bool Contest::is_bad_link(Instant now) const {
   const Side& side = sides_[side_];
   return udp_.is_paced && !std::ranges::all_of(side.last, is_heavy) && side.last[0].lost > 0 &&
-         now - side.lossless_at < kBadLinkRests;
+         now - side.lossless_at < kPacedRests;
+}
+
+// Under the pace a full path has no queue, and loses only the few packets that look for more.
+bool Contest::may_hide_a_limit(Instant now) const {
+  return udp_.is_paced && (recurs(sides_[side_].lossy) || now - paced_since_ >= kPacedRests);
 }
 
 void Contest::step(Instant now, const Load& load) {
   sides_[0].current.add(load.out);
   sides_[1].current.add(load.in);
-  if (!sampled_) sampled_ = sides_[0].lossless_at = sides_[1].lossless_at = now;
+  if (!sampled_) sampled_ = paced_since_ = sides_[0].lossless_at = sides_[1].lossless_at = now;
   if (state_ != State::kWatching && now >= until_) expire(now);
   if (now - *sampled_ < kSample) return;
   sample(now);
@@ -69,7 +75,7 @@ void Contest::sample(Instant now) {
   for (Side& side : sides_) {
     const Flow flow = std::exchange(side.current, {});
     std::shift_right(side.last.begin(), side.last.end(), 1);
-    side.last[0] = {flow.arrived / time, flow.lost / time, flow.is_paced};
+    side.last[0] = flow.per(time);
     if (flow.lost == 0) side.lossless_at = now;
     shift_in(side.lossy, flow.lost > 0);
   }
@@ -83,13 +89,15 @@ void Contest::watch(Instant now) {
   udp_ = side.mean(0, 4);
   const auto [less, more] = std::minmax({side.mean(0, 2).arrived, side.mean(2, 2).arrived});
   const bool is_steady = less >= kRateLeast && more <= 2 * less;
+  if (!is_steady || !udp_.is_paced) paced_since_ = now;
   // A rate that has fallen far is another matter than the one that was tested.
   const bool rests = now < side.rests_until && 3 * udp_.arrived > side.lost_at_rate;
   if (!is_steady || rests || !least_trip_ || 2 * udp_.arrived > Fill::kBytesMax) return;
   if (is_bad_link(now)) return;
-  if (lasts(delayed_) || (lasts(side.lossy) && !is_relay_)) {
+  const bool is_narrow = lasts(side.lossy) || may_hide_a_limit(now);
+  if (lasts(delayed_) || (is_narrow && !udp_.is_relayed)) {
     enter(State::kDialling, now + kDialTime);
-  } else if (lasts(side.lossy)) {
+  } else if (is_narrow) {
     padded_sent_ = padded_answered_ = 0;
     enter(State::kLocating, now + kBurstTime + kLastAnswers + trips(1));
   }
@@ -137,6 +145,7 @@ void Contest::expire(Instant now) {
 
 void Contest::lose(Instant now) {
   Side& side = sides_[side_];
+  if (udp_.is_paced) side.rest = std::max(side.rest, 2 * kPacedRests);
   side.rests_until = now + std::exchange(side.rest, std::min(4 * side.rest, kLongest));
   side.lost_at_rate = udp_.arrived;
   enter(State::kWatching, now);

@@ -1,7 +1,7 @@
 // Finds out whether TCP would carry more than UDP does: some networks throttle UDP alone.
 //
-//   kWatching   traffic is steady, and it is lost or waits in a queue
-//   kLocating   only to a hub: is the narrow place on our leg? Large checks are lost if it is
+//   kWatching   traffic is steady, and it is lost, waits in a queue, or has long been paced
+//   kLocating   only if it is relayed: is the narrow place on our leg? Then large checks are lost
 //   kDialling   there must be a connection
 //   kFilling    filler over TCP beside the traffic: does TCP get twice as much?
 //   kProving    the traffic takes TCP: does it really grow?
@@ -23,9 +23,12 @@ struct Flow {
   double arrived = 0;  // bytes
   double lost = 0;
   bool is_paced = false;  // its sender stays below a policer's rate, once it has found that
+  bool is_relayed = false;  // it may be lost behind the other end
   void add(const Flow& more) {
-    arrived += more.arrived, lost += more.lost, is_paced |= more.is_paced;
+    arrived += more.arrived, lost += more.lost;
+    is_paced |= more.is_paced, is_relayed |= more.is_relayed;
   }
+  Flow per(double part) const { return {arrived / part, lost / part, is_paced, is_relayed}; }
 };
 struct Load {
   Flow out, in;
@@ -46,9 +49,6 @@ class Contest {
  public:
   enum class State : std::uint8_t { kWatching, kLocating, kDialling, kFilling, kProving, kWon };
 
-  // `is_relay`: the traffic goes on behind the other end, and may be lost there.
-  explicit Contest(bool is_relay) : is_relay_(is_relay) {}
-
   // Call it a few times a second.
   void step(Instant now, const Load& load);
   // How many padded checks to send over UDP now.
@@ -68,7 +68,7 @@ class Contest {
   struct Side {
     Flow current;
     std::array<Flow, 4> last;  // per second, of the last samples; the newest first
-    std::uint8_t lossy = 0;    // a bit for each sample; the newest is bit 0
+    std::uint32_t lossy = 0;   // a bit for each sample; the newest is bit 0
     Instant lossless_at;       // the last sample without loss
     Instant rests_until;
     Nanoseconds rest = 30s;
@@ -82,9 +82,9 @@ class Contest {
   void enter(State state, Instant until);
   bool is_heavy_loss() const;
   bool is_bad_link(Instant now) const;
+  bool may_hide_a_limit(Instant now) const;
   Nanoseconds trips(int count) const { return count * least_trip_.value_or(0ns); }
 
-  bool is_relay_;
   State state_ = State::kWatching;
   Instant until_;  // the end of each state but kWatching
   std::optional<Instant> sampled_;
@@ -92,7 +92,8 @@ class Contest {
   std::size_t side_ = 0;       // the one that the contest is about
   Flow udp_;                   // its traffic per second when the contest began
   std::optional<Nanoseconds> least_trip_, sample_trip_;
-  std::uint8_t delayed_ = 0;  // as Side::lossy
+  std::uint32_t delayed_ = 0;  // as Side::lossy
+  Instant paced_since_;        // and steady
   int padded_sent_ = 0, padded_answered_ = 0;
   Nanoseconds hold_ = 2min;  // of kWon
 };

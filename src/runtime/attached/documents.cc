@@ -60,13 +60,22 @@ Losses losses_of(const json& row) {
           .frames = count_at(losses, "frames")};
 }
 
+Pacing pacing_of(std::string_view word) {
+  using enum Pacing;
+  for (const Pacing pacing : {kTrial, kFull, kPauses, kAnswers, kHubRate}) {
+    if (pacing_name(pacing) == word) return pacing;
+  }
+  return kNone;
+}
+
 RepairInfo repair_of(const json& repair) {
   return {.is_on = text_at(repair, "mode") == "on",
           .rate = number_at(repair, "rate").value_or(0) / 8,
           .loss = number_at(repair, "loss").value_or(0),
           .overhead = number_at(repair, "overhead").value_or(0),
           .repaired = count_at(repair, "repaired"),
-          .is_wanted = child(repair, "wanted") == true};
+          .is_wanted = child(repair, "wanted") == true,
+          .pacing = pacing_of(text_at(repair, "paced"))};
 }
 
 }  // namespace

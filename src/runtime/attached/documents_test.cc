@@ -27,6 +27,7 @@ TEST(AttachedDocuments, APeersRowIsReadAsItWasWritten) {
                .loss = 0.5,
                .mtu = 1420};
   peer.repair = {.is_on = true, .rate = 1e6, .loss = 0.25, .overhead = 0.5, .repaired = 7};
+  peer.repair.pacing = Pacing::kHubRate;
   peer.rx_bytes = 1;
   peer.tx_bytes = std::uint64_t{1} << 40;
   peer.last_seen = std::chrono::system_clock::time_point(std::chrono::milliseconds(1767225600123));

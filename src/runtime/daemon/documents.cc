@@ -85,9 +85,13 @@ json path_json(const PathInfo& path) {
 }
 
 json repair_json(const RepairInfo& repair) {
-  return {{"mode", repair.is_on ? "on" : "off"}, {"wanted", repair.is_wanted},
-          {"overhead", repair.overhead},         {"loss", repair.loss},
-          {"repaired", repair.repaired},         {"rate", repair.rate * 8}};
+  return {{"mode", repair.is_on ? "on" : "off"},
+          {"wanted", repair.is_wanted},
+          {"overhead", repair.overhead},
+          {"loss", repair.loss},
+          {"repaired", repair.repaired},
+          {"rate", repair.rate * 8},
+          {"paced", repair.pacing == Pacing::kNone ? json() : json(pacing_name(repair.pacing))}};
 }
 
 json peer_json(const PeerInfo& peer, const TrafficRate& rate) {
