@@ -190,6 +190,8 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
     case FrameType::kPong:
       if (const auto pong = control::parse_pong(body)) {
         if (pong->ping.id == kSizeTest) return paths_.handle_size_answer(now, session, pong->ping);
+        if (pong->ping.id == Repairs::kQueueTest)
+          return repairs_.handle_queue_answer(now, session, pong->ping);
         if (pong->ping.id == kTripTest) {
           const auto before = paths_.rtt(session);
           paths_.handle_trip_answer(now, session, pong->ping);

@@ -194,14 +194,11 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
   EXPECT_EQ(repair().pacing, Pacing::kTrial);
   send_to(*hub_, 3000, 1ms);
   ASSERT_EQ(repair().pacing, Pacing::kNone);
-  Instant free_at;  // a line for 800 packets a second, with a long queue
+  Instant free_at;  // a line for 800 packets a second, whose queue has no end
   wire_.extra_delay = [&](const Endpoint& from, const Endpoint&) {
     if (from != alice_->station->at) return 0ns;
     free_at = std::max(free_at, wire_.now()) + 1250us;
     return free_at - wire_.now();
-  };
-  wire_.drop = [&](const Endpoint& from, const Endpoint&) {
-    return from == alice_->station->at && free_at - wire_.now() > 200ms && sent_ % 1000 < 10;
   };
   send_to(*hub_, 20'000, 1ms);
   EXPECT_LT(free_at - wire_.now(), 30ms);
@@ -209,6 +206,18 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
   EXPECT_FALSE(repair().is_on);
   send_to(*hub_, 700, 100ms);
   EXPECT_EQ(repair().pacing, Pacing::kNone) << "the path is no longer full";
+}
+
+TEST_F(RepairsTest, ANewRouteHasAWholeTrial) {
+  const auto pacing = [&] {
+    return hub_->node->look().peer_info(wire_.now(), alice_->node->self().id)->repair.pacing;
+  };
+  send_between(*hub_, *alice_, 3000, 1ms);
+  ASSERT_EQ(pacing(), Pacing::kNone);
+  ++alice_->station->at.port;
+  send_to(*hub_, 20);
+  send_between(*hub_, *alice_, 300, 10ms);
+  EXPECT_EQ(pacing(), Pacing::kTrial);
 }
 
 TEST_F(RepairsTest, WhatWasSavedIsCountedFromTheBeginningOfThisRepair) {

@@ -282,6 +282,8 @@ void Gossip::deliver(swim::AgentEvent event) {
     const bool failed = std::holds_alternative<swim::JoinFailed>(*inner) ||
                         std::holds_alternative<swim::NameTaken>(*inner);
     if (joined) join_wait_ = 0ns;
+    if (joined)
+      std::erase_if(unknown_, [&](const auto& name) { return authority_.is_member(name); });
     if (joined && !unknown_.empty()) timers_.set(Timer::kJoin, now_ + kRejoinDelay);
     if (joined || failed) joining_ = false;
   }

@@ -166,7 +166,7 @@ class Gossip final : private swim::Neighbourhood {
   Timers<Timer> timers_;
   Nanoseconds join_wait_{};
   bool joining_ = false;
-  // Names that the last join brought before their certificates. admits() notes them.
+  // Names that a join has brought before their certificates. admits() notes them.
   mutable std::set<std::string> unknown_;
   bool gone_ = false;  // we have left the cluster
 };

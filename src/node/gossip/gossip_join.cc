@@ -41,7 +41,6 @@ void Gossip::run_join(Instant now) {
   const auto target = joining_ ? std::nullopt : whom_to_join();
   if (!target) return;
   joining_ = true;
-  unknown_.clear();
   agent_.join(now, endpoint_of(*target));
 }
 

@@ -67,12 +67,14 @@ void LinkRepair::begin_sending(Instant now, std::optional<Nanoseconds> round_tri
   last_push_ = now;
 }
 
+void LinkRepair::take_over(Instant now, const pace::Known& known) { pace_->take_over(now, known); }
+
 // Also when the path has become smaller than a packet that waits: programs send smaller ones then,
 // and those that are lost once more.
 void LinkRepair::renew_sender() {
   saved_ = saved();
   run_ = static_cast<std::uint8_t>((run_ + 1) % repair::Frame::kRuns);
-  sender_ = std::make_unique<repair::Sender>(run_);
+  sender_ = std::make_unique<repair::Sender>(run_, least_room(Way::kOut));
   sender_->set_extra_max(overhead_max_);
 }
 
@@ -81,7 +83,7 @@ void LinkRepair::rest() {
   sender_.reset();
   may_send_.reset();
   lanes_may_.reset();
-  lanes_have_more_ = false;
+  lanes_have_more_until_ = {};
   copies_->clear();
 }
 
@@ -134,14 +136,14 @@ pace::Share LinkRepair::share(Instant now) {
 std::size_t LinkRepair::number(Instant now, std::size_t size, bool lanes_have_more,
                                std::size_t overhead_bytes, Bytes out) {
   last_push_ = now;
-  lanes_have_more_ = lanes_have_more;
+  lanes_have_more_until_ = lanes_have_more ? now + 1s : now;
   copies_->add(now, ConstBytes(out).first(size), pace_->figures().loss);
   return add_number(now, size, overhead_bytes, out);
 }
 
 // False: the rate at which packets arrive is that of the programs, not of the path.
 bool LinkRepair::has_more(Instant now) const {
-  return lanes_have_more_ || (sender_ && sender_->has_packet(now));
+  return now < lanes_have_more_until_ || (sender_ && sender_->has_packet(now));
 }
 
 std::size_t LinkRepair::add_number(Instant now, std::size_t size, std::size_t overhead_bytes,
@@ -190,22 +192,28 @@ void LinkRepair::settle(Instant now) {
   if (receiver_) receiver_->set_round_trip(pace_->usual_trip());
 }
 
+// --- room
+
+std::size_t LinkRepair::room(Way way) const {
+  if (way == Way::kOut) return sender_ ? sender_->room() : least_room(way);
+  return receiver_ ? receiver_->room() : least_room(way);
+}
+
+bool LinkRepair::wants_room(Instant now, Way way) const {
+  if (now < asks_for_room_[static_cast<std::size_t>(way)]) return false;
+  return way == Way::kOut ? sender_ && sender_->wants_room() : receiver_ && receiver_->wants_room();
+}
+
+void LinkRepair::offer_room(Instant now, Way way, std::size_t packets) {
+  if (packets <= room(way)) asks_for_room_[static_cast<std::size_t>(way)] = now + 1s;
+  way == Way::kOut ? sender_->raise_room(packets) : receiver_->raise_room(packets);
+}
+
+void LinkRepair::shrink() {
+  if (sender_) sender_->shrink_to(least_room(Way::kOut));
+}
+
 // --- receiving
-
-void LinkRepair::begin_receiving(std::size_t room) {
-  receiver_ = std::make_unique<repair::Receiver>(room);
-}
-
-std::size_t LinkRepair::room() const { return receiver_ ? receiver_->room() : 0; }
-
-bool LinkRepair::wants_room(Instant now) const {
-  return receiver_ && now >= asks_for_room_ && receiver_->wants_room();
-}
-
-void LinkRepair::offer_room(Instant now, std::size_t room) {
-  if (room <= receiver_->room()) asks_for_room_ = now + 1s;
-  receiver_->raise_room(room);
-}
 
 void LinkRepair::handle_frame(Instant now, const control::Frame& frame, const Deliver& deliver) {
   if (frame.type != FrameType::kReceipt) last_numbered_ = now;
@@ -224,11 +232,11 @@ void LinkRepair::handle_frame(Instant now, const control::Frame& frame, const De
 void LinkRepair::note_number(std::uint32_t number) {
   const auto step = static_cast<std::int32_t>(number - std::exchange(last_number_, number));
   constexpr std::int32_t kNear = 2 * pace::Flight::kPacketsMax;
-  if (receiver_ && (step > kNear || step < -kNear)) begin_receiving(room());
+  if (!receiver_ || step > kNear || step < -kNear)
+    receiver_ = std::make_unique<repair::Receiver>(room(Way::kIn));
 }
 
 void LinkRepair::take_repaired(Instant now, ConstBytes body, const Deliver& deliver) {
-  if (!receiver_) return;
   note_number(Reader(body).u32le());
   last_arrival_ = now;
   const auto got = receiver_->receive(now, body);

@@ -11,6 +11,7 @@
 // Both ends have one. Each direction is repaired if its sender has begun to; a receiver follows.
 // Memory: 300 KB while it sends, 60 KB while it receives, and the packets that wait.
 #pragma once
+#include <array>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -53,6 +54,7 @@ class LinkRepair {
   // `loss`: 0..1, as far as it is known. `known`: by the lanes, which have sent until now.
   void begin_sending(Instant now, std::optional<Nanoseconds> round_trip, double loss,
                      const pace::Known& known = {});
+  void take_over(Instant now, const pace::Known& known);  // as Pace's, after begin_sending()
   // What waits is still sent.
   void end_sending() { is_sending_ = false; }
   bool is_sending() const { return is_sending_; }
@@ -72,13 +74,15 @@ class LinkRepair {
   std::size_t number(Instant now, std::size_t size, bool lanes_have_more,
                      std::size_t overhead_bytes, Bytes out);
 
-  // Before the first REPAIRED. `room`: packets that may wait behind lost ones.
-  void begin_receiving(std::size_t room);
-  bool is_receiving() const { return receiver_ != nullptr; }
-  std::size_t room() const;
+  // Room is for packets: those that wait or are under way (kOut), and those behind lost ones (kIn).
+  enum class Way : std::uint8_t { kOut, kIn };
+  static constexpr std::size_t least_room(Way way) { return way == Way::kOut ? 512 : 256; }
+  std::size_t room(Way way) const;
   // True: it needs more. After a refusal it asks again a second later.
-  bool wants_room(Instant now) const;
-  void offer_room(Instant now, std::size_t room);
+  bool wants_room(Instant now, Way way) const;
+  void offer_room(Instant now, Way way, std::size_t room);
+  // Gives back the room of kOut, if no packet is in it.
+  void shrink();
 
   // REPAIRED, NUMBERED, RECEIPT.
   void handle_frame(Instant now, const control::Frame& frame, const Deliver& deliver);
@@ -118,13 +122,13 @@ class LinkRepair {
   std::unique_ptr<repair::Sender> sender_;
   std::unique_ptr<repair::Receiver> receiver_;
   std::uint64_t saved_ = 0;  // what saved() has more than the present sender
-  Instant asks_for_room_;
+  std::array<Instant, 2> asks_for_room_;  // by Way
   std::uint32_t last_number_ = 0;    // of the other end
   std::uint8_t run_ = 0;             // of the last sender
   bool is_sending_ = false;          // also while there is no sender, since nothing is to be sent
   std::optional<Instant> may_send_;   // IP packets wait until then
   std::optional<Instant> lanes_may_;  // and messages
-  bool lanes_have_more_ = false;      // as of their last packet
+  Instant lanes_have_more_until_;     // by their last packet; they may have given it up since
   std::unique_ptr<SmallCopies> copies_;
   double overhead_max_;
   bool waits_for_pace_ = false;      // or until a receipt comes

@@ -42,17 +42,14 @@ class LossMeter {
   }
 
   bool is_due(Instant now) const { return now >= next_; }
-  // The first losses, and then all of kLooksLeast looks. nullopt: no news, or too few packets came.
+  // nullopt: nothing was lost, or too few packets came.
   std::optional<control::Losses> look(Instant now, std::span<wg::KeyPair* const> pairs) {
     next_ = now + kEach;
     const Count now_here = count(pairs);
     if (now_here.pair != before_.pair || now - since_ > kLongest) begin(now, now_here);
     const control::Losses losses = now_here.since(before_);
-    const bool has_grown = losses.lost > std::exchange(lost_, losses.lost);
-    looks_with_loss_ += has_grown;
-    if (losses.sent < kPacketsLeast) return std::nullopt;
-    if (has_grown && looks_with_loss_ == 1) return control::Losses{losses.sent, losses.lost, true};
-    if (looks_with_loss_ < kLooksLeast) return std::nullopt;
+    if (losses.lost > std::exchange(lost_, losses.lost)) ++looks_with_loss_;
+    if (looks_with_loss_ < kLooksLeast || losses.sent < kPacketsLeast) return std::nullopt;
     begin(now, now_here);
     return losses;
   }

@@ -29,7 +29,9 @@ constexpr std::uint64_t kTrialPackets = 1000;
 // Bytes per second of a transfer. With this part of them the other end only answers it.
 constexpr double kBulkRate = 100'000;
 constexpr double kAnswersPart = 8;
-// A faster path is not paced for being full: on a small host the control thread might be slower.
+// A path may be full between these rates. A call needs less; more is left to the forwarding
+// threads.
+constexpr double kFullRateMin = 32'000;
 constexpr double kFullRateMax = 150e6 / 8;
 // How often an active repair is looked at.
 constexpr Nanoseconds kReviewEach = 1s;
@@ -64,6 +66,7 @@ std::uint64_t trial_packets(Nanoseconds round_trip) {
 bool Repairs::push(Instant now, Session& session, ConstBytes packet) {
   if (!session.is_repaired() || !session.is_ready()) return false;
   review_soon(now, session);
+  offer_room(now, *session.repair->link, LinkRepair::Way::kOut);
   if (!session.repair->link->push(now, packet)) ++sessions_.losses_of(session).ip_packets;
   return true;
 }
@@ -92,29 +95,15 @@ bool Repairs::is_next(Session& session) {
 void Repairs::handle_frame(Instant now, Session& session, const control::Frame& frame,
                            std::optional<Nanoseconds> rtt, const LinkRepair::Deliver& deliver) {
   if (frame.type == FrameType::kLosses) {
-    if (const auto losses = control::parse_losses(frame.body))
-      handle_losses(now, session, *losses, rtt);
-    return;
+    const auto losses = control::parse_losses(frame.body);
+    const double loss = losses ? losses->share() : 0;
+    if (!is_worth_it(loss, rtt)) return;
+    return config_.repair ? begin(now, session, loss, rtt) : note_wanted(now, session, loss);
   }
   if (frame.type == FrameType::kReceipt && !session.has_repair()) return;
   LinkRepair& link = link_of(session);
-  if (frame.type == FrameType::kRepaired && !link.is_receiving()) link.begin_receiving(kRoomLeast);
   link.handle_frame(now, frame, deliver);
-  if (link.wants_room(now)) link.offer_room(now, more_room(link));
-}
-
-// TCP finds the rate of a path by filling its queue, where small packets then wait and are lost.
-// Under the pace that queue is here, and they pass it.
-void Repairs::handle_losses(Instant now, Session& session, const control::Losses& losses,
-                            std::optional<Nanoseconds> rtt) {
-  const double loss = losses.share();
-  if (losses.is_first) {
-    const double rate = session.repair ? session.repair->demand.out : 0;
-    if (rtt >= kLongTrip && loss <= kOutage && rate >= kBulkRate && rate < kFullRateMax)
-      keep_pacing(now, session, rtt, Pacing::kFull, LossMeter::kLongest);
-  } else if (is_worth_it(loss, rtt)) {
-    config_.repair ? begin(now, session, loss, rtt) : note_wanted(now, session, loss);
-  }
+  offer_room(now, link, LinkRepair::Way::kIn);
 }
 
 LinkRepair& Repairs::link_of(Session& session) {
@@ -124,13 +113,14 @@ LinkRepair& Repairs::link_of(Session& session) {
   return *session.repair->link;
 }
 
-std::size_t Repairs::more_room(const LinkRepair& link) const {
+void Repairs::offer_room(Instant now, LinkRepair& link, LinkRepair::Way way) const {
+  if (!link.wants_room(now, way)) return;
   std::size_t left = kRoomOfAll;
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->has_repair() || session->repair->link.get() == &link) continue;
-    left -= std::min(left, std::max(session->repair->link->room(), kRoomLeast) - kRoomLeast);
+    left -= std::min(left, session->repair->link->room(way) - LinkRepair::least_room(way));
   }
-  return std::min(2 * link.room(), left / 4);
+  link.offer_room(now, way, std::min(2 * link.room(way), left / 4));
 }
 
 void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
@@ -150,11 +140,35 @@ void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt
   if (session.is_repaired() ? session.repair->link->path().has_pauses
                             : session.known_path().has_pauses)
     keep_pacing(now, session, rtt, Pacing::kPauses, kGoodFor);
+  watch_queue(now, session, rtt);
   const auto losses = session.repair->meter.look(now, session.key_pairs);
   if (losses && (session.hello.features() & control::kRepairs)) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);
   }
+}
+
+// TCP finds the rate of a path by filling its queue, where small packets then wait and are lost.
+// Under the pace that queue is here, and they pass it.
+void Repairs::watch_queue(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
+  const Demand& demand = session.repair->demand;
+  const bool may_fill =
+      demand.out >= std::max(kFullRateMin, demand.in / kAnswersPart) && demand.out < kFullRateMax;
+  if (!may_fill || session.is_repaired() || !can_repair(session)) return;
+  if (!session.repair->queue.asks(now, rtt)) return;
+  (void)sessions_.push_frame(
+      session, control::Ping{.id = kQueueTest, .stamp = static_cast<std::uint64_t>(now.ns)});
+  wake(session);
+}
+
+void Repairs::handle_queue_answer(Instant now, Session& session, const control::Ping& echo) {
+  const std::uint64_t trip = static_cast<std::uint64_t>(now.ns) - echo.stamp;
+  const bool is_late = trip > static_cast<std::uint64_t>(QueueWatch::kForgets.count());
+  if (is_late || !session.repair || session.is_repaired()) return;
+  const auto path = session.repair->queue.answer(now, Nanoseconds(trip), session.tx_total());
+  if (!path) return;
+  keep_pacing(now, session, path->shortest_trip, Pacing::kFull, QueueWatch::kForgets);
+  if (session.is_repaired()) session.repair->link->take_over(now, *path);
 }
 
 // Repair sends one of many acknowledgements of TCP. That is worth it on a clean way back, too,
@@ -226,11 +240,8 @@ void Repairs::begin_pacing(Instant now, Session& session, std::optional<Nanoseco
                            Pacing why) {
   LinkRepair& link = link_of(session);
   SessionRepair& repair = *session.repair;
-  pace::Known known = session.known_path();
-  // TCP may have sent twice as fast as the path is.
-  if (why == Pacing::kFull && known.rate == 0) known.rate = repair.demand.out / 2;
-  link.begin_sending(now, rtt, 0, known);
-  session.was_tried = true;
+  link.begin_sending(now, rtt, 0, session.known_path());
+  if (!std::exchange(session.was_tried, true)) repair.tried_from = link.path().packets_sent;
   repair.pacing = why;
   repair.paced_until = now;
   repair.lossy_reviews = 0;
@@ -245,15 +256,17 @@ void Repairs::review_pacing(Instant now, Session& session) {
     ++repair.lossy_reviews;
     repair.needed = now;
   }
-  if ((repair.pacing == Pacing::kFull || repair.lossy_reviews > 0) && is_full(now, path))
+  if (repair.pacing == Pacing::kFull && is_full(now, path)) {
+    if (repair.queue.has_slowed(now, path.rate)) return end(now, session);
     keep_pacing(now, session, std::nullopt, Pacing::kFull, kGoodFor);
+  }
   if (now - repair.needed > LossMeter::kLongest) repair.lossy_reviews = 0;
   const bool is_idle = now - repair.link->last_push() >= LinkRepair::kIdle;
   if (now >= repair.paced_until || is_idle) repair.pacing = first_reason(session);
   if (repair.lossy_reviews >= LossMeter::kLooksLeast && hurts(path.loss, path.usual_trip)) {
     begin(now, session, path.loss, std::nullopt);
   } else if (repair.pacing == Pacing::kTrial && repair.lossy_reviews == 0 &&
-             path.packets_sent >= trial_packets(path.shortest_trip)) {
+             path.packets_sent - repair.tried_from >= trial_packets(path.shortest_trip)) {
     end(now, session);
   } else if (is_idle) {
     repair.link->rest();  // it goes on with the next packet
@@ -311,6 +324,7 @@ void Repairs::run(Instant now, Session& session, const LinkRepair::Deliver& deli
   auto& review = session.repair->next_review;
   if (!review || *review > now) return;
   review = now + kReviewEach;
+  link.shrink();
   if (!link.is_sending()) {
     review.reset();
     return link.rest();
@@ -367,6 +381,7 @@ void Repairs::handle_trip(const Session& session, std::optional<Nanoseconds> bef
 
 void Repairs::handle_route(Instant now, Session& session, bool is_proven) {
   session.was_tried = false;
+  if (session.repair) session.repair->queue = {};
   if (!session.has_repair()) return;
   if (session.is_repaired() && (!is_proven || sessions_.leaves_by_tcp(session))) end(now, session);
   if (!is_proven) session.repair->link->rest();

@@ -9,6 +9,7 @@
 #pragma once
 #include "node/part.h"
 #include "node/repair/hub_rates.h"
+#include "proto/control/ping.h"
 
 namespace ginnel::node {
 
@@ -16,10 +17,11 @@ class Repairs : Part {
  public:
   Repairs(const Surroundings& node, const HubRates& rates) : Part(node), rates_(rates) {}
   static constexpr Nanoseconds kGoodFor = 60s;
-  // Packets of 1.5 KB that may wait behind lost ones. Each peer has kRoomLeast. One that needs more
-  // gets up to a quarter of what the others have left: so a few members cannot fill the memory.
+  static constexpr std::uint64_t kQueueTest = UINT64_MAX - 2;  // the id of our PINGs
+  // Packets of 1.5 KB that may be kept, in each direction. Each peer has the least. One that needs
+  // more gets up to a quarter of what the others have left: so a few members cannot fill the
+  // memory.
   static constexpr std::size_t kRoomOfAll = 1 << 16;
-  static constexpr std::size_t kRoomLeast = 256;
 
   // True: the packet is taken care of.
   bool push(Instant now, Session& session, ConstBytes packet);
@@ -41,7 +43,8 @@ class Repairs : Part {
   //   - is so long that TCP would take many seconds to recover from the first losses, or
   //   - leads through a hub with a rate: then packets need the queues of repair to wait in.
   void try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  // Packets came: it looks if some were lost.
+  void handle_queue_answer(Instant now, Session& session, const control::Ping& echo);
+  // Packets came: it looks if some were lost, and if ours wait in a queue.
   void look(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void run(Instant now, Session& session, const LinkRepair::Deliver& deliver);
   static RepairInfo info(Instant now, const Session& session);
@@ -69,16 +72,15 @@ class Repairs : Part {
  private:
   bool can_repair(const Session& session) const;
   bool needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const;
-  std::size_t more_room(const LinkRepair& link) const;
+  void offer_room(Instant now, LinkRepair& link, LinkRepair::Way way) const;
   LinkRepair& link_of(Session& session);
   void begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
   void begin_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing why);
+  void watch_queue(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   Pacing first_reason(const Session& session) const;  // while there is no other one
   // It begins, or goes on for so long.
   void keep_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing why,
                    Nanoseconds time);
-  void handle_losses(Instant now, Session& session, const control::Losses& losses,
-                     std::optional<Nanoseconds> rtt);
   static bool answers_bulk(Instant now, const Session& session);
   static void note_wanted(Instant now, Session& session, double loss);
   void changed(const Session& session);

@@ -14,7 +14,7 @@ constexpr Nanoseconds kRouterSilence = 500ms;
 constexpr int kRouterPingsMax = 6;
 // Another router takes over only if it was heard within this time.
 constexpr Nanoseconds kRouterFresh = 1500ms;
-constexpr std::uint64_t kRouterPingId = UINT64_MAX - 1;
+constexpr std::uint64_t kRouterPingId = UINT64_MAX - 3;
 
 }  // namespace
 

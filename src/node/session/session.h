@@ -16,6 +16,7 @@
 #include "node/repair/demand.h"
 #include "node/repair/link_repair.h"
 #include "node/repair/loss_meter.h"
+#include "node/repair/queue_watch.h"
 #include "node/session/absence.h"
 #include "node/session/hello_exchange.h"
 #include "node/session/rival.h"
@@ -90,12 +91,14 @@ struct SessionRepair {
   Instant paced_until;                 // at least, though nothing is lost
   int lossy_reviews = 0;               // of this pacing
   std::uint64_t lost = 0;              // packets, as of its last review
+  std::uint64_t tried_from = 0;        // packets that were sent before this route's trial
   Instant needed;                      // the last time when the path was bad enough
   Instant held_until;                  // it does not begin before
   bool was_on = false;                 // when that began
   RepairInfo info;                     // of the last repair: as it began, or as it ended
   LossMeter meter;
   Demand demand;
+  QueueWatch queue;
   bool is_ip_next = true;
 };
 

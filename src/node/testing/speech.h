@@ -128,8 +128,7 @@ class Speech {
   }
   void losses(Impostor& to) {
     const auto sent = static_cast<std::uint32_t>(rng_.below(1000));
-    to.say(
-        control::Losses{sent, static_cast<std::uint32_t>(rng_.below(sent + 2)), rng_.chance(0.3)});
+    to.say(control::Losses{sent, static_cast<std::uint32_t>(rng_.below(sent + 2))});
   }
   void relay_rate(Impostor& to) {
     const std::uint64_t whole = std::uint64_t{1} << rng_.below(64);

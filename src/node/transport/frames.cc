@@ -40,7 +40,7 @@ void Transports::handle_frame(Instant now, Session& session, const wg::Route& fr
   } else if (frame.type == FrameType::kLosses) {
     Link* const link = find_link(session);
     const auto losses = control::parse_losses(frame.body);
-    if (!link || !losses || losses->is_first) return;
+    if (!link || !losses) return;
     link->meter.told_loss = static_cast<double>(losses->lost) / losses->sent;
     link->meter.told_until = now + kLossesCountFor;
   }

@@ -86,10 +86,10 @@ void Transports::measure(Instant now, const Session& session) {
   Link& link = link_of(now, session);
   Link& leg = link_of(now, sessions_.first_leg(session));
   transport::Load load = link.meter.take(now, session);
-  load.out.is_relayed = load.in.is_relayed = is_busy && &leg != &link;
+  load.out.is_relayed = load.in.is_relayed = &leg != &link;
   if (session.has_repair()) session.repair->link->excuse_losses(leg.flooded_until);
   // Without repair TCP might win, and spoil the measurement for which repair is off.
-  if (!session.is_repair_held(now)) leg.load.add(load);
+  if (!session.is_repair_held(now) && (is_busy || &leg == &link)) leg.load.add(load);
   if (is_busy) link.busy_at = leg.busy_at = now;
 }
 

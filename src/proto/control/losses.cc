@@ -6,14 +6,11 @@ namespace ginnel::control {
 
 Result<Losses, Drop> parse_losses(ConstBytes body) {
   Reader r(body);
-  const Losses out{.sent = r.u32le(), .lost = r.u32le(), .is_first = r.remaining() > 0};
-  if (out.lost == 0 || out.lost > out.sent || (out.is_first && r.u8() != 1)) return refused(r);
+  const Losses out{.sent = r.u32le(), .lost = r.u32le()};
+  if (out.lost == 0 || out.lost > out.sent) return refused(r);
   return finish(r, out);
 }
 
-void encode(const Losses& losses, Writer& w) {
-  w.u32le(losses.sent).u32le(losses.lost);
-  if (losses.is_first) w.u8(1);
-}
+void encode(const Losses& losses, Writer& w) { w.u32le(losses.sent).u32le(losses.lost); }
 
 }  // namespace ginnel::control

@@ -1,6 +1,6 @@
 // How many of the receiver's packets its peer has missed (docs/wire/ginnel.md section 21):
 //
-//   0  sent u32le    4  lost u32le, of these; 1..sent    8  only if is_first: 1
+//   0  sent u32le    4  lost u32le, of these; 1..sent
 #pragma once
 #include <ginnel/result.h>
 
@@ -15,12 +15,10 @@ struct Losses {
 
   std::uint32_t sent = 0;
   std::uint32_t lost = 0;
-  bool is_first =
-      false;  // for a while: they may come from a full queue, and say nothing of the link
   double share() const { return static_cast<double>(lost) / std::max(sent, 1u); }
   friend bool operator==(const Losses&, const Losses&) = default;
 };
-// Errors: kTooShort, kBadField, kTrailing.
+// Errors: kTooShort, kBadField.
 Result<Losses, Drop> parse_losses(ConstBytes body);
 void encode(const Losses& losses, Writer& w);
 

@@ -53,11 +53,11 @@ Nanoseconds Receiver::patience(Order order) const {
 Result<Receiver::Got, Drop> Receiver::receive(Instant now, ConstBytes body) {
   const auto frame = Frame::parse(body);
   if (!frame) return Fail(frame.error());
-  if (run_ != frame->run) {
-    if (run_ && ((frame->run - *run_) & (Frame::kRuns - 1)) >= Frame::kRuns / 2)
-      return Fail(Drop::kOldRun);
-    begin_run(frame->run);
-  }
+  // Any number of runs may have passed unseen, so only the packet's number says which is later.
+  const bool is_newest = !run_ || static_cast<std::int32_t>(frame->number - newest_) > 0;
+  if (run_ != frame->run && !is_newest) return Fail(Drop::kOldRun);
+  if (run_ != frame->run) begin_run(frame->run);
+  if (is_newest) newest_ = frame->number;
   if (frame->order == Order::kCoded) {
     note_for_code(now, *frame);
     return Got{.number = frame->number};

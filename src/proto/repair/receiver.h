@@ -134,6 +134,7 @@ class Receiver {
   std::array<Gap, kGaps> gaps_{};
   std::size_t gaps_used_ = 0;
   std::optional<std::uint8_t> run_;
+  std::uint32_t newest_ = 0;            // number
   std::optional<Instant> next_expiry_;  // not later than the first one
   Nanoseconds round_trip_ = 200ms;
   Figures figures_;

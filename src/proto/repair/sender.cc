@@ -14,6 +14,7 @@ constexpr std::array<Nanoseconds, kCopiesMax> kCopyGaps = {5ms, 8ms, 20ms};
 constexpr Nanoseconds kPatience = 30s;
 // Receipts may be forged, to make us flood somebody else.
 constexpr int kRepeatsMax = 12;
+constexpr int kProbesMax = 2;
 // After so many bytes of thin flows in a row, the others send a third as much.
 constexpr std::size_t kThinRowBytes = 4500;
 constexpr std::size_t kThinTimes = 3;
@@ -31,7 +32,21 @@ bool is_due(Instant now, const auto& waiting) {
 
 }  // namespace
 
-Sender::Sender(std::uint8_t run) : run_(run % Frame::kRuns), store_(kPacketsMax) {}
+Sender::Sender(std::uint8_t run, std::size_t room)
+    : run_(run % Frame::kRuns), room_(room), store_(room) {}
+
+void Sender::raise_room(std::size_t room) {
+  room_ = std::clamp(room, room_, kPacketsMax);
+  store_.raise_limit(room_);
+}
+
+void Sender::shrink_to(std::size_t room) {
+  if (room_ <= room || store_.size() > 0) return;
+  room_ = room;
+  store_ = PacketStore<Meta>(room_);
+  coded_ = {};
+  set_path(path_);
+}
 
 // TCP waits a round trip for a repetition, and two if that is lost, too.
 QueueControl::Times Sender::times_for(Order order) const {
@@ -229,7 +244,7 @@ bool Sender::nobody_answers(Instant now) const {
 
 void Sender::forget_packets() {
   figures_.given_up += store_.size();
-  store_ = PacketStore<Meta>(kPacketsMax);
+  store_ = PacketStore<Meta>(room_);
   urgent_ = {};
   repeat_ = {};
   acks_ = late_ = {};
@@ -312,7 +327,8 @@ void Sender::release(Slot slot) {
 
 std::size_t Sender::write_probe(Instant now, pace::Number number, Bytes out) {
   const Slot slot = numbers_.empty() ? kNoSlot : numbers_[last_number_ % kNumbers];
-  if (slot == kNoSlot || store_.meta(slot).uses >= kUsesMax) return 0;
+  if (slot == kNoSlot || store_.meta(slot).probes >= kProbesMax) return 0;
+  ++store_.meta(slot).probes;
   ++store_.meta(slot).uses;
   const std::size_t size = transmit(now, number, slot, out);
   if (size == 0) release(slot);

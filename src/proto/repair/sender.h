@@ -68,14 +68,23 @@ class Sender {
 
   // `run`: the last one for this session plus one, when an earlier Sender was destroyed: its flows
   // are over.
-  explicit Sender(std::uint8_t run = 0);
+  explicit Sender(std::uint8_t run = 0, std::size_t room = kPacketsMax);
+
+  // For packets that wait or are under way: 512 to kPacketsMax.
+  std::size_t room() const { return room_; }
+  bool wants_room() const {
+    return room_ < kPacketsMax && store_.size() + kThinPlaces > room_ * 3 / 4;
+  }
+  void raise_room(std::size_t room);
+  // Frees the memory beyond that, if there is no packet.
+  void shrink_to(std::size_t room);
 
   // False: dropped.
   bool push(Instant now, ConstBytes packet);
   // The body of the next frame (frame.h): the packet and 9 bytes more. 0: nothing to send, or no
   // room for it (then it still waits).
   std::size_t write(Instant now, pace::Number number, Bytes out);
-  // A packet under way once more, whatever the queue holds. 0: none.
+  // A packet under way once more, whatever the queue holds; each at most twice. 0: none.
   std::size_t write_probe(Instant now, pace::Number number, Bytes out);
   // Outcomes of other numbers than those given to write() are ignored.
   void handle(Instant now, const pace::Outcome& outcome);
@@ -109,6 +118,7 @@ class Sender {
     std::uint8_t under_way = 0;  // numbers without an outcome
     std::uint8_t copies = 0;     // still to be sent, of this transmission
     std::uint8_t repeats = 0;
+    std::uint8_t probes = 0;
     bool is_thin = false;
     bool is_light = false;  // its flow sends little, but it waits in that flow's queue
     bool is_plain_ack = false;
@@ -131,7 +141,8 @@ class Sender {
     Instant at{};
     Slot slot = kNoSlot;
   };
-  static constexpr std::uint8_t kUsesMax = 200;
+  // Thick flows leave so many places of the store to thin ones.
+  static constexpr std::size_t kThinPlaces = 256;
   static constexpr std::size_t kStages = kCopiesMax;  // one more transmission after each
 
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
@@ -158,6 +169,7 @@ class Sender {
   void release(Slot slot);
 
   std::uint8_t run_;
+  std::size_t room_;
   Path path_;
   PacketStore<Meta> store_;
   std::array<Flow, Frame::kFlows> flows_{};

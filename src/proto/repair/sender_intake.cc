@@ -12,9 +12,8 @@ namespace {
 // connection.
 constexpr double kThinBytesPerSecond = 16'000;
 constexpr float kThinBurst = 8'000;
-// Thick flows leave so many places of the store to thin ones.
-constexpr std::size_t kThinPlaces = 256;
-constexpr std::size_t kLightWaitingMax = 1024;  // and flows that send little leave them the others
+constexpr std::size_t kLightWaitingMax =
+    1024;  // flows that send little leave the rest to thick ones
 // Of more thin packets at once, each waits in its own flow's queue: many flows together are no thin
 // one, and must not hold up those that are.
 constexpr std::size_t kUrgentMax = 32;
@@ -103,7 +102,7 @@ bool Sender::sends_little(Instant now, Flow& flow, std::size_t bytes) const {
 bool Sender::has_room(std::uint16_t flow, Order order, std::size_t bytes) const {
   const double waits = pace::seconds(times_for(order).longest());
   const auto most = std::max(kQueueBytesMin, static_cast<std::size_t>(path_.rate * waits));
-  return queues_.bytes(flow) + bytes <= most && store_.size() < kPacketsMax - kThinPlaces;
+  return queues_.bytes(flow) + bytes <= most && store_.size() < room_ - kThinPlaces;
 }
 
 }  // namespace ginnel::repair
