@@ -254,7 +254,8 @@ std::size_t Node::compose_lanes(Instant now, Session& session, bool holds_bulk, 
   const Channels::Way way{
       .share = repairs_.share(now, session),
       .holds_bulk = holds_bulk,
-      .frame_bytes = std::clamp(known, kFramesMax, kLaneFrameMax) - LinkRepair::kNumberedBytes};
+      .frame_bytes = std::clamp(known, kFramesMax, kLaneFrameMax) - LinkRepair::kNumberedBytes,
+      .is_tcp = sessions_.leaves_by_tcp(session)};
   const Bytes room = out.first(out.size() - LinkRepair::kNumberedBytes);
   const std::size_t size = messaging_.poll_data(now, session, way, room);
   if (size == 0 || !way.share) return size;

@@ -110,6 +110,7 @@ class Channels {
     bool holds_bulk = false;           // bulk lanes wait in any case; the caller will ask again
     std::size_t frame_bytes =
         kSmallFrameBytes;  // bulk lanes cut their data for frames of this size
+    bool is_tcp = false;
   };
   enum class SendError : std::uint8_t {
     kWouldBlock,  // no room now; a WritableAgain event follows

@@ -22,6 +22,7 @@ pace::Known Channels::known_path() const {
 void Channels::set_way(const Way& way) {
   share_ = way.share;
   holds_bulk_ = way.holds_bulk;
+  if (path_) path_->set_over_tcp(way.is_tcp);
   frame_bytes_ = static_cast<std::uint16_t>(std::max(way.frame_bytes, kSmallFrameBytes));
   frame_bytes_max_ = std::max(frame_bytes_max_, frame_bytes_);
 }

@@ -70,6 +70,10 @@ std::size_t PathWindow::bytes() const {
   const std::size_t path = carried_in(shortest_);
   if (phase_ == Phase::kGrow) return grown_;
   if (phase_ == Phase::kMeasure) return std::max(path / 2, kWindowMin);
+  if (is_over_tcp_) {
+    const Nanoseconds held = pauses_ ? pauses_->length() : 0ns;
+    return std::max(path + carried_in(shortest_ / 2 + kStanding + held), kWindowInitial);
+  }
   const std::size_t window = std::max(path + carried_in(kStanding), kWindowMin);
   return round_ % kProbeEach == 0 ? an_eighth_more(window) : window;
 }
@@ -85,7 +89,7 @@ void PathWindow::sent(Instant now, std::size_t in_flight, std::size_t bytes, boo
   const std::size_t data = bytes - std::min(bytes, kHeaderBytes);
   Nanoseconds takes = shortest_ * share / 1'000'000;
   if (crowd_) takes = time_of(data, crowd_->pacing_rate());
-  quota_.sent(now, data, is_repeated, shortest_);
+  quota_.sent(now, data, is_repeated && !is_over_tcp_, shortest_);  // there it was only late
   if (const auto limit = quota_.rate(now)) takes = std::max(takes, time_of(data, *limit));
   free_at_ = std::max(free_at_, now - kStanding) + takes;
 }
@@ -112,7 +116,8 @@ void PathWindow::acknowledged(Instant now, std::size_t bytes,
 }
 
 void PathWindow::look_for_crowd(Instant now, Nanoseconds round_trip) {
-  const bool is_full = phase_ == Phase::kCruise && now - held_back_at_ < round_trip;
+  const bool is_full =
+      !is_over_tcp_ && phase_ == Phase::kCruise && now - held_back_at_ < round_trip;
   if (!is_full ||
       !pace::Crowd::is_foreign(round_trip, round_trip - shortest_, static_cast<double>(rate()))) {
     return queue_since_.reset();
@@ -175,6 +180,8 @@ void PathWindow::change_phase(Instant now, bool faster, Nanoseconds round_trip) 
     return;
   } else if (phase_ == Phase::kGrow) {
     phase_ = Phase::kCruise;
+  } else if (is_over_tcp_) {
+    if (now - *shortest_at_ > kShortestLastsInCrowd) measure();
   } else if (now - *shortest_at_ > kShortestLasts || carried_in(round_trip) > 2 * bytes()) {
     measure();
     rates_.fill(rates_[round_ % kRatesKept]);

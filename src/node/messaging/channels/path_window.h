@@ -19,6 +19,9 @@
 // halves the bytes in flight, so that a queue of our own does not make the path look longer. While
 // others fill the queue, pace::Crowd sets window and rate in place of kCruise.
 //
+// Over TCP the connection finds the path's rate, and holds all packets up while it repairs a loss.
+// There the window only stays ahead of it, and takes neither for a queue.
+//
 // Pure and small; allocates only the Crowd and the Pauses.
 #pragma once
 #include <array>
@@ -53,6 +56,7 @@ class PathWindow {
   void acknowledged(Instant now, std::size_t bytes, std::optional<Nanoseconds> round_trip);
   // Packets take another path from now on, and nothing is known about it yet.
   void restart(Instant now);
+  void set_over_tcp(bool is_over_tcp) { is_over_tcp_ = is_over_tcp; }
 
   // When the waiting packet may be sent, if only time is missing.
   std::optional<Instant> next_timeout() const { return wake_at_; }
@@ -81,6 +85,7 @@ class PathWindow {
   static constexpr std::size_t kWindowInitial = std::size_t{38} << 10;
 
   Phase phase_ = Phase::kGrow;
+  bool is_over_tcp_ = false;
   std::size_t grown_ = kWindowInitial;  // the window of kGrow
   std::size_t round_ = 0;
   std::size_t measure_until_ = 0;                  // a round number

@@ -19,6 +19,8 @@ struct NarrowPath {
   Nanoseconds length{};    // round trip without a queue
   int loses_one_in = 0;    // 0: none
   Nanoseconds together{};  // the other end answers only so often
+  int holds_one_in = 0;    // it comes a round trip late, and those behind it wait
+  bool is_over_tcp = false;  // a "lost" packet is a needless repetition
 
   PathWindow window{};
   Instant now{1'000'000'000};
@@ -40,9 +42,11 @@ struct NarrowPath {
     longest_queue = std::max(longest_queue, out - now);
     free_at = out + Nanoseconds(kPacket * 1'000'000'000 / rate);
     const Nanoseconds late = together > 0ns ? together - (free_at - Instant{}) % together : 0ns;
+    ++sent;
+    const Nanoseconds held = holds_one_in > 0 && sent % holds_one_in == 0 ? length : 0ns;
     packets.push_back(
-        {now, free_at + length + late, loses_one_in > 0 && ++sent % loses_one_in == 0});
-    window.sent(now, in_flight() - kPacket, kPacket);
+        {now, free_at + length + late + held, loses_one_in > 0 && sent % loses_one_in == 0});
+    window.sent(now, in_flight() - kPacket, kPacket, is_over_tcp && packets.back().lost);
   }
   void answer() {
     const Packet packet = packets.front();
@@ -99,6 +103,21 @@ TEST(PathWindow, LossesDoNotCloseIt) {
   path.run(10s);
   path.run(20s);
   EXPECT_GE(path.use(20s), 0.9);
+}
+
+// From kcptun#689: UDP is blocked on a link that loses 1 %.
+TEST(PathWindow, KeepsATcpConnectionBusyThatRepairsItsLosses) {
+  for (const int needless_one_in : {0, 3}) {
+    NarrowPath path{.rate = 2'500'000,
+                    .length = 150ms,
+                    .loses_one_in = needless_one_in,
+                    .holds_one_in = 100,
+                    .is_over_tcp = true};
+    path.window.set_over_tcp(true);
+    path.run(10s);
+    path.run(20s);
+    EXPECT_GE(path.use(20s), needless_one_in == 0 ? 0.8 : 0.4);  // 0.34, 0.01 as UDP
+  }
 }
 
 TEST(PathWindow, FollowsAPathThatBecomesWiderOrNarrower) {
