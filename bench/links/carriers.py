@@ -91,25 +91,25 @@ class Tun(Carrier):
     def __init__(self, mesh):
         super().__init__("ginnel TUN")
         self.mesh = mesh
-        self.place = (next(a for a in mesh.hubs[0].addresses if "." in a), PORT)
+        self.place = (next(a for a in mesh.far.addresses if "." in a), PORT)
 
     def says(self):
-        return {"repair": self.mesh.peers[0].row(self.mesh.hubs[0]).get("repair")}
+        row = self.mesh.near.row(self.mesh.far)
+        return {"repair": row.get("repair"), "path": (row.get("path") or {}).get("kind")}
 
 
 class Stream(Carrier):
     """`ginnel forward` and `serve`."""
-    place = ("127.0.0.1", PORT + 1)
 
-    def __init__(self, mesh):
+    def __init__(self, mesh, local_port=PORT + 1):
         super().__init__("ginnel stream")
-        self.mesh = mesh
+        self.mesh, self.place = mesh, ("127.0.0.1", local_port)
 
     def __enter__(self):
-        hub, peer = self.mesh.hubs[0], self.mesh.peers[0]
+        far, near = self.mesh.far, self.mesh.near
         quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-        self.programs.append(hub.start("serve", str(PORT), **quiet))
-        self.programs.append(peer.start("forward", str(self.place[1]), f"{hub.name}:{PORT}",
+        self.programs.append(far.start("serve", str(PORT), **quiet))
+        self.programs.append(near.start("forward", str(self.place[1]), f"{far.name}:{PORT}",
                                         **quiet))
         time.sleep(1)
         return self
@@ -133,8 +133,7 @@ class File:
     """A file that is too large for the time there is."""
 
     def __init__(self, mesh, megabytes, inbox, is_down):
-        hub, peer = mesh.hubs[0], mesh.peers[0]
-        sender, receiver = (hub, peer) if is_down else (peer, hub)
+        sender, receiver = (mesh.far, mesh.near) if is_down else (mesh.near, mesh.far)
         self.inbox, self.source = inbox, os.path.join(mesh.folder, "large")
         os.mkdir(inbox)
         # Another one each time: of a file that it knows, a receiver takes no byte.

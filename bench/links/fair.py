@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Is a stream through Ginnel fair to a TCP stream on the same clean link?
+"""Is a stream through Ginnel fair to a TCP stream, and to another tunnel, on the same clean link?
 
     bench/links/fair.py --ginnel FILE --link FILE
 
@@ -8,12 +8,14 @@ link's queue dropped, which both have caused, and what it drops of a stream alon
 Each pair runs --rounds times; medians.
 """
 import argparse
+import contextlib
 import statistics
 import sys
 import time
 
 from carriers import Plain, Stream
-from worlds import add_options, each_row, record, world
+from flows import PORT
+from worlds import Mesh, add_options, each_row, record, world
 
 # bbr keeps two round trips of packets under way. The queue of 50 ms has room for that at 20 ms, and
 # at 40 ms it has not.
@@ -36,13 +38,24 @@ def share(link, sink, carriers):
     return got[0] / max(1, sum(got)), forth["queue_full"] / max(1, forth["offered"])
 
 
+@contextlib.contextmanager
+def other_tunnel(link, options):
+    """A stream of another network between the same hosts."""
+    with Mesh(options.ginnel, link, network=None, port=7710) as mesh:
+        mesh.near, mesh.far = mesh.peers[0], mesh.hubs[0]
+        with Stream(mesh, PORT + 2) as stream:
+            stream.name = "another tunnel"
+            yield stream
+
+
 def measure(row, options):
     pairs = []
-    with world(row, options) as (link, mesh, sink), Stream(mesh) as stream:
+    with (world(row, options) as (link, mesh, sink), Stream(mesh) as stream,
+          other_tunnel(link, options) as other):
         cubic, bbr = Plain("cubic"), Plain("bbr")
         # The last pairs show what plain TCP gets in our place, and what the queue drops then.
-        for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (cubic, cubic), (cubic, bbr),
-                            (bbr, bbr)):
+        for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (stream, other),
+                            (cubic, cubic), (cubic, bbr), (bbr, bbr)):
             found = [share(link, sink, (ours, rival)) for _ in range(options.rounds)]
             part, dropped = (statistics.median(values) for values in zip(*found))
             pairs.append({"who": ours.name, "beside": rival.name if rival else "nobody", "share": part,

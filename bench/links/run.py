@@ -6,7 +6,8 @@
     bench/links/run.py … --all --rounds 3 --out NAME          # an hour
 
 A row is a link: RTT in ms / Mbit/s / random loss in percent, both ways, with a queue of 50 ms.
-Transfers go from a peer to its hub; with `-down` after the name, the other way.
+Transfers go from a peer to its hub; with `-down` after the name, the other way; with
+`-relayed`, through the hub to another peer.
 Everything runs over the same emulated link, one after the other, and so again each round. All small
 messages alone go at the same time, since 30 a second disturb nobody.
 
@@ -30,7 +31,8 @@ QUIET_PATIENCE = 15.0
 LATE_US = 5000  # what the emulator may add to 1 % of the packets, so that a figure is of use
 # The fast links are far apart, so that --jobs does not run them at the same time.
 ALL_ROWS = ("100/100/1", "100/20/0", "100/20/1", "100/20/5", "100/20/10", "200/20/10", "200/20/5",
-            "100/20/3-down", "100/20/ge", "policer", "jitter", "satellite")
+            "100/20/3-down", "100/20/1-relayed", "200/20/10-relayed", "100/20/ge", "policer",
+            "jitter", "satellite")
 
 
 def load():

@@ -16,7 +16,7 @@ from flows import Sink
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/netns"))
 from bad_link import BadLink  # noqa: E402
-from nodes import Mesh  # noqa: E402
+from nodes import Mesh, Node  # noqa: E402
 
 # A send buffer of 4 MB, as it is by default, would limit TCP at 200 ms, and not the link. And no
 # stream is to know what the one before it has learned.
@@ -35,6 +35,7 @@ class Row:
     settles: float = 0  # more seconds before a stream is measured
     lasts: int = 1  # times as long
     is_down: bool = False  # transfers go from the hub to its peer
+    is_relayed: bool = False  # to another peer, on the hub's host
 
     def __post_init__(self):
         if self.name == "satellite":
@@ -45,7 +46,8 @@ class Row:
             self.rate, self.loss, loss = 20, 10, "loss=10 jitter=50"
         else:
             self.is_down = self.name.endswith("-down")
-            rtt, rate, loss = self.name.removesuffix("-down").split("/")
+            self.is_relayed = self.name.endswith("-relayed")
+            rtt, rate, loss = self.name.partition("-")[0].split("/")
             self.rtt, self.rate = float(rtt), float(rate)
             self.loss = 2.44 if loss == "ge" else float(loss)
             # Half a second of data waits behind a hole there, or does not, when a run begins and ends.
@@ -86,17 +88,32 @@ def add_options(parser):
                         help="the link goes before all other work of this machine")
 
 
+def peer_behind_hub(mesh):
+    """It shares the hub's host, and is reached only through the hub."""
+    hub, near = mesh.hubs[0], mesh.peers[0]
+    far = Node(hub.binary, hub.ns, mesh.folder, "behind")
+    mesh.peers.append(far)
+    far.cli("join", "--token-file", "-", "--name", far.name, text=hub.cli("invite"))
+    for node, key in ((hub, "tun.enable"), (far, "punch.enable"), (near, "punch.enable")):
+        node.stop()
+        node.cli("config", "set", key, "no")
+        node.up()
+    return far
+
+
 @contextlib.contextmanager
 def world(row, options):
-    """`options`: as add_options() makes them."""
+    """`options`: as add_options() makes them. Transfers are between mesh.near and mesh.far."""
     with BadLink(options.link, row.words, seed=options.seed, real_time=options.real_time) as link:
         for ns in (link.near, link.far):
             ns.sysctl(HOSTS)
         with Mesh(options.ginnel, link) as mesh:
             if mesh.peers[0].failure:
                 raise SystemExit(mesh.peers[0].failure)
+            mesh.near = mesh.peers[0]
+            mesh.far = peer_behind_hub(mesh) if row.is_relayed else mesh.hubs[0]
             # On a long link the node is up before it has a session.
-            mesh.peers[0].cli("ping", mesh.hubs[0].name, "-c", "3", check=False)
+            mesh.near.cli("ping", mesh.far.name, "-c", "3", check=False)
             sink = Sink(link.far)
             try:
                 yield link, mesh, sink
