@@ -291,6 +291,7 @@ std::string pacing_line(const std::string& why) {
 // What the path loses, and what repair does about it; empty: it does nothing.
 std::string repair_line(const Json& repair) {
   constexpr double kOverheadOfBulk = 0.25;  // at most, beyond what is lost
+  constexpr double kLossShown = 0.0005;
   const auto at = [&](std::string_view key) { return number_at(repair, key).value_or(0); };
   if (child(repair, "wanted") == true) {
     return "repair: " + percent_text(at("loss")) +
@@ -303,11 +304,13 @@ std::string repair_line(const Json& repair) {
   std::string out =
       "repair: " + percent_text(at("loss")) + " of the packets there are lost and sent again";
   if (at("repaired") > 0) {
-    out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) + " saved, for " +
-           percent_text(at("overhead")) + " more bytes";
+    out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) +
+           " IP packets saved, for " + percent_text(at("overhead")) + " more bytes";
     if (at("overhead") > at("loss") + kOverheadOfBulk) out += " (small packets go several times)";
   }
   if (at("rate") > 0) out += "; up to " + rate_text(at("rate")) + "bit/s got through";
+  if (at("loss") < kLossShown)
+    out += "\n  it ends when a minute of traffic has passed without loss";
   return out +
          "\n  this is about what this node sends; `ginnel why` on the other one shows the way "
          "back\n";

@@ -40,7 +40,10 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
     return "repair is off by link.repair in ginnel.toml of " + sender +
            ". LOST includes what the transfer has lost by overfilling the path's queue";
   }
-  if (loss > kOutage) return "repair is off, since such a path is not bad but broken";
+  if (loss > kOutage) {
+    return "more than 40% is lost, which is taken for an outage and begins no repair. Look for the "
+           "cause on the link itself";
+  }
   return "repair is off, since TCP hardly suffers from so little loss";
 }
 
@@ -64,8 +67,8 @@ std::string render_bench(const Json& found) {
                     table.text();
   if (text_at(found, "by") == "stream") {
     out +=
-        "These are streams, since TCP does not come through the tunnel: is there a TUN device on "
-        "both nodes? Access rules must allow \"*\".\n";
+        "These are streams, since TCP does not come through the tunnel: a node has no TUN device, "
+        "access rules do not allow \"*\", or too much is lost.\n";
   }
   const bool is_too_short = child(found, "too_short") == true;
   const std::string why_to = because(to, "this node", is_too_short);

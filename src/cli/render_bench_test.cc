@@ -53,7 +53,7 @@ TEST(RenderBench, SaysWhatIsNotAsItShouldBe) {
   relayed["by"] = "stream";
   const std::string text = render_bench(relayed);
   EXPECT_THAT(text, HasSubstr("-> ginnel why bob"));
-  EXPECT_THAT(text, HasSubstr("is there a TUN device on both nodes?"));
+  EXPECT_THAT(text, HasSubstr("a node has no TUN device"));
 }
 
 TEST(RenderBench, DoesNotBlameALinkForWhatTheTransferHasCaused) {

@@ -19,6 +19,13 @@ Patience patience(std::chrono::milliseconds length) {
 
 Command shell(const std::string& script) { return {.words = {"sh", "-c", script}}; }
 
+TEST(DemoProcess, AHostWithoutIpIsToldThePackage) {
+  const Command without_path{.words = {"ip"}, .body = [] { ::_exit(127); }};
+  const auto ran = run_quietly(without_path, patience(10s));
+  ASSERT_FALSE(ran);
+  EXPECT_EQ(ran.error().hint, "apt install iproute2");
+}
+
 TEST(DemoProcess, ItsLinesComeOneByOneAndTheLastMayLackItsEnd) {
   auto process = Process::start(shell("echo one; echo two >&2; printf three"));
   ASSERT_TRUE(process);

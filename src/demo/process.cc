@@ -200,6 +200,8 @@ Result<std::string, Error> run_quietly(const Command& command, const Patience& p
   auto ended = process->finish(patience, {});
   if (!ended) return Fail(ended.error());
   if (ended->code == 0) return std::move(ended->output);
+  if (ended->code == kCannotRun && command.words[0] == "ip")
+    return Fail(Error{Errc::kFile, "the program ip (iproute2) is missing", "apt install iproute2"});
   std::string text = ended->output.substr(0, ended->output.find('\n'));
   if (text.empty()) text = command.words[0] + ": exit " + std::to_string(ended->code);
   return Fail(Error{Errc::kInternal, std::move(text), ""});

@@ -19,7 +19,7 @@ ginnel_module(node
     messaging/waiting.cc master/lock_book.cc master/locks.cc master/mastership.cc
     master/outside.cc master/own_locks.cc master/wishes.cc node.cc paths/describe.cc paths/paths.cc
     paths/round_trip.cc paths/size.cc
-    place/nat_discovery.cc place/place.cc receive.cc repair/hub_rates.cc repair/link_repair.cc repair/repairs.cc revocations.cc rivals.cc route.cc
+    place/nat_discovery.cc place/place.cc receive.cc repair/hub_rates.cc repair/link_repair.cc repair/pacing.cc repair/repairs.cc revocations.cc rivals.cc route.cc
     sent_away.cc
     routes/former_guests.cc routes/offer_book.cc routes/offers.cc routes/route_policy.cc routes/router_watch.cc routes/routes.cc
     session/admission.cc session/authority.cc session/hello_exchange.cc session/sessions.cc stored.cc

@@ -208,6 +208,20 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
   EXPECT_EQ(repair().pacing, Pacing::kNone) << "the path is no longer full";
 }
 
+TEST_F(RepairsTest, ATrialThatFillsItsPathDoesNotPourItsQueueIntoIt) {
+  Instant free_at;
+  wire_.extra_delay = [&](const Endpoint& from, const Endpoint&) {
+    if (from != alice_->station->at) return 0ns;
+    free_at = std::max(free_at, wire_.now()) + 1250us;
+    return free_at - wire_.now();
+  };
+  send_to(*hub_, 2000, 1ms);
+  for (int i = 0; i < 60; ++i) {
+    send_to(*hub_, 100, 1ms);
+    ASSERT_LT(free_at - wire_.now(), 100ms);
+  }
+}
+
 TEST_F(RepairsTest, ANewRouteHasAWholeTrial) {
   const auto pacing = [&] {
     return hub_->node->look().peer_info(wire_.now(), alice_->node->self().id)->repair.pacing;
@@ -291,6 +305,8 @@ TEST_F(RepairsTest, MessagesFillAPathThatLosesSome) {
     bob_->events.clear();
   }
   EXPECT_GE(arrived * data.size(), 50'000'000u);  // 80 Mbit/s, though each round trip has losses
+  const auto peer = alice_->node->look().peer_info(wire_.now(), bob_->node->self().id);
+  EXPECT_GT(peer->repair.overhead, 0.02) << "what lanes send again is a cost, too";
 }
 
 TEST_F(RepairsTest, AFewLostHeartbeatsBeginNoRepair) {

@@ -41,9 +41,9 @@ void LinkRepair::set_overhead_max(double share) {
 pace::Figures LinkRepair::path() const { return pace_ ? pace_->figures() : pace::Figures(); }
 
 double LinkRepair::overhead() const {
-  if (!sender_ || sender_->figures().bytes == 0) return 0;
-  return static_cast<double>(sender_->figures().bytes_extra) /
-         static_cast<double>(sender_->figures().bytes);
+  const repair::Sender::Figures ip = sender_ ? sender_->figures() : repair::Sender::Figures();
+  const double bytes = static_cast<double>(ip.bytes) + lane_bytes_;
+  return bytes > 0 ? (static_cast<double>(ip.bytes_extra) + lane_bytes_extra_) / bytes : 0;
 }
 
 std::uint64_t LinkRepair::saved() const {
@@ -84,6 +84,7 @@ void LinkRepair::rest() {
   may_send_.reset();
   lanes_may_.reset();
   lanes_have_more_until_ = {};
+  lane_bytes_ = lane_bytes_extra_ = 0;
   copies_->clear();
 }
 
@@ -137,7 +138,10 @@ std::size_t LinkRepair::number(Instant now, std::size_t size, bool lanes_have_mo
                                std::size_t overhead_bytes, Bytes out) {
   last_push_ = now;
   lanes_have_more_until_ = lanes_have_more ? now + 1s : now;
-  copies_->add(now, ConstBytes(out).first(size), pace_->figures().loss);
+  const double loss = pace_->figures().loss;
+  copies_->add(now, ConstBytes(out).first(size), loss);
+  lane_bytes_ += static_cast<double>(size) * (1 - loss);
+  lane_bytes_extra_ += static_cast<double>(size) * loss;
   return add_number(now, size, overhead_bytes, out);
 }
 
@@ -161,6 +165,7 @@ std::size_t LinkRepair::poll_copy(Instant now, Bytes out, std::size_t overhead_b
   const ByteVector frames = copies_->take(now);
   if (frames.size() + kNumberedBytes > out.size() || !pace_->may_send_urgent()) return 0;
   std::ranges::copy(frames, out.begin());
+  lane_bytes_extra_ += static_cast<double>(frames.size());
   return add_number(now, frames.size(), overhead_bytes, out);
 }
 

@@ -92,7 +92,7 @@ class LinkRepair {
   void restart(Instant now);
   void excuse_losses(Instant until);  // as Pace's
   pace::Figures path() const;
-  // The bytes that repair has added to IP packets, as a share of theirs.
+  // The bytes that repair has added to packets, as a share of theirs.
   double overhead() const;
   // IP packets that arrived although they were lost at first, since count_anew().
   std::uint64_t saved() const;
@@ -130,6 +130,7 @@ class LinkRepair {
   std::optional<Instant> lanes_may_;  // and messages
   Instant lanes_have_more_until_;     // by their last packet; they may have given it up since
   std::unique_ptr<SmallCopies> copies_;
+  double lane_bytes_ = 0, lane_bytes_extra_ = 0;  // lanes repeat what is lost: estimated from that
   double overhead_max_;
   bool waits_for_pace_ = false;      // or until a receipt comes
   Instant last_push_;

@@ -22,19 +22,6 @@ constexpr double kOutage = 0.4;
 constexpr std::uint64_t kPacketsLeast = 1000;
 // A path without traffic is thought to be as bad as it was for so long.
 constexpr Nanoseconds kPathRemembered = 1h;
-// TCP needs many round trips to recover from a loss, and on a shorter path they take no time.
-constexpr Nanoseconds kLongTrip = 40ms;
-// Without a loss among so many packets, the path counts as good.
-constexpr std::uint64_t kTrialPackets = 1000;
-// Bytes per second of a transfer. With this part of them the other end only answers it.
-constexpr double kBulkRate = 100'000;
-constexpr double kAnswersPart = 8;
-// A path may be full between these rates. A call needs less; more is left to the forwarding
-// threads.
-constexpr double kFullRateMin = 32'000;
-constexpr double kFullRateMax = 150e6 / 8;
-// How often an active repair is looked at.
-constexpr Nanoseconds kReviewEach = 1s;
 
 // What TCP gets on a path with this loss (Mathis and others, "The macroscopic behavior of the TCP
 // congestion avoidance algorithm", 1997).
@@ -43,25 +30,15 @@ double tcp_rate(double loss, Nanoseconds round_trip) {
   return 1.22 * kSegmentBytes / (seconds * std::sqrt(loss));
 }
 
-bool hurts(double loss, Nanoseconds round_trip) {
+}  // namespace
+
+bool Repairs::hurts(double loss, Nanoseconds round_trip) {
   return loss > 0 && tcp_rate(loss, round_trip) < kTcpRateEnough;
 }
 
-bool is_worth_it(double loss, std::optional<Nanoseconds> round_trip) {
+bool Repairs::is_worth_it(double loss, std::optional<Nanoseconds> round_trip) {
   return loss <= kOutage && hurts(loss, round_trip.value_or(kUnknownTrip));
 }
-
-bool is_full(Instant now, const pace::Figures& path) {
-  return now - path.full_at < kReviewEach && path.rate < kFullRateMax;
-}
-
-// A longer path has more under way before it is busy, and some lose packets only then.
-std::uint64_t trial_packets(Nanoseconds round_trip) {
-  return kTrialPackets *
-         static_cast<std::uint64_t>(std::max<std::int64_t>(round_trip / kLongTrip, 1));
-}
-
-}  // namespace
 
 bool Repairs::push(Instant now, Session& session, ConstBytes packet) {
   if (!session.is_repaired() || !session.is_ready()) return false;
@@ -133,63 +110,12 @@ void Repairs::look(Instant now, Session& session, std::optional<Nanoseconds> rtt
     session.repair = std::make_unique<SessionRepair>();
   }
   if (!session.repair->meter.is_due(now)) return;
-  session.repair->demand.note(now, session.tx_total(), session.rx_total());
-  if (answers_bulk(now, session) && rtt >= kLongTrip)
-    keep_pacing(now, session, rtt, Pacing::kAnswers, kReviewEach);
-  // The lanes' own window would leave a path idle that pauses.
-  if (session.is_repaired() ? session.repair->link->path().has_pauses
-                            : session.known_path().has_pauses)
-    keep_pacing(now, session, rtt, Pacing::kPauses, kGoodFor);
-  watch_queue(now, session, rtt);
+  look_for_reasons(now, session, rtt);
   const auto losses = session.repair->meter.look(now, session.key_pairs);
   if (losses && (session.hello.features() & control::kRepairs)) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);
   }
-}
-
-// TCP finds the rate of a path by filling its queue, where small packets then wait and are lost.
-// Under the pace that queue is here, and they pass it.
-void Repairs::watch_queue(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
-  const Demand& demand = session.repair->demand;
-  const bool may_fill =
-      demand.out >= std::max(kFullRateMin, demand.in / kAnswersPart) && demand.out < kFullRateMax;
-  if (!may_fill || session.is_repaired() || !can_repair(session)) return;
-  if (!session.repair->queue.asks(now, rtt)) return;
-  (void)sessions_.push_frame(
-      session, control::Ping{.id = kQueueTest, .stamp = static_cast<std::uint64_t>(now.ns)});
-  wake(session);
-}
-
-void Repairs::handle_queue_answer(Instant now, Session& session, const control::Ping& echo) {
-  const std::uint64_t trip = static_cast<std::uint64_t>(now.ns) - echo.stamp;
-  const bool is_late = trip > static_cast<std::uint64_t>(QueueWatch::kForgets.count());
-  if (is_late || !session.repair || session.is_repaired()) return;
-  const auto path = session.repair->queue.answer(now, Nanoseconds(trip), session.tx_total());
-  if (!path) return;
-  keep_pacing(now, session, path->shortest_trip, Pacing::kFull, QueueWatch::kForgets);
-  if (session.is_repaired()) session.repair->link->take_over(now, *path);
-}
-
-// Repair sends one of many acknowledgements of TCP. That is worth it on a clean way back, too,
-// which may be a thin one.
-bool Repairs::answers_bulk(Instant now, const Session& session) {
-  const SessionRepair& repair = *session.repair;
-  const bool comes_repaired = repair.link && now - repair.link->last_repaired() < LossMeter::kEach;
-  return comes_repaired &&
-         repair.demand.in >= std::max(kAnswersPart * repair.demand.out, kBulkRate);
-}
-
-void Repairs::keep_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing why,
-                          Nanoseconds time) {
-  SessionRepair& repair = *session.repair;
-  if (!session.is_repaired() && can_repair(session) && !session.is_repair_held(now)) {
-    begin_pacing(now, session, rtt, why);
-    out_.forwarding_changed();
-  }
-  if (repair.pacing == Pacing::kNone || now + time < repair.paced_until) return;
-  repair.pacing = why;
-  repair.paced_until = now + time;
 }
 
 void Repairs::begin(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt) {
@@ -199,6 +125,7 @@ void Repairs::begin(Instant now, Session& session, double loss, std::optional<Na
   if (link.is_sending() && session.repair->pacing == Pacing::kNone) return;
   link.begin_sending(now, rtt, loss, session.known_path());
   link.count_anew();
+  session.repair->sent_before = link.path().packets_sent;
   session.repair->pacing = Pacing::kNone;
   session.repair->info = {.is_on = true, .loss = loss};
   review_soon(now, session);
@@ -216,62 +143,6 @@ void Repairs::note_wanted(Instant now, Session& session, double loss) {
 bool Repairs::can_repair(const Session& session) const {
   return config_.repair && (session.hello.features() & control::kRepairs) != 0 &&
          !sessions_.leaves_by_tcp(session);
-}
-
-bool Repairs::needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const {
-  if (!session.is_ready() || session.is_repaired() || !can_repair(session)) return false;
-  return (!session.was_tried && rtt >= kLongTrip) || rates_.shapes_ip(session);
-}
-
-bool Repairs::wants_packets(const Session& session, std::optional<Nanoseconds> rtt) const {
-  return session.is_repaired() || needs_trial(session, rtt) || rates_.shapes_ip(session);
-}
-
-void Repairs::try_out(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
-  if (needs_trial(session, rtt) && !session.is_repair_held(now))
-    begin_pacing(now, session, rtt, first_reason(session));
-}
-
-Pacing Repairs::first_reason(const Session& session) const {
-  return rates_.shapes_ip(session) ? Pacing::kHubRate : Pacing::kTrial;
-}
-
-void Repairs::begin_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt,
-                           Pacing why) {
-  LinkRepair& link = link_of(session);
-  SessionRepair& repair = *session.repair;
-  link.begin_sending(now, rtt, 0, session.known_path());
-  if (!std::exchange(session.was_tried, true)) repair.tried_from = link.path().packets_sent;
-  repair.pacing = why;
-  repair.paced_until = now;
-  repair.lossy_reviews = 0;
-  repair.lost = link.path().packets_lost;
-  review_soon(now, session);
-}
-
-void Repairs::review_pacing(Instant now, Session& session) {
-  SessionRepair& repair = *session.repair;
-  const pace::Figures path = repair.link->path();
-  if (path.packets_lost > std::exchange(repair.lost, path.packets_lost)) {
-    ++repair.lossy_reviews;
-    repair.needed = now;
-  }
-  if (repair.pacing == Pacing::kFull && is_full(now, path)) {
-    if (repair.queue.has_slowed(now, path.rate)) return end(now, session);
-    keep_pacing(now, session, std::nullopt, Pacing::kFull, kGoodFor);
-  }
-  if (now - repair.needed > LossMeter::kLongest) repair.lossy_reviews = 0;
-  const bool is_idle = now - repair.link->last_push() >= LinkRepair::kIdle;
-  if (now >= repair.paced_until || is_idle) repair.pacing = first_reason(session);
-  if (repair.lossy_reviews >= LossMeter::kLooksLeast && hurts(path.loss, path.usual_trip)) {
-    begin(now, session, path.loss, std::nullopt);
-  } else if (repair.pacing == Pacing::kTrial && repair.lossy_reviews == 0 &&
-             path.packets_sent - repair.tried_from >= trial_packets(path.shortest_trip)) {
-    end(now, session);
-  } else if (is_idle) {
-    repair.link->rest();  // it goes on with the next packet
-    repair.next_review.reset();
-  }
 }
 
 void Repairs::end(Instant now, Session& session) {
@@ -337,10 +208,8 @@ void Repairs::run(Instant now, Session& session, const LinkRepair::Deliver& deli
     link.rest();
     review = link.last_push() + kPathRemembered;
   }
-  if (idle < kPathRemembered && now - session.repair->needed < kGoodFor + idle) return;
-  end(now, session);
-  // Else TCP would overflow the queue, and all would begin again.
-  if (is_full(now, path)) keep_pacing(now, session, std::nullopt, Pacing::kFull, kGoodFor);
+  if (idle >= kPathRemembered || now - session.repair->needed >= kGoodFor + idle)
+    end_unless_full(now, session);
 }
 
 void Repairs::review_soon(Instant now, Session& session) {
@@ -361,7 +230,7 @@ RepairInfo Repairs::info(Instant now, const Session& session) {
   out.pacing = session.repair->pacing;
   if (!session.is_repaired() || out.pacing != Pacing::kNone) return out;
   const pace::Figures path = session.repair->link->path();
-  if (path.packets_sent < kPacketsLeast) return out;
+  if (path.packets_sent - session.repair->sent_before < kPacketsLeast) return out;
   return {.is_on = true,
           .rate = path.rate,
           .loss = path.loss,
@@ -381,7 +250,7 @@ void Repairs::handle_trip(const Session& session, std::optional<Nanoseconds> bef
 
 void Repairs::handle_route(Instant now, Session& session, bool is_proven) {
   session.was_tried = false;
-  if (session.repair) session.repair->queue = {};
+  if (session.repair) session.repair->queue.reset();
   if (!session.has_repair()) return;
   if (session.is_repaired() && (!is_proven || sessions_.leaves_by_tcp(session))) end(now, session);
   if (!is_proven) session.repair->link->rest();

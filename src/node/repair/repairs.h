@@ -70,6 +70,11 @@ class Repairs : Part {
   void forget(Session& session);
 
  private:
+  static constexpr Nanoseconds kReviewEach = 1s;  // of packets that are paced
+
+  static bool hurts(double loss, Nanoseconds round_trip);
+  static bool is_worth_it(double loss, std::optional<Nanoseconds> round_trip);
+  void look_for_reasons(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   bool can_repair(const Session& session) const;
   bool needs_trial(const Session& session, std::optional<Nanoseconds> rtt) const;
   void offer_room(Instant now, LinkRepair& link, LinkRepair::Way way) const;
@@ -85,6 +90,7 @@ class Repairs : Part {
   static void note_wanted(Instant now, Session& session, double loss);
   void changed(const Session& session);
   void end(Instant now, Session& session);
+  void end_unless_full(Instant now, Session& session);
   void review_pacing(Instant now, Session& session);
   static void review_soon(Instant now, Session& session);
 

@@ -86,20 +86,20 @@ struct SessionPath {
 // The data of Repairs in a session.
 struct SessionRepair {
   std::unique_ptr<LinkRepair> link;
+  std::unique_ptr<QueueWatch> queue;   // from the first transfer on
   std::optional<Instant> next_review;  // set: our packets to the peer are repaired
-  Pacing pacing = Pacing::kNone;       // kNone: if they are, it is since the path is a bad one
-  Instant paced_until;                 // at least, though nothing is lost
-  int lossy_reviews = 0;               // of this pacing
-  std::uint64_t lost = 0;              // packets, as of its last review
-  std::uint64_t tried_from = 0;        // packets that were sent before this route's trial
   Instant needed;                      // the last time when the path was bad enough
   Instant held_until;                  // it does not begin before
   bool was_on = false;                 // when that began
-  RepairInfo info;                     // of the last repair: as it began, or as it ended
+  bool is_ip_next = true;
+  Pacing pacing = Pacing::kNone;  // kNone: if packets are paced, it is since the path is a bad one
+  int lossy_reviews = 0;          // of this pacing
+  std::uint64_t lost = 0;         // packets, as of its last review
+  Instant paced_until;            // at least, though nothing is lost
+  std::uint64_t sent_before = 0;  // packets, when this trial or repair began
+  RepairInfo info;                // of the last repair: as it began, or as it ended
   LossMeter meter;
   Demand demand;
-  QueueWatch queue;
-  bool is_ip_next = true;
 };
 
 // A hub has one session for each peer, and most of them are idle, so empty members must use no

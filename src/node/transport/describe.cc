@@ -32,8 +32,11 @@ path::Reason Transports::reason_against_tcp(const Session& session) const {
   if (!can_check(session)) return path::Reason::kTcpOff;
   if (Paths::moves_route(session) && !config_.punch) return path::Reason::kPunchDisabled;
   const Link* const link = find_link(session);
-  if (link && link->failure) return *link->failure;
-  if (link && link->choice && link->choice->contest().has_lost()) return path::Reason::kTcpNoBetter;
+  const bool has_lost = link && link->choice && link->choice->contest().has_lost();
+  // The connection of that test is closed after a while.
+  if (link && link->failure && !(has_lost && link->failure == path::Reason::kTcpClosed))
+    return *link->failure;
+  if (has_lost) return path::Reason::kTcpNoBetter;
   if (!is_relay_path(session.route->path)) return path::Reason::kTcpNotNeeded;
   return link ? path::Reason::kProbing : path::Reason::kIdle;
 }
@@ -57,9 +60,9 @@ void Transports::explain(Instant now, const Session& session,
   if (link && link->tcp) tcp.remote = link->tcp->text();
   if (link && !link->tcp && !link->dialled.empty()) tcp.remote = link->dialled.front().text();
   if (!link || session.route->path != kTcp) {
-    const bool has_failed = link && link->failure;
-    set_outcome(tcp, has_failed ? Result::kNoAnswer : Result::kWaiting,
-                reason_against_tcp(session));
+    const path::Reason reason = reason_against_tcp(session);
+    const bool has_failed = link && link->failure == reason;
+    set_outcome(tcp, has_failed ? Result::kNoAnswer : Result::kWaiting, reason);
     if (!is_relay_path(session.route->path)) tcp.fix.clear();
     return attempts.push_back(std::move(tcp));
   }

@@ -1,5 +1,7 @@
 // The thick inner flows, each with a queue of its own. They send in turn, the same number of bytes
-// each (deficit round robin, as in RFC 8290), and one that has just begun goes first.
+// each (deficit round robin, as in RFC 8290), and one that has just begun goes first. Flows that
+// are no TCP get together as much as all that are, if they need it: a call cannot slow down for
+// downloads.
 //
 // Never allocates but for a queue that grows.
 #pragma once
@@ -20,7 +22,7 @@ class FlowQueues {
     std::uint32_t bytes = 0;
   };
 
-  void push(std::uint16_t flow, Item item);
+  void push(std::uint16_t flow, Item item, bool is_tcp);
   // The flow whose turn it is; nullopt: all are empty. pop() takes its first packet.
   std::optional<std::uint16_t> next();
   const Item& front(std::uint16_t flow) const { return queues_[flow].items.front(); }
@@ -34,18 +36,22 @@ class FlowQueues {
 
  private:
   static constexpr std::int64_t kTurnBytes = 1514;
+  static constexpr std::size_t kTurnsMax = 32;  // in a row
 
   struct Queue {
     Fifo<Item> items;
     std::size_t bytes = 0;
     std::int64_t credit = 0;
     bool is_listed = false;
+    bool is_tcp = false;
   };
+  std::int64_t turn_of(const Queue& queue) const;
 
   std::array<Queue, Frame::kFlows> queues_;
   Fifo<std::uint16_t> fresh_;
   Fifo<std::uint16_t> others_;
   std::size_t packets_ = 0;
+  std::size_t tcp_flows_ = 0;  // of flows()
 };
 
 }  // namespace ginnel::repair

@@ -12,13 +12,14 @@ constexpr Instant kStart{};
 struct World {
   Receiver receiver{};
   std::vector<int> got{};  // the marks of the packets, as they come out
+  std::uint32_t number = 0;
 
   static int mark(ConstBytes packet) { return std::to_integer<int>(packet[28]); }
   void receive(std::uint32_t place, Instant now = kStart, std::uint16_t flow = 1,
                Order order = Order::kPatient, std::uint8_t run = 0) {
     std::array<std::byte, 200> out{};
     const ByteVector packet = testing::udp(1, static_cast<std::uint8_t>(place));
-    const std::size_t size = Frame{place, flow, run, order, place, packet}.write(out);
+    const std::size_t size = Frame{++number, flow, run, order, place, packet}.write(out);
     const auto taken = receiver.receive(now, ConstBytes(out).first(size));
     if (taken && !taken->packet.empty()) got.push_back(mark(taken->packet));
     poll();
@@ -89,9 +90,12 @@ TEST(RepairReceiver, LoosePacketsNeverWait) {
 TEST(RepairReceiver, AnotherSenderBeginsAnew) {
   World world;
   world.receive(100);
+  world.number = 2;
   world.receive(102);
   world.receive(1, kStart, 1, Order::kPatient, 1);
+  world.number = 1;
   world.receive(101);  // a leftover of the first one
+  world.number = 4;
   world.receive(2, kStart, 1, Order::kPatient, 1);
   EXPECT_EQ(world.got, (Marks{100, 1, 2}));
   EXPECT_EQ(world.receiver.waiting(), 0u);

@@ -49,7 +49,8 @@ bool Sender::push(Instant now, ConstBytes packet) {
   } else {
     meta.is_light = is_light;
     light_waiting_ += is_light;
-    queues_.push(id, {slot, static_cast<std::uint32_t>(packet.size())});
+    queues_.push(id, {slot, static_cast<std::uint32_t>(packet.size())},
+                 inner->order != Order::kBrief);
   }
   return true;
 }

@@ -64,6 +64,16 @@ TEST(RepairSender, ThinFlowsGoFirst) {
   EXPECT_EQ(mark(world.write()), 99);
 }
 
+// From sqm-scripts#49.
+TEST(RepairSender, ACallGetsAsMuchAsAllDownloadsTogether) {
+  Queue world;
+  for (std::uint16_t port = 1; port <= 8; ++port) fill(world, port, 100);
+  for (int i = 0; i < 300; ++i) ASSERT_TRUE(world.sender.push(kBegin, udp(9, 200, 1392)));
+  int of_call = 0;
+  for (int i = 0; i < 500; ++i) of_call += mark(world.write()) == 200;
+  EXPECT_NEAR(of_call, 235, 30);
+}
+
 TEST(RepairSender, AThinPacketIsCopiedWhereTheLinkLosesSome) {
   Queue world;
   ASSERT_TRUE(world.sender.push(kBegin, udp(9, 1)));

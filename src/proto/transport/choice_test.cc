@@ -141,10 +141,21 @@ TEST(Choice, ATransferThatOverflowsABadLinkAsItBeginsIsLeftAloneToo) {
   EXPECT_EQ(leg.dials, 0);
 }
 
+TEST(Choice, SoIsOneThatOverflowsACleanLink) {
+  Leg leg;
+  leg.demand = 1e8, leg.is_paced = true;
+  leg.run(2s);
+  leg.loss = 0.05;
+  leg.run(2500ms);
+  leg.loss = 0;
+  leg.run(30s);
+  EXPECT_EQ(leg.large_checks + leg.dials, 0);
+}
+
 TEST(Choice, APolicerThatThePaceHasFoundIsLeftAtOnce) {
   Leg leg;
   leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05, leg.is_paced = true;
-  leg.run(3s);
+  leg.run(4s);
   leg.loss = 0;
   leg.run(5s);
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
@@ -169,6 +180,18 @@ TEST(Choice, AThrottleThatThePaceNeverOverrunsIsLeftAfterAMinute) {
   EXPECT_EQ(leg.dials, 0);
   leg.run(10s);
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
+}
+
+TEST(Contest, TheQueueThatAPacedTransferMakesAsItBeginsIsNoReason) {
+  for (const bool is_paced : {false, true}) {
+    Contest contest;
+    contest.handle_udp_answer(100ms, false);
+    for (Instant now; now < Instant{} + 4s; now = now + 250ms) {
+      contest.handle_udp_answer(300ms, false);
+      contest.step(now, {.out = {1e5, 0, is_paced}});
+    }
+    EXPECT_EQ(contest.state() == Contest::State::kWatching, is_paced);
+  }
 }
 
 TEST(Choice, TrafficToAHubItselfNeedsNoLargeChecks) {

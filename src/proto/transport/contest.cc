@@ -25,8 +25,11 @@ void shift_in(std::uint32_t& bits, bool bit) { bits = bits << 1 | bit; }
 bool is_heavy(const Flow& flow) { return flow.lost > 0.15 * (flow.arrived + flow.lost); }
 // One bad moment is no narrow place.
 bool lasts(std::uint32_t bits) { return std::popcount(bits & 0xff) >= 3; }
-// In the last 2 s, and 4 to 16 s ago.
-bool recurs(std::uint32_t bits) { return (bits & 0xf) != 0 && bits > 0xff; }
+// In the last 2 s, and another time 4 to 16 s ago.
+bool recurs(std::uint32_t bits) {
+  const std::uint32_t but_the_last_row = bits & ((bits | (bits - 1)) + 1);
+  return (bits & 0xf) != 0 && but_the_last_row > 0xff;
+}
 
 }  // namespace
 
@@ -51,9 +54,12 @@ bool Contest::is_bad_link(Instant now) const {
          now - side.lossless_at < kPacedRests;
 }
 
-// Under the pace a full path has no queue, and loses only the few packets that look for more.
-bool Contest::may_hide_a_limit(Instant now) const {
-  return udp_.is_paced && (recurs(sides_[side_].lossy) || now - paced_since_ >= kPacedRests);
+// Under the pace a full path has no queue. It loses packets as a transfer begins, which is told for
+// 3 s, and later only the few that look for more.
+bool Contest::may_be_narrow(Instant now) const {
+  const std::uint32_t lossy = sides_[side_].lossy;
+  if (!udp_.is_paced) return lasts(lossy);
+  return std::popcount(lossy & 0xff) > 6 || recurs(lossy) || now - paced_since_ >= kPacedRests;
 }
 
 void Contest::step(Instant now, const Load& load) {
@@ -80,7 +86,9 @@ void Contest::sample(Instant now) {
     shift_in(side.lossy, flow.lost > 0);
   }
   const auto trip = std::exchange(sample_trip_, std::nullopt);
-  shift_in(delayed_, trip && *trip > trips(5) / 4 + kQueueLeast);
+  // A paced transfer makes a queue only as it begins.
+  const bool is_paced = sides_[0].last[0].is_paced || sides_[1].last[0].is_paced;
+  shift_in(delayed_, !is_paced && trip && *trip > trips(5) / 4 + kQueueLeast);
 }
 
 void Contest::watch(Instant now) {
@@ -94,7 +102,7 @@ void Contest::watch(Instant now) {
   const bool rests = now < side.rests_until && 3 * udp_.arrived > side.lost_at_rate;
   if (!is_steady || rests || !least_trip_ || 2 * udp_.arrived > Fill::kBytesMax) return;
   if (is_bad_link(now)) return;
-  const bool is_narrow = lasts(side.lossy) || may_hide_a_limit(now);
+  const bool is_narrow = may_be_narrow(now);
   if (lasts(delayed_) || (is_narrow && !udp_.is_relayed)) {
     enter(State::kDialling, now + kDialTime);
   } else if (is_narrow) {

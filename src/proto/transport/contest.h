@@ -82,7 +82,7 @@ class Contest {
   void enter(State state, Instant until);
   bool is_heavy_loss() const;
   bool is_bad_link(Instant now) const;
-  bool may_hide_a_limit(Instant now) const;
+  bool may_be_narrow(Instant now) const;
   Nanoseconds trips(int count) const { return count * least_trip_.value_or(0ns); }
 
   State state_ = State::kWatching;
