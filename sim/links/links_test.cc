@@ -239,6 +239,7 @@ TEST(Links, WithoutOverheadOnlyWhatIsLostGoesAgain) {
 
 TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) EXPECT_EQ(run_schedule(seed), "");
+  EXPECT_EQ(run_schedule(252), "");  // a policer looks like a slope, and then 2.3 % are lost
   EXPECT_EQ(run_schedule(921), "");  // a path becomes seven times as long, and loses a tenth
 }
 

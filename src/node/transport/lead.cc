@@ -8,6 +8,7 @@ namespace {
 constexpr Nanoseconds kStep = 250ms;
 constexpr Nanoseconds kUrgentStep = 100ms;
 constexpr Nanoseconds kBusyFor = 3s;
+constexpr Nanoseconds kFloodEbbs = 1s;  // TCP still sends filler that waits, or was lost
 // What was found out about a peer is kept for so long after its last traffic.
 constexpr Nanoseconds kLinkRemembered = 10min;
 constexpr Nanoseconds kUnmetDialEvery = 3s;
@@ -87,7 +88,7 @@ void Transports::measure(Instant now, const Session& session) {
   Link& leg = link_of(now, sessions_.first_leg(session));
   transport::Load load = link.meter.take(now, session);
   load.out.is_relayed = load.in.is_relayed = &leg != &link;
-  if (session.has_repair()) session.repair->link->excuse_losses(leg.flooded_until);
+  if (session.has_repair()) session.repair->link->excuse_losses(leg.flooded_until + kFloodEbbs);
   // Without repair TCP might win, and spoil the measurement for which repair is off.
   if (!session.is_repair_held(now) && (is_busy || &leg == &link)) leg.load.add(load);
   if (is_busy) link.busy_at = leg.busy_at = now;

@@ -46,6 +46,7 @@ constexpr double kSlopeSteepest = 0.15;  // more loss below a ceiling: a policer
 constexpr double kSlopePartMin = 0.45;
 constexpr double kSlopeFloor = 0.8;
 constexpr Nanoseconds kSlopeHolds = 16s;
+constexpr std::uint32_t kSlopeHoldsTimes = 4;  // if many packets have shown it
 constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
 
 bool is_far_above(double loss, double known) { return loss > known * kRisenTimes + kRisenBy; }
@@ -161,7 +162,8 @@ void LossCause::end_batch(Instant now, double rate) {
 
 // False: there is no slope, or it does not explain the loss.
 bool LossCause::follow_slope(Instant now, double rate) {
-  if (!is_slope_ || usual_.share() > kSlopeLossMax || *ceiling_ < slope_floor_) return false;
+  if (!is_slope_ || now >= slope_until_) return false;
+  if (usual_.share() > kSlopeLossMax || *ceiling_ < slope_floor_) return false;
   if (rate < *ceiling_ * kSlopeFloor) return true;  // something else is the limit
   *ceiling_ *= 1 + std::min(kSlopeGain * (kSlopeLoss - usual_.share()), kSlopeStepMax);
   ceiling_until_ = now + kSlopeHolds;
@@ -201,6 +203,8 @@ void LossCause::judge(Instant now) {
   }
   link_loss_ = tested_ = recent_ = std::min(all.lower.share(), kLinkLossMax);
   set_ceiling(now, all.usual.share(), all.lower.share());
+  // Else a link that always loses about what we aim at would keep a slope that chance has shown.
+  slope_until_ = now + kSlopeHolds * std::clamp(all.lower.packets / kBatch, 1u, kSlopeHoldsTimes);
   refuted_ = 0;
   is_confirmed_ = true;
   next_test_ = now + kTestSoon;

@@ -109,6 +109,7 @@ class LossCause {
   Evidence evidence_;
   bool is_slope_ = false;
   double slope_floor_ = 0;     // a lower ceiling needs another test
+  Instant slope_until_{};      // and so does a later one
   int lifts_ = 0;              // of this ceiling
   int refuted_ = 0;            // how often in a row it was not our doing
   bool is_confirmed_ = false;  // by the last test it was our doing
