@@ -9,9 +9,8 @@
 //
 // If the slower ones lost less, the rate gets a ceiling: what arrived. It is lifted after 4 s, or
 // later if it was found before, and is back as soon as that loses a few packets. If the slower ones
-// lose less again right away, the path has no sharp limit but
-// loses more the more it carries (a shared satellite beam). Then the ceiling follows the loss, and
-// keeps it a little below 2 %.
+// lose less again right away, the path has no sharp limit but loses more the more it carries (a
+// shared satellite beam). Then the ceiling follows the loss, and keeps it a little below 2 %.
 //
 // Never allocates.
 #pragma once
