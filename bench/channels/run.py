@@ -60,6 +60,7 @@ def forwarded(a, b):
 
 def iperf(a, address, seconds):
     """Mbit/s that arrived."""
+    time.sleep(0.3)  # the server listens anew after each test, and resets who comes meanwhile
     out = subprocess.run(a.ns.command("iperf3", "-c", address, "-p", str(PORT), "-J", "-t",
                                       str(seconds)), capture_output=True, text=True, check=False)
     return json.loads(out.stdout)["end"]["sum_received"]["bits_per_second"] / 1e6
