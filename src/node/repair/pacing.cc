@@ -71,7 +71,7 @@ bool Repairs::answers_bulk(Instant now, const Session& session) {
   const SessionRepair& repair = *session.repair;
   const bool comes_repaired = repair.link && now - repair.link->last_repaired() < LossMeter::kEach;
   return comes_repaired &&
-         repair.demand.in >= std::max(kAnswersPart * repair.demand.out, kBulkRate);
+         repair.demand.in >= std::max<double>(kAnswersPart * repair.demand.out, kBulkRate);
 }
 
 void Repairs::keep_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing why,

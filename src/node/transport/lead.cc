@@ -28,8 +28,12 @@ bool has_traffic(Instant now, const Session& session) {
 // Since the last call. The other end tells only of losses that go on.
 double Transports::Meter::loss_of_pace(const Session& session) {
   const pace::Figures path = session.has_repair() ? session.repair->link->path() : pace::Figures();
-  const std::uint64_t packets = path.packets_sent - std::exchange(paced, path.packets_sent);
-  const std::uint64_t lost = path.packets_lost - std::exchange(paced_lost, path.packets_lost);
+  const auto more = [](std::uint32_t& last, std::uint64_t total) {
+    const auto low = static_cast<std::uint32_t>(total);
+    return low - std::exchange(last, low);
+  };
+  const std::uint32_t packets = more(paced, path.packets_sent);
+  const std::uint32_t lost = more(paced_lost, path.packets_lost);
   return lost < packets ? static_cast<double>(lost) / static_cast<double>(packets) : 0;
 }
 

@@ -61,7 +61,7 @@ class Transports : Part {
     LossMeter::Count arrived;
     double told_loss = 0;  // of what we send, 0..1
     Instant told_until{};
-    std::uint64_t paced = 0, paced_lost = 0;  // packets
+    std::uint32_t paced = 0, paced_lost = 0;  // packets, the low bits
     double loss_of_pace(const Session& session);
     transport::Load take(Instant now, const Session& session);
   };
@@ -70,12 +70,12 @@ class Transports : Part {
     std::optional<wg::Route> udp;
     std::optional<Endpoint> tcp;  // a connection that is open
     Mode mode = Mode::kUdp;
-    Instant since;                              // of the mode
     Mode said = Mode::kUdp;                     // in the log
+    std::optional<path::Reason> failure;        // of the last dial, or the last connection
+    Instant since;                              // of the mode
     std::unique_ptr<transport::Choice> choice;  // set: we lead
     std::uint64_t stamp = 0;                    // of the leader's newest check
     std::vector<Endpoint> dialled;
-    std::optional<path::Reason> failure;  // of the last dial, or the last connection
     std::optional<Endpoint> observed;     // where a hub has seen our connection come from
     Instant next_dial, next_fill;         // what the other node asks for is not done before
     Instant busy_at;

@@ -23,7 +23,7 @@ constexpr Nanoseconds kShortestLasts = 5s;
 constexpr Nanoseconds kShortestLastsInCrowd = 10s;
 constexpr std::size_t kProbeEach = 8;  // rounds
 constexpr int kCrowdRounds = 3;        // with a queue that is not ours
-constexpr std::size_t kMeasureRounds = 2;
+constexpr std::uint32_t kMeasureRounds = 2;
 constexpr Nanoseconds kClockStep = 1ms;  // the precision of round trips
 
 // A probe asks for this much more. The measured rate shows the difference, but KCP's timeouts do

@@ -84,11 +84,9 @@ class PathWindow {
   // trip.
   static constexpr std::size_t kWindowInitial = std::size_t{38} << 10;
 
-  Phase phase_ = Phase::kGrow;
-  bool is_over_tcp_ = false;
   std::size_t grown_ = kWindowInitial;  // the window of kGrow
-  std::size_t round_ = 0;
-  std::size_t measure_until_ = 0;                  // a round number
+  std::uint32_t round_ = 0;
+  std::uint32_t measure_until_ = 0;                // a round number
   std::array<std::uint32_t, kRatesKept> rates_{};  // of the last rounds; 34 Gbit/s at most
   Nanoseconds shortest_{0};                        // round trip; 0 also before there is one
   std::optional<Instant> shortest_at_;             // when it was last measured
@@ -109,6 +107,8 @@ class PathWindow {
   bool waits_ = false;              // a packet does, since the last one was sent
   bool after_pause_ = true;         // nothing was in flight: begins with the next acknowledgement
 
+  Phase phase_ = Phase::kGrow;
+  bool is_over_tcp_ = false;
   Instant free_at_;  // when the next bulk packet may be sent
   std::optional<Instant> wake_at_;
 };
