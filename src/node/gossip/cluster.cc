@@ -11,6 +11,9 @@ namespace {
 constexpr Nanoseconds kUseTime = 120s;
 // A hub has a session with every node, and this visits all of them, so it must not run often.
 constexpr Nanoseconds kReachInterval = 2s;
+// With no more peers it also runs when a member joins: else the first rumors go by the hub alone,
+// which tells only some of its nodes.
+constexpr std::size_t kFewPeers = 32;
 
 MemberState public_state(swim::State state) {
   switch (state) {
@@ -168,6 +171,9 @@ void Cluster::pump(Instant now) {
   }
   while (auto event = gossip_->poll_event()) {
     if (std::holds_alternative<swim::Gone>(*event)) reach_.cluster_left(now);
+    const auto* inner = std::get_if<swim::Event>(&*event);
+    const bool has_joined = inner && std::holds_alternative<swim::Joined>(*inner);
+    if (has_joined && directory_.peers().size() <= kFewPeers) refresh_due_ = now;
     raise(Gossiped{*std::move(event)});
   }
 }

@@ -131,6 +131,15 @@ TEST_F(MeshTest, AnEventReachesAllAndAQueryIsAnsweredByAllWithoutMoreSessions) {
   EXPECT_EQ(sessions(), before);
 }
 
+// A script waits for its members, and goes on at once. The hub alone tells a rumor to six at most.
+TEST_F(MeshTest, AQueryReachesAllThatHaveOnlyJustJoined) {
+  const Nodes nodes = start_peers(8);
+  ASSERT_TRUE(converge(nodes));
+  ASSERT_TRUE(nodes[1]->node->cluster().agent()->query(wire_.now(), "uptime", {}, {.timeout = 5s}));
+  wire_.run(5s, [] { return false; });
+  EXPECT_EQ(told<swim::serf::QueryAck>(*nodes[1]).size(), nodes.size());
+}
+
 TEST_F(MeshTest, ASplitThatLastedHealsByItself) {
   const Nodes nodes = start_peers(4);
   ASSERT_TRUE(converge(nodes));

@@ -293,6 +293,20 @@ TEST(Agent, AnEventReachesEverybodyOnce) {
   }
 }
 
+TEST(Agent, AnEventThatAPushPullBringsBeforeItsRumorIsPassedOn) {
+  Agents a;
+  start_serf_cluster(a);
+  a.run(10ms);
+  ASSERT_TRUE(a[1].event(a.now(), "deploy", {}, true));
+  a.join(1, 0);
+  a.run(20ms);
+  a.kill(1);
+  ASSERT_EQ(a.told<serf::EventArrived>(0).size(), 1u);
+  ASSERT_TRUE(a.told<serf::EventArrived>(2).empty());
+  a.run(1s);
+  EXPECT_EQ(a.told<serf::EventArrived>(2).size(), 1u);
+}
+
 // A newcomer hears new events, not old ones; a push/pull brings what a rumor missed.
 TEST(Agent, EventsFromBeforeAJoinAreNotTold) {
   Agents a;

@@ -57,12 +57,14 @@ class MemberTable {
   void shuffle();
 
   // Up to `count` different members that `wanted` accepts, as memberlist draws them: 3 n tries.
+  // Deviation: if that finds too few, we take those that it has missed. Else a member that hears
+  // from one other only misses every thirtieth rumor.
   template <class Wanted>
   std::vector<Member*> random(std::size_t count, Wanted&& wanted) {
     std::vector<Member*> out;
-    if (order_.empty()) return out;
-    for (std::size_t i = 0; i < 3 * order_.size() && out.size() < count; ++i) {
-      Member* member = order_[rng_.below(order_.size())];
+    const std::size_t tries = 3 * order_.size();
+    for (std::size_t i = 0; i < tries + order_.size() && out.size() < count; ++i) {
+      Member* member = order_[i < tries ? rng_.below(order_.size()) : i - tries];
       const bool twice = std::ranges::find(out, member) != out.end();
       if (!twice && wanted(*member)) out.push_back(member);
     }

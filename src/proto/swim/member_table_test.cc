@@ -27,6 +27,12 @@ TEST_F(MemberTableTest, DrawsDifferentMembersAndOnlyThoseThatAreWanted) {
   EXPECT_TRUE(MemberTable(Rng::from_seed(1)).random(3, even).empty());
 }
 
+// Else a hub with three nodes keeps every thirtieth rumor from one of them.
+TEST_F(MemberTableTest, NoMemberIsMissedIfThereIsRoomForAllThatAreWanted) {
+  const auto few = [](const Member& m) { return m.name == "m1" || m.name == "m2"; };
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(table.random(3, few).size(), 2u);
+}
+
 TEST_F(MemberTableTest, EveryMemberIsDrawnNowAndThen) {
   std::set<Member*> drawn;
   for (int i = 0; i < 500; ++i) {

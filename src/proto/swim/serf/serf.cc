@@ -259,8 +259,11 @@ void Serf::handle_state(Instant now, const RemoteState& remote) {
   const bool knows_now = remote.join && limit_.allows(now, state->event_ltime);
   if (knows_now && !std::exchange(joined_, true)) events_seen_.set_min_time(state->event_ltime);
   for (const EventBuffer::Slot& slot : state->events) {
-    for (const SeenEvent& event : slot.events) {
-      take_event({slot.ltime, event.name, event.payload, true});
+    for (const SeenEvent& seen : slot.events) {
+      // Deviation: serf does not pass these on, nor their rumor, which is no news when it comes. If
+      // that happens to a hub, the nodes behind it do not hear of the event.
+      const UserEvent event{slot.ltime, seen.name, seen.payload, true};
+      if (take_event(event)) pass_on(now, encode(event));
     }
   }
 }
