@@ -87,6 +87,24 @@ TEST(Links, WeGetAboutHalfBesideCubicAndBesideEachOther) {
   }
 }
 
+// Hosts that are a little late make the two misjudge their shares.
+TEST(Links, TwoTunnelsDoNotKeepTheQueueOverflowing) {
+  std::uint64_t drops = 0, packets = 0;
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    Trial trial({.link = {.rate = 2.5e6, .delay = 10ms},
+                 .load = Load::kGreedy,
+                 .rival = Rival::kTunnel,
+                 .lateness = 2ms,
+                 .seed = seed});
+    trial.run(10s);
+    const BadLink::Counts before = trial.there.link.counts;
+    trial.run(10s);
+    drops += trial.there.link.counts.queue_drops - before.queue_drops;
+    packets += trial.there.link.counts.packets - before.packets;
+  }
+  EXPECT_LT(drops * 1000, packets);
+}
+
 TEST(Links, BbrDoesNotStarveUs) {
   Trial trial(
       {.link = {.rate = 2.5e6, .delay = 20ms}, .load = Load::kGreedy, .rival = Rival::kBbr});

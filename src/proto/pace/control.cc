@@ -55,6 +55,8 @@ constexpr double kLevelPart = 0.9;
 constexpr int kRoundsWithQueue = 2;
 // Beside bbr the queue drops packets whatever we do. So much of that does not make us slower.
 constexpr double kLossOfOthers = 0.025;
+// So many times the link's own loss in one round trip is hardly chance.
+constexpr double kOverflowTimes = 3;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
 constexpr int kFallsMax = 2;
@@ -88,6 +90,10 @@ void Control::take_over(Instant now, const Known& known) {
 void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
                      std::uint64_t delivered) {
   if (sample.round_trip) gauge_.note(now, *sample.round_trip);
+  if (sample.loss > kOverflowTimes * losses_.link_loss() && gauge_.may_overflow())
+    overflow_.note(now, gauge_.peak(), losses_.has_risen());
+  // Then the path has become slower, and the crowd must measure it.
+  if (losses_.lately() > kLossTooMuch) overflow_.ignore(now);
   probe_longest_ = std::max(probe_longest_, gauge_.smooth());
   is_app_limited_ = sample.is_app_limited;
   if (sample.round_trip) pauses_.note(now, sample.longest_trip, *sample.round_trip);
@@ -221,7 +227,10 @@ void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) 
                        .queue = gauge_.queue_of(*sample.round_trip),
                        .delivered = delivered,
                        .link_loss = std::max(losses_.link_loss(), of_others),
-                       .is_app_limited = sample.is_app_limited});
+                       .is_app_limited = sample.is_app_limited,
+                       .queue_max = gauge_.queue_of(overflow_.trip())});
+  if (crowd_->take_yielded_in_vain()) overflow_.ignore(now);
+  if (crowd_->is_over()) overflow_.heed();
   set_rate(crowd_->rate());
 }
 

@@ -24,6 +24,7 @@
 #include "proto/pace/figures.h"
 #include "proto/pace/flight.h"
 #include "proto/pace/loss_cause.h"
+#include "proto/pace/overflow.h"
 #include "proto/pace/pauses.h"
 #include "proto/pace/queue_gauge.h"
 #include "proto/pace/train_rate.h"
@@ -83,6 +84,7 @@ class Control {
   QueueGauge gauge_;
   LossCause losses_;
   Pauses pauses_;
+  Overflow overflow_;
   std::optional<Crowd> crowd_;  // in kCrowd
   Phase phase_ = Phase::kStartup;
   Instant phase_since_{};

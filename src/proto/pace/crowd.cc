@@ -28,6 +28,8 @@ constexpr Nanoseconds kCalmLasts = 700ms;  // bbr pauses for 200 ms and a round 
 constexpr Nanoseconds kLongQueue = 50ms;
 constexpr Nanoseconds kBloatedQueue = 250ms;
 constexpr double kKeptLess = 0.045;
+constexpr double kYieldGain = 0.7;
+constexpr int kYieldSpans = 4;
 
 Nanoseconds time_for(double packets, double rate) {
   return Nanoseconds(
@@ -45,9 +47,13 @@ Crowd::Crowd(Instant now, double rate, Nanoseconds trip)
     : rate_(std::max(rate, kCrowdRateMin)), answered_(now) {
   // The queue may be our own, and full: we first make room.
   begin_cycle(now, trip);
-  stage_ = Stage::kSlower;
-  slower_since_ = now;
+  slow_down(now, Stage::kSlower);
   is_measured_ = true;
+}
+
+void Crowd::slow_down(Instant now, Stage stage) {
+  stage_ = stage;
+  slower_since_ = now;
 }
 
 void Crowd::begin_cycle(Instant now, Nanoseconds trip) {
@@ -66,11 +72,15 @@ void Crowd::handle(Instant now, const Answer& answer) {
     calm_cycles_ += answer.is_app_limited;  // or we have had nothing to send
     begin_cycle(now, answer.trip);
   }
+  const bool may_yield = answer.queue_max >= kForeignQueue;
+  if (stage_ == Stage::kYield && !may_yield) begin_cycle(now, answer.trip);
+  if (stage_ != Stage::kYield && may_yield && answer.queue >= answer.queue_max * 3 / 4)
+    slow_down(now, Stage::kYield);
+  if (stage_ == Stage::kYield) return yield(now, answer);
   least_queue_ = std::min(least_queue_, answer.queue);
   if (!is_measured_) measure(now, answer);
   if (stage_ == Stage::kFaster && now - began_ >= span_) {
-    stage_ = Stage::kSlower;
-    slower_since_ = now;
+    slow_down(now, Stage::kSlower);
   } else if (stage_ == Stage::kSlower && now - slower_since_ >= span_) {
     stage_ = Stage::kEven;
   } else if (stage_ == Stage::kEven && now - slower_since_ >= 2 * span_ && is_measured_) {
@@ -78,6 +88,18 @@ void Crowd::handle(Instant now, const Answer& answer) {
     calm_cycles_ = is_calm ? calm_cycles_ + 1 : 0;
     begin_cycle(now, answer.trip);
   }
+}
+
+void Crowd::yield(Instant now, const Answer& answer) {
+  const bool has_room = answer.queue < answer.queue_max / 2;
+  if (!has_room && now - slower_since_ <= kYieldSpans * span_) return;
+  // If the queue is full again before a cycle ends, we would never measure our share.
+  has_yielded_in_vain_ = std::exchange(has_yielded_, true) || !has_room;
+  // Others still recover from the overflow, so we wait for one span before we measure.
+  begin_cycle(now, answer.trip);
+  slow_down(now - span_, Stage::kEven);
+  is_measured_ = true;
+  least_queue_ = answer.queue;
 }
 
 // How fast the packets of kFaster arrive.
@@ -88,6 +110,7 @@ void Crowd::measure(Instant now, const Answer& answer) {
   was_app_limited_ = was_app_limited_ || answer.is_app_limited;
   if (stage_ == Stage::kFaster || sent < slower_since_) return;
   is_measured_ = true;
+  has_yielded_ = false;
   if (was_app_limited_ || now <= first_->at) return;
   const double arrived = static_cast<double>(answer.delivered - first_->delivered) /
                          seconds(now - first_->at) / (1 - answer.link_loss);
@@ -106,6 +129,7 @@ bool Crowd::is_over() const {
 
 double Crowd::pacing_rate() const {
   if (stage_ == Stage::kEven) return rate_;
+  if (stage_ == Stage::kYield) return rate_ * kYieldGain;
   return rate_ * (stage_ == Stage::kFaster ? 1 + kSwing : 1 - kSwing);
 }
 

@@ -11,10 +11,14 @@
 // next rate is about 0.95 of that: it grows below half of the path and shrinks above it. If the
 // queue was our own after all, it drains. (Decision 101.)
 //
+// Two such senders make the queue grow slowly. So near the length at which it overflows, we yield:
+// 30 % slower until half of it is gone.
+//
 // Pure; never allocates.
 #pragma once
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "base/instant.h"
 
@@ -28,6 +32,7 @@ class Crowd {
     std::uint64_t delivered = 0;  // bytes that have arrived so far
     double link_loss = 0;         // the share that is lost at any rate
     bool is_app_limited = false;
+    Nanoseconds queue_max{0};  // at which it overflows; 0 or less: we do not yield
   };
 
   // Of the best rate that a sender had lately: the rate to begin with.
@@ -42,18 +47,22 @@ class Crowd {
 
   // The queue is gone, or we have too little to send.
   bool is_over() const;
+  // True once: we have yielded, and others have filled the queue all the same.
+  bool take_yielded_in_vain() { return std::exchange(has_yielded_in_vain_, false); }
   double rate() const { return rate_; }
   double pacing_rate() const;
   std::size_t window() const;  // bytes
 
  private:
-  enum class Stage : std::uint8_t { kFaster, kSlower, kEven };
+  enum class Stage : std::uint8_t { kFaster, kSlower, kEven, kYield };
   struct Mark {
     Instant at{};
     std::uint64_t delivered = 0;
   };
   void begin_cycle(Instant now, Nanoseconds trip);
+  void slow_down(Instant now, Stage stage);
   void measure(Instant now, const Answer& answer);
+  void yield(Instant now, const Answer& answer);
 
   double rate_;
   Instant answered_;
@@ -67,6 +76,8 @@ class Crowd {
   bool was_app_limited_ = false;
   Nanoseconds least_queue_{0};  // of this cycle
   int calm_cycles_ = 0;
+  bool has_yielded_ = false;  // since the last measurement
+  bool has_yielded_in_vain_ = false;
 };
 
 }  // namespace ginnel::pace

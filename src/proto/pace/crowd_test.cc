@@ -12,12 +12,15 @@ struct CrowdedPath {
   Instant now = Instant{} + 1s;
   Crowd crowd{now, kCrowdRate, 100ms};
   std::uint64_t delivered = 0;
+  Nanoseconds queue_max{0};
 
   void run(Nanoseconds time, Nanoseconds queue) {
     for (const Instant end = now + time; now < end;) {
       now = now + 1ms;
       delivered += static_cast<std::uint64_t>(kCrowdRate * 1.1e-3);
-      crowd.handle(now, {.trip = 50ms + queue, .queue = queue, .delivered = delivered});
+      crowd.handle(
+          now,
+          {.trip = 50ms + queue, .queue = queue, .delivered = delivered, .queue_max = queue_max});
     }
   }
 };
@@ -48,6 +51,26 @@ TEST(Crowd, IsOverForASenderThatHasOnlyAPacketNowAndThen) {
     path.crowd.handle(path.now, {.trip = 50ms, .is_app_limited = true});
   }
   EXPECT_TRUE(path.crowd.is_over());
+}
+
+TEST(Crowd, YieldsNearAnOverflowUntilHalfOfTheQueueIsGone) {
+  CrowdedPath path{.queue_max = 50ms};
+  path.run(1s, 30ms);
+  path.run(100ms, 40ms);
+  path.run(100ms, 30ms);
+  EXPECT_LT(path.crowd.pacing_rate(), path.crowd.rate() * 0.75);
+  path.run(10ms, 20ms);
+  EXPECT_EQ(path.crowd.pacing_rate(), path.crowd.rate());
+  EXPECT_FALSE(path.crowd.take_yielded_in_vain());
+}
+
+TEST(Crowd, YieldsInVainIfTheQueueStaysOrIsBackAtOnce) {
+  CrowdedPath stays{.queue_max = 50ms};
+  stays.run(500ms, 45ms);
+  EXPECT_TRUE(stays.crowd.take_yielded_in_vain());
+  CrowdedPath returns{.queue_max = 50ms};
+  for (const Nanoseconds queue : {45ms, 20ms, 45ms, 20ms}) returns.run(50ms, queue);
+  EXPECT_TRUE(returns.crowd.take_yielded_in_vain());
 }
 
 TEST(Crowd, BeginsSlowerSinceTheQueueMayBeFull) {

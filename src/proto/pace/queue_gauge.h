@@ -44,6 +44,7 @@ class QueueGauge {
   bool is_level(Instant now) const;
   Nanoseconds last() const { return last_; }
   Nanoseconds smooth() const { return smooth_; }
+  Nanoseconds peak() const { return peak_; }  // of smooth(), lately
   // How much two round trips in a row differ.
   Nanoseconds noise() const { return noise_; }
   // How much longer than the shortest one a round trip may be without a queue.
