@@ -15,7 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/netns"))
 from bad_link import FAR  # noqa: E402
 
-from flows import PORT, Bulk, Download  # noqa: E402
+from flows import PORT, Bulk, Datagrams, Download  # noqa: E402
 
 KCPTUN_PORT = 29900
 KCPTUN_MTU = 1350
@@ -59,6 +59,17 @@ class Plain(Carrier):
     def __init__(self, congestion):
         super().__init__(f"TCP {congestion}")
         self.congestion = congestion
+
+
+class Steady(Carrier):
+    """Half of the link, evenly, and without a probe for more: the gentlest that has a fair share."""
+
+    def __init__(self, row):
+        super().__init__("UDP at half")
+        self.rate = row.rate * 0.48  # the rest is headers
+
+    def begin(self, link, sink, is_down=False):
+        return Datagrams(link.near, FAR, self.rate)
 
 
 class Kcptun(Carrier):

@@ -13,7 +13,7 @@ import statistics
 import sys
 import time
 
-from carriers import Plain, Stream
+from carriers import Plain, Steady, Stream
 from flows import PORT
 from worlds import Mesh, add_options, each_row, record, world
 
@@ -53,9 +53,9 @@ def measure(row, options):
     with (world(row, options) as (link, mesh, sink), Stream(mesh) as stream,
           other_tunnel(link, options) as other):
         cubic, bbr = Plain("cubic"), Plain("bbr")
-        # The last pairs show what plain TCP gets in our place, and what the queue drops then.
+        # The last pairs show what others get in our place, and what the queue drops then.
         for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (stream, other),
-                            (cubic, cubic), (cubic, bbr), (bbr, bbr)):
+                            (cubic, cubic), (cubic, bbr), (bbr, bbr), (Steady(row), bbr)):
             found = [share(link, sink, (ours, rival)) for _ in range(options.rounds)]
             part, dropped = (statistics.median(values) for values in zip(*found))
             pairs.append({"who": ours.name, "beside": rival.name if rival else "nobody", "share": part,

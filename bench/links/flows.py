@@ -139,6 +139,37 @@ class Download(Connection):
             self.count += got
 
 
+class Datagrams:
+    """UDP at a fixed rate in Mbit/s, whatever is lost. Nobody receives it."""
+    size = 1400
+
+    def __init__(self, ns, host, rate):
+        self.socket = ns.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.sent, self.stopped = 0, False
+        self.thread = threading.Thread(target=self._send, args=(host, rate * 1e6 / 8), daemon=True)
+        self.thread.start()
+
+    def _send(self, host, rate):
+        credit, last = 0, time.monotonic()
+        while not self.stopped:
+            time.sleep(0.001)
+            now = time.monotonic()
+            credit += rate * min(now - last, 0.004)  # no burst after a pause of this thread
+            last = now
+            while credit >= self.size:
+                self.socket.sendto(CHUNK[:self.size], (host, PORT))
+                credit -= self.size
+                self.sent += self.size
+
+    def received(self):
+        return self.sent
+
+    def close(self):
+        self.stopped = True
+        self.thread.join()
+        self.socket.close()
+
+
 class Pings(Connection):
     """A message each 33 ms, whether the last one is back or not."""
     kind = b"p"
