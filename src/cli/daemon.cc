@@ -43,15 +43,14 @@ Result<std::string, Error> ask(const Context& context, const Arguments& argument
 bool wait_for_arrival(const Context& context, const Arguments& arguments) {
   constexpr double kYoungSeconds = 10;
   const auto is_online = [](const Json& hub) { return text_at(hub, "state") == "online"; };
-  for (bool has_waited = false;; has_waited = true) {
-    const auto answer = ask(context, arguments, {"GET", "/v1/status"});
-    const Json status = answer ? parse_document(*answer) : Json();
-    const Json &self = child(status, "self"), &hubs = child(status, "hubs");
-    const bool is_young = number_at(self, "uptime").value_or(kYoungSeconds) < kYoungSeconds;
-    if (!is_young || text_at(self, "role") == "hub" || hubs.empty()) return false;
-    if (std::ranges::any_of(hubs, is_online)) return has_waited;
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
-  }
+  const auto answer = ask(context, arguments, {"GET", "/v1/status"});
+  const Json status = answer ? parse_document(*answer) : Json();
+  const Json &self = child(status, "self"), &hubs = child(status, "hubs");
+  const double left = kYoungSeconds - number_at(self, "uptime").value_or(kYoungSeconds);
+  const bool is_arriving = left > 0 && text_at(self, "role") != "hub" && !hubs.empty() &&
+                           std::ranges::none_of(hubs, is_online);
+  const std::string body = dump({{"for", "online"}, {"timeout", left}});
+  return is_arriving && ask(context, arguments, {"POST", "/v1/wait", body});
 }
 
 Result<void, Error> follow(control_api::Client& client, const control_api::Query& query,

@@ -9,6 +9,7 @@ namespace ginnel::cli {
 std::string milliseconds_text(double seconds);  // "3.1ms", "41ms", "1.2s"
 std::string rate_text(double bits_per_second);  // "80k", "1.2M"
 std::string percent_text(double part);          // "4.8%"
+inline constexpr double kNoLoss = 0.0005;       // less is shown as 0.0%
 std::string age_text(double seconds);           // "now", "42s", "2h", "3d4h"
 
 // "R_SYMMETRIC_NAT" becomes "symmetric NAT".

@@ -291,7 +291,6 @@ std::string pacing_line(const std::string& why) {
 // What the path loses, and what repair does about it; empty: it does nothing.
 std::string repair_line(const Json& repair) {
   constexpr double kOverheadOfBulk = 0.25;  // at most, beyond what is lost
-  constexpr double kLossShown = 0.0005;
   const auto at = [&](std::string_view key) { return number_at(repair, key).value_or(0); };
   if (child(repair, "wanted") == true) {
     return "repair: " + percent_text(at("loss")) +
@@ -309,8 +308,7 @@ std::string repair_line(const Json& repair) {
     if (at("overhead") > at("loss") + kOverheadOfBulk) out += " (small packets go several times)";
   }
   if (at("rate") > 0) out += "; up to " + rate_text(at("rate")) + "bit/s got through";
-  if (at("loss") < kLossShown)
-    out += "\n  it ends when a minute of traffic has passed without loss";
+  if (at("loss") < kNoLoss) out += "\n  it ends when a minute of traffic has passed without loss";
   return out +
          "\n  this is about what this node sends; `ginnel why` on the other one shows the way "
          "back\n";

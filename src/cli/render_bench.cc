@@ -11,7 +11,6 @@ namespace {
 constexpr double kOutage = 0.4;
 // Two transfers in a row differ by less.
 constexpr double kGain = 1.2;
-constexpr double kNoLoss = 0.0005;  // it is shown as 0.0%
 
 std::string rate_cell(const Json& way, std::string_view key) {
   const auto rate = number_at(way, key);

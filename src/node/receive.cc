@@ -10,6 +10,7 @@
 #include "base/reader.h"
 #include "node/forward/ip_packet.h"
 #include "node/node.h"
+#include "node/ping_ids.h"
 #include "proto/election/message.h"
 
 namespace ginnel::node {
@@ -190,7 +191,7 @@ void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
     case FrameType::kPong:
       if (const auto pong = control::parse_pong(body)) {
         if (pong->ping.id == kSizeTest) return paths_.handle_size_answer(now, session, pong->ping);
-        if (pong->ping.id == Repairs::kQueueTest)
+        if (pong->ping.id == kQueueTest)
           return repairs_.handle_queue_answer(now, session, pong->ping);
         if (pong->ping.id == kTripTest) {
           const auto before = paths_.rtt(session);

@@ -22,6 +22,14 @@ class RepairsTest : public NodeTest {
       return from.address != kHubAt.address && to.address != kHubAt.address && rng_.chance(share);
     };
   }
+  // Alice sends on a line for 800 packets a second, whose queue has no end.
+  void narrow_line() {
+    wire_.extra_delay = [this](const Endpoint& from, const Endpoint&) {
+      if (from != alice_->station->at) return 0ns;
+      line_free_at_ = std::max(line_free_at_, wire_.now()) + 1250us;
+      return line_free_at_ - wire_.now();
+    };
+  }
   // TCP packets of one flow, whose sequence numbers count them.
   void send(int count, Nanoseconds each = 5ms) { send_to(*bob_, count, each); }
   void send_to(const Running& to, int count, Nanoseconds each = 5ms) {
@@ -55,6 +63,7 @@ class RepairsTest : public NodeTest {
 
   std::shared_ptr<Running> alice_, bob_;
   std::uint32_t sent_ = 0;
+  Instant line_free_at_;
 };
 
 TEST_F(RepairsTest, WhatIsLostIsSentAgainAndComesInOrder) {
@@ -194,14 +203,19 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
   EXPECT_EQ(repair().pacing, Pacing::kTrial);
   send_to(*hub_, 3000, 1ms);
   ASSERT_EQ(repair().pacing, Pacing::kNone);
-  Instant free_at;  // a line for 800 packets a second, whose queue has no end
-  wire_.extra_delay = [&](const Endpoint& from, const Endpoint&) {
-    if (from != alice_->station->at) return 0ns;
-    free_at = std::max(free_at, wire_.now()) + 1250us;
-    return free_at - wire_.now();
-  };
+  narrow_line();
   send_to(*hub_, 20'000, 1ms);
-  EXPECT_LT(free_at - wire_.now(), 30ms);
+  EXPECT_LT(line_free_at_ - wire_.now(), 30ms);
+  hub_->events.clear();
+  constexpr std::uint32_t kSmall = 1'000'000;
+  alice_->node->handle_tun_packet(
+      wire_.now(), forward::testing::make_packet({.source = alice_->node->self().addresses[0],
+                                                  .destination = hub_->node->self().addresses[0],
+                                                  .source_port = 2222,
+                                                  .payload = 64,
+                                                  .sequence = kSmall}));
+  send_to(*hub_, 30 + kLeg / 1ms, 1ms);
+  EXPECT_EQ(arrived_from(kSmall, *hub_).size(), 1u);
   EXPECT_EQ(repair().pacing, Pacing::kFull);
   EXPECT_FALSE(repair().is_on);
   send_to(*hub_, 700, 100ms);
@@ -209,16 +223,11 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
 }
 
 TEST_F(RepairsTest, ATrialThatFillsItsPathDoesNotPourItsQueueIntoIt) {
-  Instant free_at;
-  wire_.extra_delay = [&](const Endpoint& from, const Endpoint&) {
-    if (from != alice_->station->at) return 0ns;
-    free_at = std::max(free_at, wire_.now()) + 1250us;
-    return free_at - wire_.now();
-  };
+  narrow_line();
   send_to(*hub_, 2000, 1ms);
   for (int i = 0; i < 60; ++i) {
     send_to(*hub_, 100, 1ms);
-    ASSERT_LT(free_at - wire_.now(), 100ms);
+    ASSERT_LT(line_free_at_ - wire_.now(), 100ms);
   }
 }
 

@@ -16,11 +16,6 @@
 
 namespace ginnel::node {
 
-// The ids of PINGs that test the packet size of a path, and its length; `ginnel ping` never uses
-// them.
-inline constexpr std::uint64_t kSizeTest = UINT64_MAX;
-inline constexpr std::uint64_t kTripTest = UINT64_MAX - 1;
-
 class Paths : Part {
  public:
   Paths(const Surroundings& node, const Place& place, Rng& rng)

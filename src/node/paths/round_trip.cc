@@ -1,6 +1,7 @@
 // How long the path to a node is. Between peers the path agent measures it, and toward a hub the
 // heartbeats do. A hub asks each of its nodes with a PING.
 #include "node/paths/paths.h"
+#include "node/ping_ids.h"
 
 namespace ginnel::node {
 namespace {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/paths/paths.h"
+#include "node/ping_ids.h"
 #include "proto/control/ping.h"
 
 namespace ginnel::node {

@@ -1,6 +1,7 @@
 // Packets go the way of repaired ones though their path is no bad one: why, and how long.
 #include <algorithm>
 
+#include "node/ping_ids.h"
 #include "node/repair/repairs.h"
 
 namespace ginnel::node {

@@ -17,7 +17,6 @@ class Repairs : Part {
  public:
   Repairs(const Surroundings& node, const HubRates& rates) : Part(node), rates_(rates) {}
   static constexpr Nanoseconds kGoodFor = 60s;
-  static constexpr std::uint64_t kQueueTest = UINT64_MAX - 2;  // the id of our PINGs
   // Packets of 1.5 KB that may be kept, in each direction. Each peer has the least. One that needs
   // more gets up to a quarter of what the others have left: so a few members cannot fill the
   // memory.

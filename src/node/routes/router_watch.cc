@@ -1,5 +1,6 @@
 #include "node/routes/router_watch.h"
 
+#include "node/ping_ids.h"
 #include "proto/control/ping.h"
 
 namespace ginnel::node {
@@ -14,7 +15,6 @@ constexpr Nanoseconds kRouterSilence = 500ms;
 constexpr int kRouterPingsMax = 6;
 // Another router takes over only if it was heard within this time.
 constexpr Nanoseconds kRouterFresh = 1500ms;
-constexpr std::uint64_t kRouterPingId = UINT64_MAX - 3;
 
 }  // namespace
 
@@ -50,7 +50,7 @@ void RouterWatch::ping_if_silent(Instant now, const Id& id) {
   router.unanswered = std::min(router.unanswered + 1, kRouterPingsMax);
   Session* session = reach_.session_with(now, id);
   if (session && session->frames.empty()) {
-    sessions_.push_frame(*session, control::Ping{.id = kRouterPingId});
+    sessions_.push_frame(*session, control::Ping{.id = kRouterTest});
   }
 }
 

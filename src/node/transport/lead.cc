@@ -28,21 +28,14 @@ bool has_traffic(Instant now, const Session& session) {
 // Since the last call. The other end tells only of losses that go on.
 double Transports::Meter::loss_of_pace(const Session& session) {
   const pace::Figures path = session.has_repair() ? session.repair->link->path() : pace::Figures();
-  const auto more = [](std::uint32_t& last, std::uint64_t total) {
-    const auto low = static_cast<std::uint32_t>(total);
-    return low - std::exchange(last, low);
-  };
-  const std::uint32_t packets = more(paced, path.packets_sent);
-  const std::uint32_t lost = more(paced_lost, path.packets_lost);
+  const std::uint32_t packets = paced.take(path.packets_sent);
+  const std::uint32_t lost = paced_lost.take(path.packets_lost);
   return lost < packets ? static_cast<double>(lost) / static_cast<double>(packets) : 0;
 }
 
 transport::Load Transports::Meter::take(Instant now, const Session& session) {
-  const auto more = [](std::uint64_t& last, std::uint64_t total) {
-    return static_cast<double>(total - std::exchange(last, total));
-  };
-  const double out = more(sent, session.tx_total());
-  const double in = more(received, session.rx_total());
+  const double out = sent.take(session.tx_total());
+  const double in = received.take(session.rx_total());
   const double out_loss = std::max(now < told_until ? told_loss : 0, loss_of_pace(session));
   const LossMeter::Count count = LossMeter::count(session.key_pairs);
   const control::Losses gaps = count.since(std::exchange(arrived, count));

@@ -57,11 +57,11 @@ class Transports : Part {
 
   // Turns a session's counters into the traffic since the last look.
   struct Meter {
-    std::uint64_t sent = 0, received = 0;
+    Growth sent, received;  // bytes
     LossMeter::Count arrived;
     double told_loss = 0;  // of what we send, 0..1
     Instant told_until{};
-    std::uint32_t paced = 0, paced_lost = 0;  // packets, the low bits
+    Growth paced, paced_lost;  // packets
     double loss_of_pace(const Session& session);
     transport::Load take(Instant now, const Session& session);
   };

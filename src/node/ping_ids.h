@@ -1,0 +1,12 @@
+// The ids of the PINGs that a node sends for itself. `ginnel ping` never uses them.
+#pragma once
+#include <cstdint>
+
+namespace ginnel::node {
+
+inline constexpr std::uint64_t kSizeTest = UINT64_MAX;        // which packets fit on the path
+inline constexpr std::uint64_t kTripTest = UINT64_MAX - 1;    // how long it is
+inline constexpr std::uint64_t kQueueTest = UINT64_MAX - 2;   // whether a queue stands on it
+inline constexpr std::uint64_t kRouterTest = UINT64_MAX - 3;  // whether a router lives
+
+}  // namespace ginnel::node
