@@ -25,6 +25,8 @@ class GossipAuthority final : public swim::Authority {
  public:
   // Queries of one node that we answer and pass on.
   static constexpr Allowance kQueries{256, 50ms};
+  // Push/pulls of one node: each costs our whole state.
+  static constexpr Allowance kPulls{16, 1s};
   // Signatures that turn out to be false, of one node that brings them. Then those that it passes on
   // are refused for a while without a check, since a check costs some 60 us.
   static constexpr Allowance kFalseSignatures{32, 100ms};
@@ -34,6 +36,9 @@ class GossipAuthority final : public swim::Authority {
       : directory_(directory), pins_(pins), own_(own), self_(own.id()) {}
 
   bool believes(Instant now, const swim::Claim& claim) override;
+  bool may_pull(Instant now, const Endpoint& from) override {
+    return pulls_.take(now, from.address);
+  }
   ByteVector sign(swim::Saying saying, ConstBytes content) const override;
   bool is_member(std::string_view name) const override {
     return pins_.holder_of_name(name).has_value();
@@ -51,6 +56,7 @@ class GossipAuthority final : public swim::Authority {
   const OwnIdentity& own_;
   Id self_;
   Allowances<Id> queries_{kQueries};
+  Allowances<Address> pulls_{kPulls};
   Allowances<Address> false_signatures_{kFalseSignatures};
 };
 

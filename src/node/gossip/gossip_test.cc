@@ -213,6 +213,23 @@ TEST_F(GossipTest, APeerThatOpensStreamsWithoutEndLeavesOthersTheirs) {
   EXPECT_LE(opened, kStreamsOfPeerMax);
 }
 
+TEST_F(GossipTest, AMemberGetsTheWholeStateOnlySoOften) {
+  connect_to_hub();
+  run(5s);
+  const Endpoint at{hub().record.addresses[0], swim::kDefaultPort};
+  int done = 0;
+  for (int i = 0; i < 50; ++i) {
+    alice().gossip->agent().join(now_, at);
+    run(20ms);
+    while (const auto event = alice().gossip->poll_event()) {
+      const auto* inner = std::get_if<swim::Event>(&*event);
+      done += inner && std::holds_alternative<swim::JoinDone>(*inner);
+    }
+  }
+  EXPECT_GT(done, 10);
+  EXPECT_LT(done, 25);
+}
+
 TEST_F(GossipTest, StreamsEndWithTheSessionAndDamagedMessagesAreCounted) {
   connect_to_hub();
   alice().gossip->settle(now_);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/swim/push_pull_wire.h"
+#include "proto/swim/serf/user_state.h"
 #include "proto/swim/testing/agents.h"
 
 namespace ginnel::swim {
@@ -32,6 +34,43 @@ std::size_t join_serf_cluster(Agents& a) {
   a.join(plain, 1);
   a.run(3s);
   return plain;
+}
+
+// n1 pushes this state to n0. Returns the size of what n0 answers.
+std::size_t push_state(Agents& a, const serf::UserState& state) {
+  const ByteVector user = serf::encode(state);
+  ByteVector message;
+  write(PushPullHeader{false, 0, user.size()}, message);
+  message.insert(message.end(), user.begin(), user.end());
+  a[0].handle_stream_data(a.now(), *a[0].accept_stream(a.now(), Agents::endpoint_of(1)), message);
+  std::size_t answer = 0;
+  while (const auto event = a[0].poll_event()) {
+    const auto* inner = std::get_if<Event>(&*event);
+    const auto* written = inner ? std::get_if<StreamWrite>(inner) : nullptr;
+    if (written) answer += written->bytes.size();
+  }
+  return answer;
+}
+
+// Else the state is soon too large for any join, and each push/pull takes a tenth of a second.
+TEST(Agent, NoMemberCanBlowUpTheStateOfAnother) {
+  Rng rng = Rng::from_seed(1);
+  const auto noise = [&](std::size_t size) {
+    ByteVector out(size);
+    for (std::byte& byte : out) byte = static_cast<std::byte>(rng.u32());
+    return out;
+  };
+  serf::UserState one_event, many_events, many_names;
+  one_event.events.push_back({100, {{"x", noise(4'000'000)}}});
+  for (serf::Ltime time = 100; time < 600; ++time)
+    many_events.events.push_back({time, {{"x", noise(8000)}}});
+  for (int i = 0; i < 40'000; ++i) many_names.status_ltimes.emplace_back(to_hex(noise(100)), 5);
+  for (const auto* state : {&one_event, &many_events, &many_names}) {
+    Agents a;
+    start_serf_cluster(a);
+    push_state(a, *state);
+    EXPECT_LT(push_state(a, {}), 2'000'000u);
+  }
 }
 
 TEST(Agent, BeforeAnyContactItIsSerfsIfItHasTagsElseNobodys) {

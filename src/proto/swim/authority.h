@@ -42,6 +42,8 @@ class Authority {
   virtual ~Authority() = default;
 
   virtual bool believes(Instant now, const Claim& claim) = 0;
+  // Whether this member gets our whole state once more. Counts the request.
+  virtual bool may_pull(Instant now, const Endpoint& from) = 0;
   // Our own signature, of kSignatureBytes.
   virtual ByteVector sign(Saying saying, ConstBytes content) const = 0;
   // False: nobody has this name, for example since its holder was revoked.

@@ -89,6 +89,8 @@ void Swim::handle_request(Instant now, StreamId id, Stream& stream) {
       break;
     }
     case MessageType::kPushPull: {
+      if (config_.authority && !config_.authority->may_pull(now, stream.peer))
+        return refuse_stream(now, id, Drop::kQueueFull);
       const auto remote = PushPullReader::parse(body);
       if (!remote) return refuse_stream(now, id, remote.error());
       meet(now, *remote, Met::kByTheirs);

@@ -196,6 +196,7 @@ TEST(Metadata, AVersionFromTheFutureIsRefusedAndCounted) {
 // A newcomer believes its hub about writers that it does not know.
 class HubsWord final : public Authority {
  public:
+  bool may_pull(Instant, const Endpoint&) override { return true; }
   bool believes(Instant, const Claim&) override { return true; }
   ByteVector sign(Saying, ConstBytes) const override { return ByteVector(kSignatureBytes); }
   bool is_member(std::string_view name) const override { return name == "n0" || name == "n1"; }

@@ -3,34 +3,41 @@
 namespace ginnel::swim::serf {
 namespace {
 
-// The slot of that time. Null: it is older than all that are remembered.
-template <class Slots>
-auto* slot_of(Slots& slots, Ltime ltime) {
-  const bool full = slots.size() == kRingSize && !slots.contains(ltime);
-  if (full && ltime < slots.begin()->first)
-    return static_cast<typename Slots::mapped_type*>(nullptr);
-  if (full) slots.erase(slots.begin());
-  return &slots[ltime];
+// With what it takes to keep one.
+std::size_t size_of(const SeenEvent& event) {
+  return sizeof event + event.name.size() + event.payload.size();
 }
 
 }  // namespace
 
 bool EventBuffer::add(const UserEvent& event) {
   clock_.witness(event.ltime);
-  if (event.ltime < min_time_) return false;
-  Slot* slot = slot_of(slots_, event.ltime);
-  if (slot == nullptr || slot->events.size() == kPerTimeMax) return false;
-  slot->ltime = event.ltime;
+  if (event.ltime < min_time_ || event.name.size() + event.payload.size() > kSeenEventBytesMax)
+    return false;
+  Slot& slot = slots_[event.ltime];
+  slot.ltime = event.ltime;
   SeenEvent seen{std::string(event.name), to_vector(event.payload)};
-  if (std::ranges::find(slot->events, seen) != slot->events.end()) return false;
-  slot->events.push_back(std::move(seen));
-  return true;
+  if (slot.events.size() == kPerTimeMax || std::ranges::count(slot.events, seen) > 0) return false;
+  bytes_ += size_of(seen);
+  slot.events.push_back(std::move(seen));
+  while (slots_.size() > kRingSize || bytes_ > kSeenBytesMax) forget_oldest();
+  return event.ltime >= min_time_;
+}
+
+// What is forgotten must not be news when it comes again.
+void EventBuffer::forget_oldest() {
+  const Slot& oldest = slots_.begin()->second;
+  for (const SeenEvent& event : oldest.events) bytes_ -= size_of(event);
+  set_min_time(oldest.ltime + 1);
+  slots_.erase(slots_.begin());
 }
 
 bool QueryBuffer::add(Ltime ltime, std::uint32_t id) {
   clock_.witness(ltime);
-  auto* ids = slot_of(slots_, ltime);
-  return ids != nullptr && ids->size() < kPerTimeMax && ids->insert(id).second;
+  std::set<std::uint32_t>& ids = slots_[ltime];
+  const bool is_new = ids.size() < kPerTimeMax && ids.insert(id).second;
+  if (slots_.size() > kRingSize) slots_.erase(slots_.begin());
+  return is_new && slots_.contains(ltime);
 }
 
 }  // namespace ginnel::swim::serf

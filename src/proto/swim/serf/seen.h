@@ -18,6 +18,10 @@ namespace ginnel::swim::serf {
 inline constexpr std::size_t kRingSize = 512;  // serf config.go, EventBuffer and QueryBuffer
 // Events or queries with the same Lamport time; further ones are dropped.
 inline constexpr std::size_t kPerTimeMax = 64;
+// Name and payload. A serf agent can be set to no more (serf.go, UserEventSizeLimit).
+inline constexpr std::size_t kSeenEventBytesMax = 9 * 1024;
+// Of all events, which each push/pull carries. Beyond it the oldest times are forgotten.
+inline constexpr std::size_t kSeenBytesMax = 1 << 20;
 
 struct SeenEvent {
   std::string name;
@@ -37,13 +41,16 @@ class EventBuffer {
   LamportClock& clock() { return clock_; }
   const LamportClock& clock() const { return clock_; }
   // Events before this time are not reported: they happened before we joined.
-  void set_min_time(Ltime time) { min_time_ = time; }
+  void set_min_time(Ltime time) { min_time_ = std::max(min_time_, time); }
   // By time.
   const std::map<Ltime, Slot>& slots() const { return slots_; }
 
  private:
+  void forget_oldest();
+
   LamportClock clock_;
   Ltime min_time_ = 0;
+  std::size_t bytes_ = 0;
   std::map<Ltime, Slot> slots_;
 };
 

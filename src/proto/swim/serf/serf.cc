@@ -121,8 +121,13 @@ void Serf::announce_leave(Instant now) {
   pass_on(now, message);
 }
 
+// An intent may come before its member. But anybody can make up names.
+bool Serf::has_room_for(std::string_view name) const {
+  return intents_.all().size() < swim_.alive_count() + kEarlyIntentsMax || swim_.member(name);
+}
+
 void Serf::handle_join(Instant now, const JoinIntent& intent, ConstBytes message) {
-  if (!intents_.apply(intent)) return;
+  if (!has_room_for(intent.node) || !intents_.apply(intent)) return;
   state_changed_ = true;
   pass_on(now, message);
 }
@@ -149,7 +154,7 @@ bool Serf::take_leave(Instant now, const LeaveIntent& intent) {
     announce_join(now);  // somebody says that we leave, and we do not
     return false;
   }
-  if (!intents_.apply(intent)) return false;
+  if (!has_room_for(intent.node) || !intents_.apply(intent)) return false;
   state_changed_ = true;
   const auto member = swim_.member(intent.node);
   if (member && member->state == State::kDead) tell(CalledLeft{std::string(intent.node)});
@@ -162,7 +167,7 @@ bool Serf::take_leave(Instant now, const LeaveIntent& intent) {
 // whose clock is behind. Then we announce our join again; otherwise our leave would look old to the
 // others.
 void Serf::take_status(Instant now, const JoinIntent& intent) {
-  const bool news = intents_.apply(intent);
+  const bool news = has_room_for(intent.node) && intents_.apply(intent);
   if (news && intent.node == own_name() && !leaving_) announce_join(now);
 }
 
@@ -258,14 +263,17 @@ void Serf::handle_state(Instant now, const RemoteState& remote) {
   // As `serf agent` without -replay: what happened before we came is not told.
   const bool knows_now = remote.join && limit_.allows(now, state->event_ltime);
   if (knows_now && !std::exchange(joined_, true)) events_seen_.set_min_time(state->event_ltime);
+  std::vector<UserEvent> news;
   for (const EventBuffer::Slot& slot : state->events) {
     for (const SeenEvent& seen : slot.events) {
-      // Deviation: serf does not pass these on, nor their rumor, which is no news when it comes. If
-      // that happens to a hub, the nodes behind it do not hear of the event.
       const UserEvent event{slot.ltime, seen.name, seen.payload, true};
-      if (take_event(event)) pass_on(now, encode(event));
+      if (take_event(event)) news.push_back(event);
     }
   }
+  // Deviation: serf does not pass these on, nor their rumor, which is no news when it comes. If
+  // that happens to a hub, the nodes behind it do not hear of the event.
+  for (const UserEvent& event : std::span(news).last(std::min(news.size(), kPassedOnMax)))
+    pass_on(now, encode(event));
 }
 
 void Serf::handle_timeout(Instant now) {

@@ -59,6 +59,8 @@ class Serf {
   // Members that left without an intent. At the limit we announce no leave for further ones: serf
   // then calls them failed.
   static constexpr std::size_t kUnsaidMax = 4096;
+  static constexpr std::size_t kEarlyIntentsMax = 4096;  // of names that are no members
+  static constexpr std::size_t kPassedOnMax = 16;        // events of one push/pull, the last ones
 
   Serf(Swim& swim, Rng rng);
   Serf(const Serf&) = delete;
@@ -114,6 +116,7 @@ class Serf {
   void tell(SerfEvent event);
   void pass_on(Instant now, ConstBytes message);
   void handle_message(Instant now, const Endpoint& from, ConstBytes message);
+  bool has_room_for(std::string_view name) const;
   void handle_join(Instant now, const JoinIntent& intent, ConstBytes message);
   void hear_leave(Instant now, const Endpoint& from, const LeaveIntent& intent, ConstBytes message);
   bool take_leave(Instant now, const LeaveIntent& intent);

@@ -157,6 +157,14 @@ TEST(EventBuffer, WhatIsOlderThanAllThatItRemembersCountsAsSeen) {
   EXPECT_EQ(buffer.slots().size(), kRingSize);
 }
 
+TEST(EventBuffer, WhatItHasForgottenForRoomIsNoNews) {
+  EventBuffer buffer;
+  const ByteVector payload(8000);
+  for (Ltime time = 1; time <= 200; ++time) EXPECT_TRUE(buffer.add({time, "", payload, true}));
+  EXPECT_LT(buffer.slots().size() * payload.size(), kSeenBytesMax);
+  EXPECT_FALSE(buffer.add({1, "", payload, true}));
+}
+
 TEST(EventBuffer, AJumpOfTheClockMakesNothingOldThatIsStillUnderWay) {
   EventBuffer buffer;
   EXPECT_TRUE(buffer.add({1'000'000, "jump", {}, true}));
