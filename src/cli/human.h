@@ -9,6 +9,8 @@ namespace ginnel::cli {
 std::string milliseconds_text(double seconds);  // "3.1ms", "41ms", "1.2s"
 std::string rate_text(double bits_per_second);  // "80k", "1.2M"
 std::string percent_text(double part);          // "4.8%"
+// Of more a node thinks that the path was dead for a moment, and does not repair it.
+inline constexpr double kOutage = 0.4;
 inline constexpr double kNoLoss = 0.0005;       // less is shown as 0.0%
 std::string age_text(double seconds);           // "now", "42s", "2h", "3d4h"
 

@@ -314,13 +314,26 @@ std::string repair_line(const Json& repair) {
          "back\n";
 }
 
+// Where repair does not count the packets.
+std::string ping_loss_line(const Json& why) {
+  const double loss = number_at(why, "loss").value_or(0);
+  const Json& repair = child(why, "repair");
+  if (loss < kNoLoss || text_at(repair, "mode") == "on" || child(repair, "wanted") == true)
+    return "";
+  return "loss: " + percent_text(loss) +
+         " of the last pings (up to 64, over some minutes) were lost there or back, on the link or "
+         "in a full queue\n" +
+         (loss > kOutage ? "  more than 40% each way is taken for an outage, and begins no repair\n"
+                         : "");
+}
+
 }  // namespace
 
 std::string render_why(const Json& why, const Style& style) {
   const Json& peer = child(why, "peer");
   std::string out = text_at(peer, "name") + "  " + or_dash(text_at(peer, "address")) + "  " +
                     path_text(child(why, "path")) + "\n" + move_line(child(why, "hub")) +
-                    repair_line(child(why, "repair"));
+                    ping_loss_line(why) + repair_line(child(why, "repair"));
   if (const auto rate = number_at(why, "relay_rate")) {
     out += "limit: the hub lets this node send " + rate_text(*rate) +
            "bit/s, to all relayed peers together (its hub.relay_rate)\n";

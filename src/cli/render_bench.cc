@@ -7,8 +7,6 @@
 namespace ginnel::cli {
 namespace {
 
-// Of more the node thinks that the path was dead for a moment, and does not repair it.
-constexpr double kOutage = 0.4;
 // Two transfers in a row differ by less.
 constexpr double kGain = 1.2;
 
@@ -22,7 +20,9 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
   const double loss = number_at(way, "loss").value_or(0);
   const double rate = number_at(way, "rate").value_or(0);
   const bool has_gained = number_at(way, "repaired_rate").value_or(0) >= kGain * rate;
-  if (decision == "repaired" && !has_gained && !is_too_short) {
+  if (decision == "repaired" && is_too_short)
+    return "repair is on, since packets are lost; what it gains cannot be told from these rates";
+  if (decision == "repaired" && !has_gained) {
     if (loss < kNoLoss) {
       return "the link itself loses nothing. Packets were lost since the transfer overfilled its "
              "queue; repair is on for a while, and keeps to the link's rate";

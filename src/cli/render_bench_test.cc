@@ -27,6 +27,7 @@ TEST(RenderBench, ATransferThatWasTooShortIsNoVerdict) {
   EXPECT_THAT(render_bench(hasty), HasSubstr("does as well without"));
   hasty["too_short"] = true;
   EXPECT_THAT(render_bench(hasty), Not(HasSubstr("does as well without")));
+  EXPECT_THAT(render_bench(hasty), HasSubstr("cannot be told"));
   EXPECT_THAT(render_bench(hasty), HasSubstr("too short"));
 }
 

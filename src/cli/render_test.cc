@@ -56,6 +56,13 @@ TEST(Render, WhySaysThatAHubIsSilent) {
   EXPECT_THAT(render_why(why, {}), testing::HasSubstr("this hub does not answer"));
   EXPECT_THAT(render_why(why, {}), testing::Not(testing::HasSubstr("KIND")));
 }
+TEST(Render, WhyExplainsTheLossThatStatusShowsWithoutRepair) {
+  EXPECT_THAT(render_why({{"loss", 0.125}}, {}), testing::HasSubstr("12.5% of the last pings"));
+  EXPECT_THAT(render_why({{"loss", 0.7}}, {}), testing::HasSubstr("begins no repair"));
+  EXPECT_THAT(render_why({{"loss", 0.1}, {"repair", {{"mode", "on"}}}}, {}),
+              testing::Not(testing::HasSubstr("pings")));
+}
+
 TEST(Render, WhySaysWhyACleanPathIsPaced) {
   const Json why = {{"repair", {{"mode", "off"}, {"paced", "full"}}}};
   EXPECT_THAT(render_why(why, {}), testing::HasSubstr("this node fills the path"));

@@ -211,9 +211,9 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
   alice_->node->handle_tun_packet(
       wire_.now(), forward::testing::make_packet({.source = alice_->node->self().addresses[0],
                                                   .destination = hub_->node->self().addresses[0],
-                                                  .source_port = 2222,
                                                   .payload = 64,
-                                                  .sequence = kSmall}));
+                                                  .sequence = kSmall,
+                                                  .source_port = 2222}));
   send_to(*hub_, 30 + kLeg / 1ms, 1ms);
   EXPECT_EQ(arrived_from(kSmall, *hub_).size(), 1u);
   EXPECT_EQ(repair().pacing, Pacing::kFull);

@@ -144,6 +144,7 @@ void ControlApi::why(const std::string& peer, const Responder& responder) {
   json out{{"v", 1},
            {"peer", peer_name_json(info)},
            {"path", path_json(info.path)},
+           {"loss", info.path.loss ? json(*info.path.loss) : json()},
            {"repair", repair_json(info.repair)},
            {"refused", access_.refusals(info.name)},
            {"attempts", std::move(attempts)}};
