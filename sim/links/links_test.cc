@@ -105,6 +105,19 @@ TEST(Links, TwoTunnelsDoNotKeepTheQueueOverflowing) {
   EXPECT_LT(drops * 1000, packets);
 }
 
+// The queue grows while we send next to nothing. That says nothing of the path's rate.
+TEST(Links, ATransferGetsGoingAfterSmallPacketsBehindTheDownloadOfAnother) {
+  for (const Nanoseconds starts : {2s, 4s, 6s, 9s, 20s}) {
+    Trial trial({.link = {.rate = 1.25e6, .queue = 400ms, .delay = 20ms},
+                 .load = Load::kGreedy,
+                 .load_starts = starts,
+                 .pings = true,
+                 .rival = Rival::kCubic});
+    trial.run(starts + 1s);
+    EXPECT_GE(watch(trial, 3s).mbits, 1.5) << starts / 1s;
+  }
+}
+
 TEST(Links, BbrDoesNotStarveUs) {
   Trial trial(
       {.link = {.rate = 2.5e6, .delay = 20ms}, .load = Load::kGreedy, .rival = Rival::kBbr});

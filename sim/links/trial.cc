@@ -60,7 +60,7 @@ Trial::Trial(const TrialConfig& config)
         is_bare() ? bare(back, tcp_.get(), false, p) : void(far.push(p));
       });
   if (config.load == Load::kTcp) tcp_->start();
-  if (config.load == Load::kGreedy) feed();
+  if (config.load == Load::kGreedy) agenda.at(Instant{} + config.load_starts, [this] { feed(); });
   if (config.pings) ping();
   if (config.load == Load::kLane) (lane_ = make_lane_flow(agenda, there, back))->send();
   agenda.at(Instant{} + config.rival_starts, [this] { start_rival(); });

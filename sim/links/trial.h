@@ -26,6 +26,7 @@ enum class Rival : std::uint8_t { kNone, kCubic, kBbr, kTunnel, kLane };
 struct TrialConfig {
   BadLinkConfig link;  // both ways
   Load load = Load::kTcp;
+  Nanoseconds load_starts{0};  // of kGreedy
   bool pings = false;      // 64 bytes there and back, 30 times a second, in the tunnel
   Rival rival = Rival::kNone;
   Nanoseconds rival_starts{0};

@@ -146,7 +146,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
   // What a connection sends that is not yet fast says nothing about the path. Paced by that, it
   // would stay slow.
-  rounds_unfilled_ = !is_busy && !had_queue ? rounds_unfilled_ + 1 : 0;
+  rounds_unfilled_ = !is_busy && (!had_queue || in_flight < kWindowMin) ? rounds_unfilled_ + 1 : 0;
   if (had_queue && !sample.is_app_limited) filled_at_ = now;
   const bool is_known = filled_at_ && now - *filled_at_ < kFilledHolds;
   if (rounds_unfilled_ >= kRoundsUnfilled && phase_ == Phase::kCruise && !is_known &&
@@ -159,9 +159,10 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
     rates_[round_] = 0;
     bandwidth_ = *std::max_element(rates_.begin(), rates_.end());
   }
-  // A sender that pauses now and then may fill the path all the same.
-  const bool fills =
-      !sample.is_app_limited || in_flight > product(gauge_.shortest() * 3 / 2 + kSlack);
+  // A sender that pauses now and then may fill the path all the same. A few small packets do not:
+  // they wait in the queue of others.
+  const bool fills = !sample.is_app_limited ||
+                     in_flight > std::max(product(gauge_.shortest() * 3 / 2 + kSlack), kWindowMin);
   if (phase_ != Phase::kStartup || !fills) return;
   if (bandwidth_ >= full_rate_ * kGrowth) {
     full_rate_ = bandwidth_;

@@ -3,7 +3,7 @@
 //
 // Pure; never allocates.
 #pragma once
-#include <algorithm>
+#include <utility>
 
 #include "base/instant.h"
 
@@ -13,35 +13,37 @@ class Overflow {
  public:
   // The queue has dropped packets at this round trip. Cubic makes it drop only a few.
   void note(Instant now, Nanoseconds trip, bool are_many) {
-    if (!are_many && now - noted_ > kLasts) trip_ = 0ns;
-    if (!are_many || now < ignored_until_) return;
     trip_ = trip;
+    if (!are_many && now - noted_ > kLasts) is_heeded_ = false;
+    if (!are_many || now < ignored_until_) return;
+    is_heeded_ = true;
     noted_ = now;
   }
-  // We have made room, and others have taken it. Each time we wait twice as long to try again.
+  // We have made room, and others have taken it. We try once more soon, and then seldom: bbr
+  // keeps what it has taken for many seconds.
   void ignore(Instant now) {
-    if (trip_ == 0ns) return;
-    trip_ = 0ns;
-    ignored_until_ = now + pause_;
-    pause_ = std::min(2 * pause_, kPauseMax);
+    if (!std::exchange(is_heeded_, false)) return;
+    ignored_until_ = now + std::exchange(pause_, kLaterPause);
   }
-  // Those others are gone.
+  // The queue is gone, so no TCP is there.
   void heed() {
+    is_heeded_ = true;
     ignored_until_ = {};
-    pause_ = kPauseMin;
+    pause_ = kFirstPause;
   }
 
-  Nanoseconds trip() const { return trip_; }  // 0: none
+  Nanoseconds trip() const { return is_heeded_ ? trip_ : 0ns; }  // 0: none
 
  private:
   static constexpr Nanoseconds kLasts = 500ms;  // one overflow, from its many drops to its last
-  static constexpr Nanoseconds kPauseMin = 1s;
-  static constexpr Nanoseconds kPauseMax = 16s;
+  static constexpr Nanoseconds kFirstPause = 1s;
+  static constexpr Nanoseconds kLaterPause = 60s;
 
   Nanoseconds trip_{0};
+  bool is_heeded_ = false;
   Instant noted_{};
   Instant ignored_until_{};
-  Nanoseconds pause_ = kPauseMin;
+  Nanoseconds pause_ = kFirstPause;
 };
 
 }  // namespace ginnel::pace
