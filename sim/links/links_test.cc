@@ -272,6 +272,8 @@ TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) EXPECT_EQ(run_schedule(seed), "");
   EXPECT_EQ(run_schedule(252), "");  // a policer looks like a slope, and then 2.3 % are lost
   EXPECT_EQ(run_schedule(921), "");  // a path becomes seven times as long, and loses a tenth
+  EXPECT_EQ(run_schedule(960), "");  // the link loses less than it did, behind a full queue
+  EXPECT_EQ(run_schedule(969), "");  // a slope ends, and a harmless loss stays
 }
 
 }  // namespace

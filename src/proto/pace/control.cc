@@ -224,10 +224,12 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
 void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) {
   if (!sample.round_trip) return;
   const double of_others = std::min(losses_.lately(), kLossOfOthers);
+  // No test runs in a crowd, so the link may have become far better than the last one found it.
+  const double of_link = std::min(losses_.link_loss(), 2 * losses_.least() + kLossOfOthers);
   crowd_->handle(now, {.trip = *sample.round_trip,
                        .queue = gauge_.queue_of(*sample.round_trip),
                        .delivered = delivered,
-                       .link_loss = std::max(losses_.link_loss(), of_others),
+                       .link_loss = std::max(of_link, of_others),
                        .is_app_limited = sample.is_app_limited,
                        .queue_max = gauge_.queue_of(overflow_.trip())});
   if (crowd_->take_yielded_in_vain()) overflow_.ignore(now);

@@ -162,7 +162,8 @@ void LossCause::end_batch(Instant now, double rate) {
 
 // False: there is no slope, or it does not explain the loss.
 bool LossCause::follow_slope(Instant now, double rate) {
-  if (!is_slope_ || now >= slope_until_) return false;
+  // An old slope needs another test, but a harmless loss begins none.
+  if (!is_slope_ || (now >= slope_until_ && usual_.share() >= kLossHarmless)) return false;
   if (usual_.share() > kSlopeLossMax || *ceiling_ < slope_floor_) return false;
   if (rate < *ceiling_ * kSlopeFloor) return true;  // something else is the limit
   *ceiling_ *= 1 + std::min(kSlopeGain * (kSlopeLoss - usual_.share()), kSlopeStepMax);

@@ -48,6 +48,8 @@ class LossCause {
   double gain() const { return stage_ == Stage::kLower ? lower_gain_ : 1; }
   // The share that is lost whatever we do: 0 to kLinkLossMax.
   double link_loss() const;
+  // The least that was lost lately, while no queue was full; 0 if that is not known.
+  double least() const { return least_.share(); }
   // Bytes per second; nullopt: none is known.
   std::optional<double> ceiling() const { return ceiling_; }
 
