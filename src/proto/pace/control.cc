@@ -92,7 +92,7 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
   if (sample.round_trip) gauge_.note(now, *sample.round_trip);
   if (sample.loss > kOverflowTimes * losses_.link_loss() && gauge_.may_overflow())
     overflow_.note(now, gauge_.peak(), losses_.has_risen());
-  // Then the path has become slower, and the crowd must measure it.
+  // So much is lost when the path has become slower. Then we must measure it, and not yield.
   if (losses_.lately() > kLossTooMuch) overflow_.ignore(now);
   probe_longest_ = std::max(probe_longest_, gauge_.smooth());
   is_app_limited_ = sample.is_app_limited;

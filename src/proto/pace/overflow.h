@@ -1,5 +1,5 @@
-// The round trip at which the path's queue drops many packets, as long as it is of use to stay
-// below it (crowd.h). It is of no use beside TCP, which fills the queue whatever we do.
+// The round trip at which the path's queue drops packets, and whether we should stay below it
+// (crowd.h). Beside TCP we should not: it fills the queue whatever we do.
 //
 // Pure; never allocates.
 #pragma once
