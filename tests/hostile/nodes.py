@@ -1,23 +1,12 @@
 """Real daemons on loopback for the hostile tests, and how a test says what held."""
 import os
 import signal
-import socket
 import subprocess
+import sys
 import time
 
-
-def free_port():
-    """A port that is free, and the next one: a hub's STUN wants both."""
-    while True:
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one, \
-                socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as two:
-            one.bind(("127.0.0.1", 0))
-            port = one.getsockname()[1]
-            try:
-                two.bind(("127.0.0.1", port + 1))
-                return port
-            except OSError:
-                continue
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "scenario"))
+from ports import free_port  # noqa: E402
 
 
 class Node:

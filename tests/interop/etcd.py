@@ -19,7 +19,8 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "scenario"))
-from daemons import Checks, Daemon, end_all, free_port, join, make_hub, until  # noqa: E402
+from daemons import Checks, Daemon, end_all, join, make_hub, until  # noqa: E402
+from ports import free_port  # noqa: E402
 
 MEMBERS = 3
 

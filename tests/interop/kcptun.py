@@ -26,6 +26,9 @@ import tempfile
 import threading
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "scenario"))
+from ports import free_port  # noqa: E402
+
 MEGABYTES = 2
 LOSS = 0.03
 SECONDS = 120  # against hanging; a case takes a few
@@ -90,12 +93,6 @@ class Echo:
             connection.recv(1)
 
 
-def free_port(kind):
-    with socket.socket(socket.AF_INET, kind) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 class Kcptun:
     """kcptun-client or kcptun-server, with its log."""
 
@@ -149,10 +146,10 @@ def restored_by_us(text):
 
 def from_kcptun(end, crypt, shards, data, folder):
     """kcptun-client -> our end, which sends all back."""
-    port = free_port(socket.SOCK_DGRAM)
+    port = free_port()
     ours = subprocess.Popen([end, "echo", str(port), crypt, f"{shards[0]}+{shards[1]}"],
                             stderr=subprocess.PIPE, text=True)
-    relay, local = Relay(port), free_port(socket.SOCK_STREAM)
+    relay, local = Relay(port), free_port()
     client = Kcptun("kcptun-client", crypt, shards, folder, "--localaddr", f"127.0.0.1:{local}",
                     "--remoteaddr", f"127.0.0.1:{relay.port}")
     try:
@@ -170,7 +167,7 @@ def from_kcptun(end, crypt, shards, data, folder):
 
 def to_kcptun(end, crypt, shards, data, folder):
     """Our end -> kcptun-server -> a TCP server that sends all back."""
-    port, target = free_port(socket.SOCK_DGRAM), Echo(len(data))
+    port, target = free_port(), Echo(len(data))
     server = Kcptun("kcptun-server", crypt, shards, folder, "--listen", f"127.0.0.1:{port}",
                     "--target", f"127.0.0.1:{target.port}")
     relay = None

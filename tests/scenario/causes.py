@@ -15,7 +15,8 @@ import subprocess
 import sys
 import tempfile
 
-from daemons import SECONDS, Checks, Daemon, end_all, free_port, join, make_hub, until
+from daemons import SECONDS, Checks, Daemon, end_all, join, make_hub, until
+from ports import free_port
 
 YEAR = 365 * 86400
 EXIT = {"E_HUB_UNREACHABLE": 6, "E_HUB_NAME": 6, "E_CLOCK": 6, "E_REVOKED": 4, "E_CERTIFICATE": 4,

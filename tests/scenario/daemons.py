@@ -3,9 +3,10 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import time
+
+from ports import free_port
 
 SECONDS = 60  # for anything to happen, on a busy machine
 
@@ -29,12 +30,6 @@ def until(condition, seconds=SECONDS):
     while not (held := condition()) and time.monotonic() < end:
         time.sleep(0.1)
     return held
-
-
-def free_port():
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
-        udp.bind(("127.0.0.1", 0))
-        return udp.getsockname()[1]
 
 
 class Daemon:

@@ -18,7 +18,6 @@ Scenes that need root to take rights away (no TUN device, an unreadable key, a r
 left out, and said to be, where the script does not run as root.
 """
 import argparse
-import contextlib
 import difflib
 import json
 import os
@@ -30,6 +29,8 @@ import subprocess
 import sys
 import tempfile
 import time
+
+from ports import free_port
 
 GOLDEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "errors.txt")
 START_SECONDS = 30  # for a daemon to be ready, on a busy machine
@@ -151,18 +152,6 @@ class Daemon:
     def __exit__(self, *_):
         self.process.send_signal(signal.SIGTERM)
         self.process.wait(20)
-
-
-def free_port():
-    """A port that is free, and the next one: a hub's STUN wants both."""
-    while True:
-        with socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as one, \
-                socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as two:
-            one.bind(("::", 0))
-            port = one.getsockname()[1]
-            with contextlib.suppress(OSError, OverflowError):
-                two.bind(("::", port + 1))
-                return port
 
 
 def write(story, name, text, mode=0o600):

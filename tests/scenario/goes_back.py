@@ -17,7 +17,8 @@ import sys
 import tempfile
 import time
 
-from daemons import Checks, Daemon, copy_folder, end_all, free_port, join, make_hub, until
+from daemons import Checks, Daemon, copy_folder, end_all, join, make_hub, until
+from ports import free_port
 
 
 def is_soon_in(node):

@@ -21,6 +21,8 @@ import time
 import urllib.error
 import urllib.request
 
+from ports import free_port
+
 GINNEL = os.path.abspath(sys.argv[1])
 FOLDER = tempfile.mkdtemp(prefix="ginnel-gossip-")
 RUNNING = []
@@ -39,12 +41,6 @@ def until(what, look, seconds=40):
             return seen
         demand(time.monotonic() < end, f"not within {seconds} s: {what}")
         time.sleep(0.05)
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def run(*words, stdin=None):

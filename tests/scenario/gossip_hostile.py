@@ -18,6 +18,7 @@ import urllib.request
 
 from gossip_wire import (ALIVE, COMPRESS, DEAD, ENCRYPT, LABEL, PING, SUSPECT, USER, compound,
                          compressed, message, node, push_pull)
+from ports import free_port
 
 GINNEL = os.path.abspath(sys.argv[1])
 FOLDER = tempfile.mkdtemp(prefix="gossip-hostile-")
@@ -30,12 +31,6 @@ NAMES = ("victim", "friend")
 def demand(condition, text):
     if not condition:
         raise AssertionError(text)
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Member:

@@ -11,28 +11,15 @@ usage: hello.py --ginnel PROGRAM --hello PROGRAM
 import argparse
 import os
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
+from ports import free_port
+
 HELLO_SECONDS = 30  # the programs give up after 20
 HUB_SECONDS = 20
-
-
-def free_port():
-    """A port that is free, and the next one: a hub's STUN wants both."""
-    while True:
-        with socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as one, \
-                socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as two:
-            one.bind(("::", 0))
-            port = one.getsockname()[1]
-            try:
-                two.bind(("::", port + 1))
-                return port
-            except OSError:
-                continue
 
 
 class Hub:

@@ -15,7 +15,8 @@ import sys
 import tempfile
 import threading
 
-from daemons import Checks, Daemon, add_hub, end_all, free_port, online_hubs, until, without_tun
+from daemons import Checks, Daemon, add_hub, end_all, online_hubs, until, without_tun
+from ports import free_port
 
 
 class Way(threading.Thread):

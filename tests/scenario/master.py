@@ -16,7 +16,8 @@ import subprocess
 import sys
 import tempfile
 
-from daemons import Checks, Daemon, end_all, free_port, join, make_hub, until
+from daemons import Checks, Daemon, end_all, join, make_hub, until
+from ports import free_port
 
 
 def add_hub(first, name):

@@ -14,11 +14,12 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
+
+from ports import free_port
 
 GINNEL = sys.argv[1]
 FOLDER = tempfile.mkdtemp(prefix="ginnel-mesh-")
@@ -30,19 +31,6 @@ def demand(holds, what, details=""):
     if not holds:
         print(details)
         raise SystemExit(1)
-
-
-def free_ports():
-    """A port that is free, and the next one: a hub's STUN wants both."""
-    while True:
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one, \
-                socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as two:
-            one.bind(("127.0.0.1", 0))
-            try:
-                two.bind(("127.0.0.1", one.getsockname()[1] + 1))
-                return one.getsockname()[1]
-            except (OSError, OverflowError):
-                continue
 
 
 class Node:
@@ -88,7 +76,7 @@ def eventually(holds, seconds=60):
 
 def found():
     hub = Node("hub")
-    endpoint = f"127.0.0.1:{free_ports()}"
+    endpoint = f"127.0.0.1:{free_port()}"
     hub.run("init", "--hub", "--name", "hub", "--listen", endpoint, "--public", endpoint)
     hub.start()
     hub.run("wait", "--timeout", "20")

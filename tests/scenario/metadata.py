@@ -9,11 +9,12 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
+
+from ports import free_port
 
 GINNEL = os.path.abspath(sys.argv[1])
 FOLDER = tempfile.mkdtemp(prefix="ginnel-metadata-")
@@ -23,12 +24,6 @@ RUNNING = []
 def demand(condition, text):
     if not condition:
         raise AssertionError(text)
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Member:

@@ -17,7 +17,8 @@ import signal
 import sys
 import tempfile
 
-from daemons import Checks, Daemon, end_all, free_port, join, make_hub, until
+from daemons import Checks, Daemon, end_all, join, make_hub, until
+from ports import free_port
 
 DAY = 86400
 

@@ -22,7 +22,7 @@ import sys
 import tempfile
 import time
 
-from hello import free_port
+from ports import free_port
 
 WAIT_SECONDS = 40
 KEY = "B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw="

@@ -10,12 +10,13 @@ import argparse
 import json
 import os
 import signal
-import socket
 import stat
 import subprocess
 import sys
 import tempfile
 import time
+
+from ports import free_port
 
 SECONDS = 40  # for anything to happen, on a busy machine
 
@@ -63,12 +64,6 @@ def until(condition):
             return True
         time.sleep(0.1)
     return False
-
-
-def free_port():
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
-        udp.bind(("127.0.0.1", 0))
-        return udp.getsockname()[1]
 
 
 def check_secrets(program, folder, checks):

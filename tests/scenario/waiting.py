@@ -19,7 +19,8 @@ import tempfile
 import threading
 import time
 
-from hello import Hub, free_port
+from hello import Hub
+from ports import free_port
 
 SECONDS = 120  # for a child's rows; none waits so long by itself
 FOREVER = 3600
