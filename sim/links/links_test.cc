@@ -12,18 +12,20 @@ struct Span {
   double share = 0;  // beside the rival
   double wire_per_payload = 0;
   double loss = 0;
+  double dropped = 0;  // by the queue or the policer
 };
 Span watch(Trial& trial, Nanoseconds time) {
   const auto counts = [&] {
     const BadLink::Counts& link = trial.there.link.counts;
-    return std::array{trial.arrived_bytes(), trial.rival_bytes(), trial.wire_bytes(), link.lost,
-                      link.packets};
+    return std::array{trial.arrived_bytes(), trial.rival_bytes(),
+                      trial.wire_bytes(),    link.lost,
+                      link.packets,          link.queue_drops + link.policer_drops};
   };
   const auto before = counts();
   trial.run(time);
   const auto more = [&](std::size_t i) { return static_cast<double>(counts()[i] - before[i]); };
   return {more(0) * 8e-6 / seconds(time), more(0) / (more(0) + more(1)), more(2) / more(0),
-          more(3) / more(4)};
+          more(3) / more(4), more(5) / more(4)};
 }
 
 TEST(Links, PlainTcpGetsNextToNothingOnALongLinkThatLosesOnePercent) {
@@ -85,6 +87,18 @@ TEST(Links, WeGetAboutHalfBesideCubicAndBesideEachOther) {
     trial.run(10s);
     EXPECT_NEAR(watch(trial, 20s).share, 0.5, 0.1);
   }
+}
+
+// What their queue drops must not count as arrived.
+TEST(Links, TwoTunnelsDoNotRaiseTheirRatesByWhatTheyLose) {
+  Trial trial({.link = {.rate = 2.5e6, .delay = 20ms},
+               .load = Load::kGreedy,
+               .rival = Rival::kTunnel,
+               .rival_starts = 59ms,
+               .lateness = 2ms,
+               .seed = 7});
+  trial.run(10s);
+  EXPECT_LT(watch(trial, 10s).dropped, 0.001);
 }
 
 // Hosts that are a little late make the two misjudge their shares.
@@ -211,10 +225,17 @@ TEST(Links, CopiesOfBulkKeepToThePaceOfALinkThatHasBecomeVerySlow) {
   trial.run(5s);
   trial.there.link.set({.rate = 1e5, .queue = 100ms, .delay = 15ms, .loss = 0.09});
   trial.run(3s);
-  const BadLink::Counts before = trial.there.link.counts;
+  EXPECT_LT(watch(trial, 3s).dropped, 0.2);
+}
+
+// A handful of packets fill it, so a probe for more always seems to find room.
+TEST(Links, AShortLinkThatHasBecomeSlowIsNotFloodedToSeeIfItIsFastAgain) {
+  Trial trial({.link = {.rate = 2.5e6, .delay = 5ms}, .load = Load::kGreedy});
   trial.run(3s);
-  const BadLink::Counts after = trial.there.link.counts;
-  EXPECT_LT((after.queue_drops - before.queue_drops) * 5, after.packets - before.packets);
+  for (Wire* wire : {&trial.there, &trial.back})
+    wire->link.set({.rate = 2.5e5, .queue = 15ms, .delay = 5ms});
+  trial.run(5s);
+  EXPECT_LT(watch(trial, 7s).dropped, 0.05);
 }
 
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
@@ -270,6 +291,9 @@ TEST(Links, WithoutOverheadOnlyWhatIsLostGoesAgain) {
 
 TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) EXPECT_EQ(run_schedule(seed), "");
+  EXPECT_EQ(run_schedule(5), "");    // a policer, where a test had found a link that loses 14 %
+  EXPECT_EQ(run_schedule(13), "");   // a queue of two packets, hardly seen behind jitter
+  EXPECT_EQ(run_schedule(68), "");   // a policer below both rates of a test
   EXPECT_EQ(run_schedule(252), "");  // a policer looks like a slope, and then 2.3 % are lost
   EXPECT_EQ(run_schedule(921), "");  // a path becomes seven times as long, and loses a tenth
   EXPECT_EQ(run_schedule(960), "");  // the link loses less than it did, behind a full queue

@@ -11,6 +11,7 @@ constexpr int kChanges = 12;
 constexpr Nanoseconds kStep = 100ms;
 constexpr int kStepsMax = 30;  // without data, while the link carries some
 constexpr double kPartLeast = 0.25;
+constexpr double kDropsMost = 0.1;
 constexpr int kSecondsToGetGoing = 30;
 
 BadLinkConfig random_link(Rng& rng) {
@@ -39,16 +40,24 @@ std::string complaint(std::uint64_t seed, const Trial& trial, const char* what) 
          std::to_string((trial.agenda.now() - Instant{}) / 1ms) + " ms: " + what;
 }
 
-// True: within some seconds there is one in which a good part of the link's rate arrives.
-bool gets_going(Trial& trial) {
+// Within some seconds there must be one in which a good part of the link's rate arrives, and its
+// queue and its policer drop little. What was wrong in the last one; nullptr: there was one.
+const char* get_going(Trial& trial) {
   const BadLinkConfig& link = trial.there.link.config();
   const double least = (link.policer > 0 ? link.policer : link.rate) * kPartLeast;
+  const BadLink::Counts& counts = trial.there.link.counts;
+  bool is_used = false;
   for (int second = 0; second < kSecondsToGetGoing; ++second) {
-    const std::uint64_t before = trial.arrived_bytes();
+    const std::uint64_t arrived = trial.arrived_bytes();
+    const BadLink::Counts before = counts;
     trial.run(1s);
-    if (static_cast<double>(trial.arrived_bytes() - before) >= least) return true;
+    is_used = static_cast<double>(trial.arrived_bytes() - arrived) >= least;
+    const auto drops = static_cast<double>(counts.queue_drops - before.queue_drops +
+                                           counts.policer_drops - before.policer_drops);
+    if (is_used && drops <= kDropsMost * static_cast<double>(counts.packets - before.packets))
+      return nullptr;
   }
-  return false;
+  return is_used ? "the link stays flooded" : "the link stays nearly unused";
 }
 
 // Both directions, or one, carry nothing for a while; or a host stands still.
@@ -94,7 +103,7 @@ std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each) {
       if (steps >= kStepsMax)
         return complaint(seed, trial, "nothing arrives, though the link carries data");
     }
-    if (!gets_going(trial)) return complaint(seed, trial, "the link stays nearly unused");
+    if (const char* wrong = get_going(trial)) return complaint(seed, trial, wrong);
   }
   if (trial.repeated() > 0) return complaint(seed, trial, "a packet came out twice");
   return "";

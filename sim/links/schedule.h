@@ -10,7 +10,8 @@ namespace ginnel::sim::links {
 
 // One minute with the link of this seed. What went wrong; empty: nothing. While the link carries
 // anything, data must arrive again within 3 s of each change, a quarter of the link's rate within
-// 30 s, and no packet may come out twice. `prints_each`: as in TrialConfig, and each change.
+// 30 s while it drops at most a tenth, and no packet may come out twice. `prints_each`: as in
+// TrialConfig, and each change.
 std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each = 0ns);
 
 }  // namespace ginnel::sim::links

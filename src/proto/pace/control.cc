@@ -68,6 +68,7 @@ constexpr Nanoseconds kReceiptLate = 5ms;
 
 Control::Control(std::optional<Nanoseconds> round_trip)
     : gauge_(round_trip.value_or(RoundTrip::kAssumed / 2)),
+      first_window_(kWindowFirst),
       surplus_(kSurplus),
       cruise_(kCruiseMin) {}
 
@@ -115,8 +116,8 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
 void Control::watch_losses(Instant now) {
   const std::optional<double> before = losses_.ceiling();
   losses_.look(now, gauge_.shortest(), gauge_.may_overflow() || is_flooded(now));
-  losses_.steer(now, bandwidth_, gauge_.shortest(),
-                gauge_.has_queue() || crowd_ || is_flooded(now));
+  const bool may_be_of_others = gauge_.has_queue() && losses_.lately() < kLossTooMuch;
+  losses_.steer(now, bandwidth_, gauge_.shortest(), may_be_of_others || crowd_ || is_flooded(now));
   const std::optional<double> ceiling = losses_.ceiling();
   const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling;
   if (ceiling && (bandwidth_ > *ceiling || was_at_it)) set_rate(*ceiling);
@@ -151,7 +152,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   const bool is_known = filled_at_ && now - *filled_at_ < kFilledHolds;
   if (rounds_unfilled_ >= kRoundsUnfilled && phase_ == Phase::kCruise && !is_known &&
       !losses_.ceiling() && losses_.lately() < kLossTooMuch / 2) {
-    start_up(now);
+    start_up(now, kWindowFirst);
   }
   // Else we send slower than the path allows, and the rates of before still hold.
   if (!sample.is_app_limited && !crowd_ && !losses_.is_running()) {
@@ -209,7 +210,7 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
     // Less than half is under way, and takes as long: the path has become longer, not slower.
     gauge_.set_shortest(now, round.shortest);
     losses_ = {};
-    start_up(now);
+    start_up(now, kWindowFirst);
   } else if (is_second || (falls_ == 0 && round_rate_ < bandwidth_ * kFallen)) {
     set_rate(round_rate_);
     rounds_with_queue_ = 0;
@@ -223,7 +224,9 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
 
 void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) {
   if (!sample.round_trip) return;
-  const double of_others = std::min(losses_.lately(), kLossOfOthers);
+  // While we make room in the queue, its drops are our own. They must not raise the rate.
+  const bool yields = overflow_.trip() > 0ns;
+  const double of_others = yields ? 0 : std::min(losses_.lately(), kLossOfOthers);
   // No test runs in a crowd, so the link may have become far better than the last one found it.
   const double of_link = std::min(losses_.link_loss(), 2 * losses_.least() + kLossOfOthers);
   crowd_->handle(now, {.trip = *sample.round_trip,
@@ -248,8 +251,10 @@ void Control::enter(Instant now, Phase phase) {
   phase_since_ = now;
 }
 
-void Control::start_up(Instant now) {
+// `window`: the least that it begins with, in bytes.
+void Control::start_up(Instant now, std::size_t window) {
   enter(now, Phase::kStartup);
+  first_window_ = window;
   full_rate_ = 0;
   full_rounds_ = 0;
   trains_ = {};
@@ -291,7 +296,7 @@ void Control::end_short(Instant now) {
   gauge_.renew(now);
   rounds_with_queue_ = 0;
   // The window was far too small for so long a path, and so is the rate that it has allowed.
-  if (gauge_.shortest() > 2 * before + kFarLonger) return start_up(now);
+  if (gauge_.shortest() > 2 * before + kFarLonger) return start_up(now, kWindowFirst);
   enter(now, Phase::kCruise);
 }
 
@@ -323,7 +328,7 @@ void Control::cruise(Instant now, const Sample& sample) {
     surplus_ = grew ? std::min(surplus_ * 2, std::max(gauge_.shortest(), kSurplus)) : kSurplus;
     rate_before_up_ = 0;
     if (grew) cruise_ = 0ns;
-    if (grew && met_none && is_far_below && !losses_.ceiling()) start_up(now);
+    if (grew && met_none && is_far_below && !losses_.ceiling()) start_up(now, kWindowMin);
   }
 }
 
@@ -353,7 +358,7 @@ double Control::pacing_rate() const {
   double rate = bandwidth_;
   if (phase_ == Phase::kStartup)
     rate = std::max(rate,
-                    static_cast<double>(kWindowFirst) / seconds(gauge_.shortest()) / kStartupGain);
+                    static_cast<double>(first_window_) / seconds(gauge_.shortest()) / kStartupGain);
   const double trains = trains_.rate() * kTrainMargin;
   const double most = rate * gain();
   rate = phase_ == Phase::kStartup && trains > 0 ? std::clamp(trains, rate, most) : most;
@@ -363,7 +368,7 @@ double Control::pacing_rate() const {
 
 std::size_t Control::window() const {
   std::size_t out = product(gauge_.shortest() + kSlack + gauge_.jitter() + pauses_.length());
-  if (phase_ == Phase::kStartup) out = std::max(kWindowFirst, out * 3);
+  if (phase_ == Phase::kStartup) out = std::max(first_window_, out * 3);
   if (phase_ == Phase::kUp) out += product(surplus());
   if (phase_ == Phase::kShort) out = short_window_;
   if (crowd_) out = crowd_->window();

@@ -75,7 +75,7 @@ class Control {
   void steer(Instant now, const Sample& sample, std::size_t in_flight);
   void end_short(Instant now);
   void enter(Instant now, Phase phase);
-  void start_up(Instant now);
+  void start_up(Instant now, std::size_t window);
   Nanoseconds surplus() const;
   double gain() const;
   void watch_losses(Instant now);
@@ -109,6 +109,7 @@ class Control {
   double full_rate_ = 0;  // kStartup: what was to be exceeded
   int full_rounds_ = 0;
   double rate_before_up_ = 0;
+  std::size_t first_window_;      // in kStartup
   std::size_t short_window_ = 0;  // in kShort
   Nanoseconds surplus_;  // how much the next kUp may add to the queue
   Nanoseconds cruise_;   // until the next kUp

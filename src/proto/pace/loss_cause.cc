@@ -18,6 +18,8 @@ constexpr double kSigmasSuspect = 0.7;
 constexpr double kStep = 0.03;
 constexpr double kLowerGain = 0.6;
 constexpr double kLowerGainMin = 0.05;
+constexpr double kBelowArrived = 0.9;
+constexpr double kLossSteep = 0.25;
 constexpr double kLossMost = 0.5;
 constexpr std::uint32_t kOutageBursts = 8;  // a policer lets packets through all the time
 constexpr Nanoseconds kTestAgain = 10s;
@@ -88,9 +90,9 @@ double LossCause::link_loss() const {
 
 bool LossCause::has_risen() const { return is_far_above(lately_, std::max(tested_, link_loss())); }
 
-void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool has_queue) {
+void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool may_be_of_others) {
   if (ceiling_ && !is_running() && now >= ceiling_until_) lift(now);
-  if (has_queue) return watch(now);
+  if (may_be_of_others) return watch(now);
   if (lift_has_failed()) return step_back(now);
   const Nanoseconds lasted = now - since_;
   if (stage_ == Stage::kWatch) {
@@ -142,8 +144,9 @@ void LossCause::end_batch(Instant now, double rate) {
   // At the same rate one bad batch may be chance.
   const double share =
       rate > rate_ * kTestCovers ? usual_.share() : std::min(usual_.share(), least_.share());
-  // What a much higher rate has not caused, this one does not cause either.
-  const bool is_tested = now < next_test_ || (refuted_ > 0 && rate < rate_ * kLowerGain);
+  // The path has become far slower, or both rates of the last test were too high for it.
+  if (rate < rate_ * kLowerGain) refuted_ = 0, next_test_ = now;
+  const bool is_tested = now < next_test_;
   if (usual_.share() < kLossHarmless || (is_tested && !is_far_above(share, tested_))) {
     // Between two tests the link's own loss is as it was found, or less.
     recent_ += (usual_.share() - recent_) / 8;
@@ -152,9 +155,11 @@ void LossCause::end_batch(Instant now, double rate) {
   }
   stage_ = Stage::kLower;
   mark_ = static_cast<std::uint8_t>(mark_ % 255 + 1);
-  // Where most is lost, a little slower would still be too fast.
-  const bool is_steep = usual_.share() > kLossMost && !usual_.is_outage();
-  lower_gain_ = is_steep ? std::max(1 - usual_.share(), kLowerGainMin) : kLowerGain;
+  // Where much is lost, a little slower would still be too fast.
+  const bool is_steep = usual_.share() > kLossSteep && !usual_.is_outage();
+  const double arrives = std::min(1 - usual_.share(), arrived_ > 0 ? arrived_ / rate : 1);
+  lower_gain_ =
+      is_steep ? std::clamp(arrives * kBelowArrived, kLowerGainMin, kLowerGain) : kLowerGain;
   rate_ = rate;
   arrived_before_ = arrived_;
   since_ = now;

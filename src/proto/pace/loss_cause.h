@@ -28,9 +28,9 @@ class LossCause {
   std::uint8_t mark(bool is_steady);
   // `follows_lost`: the packet before it was lost, too.
   void note(std::uint8_t mark, bool is_lost, bool follows_lost);
-  // After each receipt. `rate`: that of sending; `has_queue`: one stands on the path, so losses may
-  // come from there.
-  void steer(Instant now, double rate, Nanoseconds round_trip, bool has_queue);
+  // After each receipt. `rate`: that of sending; `may_be_of_others`: they may cause the losses,
+  // so nothing is tested.
+  void steer(Instant now, double rate, Nanoseconds round_trip, bool may_be_of_others);
   // After each receipt too: see LeastLoss.
   void look(Instant now, Nanoseconds round_trip, bool may_overflow) {
     least_.look(now, round_trip, may_overflow);
