@@ -115,7 +115,11 @@ inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segme
 
 inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
   const auto fresh = receiver_.on_push(segment);
-  if (!fresh) return fresh.error();
+  if (!fresh) {
+    // Deviation (prompt): our window has shrunk. Its sender would else repeat this for ever.
+    if (fresh.error() == Drop::kNoRoom && config_.mode == Mode::kPrompt) tell_wanted_ = true;
+    return fresh.error();
+  }
   if (!*fresh) ++counters_.duplicates;
   return std::nullopt;
 }

@@ -48,6 +48,19 @@ std::vector<ByteVector> poll(Kcp& kcp, Instant now = kNow) {
   return out;
 }
 
+TEST(Kcp, WhoSendsBeyondAWindowThatHasShrunkIsToldSo) {
+  const Config config{.conv = kOneConv};
+  Kcp kcp(config);
+  ASSERT_TRUE(kcp.handle_segments(kNow, datagram({push(0, "read by nobody")})));
+  (void)poll(kcp);
+  kcp.set_receive_bytes_max(10);
+  EXPECT_EQ(kcp.handle_segments(kNow, datagram({push(1, "more")})).error(), Drop::kNoRoom);
+  const std::vector<ByteVector> answers = poll(kcp);
+  ASSERT_EQ(answers.size(), 1u);
+  Reader reader(answers[0]);
+  EXPECT_EQ(parse_segment(reader)->wnd, 0);
+}
+
 // Nothing arrives for `time`. Returns when the first timeout after that comes.
 Instant cut_off(Kcp& kcp, Nanoseconds time) {
   Instant now = kNow;

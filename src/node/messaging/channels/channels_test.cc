@@ -382,6 +382,21 @@ TEST_F(ChannelsTest, AMessageThatNobodyTakesClosesItsOwnChannelOnly) {
   EXPECT_TRUE(run(1s, [&] { return taken_.size() == 1; }));
 }
 
+// Their windows shrink while much is under way, since they share the receiver's memory.
+TEST_F(ChannelsTest, ChannelsThatNobodyReadsFallSilentOnALossyLink) {
+  link_ = {.delay = 50ms, .loss = 0.03};
+  write_ = [&] {
+    for (char name = 'a'; name < 'i'; ++name) {
+      while (send(std::string(1, name), filled(50'000, 1))) {
+      }
+    }
+  };
+  run(30s);
+  const std::uint64_t before = serial_;
+  run(10s);
+  EXPECT_LT(serial_ - before, 100u);
+}
+
 // docs/wire/ginnel.md section 9: a receiver holds at most 64 lanes per peer.
 TEST_F(ChannelsTest, TheSixtyFifthChannelIsRefused) {
   for (std::size_t i = 0; i < kLanesMax; ++i) {
