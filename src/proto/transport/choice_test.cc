@@ -194,6 +194,19 @@ TEST(Contest, TheQueueThatAPacedTransferMakesAsItBeginsIsNoReason) {
   }
 }
 
+// A policer has no queue. The filler would only make this one drop more.
+TEST(Contest, NorIsWhatAPacedTransferLosesInTheQueueOfOthers) {
+  for (const Nanoseconds trip : {20ms, 60ms}) {
+    Contest contest;
+    contest.handle_udp_answer(20ms, false);
+    for (Instant now; now < Instant{} + 8s; now = now + 250ms) {
+      contest.handle_udp_answer(trip, false);
+      contest.step(now, {.out = {1e5, (now - Instant{}) % 5s == 0s ? 1e3 : 0, true}});
+    }
+    EXPECT_EQ(contest.state() == Contest::State::kWatching, trip > 20ms);
+  }
+}
+
 TEST(Choice, TrafficToAHubItselfNeedsNoLargeChecks) {
   Leg leg;
   leg.udp_rate = 5e5, leg.demand = 1e8, leg.loss = 0.05, leg.is_relayed = false;

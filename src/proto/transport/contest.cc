@@ -59,7 +59,9 @@ bool Contest::is_bad_link(Instant now) const {
 bool Contest::may_be_narrow(Instant now) const {
   const std::uint32_t lossy = sides_[side_].lossy;
   if (!udp_.is_paced) return lasts(lossy);
-  return std::popcount(lossy & 0xff) > 6 || recurs(lossy) || now - paced_since_ >= kPacedRests;
+  if (now - paced_since_ >= kPacedRests) return true;
+  // A queue that lasts is that of others, and so are its drops. A policer has none.
+  return !lasts(queued_) && (std::popcount(lossy & 0xff) > 6 || recurs(lossy));
 }
 
 void Contest::step(Instant now, const Load& load) {
@@ -78,6 +80,9 @@ void Contest::step(Instant now, const Load& load) {
 
 void Contest::sample(Instant now) {
   const double time = seconds(now - *std::exchange(sampled_, now));
+  const auto trip = std::exchange(sample_trip_, std::nullopt);
+  const bool has_queue = trip && *trip > trips(5) / 4 + kQueueLeast;
+  shift_in(queued_, has_queue);
   for (Side& side : sides_) {
     const Flow flow = std::exchange(side.current, {});
     std::shift_right(side.last.begin(), side.last.end(), 1);
@@ -85,10 +90,9 @@ void Contest::sample(Instant now) {
     if (flow.lost == 0) side.lossless_at = now;
     shift_in(side.lossy, flow.lost > 0);
   }
-  const auto trip = std::exchange(sample_trip_, std::nullopt);
   // A paced transfer makes a queue only as it begins.
   const bool is_paced = sides_[0].last[0].is_paced || sides_[1].last[0].is_paced;
-  shift_in(delayed_, !is_paced && trip && *trip > trips(5) / 4 + kQueueLeast);
+  shift_in(delayed_, !is_paced && has_queue);
 }
 
 void Contest::watch(Instant now) {

@@ -92,7 +92,8 @@ class Contest {
   std::size_t side_ = 0;       // the one that the contest is about
   Flow udp_;                   // its traffic per second when the contest began
   std::optional<Nanoseconds> least_trip_, sample_trip_;
-  std::uint32_t delayed_ = 0;  // as Side::lossy
+  std::uint32_t queued_ = 0;   // as Side::lossy
+  std::uint32_t delayed_ = 0;  // the same, for traffic that is not paced
   Instant paced_since_;        // and steady
   int padded_sent_ = 0, padded_answered_ = 0;
   Nanoseconds hold_ = 2min;  // of kWon
