@@ -17,6 +17,9 @@ constexpr std::array<std::size_t, 20> kLadder = {1492, 1480, 1460, 1440, 1420, 1
                                                  1360, 1340, 1320, 1300, 1280, 1240, 1200,
                                                  1160, 1120, 1080, 1000, 800,  576};
 
+// A link that loses nearly half of all packets each way must not look like a black hole.
+constexpr int kWidestAgain = 8;
+
 // The length of a STUN message must be a multiple of four.
 std::size_t message_bytes(std::size_t packet_bytes, const Endpoint& to) {
   return (packet_bytes - header_bytes(to)) & ~std::size_t{3};
@@ -59,6 +62,7 @@ void HubProbe::ask_again(Instant now, Asked& asked) {
     if (asked.phase == Phase::kWidest) ask(asked, asked.finding.mtu_tried_bytes);
     return;
   }
+  for (int i = 0; i < kWidestAgain; ++i) ask(asked, asked.finding.mtu_tried_bytes);
   for (const std::size_t size : kLadder) {
     const bool open = size > asked.finding.mtu_bytes && size < asked.finding.mtu_tried_bytes;
     if (open) ask(asked, size);

@@ -20,6 +20,8 @@ struct Path {
   std::size_t mtu_bytes = 1500;
   bool tells = false;  // a router reports packets that are too large
   bool answers = true;
+  double loss = 0;  // there and back
+  Rng rng = Rng::from_seed(1);
   Wall wall{1'800'000'000'000'000'000};
   Instant now{};
   int sent = 0;
@@ -43,7 +45,7 @@ struct Path {
         if (tells) probe.note_trouble(transmit->to, SendTrouble::kTooBig);
         continue;
       }
-      if (!answers) continue;
+      if (!answers || rng.chance(loss)) continue;
       std::array<std::byte, 1500> out{};
       now = now + one_way;
       const auto answer = hub.handle_request(now, kMe, stun::ServerPort::kMain,
@@ -95,6 +97,11 @@ TEST(HubProbe, APathThatTellsItsMtuIsNoBlackHole) {
   const auto finding = path.run();
   EXPECT_EQ(finding.mtu_bytes, 1400u);
   EXPECT_FALSE(finding.is_black_hole());
+}
+TEST(HubProbe, NorIsOneThatLosesMuchOfEverySize) {
+  Path path;
+  path.loss = 0.7;
+  for (int run = 0; run < 30; ++run) EXPECT_FALSE(path.run().is_black_hole()) << run;
 }
 TEST(HubProbe, AsksNoMoreThanTheInterfaceTakes) {
   Path path;
