@@ -46,7 +46,8 @@ constexpr std::array kMeanings = {
             "At a hub: how often its nodes report, from 500ms to 60s. auto: each 2s."},
     Meaning{"network.resolve_timeout",
             "How long a message waits for a name that nobody has yet, up to 10m."},
-    Meaning{"network.retain", "How long the messages for a silent peer are kept, from 1s to 10m."},
+    Meaning{"network.retain",
+            "How long messages and streams wait for a silent peer, from 1s to 10m."},
     Meaning{"tun.enable",
             "Whether IP packets go through the network: yes, no, or auto: where this host lets the "
             "node make a TUN device."},

@@ -52,10 +52,27 @@ constexpr std::array kTopics = {
           "  none       no session yet, or every path is dead\n\n"
           "The first message goes through a hub at once; direct ways are tried\n"
           "behind it. `ginnel why PEER` shows each attempt.\n"},
+    Topic{"repair",
+          "Repair: a link that loses packets carries what it can\n\n"
+          "TCP takes each lost packet for a full line, and slows down. Where that hurts,\n"
+          "a node sends lost packets again before TCP notices. Nothing needs to be set.\n"
+          "`ginnel status` shows for each peer what this node does with its packets:\n\n"
+          "  on +8%  they are repaired, which has cost 8% more bytes\n"
+          "  paced   they go at the path's rate, small ones first, but are not repaired\n"
+          "  off     neither: too few are lost or sent, or link.repair is \"off\"\n\n"
+          "LOSS is that of the last thousand or so packets while repair is on, else of\n"
+          "the last pings. Repair ends after a minute of traffic without loss.\n\n"
+          "  ginnel why PEER    what was lost, what was saved, and why\n"
+          "  ginnel bench PEER  measures the link without and with repair\n\n"
+          "link.overhead_max limits the copies that save time; what is lost and 10 KB/s\n"
+          "for small packets come on top. `ginnel demo bad-link` shows repair at work.\n"},
 };
 
-constexpr std::array<std::string_view, kTopics.size() + 1> kNames = {
-    "config", "exit-codes", "environment", "errors", "folders", "paths"};
+constexpr auto kNames = [] {
+  std::array<std::string_view, kTopics.size() + 1> out = {"config"};
+  for (std::size_t i = 0; i < kTopics.size(); ++i) out[i + 1] = kTopics[i].name;
+  return out;
+}();
 
 }  // namespace
 

@@ -300,8 +300,8 @@ std::string repair_line(const Json& repair) {
   }
   if (const std::string why = text_at(repair, "paced"); !why.empty()) return pacing_line(why);
   if (text_at(repair, "mode") != "on") return "";
-  std::string out =
-      "repair: " + percent_text(at("loss")) + " of the packets there are lost and sent again";
+  std::string out = "repair: " + percent_text(at("loss")) +
+                    " of the last thousand or so packets there were lost and sent again";
   if (at("repaired") > 0) {
     out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) +
            " IP packets saved, for " + percent_text(at("overhead")) + " more bytes";
@@ -323,7 +323,7 @@ std::string ping_loss_line(const Json& why) {
   return "loss: " + percent_text(loss) +
          " of the last pings (up to 64, over some minutes) were lost there or back, on the link or "
          "in a full queue\n" +
-         (loss > kOutage ? "  more than 40% each way is taken for an outage, and begins no repair\n"
+         (loss > kOutage ? "  more than 40% one way is taken for an outage, and begins no repair\n"
                          : "");
 }
 

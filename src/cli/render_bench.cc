@@ -9,6 +9,7 @@ namespace {
 
 // Two transfers in a row differ by less.
 constexpr double kGain = 1.2;
+constexpr double kLossBeyondRepair = 0.2;  // docs/bad-links.md, "Where it is weak"
 
 std::string rate_cell(const Json& way, std::string_view key) {
   const auto rate = number_at(way, key);
@@ -20,6 +21,10 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
   const double loss = number_at(way, "loss").value_or(0);
   const double rate = number_at(way, "rate").value_or(0);
   const bool has_gained = number_at(way, "repaired_rate").value_or(0) >= kGain * rate;
+  if (decision == "repaired" && loss > kLossBeyondRepair) {
+    return "repair is on, but with so much loss only a part of the link can be used. Look for the "
+           "cause on the link itself";
+  }
   if (decision == "repaired" && is_too_short)
     return "repair is on, since packets are lost; what it gains cannot be told from these rates";
   if (decision == "repaired" && !has_gained) {

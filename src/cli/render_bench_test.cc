@@ -62,6 +62,11 @@ TEST(RenderBench, DoesNotBlameALinkForWhatTheTransferHasCaused) {
   EXPECT_THAT(render_bench(found(full, full)), HasSubstr("the link itself loses nothing"));
 }
 
+TEST(RenderBench, DoesNotCallAllWellWhereVeryMuchIsLost) {
+  const char* awful = R"({"rate":9e5,"repaired_rate":7e5,"loss":0.22,"decision":"repaired"})";
+  EXPECT_THAT(render_bench(found(awful, awful)), HasSubstr("Look for the cause on the link"));
+}
+
 TEST(RenderBench, AnEmptyDocumentBreaksNothing) {
   for (const char* text : {"{}", R"({"peer":[],"to":7,"from":"x","path":null,"rtt":"soon"})"}) {
     (void)render_bench(parse_document(text));

@@ -144,6 +144,8 @@ Outcome run_demo(Context& context, const Arguments& arguments) {
   const auto shown = [&]() -> Result<void, Error> {
     if (what.empty()) return demo::run_demo(options);
     if (what == "hubs") return demo::run_hubs_demo(options);
+    if (what == "bad-link" && options.loopback)
+      return Fail(usage("demo", "bad-link needs namespaces and TUN, so it takes no --loopback"));
     if (what == "bad-link") return demo::run_link_demo(options);
     return Fail(usage("demo", "there is no demo " + what));
   }();

@@ -1,6 +1,18 @@
 #include "runtime/bench/plan.h"
 
+#include <cmath>
+
 namespace ginnel::runtime::bench {
+namespace {
+
+// By more than two standard deviations. Without repair TCP sends few packets on a bad link, and
+// chance decides how many of them are lost.
+bool is_clearly_less(const control::Losses& few, const control::Losses& many) {
+  const double expected = many.share() * few.sent;
+  return few.lost < expected - 2 * std::sqrt(expected);
+}
+
+}  // namespace
 
 std::optional<Leg> Plan::next() const {
   constexpr std::array kWays = {Way::kThere, Way::kBack};
@@ -21,7 +33,7 @@ void Plan::note(double rate, const control::Losses& losses) {
   Findings& found = at(leg->way);
   if (leg->is_repaired) {
     found.repaired_rate = rate;
-    if (losses.sent > 0 && losses.share() < found.losses.share()) found.losses = losses;
+    if (losses.sent > 0 && !is_clearly_less(found.losses, losses)) found.losses = losses;
   } else {
     found.rate = rate;
     found.losses = losses;

@@ -33,16 +33,24 @@ TEST(BenchPlan, AWayThatIsRepairedIsMeasuredAgain) {
   EXPECT_EQ(plan.next(), std::nullopt);
   EXPECT_EQ(plan.found(Way::kThere).repaired_rate, std::nullopt);
   EXPECT_EQ(plan.found(Way::kBack).repaired_rate, 90);
-  EXPECT_EQ(plan.found(Way::kBack).losses.lost, 2) << "the lesser loss";
 }
 
-TEST(BenchPlan, WhatTcpHasCausedItselfIsNotTheLossOfTheLink) {
+double loss_shown(const control::Losses& without_repair, const control::Losses& with_repair) {
   Plan plan;
-  plan.note(10, {100, 30});
+  plan.note(10, without_repair);
   plan.note(10, {100, 0});
   plan.decide(Way::kThere, Decision::kRepaired);
-  plan.note(10, {200, 2});
-  EXPECT_EQ(plan.found(Way::kThere).losses, (control::Losses{200, 2}));
+  plan.note(10, with_repair);
+  return plan.found(Way::kThere).losses.share();
+}
+
+TEST(BenchPlan, WhatATransferHasCausedItselfIsNotTheLossOfTheLink) {
+  EXPECT_DOUBLE_EQ(loss_shown({100, 30}, {200, 2}), 0.01);
+  EXPECT_DOUBLE_EQ(loss_shown({1000, 10}, {1000, 100}), 0.01);
+}
+
+TEST(BenchPlan, AFewLuckyPacketsDoNotHalveTheLoss) {
+  EXPECT_DOUBLE_EQ(loss_shown({200, 3}, {8000, 240}), 0.03);
 }
 
 TEST(BenchSteadyRate, WhatWaitedBehindAHoleAtTheFirstLookIsNoRate) {
