@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "node/session/signature_budget.h"
+#include "base/allowance.h"
 
 namespace ginnel::node {
 

@@ -6,10 +6,10 @@
 #pragma once
 #include <span>
 
+#include "base/allowance.h"
 #include "node/directory.h"
 #include "node/identity/own_identity.h"
 #include "node/identity/pins.h"
-#include "node/session/signature_budget.h"
 #include "proto/swim/authority.h"
 
 namespace ginnel::node {

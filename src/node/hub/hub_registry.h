@@ -16,9 +16,9 @@
 #include <map>
 #include <set>
 
+#include "base/allowance.h"
 #include "base/timers.h"
 #include "node/identity/peer_record.h"
-#include "node/session/signature_budget.h"
 #include "proto/control/table.h"
 
 namespace ginnel::node {

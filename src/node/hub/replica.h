@@ -12,12 +12,12 @@
 #include <map>
 #include <vector>
 
+#include "base/allowance.h"
 #include "node/hub/issued.h"
 #include "node/hub/shared_tokens.h"
 #include "node/identity/own_identity.h"
 #include "node/identity/trust.h"
 #include "node/part.h"
-#include "node/session/signature_budget.h"
 #include "node/stored.h"
 
 namespace ginnel::node {

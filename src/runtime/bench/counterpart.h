@@ -4,7 +4,7 @@
 // Bytes go only to the node that asked, through the tunnel, so nobody can point them at others.
 // Lives on the loop's thread.
 #pragma once
-#include "node/session/signature_budget.h"
+#include "base/allowance.h"
 #include "runtime/bench/stream_load.h"
 #include "runtime/bench/talk.h"
 #include "runtime/bench/tcp_load.h"
@@ -18,7 +18,7 @@ namespace bench {
 class Counterpart {
  public:
   // Ten measurements of one node, then one in five minutes. More are refused.
-  static constexpr node::Allowance kOfNode{10, 300s};
+  static constexpr Allowance kOfNode{10, 300s};
   // Whoever has not said by then that a transfer is over has gone.
   static constexpr Nanoseconds kTransferMax = 45s;
   // The same for the next transfer.
@@ -53,7 +53,7 @@ class Counterpart {
   void end();
 
   Daemon& daemon_;
-  node::Allowances<Id> allowances_{kOfNode};
+  Allowances<Id> allowances_{kOfNode};
   std::optional<Talk> talk_;
   std::size_t transfers_ = 0;
   Instant deadline_;
