@@ -295,6 +295,7 @@ TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {
   EXPECT_EQ(run_schedule(13), "");   // a queue of two packets, hardly seen behind jitter
   EXPECT_EQ(run_schedule(68), "");   // a policer below both rates of a test
   EXPECT_EQ(run_schedule(252), "");  // a policer looks like a slope, and then 2.3 % are lost
+  EXPECT_EQ(run_schedule(256), "");  // so slow that a test has few packets, and then far faster
   EXPECT_EQ(run_schedule(921), "");  // a path becomes seven times as long, and loses a tenth
   EXPECT_EQ(run_schedule(960), "");  // the link loses less than it did, behind a full queue
   EXPECT_EQ(run_schedule(969), "");  // a slope ends, and a harmless loss stays

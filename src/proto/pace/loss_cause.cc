@@ -35,6 +35,7 @@ constexpr int kLiftsMax = 3;
 constexpr std::uint32_t kLiftLosses = 3;
 constexpr int kRefutedMax = 3;  // each time the next test comes twice as late
 constexpr std::uint32_t kBatchMin = 100;
+constexpr std::uint32_t kLowerMin = 20;  // a very slow path carries no more during a test
 // So much more than the last test found: the next one does not wait.
 constexpr double kRisenTimes = 1.5;
 constexpr double kRisenBy = 0.02;
@@ -187,7 +188,7 @@ bool LossCause::Evidence::shows(double sigmas) const {
 }
 
 void LossCause::judge(Instant now) {
-  if (lower_.packets < kBatchMin || usual_.is_outage() || rate_ <= 0) return;
+  if (lower_.packets < kLowerMin || usual_.is_outage() || rate_ <= 0) return;
   if (lower_.share() > kLossMost && usual_.share() < kLossMost) return;  // it has changed meanwhile
   Evidence all = std::exchange(evidence_, {});
   all.usual.add(usual_);
