@@ -139,7 +139,13 @@ void Channels::cancel(std::uint64_t id) {
   auto& cancelled = ids().cancelled;
   if (cancelled.size() >= kCancelledMax) cancelled.erase(cancelled.begin());
   cancelled.insert(id);
-  for_each_incoming([&](Incoming& lane) { after_receive(lane); });
+  // An id names one message. One that is not at the head of its lane is dropped when it gets there.
+  for (const auto& [number, lane] : in_) {
+    if (lane->is_ready() && lane->stream().head().message_id == id && is_unwanted(*lane)) {
+      (void)lane->take();
+      return after_receive(*lane);
+    }
+  }
 }
 
 std::optional<Arrived> Channels::take(const LaneKey& key) {
