@@ -14,6 +14,9 @@ constexpr std::size_t kSparePart = 3;
 constexpr std::size_t kSpareBytesMax = std::size_t{1} << 20;
 // Room for a full window of first arrivals and as many duplicates between two flushes.
 constexpr std::size_t kAcksMin = 256;
+// A table for the whole window takes 0.2 ms to make. One empty segment must not cause that.
+constexpr std::size_t kSlotsFree = 1024;
+constexpr std::size_t kSlotsPerSegment = 64;
 
 std::size_t acks_max(const Config& config) {
   return std::max<std::size_t>(kAcksMin, 2 * config.receive_window_segments);
@@ -61,7 +64,9 @@ AckMap Receiver::map_before(Sn sn) const {
 
 bool Receiver::has_room_for(const Segment& segment) const {
   const auto slots = static_cast<std::size_t>(segment.sn - head_) + 1;
-  if (slots > segments_.capacity() && slots * sizeof(InSegment) > bytes_max_) return false;
+  const std::size_t slots_max =
+      std::min(bytes_max_ / sizeof(InSegment), kSlotsFree + kSlotsPerSegment * stored_);
+  if (slots > std::max(segments_.capacity(), slots_max)) return false;
   if (segment.sn == nxt_) return in_order_bytes_ < bytes_max_;
   return held_bytes_ + segment.payload.size() <= bytes_max_;
 }
@@ -82,6 +87,7 @@ void Receiver::store(const Segment& segment) {
   slot.frg = segment.frg;
   slot.present = true;
   ++held_segments_;
+  stored_ += stored_ < window_max_;
   held_bytes_ += segment.payload.size();
   segment_bytes_max_ = std::max(segment_bytes_max_, segment.payload.size());
 }

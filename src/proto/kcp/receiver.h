@@ -93,6 +93,7 @@ class Receiver {
   std::size_t held_segments_ = 0;
   std::size_t in_order_bytes_ = 0;  // of those before nxt_
   std::size_t segment_bytes_max_;   // the largest payload seen: what one segment of window costs
+  std::uint32_t stored_ = 0;        // segments so far, counted up to window_max_
   bool reopened_ = false;
   std::vector<ByteVector> spare_;  // buffers of segments that were read, used again
   std::size_t spare_bytes_ = 0;    // of memory

@@ -32,6 +32,14 @@ std::string read(Receiver& receiver, std::size_t room = 1000) {
   return out.substr(0, receiver.read(std::as_writable_bytes(std::span(out))));
 }
 
+TEST(KcpReceiver, TheTableGrowsOnlyWithTheSegmentsThatHaveCome) {
+  Receiver receiver(config_of(Framing::kStream, 16384));
+  receiver.set_bytes_max(4 << 20);
+  EXPECT_EQ(push(receiver, {16'000, ""}).error(), Drop::kNoRoom);
+  for (std::uint32_t sn = 1; sn <= 250; ++sn) ASSERT_TRUE(push(receiver, {sn, "a"}));
+  EXPECT_TRUE(push(receiver, {16'000, ""}));
+}
+
 TEST(KcpReceiver, EmptySegmentsBehindAnUnreadByteMakeNoLargerTableThanItsLimit) {
   Receiver receiver(config_of(Framing::kStream, 16384));
   receiver.set_bytes_max(16 << 10);

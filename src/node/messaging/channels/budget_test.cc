@@ -148,18 +148,22 @@ TEST_F(BudgetTest, OnePeerFillsNoMoreWindowsThanItsShare) {
   EXPECT_TRUE(run(60s, [&] { return bob.taken == control::kMessageBytesMax; }));
 }
 
-// One byte far ahead makes a lane's table of segments as long as the window.
+// After 250 bytes, one far ahead makes a lane's table of segments as long as the window.
 TEST_F(BudgetTest, OnePeerMakesNoMoreLongTablesThanItsShare) {
   constexpr std::uint32_t kFarAhead = 16'000;
   constexpr std::size_t kSlotBytes = 32;
   Peer& mallory = add();
   std::size_t tables = 0;
   ByteVector body(4 + 24 + 1);
-  for (std::uint32_t lane = 1; lane <= kLanesMax + kStreamsMax; ++lane) {
+  const auto push = [&](std::uint32_t lane, std::uint32_t sn) {
     Writer w(body);
     w.u16le(static_cast<std::uint16_t>(mallory.here.peer_epoch())).u16le(1);
-    w.u32le(lane).u8(81).u8(0).u16le(1024).u32le(0).u32le(kFarAhead).u32le(0).u32le(1);
-    if (mallory.here.handle_kcp(now_, FrameType::kKcp, body)) ++tables;
+    w.u32le(lane).u8(81).u8(0).u16le(1024).u32le(0).u32le(sn).u32le(0).u32le(1);
+    return mallory.here.handle_kcp(now_, FrameType::kKcp, body).has_value();
+  };
+  for (std::uint32_t lane = 1; lane <= kLanesMax + kStreamsMax; ++lane) {
+    for (std::uint32_t sn = 1; sn <= 250; ++sn) push(lane, sn);
+    tables += push(lane, kFarAhead);
   }
   EXPECT_GT(tables, 0u);
   EXPECT_LE(tables * kFarAhead * kSlotBytes, kPeerWindowBytes);
