@@ -3,6 +3,7 @@
 
 #include "node/forward/testing/packets.h"
 #include "node/testing/network.h"
+#include "proto/transport/frames.h"
 
 namespace ginnel::node {
 namespace {
@@ -114,6 +115,23 @@ TEST_F(RelayRateTest, AFloodOfDatagramsToOnePeerLeavesAnotherOneHalf) {
   keep(4s, both);
   EXPECT_LT(offered_, passed_ + passed_ / 100);
   EXPECT_NEAR(arrived_["alice>carol"], 1.8 * kHubRate, 0.2 * kHubRate);
+}
+
+// One packet holds 64 checks, and each gets an answer that waits for no turn.
+TEST_F(RelayRateTest, AFloodOfChecksDoesNotUseUpTheRateOfWhoAnswersThem) {
+  Node& alice = *peers_["alice"]->node;
+  ASSERT_TRUE(peers_["carol"]->node->messages().send(wire_.now(), "alice", "bulk", bytes_of("hi")));
+  keep(2s, [] {});
+  Session& carol = *alice.sessions().find(peers_["carol"]->node->self().id);
+  const ByteVector check = control::to_bytes(transport::Check{});
+  keep(4s, [&] {
+    fill("alice", "bob");
+    for (int i = 0; i < 64; ++i) {
+      alice.transports().handle_frame(wire_.now(), carol, *carol.route,
+                                      {control::FrameType::kCheck, check});
+    }
+  });
+  EXPECT_GT(arrived_["alice>bob"], 3. * kHubRate);
 }
 
 TEST_F(RelayRateTest, ASmallMessageDoesNotWaitForBulk) {

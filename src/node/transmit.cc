@@ -114,10 +114,12 @@ void Node::relay_on(const Transmit& to, ConstBytes relayed) {
 std::optional<Transmit> Node::poll_probe(Instant now, Session& session, Bytes slot) {
   const Bytes plaintext =
       slot.subspan(wg::kDataHeaderBytes, slot.size() - wg::kDataOverheadBytes - kRelayRoomMax);
-  auto probe = transports_.poll(session, plaintext);
-  if (!probe) probe = paths_.poll(now, session, plaintext);
-  if (probe) {
+  for (;;) {
+    auto probe = transports_.poll(session, plaintext);
+    if (!probe) probe = paths_.poll(now, session, plaintext);
+    if (!probe) break;
     const wg::Route route{probe->path, probe->to};
+    if (!hub_rates_.may_probe(now, session, route)) continue;
     std::memmove(plaintext.data() + relay_room(route), plaintext.data(), probe->size);
     auto out = seal(now, session, route, probe->size, slot);
     if (out) out->ttl = probe->ttl;

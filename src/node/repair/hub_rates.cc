@@ -95,6 +95,10 @@ pace::Share HubRates::share(Instant now, const Session& session) {
   return {.for_bulk = has_turn, .for_prompt = !place->is_stopped};
 }
 
+bool HubRates::may_probe(Instant now, const Session& session, const wg::Route& route) {
+  return !slowest_on(route) || probes_.take(now, session.handle);
+}
+
 void HubRates::sent(Instant now, const Session& session, const wg::Route& route,
                     std::size_t bytes) {
   for_limits_on(route, [&](wg::PeerHandle hub) {

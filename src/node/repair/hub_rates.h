@@ -13,6 +13,7 @@
 #include <deque>
 #include <map>
 
+#include "base/allowance.h"
 #include "node/part.h"
 #include "proto/control/registration.h"
 
@@ -32,6 +33,9 @@ class HubRates : Part {
 
   // What the session may send now.
   pace::Share share(Instant now, const Session& session);
+  // Probes and their answers wait for no turn. False: the session has sent too many of them through
+  // a hub with a rate, and this one is dropped.
+  bool may_probe(Instant now, const Session& session, const wg::Route& route);
   // `bytes`: of the datagram, with its relay headers.
   void sent(Instant now, const Session& session, const wg::Route& route, std::size_t bytes);
   void rest(Instant now, const Session& session);
@@ -70,7 +74,10 @@ class HubRates : Part {
   void call_next(Instant now, Shaper& shaper);
   void wake_all(const Shaper& shaper);
 
+  static constexpr Allowance kProbes{32, 50ms};
+
   std::map<wg::PeerHandle, Shaper> shapers_;  // by hub
+  Allowances<wg::PeerHandle> probes_{kProbes};
 };
 
 }  // namespace ginnel::node
