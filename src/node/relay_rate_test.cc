@@ -123,7 +123,10 @@ TEST_F(RelayRateTest, AFloodOfChecksDoesNotUseUpTheRateOfWhoAnswersThem) {
   ASSERT_TRUE(peers_["carol"]->node->messages().send(wire_.now(), "alice", "bulk", bytes_of("hi")));
   keep(2s, [] {});
   Session& carol = *alice.sessions().find(peers_["carol"]->node->self().id);
-  const ByteVector check = control::to_bytes(transport::Check{});
+  ByteVector check(64);
+  Writer writer(check);
+  encode(transport::Check{}, writer);
+  check.resize(writer.size());
   keep(4s, [&] {
     fill("alice", "bob");
     for (int i = 0; i < 64; ++i) {
