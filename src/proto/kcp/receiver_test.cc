@@ -55,7 +55,7 @@ TEST(KcpReceiver, AnEmptySegmentBehindAHoleKeepsNoLargeBuffer) {
   for (std::uint32_t sn = 0; sn < 1000; ++sn) {
     ASSERT_TRUE(push(receiver, {sn, std::string(1400, 'x')}));
     (void)read(receiver, 1400);
-    ASSERT_TRUE(push(receiver, {2000 + sn, ""}));
+    ASSERT_TRUE(push(receiver, {1000 + sn, ""}));
   }
   EXPECT_LE(mallinfo2().uordblks, before + 2 * receiver.memory_bytes());
 }
