@@ -235,7 +235,25 @@ TEST(Links, AShortLinkThatHasBecomeSlowIsNotFloodedToSeeIfItIsFastAgain) {
   for (Wire* wire : {&trial.there, &trial.back})
     wire->link.set({.rate = 2.5e5, .queue = 15ms, .delay = 5ms});
   trial.run(5s);
-  EXPECT_LT(watch(trial, 7s).dropped, 0.05);
+  EXPECT_LT(watch(trial, 20s).dropped, 0.05);
+}
+
+TEST(Links, ShortFadesAreTakenForNoLimitOfTheRate) {
+  const BadLinkConfig usual{.rate = 1.25e6, .queue = 70ms, .delay = 25ms, .loss = 0.03};
+  BadLinkConfig faded = usual;
+  faded.loss = 0.6;
+  std::uint64_t arrived = 0;
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    Trial trial({.link = usual, .load = Load::kGreedy, .seed = seed});
+    for (int fade = 0; fade < 8; ++fade) {
+      for (const auto& [link, time] : {std::pair(usual, 6400ms), std::pair(faded, 600ms)}) {
+        for (Wire* wire : {&trial.there, &trial.back}) wire->link.set(link);
+        trial.run(time);
+      }
+    }
+    arrived += trial.arrived_bytes();
+  }
+  EXPECT_GT(static_cast<double>(arrived) / (6 * 56 * usual.rate), 0.74);
 }
 
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {

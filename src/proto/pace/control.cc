@@ -116,7 +116,7 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
 void Control::watch_losses(Instant now) {
   const std::optional<double> before = losses_.ceiling();
   losses_.look(now, gauge_.shortest(), gauge_.may_overflow() || is_flooded(now));
-  const bool may_be_of_others = gauge_.has_queue() && losses_.lately() < kLossTooMuch;
+  const bool may_be_of_others = gauge_.has_queue() && !losses_.stays_steep(now);
   losses_.steer(now, bandwidth_, gauge_.shortest(), may_be_of_others || crowd_ || is_flooded(now));
   const std::optional<double> ceiling = losses_.ceiling();
   const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling;

@@ -20,6 +20,7 @@ constexpr double kLowerGain = 0.6;
 constexpr double kLowerGainMin = 0.05;
 constexpr double kBelowArrived = 0.9;
 constexpr double kLossSteep = 0.25;
+constexpr Nanoseconds kFadeMax = 1s;
 constexpr double kLossMost = 0.5;
 constexpr std::uint32_t kOutageBursts = 8;  // a policer lets packets through all the time
 constexpr Nanoseconds kTestAgain = 10s;
@@ -76,6 +77,13 @@ void LossCause::note(std::uint8_t mark, bool is_lost, bool follows_lost) {
   tally.lost += is_lost;
   tally.bursts += is_lost && !follows_lost;
 }
+
+void LossCause::look(Instant now, Nanoseconds round_trip, bool may_overflow) {
+  least_.look(now, round_trip, may_overflow);
+  if (lately_ < kLossSteep) mild_at_ = now;
+}
+
+bool LossCause::stays_steep(Instant now) const { return now - mild_at_ > kFadeMax; }
 
 void LossCause::watch(Instant now) {
   since_ = now;
@@ -157,7 +165,7 @@ void LossCause::end_batch(Instant now, double rate) {
   stage_ = Stage::kLower;
   mark_ = static_cast<std::uint8_t>(mark_ % 255 + 1);
   // Where much is lost, a little slower would still be too fast.
-  const bool is_steep = usual_.share() > kLossSteep && !usual_.is_outage();
+  const bool is_steep = (usual_.share() > kLossMost || stays_steep(now)) && !usual_.is_outage();
   const double arrives = std::min(1 - usual_.share(), arrived_ > 0 ? arrived_ / rate : 1);
   lower_gain_ =
       is_steep ? std::clamp(arrives * kBelowArrived, kLowerGainMin, kLowerGain) : kLowerGain;

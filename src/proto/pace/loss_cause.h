@@ -32,9 +32,7 @@ class LossCause {
   // so nothing is tested.
   void steer(Instant now, double rate, Nanoseconds round_trip, bool may_be_of_others);
   // After each receipt too: see LeastLoss.
-  void look(Instant now, Nanoseconds round_trip, bool may_overflow) {
-    least_.look(now, round_trip, may_overflow);
-  }
+  void look(Instant now, Nanoseconds round_trip, bool may_overflow);
   // The rate at which packets arrived lately; 0: there was too little to send.
   void note_arrived(double rate) { arrived_ = rate; }
 
@@ -44,6 +42,8 @@ class LossCause {
   double lately() const { return lately_; }
   // That is far more than the link is known to lose: a higher rate should wait for a test.
   bool has_risen() const;
+  // A quarter is lost, and for longer than a radio link fades.
+  bool stays_steep(Instant now) const;
   // What to multiply the rate with.
   double gain() const { return stage_ == Stage::kLower ? lower_gain_ : 1; }
   // The share that is lost whatever we do: 0 to kLinkLossMax.
@@ -99,6 +99,7 @@ class LossCause {
   Instant next_test_{};
   LeastLoss least_;
   double lately_ = 0;
+  Instant mild_at_{};  // when that was last below a quarter
   double link_loss_ = 0;
   double tested_ = 0;  // by the last test
   double recent_ = 0;
