@@ -193,7 +193,11 @@ void Channels::handle_path_change(Instant now) {
 
 void Channels::handle_budget_freed() {
   touch();
-  for_each_incoming([&](Incoming& lane) { after_receive(lane); });
+  for_each_incoming([&](Incoming& lane) {
+    if (lane.is_ready()) return lane.settle_window();
+    lane.pull();
+    if (lane.is_ready()) after_receive(lane);  // it looks at all lanes
+  });
   for (auto& [number, lane] : out_) {
     if (lane->take_writable()) events_.push_back(WritableAgain{lane->key()});
   }

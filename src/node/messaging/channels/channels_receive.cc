@@ -109,7 +109,7 @@ void Channels::handle_reset(std::uint32_t number) {
     (void)seen_.add(number);  // nothing of it has arrived, and it must not open
     return;
   }
-  found->second->ending = true;
+  if (std::exchange(found->second->ending, true)) return;
   const auto key = found->second->key;
   if (key) return announce(*key);
   in_.erase(found);

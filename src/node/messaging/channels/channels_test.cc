@@ -646,6 +646,16 @@ TEST_F(ChannelsTest, ACancelledMessageIsNotGivenAndTheNextOneIs) {
   EXPECT_EQ(b_->budget.used(), 0u);
 }
 
+TEST_F(ChannelsTest, CancelledMessagesGiveTheirRoomBackAlthoughNobodyTakesAny) {
+  constexpr std::uint64_t kMany = kCancelledMax + 100;
+  for (std::uint64_t id = 1; id <= kMany; ++id)
+    ASSERT_TRUE(send(id % 2 ? "odd" : "even", bytes_of("hi"), id));
+  run(2s);
+  for (std::uint64_t id = 1; id <= kMany; ++id) b_->channels->cancel(id);
+  run(1s);
+  EXPECT_EQ(b_->budget.used(), 0u);
+}
+
 TEST_F(ChannelsTest, CancelledIdsAreBounded) {
   for (std::uint64_t id = 1; id <= kCancelledMax + 1; ++id) b_->channels->cancel(id);
   ASSERT_TRUE(send("chat", bytes_of("forgotten"), 1));
