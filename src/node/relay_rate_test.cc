@@ -60,6 +60,20 @@ class RelayRateTest : public NodeTest {
       peers_[from]->node->handle_tun_packet(wire_.now(), packet);
     }
   }
+  // Of alice.
+  Session& session_with_carol() {
+    EXPECT_TRUE(peers_["carol"]->node->messages().send(wire_.now(), "alice", "bulk", bytes_of("hi")));
+    keep(2s, [] {});
+    return *peers_["alice"]->node->sessions().find(peers_["carol"]->node->self().id);
+  }
+  void check_alice(Session& from, const transport::Check& check) {
+    ByteVector body(1200);
+    Writer writer(body);
+    encode(check, writer);
+    body.resize(writer.size());
+    peers_["alice"]->node->transports().handle_frame(wire_.now(), from, *from.route,
+                                                     {control::FrameType::kCheck, body});
+  }
 
   std::map<std::string, std::shared_ptr<Running>> peers_;
   std::size_t offered_ = 0, passed_ = 0;   // bytes that came to the relay, and that left it
@@ -119,22 +133,23 @@ TEST_F(RelayRateTest, AFloodOfDatagramsToOnePeerLeavesAnotherOneHalf) {
 
 // One packet holds 64 checks, and each gets an answer that waits for no turn.
 TEST_F(RelayRateTest, AFloodOfChecksDoesNotUseUpTheRateOfWhoAnswersThem) {
-  Node& alice = *peers_["alice"]->node;
-  ASSERT_TRUE(peers_["carol"]->node->messages().send(wire_.now(), "alice", "bulk", bytes_of("hi")));
-  keep(2s, [] {});
-  Session& carol = *alice.sessions().find(peers_["carol"]->node->self().id);
-  ByteVector check(64);
-  Writer writer(check);
-  encode(transport::Check{}, writer);
-  check.resize(writer.size());
+  Session& carol = session_with_carol();
   keep(4s, [&] {
     fill("alice", "bob");
-    for (int i = 0; i < 64; ++i) {
-      alice.transports().handle_frame(wire_.now(), carol, *carol.route,
-                                      {control::FrameType::kCheck, check});
-    }
+    for (int i = 0; i < 64; ++i) check_alice(carol, {});
   });
   EXPECT_GT(arrived_["alice>bob"], 3. * kHubRate);
+}
+
+TEST_F(RelayRateTest, NorDoAFewLargeChecksAtALowRate) {
+  constexpr std::uint64_t kLowRate = 50'000;
+  hub_->node->change_settings({.relay_rate = kLowRate});
+  Session& carol = session_with_carol();
+  keep(8s, [&] {
+    fill("alice", "bob");
+    check_alice(carol, {.padding = transport::Check::kPaddingMax});
+  });
+  EXPECT_GT(arrived_["alice>bob"], 4. * kLowRate);
 }
 
 TEST_F(RelayRateTest, ASmallMessageDoesNotWaitForBulk) {

@@ -2,11 +2,12 @@
 //
 //   leader                                     follower
 //     | DIAL_ME, by the way that they have -----> |
-//     |                                X <-- SYN  |   opens its NAT; done if the leader's port is
-//     open | <-------------------------------- DIAL_ME | | SYN
-//     ------------------------------------> |   a simultaneous open (RFC 9293 section 3.5) | CHECK
-//     ----------------------------------> | | <-------------------------------- CHECKED |   the
-//     connection leads to the right node
+//     |                                X <-- SYN  |   opens its NAT; done if the leader's is open
+//     | <-------------------------------- DIAL_ME |
+//     | SYN ------------------------------------> |   a simultaneous open (RFC 9293 section 3.5)
+//     | CHECK ----------------------------------> |
+//     | <-------------------------------- CHECKED |   the connection leads to the right node
+#include "node/route.h"
 #include "node/transport/transports.h"
 
 namespace ginnel::node {
@@ -49,8 +50,10 @@ void Transports::handle_frame(Instant now, Session& session, const wg::Route& fr
 void Transports::handle_check(Instant now, Session& session, const wg::Route& from,
                               const transport::Check& check) {
   const bool by_tcp = from.path == kTcp;
+  // Large checks test a direct way. Through a hub their answers would use up our part of its rate.
+  const std::size_t padding = is_relay_path(from.path) ? 0 : check.padding;
   send(session, from,
-       transport::Checked{check.stamp, false, by_tcp ? from.endpoint : Endpoint(), check.padding});
+       transport::Checked{check.stamp, false, by_tcp ? from.endpoint : Endpoint(), padding});
   if (leads(session) || (!by_tcp && !find_link(session))) return;
   Link& link = link_of(now, session);
   link.choice.reset();

@@ -37,7 +37,7 @@ struct Checked {
   std::uint64_t stamp = 0;  // of the check; 0: nobody asked
   bool has_filler = false;  // all of it has just arrived
   Endpoint observed;        // where a check over TCP came from
-  std::size_t padding = 0;  // as much as the check had
+  std::size_t padding = 0;  // as much as the check had; through a hub none
 };
 Result<Checked, control::Drop> parse_checked(ConstBytes body);
 void encode(const Checked& checked, Writer& w);
