@@ -43,6 +43,8 @@ struct Options {
   std::uint64_t pings = 0;
   std::uint64_t rival = 0;  // 1: cubic, 2: bbr, 3: another tunnel, 4: a stream without repair
   std::uint64_t rival_starts = 0;  // ms
+  std::uint64_t rival_tunnels = 1;
+  std::uint64_t queue = 0;  // ms; 0: that of the row
   std::uint64_t lane = 0;
   std::uint64_t bulk = 1;
   std::uint64_t late = 0;    // ms
@@ -131,6 +133,7 @@ TrialConfig config_of(const Options& options, const BadLinkConfig& link) {
           .pings = options.pings > 0,
           .rival = static_cast<Rival>(options.rival),
           .rival_starts = 1ms * static_cast<int>(options.rival_starts),
+          .rival_tunnels = static_cast<int>(options.rival_tunnels),
           .tunnel_starts = 1s * (options.tunnel == 0 ? 3600 : static_cast<int>(options.starts)),
           .lateness = 1ms * static_cast<int>(options.late),
           .tcp_window = 1e6 * static_cast<double>(options.window),
@@ -141,11 +144,12 @@ TrialConfig config_of(const Options& options, const BadLinkConfig& link) {
 int run_rows(Options options) {
   if (options.rows.empty()) options.rows.assign(std::begin(kRows), std::end(kRows));
   for (const std::string_view row : options.rows) {
-    const auto link = link_of(row);
+    auto link = link_of(row);
     if (!link) {
       std::fprintf(stderr, "no such option or link: %s\n", std::string(row).c_str());
       return 2;
     }
+    if (options.queue > 0) link->queue = 1ms * static_cast<int>(options.queue);
     run(row, config_of(options, *link), options);
   }
   return 0;
@@ -180,6 +184,8 @@ int main(int count, char** texts) {
         !take_number(t, "--rival=", o.rival) && !take_number(t, "--bulk=", o.bulk) &&
         !take_number(t, "--lane=", o.lane) && !take_number(t, "--rival-starts=", o.rival_starts) &&
         !take_number(t, "--late=", o.late) && !take_number(t, "--starts=", o.starts) &&
+        !take_number(t, "--rival-tunnels=", o.rival_tunnels) &&
+        !take_number(t, "--queue=", o.queue) &&
         !take_number(t, "--window=", o.window) && !take_number(t, "--nodes=", o.nodes)) {
       o.rows.push_back(t);
     }

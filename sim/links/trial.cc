@@ -40,8 +40,8 @@ void bare(Wire& wire, TcpFlow* flow, bool is_there, ConstBytes bytes) {
 Trial::Trial(const TrialConfig& config)
     : there(agenda, config.link, config.seed * 2),
       back(agenda, config.link, config.seed * 2 + 1),
-      near(agenda, there),
-      far(agenda, back),
+      near(agenda, there, config.seed * 2),
+      far(agenda, back, config.seed * 2 + 1),
       config_(config) {
   near.connect(far);
   far.connect(near);
@@ -101,19 +101,24 @@ void Trial::start_rival() {
           [this](ConstBytes p) { bare(back, rival_.get(), false, p); });
       return rival_->start();
     case Rival::kTunnel:
-      rival_near_ = std::make_unique<TunnelEnd>(agenda, there);
-      rival_far_ = std::make_unique<TunnelEnd>(agenda, back);
-      rival_near_->connect(*rival_far_);
-      rival_far_->connect(*rival_near_);
-      rival_far_->deliver = [this](ConstBytes p) { rival_arrived_ += p.size() - 52; };
-      return feed_rival();
+      for (int i = 0; i < config_.rival_tunnels; ++i)
+        agenda.at(agenda.now() + i * config_.rival_starts, [this] { start_rival_tunnel(); });
   }
 }
 
-void Trial::feed_rival() {
+void Trial::start_rival_tunnel() {
+  TunnelEnd& source = rival_ends_.emplace_back(agenda, there);
+  TunnelEnd& target = rival_ends_.emplace_back(agenda, back);
+  source.connect(target);
+  target.connect(source);
+  target.deliver = [this](ConstBytes p) { rival_arrived_ += p.size() - 52; };
+  feed_rival(source);
+}
+
+void Trial::feed_rival(TunnelEnd& end) {
   const ByteVector data = packet(6, kGreedyPort, false, kPacketBytes, 0);
-  for (int i = 0; i < 200 && rival_near_->push(data);) ++i;
-  agenda.at(agenda.now() + 1ms, [this] { feed_rival(); });
+  for (int i = 0; i < 200 && end.push(data);) ++i;
+  agenda.at(agenda.now() + 1ms, [this, &end] { feed_rival(end); });
 }
 
 void Trial::feed() {

@@ -4,6 +4,7 @@
 //   trial.run(10s);
 //   trial.arrived_bytes();
 #pragma once
+#include <list>
 #include <memory>
 #include <vector>
 
@@ -30,6 +31,7 @@ struct TrialConfig {
   bool pings = false;      // 64 bytes there and back, 30 times a second, in the tunnel
   Rival rival = Rival::kNone;
   Nanoseconds rival_starts{0};
+  int rival_tunnels = 1;  // of kTunnel; each starts `rival_starts` after the one before
   // kTcp is on the link itself until then.
   Nanoseconds tunnel_starts{0};
   Nanoseconds lateness{0};  // of both hosts
@@ -66,14 +68,15 @@ class Trial {
   void ping();
   void feed();
   void start_rival();
-  void feed_rival();
+  void start_rival_tunnel();
+  void feed_rival(TunnelEnd& end);
   void print(std::uint64_t arrived_before, std::uint64_t rival_before);
 
   TrialConfig config_;
   std::unique_ptr<TcpFlow> tcp_;
   std::unique_ptr<TcpFlow> rival_;
   std::unique_ptr<BareFlow> lane_, bare_rival_;
-  std::unique_ptr<TunnelEnd> rival_near_, rival_far_;
+  std::list<TunnelEnd> rival_ends_;
   std::uint64_t rival_arrived_ = 0;  // through them
   std::vector<double> pings_;
   std::size_t pings_sent_ = 0;

@@ -2,8 +2,11 @@
 
 namespace ginnel::sim::links {
 
-TunnelEnd::TunnelEnd(Agenda& agenda, Wire& out)
-    : agenda_(agenda), out_(out), alarm_(agenda, [this] { when_awake([this] { run(); }); }) {}
+TunnelEnd::TunnelEnd(Agenda& agenda, Wire& out, std::uint64_t seed)
+    : agenda_(agenda),
+      out_(out),
+      alarm_(agenda, [this] { when_awake([this] { run(); }); }),
+      rng_(Rng::from_seed(seed).fork("lateness")) {}
 
 bool TunnelEnd::push(ConstBytes packet) {
   const bool is_taken = sender.push(agenda_.now(), packet);

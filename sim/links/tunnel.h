@@ -33,7 +33,7 @@ class Wire {
 
 class TunnelEnd {
  public:
-  TunnelEnd(Agenda& agenda, Wire& out);
+  TunnelEnd(Agenda& agenda, Wire& out, std::uint64_t seed = 1);
   TunnelEnd(const TunnelEnd&) = delete;
   TunnelEnd& operator=(const TunnelEnd&) = delete;
   void connect(TunnelEnd& other) { other_ = &other; }
@@ -66,7 +66,7 @@ class TunnelEnd {
   Wire& out_;
   TunnelEnd* other_ = nullptr;
   Alarm alarm_;
-  Rng rng_ = Rng::from_seed(7);
+  Rng rng_;
   Instant busy_until_{};
   std::array<std::byte, 2048> buffer_{};
 };
