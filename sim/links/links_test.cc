@@ -119,6 +119,35 @@ TEST(Links, TwoTunnelsDoNotKeepTheQueueOverflowing) {
   EXPECT_LT(drops * 1000, packets);
 }
 
+TEST(Links, BesideCubicTheQueueDropsLessThanOneInAThousand) {
+  double dropped = 0;
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    Trial trial({.link = {.rate = 2.5e6, .delay = 10ms},
+                 .load = Load::kGreedy,
+                 .rival = Rival::kCubic,
+                 .lateness = 2ms,
+                 .seed = seed});
+    trial.run(10s);
+    const Span span = watch(trial, 10s);
+    EXPECT_NEAR(span.share, 0.5, 0.1) << seed;
+    dropped += span.dropped / 4;
+  }
+  EXPECT_LT(dropped, 0.001);
+}
+
+// As on the uplink of a hub. The later ones have never seen the path without its queue.
+TEST(Links, TunnelsThatBeginBehindAFullQueueDoNotTakeItForABadLink) {
+  for (const Nanoseconds apart : {150ms, 185ms, 300ms}) {
+    Trial trial({.link = {.rate = 2.5e6, .delay = 10ms},
+                 .load = Load::kGreedy,
+                 .rival = Rival::kTunnel,
+                 .rival_starts = apart,
+                 .rival_tunnels = 5});
+    trial.run(15s);
+    EXPECT_LT(watch(trial, 10s).dropped, 0.15) << apart / 1ms;
+  }
+}
+
 // The queue grows while we send next to nothing. That says nothing of the path's rate.
 TEST(Links, ATransferGetsGoingAfterSmallPacketsBehindTheDownloadOfAnother) {
   for (const Nanoseconds starts : {2s, 4s, 6s, 9s, 20s}) {

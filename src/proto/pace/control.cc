@@ -40,8 +40,6 @@ constexpr int kRoundsUnfilled = 3;
 // A path that was full so lately has the rate that it had then. To double it anew would only fill
 // its queue.
 constexpr Nanoseconds kFilledHolds = 10min;
-// Trains that lose so much are too fast, or the link is hardly worth its name.
-constexpr double kLossTooMuch = 0.25;
 // With so much loss, chance decides whether more arrives in a probe.
 constexpr double kLossHidesGrowth = 0.02;
 constexpr double kNearCeiling = 0.9;
@@ -53,10 +51,10 @@ constexpr Nanoseconds kFarLonger = 100ms;  // more than most queues of others ad
 // Of what arrives in the shortest round trip: with so much under way a queue of our own is gone.
 constexpr double kLevelPart = 0.9;
 constexpr int kRoundsWithQueue = 2;
-// Beside bbr the queue drops packets whatever we do. So much of that does not make us slower.
-constexpr double kLossOfOthers = 0.025;
-// So many times the link's own loss in one round trip is hardly chance.
-constexpr double kOverflowTimes = 3;
+constexpr double kLossByChance = 0.025;
+// So much loss may come from a queue that we have never seen empty.
+constexpr double kLossOfHiddenQueue = 0.15;
+constexpr Nanoseconds kHiddenQueueEach = 5s;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
 constexpr int kFallsMax = 2;
@@ -91,10 +89,6 @@ void Control::take_over(Instant now, const Known& known) {
 void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
                      std::uint64_t delivered) {
   if (sample.round_trip) gauge_.note(now, *sample.round_trip);
-  if (sample.loss > kOverflowTimes * losses_.link_loss() && gauge_.may_overflow())
-    overflow_.note(now, gauge_.peak(), losses_.has_risen());
-  // So much is lost when the path has become slower. Then we must measure it, and not yield.
-  if (losses_.lately() > kLossTooMuch) overflow_.ignore(now);
   probe_longest_ = std::max(probe_longest_, gauge_.smooth());
   is_app_limited_ = sample.is_app_limited;
   if (sample.round_trip) pauses_.note(now, sample.longest_trip, *sample.round_trip);
@@ -109,7 +103,8 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
   note_rate(sample);
   if (sample.is_round_start) start_round(now, sample, in_flight);
   watch_losses(now);
-  if (crowd_) share(now, sample, delivered);
+  if (crowd_ && !is_flooded(now)) share(now, sample, delivered);
+  look_for_hidden_queue(now, sample);
   if (!losses_.is_running()) steer(now, sample, in_flight);
 }
 
@@ -142,7 +137,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   const bool had_queue = round.had_queue;
   const bool is_busy =
       !sample.is_app_limited || in_flight > std::max(product(gauge_.shortest()) / 2, kWindowFirst);
-  if (is_busy && round.mean) judge_queue(now, round);
+  if (is_busy && round.mean && !is_flooded(now)) judge_queue(now, round);
   end_startup(now, sample, had_queue, is_busy);
   train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
   // What a connection sends that is not yet fast says nothing about the path. Paced by that, it
@@ -151,7 +146,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   if (had_queue && !sample.is_app_limited) filled_at_ = now;
   const bool is_known = filled_at_ && now - *filled_at_ < kFilledHolds;
   if (rounds_unfilled_ >= kRoundsUnfilled && phase_ == Phase::kCruise && !is_known &&
-      !losses_.ceiling() && losses_.lately() < kLossTooMuch / 2) {
+      !losses_.ceiling() && losses_.lately() < LossCause::kLossSteep / 2) {
     start_up(now, kWindowFirst);
   }
   // Else we send slower than the path allows, and the rates of before still hold.
@@ -185,7 +180,7 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
   if (is_full) filled_at_ = now;
   // Behind a short train a queue says nothing, unless it shows the rate.
   const bool has_filled = had_queue && (!sample.is_app_limited || trains_.rate() > 0);
-  if (phase_ == Phase::kStartup && (has_filled || is_full || losses_.lately() > kLossTooMuch)) {
+  if (phase_ == Phase::kStartup && (has_filled || is_full || losses_.lately() > LossCause::kLossSteep)) {
     // One long train has made the queue, before any round was full.
     if (had_queue && sample.is_app_limited && is_busy)
       set_rate(std::clamp(trains_.rate() / kTrainMargin, bandwidth_, kLateTrainGain * bandwidth_));
@@ -205,7 +200,9 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
   if (!is_foreign || crowd_ || phase_ == Phase::kStartup || phase_ == Phase::kShort) return;
   // The round of the first cut was partly before the fall, so a second one follows.
   const bool is_second = falls_ == 1 && rounds_with_queue_ >= kRoundsWithQueue;
-  if (is_second &&
+  // A queue that others keep overflowing has always the same length, too.
+  const bool may_be_full = losses_.has_risen() && gauge_.queue_of(trip) < kFarLonger;
+  if (is_second && !may_be_full &&
       std::chrono::abs(trip - trip_at_fall_) < trip / kSameTripPart + gauge_.jitter()) {
     // Less than half is under way, and takes as long: the path has become longer, not slower.
     gauge_.set_shortest(now, round.shortest);
@@ -224,19 +221,13 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
 
 void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) {
   if (!sample.round_trip) return;
-  // While we make room in the queue, its drops are our own. They must not raise the rate.
-  const bool yields = overflow_.trip() > 0ns;
-  const double of_others = yields ? 0 : std::min(losses_.lately(), kLossOfOthers);
   // No test runs in a crowd, so the link may have become far better than the last one found it.
-  const double of_link = std::min(losses_.link_loss(), 2 * losses_.least() + kLossOfOthers);
+  const double of_link = std::min(losses_.link_loss(), 2 * losses_.least() + kLossByChance);
   crowd_->handle(now, {.trip = *sample.round_trip,
                        .queue = gauge_.queue_of(*sample.round_trip),
                        .delivered = delivered,
-                       .link_loss = std::max(of_link, of_others),
-                       .is_app_limited = sample.is_app_limited,
-                       .queue_max = gauge_.queue_of(overflow_.trip())});
-  if (crowd_->take_yielded_in_vain()) overflow_.ignore(now);
-  if (crowd_->is_over()) overflow_.heed();
+                       .link_loss = of_link,
+                       .is_app_limited = sample.is_app_limited});
   set_rate(crowd_->rate());
 }
 
@@ -274,8 +265,9 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       return;
     case Phase::kCruise: return cruise(now, sample);
     case Phase::kCrowd:
-      if (crowd_->is_over() || gauge_.is_stale(now, kShortestHoldsInCrowd) ||
-          gauge_.is_level(now)) {
+      if (crowd_->is_over() ||
+          (crowd_->doubts_queue() &&
+           (gauge_.is_stale(now, kShortestHoldsInCrowd) || gauge_.is_level(now)))) {
         cruise_ = 0ns;
         enter(now, Phase::kCruise);
       }
@@ -286,14 +278,40 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       }
       return;
     case Phase::kShort:
-      if (lasted >= kShortLasts + 2 * gauge_.shortest()) end_short(now);
+      if (lasted >= kShortLasts + 2 * shortest_before_) end_short(now);
       return;
   }
 }
 
+// Senders that begin behind a full queue take it for a longer path, and its drops for a bad link.
+// Then they keep it full. If one of them slows down, nothing changes. So all senders of this host
+// do it at the same moment of its clock.
+void Control::look_for_hidden_queue(Instant now, const Sample& sample) {
+  if (sample.rate <= 0) return;
+  const Nanoseconds since_last = now - std::exchange(answered_, now);
+  const bool is_time = (now - Instant{}) % kHiddenQueueEach < std::min(since_last, kShortLasts);
+  if (!is_time || sample.is_app_limited || gauge_.has_queue() || crowd_) return;
+  if (losses_.lately() < kLossOfHiddenQueue || losses_.link_loss() < kLossByChance) return;
+  losses_.watch(now);
+  begin_short(now, sample.rate / 2);
+}
+
+void Control::begin_short(Instant now, double rate) {
+  shortest_before_ = gauge_.shortest();
+  short_window_ = static_cast<std::size_t>(rate * seconds(gauge_.shortest()));
+  gauge_.begin_renewal(now);
+  enter(now, Phase::kShort);
+}
+
 void Control::end_short(Instant now) {
   const Nanoseconds before = gauge_.shortest();
-  gauge_.renew(now);
+  if (gauge_.is_queue(shortest_before_)) {
+    // There was a queue all the time, so its drops have counted for the link's.
+    set_rate(bandwidth_ * (1 - losses_.link_loss()));
+    losses_ = {};
+  } else {
+    gauge_.renew(now);
+  }
   rounds_with_queue_ = 0;
   // The window was far too small for so long a path, and so is the rate that it has allowed.
   if (gauge_.shortest() > 2 * before + kFarLonger) return start_up(now, kWindowFirst);
@@ -304,10 +322,7 @@ void Control::cruise(Instant now, const Sample& sample) {
   const Nanoseconds lasted = now - phase_since_;
   const bool is_level = gauge_.is_level(now);
   if (is_level || gauge_.is_stale(now, kShortestHolds)) {
-    const double rate = is_level ? std::min(round_rate_, bandwidth_) * kLevelPart : bandwidth_ / 2;
-    short_window_ = static_cast<std::size_t>(rate * seconds(gauge_.shortest()));
-    gauge_.begin_renewal(now);
-    enter(now, Phase::kShort);
+    begin_short(now, is_level ? std::min(round_rate_, bandwidth_) * kLevelPart : bandwidth_ / 2);
   } else if (lasted >= cruise_ && !sample.is_app_limited) {
     rate_before_up_ = bandwidth_;
     probe_longest_ = 0ns;
@@ -342,7 +357,7 @@ double Control::gain() const {
     case Phase::kStartup: return is_app_limited_ ? train_gain_ : kStartupGain;
     case Phase::kDrain: return kDrainGain;
     case Phase::kUp: return kUpGain;
-    case Phase::kCrowd: return crowd_->pacing_rate() / bandwidth_;
+    case Phase::kCrowd: return 1;
     case Phase::kCruise:
     case Phase::kShort: break;
   }

@@ -7,7 +7,7 @@
 //   kDrain     slower, until our queue is gone
 //   kCruise    the rate of the path
 //   kUp        a little more, now and then
-//   kShort     less under way, when the path may have become longer (queue_gauge.h)
+//   kShort     less under way, when the path may be longer or shorter than we think
 //   kCrowd     others fill the queue (crowd.h)
 //
 // Differences from BBR: what the link loses at any rate is added to the rate that arrived, since it
@@ -24,7 +24,6 @@
 #include "proto/pace/figures.h"
 #include "proto/pace/flight.h"
 #include "proto/pace/loss_cause.h"
-#include "proto/pace/overflow.h"
 #include "proto/pace/pauses.h"
 #include "proto/pace/queue_gauge.h"
 #include "proto/pace/train_rate.h"
@@ -55,6 +54,8 @@ class Control {
   bool is_crowded() const { return phase_ == Phase::kCrowd; }
   bool has_pauses() const { return pauses_.length() > 0ns; }
 
+  // As Crowd's.
+  Nanoseconds take_gap() { return crowd_ ? crowd_->take_gap() : 0ns; }
   double pacing_rate() const;  // bytes per second, above 0
   std::size_t window() const;  // bytes
   // That the path carries, bytes per second; 0: not known.
@@ -73,6 +74,8 @@ class Control {
   void set_rate(double rate);
   void cruise(Instant now, const Sample& sample);
   void steer(Instant now, const Sample& sample, std::size_t in_flight);
+  void look_for_hidden_queue(Instant now, const Sample& sample);
+  void begin_short(Instant now, double rate);
   void end_short(Instant now);
   void enter(Instant now, Phase phase);
   void start_up(Instant now, std::size_t window);
@@ -84,7 +87,6 @@ class Control {
   QueueGauge gauge_;
   LossCause losses_;
   Pauses pauses_;
-  Overflow overflow_;
   std::optional<Crowd> crowd_;  // in kCrowd
   Phase phase_ = Phase::kStartup;
   Instant phase_since_{};
@@ -111,6 +113,8 @@ class Control {
   double rate_before_up_ = 0;
   std::size_t first_window_;      // in kStartup
   std::size_t short_window_ = 0;  // in kShort
+  Nanoseconds shortest_before_{0};  // kShort began
+  Instant answered_{};
   Nanoseconds surplus_;  // how much the next kUp may add to the queue
   Nanoseconds cruise_;   // until the next kUp
 };

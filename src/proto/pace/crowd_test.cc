@@ -2,35 +2,52 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+
 namespace ginnel::pace {
 namespace {
 
 constexpr double kCrowdRate = 1e6;
 
-// A path on which all that is sent arrives.
+// All that is sent arrives. Others keep the queue as it is, and fill a gap one round trip later.
 struct CrowdedPath {
+  double capacity = 2 * kCrowdRate;
   Instant now = Instant{} + 1s;
   Crowd crowd{now, kCrowdRate, 100ms};
-  std::uint64_t delivered = 0;
-  Nanoseconds queue_max{0};
+  int gaps = 0;
 
   void run(Nanoseconds time, Nanoseconds queue) {
     for (const Instant end = now + time; now < end;) {
       now = now + 1ms;
-      delivered += static_cast<std::uint64_t>(kCrowdRate * 1.1e-3);
-      crowd.handle(
-          now,
-          {.trip = 50ms + queue, .queue = queue, .delivered = delivered, .queue_max = queue_max});
+      if (now >= gap_ends) send(now < gap_ends + 50ms ? std::max(queue - dip, 0ns) : queue);
+      for (; !under_way.empty() && under_way.front().first <= now; under_way.pop_front())
+        crowd.handle(now, under_way.front().second);
+      if (const Nanoseconds gap = crowd.take_gap(); gap > 0ns) {
+        ++gaps;
+        gap_ends = now + gap;
+        dip = std::chrono::duration_cast<Nanoseconds>(gap * (crowd.rate() / capacity));
+      }
     }
   }
+  void send(Nanoseconds queue) {
+    sent += static_cast<std::uint64_t>(crowd.rate() / 1000);
+    const Nanoseconds trip = 50ms + queue;
+    under_way.push_back({now + trip, {.trip = trip, .queue = queue, .delivered = sent}});
+  }
+
+  std::deque<std::pair<Instant, Crowd::Answer>> under_way;
+  std::uint64_t sent = 0;
+  Instant gap_ends;
+  Nanoseconds dip{0};
 };
 
 TEST(Crowd, ABlackoutSaysNothingOfTheRate) {
-  for (Nanoseconds begins = 500ms; begins < 800ms; begins += 20ms) {
+  for (Nanoseconds begins = 5s; begins < 5300ms; begins += 20ms) {
     CrowdedPath path;
     path.run(begins, 50ms);
     path.now = path.now + 5s;
-    path.run(100ms, 50ms);
+    path.under_way.clear();
+    path.run(400ms, 50ms);
     EXPECT_GT(path.crowd.rate(), kCrowdRate * 0.9) << begins / 1ms;
   }
 }
@@ -53,28 +70,36 @@ TEST(Crowd, IsOverForASenderThatHasOnlyAPacketNowAndThen) {
   EXPECT_TRUE(path.crowd.is_over());
 }
 
-TEST(Crowd, YieldsNearAnOverflowUntilHalfOfTheQueueIsGone) {
-  CrowdedPath path{.queue_max = 50ms};
-  path.run(1s, 30ms);
-  path.run(100ms, 40ms);
-  path.run(100ms, 30ms);
-  EXPECT_LT(path.crowd.pacing_rate(), path.crowd.rate() * 0.75);
-  path.run(10ms, 20ms);
-  EXPECT_EQ(path.crowd.pacing_rate(), path.crowd.rate());
-  EXPECT_FALSE(path.crowd.take_yielded_in_vain());
+TEST(Crowd, FindsHalfOfThePathFromAboveAndFromBelow) {
+  for (const double capacity : {1.2e6, 6e6}) {
+    CrowdedPath path{.capacity = capacity};
+    path.run(10s, 45ms);
+    EXPECT_NEAR(path.crowd.rate() / capacity, 0.5, 0.04);
+    EXPECT_FALSE(path.crowd.doubts_queue());
+  }
 }
 
-TEST(Crowd, YieldsInVainIfTheQueueStaysOrIsBackAtOnce) {
-  CrowdedPath stays{.queue_max = 50ms};
-  stays.run(500ms, 45ms);
-  EXPECT_TRUE(stays.crowd.take_yielded_in_vain());
-  CrowdedPath returns{.queue_max = 50ms};
-  for (const Nanoseconds queue : {45ms, 20ms, 45ms, 20ms}) returns.run(50ms, queue);
-  EXPECT_TRUE(returns.crowd.take_yielded_in_vain());
+TEST(Crowd, KeepsItsRateEvenlyOnceItHasHalf) {
+  CrowdedPath path;
+  path.run(10s, 45ms);
+  const int gaps = path.gaps;
+  path.run(10s, 45ms);
+  EXPECT_GT(path.gaps, gaps);
+  EXPECT_LE(path.gaps, gaps + 4);
 }
 
-TEST(Crowd, BeginsSlowerSinceTheQueueMayBeFull) {
-  EXPECT_LT(CrowdedPath().crowd.pacing_rate(), kCrowdRate);
+TEST(Crowd, YieldsFirstHoweverSmallItsShareIs) {
+  CrowdedPath path{.capacity = 6e6};
+  path.run(1s, 45ms);
+  EXPECT_LT(path.crowd.rate(), kCrowdRate * 0.95);
+}
+
+TEST(Crowd, DoubtsAQueueThatNoGapMakesShorter) {
+  CrowdedPath path;
+  path.run(10s, 45ms);
+  path.capacity = 1e12;
+  path.run(4s, 45ms);
+  EXPECT_TRUE(path.crowd.doubts_queue());
 }
 
 }  // namespace

@@ -19,7 +19,6 @@ constexpr double kStep = 0.03;
 constexpr double kLowerGain = 0.6;
 constexpr double kLowerGainMin = 0.05;
 constexpr double kBelowArrived = 0.9;
-constexpr double kLossSteep = 0.25;
 constexpr Nanoseconds kFadeMax = 1s;
 constexpr double kLossMost = 0.5;
 constexpr std::uint32_t kOutageBursts = 8;  // a policer lets packets through all the time
@@ -80,7 +79,8 @@ void LossCause::note(std::uint8_t mark, bool is_lost, bool follows_lost) {
 
 void LossCause::look(Instant now, Nanoseconds round_trip, bool may_overflow) {
   least_.look(now, round_trip, may_overflow);
-  if (lately_ < kLossSteep) mild_at_ = now;
+  const bool was_silent = now - std::exchange(looked_at_, now) > kFadeMax + round_trip;
+  if (lately_ < kLossSteep || was_silent) mild_at_ = now;
 }
 
 bool LossCause::stays_steep(Instant now) const { return now - mild_at_ > kFadeMax; }

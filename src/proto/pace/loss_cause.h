@@ -24,6 +24,9 @@ namespace ginnel::pace {
 
 class LossCause {
  public:
+  // Who loses so much sends far too fast, or the link is hardly worth its name.
+  static constexpr double kLossSteep = 0.25;
+
   // For the packet that is sent now; note() gets it back. `is_steady`: the sender keeps one speed.
   std::uint8_t mark(bool is_steady);
   // `follows_lost`: the packet before it was lost, too.
@@ -31,6 +34,8 @@ class LossCause {
   // After each receipt. `rate`: that of sending; `may_be_of_others`: they may cause the losses,
   // so nothing is tested.
   void steer(Instant now, double rate, Nanoseconds round_trip, bool may_be_of_others);
+  // Gives up a test that runs, and counts anew.
+  void watch(Instant now);
   // After each receipt too: see LeastLoss.
   void look(Instant now, Nanoseconds round_trip, bool may_overflow);
   // The rate at which packets arrived lately; 0: there was too little to send.
@@ -76,7 +81,6 @@ class LossCause {
     // The slower packets lost less, by so many standard deviations of chance.
     bool shows(double sigmas) const;
   };
-  void watch(Instant now);
   void lift(Instant now);
   bool lift_has_failed() const;
   void step_back(Instant now);
@@ -100,6 +104,7 @@ class LossCause {
   LeastLoss least_;
   double lately_ = 0;
   Instant mild_at_{};  // when that was last below a quarter
+  Instant looked_at_{};
   double link_loss_ = 0;
   double tested_ = 0;  // by the last test
   double recent_ = 0;

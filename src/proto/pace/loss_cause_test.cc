@@ -57,6 +57,17 @@ TEST(LossCause, APolicerAtATenthOfTheRateIsFoundByOneTest) {
   EXPECT_NEAR(cause.ceiling().value_or(0), kRate / 10, kRate / 50);
 }
 
+TEST(LossCause, ASilenceDoesNotCountForTheTimeThatALossHasLasted) {
+  World world;
+  world.now = world.now + 5s;
+  world.send(200, 2);
+  for (int i = 0; i < 15; ++i) {
+    const Instant now = world.now + i * 100ms;
+    world.cause.look(now, 100ms, false);
+    EXPECT_EQ(world.cause.stays_steep(now), i > 10) << i;
+  }
+}
+
 // The other end decides what counts as lost.
 TEST(LossCause, TheCeilingIsARateWhateverIsLost) {
   Rng rng = Rng::from_seed(1);

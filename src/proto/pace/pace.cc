@@ -97,6 +97,8 @@ Result<void, Drop> Pace::handle_receipt(Instant now, ConstBytes body) {
   if (now - filled_at_ > 2 * usual_trip()) filled_ = 0;
   settle(now);
   control_.handle(now, *sample, flight_.bytes(), flight_.delivered());
+  if (const Nanoseconds gap = control_.take_gap(); gap > 0ns)
+    next_group_ = free_at_ = std::max(free_at_, now) + gap;
   return {};
 }
 

@@ -44,7 +44,6 @@ class QueueGauge {
   bool is_level(Instant now) const;
   Nanoseconds last() const { return last_; }
   Nanoseconds smooth() const { return smooth_; }
-  Nanoseconds peak() const { return peak_; }  // of smooth(), lately
   // How much two round trips in a row differ.
   Nanoseconds noise() const { return noise_; }
   // How much longer than the shortest one a round trip may be without a queue.
@@ -53,6 +52,7 @@ class QueueGauge {
   // How long a packet with this round trip has waited; below 0 if it has not.
   Nanoseconds queue_of(Nanoseconds trip) const { return trip - shortest_ - jitter(); }
   Nanoseconds queue() const { return queue_of(smooth_); }
+  bool is_queue(Nanoseconds trip) const;
   bool has_queue() const { return is_queue(smooth_); }
   // It is about as long as it ever gets, so it may drop packets.
   bool may_overflow() const { return has_queue() && smooth_ > peak_ - queue_of(peak_) / 4; }
@@ -64,7 +64,6 @@ class QueueGauge {
     Instant since{};
     int rounds = 0;
   };
-  bool is_queue(Nanoseconds trip) const;
 
   Nanoseconds shortest_;
   bool is_known_ = false;

@@ -88,7 +88,7 @@ void PathWindow::sent(Instant now, std::size_t in_flight, std::size_t bytes, boo
   // Rates are measured by what is acknowledged, which is without headers.
   const std::size_t data = bytes - std::min(bytes, kHeaderBytes);
   Nanoseconds takes = shortest_ * share / 1'000'000;
-  if (crowd_) takes = time_of(data, crowd_->pacing_rate());
+  if (crowd_) takes = time_of(data, crowd_->rate());
   quota_.sent(now, data, is_repeated && !is_over_tcp_, shortest_);  // there it was only late
   if (const auto limit = quota_.rate(now)) takes = std::max(takes, time_of(data, *limit));
   free_at_ = std::max(free_at_, now - kStanding) + takes;
@@ -134,7 +134,10 @@ void PathWindow::share(Instant now, Nanoseconds round_trip) {
                        .queue = round_trip - shortest_,
                        .delivered = delivered_,
                        .is_app_limited = now - held_back_at_ > round_trip / 2});
-  if (!crowd_->is_over() && now - *shortest_at_ <= kShortestLastsInCrowd) return;
+  if (const Nanoseconds gap = crowd_->take_gap(); gap > 0ns)
+    free_at_ = std::max(free_at_, now) + gap;
+  const bool may_be_longer = crowd_->doubts_queue() && now - *shortest_at_ > kShortestLastsInCrowd;
+  if (!crowd_->is_over() && !may_be_longer) return;
   rates_.fill(static_cast<std::uint32_t>(std::min<double>(crowd_->rate(), ~0u)));
   if (!crowd_->is_over()) measure();
   crowd_.reset();
