@@ -320,11 +320,12 @@ std::string ping_loss_line(const Json& why) {
   const Json& repair = child(why, "repair");
   if (loss < kNoLoss || text_at(repair, "mode") == "on" || child(repair, "wanted") == true)
     return "";
+  const bool is_outage = 1 - loss < (1 - kOutage) * (1 - kOutage);  // a ping goes both ways
   return "loss: " + percent_text(loss) +
          " of the last pings (up to 64, over some minutes) were lost there or back, on the link or "
          "in a full queue\n" +
-         (loss > kOutage ? "  more than 40% one way is taken for an outage, and begins no repair\n"
-                         : "");
+         (is_outage ? "  more than 40% one way is taken for an outage, and begins no repair\n"
+                    : "");
 }
 
 }  // namespace

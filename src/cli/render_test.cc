@@ -59,6 +59,7 @@ TEST(Render, WhySaysThatAHubIsSilent) {
 TEST(Render, WhyExplainsTheLossThatStatusShowsWithoutRepair) {
   EXPECT_THAT(render_why({{"loss", 0.125}}, {}), testing::HasSubstr("12.5% of the last pings"));
   EXPECT_THAT(render_why({{"loss", 0.7}}, {}), testing::HasSubstr("begins no repair"));
+  EXPECT_THAT(render_why({{"loss", 0.5}}, {}), testing::Not(testing::HasSubstr("outage")));
   EXPECT_THAT(render_why({{"loss", 0.1}, {"repair", {{"mode", "on"}}}}, {}),
               testing::Not(testing::HasSubstr("pings")));
 }

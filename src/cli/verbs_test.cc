@@ -376,6 +376,7 @@ TEST_F(Verbs, PingExitsWithZeroWhenOneAnswerCame) {
   EXPECT_EQ(ran.out,
             "no answer from bob (seq 3)\n"
             "pong from bob (10.66.0.3) via relay-udp hub-a in 10.0 ms\n");
+  EXPECT_THAT(ran.err, HasSubstr("1 of 2 pings got no answer (50"));
 }
 TEST_F(Verbs, PingExitsWithSixWhenNoneCame) {
   serve(lines({kNoPong}));

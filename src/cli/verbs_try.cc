@@ -49,10 +49,19 @@ Result<Json, Error> ping_body(const Context& context, const Arguments& arguments
 }
 
 struct PingTotals {
+  int sent = 0;
   int answered = 0;
   bool direct = false;
   std::string reason;  // why the last path is not direct
 };
+
+void note_lost_pings(Context& context, const PingTotals& totals) {
+  const int lost = totals.sent - totals.answered;
+  if (lost == 0 || totals.answered == 0) return;
+  context.err << lost << " of " << totals.sent << " pings got no answer ("
+              << percent_text(static_cast<double>(lost) / totals.sent)
+              << "); repair does not send these again\n";
+}
 
 Outcome ping_result(const Arguments& arguments, const PingTotals& totals) {
   if (!arguments.has("--until-direct")) {
@@ -73,6 +82,7 @@ Result<void, Error> ping_once(Context& context, const Arguments& arguments, cons
   const auto take = [&](std::string_view text) {
     const Json line = parse_document(text);
     if (!print_line(context, arguments, text, render_pong)) return false;
+    ++totals.sent;
     totals.answered += number_at(line, "rtt") ? 1 : 0;
     totals.reason = text_at(child(line, "path"), "reason");
     totals.direct = is_direct(line);
@@ -88,6 +98,7 @@ Outcome run_ping(Context& context, const Arguments& arguments) {
   const auto done = with_newcomers(context, arguments,
                                    [&] { return ping_once(context, arguments, *body, totals); });
   if (!done && done.error().code != Errc::kCancelled) return Fail(done.error());
+  if (!arguments.json && !arguments.has("--until-direct")) note_lost_pings(context, totals);
   return ping_result(arguments, totals);
 }
 
