@@ -242,13 +242,15 @@ void LinkRepair::note_number(std::uint32_t number) {
 }
 
 void LinkRepair::take_repaired(Instant now, ConstBytes body, const Deliver& deliver) {
-  note_number(Reader(body).u32le());
+  const auto frame = repair::Frame::parse(body);
+  if (!frame) return;
+  note_number(frame->number);
   last_arrival_ = now;
-  const auto got = receiver_->receive(now, body);
-  if (!got) return;
-  pace(now).received(now, got->number);
-  while (const auto note = receiver_->poll_note()) pace(now).tell(*note);
-  if (!got->packet.empty()) deliver(got->packet);
+  if (const auto got = receiver_->receive(now, body)) {
+    pace(now).received(now, got->number);
+    while (const auto note = receiver_->poll_note()) pace(now).tell(*note);
+    if (!got->packet.empty()) deliver(got->packet);
+  }
   pass_on_waiting(deliver);
 }
 

@@ -4,6 +4,7 @@
 
 #include "node/forward/testing/packets.h"
 #include "node/repair/queue_watch.h"
+#include "proto/repair/frame.h"
 
 namespace ginnel::node {
 namespace {
@@ -102,6 +103,26 @@ TEST(LinkRepair, LanesThatHaveFallenSilentDoNotMakeThePathLookFull) {
     ends.exchange();
   }
   EXPECT_GT(ends.now - ends.here.path().full_at, 2s);
+}
+
+TEST(LinkRepair, WhenAHoleIsGivenUpForWantOfRoomThePacketsBehindItGoOnAtOnce) {
+  Ends ends;
+  const Address any = *Address::parse("10.0.0.1");
+  const auto packet = forward::testing::make_packet({.source = any, .destination = any});
+  const std::size_t room = LinkRepair::least_room(LinkRepair::Way::kIn);
+  for (std::uint32_t place = 0; place <= room + 2; place += place == 0 ? 2 : 1) {
+    const repair::Frame frame{place + 1, 0, 0, repair::Order::kPatient, place, packet};
+    const ConstBytes body = ConstBytes(ends.out).first(frame.write(ends.out));
+    ends.there.handle_frame(ends.now, {control::FrameType::kRepaired, body},
+                            [&](ConstBytes) { ++ends.arrived; });
+  }
+  EXPECT_GT(ends.arrived, static_cast<int>(room));
+}
+
+TEST(LinkRepair, AMalformedFrameKeepsNoReceiverAlive) {
+  LinkRepair link;
+  link.handle_frame(Instant{} + 1s, {control::FrameType::kRepaired, {}}, [](ConstBytes) {});
+  EXPECT_EQ(link.next_timeout(), std::nullopt);
 }
 
 TEST(QueueWatch, AHostThatThePaceMakesSlowerIsLeftAlone) {

@@ -8,8 +8,9 @@ bool Arrivals::add(Instant now, std::uint32_t wire) {
   const Number newest = used_ == 0 ? 0 : runs_[0].last;
   const Number number = expand(wire, newest);
   if (number + kForgotten < newest) used_ = 0;  // the other end counts anew
+  const bool is_newest = used_ == 0 || number > newest;
   if (!insert(number)) return false;
-  if (number > newest || used_ == 1) newest_at_ = now;
+  if (is_newest) newest_at_ = now;
   if (!due_) due_ = now + kHeldBack;
   return true;
 }

@@ -41,6 +41,13 @@ TEST(Arrivals, AnswerOnceAndALittleLater) {
   EXPECT_EQ(arrivals.next_receipt(), std::nullopt);
 }
 
+TEST(Arrivals, ALatePacketDoesNotMakeTheNewestOneYounger) {
+  Arrivals arrivals;
+  arrivals.add(kStart, 5);
+  arrivals.add(kStart + 3ms, 4);
+  EXPECT_EQ(receipt_of(arrivals).held, 4ms / Receipt::kHeldUnit);
+}
+
 TEST(Arrivals, CountOnWhereTheWireNumberEnds) {
   Arrivals arrivals;
   arrivals.add(kStart, 0x7fffffff);

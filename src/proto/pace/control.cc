@@ -114,7 +114,9 @@ void Control::watch_losses(Instant now) {
   const bool may_be_of_others = gauge_.has_queue() && !losses_.stays_steep(now);
   losses_.steer(now, bandwidth_, gauge_.shortest(), may_be_of_others || crowd_ || is_flooded(now));
   const std::optional<double> ceiling = losses_.ceiling();
-  const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling;
+  // What arrives must be near it, too. Else the ceiling and the rate raise each other for ever.
+  const bool was_at_it = before && ceiling != before && bandwidth_ > *before * kNearCeiling &&
+                         round_rate_ > *before * kFallen;
   if (ceiling && (bandwidth_ > *ceiling || was_at_it)) set_rate(*ceiling);
   if (losses_.is_running() && phase_ != Phase::kCruise) enter(now, Phase::kCruise);
 }

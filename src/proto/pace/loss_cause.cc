@@ -149,7 +149,7 @@ void LossCause::hold(Instant now, double ceiling) {
 }
 
 void LossCause::end_batch(Instant now, double rate) {
-  if (follow_slope(now, rate)) return watch(now);
+  if (rate <= 0 || follow_slope(now, rate)) return watch(now);
   // At the same rate one bad batch may be chance.
   const double share =
       rate > rate_ * kTestCovers ? usual_.share() : std::min(usual_.share(), least_.share());
@@ -196,7 +196,7 @@ bool LossCause::Evidence::shows(double sigmas) const {
 }
 
 void LossCause::judge(Instant now) {
-  if (lower_.packets < kLowerMin || usual_.is_outage() || rate_ <= 0) return;
+  if (lower_.packets < kLowerMin || usual_.is_outage()) return;
   if (lower_.share() > kLossMost && usual_.share() < kLossMost) return;  // it has changed meanwhile
   Evidence all = std::exchange(evidence_, {});
   all.usual.add(usual_);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+
 #include <vector>
 
 namespace ginnel::pace {
@@ -128,6 +130,31 @@ TEST(Pace, AnotherPathForgetsWhatIsUnderWay) {
   ends.sender.restart(kBegin + 1s);
   EXPECT_EQ(ends.outcomes(true), (std::vector<Number>{1, 2}));
   EXPECT_TRUE(ends.sender.may_send(kBegin + 1s));
+}
+
+// At first the path loses more the more it carries. Then the program is the limit, so neither loss
+// nor a queue stops the estimate.
+TEST(Pace, TheRateDoesNotGrowForEverWhenAPathStopsLosing) {
+  Pace here(50ms), there;
+  std::deque<std::pair<Instant, Number>> under_way;
+  std::array<std::byte, Receipt::kBytesMax> receipt{};
+  double load = 0, lost = 0;  // packets in a millisecond; parts of one
+  for (Instant now = Instant{} + 1s; now < Instant{} + 16s; now = now + 1ms) {
+    const bool is_clean = now > Instant{} + 4s;
+    here.handle_timeout(now);
+    int packets = 0;
+    for (; packets < (is_clean ? 4 : 10) && here.may_send(now); ++packets) {
+      lost += is_clean ? 0 : load * load / 1000;
+      lost >= 1 ? void(lost -= 1) : under_way.push_back({now + 50ms, here.next_number()});
+      here.sent(now, here.next_number(), 1400, is_clean);
+    }
+    load += (packets - load) / 10;
+    for (; !under_way.empty() && under_way.front().first <= now; under_way.pop_front())
+      there.received(now, static_cast<std::uint32_t>(under_way.front().second));
+    if (there.next_receipt().value_or(now + 1s) <= now)
+      (void)here.handle_receipt(now, ConstBytes(receipt).first(there.write_receipt(now, receipt)));
+  }
+  EXPECT_LT(here.figures().rate, 20e6);
 }
 
 }  // namespace

@@ -50,8 +50,8 @@ class Receiver {
   bool wants_room() const;
   void raise_room(std::size_t waiting_max);
 
-  // Drop: kMalformed, kOldRun, kNoRoom. With the last one the packet is gone, but its number counts
-  // as arrived.
+  // Drop: kMalformed, kOldRun, kNoRoom. With the last one the packet counts as lost, and poll() has
+  // those that waited before it.
   Result<Got, Drop> receive(Instant now, ConstBytes body);
   // The next packet that has waited long enough; empty: none. Valid until the next call of
   // anything.

@@ -14,6 +14,8 @@ constexpr std::size_t kWindowMin = 4 * kPacketBytes;
 constexpr std::size_t kGrowSlowly = std::size_t{3} << 18;
 // Prompt lanes may exceed the window by this much.
 constexpr std::size_t kPromptBytes = std::size_t{16} << 10;
+// They go before their time, and make bulk wait for at most so long.
+constexpr Nanoseconds kPromptDebtMax = 1s;
 // A packet may wait this long in the path's queue. This covers the precision of whole milliseconds,
 // and the pauses of both ends' schedulers, in which no acknowledgement comes.
 constexpr Nanoseconds kStanding = 8ms;
@@ -91,7 +93,7 @@ void PathWindow::sent(Instant now, std::size_t in_flight, std::size_t bytes, boo
   if (crowd_) takes = time_of(data, crowd_->rate());
   quota_.sent(now, data, is_repeated && !is_over_tcp_, shortest_);  // there it was only late
   if (const auto limit = quota_.rate(now)) takes = std::max(takes, time_of(data, *limit));
-  free_at_ = std::max(free_at_, now - kStanding) + takes;
+  free_at_ = std::clamp(free_at_, now - kStanding, now + kPromptDebtMax) + takes;
 }
 
 void PathWindow::acknowledged(Instant now, std::size_t bytes,

@@ -174,6 +174,15 @@ TEST(PathWindow, AnotherPathIsLearnedAnewAndAnswersOfTheOldOneDoNotCount) {
   EXPECT_GE(path.use(3s), 0.9);
 }
 
+// The other end decides how long round trips seem.
+TEST(PathWindow, PromptPacketsDoNotMakeBulkWaitForLong) {
+  PathWindow window;
+  const Instant now = Instant{} + 1h;
+  window.acknowledged(now, 1000, 59s);
+  for (int i = 0; i < 2000; ++i) window.sent(now, 0, 1200);
+  EXPECT_TRUE(window.admits(now + 3s, 0, Urgency::kBulk));
+}
+
 TEST(PathWindow, SaysThatAPathPausesWhenItDoesSoAgainAndAgain) {
   PathWindow window;
   Instant now = Instant{} + 1s;
