@@ -53,9 +53,9 @@ def measure(row, options):
     with (world(row, options) as (link, mesh, sink), Stream(mesh) as stream,
           other_tunnel(link, options) as other):
         cubic, bbr, steady = Plain("cubic"), Plain("bbr"), Steady(row)
-        # The last pairs show what others get in our place, and what the queue drops then.
+        # The last pairs show what the queue drops with the gentlest sender in our place.
         for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (stream, other),
-                            (cubic, cubic), (bbr, bbr), (steady, cubic), (steady, bbr)):
+                            (steady, cubic), (steady, bbr)):
             found = [share(link, sink, (ours, rival)) for _ in range(options.rounds)]
             part, dropped = (statistics.median(values) for values in zip(*found))
             pairs.append({"who": ours.name, "beside": rival.name if rival else "nobody", "share": part,

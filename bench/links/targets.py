@@ -62,6 +62,9 @@ def targets(document):
         lines.append(line("a stream's share: 0.4 to 0.6", link,
                           {who: p["share"] for who, p in ours.items() if p["beside"] != "nobody"},
                           lambda v: 0.4 <= v <= 0.6))
+        steady = {p["beside"]: p["queue_drops"] for p in pairs if p["who"].startswith("UDP")}
         lines.append(line("queue drops of all flows, %: at most 0.1", link,
                           {who: p["queue_drops"] * 100 for who, p in ours.items()}, lambda v: v <= 0.1))
+        lines.append(["the same with steady UDP in our place", link,
+                      ", ".join(f"beside {who} {drops * 100:.2f}" for who, drops in steady.items()), ""])
     return lines
