@@ -185,8 +185,8 @@ int main(int count, char** texts) {
         !take_number(t, "--lane=", o.lane) && !take_number(t, "--rival-starts=", o.rival_starts) &&
         !take_number(t, "--late=", o.late) && !take_number(t, "--starts=", o.starts) &&
         !take_number(t, "--rival-tunnels=", o.rival_tunnels) &&
-        !take_number(t, "--queue=", o.queue) &&
-        !take_number(t, "--window=", o.window) && !take_number(t, "--nodes=", o.nodes)) {
+        !take_number(t, "--queue=", o.queue) && !take_number(t, "--window=", o.window) &&
+        !take_number(t, "--nodes=", o.nodes)) {
       o.rows.push_back(t);
     }
   }

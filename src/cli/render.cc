@@ -300,8 +300,8 @@ std::string repair_line(const Json& repair) {
   }
   if (const std::string why = text_at(repair, "paced"); !why.empty()) return pacing_line(why);
   if (text_at(repair, "mode") != "on") return "";
-  std::string out = "repair: " + percent_text(at("loss")) +
-                    " of the last thousand or so packets there were lost and sent again";
+  std::string out =
+      "repair: " + percent_text(at("loss")) + " of the last packets there were lost and sent again";
   if (at("repaired") > 0) {
     out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) +
            " IP packets saved, for " + percent_text(at("overhead")) + " more bytes";

@@ -21,6 +21,8 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
   const double loss = number_at(way, "loss").value_or(0);
   const double rate = number_at(way, "rate").value_or(0);
   const bool has_gained = number_at(way, "repaired_rate").value_or(0) >= kGain * rate;
+  if (is_too_short && loss > kLossBeyondRepair && decision != "switched_off")
+    return "much was lost, but perhaps only since the start of the transfer overfilled a queue";
   if (decision == "repaired" && loss > kLossBeyondRepair) {
     return "repair is on, but with so much loss only a part of the link can be used. Look for the "
            "cause on the link itself";
@@ -83,8 +85,10 @@ std::string render_bench(const Json& found) {
     out += "To " + name + ": " + why_to + ".\nFrom " + name + ": " + why_from + ".\n";
   }
   if (is_too_short) {
-    out += "The time was too short for so long a path, which may carry more.  -> ginnel bench " +
-           name + ", without --seconds\n";
+    out +=
+        "The time was too short for so long a path, which may carry more and lose less.  -> "
+        "ginnel bench " +
+        name + ", without --seconds\n";
   }
   if (const auto rate = number_at(found, "relay_rate")) {
     out += "The packets go through a hub that lets this node send " + rate_text(*rate) +

@@ -67,6 +67,13 @@ TEST(RenderBench, DoesNotCallAllWellWhereVeryMuchIsLost) {
   EXPECT_THAT(render_bench(found(awful, awful)), HasSubstr("Look for the cause on the link"));
 }
 
+TEST(RenderBench, DoesNotBlameALinkAfterATransferThatWasTooShort) {
+  Json hasty = found(R"({"rate":8e6,"loss":0.44,"decision":"bearable"})",
+                     R"({"rate":8e6,"repaired_rate":8e6,"loss":0.22,"decision":"repaired"})");
+  hasty["too_short"] = true;
+  EXPECT_THAT(render_bench(hasty), Not(HasSubstr("Look for the cause on the link")));
+}
+
 TEST(RenderBench, AnEmptyDocumentBreaksNothing) {
   for (const char* text : {"{}", R"({"peer":[],"to":7,"from":"x","path":null,"rtt":"soon"})"}) {
     (void)render_bench(parse_document(text));

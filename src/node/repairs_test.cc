@@ -157,6 +157,14 @@ TEST_F(RepairsTest, WithAnOverheadOfZeroRepairAddsOnlyWhatIsLost) {
   EXPECT_NEAR(peer->repair.overhead, 0.053, 0.02);  // 0.1 with coded packets
 }
 
+TEST_F(RepairsTest, WhatRepairCostsIsShownFromItsFirstPackets) {
+  lose(0.1);
+  send(400);
+  const auto peer = alice_->node->look().peer_info(wire_.now(), bob_->node->self().id);
+  EXPECT_GT(peer->repair.overhead, 0.05);
+  EXPECT_GT(peer->repair.repaired, 0u);
+}
+
 TEST_F(RepairsTest, WhoHasSwitchedRepairOffStillSeesTheLoss) {
   const auto repair = [&] {
     return alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair;

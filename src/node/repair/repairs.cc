@@ -230,10 +230,10 @@ RepairInfo Repairs::info(Instant now, const Session& session) {
   out.pacing = session.repair->pacing;
   if (!session.is_repaired() || out.pacing != Pacing::kNone) return out;
   const pace::Figures path = session.repair->link->path();
-  if (path.packets_sent - session.repair->sent_before < kPacketsLeast) return out;
+  const bool is_measured = path.packets_sent - session.repair->sent_before >= kPacketsLeast;
   return {.is_on = true,
-          .rate = path.rate,
-          .loss = path.loss,
+          .rate = is_measured ? path.rate : 0,
+          .loss = is_measured ? path.loss : out.loss,
           .overhead = session.repair->link->overhead(),
           .repaired = session.repair->link->saved()};
 }

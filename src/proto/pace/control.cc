@@ -182,7 +182,8 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
   if (is_full) filled_at_ = now;
   // Behind a short train a queue says nothing, unless it shows the rate.
   const bool has_filled = had_queue && (!sample.is_app_limited || trains_.rate() > 0);
-  if (phase_ == Phase::kStartup && (has_filled || is_full || losses_.lately() > LossCause::kLossSteep)) {
+  if (phase_ == Phase::kStartup &&
+      (has_filled || is_full || losses_.lately() > LossCause::kLossSteep)) {
     // One long train has made the queue, before any round was full.
     if (had_queue && sample.is_app_limited && is_busy)
       set_rate(std::clamp(trains_.rate() / kTrainMargin, bandwidth_, kLateTrainGain * bandwidth_));
