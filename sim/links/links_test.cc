@@ -341,6 +341,7 @@ TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {
   EXPECT_EQ(run_schedule(5), "");    // a policer, where a test had found a link that loses 14 %
   EXPECT_EQ(run_schedule(13), "");   // a queue of two packets, hardly seen behind jitter
   EXPECT_EQ(run_schedule(68), "");   // a policer below both rates of a test
+  EXPECT_EQ(run_schedule(183), "");  // a slope on a slow path, and then a shorter and faster one
   EXPECT_EQ(run_schedule(252), "");  // a policer looks like a slope, and then 2.3 % are lost
   EXPECT_EQ(run_schedule(256), "");  // so slow that a test has few packets, and then far faster
   EXPECT_EQ(run_schedule(921), "");  // a path becomes seven times as long, and loses a tenth

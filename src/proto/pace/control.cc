@@ -32,6 +32,9 @@ constexpr double kGrowth = 1.25;  // in a round of kStartup; less is the end of 
 constexpr int kFullRounds = 3;
 constexpr Nanoseconds kSurplus = 8ms;
 constexpr double kSurplusBytes = 1500;  // at a low rate kSurplus is less than a packet
+// Two senders like us keep a short queue. The smallest probe goes on behind it: the slower sender
+// gains more by its probes, and so their shares become even.
+constexpr Nanoseconds kSmallProbeQueue = 20ms;
 constexpr int kCruiseRounds = 6;
 constexpr Nanoseconds kCruiseMin = 100ms;
 // Receipts are 4 ms late, and threads of both ends sleep and wake.
@@ -88,7 +91,10 @@ void Control::take_over(Instant now, const Known& known) {
 
 void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
                      std::uint64_t delivered) {
+  const Nanoseconds shortest = gauge_.shortest();
   if (sample.round_trip) gauge_.note(now, *sample.round_trip);
+  // The path is far shorter all at once, so it is another one, and the old limit is not its own.
+  if (gauge_.is_queue(shortest) && losses_.ceiling()) losses_ = {};
   probe_longest_ = std::max(probe_longest_, gauge_.smooth());
   is_app_limited_ = sample.is_app_limited;
   if (sample.round_trip) pauses_.note(now, sample.longest_trip, *sample.round_trip);
@@ -276,7 +282,8 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       }
       return;
     case Phase::kUp:
-      if (lasted * (kUpGain - 1) >= surplus() || gauge_.has_queue()) {
+      if (lasted * (kUpGain - 1) >= surplus() ||
+          (surplus_ > kSurplus ? gauge_.has_queue() : gauge_.queue() > kSmallProbeQueue)) {
         enter(now, Phase::kDrain);
       }
       return;
