@@ -7,15 +7,13 @@ namespace ginnel::pace {
 namespace {
 
 constexpr std::size_t kWindowMin = 4 * 1500;
-constexpr std::size_t kWindowFirst =
-    32 * 1500;  // RFC 6928 allows 10 packets; we begin paced, and find a policer
+constexpr std::size_t kWindowFirst = 32 * 1500;  // RFC 6928 allows 10 packets, but we begin paced
 constexpr double kRateMin = 3000;      // bytes per second
 constexpr double kStartupGain = 2.77;  // BBR: 4 ln 2, the least that doubles the rate each round
 // Connections in the session begin with short trains of packets. Spread over a round trip they
 // would take the path for full (HyStart, RFC 9406), and grow slowly from then on.
 constexpr double kTrainGain = 10;
-// Then its trains go slower: a policer that has room for few packets loses the rest of a fast
-// train.
+// Then its trains go slower: a policer with room for few packets loses the rest of a fast train.
 constexpr Nanoseconds kTrainsMax = 4s;
 constexpr double kLateTrainGain = 4;
 constexpr double kNearTrains = 0.85;
@@ -40,8 +38,7 @@ constexpr Nanoseconds kCruiseMin = 100ms;
 // Receipts are 4 ms late, and threads of both ends sleep and wake.
 constexpr Nanoseconds kSlack = 15ms;
 constexpr int kRoundsUnfilled = 3;
-// A path that was full so lately has the rate that it had then. To double it anew would only fill
-// its queue.
+// A path that was full so lately still has that rate. To double it anew would only fill its queue.
 constexpr Nanoseconds kFilledHolds = 10min;
 // With so much loss, chance decides whether more arrives in a probe.
 constexpr double kLossHidesGrowth = 0.02;
@@ -148,8 +145,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   if (is_busy && round.mean && !is_flooded(now)) judge_queue(now, round);
   end_startup(now, sample, had_queue, is_busy);
   train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
-  // What a connection sends that is not yet fast says nothing about the path. Paced by that, it
-  // would stay slow.
+  // A connection that is not yet fast says nothing about the path. Paced by that, it stays slow.
   rounds_unfilled_ = !is_busy && (!had_queue || in_flight < kWindowMin) ? rounds_unfilled_ + 1 : 0;
   if (had_queue && !sample.is_app_limited) filled_at_ = now;
   const bool is_known = filled_at_ && now - *filled_at_ < kFilledHolds;
