@@ -8,6 +8,7 @@ LIBRARY makes a program's clock wrong (tests/netns/skewed_clock.c). All on loopb
 with `N passed, N failed`.
 """
 import argparse
+import contextlib
 import json
 import os
 import signal
@@ -133,6 +134,12 @@ def revoked(checks, hub, node):
                 f"join beside its daemon says so, too: {again.stderr}")
 
 
+def has_socket(pid):
+    with contextlib.suppress(FileNotFoundError):  # a program that starts opens and closes many files
+        return any(os.readlink(entry).startswith("socket:") for entry in os.scandir(f"/proc/{pid}/fd"))
+    return False
+
+
 def who_looks_for_a_hub_may_stop(checks, hub, node):
     """`hub moved` waits for an answer of the hub, and ^C ends that."""
     node.up()
@@ -141,8 +148,7 @@ def who_looks_for_a_hub_may_stop(checks, hub, node):
     until(lambda: node.health("E_HUB_UNREACHABLE"))
     looks = subprocess.Popen([node.program, "--dir", node.dir, "hub", "moved", f"127.0.0.1:{free_port()}"],
                              stderr=subprocess.PIPE, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
-    sockets = lambda: [os.readlink(f"/proc/{looks.pid}/fd/{fd}") for fd in os.listdir(f"/proc/{looks.pid}/fd")]
-    until(lambda: any(name.startswith("socket:") for name in sockets()) or looks.poll() is not None)
+    until(lambda: looks.poll() is not None or has_socket(looks.pid))
     looks.send_signal(signal.SIGINT)
     looks.wait(SECONDS)
     checks.that(looks.returncode in (130, -signal.SIGINT), f"^C ends `hub moved`: {looks.returncode} {looks.stderr.read()}")
