@@ -343,6 +343,9 @@ TEST(Links, WhateverALinkDoesTheTunnelGoesOnWithIt) {
   EXPECT_EQ(run_schedule(183), "");  // a slope on a slow path, and then a shorter and faster one
   EXPECT_EQ(run_schedule(252), "");  // a policer looks like a slope, and then 2.3 % are lost
   EXPECT_EQ(run_schedule(256), "");  // so slow that a test has few packets, and then far faster
+  EXPECT_EQ(run_schedule(453), "");  // an old ceiling, and 1 % of loss far below it
+  EXPECT_EQ(run_schedule(461), "");  // a policer behind 16 % of loss, which three tests leave open
+  EXPECT_EQ(run_schedule(916), "");  // a longer path looks like a queue that was tested before
   EXPECT_EQ(run_schedule(921), "");  // a path becomes seven times as long, and loses a tenth
   EXPECT_EQ(run_schedule(960), "");  // the link loses less than it did, behind a full queue
   EXPECT_EQ(run_schedule(969), "");  // a slope ends, and a harmless loss stays

@@ -230,6 +230,22 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
   EXPECT_EQ(repair().pacing, Pacing::kNone) << "the path is no longer full";
 }
 
+// Beside a paced tunnel their own window kept a tenth of the path.
+TEST_F(RepairsTest, MessagesThatFillACleanPathGoUnderThePace) {
+  const auto pacing_after = [&](int milliseconds, int messages_each) {
+    for (int i = 0; i < milliseconds; i += messages_each) {
+      (void)alice_->node->messages().send(wire_.now(), "bob", "bulk", ByteVector(16'000));
+      wire_.run(messages_each * 1ms, [] { return false; });
+      bob_->messages.clear();
+    }
+    return alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair.pacing;
+  };
+  bob_->node->messages().subscribe("bulk");
+  narrow_line();
+  EXPECT_EQ(pacing_after(5000, 100), Pacing::kNone);
+  EXPECT_EQ(pacing_after(3000, 5), Pacing::kFull);
+}
+
 TEST_F(RepairsTest, ATrialThatFillsItsPathDoesNotPourItsQueueIntoIt) {
   narrow_line();
   send_to(*hub_, 2000, 1ms);

@@ -18,6 +18,8 @@ constexpr double kAnswersPart = 8;
 // threads.
 constexpr double kFullRateMin = 32'000;
 constexpr double kFullRateMax = 150e6 / 8;
+// On a shorter path, what looks like a small queue is mostly a busy host.
+constexpr Nanoseconds kBeyondLan = 5ms;
 
 bool is_full(Instant now, const pace::Figures& path) {
   return now - path.full_at < 1s && path.rate < kFullRateMax;
@@ -49,6 +51,11 @@ void Repairs::watch_queue(Instant now, Session& session, std::optional<Nanosecon
   const bool may_fill =
       demand.out >= std::max(kFullRateMin, demand.in / kAnswersPart) && demand.out < kFullRateMax;
   if (!may_fill || session.is_repaired() || !can_repair(session)) return;
+  // The lanes' own window keeps any share that it has once. Only paced senders even theirs out.
+  if (const pace::Known lanes = session.known_path();
+      lanes.is_full && lanes.shortest_trip >= kBeyondLan && lanes.rate < kFullRateMax) {
+    return keep_pacing(now, session, lanes.shortest_trip, Pacing::kFull, QueueWatch::kForgets);
+  }
   if (!session.repair->queue) session.repair->queue = std::make_unique<QueueWatch>();
   if (!session.repair->queue->asks(now, rtt)) return;
   (void)sessions_.push_frame(

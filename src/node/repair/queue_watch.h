@@ -38,7 +38,7 @@ class QueueWatch {
     if (!since_ || now - *since_ < kLasts) return std::nullopt;
     rate_ = static_cast<double>(sent - sent_) / pace::seconds(now - *std::exchange(since_, {}));
     compare_at_ = now + kComparesAfter;
-    return pace::Known{.rate = rate_, .shortest_trip = least_, .is_crowded = true};
+    return pace::Known{.rate = rate_, .shortest_trip = least_, .is_full = true};
   }
   // True: the pace gets far less than the fast way did, so the queue was in a slow host. Then
   // nothing is asked for some minutes.

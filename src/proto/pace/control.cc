@@ -44,17 +44,12 @@ constexpr Nanoseconds kFilledHolds = 10min;
 constexpr double kLossHidesGrowth = 0.02;
 constexpr double kNearCeiling = 0.9;
 constexpr Nanoseconds kShortestHolds = 10s;
-// What is measured then has the queue of the others in it, and makes us take too much.
-constexpr Nanoseconds kShortestHoldsInCrowd = 60s;
-constexpr Nanoseconds kShortLasts = 100ms;
-constexpr Nanoseconds kFarLonger = 100ms;  // more than most queues of others add
 // Of what arrives in the shortest round trip: with so much under way a queue of our own is gone.
 constexpr double kLevelPart = 0.9;
 constexpr int kRoundsWithQueue = 2;
-constexpr double kLossByChance = 0.025;
+constexpr double kLossByChance = 0.025;  // two measurements of one link may differ by so much
 // So much loss may come from a queue that we have never seen empty.
 constexpr double kLossOfHiddenQueue = 0.15;
-constexpr Nanoseconds kHiddenQueueEach = 5s;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
 constexpr int kFallsMax = 2;
@@ -78,7 +73,7 @@ void Control::restart(Instant now) {
 void Control::take_over(Instant now, const Known& known) {
   if (phase_ != Phase::kStartup || known.rate <= bandwidth_) return;
   set_rate(known.rate);
-  if (known.is_crowded) {
+  if (known.is_full) {
     gauge_.set_shortest(now, known.shortest_trip);
     filled_at_ = now;
     falls_ = kFallsMax;
@@ -206,7 +201,7 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
   // The round of the first cut was partly before the fall, so a second one follows.
   const bool is_second = falls_ == 1 && rounds_with_queue_ >= kRoundsWithQueue;
   // A queue that others keep overflowing has always the same length, too.
-  const bool may_be_full = losses_.has_risen() && gauge_.queue_of(trip) < kFarLonger;
+  const bool may_be_full = losses_.has_risen() && gauge_.queue_of(trip) < Renewal::kFarLonger;
   if (is_second && !may_be_full &&
       std::chrono::abs(trip - trip_at_fall_) < trip / kSameTripPart + gauge_.jitter()) {
     // Less than half is under way, and takes as long: the path has become longer, not slower.
@@ -270,9 +265,8 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       return;
     case Phase::kCruise: return cruise(now, sample);
     case Phase::kCrowd:
-      if (crowd_->is_over() ||
-          (crowd_->doubts_queue() &&
-           (gauge_.is_stale(now, kShortestHoldsInCrowd) || gauge_.is_level(now)))) {
+      if (crowd_->is_over() || (crowd_->doubts_queue() &&
+                                (gauge_.is_stale(now, kShortestHolds) || gauge_.is_level(now)))) {
         cruise_ = 0ns;
         enter(now, Phase::kCruise);
       }
@@ -284,7 +278,7 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
       }
       return;
     case Phase::kShort:
-      if (lasted >= kShortLasts + 2 * shortest_before_) end_short(now);
+      if (renewal_.is_over(now)) end_short(now);
       return;
   }
 }
@@ -293,34 +287,28 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
 // Then they keep it full. If one of them slows down, nothing changes. So all senders of this host
 // do it at the same moment of its clock.
 void Control::look_for_hidden_queue(Instant now, const Sample& sample) {
-  if (sample.rate <= 0) return;
-  const Nanoseconds since_last = now - std::exchange(answered_, now);
-  const bool is_time = (now - Instant{}) % kHiddenQueueEach < std::min(since_last, kShortLasts);
-  if (!is_time || sample.is_app_limited || gauge_.has_queue() || crowd_) return;
+  if (sample.rate <= 0 || !renewal_.is_common_moment(now)) return;
+  if (sample.is_app_limited || gauge_.has_queue() || crowd_) return;
   if (losses_.lately() < kLossOfHiddenQueue || losses_.link_loss() < kLossByChance) return;
   losses_.watch(now);
   begin_short(now, sample.rate / 2);
 }
 
 void Control::begin_short(Instant now, double rate) {
-  shortest_before_ = gauge_.shortest();
-  short_window_ = static_cast<std::size_t>(rate * seconds(gauge_.shortest()));
-  gauge_.begin_renewal(now);
+  renewal_.begin(now, gauge_, rate);
   enter(now, Phase::kShort);
 }
 
 void Control::end_short(Instant now) {
-  const Nanoseconds before = gauge_.shortest();
-  if (gauge_.is_queue(shortest_before_)) {
+  const Renewal::Found found = renewal_.end(now, gauge_);
+  if (found == Renewal::Found::kShorter) {
     // There was a queue all the time, so its drops have counted for the link's.
     set_rate(bandwidth_ * (1 - losses_.link_loss()));
     losses_ = {};
-  } else {
-    gauge_.renew(now);
   }
   rounds_with_queue_ = 0;
   // The window was far too small for so long a path, and so is the rate that it has allowed.
-  if (gauge_.shortest() > 2 * before + kFarLonger) return start_up(now, kWindowFirst);
+  if (found == Renewal::Found::kFarLonger) return start_up(now, kWindowFirst);
   enter(now, Phase::kCruise);
 }
 
@@ -338,10 +326,9 @@ void Control::cruise(Instant now, const Sample& sample) {
     // The packets of the last kUp have arrived. More of them came through, or they met no queue.
     // Of a handful of packets, neither those that arrive nor those that are lost say anything.
     const bool is_handful = product(gauge_.shortest()) < kWindowFirst / 4;
-    const bool met_none =
-        gauge_.queue_of(probe_longest_ - probe_before_) < kSurplus / 4 &&
-        !losses_.was_our_doing() &&
-        (bandwidth_ > rate_before_up_ || losses_.link_loss() > kLossHidesGrowth || is_handful);
+    const bool is_hidden = is_handful || losses_.link_loss() > kLossHidesGrowth;
+    const bool met_none = gauge_.queue_of(probe_longest_ - probe_before_) < kSurplus / 4 &&
+                          !losses_.was_our_doing() && (bandwidth_ > rate_before_up_ || is_hidden);
     const bool grew =
         (bandwidth_ > rate_before_up_ * 1.03 || met_none) && (is_handful || !losses_.has_risen());
     // The path carries far more than it did, and a quarter more each time would take too long.
@@ -391,7 +378,7 @@ std::size_t Control::window() const {
   std::size_t out = product(gauge_.shortest() + kSlack + gauge_.jitter() + pauses_.length());
   if (phase_ == Phase::kStartup) out = std::max(first_window_, out * 3);
   if (phase_ == Phase::kUp) out += product(surplus());
-  if (phase_ == Phase::kShort) out = short_window_;
+  if (phase_ == Phase::kShort) out = renewal_.window();
   if (crowd_) out = crowd_->window();
   return std::max(out, kWindowMin);
 }

@@ -7,7 +7,7 @@
 //   kDrain     slower, until our queue is gone
 //   kCruise    the rate of the path
 //   kUp        a little more, now and then
-//   kShort     less under way, when the path may be longer or shorter than we think
+//   kShort     less under way, when the path may be longer or shorter than we think (renewal.h)
 //   kCrowd     others fill the queue (crowd.h)
 //
 // Differences from BBR: what the link loses at any rate is added to the rate that arrived, since it
@@ -26,6 +26,7 @@
 #include "proto/pace/loss_cause.h"
 #include "proto/pace/pauses.h"
 #include "proto/pace/queue_gauge.h"
+#include "proto/pace/renewal.h"
 #include "proto/pace/train_rate.h"
 
 namespace ginnel::pace {
@@ -87,6 +88,7 @@ class Control {
   QueueGauge gauge_;
   LossCause losses_;
   Pauses pauses_;
+  Renewal renewal_;
   std::optional<Crowd> crowd_;  // in kCrowd
   Phase phase_ = Phase::kStartup;
   Instant phase_since_{};
@@ -111,10 +113,7 @@ class Control {
   double full_rate_ = 0;  // kStartup: what was to be exceeded
   int full_rounds_ = 0;
   double rate_before_up_ = 0;
-  std::size_t first_window_;      // in kStartup
-  std::size_t short_window_ = 0;  // in kShort
-  Nanoseconds shortest_before_{0};  // kShort began
-  Instant answered_{};
+  std::size_t first_window_;  // in kStartup
   Nanoseconds surplus_;  // how much the next kUp may add to the queue
   Nanoseconds cruise_;   // until the next kUp
 };

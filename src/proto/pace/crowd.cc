@@ -112,7 +112,7 @@ void Crowd::end_cycle(Instant now, const Answer& answer) {
       rate_ = std::max(kCrowdRateMin, yield_.next_rate({.rate = rate_,
                                                         .arrived = cycle_.arrived,
                                                         .share = share_.at(rate_),
-                                                        .wanted = step_to_aim()}));
+                                                        .wanted = rate_toward_aim()}));
     }
   }
   note_calm(now, cycle_.least_queue < kCalmQueue + time_for(1, rate_) || cycle_.was_app_limited);
@@ -131,7 +131,7 @@ void Crowd::note_calm(Instant now, bool is_calm) {
   if (!is_calm) crowded_at_ = now;
 }
 
-double Crowd::step_to_aim() const {
+double Crowd::rate_toward_aim() const {
   if (!share_.is_known()) return rate_;
   const double step = std::max(kAimGain * (kAim - share_.at(rate_)), -kAimStepDown);
   const bool was_calm = cycle_.least_queue < kCalmQueue;

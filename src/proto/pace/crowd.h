@@ -76,7 +76,7 @@ class Crowd {
   void end_cycle(Instant now, const Answer& answer);
   void note_share(Instant now, double share);
   void note_calm(Instant now, bool is_calm);
-  double step_to_aim() const;  // the rate after it
+  double rate_toward_aim() const;
 
   double rate_;
   Instant answered_;

@@ -24,7 +24,7 @@ struct Figures {
 struct Known {
   double rate = 0;  // bytes per second that arrived; 0: nothing is known
   Nanoseconds shortest_trip{0};
-  bool is_crowded = false;  // others fill the queue, so there is no more to find
+  bool is_full = false;     // a queue stands, so there is no more to find
   bool has_pauses = false;  // pauses.h
 };
 

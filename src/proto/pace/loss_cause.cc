@@ -24,7 +24,9 @@ constexpr double kLossMost = 0.5;
 constexpr std::uint32_t kOutageBursts = 8;  // a policer lets packets through all the time
 constexpr Nanoseconds kTestAgain = 10s;
 constexpr Nanoseconds kTestSoon = 500ms;
-constexpr int kTestsMax = 3;  // that leave it open, one after the other
+// That leave it open, one after the other. After a few, only a strong suspicion is worth more.
+constexpr int kTestsFew = 3;
+constexpr int kTestsMax = 8;
 // A new ceiling may come from chance. One that is found again holds twice as long each time.
 constexpr Nanoseconds kCeilingHolds = 4s;
 constexpr Nanoseconds kCeilingHoldsMax = 8s;
@@ -102,7 +104,7 @@ bool LossCause::has_risen() const { return is_far_above(lately_, std::max(tested
 void LossCause::steer(Instant now, double rate, Nanoseconds round_trip, bool may_be_of_others) {
   if (ceiling_ && !is_running() && now >= ceiling_until_) lift(now);
   if (may_be_of_others) return watch(now);
-  if (lift_has_failed()) return step_back(now);
+  if (lift_has_failed(rate)) return step_back(now);
   const Nanoseconds lasted = now - since_;
   if (stage_ == Stage::kWatch) {
     const bool is_full = usual_.packets >= (lasted > kTestMax ? kBatchMin : kBatch);
@@ -129,7 +131,8 @@ void LossCause::lift(Instant now) {
 }
 
 // Where lower rates lose next to nothing, a few losses are enough to know.
-bool LossCause::lift_has_failed() const {
+bool LossCause::lift_has_failed(double rate) const {
+  if (rate < limit_ * (1 - kStep)) return false;  // we have made no use of it
   return ceiling_ && lifts_ > 0 && !is_running() && link_loss_ < kExcess &&
          usual_.bursts >= kLiftLosses && is_far_above(lately_, link_loss_);
 }
@@ -206,7 +209,8 @@ void LossCause::judge(Instant now) {
   if (!all.shows(is_clean ? kSigmas : kSigmasOnBadLink)) {
     link_loss_ = tested_ = recent_ = std::min((usual_.share() + lower_.share()) / 2, kLinkLossMax);
     next_test_ = now + kTestSoon;
-    if (all.shows(kSigmasSuspect) && ++all.tests < kTestsMax) {
+    ++all.tests;
+    if (all.tests < kTestsMax && all.shows(all.tests < kTestsFew ? kSigmasSuspect : kSigmas)) {
       evidence_ = all;
       return;
     }

@@ -82,7 +82,7 @@ class LossCause {
     bool shows(double sigmas) const;
   };
   void lift(Instant now);
-  bool lift_has_failed() const;
+  bool lift_has_failed(double rate) const;
   void step_back(Instant now);
   void hold(Instant now, double ceiling);
   void end_batch(Instant now, double rate);

@@ -14,12 +14,12 @@ struct World {
   Instant now{};
 
   // One packet each millisecond; every `lost_of`th is lost, 0: none.
-  void send(int packets, int lost_of) {
+  void send(int packets, int lost_of, double rate = kRate) {
     for (int i = 1; i <= packets; ++i) {
       const std::uint8_t mark = cause.mark(true);
       cause.note(mark, lost_of > 0 && i % lost_of == 0, lost_of == 1 && i > 1);
       now = now + 1ms;
-      cause.steer(now, kRate, 100ms, false);
+      cause.steer(now, rate, 100ms, false);
     }
   }
 };
@@ -31,6 +31,17 @@ TEST(LossCause, ARateThatLosesMoreThanALowerOneIsLeftAlone) {
   world.send(1000, 0);
   ASSERT_TRUE(world.cause.ceiling());
   EXPECT_NEAR(*world.cause.ceiling(), kRate * 0.9, kRate * 0.05);
+}
+
+TEST(LossCause, LossesFarBelowALiftedCeilingDoNotBringItBack) {
+  for (const double rate : {kRate / 2, kRate}) {
+    World world;
+    world.send(400, 10);
+    world.send(5000, 0);
+    const double lifted = world.cause.ceiling().value();
+    world.send(10, 2, rate);
+    EXPECT_EQ(world.cause.ceiling() < lifted, rate == kRate);
+  }
 }
 
 TEST(LossCause, APathThatWasSilentForAWhileIsNotFullAtRateZero) {

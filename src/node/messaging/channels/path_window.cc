@@ -25,6 +25,7 @@ constexpr Nanoseconds kShortestLasts = 5s;
 constexpr Nanoseconds kShortestLastsInCrowd = 10s;
 constexpr std::size_t kProbeEach = 8;  // rounds
 constexpr int kCrowdRounds = 3;        // with a queue that is not ours
+constexpr int kFullRounds = 8;         // more with a queue than without
 constexpr std::uint32_t kMeasureRounds = 2;
 constexpr Nanoseconds kClockStep = 1ms;  // the precision of round trips
 
@@ -59,7 +60,7 @@ std::uint64_t PathWindow::rate() const { return *std::ranges::max_element(rates_
 pace::Known PathWindow::known() const {
   return {.rate = crowd_ ? crowd_->rate() : static_cast<double>(rate()),
           .shortest_trip = std::max(shortest_, kClockStep),
-          .is_crowded = crowd_ || queue_since_,
+          .is_full = crowd_ || queue_since_ || full_rounds_ >= kFullRounds,
           .has_pauses = pauses_ && pauses_->length() > 0ns};
 }
 
@@ -169,6 +170,9 @@ void PathWindow::end_round(Instant now, Nanoseconds round_trip) {
   // If the programs did not use the whole rate, it may still be available.
   const std::uint64_t rate = was_held_back_ ? arrived_at : std::max(arrived_at, known);
   rates_[round_ % kRatesKept] = static_cast<std::uint32_t>(std::min<std::uint64_t>(rate, ~0u));
+  const bool was_full = was_held_back_ && round_trip >= shortest_ + kStanding / 2;
+  full_rounds_ =
+      static_cast<std::uint8_t>(std::clamp(full_rounds_ + (was_full ? 1 : -1), 0, kFullRounds));
   if (!crowd_) change_phase(now, arrived_at > an_eighth_more(known), round_trip);
   begin_round(now);
 }

@@ -108,6 +108,7 @@ class PathWindow {
   bool after_pause_ = true;         // nothing was in flight: begins with the next acknowledgement
 
   Phase phase_ = Phase::kGrow;
+  std::uint8_t full_rounds_ = 0;
   bool is_over_tcp_ = false;
   Instant free_at_;  // when the next bulk packet may be sent
   std::optional<Instant> wake_at_;
