@@ -246,7 +246,7 @@ void LinkRepair::take_repaired(Instant now, ConstBytes body, const Deliver& deli
   if (!frame) return;
   note_number(frame->number);
   last_arrival_ = now;
-  if (const auto got = receiver_->receive(now, body)) {
+  if (const auto got = receiver_->receive(now, *frame)) {
     pace(now).received(now, got->number);
     while (const auto note = receiver_->poll_note()) pace(now).tell(*note);
     if (!got->packet.empty()) deliver(got->packet);

@@ -53,17 +53,21 @@ Nanoseconds Receiver::patience(Order order) const {
 Result<Receiver::Got, Drop> Receiver::receive(Instant now, ConstBytes body) {
   const auto frame = Frame::parse(body);
   if (!frame) return Fail(frame.error());
+  return receive(now, *frame);
+}
+
+Result<Receiver::Got, Drop> Receiver::receive(Instant now, const Frame& frame) {
   // Any number of runs may have passed unseen, so only the packet's number says which is later.
-  const bool is_newest = !run_ || static_cast<std::int32_t>(frame->number - newest_) > 0;
-  if (run_ != frame->run && !is_newest) return Fail(Drop::kOldRun);
-  if (run_ != frame->run) begin_run(frame->run);
-  if (is_newest) newest_ = frame->number;
-  if (frame->order == Order::kCoded) {
-    note_for_code(now, *frame);
-    return Got{.number = frame->number};
+  const bool is_newest = !run_ || static_cast<std::int32_t>(frame.number - newest_) > 0;
+  if (run_ != frame.run && !is_newest) return Fail(Drop::kOldRun);
+  if (run_ != frame.run) begin_run(frame.run);
+  if (is_newest) newest_ = frame.number;
+  if (frame.order == Order::kCoded) {
+    note_for_code(now, frame);
+    return Got{.number = frame.number};
   }
-  const auto got = take(now, *frame);
-  if (got && frame->order == Order::kPatient) note_for_code(now, *frame);
+  const auto got = take(now, frame);
+  if (got && frame.order == Order::kPatient) note_for_code(now, frame);
   return got;
 }
 

@@ -53,6 +53,7 @@ class Receiver {
   // Drop: kMalformed, kOldRun, kNoRoom. With the last one the packet counts as lost, and poll() has
   // those that waited before it.
   Result<Got, Drop> receive(Instant now, ConstBytes body);
+  Result<Got, Drop> receive(Instant now, const Frame& frame);
   // The next packet that has waited long enough; empty: none. Valid until the next call of
   // anything.
   ConstBytes poll();
