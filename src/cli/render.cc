@@ -302,13 +302,14 @@ std::string repair_line(const Json& repair) {
   if (text_at(repair, "mode") != "on") return "";
   std::string out =
       "repair: " + percent_text(at("loss")) + " of the last packets there were lost and sent again";
-  if (at("repaired") > 0) {
-    out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) +
-           " IP packets saved, for " + percent_text(at("overhead")) + " more bytes";
+  if (at("repaired") > 0)
+    out += "; " + std::to_string(static_cast<std::int64_t>(at("repaired"))) + " IP packets saved";
+  if (at("overhead") > 0) {
+    out += ", for " + percent_text(at("overhead")) + " more bytes";
     if (at("overhead") > at("loss") + kOverheadOfBulk) out += " (small packets go several times)";
   }
   if (at("rate") > 0) out += "; up to " + rate_text(at("rate")) + "bit/s got through";
-  if (at("loss") < kNoLoss) out += "\n  it ends when a minute of traffic has passed without loss";
+  if (at("loss") < kNoLoss) out += "\n  it ends a minute after some 15000 packets without loss";
   return out +
          "\n  this is about what this node sends; `ginnel why` on the other one shows the way "
          "back\n";

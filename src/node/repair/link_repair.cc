@@ -41,9 +41,20 @@ void LinkRepair::set_overhead_max(double share) {
 pace::Figures LinkRepair::path() const { return pace_ ? pace_->figures() : pace::Figures(); }
 
 double LinkRepair::overhead() const {
-  const repair::Sender::Figures ip = sender_ ? sender_->figures() : repair::Sender::Figures();
-  const double bytes = static_cast<double>(ip.bytes) + lane_bytes_;
-  return bytes > 0 ? (static_cast<double>(ip.bytes_extra) + lane_bytes_extra_) / bytes : 0;
+  double bytes = lane_bytes_, extra = lane_bytes_extra_;
+  if (sender_) {
+    bytes += static_cast<double>(sender_->figures().bytes - bytes_before_);
+    extra += static_cast<double>(sender_->figures().bytes_extra - extra_before_);
+  }
+  return bytes > 0 ? extra / bytes : 0;
+}
+
+void LinkRepair::count_anew() {
+  saved_ -= saved();
+  lane_bytes_ = lane_bytes_extra_ = 0;
+  if (!sender_) return;
+  bytes_before_ = sender_->figures().bytes;
+  extra_before_ = sender_->figures().bytes_extra;
 }
 
 std::uint64_t LinkRepair::saved() const {
@@ -73,6 +84,7 @@ void LinkRepair::take_over(Instant now, const pace::Known& known) { pace_->take_
 // and those that are lost once more.
 void LinkRepair::renew_sender() {
   saved_ = saved();
+  bytes_before_ = extra_before_ = 0;
   run_ = static_cast<std::uint8_t>((run_ + 1) % repair::Frame::kRuns);
   sender_ = std::make_unique<repair::Sender>(run_, least_room(Way::kOut));
   sender_->set_extra_max(overhead_max_);

@@ -92,11 +92,11 @@ class LinkRepair {
   void restart(Instant now);
   void excuse_losses(Instant until);  // as Pace's
   pace::Figures path() const;
-  // The bytes that repair has added to packets, as a share of theirs.
+  // The bytes that repair has added to packets, as a share of theirs, since count_anew().
   double overhead() const;
   // IP packets that arrived although they were lost at first, since count_anew().
   std::uint64_t saved() const;
-  void count_anew() { saved_ -= saved(); }
+  void count_anew();
   Instant last_push() const { return last_push_; }
   Instant last_repaired() const { return last_arrival_; }  // when such an IP packet came
   // When a packet came that the other end has paced.
@@ -122,6 +122,7 @@ class LinkRepair {
   std::unique_ptr<repair::Sender> sender_;
   std::unique_ptr<repair::Receiver> receiver_;
   std::uint64_t saved_ = 0;  // what saved() has more than the present sender
+  std::uint64_t bytes_before_ = 0, extra_before_ = 0;  // of the present sender, at count_anew()
   std::array<Instant, 2> asks_for_room_;  // by Way
   std::uint32_t last_number_ = 0;    // of the other end
   std::uint8_t run_ = 0;             // of the last sender
