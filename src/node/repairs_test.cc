@@ -22,13 +22,23 @@ class RepairsTest : public NodeTest {
       return from.address != kHubAt.address && to.address != kHubAt.address && rng_.chance(share);
     };
   }
-  // Alice sends on a line for 800 packets a second, whose queue has no end.
-  void narrow_line() {
-    wire_.extra_delay = [this](const Endpoint& from, const Endpoint&) {
+  // Alice sends on a line that takes so long for a packet, and whose queue has no end.
+  void narrow_line(Nanoseconds each = 1250us) {
+    wire_.extra_delay = [this, each](const Endpoint& from, const Endpoint&) {
       if (from != alice_->station->at) return 0ns;
-      line_free_at_ = std::max(line_free_at_, wire_.now()) + 1250us;
+      line_free_at_ = std::max(line_free_at_, wire_.now()) + each;
       return line_free_at_ - wire_.now();
     };
+  }
+  // Alice sends large ones to Bob.
+  RepairInfo after_messages(Nanoseconds time, Nanoseconds each) {
+    bob_->node->messages().subscribe("bulk");
+    for (; time > 0ns; time -= each) {
+      (void)alice_->node->messages().send(wire_.now(), "bob", "bulk", ByteVector(16'000));
+      wire_.run(each, [] { return false; });
+      bob_->messages.clear();
+    }
+    return alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair;
   }
   // TCP packets of one flow, whose sequence numbers count them.
   void send(int count, Nanoseconds each = 5ms) { send_to(*bob_, count, each); }
@@ -232,18 +242,42 @@ TEST_F(RepairsTest, SmallPacketsPassATransferThatFillsACleanPath) {
 
 // Beside a paced tunnel their own window kept a tenth of the path.
 TEST_F(RepairsTest, MessagesThatFillACleanPathGoUnderThePace) {
-  const auto pacing_after = [&](int milliseconds, int messages_each) {
-    for (int i = 0; i < milliseconds; i += messages_each) {
-      (void)alice_->node->messages().send(wire_.now(), "bob", "bulk", ByteVector(16'000));
-      wire_.run(messages_each * 1ms, [] { return false; });
-      bob_->messages.clear();
-    }
-    return alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair.pacing;
-  };
-  bob_->node->messages().subscribe("bulk");
   narrow_line();
-  EXPECT_EQ(pacing_after(5000, 100), Pacing::kNone);
-  EXPECT_EQ(pacing_after(3000, 5), Pacing::kFull);
+  EXPECT_EQ(after_messages(5s, 100ms).pacing, Pacing::kNone);
+  EXPECT_EQ(after_messages(3s, 5ms).pacing, Pacing::kFull);
+}
+
+TEST_F(RepairsTest, AfterThePaceTheLanesMeasureTheirPathAnew) {
+  narrow_line(200us);
+  ASSERT_EQ(after_messages(3s, 1ms).pacing, Pacing::kFull);
+  ASSERT_EQ(after_messages(90s, 1s).pacing, Pacing::kNone);
+  narrow_line(4ms);
+  for (int i = 0; i < 30; ++i) {
+    after_messages(100ms, 1ms);
+    ASSERT_LT(line_free_at_ - wire_.now(), 300ms);
+  }
+}
+
+// Receipts came on top of the lanes' acknowledgements, and a thin way back overflowed.
+TEST_F(RepairsTest, APacedTransferNeedsLittleOfTheWayBack) {
+  narrow_line();
+  ASSERT_EQ(after_messages(5s, 5ms).pacing, Pacing::kFull);
+  std::size_t there = 0, back = 0;
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
+    constexpr std::size_t kIpAndUdp = 28;
+    if (from == alice_->station->at) there += bytes.size() + kIpAndUdp;
+    if (to == alice_->station->at) back += bytes.size() + kIpAndUdp;
+  };
+  after_messages(2s, 5ms);
+  wire_.tap = nullptr;
+  EXPECT_GT(there / back, 35u);
+}
+
+TEST_F(RepairsTest, WhatWasOnlyPacedDoesNotMakeRepairLookCheap) {
+  narrow_line();
+  ASSERT_EQ(after_messages(20s, 5ms).pacing, Pacing::kFull);
+  lose(0.05);
+  EXPECT_GT(after_messages(8s, 5ms).overhead, 0.03);
 }
 
 TEST_F(RepairsTest, ATrialThatFillsItsPathDoesNotPourItsQueueIntoIt) {

@@ -235,7 +235,8 @@ Node::Composed Node::compose(Instant now, Session& session, bool holds_bulk, Byt
     size += frame.size();
     session.frames.pop_front();
   }
-  size += messaging_.poll_acks(now, session, plaintext.subspan(size));
+  const Nanoseconds paced_trip = session.comes_paced(now) ? paths_.rtt(session).value_or(0ns) : 0ns;
+  size += messaging_.poll_acks(now, session, plaintext.subspan(size), paced_trip);
   const Bytes for_lanes = size == 0 ? out.first(kLaneFrameMax) : plaintext.subspan(size);
   size += compose_lanes(now, session, holds_bulk, for_lanes);
   const bool more = size > hello_size;

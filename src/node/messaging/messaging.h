@@ -49,7 +49,7 @@ class Messaging : Part {
   // Handles KCP and KCP_BACK frames.
   void handle_packet(Instant now, Session& session, control::FrameType type, ConstBytes body);
   // The frames of lanes that fit into `room`; their size. Acknowledgements first: they are not paced.
-  std::size_t poll_acks(Instant now, Session& session, Bytes room);
+  std::size_t poll_acks(Instant now, Session& session, Bytes room, Nanoseconds paced_trip);
   static bool has_unsent(const Session& session) { return session.messages.channels->has_unsent(); }
   // Only the first frame may use all of `room`; more follow while the packet stays small.
   std::size_t poll_data(Instant now, Session& session, const Channels::Way& way, Bytes room);

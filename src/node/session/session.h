@@ -134,6 +134,10 @@ struct Session {
   bool is_repair_held(Instant now) const { return repair && now < repair->held_until; }
   // There are lanes for messages and control messages.
   bool has_lanes() const { return messages.channels != nullptr; }
+  // The other end has just sent something under its pace.
+  bool comes_paced(Instant now) const {
+    return has_repair() && now - repair->link->last_numbered() < 250ms;
+  }
   // What the lanes have found out about the path.
   pace::Known known_path() const {
     return has_lanes() ? messages.channels->known_path() : pace::Known();

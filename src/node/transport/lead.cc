@@ -39,10 +39,8 @@ transport::Load Transports::Meter::take(Instant now, const Session& session) {
   const double out_loss = std::max(now < told_until ? told_loss : 0, loss_of_pace(session));
   const LossMeter::Count count = LossMeter::count(session.key_pairs);
   const control::Losses gaps = count.since(std::exchange(arrived, count));
-  const bool comes_paced =
-      session.has_repair() && now - session.repair->link->last_numbered() < kStep;
   return {{out * (1 - out_loss), out * out_loss, session.is_repaired()},
-          {in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u), comes_paced}};
+          {in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u), session.comes_paced(now)}};
 }
 
 bool Transports::can_check(const Session& session) {

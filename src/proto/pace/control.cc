@@ -71,13 +71,16 @@ void Control::restart(Instant now) {
 }
 
 void Control::take_over(Instant now, const Known& known) {
-  if (phase_ != Phase::kStartup || known.rate <= bandwidth_) return;
-  set_rate(known.rate);
-  if (known.is_full) {
+  if (known.is_full && known.rate > 0) {
+    restart(now);
+    set_rate(known.rate);
     gauge_.set_shortest(now, known.shortest_trip);
     filled_at_ = now;
     falls_ = kFallsMax;
     enter(now, Phase::kCruise);
+  } else if (phase_ == Phase::kStartup && known.rate / 2 > bandwidth_) {
+    set_rate(known.rate / 2);  // kStartupGain makes that a little more than the known rate
+    is_app_limited_ = false;
   }
 }
 

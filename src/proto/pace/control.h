@@ -39,8 +39,7 @@ class Control {
   void handle(Instant now, const Sample& sample, std::size_t in_flight, std::uint64_t delivered);
   // Another path: nothing is known about it.
   void restart(Instant now);
-  // Goes on where another sender was, unless the rate is known here already, or a higher one was
-  // seen.
+  // Goes on where another sender was. If that has not filled the path, a rate known here stays.
   void take_over(Instant now, const Known& known);
 
   void excuse_losses(Instant until) { flooded_until_ = until; }

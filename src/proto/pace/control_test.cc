@@ -49,5 +49,21 @@ TEST(PaceControl, ASenderThatPausesWithMuchUnderWayKeepsItsRate) {
   EXPECT_LT(control.pacing_rate(), 1.5 * kRate);
 }
 
+// The first window went at ten times that rate.
+TEST(PaceControl, ItGoesOnOnlyALittleFasterThanTheSenderBefore) {
+  Control control(200ms);
+  control.take_over(Instant{} + 1s, {.rate = 1e6, .shortest_trip = 200ms});
+  EXPECT_GT(control.pacing_rate(), 1e6);
+  EXPECT_LT(control.pacing_rate(), 1.5e6);
+}
+
+TEST(PaceControl, TheRateOfAPathThatIsFullNowReplacesAnOldOne) {
+  Control control;
+  for (const double rate : {1e6, 8e6, 0.5e6}) {
+    control.take_over(Instant{} + 1s, {.rate = rate, .shortest_trip = 50ms, .is_full = true});
+    EXPECT_EQ(control.rate(), rate);
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::pace

@@ -160,7 +160,7 @@ std::vector<GivenBack> Channels::give_up() {
 void Channels::handle_timeout(Instant now) {
   if (const auto due = next_timeout(); !due || *due > now) return;
   touch();
-  holds_acks_ = false;
+  acks_held_ms_ = 0;
   if (path_) path_->handle_timeout(now);
   if (stall_look_ && *stall_look_ <= now) release_stalled(now);
   const auto expire = [&](LaneKcp& kcp) {
@@ -219,7 +219,7 @@ void Channels::rest_control() {
 std::optional<Instant> Channels::next_timeout() const {
   if (due_) return *due_;
   auto out = earlier(stall_look_, path_ ? path_->next_timeout() : std::nullopt);
-  if (holds_acks_) out = earlier(out, acked_at_ + kAcksEach);
+  if (acks_held_ms_ > 0) out = earlier(out, acked_at_ + acks_held_ms_ * 1ms);
   if (control_) {
     out = earlier(out, earlier(control_->out.kcp().next_timeout(), control_->in.kcp().next_timeout()));
   }

@@ -56,6 +56,9 @@ inline constexpr std::uint32_t kBulkTurn = 8;
 // One acknowledgement says that all before it arrived. So those that come sooner after the last one
 // wait for each other, unless there are many: the sender may have nothing more to send.
 inline constexpr Nanoseconds kAcksEach = 4ms;
+// A paced sender goes by receipts, which take the same way back. So while nothing is missing they
+// wait for up to so long, or a quarter of the round trip.
+inline constexpr Nanoseconds kPacedAcksEach = 16ms;
 inline constexpr std::size_t kAcksMany = 16;
 
 // If nothing of a message arrives for this time, or up to twice as long, it only keeps the budget
@@ -177,8 +180,9 @@ class Channels {
     const std::size_t size = poll_acks(now, room);
     return size > 0 ? size : poll_data(now, room);
   }
-  // The same in two steps, acknowledgements first: they are not paced.
-  std::size_t poll_acks(Instant now, Bytes room);
+  // The same in two steps, acknowledgements first: they are not paced. `paced_trip`: the round trip,
+  // if the other end is paced.
+  std::size_t poll_acks(Instant now, Bytes room, Nanoseconds paced_trip = 0ns);
   std::size_t poll_data(Instant now, Bytes room);
   // Data waits that has never been sent.
   bool has_unsent() const;
@@ -279,7 +283,7 @@ class Channels {
   void release_stalled(Instant now);
   void after_receive(Incoming& lane);
   std::size_t poll_lane(Instant now, SendLane& lane, Bytes room);
-  bool has_many_acks() const;
+  Nanoseconds acks_each(Nanoseconds paced_trip) const;
   bool admits(Instant now, const SendLane& lane, std::size_t in_flight);
   std::size_t in_flight();
   std::size_t poll_lanes(Instant now, Bytes room, bool bulk);
@@ -314,7 +318,7 @@ class Channels {
   mutable std::optional<std::size_t> outstanding_;     // outstanding_messages(), once asked
   bool is_quiet_ = false;                              // no lane has data that may be sent now
   bool has_ack_maps_ = false;
-  bool holds_acks_ = false;           // until acks_each() after acked_at_
+  std::uint8_t acks_held_ms_ = 0;     // after acked_at_; 0: none are held
   bool holds_bulk_ = false;           // this one and the next two as in Way
   std::optional<pace::Share> share_;
   std::uint16_t frame_bytes_ = kSmallFrameBytes;

@@ -22,6 +22,7 @@ pace::Known Channels::known_path() const {
 void Channels::set_way(const Way& way) {
   share_ = way.share;
   holds_bulk_ = way.holds_bulk;
+  if (share_ && path_) path_.reset(), due_.reset();  // it learns nothing meanwhile
   if (path_) path_->set_over_tcp(way.is_tcp);
   frame_bytes_ = static_cast<std::uint16_t>(std::max(way.frame_bytes, kSmallFrameBytes));
   frame_bytes_max_ = std::max(frame_bytes_max_, frame_bytes_);
@@ -42,25 +43,32 @@ std::size_t Channels::frame_of(Instant now, const LaneKcp& kcp, FrameType type, 
 
 // Acknowledgements come first, since they are short and other messages wait for them. Then comes
 // the control lane, then the other lanes: those with little under way before those with much.
-std::size_t Channels::poll_acks(Instant now, Bytes room) {
+std::size_t Channels::poll_acks(Instant now, Bytes room, Nanoseconds paced_trip) {
   if (is_quiet_) return 0;
-  holds_acks_ = now > acked_at_ && now - acked_at_ < kAcksEach && !has_many_acks();
-  if (holds_acks_) return 0;
+  const bool may_wait = now > acked_at_ && now - acked_at_ < kPacedAcksEach;
+  const auto each_ms = static_cast<std::uint8_t>(may_wait ? acks_each(paced_trip) / 1ms : 0);
+  acks_held_ms_ = now < acked_at_ + each_ms * 1ms ? each_ms : 0;
+  due_.reset();
+  if (acks_held_ms_ > 0) return 0;
   std::size_t size = control_ ? frame_of(now, control_->in.kcp(), FrameType::kKcpBack, room) : 0;
   for (auto lane = in_.begin(); size == 0 && lane != in_.end(); ++lane) {
     size = frame_of(now, lane->second->kcp(), FrameType::kKcpBack, room);
   }
   if (size > 0) acked_at_ = now;
-  due_.reset();
   return size;
 }
 
-bool Channels::has_many_acks() const {
-  std::size_t out = 0;
+Nanoseconds Channels::acks_each(Nanoseconds paced_trip) const {
+  std::size_t waiting = 0;
+  bool has_holes = false;
   for (const auto& [number, lane] : in_) {
-    if (const kcp::Kcp* kcp = lane->kcp().live()) out += kcp->receiver().acks().size();
+    const kcp::Kcp* kcp = lane->kcp().live();
+    if (!kcp) continue;
+    waiting += kcp->receiver().acks().size();
+    has_holes = has_holes || kcp->receiver().has_holes();
   }
-  return out >= kAcksMany;
+  if (waiting >= kAcksMany) return 0ns;
+  return has_holes ? kAcksEach : std::clamp(paced_trip / 4, kAcksEach, kPacedAcksEach);
 }
 
 std::size_t Channels::poll_data(Instant now, Bytes room) {
@@ -71,7 +79,7 @@ std::size_t Channels::poll_data(Instant now, Bytes room) {
   if (size == 0) size = poll_lanes(now, room, !bulk_first);
   due_.reset();
   const bool may_send_all = !holds_bulk_ && (!share_ || share_->for_bulk);
-  is_quiet_ = size == 0 && may_send_all && !holds_acks_ && room.size() >= frame_bytes_max_;
+  is_quiet_ = size == 0 && may_send_all && acks_held_ms_ == 0 && room.size() >= frame_bytes_max_;
   return size;
 }
 

@@ -170,10 +170,11 @@ void PathWindow::end_round(Instant now, Nanoseconds round_trip) {
   // If the programs did not use the whole rate, it may still be available.
   const std::uint64_t rate = was_held_back_ ? arrived_at : std::max(arrived_at, known);
   rates_[round_ % kRatesKept] = static_cast<std::uint32_t>(std::min<std::uint64_t>(rate, ~0u));
-  const bool was_full = was_held_back_ && round_trip >= shortest_ + kStanding / 2;
+  const bool faster = arrived_at > an_eighth_more(known);
+  const bool was_full = was_held_back_ && !faster && round_trip >= shortest_ + kStanding / 2;
   full_rounds_ =
       static_cast<std::uint8_t>(std::clamp(full_rounds_ + (was_full ? 1 : -1), 0, kFullRounds));
-  if (!crowd_) change_phase(now, arrived_at > an_eighth_more(known), round_trip);
+  if (!crowd_) change_phase(now, faster, round_trip);
   begin_round(now);
 }
 
