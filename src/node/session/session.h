@@ -136,7 +136,8 @@ struct Session {
   bool has_lanes() const { return messages.channels != nullptr; }
   // The other end has just sent something under its pace.
   bool comes_paced(Instant now) const {
-    return has_repair() && now - repair->link->last_numbered() < 250ms;
+    constexpr Nanoseconds kLately = 250ms;
+    return has_repair() && now - repair->link->last_numbered() < kLately;
   }
   // What the lanes have found out about the path.
   pace::Known known_path() const {

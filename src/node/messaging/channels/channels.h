@@ -283,7 +283,7 @@ class Channels {
   void release_stalled(Instant now);
   void after_receive(Incoming& lane);
   std::size_t poll_lane(Instant now, SendLane& lane, Bytes room);
-  Nanoseconds acks_each(Nanoseconds paced_trip) const;
+  Nanoseconds acks_each(Nanoseconds longest) const;
   bool admits(Instant now, const SendLane& lane, std::size_t in_flight);
   std::size_t in_flight();
   std::size_t poll_lanes(Instant now, Bytes room, bool bulk);

@@ -45,8 +45,9 @@ std::size_t Channels::frame_of(Instant now, const LaneKcp& kcp, FrameType type, 
 // the control lane, then the other lanes: those with little under way before those with much.
 std::size_t Channels::poll_acks(Instant now, Bytes room, Nanoseconds paced_trip) {
   if (is_quiet_) return 0;
-  const bool may_wait = now > acked_at_ && now - acked_at_ < kPacedAcksEach;
-  const auto each_ms = static_cast<std::uint8_t>(may_wait ? acks_each(paced_trip) / 1ms : 0);
+  const Nanoseconds longest = std::clamp(paced_trip / 4, kAcksEach, kPacedAcksEach);
+  const bool may_wait = now > acked_at_ && now - acked_at_ < longest;
+  const auto each_ms = static_cast<std::uint8_t>(may_wait ? acks_each(longest) / 1ms : 0);
   acks_held_ms_ = now < acked_at_ + each_ms * 1ms ? each_ms : 0;
   due_.reset();
   if (acks_held_ms_ > 0) return 0;
@@ -58,7 +59,7 @@ std::size_t Channels::poll_acks(Instant now, Bytes room, Nanoseconds paced_trip)
   return size;
 }
 
-Nanoseconds Channels::acks_each(Nanoseconds paced_trip) const {
+Nanoseconds Channels::acks_each(Nanoseconds longest) const {
   std::size_t waiting = 0;
   bool has_holes = false;
   for (const auto& [number, lane] : in_) {
@@ -68,7 +69,7 @@ Nanoseconds Channels::acks_each(Nanoseconds paced_trip) const {
     has_holes = has_holes || kcp->receiver().has_holes();
   }
   if (waiting >= kAcksMany) return 0ns;
-  return has_holes ? kAcksEach : std::clamp(paced_trip / 4, kAcksEach, kPacedAcksEach);
+  return has_holes ? kAcksEach : longest;
 }
 
 std::size_t Channels::poll_data(Instant now, Bytes room) {
