@@ -53,6 +53,8 @@ constexpr double kLossOfHiddenQueue = 0.15;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
 constexpr int kFallsMax = 2;
+// Others push us back by at most this factor before we notice them. A higher rate is an old one.
+constexpr double kPushedBackMax = 4;
 constexpr int kSameTripPart = 16;
 // Without a queue, packets are under way for so much longer than the shortest round trip.
 constexpr Nanoseconds kReceiptLate = 5ms;
@@ -218,12 +220,16 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
     trip_at_fall_ = gauge_.last();
   } else if (rounds_with_queue_ >= kRoundsWithQueue) {
     enter(now, Phase::kCrowd);
-    crowd_.emplace(now, std::max(round_rate_, bandwidth_ * Crowd::kFirstPart), gauge_.last());
+    const double rate =
+        std::clamp(bandwidth_ * Crowd::kFirstPart, round_rate_, kPushedBackMax * round_rate_);
+    crowd_.emplace(now, rate, gauge_.last());
   }
 }
 
 void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) {
   if (!sample.round_trip) return;
+  if (overrun_.note(now, {*sample.round_trip, delivered, losses_.lately()}, crowd_->rate()))
+    crowd_.emplace(now, crowd_->rate() * kFallen, *sample.round_trip);
   // No test runs in a crowd, so the link may have become far better than the last one found it.
   const double of_link = std::min(losses_.link_loss(), 2 * losses_.least() + kLossByChance);
   crowd_->handle(now, {.trip = *sample.round_trip,
@@ -241,6 +247,7 @@ void Control::set_rate(double rate) {
 
 void Control::enter(Instant now, Phase phase) {
   crowd_.reset();
+  overrun_ = {};
   phase_ = phase;
   phase_since_ = now;
 }

@@ -24,6 +24,7 @@
 #include "proto/pace/figures.h"
 #include "proto/pace/flight.h"
 #include "proto/pace/loss_cause.h"
+#include "proto/pace/overrun.h"
 #include "proto/pace/pauses.h"
 #include "proto/pace/queue_gauge.h"
 #include "proto/pace/renewal.h"
@@ -89,6 +90,7 @@ class Control {
   Pauses pauses_;
   Renewal renewal_;
   std::optional<Crowd> crowd_;  // in kCrowd
+  Overrun overrun_;             // of the crowd's rate
   Phase phase_ = Phase::kStartup;
   Instant phase_since_{};
   Instant flooded_until_ = Instant{} - 1h;

@@ -65,5 +65,22 @@ TEST(PaceControl, TheRateOfAPathThatIsFullNowReplacesAnOldOne) {
   }
 }
 
+// Only the first packets of each window come through, so there is silence between the answers.
+TEST(PaceControl, InACrowdItSlowsDownWhenNearlyAllIsLost) {
+  constexpr double kRate = 1e6;
+  Control control;
+  Instant now = Instant{} + 1s;
+  control.take_over(now, {.rate = kRate, .shortest_trip = 20ms, .is_full = true});
+  let_answer(control, now, 3, 150ms, kRate, 150'000);
+  ASSERT_TRUE(control.is_crowded());
+  for (int i = 0; i < 1000; ++i) control.losses().note(0, i % 10 > 0, false);
+  for (int i = 0; i < 10; ++i) {
+    now = now + 400ms;
+    control.handle(now, {.round_trip = 150ms}, 150'000, static_cast<std::uint64_t>(now.ns / 10'000));
+  }
+  EXPECT_LT(control.pacing_rate(), 3 * kSmallRate);
+  EXPECT_GT(control.pacing_rate(), kSmallRate);
+}
+
 }  // namespace
 }  // namespace ginnel::pace
