@@ -284,6 +284,13 @@ TEST(Links, ShortFadesAreTakenForNoLimitOfTheRate) {
   EXPECT_GT(static_cast<double>(arrived) / (6 * 56 * usual.rate), 0.74);
 }
 
+// It looked for a hidden queue each 5 s, which left no time to find the rate again.
+TEST(Links, AVeryLongPathThatLosesAFifthIsFilled) {
+  Trial trial({.link = {.rate = 250e3, .delay = 300ms, .loss = 0.2}, .load = Load::kGreedy});
+  trial.run(20s);
+  EXPECT_GT(watch(trial, 40s).mbits, 1.1);
+}
+
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
   Trial trial({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
   trial.run(10s);

@@ -138,6 +138,7 @@ TEST(QueueWatch, AHostThatThePaceMakesSlowerIsLeftAlone) {
     EXPECT_EQ(watch.has_slowed(now + 6s, paced), paced < 0.6e6);
     EXPECT_FALSE(watch.has_slowed(now + 7s, 1)) << "later the link itself may become slower";
     EXPECT_EQ(watch.asks(now + 1min, 1ms), paced > 0.6e6);
+    EXPECT_EQ(watch.rests(now + 1min), paced < 0.6e6);
   }
 }
 

@@ -51,6 +51,7 @@ void Repairs::watch_queue(Instant now, Session& session, std::optional<Nanosecon
   const bool may_fill =
       demand.out >= std::max(kFullRateMin, demand.in / kAnswersPart) && demand.out < kFullRateMax;
   if (!may_fill || session.is_repaired() || !can_repair(session)) return;
+  if (session.repair->queue && session.repair->queue->rests(now)) return;
   // The lanes' own window keeps any share that it has once. Only paced senders even theirs out.
   if (const pace::Known lanes = session.known_path();
       lanes.is_full && lanes.shortest_trip >= kBeyondLan && lanes.rate < kFullRateMax) {

@@ -47,6 +47,7 @@ class QueueWatch {
     next_ = now + kRests;
     return true;
   }
+  bool rests(Instant now) const { return next_ > now + kEach; }
 
  private:
   static constexpr Nanoseconds kEach = 400ms;

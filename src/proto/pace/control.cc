@@ -62,7 +62,7 @@ constexpr Nanoseconds kReceiptLate = 5ms;
 }  // namespace
 
 Control::Control(std::optional<Nanoseconds> round_trip)
-    : gauge_(round_trip.value_or(RoundTrip::kAssumed / 2)),
+    : gauge_(std::max<Nanoseconds>(round_trip.value_or(RoundTrip::kAssumed / 2), 1us)),
       first_window_(kWindowFirst),
       surplus_(kSurplus),
       cruise_(kCruiseMin) {}
@@ -297,7 +297,7 @@ void Control::steer(Instant now, const Sample& sample, std::size_t in_flight) {
 // Then they keep it full. If one of them slows down, nothing changes. So all senders of this host
 // do it at the same moment of its clock.
 void Control::look_for_hidden_queue(Instant now, const Sample& sample) {
-  if (sample.rate <= 0 || !renewal_.is_common_moment(now)) return;
+  if (sample.rate <= 0 || !renewal_.is_common_moment(now, gauge_.shortest())) return;
   if (sample.is_app_limited || gauge_.has_queue() || crowd_) return;
   if (losses_.lately() < kLossOfHiddenQueue || losses_.link_loss() < kLossByChance) return;
   losses_.watch(now);

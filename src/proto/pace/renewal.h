@@ -6,6 +6,7 @@
 //
 // Pure; never allocates.
 #pragma once
+#include <algorithm>
 #include <utility>
 
 #include "proto/pace/queue_gauge.h"
@@ -19,9 +20,11 @@ class Renewal {
   static constexpr Nanoseconds kFarLonger = 100ms;  // more than most queues of others add
 
   // Call it at each answer. True once in 5 s, and for all senders of this host at the same time.
-  bool is_common_moment(Instant now) {
+  // A long path needs more time to recover, and leaves some of these moments out.
+  bool is_common_moment(Instant now, Nanoseconds trip) {
+    const Nanoseconds each = kCommonEach * (1 << std::min<std::int64_t>(trip / kLongTrip, 3));
     const Nanoseconds since_last = now - std::exchange(asked_, now);
-    return (now - Instant{}) % kCommonEach < std::min(since_last, kLasts);
+    return (now - Instant{}) % each < std::min(since_last, kLasts);
   }
 
   // `rate`: bytes per second that may go meanwhile.
@@ -42,6 +45,7 @@ class Renewal {
  private:
   static constexpr Nanoseconds kLasts = 100ms;  // and two round trips
   static constexpr Nanoseconds kCommonEach = 5s;
+  static constexpr Nanoseconds kLongTrip = 200ms;  // each such length doubles that, up to 40 s
 
   std::size_t window_ = 0;
   Nanoseconds shortest_before_{0};
