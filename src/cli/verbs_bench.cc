@@ -77,8 +77,9 @@ Verb bench_verb() {
           run_bench,
           {},
           {},
-          "It fills the path, so others who use it are slower meanwhile. Where packets are lost, "
-          "repair stays on afterwards as long as it is needed."};
+          "It fills the path, so others who use it are slower meanwhile. For a part of the run, "
+          "no traffic to that peer is repaired. Where packets are lost, repair stays on afterwards "
+          "as long as it is needed. A node lets itself be measured ten times, then once in 5 minutes."};
 }
 
 }  // namespace ginnel::cli
