@@ -86,7 +86,7 @@ Mode Choice::best_mode(Instant now, const Facts& facts) const {
   if (mode_ != Mode::kTcpForLackOfUdp || !to_hub_) {
     return lacks_udp(now, facts, kUdpDeadAfter) ? Mode::kTcpForLackOfUdp : Mode::kUdp;
   }
-  const bool is_held = flaps_ > 0 && now - changed_ < doubled(1s, flaps_, 5min);
+  const bool is_held = flaps_ > 0 && now - changed_ < doubled(1s, 2 * flaps_, 5min);
   return udp_.answers >= kAnswersToReturn && !is_held ? Mode::kUdp : mode_;
 }
 

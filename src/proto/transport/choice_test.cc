@@ -93,7 +93,9 @@ TEST(Choice, ItFollowsUdpThatClosesAndOpens) {
 TEST(Choice, UdpThatFailsUnderTrafficIsTriedMoreAndMoreSeldom) {
   Leg leg;
   leg.passes_only_checks = true;
-  leg.run(10min);
+  leg.run(1min);
+  EXPECT_LE(leg.changes, 7) << "each return to UDP stalls the traffic";
+  leg.run(9min);
   EXPECT_LE(leg.changes, 20);
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
 }
