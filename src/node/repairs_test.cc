@@ -102,6 +102,26 @@ TEST_F(RepairsTest, APathToAHubThatShrinksIsNoticedThoughAllPacketsAreRepaired) 
   EXPECT_LT(hub().path.mtu, before);
 }
 
+TEST_F(RepairsTest, APathThatShrinksIsNotTakenForAPolicer) {
+  narrow_line(500us);
+  ASSERT_NE(after_messages(6s, 5ms).pacing, Pacing::kNone);
+  wire_.mtu_bytes = 1300;
+  for (int i = 0; i < 160; ++i) {  // small packets still pass, so the path does not look cut
+    alice_->node->handle_tun_packet(
+        wire_.now(), forward::testing::make_packet({.source = alice_->node->self().addresses[0],
+                                                    .destination = bob_->node->self().addresses[0],
+                                                    .payload = 64,
+                                                    .sequence = sent_++}));
+    after_messages(25ms, 5ms);
+  }
+  const auto received = [&] {
+    return bob_->node->look().peer_info(wire_.now(), alice_->node->self().id)->rx_bytes;
+  };
+  const auto before = received();
+  after_messages(1s, 5ms);
+  EXPECT_GT(received() - before, 1'500'000u);
+}
+
 // A hub follows the source address of a member's packets, and that may be forged.
 TEST_F(RepairsTest, WhatWasLostIsNotSentAgainToEachNewAddress) {
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.03); };

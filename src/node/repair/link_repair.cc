@@ -112,6 +112,7 @@ std::size_t LinkRepair::poll(Instant now, Bytes out, std::size_t overhead_bytes,
   may_send_.reset();
   waits_for_pace_ = false;
   if (!pace_ || out.size() < control::kFrameHeaderBytes + pace::Receipt::kBytesMax) return 0;
+  if (is_sending_) pace_->set_packet_bytes(out.size());
   if (const auto due = pace_->next_receipt(); due && *due <= now) {
     return write_header(FrameType::kReceipt, pace_->write_receipt(now, body_of(out)), out);
   }

@@ -64,6 +64,7 @@ class LinkRepair {
   // Only while it is_sending(). False: the packet was dropped.
   bool push(Instant now, ConstBytes packet);
   // Writes the next frame. `overhead_bytes`: what sealing, relays, UDP and IP add to it.
+  // `out`: as large as the path allows.
   // 0: nothing may be sent now. `holds_bulk`: thick flows wait, and the caller will ask again.
   std::size_t poll(Instant now, Bytes out, std::size_t overhead_bytes, bool holds_bulk = false);
 

@@ -72,6 +72,12 @@ class Pace {
 
   // This host floods the path past the pace until then: what is lost says nothing about the path.
   void excuse_losses(Instant until) { control_.excuse_losses(until); }
+  // The largest packet that the path carries. If that falls, what was lost may have been too large,
+  // and is no reason for a lower rate.
+  void set_packet_bytes(std::size_t bytes) {
+    if (bytes < packet_bytes_) control_.losses() = {};
+    packet_bytes_ = bytes;
+  }
   // The session goes another way now. Everything under way is lost, unless it arrives soon.
   void restart(Instant now);
 
@@ -119,6 +125,7 @@ class Pace {
 
   Flight flight_;
   Control control_;
+  std::size_t packet_bytes_ = 0;
   Arrivals arrivals_;
   Instant free_at_{};  // the last packet has been sent then, at the present rate
   Instant next_group_{};
