@@ -67,6 +67,7 @@ struct RepairInfo {
   std::uint64_t repaired = 0;  // packets that arrived because they were sent again
   bool is_wanted = false;      // it is off by link.repair, though the path loses enough for it
   Pacing pacing = Pacing::kNone;  // only while it is off
+  bool is_paused = false;         // while the link is measured without it
 };
 
 struct PeerInfo {

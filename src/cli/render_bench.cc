@@ -20,7 +20,8 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
   const std::string decision = text_at(way, "decision");
   const double loss = number_at(way, "loss").value_or(0);
   const double rate = number_at(way, "rate").value_or(0);
-  const bool has_gained = number_at(way, "repaired_rate").value_or(0) >= kGain * rate;
+  const double repaired_rate = number_at(way, "repaired_rate").value_or(rate);
+  const bool has_gained = repaired_rate >= kGain * rate;
   if (is_too_short && loss > kLossBeyondRepair && decision != "switched_off")
     return "much was lost, but perhaps only since the start of the transfer overfilled a queue";
   if (decision == "repaired" && loss > kLossBeyondRepair) {
@@ -33,6 +34,10 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
     if (loss < kNoLoss) {
       return "the link itself loses nothing. Packets were lost since the transfer overfilled its "
              "queue; repair is on for a while, and keeps to the link's rate";
+    }
+    if (kGain * repaired_rate <= rate) {
+      return "repair is on, but this transfer was slower with it. Short runs vary: measure again "
+             "with more --seconds. TCP bbr needs no repair; cubic and small messages gain";
     }
     return "repair is on, but this transfer does as well without it, as TCP bbr does. "
            "Cubic on a long path gains most; small messages wait less in any case";

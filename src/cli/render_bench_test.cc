@@ -31,6 +31,11 @@ TEST(RenderBench, ATransferThatWasTooShortIsNoVerdict) {
   EXPECT_THAT(render_bench(hasty), HasSubstr("too short"));
 }
 
+TEST(RenderBench, SlowerWithRepairIsNotCalledAsGood) {
+  const char* slower = R"({"rate":13e6,"repaired_rate":9.9e6,"loss":0.15,"decision":"repaired"})";
+  EXPECT_THAT(render_bench(found(slower, kClean)), HasSubstr("was slower with it"));
+}
+
 TEST(RenderBench, SaysWhatWasMeasuredAndDecidedEachWay) {
   EXPECT_EQ(render_bench(found(kBad, kClean)),
             "bob  punched udp4 198.51.100.7:4164  round trip 100ms\n"

@@ -49,7 +49,7 @@ Result<void, Error> LinkStory::start() {
 }
 
 Result<void, Error> LinkStory::without_repair() {
-  story_.heading("TCP without repair: it slows down with each lost packet");
+  story_.heading("TCP cubic without repair: it slows down with each lost packet");
   const auto off = story_.ginnel(alice_, {"config", "set", "link.repair", "off"});
   if (!off) return Fail(off.error());
   if (auto started = cast_.start(alice_); !started) return started;
@@ -60,14 +60,14 @@ Result<void, Error> LinkStory::without_repair() {
 }
 
 Result<void, Error> LinkStory::with_repair() {
-  story_.heading("The same with repair, as it is without that line");
+  story_.heading("The same with repair, which is the default");
   const auto on = story_.ginnel(alice_, {"config", "set", "link.repair", "auto"});
   if (!on) return Fail(on.error());
   if (auto started = cast_.start(alice_); !started) return started;
   const auto rate = measure();
   if (!rate) return Fail(rate.error());
   char line[80];
-  std::snprintf(line, sizeof line, "(%.1f times as fast.)", *rate / rate_before_);
+  std::snprintf(line, sizeof line, "(%.1f times as fast. TCP bbr would gain little.)", *rate / rate_before_);
   story_.say(line);
   return {};
 }

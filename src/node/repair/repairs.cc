@@ -228,6 +228,7 @@ RepairInfo Repairs::info(Instant now, const Session& session) {
   if (session.repair->info.is_wanted && now - session.repair->needed > kGoodFor) return {};
   RepairInfo out = session.repair->info;
   out.pacing = session.repair->pacing;
+  out.is_paused = session.is_repair_held(now);
   if (!session.is_repaired() || out.pacing != Pacing::kNone) return out;
   const pace::Figures path = session.repair->link->path();
   const bool is_measured = path.packets_sent - session.repair->sent_before >= kPacketsLeast;

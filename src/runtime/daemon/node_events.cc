@@ -95,11 +95,13 @@ std::string outcome_of(const RepairInfo& repair) {
 
 Document repair_event(const PeerInfo& peer, NodeEvents::Time at) {
   const RepairInfo& repair = peer.repair;
+  const char* const off = repair.is_paused ? " are not sent again while `ginnel bench` measures"
+                                           : " are no longer sent again";
   const std::string text =
       repair.is_on
           ? percent_text(repair.loss) + " of the packets to " + peer.name +
                 " were lost, on the link or in a full queue: they are sent again from now on"
-          : "packets to " + peer.name + " are no longer sent again" + outcome_of(repair);
+          : "packets to " + peer.name + off + outcome_of(repair);
   Document out = head(repair.is_on ? "repair_on" : "repair_off", "info", "", text, at);
   out["peer"] = name_of(peer);
   return out;

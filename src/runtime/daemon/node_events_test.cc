@@ -77,6 +77,11 @@ TEST(NodeEvents, RepairOfABadLinkIsToldInFigures) {
   peer.repair = {.overhead = 0.04, .repaired = 812};
   EXPECT_EQ(events.note_peer(peer, kAt).at(0)["text"],
             "packets to bob are no longer sent again: 812 were saved, for 4.0% more bytes");
+  peer.repair = {.is_on = true};
+  events.note_peer(peer, kAt);
+  peer.repair = {.is_paused = true};
+  EXPECT_EQ(events.note_peer(peer, kAt).at(0)["text"],
+            "packets to bob are not sent again while `ginnel bench` measures");
 }
 TEST(NodeEvents, ADirectPathNeedsNoReason) {
   NodeEvents events;
