@@ -200,6 +200,17 @@ def three_sites():
         print(f"  the hub was killed and started: a pause of {pings.longest_pause(before):.2f} s")
 
 
+def late_connection():
+    """The node has given its hub up before a new connection opens. The hub still has the old one."""
+    with lab_of("tcp443") as lab:
+        node, = lab.join()
+        pings, port = Pings(node, lab.hub), node.status()["self"]["listen"][0].rsplit(":", 1)[1]
+        lab.filter(node, "meta l4proto tcp drop")
+        until(lambda: "hub_lost" in node.cli("events"), "the hub is given up")
+        lab.filter(node, f"tcp sport {port} drop")
+        pings.next()
+
+
 def wrong_password():
     """`join` says what the proxy says, and not the password."""
     with lab_of("portrestricted") as lab:
@@ -339,8 +350,8 @@ def siege():
             assert browser.version() == "TLSv1.3" and browser.recv(99).startswith(b"HTTP/1.1 426")
 
 
-CASES = [three_sites, wrong_password, udp_comes_and_goes, between_peers, throttled, throttled_download,
-         throttled_relay, just_slow, by_secret, siege]
+CASES = [three_sites, late_connection, wrong_password, udp_comes_and_goes, between_peers, throttled,
+         throttled_download, throttled_relay, just_slow, by_secret, siege]
 
 
 def main():

@@ -122,7 +122,7 @@ void Transports::lead(Instant now, Session& session, Link& link) {
   }
   set_mode(now, session, link, link.choice->mode());
   if (todo.dial) session.is_to_hub() ? dial_hub(now, session, link) : ask_to_dial(now, session);
-  send_checks(now, session, link, todo);
+  if (can_check(session)) send_checks(now, session, link, todo);
   if (link.choice->is_urgent(now)) next_step_ = std::min(next_step_, now + kUrgentStep);
 }
 

@@ -44,7 +44,9 @@ wg::Route Transports::choose(const Session& session, const wg::Route& found) {
 
 void Transports::follow(Instant now, Session& session, const wg::Route& from) {
   const bool by_tcp = from.path == kTcp;
-  if (session.stock || Paths::moves_route(session) || is_relay_path(from.path)) return;
+  // A hub looks for a path to a node that it has lost, but would never find its new connection.
+  const bool is_searched = Paths::moves_route(session) && !(by_tcp && config_.hub);
+  if (session.stock || is_searched || is_relay_path(from.path)) return;
   if (!by_tcp && !find_link(session)) return;
   Link& link = link_of(now, session);
   if (by_tcp && link.tcp != from.endpoint) adopt(now, link, from.endpoint);

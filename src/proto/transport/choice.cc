@@ -52,6 +52,8 @@ Choice::Actions Choice::step(Instant now, const Facts& facts) {
   }
   set_mode(now, best_mode(now, facts));
   out.dial = take_dial(now, facts);
+  // A hub that seems offline may hear us, and answer by a dead way. Only a check moves it.
+  out.check_tcp = facts.is_offline && mode_ != Mode::kUdp && !is_told_;
   if (!facts.can_check) return out;
   const auto pace = udp_pace(now, facts);
   out.check_udp = pace && udp_.take_due(now, *pace);

@@ -57,6 +57,15 @@ TEST(Choice, TcpIsRacedAfter300Milliseconds) {
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpForLackOfUdp);
 }
 
+TEST(Choice, AHubThatSeemsOfflineIsToldOfTheNewConnection) {
+  Leg leg;
+  leg.facts = {.is_direct = true, .is_offline = true};
+  leg.run(400ms);
+  EXPECT_TRUE(leg.choice.step(leg.now, leg.facts).check_tcp);
+  leg.run(200ms);
+  EXPECT_FALSE(leg.choice.step(leg.now, leg.facts).check_tcp);
+}
+
 TEST(Choice, AHubThatComesBackIsTriedOverUdpFirst) {
   Leg leg;
   leg.facts = {.is_direct = true, .is_offline = true};
