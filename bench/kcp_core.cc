@@ -80,7 +80,9 @@ class Link {
 
 class Ours {
  public:
-  explicit Ours(const Load& load) : kcp_(config(load)), message_(load.bytes) {}
+  explicit Ours(const Load& load) : kcp_(config(load)), message_(load.bytes) {
+    kcp_.write_ack_maps(true);  // as between two nodes
+  }
 
   void input(std::int64_t now_ms, ConstBytes bytes) {
     static_cast<void>(kcp_.handle_segments(at(now_ms), bytes));

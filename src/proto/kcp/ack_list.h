@@ -2,11 +2,10 @@
 // later wait for the next flush.
 #pragma once
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <vector>
 
-#include "proto/kcp/wire.h"
+#include "proto/kcp/ack_map.h"
 
 namespace ginnel::kcp {
 
@@ -14,12 +13,6 @@ struct Ack {
   Sn sn;
   Timestamp ts;  // the echo
 };
-
-// Not in the reference: the payload of an ACK. Bit i (the lowest of the first byte is 0) says that
-// segment sn - 1 - i has arrived. So one ACK stands for many, and repeats those that were lost.
-using AckMap = std::array<std::byte, 16>;
-inline constexpr std::uint32_t kAckMapBits = 8 * sizeof(AckMap);
-inline Sn mapped_by(Sn sn, std::uint32_t bit) { return Sn(sn.value() - 1 - bit); }
 
 class AckList {
  public:

@@ -200,6 +200,7 @@ Segment Kcp::header(Cmd cmd) const {
 
 void Kcp::write_acks(Writer& writer) {
   AckList& acks = receiver_.acks();
+  AckMapWriter maps;
   for (const Ack* ack = acks.next(); ack && has_room(writer, 0); ack = acks.next()) {
     Segment segment = header(Cmd::kAck);
     segment.sn = ack->sn;
@@ -209,7 +210,7 @@ void Kcp::write_acks(Writer& writer) {
     write_header(writer, segment, is_mapped ? sizeof(AckMap) : 0);
     acks.pop();
     if (!is_mapped) continue;
-    writer.put(receiver_.map_before(segment.sn));
+    maps.write(writer, segment.sn, [this](Sn sn) { return receiver_.has(sn); });
     acks.pop_row({segment.sn, segment.ts});
   }
 }

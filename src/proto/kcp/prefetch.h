@@ -5,8 +5,8 @@
 
 namespace ginnel::kcp {
 
-// Less than this is in the cache anyway.
-inline constexpr std::size_t kCachedBytes = 512 * 1024;
+// Less than this is in some cache anyway, and asking costs more than it saves.
+inline constexpr std::size_t kCachedBytes = 4 << 20;
 // So many segments later the bytes are needed.
 inline constexpr std::uint32_t kPrefetchAhead = 4;
 

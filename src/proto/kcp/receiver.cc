@@ -54,14 +54,6 @@ bool Receiver::has(Sn sn) const {
          (sn - head_ < static_cast<std::int64_t>(segments_.capacity()) && segments_.at(sn).present);
 }
 
-AckMap Receiver::map_before(Sn sn) const {
-  AckMap out{};
-  for (std::uint32_t bit = 0; bit < kAckMapBits; ++bit) {
-    if (has(mapped_by(sn, bit))) out[bit / 8] |= std::byte{1} << bit % 8;
-  }
-  return out;
-}
-
 bool Receiver::has_room_for(const Segment& segment) const {
   const auto slots = static_cast<std::size_t>(segment.sn - head_) + 1;
   const std::size_t slots_max =

@@ -47,7 +47,7 @@ class Receiver {
   void set_bytes_max(std::size_t bytes);
   AckList& acks() { return acks_; }
   const AckList& acks() const { return acks_; }
-  AckMap map_before(Sn sn) const;
+  bool has(Sn sn) const;  // it has arrived
   bool has_holes() const { return held_bytes_ != in_order_bytes_; }
   std::size_t held_bytes() const { return held_bytes_; }
   // The same with spare buffers and the table of segments, which one segment far ahead makes large.
@@ -69,7 +69,6 @@ class Receiver {
     std::uint8_t frg = 0;
     ByteVector payload;
   };
-  bool has(Sn sn) const;
   bool holds_nothing() const { return held_segments_ == 0; }
   bool is_closed() const;
   bool has_room_for(const Segment& segment) const;

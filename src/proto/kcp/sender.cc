@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "proto/kcp/ack_list.h"
+#include "proto/kcp/ack_map.h"
 #include "proto/kcp/clock.h"
 
 namespace ginnel::kcp {
@@ -138,6 +138,7 @@ bool Sender::take_dead_link() { return std::exchange(dead_link_, false); }
 void Sender::begin_input() {
   una_before_ = una_;
   newest_ack_.reset();
+  last_map_.reset();
   last_round_trip_.reset();
 }
 
@@ -177,7 +178,8 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
 }
 
 void Sender::on_ack_map(Sn sn, ConstBytes map) {
-  for (std::uint32_t bit = 0; bit < kAckMapBits; ++bit) {
+  const std::uint32_t known = bits_repeated(std::exchange(last_map_, sn), sn);
+  for (std::uint32_t bit = known; bit < kAckMapBits; ++bit) {
     const Sn other = mapped_by(sn, bit);
     if (other.value() - una_.value() >= unsent_.value() - una_.value()) break;  // not in flight
     if ((map[bit / 8] >> bit % 8 & std::byte{1}) != std::byte{0}) acknowledge(other);

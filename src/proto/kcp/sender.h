@@ -172,6 +172,7 @@ class Sender {
     Timestamp ts;
   };
   std::optional<NewestAck> newest_ack_;
+  std::optional<Sn> last_map_;
   std::optional<Milliseconds> last_round_trip_;
 
   struct Room {
