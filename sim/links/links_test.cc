@@ -291,6 +291,21 @@ TEST(Links, AVeryLongPathThatLosesAFifthIsFilled) {
   EXPECT_GT(watch(trial, 40s).mbits, 1.1);
 }
 
+// The probes won the old rate back, and their success began a new start on a full path.
+TEST(Links, ARateThatComesBackDoesNotOverflowTheQueue) {
+  const BadLinkConfig usual{.delay = 20ms};
+  for (const double part : {0.1, 0.3, 0.4}) {
+    BadLinkConfig slow = usual;
+    slow.rate *= part;
+    Trial trial({.link = usual, .load = Load::kGreedy});
+    trial.run(2s);
+    trial.there.link.set(slow);
+    trial.run(200ms);
+    trial.there.link.set(usual);
+    EXPECT_EQ(watch(trial, 3s).dropped, 0) << part;
+  }
+}
+
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
   Trial trial({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
   trial.run(10s);

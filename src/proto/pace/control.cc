@@ -175,8 +175,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
 
 // `is_busy`: much is under way, even if the sender pauses now and then.
 void Control::end_startup(Instant now, const Sample& sample, bool had_queue, bool is_busy) {
-  // A whole round went almost as fast as the trains do.
-  const bool is_near = trains_.rate() > 0 && bandwidth_ > trains_.rate() * kNearTrains;
+  const bool is_near = expected_rate() > 0 && bandwidth_ > expected_rate() * kNearTrains;
   // A sender whose own window is the limit sends trains for ever, and they may be what is lost.
   const bool keeps_losing = phase_ == Phase::kStartup && now - phase_since_ > kTrainsMax &&
                             losses_.lately() > kLossOfTrains && bandwidth_ > kRateOfWindows;
@@ -259,6 +258,7 @@ void Control::start_up(Instant now, std::size_t window) {
   full_rate_ = 0;
   full_rounds_ = 0;
   trains_ = {};
+  if (bandwidth_ > top_rate_ * kTrainMargin) top_rate_ = 0;  // the path has become faster
   surplus_ = kSurplus;
 }
 
@@ -346,6 +346,8 @@ void Control::cruise(Instant now, const Sample& sample) {
     surplus_ = grew ? std::min(surplus_ * 2, std::max(gauge_.shortest(), kSurplus)) : kSurplus;
     rate_before_up_ = 0;
     if (grew) cruise_ = 0ns;
+    if (!grew && gauge_.queue_of(probe_longest_) > kSurplus / 4)
+      top_rate_ = std::max(top_rate_, bandwidth_);
     if (grew && met_none && is_far_below && !losses_.ceiling()) start_up(now, kWindowMin);
   }
 }
@@ -354,6 +356,9 @@ Nanoseconds Control::surplus() const {
   const std::chrono::duration<double> packet(kSurplusBytes / std::max(bandwidth_, kRateMin));
   return std::max(surplus_, std::chrono::duration_cast<Nanoseconds>(packet)) + gauge_.jitter() / 2;
 }
+
+// Where kStartup will find the path full; 0: not known.
+double Control::expected_rate() const { return trains_.rate() > 0 ? trains_.rate() : top_rate_; }
 
 double Control::gain() const {
   switch (phase_) {
@@ -377,9 +382,9 @@ double Control::pacing_rate() const {
   if (phase_ == Phase::kStartup)
     rate = std::max(rate,
                     static_cast<double>(first_window_) / seconds(gauge_.shortest()) / kStartupGain);
-  const double trains = trains_.rate() * kTrainMargin;
+  const double expected = expected_rate() * kTrainMargin;
   const double most = rate * gain();
-  rate = phase_ == Phase::kStartup && trains > 0 ? std::clamp(trains, rate, most) : most;
+  rate = phase_ == Phase::kStartup && expected > 0 ? std::clamp(expected, rate, most) : most;
   if (losses_.ceiling()) rate = std::min(rate, *losses_.ceiling());
   return std::max(rate, kRateMin);
 }

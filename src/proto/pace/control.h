@@ -81,6 +81,7 @@ class Control {
   void enter(Instant now, Phase phase);
   void start_up(Instant now, std::size_t window);
   Nanoseconds surplus() const;
+  double expected_rate() const;
   double gain() const;
   void watch_losses(Instant now);
   std::size_t product(Nanoseconds trip) const;
@@ -109,6 +110,7 @@ class Control {
   Nanoseconds probe_before_{0};  // by how much it was above the shortest one even before that
 
   TrainRate trains_;
+  double top_rate_ = 0;  // the highest one at which the path was found full
   double train_gain_ = 10;
   bool is_app_limited_ = true;
   double full_rate_ = 0;  // kStartup: what was to be exceeded
