@@ -127,6 +127,7 @@ void Control::watch_losses(Instant now) {
 void Control::note_rate(const Sample& sample) {
   if (sample.rate <= 0) return;
   losses_.note_arrived(sample.is_app_limited ? 0 : sample.rate);
+  losses_.note_sent(sample.is_app_limited ? sample.rate / (1 - losses_.link_loss()) : bandwidth_);
   // What the link loses anyway has passed the bottleneck, too.
   double rate = sample.rate / (1 - std::min(sample.loss, losses_.link_loss()));
   round_rate_ = rate;

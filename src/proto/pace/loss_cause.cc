@@ -18,6 +18,8 @@ constexpr double kSigmasSuspect = 0.7;
 constexpr double kStep = 0.03;
 constexpr double kLowerGain = 0.6;
 constexpr double kLowerGainMin = 0.05;
+constexpr double kUsedFully = 0.8;
+constexpr double kUsedMin = 0.5;  // a flow that is far thinner than its path is never held back
 constexpr double kBelowArrived = 0.9;
 constexpr Nanoseconds kFadeMax = 1s;
 constexpr double kLossMost = 0.5;
@@ -44,17 +46,17 @@ constexpr double kRisenBy = 0.02;
 constexpr double kTestCovers = 1.25;  // times the rate at which it was made
 // On a slope: the loss that we aim at, and the one that needs another test.
 constexpr double kSlopeLoss = 0.018;
-constexpr double kSlopeLossMax = 0.03;
+constexpr double kSlopeLossMax = 0.04;
+constexpr double kSlopeLossMin = 0.002;  // at the lower rate; with less there is a sharp limit
 constexpr double kSlopeGain = 4;  // the change of the ceiling, for each share of loss off the aim
-constexpr double kSlopeStepMax = 0.08;
 constexpr double kSlopeSteepest = 0.15;  // more loss below a ceiling: a policer has been lowered
-constexpr double kSlopePartMin = 0.45;
 constexpr double kSlopeFloor = 0.8;
 constexpr Nanoseconds kSlopeHolds = 16s;
 constexpr std::uint32_t kSlopeHoldsTimes = 4;  // if many packets have shown it
 constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
 
 bool is_far_above(double loss, double known) { return loss > known * kRisenTimes + kRisenBy; }
+double slope_step(double loss) { return kSlopeGain * (kSlopeLoss - loss); }
 
 }  // namespace
 
@@ -92,6 +94,7 @@ void LossCause::watch(Instant now) {
   stage_ = Stage::kWatch;
   mark_ = usual_mark_ = static_cast<std::uint8_t>(mark_ % 255 + 1);
   usual_ = lower_ = {};
+  sent_ = {};
 }
 
 double LossCause::link_loss() const {
@@ -172,6 +175,9 @@ void LossCause::end_batch(Instant now, double rate) {
   const double arrives = std::min(1 - usual_.share(), arrived_ > 0 ? arrived_ / rate : 1);
   lower_gain_ =
       is_steep ? std::clamp(arrives * kBelowArrived, kLowerGainMin, kLowerGain) : kLowerGain;
+  // A sender that its own window holds back would be no slower at a part of our rate.
+  const double used = sent_.mean_or(rate) / rate;
+  used_ = is_steep || used > kUsedFully ? 1 : std::max(used, kUsedMin);
   rate_ = rate;
   arrived_before_ = arrived_;
   since_ = now;
@@ -183,7 +189,9 @@ bool LossCause::follow_slope(Instant now, double rate) {
   if (!is_slope_ || (now >= slope_until_ && usual_.share() >= kLossHarmless)) return false;
   if (usual_.share() > kSlopeLossMax || *ceiling_ < slope_floor_) return false;
   if (rate < *ceiling_ * kSlopeFloor) return true;  // something else is the limit
-  *ceiling_ *= 1 + std::min(kSlopeGain * (kSlopeLoss - usual_.share()), kSlopeStepMax);
+  const double step = slope_step(usual_.share());
+  if (step > 0 && sent_.mean_or(rate) < *ceiling_ * kUsedMin) return true;  // it was not tried
+  *ceiling_ *= 1 + step;
   ceiling_until_ = now + kSlopeHolds;
   return true;
 }
@@ -210,7 +218,9 @@ void LossCause::judge(Instant now) {
     link_loss_ = tested_ = recent_ = std::min((usual_.share() + lower_.share()) / 2, kLinkLossMax);
     next_test_ = now + kTestSoon;
     ++all.tests;
-    if (all.tests < kTestsMax && all.shows(all.tests < kTestsFew ? kSigmasSuspect : kSigmas)) {
+    // Near its aim a slope is too flat for one test.
+    const bool is_suspect = all.shows(kSigmasSuspect) || (is_slope_ && tested_ < kSlopeLoss);
+    if (all.tests < kTestsFew ? is_suspect : all.tests < kTestsMax && all.shows(kSigmas)) {
       evidence_ = all;
       return;
     }
@@ -223,7 +233,8 @@ void LossCause::judge(Instant now) {
   link_loss_ = tested_ = recent_ = std::min(all.lower.share(), kLinkLossMax);
   set_ceiling(now, all.usual.share(), all.lower.share());
   // Else a link that always loses about what we aim at would keep a slope that chance has shown.
-  slope_until_ = now + kSlopeHolds * std::clamp(all.lower.packets / kBatch, 1u, kSlopeHoldsTimes);
+  const std::uint32_t batches = (all.usual.packets + all.lower.packets) / (2 * kBatch);
+  slope_until_ = now + kSlopeHolds * std::clamp(batches, 1u, kSlopeHoldsTimes);
   refuted_ = 0;
   is_confirmed_ = true;
   next_test_ = now + kTestSoon;
@@ -234,10 +245,13 @@ void LossCause::set_ceiling(Instant now, double usual, double lower) {
   // What arrived is what the path carries.
   const double arrived = std::clamp(arrived_before_ / rate_, 1 - usual, 1.);
   double part = arrived / (1 - lower) * (1 - kStep);
-  is_slope_ = ceiling_ && lifts_ == 0 && lower > kExcess && usual < kSlopeSteepest;
-  if (is_slope_) {  // where the line through both measurements meets the aim
-    const double steps = (usual - kSlopeLoss) / (usual - lower);
-    part = std::clamp(1 - steps * (1 - lower_gain_), kSlopePartMin, 1.);
+  const bool is_again = ceiling_ && lifts_ == 0;
+  is_slope_ = lower > kSlopeLossMin && usual < kSlopeSteepest && (is_again || lower < kSlopeLoss);
+  if (is_slope_ && is_again) {
+    part = 1 + slope_step(usual);
+  } else if (lower > kSlopeLossMin && !is_again) {
+    // A sender that pauses loses as if it sent between its mean rate and that of its bursts.
+    part *= std::sqrt(used_);
   }
   hold(now, rate_ * part);
   slope_floor_ = *ceiling_ * kSlopeFloor;

@@ -9,8 +9,8 @@
 //
 // If the slower ones lost less, the rate gets a ceiling: what arrived. It is lifted after 4 s, or
 // later if it was found before, and is back as soon as that loses a few packets. If the slower ones
-// lose less again right away, the path has no sharp limit but loses more the more it carries (a
-// shared satellite beam). Then the ceiling follows the loss, and keeps it a little below 2 %.
+// still lost some, the path may have no sharp limit but lose more the more it carries (a shared
+// satellite beam). Then the ceiling follows the loss, and keeps it a little below 2 %.
 //
 // Never allocates.
 #pragma once
@@ -40,6 +40,8 @@ class LossCause {
   void look(Instant now, Nanoseconds round_trip, bool may_overflow);
   // The rate at which packets arrived lately; 0: there was too little to send.
   void note_arrived(double rate) { arrived_ = rate; }
+  // The rate at which packets left in the last round trip, pauses included.
+  void note_sent(double rate) { sent_.sum += rate, ++sent_.count; }
 
   bool was_our_doing() const { return is_confirmed_ || ceiling_; }
   bool is_running() const { return stage_ != Stage::kWatch; }
@@ -50,7 +52,7 @@ class LossCause {
   // A quarter is lost, and for longer than a radio link fades.
   bool stays_steep(Instant now) const;
   // What to multiply the rate with.
-  double gain() const { return stage_ == Stage::kLower ? lower_gain_ : 1; }
+  double gain() const { return stage_ == Stage::kLower ? lower_gain_ * used_ : 1; }
   // The share that is lost whatever we do: 0 to kLinkLossMax.
   double link_loss() const;
   // The least that was lost lately, while no queue was full; 0 if that is not known.
@@ -97,6 +99,11 @@ class LossCause {
   Tally lower_;
   double rate_ = 0;  // before the test
   double lower_gain_ = 1;
+  double used_ = 1;  // the part of `rate_` that the sender made use of
+  struct {
+    double sum = 0, count = 0;
+    double mean_or(double rate) const { return count > 0 ? sum / count : rate; }
+  } sent_;  // in this batch
   double arrived_ = 0;
   double arrived_before_ = 0;  // the test
   Instant since_{};

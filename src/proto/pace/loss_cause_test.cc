@@ -68,6 +68,23 @@ TEST(LossCause, APolicerAtATenthOfTheRateIsFoundByOneTest) {
   EXPECT_NEAR(cause.ceiling().value_or(0), kRate / 10, kRate / 50);
 }
 
+// As TCP in the tunnel, whose window is too small for the rate of its first trains.
+TEST(LossCause, ASlopeIsFoundByASenderThatUsesHalfOfTheRate) {
+  Rng rng = Rng::from_seed(1);
+  LossCause cause;
+  double loss = 0;
+  for (Instant now; now < Instant{} + 30s; now = now + 250us) {
+    const double rate = cause.ceiling().value_or(2 * kRate);
+    const double sent = std::min(kRate, rate * cause.gain());
+    const double share = 0.05 * (sent / kRate) * (sent / kRate);
+    cause.note_sent(sent);
+    cause.note(cause.mark(true), static_cast<double>(rng.below(10'000)) < share * 1e4, false);
+    cause.steer(now, rate, 300ms, false);
+    loss += (share - loss) / 20'000;
+  }
+  EXPECT_NEAR(loss, 0.018, 0.003);
+}
+
 TEST(LossCause, ASilenceDoesNotCountForTheTimeThatALossHasLasted) {
   World world;
   world.now = world.now + 5s;
