@@ -4,6 +4,7 @@
 #include "proto/control/identity.h"
 #include "proto/control/network_info.h"
 #include "proto/control/signing.h"
+#include "proto/transport/frames.h"
 
 namespace ginnel::node {
 namespace {
@@ -57,6 +58,32 @@ TEST_F(MemberLimits, WhoAsksForTheTableEachTimeIsAnsweredAtOnceAndThenNowAndThen
   const std::size_t before = tables();
   run_for(30s);
   EXPECT_EQ(tables(), before + 1) << "what it asked for last comes when its turn is there";
+}
+
+// The answers go to the packet's source, which may be forged.
+TEST_F(MemberLimits, OnePacketOfManyChecksBringsNoAnswers) {
+  const auto mouth = attach(enrol("mallory").second, 7);
+  int answers = 0;
+  mouth->on_frame = [&](const control::Frame& frame) {
+    answers += frame.type == control::FrameType::kChecked;
+  };
+  const auto append = [](ByteVector& packet, const auto& body) {
+    std::array<std::byte, 100> frame;
+    const std::size_t size = control::write_frame(body, frame);
+    std::copy_n(frame.begin(), size, std::back_inserter(packet));
+  };
+  ByteVector one, many, wrapped;
+  append(one, transport::Check{5});
+  for (std::uint16_t id = 1; id <= 10; ++id) {
+    append(many, transport::Check{5});
+    append(wrapped, control::Fragment{id, 0, 2, ConstBytes(one).first(10)});
+    append(wrapped, control::Fragment{id, 1, 2, ConstBytes(one).subspan(10)});
+  }
+  for (const ByteVector& packet : {one, many, wrapped}) {
+    mouth->say_packet(packet);
+    run_for(100ms);
+    EXPECT_EQ(answers, 1);
+  }
 }
 
 // A hub sends a new run the table without a question.

@@ -23,9 +23,12 @@ using control::FrameType;
 // data whose timeout has passed.
 constexpr Nanoseconds kCutAfter = 1s;
 
+// Each is answered by a packet of its own, to a source that may be forged.
+bool tests_a_way(FrameType type) { return type == FrameType::kCheck || type == FrameType::kProbe; }
+
 // A packet of many small ones would cost much more than it does its sender.
 bool must_be_alone(FrameType type) {
-  return type == FrameType::kRepaired || type == FrameType::kReceipt;
+  return type == FrameType::kRepaired || type == FrameType::kReceipt || tests_a_way(type);
 }
 
 }  // namespace
@@ -274,7 +277,7 @@ void Node::handle_fragment(Instant now, Session& session, const wg::Route& from,
   if (control::inner_kind(*whole) == control::InnerKind::kFrames) {
     control::FrameReader frames(*whole);
     while (const auto frame = frames.next()) {
-      if (frame->type == FrameType::kFragment) return;
+      if (frame->type == FrameType::kFragment || tests_a_way(frame->type)) return;
     }
   }
   handle_plaintext(now, session, from, *whole);

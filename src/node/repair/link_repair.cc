@@ -284,8 +284,10 @@ std::optional<Instant> LinkRepair::next_timeout() const {
 
 void LinkRepair::handle_timeout(Instant now, const Deliver& deliver) {
   if (receiver_) {
-    receiver_->handle_timeout(now);
-    pass_on_waiting(deliver);
+    do {  // one hole of each flow at a time
+      receiver_->handle_timeout(now);
+      pass_on_waiting(deliver);
+    } while (receiver_->next_timeout() && *receiver_->next_timeout() <= now);
     if (now - last_arrival_ >= kIdle) receiver_.reset();
   }
   // Whoever still waits asks again.

@@ -67,6 +67,19 @@ TEST(LinkRepair, PacketsArriveAfterAnyNumberOfBeginningsThatNobodySaw) {
   }
 }
 
+TEST(LinkRepair, OneTimeoutGivesUpAllOldHoles) {
+  Ends ends;
+  const ByteVector packet(20);
+  const auto count = [&](ConstBytes) { ++ends.arrived; };
+  for (std::uint32_t i = 1; i <= 50; ++i) {
+    const repair::Frame frame{i, 0, 0, repair::Order::kPatient, 2 * i, packet};
+    const ConstBytes body = ConstBytes(ends.out).first(frame.write(ends.out));
+    ends.there.handle_frame(ends.now, {control::FrameType::kRepaired, body}, count);
+  }
+  ends.there.handle_timeout(ends.now + 9s, count);
+  EXPECT_EQ(ends.arrived, 50);
+}
+
 TEST(LinkRepair, WhoNeverAnswersGetsAPacketThreeTimesAtMost) {
   Ends ends;
   ends.push();

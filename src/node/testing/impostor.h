@@ -49,6 +49,7 @@ class Impostor {
     frame.resize(control::write_frame(type, body, frame));
     frames_.push_back(std::move(frame));
   }
+  void say_packet(ByteVector frames) { frames_.push_back(std::move(frames)); }
   template <control::ControlBody Body>
   void say(const Body& body) {
     const ByteVector bytes = control::message_bytes(body);
