@@ -306,6 +306,15 @@ TEST(Links, ARateThatComesBackDoesNotOverflowTheQueue) {
   }
 }
 
+// TCP's window is far too small for the old rate, so it never showed that this rate is gone.
+TEST(Links, ARateThatFellBetweenTwoTransfersIsGivenUp) {
+  Trial trial({.link = {.rate = 2.5e5, .delay = 75ms, .loss = 0.02}, .tcp_window = 1e5});
+  trial.near.pace.take_over(trial.agenda.now(),
+                            {.rate = 2.5e6, .shortest_trip = 150ms, .is_full = true});
+  trial.run(5s);
+  EXPECT_LT(watch(trial, 10s).dropped, 0.05);
+}
+
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
   Trial trial({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
   trial.run(10s);

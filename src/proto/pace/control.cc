@@ -52,6 +52,8 @@ constexpr double kLossByChance = 0.025;  // two measurements of one link may dif
 constexpr double kLossOfHiddenQueue = 0.15;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
+constexpr Nanoseconds kRateIsOld = 3s;
+constexpr double kLossOfOldRate = 0.08;
 constexpr int kFallsMax = 2;
 // Others push us back by at most this factor before we notice them. A higher rate is an old one.
 constexpr double kPushedBackMax = 4;
@@ -104,6 +106,7 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
       (trains_.rate() > 0 && trains_.rate() < bandwidth_ * kFallen))
     trains_ = {};
   note_rate(sample);
+  if (sample.rate > bandwidth_ * kFallen) used_at_ = now;
   if (sample.is_round_start) start_round(now, sample, in_flight);
   watch_losses(now);
   if (crowd_ && !is_flooded(now)) share(now, sample, delivered);
@@ -144,6 +147,7 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   const bool is_busy =
       !sample.is_app_limited || in_flight > std::max(product(gauge_.shortest()) / 2, kWindowFirst);
   if (is_busy && round.mean && !is_flooded(now)) judge_queue(now, round);
+  if (round.mean && !crowd_ && !is_flooded(now)) judge_trains(now, sample, round);
   end_startup(now, sample, had_queue, is_busy);
   train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
   // A connection that is not yet fast says nothing about the path. Paced by that, it stays slow.
@@ -224,6 +228,17 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
         std::clamp(bandwidth_ * Crowd::kFirstPart, round_rate_, kPushedBackMax * round_rate_);
     crowd_.emplace(now, rate, gauge_.last());
   }
+}
+
+// A sender that pauses never measures the rate anew. If the path has become far slower, each of its
+// trains fills the queue, and loses its end.
+void Control::judge_trains(Instant now, const Sample& sample, const QueueGauge::Round& round) {
+  const bool is_old = sample.is_app_limited && now - used_at_ > kRateIsOld;
+  const bool loses = std::min(sample.loss, losses_.lately()) > kLossOfOldRate && losses_.has_risen();
+  if (!is_old || !loses || *round.mean - round.shortest < kSurplus) return;
+  set_rate(bandwidth_ * std::max(1 - sample.loss, kFallen));
+  filled_at_ = now;
+  if (phase_ == Phase::kStartup) enter(now, Phase::kDrain);
 }
 
 void Control::share(Instant now, const Sample& sample, std::uint64_t delivered) {

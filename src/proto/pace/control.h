@@ -71,6 +71,7 @@ class Control {
   void start_round(Instant now, const Sample& sample, std::size_t in_flight);
   void end_startup(Instant now, const Sample& sample, bool had_queue, bool is_busy);
   void judge_queue(Instant now, const QueueGauge::Round& round);
+  void judge_trains(Instant now, const Sample& sample, const QueueGauge::Round& round);
   void share(Instant now, const Sample& sample, std::uint64_t delivered);
   void set_rate(double rate);
   void cruise(Instant now, const Sample& sample);
@@ -99,6 +100,7 @@ class Control {
   std::array<double, kRounds> rates_{};  // the largest of each round
   std::size_t round_ = 0;
   double bandwidth_ = 0;
+  Instant used_at_ = Instant{} - 1h;  // at least half of it arrived then
 
   int rounds_unfilled_ = 0;  // the sender had too little to send, and there was no queue
   std::optional<Instant> filled_at_;  // the path was full then, so its rate is known
