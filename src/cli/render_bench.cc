@@ -93,7 +93,7 @@ std::string render_bench(const Json& found) {
     out +=
         "The time was too short for so long a path, which may carry more and lose less.  -> "
         "ginnel bench " +
-        name + ", without --seconds\n";
+        name + " --seconds 30\n";
   }
   if (const auto rate = number_at(found, "relay_rate")) {
     out += "The packets go through a hub that lets this node send " + rate_text(*rate) +
