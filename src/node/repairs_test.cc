@@ -102,6 +102,16 @@ TEST_F(RepairsTest, APathToAHubThatShrinksIsNoticedThoughAllPacketsAreRepaired) 
   EXPECT_LT(hub().path.mtu, before);
 }
 
+// More than half of the heartbeats get no answer.
+TEST_F(RepairsTest, AHubThatAnswersDataIsNotLostWhereAThirdIsLost) {
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.1); };
+  send_to(*hub_, 1000);
+  alice_->events.clear();
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.35); };
+  send_to(*hub_, 6000, 100ms);
+  for (const Event& event : alice_->events) EXPECT_FALSE(std::holds_alternative<HubChanged>(event));
+}
+
 TEST_F(RepairsTest, APathThatShrinksIsNotTakenForAPolicer) {
   narrow_line(500us);
   ASSERT_NE(after_messages(6s, 5ms).pacing, Pacing::kNone);

@@ -145,7 +145,9 @@ Nanoseconds HubLink::interval() const {
 }
 
 Instant HubLink::lost_at() const {
-  const Instant silent = heard_ + interval() * kHeartbeatsLost;
+  const Instant silent =
+      std::clamp(receipt_.value_or(heard_) + interval(), heard_ + interval() * kHeartbeatsLost,
+                 heard_ + interval() * kHeartbeatsLostWithReceipts);
   return asked_ ? std::max(silent, *asked_ + interval() * (kHeartbeatsLost - 1)) : silent;
 }
 

@@ -27,6 +27,7 @@ class HubLink {
   // lost hub.
   static constexpr Nanoseconds kHeartbeatRetry = 500ms;
   static constexpr int kHeartbeatsLost = 3;
+  static constexpr int kHeartbeatsLostWithReceipts = 10;  // a member may send those, too
   // After this many unanswered heartbeats and REGISTERs in a row the hub may have restarted and
   // lost our session keys.
   static constexpr int kUnansweredDoubted = 3;
@@ -61,6 +62,9 @@ class HubLink {
   bool handle_registered(Instant now, const control::Registered& message);
   // The round trip time of this heartbeat, if the message answers one of the last ones.
   std::optional<Nanoseconds> handle_heartbeat_ack(Instant now, const control::HeartbeatAck& ack);
+  // Data that went to the hub or through it was answered: heartbeats get more time.
+  void handle_receipt(Instant now) { receipt_ = now; }
+  std::optional<Instant> last_receipt() const { return receipt_; }
   // True: the answer to a heartbeat or a REGISTER should be here by now.
   bool is_late(Instant now) const;
   // True once per silence: kUnansweredDoubted messages had no answer. A new handshake may get one.
@@ -109,6 +113,7 @@ class HubLink {
   int unanswered_ = 0;                    // heartbeats and REGISTERs since the last answer
   bool is_doubted_ = false;
   Instant heard_;                         // when the last answer of any kind came; kOnline
+  std::optional<Instant> receipt_;
   std::optional<Instant> asked_;          // the first heartbeat that was due since then
   std::optional<Instant> behind_since_;   // since when our copy has been behind, without news
   std::optional<control::Registered> registration_;

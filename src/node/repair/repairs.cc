@@ -18,6 +18,8 @@ constexpr double kSegmentBytes = 1400;
 constexpr Nanoseconds kUnknownTrip = 50ms;
 // Of more the path is dead for a moment, or another one was chosen: that is no bad link.
 constexpr double kOutage = 0.4;
+// With more, receipts are no reason to stay with a hub, or with UDP.
+constexpr double kLossOfDeadWay = 0.45;
 // Before that the loss is the one that the other end told.
 constexpr std::uint64_t kPacketsLeast = 1000;
 // A path without traffic is thought to be as bad as it was for so long.
@@ -81,6 +83,9 @@ void Repairs::handle_frame(Instant now, Session& session, const control::Frame& 
   LinkRepair& link = link_of(session);
   link.handle_frame(now, frame, deliver);
   offer_room(now, link, LinkRepair::Way::kIn);
+  if (frame.type != FrameType::kReceipt) return;
+  const Session& leg = sessions_.first_leg(session);
+  if (leg.is_to_hub() && link.path().loss <= kLossOfDeadWay) leg.hub.link->handle_receipt(now);
 }
 
 LinkRepair& Repairs::link_of(Session& session) {

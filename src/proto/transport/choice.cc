@@ -7,6 +7,8 @@ namespace {
 
 // Seven checks in a row are lost in this time, which a lossy link seldom does.
 constexpr Nanoseconds kUdpDeadAfter = 700ms;
+// One that loses a third does it often. So for this long a receipt is as good as an answer.
+constexpr Nanoseconds kReceiptsCountFor = 5s;
 // A peer has the relay to go back to, so it is given up sooner.
 constexpr Nanoseconds kHubDeadAfter = 3s, kPeerDeadAfter = 1s;
 constexpr int kAnswersToReturn = 3;
@@ -41,6 +43,8 @@ Choice::Actions Choice::step(Instant now, const Facts& facts) {
   Actions out;
   if (to_hub_ ? !facts.is_offline : facts.is_direct || !facts.is_busy) fine_at_ = now;
   if (!facts.can_check) udp_ = {}, tcp_ = {};
+  if (mode_ == Mode::kUdp && udp_.unanswered_since && now - udp_.answered < kReceiptsCountFor)
+    udp_.unanswered_since = std::max(udp_.unanswered_since, facts.receipt);
   const bool competes = facts.can_check && facts.is_direct && mode_ != Mode::kTcpForLackOfUdp;
   contest_.step(now, competes ? facts.load : Load());
   if (wants_tcp(now, facts)) wanted_at_ = now;

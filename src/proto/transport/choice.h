@@ -24,6 +24,7 @@ class Choice {
     bool is_offline = false;
     bool is_late = false;  // with the answer to a heartbeat
     std::optional<Instant> heard{};
+    std::optional<Instant> receipt{};  // the last one for our data
     Load load{};
   };
   struct Actions {

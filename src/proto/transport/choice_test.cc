@@ -66,6 +66,19 @@ TEST(Choice, AHubThatSeemsOfflineIsToldOfTheNewConnection) {
   EXPECT_FALSE(leg.choice.step(leg.now, leg.facts).check_tcp);
 }
 
+TEST(Choice, ReceiptsKeepUdpForAWhileThoughChecksAreLost) {
+  Leg leg;
+  leg.run(1s);
+  leg.udp_rate = 0;
+  for (const Mode mode : {Mode::kUdp, Mode::kTcpForLackOfUdp}) {
+    for (int i = 0; i < 40; ++i) {
+      leg.facts.receipt = leg.now;
+      leg.run(100ms);
+    }
+    EXPECT_EQ(leg.choice.mode(), mode);
+  }
+}
+
 TEST(Choice, AHubThatComesBackIsTriedOverUdpFirst) {
   Leg leg;
   leg.facts = {.is_direct = true, .is_offline = true};
