@@ -51,6 +51,7 @@ constexpr double kSlopeLossMin = 0.002;  // at the lower rate; with less there i
 constexpr double kSlopeGain = 4;  // the change of the ceiling, for each share of loss off the aim
 constexpr double kSlopeSteepest = 0.15;  // more loss below a ceiling: a policer has been lowered
 constexpr double kSlopeFloor = 0.8;
+constexpr double kSlopeGone = 1.5;  // times that floor
 constexpr Nanoseconds kSlopeHolds = 16s;
 constexpr std::uint32_t kSlopeHoldsTimes = 4;  // if many packets have shown it
 constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
@@ -191,8 +192,11 @@ bool LossCause::follow_slope(Instant now, double rate) {
   if (rate < *ceiling_ * kSlopeFloor) return true;  // something else is the limit
   const double step = slope_step(usual_.share());
   if (step > 0 && sent_.mean_or(rate) < *ceiling_ * kUsedMin) return true;  // it was not tried
+  // Well above where it was found, next to nothing is lost: the slope may be gone.
+  const bool is_gone = usual_.share() < kExcess && *ceiling_ > slope_floor_ * kSlopeGone &&
+                       sent_.mean_or(rate) > *ceiling_ * kUsedFully;
   *ceiling_ *= 1 + step;
-  ceiling_until_ = now + kSlopeHolds;
+  ceiling_until_ = is_gone ? now : now + kSlopeHolds;
   return true;
 }
 

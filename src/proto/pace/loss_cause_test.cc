@@ -85,6 +85,15 @@ TEST(LossCause, ASlopeIsFoundByASenderThatUsesHalfOfTheRate) {
   EXPECT_NEAR(loss, 0.018, 0.003);
 }
 
+TEST(LossCause, ASlopeThatIsGoneIsLifted) {
+  World world;
+  world.send(400, 10);
+  world.send(500, 100);
+  ASSERT_TRUE(world.cause.ceiling());
+  for (int i = 0; i < 80; ++i) world.send(100, 0, world.cause.ceiling().value_or(kRate));
+  EXPECT_EQ(world.cause.ceiling(), std::nullopt);
+}
+
 TEST(LossCause, ASilenceDoesNotCountForTheTimeThatALossHasLasted) {
   World world;
   world.now = world.now + 5s;
