@@ -72,6 +72,13 @@ class Attachment : Part {
   // Sends heartbeats, and tries another address if the hub does not answer.
   void run(Instant now, Session& hub);
   static std::optional<Instant> next_deadline(const Session& session);
+  // As HubLink's, if the session is one with a hub.
+  static void handle_receipt(Instant now, const Session& session) {
+    if (session.is_to_hub()) session.hub.link->handle_receipt(now);
+  }
+  static std::optional<Instant> last_receipt(const Session& session) {
+    return session.is_to_hub() ? session.hub.link->last_receipt() : std::nullopt;
+  }
   bool is_register_due(Instant now, const Session& hub) const {
     return hub.hub.link->register_due(now);
   }

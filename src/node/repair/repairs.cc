@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/timers.h"
+#include "node/attachment/attachment.h"
 #include "proto/control/hello.h"
 
 namespace ginnel::node {
@@ -83,9 +84,8 @@ void Repairs::handle_frame(Instant now, Session& session, const control::Frame& 
   LinkRepair& link = link_of(session);
   link.handle_frame(now, frame, deliver);
   offer_room(now, link, LinkRepair::Way::kIn);
-  if (frame.type != FrameType::kReceipt) return;
-  const Session& leg = sessions_.first_leg(session);
-  if (leg.is_to_hub() && link.path().loss <= kLossOfDeadWay) leg.hub.link->handle_receipt(now);
+  if (frame.type == FrameType::kReceipt && link.path().loss <= kLossOfDeadWay)
+    Attachment::handle_receipt(now, sessions_.first_leg(session));
 }
 
 LinkRepair& Repairs::link_of(Session& session) {

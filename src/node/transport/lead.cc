@@ -104,7 +104,7 @@ transport::Choice::Facts Transports::facts_of(Instant now, const Session& sessio
           .is_offline = !is_up && !refuses,
           .is_late = Attachment::is_late(now, session),
           .heard = is_up ? std::max(data, link.heard_by_tcp) : session.heard(),
-          .receipt = session.is_to_hub() ? session.hub.link->last_receipt() : std::nullopt,
+          .receipt = Attachment::last_receipt(session),
           .load = is_direct && link.udp->endpoint.address.is_loopback() ? transport::Load() : load};
 }
 
