@@ -52,6 +52,7 @@ constexpr double kSlopeGain = 4;  // the change of the ceiling, for each share o
 constexpr double kSlopeSteepest = 0.15;  // more loss below a ceiling: a policer has been lowered
 constexpr double kSlopeFloor = 0.8;
 constexpr double kSlopeGone = 1.5;  // times that floor
+constexpr std::uint32_t kSlopePackets = 2000;
 constexpr Nanoseconds kSlopeHolds = 16s;
 constexpr std::uint32_t kSlopeHoldsTimes = 4;  // if many packets have shown it
 constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
@@ -218,7 +219,9 @@ void LossCause::judge(Instant now) {
   all.lower.add(lower_);
   // A policer loses nothing at the lower rate. Where both lose, chance explains more.
   const bool is_clean = all.lower.lost == 0 || (ceiling_ && all.lower.share() < kLossHarmless);
-  if (!all.shows(is_clean ? kSigmas : kSigmasOnBadLink)) {
+  // For a slope that was found before, kExcess among so many packets is enough.
+  const bool stays = is_slope_ && is_clean && all.lower.packets >= kSlopePackets && all.shows(0);
+  if (!stays && !all.shows(is_clean ? kSigmas : kSigmasOnBadLink)) {
     link_loss_ = tested_ = recent_ = std::min((usual_.share() + lower_.share()) / 2, kLinkLossMax);
     next_test_ = now + kTestSoon;
     ++all.tests;
