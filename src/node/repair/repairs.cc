@@ -4,7 +4,6 @@
 #include <cmath>
 
 #include "base/timers.h"
-#include "node/attachment/attachment.h"
 #include "proto/control/hello.h"
 
 namespace ginnel::node {
@@ -19,8 +18,6 @@ constexpr double kSegmentBytes = 1400;
 constexpr Nanoseconds kUnknownTrip = 50ms;
 // Of more the path is dead for a moment, or another one was chosen: that is no bad link.
 constexpr double kOutage = 0.4;
-// With more, receipts are no reason to stay with a hub, or with UDP.
-constexpr double kLossOfDeadWay = 0.45;
 // Before that the loss is the one that the other end told.
 constexpr std::uint64_t kPacketsLeast = 1000;
 // A path without traffic is thought to be as bad as it was for so long.
@@ -84,8 +81,6 @@ void Repairs::handle_frame(Instant now, Session& session, const control::Frame& 
   LinkRepair& link = link_of(session);
   link.handle_frame(now, frame, deliver);
   offer_room(now, link, LinkRepair::Way::kIn);
-  if (frame.type == FrameType::kReceipt && link.path().loss <= kLossOfDeadWay)
-    Attachment::handle_receipt(now, sessions_.first_leg(session));
 }
 
 LinkRepair& Repairs::link_of(Session& session) {

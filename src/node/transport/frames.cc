@@ -18,6 +18,8 @@ constexpr Nanoseconds kDialSpacing = 2s;
 constexpr Nanoseconds kFillSpacing = 15s;
 // LOSSES come at most every 1.5 s.
 constexpr Nanoseconds kLossesCountFor = 2s;
+// With more, receipts are no reason to stay with a hub, or with UDP.
+constexpr double kLossOfDeadWay = 0.45;
 // Below it are other services, to which no member may send us.
 constexpr std::uint16_t kFirstPeerPort = 1024;
 
@@ -38,6 +40,9 @@ void Transports::handle_frame(Instant now, Session& session, const wg::Route& fr
     if (checked) handle_checked(now, session, from, *checked);
   } else if (frame.type == FrameType::kDialMe) {
     if (const auto dial = transport::parse_dial_me(frame.body)) handle_dial_me(now, session, *dial);
+  } else if (frame.type == FrameType::kReceipt) {
+    if (session.has_repair() && session.repair->link->path().loss <= kLossOfDeadWay)
+      Attachment::handle_receipt(now, sessions_.first_leg(session));
   } else if (frame.type == FrameType::kLosses) {
     Link* const link = find_link(session);
     const auto losses = control::parse_losses(frame.body);
