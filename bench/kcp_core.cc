@@ -8,75 +8,20 @@
 #include <chrono>
 #include <cstdio>
 #include <optional>
-#include <random>
 #include <utility>
 #include <vector>
 
+#include "kcp_link.h"
+#include "proto/kcp/copy.h"
 #include "proto/kcp/kcp.h"
-#include "proto/kcp/prefetch.h"
+#ifdef GINNEL_IKCP
+#include "kcp_reference.h"
+#endif
 
 namespace {
 
 using namespace ginnel;
-
-constexpr std::size_t kMtu = 1400;
-constexpr std::int64_t kDelayMs = 20;
-
-struct Load {
-  std::uint32_t window = 128;
-  double loss = 0;
-  std::size_t bytes = 64;  // of a message, which is a segment
-};
-
-// One direction. Datagrams stand behind each other in one ring, so that the link costs little more
-// than a copy.
-class Link {
- public:
-  Link(double loss, std::uint32_t seed) : loss_(loss), dice_(seed) {}
-
-  void put(std::int64_t now_ms, ConstBytes datagram) {
-    if (loss_ > 0 && static_cast<double>(dice_()) < loss_ * static_cast<double>(std::minstd_rand::max())) return;
-    if (end_ - begin_ == slots_.size()) grow();
-    Slot& slot = at(end_++);
-    slot.at_ms = now_ms + kDelayMs;
-    slot.size = datagram.size();
-    std::copy(datagram.begin(), datagram.end(), slot.bytes.begin());
-    warm(end_, slot.size);
-  }
-  template <class Take>
-  void deliver(std::int64_t now_ms, Take&& take) {
-    for (; begin_ != end_ && at(begin_).at_ms <= now_ms; ++begin_) {
-      Slot& slot = at(begin_);
-      warm(begin_, slot.size);
-      take(ConstBytes(slot.bytes).first(slot.size));
-    }
-  }
-
- private:
-  struct Slot {
-    std::int64_t at_ms = 0;
-    std::size_t size = 0;
-    std::array<std::byte, kMtu> bytes;
-  };
-  Slot& at(std::size_t place) { return slots_[place & (slots_.size() - 1)]; }
-  // A program gets each datagram in a buffer that was just written, so it is in the cache.
-  void warm(std::size_t place, std::size_t size) {
-    if (slots_.size() * sizeof(Slot) < kcp::kCachedBytes) return;
-    const Slot& later = at(place + kcp::kPrefetchAhead);
-    kcp::prefetch(ConstBytes(later.bytes).first(size));
-  }
-  void grow() {
-    std::vector<Slot> grown(2 * slots_.size());
-    for (std::size_t i = begin_; i != end_; ++i) grown[i % grown.size()] = at(i);
-    slots_ = std::move(grown);
-  }
-
-  double loss_;
-  std::minstd_rand dice_;
-  std::vector<Slot> slots_{64};
-  std::size_t begin_ = 0;
-  std::size_t end_ = 0;
-};
+using namespace ginnel::bench;
 
 class Ours {
  public:
@@ -141,18 +86,14 @@ class CopiesAlone {
 
   void input(std::int64_t, ConstBytes bytes) {
     for (; !bytes.empty(); bytes = bytes.subspan(load_.bytes)) {
-      std::copy_n(bytes.begin(), load_.bytes, place(written_++).begin());
+      write(bytes.first(load_.bytes));
     }
   }
   std::size_t use(bool sends) {
     sends_ = sends;
-    for (; sends && written_ - read_ < 2 * load_.window; ++written_) {
-      std::copy_n(message_.begin(), load_.bytes, place(written_).begin());
-    }
+    while (sends && written_ - read_ < 2 * load_.window) write(message_);
     if (sends || written_ - read_ < load_.window) return 0;
-    for (std::size_t i = 0; i < load_.window; ++i) {
-      std::copy_n(place(read_++).begin(), load_.bytes, message_.begin());
-    }
+    for (std::size_t i = 0; i < load_.window; ++i) read(message_);
     return load_.window;
   }
   void turn(std::int64_t now_ms, Link& out) {
@@ -160,13 +101,21 @@ class CopiesAlone {
     for (std::size_t left = load_.window; left > 0;) {
       std::size_t size = 0;
       for (; left > 0 && size + load_.bytes <= kMtu; --left, size += load_.bytes) {
-        std::copy_n(place(read_++).begin(), load_.bytes, slot_.begin() + size);
+        read(Bytes(slot_).subspan(size));
       }
       out.put(now_ms, ConstBytes(slot_).first(size));
     }
   }
 
  private:
+  void write(ConstBytes bytes) {
+    kcp::copy_and_prefetch(bytes, place(written_), place(written_ + kcp::kPrefetchAhead));
+    ++written_;
+  }
+  void read(Bytes out) {
+    kcp::copy_and_prefetch(place(read_), out, place(read_ + kcp::kPrefetchAhead));
+    ++read_;
+  }
   Bytes place(std::size_t number) {  // windows are powers of two
     return Bytes(waiting_).subspan((number & (2 * load_.window - 1)) * load_.bytes, load_.bytes);
   }
@@ -218,20 +167,40 @@ Cost measure(const Load& load, std::size_t segments) {
           count * static_cast<double>(load.bytes) * 8 / 1e3 / static_cast<double>(now - began_ms)};
 }
 
+double median(std::vector<double> values) {
+  std::ranges::sort(values);
+  return values[values.size() / 2];
+}
+
+// The ends take turns, since the speed of a shared machine changes from second to second.
+void print_row(const Load& load) {
+  constexpr int kRounds = 9;
+  constexpr std::size_t kSegments = 400'000;
+  std::vector<double> ours, copies, reference;
+  double megabits = 0;
+  for (int round = 0; round < kRounds; ++round) {
+    copies.push_back(measure<CopiesAlone>({load.window, 0, load.bytes}, kSegments).ns_per_segment);
+    const Cost cost = measure<Ours>(load, kSegments);
+    ours.push_back(cost.ns_per_segment);
+    megabits = cost.megabits;
+#ifdef GINNEL_IKCP
+    reference.push_back(measure<Reference>(load, kSegments).ns_per_segment / ours.back());
+#endif
+  }
+  std::printf("%5zu %7u %4.0f %% %12.0f %18.0f %22.1f", load.bytes, load.window, load.loss * 100,
+              median(ours), median(copies), megabits);
+  if (!reference.empty())
+    std::printf("   the reference takes %.2f times as long", median(reference));
+  std::puts("");
+}
+
 }  // namespace
 
-#ifndef GINNEL_BENCH_WITH_OTHERS  // a program that includes this file to compare another end
 int main() {
-  std::puts("bytes  window  loss   ns/segment   the copies alone   Mb/s in virtual time");
+  std::puts("bytes  window   loss   ns/segment   the copies alone   Mb/s in virtual time");
   for (const std::size_t bytes : {64u, 1024u}) {
     for (const double loss : {0.0, 0.05}) {
-      for (const std::uint32_t window : {128u, 1024u, 8192u}) {
-        const Cost cost = measure<Ours>({window, loss, bytes}, 400'000);
-        const Cost least = measure<CopiesAlone>({window, 0, bytes}, 400'000);
-        std::printf("%5zu %7u %4.0f %% %12.0f %18.0f %10.1f\n", bytes, window, loss * 100,
-                    cost.ns_per_segment, least.ns_per_segment, cost.megabits);
-      }
+      for (const std::uint32_t window : {128u, 1024u, 8192u}) print_row({window, loss, bytes});
     }
   }
 }
-#endif

@@ -1,7 +1,7 @@
 ginnel_module(kcp
   SOURCES byte_ring.cc config.cc fast_ack.cc kcp.cc rack.cc receiver.cc rto_heap.cc sender.cc wire.cc
   DEPS ginnel::base
-  TESTS kcp_pair_test.cc kcp_test.cc kcp_vectors_test.cc rack_test.cc receiver_test.cc sender_test.cc wire_test.cc
+  TESTS copy_test.cc kcp_pair_test.cc kcp_test.cc kcp_vectors_test.cc rack_test.cc receiver_test.cc sender_test.cc wire_test.cc
   TEST_DEPS ginnel_allocations)
 # A segment passes many small functions: inlined, it costs a quarter less (bench/kcp_core.cc).
 target_compile_options(ginnel_kcp PRIVATE $<$<CONFIG:Release>:-O3>)

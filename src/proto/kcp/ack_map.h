@@ -6,7 +6,6 @@
 #pragma once
 #include <algorithm>
 #include <array>
-#include <bitset>
 #include <optional>
 
 #include "proto/kcp/wire.h"
@@ -28,16 +27,18 @@ class AckMapWriter {
   // `has_arrived`: bool(Sn).
   void write(Writer& writer, Sn sn, const auto& has_arrived) {
     const std::uint32_t known = bits_repeated(before_, sn);
-    bits_ >>= kAckMapBits - known;
-    for (std::uint32_t bit = known; bit < kAckMapBits; ++bit)
-      bits_[bit] = has_arrived(mapped_by(sn, bit));
+    auto& [low, high] = bits_;
+    for (std::uint32_t bit = known; bit < kAckMapBits; ++bit) {
+      low = low >> 1 | high << 63;
+      high = high >> 1 | std::uint64_t{has_arrived(mapped_by(sn, bit))} << 63;
+    }
     before_ = sn;
-    writer.u64le((bits_ << 64 >> 64).to_ullong()).u64le((bits_ >> 64).to_ullong());
+    writer.u64le(low).u64le(high);
   }
 
  private:
   std::optional<Sn> before_;
-  std::bitset<kAckMapBits> bits_;
+  std::array<std::uint64_t, 2> bits_{};  // each new bit comes in at the top
 };
 
 }  // namespace ginnel::kcp

@@ -3,8 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "proto/kcp/config.h"
-#include "proto/kcp/prefetch.h"
+#include "proto/kcp/copy.h"
 
 namespace ginnel::kcp {
 
@@ -12,35 +11,37 @@ void ByteRing::append(ConstBytes bytes) {
   GINNEL_ASSERT(bytes.size() <= room());
   if (bytes.empty()) return;
   if (size() + bytes.size() > storage_.size()) grow(size() + bytes.size());
-  const auto at = static_cast<std::size_t>(end_ % storage_.size());
+  const std::size_t at = place_of(end_);
   const std::size_t before_wrap = std::min(bytes.size(), storage_.size() - at);
-  // Not std::ranges::copy, which g++ 12 compiles to a loop of single bytes.
-  std::copy_n(bytes.begin(), before_wrap, storage_.begin() + static_cast<std::ptrdiff_t>(at));
+  copy_and_prefetch(bytes.first(before_wrap), Bytes(storage_).subspan(at), later(at, bytes.size()));
   const ConstBytes wrapped = bytes.subspan(before_wrap);
   std::copy_n(wrapped.begin(), wrapped.size(), storage_.begin());
   end_ += bytes.size();
-  prefetch_after(at, bytes.size());
 }
 
 void ByteRing::copy(std::uint64_t offset, Bytes out) const {
   GINNEL_ASSERT(offset >= begin_ && offset + out.size() <= end_);
   if (out.empty()) return;
-  const auto at = static_cast<std::size_t>(offset % storage_.size());
+  const std::size_t at = place_of(offset);
   const std::size_t before_wrap = std::min(out.size(), storage_.size() - at);
-  std::copy_n(storage_.begin() + static_cast<std::ptrdiff_t>(at), before_wrap, out.begin());
-  std::copy_n(storage_.begin(), out.size() - before_wrap,
-              out.begin() + static_cast<std::ptrdiff_t>(before_wrap));
-  prefetch_after(at, out.size());
+  copy_and_prefetch(ConstBytes(storage_).subspan(at, before_wrap), out, later(at, out.size()));
+  const Bytes wrapped = out.subspan(before_wrap);
+  std::copy_n(storage_.begin(), wrapped.size(), wrapped.begin());
 }
 
-void ByteRing::prefetch_after(std::size_t at, std::size_t size) const {
-  const std::size_t later = at + kPrefetchAhead * size;
-  if (storage_.size() < kCachedBytes || size > kMtuMax || later + size > storage_.size()) return;
-  prefetch(ConstBytes(storage_).subspan(later, size));
+std::size_t ByteRing::place_of(std::uint64_t offset) const {
+  const std::size_t place = front_ + static_cast<std::size_t>(offset - begin_);
+  return place < storage_.size() ? place : place - storage_.size();
+}
+
+// Where a later segment stands, if all have this size.
+ConstBytes ByteRing::later(std::size_t at, std::size_t size) const {
+  return ConstBytes(storage_).subspan(std::min(at + kPrefetchAhead * size, storage_.size()));
 }
 
 void ByteRing::drop_until(std::uint64_t offset) {
   GINNEL_ASSERT(offset >= begin_ && offset <= end_);
+  front_ = place_of(offset);
   begin_ = offset;
 }
 
@@ -50,6 +51,7 @@ void ByteRing::grow(std::size_t size) {
   ByteVector held(this->size());
   copy(begin_, held);
   storage_ = ByteVector(std::min(doubled, bytes_max_));
+  front_ = 0;
   end_ = begin_;
   append(held);
 }

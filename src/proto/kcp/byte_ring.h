@@ -19,7 +19,7 @@ class ByteRing {
   void copy(std::uint64_t offset, Bytes out) const;
   void drop_until(std::uint64_t offset);
   // Frees the memory. The ring must be empty.
-  void release() { storage_ = ByteVector(); }
+  void release() { storage_ = ByteVector(), front_ = 0; }
 
   std::uint64_t begin() const { return begin_; }
   std::uint64_t end() const { return end_; }
@@ -28,11 +28,13 @@ class ByteRing {
   std::size_t bytes_max() const { return bytes_max_; }
 
  private:
-  void grow(std::size_t size);
-  void prefetch_after(std::size_t at, std::size_t size) const;
+  [[gnu::noinline]] void grow(std::size_t size);
+  std::size_t place_of(std::uint64_t offset) const;
+  ConstBytes later(std::size_t at, std::size_t size) const;
 
   std::size_t bytes_max_;
-  ByteVector storage_;  // the byte at `offset` stands at offset % size
+  ByteVector storage_;
+  std::size_t front_ = 0;  // where the byte at begin_ stands
   std::uint64_t begin_ = 0;
   std::uint64_t end_ = 0;  // begin_ <= end_ <= begin_ + bytes_max_
 };

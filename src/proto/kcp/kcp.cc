@@ -1,6 +1,10 @@
 // A datagram comes in: handle_segments -> per segment una, wnd, then ACK or PUSH -> finish_input.
 // A datagram goes out: flush decides -> poll_transmit writes ACKs, WASK, WINS, PUSHes in this
 // order.
+//
+// What each segment passes is compiled as one function (flatten), without what is seldom
+// (noinline): after a copy the processor's queue of writes is full, and every call would wait for
+// it.
 #include "proto/kcp/kcp.h"
 
 #include <algorithm>
@@ -41,7 +45,7 @@ std::optional<Start> Kcp::at_rest() const {
                .rto_ms = count(rtt.rto())};
 }
 
-std::size_t Kcp::take_next(Bytes out) {
+[[gnu::flatten]] std::size_t Kcp::take_next(Bytes out) {
   const std::size_t size = receiver_.read(out);
   if (!receiver_.has_next()) readable_raised_ = false;
   if (receiver_.take_reopened()) tell_wanted_ = flush_wanted_ = true;
@@ -65,7 +69,7 @@ static bool has_map(const Segment& segment) {
   return segment.cmd == Cmd::kAck && segment.payload.size() == sizeof(AckMap);
 }
 
-Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
+[[gnu::flatten]] Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
   std::optional<Drop> first;
   const auto count_drop = [&](Drop drop) {
     ++counters_.drops[static_cast<std::size_t>(drop)];
@@ -93,7 +97,7 @@ Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
 
 // Maps come last: only a segment's own ACK shows that it was overtaken, and only while that is
 // news.
-void Kcp::handle_maps(ConstBytes datagram) {
+[[gnu::noinline]] void Kcp::handle_maps(ConstBytes datagram) {
   Reader reader(datagram);
   while (const auto segment = parse_segment(reader)) {
     if (has_map(*segment)) sender_.on_ack_map(segment->sn, segment->payload);
@@ -156,7 +160,7 @@ void Kcp::resume(Instant at) {
   flush_wanted_ = true;
 }
 
-void Kcp::flush(Instant now) {
+[[gnu::noinline]] void Kcp::flush(Instant now) {
   flush_wanted_ = false;
   if (config_.mode == Mode::kPrompt) receiver_.acks().leave_out_known(receiver_.nxt());
   receiver_.acks().make_ready();
@@ -174,11 +178,11 @@ bool Kcp::is_idle() const { return sender_.is_idle() && receiver_.acks().empty()
 
 // --- output ---
 
-std::optional<Transmit> Kcp::poll_transmit(Instant at, Bytes slot) {
+[[gnu::flatten]] std::optional<Transmit> Kcp::poll_transmit(Instant at, Bytes slot) {
   const Instant now = whole_milliseconds(at);
   if (config_.mode == Mode::kPrompt && flush_wanted_) flush(now);
   Writer writer(slot);
-  write_acks(writer);
+  if (receiver_.acks().next()) write_acks(writer);
   write_probes(writer);
   if (!is_data_held_) write_data(now, writer);
   if (sender_.take_dead_link()) raise(Event::kDeadLink);
@@ -198,7 +202,7 @@ Segment Kcp::header(Cmd cmd) const {
   return {.conv = config_.conv, .cmd = cmd, .wnd = receiver_.window(), .una = receiver_.nxt()};
 }
 
-void Kcp::write_acks(Writer& writer) {
+[[gnu::noinline]] void Kcp::write_acks(Writer& writer) {
   AckList& acks = receiver_.acks();
   AckMapWriter maps;
   for (const Ack* ack = acks.next(); ack && has_room(writer, 0); ack = acks.next()) {

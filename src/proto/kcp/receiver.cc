@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/kcp/prefetch.h"
+#include "proto/kcp/copy.h"
 
 namespace ginnel::kcp {
 namespace {
@@ -72,16 +72,20 @@ void Receiver::store(const Segment& segment) {
     if (spare_.back().capacity() <= 2 * segment.payload.size())
       slot.payload = std::move(spare_.back());
     spare_.pop_back();
-    if (spare_bytes_ + held_bytes_ > kCachedBytes && spare_.size() > kPrefetchAhead)
-      prefetch(spare_[spare_.size() - kPrefetchAhead]);
   }
-  slot.payload.assign(segment.payload.begin(), segment.payload.end());
+  slot.payload.reserve(segment.payload.size());  // resize() alone would take up to twice that
+  slot.payload.resize(segment.payload.size());
+  copy_and_prefetch(segment.payload, slot.payload, written_later());
   slot.frg = segment.frg;
   slot.present = true;
   ++held_segments_;
   stored_ += stored_ < window_max_;
   held_bytes_ += segment.payload.size();
   segment_bytes_max_ = std::max(segment_bytes_max_, segment.payload.size());
+}
+
+ConstBytes Receiver::written_later() const {
+  return spare_.size() < kPrefetchAhead ? ConstBytes() : spare_[spare_.size() - kPrefetchAhead];
 }
 
 void Receiver::move_in_order() {
@@ -126,12 +130,14 @@ std::size_t Receiver::read(Bytes out) {
   return done;
 }
 
+ConstBytes Receiver::read_later() const { return segments_.at(head_ + kPrefetchAhead).payload; }
+
 std::size_t Receiver::read_stream(Bytes out) {
   std::size_t done = 0;
   while (head_ != nxt_ && done < out.size()) {
     const ConstBytes rest = ConstBytes(segments_.at(head_).payload).subspan(head_read_);
     const std::size_t part = std::min(rest.size(), out.size() - done);
-    std::copy_n(rest.begin(), part, out.begin() + static_cast<std::ptrdiff_t>(done));
+    copy_and_prefetch(rest.first(part), out.subspan(done), read_later());
     done += part;
     head_read_ += part;
     if (part == rest.size()) release_head();
@@ -143,8 +149,7 @@ std::size_t Receiver::read_message(Bytes out) {
   std::size_t done = 0;
   for (bool last = false; !last && head_ != nxt_;) {
     const InSegment& segment = segments_.at(head_);
-    std::copy_n(segment.payload.begin(), segment.payload.size(),
-                out.begin() + static_cast<std::ptrdiff_t>(done));
+    copy_and_prefetch(segment.payload, out.subspan(done), read_later());
     done += segment.payload.size();
     last = segment.frg == 0;
     release_head();
@@ -165,7 +170,6 @@ void Receiver::release_head() {
   slot.payload = ByteVector();
   head_read_ = 0;
   ++head_;
-  if (held_bytes_ > kCachedBytes) prefetch(segments_.at(head_ + kPrefetchAhead).payload);
 }
 
 bool Receiver::is_at_rest() const { return holds_nothing() && acks_.empty() && !reopened_; }
@@ -189,7 +193,8 @@ bool Receiver::is_closed() const {
 std::uint16_t Receiver::window() const {
   const std::size_t segments = window_max_ - readable_segments();
   const std::size_t bytes = in_order_bytes_ < bytes_max_ ? bytes_max_ - in_order_bytes_ : 0;
-  return static_cast<std::uint16_t>(std::min(segments, bytes / segment_bytes_max_));
+  const bool all_fit = segments * segment_bytes_max_ <= bytes;
+  return static_cast<std::uint16_t>(all_fit ? segments : bytes / segment_bytes_max_);
 }
 
 void Receiver::set_bytes_max(std::size_t bytes) {

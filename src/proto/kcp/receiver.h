@@ -73,6 +73,8 @@ class Receiver {
   bool is_closed() const;
   bool has_room_for(const Segment& segment) const;
   void store(const Segment& segment);
+  ConstBytes written_later() const;
+  ConstBytes read_later() const;
   void move_in_order();
   void skip_empty();
   void release_head();

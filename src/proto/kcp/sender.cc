@@ -25,7 +25,7 @@ constexpr Milliseconds kPromptWaitMax{2000};
 constexpr std::uint32_t kLostOften = 3;
 
 std::size_t segments_for(std::size_t bytes, std::size_t mss) {
-  return std::max<std::size_t>(1, (bytes + mss - 1) / mss);
+  return bytes <= mss ? 1 : (bytes + mss - 1) / mss;
 }
 
 }  // namespace
@@ -49,7 +49,7 @@ Sender::Sender(const Config& config)
 // --- send ---
 
 // False: no room.
-bool Sender::append_message(ConstBytes bytes) {
+[[gnu::flatten]] bool Sender::append_message(ConstBytes bytes) {
   const std::size_t count = segments_for(bytes.size(), mss_);
   if (bytes.size() > bytes_.room() || !has_segment_room(count)) {
     want_room(bytes.size(), count);
@@ -63,7 +63,7 @@ bool Sender::append_message(ConstBytes bytes) {
   return true;
 }
 
-std::size_t Sender::append_stream(ConstBytes bytes) {
+[[gnu::flatten]] std::size_t Sender::append_stream(ConstBytes bytes) {
   ConstBytes rest = bytes.first(std::min(bytes.size(), bytes_.room()));
   const std::size_t fitting = rest.size();
   top_up_last(rest);

@@ -18,27 +18,30 @@ namespace ginnel::kcp {
 template <class T>
 class SnRing {
  public:
-  T& at(Sn sn) { return slots_[sn.value() & mask_]; }
-  const T& at(Sn sn) const { return slots_[sn.value() & mask_]; }
+  T& at(Sn sn) { return slots_[sn.value() & (capacity_ - 1)]; }
+  const T& at(Sn sn) const { return slots_[sn.value() & (capacity_ - 1)]; }
 
   void reserve(Sn first, std::size_t count) {
-    if (count <= slots_.size()) return;
-    std::vector<T> grown(std::bit_ceil(std::max(count, kSlotsMin)));
-    for (std::size_t i = 0; i < slots_.size(); ++i) {
-      const Sn sn = first + static_cast<std::uint32_t>(i);
-      grown[sn.value() & (grown.size() - 1)] = std::move(at(sn));
-    }
-    slots_ = std::move(grown);
-    mask_ = static_cast<std::uint32_t>(slots_.size() - 1);
+    if (count > capacity_) grow(first, count);
   }
   // Frees the slots; their contents are lost.
-  void release() { slots_ = std::vector<T>(); }
-  std::size_t capacity() const { return slots_.size(); }
+  void release() { *this = {}; }
+  std::size_t capacity() const { return capacity_; }
 
  private:
   static constexpr std::size_t kSlotsMin = 16;  // a power of two, as every later size
+
+  [[gnu::noinline]] void grow(Sn first, std::size_t count) {
+    std::vector<T> grown(std::bit_ceil(std::max(count, kSlotsMin)));
+    for (std::uint32_t i = 0; i < capacity_; ++i) {
+      grown[(first + i).value() & (grown.size() - 1)] = std::move(at(first + i));
+    }
+    slots_ = std::move(grown);
+    capacity_ = static_cast<std::uint32_t>(slots_.size());
+  }
+
   std::vector<T> slots_;
-  std::uint32_t mask_ = 0;  // size - 1: the size costs a division
+  std::uint32_t capacity_ = 0;  // slots_.size(), which costs a division
 };
 
 }  // namespace ginnel::kcp

@@ -1,0 +1,77 @@
+// What the ends of kcp_core.cc send, and the link between them.
+#pragma once
+#include <algorithm>
+#include <array>
+#include <random>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace ginnel::bench {
+
+constexpr std::size_t kMtu = 1400;
+constexpr std::int64_t kDelayMs = 20;
+
+struct Load {
+  std::uint32_t window = 128;
+  double loss = 0;
+  std::size_t bytes = 64;  // of a message, which is a segment
+};
+
+// One direction. Datagrams stand behind each other in one ring, so that the link costs little more
+// than a copy.
+class Link {
+ public:
+  Link(double loss, std::uint32_t seed) : loss_(loss), dice_(seed) {}
+
+  void put(std::int64_t now_ms, ConstBytes datagram) {
+    if (loss_ > 0 &&
+        static_cast<double>(dice_()) < loss_ * static_cast<double>(std::minstd_rand::max()))
+      return;
+    if (end_ - begin_ == slots_.size()) grow();
+    Slot& slot = at(end_++);
+    slot.at_ms = now_ms + kDelayMs;
+    slot.size = datagram.size();
+    std::copy(datagram.begin(), datagram.end(), slot.bytes.begin());
+    warm(end_, slot.size);
+  }
+  template <class Take>
+  void deliver(std::int64_t now_ms, Take&& take) {
+    for (; begin_ != end_ && at(begin_).at_ms <= now_ms; ++begin_) {
+      Slot& slot = at(begin_);
+      warm(begin_, slot.size);
+      take(ConstBytes(slot.bytes).first(slot.size));
+    }
+  }
+
+ private:
+  static constexpr std::size_t kCachedBytes = 4 << 20;  // less is in some cache anyway
+  static constexpr std::size_t kWarmAhead = 4;          // datagrams
+  static constexpr std::size_t kLineBytes = 64;
+
+  struct Slot {
+    std::int64_t at_ms = 0;
+    std::size_t size = 0;
+    std::array<std::byte, kMtu> bytes;
+  };
+  Slot& at(std::size_t place) { return slots_[place & (slots_.size() - 1)]; }
+  // A program gets each datagram in a buffer that was just written, so it is in the cache.
+  void warm(std::size_t place, std::size_t size) {
+    if (slots_.size() * sizeof(Slot) < kCachedBytes) return;
+    const Slot& later = at(place + kWarmAhead);
+    for (std::size_t i = 0; i < size; i += kLineBytes) __builtin_prefetch(&later.bytes[i]);
+  }
+  void grow() {
+    std::vector<Slot> grown(2 * slots_.size());
+    for (std::size_t i = begin_; i != end_; ++i) grown[i % grown.size()] = at(i);
+    slots_ = std::move(grown);
+  }
+
+  double loss_;
+  std::minstd_rand dice_;
+  std::vector<Slot> slots_{64};
+  std::size_t begin_ = 0;
+  std::size_t end_ = 0;
+};
+
+}  // namespace ginnel::bench

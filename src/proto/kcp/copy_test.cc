@@ -1,0 +1,41 @@
+#include "proto/kcp/copy.h"
+
+#include <gtest/gtest.h>
+
+#include "proto/kcp/byte_ring.h"
+
+namespace ginnel::kcp {
+namespace {
+
+// No two runs of it are alike within 251 bytes, and it has no zero.
+ByteVector stream_part(std::uint64_t offset, std::size_t size) {
+  ByteVector out(size);
+  for (std::byte& byte : out) byte = static_cast<std::byte>(1 + offset++ % 251);
+  return out;
+}
+
+TEST(CopyAndPrefetch, CopiesEachSizeAndNothingMore) {
+  for (std::size_t size = 0; size <= 200; ++size) {
+    ByteVector expected = stream_part(0, size);
+    ByteVector to(300);
+    copy_and_prefetch(expected, to, ByteVector(100));
+    expected.resize(to.size());
+    ASSERT_EQ(to, expected) << size;
+  }
+}
+
+TEST(ByteRing, KeepsItsBytesWhileItWrapsAndGrowsAndAfterARelease) {
+  ByteRing ring(10'000);
+  for (std::size_t step = 1; step <= 600; ++step) {
+    ring.append(stream_part(ring.end(), std::min(step * 37 % 1500, ring.room())));
+    ByteVector held(ring.size());
+    ring.copy(ring.begin(), held);
+    ASSERT_EQ(held, stream_part(ring.begin(), ring.size())) << step;
+    const std::size_t kept = std::min(ring.size(), step % 200 * 50);
+    ring.drop_until(ring.end() - kept);
+    if (kept == 0) ring.release();
+  }
+}
+
+}  // namespace
+}  // namespace ginnel::kcp
