@@ -3,13 +3,52 @@
 #include <algorithm>
 #include <cmath>
 
-#include "proto/pace/control_tuning.h"
-
 namespace ginnel::pace {
+namespace {
+
+constexpr std::size_t kWindowMin = 4 * 1500;
+constexpr double kRateMin = 3000;  // bytes per second
+constexpr double kDrainGain = 0.7;
+constexpr double kCruiseGain = 0.99;
+constexpr double kQueuedGain = 0.96;  // the best rate of ten rounds is a little too high
+constexpr double kUpGain = 1.25;
+constexpr Nanoseconds kSurplus = 8ms;
+constexpr double kSurplusBytes = 1500;  // at a low rate kSurplus is less than a packet
+// Two senders like us keep a short queue. The smallest probe goes on behind it: the slower sender
+// gains more by its probes, and so their shares become even.
+constexpr Nanoseconds kSmallProbeQueue = 20ms;
+constexpr int kCruiseRounds = 6;
+constexpr Nanoseconds kCruiseMin = 100ms;
+// Receipts are 4 ms late, and threads of both ends sleep and wake.
+constexpr Nanoseconds kSlack = 15ms;
+constexpr int kRoundsUnfilled = 3;
+// A path that was full so lately still has that rate. To double it anew would only fill its queue.
+constexpr Nanoseconds kFilledHolds = 10min;
+// With so much loss, chance decides whether more arrives in a probe.
+constexpr double kLossHidesGrowth = 0.02;
+constexpr double kNearCeiling = 0.9;
+constexpr Nanoseconds kShortestHolds = 10s;
+// Of what arrives in the shortest round trip: with so much under way a queue of our own is gone.
+constexpr double kLevelPart = 0.9;
+constexpr int kRoundsWithQueue = 2;
+constexpr double kLossByChance = 0.025;  // two measurements of one link may differ by so much
+// So much loss may come from a queue that we have never seen empty.
+constexpr double kLossOfHiddenQueue = 0.15;
+// So little of the known rate arrives behind a queue: the path has become slower.
+constexpr double kFallen = 0.5;
+constexpr Nanoseconds kRateIsOld = 3s;
+constexpr double kLossOfOldRate = 0.08;
+constexpr int kFallsMax = 2;
+// Others push us back by at most this factor before we notice them. A higher rate is an old one.
+constexpr double kPushedBackMax = 4;
+constexpr int kSameTripPart = 16;
+// Without a queue, packets are under way for so much longer than the shortest round trip.
+constexpr Nanoseconds kReceiptLate = 5ms;
+
+}  // namespace
 
 Control::Control(std::optional<Nanoseconds> round_trip)
     : gauge_(std::max<Nanoseconds>(round_trip.value_or(RoundTrip::kAssumed / 2), 1us)),
-      first_window_(kWindowFirst),
       surplus_(kSurplus),
       cruise_(kCruiseMin) {}
 
@@ -27,8 +66,8 @@ void Control::take_over(Instant now, const Known& known) {
     falls_ = kFallsMax;
     enter(now, Phase::kCruise);
   } else if (phase_ == Phase::kStartup && known.rate / 2 > bandwidth_) {
-    set_rate(known.rate / 2);  // kStartupGain makes that a little more than the known rate
-    is_app_limited_ = false;
+    set_rate(known.rate / 2);  // kStartup makes that a little more than the known rate
+    startup_.assume_busy();
   }
 }
 
@@ -39,16 +78,8 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
   // The path is far shorter all at once, so it is another one, and the old limit is not its own.
   if (gauge_.is_queue(shortest) && losses_.ceiling()) losses_ = {};
   probe_longest_ = std::max(probe_longest_, gauge_.smooth());
-  is_app_limited_ = sample.is_app_limited;
   if (sample.round_trip) pauses_.note(now, sample.longest_trip, *sample.round_trip);
-  trains_.note(now, delivered,
-               sample.round_trip && *sample.round_trip > gauge_.shortest() + kTrainQueue +
-                                                             kTrainNoise * gauge_.noise());
-  // With much noise their spacing is chance. One that is slower than a whole round has met a host
-  // that stood still.
-  if (gauge_.noise() > QueueGauge::kHostNoise * 5 / 4 ||
-      (trains_.rate() > 0 && trains_.rate() < bandwidth_ * kFallen))
-    trains_ = {};
+  startup_.note(now, sample, delivered, gauge_, bandwidth_);
   note_rate(sample);
   if (sample.rate > bandwidth_ * kFallen) used_at_ = now;
   if (sample.is_round_start) start_round(now, sample, in_flight);
@@ -88,19 +119,19 @@ void Control::note_rate(const Sample& sample) {
 void Control::start_round(Instant now, const Sample& sample, std::size_t in_flight) {
   const QueueGauge::Round round = gauge_.end_round(now);
   const bool had_queue = round.had_queue;
-  const bool is_busy =
-      !sample.is_app_limited || in_flight > std::max(product(gauge_.shortest()) / 2, kWindowFirst);
+  const bool is_busy = !sample.is_app_limited ||
+                       in_flight > std::max(product(gauge_.shortest()) / 2, Startup::kWindow);
   if (is_busy && round.mean && !is_flooded(now)) judge_queue(now, round);
   if (round.mean && !crowd_ && !is_flooded(now)) judge_trains(now, sample, round);
   end_startup(now, sample, had_queue, is_busy);
-  train_gain_ = now - phase_since_ > kTrainsMax ? kLateTrainGain : kTrainGain;
+  startup_.note_round(now - phase_since_);
   // A connection that is not yet fast says nothing about the path. Paced by that, it stays slow.
   rounds_unfilled_ = !is_busy && (!had_queue || in_flight < kWindowMin) ? rounds_unfilled_ + 1 : 0;
   if (had_queue && !sample.is_app_limited) filled_at_ = now;
   const bool is_known = filled_at_ && now - *filled_at_ < kFilledHolds;
   if (rounds_unfilled_ >= kRoundsUnfilled && phase_ == Phase::kCruise && !is_known &&
       !losses_.ceiling() && losses_.lately() < LossCause::kLossSteep / 2) {
-    start_up(now, kWindowFirst);
+    start_up(now, Startup::kWindow);
   }
   // Else we send slower than the path allows, and the rates of before still hold.
   if (!sample.is_app_limited && !crowd_ && !losses_.is_running()) {
@@ -112,31 +143,23 @@ void Control::start_round(Instant now, const Sample& sample, std::size_t in_flig
   // they wait in the queue of others.
   const bool fills = !sample.is_app_limited ||
                      in_flight > std::max(product(gauge_.shortest() * 3 / 2 + kSlack), kWindowMin);
-  if (phase_ != Phase::kStartup || !fills) return;
-  if (bandwidth_ >= full_rate_ * kGrowth) {
-    full_rate_ = bandwidth_;
-    full_rounds_ = 0;
-  } else {
-    ++full_rounds_;
-  }
-  if (full_rounds_ >= kFullRounds) enter(now, Phase::kDrain);
+  if (phase_ == Phase::kStartup && fills && startup_.has_stopped_growing(bandwidth_))
+    enter(now, Phase::kDrain);
 }
 
 // `is_busy`: much is under way, even if the sender pauses now and then.
 void Control::end_startup(Instant now, const Sample& sample, bool had_queue, bool is_busy) {
-  const bool is_near = expected_rate() > 0 && bandwidth_ > expected_rate() * kNearTrains;
-  // A sender whose own window is the limit sends trains for ever, and they may be what is lost.
-  const bool keeps_losing = phase_ == Phase::kStartup && now - phase_since_ > kTrainsMax &&
-                            losses_.lately() > kLossOfTrains && bandwidth_ > kRateOfWindows;
-  const bool is_full = is_busy && (is_near || keeps_losing);
+  const bool keeps_losing = phase_ == Phase::kStartup &&
+                            Startup::keeps_losing(now - phase_since_, losses_.lately(), bandwidth_);
+  const bool is_full = is_busy && (startup_.is_near_expected(bandwidth_) || keeps_losing);
   if (is_full) filled_at_ = now;
   // Behind a short train a queue says nothing, unless it shows the rate.
-  const bool has_filled = had_queue && (!sample.is_app_limited || trains_.rate() > 0);
+  const bool has_filled = had_queue && (!sample.is_app_limited || startup_.has_trains());
   if (phase_ == Phase::kStartup &&
       (has_filled || is_full || losses_.lately() > LossCause::kLossSteep)) {
     // One long train has made the queue, before any round was full.
     if (had_queue && sample.is_app_limited && is_busy)
-      set_rate(std::clamp(trains_.rate() / kTrainMargin, bandwidth_, kLateTrainGain * bandwidth_));
+      set_rate(startup_.rate_of_trains(bandwidth_));
     falls_ = kFallsMax;       // this queue is our own,
     rounds_with_queue_ = -1;  // and the next round still meets it
     enter(now, Phase::kDrain);
@@ -160,7 +183,7 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
     // Less than half is under way, and takes as long: the path has become longer, not slower.
     gauge_.set_shortest(now, round.shortest);
     losses_ = {};
-    start_up(now, kWindowFirst);
+    start_up(now, Startup::kWindow);
   } else if (is_second || (falls_ == 0 && round_rate_ < bandwidth_ * kFallen)) {
     set_rate(round_rate_);
     rounds_with_queue_ = 0;
@@ -214,11 +237,7 @@ void Control::enter(Instant now, Phase phase) {
 // `window`: the least that it begins with, in bytes.
 void Control::start_up(Instant now, std::size_t window) {
   enter(now, Phase::kStartup);
-  first_window_ = window;
-  full_rate_ = 0;
-  full_rounds_ = 0;
-  trains_ = {};
-  if (bandwidth_ > top_rate_ * kTrainMargin) top_rate_ = 0;  // the path has become faster
+  startup_.begin(bandwidth_, window);
   surplus_ = kSurplus;
 }
 
@@ -278,7 +297,7 @@ void Control::end_short(Instant now) {
   }
   rounds_with_queue_ = 0;
   // The window was far too small for so long a path, and so is the rate that it has allowed.
-  if (found == Renewal::Found::kFarLonger) return start_up(now, kWindowFirst);
+  if (found == Renewal::Found::kFarLonger) return start_up(now, Startup::kWindow);
   enter(now, Phase::kCruise);
 }
 
@@ -295,7 +314,7 @@ void Control::cruise(Instant now, const Sample& sample) {
   } else if (rate_before_up_ > 0 && lasted >= gauge_.shortest() + kSlack && lasted < cruise_) {
     // The packets of the last kUp have arrived. More of them came through, or they met no queue.
     // Of a handful of packets, neither those that arrive nor those that are lost say anything.
-    const bool is_handful = product(gauge_.shortest()) < kWindowFirst / 4;
+    const bool is_handful = product(gauge_.shortest()) < Startup::kWindow / 4;
     const bool is_hidden = is_handful || losses_.link_loss() > kLossHidesGrowth;
     const bool met_none = gauge_.queue_of(probe_longest_ - probe_before_) < kSurplus / 4 &&
                           !losses_.was_our_doing() && (bandwidth_ > rate_before_up_ || is_hidden);
@@ -306,8 +325,7 @@ void Control::cruise(Instant now, const Sample& sample) {
     surplus_ = grew ? std::min(surplus_ * 2, std::max(gauge_.shortest(), kSurplus)) : kSurplus;
     rate_before_up_ = 0;
     if (grew) cruise_ = 0ns;
-    if (!grew && gauge_.queue_of(probe_longest_) > kSurplus / 4)
-      top_rate_ = std::max(top_rate_, bandwidth_);
+    if (!grew && gauge_.queue_of(probe_longest_) > kSurplus / 4) startup_.note_full(bandwidth_);
     if (grew && met_none && is_far_below && !losses_.ceiling()) start_up(now, kWindowMin);
   }
 }
@@ -317,20 +335,17 @@ Nanoseconds Control::surplus() const {
   return std::max(surplus_, std::chrono::duration_cast<Nanoseconds>(packet)) + gauge_.jitter() / 2;
 }
 
-// Where kStartup will find the path full; 0: not known.
-double Control::expected_rate() const { return trains_.rate() > 0 ? trains_.rate() : top_rate_; }
-
-double Control::gain() const {
+double Control::wanted_rate() const {
   switch (phase_) {
-    case Phase::kStartup: return is_app_limited_ ? train_gain_ : kStartupGain;
-    case Phase::kDrain: return kDrainGain;
-    case Phase::kUp: return kUpGain;
-    case Phase::kCrowd: return 1;
+    case Phase::kStartup: return startup_.pacing_rate(bandwidth_, gauge_.shortest());
+    case Phase::kDrain: return bandwidth_ * kDrainGain;
+    case Phase::kUp: return bandwidth_ * kUpGain;
+    case Phase::kCrowd: return bandwidth_;
     case Phase::kCruise:
     case Phase::kShort: break;
   }
   const bool is_queued = gauge_.queue() > kSurplus;
-  return (is_queued ? kQueuedGain : kCruiseGain) * losses_.gain();
+  return (is_queued ? kQueuedGain : kCruiseGain) * losses_.gain() * bandwidth_;
 }
 
 std::size_t Control::product(Nanoseconds trip) const {
@@ -338,20 +353,14 @@ std::size_t Control::product(Nanoseconds trip) const {
 }
 
 double Control::pacing_rate() const {
-  double rate = bandwidth_;
-  if (phase_ == Phase::kStartup)
-    rate = std::max(rate,
-                    static_cast<double>(first_window_) / seconds(gauge_.shortest()) / kStartupGain);
-  const double expected = expected_rate() * kTrainMargin;
-  const double most = rate * gain();
-  rate = phase_ == Phase::kStartup && expected > 0 ? std::clamp(expected, rate, most) : most;
+  double rate = wanted_rate();
   if (losses_.ceiling()) rate = std::min(rate, *losses_.ceiling());
   return std::max(rate, kRateMin);
 }
 
 std::size_t Control::window() const {
   std::size_t out = product(gauge_.shortest() + kSlack + gauge_.jitter() + pauses_.length());
-  if (phase_ == Phase::kStartup) out = std::max(first_window_, out * 3);
+  if (phase_ == Phase::kStartup) out = startup_.window(out);
   if (phase_ == Phase::kUp) out += product(surplus());
   if (phase_ == Phase::kShort) out = renewal_.window();
   if (crowd_) out = crowd_->window();

@@ -3,7 +3,7 @@
 // and the shortest round trip. A loss alone changes nothing; a queue, or loss that grows with our
 // rate, does.
 //
-//   kStartup   doubles the rate, until it grows no more or a queue stands
+//   kStartup   doubles the rate, until it grows no more or a queue stands (startup.h)
 //   kDrain     slower, until our queue is gone
 //   kCruise    the rate of the path
 //   kUp        a little more, now and then
@@ -28,7 +28,7 @@
 #include "proto/pace/pauses.h"
 #include "proto/pace/queue_gauge.h"
 #include "proto/pace/renewal.h"
-#include "proto/pace/train_rate.h"
+#include "proto/pace/startup.h"
 
 namespace ginnel::pace {
 
@@ -82,14 +82,14 @@ class Control {
   void enter(Instant now, Phase phase);
   void start_up(Instant now, std::size_t window);
   Nanoseconds surplus() const;
-  double expected_rate() const;
-  double gain() const;
+  double wanted_rate() const;
   void watch_losses(Instant now);
   std::size_t product(Nanoseconds trip) const;
 
   QueueGauge gauge_;
   LossCause losses_;
   Pauses pauses_;
+  Startup startup_;
   Renewal renewal_;
   std::optional<Crowd> crowd_;  // in kCrowd
   Overrun overrun_;             // of the crowd's rate
@@ -111,14 +111,7 @@ class Control {
   Nanoseconds probe_longest_{0};  // round trip, since the last kUp began
   Nanoseconds probe_before_{0};  // by how much it was above the shortest one even before that
 
-  TrainRate trains_;
-  double top_rate_ = 0;  // the highest one at which the path was found full
-  double train_gain_ = 10;
-  bool is_app_limited_ = true;
-  double full_rate_ = 0;  // kStartup: what was to be exceeded
-  int full_rounds_ = 0;
   double rate_before_up_ = 0;
-  std::size_t first_window_;  // in kStartup
   Nanoseconds surplus_;  // how much the next kUp may add to the queue
   Nanoseconds cruise_;   // until the next kUp
 };
