@@ -9,6 +9,7 @@ namespace {
 
 // Two transfers in a row differ by less.
 constexpr double kGain = 1.2;
+constexpr double kTripMax = 1;  // seconds; beyond it the longest transfer is too short, too
 constexpr double kLossBeyondRepair = 0.2;  // docs/bad-links.md, "Where it is weak"
 
 std::string rate_cell(const Json& way, std::string_view key) {
@@ -90,10 +91,9 @@ std::string render_bench(const Json& found) {
     out += "To " + name + ": " + why_to + ".\nFrom " + name + ": " + why_from + ".\n";
   }
   if (is_too_short) {
-    out +=
-        "The time was too short for so long a path, which may carry more and lose less.  -> "
-        "ginnel bench " +
-        name + " --seconds 30\n";
+    out += "The time was too short for so long a path, which may carry more and lose less.  -> ";
+    out += round_trip > kTripMax ? "ginnel send, with a large file\n"
+                                 : "ginnel bench " + name + " --seconds 30\n";
   }
   if (const auto rate = number_at(found, "relay_rate")) {
     out += "The packets go through a hub that lets this node send " + rate_text(*rate) +

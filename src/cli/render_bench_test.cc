@@ -29,6 +29,9 @@ TEST(RenderBench, ATransferThatWasTooShortIsNoVerdict) {
   EXPECT_THAT(render_bench(hasty), Not(HasSubstr("does as well without")));
   EXPECT_THAT(render_bench(hasty), HasSubstr("cannot be told"));
   EXPECT_THAT(render_bench(hasty), HasSubstr("too short"));
+  EXPECT_THAT(render_bench(hasty), HasSubstr("--seconds 30"));
+  hasty["rtt"] = 1.2;
+  EXPECT_THAT(render_bench(hasty), Not(HasSubstr("--seconds 30"))) << "that is too short, too";
 }
 
 TEST(RenderBench, SlowerWithRepairIsNotCalledAsGood) {

@@ -74,6 +74,7 @@ std::optional<Nanoseconds> parse_duration(std::string_view text) {
 }
 
 std::optional<Nanoseconds> parse_seconds(std::string_view text) {
+  if (text.starts_with('.')) return parse_seconds("0" + std::string(text));  // as in ping -i .2
   std::string_view rest = text;
   const auto number = take_number(rest);
   if (!number || !rest.empty()) return parse_duration(text);

@@ -20,6 +20,8 @@ TEST(Duration, RefusesEverythingElse) {
 }
 TEST(Duration, ANumberAloneIsSecondsOnTheCommandLine) {
   EXPECT_EQ(parse_seconds("1.5"), Nanoseconds(1500ms));
+  EXPECT_EQ(parse_seconds(".2"), Nanoseconds(200ms));
+  EXPECT_EQ(parse_seconds("."), std::nullopt);
   EXPECT_EQ(parse_seconds("2m"), Nanoseconds(2min));
   EXPECT_EQ(parse_seconds("1e9"), std::nullopt);
   EXPECT_EQ(parse_seconds("99999999999999"), std::nullopt);
