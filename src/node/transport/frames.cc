@@ -41,8 +41,10 @@ void Transports::handle_frame(Instant now, Session& session, const wg::Route& fr
   } else if (frame.type == FrameType::kDialMe) {
     if (const auto dial = transport::parse_dial_me(frame.body)) handle_dial_me(now, session, *dial);
   } else if (frame.type == FrameType::kReceipt) {
-    if (session.has_repair() && session.repair->link->path().loss <= kLossOfDeadWay)
-      Attachment::handle_receipt(now, sessions_.first_leg(session));
+    const Session& leg = sessions_.first_leg(session);
+    if (leg.is_to_hub() && session.has_repair() &&
+        session.repair->link->path().loss <= kLossOfDeadWay)
+      Attachment::handle_receipt(now, leg);
   } else if (frame.type == FrameType::kLosses) {
     Link* const link = find_link(session);
     const auto losses = control::parse_losses(frame.body);
