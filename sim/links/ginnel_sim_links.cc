@@ -52,6 +52,7 @@ struct Options {
   std::uint64_t starts = 0;  // the tunnel, after so many seconds
   std::uint64_t schedules = 0;  // random links (schedule.h) instead of the rows, from `seed` on
   std::uint64_t nodes = 0;      // these are for whole nodes (node_schedule.h)
+  std::uint64_t tcp = 0;        // or for TCP in the tunnel
   std::vector<std::string_view> rows;
 };
 
@@ -156,11 +157,16 @@ int run_rows(Options options) {
 }
 
 int run_schedules(const Options& options) {
+  if (!options.rows.empty()) {
+    std::fprintf(stderr, "%s is no option of schedules\n", std::string(options.rows[0]).c_str());
+    return 2;
+  }
   int failed = 0;
   for (std::uint64_t seed = options.seed; seed < options.seed + options.schedules; ++seed) {
     const Nanoseconds each = 1ms * static_cast<int>(options.verbose);
-    const std::string wrong =
-        options.nodes > 0 ? run_node_schedule(seed, each) : run_schedule(seed, each);
+    const std::string wrong = options.nodes > 0 ? run_node_schedule(seed, each)
+                              : options.tcp > 0 ? run_tcp_schedule(seed, each)
+                                                : run_schedule(seed, each);
     if (!wrong.empty()) std::printf("%s\n", wrong.c_str());
     std::fflush(stdout);
     failed += !wrong.empty();
@@ -186,7 +192,7 @@ int main(int count, char** texts) {
         !take_number(t, "--late=", o.late) && !take_number(t, "--starts=", o.starts) &&
         !take_number(t, "--rival-tunnels=", o.rival_tunnels) &&
         !take_number(t, "--queue=", o.queue) && !take_number(t, "--window=", o.window) &&
-        !take_number(t, "--nodes=", o.nodes)) {
+        !take_number(t, "--nodes=", o.nodes) && !take_number(t, "--tcp=", o.tcp)) {
       o.rows.push_back(t);
     }
   }

@@ -315,6 +315,29 @@ TEST(Links, ARateThatFellBetweenTwoTransfersIsGivenUp) {
   EXPECT_LT(watch(trial, 10s).dropped, 0.05);
 }
 
+TEST(Links, SoIsARateThatFellByAThird) {
+  Trial trial({.link = {.rate = 1.6e6, .queue = 25ms, .delay = 120ms}, .tcp_window = 4.5e5});
+  trial.near.pace.take_over(trial.agenda.now(),
+                            {.rate = 2.5e6, .shortest_trip = 240ms, .is_full = true});
+  trial.run(10s);
+  EXPECT_LT(watch(trial, 10s).dropped, 0.01);
+}
+
+TEST(Links, JitterAndLossUnderSmallPacketsLeaveNoLowRate) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    Trial trial(
+        {.link = {.rate = 2.5e6, .delay = 60ms, .jitter = 60ms, .keeps_order = true, .loss = 0.06},
+         .load = Load::kGreedy,
+         .load_starts = 30s,
+         .pings = true,
+         .seed = seed});
+    trial.run(35s);
+    EXPECT_GT(mbits_of(trial.arrived_bytes(), 5), 7) << seed;
+  }
+}
+
+TEST(Links, TrainsThatAPolicerCutsAreNotTriedForEver) { EXPECT_EQ(run_tcp_schedule(153), ""); }
+
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
   Trial trial({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
   trial.run(10s);

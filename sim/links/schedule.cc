@@ -12,7 +12,8 @@ constexpr Nanoseconds kStep = 100ms;
 constexpr int kStepsMax = 30;  // without data, while the link carries some
 constexpr double kPartLeast = 0.25;
 constexpr double kDropsMost = 0.1;
-constexpr int kSecondsToGetGoing = 30;
+constexpr Nanoseconds kToGetGoing = 30s;
+constexpr double kTcpWindowLeast = 32'000;  // bytes
 
 BadLinkConfig random_link(Rng& rng) {
   BadLinkConfig out{.rate = 1e5 * static_cast<double>(1 + rng.below(120)),
@@ -40,18 +41,16 @@ std::string complaint(std::uint64_t seed, const Trial& trial, const char* what) 
          std::to_string((trial.agenda.now() - Instant{}) / 1ms) + " ms: " + what;
 }
 
-// Within some seconds there must be one in which a good part of the link's rate arrives, and its
-// queue and its policer drop little. What was wrong in the last one; nullptr: there was one.
-const char* get_going(Trial& trial) {
-  const BadLinkConfig& link = trial.there.link.config();
-  const double least = (link.policer > 0 ? link.policer : link.rate) * kPartLeast;
+// Soon there must be a `look` in which `least` bytes arrive each second, and the link's queue and
+// its policer drop little. What was wrong in the last one; nullptr: there was one.
+const char* get_going(Trial& trial, double least, Nanoseconds look) {
   const BadLink::Counts& counts = trial.there.link.counts;
   bool is_used = false;
-  for (int second = 0; second < kSecondsToGetGoing; ++second) {
+  for (Nanoseconds waited = 0s; waited < kToGetGoing; waited += look) {
     const std::uint64_t arrived = trial.arrived_bytes();
     const BadLink::Counts before = counts;
-    trial.run(1s);
-    is_used = static_cast<double>(trial.arrived_bytes() - arrived) >= least;
+    trial.run(look);
+    is_used = static_cast<double>(trial.arrived_bytes() - arrived) >= least * seconds(look);
     const auto drops = static_cast<double>(counts.queue_drops - before.queue_drops +
                                            counts.policer_drops - before.policer_drops);
     if (is_used && drops <= kDropsMost * static_cast<double>(counts.packets - before.packets))
@@ -76,6 +75,13 @@ void interrupt(Trial& trial, Rng& rng) {
   if (kind == 3) trial.near.wake();
 }
 
+void change_links(Trial& trial, Rng& rng) {
+  trial.there.link.set(random_link(rng));
+  trial.back.link.set(random_link(rng));
+  if (rng.chance(0.3))
+    trial.near.pace.restart(trial.agenda.now()), trial.far.pace.restart(trial.agenda.now());
+}
+
 }  // namespace
 
 std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each) {
@@ -86,12 +92,7 @@ std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each) {
   trial.run(3s);
   for (int change = 0; change < kChanges; ++change) {
     if (rng.chance(0.4)) interrupt(trial, rng);
-    if (rng.chance(0.7)) {
-      trial.there.link.set(random_link(rng));
-      trial.back.link.set(random_link(rng));
-      if (rng.chance(0.3))
-        trial.near.pace.restart(trial.agenda.now()), trial.far.pace.restart(trial.agenda.now());
-    }
+    if (rng.chance(0.7)) change_links(trial, rng);
     if (prints_each > 0ns) print_links(trial);
     const Instant end = trial.agenda.now() + rng.between(3s, 6s);
     std::uint64_t arrived = trial.arrived_bytes();
@@ -103,9 +104,27 @@ std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each) {
       if (steps >= kStepsMax)
         return complaint(seed, trial, "nothing arrives, though the link carries data");
     }
-    if (const char* wrong = get_going(trial)) return complaint(seed, trial, wrong);
+    const BadLinkConfig& link = trial.there.link.config();
+    const double least = (link.policer > 0 ? link.policer : link.rate) * kPartLeast;
+    if (const char* wrong = get_going(trial, least, 1s)) return complaint(seed, trial, wrong);
   }
   if (trial.repeated() > 0) return complaint(seed, trial, "a packet came out twice");
+  return "";
+}
+
+std::string run_tcp_schedule(std::uint64_t seed, Nanoseconds prints_each) {
+  Rng rng = Rng::from_seed(seed);
+  const double window = kTcpWindowLeast * static_cast<double>(1 << rng.below(7));
+  Trial trial(
+      {.link = random_link(rng), .tcp_window = window, .seed = seed, .prints_each = prints_each});
+  for (int change = 0; change < kChanges; ++change) {
+    if (prints_each > 0ns) print_links(trial);
+    trial.run(rng.between(3s, 6s));
+    if (const char* wrong = get_going(trial, kTcpWindowLeast / 2, 3s))
+      return complaint(seed, trial, wrong);
+    if (rng.chance(0.3)) interrupt(trial, rng);
+    change_links(trial, rng);
+  }
   return "";
 }
 

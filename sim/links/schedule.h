@@ -14,4 +14,9 @@ namespace ginnel::sim::links {
 // TrialConfig, and each change.
 std::string run_schedule(std::uint64_t seed, Nanoseconds prints_each = 0ns);
 
+// Such links under TCP with a window of random size, which often has nothing to send. It waits as
+// long as it likes, so this asks only that data flows within 30 s, and that the link is not
+// flooded.
+std::string run_tcp_schedule(std::uint64_t seed, Nanoseconds prints_each = 0ns);
+
 }  // namespace ginnel::sim::links

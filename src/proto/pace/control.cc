@@ -36,8 +36,6 @@ constexpr double kLossByChance = 0.025;  // two measurements of one link may dif
 constexpr double kLossOfHiddenQueue = 0.15;
 // So little of the known rate arrives behind a queue: the path has become slower.
 constexpr double kFallen = 0.5;
-constexpr Nanoseconds kRateIsOld = 3s;
-constexpr double kLossOfOldRate = 0.08;
 constexpr int kFallsMax = 2;
 // Others push us back by at most this factor before we notice them. A higher rate is an old one.
 constexpr double kPushedBackMax = 4;
@@ -81,7 +79,7 @@ void Control::handle(Instant now, const Sample& sample, std::size_t in_flight,
   if (sample.round_trip) pauses_.note(now, sample.longest_trip, *sample.round_trip);
   startup_.note(now, sample, delivered, gauge_, bandwidth_);
   note_rate(sample);
-  if (sample.rate > bandwidth_ * kFallen) used_at_ = now;
+  stale_.note(now, round_rate_, bandwidth_);
   if (sample.is_round_start) start_round(now, sample, in_flight);
   watch_losses(now);
   if (crowd_ && !is_flooded(now)) share(now, sample, delivered);
@@ -155,8 +153,9 @@ void Control::end_startup(Instant now, const Sample& sample, bool had_queue, boo
   if (is_full) filled_at_ = now;
   // Behind a short train a queue says nothing, unless it shows the rate.
   const bool has_filled = had_queue && (!sample.is_app_limited || startup_.has_trains());
-  if (phase_ == Phase::kStartup &&
-      (has_filled || is_full || losses_.lately() > LossCause::kLossSteep)) {
+  const bool is_steep = losses_.lately() > LossCause::kLossSteep;
+  if (phase_ == Phase::kStartup && (has_filled || is_full || is_steep)) {
+    if (is_steep && startup_.fails_again(now, bandwidth_, gauge_.shortest())) filled_at_ = now;
     // One long train has made the queue, before any round was full.
     if (had_queue && sample.is_app_limited && is_busy)
       set_rate(startup_.rate_of_trains(bandwidth_));
@@ -197,12 +196,11 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
   }
 }
 
-// A sender that pauses never measures the rate anew. If the path has become far slower, each of its
-// trains fills the queue, and loses its end.
 void Control::judge_trains(Instant now, const Sample& sample, const QueueGauge::Round& round) {
-  const bool is_old = sample.is_app_limited && now - used_at_ > kRateIsOld;
-  const bool loses = std::min(sample.loss, losses_.lately()) > kLossOfOldRate && losses_.has_risen();
-  if (!is_old || !loses || *round.mean - round.shortest < kSurplus) return;
+  const StaleRate::Round seen{.loss = std::min(sample.loss, losses_.lately()),
+                              .waited = *round.mean - round.shortest,
+                              .jitter = gauge_.jitter()};
+  if (!sample.is_app_limited || !losses_.has_risen() || !stale_.is_too_high(now, seen)) return;
   set_rate(bandwidth_ * std::max(1 - sample.loss, kFallen));
   filled_at_ = now;
   if (phase_ == Phase::kStartup) enter(now, Phase::kDrain);

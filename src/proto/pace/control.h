@@ -28,6 +28,7 @@
 #include "proto/pace/pauses.h"
 #include "proto/pace/queue_gauge.h"
 #include "proto/pace/renewal.h"
+#include "proto/pace/stale_rate.h"
 #include "proto/pace/startup.h"
 
 namespace ginnel::pace {
@@ -100,7 +101,7 @@ class Control {
   std::array<double, kRounds> rates_{};  // the largest of each round
   std::size_t round_ = 0;
   double bandwidth_ = 0;
-  Instant used_at_ = Instant{} - 1h;  // at least half of it arrived then
+  StaleRate stale_;
 
   int rounds_unfilled_ = 0;  // the sender had too little to send, and there was no queue
   std::optional<Instant> filled_at_;  // the path was full then, so its rate is known

@@ -1,5 +1,7 @@
 #include "proto/pace/startup.h"
 
+#include <utility>
+
 namespace ginnel::pace {
 namespace {
 
@@ -18,6 +20,7 @@ constexpr double kRateOfWindows = 4e6;  // below this, a window of some megabyte
 constexpr double kTrainMargin = 1.1;
 constexpr Nanoseconds kTrainQueue = 4ms;
 constexpr int kTrainNoise = 6;
+constexpr Nanoseconds kFailsAgain = 6s;
 
 }  // namespace
 
@@ -59,6 +62,12 @@ bool Startup::is_near_expected(double rate) const {
 // A sender whose own window is the limit sends trains for ever, and they may be what is lost.
 bool Startup::keeps_losing(Nanoseconds lasted, double loss, double rate) {
   return lasted > kTrainsMax && loss > kLossOfTrains && rate > kRateOfWindows;
+}
+
+// One failure may be a link that fades. And a few packets are no train that a policer would cut.
+bool Startup::fails_again(Instant now, double rate, Nanoseconds shortest_trip) {
+  const auto before = std::exchange(failed_at_, now);
+  return before && now - *before < kFailsAgain && rate * seconds(shortest_trip) > kWindow;
 }
 
 double Startup::rate_of_trains(double rate) const {

@@ -31,6 +31,8 @@ class Startup {
   bool is_near_expected(double rate) const;
   // `loss`: the share of the last packets.
   static bool keeps_losing(Nanoseconds lasted, double loss, double rate);
+  // Call it when steep loss ends the search. True: another search would only lose as much.
+  bool fails_again(Instant now, double rate, Nanoseconds shortest_trip);
   bool has_trains() const { return trains_.rate() > 0; }
   // What the trains say that the path carries; at least `rate`.
   double rate_of_trains(double rate) const;
@@ -44,6 +46,7 @@ class Startup {
 
   TrainRate trains_;
   double top_rate_ = 0;
+  std::optional<Instant> failed_at_;
   bool is_late_ = false;
   bool is_app_limited_ = true;
   double grown_to_ = 0;  // the rate, when it last grew much
