@@ -42,7 +42,7 @@ void Transports::handle_frame(Instant now, Session& session, const wg::Route& fr
     if (const auto dial = transport::parse_dial_me(frame.body)) handle_dial_me(now, session, *dial);
   } else if (frame.type == FrameType::kReceipt) {
     const Session& leg = sessions_.first_leg(session);
-    if (leg.is_to_hub() && session.has_repair() &&
+    if (leg.is_to_hub() && session.goes_by(from.path) && session.has_repair() &&
         session.repair->link->path().loss <= kLossOfDeadWay)
       Attachment::handle_receipt(now, leg);
   } else if (frame.type == FrameType::kLosses) {
