@@ -4,6 +4,7 @@
 #include "proto/control/identity.h"
 #include "proto/control/network_info.h"
 #include "proto/control/signing.h"
+#include "proto/path/wire.h"
 #include "proto/transport/frames.h"
 
 namespace ginnel::node {
@@ -32,6 +33,29 @@ class MemberLimits : public NodeTest {
     control::sign_network_info(info, who.identity, who.network);
     const ByteVector where = control::to_bytes(info);
     mouth.say(control::Register{.sequence = 1, .table = {}, .network_info = where, .links = {}});
+  }
+  void expect_answers_only_if_alone(Impostor& mouth, const auto& question,
+                                    control::FrameType answer) {
+    int answers = 0;
+    mouth.on_frame = [&](const control::Frame& frame) { answers += frame.type == answer; };
+    const auto append = [](ByteVector& packet, const auto& body) {
+      std::array<std::byte, 100> frame;
+      const std::size_t size = control::write_frame(body, frame);
+      std::copy_n(frame.begin(), size, std::back_inserter(packet));
+    };
+    ByteVector one, many, wrapped;
+    append(one, question);
+    for (std::uint16_t id = 1; id <= 10; ++id) {
+      append(many, question);
+      append(wrapped, control::Fragment{id, 0, 2, ConstBytes(one).first(10)});
+      append(wrapped, control::Fragment{id, 1, 2, ConstBytes(one).subspan(10)});
+    }
+    for (const ByteVector& packet : {one, many, wrapped}) {
+      mouth.say_packet(packet);
+      run_for(100ms);
+      EXPECT_EQ(answers, 1);
+    }
+    mouth.on_frame = {};
   }
   // Makes identities until the public rule gives one of them this address first.
   OwnIdentity identity_for(const Address& wanted) {
@@ -63,27 +87,16 @@ TEST_F(MemberLimits, WhoAsksForTheTableEachTimeIsAnsweredAtOnceAndThenNowAndThen
 // The answers go to the packet's source, which may be forged.
 TEST_F(MemberLimits, OnePacketOfManyChecksBringsNoAnswers) {
   const auto mouth = attach(enrol("mallory").second, 7);
-  int answers = 0;
-  mouth->on_frame = [&](const control::Frame& frame) {
-    answers += frame.type == control::FrameType::kChecked;
-  };
-  const auto append = [](ByteVector& packet, const auto& body) {
-    std::array<std::byte, 100> frame;
-    const std::size_t size = control::write_frame(body, frame);
-    std::copy_n(frame.begin(), size, std::back_inserter(packet));
-  };
-  ByteVector one, many, wrapped;
-  append(one, transport::Check{5});
-  for (std::uint16_t id = 1; id <= 10; ++id) {
-    append(many, transport::Check{5});
-    append(wrapped, control::Fragment{id, 0, 2, ConstBytes(one).first(10)});
-    append(wrapped, control::Fragment{id, 1, 2, ConstBytes(one).subspan(10)});
-  }
-  for (const ByteVector& packet : {one, many, wrapped}) {
-    mouth->say_packet(packet);
-    run_for(100ms);
-    EXPECT_EQ(answers, 1);
-  }
+  expect_answers_only_if_alone(*mouth, transport::Check{5}, control::FrameType::kChecked);
+}
+
+TEST_F(MemberLimits, OnePacketOfManyProbesBringsNoAnswers) {
+  const auto alice = join_and_start("alice");
+  const OwnIdentity mallory = enrol("mallory").second;
+  const auto mouth = impose(mallory, *alice, kMalloryAt);
+  mouth->present(mallory.chain, 7);
+  ASSERT_TRUE(wire_.run(5s, [&] { return mouth->has_lanes(); }));
+  expect_answers_only_if_alone(*mouth, path::Probe{5, 1}, control::FrameType::kProbeAnswer);
 }
 
 // A hub sends a new run the table without a question.
