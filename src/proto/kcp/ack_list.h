@@ -47,7 +47,8 @@ class AckList {
     if (oldest.sn < una && was_overtaken) acks_.push_back(oldest);
     // They came in the order of their numbers, nearly always.
     std::ranges::reverse(acks_);
-    const auto newer = [](Ack a, Ack b) { return a.sn > b.sn; };
+    // By their distance from una: serial numbers that are far apart have no order.
+    const auto newer = [una](Ack a, Ack b) { return a.sn - una > b.sn - una; };
     if (!std::ranges::is_sorted(acks_, newer)) std::ranges::sort(acks_, newer);
   }
   // The next ready one; nullptr: none.

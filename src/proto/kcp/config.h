@@ -55,6 +55,7 @@ struct Config {
   Start start;
   Mode mode = Mode::kPrompt;
   Framing framing = Framing::kStream;
+  bool takes_data = true;        // false: nobody reads at this end, so PUSH is dropped
   std::size_t mtu_bytes = 1400;  // of a datagram, headers of segments included
   std::uint32_t send_window_segments = 1024;
   std::uint32_t receive_window_segments = 1024;

@@ -118,6 +118,7 @@ inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segme
 }
 
 inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
+  if (!config_.takes_data) return Drop::kWrongWay;
   const auto fresh = receiver_.on_push(segment);
   if (!fresh) {
     // Deviation (prompt): our window has shrunk. Its sender would else repeat this for ever.

@@ -40,6 +40,7 @@ enum class Drop : std::uint8_t {
   kOutOfWindow,       // sn lies past the receive window; skipped, not acknowledged
   kNoRoom,            // the receive buffer is full of bytes; skipped, not acknowledged
   kTooManyFragments,  // a message longer than the receive window; skipped, not acknowledged
+  kWrongWay,          // data for an end that only sends; skipped, not acknowledged
   kCount,
 };
 

@@ -91,6 +91,24 @@ class BudgetTest : public ::testing::Test {
   bool takes_ = true;  // the node's programs read what comes
 };
 
+// No budget counts what one of our own lanes receives, and nobody would read it.
+TEST_F(BudgetTest, DataAgainstTheDirectionOfALaneIsNotTaken) {
+  Peer& peer = add();
+  ASSERT_TRUE(peer.here.send("chat", 0, ByteVector(1)));
+  ASSERT_TRUE(run(1s, [&] { return peer.here.outstanding_messages() == 0; }));
+  carried_ = 0;
+  for (const std::uint32_t lane : {control::kControlLane, 1u}) {
+    ByteVector body(4 + kcp::kHeaderBytes + kSmallBytes);
+    Writer w(body);
+    w.u16le(static_cast<std::uint16_t>(peer.here.peer_epoch())).u16le(1);
+    kcp::write_header(w, {.conv = kcp::Conv(lane), .wnd = 128}, kSmallBytes);
+    const auto taken = peer.here.handle_kcp(now_, FrameType::kKcpBack, body);
+    EXPECT_TRUE(!taken && taken.error() == Channels::Drop::kRefused) << lane;
+  }
+  turn();
+  EXPECT_EQ(carried_, 0u) << "nothing is acknowledged";
+}
+
 TEST_F(BudgetTest, OnePeerThatAnnouncesMuchAndSendsNothingStopsNobodyElse) {
   Peer& bob = add();
   announce_all(add());

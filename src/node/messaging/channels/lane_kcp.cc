@@ -7,6 +7,7 @@ kcp::Kcp& LaneKcp::wake() {
   kcp::Config config;
   config.conv = kcp::Conv(lane_);
   config.start = start_;
+  config.takes_data = end_ == End::kReceiving;
   config.mtu_bytes = kLanePacketBytes;
   // As many as the buffers hold: others set the limit (SendLane, PathWindow).
   config.send_window_segments = config.receive_window_segments = 16384;

@@ -27,7 +27,8 @@ inline constexpr std::size_t kLanePacketBytes = 1153;
 
 class LaneKcp {
  public:
-  explicit LaneKcp(std::uint32_t lane) : lane_(lane) {}
+  enum class End : std::uint8_t { kSending, kReceiving };
+  explicit LaneKcp(std::uint32_t lane, End end = End::kSending) : lane_(lane), end_(end) {}
 
   kcp::Kcp& wake();
   kcp::Kcp* live() const { return live_.get(); }
@@ -42,6 +43,7 @@ class LaneKcp {
 
  private:
   const std::uint32_t lane_;
+  const End end_;
   kcp::Start start_;  // while it is idle
   std::unique_ptr<kcp::Kcp> live_;
 };

@@ -23,7 +23,10 @@ class ReceiveLane {
  public:
   // `window_max`: for a lane whose sender never has more under way.
   ReceiveLane(std::uint32_t number, PeerBudget& budget, std::uint32_t window_max = kLossyWindowMax)
-      : number_(number), window_max_(window_max), budget_(budget), kcp_(number) {}
+      : number_(number),
+        window_max_(window_max),
+        budget_(budget),
+        kcp_(number, LaneKcp::End::kReceiving) {}
   ~ReceiveLane() {
     budget_.release_receive(charged_);
     budget_.release_window(held_);
