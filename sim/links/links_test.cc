@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "base/writer.h"
 #include "sim/links/schedule.h"
 #include "sim/links/trial.h"
 
@@ -334,6 +335,35 @@ TEST(Links, JitterAndLossUnderSmallPacketsLeaveNoLowRate) {
     trial.run(35s);
     EXPECT_GT(mbits_of(trial.arrived_bytes(), 5), 7) << seed;
   }
+}
+
+// It answers what has waited in its socket, and that looks like a round trip of as long as it
+// slept.
+TEST(Links, AReceiverThatHasSleptGetsDataAtOnce) {
+  for (const Nanoseconds sleep : {2s, 40s}) {
+    Trial trial({.link = {.rate = 1.25e6, .delay = 75ms, .loss = 0.05}, .load = Load::kGreedy});
+    trial.run(5s);
+    trial.far.is_asleep = true;
+    trial.run(sleep);
+    trial.far.wake();
+    trial.run(100ms);
+    EXPECT_LT(trial.near.pace.usual_trip(), 200ms);
+    const std::uint64_t before = trial.arrived_bytes();
+    trial.run(3s);
+    EXPECT_GT(mbits_of(trial.arrived_bytes() - before, 3), 5);
+  }
+}
+
+TEST(Links, SmallPacketsLearnThatTheirPathHasBecomeVeryLong) {
+  Trial trial({.link = {.delay = 10ms}, .load = Load::kNone});
+  for (int second = 0; second < 200; second += 10) {
+    ByteVector packet(28);
+    Writer(packet).u8(0x45).u8(0).u16be(28).u32be(0).u8(64).u8(17);
+    ASSERT_TRUE(trial.far.push(packet));
+    trial.run(10s);
+    trial.back.link.set({.delay = 1500ms});
+  }
+  EXPECT_GT(trial.far.pace.usual_trip(), 1s);
 }
 
 TEST(Links, TrainsThatAPolicerCutsAreNotTriedForEver) { EXPECT_EQ(run_tcp_schedule(153), ""); }

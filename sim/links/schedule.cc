@@ -68,11 +68,13 @@ void interrupt(Trial& trial, Rng& rng) {
   down.is_down = true;
   if (kind < 2) trial.there.link.set(down);
   if (kind == 0 || kind == 2) trial.back.link.set(down);
-  if (kind == 3) trial.near.is_asleep = true;
-  trial.run(rng.between(50ms, 12s));
+  const Nanoseconds time = rng.between(50ms, 12s);
+  TunnelEnd& sleeper = time.count() % 2 == 0 ? trial.near : trial.far;
+  sleeper.is_asleep = kind == 3;
+  trial.run(time);
   trial.there.link.set(there);
   trial.back.link.set(back);
-  if (kind == 3) trial.near.wake();
+  if (kind == 3) sleeper.wake();
 }
 
 void change_links(Trial& trial, Rng& rng) {

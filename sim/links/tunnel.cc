@@ -1,5 +1,7 @@
 #include "sim/links/tunnel.h"
 
+#include <utility>
+
 namespace ginnel::sim::links {
 
 TunnelEnd::TunnelEnd(Agenda& agenda, Wire& out, std::uint64_t seed)
@@ -16,6 +18,7 @@ bool TunnelEnd::push(ConstBytes packet) {
 
 void TunnelEnd::wake() {
   is_asleep = false;
+  for (const auto& [body, is_receipt] : std::exchange(socket_, {})) arrive(body, is_receipt);
   run();
 }
 
@@ -79,7 +82,10 @@ void TunnelEnd::transmit(std::size_t size, bool is_receipt) {
 
 void TunnelEnd::arrive(ConstBytes body, bool is_receipt) {
   const Instant now = agenda_.now();
-  if (is_asleep) return;
+  if (is_asleep) {
+    if (socket_.size() < kSocketPackets) socket_.emplace_back(to_vector(body), is_receipt);
+    return;
+  }
   if (is_receipt) {
     GINNEL_ASSERT(pace.handle_receipt(now, body));
   } else if (body.size() == 4) {

@@ -67,6 +67,9 @@ class TunnelEnd {
   TunnelEnd* other_ = nullptr;
   Alarm alarm_;
   Rng rng_;
+  // What has come while it slept, and whether that is a receipt.
+  static constexpr std::size_t kSocketPackets = 20;
+  std::vector<std::pair<ByteVector, bool>> socket_;
   Instant busy_until_{};
   std::array<std::byte, 2048> buffer_{};
 };

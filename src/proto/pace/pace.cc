@@ -1,6 +1,7 @@
 #include "proto/pace/pace.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -18,10 +19,13 @@ constexpr Nanoseconds kDebtMax = 200ms;
 constexpr std::size_t kUrgentBytes = 16 * 1024;
 // A probe waits a round trip, as much as it varies, and for the receipt that is held back.
 constexpr Nanoseconds kProbeSlack = 8ms;
+// With a full window only a probe can correct a round trip that is far too long.
+constexpr Nanoseconds kProbeAfterMax = 2s;
 // While nothing is heard the probes become fewer, but not so few that a link would be back
 // unnoticed.
 constexpr Nanoseconds kProbeGapMax = 200ms;
 constexpr int kProbesOfCut = 2;       // so many without an answer: the path is cut
+constexpr int kProbesOfSleep = 5;     // or the other host sleeps
 constexpr int kProbesFrequent = 150;  // some 30 s, as long as messages wait by default
 constexpr Nanoseconds kProbeGapLong = 1s;
 // A timeout that is handled so late says that the host was asleep.
@@ -71,7 +75,8 @@ bool Pace::is_steady(Instant now, bool is_app_limited) {
 Nanoseconds Pace::probe_after() const {
   const RoundTrip& trip = flight_.round_trip();
   const Nanoseconds once =
-      trip.usual() + std::max(4 * trip.variation(), trip.usual() / 8) + kProbeSlack;
+      std::min(trip.usual() + std::max(4 * trip.variation(), trip.usual() / 8) + kProbeSlack,
+               kProbeAfterMax);
   if (probes_ == 0) return once;
   if (probes_ > kProbesFrequent) return std::max(once, kProbeGapLong);
   return std::min(once * (std::int64_t{1} << std::min(probes_, 10)), std::max(once, kProbeGapMax));
@@ -81,9 +86,13 @@ Result<void, Drop> Pace::handle_receipt(Instant now, ConstBytes body) {
   const auto receipt = Receipt::parse(body);
   if (!receipt) return Fail(receipt.error());
   notice_sleep(now);
+  // A host that wakes answers what has waited in its socket. If the next packets take as long, it
+  // is the path.
+  if (probes_ >= kProbesOfSleep && !std::exchange(doubts_trips_, true)) flight_.forget_times();
   const std::uint64_t before = flight_.delivered();
   const auto sample = flight_.acknowledge(now, *receipt);
   if (!sample) return Fail(sample.error());
+  if (sample->round_trip) doubts_trips_ = false;
   notes_.clear();
   for (std::size_t i = 0; i < receipt->notes_used; ++i) notes_.push_back(receipt->notes[i]);
   flight_.detect_losses(now);

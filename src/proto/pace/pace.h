@@ -136,6 +136,7 @@ class Pace {
   std::optional<Instant> probe_at_;
   int probes_ = 0;  // without an answer
   bool wants_probe_ = false;
+  bool doubts_trips_ = false;  // none has counted since a long silence
   Loss loss_;
   Loss link_loss_;         // without what a queue may have dropped
   Instant drops_until_{};  // that goes for what is missed until then
