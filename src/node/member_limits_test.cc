@@ -34,19 +34,19 @@ class MemberLimits : public NodeTest {
     const ByteVector where = control::to_bytes(info);
     mouth.say(control::Register{.sequence = 1, .table = {}, .network_info = where, .links = {}});
   }
-  void expect_answers_only_if_alone(Impostor& mouth, const auto& question,
+  void expect_answers_only_if_alone(Impostor& mouth, const control::Frame& question,
                                     control::FrameType answer) {
     int answers = 0;
     mouth.on_frame = [&](const control::Frame& frame) { answers += frame.type == answer; };
-    const auto append = [](ByteVector& packet, const auto& body) {
+    const auto append = [](ByteVector& packet, const auto&... body) {
       std::array<std::byte, 100> frame;
-      const std::size_t size = control::write_frame(body, frame);
+      const std::size_t size = control::write_frame(body..., frame);
       std::copy_n(frame.begin(), size, std::back_inserter(packet));
     };
     ByteVector one, many, wrapped;
-    append(one, question);
+    append(one, question.type, question.body);
     for (std::uint16_t id = 1; id <= 10; ++id) {
-      append(many, question);
+      append(many, question.type, question.body);
       append(wrapped, control::Fragment{id, 0, 2, ConstBytes(one).first(10)});
       append(wrapped, control::Fragment{id, 1, 2, ConstBytes(one).subspan(10)});
     }
@@ -87,7 +87,9 @@ TEST_F(MemberLimits, WhoAsksForTheTableEachTimeIsAnsweredAtOnceAndThenNowAndThen
 // The answers go to the packet's source, which may be forged.
 TEST_F(MemberLimits, OnePacketOfManyChecksBringsNoAnswers) {
   const auto mouth = attach(enrol("mallory").second, 7);
-  expect_answers_only_if_alone(*mouth, transport::Check{5}, control::FrameType::kChecked);
+  expect_answers_only_if_alone(*mouth,
+                               {control::FrameType::kCheck, control::to_bytes(transport::Check{5})},
+                               control::FrameType::kChecked);
 }
 
 TEST_F(MemberLimits, OnePacketOfManyProbesBringsNoAnswers) {
@@ -96,7 +98,9 @@ TEST_F(MemberLimits, OnePacketOfManyProbesBringsNoAnswers) {
   const auto mouth = impose(mallory, *alice, kMalloryAt);
   mouth->present(mallory.chain, 7);
   ASSERT_TRUE(wire_.run(5s, [&] { return mouth->has_lanes(); }));
-  expect_answers_only_if_alone(*mouth, path::Probe{5, 1}, control::FrameType::kProbeAnswer);
+  expect_answers_only_if_alone(*mouth,
+                               {control::FrameType::kProbe, ByteVector(path::Probe::kFixedBytes)},
+                               control::FrameType::kProbeAnswer);
 }
 
 // A hub sends a new run the table without a question.
