@@ -23,8 +23,8 @@ void HubLink::session_down() {
 
 void HubLink::announce(Instant now) {
   if (state_ != State::kOnline || !is_answered()) return;
-  const bool too_soon = last_register_ && now - *last_register_ < kAnnounceSpacing;
-  register_.start(too_soon ? *last_register_ + kAnnounceSpacing : now);
+  const bool too_soon = last_register() && now - *last_register() < kAnnounceSpacing;
+  register_.start(too_soon ? *last_register() + kAnnounceSpacing : now);
 }
 
 void HubLink::handle_forgotten(Instant now) {
@@ -35,16 +35,16 @@ void HubLink::handle_forgotten(Instant now) {
 
 control::Register HubLink::take_register(Instant now) {
   register_.take_due(now);
-  last_register_ = now;
   ++unanswered_;
   control::Register out;
   out.sequence = ++sequence_;
+  registers_[sequence_ % registers_.size()] = now;
   out.table = table_.position();
   return out;
 }
 
 bool HubLink::is_late(Instant now) const {
-  const Instant asked = std::max(last_heartbeat_, last_register_.value_or(last_heartbeat_));
+  const Instant asked = std::max(last_heartbeat_, last_register().value_or(last_heartbeat_));
   const Nanoseconds patience = kHeartbeatRetry / 2 + 2 * rtt().value_or(0ns);
   return unanswered_ > 1 || (unanswered_ == 1 && now - asked >= patience);
 }
@@ -70,7 +70,8 @@ bool HubLink::handle_registered(Instant now, const control::Registered& message)
   heard(now);
   if (state_ == State::kRegistering) {
     heartbeats_.forget_loss();
-    if (last_register_) round_trips_.note(now - *last_register_);
+    const auto sent = registers_[message.sequence % registers_.size()];
+    if (sent && sequence_ - message.sequence < registers_.size()) round_trips_.note(now - *sent);
   }
   const bool news = state_ == State::kRegistering || !registration_ ||
                     registration_->relay_index != message.relay_index ||

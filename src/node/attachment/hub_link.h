@@ -11,6 +11,7 @@
 //
 // Pure: the node sends what is due and passes in what arrives.
 #pragma once
+#include <array>
 #include "base/retry.h"
 #include "node/attachment/least_of_last.h"
 #include "node/attachment/table_copy.h"
@@ -97,6 +98,7 @@ class HubLink {
   Nanoseconds interval() const;
   Instant lost_at() const;
   // The newest REGISTER was answered.
+  std::optional<Instant> last_register() const { return registers_[sequence_ % registers_.size()]; }
   bool is_answered() const { return registration_ && registration_->sequence == sequence_; }
 
   TableCopy table_;
@@ -107,7 +109,7 @@ class HubLink {
   path::Prober heartbeats_{0};
   LeastOfLast round_trips_;
   RetrySchedule register_{{.first = 250ms, .longest = 1s}};  // after an answer: for the refresh
-  std::optional<Instant> last_register_;
+  std::array<std::optional<Instant>, 4> registers_;  // when the last ones left, by their sequence
   std::optional<Instant> next_heartbeat_;
   Instant last_heartbeat_;                // valid while kOnline, after the first one
   int unanswered_ = 0;                    // heartbeats and REGISTERs since the last answer

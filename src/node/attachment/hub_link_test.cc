@@ -31,6 +31,14 @@ class HubLinkTest : public ::testing::Test {
   HubLink link_{crypto::NetworkPublic{}, 2s};
 };
 
+TEST_F(HubLinkTest, TheRoundTripIsOfTheRegisterThatWasAnswered) {
+  link_.session_up(at(0s));
+  const std::uint32_t first = link_.take_register(at(0s)).sequence;
+  (void)link_.take_register(at(250ms));
+  link_.handle_registered(at(300ms), answer(first));
+  EXPECT_EQ(link_.rtt(), Nanoseconds(300ms));
+}
+
 // docs/wire/ginnel.md section 7: REGISTER is repeated after 250 ms, 500 ms and 1 s until it is
 // answered.
 TEST_F(HubLinkTest, RegistersUntilAnswered) {
