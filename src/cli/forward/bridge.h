@@ -9,10 +9,10 @@
 #pragma once
 #include <ginnel/stream.h>
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <vector>
 
 #include "cli/forward/task_queue.h"
 #include "io/event_loop.h"
@@ -34,15 +34,17 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
  private:
   // The bytes of one direction that were read and not yet written.
   struct Way {
-    std::vector<std::byte> bytes = std::vector<std::byte>(kBufferBytes);
+    // Not filled with zeros: the system gives memory only for what is written.
+    using Buffer = std::array<std::byte, kBufferBytes>;
+    std::unique_ptr<Buffer> bytes = std::make_unique_for_overwrite<Buffer>();
     std::size_t begin = 0;
     std::size_t end = 0;
     bool source_over = false;  // the source has ended
     bool over = false;         // the other side was told so
 
     bool empty() const { return begin == end; }
-    Bytes room() { return Bytes(bytes).subspan(end); }
-    ConstBytes rest() const { return ConstBytes(bytes).subspan(begin, end - begin); }
+    Bytes room() { return Bytes(*bytes).subspan(end); }
+    ConstBytes rest() const { return ConstBytes(*bytes).subspan(begin, end - begin); }
     void took(std::size_t size) {
       begin += size;
       if (empty()) begin = end = 0;
