@@ -11,6 +11,13 @@ namespace {
 constexpr double kGain = 1.2;
 constexpr double kTripMax = 1;  // seconds; beyond it the longest transfer is too short, too
 constexpr double kLossBeyondRepair = 0.2;  // docs/bad-links.md, "Where it is weak"
+constexpr double kPacketsLeast = 300;      // fewer often all arrive on a link that loses 1 %
+constexpr double kClearGain = 4;           // no slow start explains that
+
+bool is_loss_known(const Json& way) {
+  return number_at(way, "loss") > 0 ||
+         number_at(way, "packets").value_or(kPacketsLeast) >= kPacketsLeast;
+}
 
 std::string rate_cell(const Json& way, std::string_view key) {
   const auto rate = number_at(way, key);
@@ -23,13 +30,14 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
   const double rate = number_at(way, "rate").value_or(0);
   const double repaired_rate = number_at(way, "repaired_rate").value_or(rate);
   const bool has_gained = repaired_rate >= kGain * rate;
+  if (!is_loss_known(way)) return "too few packets were sent to tell whether the link loses some";
   if (is_too_short && loss > kLossBeyondRepair && decision != "switched_off")
     return "much was lost, but perhaps only since the start of the transfer overfilled a queue";
   if (decision == "repaired" && loss > kLossBeyondRepair) {
     return "repair is on, but with so much loss only a part of the link can be used. Look for the "
            "cause on the link itself";
   }
-  if (decision == "repaired" && is_too_short)
+  if (decision == "repaired" && is_too_short && repaired_rate < kClearGain * rate)
     return "repair is on, since packets are lost; what it gains cannot be told from these rates";
   if (decision == "repaired" && !has_gained) {
     if (loss < kNoLoss) {
@@ -60,8 +68,8 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
 }
 
 void add_way(Table& table, const std::string& name, const Json& way) {
-  table.add({name, percent_text(number_at(way, "loss").value_or(0)), rate_cell(way, "rate"),
-             rate_cell(way, "repaired_rate")});
+  table.add({name, is_loss_known(way) ? percent_text(number_at(way, "loss").value_or(0)) : "?",
+             rate_cell(way, "rate"), rate_cell(way, "repaired_rate")});
 }
 
 }  // namespace

@@ -34,6 +34,12 @@ TEST(RenderBench, ATransferThatWasTooShortIsNoVerdict) {
   EXPECT_THAT(render_bench(hasty), Not(HasSubstr("--seconds 30"))) << "that is too short, too";
 }
 
+TEST(RenderBench, AFewPacketsThatAllArriveShowNoCleanLink) {
+  const char* few = R"({"rate":2e5,"loss":0,"packets":40,"decision":"nothing_lost"})";
+  EXPECT_THAT(render_bench(found(few, few)), HasSubstr("too few packets"));
+  EXPECT_THAT(render_bench(found(few, few)), Not(HasSubstr("0.0%")));
+}
+
 TEST(RenderBench, SlowerWithRepairIsNotCalledAsGood) {
   const char* slower = R"({"rate":13e6,"repaired_rate":9.9e6,"loss":0.15,"decision":"repaired"})";
   EXPECT_THAT(render_bench(found(slower, kClean)), HasSubstr("was slower with it"));

@@ -37,6 +37,7 @@ nlohmann::json way_json(const Plan::Findings& found) {
   return {{"rate", rate_json(found.rate)},
           {"repaired_rate", rate_json(found.repaired_rate)},
           {"loss", found.losses.share()},
+          {"packets", found.losses.sent},
           {"decision", name_of(found.decision.value_or(Decision::kBearable))}};
 }
 
