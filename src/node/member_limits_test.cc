@@ -43,12 +43,19 @@ class MemberLimits : public NodeTest {
       const std::size_t size = control::write_frame(body..., frame);
       std::copy_n(frame.begin(), size, std::back_inserter(packet));
     };
+    // No two are alike, or they would be dropped for that.
+    auto ask = [&, body = to_vector(question.body), count = 0](ByteVector& packet) mutable {
+      body[0] = static_cast<std::byte>(++count);
+      append(packet, question.type, body);
+    };
     ByteVector one, many, wrapped;
-    append(one, question.type, question.body);
+    ask(one);
     for (std::uint16_t id = 1; id <= 10; ++id) {
-      append(many, question.type, question.body);
-      append(wrapped, control::Fragment{id, 0, 2, ConstBytes(one).first(10)});
-      append(wrapped, control::Fragment{id, 1, 2, ConstBytes(one).subspan(10)});
+      ByteVector whole;
+      ask(many);
+      ask(whole);
+      append(wrapped, control::Fragment{id, 0, 2, ConstBytes(whole).first(10)});
+      append(wrapped, control::Fragment{id, 1, 2, ConstBytes(whole).subspan(10)});
     }
     for (const ByteVector& packet : {one, many, wrapped}) {
       mouth.say_packet(packet);
@@ -87,8 +94,10 @@ TEST_F(MemberLimits, WhoAsksForTheTableEachTimeIsAnsweredAtOnceAndThenNowAndThen
 // The answers go to the packet's source, which may be forged.
 TEST_F(MemberLimits, OnePacketOfManyChecksBringsNoAnswers) {
   const auto mouth = attach(enrol("mallory").second, 7);
-  expect_answers_only_if_alone(*mouth,
-                               {control::FrameType::kCheck, control::to_bytes(transport::Check{5})},
+  std::array<std::byte, 50> bytes;
+  Writer check(bytes);
+  encode(transport::Check{5}, check);
+  expect_answers_only_if_alone(*mouth, {control::FrameType::kCheck, check.written()},
                                control::FrameType::kChecked);
 }
 
