@@ -14,7 +14,8 @@ from requests import check
 
 STAND_INS = {"ninja": 'echo "ninja $*"; exit ${NINJA_EXIT:-0}',
              "cmake": "mkdir -p build/$2; exit ${CMAKE_EXIT:-0}",
-             "dpkg-query": 'echo "${DPKG_SAYS:-ok installed}"', "apt-get": "exit 100", "sudo": '"$@"',
+             "dpkg-query": 'echo "${DPKG_SAYS:-ok installed}"', "apt-get": "exit ${APT_EXIT:-100}", "sudo": '"$@"',
+             "service": ":", "update-rc.d": 'echo "it went on: $*"',
              "ldconfig": "echo it went on"}
 # Verbs that build first, and the programs that they run then.
 BUILDING = ("test", "test unit", "test all", "test ^base_test$", "demo", "sim", "fuzz", "coverage",
@@ -50,6 +51,14 @@ def nothing_follows_a_failure(folder, environment):
     return good
 
 
+def only_new_servers_are_switched_off(folder, environment):
+    new, old = (subprocess.run(["./dev", "deps"], cwd=folder, env={**environment, "APT_EXIT": "0", "DPKG_SAYS": state},
+                               text=True, capture_output=True, check=True).stderr
+                for state in ("unknown", "ok installed"))
+    return (check("a server that it installs is switched off", "etcd disable" in new and "serf disable" in new, new)
+            & check("one that was there is left alone", old == "", old))
+
+
 def an_unknown_test_is_a_failure(source, folder):
     with open(os.path.join(folder, "CTestTestfile.cmake"), "w", encoding="utf-8") as file:
         file.write("add_test(there true)\n")
@@ -74,6 +83,7 @@ def main():
         good = check("the first build says how long it takes", "takes some minutes" in first, first)
         good &= check("the next one has nothing to say", again == "", again)
         good &= nothing_follows_a_failure(folder, environment)
+        good &= only_new_servers_are_switched_off(folder, environment)
         good &= an_unknown_test_is_a_failure(source, folder)
     return 0 if good else 1
 
