@@ -366,6 +366,8 @@ TEST(Links, SmallPacketsLearnThatTheirPathHasBecomeVeryLong) {
   EXPECT_GT(trial.far.pace.usual_trip(), 1s);
 }
 
+TEST(Links, TcpDoesNotWaitBehindAQueueOfAFarFasterPath) { EXPECT_EQ(run_tcp_schedule(328), ""); }
+
 TEST(Links, TrainsThatAPolicerCutsAreNotTriedForEver) { EXPECT_EQ(run_tcp_schedule(153), ""); }
 
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {

@@ -12,6 +12,7 @@ constexpr std::size_t kNumbers = pace::Flight::kPacketsMax;
 // milliseconds.
 constexpr std::array<Nanoseconds, kCopiesMax> kCopyGaps = {5ms, 8ms, 20ms};
 constexpr Nanoseconds kPatience = 30s;
+constexpr Nanoseconds kBehindMax = 2s;  // beyond the longest wait that a queue is made for
 // Receipts may be forged, to make us flood somebody else.
 constexpr int kRepeatsMax = 12;
 constexpr int kProbesMax = 2;
@@ -151,6 +152,11 @@ bool Sender::slows_down(Instant now, Slot slot) {
   const QueueControl::Times times = times_for(meta.order);
   // Only TCP is sure to slow down. Others' packets are worth nothing after such a wait.
   if (meta.order != Order::kPatient && has_more && now - meta.pushed > times.longest()) return true;
+  // The path has become far slower. TCP would take this queue for its round trip, and then wait
+  // twice as long after each loss.
+  const bool is_far_behind = static_cast<double>(queues_.bytes(meta.flow)) >
+                             path_.rate * seconds(times.longest() + kBehindMax / 2);
+  if (is_far_behind && now - meta.pushed > times.longest() + kBehindMax) return true;
   if (!flows_[meta.flow].control.pop(now, now - meta.pushed, has_more, times)) return false;
   if (!mark_congestion(store_.packet(slot))) return true;
   ++figures_.marked;
