@@ -18,8 +18,8 @@ from flows import PORT
 from worlds import Mesh, add_options, each_row, record, world
 
 # bbr keeps two round trips of packets under way. The queue of 50 ms has room for that at 20 ms, and
-# at 40 ms it has not.
-ROWS = ("20/20/0", "20/100/0", "40/20/0", "40/100/0")
+# from 40 ms on it has not.
+ROWS = ("20/20/0", "20/100/0", "40/20/0", "40/100/0", "100/20/0")
 WARM, SECONDS = 10, 10
 
 
