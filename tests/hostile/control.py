@@ -16,6 +16,7 @@ import multiprocessing
 import os
 import random
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -406,12 +407,13 @@ def as_another_user(report, node):
     """Each verb that asks the daemon says that it may not."""
     os.chmod(node.folder, 0o755)
     os.chmod(node.dir, 0o755)  # that the sockets' own modes decide
+    program = shutil.copy(node.program, os.path.join(node.folder, "program"))  # the build may be in /root
     wrong = []
     nobody = {"user": "nobody", "group": "nogroup", "extra_groups": [], "capture_output": True,
               "text": True, "timeout": 30, "check": False}
     for verb in ("status", "sub", "msg hub x", "ping hub", "events", "down", "invite",
                  "send /etc/hostname hub", "netcheck", "config show"):
-        done = subprocess.run([node.program, "--dir", node.dir, *verb.split()], **nobody)
+        done = subprocess.run([program, "--dir", node.dir, *verb.split()], **nobody)
         if done.returncode != 4 or "[E_PERMISSION]" not in done.stderr:
             wrong.append(f"{verb}: exit {done.returncode} {done.stderr}")
     script = ("import socket, sys\nfor path, kind in ((sys.argv[1], 1), (sys.argv[2], 5)):\n"
