@@ -109,7 +109,8 @@ class CopiesAlone {
 
  private:
   void write(ConstBytes bytes) {
-    kcp::copy_and_prefetch(bytes, place(written_), place(written_ + kcp::kPrefetchAhead));
+    kcp::copy_into_window(bytes, place(written_), place(written_ + kcp::kPrefetchAhead),
+                          (written_ - read_) * load_.bytes);
     ++written_;
   }
   void read(Bytes out) {

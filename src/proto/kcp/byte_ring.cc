@@ -13,9 +13,10 @@ void ByteRing::append(ConstBytes bytes) {
   if (size() + bytes.size() > storage_.size()) grow(size() + bytes.size());
   const std::size_t at = place_of(end_);
   const std::size_t before_wrap = std::min(bytes.size(), storage_.size() - at);
-  copy_and_prefetch(bytes.first(before_wrap), Bytes(storage_).subspan(at), later(at, bytes.size()));
+  copy_into_window(bytes.first(before_wrap), storage_.bytes().subspan(at), later(at, bytes.size()),
+                   size());
   const ConstBytes wrapped = bytes.subspan(before_wrap);
-  std::copy_n(wrapped.begin(), wrapped.size(), storage_.begin());
+  std::copy_n(wrapped.begin(), wrapped.size(), storage_.bytes().begin());
   end_ += bytes.size();
 }
 
@@ -24,9 +25,9 @@ void ByteRing::copy(std::uint64_t offset, Bytes out) const {
   if (out.empty()) return;
   const std::size_t at = place_of(offset);
   const std::size_t before_wrap = std::min(out.size(), storage_.size() - at);
-  copy_and_prefetch(ConstBytes(storage_).subspan(at, before_wrap), out, later(at, out.size()));
+  copy_and_prefetch(storage_.bytes().subspan(at, before_wrap), out, later(at, out.size()));
   const Bytes wrapped = out.subspan(before_wrap);
-  std::copy_n(storage_.begin(), wrapped.size(), wrapped.begin());
+  std::copy_n(storage_.bytes().begin(), wrapped.size(), wrapped.begin());
 }
 
 std::size_t ByteRing::place_of(std::uint64_t offset) const {
@@ -36,7 +37,7 @@ std::size_t ByteRing::place_of(std::uint64_t offset) const {
 
 // Where a later segment stands, if all have this size.
 ConstBytes ByteRing::later(std::size_t at, std::size_t size) const {
-  return ConstBytes(storage_).subspan(std::min(at + kPrefetchAhead * size, storage_.size()));
+  return storage_.bytes().subspan(std::min(at + kPrefetchAhead * size, storage_.size()));
 }
 
 void ByteRing::drop_until(std::uint64_t offset) {
@@ -50,7 +51,7 @@ void ByteRing::grow(std::size_t size) {
   const std::size_t doubled = std::max({size, storage_.size() * 2, kFirst});
   ByteVector held(this->size());
   copy(begin_, held);
-  storage_ = ByteVector(std::min(doubled, bytes_max_));
+  storage_.reset(std::min(doubled, bytes_max_));
   front_ = 0;
   end_ = begin_;
   append(held);

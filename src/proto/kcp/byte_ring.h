@@ -5,7 +5,7 @@
 #pragma once
 #include <cstdint>
 
-#include "base/bytes.h"
+#include "proto/kcp/buffer.h"
 
 namespace ginnel::kcp {
 
@@ -19,7 +19,7 @@ class ByteRing {
   void copy(std::uint64_t offset, Bytes out) const;
   void drop_until(std::uint64_t offset);
   // Frees the memory. The ring must be empty.
-  void release() { storage_ = ByteVector(), front_ = 0; }
+  void release() { storage_ = {}, front_ = 0; }
 
   std::uint64_t begin() const { return begin_; }
   std::uint64_t end() const { return end_; }
@@ -33,7 +33,7 @@ class ByteRing {
   ConstBytes later(std::size_t at, std::size_t size) const;
 
   std::size_t bytes_max_;
-  ByteVector storage_;
+  Buffer storage_;
   std::size_t front_ = 0;  // where the byte at begin_ stands
   std::uint64_t begin_ = 0;
   std::uint64_t end_ = 0;  // begin_ <= end_ <= begin_ + bytes_max_

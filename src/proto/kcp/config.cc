@@ -31,7 +31,7 @@ Config Config::clamped() const {
   out.mtu_bytes = std::clamp(mtu_bytes, kMtuMin, kMtuMax);
   out.send_window_segments = std::clamp(send_window_segments, 1u, kWindowMax);
   out.receive_window_segments = std::clamp(receive_window_segments, 1u, kWindowMax);
-  out.send_bytes_max = std::max(send_bytes_max, kMtuMax);
+  out.send_bytes_max = std::clamp<std::size_t>(send_bytes_max, kMtuMax, UINT32_MAX);
   out.receive_bytes_max = std::max(receive_bytes_max, kReceiveBytesMin);
   out.interval = std::clamp(interval, kIntervalMin, kIntervalMax);
   out.rto_min = std::clamp(rto_min, kIntervalMin, kRtoMax);

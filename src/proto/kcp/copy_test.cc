@@ -24,6 +24,18 @@ TEST(CopyAndPrefetch, CopiesEachSizeAndNothingMore) {
   }
 }
 
+TEST(CopyIntoWindow, CopiesEachSizeToEachPlaceOfALineAndNothingMore) {
+  for (std::size_t size = 250; size <= 330; ++size) {
+    const ByteVector from = stream_part(0, size);
+    for (std::size_t place = 0; place < kLineBytes; ++place) {
+      ByteVector to(500), expected(500);
+      std::copy_n(from.data(), size, &expected[place]);
+      copy_into_window(from, Bytes(to).subspan(place), from, kCachedBytes + 1);
+      ASSERT_EQ(to, expected) << size << " at " << place;
+    }
+  }
+}
+
 TEST(ByteRing, KeepsItsBytesWhileItWrapsAndGrowsAndAfterARelease) {
   ByteRing ring(10'000);
   for (std::size_t step = 1; step <= 600; ++step) {

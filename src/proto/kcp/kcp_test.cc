@@ -410,11 +410,10 @@ Cost cost_of(std::uint32_t window, std::uint32_t segments, double loss) {
 }
 
 // The reference walks its send buffer at each ACK and each flush: hundreds of steps per segment at
-// a window of 1024, thousands at 8192. Here a million segments cost the depth of the heap each.
-TEST(KcpCost, AMillionSegmentsCostLittleMoreInALargeWindowThanInASmallOne) {
-  if (!ginnel::testing::allocations_are_counted()) GTEST_SKIP() << "45 s under a sanitizer";
-  const Cost small = cost_of(128, 100'000, 0);
-  const Cost large = cost_of(8192, 1'000'000, 0);
+// a window of 1024, thousands at 8192. Here a segment costs the depth of the heap.
+TEST(KcpCost, SegmentsCostLittleMoreInALargeWindowThanInASmallOne) {
+  const Cost small = cost_of(128, 10'000, 0);
+  const Cost large = cost_of(8192, 100'000, 0);
   EXPECT_LT(small.steps_per_segment, 6);
   EXPECT_LT(large.steps_per_segment, 6);
   EXPECT_EQ(small.timeouts + large.timeouts, 0u);

@@ -22,7 +22,7 @@ std::size_t acks_max(const Config& config) {
   return std::max<std::size_t>(kAcksMin, 2 * config.receive_window_segments);
 }
 
-std::size_t cost_of(const ByteVector& spare) { return sizeof(spare) + spare.capacity(); }
+std::size_t cost_of(const Buffer& spare) { return sizeof(spare) + spare.capacity(); }
 
 }  // namespace
 
@@ -73,9 +73,8 @@ void Receiver::store(const Segment& segment) {
       slot.payload = std::move(spare_.back());
     spare_.pop_back();
   }
-  slot.payload.reserve(segment.payload.size());  // resize() alone would take up to twice that
-  slot.payload.resize(segment.payload.size());
-  copy_and_prefetch(segment.payload, slot.payload, written_later());
+  slot.payload.reset(segment.payload.size());
+  copy_into_window(segment.payload, slot.payload.bytes(), written_later(), held_bytes_);
   slot.frg = segment.frg;
   slot.present = true;
   ++held_segments_;
@@ -85,7 +84,8 @@ void Receiver::store(const Segment& segment) {
 }
 
 ConstBytes Receiver::written_later() const {
-  return spare_.size() < kPrefetchAhead ? ConstBytes() : spare_[spare_.size() - kPrefetchAhead];
+  return spare_.size() < kPrefetchAhead ? ConstBytes()
+                                        : spare_[spare_.size() - kPrefetchAhead].bytes();
 }
 
 void Receiver::move_in_order() {
@@ -101,7 +101,7 @@ void Receiver::move_in_order() {
 // A stream has no empty messages, and nobody would read one away.
 void Receiver::skip_empty() {
   if (!stream_) return;
-  while (head_ != nxt_ && segments_.at(head_).payload.empty()) {
+  while (head_ != nxt_ && segments_.at(head_).payload.size() == 0) {
     release_head();
     move_in_order();
   }
@@ -130,12 +130,14 @@ std::size_t Receiver::read(Bytes out) {
   return done;
 }
 
-ConstBytes Receiver::read_later() const { return segments_.at(head_ + kPrefetchAhead).payload; }
+ConstBytes Receiver::read_later() const {
+  return segments_.at(head_ + kPrefetchAhead).payload.bytes();
+}
 
 std::size_t Receiver::read_stream(Bytes out) {
   std::size_t done = 0;
   while (head_ != nxt_ && done < out.size()) {
-    const ConstBytes rest = ConstBytes(segments_.at(head_).payload).subspan(head_read_);
+    const ConstBytes rest = segments_.at(head_).payload.bytes().subspan(head_read_);
     const std::size_t part = std::min(rest.size(), out.size() - done);
     copy_and_prefetch(rest.first(part), out.subspan(done), read_later());
     done += part;
@@ -149,7 +151,7 @@ std::size_t Receiver::read_message(Bytes out) {
   std::size_t done = 0;
   for (bool last = false; !last && head_ != nxt_;) {
     const InSegment& segment = segments_.at(head_);
-    copy_and_prefetch(segment.payload, out.subspan(done), read_later());
+    copy_and_prefetch(segment.payload.bytes(), out.subspan(done), read_later());
     done += segment.payload.size();
     last = segment.frg == 0;
     release_head();
@@ -167,7 +169,7 @@ void Receiver::release_head() {
     spare_bytes_ += cost_of(slot.payload);
     spare_.push_back(std::move(slot.payload));
   }
-  slot.payload = ByteVector();
+  slot.payload = {};
   head_read_ = 0;
   ++head_;
 }
@@ -177,7 +179,7 @@ bool Receiver::is_at_rest() const { return holds_nothing() && acks_.empty() && !
 bool Receiver::release() {
   if (segments_.capacity() == 0 || !holds_nothing()) return false;
   segments_.release();
-  spare_ = std::vector<ByteVector>();
+  spare_ = std::vector<Buffer>();
   spare_bytes_ = 0;
   return true;
 }

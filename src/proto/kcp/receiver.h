@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "proto/kcp/ack_list.h"
+#include "proto/kcp/buffer.h"
 #include "proto/kcp/config.h"
 #include "proto/kcp/sn_ring.h"
 
@@ -67,7 +68,7 @@ class Receiver {
   struct InSegment {
     bool present = false;
     std::uint8_t frg = 0;
-    ByteVector payload;
+    Buffer payload;
   };
   bool holds_nothing() const { return held_segments_ == 0; }
   bool is_closed() const;
@@ -96,7 +97,7 @@ class Receiver {
   std::size_t segment_bytes_max_;   // the largest payload seen: what one segment of window costs
   std::uint32_t stored_ = 0;        // segments so far, counted up to window_max_
   bool reopened_ = false;
-  std::vector<ByteVector> spare_;  // buffers of segments that were read, used again
+  std::vector<Buffer> spare_;      // buffers of segments that were read, used again
   std::size_t spare_bytes_ = 0;    // of memory
 };
 
