@@ -11,13 +11,9 @@ namespace {
 constexpr double kGain = 1.2;
 constexpr double kTripMax = 1;  // seconds; beyond it the longest transfer is too short, too
 constexpr double kLossBeyondRepair = 0.2;  // docs/bad-links.md, "Where it is weak"
-constexpr double kPacketsLeast = 300;      // fewer often all arrive on a link that loses 1 %
 constexpr double kClearGain = 4;           // no slow start explains that
 
-bool is_loss_known(const Json& way) {
-  return number_at(way, "loss") > 0 ||
-         number_at(way, "packets").value_or(kPacketsLeast) >= kPacketsLeast;
-}
+bool is_loss_known(const Json& way) { return text_at(way, "decision") != "too_few_packets"; }
 
 std::string rate_cell(const Json& way, std::string_view key) {
   const auto rate = number_at(way, key);

@@ -35,7 +35,7 @@ TEST(RenderBench, ATransferThatWasTooShortIsNoVerdict) {
 }
 
 TEST(RenderBench, AFewPacketsThatAllArriveShowNoCleanLink) {
-  const char* few = R"({"rate":2e5,"loss":0,"packets":40,"decision":"nothing_lost"})";
+  const char* few = R"({"rate":2e5,"loss":0,"packets":40,"decision":"too_few_packets"})";
   EXPECT_THAT(render_bench(found(few, few)), HasSubstr("too few packets"));
   EXPECT_THAT(render_bench(found(few, few)), Not(HasSubstr("0.0%")));
 }

@@ -19,10 +19,13 @@ namespace {
 
 double seconds(Nanoseconds time) { return std::chrono::duration<double>(time).count(); }
 
-const char* name_of(Decision decision) {
-  switch (decision) {
+constexpr std::uint32_t kPacketsLeast = 300;  // fewer often all arrive on a link that loses 1 %
+
+const char* decision_of(const Plan::Findings& found) {
+  switch (found.decision.value_or(Decision::kBearable)) {
     case Decision::kRepaired: return "repaired";
-    case Decision::kNothingLost: return "nothing_lost";
+    case Decision::kNothingLost:
+      return found.losses.sent < kPacketsLeast ? "too_few_packets" : "nothing_lost";
     case Decision::kSwitchedOff: return "switched_off";
     case Decision::kBearable: break;
   }
@@ -38,7 +41,7 @@ nlohmann::json way_json(const Plan::Findings& found) {
           {"repaired_rate", rate_json(found.repaired_rate)},
           {"loss", found.losses.share()},
           {"packets", found.losses.sent},
-          {"decision", name_of(found.decision.value_or(Decision::kBearable))}};
+          {"decision", decision_of(found)}};
 }
 
 // The first address of the peer that this host reaches through the device.
