@@ -12,6 +12,7 @@
 // Pure: the node sends what is due and passes in what arrives.
 #pragma once
 #include <array>
+
 #include "base/retry.h"
 #include "node/attachment/least_of_last.h"
 #include "node/attachment/table_copy.h"
@@ -97,8 +98,8 @@ class HubLink {
   void heard(Instant now);
   Nanoseconds interval() const;
   Instant lost_at() const;
-  // The newest REGISTER was answered.
   std::optional<Instant> last_register() const { return registers_[sequence_ % registers_.size()]; }
+  // The newest REGISTER was answered.
   bool is_answered() const { return registration_ && registration_->sequence == sequence_; }
 
   TableCopy table_;
