@@ -41,9 +41,14 @@ void Flight::grow() {
   packets_ = std::move(larger);
 }
 
-Result<Sample, Drop> Flight::acknowledge(Instant now, const Receipt& receipt) {
+bool Flight::has_sent(const Receipt& receipt) const {
   const Number newest = expand(receipt.newest, next_ - 1);
-  if (newest == 0 || newest >= next_) return Fail(Drop::kNeverSent);
+  return newest > 0 && newest < next_;
+}
+
+Sample Flight::acknowledge(Instant now, const Receipt& receipt) {
+  const Number newest = expand(receipt.newest, next_ - 1);
+  GINNEL_ASSERT(has_sent(receipt));
   find_late(receipt, newest);
   Number last = newest;
   News news;

@@ -62,8 +62,10 @@ class Flight {
   bool is_full() const { return next_ - oldest_ >= kPacketsMax; }
   void add(Instant now, std::size_t bytes, bool is_app_limited, std::uint8_t mark);
 
-  // Drop: kNeverSent.
-  Result<Sample, Drop> acknowledge(Instant now, const Receipt& receipt);
+  // False: the receipt names a packet that was never sent.
+  bool has_sent(const Receipt& receipt) const;
+  // Only if has_sent().
+  Sample acknowledge(Instant now, const Receipt& receipt);
   // Those that are lost by now. At next_loss(); acknowledge() does it too.
   void detect_losses(Instant now);
   // When a packet is lost unless it arrives before.

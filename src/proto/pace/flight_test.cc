@@ -19,18 +19,17 @@ Receipt of_run(Number first, Number last) {
 TEST(Flight, AReceiptThatSaysNothingNewCostsLittle) {
   Flight flight(1);
   for (int i = 0; i < 10; ++i) flight.add(kFirstSent, 100, false, 0);
-  ASSERT_TRUE(flight.acknowledge(kFirstSent + 1s, of_run(2, 10)));
-  ASSERT_TRUE(
-      flight.acknowledge(kFirstSent + 1s, of_run(1, 10)));  // so packets overtake each other
+  flight.acknowledge(kFirstSent + 1s, of_run(2, 10));
+  flight.acknowledge(kFirstSent + 1s, of_run(1, 10));  // so packets overtake each other
   for (int i = 0; i < 20'000; ++i) flight.add(kFirstSent + 1s, 100, false, 0);
-  ASSERT_TRUE(flight.acknowledge(kFirstSent + 1100ms, of_run(12, 20'010)));
+  flight.acknowledge(kFirstSent + 1100ms, of_run(12, 20'010));
   ASSERT_EQ(flight.bytes(), 100u);
 
   const std::uint64_t before = flight.steps();
   for (Number last = 19'000; last < 20'000; ++last)
-    ASSERT_TRUE(flight.acknowledge(kFirstSent + 1100ms, of_run(12, last)));
+    flight.acknowledge(kFirstSent + 1100ms, of_run(12, last));
   EXPECT_LE(flight.steps() - before, 2000u);
-  ASSERT_TRUE(flight.acknowledge(kFirstSent + 1100ms, of_run(11, 20'010)));
+  flight.acknowledge(kFirstSent + 1100ms, of_run(11, 20'010));
   EXPECT_EQ(flight.bytes(), 0u);
 }
 

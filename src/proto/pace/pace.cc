@@ -85,14 +85,14 @@ Nanoseconds Pace::probe_after() const {
 Result<void, Drop> Pace::handle_receipt(Instant now, ConstBytes body) {
   const auto receipt = Receipt::parse(body);
   if (!receipt) return Fail(receipt.error());
+  if (!flight_.has_sent(*receipt)) return Fail(Drop::kNeverSent);
   notice_sleep(now);
   // A host that wakes answers what has waited in its socket. If the next packets take as long, it
   // is the path.
   if (probes_ >= kProbesOfSleep && !std::exchange(doubts_trips_, true)) flight_.forget_times();
   const std::uint64_t before = flight_.delivered();
-  const auto sample = flight_.acknowledge(now, *receipt);
-  if (!sample) return Fail(sample.error());
-  if (sample->round_trip) doubts_trips_ = false;
+  const Sample sample = flight_.acknowledge(now, *receipt);
+  if (sample.round_trip) doubts_trips_ = false;
   notes_.clear();
   for (std::size_t i = 0; i < receipt->notes_used; ++i) notes_.push_back(receipt->notes[i]);
   flight_.detect_losses(now);
@@ -105,14 +105,14 @@ Result<void, Drop> Pace::handle_receipt(Instant now, ConstBytes body) {
   if (was_cut) (void)flight_.news();  // what a cut path has lost says nothing about it
   if (now - filled_at_ > 2 * usual_trip()) filled_ = 0;
   settle(now);
-  control_.handle(now, *sample, flight_.bytes(), flight_.delivered());
+  control_.handle(now, sample, flight_.bytes(), flight_.delivered());
   if (const Nanoseconds gap = control_.take_gap(); gap > 0ns)
     next_group_ = free_at_ = std::max(free_at_, now) + gap;
   return {};
 }
 
-void Pace::Loss::note(bool is_lost) {
-  packets = std::min(packets + 1, kLossMemory);
+void Pace::Loss::note(bool is_lost, double memory) {
+  packets = std::min(packets + 1, memory);
   share += ((is_lost ? 1.0 : 0.0) - share) / packets;
 }
 
@@ -132,10 +132,10 @@ void Pace::settle(Instant now) {
     const bool follows_lost = outcome.number == last_lost_ + 1;
     control_.losses().note(outcome.mark, outcome.is_lost, follows_lost);
     if (outcome.is_lost) last_lost_ = outcome.number;
-    loss_.note(outcome.is_lost);
+    loss_.note(outcome.is_lost, kLossMemory);
     if (now < drops_until_) continue;
-    link_loss_.note(outcome.is_lost);
-    if (outcome.is_lost) in_a_row_ += ((follows_lost ? 1. : 0.) - in_a_row_) / kBurstMemory;
+    link_loss_.note(outcome.is_lost, kLossMemory);
+    if (outcome.is_lost) in_a_row_.note(follows_lost, kBurstMemory);
   }
   if (flight_.bytes() == 0) probe_at_.reset();
 }
@@ -189,7 +189,7 @@ Figures Pace::figures() const {
       .usual_trip = flight_.round_trip().is_known() ? flight_.round_trip().usual() : Nanoseconds(0),
       .loss = loss_.share,
       .link_loss = link_loss_.share,
-      .burst = 1 / std::max(1 - in_a_row_, 1 / kBurstMax),
+      .burst = 1 / std::max(1 - in_a_row_.share, 1 / kBurstMax),
       .packets_sent = flight_.sent(),
       .packets_lost = flight_.packets_lost() - flight_.packets_late(),
       .bytes_in_flight = flight_.bytes(),

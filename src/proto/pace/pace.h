@@ -115,7 +115,7 @@ class Pace {
   struct Loss {
     double share = 0.03;
     double packets = 100;
-    void note(bool is_lost);
+    void note(bool is_lost, double memory);  // of so many packets
   };
 
   void settle(Instant now);
@@ -141,7 +141,7 @@ class Pace {
   Loss link_loss_;         // without what a queue may have dropped
   Instant drops_until_{};  // that goes for what is missed until then
   Number last_lost_ = 0;
-  double in_a_row_ = 0;               // the share of the link's losses that follow another one
+  Loss in_a_row_{.share = 0, .packets = 4};  // the link's losses that follow another one
   std::vector<std::uint32_t> notes_;  // of the last receipts; cleared with each one
 };
 

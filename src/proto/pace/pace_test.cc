@@ -123,6 +123,16 @@ TEST(Pace, RefusesAReceiptForWhatWasNotSent) {
   EXPECT_TRUE(ends.outcomes(false).empty());
 }
 
+TEST(Pace, ARefusedReceiptChangesNothing) {
+  Ends ends;
+  ends.send(kBegin);
+  const auto due = ends.sender.next_timeout();
+  std::array<std::byte, Receipt::kBytesMax> out{};
+  const std::size_t size = Receipt{.newest = 7}.write(out);
+  ASSERT_FALSE(ends.sender.handle_receipt(kBegin + 5s, ConstBytes(out).first(size)));
+  EXPECT_EQ(ends.sender.next_timeout(), due);
+}
+
 TEST(Pace, AnotherPathForgetsWhatIsUnderWay) {
   Ends ends;
   ends.send(kBegin);
