@@ -80,6 +80,14 @@ TEST(Links, SmallMessagesWaitForNoRoundTripMore) {
   EXPECT_LE(quantile(trial.pings(), 0.99), 135);
 }
 
+TEST(Links, SmallMessagesOutlastBursts) {
+  Trial trial({.link = {.delay = 50ms, .burst_enter = 0.005, .burst_leave = 0.2},
+               .load = Load::kNone,
+               .pings = true});
+  trial.run(120s);
+  EXPECT_LE(quantile(trial.pings(), 0.99), 135);
+}
+
 TEST(Links, WeGetAboutHalfBesideCubicAndBesideEachOther) {
   for (const auto& [load, rival] :
        {std::pair{Load::kGreedy, Rival::kCubic}, std::pair{Load::kLane, Rival::kCubic},

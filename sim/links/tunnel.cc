@@ -37,8 +37,8 @@ void TunnelEnd::run() {
   while (const auto note = pace.poll_note()) sender.handle_note(*note);
   while (const auto outcome = pace.poll_outcome()) sender.handle(now, *outcome);
   const pace::Figures figures = pace.figures();
-  sender.set_path(
-      {figures.rate, pace.usual_trip(), figures.loss, figures.link_loss, figures.burst});
+  sender.set_path({figures.rate, pace.usual_trip(), figures.loss, figures.link_loss, figures.burst,
+                   copy_gauge_.copies(now, figures)});
   receiver.set_round_trip(pace.usual_trip());
   if (const auto due = pace.next_receipt(); due && *due <= now) {
     transmit(pace.write_receipt(now, buffer_), true);

@@ -70,6 +70,7 @@ class TunnelEnd {
   // What has come while it slept, and whether that is a receipt.
   static constexpr std::size_t kSocketPackets = 20;
   std::vector<std::pair<ByteVector, bool>> socket_;
+  repair::CopyGauge copy_gauge_;
   Instant busy_until_{};
   std::array<std::byte, 2048> buffer_{};
 };

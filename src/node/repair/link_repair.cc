@@ -151,10 +151,10 @@ std::size_t LinkRepair::number(Instant now, std::size_t size, bool lanes_have_mo
                                std::size_t overhead_bytes, Bytes out) {
   last_push_ = now;
   lanes_have_more_until_ = lanes_have_more ? now + 1s : now;
-  const double loss = pace_->figures().loss;
-  copies_->add(now, ConstBytes(out).first(size), loss);
-  lane_bytes_ += static_cast<double>(size) * (1 - loss);
-  lane_bytes_extra_ += static_cast<double>(size) * loss;
+  const pace::Figures path = pace_->figures();
+  copies_->add(now, ConstBytes(out).first(size), copy_gauge_.copies(now, path));
+  lane_bytes_ += static_cast<double>(size) * (1 - path.loss);
+  lane_bytes_extra_ += static_cast<double>(size) * path.loss;
   return add_number(now, size, overhead_bytes, out);
 }
 
@@ -206,7 +206,8 @@ void LinkRepair::settle(Instant now) {
   }
   const pace::Figures path = pace_->figures();
   if (sender_)
-    sender_->set_path({path.rate, pace_->usual_trip(), path.loss, path.link_loss, path.burst});
+    sender_->set_path({path.rate, pace_->usual_trip(), path.loss, path.link_loss, path.burst,
+                       copy_gauge_.copies(now, path)});
   if (receiver_) receiver_->set_round_trip(pace_->usual_trip());
 }
 
@@ -306,6 +307,7 @@ void LinkRepair::excuse_losses(Instant until) {
 void LinkRepair::restart(Instant now) {
   if (!pace_) return;
   pace_->restart(now);
+  copy_gauge_ = {};
   settle(now);
 }
 

@@ -21,6 +21,7 @@
 #include "proto/pace/figures.h"
 #include "proto/pace/number.h"
 #include "proto/pace/share.h"
+#include "proto/repair/copies.h"
 
 // Declared only, since every part of the node sees this header.
 namespace ginnel::pace {
@@ -131,6 +132,7 @@ class LinkRepair {
   std::optional<Instant> may_send_;   // IP packets wait until then
   std::optional<Instant> lanes_may_;  // and messages
   Instant lanes_have_more_until_;     // by their last packet; they may have given it up since
+  repair::CopyGauge copy_gauge_;
   std::unique_ptr<SmallCopies> copies_;
   double lane_bytes_ = 0, lane_bytes_extra_ = 0;  // lanes repeat what is lost: estimated from that
   double overhead_max_;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "proto/pace/round_trip.h"
+#include "proto/repair/copies.h"
 
 namespace ginnel::repair {
 
@@ -22,8 +23,17 @@ class ExtraBytes {
   // They have saved a repetition, so they cost nothing.
   void give_back(std::size_t bytes) { room_ += static_cast<double>(bytes); }
   bool is_off() const { return share_ <= 0; }
+  // `copies`: as many as the path needs. Who has lowered the share gets no dense ones.
+  void set_copies(std::uint8_t copies) {
+    copies_ = share_ < kShare ? std::min(copies, kCopiesSpaced) : copies;
+  }
+  // For the next small packet. Dense copies leave half of the room to all else.
+  std::uint8_t copies() const {
+    return room_ > kRoomMax / 2 ? copies_ : std::min(copies_, kCopiesSpaced);
+  }
   bool has_room(Instant now) {
-    room_ = std::min(room_ + pace::seconds(now - at_) * kPerSecond, kRoomMax);
+    const double per_second = copies_ > kCopiesSpaced ? kPerSecondDense : kPerSecond;
+    room_ = std::min(room_ + pace::seconds(now - at_) * per_second, kRoomMax);
     at_ = now;
     return !is_off() && room_ > 0;
   }
@@ -31,9 +41,11 @@ class ExtraBytes {
  private:
   static constexpr double kRoomMax = 100'000;
   static constexpr double kPerSecond = 10'000;
+  static constexpr double kPerSecondDense = 30'000;
 
   double share_ = kShare;
   double room_ = kRoomMax;
+  std::uint8_t copies_ = 0;
   Instant at_{};
 };
 

@@ -8,9 +8,6 @@ namespace {
 using pace::seconds;
 
 constexpr std::size_t kNumbers = pace::Flight::kPacketsMax;
-// After the first transmission and between the copies: the bursts of a bad link last some
-// milliseconds.
-constexpr std::array<Nanoseconds, kCopiesMax> kCopyGaps = {5ms, 8ms, 20ms};
 constexpr Nanoseconds kPatience = 30s;
 constexpr Nanoseconds kBehindMax = 2s;  // beyond the longest wait that a queue is made for
 // Receipts may be forged, to make us flood somebody else.
@@ -172,7 +169,7 @@ std::size_t Sender::transmit(Instant now, pace::Number number, Slot slot, Bytes 
     meta.place = flows_[meta.flow].next_place;
     flows_[meta.flow].next_place = (meta.place + 1) % Frame::kPlaces;
     meta.is_placed = true;
-    meta.copies = meta.is_thin ? copies_for(path_.loss) : std::uint8_t{0};
+    if (meta.is_thin) meta.copies = Copies(extra_.copies());
     ++figures_.packets;
     figures_.bytes += packet.size();
     extra_.add(packet.size());
@@ -227,7 +224,7 @@ void Sender::repeat_late(Instant now) {
       release(late.slot);
     } else {
       ++figures_.repeated;
-      store_.meta(late.slot).copies = std::min<std::uint8_t>(copies_for(path_.loss), 1);
+      store_.meta(late.slot).copies = Copies(path_.loss >= kLossNoticed ? 1 : 0);
       repeat_.push(late.slot);
     }
   }
@@ -235,12 +232,10 @@ void Sender::repeat_late(Instant now) {
 
 void Sender::plan_copy(Instant now, Slot slot) {
   Meta& meta = store_.meta(slot);
-  if (meta.copies == 0) return;
-  --meta.copies;
+  if (meta.copies.empty()) return;
   ++meta.uses;
-  if (!meta.is_thin) return copies_.back().push({now + kCopyGaps[0], slot});
-  const std::size_t stage = std::min<std::size_t>(meta.under_way - 1u, kStages - 1);
-  copies_[stage].push({now + kCopyGaps[stage], slot});
+  const std::size_t stage = meta.copies.plan_next();
+  (meta.is_thin ? copies_[stage] : copies_.back()).push({now + kCopyGaps[stage], slot});
 }
 
 // TCP has sent its packets anew by then.
@@ -309,9 +304,9 @@ void Sender::repeat(Instant now, Slot slot) {
   ++figures_.repeated;
   meta.repeats = static_cast<std::uint8_t>(std::min(meta.repeats + 1, kRepeatsMax));
   if (meta.is_thin) {
-    meta.copies = copies_for(path_.loss);
+    meta.copies = Copies(extra_.copies());
   } else if (meta.repeats > 1 && path_.loss > kLossHigh) {
-    meta.copies = 1;
+    meta.copies = Copies(1);
   }
   (meta.is_thin ? urgent_ : repeat_).push(slot);
 }

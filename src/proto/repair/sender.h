@@ -14,10 +14,10 @@
 //
 // The flows in it share the path evenly, and packets of thin flows (ssh, ping, DNS, the first
 // packets of a connection) go first, with up to three quarters of the path. A thin flow's packet is
-// sent up to four times, some ms apart, so that a loss costs no round trip; how often depends on
-// the loss. A thick flow's packet is kept until it arrived, and sent again when it is lost. Where a
-// flow brings more than the path takes, its packets are marked (ECN) or dropped, one for each round
-// trip, before the queue gets long.
+// sent several times, some ms apart, so that a loss costs no round trip; how often depends on
+// the loss (copies.h). A thick flow's packet is kept until it arrived, and sent again when it is
+// lost. Where a flow brings more than the path takes, its packets are marked (ECN) or dropped, one
+// for each round trip, before the queue gets long.
 //
 // One object for each session, over all its paths: after pace.restart() all packets under way are
 // reported lost. Single-threaded. Memory: 300 KB, and up to 8192 packets that wait or are under
@@ -50,6 +50,7 @@ class Sender {
     double loss = 0;  // 0..1
     double link_loss = loss;  // without what a full queue drops: only that is worth a code
     double burst = 1;         // packets that are lost in a row, on average
+    std::uint8_t copies = copies_for(loss);  // of a thin packet
   };
   // Bytes are those of IP packets.
   struct Figures {
@@ -92,6 +93,7 @@ class Sender {
   void handle_note(std::uint32_t bits);
   void set_path(const Path& path) {
     path_ = path;
+    extra_.set_copies(path.copies);
     coded_.set_path(path.link_loss, path.burst, path.round_trip);
   }
 
@@ -116,7 +118,7 @@ class Sender {
     Order order = Order::kLoose;
     std::uint8_t uses = 0;       // by queues, and by numbers under way; 0: gone
     std::uint8_t under_way = 0;  // numbers without an outcome
-    std::uint8_t copies = 0;     // still to be sent, of this transmission
+    Copies copies;               // of this transmission
     std::uint8_t repeats = 0;
     std::uint8_t probes = 0;
     bool is_thin = false;
@@ -143,7 +145,7 @@ class Sender {
   };
   // Thick flows leave so many places of the store to thin ones.
   static constexpr std::size_t kThinPlaces = 256;
-  static constexpr std::size_t kStages = kCopiesMax;  // one more transmission after each
+  static constexpr std::size_t kStages = kCopyGaps.size();
 
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
   void release_acks(Instant now);
