@@ -378,6 +378,14 @@ TEST(Links, TcpDoesNotWaitBehindAQueueOfAFarFasterPath) { EXPECT_EQ(run_tcp_sche
 
 TEST(Links, TrainsThatAPolicerCutsAreNotTriedForEver) { EXPECT_EQ(run_tcp_schedule(153), ""); }
 
+TEST(Links, AShortQueueIsNotKeptFullByTheLossOfAnEarlierLink) {
+  Trial trial({.link = {.rate = 3e6, .delay = 90ms, .loss = 0.12}, .tcp_window = 1e6});
+  trial.run(8s);
+  trial.there.link.set({.rate = 4e5, .queue = 20ms, .delay = 30ms});
+  trial.run(20s);
+  EXPECT_LT(watch(trial, 15s).dropped, 0.03);
+}
+
 TEST(Links, AnOverflowOfTheQueueIsWorthNoCode) {
   Trial trial({.link = {.rate = 2.5e6, .queue = 30ms, .delay = 100ms}});
   trial.run(10s);

@@ -67,7 +67,8 @@ constexpr std::array kTopics = {
           "  ginnel why PEER    what was lost, what was saved, and why\n"
           "  ginnel bench PEER  measures the link without and with repair\n\n"
           "link.overhead_max limits the copies that save time; what is lost and 10 KB/s\n"
-          "for small packets come on top. `ginnel demo bad-link` shows repair at work.\n"},
+          "for small packets come on top (30 KB/s where packets are lost in bursts, unless\n"
+          "it is lowered). `ginnel demo bad-link` shows repair at work.\n"},
 };
 
 constexpr auto kNames = [] {

@@ -100,6 +100,13 @@ void Control::watch_losses(Instant now) {
   if (losses_.is_running() && phase_ != Phase::kCruise) enter(now, Phase::kCruise);
 }
 
+// There was a queue all the time, so its drops may have counted for the link's. Added to the rate,
+// they would keep it full.
+void Control::forget_link_loss() {
+  set_rate(bandwidth_ * (1 - losses_.link_loss()));
+  losses_ = {};
+}
+
 void Control::note_rate(const Sample& sample) {
   if (sample.rate <= 0) return;
   losses_.note_arrived(sample.is_app_limited ? 0 : sample.rate);
@@ -172,6 +179,8 @@ void Control::judge_queue(Instant now, const QueueGauge::Round& round) {
   const bool is_foreign = Crowd::is_foreign(trip, gauge_.queue_of(trip), bandwidth_);
   rounds_with_queue_ = is_foreign && phase_ != Phase::kStartup ? rounds_with_queue_ + 1 : 0;
   if (!is_foreign) falls_ = 0;
+  const bool counts_losses = !crowd_ && losses_.link_loss() > kLossByChance;
+  if (lasting_.note(now, counts_losses && gauge_.is_queue(trip))) forget_link_loss();
   if (!is_foreign || crowd_ || phase_ == Phase::kStartup || phase_ == Phase::kShort) return;
   // The round of the first cut was partly before the fall, so a second one follows.
   const bool is_second = falls_ == 1 && rounds_with_queue_ >= kRoundsWithQueue;
@@ -288,11 +297,7 @@ void Control::begin_short(Instant now, double rate) {
 
 void Control::end_short(Instant now) {
   const Renewal::Found found = renewal_.end(now, gauge_);
-  if (found == Renewal::Found::kShorter) {
-    // There was a queue all the time, so its drops have counted for the link's.
-    set_rate(bandwidth_ * (1 - losses_.link_loss()));
-    losses_ = {};
-  }
+  if (found == Renewal::Found::kShorter) forget_link_loss();
   rounds_with_queue_ = 0;
   // The window was far too small for so long a path, and so is the rate that it has allowed.
   if (found == Renewal::Found::kFarLonger) return start_up(now, Startup::kWindow);

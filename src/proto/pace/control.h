@@ -23,6 +23,7 @@
 #include "proto/pace/crowd.h"
 #include "proto/pace/figures.h"
 #include "proto/pace/flight.h"
+#include "proto/pace/lasting_queue.h"
 #include "proto/pace/loss_cause.h"
 #include "proto/pace/overrun.h"
 #include "proto/pace/pauses.h"
@@ -85,6 +86,7 @@ class Control {
   Nanoseconds surplus() const;
   double wanted_rate() const;
   void watch_losses(Instant now);
+  void forget_link_loss();
   std::size_t product(Nanoseconds trip) const;
 
   QueueGauge gauge_;
@@ -102,6 +104,7 @@ class Control {
   std::size_t round_ = 0;
   double bandwidth_ = 0;
   StaleRate stale_;
+  LastingQueue lasting_;
 
   int rounds_unfilled_ = 0;  // the sender had too little to send, and there was no queue
   std::optional<Instant> filled_at_;  // the path was full then, so its rate is known
