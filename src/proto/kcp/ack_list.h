@@ -62,6 +62,10 @@ class AckList {
       pop();
     }
   }
+  // Frees the memory, if all are sent.
+  void shrink() {
+    if (empty()) acks_ = std::vector<Ack>(), sent_ = ready_ = 0;
+  }
   bool empty() const { return sent_ == acks_.size(); }
   std::size_t size() const { return acks_.size() - sent_; }
 

@@ -10,7 +10,8 @@ namespace ginnel::kcp {
 void ByteRing::append(ConstBytes bytes) {
   GINNEL_ASSERT(bytes.size() <= room());
   if (bytes.empty()) return;
-  if (size() + bytes.size() > storage_.size()) grow(size() + bytes.size());
+  if (size() + bytes.size() > storage_.size())
+    resize(std::max(size() + bytes.size(), 2 * storage_.size()));
   const std::size_t at = place_of(end_);
   const std::size_t before_wrap = std::min(bytes.size(), storage_.size() - at);
   copy_into_window(bytes.first(before_wrap), storage_.bytes().subspan(at), later(at, bytes.size()),
@@ -46,12 +47,15 @@ void ByteRing::drop_until(std::uint64_t offset) {
   begin_ = offset;
 }
 
-void ByteRing::grow(std::size_t size) {
-  constexpr std::size_t kFirst = 4096;
-  const std::size_t doubled = std::max({size, storage_.size() * 2, kFirst});
-  ByteVector held(this->size());
+void ByteRing::shrink() {
+  if (storage_.size() > 4 * std::max(size(), kBytesMin)) resize(2 * size());
+}
+
+void ByteRing::resize(std::size_t capacity) {
+  ByteVector held(size());
   copy(begin_, held);
-  storage_.reset(std::min(doubled, bytes_max_));
+  storage_ = {};
+  storage_.reset(std::min(std::max(capacity, kBytesMin), bytes_max_));
   front_ = 0;
   end_ = begin_;
   append(held);

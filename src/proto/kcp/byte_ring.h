@@ -1,7 +1,7 @@
 // The bytes of a stream between two offsets that only grow: appended at the end, read anywhere,
 // dropped at the front. Offsets count from the first byte ever appended.
 //
-// Grows by doubling up to the limit given, then allocates no more until release().
+// Grows by doubling up to the limit given, then allocates no more until shrink() or release().
 #pragma once
 #include <cstdint>
 
@@ -18,6 +18,8 @@ class ByteRing {
   // Fills `out` from `offset`; begin() <= offset, offset + out.size() <= end().
   void copy(std::uint64_t offset, Bytes out) const;
   void drop_until(std::uint64_t offset);
+  // Frees memory if less than a quarter is in use.
+  void shrink();
   // Frees the memory. The ring must be empty.
   void release() { storage_ = {}, front_ = 0; }
 
@@ -28,7 +30,9 @@ class ByteRing {
   std::size_t bytes_max() const { return bytes_max_; }
 
  private:
-  [[gnu::noinline]] void grow(std::size_t size);
+  static constexpr std::size_t kBytesMin = 4096;
+
+  [[gnu::noinline]] void resize(std::size_t capacity);
   std::size_t place_of(std::uint64_t offset) const;
   ConstBytes later(std::size_t at, std::size_t size) const;
 

@@ -61,6 +61,9 @@ class Kcp {
   // Frees the memory that a burst took, once everything sent has arrived and everything received
   // was read. True: there was something to free.
   bool release();
+  // At any time: frees what a burst has left of memory that Receiver::memory_bytes() does not
+  // count. It may copy all that is held, so it is not for each datagram.
+  void shrink() { sender_.shrink(), receiver_.acks().shrink(); }
 
   // For mode kPrompt: if nothing is under way in either direction, returns the state from which a
   // new Kcp can continue in place of this one (only events that nobody polled are lost). Else

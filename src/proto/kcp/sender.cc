@@ -110,6 +110,12 @@ bool Sender::release() {
   return true;
 }
 
+void Sender::shrink() {
+  due_.shrink_to_fit();
+  segments_.shrink(una_, static_cast<std::size_t>(end_ - una_));
+  bytes_.shrink();
+}
+
 bool Sender::is_at_rest() const {
   return una_ == end_ && remote_window_ >= kRemoteWindowInitial && !wanted_;
 }

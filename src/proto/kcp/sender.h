@@ -112,6 +112,7 @@ class Sender {
   std::optional<Milliseconds> last_round_trip() const { return last_round_trip_; }
   // Frees the memory of a burst, if all of it has arrived. True: there was something to free.
   bool release();
+  void shrink();
   const RttEstimator& rtt() const { return rtt_; }
   const Congestion& congestion() const { return congestion_; }
   const SenderCounters& counters() const { return counters_; }

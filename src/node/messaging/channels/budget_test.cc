@@ -2,6 +2,7 @@
 #include "node/messaging/channels/budget.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <functional>
 #include <memory>
@@ -76,6 +77,23 @@ class BudgetTest : public ::testing::Test {
     EXPECT_TRUE(
         by.here.handle_kcp(now_, FrameType::kKcp, ConstBytes(body).first(4 + packet->size)));
   }
+  // So not the last one of a lane.
+  void acknowledge_full_segments(Peer& by) {
+    now_ = now_ + 10ms;
+    by.here.handle_timeout(now_);
+    std::array<std::byte, 1168> room{};
+    while (const std::size_t size = by.here.poll_frame(now_, room)) {
+      Reader r(ConstBytes(room).first(size).subspan(control::kFrameHeaderBytes + 4));
+      kcp::Segment ack = *kcp::parse_segment(r);
+      if (ack.payload.size() < kLanePacketBytes - kcp::kHeaderBytes) continue;
+      ack.cmd = kcp::Cmd::kAck;
+      ByteVector body(4 + kcp::kHeaderBytes);
+      Writer w(body);
+      w.u16le(static_cast<std::uint16_t>(by.here.peer_epoch())).u16le(1);
+      kcp::write_header(w, ack, 0);
+      EXPECT_TRUE(by.here.handle_kcp(now_, FrameType::kKcpBack, body));
+    }
+  }
   void announce_all(Peer& by) {
     std::uint32_t lane = 0;
     for (int i = 0; i < 4; ++i) announce(by, ++lane, control::kMessageBytesMax);
@@ -107,6 +125,22 @@ TEST_F(BudgetTest, DataAgainstTheDirectionOfALaneIsNotTaken) {
   }
   turn();
   EXPECT_EQ(carried_, 0u) << "nothing is acknowledged";
+}
+
+TEST_F(BudgetTest, LanesWhoseLastBytesNeverArriveHoldNoMoreThanTheyCountFor) {
+  const auto heap = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+  for (const std::size_t message_bytes : {std::size_t{10'000}, std::size_t{500'000}}) {
+    Peer& mallory = add();
+    const std::size_t before = heap() - node_.used();
+    for (std::uint32_t lane = 1; lane <= 10; ++lane) {
+      for (std::size_t sent = 0; sent < 500'000; sent += message_bytes)
+        ASSERT_TRUE(mallory.here.send("c" + std::to_string(lane), 0, ByteVector(message_bytes)));
+      for (int i = 0; i < 50; ++i) acknowledge_full_segments(mallory);
+    }
+    ASSERT_LT(mallory.here.outstanding_messages(), 20'000u);
+    if (heap() == 0) GTEST_SKIP() << "a sanitizer owns malloc";
+    EXPECT_LT(heap() - node_.used(), before + 1'500'000) << message_bytes;
+  }
 }
 
 TEST_F(BudgetTest, OnePeerThatAnnouncesMuchAndSendsNothingStopsNobodyElse) {

@@ -117,6 +117,7 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
     return Fail(Drop::kOtherEpoch);
   }
   touch();
+  if (now >= next_shrink_) shrink_lanes(now);
   return type == FrameType::kKcpBack ? handle_back(now, *packet) : handle_push(now, *packet);
 }
 
@@ -201,6 +202,14 @@ void Channels::handle_budget_freed() {
   for (auto& [number, lane] : out_) {
     if (lane->take_writable()) events_.push_back(WritableAgain{lane->key()});
   }
+}
+
+// No budget counts the room that a lane once needed, and a peer can keep each lane from resting.
+void Channels::shrink_lanes(Instant now) {
+  constexpr Nanoseconds kShrinkEach = 100ms;
+  next_shrink_ = now + kShrinkEach;
+  for (const auto& [number, lane] : out_) lane->kcp().shrink();
+  for (const auto& [number, lane] : in_) lane->kcp().shrink();
 }
 
 void Channels::rest() {

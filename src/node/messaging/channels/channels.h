@@ -277,6 +277,7 @@ class Channels {
   void note_opened(Incoming& lane, const control::LaneOpen& open);
   bool is_unwanted(const Incoming& lane);
   void announce(LaneKey key);
+  void shrink_lanes(Instant now);
   Result<void, Drop> handle_back(Instant now, const control::LanePacket& packet);
   Result<void, Drop> handle_push(Instant now, const control::LanePacket& packet);
   void pump_control();
@@ -312,6 +313,7 @@ class Channels {
   std::unique_ptr<PathWindow> path_;   // for all our lanes together; null: not used yet
   std::unique_ptr<Ids> ids_;           // null: there are none
   std::list<Event> events_;  // not a deque, which is large while it is empty
+  Instant next_shrink_{};
   // Results that are stored, since a node asks all its channels often, and few of them change.
   mutable std::optional<std::optional<Instant>> due_;  // next_timeout(), once asked
   std::optional<std::size_t> in_flight_;               // bytes of all lanes of ours, once asked

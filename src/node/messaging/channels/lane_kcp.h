@@ -33,6 +33,9 @@ class LaneKcp {
   kcp::Kcp& wake();
   kcp::Kcp* live() const { return live_.get(); }
   void rest();
+  void shrink() {
+    if (live_) live_->shrink();
+  }
 
   std::optional<Instant> next_timeout() const {
     return live_ ? live_->next_timeout() : std::nullopt;

@@ -34,17 +34,17 @@ std::size_t SendLane::free_bytes() const {
 }
 
 bool SendLane::has_room(std::size_t bytes) const {
-  return charged_ == 0 || charged_ + bytes <= window();
+  return outstanding_ == 0 || outstanding_ + bytes <= window();
 }
 
 std::size_t SendLane::room() const {
-  const std::size_t free = std::min(window() - std::min(charged_, window()),
+  const std::size_t free = std::min(window() - std::min(outstanding_, window()),
                                     std::max(budget_.send_room(), free_bytes()));
   return free - std::min(free, control::kMessageHeaderBytes);
 }
 
 std::size_t SendLane::outstanding_data() const {
-  const std::uint64_t arrived = accepted_ - charged_;
+  const std::uint64_t arrived = accepted_ - outstanding_;
   std::size_t out = 0;
   for (const Queued& message : queued_) {
     const std::uint64_t begin = std::max(message.begin + message.header_bytes, arrived);
@@ -57,6 +57,7 @@ bool SendLane::push(std::uint64_t id, ConstBytes header, ConstBytes data) {
   const std::size_t size = header.size() + data.size();
   if (!budget_.try_charge_send(size, free_bytes())) return false;
   charged_ += size;
+  outstanding_ += size;
   queued_.push_back({id, header.size(), accepted_, to_vector(header)});
   if (next_ == queued_.end()) --next_;
   ByteVector& bytes = queued_.back().bytes;
@@ -83,14 +84,12 @@ void SendLane::pump() {
   feed_kcp();
   const std::uint64_t arrived = given_ - kcp_.bytes();
   while (!queued_.empty() && queued_.front().end() <= arrived) {
+    budget_.release_send(queued_.front().bytes.size());
+    charged_ -= queued_.front().bytes.size();
     queued_.pop_front();
   }
-  // The opening arrives before everything else, so if KCP holds more than we charged, that is the
-  // opening.
-  const auto held = static_cast<std::size_t>(accepted_ - arrived);
-  if (held >= charged_) return;
-  budget_.release_send(charged_ - held);
-  charged_ = held;
+  // The opening arrives before everything else, and does not count.
+  outstanding_ = std::min(outstanding_, static_cast<std::size_t>(accepted_ - arrived));
 }
 
 std::vector<Unarrived> SendLane::give_back() {
@@ -111,7 +110,7 @@ bool SendLane::take_writable() {
   // Waits until half of the smallest window is free. A writer that is woken for every segment would
   // spend its time on waking up.
   if (!blocked_ || !has_room(*blocked_)) return false;
-  if (charged_ > window() - std::min(window(), kChannelWindowBytes) / 2) return false;
+  if (outstanding_ > window() - std::min(window(), kChannelWindowBytes) / 2) return false;
   if (*blocked_ > std::max(budget_.send_room(), free_bytes())) {
     budget_.note_refused();
     return false;

@@ -60,24 +60,24 @@ class SendLane {
   void set_bulk_packet_bytes(std::size_t bytes) {
     bulk_packet_bytes_ = static_cast<std::uint16_t>(bytes);
   }
-  bool is_bulk() const { return charged_ > kPromptBytesMax; }
+  bool is_bulk() const { return outstanding_ > kPromptBytesMax; }
   // An empty lane accepts one message of any allowed size; otherwise everything must fit the
   // window.
   bool has_room(std::size_t bytes) const;
   // False: the budget has no room, and nothing was taken.
   bool push(std::uint64_t id, ConstBytes header, ConstBytes data);
-  // Moves waiting data into KCP, and releases the budget of data that has arrived.
+  // Moves waiting data into KCP, and releases the budget of messages that have arrived.
   void pump();
 
   // The bytes of messages, headers included, that were accepted and are not known to have arrived.
-  std::size_t outstanding() const { return charged_; }
+  std::size_t outstanding() const { return outstanding_; }
   // The same without headers.
   std::size_t outstanding_data() const;
   // The largest message that fits now; an empty lane would accept a larger one.
   std::size_t room() const;
   // No further message will be pushed.
   void close() { closed_ = true; }
-  bool is_through() const { return closed_ && charged_ == 0; }
+  bool is_through() const { return closed_ && outstanding_ == 0; }
   // The caller was told that there is no room for `bytes`. take_writable() returns true once when
   // there is.
   void note_blocked(std::size_t bytes) { blocked_ = std::min(blocked_.value_or(bytes), bytes); }
@@ -95,7 +95,7 @@ class SendLane {
     ByteVector bytes;
     std::uint64_t end() const { return begin + bytes.size(); }
   };
-  std::size_t window() const;  // the limit of charged_
+  std::size_t window() const;  // the limit of outstanding_
   std::size_t free_bytes() const;
   void feed_kcp();
 
@@ -107,7 +107,8 @@ class SendLane {
   std::list<Queued>::iterator next_ = queued_.end();  // the first one not completely in KCP
   std::uint64_t given_;        // stream bytes that KCP took, with the opening
   std::uint64_t accepted_;     // bytes of the stream; given_ <= accepted_
-  std::size_t charged_ = 0;             // not arrived, as of the last pump
+  std::size_t outstanding_ = 0;         // not arrived, as of the last pump
+  std::size_t charged_ = 0;             // the messages of which these are a part, whole
   std::optional<std::size_t> blocked_;  // the smallest message for which there was no room
   std::size_t needed_ = 0;              // by the path
   std::uint16_t bulk_packet_bytes_ = kLanePacketBytes;
