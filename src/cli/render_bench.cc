@@ -13,7 +13,10 @@ constexpr double kTripMax = 1;  // seconds; beyond it the longest transfer is to
 constexpr double kLossBeyondRepair = 0.2;  // docs/bad-links.md, "Where it is weak"
 constexpr double kClearGain = 4;           // no slow start explains that
 
-bool is_loss_known(const Json& way) { return text_at(way, "decision") != "too_few_packets"; }
+bool is_loss_known(const Json& way) {
+  const std::string decision = text_at(way, "decision");
+  return decision != "too_few_packets" && decision != "by_tcp";
+}
 
 std::string rate_cell(const Json& way, std::string_view key) {
   const auto rate = number_at(way, key);
@@ -26,6 +29,8 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
   const double rate = number_at(way, "rate").value_or(0);
   const double repaired_rate = number_at(way, "repaired_rate").value_or(rate);
   const bool has_gained = repaired_rate >= kGain * rate;
+  if (decision == "by_tcp")
+    return "the path is TCP, which hides what the link loses and gets no repair";
   if (!is_loss_known(way)) return "too few packets were sent to tell whether the link loses some";
   if (is_too_short && loss > kLossBeyondRepair && decision != "switched_off")
     return "much was lost, but perhaps only since the start of the transfer overfilled a queue";

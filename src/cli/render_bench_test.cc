@@ -40,6 +40,12 @@ TEST(RenderBench, AFewPacketsThatAllArriveShowNoCleanLink) {
   EXPECT_THAT(render_bench(found(few, few)), Not(HasSubstr("0.0%")));
 }
 
+TEST(RenderBench, APathByTcpShowsNoCleanLink) {
+  const char* way = R"({"rate":6e6,"loss":0,"decision":"by_tcp"})";
+  EXPECT_THAT(render_bench(found(way, way)), HasSubstr("hides what the link loses"));
+  EXPECT_THAT(render_bench(found(way, way)), Not(HasSubstr("0.0%")));
+}
+
 TEST(RenderBench, SlowerWithRepairIsNotCalledAsGood) {
   const char* slower = R"({"rate":13e6,"repaired_rate":9.9e6,"loss":0.15,"decision":"repaired"})";
   EXPECT_THAT(render_bench(found(slower, kClean)), HasSubstr("was slower with it"));

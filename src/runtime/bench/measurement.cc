@@ -21,7 +21,8 @@ double seconds(Nanoseconds time) { return std::chrono::duration<double>(time).co
 
 constexpr std::uint32_t kPacketsLeast = 300;  // fewer often all arrive on a link that loses 1 %
 
-const char* decision_of(const Plan::Findings& found) {
+const char* decision_of(const Plan::Findings& found, PathKind path) {
+  if (path == PathKind::kDirectTcp || path == PathKind::kRelayTcp) return "by_tcp";
   switch (found.decision.value_or(Decision::kBearable)) {
     case Decision::kRepaired: return "repaired";
     case Decision::kNothingLost:
@@ -36,12 +37,12 @@ nlohmann::json rate_json(const std::optional<double>& bytes_per_second) {
   return bytes_per_second ? nlohmann::json(*bytes_per_second * 8) : nlohmann::json();
 }
 
-nlohmann::json way_json(const Plan::Findings& found) {
+nlohmann::json way_json(const Plan::Findings& found, PathKind path) {
   return {{"rate", rate_json(found.rate)},
           {"repaired_rate", rate_json(found.repaired_rate)},
           {"loss", found.losses.share()},
           {"packets", found.losses.sent},
-          {"decision", decision_of(found)}};
+          {"decision", decision_of(found, path)}};
 }
 
 // The first address of the peer that this host reaches through the device.
@@ -247,8 +248,8 @@ void Measurement::finish() {
                    {"rtt", seconds_or_null(is_known ? round_trip_ : peer.path.rtt)},
                    {"too_short", time_ < kTripsLeast * round_trip_},
                    {"by", address_ ? "tcp" : "stream"},
-                   {"to", way_json(plan_.found(Way::kThere))},
-                   {"from", way_json(plan_.found(Way::kBack))}}));
+                   {"to", way_json(plan_.found(Way::kThere), peer.path.kind)},
+                   {"from", way_json(plan_.found(Way::kBack), peer.path.kind)}}));
   is_over_ = true;
 }
 
