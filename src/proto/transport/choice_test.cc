@@ -206,6 +206,21 @@ TEST(Choice, AThrottleThatThePaceNeverOverrunsIsLeftAfterAMinute) {
   EXPECT_EQ(leg.choice.mode(), Mode::kTcpIsFaster);
 }
 
+TEST(Contest, TrafficThatGrowsByItselfIsNoWinForTcp) {
+  Contest contest;
+  contest.handle_udp_answer(200ms, false);
+  Instant now;
+  const auto carry = [&](double rate, Nanoseconds time) {
+    for (const Instant end = now + time; now < end; now = now + 250ms)
+      contest.step(now, {.out = {rate / 4, rate / 200}});
+  };
+  carry(1e5, 3s);
+  ASSERT_TRUE(contest.take_fill(now));
+  carry(6e5, 2s);
+  contest.handle_filled(now);
+  EXPECT_EQ(contest.state(), Contest::State::kWatching);
+}
+
 TEST(Contest, TheQueueThatAPacedTransferMakesAsItBeginsIsNoReason) {
   for (const bool is_paced : {false, true}) {
     Contest contest;

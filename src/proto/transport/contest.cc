@@ -12,6 +12,7 @@ namespace {
 constexpr Nanoseconds kSample = 500ms;
 constexpr double kRateLeast = 32'000;  // bytes per second; calls and terminals need less
 constexpr double kFillerLeast = 512 << 10;
+constexpr double kGrowth = 1.5;  // of the traffic, for TCP to win
 constexpr Nanoseconds kQueueLeast = 5ms;
 constexpr Nanoseconds kBurstTime = 1s;
 constexpr Nanoseconds kLastAnswers = 300ms;  // after the last burst
@@ -72,7 +73,12 @@ void Contest::step(Instant now, const Load& load) {
   if (now - *sampled_ < kSample) return;
   sample(now);
   if (state_ == State::kWatching) return watch(now);
-  const double enough = udp_.arrived * (is_heavy_loss() ? 1 : 1.5);
+  // The traffic was still growing, and TCP would get the credit for that.
+  if (state_ < State::kProving && sides_[side_].mean(0, 2).arrived >= udp_.arrived * kGrowth) {
+    if (state_ == State::kFilling) sides_[side_].rests_until = until_;
+    return enter(State::kWatching, now);
+  }
+  const double enough = udp_.arrived * (is_heavy_loss() ? 1 : kGrowth);
   if (state_ == State::kProving && sides_[side_].mean(0, 2).arrived >= enough) {
     enter(State::kWon, now + std::exchange(hold_, std::min(2 * hold_, kLongest)));
   }
