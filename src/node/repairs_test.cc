@@ -406,6 +406,16 @@ TEST_F(RepairsTest, MessagesFillAPathThatLosesSome) {
   EXPECT_GT(peer->repair.overhead, 0.02) << "what lanes send again is a cost, too";
 }
 
+TEST_F(RepairsTest, TypingOverALinkWithRareBurstsBeginsRepair) {
+  bob_->node->messages().subscribe("keys");
+  for (int key = 1; key <= 500; ++key) {
+    lose(key % 120 == 0 ? 1 : 0);
+    ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "keys", bytes_of("a")));
+    wire_.run(100ms, [] { return false; });
+  }
+  EXPECT_TRUE(alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair.is_on);
+}
+
 TEST_F(RepairsTest, AFewLostHeartbeatsBeginNoRepair) {
   lose(0.3);
   wire_.run(60s, [] { return false; });

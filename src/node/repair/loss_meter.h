@@ -21,8 +21,10 @@ class LossMeter {
   // began has filled a queue. So there must be some in so many looks.
   static constexpr int kLooksLeast = 3;
   static constexpr std::uint32_t kPacketsLeast = 50;
-  // After so long what was counted is forgotten.
+  // After so long what was counted is forgotten. A terminal sends too little for that, and
+  // is counted on up to kThinPackets. Heartbeats alone are not.
   static constexpr Nanoseconds kLongest = 10s;
+  static constexpr std::uint32_t kThinPackets = 1000;
 
   // What has come under the newest keys.
   struct Count {
@@ -46,7 +48,8 @@ class LossMeter {
   std::optional<control::Losses> look(Instant now, std::span<wg::KeyPair* const> pairs) {
     next_ = now + kEach;
     const Count now_here = count(pairs);
-    if (now_here.pair != before_.pair || now - since_ > kLongest) begin(now, now_here);
+    if (now_here.pair != before_.pair || is_old(now, now_here.since(before_).sent))
+      begin(now, now_here);
     const control::Losses losses = now_here.since(before_);
     if (losses.lost > std::exchange(lost_, losses.lost)) ++looks_with_loss_;
     if (looks_with_loss_ < kLooksLeast || losses.sent < kPacketsLeast) return std::nullopt;
@@ -60,6 +63,11 @@ class LossMeter {
       return pair->was_heard() ? pair->created() : Instant{};
     });
     return newest != pairs.end() && (*newest)->was_heard() ? *newest : nullptr;
+  }
+  bool is_old(Instant now, std::uint32_t packets) const {
+    const bool is_thin =
+        packets < kThinPackets && now - since_ <= kLongest * packets / kPacketsLeast;
+    return now - since_ > kLongest && !is_thin;
   }
   void begin(Instant now, const Count& count) {
     since_ = now;

@@ -13,6 +13,7 @@ constexpr Nanoseconds kOvertakingHalves = 10s;
 constexpr Nanoseconds kReceiptSlack = 6ms;
 // Nothing arrived for a round trip and so long: the path was cut, which says nothing of its rate.
 constexpr Nanoseconds kSilenceMin = 100ms;
+constexpr double kRateMax = 1e10;  // bytes per second; forged receipts can show any rate
 
 }  // namespace
 
@@ -113,7 +114,7 @@ Sample Flight::sample(Instant now, const Packet& newest, Nanoseconds held) {
   if (interval > 0ns && !spans_silence) {
     const auto arrived = static_cast<double>(delivered_ - newest.delivered);
     const auto lost = static_cast<double>(lost_ - newest.lost);
-    out.rate = arrived / seconds(interval);
+    out.rate = std::min(arrived / seconds(interval), kRateMax);
     out.loss = lost / std::max(arrived + lost, 1.);
   }
   return out;

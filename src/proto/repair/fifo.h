@@ -1,4 +1,4 @@
-// A queue in one block of memory, which doubles when it is full and is kept.
+// A queue in one block of memory, which doubles when it is full and is kept until shrink().
 #pragma once
 #include <cstddef>
 #include <utility>
@@ -14,18 +14,24 @@ class Fifo {
   // Not when empty.
   const T& front() const { return items_[first_ & (items_.size() - 1)]; }
   void push(T item) {
-    if (size() == items_.size()) grow();
+    if (size() == items_.size()) resize(items_.empty() ? 16 : items_.size() * 2);
     items_[last_++ & (items_.size() - 1)] = std::move(item);
   }
   T pop() { return std::move(items_[first_++ & (items_.size() - 1)]); }
+  // Frees half of the memory, if it is large and less than a quarter is in use.
+  void shrink() {
+    if (items_.size() > kItemsKept && size() < items_.size() / 4) resize(items_.size() / 2);
+  }
 
  private:
-  void grow() {
-    std::vector<T> larger(items_.empty() ? 16 : items_.size() * 2);
+  static constexpr std::size_t kItemsKept = 64;
+
+  void resize(std::size_t capacity) {
+    std::vector<T> items(capacity);
     for (std::size_t i = first_; i != last_; ++i) {
-      larger[i & (larger.size() - 1)] = std::move(items_[i & (items_.size() - 1)]);
+      items[i & (items.size() - 1)] = std::move(items_[i & (items_.size() - 1)]);
     }
-    items_ = std::move(larger);
+    items_ = std::move(items);
   }
 
   std::vector<T> items_;

@@ -47,6 +47,7 @@ std::optional<std::uint16_t> FlowQueues::next() {
 FlowQueues::Item FlowQueues::pop(std::uint16_t flow) {
   Queue& queue = queues_[flow];
   const Item item = queue.items.pop();
+  queue.items.shrink();  // else each flow in turn could take the room of all
   queue.bytes -= item.bytes;
   queue.credit -= item.bytes;
   --packets_;

@@ -169,6 +169,7 @@ std::size_t Sender::transmit(Instant now, pace::Number number, Slot slot, Bytes 
     meta.place = flows_[meta.flow].next_place;
     flows_[meta.flow].next_place = (meta.place + 1) % Frame::kPlaces;
     meta.is_placed = true;
+    meta.first = static_cast<std::uint16_t>(number);
     if (meta.is_thin) meta.copies = Copies(extra_.copies());
     ++figures_.packets;
     figures_.bytes += packet.size();
@@ -205,7 +206,7 @@ void Sender::handle_note(std::uint32_t bits) {
   if (meta.has_arrived) return;
   ++figures_.saved;
   extra_.give_back(store_.packet(slot).size());
-  meta.has_arrived = true;
+  meta.has_arrived = meta.has_lost = true;
 }
 
 // At the other end, or worth nothing there.
@@ -276,15 +277,13 @@ void Sender::handle(Instant now, const pace::Outcome& outcome) {
   if (slot == kNoSlot) return;
   Meta& meta = store_.meta(slot);
   --meta.under_way;
-  if (!outcome.is_lost) {
-    if (meta.has_lost && !meta.has_arrived) ++figures_.saved;
-    meta.has_arrived = true;
-  } else {
-    ++figures_.lost;
-    meta.has_lost = true;
-    // Its only use: nothing else of it is under way or planned.
-    if (!meta.has_arrived && meta.uses == 1) return repeat(now, slot);
-  }
+  const bool was_saved = meta.is_saved();
+  meta.has_arrived |= !outcome.is_lost;
+  meta.has_lost |= outcome.is_lost && meta.first == static_cast<std::uint16_t>(outcome.number);
+  figures_.lost += outcome.is_lost;
+  figures_.saved += meta.is_saved() && !was_saved;
+  // Its only use: nothing else of it is under way or planned.
+  if (!meta.has_arrived && meta.uses == 1) return repeat(now, slot);
   release(slot);
 }
 

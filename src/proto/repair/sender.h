@@ -115,6 +115,7 @@ class Sender {
   struct Meta {
     std::uint32_t place = 0;
     std::uint16_t flow = 0;
+    std::uint16_t first = 0;  // the low bits of its first number
     Order order = Order::kLoose;
     std::uint8_t uses = 0;       // by queues, and by numbers under way; 0: gone
     std::uint8_t under_way = 0;  // numbers without an outcome
@@ -126,8 +127,9 @@ class Sender {
     bool is_plain_ack = false;
     bool is_placed = false;  // sent at least once
     bool has_arrived = false;
-    bool has_lost = false;
+    bool has_lost = false;  // its first transmission
     Instant pushed{};
+    bool is_saved() const { return has_lost && has_arrived; }
   };
   struct Flow {
     std::uint32_t next_place = 0;

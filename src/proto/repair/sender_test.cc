@@ -1,6 +1,7 @@
 #include "proto/repair/sender.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include "base/reader.h"
 #include "proto/repair/testing/packets.h"
@@ -86,6 +87,29 @@ TEST(RepairSender, AThinPacketIsCopiedWhereTheLinkLosesSome) {
   ASSERT_EQ(world.sender.next_timeout(), kBegin + 5ms);
   EXPECT_FALSE(world.sender.has_packet(kBegin + 4ms));
   EXPECT_EQ(mark(world.write(kBegin + 5ms)), 2);
+}
+
+TEST(RepairSender, APacketIsSavedIfItIsLostAndItsCopyArrives) {
+  for (const pace::Number lost : {1u, 2u}) {
+    Queue world;
+    world.sender.set_path({.loss = 0.005});
+    ASSERT_TRUE(world.sender.push(kBegin, udp(9, 1)));
+    world.write();
+    world.write(kBegin + 5ms);
+    world.sender.handle(kBegin + 100ms, {.number = 3 - lost});
+    world.sender.handle(kBegin + 110ms, {.number = lost, .is_lost = true});
+    EXPECT_EQ(world.sender.figures().saved, lost == 1 ? 1u : 0u);
+  }
+}
+
+TEST(FlowQueues, AQueueThatWasLongKeepsLittleMemory) {
+  FlowQueues queues;
+  const std::size_t before = mallinfo2().uordblks;
+  for (std::uint16_t flow = 0; flow < 20; ++flow) {
+    for (Slot slot = 0; slot < 3000; ++slot) queues.push(flow, {slot, 40}, true);
+    for (Slot slot = 0; slot < 2999; ++slot) ASSERT_EQ(queues.pop(flow).slot, slot);
+  }
+  EXPECT_LE(mallinfo2().uordblks, before + 50'000);
 }
 
 TEST(RepairSender, OfManyAcksTheLastOneGoes) {
