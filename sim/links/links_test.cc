@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "base/writer.h"
+#include "sim/links/call.h"
 #include "sim/links/schedule.h"
 #include "sim/links/trial.h"
 
@@ -86,6 +87,35 @@ TEST(Links, SmallMessagesOutlastBursts) {
                .pings = true});
   trial.run(120s);
   EXPECT_LE(quantile(trial.pings(), 0.99), 135);
+}
+
+// From UDPspeeder#129.
+TEST(Links, CopiesThatOverloadANarrowPathEnd) {
+  for (const BadLinkConfig& link : {BadLinkConfig{.policer = 25e3, .policer_burst = 8e3},
+                                    BadLinkConfig{.rate = 25e3, .queue = 200ms}}) {
+    Trial trial({.link = link, .load = Load::kNone});
+    Call call(trial, 188, 20ms);
+    call.run(3s);
+    for (Wire* wire : {&trial.there, &trial.back}) wire->link.set({.is_down = true});
+    call.run(300ms);
+    for (Wire* wire : {&trial.there, &trial.back}) wire->link.set(link);
+    call.run(15s);
+    EXPECT_LT(call.run(20s).late, 0.01);
+  }
+}
+
+TEST(Links, CopiesGoOnWhereTheLinkItselfLosesMuch) {
+  Trial trial({.link = {.loss = 0.25}, .load = Load::kNone});
+  Call call(trial, 100, 33ms);
+  call.run(30s);
+  EXPECT_LT(call.run(60s).late, 0.05);
+}
+
+// From UDPspeeder#351.
+TEST(Links, VideoIsNotSlowedDownToTestTheLink) {
+  Trial trial(
+      {.link = {.rate = 375e3, .burst_enter = 0.005, .burst_leave = 0.2}, .load = Load::kNone});
+  EXPECT_LT(Call(trial, 1228, 6666us).run(90s).lost, 0.003);
 }
 
 TEST(Links, WeGetAboutHalfBesideCubicAndBesideEachOther) {

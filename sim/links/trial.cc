@@ -14,7 +14,15 @@ constexpr std::size_t kPacketBytes = 1392;
 constexpr std::size_t kEthernet = 14;
 constexpr std::uint16_t kGreedyPort = 5999;
 
-// IPv4 with UDP or TCP, and eight bytes of ours behind the header.
+// A packet of TCP on the link itself.
+void bare(Wire& wire, TcpFlow* flow, bool is_there, ConstBytes bytes) {
+  wire.send(bytes.size() + kEthernet, [flow, is_there, p = to_vector(bytes)] {
+    is_there ? flow->arrive_at_receiver(p) : flow->arrive_at_sender(p);
+  });
+}
+
+}  // namespace
+
 ByteVector packet(std::uint8_t protocol, std::uint16_t port, bool is_back, std::size_t size,
                   std::uint64_t stamp) {
   ByteVector out(size);
@@ -27,15 +35,6 @@ ByteVector packet(std::uint8_t protocol, std::uint16_t port, bool is_back, std::
   w.u64be(stamp);
   return out;
 }
-
-// A packet of TCP on the link itself.
-void bare(Wire& wire, TcpFlow* flow, bool is_there, ConstBytes bytes) {
-  wire.send(bytes.size() + kEthernet, [flow, is_there, p = to_vector(bytes)] {
-    is_there ? flow->arrive_at_receiver(p) : flow->arrive_at_sender(p);
-  });
-}
-
-}  // namespace
 
 Trial::Trial(const TrialConfig& config)
     : there(agenda, config.link, config.seed * 2),

@@ -86,6 +86,10 @@ class Trial {
   std::uint64_t repeated_ = 0;
 };
 
+// IPv4 with UDP or TCP, and eight bytes of ours behind the header.
+ByteVector packet(std::uint8_t protocol, std::uint16_t port, bool is_back, std::size_t size,
+                  std::uint64_t stamp);
+
 inline double mbits_of(std::uint64_t bytes, double seconds) {
   return static_cast<double>(bytes) * 8e-6 / seconds;
 }

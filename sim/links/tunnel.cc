@@ -39,6 +39,7 @@ void TunnelEnd::run() {
   const pace::Figures figures = pace.figures();
   sender.set_path({figures.rate, pace.usual_trip(), figures.loss, figures.link_loss, figures.burst,
                    copy_gauge_.copies(now, figures)});
+  pace.set_fixed_rate(sender.has_datagram_flow(now));
   receiver.set_round_trip(pace.usual_trip());
   if (const auto due = pace.next_receipt(); due && *due <= now) {
     transmit(pace.write_receipt(now, buffer_), true);

@@ -208,6 +208,7 @@ void LinkRepair::settle(Instant now) {
   if (sender_)
     sender_->set_path({path.rate, pace_->usual_trip(), path.loss, path.link_loss, path.burst,
                        copy_gauge_.copies(now, path)});
+  pace_->set_fixed_rate(sender_ && sender_->has_datagram_flow(now));
   if (receiver_) receiver_->set_round_trip(pace_->usual_trip());
 }
 

@@ -69,7 +69,8 @@ void Pace::sent(Instant now, Number number, std::size_t bytes, bool is_app_limit
 bool Pace::is_steady(Instant now, bool is_app_limited) {
   if (is_app_limited || now - flight_.last_sent() > kSteadyAfter) paused_at_ = now;
   if (now - paused_at_ >= kSteadyAfter) steady_at_ = now;
-  return control_.is_steady() && (steady_at_ == now || now - steady_at_ > kSteadyWaitMax);
+  const bool has_no_others = now - steady_at_ > kSteadyWaitMax && !has_fixed_rate_;
+  return control_.is_steady() && (steady_at_ == now || has_no_others);
 }
 
 Nanoseconds Pace::probe_after() const {

@@ -51,6 +51,8 @@ class Pace {
   // A small packet of somebody who waits for it may go before its time, and the others then wait
   // longer. False: too much is under way already.
   bool may_send_urgent() const;
+  // The traffic may be unable to slow down. Unless it fills the path, no lower rate is tested then.
+  void set_fixed_rate(bool has_it) { has_fixed_rate_ = has_it; }
   // Of the next packet.
   Number next_number() const { return flight_.next(); }
   // `number`: next_number(). `bytes`: of the whole datagram, with the headers of IP and UDP.
@@ -135,6 +137,7 @@ class Pace {
   Instant steady_at_{};  // a packet went long after that
   std::optional<Instant> probe_at_;
   int probes_ = 0;  // without an answer
+  bool has_fixed_rate_ = false;
   bool wants_probe_ = false;
   bool doubts_trips_ = false;  // none has counted since a long silence
   Loss loss_;

@@ -18,7 +18,6 @@ constexpr Nanoseconds kAtOnce = 2s;
 constexpr Nanoseconds kLongRest = 2min;
 // On a full path they would take the place of data.
 constexpr Nanoseconds kFullFor = 1s;
-constexpr double kSlowRate = 250'000;  // bytes per second
 
 }  // namespace
 
@@ -29,6 +28,8 @@ std::uint8_t CopyGauge::copies(Instant now, const pace::Figures& path) {
   if (std::exchange(is_dense_, false) && is_strained)
     rests_until_ = now + (now - rests_until_ < kAtOnce ? kLongRest : kShortRest);
   const bool is_slow = path.full_at != Instant{} && path.rate < kSlowRate;
+  harm_.look(now, path);
+  if (harm_.forbids_copies()) return 0;
   if (!is_bursty || is_slow || is_strained || now < rests_until_) return copies_for(path.loss);
   is_dense_ = now - path.full_at > kFullFor && path.burst < kDenseBurstMax;
   return is_dense_ ? kCopiesDense : kCopiesSpaced;

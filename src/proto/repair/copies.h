@@ -4,7 +4,7 @@
 #include <array>
 #include <cstdint>
 
-#include "proto/pace/figures.h"
+#include "proto/repair/copy_harm.h"
 
 namespace ginnel::repair {
 
@@ -24,12 +24,14 @@ constexpr std::uint8_t copies_for(double loss) {
   return loss < kLossNoticed ? 0 : loss < 0.01 ? 1 : loss < 0.046 ? 2 : kCopiesSpaced;
 }
 
-// As many copies as copies_for() says, or more where packets are lost in bursts. One for each path.
+// As many copies as copies_for() says, more where packets are lost in bursts, and none where they
+// do harm. One for each path.
 class CopyGauge {
  public:
   std::uint8_t copies(Instant now, const pace::Figures& path);
 
  private:
+  CopyHarm harm_;
   bool is_dense_ = false;
   Instant rests_until_{};  // the path has not borne dense copies
 };

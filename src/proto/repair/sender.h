@@ -105,6 +105,8 @@ class Sender {
   bool has_packet(Instant now) const;
   // It would be of a thin flow: somebody may wait for it.
   bool is_urgent(Instant now) const;
+  // There is a thick flow that is no TCP, such as video. It may not slow down when it has to wait.
+  bool has_datagram_flow(Instant now) const { return now < datagrams_until_; }
   // A copy is due then.
   std::optional<Instant> next_timeout() const;
 
@@ -186,6 +188,7 @@ class Sender {
   ExtraBytes extra_;
   std::optional<Instant> unanswered_since_;  // nothing has arrived since then
   bool has_forgotten_ = false;               // packets, since then
+  Instant datagrams_until_{};
   FlowQueues queues_;
   std::size_t light_waiting_ = 0;  // packets there
   // Each in order of time. The last one is of thick flows, which wait for the pace.

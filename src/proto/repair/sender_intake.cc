@@ -11,6 +11,7 @@ namespace {
 // A flow is thin while it sends no more than this: a terminal, a call, the first packets of a
 // connection.
 constexpr double kThinBytesPerSecond = 16'000;
+constexpr Nanoseconds kFlowLasts = 1s;  // after its last packet
 constexpr float kThinBurst = 8'000;
 constexpr std::size_t kLightWaitingMax =
     1024;  // flows that send little leave the rest to thick ones
@@ -29,6 +30,7 @@ bool Sender::push(Instant now, ConstBytes packet) {
   if (inner->is_plain_ack && hold_ack(now, id, packet, *inner)) return true;
   const bool is_light = sends_little(now, flows_[id], packet.size());
   const bool thin = is_light && queues_.bytes(id) == 0;  // never past its own packets
+  if (!is_light && inner->order == Order::kBrief) datagrams_until_ = now + kFlowLasts;
   const bool fits = thin || (has_room(id, inner->order, packet.size()) &&
                              (!is_light || light_waiting_ < kLightWaitingMax));
   const Slot slot = fits ? store_.add(packet) : kNoSlot;
