@@ -302,7 +302,7 @@ class Channels {
   std::unique_ptr<Control> control_;  // null: it was not used yet
   std::map<std::uint32_t, std::unique_ptr<SendLane>> out_;
   std::map<LaneKey, std::uint32_t> out_by_key_;
-  std::size_t stream_lanes_ = 0;  // of out_
+  std::uint32_t stream_lanes_ = 0;  // of out_
   std::uint32_t next_lane_ = 1;   // no number is used twice
   IncomingMap in_;
   SeenLanes seen_;  // lanes of the peer that are, or were, in in_

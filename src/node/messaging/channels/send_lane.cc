@@ -18,12 +18,13 @@ SendLane::SendLane(std::uint32_t number, LaneKey key, ConstBytes opening, PeerBu
 
 void SendLane::set_path(std::size_t path_bytes, bool is_lossy) {
   const std::size_t round_trips = is_lossy ? 6 : 2;
-  needed_ = std::min(round_trips * path_bytes, is_lossy ? kLossyWindowMax : kChannelWindowMax);
+  const std::size_t most = is_lossy ? kLossyWindowMax : kChannelWindowMax;
+  needed_ = static_cast<std::uint32_t>(std::min(round_trips * path_bytes, most));
 }
 
 std::size_t SendLane::window() const {
   const bool is_tight = budget_.send_room() + charged_ < kPeerBytesMax / 2;
-  const std::size_t usual = std::max(needed_, kChannelWindowBytes);
+  const std::size_t usual = std::max<std::size_t>(needed_, kChannelWindowBytes);
   if (!is_tight) return usual;
   const std::size_t sent = kcp_.live() ? kcp_.bytes() - kcp_.live()->sender().unsent_bytes() : 0;
   return std::min(usual, sent + kLaneBacklogBytes);

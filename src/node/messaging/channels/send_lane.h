@@ -110,7 +110,7 @@ class SendLane {
   std::size_t outstanding_ = 0;         // not arrived, as of the last pump
   std::size_t charged_ = 0;             // the messages of which these are a part, whole
   std::optional<std::size_t> blocked_;  // the smallest message for which there was no room
-  std::size_t needed_ = 0;              // by the path
+  std::uint32_t needed_ = 0;            // by the path
   std::uint16_t bulk_packet_bytes_ = kLanePacketBytes;
   bool closed_ = false;
 };
