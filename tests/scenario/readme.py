@@ -131,6 +131,8 @@ class Host:
         return Running(self.start(line, environment), f"{self.name}$ {line}")
 
     def end(self):
+        # The kernel would remove it only later, when the next story may need its name.
+        subprocess.run(["ip", "link", "del", self.name], check=False)
         with contextlib.suppress(ProcessLookupError):
             self.process.kill()
         self.process.wait()
