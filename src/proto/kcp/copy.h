@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstring>
 #ifdef __SSE2__
-#include <immintrin.h>
+#include <emmintrin.h>
 #endif
 
 #include "base/assert.h"
@@ -40,7 +40,6 @@ inline void copy_and_prefetch(ConstBytes from, Bytes to, ConstBytes later) {
     std::memcpy(&to[at], &from[at], kLineBytes);
   };
   const std::size_t last = from.size() - kLineBytes;  // it may overlap the one before
-#pragma GCC unroll 4
   for (std::size_t at = 0; at < last; at += kLineBytes) copy_line(at);
   copy_line(last);
 }
