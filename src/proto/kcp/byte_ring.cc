@@ -13,12 +13,12 @@ void ByteRing::append(ConstBytes bytes) {
   if (size() + bytes.size() > storage_.size())
     resize(std::max(size() + bytes.size(), 2 * storage_.size()));
   const std::size_t at = place_of(end_);
+  end_ += bytes.size();
   const std::size_t before_wrap = std::min(bytes.size(), storage_.size() - at);
   copy_into_window(bytes.first(before_wrap), storage_.bytes().subspan(at), later(at, bytes.size()),
                    size());
   const ConstBytes wrapped = bytes.subspan(before_wrap);
   std::copy_n(wrapped.begin(), wrapped.size(), storage_.bytes().begin());
-  end_ += bytes.size();
 }
 
 void ByteRing::copy(std::uint64_t offset, Bytes out) const {

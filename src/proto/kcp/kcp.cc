@@ -4,7 +4,7 @@
 //
 // What each segment passes is compiled as one function (flatten), without what is seldom
 // (noinline): after a copy the processor's queue of writes is full, and every call would wait for
-// it.
+// it. For the same reason a copy comes after the other work.
 #include "proto/kcp/kcp.h"
 
 #include <algorithm>
@@ -97,7 +97,7 @@ static bool has_map(const Segment& segment) {
 
 // Maps come last: only a segment's own ACK shows that it was overtaken, and only while that is
 // news.
-[[gnu::noinline]] void Kcp::handle_maps(ConstBytes datagram) {
+[[gnu::noinline, gnu::flatten]] void Kcp::handle_maps(ConstBytes datagram) {
   Reader reader(datagram);
   while (const auto segment = parse_segment(reader)) {
     if (has_map(*segment)) sender_.on_ack_map(segment->sn, segment->payload);
@@ -242,9 +242,10 @@ void Kcp::write_data(Instant now, Writer& writer) {
     segment.frg = out.frg;
     segment.sn = sn;
     segment.ts = timestamp_of(now);
-    write_header(writer, segment, out.size);
-    sender_.copy_payload(sn, writer.claim(out.size));
+    const std::size_t size = out.size;
     sender_.sent(now, sn);
+    write_header(writer, segment, size);
+    sender_.copy_payload(sn, writer.claim(size));
   }
 }
 

@@ -44,6 +44,7 @@ Result<bool, Drop> Receiver::on_push(const Segment& segment) {
   acks_.push({segment.sn, segment.ts});
   if (known) return false;
   store(segment);
+  if (segment.sn != nxt_) return true;
   move_in_order();
   skip_empty();
   return true;
@@ -74,13 +75,13 @@ void Receiver::store(const Segment& segment) {
     spare_.pop_back();
   }
   slot.payload.reset(segment.payload.size());
-  copy_into_window(segment.payload, slot.payload.bytes(), written_later(), held_bytes_);
   slot.frg = segment.frg;
   slot.present = true;
   ++held_segments_;
   stored_ += stored_ < window_max_;
   held_bytes_ += segment.payload.size();
   segment_bytes_max_ = std::max(segment_bytes_max_, segment.payload.size());
+  copy_into_window(segment.payload, slot.payload.bytes(), written_later(), held_bytes_);
 }
 
 ConstBytes Receiver::written_later() const {
@@ -89,13 +90,13 @@ ConstBytes Receiver::written_later() const {
 }
 
 void Receiver::move_in_order() {
-  while (readable_segments() < window_max_) {
-    if (static_cast<std::size_t>(readable_segments()) >= segments_.capacity()) break;
-    const InSegment& next = segments_.at(nxt_);
-    if (!next.present) break;
-    in_order_bytes_ += next.payload.size();
-    ++nxt_;
-  }
+  const Sn end = head_ + std::min(window_max_, static_cast<std::uint32_t>(segments_.capacity()));
+  Sn next = nxt_;
+  std::size_t bytes = 0;
+  for (; next != end && segments_.at(next).present; ++next)
+    bytes += segments_.at(next).payload.size();
+  in_order_bytes_ += bytes;
+  nxt_ = next;
 }
 
 // A stream has no empty messages, and nobody would read one away.

@@ -159,7 +159,7 @@ bool Sender::on_header(Sn una, std::uint16_t wnd) {
   const bool stale = una < una_seen_;
   if (!stale || config_.mode == Mode::kCompatible) remote_window_ = wnd;
   if (!stale) una_seen_ = una;
-  while (in_flight && una_ != una) release_front();
+  for (Sn sn = una_; in_flight && sn != una; ++sn) acknowledge(sn);
   release_acknowledged();
   return true;
 }
@@ -213,15 +213,17 @@ void Sender::acknowledge(Sn sn) {
 
 // ikcp_shrink_buf: una moves over what its own ACK named before.
 void Sender::release_acknowledged() {
-  while (una_ != unsent_ && segments_.at(una_).acked) release_front();
+  if (una_ != unsent_ && segments_.at(una_).acked) release_front();
 }
 
+// The first segment, and all acknowledged ones right behind it.
 void Sender::release_front() {
-  ++steps_;
-  acknowledge(una_);
-  const OutSegment& segment = segments_.at(una_);
-  bytes_.drop_until(segment.offset + segment.size);
-  ++una_;
+  Sn una = una_;
+  const OutSegment* last = &segments_.at(una);
+  while (++una != unsent_ && segments_.at(una).acked) last = &segments_.at(una);
+  steps_ += una.value() - una_.value();
+  bytes_.drop_until(last->offset + last->size);
+  una_ = una;
 }
 
 // --- flush ---
