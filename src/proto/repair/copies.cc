@@ -12,10 +12,11 @@ constexpr double kDenseBurstMax = 12;
 // With more loss, or a longer queue, the copies themselves may be too much for the path.
 constexpr double kDenseLossMax = 0.12;
 constexpr Nanoseconds kDenseQueueMax = 20ms;
-// Then they pause. If it happens again at once, they pause for long.
+// Then they pause. If it happens again at once, they pause longer; not for minutes, since the
+// queue may have been that of a transfer.
 constexpr Nanoseconds kShortRest = 2s;
 constexpr Nanoseconds kAtOnce = 2s;
-constexpr Nanoseconds kLongRest = 2min;
+constexpr Nanoseconds kLongRest = 15s;
 // On a full path they would take the place of data.
 constexpr Nanoseconds kFullFor = 1s;
 
@@ -27,10 +28,9 @@ std::uint8_t CopyGauge::copies(Instant now, const pace::Figures& path) {
       path.loss > kDenseLossMax || path.usual_trip - path.shortest_trip > kDenseQueueMax;
   if (std::exchange(is_dense_, false) && is_strained)
     rests_until_ = now + (now - rests_until_ < kAtOnce ? kLongRest : kShortRest);
-  const bool is_slow = path.full_at != Instant{} && path.rate < kSlowRate;
   harm_.look(now, path);
   if (harm_.forbids_copies()) return 0;
-  if (!is_bursty || is_slow || is_strained || now < rests_until_) return copies_for(path.loss);
+  if (!is_bursty || is_strained || now < rests_until_) return copies_for(path.loss);
   is_dense_ = now - path.full_at > kFullFor && path.burst < kDenseBurstMax;
   return is_dense_ ? kCopiesDense : kCopiesSpaced;
 }

@@ -36,10 +36,9 @@ TEST(CopyGauge, CopiesAreDenseOnlyForBurstsOnAPathWithRoom) {
   EXPECT_EQ(with([](auto& path) { path.loss = 0.2; }), kCopiesSpaced);
   EXPECT_EQ(with([](auto& path) { path.burst = 16; }), kCopiesSpaced);
   EXPECT_EQ(with([](auto& path) { path.full_at = kLater; }), kCopiesSpaced);
-  EXPECT_EQ(with([](auto& path) { path.full_at = kLater - 1min, path.rate = 5e4; }), 2);
 }
 
-TEST(CopyGauge, DenseCopiesThatMakeAQueueTwiceEndForLong) {
+TEST(CopyGauge, DenseCopiesThatMakeAQueueTwicePauseLonger) {
   pace::Figures queued = kBursts;
   queued.usual_trip = 130ms;
   CopyGauge gauge;
@@ -48,8 +47,8 @@ TEST(CopyGauge, DenseCopiesThatMakeAQueueTwiceEndForLong) {
     EXPECT_EQ(gauge.copies(now, queued), 2);
     EXPECT_EQ(gauge.copies(now + 1s, kBursts), 2);
   }
-  EXPECT_EQ(gauge.copies(kLater + 1min, kBursts), 2);
-  EXPECT_EQ(gauge.copies(kLater + 3min, kBursts), kCopiesDense);
+  EXPECT_EQ(gauge.copies(kLater + 10s, kBursts), 2);
+  EXPECT_EQ(gauge.copies(kLater + 20s, kBursts), kCopiesDense);
 }
 
 TEST(ExtraBytes, ALowerShareOrLittleRoomAllowsNoDenseCopies) {
