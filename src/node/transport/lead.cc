@@ -23,6 +23,14 @@ bool has_traffic(Instant now, const Session& session) {
   return now - last < kStep + kUrgentStep;
 }
 
+// With their copies a game's small packets look like a transfer, but they need no faster path.
+transport::Flow without_small(transport::Flow flow, std::uint32_t packets) {
+  constexpr double kSmallBytes = 250;
+  if (flow.is_paced && flow.arrived + flow.lost < kSmallBytes * packets)
+    flow.arrived = flow.lost = 0;
+  return flow;
+}
+
 }  // namespace
 
 // Since the last call. The other end tells only of losses that go on.
@@ -36,11 +44,15 @@ double Transports::Meter::loss_of_pace(const Session& session) {
 transport::Load Transports::Meter::take(Instant now, const Session& session) {
   const double out = sent.take(session.tx_total());
   const double in = received.take(session.rx_total());
+  const std::uint32_t packets =
+      session.has_repair() ? Growth(paced).take(session.repair->link->path().packets_sent) : 0;
   const double out_loss = std::max(now < told_until ? told_loss : 0, loss_of_pace(session));
   const LossMeter::Count count = LossMeter::count(session.key_pairs);
   const control::Losses gaps = count.since(std::exchange(arrived, count));
-  return {{out * (1 - out_loss), out * out_loss, session.is_repaired()},
-          {in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u), session.comes_paced(now)}};
+  return {without_small({out * (1 - out_loss), out * out_loss, session.is_repaired()}, packets),
+          without_small(
+              {in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u), session.comes_paced(now)},
+              gaps.sent)};
 }
 
 bool Transports::can_check(const Session& session) {

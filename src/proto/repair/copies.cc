@@ -11,7 +11,7 @@ constexpr double kBursty = 1.25;
 constexpr double kDenseBurstMax = 12;
 // With more loss, or a longer queue, the copies themselves may be too much for the path.
 constexpr double kDenseLossMax = 0.12;
-constexpr Nanoseconds kDenseQueueMax = 20ms;
+constexpr Nanoseconds kDenseQueueMax = 35ms;
 // Then they pause. If it happens again at once, they pause longer; not for minutes, since the
 // queue may have been that of a transfer.
 constexpr Nanoseconds kShortRest = 2s;

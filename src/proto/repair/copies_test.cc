@@ -40,7 +40,7 @@ TEST(CopyGauge, CopiesAreDenseOnlyForBurstsOnAPathWithRoom) {
 
 TEST(CopyGauge, DenseCopiesThatMakeAQueueTwicePauseLonger) {
   pace::Figures queued = kBursts;
-  queued.usual_trip = 130ms;
+  queued.usual_trip = 140ms;
   CopyGauge gauge;
   for (const Instant now : {kLater, kLater + 3s}) {
     EXPECT_EQ(gauge.copies(now, kBursts), kCopiesDense);
