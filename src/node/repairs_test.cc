@@ -416,6 +416,33 @@ TEST_F(RepairsTest, TypingOverALinkWithRareBurstsBeginsRepair) {
   EXPECT_TRUE(alice_->node->look().peer_info(wire_.now(), bob_->node->self().id)->repair.is_on);
 }
 
+TEST_F(RepairsTest, SmallPacketsAreNotTestedAgainstTcp) {
+  const auto with_tcp = [this](const std::string& name) {
+    auto [config, identity] = enrol(name);
+    config.tcp = true;
+    return start(std::move(config), std::move(identity), next_place(), 5);
+  };
+  const auto carol = with_tcp("carol"), dave = with_tcp("dave");
+  lose(0.25);
+  const auto dials_for = [&](std::size_t payload, Nanoseconds time) {
+    for (; time > 0ns; time -= 4ms) {
+      carol->node->handle_tun_packet(
+          wire_.now(),
+          forward::testing::make_packet({.source = carol->node->self().addresses[0],
+                                         .destination = dave->node->self().addresses[0],
+                                         .payload = payload}));
+      wire_.run(4ms, [] { return false; });
+    }
+    int orders = 0;
+    while (carol->node->transports().poll_order() || dave->node->transports().poll_order())
+      ++orders;
+    return orders > 0;
+  };
+  dials_for(20, 10s);  // until the path is direct and repaired
+  EXPECT_FALSE(dials_for(150, 8s));
+  EXPECT_TRUE(dials_for(1000, 8s));
+}
+
 TEST_F(RepairsTest, AFewLostHeartbeatsBeginNoRepair) {
   lose(0.3);
   wire_.run(60s, [] { return false; });
