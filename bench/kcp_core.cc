@@ -14,9 +14,6 @@
 #include "kcp_link.h"
 #include "proto/kcp/copy.h"
 #include "proto/kcp/kcp.h"
-#ifdef GINNEL_IKCP
-#include "kcp_reference.h"
-#endif
 
 namespace {
 
@@ -177,22 +174,16 @@ double median(std::vector<double> values) {
 void print_row(const Load& load) {
   constexpr int kRounds = 9;
   constexpr std::size_t kSegments = 400'000;
-  std::vector<double> ours, copies, reference;
+  std::vector<double> ours, copies;
   double megabits = 0;
   for (int round = 0; round < kRounds; ++round) {
     copies.push_back(measure<CopiesAlone>({load.window, 0, load.bytes}, kSegments).ns_per_segment);
     const Cost cost = measure<Ours>(load, kSegments);
     ours.push_back(cost.ns_per_segment);
     megabits = cost.megabits;
-#ifdef GINNEL_IKCP
-    reference.push_back(measure<Reference>(load, kSegments).ns_per_segment / ours.back());
-#endif
   }
-  std::printf("%5zu %7u %4.0f %% %12.0f %18.0f %22.1f", load.bytes, load.window, load.loss * 100,
+  std::printf("%5zu %7u %4.0f %% %12.0f %18.0f %22.1f\n", load.bytes, load.window, load.loss * 100,
               median(ours), median(copies), megabits);
-  if (!reference.empty())
-    std::printf("   the reference takes %.2f times as long", median(reference));
-  std::puts("");
 }
 
 }  // namespace
