@@ -1,9 +1,8 @@
 #include "sim/scale/hub_scale.h"
 
-#include <malloc.h>
-
 #include <algorithm>
 
+#include "base/testing/heap.h"
 #include "sim/network.h"
 
 namespace ginnel::sim {
@@ -21,10 +20,7 @@ struct NoPrograms final : Programs {
   void settled(MachineId, const node::AckSettled&) override {}
 };
 
-double live_heap_bytes() {
-  const auto heap = mallinfo2();
-  return static_cast<double>(heap.uordblks + heap.hblkhd);
-}
+double live_heap_bytes() { return static_cast<double>(ginnel::testing::heap_bytes()); }
 
 class HubScale {
  public:

@@ -1,9 +1,9 @@
 #include "proto/repair/sender.h"
 
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include "base/reader.h"
+#include "base/testing/heap.h"
 #include "proto/repair/testing/packets.h"
 
 namespace ginnel::repair {
@@ -104,12 +104,12 @@ TEST(RepairSender, APacketIsSavedIfItIsLostAndItsCopyArrives) {
 
 TEST(FlowQueues, AQueueThatWasLongKeepsLittleMemory) {
   FlowQueues queues;
-  const std::size_t before = mallinfo2().uordblks;
+  const std::size_t before = ginnel::testing::heap_bytes();
   for (std::uint16_t flow = 0; flow < 20; ++flow) {
     for (Slot slot = 0; slot < 3000; ++slot) queues.push(flow, {slot, 40}, true);
     for (Slot slot = 0; slot < 2999; ++slot) ASSERT_EQ(queues.pop(flow).slot, slot);
   }
-  EXPECT_LE(mallinfo2().uordblks, before + 50'000);
+  EXPECT_LE(ginnel::testing::heap_bytes(), before + 50'000);
 }
 
 TEST(RepairSender, OfManyAcksTheLastOneGoes) {

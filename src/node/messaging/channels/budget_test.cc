@@ -2,11 +2,11 @@
 #include "node/messaging/channels/budget.h"
 
 #include <gtest/gtest.h>
-#include <malloc.h>
 
 #include <functional>
 #include <memory>
 
+#include "base/testing/heap.h"
 #include "base/timers.h"
 #include "node/messaging/channels/channels.h"
 
@@ -128,18 +128,17 @@ TEST_F(BudgetTest, DataAgainstTheDirectionOfALaneIsNotTaken) {
 }
 
 TEST_F(BudgetTest, LanesWhoseLastBytesNeverArriveHoldNoMoreThanTheyCountFor) {
-  const auto heap = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
   for (const std::size_t message_bytes : {std::size_t{10'000}, std::size_t{500'000}}) {
     Peer& mallory = add();
-    const std::size_t before = heap() - node_.used();
+    const std::size_t before = ginnel::testing::heap_bytes() - node_.used();
     for (std::uint32_t lane = 1; lane <= 10; ++lane) {
       for (std::size_t sent = 0; sent < 500'000; sent += message_bytes)
         ASSERT_TRUE(mallory.here.send("c" + std::to_string(lane), 0, ByteVector(message_bytes)));
       for (int i = 0; i < 50; ++i) acknowledge_full_segments(mallory);
     }
     ASSERT_LT(mallory.here.outstanding_messages(), 20'000u);
-    if (heap() == 0) GTEST_SKIP() << "a sanitizer owns malloc";
-    EXPECT_LT(heap() - node_.used(), before + 1'500'000) << message_bytes;
+    if (ginnel::testing::heap_bytes() == 0) GTEST_SKIP() << "a sanitizer owns malloc";
+    EXPECT_LT(ginnel::testing::heap_bytes() - node_.used(), before + 1'500'000) << message_bytes;
   }
 }
 
