@@ -19,20 +19,6 @@ namespace {
 
 double seconds(Nanoseconds time) { return std::chrono::duration<double>(time).count(); }
 
-constexpr std::uint32_t kPacketsLeast = 300;  // fewer often all arrive on a link that loses 1 %
-
-const char* decision_of(const Plan::Findings& found, PathKind path) {
-  if (path == PathKind::kDirectTcp || path == PathKind::kRelayTcp) return "by_tcp";
-  switch (found.decision.value_or(Decision::kBearable)) {
-    case Decision::kRepaired: return "repaired";
-    case Decision::kNothingLost:
-      return found.losses.sent < kPacketsLeast ? "too_few_packets" : "nothing_lost";
-    case Decision::kSwitchedOff: return "switched_off";
-    case Decision::kBearable: break;
-  }
-  return "bearable";
-}
-
 nlohmann::json rate_json(const std::optional<double>& bytes_per_second) {
   return bytes_per_second ? nlohmann::json(*bytes_per_second * 8) : nlohmann::json();
 }

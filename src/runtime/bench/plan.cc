@@ -5,6 +5,8 @@
 namespace ginnel::runtime::bench {
 namespace {
 
+constexpr std::uint32_t kPacketsLeast = 300;  // fewer often all arrive on a link that loses 1 %
+
 // By more than two standard deviations. Without repair TCP sends few packets on a bad link, and
 // chance decides how many of them are lost.
 bool is_clearly_less(const control::Losses& few, const control::Losses& many) {
@@ -38,6 +40,18 @@ void Plan::note(double rate, const control::Losses& losses) {
     found.rate = rate;
     found.losses = losses;
   }
+}
+
+const char* decision_of(const Plan::Findings& found, PathKind path) {
+  if (path == PathKind::kDirectTcp || path == PathKind::kRelayTcp) return "by_tcp";
+  switch (found.decision.value_or(Decision::kBearable)) {
+    case Decision::kRepaired: return "repaired";
+    case Decision::kNothingLost:
+      return found.losses.sent < kPacketsLeast ? "too_few_packets" : "nothing_lost";
+    case Decision::kSwitchedOff: return "switched_off";
+    case Decision::kBearable: break;
+  }
+  return "bearable";
 }
 
 }  // namespace ginnel::runtime::bench

@@ -9,6 +9,8 @@
 #include <array>
 #include <optional>
 
+#include <ginnel/types.h>
+
 #include "runtime/bench/message.h"
 
 namespace ginnel::runtime::bench {
@@ -42,5 +44,8 @@ class Plan {
 
   std::array<Findings, 2> found_;
 };
+
+// The word for `decision` in the output of `bench --json`.
+const char* decision_of(const Plan::Findings& found, PathKind path);
 
 }  // namespace ginnel::runtime::bench

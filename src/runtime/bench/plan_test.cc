@@ -53,6 +53,15 @@ TEST(BenchPlan, AFewLuckyPacketsDoNotHalveTheLoss) {
   EXPECT_DOUBLE_EQ(loss_shown({200, 3}, {8000, 240}), 0.03);
 }
 
+TEST(BenchPlan, ALinkIsCalledCleanOnlyAfterEnoughPacketsByUdp) {
+  Plan::Findings found{.losses = {299, 0}, .decision = Decision::kNothingLost};
+  EXPECT_STREQ(decision_of(found, PathKind::kDirect), "too_few_packets");
+  ++found.losses.sent;
+  EXPECT_STREQ(decision_of(found, PathKind::kDirect), "nothing_lost");
+  EXPECT_STREQ(decision_of(found, PathKind::kDirectTcp), "by_tcp");
+  EXPECT_STREQ(decision_of(found, PathKind::kRelayTcp), "by_tcp");
+}
+
 TEST(BenchSteadyRate, WhatWaitedBehindAHoleAtTheFirstLookIsNoRate) {
   SteadyRate steady;
   for (std::uint64_t look = 0; look <= 50; ++look)
