@@ -33,20 +33,15 @@ transport::Flow without_small(transport::Flow flow, std::uint32_t packets) {
 
 }  // namespace
 
-// Since the last call. The other end tells only of losses that go on.
-double Transports::Meter::loss_of_pace(const Session& session) {
-  const pace::Figures path = session.has_repair() ? session.repair->link->path() : pace::Figures();
-  const std::uint32_t packets = paced.take(path.packets_sent);
-  const std::uint32_t lost = paced_lost.take(path.packets_lost);
-  return lost < packets ? static_cast<double>(lost) / static_cast<double>(packets) : 0;
-}
-
 transport::Load Transports::Meter::take(Instant now, const Session& session) {
   const double out = sent.take(session.tx_total());
   const double in = received.take(session.rx_total());
-  const std::uint32_t packets =
-      session.has_repair() ? Growth(paced).take(session.repair->link->path().packets_sent) : 0;
-  const double out_loss = std::max(now < told_until ? told_loss : 0, loss_of_pace(session));
+  const pace::Figures path = session.has_repair() ? session.repair->link->path() : pace::Figures();
+  const std::uint32_t packets = paced.take(path.packets_sent);
+  const double lost = paced_lost.take(path.packets_lost);
+  // The other end tells only of losses that go on; the pace knows of all.
+  const double out_loss =
+      std::max(now < told_until ? told_loss : 0, lost < packets ? lost / packets : 0);
   const LossMeter::Count count = LossMeter::count(session.key_pairs);
   const control::Losses gaps = count.since(std::exchange(arrived, count));
   return {without_small({out * (1 - out_loss), out * out_loss, session.is_repaired()}, packets),

@@ -62,7 +62,6 @@ class Transports : Part {
     double told_loss = 0;  // of what we send, 0..1
     Instant told_until{};
     Growth paced, paced_lost;  // packets
-    double loss_of_pace(const Session& session);
     transport::Load take(Instant now, const Session& session);
   };
   // A session with a hub, with traffic, or with a connection. Others take no memory here.

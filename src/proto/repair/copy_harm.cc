@@ -5,6 +5,8 @@
 namespace ginnel::repair {
 namespace {
 
+// Bytes per second. On a faster path copies are a small part of the traffic.
+constexpr double kSlowRate = 250'000;
 // A batch has at least so many packets, and lasts at least so long.
 constexpr std::uint64_t kHarmPackets = 80;
 constexpr Nanoseconds kHarmTime = 1500ms;

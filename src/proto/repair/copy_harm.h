@@ -8,9 +8,6 @@
 
 namespace ginnel::repair {
 
-// Bytes per second. On a faster path copies are a small part of the traffic.
-inline constexpr double kSlowRate = 250'000;
-
 class CopyHarm {
  public:
   // Often, while packets are sent.
