@@ -52,13 +52,11 @@ void ByteRing::shrink() {
 }
 
 void ByteRing::resize(std::size_t capacity) {
-  ByteVector held(size());
-  copy(begin_, held);
-  storage_ = {};
-  storage_.reset(std::min(std::max(capacity, kBytesMin), bytes_max_));
+  Buffer storage;
+  storage.reset(std::min(std::max(capacity, kBytesMin), bytes_max_));
+  copy(begin_, storage.bytes().first(size()));
+  storage_ = std::move(storage);
   front_ = 0;
-  end_ = begin_;
-  append(held);
 }
 
 }  // namespace ginnel::kcp

@@ -100,7 +100,9 @@ static bool has_map(const Segment& segment) {
 [[gnu::noinline, gnu::flatten]] void Kcp::handle_maps(ConstBytes datagram) {
   Reader reader(datagram);
   while (const auto segment = parse_segment(reader)) {
-    if (has_map(*segment)) sender_.on_ack_map(segment->sn, segment->payload);
+    if (!has_map(*segment)) continue;
+    Reader map(segment->payload);
+    sender_.on_ack_map(segment->sn, {map.u64le(), map.u64le()});
   }
 }
 
@@ -163,8 +165,8 @@ void Kcp::resume(Instant at) {
 
 [[gnu::noinline]] void Kcp::flush(Instant now) {
   flush_wanted_ = false;
-  if (config_.mode == Mode::kPrompt) receiver_.acks().leave_out_known(receiver_.nxt());
-  receiver_.acks().make_ready();
+  AckList& acks = receiver_.acks();
+  config_.mode == Mode::kPrompt ? acks.make_needed_ready(receiver_.nxt()) : acks.make_all_ready();
   if (sender_.flush(now)) ask_ready_ = true;
   if (std::exchange(tell_wanted_, false)) tell_ready_ = true;
 }
@@ -183,7 +185,7 @@ bool Kcp::is_idle() const { return sender_.is_idle() && receiver_.acks().empty()
   const Instant now = whole_milliseconds(at);
   if (config_.mode == Mode::kPrompt && flush_wanted_) flush(now);
   Writer writer(slot);
-  if (receiver_.acks().next()) write_acks(writer);
+  if (receiver_.acks().has_ready()) write_acks(writer);
   write_probes(writer);
   if (!is_data_held_) write_data(now, writer);
   if (sender_.take_dead_link()) raise(Event::kDeadLink);
@@ -203,20 +205,19 @@ Segment Kcp::header(Cmd cmd) const {
   return {.conv = config_.conv, .cmd = cmd, .wnd = receiver_.window(), .una = receiver_.nxt()};
 }
 
-[[gnu::noinline]] void Kcp::write_acks(Writer& writer) {
+[[gnu::noinline, gnu::flatten]] void Kcp::write_acks(Writer& writer) {
   AckList& acks = receiver_.acks();
-  AckMapWriter maps;
-  for (const Ack* ack = acks.next(); ack && has_room(writer, 0); ack = acks.next()) {
-    Segment segment = header(Cmd::kAck);
-    segment.sn = ack->sn;
-    segment.ts = ack->ts;
-    const bool is_mapped =
-        writes_maps_ && ack->sn > receiver_.nxt() && has_room(writer, sizeof(AckMap));
+  Segment segment = header(Cmd::kAck);
+  while (acks.has_ready() && has_room(writer, 0)) {
+    const Ack ack = acks.pop();
+    segment.sn = ack.sn;
+    segment.ts = ack.ts;
+    const bool is_mapped = writes_maps_ && ack.sn > receiver_.nxt() && receiver_.has(ack.sn) &&
+                           has_room(writer, sizeof(AckMap));
     write_header(writer, segment, is_mapped ? sizeof(AckMap) : 0);
-    acks.pop();
     if (!is_mapped) continue;
-    maps.write(writer, segment.sn, [this](Sn sn) { return receiver_.has(sn); });
-    acks.pop_row({segment.sn, segment.ts});
+    for (const SnBits bits : receiver_.map_before(ack.sn)) writer.u64le(bits);
+    acks.pop_row(ack);
   }
 }
 

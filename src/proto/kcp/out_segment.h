@@ -14,7 +14,6 @@ struct OutSegment {
   std::uint64_t offset = 0;  // of its first byte in the stream of all sent bytes
   std::uint32_t size = 0;
   std::uint8_t frg = 0;
-  bool acked = false;  // by its own ACK, before una passed it
   bool due = false;    // waits to be sent again; then in no heap
   bool goes_twice = false;  // when it is sent again
   FastList list = FastList::kNone;
@@ -27,6 +26,7 @@ struct OutSegment {
   std::uint32_t heap_position = kNotInHeap;
 };
 
+// Marked: sent, and not known to have arrived.
 using OutSegments = SnRing<OutSegment>;
 
 }  // namespace ginnel::kcp

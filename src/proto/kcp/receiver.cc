@@ -52,7 +52,12 @@ Result<bool, Drop> Receiver::on_push(const Segment& segment) {
 
 bool Receiver::has(Sn sn) const {
   return sn < nxt_ ||
-         (sn - head_ < static_cast<std::int64_t>(segments_.capacity()) && segments_.at(sn).present);
+         (sn.value() - head_.value() < segments_.capacity() && segments_.is_marked(sn));
+}
+
+AckMap Receiver::map_before(Sn sn) const {
+  const auto before = [&](Sn end) { return segments_.marks_before(end) | ~bits_from(nxt_, end); };
+  return {before(sn), before(minus(sn, kSnBits))};
 }
 
 bool Receiver::has_room_for(const Segment& segment) const {
@@ -76,7 +81,7 @@ void Receiver::store(const Segment& segment) {
   }
   slot.payload.reset(segment.payload.size());
   slot.frg = segment.frg;
-  slot.present = true;
+  segments_.mark(segment.sn);
   ++held_segments_;
   stored_ += stored_ < window_max_;
   held_bytes_ += segment.payload.size();
@@ -93,7 +98,7 @@ void Receiver::move_in_order() {
   const Sn end = head_ + std::min(window_max_, static_cast<std::uint32_t>(segments_.capacity()));
   Sn next = nxt_;
   std::size_t bytes = 0;
-  for (; next != end && segments_.at(next).present; ++next)
+  for (; next != end && segments_.is_marked(next); ++next)
     bytes += segments_.at(next).payload.size();
   in_order_bytes_ += bytes;
   nxt_ = next;
@@ -164,7 +169,7 @@ void Receiver::release_head() {
   InSegment& slot = segments_.at(head_);
   held_bytes_ -= slot.payload.size();
   in_order_bytes_ -= slot.payload.size();
-  slot.present = false;
+  segments_.unmark(head_);
   --held_segments_;
   if (spare_bytes_ + cost_of(slot.payload) <= std::min(bytes_max_ / kSparePart, kSpareBytesMax)) {
     spare_bytes_ += cost_of(slot.payload);

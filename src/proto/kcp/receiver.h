@@ -49,6 +49,8 @@ class Receiver {
   AckList& acks() { return acks_; }
   const AckList& acks() const { return acks_; }
   bool has(Sn sn) const;  // it has arrived
+  // `sn` has arrived, and is not read yet.
+  AckMap map_before(Sn sn) const;
   bool has_holes() const { return held_bytes_ != in_order_bytes_; }
   std::size_t held_bytes() const { return held_bytes_; }
   // The same with spare buffers and the table of segments, which one segment far ahead makes large.
@@ -66,7 +68,6 @@ class Receiver {
 
  private:
   struct InSegment {
-    bool present = false;
     std::uint8_t frg = 0;
     Buffer payload;
   };
@@ -86,7 +87,7 @@ class Receiver {
   const bool stream_;
   const std::uint32_t window_max_;
   std::size_t bytes_max_;
-  SnRing<InSegment> segments_;
+  SnRing<InSegment> segments_;  // marked: it is here
   AckList acks_;
   Sn head_;
   Sn nxt_;                          // head_ <= nxt_ <= head_ + window_max_

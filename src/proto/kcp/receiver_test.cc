@@ -1,7 +1,8 @@
 #include "proto/kcp/receiver.h"
 
 #include <gtest/gtest.h>
-#include <malloc.h>
+
+#include "base/testing/heap.h"
 
 namespace ginnel::kcp {
 namespace {
@@ -51,13 +52,13 @@ TEST(KcpReceiver, EmptySegmentsBehindAnUnreadByteMakeNoLargerTableThanItsLimit) 
 
 TEST(KcpReceiver, AnEmptySegmentBehindAHoleKeepsNoLargeBuffer) {
   Receiver receiver(config_of(Framing::kStream, 4096));
-  const std::size_t before = mallinfo2().uordblks;
+  const std::size_t before = ginnel::testing::heap_bytes();
   for (std::uint32_t sn = 0; sn < 1000; ++sn) {
     ASSERT_TRUE(push(receiver, {sn, std::string(1400, 'x')}));
     (void)read(receiver, 1400);
     ASSERT_TRUE(push(receiver, {1000 + sn, ""}));
   }
-  EXPECT_LE(mallinfo2().uordblks, before + 2 * receiver.memory_bytes());
+  EXPECT_LE(ginnel::testing::heap_bytes(), before + 2 * receiver.memory_bytes());
 }
 
 TEST(KcpReceiver, PutsSegmentsInOrderAndDeliversEachOnce) {
@@ -196,35 +197,6 @@ TEST(KcpReceiver, OwesABoundedNumberOfAcknowledgements) {
   Receiver receiver(config_of(Framing::kStream));
   for (int i = 0; i < 100'000; ++i) static_cast<void>(push(receiver, {0, "x"}));
   EXPECT_LE(receiver.acks().size(), 256u);
-}
-
-std::vector<std::uint32_t> numbers_of(AckList& acks) {
-  std::vector<std::uint32_t> out;
-  for (; acks.next() != nullptr; acks.pop()) out.push_back(acks.next()->sn.value());
-  return out;
-}
-
-TEST(KcpAckList, WhatUnaTellsIsLeftOutAndTheLargestNumberIsInFrontAlsoOverTheWrap) {
-  AckList acks(10);
-  for (const std::uint32_t sn : {0xfffffffeu, 1u, 0xffffffffu, 3u})
-    acks.push({Sn(sn), Timestamp(7)});
-  EXPECT_EQ(acks.next(), nullptr);
-  acks.leave_out_known(Sn(0));
-  acks.make_ready();
-  acks.push({Sn(2), {}});
-  EXPECT_EQ(numbers_of(acks), (std::vector<std::uint32_t>{3, 1, 0xfffffffe}));
-  EXPECT_EQ(acks.size(), 1u);
-}
-
-// A hole was filled: that answer measures the path as it is now, and una tells the rest.
-TEST(KcpAckList, OfWhatUnaTellsTheNewestAnswerRemains) {
-  AckList acks(10);
-  acks.push({Sn(1), Timestamp(900)});
-  acks.push({Sn(0), Timestamp(950)});
-  acks.push({Sn(2), Timestamp(901)});
-  acks.leave_out_known(Sn(3));
-  acks.make_ready();
-  EXPECT_EQ(numbers_of(acks), (std::vector<std::uint32_t>{0}));
 }
 
 }  // namespace

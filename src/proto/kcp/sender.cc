@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "proto/kcp/ack_map.h"
 #include "proto/kcp/clock.h"
 
 namespace ginnel::kcp {
@@ -80,7 +79,7 @@ Sender::Sender(const Config& config)
 // ikcp_send: in stream mode the last queued segment is filled up first.
 void Sender::top_up_last(ConstBytes& bytes) {
   if (end_ == nxt_) return;
-  OutSegment& last = segments_.at(end_ + 0xffffffff);
+  OutSegment& last = segments_.at(minus(end_, 1));
   if (last.size >= mss_) return;
   const ConstBytes more = bytes.first(std::min(bytes.size(), mss_ - last.size));
   bytes_.append(more);
@@ -144,7 +143,6 @@ bool Sender::take_dead_link() { return std::exchange(dead_link_, false); }
 void Sender::begin_input() {
   una_before_ = una_;
   newest_ack_.reset();
-  last_map_.reset();
   last_round_trip_.reset();
 }
 
@@ -159,7 +157,8 @@ bool Sender::on_header(Sn una, std::uint16_t wnd) {
   const bool stale = una < una_seen_;
   if (!stale || config_.mode == Mode::kCompatible) remote_window_ = wnd;
   if (!stale) una_seen_ = una;
-  for (Sn sn = una_; in_flight && sn != una; ++sn) acknowledge(sn);
+  if (sent_before || una == una_) return true;
+  for (Sn sn = una; sn > una_; sn = minus(sn, kSnBits)) acknowledge_before(sn, ~SnBits{0});
   release_acknowledged();
   return true;
 }
@@ -173,23 +172,20 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
     rtt_.sample(now, rtt);
     last_round_trip_ = std::min(last_round_trip_.value_or(rtt), rtt);
     // The una of its own datagram has passed a segment that fills the first hole.
-    const bool is_news = sn >= una_ ? !segments_.at(sn).acked : sn == una_before_;
+    const bool is_news = sn >= una_ ? segments_.is_marked(sn) : sn == una_before_;
     if (is_prompt()) rack_.on_ack(now, sn, rtt, rtt_.srtt(), is_news);
   }
-  if (sn >= una_) acknowledge(sn);
+  if (sn >= una_ && segments_.is_marked(sn)) acknowledge(sn);
   release_acknowledged();
   // ikcp_input, FASTACK_CONSERVE: a later ACK of the datagram counts only with a larger ts too.
   if (!newest_ack_ || (sn > newest_ack_->sn && ts > newest_ack_->ts)) newest_ack_ = {sn, ts};
   return true;
 }
 
-void Sender::on_ack_map(Sn sn, ConstBytes map) {
-  const std::uint32_t known = bits_repeated(std::exchange(last_map_, sn), sn);
-  for (std::uint32_t bit = known; bit < kAckMapBits; ++bit) {
-    const Sn other = mapped_by(sn, bit);
-    if (other.value() - una_.value() >= unsent_.value() - una_.value()) break;  // not in flight
-    if ((map[bit / 8] >> bit % 8 & std::byte{1}) != std::byte{0}) acknowledge(other);
-  }
+void Sender::on_ack_map(Sn sn, const AckMap& map) {
+  if (!is_in_flight(minus(sn, 1))) return;
+  acknowledge_before(sn, map[0]);
+  acknowledge_before(minus(sn, kSnBits), map[1]);
   release_acknowledged();
 }
 
@@ -202,8 +198,7 @@ void Sender::finish_input() {
 
 void Sender::acknowledge(Sn sn) {
   OutSegment& segment = segments_.at(sn);
-  if (segment.acked) return;
-  segment.acked = true;
+  segments_.unmark(sn);
   arrived_bytes_ += segment.size;
   segment.due = false;
   if (is_prompt()) return rack_.forget(sn);
@@ -211,18 +206,19 @@ void Sender::acknowledge(Sn sn) {
   fast_.forget(sn);
 }
 
-// ikcp_shrink_buf: una moves over what its own ACK named before.
-void Sender::release_acknowledged() {
-  if (una_ != unsent_ && segments_.at(una_).acked) release_front();
+// All before `sn` was sent.
+void Sender::acknowledge_before(Sn sn, SnBits bits) {
+  for (bits &= segments_.marks_before(sn) & bits_from(una_, sn); bits != 0; bits &= bits - 1)
+    acknowledge(minus(sn, 1 + static_cast<std::uint32_t>(std::countr_zero(bits))));
 }
 
-// The first segment, and all acknowledged ones right behind it.
-void Sender::release_front() {
-  Sn una = una_;
-  const OutSegment* last = &segments_.at(una);
-  while (++una != unsent_ && segments_.at(una).acked) last = &segments_.at(una);
+// ikcp_shrink_buf: una moves over what its own ACK named before.
+void Sender::release_acknowledged() {
+  if (una_ == unsent_ || segments_.is_marked(una_)) return;
+  const Sn una = segments_.first_marked(una_, unsent_);
+  const OutSegment& last = segments_.at(minus(una, 1));
   steps_ += una.value() - una_.value();
-  bytes_.drop_until(last->offset + last->size);
+  bytes_.drop_until(last.offset + last.size);
   una_ = una;
 }
 
@@ -322,7 +318,7 @@ void Sender::back_off(OutSegment& segment) const {
 void Sender::sent(Instant now, Sn sn) {
   OutSegment& segment = segments_.at(sn);
   const bool is_first = sn == unsent_;
-  if (is_first) ++unsent_;
+  if (is_first) ++unsent_, segments_.mark(sn);
   ++counters_.sent;
   if (std::exchange(segment.goes_twice, false)) return;  // it stays due
   segment.due = false;

@@ -58,8 +58,8 @@ class Sender {
   // False: una was never sent, so the segment is not to be trusted.
   bool on_header(Sn una, std::uint16_t wnd);
   bool on_ack(Instant now, Sn sn, Timestamp ts);
-  // After all on_ack of the datagram. `map`: the bytes of an AckMap.
-  void on_ack_map(Sn sn, ConstBytes map);
+  // After all on_ack of the datagram.
+  void on_ack_map(Sn sn, const AckMap& map);
   void finish_input();
 
   // Decides which segments to send now. True: ask the peer for its window.
@@ -125,9 +125,12 @@ class Sender {
   void append_segment(ConstBytes bytes, std::size_t frg);
   bool has_segment_room(std::size_t count) const;
   void want_room(std::size_t bytes, std::size_t segments);
+  bool is_in_flight(Sn sn) const {
+    return sn.value() - una_.value() < unsent_.value() - una_.value();
+  }
   void acknowledge(Sn sn);
+  void acknowledge_before(Sn sn, SnBits bits);
   void release_acknowledged();
-  void release_front();
   std::uint32_t window() const;
   bool is_prompt() const { return config_.mode == Mode::kPrompt; }
   // Deviation (prompt): the reference repeats segments beyond a window that has become smaller. The
@@ -173,7 +176,6 @@ class Sender {
     Timestamp ts;
   };
   std::optional<NewestAck> newest_ack_;
-  std::optional<Sn> last_map_;
   std::optional<Milliseconds> last_round_trip_;
 
   struct Room {
