@@ -14,6 +14,8 @@ constexpr std::uint32_t kCodePlaceMask = Frame::kPlaces - 1;
 constexpr std::size_t kCountMax =
     240;  // so that what is missing is still in the other end's window
 constexpr std::size_t kCodedHeaderBytes = Frame::kHeaderBytes + 1;
+// A row takes terms over from others. With more than the window has places it is never solved.
+constexpr std::size_t kTermsMax = SourceWindow::kPlaces;
 // Steps of work, see Decoder::work.
 constexpr std::int64_t kWorkOfTerm = 6;
 constexpr std::int64_t kWorkOfRow = 16;
@@ -95,6 +97,7 @@ void Decoder::add(std::uint32_t place, ConstBytes packet) {
   pay(packet.size());
   window_.add(place, packet);
   note_newest(place);
+  if (work_ > paid_ + kWorkAhead) rows_.clear();  // not even the search in them is paid for
   if (rows_.empty()) return;
   // It stands in some sums as missing: they are added anew without it.
   std::vector<Row> changed;
@@ -102,6 +105,7 @@ void Decoder::add(std::uint32_t place, ConstBytes packet) {
     return std::ranges::any_of(row.missing, [&](const Term& t) { return t.place == place; });
   };
   for (Row& row : rows_) {
+    work_ += std::ssize(row.missing) / kComparedInStep;
     if (has_it(row)) changed.push_back(std::move(row));
   }
   if (changed.empty()) return;
@@ -139,7 +143,6 @@ void Decoder::insert(Row row) {
   });
   if (row.missing.size() > kRowsMax) return;  // there will never be enough rows for them
   const auto add_row = [this](Row& to, fec::Coefficient factor, const Row& from) {
-    work_ += kWorkOfRow + std::ssize(from.missing) * (1 + std::ssize(to.missing) / kComparedInStep);
     if (to.sum.size() < from.sum.size()) to.sum.resize(from.sum.size());
     fec::add_scaled(to.sum, factor, from.sum);
     for (const Term& term : from.missing) {
@@ -151,6 +154,7 @@ void Decoder::insert(Row row) {
         at->factor ^= more;
       }
     }
+    work_ += kWorkOfRow + std::ssize(from.missing) * (1 + std::ssize(to.missing) / kComparedInStep);
     std::erase_if(to.missing, [](const Term& term) { return term.factor == 0; });
   };
   const auto factor_in = [](const Row& in, std::uint32_t place) {
@@ -160,6 +164,7 @@ void Decoder::insert(Row row) {
   for (const Row& other : rows_) {
     const std::uint8_t factor = factor_in(row, other.missing.front().place);
     if (factor != 0) add_row(row, factor, other);
+    if (row.missing.size() > kTermsMax) return;
   }
   if (row.missing.empty()) return;  // says nothing new
   const fec::Coefficient scale = fec::inverse(row.missing.front().factor);
@@ -176,6 +181,7 @@ void Decoder::insert(Row row) {
 // A row in which one packet is missing is that packet.
 void Decoder::solve() {
   std::erase_if(rows_, [&](const Row& row) {
+    if (row.missing.size() > kTermsMax) return true;
     const std::uint32_t place = row.missing.front().place;
     const bool is_old = before(*newest_, place) >= SourceWindow::kPlaces;
     if (is_old || row.missing.size() > 1) return is_old;

@@ -95,5 +95,19 @@ TEST(RepairCode, TinyCodedPacketsCostNoMoreThanTheirBytesPayFor) {
   EXPECT_LE(decoder.work(), Decoder::kWorkAhead + Decoder::kWorkPerByte * 2 * kPackets);
 }
 
+TEST(RepairCode, AChainOfSumsThatOverlapDoesNotCostMoreAndMore) {
+  Decoder decoder;
+  const ByteVector payment(1200), tiny(1), sum{std::byte{47}, std::byte{1}};
+  for (std::uint32_t i = 0, place = 1'000'000; i < 200; ++i, place -= 46) {
+    for (int k = 0; k < 50; ++k) decoder.add_coded({.order = Order::kCoded, .packet = payment});
+    // Once round all places, so that a lower one is the newest.
+    decoder.add(place + Frame::kPlaces / 3, tiny);
+    decoder.add(place + Frame::kPlaces / 3 * 2, tiny);
+    const std::int64_t before = decoder.work();
+    decoder.add_coded({i, 5, 0, Order::kCoded, place, sum});
+    ASSERT_LT(decoder.work() - before, 10'000) << i;
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::repair
