@@ -31,7 +31,7 @@ ginnel_module(node
     attachment/hub_places_test.cc attachment/hub_table_test.cc attachment/hub_trouble_test.cc
     attachment/learned_hubs_test.cc attack_test.cc claimed_key_test.cc connector_test.cc
     directory_test.cc forwarding_control_test.cc gossip/cluster_test.cc gossip/gossip_test.cc
-    gossip/hostile_gossip_test.cc
+    gossip/gossip_link_test.cc gossip/hostile_gossip_test.cc
     gossip/mesh_test.cc gossip/own_tags_test.cc gossip/ring_test.cc hostile_member_test.cc testing/speech.cc
     hub/hub_role_test.cc hub/issued_test.cc far_hub_test.cc hub_moves_test.cc hub_power_test.cc
     hub/shared_tokens_test.cc hubs_alike_test.cc

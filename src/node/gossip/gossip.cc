@@ -260,6 +260,7 @@ void Gossip::settle(Instant now) {
   if (budget_.take_freed()) {
     for (auto& [id, link] : links_) {
       link.handle_budget_freed();
+      while (const auto message = link.poll_message()) handle_message(id, *message);
       wanted_.insert(id);
     }
   }

@@ -24,12 +24,11 @@ void GossipLink::open(const Channels::Options& epochs, Budget& budget) {
   channels_ = std::make_unique<Channels>(epochs, budget);
   backlog_.clear();
   backlog_bytes_ = 0;
-  arrived_.clear();
 }
 
 bool GossipLink::send(ByteVector message) {
   if (backlog_bytes_ + message.size() > kGossipBacklogBytesMax) return false;
-  backlog_bytes_ += message.size();
+  backlog_bytes_ += message.size() + kQueuedBytes;
   backlog_.push_back(std::move(message));
   pump_backlog();
   return true;
@@ -37,7 +36,7 @@ bool GossipLink::send(ByteVector message) {
 
 void GossipLink::pump_backlog() {
   while (channels_ && !backlog_.empty() && channels_->send(kChannel, 0, backlog_.front())) {
-    backlog_bytes_ -= backlog_.front().size();
+    backlog_bytes_ -= backlog_.front().size() + kQueuedBytes;
     backlog_.pop_front();
   }
 }
@@ -46,22 +45,20 @@ void GossipLink::handle_lane(Instant now, const control::Gossip& frame) {
   if (!channels_) return;
   const auto type = frame.kind == Kind::kLane ? FrameType::kKcp : FrameType::kKcpBack;
   (void)channels_->handle_kcp(now, type, frame.data);
-  while (const auto event = channels_->poll_event()) {
-    const auto* arrived = std::get_if<MessageArrived>(&*event);
-    if (!arrived) continue;
-    // Takes the messages of other channels too, or they would keep a part of the budget.
-    while (auto message = channels_->take(arrived->lane)) {
-      if (arrived->lane == LaneKey{LaneKind::kMessages, std::string(kChannel)}) arrived_.push_back(std::move(message->data));
-    }
-  }
   pump_backlog();
 }
 
 std::optional<ByteVector> GossipLink::poll_message() {
-  if (arrived_.empty()) return std::nullopt;
-  ByteVector out = std::move(arrived_.front());
-  arrived_.pop_front();
-  return out;
+  if (!channels_) return std::nullopt;
+  const LaneKey ours{LaneKind::kMessages, std::string(kChannel)};
+  while (const auto event = channels_->poll_event()) {
+    const auto* arrived = std::get_if<MessageArrived>(&*event);
+    // Drops the messages of other channels, or they would keep a part of the budget.
+    while (arrived && arrived->lane != ours && channels_->take(arrived->lane)) {
+    }
+  }
+  auto message = channels_->take(ours);
+  return message ? std::optional(std::move(message->data)) : std::nullopt;
 }
 
 void GossipLink::handle_timeout(Instant now) {

@@ -33,6 +33,7 @@ class GossipLink {
   bool send(ByteVector message);
   // A frame of kind kLane or kLaneBack.
   void handle_lane(Instant now, const control::Gossip& frame);
+  // Until it has no more, after handle_lane() and after handle_budget_freed().
   std::optional<ByteVector> poll_message();
 
   void handle_timeout(Instant now);
@@ -51,7 +52,6 @@ class GossipLink {
   std::unique_ptr<Channels> channels_;
   std::list<ByteVector> backlog_;  // messages that the lane has not accepted yet
   std::size_t backlog_bytes_ = 0;
-  std::list<ByteVector> arrived_;
 };
 
 }  // namespace ginnel::node

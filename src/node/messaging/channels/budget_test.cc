@@ -142,6 +142,25 @@ TEST_F(BudgetTest, LanesWhoseLastBytesNeverArriveHoldNoMoreThanTheyCountFor) {
   }
 }
 
+TEST_F(BudgetTest, TinyMessagesThatNobodyAcknowledgesHoldLittleMoreThanTheyCountFor) {
+  Peer& mallory = add();
+  const std::size_t before = ginnel::testing::heap_bytes();
+  if (before == 0) GTEST_SKIP() << "a sanitizer owns malloc";
+  for (int i = 0; i < 10'000; ++i) {
+    ASSERT_TRUE(mallory.here.send("chat", 0, ByteVector(1)));
+    ASSERT_TRUE(mallory.here.send_control(control::ControlType::kTaken, ByteVector(8)));
+  }
+  EXPECT_LT(ginnel::testing::heap_bytes() - before, node_.used() + 4 * mallory.here.outstanding());
+}
+
+TEST_F(BudgetTest, ManyMessagesThatAreTakenAtOnceLeaveOneEvent) {
+  Peer& mallory = add();
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(mallory.there.send("chat", 0, ByteVector(1)));
+  ASSERT_TRUE(run(1s, [&] { return mallory.taken == 100; }));
+  EXPECT_TRUE(mallory.here.poll_event());
+  EXPECT_FALSE(mallory.here.poll_event());
+}
+
 TEST_F(BudgetTest, OnePeerThatAnnouncesMuchAndSendsNothingStopsNobodyElse) {
   Peer& bob = add();
   announce_all(add());

@@ -208,6 +208,7 @@ void Channels::handle_budget_freed() {
 void Channels::shrink_lanes(Instant now) {
   constexpr Nanoseconds kShrinkEach = 100ms;
   next_shrink_ = now + kShrinkEach;
+  if (control_) control_->out.kcp().shrink(), control_->in.kcp().shrink();
   for (const auto& [number, lane] : out_) lane->kcp().shrink();
   for (const auto& [number, lane] : in_) lane->kcp().shrink();
 }

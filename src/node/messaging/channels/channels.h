@@ -65,6 +65,7 @@ inline constexpr std::size_t kAcksMany = 16;
 // for the part that has arrived.
 inline constexpr Nanoseconds kStallTime = 10s;
 
+// One of these may stand for several messages.
 struct MessageArrived {
   LaneKey lane;
 };
@@ -186,7 +187,7 @@ class Channels {
   std::size_t poll_data(Instant now, Bytes room);
   // Data waits that has never been sent.
   bool has_unsent() const;
-  // The other node reads maps in acknowledgements (proto/kcp/ack_list.h).
+  // The other node reads maps in acknowledgements (proto/kcp/sn_bits.h).
   void set_ack_maps(bool is_on) { has_ack_maps_ = is_on; }
   void set_way(const Way& way);
   // What our PathWindow has found out, if bulk is under way now.
@@ -277,6 +278,7 @@ class Channels {
   void note_opened(Incoming& lane, const control::LaneOpen& open);
   bool is_unwanted(const Incoming& lane);
   void announce(LaneKey key);
+  void raise_arrived(const LaneKey& key);
   void shrink_lanes(Instant now);
   Result<void, Drop> handle_back(Instant now, const control::LanePacket& packet);
   Result<void, Drop> handle_push(Instant now, const control::LanePacket& packet);
@@ -309,6 +311,7 @@ class Channels {
   // The lanes of out_ that were served last: one prompt, one bulk. The next one is served first.
   std::array<std::uint32_t, 2> last_served_{};
   std::uint32_t turn_ = 0;             // counts frames of channels
+  mutable std::uint32_t last_first_ = 0;  // the lane that first_of() found last; 0: none
   std::optional<Instant> stall_look_;  // set: a message of in_ may be unfinished
   std::unique_ptr<PathWindow> path_;   // for all our lanes together; null: not used yet
   std::unique_ptr<Ids> ids_;           // null: there are none

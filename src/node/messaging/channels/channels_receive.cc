@@ -75,6 +75,7 @@ void Channels::taken(std::uint64_t id) {
 // When the next lane of a channel opens, the one before has ended; its LANE_RESET may arrive later.
 void Channels::note_opened(Incoming& lane, const control::LaneOpen& open) {
   lane.key = LaneKey{open.kind, open.channel, open.stream};
+  last_first_ = 0;
   if (lane.key->is_stream()) return events_.push_back(LaneOpened{*lane.key});
   for (auto& [number, other] : in_) {
     if (other->key == lane.key && number < lane.number()) other->ending = true;
@@ -82,10 +83,15 @@ void Channels::note_opened(Incoming& lane, const control::LaneOpen& open) {
   }
 }
 
-// The lane whose messages are next.
+// The lane whose messages are next. One frame can complete a million of them, which must not each
+// look at all lanes.
 Channels::Incoming* Channels::first_of(const LaneKey& key) const {
+  if (const auto last = in_.find(last_first_); last != in_.end() && last->second->key == key)
+    return last->second.get();
   for (const auto& [number, lane] : in_) {
-    if (lane->key == key) return lane.get();
+    if (lane->key != key) continue;
+    last_first_ = number;
+    return lane.get();
   }
   return nullptr;
 }
@@ -95,11 +101,16 @@ Channels::Incoming* Channels::first_of(const LaneKey& key) const {
 void Channels::announce(const LaneKey key) {
   for (Incoming* first = first_of(key); first; first = first_of(key)) {
     if (!first->ending || first->holds_whole()) {
-      if (first->take_news()) events_.push_back(MessageArrived{key});
+      if (first->take_news()) raise_arrived(key);
       return;
     }
     in_.erase(first->number());
   }
+}
+
+void Channels::raise_arrived(const LaneKey& key) {
+  const auto* last = events_.empty() ? nullptr : std::get_if<MessageArrived>(&events_.back());
+  if (!last || last->lane != key) events_.push_back(MessageArrived{key});
 }
 
 void Channels::handle_reset(std::uint32_t number) {

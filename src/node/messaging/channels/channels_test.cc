@@ -415,7 +415,7 @@ TEST_F(ChannelsTest, TheSixtyFifthChannelIsRefused) {
 TEST_F(ChannelsTest, TheBudgetIsChargedToTheByteAndGivenBackWhole) {
   ASSERT_TRUE(send("chat", filled(1000, 1)));
   ASSERT_TRUE(send("other", filled(500, 1)));
-  EXPECT_EQ(a_->budget.used(), 1500 + 2 * kHeader);
+  EXPECT_EQ(a_->budget.used(), 1500 + 2 * (kHeader + kQueuedBytes));
   EXPECT_EQ(a_->channels->outstanding(), 1500 + 2 * kHeader);
   run(1s);
   EXPECT_EQ(a_->budget.used(), 0u);

@@ -34,13 +34,16 @@ std::size_t SendLane::free_bytes() const {
   return kLaneFreeBytes - std::min(charged_, kLaneFreeBytes);
 }
 
+std::size_t SendLane::budget_room() const {
+  return std::max({budget_.send_room(), free_bytes(), kQueuedBytes}) - kQueuedBytes;
+}
+
 bool SendLane::has_room(std::size_t bytes) const {
   return outstanding_ == 0 || outstanding_ + bytes <= window();
 }
 
 std::size_t SendLane::room() const {
-  const std::size_t free = std::min(window() - std::min(outstanding_, window()),
-                                    std::max(budget_.send_room(), free_bytes()));
+  const std::size_t free = std::min(window() - std::min(outstanding_, window()), budget_room());
   return free - std::min(free, control::kMessageHeaderBytes);
 }
 
@@ -56,12 +59,18 @@ std::size_t SendLane::outstanding_data() const {
 
 bool SendLane::push(std::uint64_t id, ConstBytes header, ConstBytes data) {
   const std::size_t size = header.size() + data.size();
-  if (!budget_.try_charge_send(size, free_bytes())) return false;
-  charged_ += size;
+  // Control messages are never given back, so small ones share an entry.
+  constexpr std::size_t kSharedBytes = 2048;
+  const bool joins = number_ == control::kControlLane && !queued_.empty() &&
+                     queued_.back().bytes.size() + size <= kSharedBytes;
+  const std::size_t cost = size + (joins ? 0 : kQueuedBytes);
+  if (!budget_.try_charge_send(cost, free_bytes())) return false;
+  charged_ += cost;
   outstanding_ += size;
-  queued_.push_back({id, header.size(), accepted_, to_vector(header)});
+  if (!joins) queued_.push_back({id, header.size(), accepted_, {}});
   if (next_ == queued_.end()) --next_;
   ByteVector& bytes = queued_.back().bytes;
+  bytes.insert(bytes.end(), header.begin(), header.end());
   bytes.insert(bytes.end(), data.begin(), data.end());
   accepted_ += size;
   pump();
@@ -85,8 +94,9 @@ void SendLane::pump() {
   feed_kcp();
   const std::uint64_t arrived = given_ - kcp_.bytes();
   while (!queued_.empty() && queued_.front().end() <= arrived) {
-    budget_.release_send(queued_.front().bytes.size());
-    charged_ -= queued_.front().bytes.size();
+    const std::size_t cost = queued_.front().bytes.size() + kQueuedBytes;
+    budget_.release_send(cost);
+    charged_ -= cost;
     queued_.pop_front();
   }
   // The opening arrives before everything else, and does not count.
@@ -112,7 +122,7 @@ bool SendLane::take_writable() {
   // spend its time on waking up.
   if (!blocked_ || !has_room(*blocked_)) return false;
   if (outstanding_ > window() - std::min(window(), kChannelWindowBytes) / 2) return false;
-  if (*blocked_ > std::max(budget_.send_room(), free_bytes())) {
+  if (*blocked_ > budget_room()) {
     budget_.note_refused();
     return false;
   }

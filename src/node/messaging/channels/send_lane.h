@@ -22,6 +22,9 @@ namespace ginnel::node {
 // large one.
 inline constexpr std::size_t kPromptBytesMax = std::size_t{64} << 10;
 
+// What the budget counts for a message beside its bytes: its entry in the queue.
+inline constexpr std::size_t kQueuedBytes = 96;
+
 using LaneKind = control::LaneOpen::Kind;
 // The kind of data that a lane carries, and for which channel or stream.
 struct LaneKey {
@@ -97,6 +100,7 @@ class SendLane {
   };
   std::size_t window() const;  // the limit of outstanding_
   std::size_t free_bytes() const;
+  std::size_t budget_room() const;  // for the bytes of one more message
   void feed_kcp();
 
   const std::uint32_t number_;

@@ -1,0 +1,44 @@
+#include "node/gossip/gossip_link.h"
+
+#include <gtest/gtest.h>
+
+namespace ginnel::node {
+namespace {
+
+void carry_lane(Instant now, GossipLink& from, GossipLink& to) {
+  std::array<std::byte, 1200> room{};
+  from.handle_timeout(now);
+  while (const std::size_t size = from.poll_frame(now, room)) {
+    const ConstBytes body = ConstBytes(room).first(size).subspan(control::kFrameHeaderBytes);
+    to.handle_lane(now, *control::parse_gossip(body));
+  }
+}
+
+TEST(GossipLink, AMessageThatWaitedForTheBudgetNeedsNoFurtherFrame) {
+  constexpr std::size_t kLimit = 1 << 20;
+  Budget free(kLimit, 0), full(kLimit, 0);
+  full.charge_receive(kLimit);
+  GossipLink sender, receiver;
+  sender.open({}, free);
+  receiver.open({}, full);
+  const ByteVector message(kPeerFreeBytes + 1);
+  ASSERT_TRUE(sender.send(message));
+  for (Instant now{}; now < Instant{} + 2s; now = now + 10ms) {
+    carry_lane(now, sender, receiver);
+    carry_lane(now, receiver, sender);
+    ASSERT_FALSE(receiver.poll_message());
+  }
+  full.release_receive(kLimit);
+  receiver.handle_budget_freed();
+  EXPECT_TRUE(receiver.poll_message() == message);
+}
+
+TEST(GossipLink, TinyMessagesCountWithTheirPlaceInTheBacklog) {
+  GossipLink link;
+  std::size_t count = 0;
+  while (count < 200'000 && link.send(ByteVector(6))) ++count;
+  EXPECT_LE(count * 64, kGossipBacklogBytesMax);
+}
+
+}  // namespace
+}  // namespace ginnel::node
