@@ -296,7 +296,7 @@ std::string repair_line(const Json& repair) {
     return "repair: " + percent_text(at("loss")) +
            " of the packets there were lost lately, on the link or in a full queue; link.repair is "
            "off\n"
-           "  -> take it out of ginnel.toml, and they are sent again\n";
+           "  -> to send them again: ginnel config set link.repair auto; ginnel down; ginnel up\n";
   }
   if (const std::string why = text_at(repair, "paced"); !why.empty()) return pacing_line(why);
   if (text_at(repair, "mode") != "on") return "";

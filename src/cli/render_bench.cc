@@ -59,7 +59,7 @@ std::string because(const Json& way, const std::string& sender, bool is_too_shor
   if (decision == "nothing_lost") return "repair is off, since nothing is lost";
   if (decision == "switched_off") {
     return "repair is off by link.repair in ginnel.toml of " + sender +
-           ". LOST includes what the transfer has lost by overfilling the path's queue";
+           ". If the transfer has filled the path, LOST includes what its queue dropped";
   }
   if (loss > kOutage) {
     return "more than 40% is lost, which is taken for an outage and begins no repair. Look for the "

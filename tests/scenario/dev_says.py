@@ -80,7 +80,7 @@ def main():
         environment = {**os.environ, "PATH": folder + ":" + os.environ["PATH"]}
         first, again = (subprocess.run(["./dev", "build", "release"], cwd=folder, env=environment, text=True,
                                        capture_output=True, check=True).stderr for _ in range(2))
-        good = check("the first build says how long it takes", "takes some minutes" in first, first)
+        good = check("the first build says how long it takes", "takes 5 to 15 minutes" in first, first)
         good &= check("the next one has nothing to say", again == "", again)
         good &= nothing_follows_a_failure(folder, environment)
         good &= only_new_servers_are_switched_off(folder, environment)
