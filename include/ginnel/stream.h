@@ -1,8 +1,8 @@
 // Bytes both ways between a program here and one at a peer, in order, with flow control.
 //
 //   auto stream = node.open_stream("bob", "logs", 5s).get().value();
-// how many bytes were accepted; kWouldBlock: wait for on_writable
-// the peer reads 0 bytes when it has everything
+//   stream.write(bytes);  // how many were accepted; kWouldBlock: wait for on_writable
+//   stream.finish();      // the peer reads 0 bytes when it has everything
 //
 // A handle: all copies are the same stream. If the last copy goes before both directions were
 // finished and read to the end, the stream is reset. Thread-safe as Node is. A stream survives path
@@ -43,7 +43,6 @@ class Stream {
   Result<std::size_t, Error> write(std::span<const std::byte> data);
   // Returns how many bytes were read; 0: the peer has finished and everything was read. Errors:
   // kWouldBlock (then on_readable), and those of write.
-  // on_readable), and those of write.
   Result<std::size_t, Error> read(std::span<std::byte> room);
   // Ends our direction: what was written still arrives, and reading is still possible. Errors: as
   // write.

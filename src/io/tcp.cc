@@ -1,6 +1,7 @@
 #include "io/tcp.h"
 
 #include <linux/tcp.h>
+#include <sys/ioctl.h>
 
 #include <cerrno>
 
@@ -120,15 +121,20 @@ Endpoint TcpStream::local() const {
   return ::getsockname(fd_.get(), &name.any, &size) == 0 ? to_endpoint(name) : Endpoint();
 }
 
-bool TcpStream::is_connected() const {
-  int error = 0;
-  socklen_t size = sizeof error;
-  return ::getsockopt(fd_.get(), SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0;
+void TcpStream::reset_on_close(bool resets) {
+  const linger now{.l_onoff = resets, .l_linger = 0};
+  (void)::setsockopt(fd_.get(), SOL_SOCKET, SO_LINGER, &now, sizeof now);
 }
 
-void TcpStream::reset_on_close() {
-  const linger now{.l_onoff = 1, .l_linger = 0};
-  (void)::setsockopt(fd_.get(), SOL_SOCKET, SO_LINGER, &now, sizeof now);
+int TcpStream::take_error() const {
+  int error = 0;
+  socklen_t size = sizeof error;
+  return ::getsockopt(fd_.get(), SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
+}
+
+std::size_t TcpStream::unacknowledged() const {
+  int bytes = 0;
+  return ::ioctl(fd_.get(), TIOCOUTQ, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
 TcpStream::Progress TcpStream::progress() const {

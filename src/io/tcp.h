@@ -24,7 +24,7 @@ class TcpStream {
     kOk,      // `size` bytes went through
     kWait,    // nothing now; watch the descriptor
     kEnd,     // read: the other side has finished sending
-    kFailed,  // it broke, or was never open
+    kFailed,  // it broke, or was never open; errno says why
   };
   struct Outcome {
     Status status = Status::kFailed;
@@ -49,9 +49,13 @@ class TcpStream {
   // The connection fails if the other side acknowledges nothing of what was sent for this long.
   void give_up_after(Nanoseconds silence);
   // For a dialled stream that has become writable: true if it is open.
-  bool is_connected() const;
+  bool is_connected() const { return take_error() == 0; }
   // On close, the other side gets a reset instead of a normal end, and unsent data is dropped.
-  void reset_on_close();
+  void reset_on_close(bool resets = true);
+  // The errno with which it broke, unless a read or write has told it; else 0.
+  int take_error() const;
+  // Written, and not acknowledged by the other side. Our end counts as one byte.
+  std::size_t unacknowledged() const;
   struct Progress {
     std::uint64_t arrived = 0;  // bytes that the other side has acknowledged
     Nanoseconds round_trip{};   // the shortest one

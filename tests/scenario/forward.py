@@ -10,11 +10,13 @@ usage: forward.py --ginnel PROGRAM
  4. LOCAL in use: exit 1 E_PORT_BUSY; unknown PEER: exit 5
  5. a `serve` that ends and comes back serves again; connections that it had are reset
  6. a client that has said its end, and then breaks off a download, ends it for the server too
+ 7. a reset comes after the bytes before it, also after a half-close; nothing cut off looks whole
 """
 import argparse
 import contextlib
 import hashlib
 import os
+import select
 import signal
 import socket
 import struct
@@ -82,7 +84,7 @@ class Echo:
 
     @staticmethod
     def echo(connection):
-        with connection:
+        with connection, contextlib.suppress(ConnectionResetError):
             while data := connection.recv(65536):
                 connection.sendall(data)
 
@@ -203,9 +205,63 @@ def a_download_that_is_broken_off(alice, bob):
                 for _ in range(20):  # meanwhile our end reaches the server
                     connection.recv(65536)
                     time.sleep(0.02)
-                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                reset(connection)
             server.join(10)
             return check("a download that is broken off ends for its server", not server.is_alive())
+
+
+def read_all(connection):
+    """How many bytes come, and how they end."""
+    count = 0
+    try:
+        while got := connection.recv(65536):
+            count += len(got)
+    except ConnectionResetError:
+        return count, "reset"
+    return count, "end"
+
+
+def reset(connection):
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    connection.close()
+
+
+def breaks_travel(alice, bob):
+    with contextlib.ExitStack() as stack:
+        listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        port = listener.getsockname()[1]
+        serve = stack.enter_context(Program(bob, "serve", str(port)))
+        forward = stack.enter_context(Program(alice, "forward", "0", f"bob:{port}"))
+
+        def connect():
+            client = stack.enter_context(socket.create_connection(("127.0.0.1", forward.port()), timeout=8))
+            server = stack.enter_context(listener.accept()[0])
+            server.settimeout(8)
+            server.sendall(b"x")
+            client.recv(1)
+            return client, server
+
+        client, server = connect()
+        bob.process.send_signal(signal.SIGSTOP)  # as on a long path, the answer is still under way
+        server.sendall(bytes(20_000))
+        reset(server)
+        time.sleep(0.2)
+        bob.process.send_signal(signal.SIGCONT)
+        got = read_all(client)
+        good = check("an answer arrives before the reset behind it", got == (20_000, "reset"), str(got))
+
+        client, server = connect()
+        client.shutdown(socket.SHUT_WR)
+        read_all(server)
+        reset(client)
+        errors = select.poll()
+        errors.register(server, select.POLLERR)
+        good &= check("a reset after a half-close reaches a silent server", bool(errors.poll(8000)))
+
+        client, server = connect()
+        serve.process.kill()
+        got = read_all(server)
+        return good & check("the server behind a killed `serve` is reset", got == (0, "reset"), str(got))
 
 
 def main():
@@ -224,6 +280,7 @@ def main():
             good &= starts_that_fail(alice, echo)
             good &= a_serve_that_comes_back(alice, bob, echo)
             good &= a_download_that_is_broken_off(alice, bob)
+            good &= breaks_travel(alice, bob)
         finally:
             for peer in (alice, bob):
                 if peer.process.poll() is None:

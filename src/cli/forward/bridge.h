@@ -2,6 +2,9 @@
 // itself (half-close). A slow reader slows the sender down, because each direction holds at most
 // kBufferBytes.
 //
+// If one end breaks, the other one gets what had come before, and is then reset: nobody must take a
+// part of an answer for the whole (docs/decisions/0129).
+//
 //   auto bridge = std::make_shared<Bridge>(loop, tasks, std::move(tcp), std::move(stream));
 //   bridge->start([&] { bridges.erase(bridge); });    // called once, when both ways have ended
 //
@@ -10,7 +13,6 @@
 #include <ginnel/stream.h>
 
 #include <array>
-#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -41,26 +43,33 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
     std::size_t end = 0;
     bool source_over = false;  // the source has ended
     bool over = false;         // the other side was told so
+    bool is_cut = false;       // the source ends by a break, so no proper end is told
+    std::uint64_t written = 0;
 
     bool empty() const { return begin == end; }
     Bytes room() { return Bytes(*bytes).subspan(end); }
     ConstBytes rest() const { return ConstBytes(*bytes).subspan(begin, end - begin); }
     void took(std::size_t size) {
       begin += size;
+      written += size;
       if (empty()) begin = end = 0;
     }
   };
-  enum class Step { kMoved, kWaits, kBroken };
+  enum class Step { kMoved, kWaits };
 
   void wait_for_stream();
   void pump();
   void watch();
-  bool pump_out();
-  bool pump_in();
+  void pump_out();
+  void pump_in();
   Step read_tcp();
   Step write_stream();
   Step read_stream();
   Step write_tcp();
+  void break_tcp(int error);
+  void look_soon();
+  void look();
+  bool has_drained();
   void end(bool broken);
 
   io::EventLoop& loop_;
@@ -70,9 +79,15 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
   std::function<void()> ended_;  // null: it was called already
   Way out_;                      // from the connection to the stream
   Way in_;
+  bool tcp_broken_ = false;
+  bool stream_broken_ = false;
+  io::Alarm alarm_ = loop_.add_alarm([this] { look(); });
+  std::optional<Instant> look_at_;
+  // After a break: what the other end has acknowledged, and when that grew last.
+  std::optional<std::uint64_t> drained_;
+  Instant drained_at_;
   bool watched_ = false;
-  bool tcp_full_ = false;         // the connection cannot take more bytes now
-  std::atomic<bool> told_ = false;  // a task of this bridge waits in tasks_
+  bool tcp_full_ = false;  // the connection cannot take more bytes now
 };
 
 }  // namespace ginnel::cli

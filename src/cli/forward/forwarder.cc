@@ -52,6 +52,7 @@ void Forwarder::accept(io::TcpListener& listener) {
     }
     auto client = listener.accept();
     if (!client) return;
+    client->reset_on_close();  // until its bridge ends properly
     const std::uint64_t number = next_++;
     Waiting& waiting = waiting_[number];
     waiting.client = *std::move(client);
@@ -123,7 +124,6 @@ void Forwarder::connect(std::uint64_t number) {
 void Forwarder::refuse(std::uint64_t number, const Error& error) {
   if (!waiting_.contains(number)) return;
   Waiting waiting = take(number);
-  waiting.client->reset_on_close();
   if (waiting.stream) waiting.stream->reset();
   err_ << "ginnel: forward to " << options_.peer << ":" << options_.port << ": " << error.text
        << " [" << code_name(told_code(error.code)) << "]\n"

@@ -287,10 +287,7 @@ void StreamApi::claim(Bridge& bridge, ConstBytes ticket) {
 bool StreamApi::write(Bridge& bridge, ConstBytes data) {
   while (!data.empty()) {
     const auto taken = daemon_.node().streams().write(*bridge.id, data);
-    if (!taken && taken.error().code != Errc::kWouldBlock) {
-      bridge.end_told = bridge.failed;  // the peer's end may have come before its reset
-      return true;
-    }
+    if (!taken && taken.error().code != Errc::kWouldBlock) return true;
     if (!taken) break;
     bridge.written += *taken;
     data = data.subspan(*taken);
@@ -306,9 +303,10 @@ bool StreamApi::pump_out(Bridge& bridge) {
     if (!send(bridge, static_cast<Kind>(packet[0]), ConstBytes(packet).subspan(1))) return false;
   }
   std::array<std::byte, stream_socket::kDataBytesMax> room;
-  while (bridge.to_program.empty() && !bridge.end_told) {
+  while (bridge.to_program.empty() && !bridge.failed) {
     const auto read = daemon_.node().streams().read(*bridge.id, room);
     if (!read && read.error().code == Errc::kWouldBlock) break;
+    if (read && bridge.end_told) break;  // only a reset can follow the peer's end
     const bool told = !read        ? tell_end(bridge, read.error())
                       : *read == 0 ? tell_end(bridge, std::nullopt)
                                    : send(bridge, Kind::kData, ConstBytes(room).first(*read));
@@ -338,7 +336,8 @@ bool StreamApi::send(Bridge& bridge, Kind kind, ConstBytes body) {
 bool StreamApi::tell_arrived(Bridge& bridge) {
   const std::uint64_t waiting = daemon_.node().streams().unacknowledged(*bridge.id);
   const std::uint64_t arrived = bridge.written - std::min(waiting, bridge.written);
-  if (waiting > 0) daemon_.loop().set(arrived_alarm_, io::now() + kArrivedEvery);
+  if (waiting > 0 && !std::exchange(arrived_alarm_is_set_, true))
+    daemon_.loop().set(arrived_alarm_, io::now() + kArrivedEvery);
   if (arrived == bridge.arrived_told || !bridge.to_program.empty()) return true;
   bridge.arrived_told = arrived;
   std::array<std::byte, sizeof arrived> body;
@@ -347,6 +346,7 @@ bool StreamApi::tell_arrived(Bridge& bridge) {
 }
 
 void StreamApi::tell_all_arrived() {
+  arrived_alarm_is_set_ = false;
   std::vector<int> gone;
   for (auto& [fd, bridge] : bridges_) {
     if (bridge.id && !tell_arrived(bridge)) gone.push_back(fd);
