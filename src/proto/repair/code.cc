@@ -14,6 +14,8 @@ constexpr std::uint32_t kCodePlaceMask = Frame::kPlaces - 1;
 constexpr std::size_t kCountMax =
     240;  // so that what is missing is still in the other end's window
 constexpr std::size_t kCodedHeaderBytes = Frame::kHeaderBytes + 1;
+// No packet comes so many places late. One that seems to is new: places begin anew at 0.
+constexpr std::uint32_t kLateMax = 1 << 16;
 // A row takes terms over from others. With more than the window has places it is never solved.
 constexpr std::size_t kTermsMax = SourceWindow::kPlaces;
 // Steps of work, see Decoder::work.
@@ -50,7 +52,7 @@ void SourceWindow::add(std::uint32_t place, ConstBytes packet) {
   symbols_.resize(kPlaces);
   Symbol& symbol = symbols_[place % kPlaces];
   // A packet that was sent again comes so late that its room is taken.
-  if (symbol.place != UINT32_MAX && before(symbol.place, place) < Frame::kPlaces / 2) return;
+  if (symbol.place != UINT32_MAX && before(symbol.place, place) < kLateMax) return;
   symbol.place = place;
   symbol.bytes.assign(packet.begin(), packet.end());
 }
@@ -62,6 +64,7 @@ ConstBytes SourceWindow::symbol(std::uint32_t place) const {
 
 void Encoder::add(std::uint32_t place, ConstBytes packet) {
   count_ = place == ((last_ + 1) & kCodePlaceMask) ? std::min(count_ + 1, kCountMax) : 1;
+  if (count_ == 1) window_ = {};  // old packets may have the places of those to come
   last_ = place;
   ++uncovered_;
   window_.add(place, packet);
@@ -86,7 +89,7 @@ std::size_t Encoder::write(std::uint32_t number, std::uint16_t flow, std::uint8_
 }
 
 void Decoder::note_newest(std::uint32_t place) {
-  if (!newest_ || before(place, *newest_) < Frame::kPlaces / 2) newest_ = place;
+  if (!newest_ || before(*newest_, place) >= kLateMax) newest_ = place;
 }
 
 void Decoder::pay(std::size_t bytes) {

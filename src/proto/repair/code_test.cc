@@ -76,6 +76,23 @@ TEST(RepairCode, OneInElevenRepairsALossOfFivePercent) {
   EXPECT_GT(code.recovered, code.lost.size() * 98 / 100);
 }
 
+TEST(RepairCode, WorksAfterAPauseOfMostOfThePlaces) {
+  Code code;
+  for (const std::uint32_t first : {0u, Frame::kPlaces / 4 * 3}) {
+    for (std::uint32_t i = 0; i < 10; ++i) code.send(first + i, i != 3);
+    code.send_coded();
+  }
+  EXPECT_EQ(code.recovered, 2u);
+}
+
+TEST(RepairCode, PacketsThatHadTheSamePlacesLongAgoAreInNoSum) {
+  Code code;
+  for (std::uint32_t place = 0; place < 10; ++place) code.encoder.add(place, testing::tcp(2, 99));
+  for (std::uint32_t place = 0; place < 10; ++place) code.send(place, place != 3);
+  code.send_coded();
+  EXPECT_EQ(code.recovered, 1u);
+}
+
 TEST(RepairCode, IgnoresWhatIsMalformed) {
   Code code;
   code.send(0, true);

@@ -7,9 +7,9 @@ namespace {
 
 // Further ahead nothing can be held: the flow begins anew there.
 constexpr std::uint32_t kAheadMax = Receiver::kWaitingMax;
-// The first packets of a flow may come in another order: so many before the first one are still
-// taken.
-constexpr std::uint32_t kBeforeFirst = 8;
+// The first packets of a flow may be lost or overtaken: so many before the first one that
+// comes are still taken.
+constexpr std::uint32_t kBeforeFirst = 256;
 constexpr std::uint32_t kPlaceMask = Frame::kPlaces - 1;
 // A repetition takes a round trip from the moment at which the loss is seen, and that takes up to
 // 10 ms.
@@ -126,7 +126,8 @@ Result<Receiver::Got, Drop> Receiver::refuse_duplicate(const Frame& frame) {
 Result<Receiver::Got, Drop> Receiver::take_early(Instant now, const Frame& frame,
                                                  std::uint32_t ahead) {
   if (ahead >= kAheadMax) {
-    begin_anew(frame.flow, after(frame.place));
+    if (flows_[frame.flow].waiting > 0) return refuse_for_room(frame.flow);
+    flows_[frame.flow].next = after(frame.place);
     ++figures_.packets;
     return Got{frame.number, frame.packet};
   }
@@ -136,9 +137,7 @@ Result<Receiver::Got, Drop> Receiver::take_early(Instant now, const Frame& frame
     add_gap(frame.flow, flows_[frame.flow].next, ahead);
     flows_[frame.flow].next = after(frame.place);
   } else if (!hold(now, frame, is_loose)) {
-    give_up_hole(frame.flow);
-    ++figures_.dropped;
-    return Fail(Drop::kNoRoom);
+    return refuse_for_room(frame.flow);
   }
   if (!is_loose) {
     ++figures_.waited;
@@ -146,6 +145,13 @@ Result<Receiver::Got, Drop> Receiver::take_early(Instant now, const Frame& frame
   }
   ++figures_.packets;
   return Got{frame.number, frame.packet};
+}
+
+// What waits was confirmed, and does not come again. So it is passed on to make room.
+Result<Receiver::Got, Drop> Receiver::refuse_for_room(std::uint16_t flow) {
+  give_up_hole(flow);
+  ++figures_.dropped;
+  return Fail(Drop::kNoRoom);
 }
 
 // False: no room.
@@ -216,20 +222,6 @@ void Receiver::give_up_hole(std::uint16_t id) {
   const std::uint32_t first = store_.meta(first_waiting(id)).place;
   add_gap(id, flow.next, distance(flow.next, first));
   advance(id, first);
-}
-
-// The sender is far ahead of all that is known, so what waits is worth nothing.
-void Receiver::begin_anew(std::uint16_t id, std::uint32_t place) {
-  Flow& flow = flows_[id];
-  while (flow.waiting > 0) {
-    const Slot slot = first_waiting(id);
-    forget(slot);
-    store_.remove(slot);
-    ++figures_.dropped;
-  }
-  if (flow.is_ready) std::erase(ready_, id);
-  flow.is_ready = false;
-  flow.next = place;
 }
 
 void Receiver::handle_timeout(Instant now) {

@@ -105,11 +105,11 @@ class Receiver {
   bool hold(Instant now, const Frame& frame, bool is_passed_on);
   void advance(std::uint16_t flow, std::uint32_t place);
   void give_up_hole(std::uint16_t flow);
-  void begin_anew(std::uint16_t flow, std::uint32_t place);
   bool fills_gap(std::uint16_t flow, std::uint32_t place);
   void add_gap(std::uint16_t flow, std::uint32_t first, std::uint32_t size);
 
   Result<Got, Drop> refuse_duplicate(const Frame& frame);
+  Result<Got, Drop> refuse_for_room(std::uint16_t flow);
   void note_for_code(Instant now, const Frame& frame);
   void take_recovered(Instant now, std::uint16_t flow, Decoder& decoder);
 

@@ -37,6 +37,19 @@ TEST(RepairReceiver, KeepsTheOrderOfAFlow) {
   EXPECT_EQ(world.receiver.waiting(), 0u);
 }
 
+TEST(RepairReceiver, WhatWaitsIsPassedOnWhenItsFlowIsTooFarAhead) {
+  World world;
+  for (const std::uint32_t place : {1u, 3u, 4u}) world.receive(place);
+  world.receive(2 + Receiver::kWaitingMax);
+  EXPECT_EQ(world.got, (Marks{1, 3, 4}));
+}
+
+TEST(RepairReceiver, ABurstThatWasLostAtTheStartOfAFlowIsStillTaken) {
+  World world;
+  for (const std::uint32_t place : {20u, 0u, 1u, 0u}) world.receive(place);
+  EXPECT_EQ(world.got, (Marks{20, 0, 1}));
+}
+
 TEST(RepairReceiver, OtherFlowsDoNotWait) {
   World world;
   world.receive(1);

@@ -166,8 +166,12 @@ std::size_t Sender::transmit(Instant now, pace::Number number, Slot slot, Bytes 
   if (out.size() < Frame::kHeaderBytes + packet.size()) return 0;
   const bool is_first = !meta.is_placed;
   if (is_first) {
-    meta.place = flows_[meta.flow].next_place;
-    flows_[meta.flow].next_place = (meta.place + 1) % Frame::kPlaces;
+    Flow& flow = flows_[meta.flow];
+    meta.place = flow.next_place;
+    flow.next_place = (meta.place + 1) % Frame::kPlaces;
+    // Places begin anew, so a very old one would soon lie ahead.
+    if ((meta.place - flow.arrived_until) % Frame::kPlaces > Frame::kPlaces / 2)
+      flow.arrived_until = (meta.place - Frame::kPlaces / 4) % Frame::kPlaces;
     meta.is_placed = true;
     meta.first = static_cast<std::uint16_t>(number);
     if (meta.is_thin) meta.copies = Copies(extra_.copies());

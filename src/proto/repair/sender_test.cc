@@ -56,6 +56,28 @@ TEST(RepairSender, SendsAgainWhatWasLost) {
   EXPECT_EQ(world.sender.packets(), 0u);
 }
 
+TEST(RepairSender, SendsAgainWhatWasLostJustBeforeItsPlacesBeginAnew) {
+  Queue world;
+  Instant now = kBegin;
+  // A flow skips many places after each long silence.
+  for (std::uint32_t place = 0;;) {
+    now = now + 20s;
+    ASSERT_TRUE(world.sender.push(now, tcp(1, 7)));
+    const std::uint32_t before = std::exchange(place, world.write(now).place);
+    ASSERT_TRUE(place == 0 || place > before + 1000);
+    if (place >= Frame::kPlaces - Sender::kPacketsMax) break;
+    world.sender.handle(now, {.number = world.next - 1});
+    ASSERT_TRUE(world.sender.push(now, tcp(1, 8)));
+    world.write(now);
+  }
+  for (std::uint8_t i = 1; i <= 30; ++i) {  // it becomes thick
+    ASSERT_TRUE(world.sender.push(now, tcp(1, i)));
+    ASSERT_EQ(mark(world.write(now)), i);
+  }
+  world.sender.handle(now, {.number = world.next - 1, .is_lost = true});
+  EXPECT_EQ(mark(world.write(now)), 30);
+}
+
 TEST(RepairSender, ThinFlowsGoFirst) {
   Queue world;
   fill(world, 1, 50);
