@@ -11,25 +11,23 @@ namespace ginnel::kcp {
 
 class Buffer {
  public:
-  // It has so many bytes from now on, less than 4 GiB. They must be written before they are read.
-  void reset(std::size_t size) {
-    size_ = static_cast<std::uint32_t>(size);
-    if (size_ <= capacity_) return;
-    const bool is_large = size >= 8 * kLineBytes;
+  static constexpr std::size_t kLargeBytes = 8 * kLineBytes;
+
+  Buffer() = default;
+  // The bytes must be written before they are read.
+  explicit Buffer(std::size_t size) : size_(size) {
+    const bool is_large = size >= kLargeBytes;
     memory_ = std::make_unique_for_overwrite<std::byte[]>(size + (is_large ? kLineBytes : 0));
     begin_ = memory_.get() + (is_large ? to_next_line(memory_.get()) : 0);
-    capacity_ = size_;
   }
   Bytes bytes() { return {begin_, size_}; }
   ConstBytes bytes() const { return {begin_, size_}; }
   std::size_t size() const { return size_; }
-  std::size_t capacity() const { return capacity_; }
 
  private:
   std::unique_ptr<std::byte[]> memory_;
   std::byte* begin_ = nullptr;
-  std::uint32_t size_ = 0;
-  std::uint32_t capacity_ = 0;
+  std::size_t size_ = 0;
 };
 
 }  // namespace ginnel::kcp

@@ -52,8 +52,7 @@ void ByteRing::shrink() {
 }
 
 void ByteRing::resize(std::size_t capacity) {
-  Buffer storage;
-  storage.reset(std::min(std::max(capacity, kBytesMin), bytes_max_));
+  Buffer storage(std::min(std::max(capacity, kBytesMin), bytes_max_));
   copy(begin_, storage.bytes().first(size()));
   storage_ = std::move(storage);
   front_ = 0;

@@ -8,7 +8,7 @@
 namespace ginnel::kcp {
 namespace {
 
-// When a hole is filled, many segments are read at once, and as many come again. So buffers are
+// When a hole is filled, many segments are read at once, and as many come again. So blocks are
 // kept for them: at most this part of the receiver's bytes, and at most so many bytes.
 constexpr std::size_t kSparePart = 3;
 constexpr std::size_t kSpareBytesMax = std::size_t{1} << 20;
@@ -21,8 +21,6 @@ constexpr std::size_t kSlotsPerSegment = 64;
 std::size_t acks_max(const Config& config) {
   return std::max<std::size_t>(kAcksMin, 2 * config.receive_window_segments);
 }
-
-std::size_t cost_of(const Buffer& spare) { return sizeof(spare) + spare.capacity(); }
 
 }  // namespace
 
@@ -66,32 +64,16 @@ bool Receiver::has_room_for(const Segment& segment) const {
       std::min(bytes_max_ / sizeof(InSegment), kSlotsFree + kSlotsPerSegment * stored_);
   if (slots > std::max(segments_.capacity(), slots_max)) return false;
   if (segment.sn == nxt_) return in_order_bytes_ < bytes_max_;
-  return held_bytes_ + segment.payload.size() <= bytes_max_;
+  return held_bytes() + segment.payload.size() <= bytes_max_;
 }
 
 void Receiver::store(const Segment& segment) {
   segments_.reserve(head_, static_cast<std::size_t>(segment.sn - head_) + 1);
-  InSegment& slot = segments_.at(segment.sn);
-  if (!spare_.empty()) {
-    spare_bytes_ -= cost_of(spare_.back());
-    // In a buffer that is far too large, a segment would hold more than it counts for.
-    if (spare_.back().capacity() <= 2 * segment.payload.size())
-      slot.payload = std::move(spare_.back());
-    spare_.pop_back();
-  }
-  slot.payload.reset(segment.payload.size());
-  slot.frg = segment.frg;
+  segments_.at(segment.sn) = {segment.frg, payloads_.add(segment.payload)};
   segments_.mark(segment.sn);
   ++held_segments_;
   stored_ += stored_ < window_max_;
-  held_bytes_ += segment.payload.size();
   segment_bytes_max_ = std::max(segment_bytes_max_, segment.payload.size());
-  copy_into_window(segment.payload, slot.payload.bytes(), written_later(), held_bytes_);
-}
-
-ConstBytes Receiver::written_later() const {
-  return spare_.size() < kPrefetchAhead ? ConstBytes()
-                                        : spare_[spare_.size() - kPrefetchAhead].bytes();
 }
 
 void Receiver::move_in_order() {
@@ -99,7 +81,7 @@ void Receiver::move_in_order() {
   Sn next = nxt_;
   std::size_t bytes = 0;
   for (; next != end && segments_.is_marked(next); ++next)
-    bytes += segments_.at(next).payload.size();
+    bytes += segments_.at(next).payload.bytes.size();
   in_order_bytes_ += bytes;
   nxt_ = next;
 }
@@ -107,7 +89,7 @@ void Receiver::move_in_order() {
 // A stream has no empty messages, and nobody would read one away.
 void Receiver::skip_empty() {
   if (!stream_) return;
-  while (head_ != nxt_ && segments_.at(head_).payload.size() == 0) {
+  while (head_ != nxt_ && segments_.at(head_).payload.bytes.size() == 0) {
     release_head();
     move_in_order();
   }
@@ -121,7 +103,7 @@ std::size_t Receiver::size_of_next() const {
   if (stream_) return in_order_bytes_ - head_read_;
   std::size_t size = 0;
   for (Sn sn = head_; sn != nxt_; ++sn) {  // ikcp_peeksize: up to frg 0, whatever the first said
-    size += segments_.at(sn).payload.size();
+    size += segments_.at(sn).payload.bytes.size();
     if (segments_.at(sn).frg == 0) break;
   }
   return size;
@@ -137,13 +119,13 @@ std::size_t Receiver::read(Bytes out) {
 }
 
 ConstBytes Receiver::read_later() const {
-  return segments_.at(head_ + kPrefetchAhead).payload.bytes();
+  return segments_.at(head_ + kPrefetchAhead).payload.bytes;
 }
 
 std::size_t Receiver::read_stream(Bytes out) {
   std::size_t done = 0;
   while (head_ != nxt_ && done < out.size()) {
-    const ConstBytes rest = segments_.at(head_).payload.bytes().subspan(head_read_);
+    const ConstBytes rest = segments_.at(head_).payload.bytes.subspan(head_read_);
     const std::size_t part = std::min(rest.size(), out.size() - done);
     copy_and_prefetch(rest.first(part), out.subspan(done), read_later());
     done += part;
@@ -157,8 +139,8 @@ std::size_t Receiver::read_message(Bytes out) {
   std::size_t done = 0;
   for (bool last = false; !last && head_ != nxt_;) {
     const InSegment& segment = segments_.at(head_);
-    copy_and_prefetch(segment.payload.bytes(), out.subspan(done), read_later());
-    done += segment.payload.size();
+    copy_and_prefetch(segment.payload.bytes, out.subspan(done), read_later());
+    done += segment.payload.bytes.size();
     last = segment.frg == 0;
     release_head();
   }
@@ -167,14 +149,10 @@ std::size_t Receiver::read_message(Bytes out) {
 
 void Receiver::release_head() {
   InSegment& slot = segments_.at(head_);
-  held_bytes_ -= slot.payload.size();
-  in_order_bytes_ -= slot.payload.size();
+  in_order_bytes_ -= slot.payload.bytes.size();
   segments_.unmark(head_);
   --held_segments_;
-  if (spare_bytes_ + cost_of(slot.payload) <= std::min(bytes_max_ / kSparePart, kSpareBytesMax)) {
-    spare_bytes_ += cost_of(slot.payload);
-    spare_.push_back(std::move(slot.payload));
-  }
+  payloads_.remove(slot.payload, std::min(bytes_max_ / kSparePart, kSpareBytesMax));
   slot.payload = {};
   head_read_ = 0;
   ++head_;
@@ -185,8 +163,7 @@ bool Receiver::is_at_rest() const { return holds_nothing() && acks_.empty() && !
 bool Receiver::release() {
   if (segments_.capacity() == 0 || !holds_nothing()) return false;
   segments_.release();
-  spare_ = std::vector<Buffer>();
-  spare_bytes_ = 0;
+  payloads_ = {};
   return true;
 }
 

@@ -10,11 +10,10 @@
 // is never thrown away.
 #pragma once
 #include <optional>
-#include <vector>
 
 #include "proto/kcp/ack_list.h"
-#include "proto/kcp/buffer.h"
 #include "proto/kcp/config.h"
+#include "proto/kcp/payloads.h"
 #include "proto/kcp/sn_ring.h"
 
 namespace ginnel::kcp {
@@ -51,12 +50,12 @@ class Receiver {
   bool has(Sn sn) const;  // it has arrived
   // `sn` has arrived, and is not read yet.
   AckMap map_before(Sn sn) const;
-  bool has_holes() const { return held_bytes_ != in_order_bytes_; }
-  std::size_t held_bytes() const { return held_bytes_; }
-  // The same with spare buffers and the table of segments, which one segment far ahead makes large.
+  bool has_holes() const { return held_bytes() != in_order_bytes_; }
+  std::size_t held_bytes() const { return payloads_.bytes(); }
+  // The same with unused room and the table of segments, which one segment far ahead makes large.
   // The heap holds at most twice this.
   std::size_t memory_bytes() const {
-    return held_bytes_ + spare_bytes_ + segments_.capacity() * sizeof(InSegment);
+    return payloads_.memory_bytes() + segments_.capacity() * sizeof(InSegment);
   }
   std::uint32_t readable_segments() const { return static_cast<std::uint32_t>(nxt_ - head_); }
   // Everything that came was read, and the peer knows it.
@@ -69,13 +68,12 @@ class Receiver {
  private:
   struct InSegment {
     std::uint8_t frg = 0;
-    Buffer payload;
+    Payloads::Payload payload;
   };
   bool holds_nothing() const { return held_segments_ == 0; }
   bool is_closed() const;
   bool has_room_for(const Segment& segment) const;
   void store(const Segment& segment);
-  ConstBytes written_later() const;
   ConstBytes read_later() const;
   void move_in_order();
   void skip_empty();
@@ -88,18 +86,16 @@ class Receiver {
   const std::uint32_t window_max_;
   std::size_t bytes_max_;
   SnRing<InSegment> segments_;  // marked: it is here
+  Payloads payloads_;
   AckList acks_;
   Sn head_;
   Sn nxt_;                          // head_ <= nxt_ <= head_ + window_max_
   std::size_t head_read_ = 0;       // bytes of the head segment that were read (stream)
-  std::size_t held_bytes_ = 0;      // of all segments present
   std::size_t held_segments_ = 0;
-  std::size_t in_order_bytes_ = 0;  // of those before nxt_
+  std::size_t in_order_bytes_ = 0;  // of the segments before nxt_
   std::size_t segment_bytes_max_;   // the largest payload seen: what one segment of window costs
   std::uint32_t stored_ = 0;        // segments so far, counted up to window_max_
   bool reopened_ = false;
-  std::vector<Buffer> spare_;      // buffers of segments that were read, used again
-  std::size_t spare_bytes_ = 0;    // of memory
 };
 
 }  // namespace ginnel::kcp
