@@ -103,6 +103,10 @@ void EventLoop::set(Alarm alarm, std::optional<Instant> at) {
   if (at) deadlines_.set(alarm, *at);
 }
 
+void EventLoop::set_at_latest(Alarm alarm, Instant at) {
+  set(alarm, std::min(deadlines_.deadline(alarm).value_or(at), at));
+}
+
 void EventLoop::remove(Alarm alarm) {
   deadlines_.stop(alarm);
   alarms_.erase(alarm);

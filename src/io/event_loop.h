@@ -63,6 +63,7 @@ class EventLoop {
   // An alarm rings once, when its time has come; then it is stopped.
   Alarm add_alarm(Task task);
   void set(Alarm alarm, std::optional<Instant> at);  // nullopt: stop it
+  void set_at_latest(Alarm alarm, Instant at);       // an earlier time stays
   void remove(Alarm alarm);
 
   // Called after the handlers of each round, before the loop waits: the place to drain cores.

@@ -104,6 +104,14 @@ TEST(EventLoop, AlarmsRingInTheOrderOfTheirTimesAndOnce) {
   EXPECT_EQ(rung, "ba");
 }
 
+TEST(EventLoop, AnAlarmThatIsSetAtLatestKeepsAnEarlierTime) {
+  const auto loop = make_loop();
+  const Alarm alarm = loop->add_alarm([] {});
+  const Instant start = now();
+  for (const auto after : {2s, 1s, 3s}) loop->set_at_latest(alarm, start + after);
+  EXPECT_EQ(loop->next_deadline(), start + 1s);
+}
+
 TEST(EventLoop, AlarmThatIsAlwaysDueDoesNotStarveDescriptors) {
   const auto loop = make_loop();
   const Pipe pipe;

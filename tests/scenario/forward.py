@@ -226,6 +226,12 @@ def reset(connection):
     connection.close()
 
 
+def is_reset(connection):
+    errors = select.poll()
+    errors.register(connection, select.POLLERR)
+    return bool(errors.poll(8000))
+
+
 def breaks_travel(alice, bob):
     with contextlib.ExitStack() as stack:
         listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
@@ -254,9 +260,13 @@ def breaks_travel(alice, bob):
         client.shutdown(socket.SHUT_WR)
         read_all(server)
         reset(client)
-        errors = select.poll()
-        errors.register(server, select.POLLERR)
-        good &= check("a reset after a half-close reaches a silent server", bool(errors.poll(8000)))
+        good &= check("a reset after a half-close reaches a silent server", is_reset(server))
+
+        client, server = connect()
+        server.close()
+        read_all(client)
+        client.sendall(bytes(5000))
+        good &= check("who writes to a server that has closed is reset", is_reset(client))
 
         client, server = connect()
         serve.process.kill()

@@ -34,7 +34,8 @@ void Bridge::start(std::function<void()> ended) {
 // end again and again.
 void Bridge::watch() {
   const io::Interest wanted{.read = !out_.source_over && out_.empty(), .write = tcp_full_};
-  if (!wanted.read || tcp_broken_ || stream_broken_) look_soon();
+  if (!wanted.read || is_broken())
+    loop_.set_at_latest(alarm_, io::now() + (is_broken() ? kDrainLookEach : kBreakLookEach));
   const bool watched = std::exchange(watched_, wanted.read || wanted.write);
   if (!watched_) return loop_.unwatch(tcp_.fd());
   if (watched) return loop_.set_interest(tcp_.fd(), wanted);
@@ -70,8 +71,8 @@ void Bridge::pump() {
   pump_in();
   // After the peer's end only a write tells of its reset.
   if (in_.over && !out_.over && !stream_.write({})) stream_broken_ = true;
-  if (tcp_broken_ && stream_broken_) return end(true);
-  if (out_.over && in_.over && !out_.is_cut && !stream_broken_) return end(false);
+  if ((tcp_broken_ && stream_broken_) || (is_broken() && has_drained())) return end(true);
+  if (out_.over && in_.over && !is_broken()) return end(false);
   watch();
 }
 
@@ -128,6 +129,8 @@ Bridge::Step Bridge::write_tcp() {
   tcp_full_ = took.status == Status::kWait;
   if (tcp_full_) return Step::kWaits;
   if (took.status != Status::kOk) break_tcp(errno);
+  // If its end was a close, it answers these bytes with a reset.
+  if (const int error = out_.source_over ? tcp_.take_error() : 0) break_tcp(error);
   // Bytes for a broken connection are dropped: their sender may read only when it has written all.
   in_.took(tcp_broken_ ? in_.rest().size() : took.size);
   return Step::kMoved;
@@ -139,18 +142,9 @@ void Bridge::break_tcp(int error) {
   if (!std::exchange(tcp_broken_, true)) out_.is_cut = !out_.source_over && error != EPIPE;
 }
 
-void Bridge::look_soon() {
-  const Instant at = io::now() + (tcp_broken_ || stream_broken_ ? kDrainLookEach : kBreakLookEach);
-  if (look_at_ && *look_at_ <= at) return;
-  look_at_ = at;
-  loop_.set(alarm_, at);
-}
-
 void Bridge::look() {
   const auto self = shared_from_this();  // it may end
-  look_at_.reset();
   if (const int error = tcp_.take_error()) break_tcp(error);
-  if ((tcp_broken_ || stream_broken_) && has_drained()) return end(true);
   pump();
 }
 

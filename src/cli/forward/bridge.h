@@ -67,8 +67,8 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
   Step read_stream();
   Step write_tcp();
   void break_tcp(int error);
-  void look_soon();
   void look();
+  bool is_broken() const { return tcp_broken_ || stream_broken_; }
   bool has_drained();
   void end(bool broken);
 
@@ -82,7 +82,6 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
   bool tcp_broken_ = false;
   bool stream_broken_ = false;
   io::Alarm alarm_ = loop_.add_alarm([this] { look(); });
-  std::optional<Instant> look_at_;
   // After a break: what the other end has acknowledged, and when that grew last.
   std::optional<std::uint64_t> drained_;
   Instant drained_at_;

@@ -336,8 +336,7 @@ bool StreamApi::send(Bridge& bridge, Kind kind, ConstBytes body) {
 bool StreamApi::tell_arrived(Bridge& bridge) {
   const std::uint64_t waiting = daemon_.node().streams().unacknowledged(*bridge.id);
   const std::uint64_t arrived = bridge.written - std::min(waiting, bridge.written);
-  if (waiting > 0 && !std::exchange(arrived_alarm_is_set_, true))
-    daemon_.loop().set(arrived_alarm_, io::now() + kArrivedEvery);
+  if (waiting > 0) daemon_.loop().set_at_latest(arrived_alarm_, io::now() + kArrivedEvery);
   if (arrived == bridge.arrived_told || !bridge.to_program.empty()) return true;
   bridge.arrived_told = arrived;
   std::array<std::byte, sizeof arrived> body;
@@ -346,7 +345,6 @@ bool StreamApi::tell_arrived(Bridge& bridge) {
 }
 
 void StreamApi::tell_all_arrived() {
-  arrived_alarm_is_set_ = false;
   std::vector<int> gone;
   for (auto& [fd, bridge] : bridges_) {
     if (bridge.id && !tell_arrived(bridge)) gone.push_back(fd);

@@ -105,7 +105,6 @@ class StreamApi {
   const std::filesystem::path path_;
   io::Fd listener_;
   bool accepting_ = false;
-  bool arrived_alarm_is_set_ = false;
   std::optional<Rng> rng_;  // makes the tickets
   std::uint64_t next_ = 1;
   std::map<std::uint64_t, Responder> opening_;  // by call number; the core limits them
