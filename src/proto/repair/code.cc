@@ -138,6 +138,8 @@ void Decoder::add_coded(const Frame& frame) {
 // Takes out of the sum what is known, and what the other rows stand for.
 void Decoder::insert(Row row) {
   work_ += kWorkOfTerm * std::ssize(row.missing);
+  const auto is_known = [&](const Term& term) { return !window_.symbol(term.place).empty(); };
+  if (std::ranges::all_of(row.missing, is_known)) return;  // as most are, where little is lost
   std::erase_if(row.missing, [&](const Term& term) {
     const ConstBytes symbol = window_.symbol(term.place);
     if (symbol.empty() || symbol.size() > row.sum.size()) return false;

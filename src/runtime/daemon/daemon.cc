@@ -18,9 +18,9 @@
 namespace ginnel::runtime {
 namespace {
 
-// Stores the name of the TUN device, so that the device has the same name after a restart.
 // Hubs that elected each other before may be some terms ahead of the clock.
 constexpr std::uint64_t kTermsAhead = 60;
+// Stores the name of the TUN device, so that the device has the same name after a restart.
 constexpr std::string_view kDeviceState = "device";
 
 NodeEvents::Time this_moment() { return std::chrono::system_clock::now(); }
@@ -230,9 +230,7 @@ void Daemon::tidy_memory() {
 }
 
 void Daemon::handle(const node::Event& event) {
-  if (const auto* packet = std::get_if<node::TunPacket>(&event)) {
-    if (tun_) tun_->write(packet->bytes);
-  } else if (const auto* notice = std::get_if<node::Notice>(&event)) {
+  if (const auto* notice = std::get_if<node::Notice>(&event)) {
     log(*notice);
     // facts() reports a full disk as long as it lasts, so the notice is not kept as a recent
     // warning.

@@ -123,10 +123,4 @@ Result<void, Error> TunLink::change_addresses(const std::vector<Address>& addres
   return {};
 }
 
-void TunLink::write(ConstBytes packet) {
-  static constexpr std::array<std::byte, io::kVnetHeaderBytes> kPlain{};  // no offload
-  const std::array<ConstBytes, 2> parts{ConstBytes(kPlain), packet};
-  (void)tun_->write(parts);
-}
-
 }  // namespace ginnel::runtime

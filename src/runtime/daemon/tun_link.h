@@ -1,6 +1,5 @@
 // The daemon's TUN device. It is created if the process may do so, and gets the node's overlay
-// addresses and the route to the overlay's range. The forwarding threads move its packets; the
-// control thread writes only a few of its own.
+// addresses and the route to the overlay's range. The forwarding plane moves its packets.
 //
 // If this host uses a range for something else, the device leaves that range out. If it is the
 // overlay's IPv4 range, the network has only IPv6 on this host. left_out() has the reasons.
@@ -30,7 +29,6 @@ class TunLink {
   static Result<std::unique_ptr<TunLink>, Error> open(const TunLinkOptions& options);
 
   const io::Tun& device() const { return *tun_; }
-  void write(ConstBytes packet);
   // The settings that the device should have. IPv6 settings apply only if the host has IPv6.
   io::TunSetup setup() const;
   // Replaces the node's overlay addresses. Errors: as Netlink.

@@ -254,6 +254,7 @@ void Engine::pump() {
   // The receiving thread must know a new key pair before the peer may use it.
   if (plane_) plane_->publish();
   const bool sent = outbox_->flush();
+  if (plane_) plane_->write_tun();
   loop_->set_interest(main_->fd(), {.read = !forwarding_threads_, .write = !sent});
   loop_->set(alarm_, next);
 }

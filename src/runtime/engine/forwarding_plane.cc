@@ -18,7 +18,9 @@ Result<std::unique_ptr<ForwardingPlane>, Error> ForwardingPlane::start(node::Nod
   options.families = families;
   auto threads = forwarding::ForwardingThreads::start(socket, tun, options);
   if (!threads) return Fail(threads.error());
-  return std::unique_ptr<ForwardingPlane>(new ForwardingPlane(node, *std::move(threads)));
+  std::unique_ptr<ForwardingPlane> plane(new ForwardingPlane(node, *std::move(threads)));
+  if (tun != nullptr) plane->to_tun_.emplace(*tun);
+  return plane;
 }
 
 void ForwardingPlane::receive() {
@@ -44,6 +46,23 @@ void ForwardingPlane::take(Instant now, ControlItem& item) {
       if (device_gone_) device_gone_();
       return;
   }
+}
+
+bool ForwardingPlane::handle(node::Event& event) {
+  auto* const packet = std::get_if<node::TunPacket>(&event);
+  if (packet == nullptr) return control_.handle(event);
+  if (to_tun_) to_tun_->add(std::move(packet->bytes));
+  return true;
+}
+
+void ForwardingPlane::write_tun() {
+  if (to_tun_) to_tun_->flush();
+}
+
+forwarding::ForwardingCounters ForwardingPlane::counters() const {
+  forwarding::ForwardingCounters out = threads_->counters();
+  if (to_tun_) out.unwritten += to_tun_->unwritten();
+  return out;
 }
 
 void ForwardingPlane::publish() {

@@ -5,6 +5,7 @@
 //   loop.watch((*plane)->fd(), … (*plane)->receive());
 //   plane->handle(event)    // true: the event was for the plane
 //   plane->publish();       // before the datagrams of this round are sent
+//   plane->write_tun();     // the packets that the core had for this host
 //
 // It belongs to the loop's thread.
 #pragma once
@@ -13,6 +14,7 @@
 
 #include "node/forwarding_control.h"
 #include "runtime/forwarding/forwarding_threads.h"
+#include "runtime/forwarding/tun_batch.h"
 
 namespace ginnel::runtime {
 
@@ -35,11 +37,12 @@ class ForwardingPlane {
   int fd() const { return threads_->fd(); }
   void receive();
   // True: the event was for the plane.
-  bool handle(node::Event& event) { return control_.handle(event); }
+  bool handle(node::Event& event);
   void publish();
+  void write_tun();
   // Calls the handler once when the TUN device was deleted.
   void on_device_gone(std::function<void()> handler) { device_gone_ = std::move(handler); }
-  forwarding::ForwardingCounters counters() const { return threads_->counters(); }
+  forwarding::ForwardingCounters counters() const;
 
  private:
   ForwardingPlane(node::Node& node, std::unique_ptr<forwarding::ForwardingThreads> threads)
@@ -49,6 +52,7 @@ class ForwardingPlane {
   node::Node& node_;
   node::ForwardingControl control_;
   std::unique_ptr<forwarding::ForwardingThreads> threads_;
+  std::optional<forwarding::TunBatch> to_tun_;  // nullopt: no device
   std::function<void()> device_gone_;
 };
 

@@ -1,7 +1,7 @@
 find_package(Threads REQUIRED)
 
 ginnel_module(runtime_forwarding
-  SOURCES forwarding_threads.cc receive_loop.cc sender.cc transmit_loop.cc
+  SOURCES forwarding_threads.cc receive_loop.cc sender.cc transmit_loop.cc tun_batch.cc
   DEPS ginnel_base ginnel_forward ginnel_io ginnel_runtime_carrier ginnel_wg Threads::Threads
-  TESTS control_queue_test.cc forwarding_threads_test.cc publication_threads_test.cc
+  TESTS control_queue_test.cc forwarding_threads_test.cc publication_threads_test.cc tun_batch_test.cc
   TEST_DEPS ginnel_allocations)

@@ -4,11 +4,14 @@
 //
 // One thread pushes and one thread pops. Allocates only in the constructor.
 #pragma once
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <optional>
+#include <thread>
 
 #include "base/spsc_ring.h"
+#include "io/clock.h"
 #include "io/udp_batch.h"
 #include "io/wakeup.h"
 #include "node/forward/receiver.h"
@@ -21,6 +24,28 @@ inline constexpr std::size_t kItemBytesMax = 2048;
 // An item that can wait stays in the queue at most this long before control is woken.
 inline constexpr Nanoseconds kGatherTime = 100ms;
 
+// Only the bytes in use are initialised and copied.
+class ItemBytes {
+ public:
+  ItemBytes() = default;
+  ItemBytes(const ItemBytes& other) { assign(other.bytes()); }
+  ItemBytes& operator=(const ItemBytes& other) {
+    if (this != &other) assign(other.bytes());
+    return *this;
+  }
+  // At most kItemBytesMax.
+  void assign(ConstBytes bytes) {
+    size_ = bytes.size();
+    forward::copy_bytes(bytes, memory_);
+  }
+  Bytes bytes() { return Bytes(memory_).first(size_); }
+  ConstBytes bytes() const { return ConstBytes(memory_).first(size_); }
+
+ private:
+  std::size_t size_ = 0;
+  std::array<std::byte, kItemBytesMax> memory_;
+};
+
 struct ControlItem {
   enum class Kind : std::uint8_t {
     kReceived,    // `told`, from the receiving thread. For kUnknownIndex: call inject() once a
@@ -32,10 +57,9 @@ struct ControlItem {
   Kind kind = Kind::kReceived;
   forward::ToControl told;  // its bytes are in `storage`: use received()
   io::SendFailure failure;
-  std::size_t size = 0;
-  std::array<std::byte, kItemBytesMax> storage;  // not initialised after `size`
+  ItemBytes storage;
 
-  Bytes bytes() { return Bytes(storage).first(size); }
+  Bytes bytes() { return storage.bytes(); }
   // The result points to the bytes of this item.
   forward::ToControl received() {
     forward::ToControl out = told;
@@ -50,7 +74,7 @@ class ControlQueue {
   ControlQueue(std::size_t items_max, const io::Wakeup& wakeup)
       : ring_(items_max), wakeup_(wakeup) {}
 
-  // Only for the pushing thread. Sets item.size and the bytes. Items that do not fit are dropped
+  // Only for the pushing thread. Sets the item's bytes. Items that do not fit are dropped
   // and counted. Items from senders that are not authenticated may fill only three quarters of the
   // queue. So a flood of handshakes cannot push out the news that a key pair is confirmed, which is
   // sent only once.
@@ -61,13 +85,25 @@ class ControlQueue {
         item.kind == ControlItem::Kind::kReceived &&
         (item.told.kind == Told::kDatagram || item.told.kind == Told::kUnknownIndex);
     if (from_anybody && ring_.room() <= ring_.capacity() / 4) return drop();
-    item.size = bytes.size();
-    forward::copy_bytes(bytes, item.storage);
+    item.storage.assign(bytes);
     const bool can_wait = item.told.can_wait;
     const Instant due = can_wait ? item.told.at + kGatherTime : Instant{};
     if (!ring_.push(std::move(item))) return drop();
     if (!due_ || due < *due_) due_ = due;
     return true;
+  }
+  bool is_full() const { return ring_.room() == 0; }
+  // Wakes control, and sleeps until it has taken an item, for at most `patience`. All waits
+  // together take at most a tenth of the time: a flood for control must not stop the thread's other
+  // work.
+  void wait_for_room(Nanoseconds patience) {
+    for (Instant now = io::now(); is_full() && rested_at_ < now + kWaitPart * patience;) {
+      wake(now);
+      std::this_thread::sleep_for(kNap);
+      const Instant before = std::exchange(now, io::now());
+      const Nanoseconds waited = std::min(now - before, patience);  // else the host has slept
+      rested_at_ = std::max(rested_at_ + waited, now) + kWaitPart * waited;
+    }
   }
   // Call it after each batch.
   void wake(Instant now) {
@@ -84,6 +120,9 @@ class ControlQueue {
   std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
 
  private:
+  static constexpr int kWaitPart = 10;
+  static constexpr Nanoseconds kNap = 100us;
+
   bool drop() {
     dropped_.store(dropped_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
     return false;
@@ -92,6 +131,7 @@ class ControlQueue {
   SpscRing<ControlItem> ring_;
   const io::Wakeup& wakeup_;
   std::optional<Instant> due_;  // the pushing thread's; when control must be woken
+  Instant rested_at_{};         // from then on its waits so far do not count
   std::atomic<std::uint64_t> dropped_{0};
 };
 

@@ -45,6 +45,31 @@ bool is_woken(const io::Wakeup& wakeup) {
   return out;
 }
 
+TEST(ControlQueue, ABurstThatIsLongerThanTheQueueWaitsForControl) {
+  const auto wakeup = io::Wakeup::make().value();
+  ControlQueue queue(kPlaces, wakeup);
+  const std::jthread control([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); std::this_thread::sleep_for(1ms)) {
+      for (bool more = is_woken(wakeup); more;) more = queue.pop().has_value();
+    }
+  });
+  for (std::size_t i = 0; i < 5 * kPlaces; ++i) {
+    queue.wait_for_room(20s);
+    ASSERT_TRUE(push(queue, Told::kFrames));
+  }
+}
+
+// With a wait for each item this would take hours.
+TEST(ControlQueue, AFloodThatControlDoesNotTakeIsDropped) {
+  const auto wakeup = io::Wakeup::make().value();
+  ControlQueue queue(kPlaces, wakeup);
+  fill(queue, Told::kFrames);
+  for (int i = 0; i < 200'000; ++i) {
+    queue.wait_for_room(50ms);
+    ASSERT_FALSE(push(queue, Told::kFrames));
+  }
+}
+
 bool push_heartbeat(ControlQueue& queue, Instant at) {
   ControlItem item;
   item.told = {.kind = Told::kFrames, .can_wait = true, .at = at};

@@ -31,10 +31,9 @@ bool ReceiveLoop::change_relay(const forward::RelayChange& change) {
 
 bool ReceiveLoop::inject(const forward::ToControl& early) {
   ControlItem item;
-  if (early.bytes.size() > item.storage.size()) return false;
+  if (early.bytes.size() > kItemBytesMax) return false;
   item.told = early;
-  item.size = early.bytes.size();
-  forward::copy_bytes(early.bytes, item.storage);
+  item.storage.assign(early.bytes);
   return injected_.push(std::move(item));
 }
 

@@ -10,6 +10,14 @@ namespace ginnel::forwarding {
 
 using forward::Outcome;
 
+namespace {
+
+// When repair has filled a hole, TCP sends its whole window at once. That can be more than
+// control's queue holds, and nobody would repair what is dropped here (docs/decisions/0130).
+constexpr Nanoseconds kControlPatience = 10ms;
+
+}  // namespace
+
 TransmitLoop::TransmitLoop(const Parts& parts)
     : parts_(parts),
       sender_(parts.socket, parts.tcp, forward::SealedBatch::kMessages, parts.control),
@@ -60,6 +68,10 @@ void TransmitLoop::hand_to_control(ConstBytes read, std::size_t first_segment) {
   if (!packet) return;
   for (std::size_t i = first_segment; i < packet->segments(); ++i) {
     const std::size_t size = packet->write_segment(i, segment_);
+    if (parts_.control.is_full()) {
+      send();
+      parts_.control.wait_for_room(kControlPatience);
+    }
     ControlItem item;
     item.kind = ControlItem::Kind::kTunPacket;
     if (!parts_.control.push(item, Bytes(segment_).first(size))) return;
