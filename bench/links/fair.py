@@ -5,7 +5,8 @@
 
 Both start together. After 10 s their shares are measured: 0.5 is even. Also printed is what the
 link's queue dropped, which both have caused, and what it drops of a stream alone.
-Each pair runs --rounds times; medians.
+Each pair runs --rounds times; medians. From round to round the path grows by a part of the time that
+one packet takes, since that decides whose packets a full queue drops (docs/decisions/0126).
 """
 import argparse
 import contextlib
@@ -21,6 +22,7 @@ from worlds import Mesh, add_options, each_row, record, world
 # from 40 ms on it has not.
 ROWS = ("20/20/0", "20/100/0", "40/20/0", "40/100/0", "100/20/0")
 WARM, SECONDS = 10, 10
+PACKET_KILOBITS = 12
 
 
 def share(link, sink, carriers):
@@ -56,7 +58,10 @@ def measure(row, options):
         # The last pairs show what the queue drops with the gentlest sender in our place.
         for ours, rival in ((stream, None), (stream, cubic), (stream, bbr), (stream, other),
                             (steady, cubic), (steady, bbr)):
-            found = [share(link, sink, (ours, rival)) for _ in range(options.rounds)]
+            found = []
+            for phase in range(options.rounds):
+                link.tell(f"delay={(row.rtt + PACKET_KILOBITS / row.rate * phase / options.rounds) / 2:.3f}")
+                found.append(share(link, sink, (ours, rival)))
             part, dropped = (statistics.median(values) for values in zip(*found))
             pairs.append({"who": ours.name, "beside": rival.name if rival else "nobody", "share": part,
                           "queue_drops": dropped, "runs": found})

@@ -141,7 +141,7 @@ class Download(Connection):
 
 class Datagrams:
     """UDP at a fixed rate in Mbit/s, whatever is lost. Nobody receives it."""
-    size = 1400
+    size = 1472  # fills a packet, as we and TCP do
 
     def __init__(self, ns, host, rate):
         self.socket = ns.socket(socket.AF_INET, socket.SOCK_DGRAM)
