@@ -112,6 +112,8 @@ void Coalescer::add(Bytes packet, const IpPacket& ip) {
     if (piece && *open != kNone && join(writes_[*open], packet, ip, *piece)) return;
     // Later packets of the flow must not overtake this one.
     *open = piece ? static_cast<std::uint32_t>(writes_.size()) : kNone;
+  } else {
+    open_.fill(kNone);  // a fragment, or a packet with options, may be of any flow
   }
   const auto at = static_cast<std::uint32_t>(packets_.size());
   packets_.push_back({packet, piece ? piece->headers : packet.size(), kNone});

@@ -43,6 +43,17 @@ struct Joining {
   std::deque<ByteVector> packets;
 };
 
+TEST(Coalescer, NoDatagramOvertakesAFragment) {
+  for (const bool v4 : {true, false}) {
+    const ByteVector whole = make_packet(shape(v4, false, 1000));
+    ByteVector fragment = whole;
+    fragment[6] = v4 ? std::byte{0x20} : std::byte{44};  // "more fragments"; the next header
+    Joining joining;
+    for (const ByteVector& packet : {whole, fragment, whole}) joining.add(packet);
+    EXPECT_EQ(joining.writes(), 3u);
+  }
+}
+
 // Joins the segments into which the other end has split a super packet.
 TEST(Coalescer, JoinsTheSegmentsOfASuperPacketSoThatTheKernelSplitsThemTheSame) {
   for (const bool v4 : {true, false}) {
