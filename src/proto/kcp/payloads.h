@@ -34,6 +34,7 @@ class Payloads {
   void remove(const Payload& payload, std::size_t spare_bytes_max);
 
   std::size_t bytes() const { return bytes_; }
+  std::size_t blocks() const { return blocks_.size(); }
   // Of all blocks, spare ones too.
   std::size_t memory_bytes() const {
     return block_bytes_ + blocks_.size() * kNodeBytes + spare_bytes_;

@@ -17,6 +17,8 @@ constexpr std::size_t kAcksMin = 256;
 // A table for the whole window takes 0.2 ms to make. One empty segment must not cause that.
 constexpr std::size_t kSlotsFree = 1024;
 constexpr std::size_t kSlotsPerSegment = 64;
+// The heap takes so many bytes for a block with a single one.
+constexpr std::size_t kBlockCost = 96;
 
 std::size_t acks_max(const Config& config) {
   return std::max<std::size_t>(kAcksMin, 2 * config.receive_window_segments);
@@ -63,6 +65,8 @@ bool Receiver::has_room_for(const Segment& segment) const {
   const std::size_t slots_max =
       std::min(bytes_max_ / sizeof(InSegment), kSlotsFree + kSlotsPerSegment * stored_);
   if (slots > std::max(segments_.capacity(), slots_max)) return false;
+  const bool is_awaited = segment.sn == nxt_ && !has_next();
+  if (!is_awaited && payloads_.blocks() * kBlockCost > bytes_max_) return false;
   if (segment.sn == nxt_) return in_order_bytes_ < bytes_max_;
   return held_bytes() + segment.payload.size() <= bytes_max_;
 }

@@ -61,6 +61,27 @@ TEST(KcpReceiver, AnEmptySegmentBehindAHoleKeepsNoLargeBuffer) {
   EXPECT_LE(ginnel::testing::heap_bytes(), before + 2 * receiver.memory_bytes());
 }
 
+TEST(KcpReceiver, SingleBytesTakeNoMoreThanTheLimitAlsoWithABlockEach) {
+  constexpr std::size_t kLimit = 16 << 10;
+  for (const std::uint32_t first : {250u, 251u}) {  // in order, and behind a hole
+    Receiver receiver(config_of(Framing::kStream, 16384));
+    for (std::uint32_t sn = 0; sn < 200; ++sn) {
+      ASSERT_TRUE(push(receiver, {sn, std::string(1000, 'a')}));
+      (void)push(receiver, {8000 + sn, "b"});  // keeps the block, and makes the table large
+    }
+    ASSERT_EQ(read(receiver, 200'000).size(), 200'000u);
+    for (std::uint32_t sn = 200; sn < 250; ++sn) {  // they use up the last large block
+      ASSERT_TRUE(push(receiver, {sn, std::string(1000, 'a')}));
+      read(receiver);
+    }
+    receiver.set_bytes_max(kLimit);
+    const std::size_t before = receiver.memory_bytes();
+    for (std::uint32_t sn = first; sn < 8000; ++sn) (void)push(receiver, {sn, "c"});
+    EXPECT_LE(receiver.memory_bytes(), before + kLimit);
+    EXPECT_TRUE(push(receiver, {250, "c"})) << "a hole can always be filled";
+  }
+}
+
 TEST(KcpReceiver, PutsSegmentsInOrderAndDeliversEachOnce) {
   Receiver receiver(config_of(Framing::kStream));
   EXPECT_TRUE(push(receiver, {2, "cc"}).value());

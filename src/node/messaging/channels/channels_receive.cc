@@ -1,6 +1,7 @@
 // The lanes of the other node: segments come in, and whole messages are taken.
 #include "node/messaging/channels/channels.h"
 #include "proto/control/acknowledgement.h"
+#include "proto/control/signing.h"
 
 namespace ginnel::node {
 
