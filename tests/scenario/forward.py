@@ -157,7 +157,10 @@ def refusals_are_told(alice, bob, echo):
     with Program(bob, "serve", str(nobody)), Program(alice, "forward", "0", f"bob:{nobody}") as forward:
         took = reset_time(forward.port())
         good &= check("nobody listens there: a reset within 2 s", took is not None and took < 2.5, str(took))
-        good &= check("and E_REFUSED", forward.wait_for("[E_REFUSED]"), str(forward.said))
+        for _ in range(40):
+            reset_time(forward.port())
+        good &= check("and each time the reason", forward.wait_for("no program listens behind it [E_REFUSED]")
+                      and not forward.wait_for("reset the stream", 0.1), str(set(forward.said)))
     with Program(bob, "serve", "1", "--to", f"127.0.0.1:{echo.port}"), \
             Program(alice, "forward", "0", "bob:1") as forward:
         good &= check("--to connects elsewhere", through(forward.port(), b"x") == b"x", str(forward.said))

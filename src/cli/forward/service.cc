@@ -12,17 +12,14 @@ using namespace std::chrono_literals;
 
 // Shorter than the time that `forward` waits.
 constexpr Nanoseconds kDialLimit = 1500ms;
+// With more refused streams the oldest one is reset.
+constexpr std::size_t kRefusedMax = 16;
 
 // Sends the verdict. This never has to wait, because a new stream always has room for its first
 // byte.
 bool say(Stream& stream, Verdict verdict) {
   const std::array<std::byte, 1> byte{static_cast<std::byte>(verdict)};
   return stream.write(byte).has_value();
-}
-
-void refuse(Stream stream, Verdict verdict) {
-  if (say(stream, verdict) && stream.finish()) return;
-  stream.reset();
 }
 
 }  // namespace
@@ -45,6 +42,17 @@ void Service::take(Stream stream) {
     dialled(number);
   }).has_value();
   if (!watched) give_up(number);
+}
+
+// A reset would overtake the verdict. So the stream stays until `forward` has read that and resets
+// it.
+void Service::refuse(Stream stream, Verdict verdict) {
+  if (!say(stream, verdict) || !stream.finish()) return;
+  const std::uint64_t number = next_++;
+  stream.on_readable(
+      [this, &tasks = tasks_, number] { tasks.put([this, number] { refused_.erase(number); }); });
+  if (refused_.size() == kRefusedMax) refused_.erase(refused_.begin());
+  refused_.emplace(number, std::move(stream));
 }
 
 void Service::dialled(std::uint64_t number) {

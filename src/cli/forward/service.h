@@ -37,6 +37,7 @@ class Service {
   };
 
   bool allows(const Id& peer) const;
+  void refuse(Stream stream, Verdict verdict);
   void dialled(std::uint64_t number);
   void give_up(std::uint64_t number);
   Dialling end(std::uint64_t number);
@@ -47,6 +48,7 @@ class Service {
   const Options options_;
   std::uint64_t next_ = 1;
   std::map<std::uint64_t, Dialling> dialling_;
+  std::map<std::uint64_t, Stream> refused_;
   std::map<std::uint64_t, std::shared_ptr<Bridge>> bridges_;
 };
 

@@ -22,7 +22,7 @@ constexpr std::array<Row, static_cast<std::size_t>(Reason::kCount)> kRows = {{
     {"R_NO_ANSWER", "packets were sent directly, no authenticated answer came back",
      "allow UDP between the two networks, or map the peer's port at its router"},
     {"R_PEER_SILENT", "the peer did not answer the call through the hub",
-     "see that the peer is online and that its [punch] enable is true"},
+     "see that the peer is online, that its link works, and that its [punch] enable is true"},
     {"R_SYMMETRIC_BOTH", "both networks' NATs use another port for each destination",
      "map a UDP port at one of the two routers (UPnP, or node.public), or use IPv6"},
     {"R_SYMMETRIC_NAT",
