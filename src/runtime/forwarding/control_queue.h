@@ -116,6 +116,7 @@ class ControlQueue {
 
   // Only for the control thread.
   std::optional<ControlItem> pop() { return ring_.pop(); }
+  bool empty() const { return ring_.empty(); }
   // Any thread may call it.
   std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
 

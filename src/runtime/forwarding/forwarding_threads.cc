@@ -65,19 +65,16 @@ std::size_t ForwardingThreads::collect() {
 }
 
 std::optional<ControlItem> ForwardingThreads::poll() {
-  if (auto item = from_receive_.pop()) return item;
-  if (auto item = from_transmit_.pop()) return item;
-  // The wake-up is reset before the last check. So an item that arrives in between wakes us again.
-  wakeups_.control.acknowledge();
-  if (auto item = from_receive_.pop()) {
+  if (from_receive_.empty() && from_transmit_.empty()) {
+    // The wake-up is reset before the last check. So an item that arrives in between wakes us
+    // again.
+    wakeups_.control.acknowledge();
+    if (from_receive_.empty() && from_transmit_.empty()) return std::nullopt;
     wakeups_.control.notify();  // more items may follow
-    return item;
   }
-  if (auto item = from_transmit_.pop()) {
-    wakeups_.control.notify();
-    return item;
-  }
-  return std::nullopt;
+  // The queues take turns, so that a flood from the network cannot stop this host's packets.
+  is_transmits_turn_ = !from_transmit_.empty() && (!is_transmits_turn_ || from_receive_.empty());
+  return (is_transmits_turn_ ? from_transmit_ : from_receive_).pop();
 }
 
 bool ForwardingThreads::change_relay(const forward::RelayChange& change) {

@@ -89,6 +89,7 @@ class ForwardingThreads {
   Tables tables_;
   ControlQueue from_receive_;
   ControlQueue from_transmit_;
+  bool is_transmits_turn_ = false;
   std::unique_ptr<ReceiveLoop> receive_;
   std::unique_ptr<TransmitLoop> transmit_;  // null: no TUN device
   std::thread receive_thread_;

@@ -519,6 +519,31 @@ TEST(ForwardingThreads, APacketForAPeerWithoutAKeyPairGoesToControl) {
   });
 }
 
+TEST(ForwardingThreads, AFloodFromTheNetworkDoesNotKeepThisHostsPacketsFromControl) {
+  IN_WORLD({}, {
+    world.publish({});
+    ForwardingThreads& threads = *world.sides[1].threads;
+    const ByteVector datagram = *from_hex("01000000");
+    // The queue from the network is full again before each item is taken.
+    const auto flood = [&] {
+      for (const auto before = threads.counters().items_dropped;
+           threads.counters().items_dropped == before;) {
+        io::SendBatch batch(1);
+        batch.add({.to = world.sides[1].socket->local(), .bytes = datagram});
+        world.sides[0].socket->send(batch);
+      }
+    };
+    flood();
+    const io::Fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    io::SocketAddress name{};
+    const socklen_t size = name_of({overlay(0, true), 9}, name);
+    ASSERT_EQ(::sendto(fd.get(), "hello", 5, 0, &name.any, size), 5);
+    const Instant end = io::now() + std::chrono::milliseconds(kPatienceMs);
+    for (; threads.poll().value().kind != ControlItem::Kind::kTunPacket; flood())
+      ASSERT_LT(io::now(), end);
+  });
+}
+
 TEST(ForwardingThreads, APacketForNobodyIsAnsweredUnreachable) {
   IN_WORLD({}, {
     world.publish({});

@@ -16,6 +16,11 @@ namespace {
 // control's queue holds, and nobody would repair what is dropped here (docs/decisions/0130).
 constexpr Nanoseconds kControlPatience = 10ms;
 
+bool is_tcp(ConstBytes packet) {
+  const auto ip = forward::IpPacket::parse(packet);
+  return ip && ip->protocol == forward::kProtocolTcp;
+}
+
 }  // namespace
 
 TransmitLoop::TransmitLoop(const Parts& parts)
@@ -67,14 +72,14 @@ void TransmitLoop::hand_to_control(ConstBytes read, std::size_t first_segment) {
   const auto packet = forward::TunPacket::parse(read);
   if (!packet) return;
   for (std::size_t i = first_segment; i < packet->segments(); ++i) {
-    const std::size_t size = packet->write_segment(i, segment_);
-    if (parts_.control.is_full()) {
+    const Bytes segment = Bytes(segment_).first(packet->write_segment(i, segment_));
+    if (parts_.control.is_full() && is_tcp(segment)) {
       send();
       parts_.control.wait_for_room(kControlPatience);
     }
     ControlItem item;
     item.kind = ControlItem::Kind::kTunPacket;
-    if (!parts_.control.push(item, Bytes(segment_).first(size))) return;
+    if (!parts_.control.push(item, segment)) return;
   }
 }
 
