@@ -207,9 +207,13 @@ class Flood {
     std::uint64_t told = 0;
     bool is_warm = false;
     for (Front& front : fronts_) front.served_at = io::now();
-    while (std::ranges::any_of(fronts_, [&](const Front& front) { return front.sent < half; })) {
+    // Few pings of the insider get through its own attacks, in a short flood sometimes none.
+    const auto goes_on = [&](const Front& front) {
+      return front.sent < (front.insider->counts().answered < 2 ? 4 * half : half);
+    };
+    while (std::ranges::any_of(fronts_, goes_on)) {
       for (Front& front : fronts_) {
-        if (front.sent < half) round(front);
+        if (goes_on(front)) round(front);
       }
       if (!is_warm && sent_ >= warm) {
         is_warm = true;
