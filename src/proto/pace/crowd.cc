@@ -31,6 +31,9 @@ constexpr int kGapsInVain = 3;
 // On an overloaded path the queue grows while we measure. That lasts so many lengths of the gap.
 constexpr double kRefillGaps = 1.7;
 constexpr double kRefillMax = 0.15;
+// But bbr overloads it for one round trip only. Once the queue has fallen so far, that is over.
+constexpr Nanoseconds kFallenQueue = 3ms;
+constexpr int kTripsSmoothed = 4;
 
 constexpr double kAim = 0.5;
 constexpr double kAimGain = 0.7;  // the change of the rate, for each share off the aim
@@ -99,9 +102,16 @@ bool Crowd::measure(Instant now, const Answer& answer) {
     cycle_.arrived = static_cast<double>(answer.delivered - cycle_.first->delivered) /
                      seconds(now - cycle_.first->at) / (1 - answer.link_loss);
   }
+  if (is_even) note_trip(answer.trip);
   if (!cycle_.probe) return !is_even;
   cycle_.probe->note(sent, answer.trip);
   return cycle_.probe->share().has_value();
+}
+
+void Crowd::note_trip(Nanoseconds trip) {
+  if (cycle_.last_trip == 0ns) cycle_.last_trip = trip;
+  cycle_.last_trip += (trip - cycle_.last_trip) / kTripsSmoothed;
+  cycle_.longest_trip = std::max(cycle_.longest_trip, cycle_.last_trip);
 }
 
 void Crowd::end_cycle(Instant now, const Answer& answer) {
@@ -122,7 +132,9 @@ void Crowd::end_cycle(Instant now, const Answer& answer) {
 void Crowd::note_share(Instant now, double share) {
   gaps_in_vain_ = share > kShareNoticed ? 0 : std::min(gaps_in_vain_ + 1, kGapsInVain);
   if (yield_.is_first()) share_ = {};  // senders that have just begun change their rates fast
-  const double refill = std::clamp(1 - cycle_.arrived / rate_, -kRefillMax, kRefillMax);
+  const bool has_fallen = cycle_.longest_trip - cycle_.last_trip > kFallenQueue;
+  const double refill =
+      std::clamp(1 - cycle_.arrived / rate_, -kRefillMax, has_fallen ? 0 : kRefillMax);
   share_.note(now, share + kRefillGaps * refill, rate_);
 }
 

@@ -67,12 +67,15 @@ class Crowd {
     std::optional<Mark> first;  // when its first packet was answered
     double arrived = 0;         // the rate since then
     Nanoseconds least_queue = Nanoseconds::max();
+    Nanoseconds last_trip{0};  // smoothed, up to the gap
+    Nanoseconds longest_trip{0};
     bool was_app_limited = false;
   };
 
   void begin_cycle(Instant now, Nanoseconds trip);
   void begin_gap(Instant now, const Answer& answer);
   bool measure(Instant now, const Answer& answer);
+  void note_trip(Nanoseconds trip);
   void end_cycle(Instant now, const Answer& answer);
   void note_share(Instant now, double share);
   void note_calm(Instant now, bool is_calm);

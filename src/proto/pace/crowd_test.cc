@@ -9,9 +9,11 @@ namespace {
 
 constexpr double kCrowdRate = 1e6;
 
-// All that is sent arrives. Others keep the queue as it is, and fill a gap one round trip later.
+// Others keep the queue as it is, and fill a gap one round trip later.
 struct CrowdedPath {
   double capacity = 2 * kCrowdRate;
+  double dropped = 0;    // the part of what we send
+  Nanoseconds pulse{0};  // the queue is so much longer for a moment, early in the cycle after a gap
   Instant now = Instant{} + 1s;
   Crowd crowd{now, kCrowdRate, 100ms};
   int gaps = 0;
@@ -30,7 +32,8 @@ struct CrowdedPath {
     }
   }
   void send(Nanoseconds queue) {
-    sent += static_cast<std::uint64_t>(crowd.rate() / 1000);
+    sent += static_cast<std::uint64_t>(crowd.rate() * (1 - dropped) / 1000);
+    if (now > gap_ends + 140ms && now < gap_ends + 170ms) queue += pulse;
     const Nanoseconds trip = 50ms + queue;
     under_way.push_back({now + trip, {.trip = trip, .queue = queue, .delivered = sent}});
   }
@@ -77,6 +80,13 @@ TEST(Crowd, FindsHalfOfThePathFromAboveAndFromBelow) {
     EXPECT_NEAR(path.crowd.rate() / capacity, 0.5, 0.04);
     EXPECT_FALSE(path.crowd.doubts_queue());
   }
+}
+
+// bbr overflows the queue, and then drains it.
+TEST(Crowd, AnOverloadThatIsOverDoesNotCountAsOurShare) {
+  CrowdedPath path{.capacity = 2.6e6, .dropped = 0.08, .pulse = 10ms};
+  path.run(6s, 45ms);
+  EXPECT_NEAR(path.crowd.rate() / path.capacity, 0.5, 0.05);
 }
 
 TEST(Crowd, KeepsItsRateEvenlyOnceItHasHalf) {

@@ -14,6 +14,9 @@ constexpr double kOverloadMax = 0.15;
 constexpr double kOverloadCycles = 6;
 constexpr double kOverloadOfBbr = 0.033;
 constexpr double kOverloadOfMany = 0.09;
+// At half we hold our rate, so it says little that no more arrives. We bear more overload there.
+constexpr double kAboutHalf = 0.45;
+constexpr double kOverloadAtHalf = 0.13;
 constexpr double kGainsSomething = 1.015;
 
 // In a cycle. bbr needs ten round trips to slow down, so under overload we grow slowly.
@@ -41,7 +44,7 @@ double Yield::grow(const Cycle& cycle) {
   arrived_earlier_ += (cycle.arrived - arrived_earlier_) / kOverloadCycles;
   arrived_lately_ += (cycle.arrived - arrived_lately_) / (kOverloadCycles / 2);
   const bool gains = arrived_lately_ >= arrived_earlier_ * kGainsSomething;
-  if (overload_ > kOverloadOfMany && !gains) {
+  if (overload_ > (cycle.share < kAboutHalf ? kOverloadOfMany : kOverloadAtHalf) && !gains) {
     cycles_left_ = kCycles;
     rate_before_ = arrived_lately_;
     overload_ = kOverloadOfBbr;

@@ -40,6 +40,22 @@ TEST(Yield, ComesAgainIfSendingMoreBringsNothing) {
   EXPECT_LT(sender.rate, 0.7e6);
 }
 
+// bbr overflows a short queue beside anybody who has half.
+TEST(Yield, ASenderThatHasHalfBearsMoreOverloadButNotAny) {
+  const auto yields = [](double share, double missing) {
+    Yielding sender;
+    sender.end_first();
+    const Yield::Cycle cycle{
+        .rate = 1e6, .arrived = 1e6 * (1 - missing), .share = share, .wanted = 1e6};
+    for (int i = 0; i < 30; ++i)
+      if (sender.yield.next_rate(cycle) < 1e6) return true;
+    return false;
+  };
+  EXPECT_TRUE(yields(0.33, 0.11));
+  EXPECT_FALSE(yields(0.5, 0.11));
+  EXPECT_TRUE(yields(0.5, 0.15));
+}
+
 // bbr gives way, but late.
 TEST(Yield, DoesNotComeWhileMoreAndMoreArrives) {
   Yielding sender;
