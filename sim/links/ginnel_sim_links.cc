@@ -1,4 +1,5 @@
 // ginnel-sim-links: what goes through a tunnel with repair on bad links, in virtual time.
+#include <algorithm>
 #include <cstdio>
 
 #include "sim/links/schedule.h"
@@ -37,24 +38,64 @@ struct Options {
   std::uint64_t seed = 1;
   std::uint64_t seconds = 10;
   std::uint64_t warm = 4;
-  std::uint64_t verbose = 0;  // a line every so many ms
+  std::uint64_t verbose = 0;
   std::uint64_t tunnel = 1;
   std::uint64_t greedy = 0;
   std::uint64_t pings = 0;
-  std::uint64_t rival = 0;  // 1: cubic, 2: bbr, 3: another tunnel, 4: a stream without repair
-  std::uint64_t rival_starts = 0;  // ms
+  std::uint64_t rival = 0;
+  std::uint64_t rival_starts = 0;
   std::uint64_t rival_tunnels = 1;
-  std::uint64_t queue = 0;  // ms; 0: that of the row
+  std::uint64_t queue = 0;
   std::uint64_t lane = 0;
   std::uint64_t bulk = 1;
-  std::uint64_t late = 0;    // ms
-  std::uint64_t window = 4;  // of TCP, in MB
-  std::uint64_t starts = 0;  // the tunnel, after so many seconds
-  std::uint64_t schedules = 0;  // random links (schedule.h) instead of the rows, from `seed` on
-  std::uint64_t nodes = 0;      // these are for whole nodes (node_schedule.h)
-  std::uint64_t tcp = 0;        // or for TCP in the tunnel
+  std::uint64_t late = 0;
+  std::uint64_t window = 4;
+  std::uint64_t starts = 0;
+  std::uint64_t schedules = 0;
+  std::uint64_t nodes = 0;
+  std::uint64_t tcp = 0;
   std::vector<std::string_view> rows;
 };
+
+struct Option {
+  const char* prefix;
+  std::uint64_t Options::*value;
+  const char* meaning;
+};
+
+constexpr Option kOptions[] = {
+    {"--seed=", &Options::seed, "of all that is random"},
+    {"--seconds=", &Options::seconds, "that are measured"},
+    {"--warm=", &Options::warm, "seconds before those"},
+    {"--verbose=", &Options::verbose, "a line every so many ms"},
+    {"--tunnel=", &Options::tunnel, "0: the bare link"},
+    {"--starts=", &Options::starts, "the tunnel, after so many seconds"},
+    {"--bulk=", &Options::bulk, "1: a transfer by TCP"},
+    {"--window=", &Options::window, "of that TCP, in MB"},
+    {"--greedy=", &Options::greedy, "1: a sender that always has data, in its place"},
+    {"--lane=", &Options::lane, "1: a stream without repair, in its place"},
+    {"--pings=", &Options::pings, "1: small messages, too"},
+    {"--rival=", &Options::rival, "1: cubic, 2: bbr, 3: other tunnels, 4: a stream without repair"},
+    {"--rival-starts=", &Options::rival_starts, "after so many ms"},
+    {"--rival-tunnels=", &Options::rival_tunnels, "how many"},
+    {"--queue=", &Options::queue, "in ms; 0: that of the link"},
+    {"--late=", &Options::late, "hosts are up to so many ms late"},
+    {"--schedules=", &Options::schedules, "so many random links instead, from the seed on"},
+    {"--nodes=", &Options::nodes, "1: these are for whole nodes"},
+    {"--tcp=", &Options::tcp, "1: or for TCP in the tunnel"},
+};
+
+int print_help() {
+  std::puts("ginnel-sim-links [OPTION...] [LINK...]: a tunnel on bad links, in virtual time\n");
+  for (const Option& option : kOptions) {
+    const std::string with_default = option.prefix + std::to_string(Options{}.*option.value);
+    std::printf("  %-18s %s\n", with_default.c_str(), option.meaning);
+  }
+  std::puts(
+      "\nA link is round trip in ms / Mbit/s / loss in %, or a word. Without any, these run:");
+  for (const std::string_view row : kRows) std::printf("  %s\n", std::string(row).c_str());
+  return 0;
+}
 
 // What the tunnel's packets were, of each end.
 void print_packets(const char* name, const TunnelEnd& from, const TunnelEnd& to) {
@@ -147,7 +188,7 @@ int run_rows(Options options) {
   for (const std::string_view row : options.rows) {
     auto link = link_of(row);
     if (!link) {
-      std::fprintf(stderr, "no such option or link: %s\n", std::string(row).c_str());
+      std::fprintf(stderr, "no such option or link: %s (see --help)\n", std::string(row).c_str());
       return 2;
     }
     if (options.queue > 0) link->queue = 1ms * static_cast<int>(options.queue);
@@ -180,21 +221,14 @@ int run_schedules(const Options& options) {
 
 int main(int count, char** texts) {
   using namespace ginnel::sim;
-  links::Options o;
+  links::Options options;
   for (int i = 1; i < count; ++i) {
-    const std::string_view t = texts[i];
-    if (!take_number(t, "--seed=", o.seed) && !take_number(t, "--schedules=", o.schedules) &&
-        !take_number(t, "--seconds=", o.seconds) && !take_number(t, "--warm=", o.warm) &&
-        !take_number(t, "--verbose=", o.verbose) && !take_number(t, "--tunnel=", o.tunnel) &&
-        !take_number(t, "--greedy=", o.greedy) && !take_number(t, "--pings=", o.pings) &&
-        !take_number(t, "--rival=", o.rival) && !take_number(t, "--bulk=", o.bulk) &&
-        !take_number(t, "--lane=", o.lane) && !take_number(t, "--rival-starts=", o.rival_starts) &&
-        !take_number(t, "--late=", o.late) && !take_number(t, "--starts=", o.starts) &&
-        !take_number(t, "--rival-tunnels=", o.rival_tunnels) &&
-        !take_number(t, "--queue=", o.queue) && !take_number(t, "--window=", o.window) &&
-        !take_number(t, "--nodes=", o.nodes) && !take_number(t, "--tcp=", o.tcp)) {
-      o.rows.push_back(t);
-    }
+    const std::string_view text = texts[i];
+    if (text == "--help") return links::print_help();
+    const auto takes = [&](const links::Option& option) {
+      return take_number(text, option.prefix, options.*option.value);
+    };
+    if (std::ranges::none_of(links::kOptions, takes)) options.rows.push_back(text);
   }
-  return o.schedules > 0 ? links::run_schedules(o) : links::run_rows(o);
+  return options.schedules > 0 ? links::run_schedules(options) : links::run_rows(options);
 }
