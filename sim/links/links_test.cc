@@ -89,6 +89,15 @@ TEST(Links, SmallMessagesOutlastBursts) {
   EXPECT_LE(quantile(trial.pings(), 0.99), 135);
 }
 
+// Our estimate of this loss is too low half of the time.
+TEST(Links, AtOnePercentOfLossNoSmallMessageWaitsForARepetition) {
+  Trial trial({.link = {.delay = 50ms, .loss = 0.01}, .load = Load::kNone, .pings = true});
+  trial.run(60s);
+  const auto early = std::ssize(trial.pings());
+  trial.run(900s);
+  EXPECT_LE(*std::max_element(trial.pings().begin() + early, trial.pings().end()), 135);
+}
+
 // From UDPspeeder#129.
 TEST(Links, CopiesThatOverloadANarrowPathEnd) {
   for (const BadLinkConfig& link : {BadLinkConfig{.policer = 25e3, .policer_burst = 8e3},

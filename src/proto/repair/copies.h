@@ -19,9 +19,10 @@ inline constexpr std::uint8_t kCopiesDense = 7;
 
 // Where packets are lost one by one. `loss`: 0..1. A packet and all its copies are lost once in
 // 10 000 times, up to a loss of 10 %. Each time a round trip of messages waits behind it, and a
-// young estimate of the loss may be far too low.
+// young estimate of the loss may be far too low. So may an old one near 1 %, which rests on
+// about ten losses: the second copy begins at half of that.
 constexpr std::uint8_t copies_for(double loss) {
-  return loss < kLossNoticed ? 0 : loss < 0.01 ? 1 : loss < 0.046 ? 2 : kCopiesSpaced;
+  return loss < kLossNoticed ? 0 : loss < 0.005 ? 1 : loss < 0.046 ? 2 : kCopiesSpaced;
 }
 
 // As many copies as copies_for() says, more where packets are lost in bursts, and none where they
