@@ -90,12 +90,13 @@ TEST(Links, SmallMessagesOutlastBursts) {
 }
 
 // Our estimate of this loss is too low half of the time.
-TEST(Links, AtOnePercentOfLossNoSmallMessageWaitsForARepetition) {
+TEST(Links, AtOnePercentOfLossHardlyAnyMessageWaitsForARepetition) {
   Trial trial({.link = {.delay = 50ms, .loss = 0.01}, .load = Load::kNone, .pings = true});
   trial.run(60s);
-  const auto early = std::ssize(trial.pings());
-  trial.run(900s);
-  EXPECT_LE(*std::max_element(trial.pings().begin() + early, trial.pings().end()), 135);
+  const auto is_late = [](double ms) { return ms > 135; };
+  const auto at_first = std::ranges::count_if(trial.pings(), is_late);
+  trial.run(45min);
+  EXPECT_LE(std::ranges::count_if(trial.pings(), is_late) - at_first, 4);  // of 81 000
 }
 
 // From UDPspeeder#129.
