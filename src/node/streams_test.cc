@@ -62,6 +62,8 @@ class StreamsTest : public NodeTest {
       if (offered && !bob_->node->streams().accept(offered->id)) ADD_FAILURE() << "not there";
     }
   }
+  // For what an honest node would not send.
+  Channels& lanes_of_alice() { return *alice_->node->sessions().find(a_.peer)->messages.channels; }
   void serve_and_open() {
     meet();
     bob_->node->streams().subscribe("logs");
@@ -291,6 +293,32 @@ TEST_F(StreamsTest, OneStreamTooManyIsRefusedAndTheOthersGoOn) {
   }));
   EXPECT_EQ(opened(*alice_, 1000)->stream.error().code, Errc::kWouldBlock);
   EXPECT_TRUE(transfer(*alice_, a_, *bob_, b_, 1000, 5s));
+}
+
+TEST_F(StreamsTest, AMessageThatIsTooLargeResetsItsStream) {
+  serve_and_open();
+  ASSERT_TRUE(lanes_of_alice().send({LaneKind::kStream, "logs", a_.number}, 0,
+                                    pattern(0, kStreamChunkBytes + 1)));
+  ASSERT_TRUE(alice_->node->streams().finish(a_));
+  run(2s);
+  std::array<std::byte, 1> room{};
+  const auto got = bob_->node->streams().read(b_, room);
+  ASSERT_FALSE(got);
+  EXPECT_EQ(got.error().code, Errc::kTooLarge);
+  EXPECT_TRUE(run(2s, [&] { return alice_->node->streams().is_over(a_); }));
+}
+
+TEST_F(StreamsTest, StreamsThatThePeerLeavesWithoutAnEndStillCount) {
+  meet();
+  bob_->node->streams().subscribe("logs");
+  for (std::uint64_t call = 1; call <= kStreamsMax + kLanesMax; ++call) {
+    ASSERT_NO_FATAL_FAILURE(open(call));
+    ASSERT_TRUE(transfer(*bob_, b_, *alice_, a_, 10, 5s));
+    lanes_of_alice().abort_lane({LaneKind::kStream, "logs", a_.number});
+  }
+  alice_->node->streams().open(wire_.now(), 1000, "bob", "logs", 10s);
+  ASSERT_TRUE(run(5s, [&] { return opened(*alice_, 1000) != nullptr; }));
+  EXPECT_EQ(opened(*alice_, 1000)->stream.error().code, Errc::kRefused);
 }
 
 TEST_F(StreamsTest, BytesArriveAsTheyAreOverALossyWay) {

@@ -19,6 +19,9 @@ namespace {
 
 using Code = control::StreamReset::Code;
 
+// As many as the peer may have lanes. But a stream can outlast its lanes, so we count streams too.
+constexpr std::ptrdiff_t kOpenOfPeerMax = kStreamsMax + kLanesMax;
+
 LaneKey lane_out(const StreamId& id, const std::string& channel) {
   return {id.ours ? LaneKind::kStream : LaneKind::kStreamBack, channel, id.number};
 }
@@ -136,6 +139,10 @@ void Streams::handle_opened(Session& session, const LaneKey& lane) {
   if (!subscriptions_.contains({LaneKind::kStream, lane.channel})) {
     return end_lanes(id, lane.channel, Code::kNotServed);
   }
+  const auto open = std::ranges::count_if(streams_, [&](const auto& entry) {
+    return entry.first.peer == id.peer && !entry.second.is_over();
+  });
+  if (open >= kOpenOfPeerMax) return end_lanes(id, lane.channel, Code::kRefused);
   if (!streams_.try_emplace(id, Stream{.channel = lane.channel}).second) return;
   raise(StreamOffered{id, lane.channel});
 }
@@ -226,6 +233,11 @@ bool Streams::load_head(const StreamId& id, Stream& stream) {
   auto next = session->messages.channels->take(lane_in(id, stream.channel));
   wake(*session);  // its window may have opened
   if (!next) return false;
+  if (next->data.size() > kStreamChunkBytes) {  // no budget counts a head
+    end_lanes(id, stream.channel, Code::kProgram);
+    break_stream(id, stream, {Errc::kTooLarge, "the peer sent too much of a stream at once", ""});
+    return false;
+  }
   stream.read_end = next->data.empty();
   stream.head = std::move(next->data);
   stream.head_used = 0;
@@ -247,6 +259,7 @@ Result<std::size_t, Error> Streams::read(const StreamId& id, Bytes room) {
     read += n;
   }
   if (read > 0 || stream.read_end || room.empty()) return read;
+  if (stream.error) return Fail(*stream.error);
   stream.reader_waits = true;
   return Fail(would_block());
 }
