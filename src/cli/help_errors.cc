@@ -139,7 +139,8 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kNotServed, "Nobody serves this port at the peer, or replies on this channel."},
     Paragraph{Errc::kRefused,
               "The peer serves this port, and the connection behind it was refused: the program "
-              "that should listen there does not run. Of `bench`: the peer is in another "
+              "that should listen there does not run, or `serve --allow` does not name this node, "
+              "or too many streams are open. Of `bench`: the peer is in another "
               "measurement, or was measured too often."},
     Paragraph{Errc::kWouldBlock,
               "The window to this peer is full: it takes messages more slowly than they come. Wait "

@@ -167,6 +167,18 @@ def refusals_are_told(alice, bob, echo):
     return good
 
 
+def a_connection_waits_for_room(alice, bob, echo):
+    words = "forward", "0", f"bob:{echo.port}"
+    with (Program(bob, "serve", str(echo.port)), Program(alice, *words) as full,
+          Program(alice, *words) as other, contextlib.ExitStack() as held):
+        for _ in range(256):
+            last = held.enter_context(socket.create_connection(("127.0.0.1", full.port()), timeout=8))
+            last.sendall(b"x")
+            last.recv(1)
+        threading.Timer(0.1, last.close).start()
+        return check("a connection waits for a stream that is ending", through(other.port(), b"y") == b"y")
+
+
 def starts_that_fail(alice, echo):
     code, _, err = alice.call("forward", str(echo.port), "bob:80")
     good = check("LOCAL in use", code == 1 and "[E_PORT_BUSY]" in err, f"{code} {err}")
@@ -290,6 +302,7 @@ def main():
             alice.call("wait", "--peer", "bob", "--timeout", "20")
             good = bytes_go_both_ways(alice, bob, echo)
             good &= refusals_are_told(alice, bob, echo)
+            good &= a_connection_waits_for_room(alice, bob, echo)
             good &= starts_that_fail(alice, echo)
             good &= a_serve_that_comes_back(alice, bob, echo)
             good &= a_download_that_is_broken_off(alice, bob)

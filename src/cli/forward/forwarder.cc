@@ -12,6 +12,9 @@ using namespace std::chrono_literals;
 constexpr Nanoseconds kOpenLimit = 1800ms;
 // On a long path it has so many round trips more: two to open it, the others for lost packets.
 constexpr int kOpenTrips = 8;
+// The stream of a connection that has ended keeps its place until that is acknowledged. So if there
+// is no room, we try again after this time.
+constexpr Nanoseconds kRoomPause = 50ms;
 
 // Reduces an error to one of three codes for the user.
 Errc told_code(Errc code) {
@@ -56,18 +59,26 @@ void Forwarder::accept(io::TcpListener& listener) {
     const std::uint64_t number = next_++;
     Waiting& waiting = waiting_[number];
     waiting.client = *std::move(client);
-    waiting.alarm = loop_.add_alarm([this, number] {
-      refuse(number, {Errc::kTimeout, "the peer did not answer in time", ""});
-    });
-    const Nanoseconds limit = open_limit();
-    loop_.set(waiting.alarm, io::now() + limit);
-    node_.open_stream(options_.peer, forward_channel(options_.port), limit,
-                      [this, &tasks = tasks_, number](Result<Stream, Error> stream) {
-                        tasks.put([this, number, stream = std::move(stream)]() mutable {
-                          opened(number, std::move(stream));
-                        });
-                      });
+    waiting.deadline = io::now() + open_limit();
+    waiting.alarm = loop_.add_alarm([this, number] { open(number); });
+    open(number);
   }
+}
+
+void Forwarder::open(std::uint64_t number) {
+  const Waiting& waiting = waiting_.at(number);
+  const Nanoseconds left = waiting.deadline - io::now();
+  if (left <= 0ns) {
+    return refuse(number, {Errc::kTimeout, "the peer did not answer in time",
+                           "see why: ginnel why " + options_.peer});
+  }
+  loop_.set(waiting.alarm, waiting.deadline);
+  node_.open_stream(options_.peer, forward_channel(options_.port), left,
+                    [this, &tasks = tasks_, number](Result<Stream, Error> stream) {
+                      tasks.put([this, number, stream = std::move(stream)]() mutable {
+                        opened(number, std::move(stream));
+                      });
+                    });
 }
 
 Nanoseconds Forwarder::open_limit() const {
@@ -79,6 +90,9 @@ void Forwarder::opened(std::uint64_t number, Result<Stream, Error> stream) {
   const auto it = waiting_.find(number);
   if (it == waiting_.end()) return;  // too late; the stream is closed with its handle
   if (!stream) {
+    const bool is_full = told_code(stream.error().code) == Errc::kRefused;
+    if (is_full && it->second.deadline - io::now() > kOpenLimit / 2)
+      return loop_.set(it->second.alarm, io::now() + kRoomPause);
     const bool served = stream.error().code != Errc::kNotServed;
     return refuse(number, served ? stream.error() : not_served(options_));
   }
@@ -102,11 +116,12 @@ void Forwarder::read_verdict(std::uint64_t number) {
     case Verdict::kConnected: return connect(number);
     case Verdict::kNotAllowed:
       return refuse(number, {Errc::kRefused, "its serve does not allow this node",
-                             there + "ginnel serve --allow with the name of this one"});
+                             there + "start serve again, with --allow and the name of this node"});
     case Verdict::kNoListener: break;
   }
-  refuse(number, {Errc::kRefused, "that port is served, and no program listens behind it",
-                  there + "start that program"});
+  refuse(number,
+         {Errc::kRefused, "that port is served, and no program listens behind it",
+          there + "start that program, or see if the address of serve --to can be reached"});
 }
 
 void Forwarder::connect(std::uint64_t number) {

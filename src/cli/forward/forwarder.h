@@ -37,12 +37,14 @@ class Forwarder {
   struct Waiting {
     std::optional<io::TcpStream> client;
     std::optional<Stream> stream;
-    io::Alarm alarm;
+    Instant deadline;
+    io::Alarm alarm;  // at the deadline, or before it for another try
   };
 
   void accept(io::TcpListener& listener);
   void accept_again();
   Nanoseconds open_limit() const;
+  void open(std::uint64_t number);
   void opened(std::uint64_t number, Result<Stream, Error> stream);
   void read_verdict(std::uint64_t number);
   void connect(std::uint64_t number);

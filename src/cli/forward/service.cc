@@ -12,8 +12,9 @@ using namespace std::chrono_literals;
 
 // Shorter than the time that `forward` waits.
 constexpr Nanoseconds kDialLimit = 1500ms;
-// With more refused streams the oldest one is reset.
-constexpr std::size_t kRefusedMax = 16;
+// With more refused streams the oldest one is reset. While a lost verdict is sent again, one
+// `forward` can open so many others.
+constexpr std::size_t kRefusedMax = 256;
 
 // Sends the verdict. This never has to wait, because a new stream always has room for its first
 // byte.
