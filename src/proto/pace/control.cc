@@ -244,7 +244,7 @@ void Control::enter(Instant now, Phase phase) {
 // `window`: the least that it begins with, in bytes.
 void Control::start_up(Instant now, std::size_t window) {
   enter(now, Phase::kStartup);
-  startup_.begin(bandwidth_, window);
+  startup_.begin(now, bandwidth_, window);
   surplus_ = kSurplus;
 }
 
@@ -319,7 +319,10 @@ void Control::cruise(Instant now, const Sample& sample) {
     // Of a handful of packets, neither those that arrive nor those that are lost say anything.
     const bool is_handful = product(gauge_.shortest()) < Startup::kWindow / 4;
     const bool is_hidden = is_handful || losses_.link_loss() > kLossHidesGrowth;
-    const bool met_none = gauge_.queue_of(probe_longest_ - probe_before_) < kSurplus / 4 &&
+    // A queue of two or three packets looks like jitter. Each search would flood it anew.
+    const bool is_blind = is_handful && startup_.was_in_vain(now, bandwidth_);
+    const bool met_none = !is_blind &&
+                          gauge_.queue_of(probe_longest_ - probe_before_) < kSurplus / 4 &&
                           !losses_.was_our_doing() && (bandwidth_ > rate_before_up_ || is_hidden);
     const bool grew =
         (bandwidth_ > rate_before_up_ * 1.03 || met_none) && (is_handful || !losses_.has_risen());

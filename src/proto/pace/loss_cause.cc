@@ -253,7 +253,9 @@ void LossCause::set_ceiling(Instant now, double usual, double lower) {
   const double arrived = std::clamp(arrived_before_ / rate_, 1 - usual, 1.);
   double part = arrived / (1 - lower) * (1 - kStep);
   const bool is_again = ceiling_ && lifts_ == 0;
-  is_slope_ = lower > kSlopeLossMin && usual < kSlopeSteepest && (is_again || lower < kSlopeLoss);
+  // A slow sender cannot tell a slope from chance, and would need minutes to get off it again.
+  is_slope_ = lower_.packets >= kBatch && lower > kSlopeLossMin && usual < kSlopeSteepest &&
+              (is_again || lower < kSlopeLoss);
   if (is_slope_ && is_again) {
     part = 1 + slope_step(usual);
   } else if (lower > kSlopeLossMin && !is_again) {

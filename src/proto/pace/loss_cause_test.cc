@@ -12,13 +12,14 @@ constexpr double kRate = 1e6;
 struct World {
   LossCause cause{};
   Instant now{};
+  Nanoseconds gap = 1ms;
 
-  // One packet each millisecond; every `lost_of`th is lost, 0: none.
+  // One packet each `gap`; every `lost_of`th is lost, 0: none.
   void send(int packets, int lost_of, double rate = kRate) {
     for (int i = 1; i <= packets; ++i) {
       const std::uint8_t mark = cause.mark(true);
       cause.note(mark, lost_of > 0 && i % lost_of == 0, lost_of == 1 && i > 1);
-      now = now + 1ms;
+      now = now + gap;
       cause.steer(now, rate, 100ms, false);
     }
   }
@@ -91,6 +92,15 @@ TEST(LossCause, ASlopeThatIsGoneIsLifted) {
   world.send(500, 100);
   ASSERT_TRUE(world.cause.ceiling());
   for (int i = 0; i < 80; ++i) world.send(100, 0, world.cause.ceiling().value_or(kRate));
+  EXPECT_EQ(world.cause.ceiling(), std::nullopt);
+}
+
+TEST(LossCause, AFewPacketsShowNoSlope) {
+  World world{.gap = 15ms};
+  world.send(201, 10);
+  world.send(210, 100);
+  ASSERT_TRUE(world.cause.ceiling());
+  for (int i = 0; i < 15; ++i) world.send(70, 70, world.cause.ceiling().value_or(kRate));
   EXPECT_EQ(world.cause.ceiling(), std::nullopt);
 }
 

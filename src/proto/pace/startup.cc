@@ -21,15 +21,22 @@ constexpr double kTrainMargin = 1.1;
 constexpr Nanoseconds kTrainQueue = 4ms;
 constexpr int kTrainNoise = 6;
 constexpr Nanoseconds kFailsAgain = 6s;
+constexpr Nanoseconds kVainFor = 3s;
 
 }  // namespace
 
-void Startup::begin(double rate, std::size_t window) {
+void Startup::begin(Instant now, double rate, std::size_t window) {
+  begun_at_ = now;
+  begun_with_ = rate;
   window_ = window;
   grown_to_ = 0;
   rounds_since_ = 0;
   trains_ = {};
   if (rate > top_rate_ * kTrainMargin) top_rate_ = 0;  // the path has become faster
+}
+
+bool Startup::was_in_vain(Instant now, double rate) const {
+  return now - begun_at_ < kVainFor && rate < begun_with_ * kGrowth;
 }
 
 void Startup::note(Instant now, const Sample& sample, std::uint64_t delivered,

@@ -14,7 +14,9 @@ class Startup {
   static constexpr std::size_t kWindow = 32 * 1500;  // RFC 6928 allows 10 packets, but we are paced
 
   // Another search. `window`: the least that it has, in bytes.
-  void begin(double rate, std::size_t window);
+  void begin(Instant now, double rate, std::size_t window);
+  // One has begun a moment ago, and found no higher rate.
+  bool was_in_vain(Instant now, double rate) const;
   // The sender has much to send, though no receipt has shown that yet.
   void assume_busy() { is_app_limited_ = false; }
 
@@ -45,6 +47,8 @@ class Startup {
   double expected_rate() const;
 
   TrainRate trains_;
+  Instant begun_at_{};
+  double begun_with_ = 0;  // the rate
   double top_rate_ = 0;
   std::optional<Instant> failed_at_;
   bool is_late_ = false;
