@@ -42,6 +42,17 @@ TEST(Links, TcpInTheTunnelFillsTheSameLink) {
   EXPECT_GT(trial.arrived_bytes(), 70'000'000u);
 }
 
+// The floor is 1.154. The run is long, since a second of data may wait behind a hole at its end.
+TEST(Links, TcpOnALongLinkThatLosesATenthNeedsFewBytesMore) {
+  Trial trial({.link = {.rate = 2.5e6, .delay = 100ms, .loss = 0.1}});
+  trial.run(20s);
+  const std::uint64_t twice = trial.far.receiver.figures().duplicates;
+  const Span span = watch(trial, 100s);
+  EXPECT_GT(span.mbits, 15.5);
+  EXPECT_LT(span.wire_per_payload, 1.254);
+  EXPECT_LT(trial.far.receiver.figures().duplicates - twice, 700u);  // of 150 000
+}
+
 TEST(Links, APolicerIsFoundAndNotHitAgainAndAgain) {
   Trial trial({.link = {.delay = 25ms, .policer = 2.5e6}, .load = Load::kGreedy});
   trial.run(5s);
@@ -307,12 +318,14 @@ TEST(Links, CopiesOfBulkKeepToThePaceOfALinkThatHasBecomeVerySlow) {
 
 // A handful of packets fill it, so a probe for more always seems to find room.
 TEST(Links, AShortLinkThatHasBecomeSlowIsNotFloodedToSeeIfItIsFastAgain) {
-  Trial trial({.link = {.rate = 2.5e6, .delay = 5ms}, .load = Load::kGreedy});
-  trial.run(3s);
-  for (Wire* wire : {&trial.there, &trial.back})
-    wire->link.set({.rate = 2.5e5, .queue = 15ms, .delay = 5ms});
-  trial.run(5s);
-  EXPECT_LT(watch(trial, 20s).dropped, 0.05);
+  for (int phase = 0; phase < 8; ++phase) {
+    Trial trial({.link = {.rate = 2.5e6, .delay = 5ms}, .load = Load::kGreedy});
+    trial.run(3s + phase * 17ms);
+    for (Wire* wire : {&trial.there, &trial.back})
+      wire->link.set({.rate = 2.5e5, .queue = 15ms, .delay = 5ms});
+    trial.run(5s);
+    EXPECT_LT(watch(trial, 20s).dropped, 0.05) << phase;
+  }
 }
 
 TEST(Links, ShortFadesAreTakenForNoLimitOfTheRate) {

@@ -8,6 +8,7 @@
 #include <cmath>
 
 #include "base/instant.h"
+#include "proto/repair/spare_gauge.h"
 
 namespace ginnel::repair {
 
@@ -27,10 +28,7 @@ class QueueControl {
   // slow down, so it is marked or dropped.
   bool pop(Instant now, Nanoseconds waited, bool has_more, const Times& times) {
     // Without a known loss no spare is asked for, and none is there when the loss shows.
-    if (!has_more || waited < times.spare || times.spare == 0ns) short_at_ = now;
-    if (now - short_at_ > kSpareTrips * times.round_trip)
-      spare_until_ = now + kSpareHolds * times.round_trip;
-    has_spare_ = now < spare_until_ || (has_spare_ && has_more);
+    spare_.note(now, times.spare > 0ns && waited >= times.spare, has_more, times.round_trip);
     if (waited < times.target() || !has_more) {
       slow_since_ = {};
       signals_ = 0;
@@ -47,22 +45,17 @@ class QueueControl {
         now + (interval + times.spare * 3) / static_cast<std::int64_t>(std::sqrt(++signals_));
     return true;
   }
-  // The flow's window has room for repetitions: for some round trips all its packets have waited
-  // for Times::spare. That was lately, or the queue has not been empty since.
-  bool has_spare() const { return has_spare_; }
+  // The flow's window has room for repetitions.
+  bool has_spare() const { return spare_.has_spare(); }
 
  private:
   static constexpr Nanoseconds kWaitMin = 40ms;
   static constexpr Nanoseconds kInterval = 100ms;
-  static constexpr int kSpareTrips = 3;  // one stall alone leaves a queue that lasts less long
-  static constexpr int kSpareHolds = 10;  // round trips: one long stall leaves TCP its window
 
   Instant slow_since_{};  // its packets have waited too long since then; 0: they have not
   Instant slow_down_at_{};
-  Instant short_at_{};  // a packet had waited less than Times::spare
-  Instant spare_until_{};
   std::uint32_t signals_ = 0;
-  bool has_spare_ = false;
+  SpareGauge spare_;
 };
 
 }  // namespace ginnel::repair

@@ -17,7 +17,7 @@ constexpr int kProbesMax = 2;
 constexpr std::size_t kThinRowBytes = 4500;
 constexpr std::size_t kThinTimes = 3;
 constexpr Nanoseconds kSilence = 15s;
-// A packet that was lost twice goes out twice where the loss is above this.
+// A packet that is lost again and again goes out twice where the loss is above this.
 constexpr double kLossHigh = 0.02;
 // A coded packet may still bring back what is lost as long as it is in the window, but a repetition
 // should not wait long for that.
@@ -308,10 +308,19 @@ void Sender::repeat(Instant now, Slot slot) {
   meta.repeats = static_cast<std::uint8_t>(std::min(meta.repeats + 1, kRepeatsMax));
   if (meta.is_thin) {
     meta.copies = Copies(extra_.copies());
-  } else if (meta.repeats > 1 && path_.loss > kLossHigh) {
+  } else if (needs_copy(meta)) {
     meta.copies = Copies(1);
   }
   (meta.is_thin ? urgent_ : repeat_).push(slot);
+}
+
+// Of a thick flow's packet that is repeated. While a round trip of TCP's packets waits here, the
+// path stays busy if it is lost once more.
+bool Sender::needs_copy(const Meta& meta) const {
+  const auto waiting = static_cast<double>(queues_.bytes(meta.flow));
+  const bool can_wait =
+      meta.order == Order::kPatient && waiting > path_.rate * seconds(path_.round_trip);
+  return path_.loss > kLossHigh && meta.repeats > (can_wait ? 2 : 1);
 }
 
 bool Sender::is_last(const Meta& meta) const {

@@ -170,6 +170,7 @@ class Sender {
   void repeat_late(Instant now);
   void plan_copy(Instant now, Slot slot);
   void repeat(Instant now, Slot slot);
+  bool needs_copy(const Meta& meta) const;
   bool is_last(const Meta& meta) const;
   bool is_worth_repeating(Instant now, const Meta& meta) const;
   void release(Slot slot);
