@@ -52,9 +52,9 @@ class Row:
             self.loss = 2.44 if loss == "ge" else float(loss)
             # Half a second of data waits behind a hole there, or does not, when a run begins and ends.
             self.lasts = 2 if self.loss >= 10 else 1
-            # And a whole second waits after our queue has dropped a packet of TCP: more than this link's margin.
-            if self.name == "200/20/5":
-                self.lasts = 4
+            # And a whole second waits after our queue has dropped a packet of TCP: more than the margin of long links.
+            if self.rtt >= 200 and self.loss >= 5:
+                self.lasts *= 4
             loss = "burst=0.5:20" if loss == "ge" else f"loss={loss}"
         self.words = f"delay={self.rtt / 2} rate={self.rate} queue=50 {loss}"
 
