@@ -18,6 +18,7 @@
 #include "cli/files/progress.h"
 #include "cli/files/shipment.h"
 #include "cli/other_networks.h"
+#include "cli/peer_name.h"
 #include "cli/run.h"
 #include "io/clock.h"
 #include "io/entropy.h"
@@ -263,17 +264,8 @@ Result<io::Fd, Error> open_inbox(const std::string& dir, unsigned mask) {
   return out;
 }
 
-// The name of a node; empty: it is unknown.
-std::string name_of(const Node& node, const std::string& id) {
-  for (const PeerInfo& peer : node.peers()) {
-    if (peer.id.text() == id) return peer.name;
-  }
-  return "";
-}
-
-std::string received_text(const ReceivedFile& file, std::string name, const std::string& path,
-                          bool json) {
-  if (name.empty()) name = file.from;
+std::string received_text(const ReceivedFile& file, const std::string& name,
+                          const std::string& path, bool json) {
   if (!json) {
     return name + " " + printable(path) + " " + std::to_string(file.size) + " " + hex(file.digest);
   }
@@ -302,7 +294,8 @@ Outcome run_recv(Context& context, const Arguments& arguments) {
               [&](const ReceivedFile& file) {
                 const std::string end = file.is_folder ? "/" : "";
                 const std::string path = (dir / file.path).lexically_normal().string() + end;
-                context.out << received_text(file, name_of(*node, file.from), path, arguments.json)
+                context.out << received_text(file, peer_name(*node, file.from), path,
+                                             arguments.json)
                             << "\n"
                             << std::flush;
                 return static_cast<bool>(context.out);

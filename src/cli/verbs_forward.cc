@@ -9,6 +9,7 @@
 #include "cli/forward/service.h"
 #include "cli/other_networks.h"
 #include "cli/verb.h"
+#include "io/descriptor_limit.h"
 #include "io/resolve.h"
 #include "runtime/attached/attached_node.h"
 
@@ -58,6 +59,7 @@ struct Relay {
 };
 
 Result<std::unique_ptr<Relay>, Error> relay(const Context& context, const Arguments& arguments) {
+  io::raise_descriptor_limit();
   auto node = runtime::AttachedNode::attach(socket_of(context, arguments));
   if (!node) return Fail(node.error());
   auto loop = io::EventLoop::make();
@@ -118,7 +120,7 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
   if (!allow) return Fail(allow.error());
   warn_if_served(context, arguments, forward_channel(port),
                  "the connections to port " + std::to_string(port));
-  Service service(all.node, *all.loop, all.tasks, {to, *std::move(allow)});
+  Service service(all.node, *all.loop, all.tasks, context.err, {to, *std::move(allow)});
   const auto streams = all.node.on_stream(forward_channel(port), [&](Stream stream) {
     all.tasks.put([&service, stream = std::move(stream)] { service.take(stream); });
   });

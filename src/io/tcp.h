@@ -31,7 +31,7 @@ class TcpStream {
     std::size_t size = 0;  // bytes, > 0 when kOk
   };
 
-  // Begins to connect. nullopt: the system refused at once (no route, no descriptors).
+  // Begins to connect. nullopt: the system refused at once; errno says why.
   static std::optional<TcpStream> dial(const Endpoint& to);
   // The same, never through our own tunnel (underlay.h). `from`: a listener's port, see
   // share_port().

@@ -321,6 +321,19 @@ TEST_F(StreamsTest, StreamsThatThePeerLeavesWithoutAnEndStillCount) {
   EXPECT_EQ(opened(*alice_, 1000)->stream.error().code, Errc::kRefused);
 }
 
+TEST_F(StreamsTest, AReleasedStreamThatStillOwesItsEndIsForgottenAfterAReset) {
+  serve_and_open();
+  Streams& bobs = bob_->node->streams();
+  ASSERT_TRUE(transfer(*alice_, a_, *bob_, b_, 10, 5s));
+  while (bobs.write(b_, pattern(0, 1 << 20))) run(1s);  // Alice does not read
+  ASSERT_TRUE(bobs.finish(b_));
+  bobs.release(b_);
+  ASSERT_TRUE(at_end(*bob_->node, b_));
+  alice_->node->streams().reset(a_);
+  run(2s);
+  EXPECT_FALSE(at_end(*bob_->node, b_));
+}
+
 TEST_F(StreamsTest, BytesArriveAsTheyAreOverALossyWay) {
   serve_and_open();
   int sent = 0;

@@ -11,11 +11,14 @@ usage: forward.py --ginnel PROGRAM
  5. a `serve` that ends and comes back serves again; connections that it had are reset
  6. a client that has said its end, and then breaks off a download, ends it for the server too
  7. a reset comes after the bytes before it, also after a half-close; nothing cut off looks whole
+ 8. what a peer leaves behind counts for its limit, in `serve` and in the daemon
 """
 import argparse
 import contextlib
 import hashlib
+import json
 import os
+import resource
 import select
 import signal
 import socket
@@ -147,10 +150,11 @@ def refusals_are_told(alice, bob, echo):
         good = check("nobody serves: a reset within 2 s", took is not None and took < 2.5, str(took))
         good &= check("and E_NOT_SERVED", forward.wait_for("[E_NOT_SERVED]"), str(forward.said))
         good &= check("and what to run there", forward.wait_for("-> on bob: ginnel serve "), str(forward.said))
-        with Program(bob, "serve", str(echo.port), "--allow", "carol"):
+        with Program(bob, "serve", str(echo.port), "--allow", "carol") as serve:
             took = reset_time(forward.port())
             good &= check("not allowed: a reset within 2 s", took is not None and took < 2.5, str(took))
             good &= check("and E_REFUSED", forward.wait_for("[E_REFUSED]"), str(forward.said))
+            good &= check("and `serve` says whom", serve.wait_for("refused alice: --allow"), str(serve.said))
         with Program(bob, "serve", str(echo.port), "--allow", "alice"):
             good &= check("the same `forward` goes on", through(forward.port(), b"hello") == b"hello",
                           str(forward.said))
@@ -161,6 +165,10 @@ def refusals_are_told(alice, bob, echo):
             reset_time(forward.port())
         good &= check("and each time the reason", forward.wait_for("no program listens behind it [E_REFUSED]")
                       and not forward.wait_for("reset the stream", 0.1), str(set(forward.said)))
+    with Program(bob, "serve", "2", "--to", "224.0.0.1:1") as serve, Program(alice, "forward", "0", "bob:2") as forward:
+        reset_time(forward.port())  # TCP has no route to a group
+        good &= check("--to that cannot be reached", forward.wait_for("cannot reach") and serve.wait_for("unreachable"),
+                      f"{forward.said} {serve.said}")
     with Program(bob, "serve", "1", "--to", f"127.0.0.1:{echo.port}"), \
             Program(alice, "forward", "0", "bob:1") as forward:
         good &= check("--to connects elsewhere", through(forward.port(), b"x") == b"x", str(forward.said))
@@ -175,8 +183,61 @@ def a_connection_waits_for_room(alice, bob, echo):
             last = held.enter_context(socket.create_connection(("127.0.0.1", full.port()), timeout=8))
             last.sendall(b"x")
             last.recv(1)
+        good = check("a full `forward` says so", full.wait_for("256 connections are open"), str(full.said))
         threading.Timer(0.1, last.close).start()
-        return check("a connection waits for a stream that is ending", through(other.port(), b"y") == b"y")
+        return good & check("a connection waits for a stream that is ending", through(other.port(), b"y") == b"y")
+
+
+def a_connection_waits_for_descriptors(alice, bob, echo):
+    with Program(bob, "serve", str(echo.port)), Program(alice, "forward", "0", f"bob:{echo.port}") as forward:
+        through(forward.port(), b"x")
+        limit = resource.prlimit(forward.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(forward.process.pid, resource.RLIMIT_NOFILE, (5, limit[1]))
+        with socket.create_connection(("127.0.0.1", forward.port()), timeout=8) as connection:
+            said = forward.wait_for("no file descriptor is left")
+            resource.prlimit(forward.process.pid, resource.RLIMIT_NOFILE, limit)
+            connection.sendall(b"x")
+            return check("a connection waits for a descriptor", said and connection.recv(1) == b"x", str(forward.said))
+
+
+def connections_that_outlast_their_streams(alice, bob):
+    with contextlib.ExitStack() as stack:
+        listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 256)  # the sender's buffer stays small, too
+        port = listener.getsockname()[1]
+        stack.enter_context(Program(bob, "serve", str(port)))
+        forward = stack.enter_context(Program(alice, "forward", "0", f"bob:{port}"))
+        for count in range(400):
+            with socket.create_connection(("127.0.0.1", forward.port()), timeout=8) as client:
+                if listener not in select.select([listener, client], [], [], 8)[0]:
+                    break
+                stack.enter_context(listener.accept()[0]).shutdown(socket.SHUT_WR)  # and it never reads
+                client.sendall(bytes(250_000))
+        return check("a peer leaves at most 320 connections in `serve`", count == 320, f"{count} {forward.said}")
+
+
+def post(node, path, **body):
+    """The connection to the daemon, and the beginning of its answer."""
+    control, text = socket.socket(socket.AF_UNIX), json.dumps(body)
+    control.connect(os.path.join(node.dir, "ginnel.sock"))
+    control.sendall(f"POST /v1/{path} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+    return control, control.recv(65536).decode()
+
+
+def streams_that_no_program_has_read(alice, bob):
+    with post(bob, "streams", channel="stuck")[0]:
+        for count in range(1000):
+            control, answer = post(alice, "stream", peer="bob", channel="stuck")
+            control.close()
+            ticket = json.loads(answer[answer.index("{"):]).get("stream")
+            if not ticket:
+                break
+            with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as stream:  # its end is a reset
+                stream.connect(os.path.join(alice.dir, "ginnel.streams"))
+                stream.send(b"T" + ticket.encode())
+        return check("a peer cannot fill the daemon with streams that it has reset",
+                     count > 256 and "E_REFUSED" in answer, f"{count} {answer}")
 
 
 def starts_that_fail(alice, echo):
@@ -303,10 +364,13 @@ def main():
             good = bytes_go_both_ways(alice, bob, echo)
             good &= refusals_are_told(alice, bob, echo)
             good &= a_connection_waits_for_room(alice, bob, echo)
+            good &= a_connection_waits_for_descriptors(alice, bob, echo)
             good &= starts_that_fail(alice, echo)
             good &= a_serve_that_comes_back(alice, bob, echo)
             good &= a_download_that_is_broken_off(alice, bob)
             good &= breaks_travel(alice, bob)
+            good &= connections_that_outlast_their_streams(alice, bob)
+            good &= streams_that_no_program_has_read(alice, bob)
         finally:
             for peer in (alice, bob):
                 if peer.process.poll() is None:

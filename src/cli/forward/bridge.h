@@ -32,6 +32,7 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
   Bridge(const Bridge&) = delete;
 
   void start(std::function<void()> ended);
+  Id peer() const { return stream_.peer(); }
 
  private:
   // The bytes of one direction that were read and not yet written.

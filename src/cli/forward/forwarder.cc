@@ -1,5 +1,6 @@
 #include "cli/forward/forwarder.h"
 
+#include "base/allowance.h"
 #include "cli/forward/verdict.h"
 #include "io/clock.h"
 
@@ -15,15 +16,15 @@ constexpr int kOpenTrips = 8;
 // The stream of a connection that has ended keeps its place until that is acknowledged. So if there
 // is no room, we try again after this time.
 constexpr Nanoseconds kRoomPause = 50ms;
+constexpr Allowance kLinesOfFull(1, 1min);
 
-// Reduces an error to one of three codes for the user.
+// The code for the user, who knows nothing of streams.
 Errc told_code(Errc code) {
   switch (code) {
-    case Errc::kNotServed: return Errc::kNotServed;
-    case Errc::kDenied: return Errc::kDenied;
-    case Errc::kRefused:
     case Errc::kWouldBlock: return Errc::kRefused;
-    default: return Errc::kTimeout;
+    case Errc::kUnknownPeer:
+    case Errc::kUnreachable: return Errc::kTimeout;
+    default: return code;
   }
 }
 
@@ -41,6 +42,16 @@ void Forwarder::listen(io::TcpListener& listener) {
   (void)loop_.watch(listener.fd(), {.read = true}, [&](io::Ready) { accept(listener); });
 }
 
+void Forwarder::stop_accepting() {
+  accepting_ = false;
+  loop_.set_interest(listener_->fd(), {});
+}
+
+void Forwarder::say_full(const std::string& why) {
+  if (!kLinesOfFull.take(io::now(), lines_spent_)) return;
+  err_ << "ginnel: forward: " << why << "; new connections wait until one ends\n" << std::flush;
+}
+
 // There is room again, so connections that wait in the backlog are accepted.
 void Forwarder::accept_again() {
   if (listener_ == nullptr || std::exchange(accepting_, true)) return;
@@ -49,11 +60,17 @@ void Forwarder::accept_again() {
 
 void Forwarder::accept(io::TcpListener& listener) {
   for (;;) {
-    if (waiting_.size() >= kWaitingMax || waiting_.size() + bridges_.size() >= kConnectionsMax) {
-      accepting_ = false;
-      return loop_.set_interest(listener.fd(), {});
+    if (waiting_.size() + bridges_.size() >= kConnectionsMax) {
+      say_full(std::to_string(kConnectionsMax) + " connections are open");
+      return stop_accepting();
     }
+    if (waiting_.size() >= kWaitingMax) return stop_accepting();
     auto client = listener.accept();
+    if (!client && client.error() == io::TcpListener::Refusal::kExhausted) {
+      say_full("no file descriptor is left (ulimit -n)");
+      loop_.set(accept_alarm_, io::now() + kRoomPause);
+      stop_accepting();
+    }
     if (!client) return;
     client->reset_on_close();  // until its bridge ends properly
     const std::uint64_t number = next_++;
@@ -117,11 +134,16 @@ void Forwarder::read_verdict(std::uint64_t number) {
     case Verdict::kNotAllowed:
       return refuse(number, {Errc::kRefused, "its serve does not allow this node",
                              there + "start serve again, with --allow and the name of this node"});
+    case Verdict::kUnreachable:
+      return refuse(number, {Errc::kRefused, "its serve cannot reach the program behind it",
+                             there + "the output of serve says why"});
+    case Verdict::kTooMany:
+      return refuse(number, {Errc::kRefused, "its serve has too many connections of this node",
+                             there + "see if the program behind it still reads"});
     case Verdict::kNoListener: break;
   }
-  refuse(number,
-         {Errc::kRefused, "that port is served, and no program listens behind it",
-          there + "start that program, or see if the address of serve --to can be reached"});
+  refuse(number, {Errc::kRefused, "that port is served, and no program listens behind it",
+                  there + "start that program"});
 }
 
 void Forwarder::connect(std::uint64_t number) {

@@ -42,7 +42,9 @@ class Forwarder {
   };
 
   void accept(io::TcpListener& listener);
+  void stop_accepting();
   void accept_again();
+  void say_full(const std::string& why);
   Nanoseconds open_limit() const;
   void open(std::uint64_t number);
   void opened(std::uint64_t number, Result<Stream, Error> stream);
@@ -58,6 +60,8 @@ class Forwarder {
   const Options options_;
   io::TcpListener* listener_ = nullptr;  // set by listen()
   bool accepting_ = false;
+  io::Alarm accept_alarm_ = loop_.add_alarm([this] { accept_again(); });
+  Instant lines_spent_{};
   std::uint64_t next_ = 1;
   std::map<std::uint64_t, Waiting> waiting_;
   std::map<std::uint64_t, std::shared_ptr<Bridge>> bridges_;

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <ostream>
 #include <vector>
 
 #include "base/peer_text.h"
@@ -23,8 +24,8 @@ class Service {
   };
 
   // All arguments must outlive the Service.
-  Service(Node& node, io::EventLoop& loop, TaskQueue& tasks, Options options)
-      : node_(node), loop_(loop), tasks_(tasks), options_(std::move(options)) {}
+  Service(Node& node, io::EventLoop& loop, TaskQueue& tasks, std::ostream& err, Options options)
+      : node_(node), loop_(loop), tasks_(tasks), err_(err), options_(std::move(options)) {}
 
   // Called for each stream that a peer has opened.
   void take(Stream stream);
@@ -37,16 +38,20 @@ class Service {
   };
 
   bool allows(const Id& peer) const;
-  void refuse(Stream stream, Verdict verdict);
+  bool has_room_for(const Id& peer) const;
+  void refuse(Stream stream, Verdict verdict, const std::string& why);
+  void refuse_for_errno(Stream stream, int error);
   void dialled(std::uint64_t number);
-  void give_up(std::uint64_t number);
+  void give_up(std::uint64_t number, int error);
   Dialling end(std::uint64_t number);
 
   Node& node_;
   io::EventLoop& loop_;
   TaskQueue& tasks_;
+  std::ostream& err_;
   const Options options_;
   std::uint64_t next_ = 1;
+  Instant lines_spent_{};
   std::map<std::uint64_t, Dialling> dialling_;
   std::map<std::uint64_t, Stream> refused_;
   std::map<std::uint64_t, std::shared_ptr<Bridge>> bridges_;

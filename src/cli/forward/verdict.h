@@ -9,8 +9,10 @@ namespace ginnel::cli {
 
 enum class Verdict : std::uint8_t {
   kConnected = 0,
-  kNoListener = 1,  // nobody listens there, or it did not answer
-  kNotAllowed = 2,  // --allow does not name the peer
+  kNoListener = 1,   // nobody listens there
+  kNotAllowed = 2,   // --allow does not name the peer
+  kUnreachable = 3,  // no answer, no route, or another error of the host
+  kTooMany = 4,      // connections of this peer
 };
 
 inline std::string forward_channel(std::uint16_t port) { return "tcp:" + std::to_string(port); }

@@ -1,5 +1,6 @@
 // The rows of Streams.
 #pragma once
+#include <map>
 #include <optional>
 #include <string>
 
@@ -31,6 +32,17 @@ struct Stream {
 
   bool is_over() const { return error || (read_end && finished); }
 };
+
+// The rows of the streams with one peer.
+template <class Row>
+auto rows_of(const std::map<StreamId, Row>& rows, const Id& peer) {
+  struct Range {
+    typename std::map<StreamId, Row>::const_iterator first, last;
+    auto begin() const { return first; }
+    auto end() const { return last; }
+  };
+  return Range{rows.lower_bound({peer, false, 0}), rows.upper_bound({peer, true, UINT64_MAX})};
+}
 
 // A program wants to open a stream.
 struct Opening {

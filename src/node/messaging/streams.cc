@@ -19,9 +19,6 @@ namespace {
 
 using Code = control::StreamReset::Code;
 
-// As many as the peer may have lanes. But a stream can outlast its lanes, so we count streams too.
-constexpr std::ptrdiff_t kOpenOfPeerMax = kStreamsMax + kLanesMax;
-
 LaneKey lane_out(const StreamId& id, const std::string& channel) {
   return {id.ours ? LaneKind::kStream : LaneKind::kStreamBack, channel, id.number};
 }
@@ -139,10 +136,11 @@ void Streams::handle_opened(Session& session, const LaneKey& lane) {
   if (!subscriptions_.contains({LaneKind::kStream, lane.channel})) {
     return end_lanes(id, lane.channel, Code::kNotServed);
   }
-  const auto open = std::ranges::count_if(streams_, [&](const auto& entry) {
-    return entry.first.peer == id.peer && !entry.second.is_over();
+  // A stream can outlast its lanes, so their limit is not enough.
+  const auto open = std::ranges::count_if(rows_of(streams_, id.peer), [](const auto& row) {
+    return !row.second.is_over() || row.second.released;
   });
-  if (open >= kOpenOfPeerMax) return end_lanes(id, lane.channel, Code::kRefused);
+  if (open >= std::ptrdiff_t{kIncomingMax}) return end_lanes(id, lane.channel, Code::kRefused);
   if (!streams_.try_emplace(id, Stream{.channel = lane.channel}).second) return;
   raise(StreamOffered{id, lane.channel});
 }
@@ -294,7 +292,7 @@ void Streams::release(const StreamId& id) {
   reset(id);
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
-  if (it->second.end_owed && !it->second.error) {
+  if (it->second.end_owed) {
     it->second.released = true;  // until there is room for the end
   } else {
     streams_.erase(it);
@@ -385,14 +383,15 @@ void Streams::end_lanes(const StreamId& id, const std::string& channel, Code cod
 }
 
 void Streams::break_stream(const StreamId& id, Stream& stream, const Error& why) {
-  if (stream.is_over()) return;
-  stream.error = why;
-  stream.head.clear();
-  stream.head_used = 0;
   if (stream.released) {
     streams_.erase(id);
     return;
   }
+  stream.end_owed = false;  // its lane is gone
+  if (stream.is_over()) return;
+  stream.error = why;
+  stream.head.clear();
+  stream.head_used = 0;
   raise(StreamReadable{id});
   raise(StreamWritable{id});
 }
@@ -402,9 +401,7 @@ void Streams::break_stream(const StreamId& id, Stream& stream, const Error& why)
 void Streams::fail_all_of(const Session& session, const Error& why) {
   if (!session.id) return;
   std::vector<StreamId> of_peer;
-  for (const auto& [id, stream] : streams_) {
-    if (id.peer == *session.id) of_peer.push_back(id);
-  }
+  for (const auto& [id, stream] : rows_of(streams_, *session.id)) of_peer.push_back(id);
   for (const StreamId& id : of_peer) {
     Stream& stream = streams_.at(id);
     if (!stream.is_over() || stream.end_owed) end_lanes(id, stream.channel, Code::kGone);

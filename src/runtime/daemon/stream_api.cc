@@ -187,9 +187,18 @@ void StreamApi::settle(const node::StreamOpened& opened) {
   responder.ok(dump(stream_json(daemon_, opened.stream->peer, ticket_for(*opened.stream))));
 }
 
+// Also the streams that the peer has reset: their connections stay until the program has read them.
+std::size_t StreamApi::held_for(const Id& peer) const {
+  const auto tickets =
+      std::ranges::count(tickets_, peer, [](const auto& entry) { return entry.second.id.peer; });
+  return static_cast<std::size_t>(tickets + std::ranges::distance(node::rows_of(by_stream_, peer)));
+}
+
 // The stream goes to the first program that serves the channel, in the order in which they
 // subscribed.
 void StreamApi::offer(const node::StreamOffered& offered) {
+  if (held_for(offered.id.peer) >= node::kIncomingMax)
+    return daemon_.node().streams().refuse(offered.id, StreamReset::Code::kRefused);
   for (const auto& [number, server] : servers_) {
     if (server.channel != offered.channel || server.responder.cancelled() || !listener_) continue;
     if (!daemon_.node().streams().accept(offered.id)) return;

@@ -83,6 +83,7 @@ class StreamApi {
   void end_server(std::uint64_t number);
   void tell_served(const json& body, const Responder& responder) const;
   void settle(const node::StreamOpened& opened);
+  std::size_t held_for(const Id& peer) const;
   void offer(const node::StreamOffered& offered);
   std::string ticket_for(const node::StreamId& id);
   void expire_tickets();

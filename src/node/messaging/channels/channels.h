@@ -39,6 +39,8 @@ inline constexpr std::size_t kLanesMax = 64;
 // refused. If a lane exceeds both limits together, the receiver acknowledges nothing of it until
 // another lane has ended.
 inline constexpr std::size_t kStreamsMax = 256;
+// All lanes of one peer to us, and so the most streams that it can have here.
+inline constexpr std::size_t kIncomingMax = kLanesMax + kStreamsMax;
 // Messages that were cancelled before they came to the head of their channel. At the limit the
 // lowest id is forgotten, and its message is delivered late.
 inline constexpr std::size_t kCancelledMax = 1024;

@@ -27,7 +27,7 @@ Result<void, Channels::Drop> Channels::handle_push(Instant now, const control::L
 
 Channels::Incoming* Channels::incoming_for(std::uint32_t number) {
   if (const auto found = in_.find(number); found != in_.end()) return found->second.get();
-  if (in_.size() >= kLanesMax + kStreamsMax || !seen_.add(number)) return nullptr;
+  if (in_.size() >= kIncomingMax || !seen_.add(number)) return nullptr;
   return in_.emplace(number, std::make_unique<Incoming>(number, budget_)).first->second.get();
 }
 
