@@ -37,7 +37,7 @@ ginnel_module(cli NOT_INSTALLED
           ${CMAKE_CURRENT_BINARY_DIR}/version.cc
   DEPS ginnel_cli_files ginnel_demo ginnel_runtime ginnel_runtime_gossip ginnel_runtime_host nlohmann_json::nlohmann_json
   TESTS bugreport_test.cc completion_test.cc document_test.cc filter_test.cc files/progress_test.cc top/top_view_test.cc
-        help_test.cc parse_test.cc render_bench_test.cc render_test.cc standard_streams_test.cc verbs_test.cc)
+        forward/task_queue_test.cc help_test.cc parse_test.cc render_bench_test.cc render_test.cc standard_streams_test.cc verbs_test.cc)
 target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11 qrcodegen)
 
 add_executable(ginnel main.cc)

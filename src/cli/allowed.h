@@ -3,8 +3,11 @@
 #include <ginnel/node.h>
 
 #include <algorithm>
+#include <map>
+#include <mutex>
 #include <vector>
 
+#include "base/instant.h"
 #include "base/peer_text.h"
 #include "cli/verb.h"
 
@@ -22,13 +25,21 @@ inline bool is_allowed(const std::vector<PeerText>& allow, const PeerInfo& peer)
          std::ranges::any_of(allow, [&](const PeerText& one) { return one.means(peer); });
 }
 
-// The same for a peer of which only the Id is known: `node` knows its name and addresses.
-inline bool is_allowed(const std::vector<PeerText>& allow, const Node& node, const Id& peer) {
-  PeerInfo by_id;
-  by_id.id = peer;
-  return is_allowed(allow, by_id) || std::ranges::any_of(node.peers(), [&](const PeerInfo& row) {
-           return row.id == peer && is_allowed(allow, row);
-         });
-}
+// The same for peers of which only the Id is known. To ask the daemon for their names takes longer
+// than a peer needs to open a stream, so each answer holds for a second. Thread-safe.
+class AllowedIds {
+ public:
+  // `node` must outlive this.
+  AllowedIds(std::vector<PeerText> allow, const Node& node)
+      : allow_(std::move(allow)), node_(node) {}
+  bool contains(const Id& peer);
+
+ private:
+  const std::vector<PeerText> allow_;
+  const Node& node_;
+  std::mutex mutex_;  // guards the members below
+  std::map<Id, bool> answers_;
+  Instant answers_until_{};
+};
 
 }  // namespace ginnel::cli

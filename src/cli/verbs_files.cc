@@ -301,8 +301,8 @@ Outcome run_recv(Context& context, const Arguments& arguments) {
                 return static_cast<bool>(context.out);
               });
   warn_if_served(context, arguments, std::string(transfer::kChannel), "the files");
-  FileAcceptor acceptor(*node, inbox,
-                        [&](const Id& peer) { return is_allowed(*allow, *node, peer); });
+  AllowedIds allowed(*allow, *node);
+  FileAcceptor acceptor(*node, inbox, [&](const Id& peer) { return allowed.contains(peer); });
   bool interrupted = false;
   while (!interrupted && !inbox.wait_full(kInterruptPeriod)) {
     acceptor.sweep();

@@ -38,7 +38,9 @@ PeerPort split(const std::string& text) {
 
 // PORT or ADDR:PORT; port 0 means any free port.
 std::optional<Endpoint> local_of(const std::string& text) {
-  if (const auto port = port_of(text)) return Endpoint{*Address::parse("127.0.0.1"), *port};
+  const auto [host, port] = split(text);
+  if (port && (host == "localhost" || port_of(text)))
+    return Endpoint{*Address::parse("127.0.0.1"), *port};
   return Endpoint::parse(text);
 }
 

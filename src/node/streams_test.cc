@@ -334,6 +334,19 @@ TEST_F(StreamsTest, AReleasedStreamThatStillOwesItsEndIsForgottenAfterAReset) {
   EXPECT_FALSE(at_end(*bob_->node, b_));
 }
 
+TEST_F(StreamsTest, AStreamThatIsResetBeforeItIsAcceptedIsForgotten) {
+  meet();
+  bob_->node->streams().subscribe("logs");
+  alice_->node->streams().open(wire_.now(), 1, "bob", "logs", 10s);
+  ASSERT_TRUE(run(5s, [&] { return last<StreamOffered>(*bob_) != nullptr; }));
+  alice_->node->streams().cancel(1);
+  run(1s);
+  const StreamId id = last<StreamOffered>(*bob_)->id;
+  EXPECT_EQ(read_error(*bob_->node, id), Errc::kCancelled);
+  EXPECT_FALSE(bob_->node->streams().accept(id));
+  EXPECT_EQ(read_error(*bob_->node, id), Errc::kClosed);
+}
+
 TEST_F(StreamsTest, BytesArriveAsTheyAreOverALossyWay) {
   serve_and_open();
   int sent = 0;

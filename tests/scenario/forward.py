@@ -170,7 +170,7 @@ def refusals_are_told(alice, bob, echo):
         good &= check("--to that cannot be reached", forward.wait_for("cannot reach") and serve.wait_for("unreachable"),
                       f"{forward.said} {serve.said}")
     with Program(bob, "serve", "1", "--to", f"127.0.0.1:{echo.port}"), \
-            Program(alice, "forward", "0", "bob:1") as forward:
+            Program(alice, "forward", "localhost:0", "bob:1") as forward:
         good &= check("--to connects elsewhere", through(forward.port(), b"x") == b"x", str(forward.said))
     return good
 
@@ -225,19 +225,45 @@ def post(node, path, **body):
     return control, control.recv(65536).decode()
 
 
+def open_stream(node, channel):
+    """A socket for a stream to bob, whose end is a reset; or the daemon's refusal."""
+    control, answer = post(node, "stream", peer="bob", channel=channel)
+    control.close()
+    ticket = json.loads(answer[answer.index("{"):]).get("stream")
+    if not ticket:
+        return answer
+    stream = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    stream.connect(os.path.join(node.dir, "ginnel.streams"))
+    stream.send(b"T" + ticket.encode())
+    return stream
+
+
+@contextlib.contextmanager
+def server_that_does_not_read(alice, bob):
+    """Its connection, whose stream has filled all buffers before its peer restarts."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        with Program(bob, "serve", str(port)):
+            with open_stream(alice, f"tcp:{port}") as stream, contextlib.suppress(TimeoutError):
+                stream.settimeout(1)
+                for _ in range(2000):
+                    stream.send(b"D" + bytes(32768))
+            alice.stop()
+            alice.start()
+            alice.call("wait", "--peer", "bob", "--timeout", "20")
+            with listener.accept()[0] as connection:
+                yield connection
+
+
 def streams_that_no_program_has_read(alice, bob):
     with post(bob, "streams", channel="stuck")[0]:
         for count in range(1000):
-            control, answer = post(alice, "stream", peer="bob", channel="stuck")
-            control.close()
-            ticket = json.loads(answer[answer.index("{"):]).get("stream")
-            if not ticket:
+            answer = open_stream(alice, "stuck")
+            if isinstance(answer, str):
                 break
-            with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as stream:  # its end is a reset
-                stream.connect(os.path.join(alice.dir, "ginnel.streams"))
-                stream.send(b"T" + ticket.encode())
+            answer.close()
         return check("a peer cannot fill the daemon with streams that it has reset",
-                     count > 256 and "E_REFUSED" in answer, f"{count} {answer}")
+                     count > 256 and "E_REFUSED" in str(answer), f"{count} {answer}")
 
 
 def starts_that_fail(alice, echo):
@@ -302,10 +328,10 @@ def reset(connection):
     connection.close()
 
 
-def is_reset(connection):
+def is_reset(connection, seconds=8):
     errors = select.poll()
     errors.register(connection, select.POLLERR)
-    return bool(errors.poll(8000))
+    return bool(errors.poll(seconds * 1000))
 
 
 def breaks_travel(alice, bob):
@@ -361,16 +387,18 @@ def main():
         bob = Peer(options.ginnel, folder, "bob", token)
         try:
             alice.call("wait", "--peer", "bob", "--timeout", "20")
-            good = bytes_go_both_ways(alice, bob, echo)
-            good &= refusals_are_told(alice, bob, echo)
-            good &= a_connection_waits_for_room(alice, bob, echo)
-            good &= a_connection_waits_for_descriptors(alice, bob, echo)
-            good &= starts_that_fail(alice, echo)
-            good &= a_serve_that_comes_back(alice, bob, echo)
-            good &= a_download_that_is_broken_off(alice, bob)
-            good &= breaks_travel(alice, bob)
-            good &= connections_that_outlast_their_streams(alice, bob)
-            good &= streams_that_no_program_has_read(alice, bob)
+            with server_that_does_not_read(alice, bob) as deaf:  # it takes 20 s, so the others run meanwhile
+                good = bytes_go_both_ways(alice, bob, echo)
+                good &= refusals_are_told(alice, bob, echo)
+                good &= a_connection_waits_for_room(alice, bob, echo)
+                good &= a_connection_waits_for_descriptors(alice, bob, echo)
+                good &= starts_that_fail(alice, echo)
+                good &= a_serve_that_comes_back(alice, bob, echo)
+                good &= a_download_that_is_broken_off(alice, bob)
+                good &= breaks_travel(alice, bob)
+                good &= connections_that_outlast_their_streams(alice, bob)
+                good &= streams_that_no_program_has_read(alice, bob)
+                good &= check("a reset reaches a server that does not read", is_reset(deaf, 40))
         finally:
             for peer in (alice, bob):
                 if peer.process.poll() is None:

@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A connection that we do not read is asked so often if it has broken.
+// An end that we do not read is asked so often if it has broken.
 constexpr Nanoseconds kBreakLookEach = 1s;
 constexpr Nanoseconds kDrainLookEach = 50ms;
 // After a break, the other end is reset if it takes nothing for so long.
@@ -34,7 +34,7 @@ void Bridge::start(std::function<void()> ended) {
 // end again and again.
 void Bridge::watch() {
   const io::Interest wanted{.read = !out_.source_over && out_.empty(), .write = tcp_full_};
-  if (!wanted.read || is_broken())
+  if (!wanted.read || tcp_full_ || is_broken())
     loop_.set_at_latest(alarm_, io::now() + (is_broken() ? kDrainLookEach : kBreakLookEach));
   const bool watched = std::exchange(watched_, wanted.read || wanted.write);
   if (!watched_) return loop_.unwatch(tcp_.fd());
@@ -145,6 +145,10 @@ void Bridge::break_tcp(int error) {
 void Bridge::look() {
   const auto self = shared_from_this();  // it may end
   if (const int error = tcp_.take_error()) break_tcp(error);
+  // While the connection takes nothing we do not read the stream, so only a write tells of its
+  // reset.
+  if (const auto probe = stream_.write({}); !probe && probe.error().code != Errc::kClosed)
+    stream_broken_ = true;
   pump();
 }
 

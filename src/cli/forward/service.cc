@@ -5,7 +5,6 @@
 #include <system_error>
 
 #include "base/allowance.h"
-#include "cli/allowed.h"
 #include "cli/peer_name.h"
 #include "io/clock.h"
 
@@ -34,10 +33,6 @@ bool say(Stream& stream, Verdict verdict) {
 
 }  // namespace
 
-bool Service::allows(const Id& peer) const {
-  return is_allowed(options_.allow, node_, peer);
-}
-
 bool Service::has_room_for(const Id& peer) const {
   const auto dials = std::ranges::count(dialling_, peer,
                                         [](const auto& row) { return row.second.stream->peer(); });
@@ -47,7 +42,7 @@ bool Service::has_room_for(const Id& peer) const {
 }
 
 void Service::take(Stream stream) {
-  if (!allows(stream.peer()))
+  if (!allowed_.contains(stream.peer()))
     return refuse(std::move(stream), Verdict::kNotAllowed, "--allow does not name it");
   if (!has_room_for(stream.peer()))
     return refuse(std::move(stream), Verdict::kTooMany, "it has too many connections here");

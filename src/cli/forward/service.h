@@ -7,7 +7,7 @@
 #include <ostream>
 #include <vector>
 
-#include "base/peer_text.h"
+#include "cli/allowed.h"
 #include "cli/forward/bridge.h"
 #include "cli/forward/task_queue.h"
 #include "cli/forward/verdict.h"
@@ -37,7 +37,6 @@ class Service {
     io::Alarm alarm;
   };
 
-  bool allows(const Id& peer) const;
   bool has_room_for(const Id& peer) const;
   void refuse(Stream stream, Verdict verdict, const std::string& why);
   void refuse_for_errno(Stream stream, int error);
@@ -50,6 +49,7 @@ class Service {
   TaskQueue& tasks_;
   std::ostream& err_;
   const Options options_;
+  AllowedIds allowed_{options_.allow, node_};
   std::uint64_t next_ = 1;
   Instant lines_spent_{};
   std::map<std::uint64_t, Dialling> dialling_;

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include "io/event_loop.h"
@@ -28,11 +29,10 @@ class TaskQueue {
     }
     loop_.wake();
   }
-  // On the loop's thread.
+  // On the loop's thread. Tasks that come meanwhile wait for the next round, so sockets have their
+  // turn, too.
   void run() {
-    for (std::vector<Task> tasks = take(); !tasks.empty(); tasks = take()) {
-      for (const Task& task : tasks) task();
-    }
+    for (const Task& task : take()) task();
   }
 
  private:

@@ -166,9 +166,10 @@ void Streams::unsubscribe(std::string_view channel) {
 bool Streams::accept(const StreamId& id) {
   const auto it = streams_.find(id);
   Session* session = find(id.peer);
-  if (it == streams_.end() || it->second.error || !session || !session->messages.channels) return false;
-  wake(*session);
-  if (session->messages.channels->open_lane(lane_out(id, it->second.channel))) return true;
+  if (it != streams_.end() && !it->second.error && session && session->messages.channels) {
+    wake(*session);
+    if (session->messages.channels->open_lane(lane_out(id, it->second.channel))) return true;
+  }
   refuse(id, Code::kRefused);
   return false;
 }

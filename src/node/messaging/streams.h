@@ -25,7 +25,7 @@ class Streams : Part {
   // Programs accept (no longer accept) streams of this channel. Each offer raises StreamOffered.
   void subscribe(std::string_view channel);
   void unsubscribe(std::string_view channel);
-  // False: the stream has ended meanwhile. Each offered stream must be accepted or refused.
+  // False: the stream has ended, and is forgotten. Each offered stream must be accepted or refused.
   bool accept(const StreamId& id);
   void refuse(const StreamId& id, control::StreamReset::Code code);
   // Returns how many bytes were taken or read, as in ginnel::Stream. After kWouldBlock,

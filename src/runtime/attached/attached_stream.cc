@@ -14,12 +14,20 @@ namespace {
 using stream_socket::Kind;
 using stream_socket::Sent;
 
+// Smaller packets are joined, or they would take many times the memory that is counted.
+constexpr std::size_t kPieceBytesMin = 1024;
+
 Error daemon_gone() { return {Errc::kUnreachable, "the daemon ended the stream", "ginnel status"}; }
 Error reset_here() { return {Errc::kClosed, "the stream was reset", ""}; }
 Error not_ready() { return {Errc::kWouldBlock, "the stream is not ready", ""}; }
 
 bool has_socket_room(int fd) {
   pollfd look{fd, POLLOUT, 0};
+  return ::poll(&look, 1, 0) > 0;
+}
+
+bool has_hung_up(int fd) {
+  pollfd look{fd, 0, 0};
   return ::poll(&look, 1, 0) > 0;
 }
 
@@ -84,7 +92,8 @@ void AttachedStream::move(GuestLoop::Inner& loop, const std::shared_ptr<Pipe>& p
 
 void AttachedStream::receive(Pipe& pipe) {
   std::array<std::byte, stream_socket::kPacketBytesMax> room;
-  while (!pipe.error && pipe.held_bytes < kHeldBytesMax) {
+  // Once the daemon has hung up no more can come, and the reason is behind what waits.
+  while (!pipe.error && (pipe.held_bytes < kHeldBytesMax || has_hung_up(pipe.fd.get()))) {
     bool gone = false;
     const auto packet = stream_socket::receive_packet(pipe.fd.get(), room, gone);
     if (gone) fail(pipe, daemon_gone());
@@ -97,7 +106,8 @@ void AttachedStream::receive(Pipe& pipe) {
 void AttachedStream::take(Pipe& pipe, const stream_socket::Packet& packet) {
   switch (packet.kind) {
     case Kind::kData:
-      pipe.held.push_back(to_vector(packet.body));
+      if (pipe.held.empty() || pipe.held.back().size() >= kPieceBytesMin) pipe.held.emplace_back();
+      pipe.held.back().insert(pipe.held.back().end(), packet.body.begin(), packet.body.end());
       pipe.held_bytes += packet.body.size();
       return;
     case Kind::kEnd: pipe.peer_ended = pipe.reader_waits = true; return;
@@ -165,6 +175,7 @@ Result<std::size_t, Error> AttachedStream::write(ConstBytes data) {
   std::unique_lock lock(pipe_->mutex);
   Pipe& pipe = *pipe_;
   if (pipe.error) return Fail(*pipe.error);
+  if (data.empty() && pipe.paused) look();  // nobody watches the socket for a reset
   if (pipe.finished) return Fail(Error{Errc::kClosed, "the stream was finished", ""});
   const std::size_t whole = data.size();
   while (!data.empty()) {

@@ -321,8 +321,16 @@ bool StreamApi::pump_out(Bridge& bridge) {
                                    : send(bridge, Kind::kData, ConstBytes(room).first(*read));
     if (!told) return false;
   }
-  if (bridge.failed) return !bridge.to_program.empty();
-  return tell_arrived(bridge);
+  if (bridge.failed && bridge.to_program.empty()) return false;
+  return may_wait(bridge) && tell_arrived(bridge);
+}
+
+// False: the stream is broken, and the program has not read for too long.
+bool StreamApi::may_wait(Bridge& bridge) {
+  if (bridge.to_program.empty() || daemon_.node().streams().read(*bridge.id, {})) return true;
+  if (!bridge.broken_at) bridge.broken_at = io::now();
+  daemon_.loop().set_at_latest(arrived_alarm_, *bridge.broken_at + kErrorPatience);
+  return io::now() < *bridge.broken_at + kErrorPatience;
 }
 
 bool StreamApi::tell_end(Bridge& bridge, const std::optional<Error>& error) {
@@ -356,7 +364,7 @@ bool StreamApi::tell_arrived(Bridge& bridge) {
 void StreamApi::tell_all_arrived() {
   std::vector<int> gone;
   for (auto& [fd, bridge] : bridges_) {
-    if (bridge.id && !tell_arrived(bridge)) gone.push_back(fd);
+    if (bridge.id && !(may_wait(bridge) && tell_arrived(bridge))) gone.push_back(fd);
     if (bridge.id) set_interest(bridge);
   }
   for (const int fd : gone) end(fd);

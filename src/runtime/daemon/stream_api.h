@@ -36,6 +36,8 @@ class StreamApi {
   static constexpr Nanoseconds kAcceptAgain = 100ms;
   // A program that does not show its ticket within this time loses the stream.
   static constexpr Nanoseconds kTicketTime = 10s;
+  // A program that leaves no room for the error of its stream for so long loses the connection.
+  static constexpr Nanoseconds kErrorPatience = 10s;
   // How often a program is told how many of its bytes have arrived.
   static constexpr Nanoseconds kArrivedEvery = 100ms;
 
@@ -64,6 +66,7 @@ class StreamApi {
     bool failed = false;        // the program was told an error; nothing follows it
     std::uint64_t written = 0;  // bytes that the program wrote
     std::uint64_t arrived_told = 0;
+    std::optional<Instant> broken_at;  // the stream broke while the socket was full
     bool watched = false;
   };
   struct Ticket {
@@ -96,6 +99,7 @@ class StreamApi {
   bool write(Bridge& bridge, ConstBytes data);
   bool send(Bridge& bridge, stream_socket::Kind kind, ConstBytes body);
   bool tell_end(Bridge& bridge, const std::optional<Error>& error);
+  bool may_wait(Bridge& bridge);
   bool tell_arrived(Bridge& bridge);
   void set_interest(Bridge& bridge);
   void end(int fd);
