@@ -1,5 +1,5 @@
 #include "base/assert.h"
-#include "runtime/bench/message.h"
+#include "daemon/link_bench/message.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto input = std::as_bytes(std::span(data, size));

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/reader.h"
-#include "runtime/names/name_table.h"
+#include "daemon/dns/name_table.h"
 
 using namespace ginnel;
 

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "proto/swim/limits.h"
-#include "runtime/gossip/engine/datagram_framing.h"
+#include "runtime/gossip/datagram_framing.h"
 
 namespace {
 

@@ -1,44 +1,49 @@
 # The deterministic world: links, NAT boxes, faults. Sees base; what runs whole nodes sees node too.
 # Never io.
-ginnel_module(sim
+ginnel_module(sim_world
   SOURCES classifier.cc drop.cc fabric.cc fault_injector.cc fault_plan.cc ledger.cc link.cc
           machine.cc nat_box.cc nat_config.cc places.cc test_hosts.cc topology.cc trace.cc world.cc
   DEPS ginnel_base
   TESTS event_queue_test.cc fault_test.cc ledger_test.cc link_test.cc nat_box_test.cc
         nat_preset_test.cc punch_test.cc topology_test.cc world_test.cc)
-target_include_directories(ginnel_sim PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
-
-# Events per second on this machine, for the README.
-add_executable(sim_throughput throughput.cc)
-target_link_libraries(sim_throughput PRIVATE ginnel_sim ginnel_options)
 
 # Whole nodes in the world.
 ginnel_module(sim_nodes
   SOURCES chaos.cc mesh/idle_mesh.cc network.cc node_host.cc node_schedule.cc questions.cc scale/hub_scale.cc
           seal_checker.cc stalls.cc stream_traffic.cc traffic.cc virtual_plane.cc
-  DEPS ginnel::sim ginnel::node
+  DEPS ginnel::sim_world ginnel::node
   TESTS load_test.cc mesh/mesh_test.cc node_schedule_test.cc questions_test.cc resume_test.cc scale/hub_scale_test.cc stall_test.cc
         stream_test.cc stream_traffic_test.cc whole_node_test.cc)
-add_executable(ginnel-sim-mesh mesh/ginnel_sim_mesh.cc)
-target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes ginnel_options)
-add_executable(ginnel-sim-scale scale/ginnel_sim_scale.cc crypto_memo.cc)
-target_link_libraries(ginnel-sim-scale PRIVATE ginnel_sim_nodes ginnel_options)
-add_executable(ginnel-sim-stalls ginnel_sim_stalls.cc)
-target_link_libraries(ginnel-sim-stalls PRIVATE ginnel_sim_nodes ginnel_options)
 
-# The same for users' own tests: include/ginnel/sim.h.
-ginnel_module(sim_library
-  SOURCES library/network.cc library/world_driver.cc
-  DEPS ginnel_sim_nodes ginnel_api)
+# The public simulator (include/ginnel/sim.h), for testing applications.
+add_library(ginnel_sim STATIC library/network.cc library/world_driver.cc)
+add_library(ginnel::sim ALIAS ginnel_sim)
+ginnel_bundle(ginnel_sim ginnel_sim_nodes ginnel_api)
+set_target_properties(ginnel_sim PROPERTIES EXPORT_NAME sim)
+
+if(NOT GINNEL_BUILD_TESTS AND NOT GINNEL_BUILD_BENCHMARKS)
+  return()
+endif()
+
+# Events per second on this machine, for the README.
+add_executable(sim_throughput throughput.cc)
+target_link_libraries(sim_throughput PRIVATE ginnel_sim_world)
+
+add_executable(ginnel-sim-mesh mesh/ginnel_sim_mesh.cc)
+target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes)
+add_executable(ginnel-sim-scale scale/ginnel_sim_scale.cc crypto_memo.cc)
+target_link_libraries(ginnel-sim-scale PRIVATE ginnel_sim_nodes)
+add_executable(ginnel-sim-stalls ginnel_sim_stalls.cc)
+target_link_libraries(ginnel-sim-stalls PRIVATE ginnel_sim_nodes)
 
 # Gossip: thousands of members, and Lifeguard's experiments.
 ginnel_module(sim_gossip
   SOURCES gossip/agent_net.cc gossip/gossip_net.cc gossip/lifeguard.cc gossip/scale.cc
           gossip/spread.cc
-  DEPS ginnel::sim ginnel::swim
+  DEPS ginnel::sim_world ginnel::swim
   TESTS gossip/lifeguard_test.cc gossip/scale_test.cc gossip/spread_test.cc)
 add_executable(ginnel-sim-gossip gossip/ginnel_sim_gossip.cc)
-target_link_libraries(ginnel-sim-gossip PRIVATE ginnel_sim_gossip ginnel_options)
+target_link_libraries(ginnel-sim-gossip PRIVATE ginnel_sim_gossip)
 add_test(NAME gossip_rows
   COMMAND ginnel-sim-gossip interval --members=16 --concurrent=2 --silent=4000 --part=SWIM)
 set_tests_properties(gossip_rows PROPERTIES LABELS sim TIMEOUT 60
@@ -49,9 +54,8 @@ ginnel_module(sim_election
   SOURCES election/council.cc
   DEPS ginnel::election
   TESTS election/council_test.cc)
-target_include_directories(ginnel_sim_election PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
 add_executable(ginnel-sim-election election/ginnel_sim_election.cc)
-target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_options)
+target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election)
 
 # A tunnel with repair over bad links, with TCP in it.
 ginnel_module(sim_links
@@ -59,13 +63,12 @@ ginnel_module(sim_links
           links/trial.cc links/tunnel.cc
   DEPS ginnel::channels ginnel::pace ginnel::repair
   TESTS links/links_test.cc)
-target_include_directories(ginnel_sim_links PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
-target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes ginnel_options)
+target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes)
 
 # Chaos from seeds: `./dev sim`, and a small run in CTest.
 add_executable(ginnel-sim ginnel_sim.cc crypto_memo.cc)
-target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes ginnel_options)
+target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes)
 foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
                  crypto_sign_ed25519_verify_detached)
   target_link_options(ginnel-sim PRIVATE -Wl,--wrap=${function})

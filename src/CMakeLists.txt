@@ -1,7 +1,29 @@
-# A module of an outer ring may depend on inner ones, never the reverse.
-foreach(module base crypto proto/stun proto/portmap proto/relay proto/path proto/wg proto/kcp proto/fec proto/kcpgo proto/pace
-        proto/repair proto/control proto/swim proto/election proto/access proto/transport transfer node/messaging/channels node/forward node api io emulator runtime api/c demo cli)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
-    add_subdirectory(${module})
-  endif()
+# The modules that can be used on their own: the install component `cores`.
+set(GINNEL_CORES base crypto proto/access proto/control proto/election proto/fec proto/kcp
+  proto/kcpgo proto/pace proto/path proto/portmap proto/relay proto/repair proto/stun proto/swim
+  proto/transport proto/wg)
+set(GINNEL_CORES ${GINNEL_CORES} PARENT_SCOPE)
+
+# Ninja starts jobs in this order. The largest modules come first, so that all cores stay busy.
+if(GINNEL_BUILD_DAEMON)
+  add_subdirectory(daemon)
+  add_subdirectory(cli)
+  add_subdirectory(transfer)
+endif()
+foreach(module node runtime api node/messaging/channels node/forward io ${GINNEL_CORES})
+  add_subdirectory(${module})
 endforeach()
+
+# The public library. (The target `ginnel` is the program.)
+add_library(libginnel)
+add_library(ginnel::ginnel ALIAS libginnel)
+ginnel_bundle(libginnel ginnel_c_api ginnel_memberlist)
+set_target_properties(libginnel PROPERTIES OUTPUT_NAME ginnel EXPORT_NAME ginnel
+  SOVERSION 1  # GINNEL_ABI_VERSION
+  VERSION 1.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+if(BUILD_SHARED_LIBS)
+  set(exports ${CMAKE_CURRENT_BINARY_DIR}/exports.map)
+  configure_file(${PROJECT_SOURCE_DIR}/cmake/exports.map.in ${exports} @ONLY)
+  target_link_options(libginnel PRIVATE LINKER:--version-script=${exports})
+  set_target_properties(libginnel PROPERTIES LINK_DEPENDS ${exports})
+endif()

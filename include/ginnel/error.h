@@ -3,6 +3,7 @@
 //
 // A value; allocates for its texts, so it is never made on a hot path.
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/result.h>
 
 #include <cstdint>
@@ -68,11 +69,11 @@ enum class Errc : std::uint8_t {
 };
 
 // "E_HUB_UNREACHABLE".
-std::string_view code_name(Errc code);
+GINNEL_EXPORT std::string_view code_name(Errc code);
 // The exit code of the command line for this error (docs/cli.md, "Errors").
-int exit_code(Errc code);
+GINNEL_EXPORT int exit_code(Errc code);
 
-struct Error {
+struct GINNEL_EXPORT Error {
   Errc code = Errc::kInternal;
   std::string text;  // what failed: why
   std::string hint;  // what to do next; may be empty
@@ -81,7 +82,7 @@ struct Error {
 };
 
 // What Result<T, Error>::value() throws: the only exception of the API.
-class BadResult : public std::runtime_error {
+class GINNEL_EXPORT BadResult : public std::runtime_error {
  public:
   explicit BadResult(Error error) : std::runtime_error(error.text), error_(std::move(error)) {}
   const Error& error() const { return error_; }

@@ -36,17 +36,12 @@
 #ifndef GINNEL_GINNEL_C_H
 #define GINNEL_GINNEL_C_H
 
+#include <ginnel/export.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #ifdef __cplusplus
 extern "C" {
-#endif
-
-#if defined(__GNUC__)
-#define GINNEL_EXPORT __attribute__((visibility("default")))
-#else
-#define GINNEL_EXPORT
 #endif
 
 /* Rises when programs that were compiled before can no longer run with the library. */

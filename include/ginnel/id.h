@@ -6,6 +6,8 @@
 //
 // A value: copies freely, orders, hashes. Never allocates but in text().
 #pragma once
+#include <ginnel/export.h>
+
 #include <array>
 #include <compare>
 #include <cstddef>
@@ -19,7 +21,7 @@ namespace ginnel {
 
 enum class Role : std::uint8_t { kPeer = 'C', kHub = 'S' };
 
-class Id {
+class GINNEL_EXPORT Id {
  public:
   using Uuid = std::array<std::uint8_t, 16>;
   static constexpr std::size_t kTextSize = 37;  // role letter + 36 characters of UUID

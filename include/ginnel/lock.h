@@ -10,6 +10,7 @@
 //
 // Thread-safe. Release it before its Node is destroyed, or the lock stays taken for 10 s more.
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/error.h>
 #include <ginnel/id.h>
 
@@ -32,7 +33,7 @@ namespace api {
 class HeldLock;
 }
 
-class Lock {
+class GINNEL_EXPORT Lock {
  public:
   // Called once, like a handler, if the lock is lost. At least 2 s pass before another one gets it.
   using OnLost = std::function<void(const Error&)>;

@@ -13,6 +13,7 @@
 // A child that fork() makes has no member: its calls fail with kClosed, its sockets are closed, and
 // destroying the object does nothing. The parent's member goes on.
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/error.h>
 #include <ginnel/memberlist_tuning.h>
 
@@ -45,7 +46,7 @@ struct MemberRow {
 // Carries datagrams and byte streams to other members where UDP and TCP cannot. One transport
 // serves one member. The member calls it on its own thread. The transport may call its Receiver
 // from any thread, but not from inside one of the member's calls.
-class Transport {
+class GINNEL_EXPORT Transport {
  public:
   using Stream = std::uint64_t;  // chosen by the transport, never used twice
 
@@ -137,7 +138,7 @@ struct MemberlistOptions {
 
 class MemberlistImpl;
 
-class Memberlist {
+class GINNEL_EXPORT Memberlist {
  public:
   using Nanoseconds = std::chrono::nanoseconds;
 

@@ -1,6 +1,7 @@
 // Messages that arrive on a channel, requests and their answers, and messages that were not
 // delivered.
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/error.h>
 #include <ginnel/id.h>
 
@@ -18,7 +19,7 @@ namespace ginnel {
 // One message as its handler sees it. Its views are valid only during the handler. A message from
 // owning(), such as the answer to a request, keeps its own data: its views are valid as long as the
 // message or a copy of it exists.
-class Message {
+class GINNEL_EXPORT Message {
  public:
   static Message owning(const Id& from, std::string from_name, std::string channel,
                         std::vector<std::byte> data) {
@@ -55,7 +56,7 @@ class Message {
 
 // A message that is answered once, in its handler or later, from any thread. All copies stand for
 // the same request; if the last copy goes without an answer, the request fails.
-class Request : public Message {
+class GINNEL_EXPORT Request : public Message {
  public:
   // Without a code, `data` is the answer. With a code, the request has failed.
   using Answer = std::function<Result<void, Error>(std::optional<Errc> code,

@@ -22,6 +22,7 @@
 //   pollfd wait{node.fd(), POLLIN, 0};           // beside the program's own descriptors
 //   while (::poll(&wait, 1, -1) >= 0) node.poll().value();
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/error.h>
 #include <ginnel/future.h>
 #include <ginnel/id.h>
@@ -58,13 +59,13 @@ struct Options {
 };
 
 // The text of $GINNEL_TOKEN, or nothing.
-std::string token_from_env();
+GINNEL_EXPORT std::string token_from_env();
 
 namespace api {
 class Backend;
 }
 
-class Node {
+class GINNEL_EXPORT Node {
  public:
   // Enrols with `token` if the folder has no identity yet, and returns when the identity is ready;
   // connecting continues in the background. Errors: kTokenMalformed, kTokenInvalid, kTokenUsed,

@@ -15,6 +15,7 @@
 // reached), kChanged (`if_seen`), kUnknownKey (nothing to erase), kClosed; an attached node also
 // gives the errors of Node::attach. After an error nothing has changed.
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/error.h>
 #include <ginnel/subscription.h>
 
@@ -45,7 +46,7 @@ struct SharedValue {
 using SharedHandler = std::function<void(const SharedValue&)>;
 
 // One value for the whole network: pekonode's Publish and Read.
-class Metadata {
+class GINNEL_EXPORT Metadata {
  public:
   explicit Metadata(api::Backend* backend) : backend_(backend) {}
 
@@ -62,7 +63,7 @@ class Metadata {
 };
 
 // Values by key.
-class Kv {
+class GINNEL_EXPORT Kv {
  public:
   explicit Kv(api::Backend* backend) : backend_(backend) {}
 

@@ -10,6 +10,7 @@
 // network.retain while something waits for it. Handlers are destroyed when the stream is over;
 // until then they keep alive what they hold, even a handle of the stream itself.
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/error.h>
 #include <ginnel/id.h>
 
@@ -24,7 +25,7 @@ namespace api {
 class StreamBackend;
 }
 
-class Stream {
+class GINNEL_EXPORT Stream {
  public:
   explicit Stream(std::shared_ptr<api::StreamBackend> impl);
   Stream(const Stream&);

@@ -1,5 +1,6 @@
 // The plain values that the API hands out: snapshots, never pointers into live state.
 #pragma once
+#include <ginnel/export.h>
 #include <ginnel/id.h>
 
 #include <chrono>
@@ -21,7 +22,7 @@ enum class PathKind : std::uint8_t {
   kRelayTcp,   // through a hub, over TCP
   kDirectTcp,  // a TCP connection of the two nodes
 };
-std::string_view path_kind_name(PathKind kind);
+GINNEL_EXPORT std::string_view path_kind_name(PathKind kind);
 
 struct PathInfo {
   PathKind kind = PathKind::kNone;
@@ -34,7 +35,7 @@ struct PathInfo {
 };
 
 enum class PeerState : std::uint8_t { kOnline, kConnecting, kDown };
-std::string_view peer_state_name(PeerState state);
+GINNEL_EXPORT std::string_view peer_state_name(PeerState state);
 
 // What was lost on the way to or from a peer since this node started. Every loss is counted here or
 // reported to the program that sent it.
@@ -56,7 +57,7 @@ enum class Pacing : std::uint8_t {
   kHubRate,  // a hub on the way has a rate
 };
 // "trial", "full", "pauses", "answers", "hub_rate"; empty for kNone.
-std::string_view pacing_name(Pacing pacing);
+GINNEL_EXPORT std::string_view pacing_name(Pacing pacing);
 
 // Repair of the IP packets that go to a peer over a path that loses some.
 struct RepairInfo {
@@ -92,7 +93,7 @@ struct HubInfo {
 };
 
 enum class MemberState : std::uint8_t { kAlive, kSuspect, kFailed, kLeft };
-std::string_view member_state_name(MemberState state);
+GINNEL_EXPORT std::string_view member_state_name(MemberState state);
 
 // A node of the network as gossip knows it.
 struct MemberInfo {

@@ -1,6 +1,6 @@
 # Manual pages and shell completions, made from the tables behind `ginnel help`.
 add_executable(ginnel-manual manual.cc)
-target_link_libraries(ginnel-manual PRIVATE ginnel_cli ginnel_options)
+target_link_libraries(ginnel-manual PRIVATE ginnel_cli)
 target_compile_definitions(ginnel-manual PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
 add_custom_command(OUTPUT share/man/man1/ginnel.1
@@ -14,8 +14,6 @@ add_custom_command(OUTPUT share/man/man1/ginnel.1
   COMMAND ginnel completion fish > share/fish/vendor_completions.d/ginnel.fish
   COMMAND ginnel-manual share/man
   DEPENDS ginnel ginnel-manual)
-add_custom_target(manual ALL DEPENDS share/man/man1/ginnel.1)
-add_dependencies(installed manual)
-set_property(TARGET installed APPEND PROPERTY GINNEL_FILES
-  ${CMAKE_CURRENT_BINARY_DIR}/share/man/man1/ginnel.1)
-install(DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/share/ DESTINATION ${CMAKE_INSTALL_DATADIR})
+add_custom_target(ginnel_manual ALL DEPENDS share/man/man1/ginnel.1)
+install(DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/share/ DESTINATION ${CMAKE_INSTALL_DATADIR}
+  COMPONENT program)

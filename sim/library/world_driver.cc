@@ -6,7 +6,7 @@ namespace ginnel::sim {
 namespace {
 
 constexpr Nanoseconds kStep = 1ms;
-// As in the drivers of real nodes (runtime/embedded/linger.h): the goodbye needs time to arrive.
+// As in the drivers of real nodes (api/embedded/linger.h): the goodbye needs time to arrive.
 constexpr Nanoseconds kLinger = 1s;
 constexpr Nanoseconds kGoodbye = 100ms;
 

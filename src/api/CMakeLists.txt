@@ -1,4 +1,25 @@
+# The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api
   SOURCES dispatcher.cc lock.cc lock_handlers.cc node.cc node_impl.cc node_stream.cc shared_data.cc stream.cc
   DEPS ginnel::base ginnel_node
   TESTS api_test.cc)
+
+# Its two backends: a node inside the process, and a client of the local daemon.
+ginnel_module(backends COLD
+  SOURCES daemon_client/attached_data.cc daemon_client/attached_lock.cc
+    daemon_client/attached_node.cc daemon_client/attached_stream.cc
+    daemon_client/attached_subscriptions.cc daemon_client/attached_view.cc
+    daemon_client/documents.cc daemon_client/feed.cc daemon_client/guest_loop.cc
+    daemon_client/link.cc daemon_client/open_query.cc daemon_client/pending_call.cc
+    embedded/embedded_driver.cc embedded/node_factory.cc embedded/polled_driver.cc
+  DEPS ginnel_api ginnel_runtime
+  TESTS daemon_client/documents_test.cc daemon_client/open_query_test.cc)
+ginnel_test(library_test SOURCES embedded/library_test.cc DEPS ginnel_backends ginnel_memberlist)
+
+ginnel_module(memberlist COLD
+  SOURCES memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
+    memberlist/memberlist_options.cc memberlist/transport_driver.cc memberlist/tuning.cc
+  DEPS ginnel_runtime_gossip
+  TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
+
+add_subdirectory(c)

@@ -1,5 +1,5 @@
 // What a public Node uses: a node core in this process (NodeImpl), or the local daemon
-// (runtime/attached).
+// (api/daemon_client).
 //
 // Any thread may call it, except where Driver says otherwise for an external loop.
 #pragma once

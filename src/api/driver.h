@@ -1,9 +1,9 @@
-// Runs a node core for the library: with a thread and sockets (runtime/embedded), or in the
+// Runs a node core for the library: with a thread and sockets (api/embedded), or in the
 // simulator.
 //
 // The core belongs to one thread, the driver's. Every method may be called from any thread. Called
 // on the driver's thread, methods that would wait for it return at once. If a driver has no thread
-// (runtime/embedded/polled_driver.h), all calls but stop() must come from one thread of the
+// (api/embedded/polled_driver.h), all calls but stop() must come from one thread of the
 // program.
 #pragma once
 #include <functional>

@@ -1,5 +1,5 @@
 // The public Node: each call goes to its Backend. Node::join, open and attach are in the runtime,
-// which has the drivers (runtime/node_factory.cc).
+// which has the drivers (api/embedded/node_factory.cc).
 #include <ginnel/node.h>
 
 #include <span>

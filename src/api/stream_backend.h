@@ -1,5 +1,5 @@
 // What a public Stream uses: a stream of a core in this process (NodeStream), or of the local
-// daemon (runtime/attached). It is destroyed with the program's last handle.
+// daemon (api/daemon_client). It is destroyed with the program's last handle.
 #pragma once
 #include <ginnel/stream.h>
 

@@ -1,14 +1,11 @@
-find_package(CLI11 REQUIRED)
-find_package(nlohmann_json 3.11 REQUIRED)
-
 # CMake reads the commit when it configures, and again when HEAD moves. The same commit gives the
 # same bytes. Packagers without a repository set GINNEL_COMMIT.
 set(GINNEL_COMMIT "" CACHE STRING "The commit that `ginnel version` names; empty: ask git")
-if(NOT GINNEL_COMMIT)
-  execute_process(COMMAND git rev-parse --short=12 HEAD WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+if(NOT GINNEL_COMMIT AND EXISTS ${PROJECT_SOURCE_DIR}/.git)
+  execute_process(COMMAND git rev-parse --short=12 HEAD WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
     OUTPUT_VARIABLE found_commit OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
   execute_process(COMMAND git rev-parse --path-format=absolute --git-path logs/HEAD
-    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
     OUTPUT_VARIABLE head_log OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
   if(EXISTS "${head_log}")
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${head_log}")
@@ -24,9 +21,12 @@ block()
   configure_file(version.cc.in version.cc @ONLY)
 endblock()
 
+# A separate module, so that a new commit recompiles only this file.
+ginnel_module(version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
+
 add_subdirectory(files)
 
-ginnel_module(cli NOT_INSTALLED
+ginnel_module(cli COLD
   SOURCES allowed.cc background.cc bugreport.cc child.cc completion.cc daemon.cc document.cc filter.cc help.cc
           help_config.cc help_errors.cc help_topics.cc human.cc known_peers.cc lock_holder.cc no_daemon.cc other_networks.cc parse.cc render.cc render_bench.cc render_host.cc run.cc standard_streams.cc table.cc files/progress.cc
           tag_words.cc tar.cc verb.cc verbs_admin.cc verbs_backup.cc verbs_bench.cc verbs_cluster.cc verbs_cluster_key.cc verbs_config.cc verbs_end.cc verbs_files.cc verbs_forward.cc verbs_gossip.cc verbs_host.cc verbs_hub_moved.cc
@@ -34,21 +34,11 @@ ginnel_module(cli NOT_INSTALLED
           qr_code.cc verbs_route.cc verbs_wg.cc
           verbs_acl.cc verbs_amend.cc forward/bridge.cc forward/forwarder.cc forward/service.cc
           top/screen.cc top/top_view.cc verbs_top.cc
-          ${CMAKE_CURRENT_BINARY_DIR}/version.cc
-  DEPS ginnel_cli_files ginnel_demo ginnel_runtime ginnel_runtime_gossip ginnel_runtime_host nlohmann_json::nlohmann_json
+  DEPS ginnel_cli_files ginnel_daemon ginnel_version
   TESTS bugreport_test.cc completion_test.cc document_test.cc filter_test.cc files/progress_test.cc top/top_view_test.cc
         forward/task_queue_test.cc help_test.cc parse_test.cc render_bench_test.cc render_test.cc standard_streams_test.cc verbs_test.cc)
-target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11 qrcodegen)
+target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11 ${GINNEL_QRCODEGEN_LIBRARY})
+target_include_directories(ginnel_cli SYSTEM PRIVATE ${GINNEL_QRCODEGEN_INCLUDE_DIR})
 
 add_executable(ginnel main.cc)
-target_link_libraries(ginnel PRIVATE ginnel_cli ginnel_options)
-
-# The whole demo: once on loopback, in its own namespace, and once behind two NATs. Needs root.
-add_test(NAME demo_loopback COMMAND unshare -n sh -c
-  "ip link set lo up && \"$1\" demo --loopback" sh $<TARGET_FILE:ginnel>)
-add_test(NAME demo_hubs COMMAND unshare -n sh -c
-  "ip link set lo up && \"$1\" demo hubs" sh $<TARGET_FILE:ginnel>)
-add_test(NAME demo_nat COMMAND ginnel demo)
-add_test(NAME demo_bad_link COMMAND ginnel demo bad-link)
-set_tests_properties(demo_loopback demo_hubs demo_nat demo_bad_link
-                     PROPERTIES LABELS netns TIMEOUT 120 RESOURCE_LOCK quiet)
+target_link_libraries(ginnel PRIVATE ginnel_cli)

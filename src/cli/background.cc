@@ -16,6 +16,7 @@
 
 #include "io/file.h"
 #include "runtime/control/error_document.h"
+#include "daemon/run_daemon.h"
 #include "runtime/setup.h"
 
 namespace ginnel::cli {

@@ -68,7 +68,7 @@ constexpr std::array kTopics = {
           "  ginnel bench PEER  measures the link without and with repair\n\n"
           "link.overhead_max limits the copies that save time; what is lost and 10 KB/s\n"
           "for small packets come on top (30 KB/s where packets are lost in bursts, unless\n"
-          "it is lowered). `ginnel demo bad-link` shows repair at work.\n"},
+          "it is lowered).\n"},
 };
 
 constexpr auto kNames = [] {

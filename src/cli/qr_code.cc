@@ -1,6 +1,6 @@
 #include "cli/qr_code.h"
 
-#include <qrcodegen/qrcodegen.h>
+#include <qrcodegen.h>
 
 #include <array>
 

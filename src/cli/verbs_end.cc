@@ -8,7 +8,7 @@
 #include "cli/daemon.h"
 #include "cli/run.h"
 #include "io/file.h"
-#include "runtime/host/leftovers.h"
+#include "daemon/diagnostics/leftovers.h"
 #include "runtime/identity_store/state_store.h"
 #include "runtime/setup.h"
 

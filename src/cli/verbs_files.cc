@@ -23,7 +23,7 @@
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/system_error.h"
-#include "runtime/daemon/patience.h"
+#include "daemon/patience.h"
 
 namespace ginnel::cli {
 namespace {

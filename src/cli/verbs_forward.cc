@@ -11,7 +11,7 @@
 #include "cli/verb.h"
 #include "io/descriptor_limit.h"
 #include "io/resolve.h"
-#include "runtime/attached/attached_node.h"
+#include "api/daemon_client/attached_node.h"
 
 namespace ginnel::cli {
 namespace {

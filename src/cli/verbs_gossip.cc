@@ -9,7 +9,7 @@
 #include "cli/tag_words.h"
 #include "proto/swim/limits.h"
 #include "runtime/config/load.h"
-#include "runtime/gossip/member/member.h"
+#include "daemon/gossip_agent/member.h"
 
 namespace ginnel::cli {
 namespace {

@@ -9,9 +9,9 @@
 #include "cli/help.h"
 #include "cli/render_host.h"
 #include "runtime/engine/forwarded_port.h"
-#include "runtime/host/doctor.h"
-#include "runtime/host/netcheck.h"
-#include "runtime/host/tcp_survey.h"
+#include "daemon/diagnostics/doctor.h"
+#include "daemon/diagnostics/netcheck.h"
+#include "daemon/diagnostics/tcp_survey.h"
 
 namespace ginnel::cli {
 namespace {

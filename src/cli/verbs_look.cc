@@ -6,7 +6,7 @@
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
 #include "cli/render.h"
-#include "runtime/gossip/cluster/documents.h"
+#include "daemon/cluster/documents.h"
 
 namespace ginnel::cli {
 namespace {

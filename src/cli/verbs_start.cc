@@ -11,10 +11,11 @@
 #include "cli/background.h"
 #include "cli/daemon.h"
 #include "cli/render.h"
+#include "daemon/run_daemon.h"
 #include "crypto/keys.h"
 #include "io/file.h"
 #include "runtime/config/values.h"
-#include "runtime/control/server.h"
+#include "daemon/control_server/server.h"
 #include "runtime/keys.h"
 
 namespace ginnel::cli {

@@ -20,7 +20,7 @@
 #include "crypto/base64.h"
 #include "crypto/dh.h"
 #include "runtime/control/error_document.h"
-#include "runtime/control/server.h"
+#include "daemon/control_server/server.h"
 
 namespace ginnel::cli {
 namespace {

@@ -1,11 +1,10 @@
-// ping, why, wait, demo.
+// ping, why, wait.
 #include <chrono>
 #include <thread>
 
 #include "cli/daemon.h"
 #include "cli/human.h"
 #include "cli/render.h"
-#include "demo/demo.h"
 #include "runtime/control/target.h"
 
 namespace ginnel::cli {
@@ -146,23 +145,6 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
   return 0;
 }
 
-Outcome run_demo(Context& context, const Arguments& arguments) {
-  const demo::Options options{.out = context.out,
-                              .colour = context.colour,
-                              .root = context.root,
-                              .loopback = arguments.has("--loopback")};
-  const std::string what = arguments.words.empty() ? "" : arguments.words[0];
-  const auto shown = [&]() -> Result<void, Error> {
-    if (what.empty()) return demo::run_demo(options);
-    if (what == "hubs") return demo::run_hubs_demo(options);
-    if (what == "bad-link" && options.loopback)
-      return Fail(usage("demo", "bad-link needs namespaces and TUN, so it takes no --loopback"));
-    if (what == "bad-link") return demo::run_link_demo(options);
-    return Fail(usage("demo", "there is no demo " + what));
-  }();
-  return shown ? Outcome(0) : Fail(shown.error());
-}
-
 }  // namespace
 
 std::vector<Verb> try_verbs() {
@@ -202,15 +184,6 @@ std::vector<Verb> try_verbs() {
        0,
        run_wait},
       bench_verb(),
-      {"demo",
-       "[hubs|bad-link]",
-       "Show what it does: behind NATs, without a hub, over a bad link",
-       {"sudo ginnel demo", "ginnel demo hubs", "sudo ginnel demo bad-link"},
-       {{"Demo", {{"--loopback", "", "without namespaces and TUN, as it is without root"}}}},
-       {1, 130},
-       0,
-       1,
-       run_demo},
   };
 }
 

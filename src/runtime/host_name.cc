@@ -7,7 +7,7 @@
 
 #include "base/address.h"
 #include "runtime/config/values.h"
-#include "runtime/names/bare_names.h"
+#include "base/reserved_name.h"
 
 namespace ginnel::runtime {
 

@@ -1,8 +1,7 @@
-// The functions behind the commands that create or run a node. They are the boundary between the
+// The functions behind the commands that create a node. They are the boundary between the
 // command line and the node.
 //
 //   auto made = runtime::init_node({.places = places, .hub = true, .name = "hub-a"});
-//   return runtime::run_daemon({.places = places, .on_ready = notify});
 //
 // Each call blocks. Not thread-safe.
 #pragma once
@@ -75,14 +74,5 @@ Result<void, Error> forget_network(const identity::Places& places);
 // The name that stays taken in the network if this folder is erased and no hub is told. nullopt: no
 // name stays taken, because this node or a shared secret made the network.
 std::optional<std::string> name_left_behind(const identity::Places& places);
-
-struct DaemonOptions {
-  identity::Places places;
-  std::function<void()> on_ready;  // identity is loaded, socket is open, TUN is up or was refused
-};
-// Runs the node until SIGTERM, SIGINT or `down`, and then leaves the network properly. Logs to
-// stderr. Errors: kNotJoined, kAlreadyRunning, kPortBusy, kAddressInUse, kKeyUnreadable,
-// kKeyFileMode, kConfig*, kPermission.
-Result<void, Error> run_daemon(const DaemonOptions& options);
 
 }  // namespace ginnel::runtime

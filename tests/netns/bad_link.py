@@ -1,4 +1,4 @@
-"""Two hosts with a bad link between them, made by `ginnel-link` (tools/link/README.md).
+"""Two hosts with a bad link between them, made by `ginnel-link` (tools/link_emulator/README.md).
 
     with BadLink(program, "delay=50 rate=100 loss=1") as link, Mesh(binary, link) as mesh:
         link.tell("loss=5")

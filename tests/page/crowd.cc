@@ -3,8 +3,8 @@
 #include <cstdio>
 
 #include "runtime/control/document.h"
-#include "runtime/daemon/documents.h"
-#include "runtime/daemon/map_api.h"
+#include "daemon/documents.h"
+#include "daemon/map_api.h"
 #include "sim/network.h"
 
 namespace ginnel::sim {

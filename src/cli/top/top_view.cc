@@ -8,7 +8,7 @@
 
 #include "cli/human.h"
 #include "cli/table.h"
-#include "runtime/page/rate_history.h"
+#include "daemon/web_ui/rate_history.h"
 
 namespace ginnel::cli {
 namespace {

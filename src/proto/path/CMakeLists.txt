@@ -1,6 +1,6 @@
 # For tests only: two agents and the internet between them.
-add_library(ginnel_nat_world STATIC testing/nat_world.cc)
-target_link_libraries(ginnel_nat_world PUBLIC ginnel_path PRIVATE ginnel_options)
+add_library(ginnel_nat_world STATIC EXCLUDE_FROM_ALL testing/nat_world.cc)
+target_link_libraries(ginnel_nat_world PUBLIC ginnel_path)
 
 ginnel_module(path
   SOURCES agent.cc agent_introduction.cc agent_selection.cc candidate.cc pair.cc probe_budget.cc

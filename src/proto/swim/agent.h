@@ -22,6 +22,17 @@ enum class App : std::uint8_t {
   // users begin with kUserEnvelope, to tell them from the rest.
   kGinnel,
 };
+constexpr std::string_view app_name(App app) {
+  switch (app) {
+    case App::kNone:
+      return "none";
+    case App::kSerf:
+      return "serf";
+    case App::kGinnel:
+      return "ginnel";
+  }
+  return "";
+}
 constexpr bool speaks_serf(App app) { return app != App::kNone; }
 // The first byte of a user's message under kGinnel; neither serf's nor metadata's.
 inline constexpr std::byte kUserEnvelope{0x75};  // 'u'

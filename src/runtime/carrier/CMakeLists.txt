@@ -1,5 +1,3 @@
-find_package(OpenSSL 3.0 REQUIRED)
-
 ginnel_module(runtime_carrier
   SOURCES bundles.cc carrier.cc connection.cc opening.cc stream.cc ways.cc
   DEPS ginnel_io ginnel_transport OpenSSL::SSL

@@ -1,5 +1,3 @@
-find_package(Threads REQUIRED)
-
 ginnel_module(runtime_forwarding
   SOURCES forwarding_threads.cc receive_loop.cc sender.cc transmit_loop.cc tun_batch.cc
   DEPS ginnel_base ginnel_forward ginnel_io ginnel_runtime_carrier ginnel_wg Threads::Threads

@@ -1,0 +1,85 @@
+# Compiler and linker flags. All are directory-scoped, so none reaches a parent project.
+include(CheckCXXCompilerFlag)
+include(CheckPIESupported)
+
+set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_VISIBILITY_PRESET hidden)
+set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
+set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+check_pie_supported(LANGUAGES CXX)
+set(CMAKE_UNITY_BUILD ${GINNEL_UNITY_BUILD})
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+
+include_directories(BEFORE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
+include_directories(${PROJECT_SOURCE_DIR})  # sim/ and tools/
+add_compile_definitions(_FILE_OFFSET_BITS=64)
+add_compile_options(-Wall -Wextra -Wshadow -Wconversion
+  -Wno-missing-field-initializers  # designated initializers rely on member defaults
+  -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=
+  -ffp-contract=off  # fused multiply-add would make simulations differ between architectures
+  -ffunction-sections)
+add_link_options(LINKER:--gc-sections,--as-needed)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # False positives inside std::variant and std::vector; notes about ABI changes in GCC 7 and 10.
+  add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overread -Wno-psabi)
+  # Running GCC's garbage collector less often trades memory for compile time.
+  cmake_host_system_information(RESULT ginnel_memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+  cmake_host_system_information(RESULT ginnel_cores QUERY NUMBER_OF_LOGICAL_CORES)
+  math(EXPR ginnel_ample_memory_mib "(${ginnel_cores} + 2) * 4096")
+  if(ginnel_memory_mib GREATER ginnel_ample_memory_mib)
+    add_compile_options(--param=ggc-min-expand=400 --param=ggc-min-heapsize=1000000)
+  endif()
+else()
+  add_compile_options(-Wno-sign-conversion)  # implied by -Wconversion in Clang only
+endif()
+
+# Source: OpenSSF, "Compiler Options Hardening Guide for C and C++".
+function(ginnel_harden)
+  set(CMAKE_REQUIRED_FLAGS -Werror=unused-command-line-argument)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    set(CMAKE_REQUIRED_FLAGS "")
+  endif()
+  foreach(flag -fstack-protector-strong -fstack-clash-protection
+               -fcf-protection=full -mbranch-protection=standard)
+    string(MAKE_C_IDENTIFIER "GINNEL_HAS${flag}" supported)
+    check_cxx_compiler_flag(${flag} ${supported})
+    if(${supported})
+      add_compile_options(${flag})
+    endif()
+  endforeach()
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)
+  add_link_options(LINKER:-z,relro,-z,now,-z,noexecstack)
+
+  # _FORTIFY_SOURCE requires optimization and hides errors from sanitizers. A level set by the
+  # distribution takes precedence.
+  foreach(config IN LISTS CMAKE_CONFIGURATION_TYPES ITEMS "${CMAKE_BUILD_TYPE}")
+    string(TOUPPER "${config}" upper)
+    set(flags "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${upper}}")
+    if(flags MATCHES "-O[1-3gsz]" AND NOT flags MATCHES "_FORTIFY_SOURCE|-fsanitize"
+       AND NOT GINNEL_SANITIZE)
+      add_compile_options("$<$<CONFIG:${config}>:SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3>")
+    endif()
+  endforeach()
+endfunction()
+if(GINNEL_HARDEN)
+  ginnel_harden()
+endif()
+
+if(GINNEL_SANITIZE)
+  add_compile_options(-fsanitize=${GINNEL_SANITIZE} -fno-sanitize-recover=all
+    -fno-omit-frame-pointer)
+  add_link_options(-fsanitize=${GINNEL_SANITIZE})
+  if(GINNEL_SANITIZE STREQUAL "thread")
+    # ThreadSanitizer does not model fences. Asio's are redundant with the mutexes of its queues.
+    add_compile_definitions(BOOST_ASIO_DISABLE_FENCED_BLOCK)
+    add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
+  endif()
+endif()
+if(GINNEL_FUZZ)
+  # The profile counters are for tools/coverage.
+  add_compile_options(-fsanitize=fuzzer-no-link -fprofile-instr-generate -fcoverage-mapping)
+  add_link_options(-fprofile-instr-generate)
+endif()

@@ -1,0 +1,11 @@
+/* GINNEL_EXPORT marks the declarations that the shared library exports. */
+#ifndef GINNEL_EXPORT_H
+#define GINNEL_EXPORT_H
+
+#if defined(__GNUC__)
+#define GINNEL_EXPORT __attribute__((visibility("default")))
+#else
+#define GINNEL_EXPORT
+#endif
+
+#endif

@@ -1,0 +1,132 @@
+// The local daemon's node, behind the interface of the public Node. Each call is a request to the
+// control socket, and each subscription is a stream of it (runtime/control/README.md).
+//
+//   auto node = AttachedNode::attach(places.socket);
+//
+// Any thread may call it. One thread of its own receives the answers, subscriptions and streams and
+// calls the handlers; without that thread, the program's poll() does it (guest_loop.h). When the
+// daemon stops, calls fail with kNotRunning until it runs again. Subscriptions are then opened
+// again without the program's help (feed.h).
+#pragma once
+#include <atomic>
+#include <filesystem>
+#include <map>
+
+#include "api/backend.h"
+#include "api/daemon_client/attached_lock.h"
+#include "api/daemon_client/attached_stream.h"
+#include "api/daemon_client/feed.h"
+#include "api/daemon_client/pending_call.h"
+
+namespace ginnel::runtime {
+
+class AttachedNode final : public api::Backend {
+ public:
+  // The most calls, and the most subscriptions, that may be open at the same time. At the limit a
+  // call fails with kWouldBlock, and the handler of a new subscription is never called.
+  static constexpr std::size_t kCallsMax = 64;
+  static constexpr std::size_t kFeedsMax = 64;
+  // The daemon keeps the deadline of a call. If its answer is later than the deadline by this time,
+  // the daemon is broken, and the call fails here.
+  static constexpr Nanoseconds kGrace = 5s;
+
+  // Errors: kNotRunning (no daemon listens there), kPermission, kTimeout.
+  static Result<std::unique_ptr<AttachedNode>, Error> attach(const std::filesystem::path& socket,
+                                                             Loop loop = Loop::kManaged);
+  ~AttachedNode() override;
+
+  Id id() const override { return id_; }
+  std::string name() const override { return name_; }
+
+  Result<void, Error> send(std::string_view peer, std::string_view channel,
+                           ConstBytes data) override;
+  Result<void, Error> send_datagram(std::string_view peer, std::string_view channel,
+                                    ConstBytes data) override;
+  void send_acked(const std::vector<std::string>& peers, std::string_view channel, ConstBytes data,
+                  Nanoseconds deadline, api::AckedDone done) override;
+  void request(std::string_view peer, std::string_view channel, ConstBytes data,
+               Nanoseconds deadline, api::RequestDone done) override;
+
+  Subscription on_message(std::string_view channel, api::MessageHandler handler) override;
+  Subscription on_request(std::string_view channel, api::RequestCallback handler) override;
+  void open_stream(std::string_view peer, std::string_view channel, Nanoseconds deadline,
+                   api::StreamDone done) override;
+  Subscription on_stream(std::string_view channel, api::StreamCallback handler) override;
+  Subscription on_undelivered(api::UndeliveredHandler handler) override;
+  Subscription on_path(api::PathHandler handler) override;
+  Subscription on_member(api::MemberHandler handler) override;
+  Subscription on_writable(api::WritableHandler handler) override;
+
+  std::optional<MasterInfo> master() override;
+  Subscription on_master(api::MasterHandler handler) override;
+  void lock(api::LockCall wish) override;  // attached_lock.cc
+
+  std::vector<PeerInfo> peers() override;
+  std::vector<HubInfo> hubs() override;
+  std::vector<MemberInfo> members() override;
+  std::map<std::string, std::string> tags() override;
+  Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
+                                  const std::vector<std::string>& del) override;
+  Result<std::string, Error> put(const api::SharedKey& key, ConstBytes data,
+                                 std::string_view if_seen) override;
+  Result<std::string, Error> erase(const api::SharedKey& key, std::string_view if_seen) override;
+  std::optional<SharedValue> get(const api::SharedKey& key) override;
+  std::vector<std::string> keys(std::string_view prefix) override;
+  Subscription on_shared(const api::SharedKey& prefix, SharedHandler handler) override;
+  std::optional<PathInfo> path(std::string_view peer) override;
+  std::vector<Attempt> why(std::string_view peer) override;
+  bool wait_online(Nanoseconds limit) override;
+  void run() override;
+  void stop() override;
+  bool in_handler() const override { return shared_->loop->in_handler(); }
+  std::function<Result<Nanoseconds, Error>()> waiting() const override;
+  int fd() const override;
+  std::optional<std::chrono::steady_clock::time_point> next_deadline() const override;
+  Result<void, Error> poll(std::chrono::steady_clock::time_point until) override;
+
+ private:
+  // The node and its subscriptions share this, because a subscription may outlive the node.
+  struct Shared {
+    const std::shared_ptr<Link> link;
+    const std::shared_ptr<GuestLoop> loop;
+    std::atomic<bool> stopped{false};
+    std::atomic<std::uint64_t> next_number{1};
+    std::atomic<std::size_t> feed_count{0};  // includes those that are being opened
+    std::atomic<std::size_t> call_count{0};
+    // The subscriptions by their number. Only the loop's thread uses them.
+    std::map<std::uint64_t, std::shared_ptr<Feed>> feeds;
+    std::map<std::uint64_t, std::shared_ptr<PendingCall>> calls;
+    std::map<std::uint64_t, std::shared_ptr<AttachedLock>> locks;  // they count as calls
+
+    // False: `max` places are taken already.
+    static bool take_place(std::atomic<std::size_t>& taken, std::size_t max) {
+      if (taken.fetch_add(1) < max) return true;
+      --taken;
+      return false;
+    }
+  };
+
+  explicit AttachedNode(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
+  Result<void, Error> send_now(std::string_view peer, std::string_view channel, ConstBytes data,
+                               bool datagram);
+  // Calls `done` once, like a handler.
+  void call_behind(const control_api::Query& query, Nanoseconds limit,
+                   PendingCall::Answered done);
+  Subscription subscribe(control_api::Query query, Feed::OnLine on_line);
+  Subscription watch(const char* event, Feed::OnLine handler);
+  static Result<Stream, Error> fetch(Shared& shared, const nlohmann::json& document,
+                                     const std::string& channel);
+  static void end_feed(Shared& shared, std::uint64_t number);
+
+  // Serves until `until`, or until stop() is called. A handler may destroy the node meanwhile, so
+  // this function uses only its arguments.
+  static void serve(const std::shared_ptr<Shared>& shared,
+                    std::chrono::steady_clock::time_point until);
+
+  const std::shared_ptr<Shared> shared_;
+  Id id_;
+  std::string name_;
+  std::string network_;
+};
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,60 @@
+#include "api/daemon_client/guest_loop.h"
+
+#include <future>
+
+#include "io/signals_blocked.h"
+
+namespace ginnel::runtime {
+
+std::shared_ptr<GuestLoop> GuestLoop::start(std::shared_ptr<Link> link, Loop loop) {
+  auto events = io::EventLoop::make();
+  if (!events) return nullptr;
+  auto inner = std::make_shared<Inner>(Inner{std::move(link), *std::move(events)});
+  inner->events->stay_in_this_process();
+  std::shared_ptr<GuestLoop> out(new GuestLoop(inner));
+  if (loop == Loop::kExternal) return out;
+  out->thread_ = io::thread_without_signals([inner] { inner->events->run(); });
+  return out;
+}
+
+// Tasks that were posted before are done first. The last stream may be released inside its own
+// handler, on the loop's thread; that thread cannot wait for itself.
+GuestLoop::~GuestLoop() {
+  if (is_forked()) {
+    // The thread does not exist in this process, and the loop's descriptors may be other files now.
+    // So both are leaked on purpose.
+    (void)new std::shared_ptr<Inner>(inner_);
+    (void)new std::thread(std::move(thread_));
+    return;
+  }
+  if (is_polled()) return;
+  inner_->events->post_end([events = inner_->events.get()] { events->stop(); });
+  if (is_here()) {
+    thread_.detach();
+  } else {
+    thread_.join();
+  }
+}
+
+void GuestLoop::run(const Work& work) {
+  if (is_forked()) return;
+  if (is_polled() || is_here()) return work(*inner_);
+  const auto done = std::make_shared<std::promise<void>>();  // the loop may still be in set_value()
+  inner_->events->post_end([&work, done, inner = inner_.get()] {
+    work(*inner);
+    done->set_value();
+  });
+  done->get_future().wait();
+}
+
+// The loop sets its timer at the start of a round. It is set once more at the end, so that the
+// descriptor becomes readable at the next deadline.
+void GuestLoop::step(Nanoseconds max_wait) {
+  if (stepping_ || is_forked()) return;  // a handler calls poll()
+  stepping_ = true;
+  inner_->events->run_once(max_wait);
+  if (!is_forked()) inner_->events->arm_timer();
+  stepping_ = false;
+}
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,105 @@
+#include "api/embedded/polled_driver.h"
+
+#include "base/assert.h"
+#include "io/clock.h"
+#include "api/embedded/linger.h"
+
+namespace ginnel::runtime {
+
+using SteadyClock = std::chrono::steady_clock;
+
+Result<std::unique_ptr<PolledDriver>, Error> PolledDriver::open(Prepared prepared) {
+  std::unique_ptr<PolledDriver> out(new PolledDriver(std::move(prepared)));
+  if (auto opened = out->engine_.open(); !opened) return Fail(opened.error());
+  return out;
+}
+
+void PolledDriver::start(EventHandler handler) {
+  engine_.on_event([this, handler = std::move(handler)](const node::Event& event) {
+    handler(engine_.node(), io::now(), event);
+  });
+  engine_.loop().stay_in_this_process({engine_.prepared().lock.fd()});
+  engine_.loop().wake();  // the first poll() sends the core's first datagrams
+}
+
+bool PolledDriver::with_core(const Work& work) {
+  if (closed_ || is_forked()) return false;
+  work(engine_.node(), io::now());
+  if (!stepping_) engine_.loop().wake();
+  return true;
+}
+
+// The loop sets its timer at the start of a round. It is set once more at the end, so that the
+// descriptor becomes readable at the next deadline.
+void PolledDriver::step(Nanoseconds max_wait) {
+  stepping_ = true;
+  engine_.loop().run_once(max_wait);
+  if (!is_forked()) engine_.loop().arm_timer();
+  stepping_ = false;
+}
+
+void PolledDriver::close_behind(std::shared_ptr<void> owner) {
+  owner_ = std::move(owner);
+  stop();
+}
+
+void PolledDriver::close_if_left() {
+  if (!owner_ || stepping_) return;
+  const auto owner = std::move(owner_);  // this object is destroyed with it
+  close();
+}
+
+bool PolledDriver::wait_until(const Condition& condition, Nanoseconds limit) {
+  const Instant end = io::now() + limit;
+  bool holds = false;
+  while (!closed_ && !owner_ && !is_forked()) {
+    const Instant now = io::now();
+    holds = condition(engine_.node(), now);
+    if (holds || stepping_ || now >= end) break;
+    step(std::min<Nanoseconds>(end - now, kLook));
+  }
+  close_if_left();
+  return holds;
+}
+
+void PolledDriver::run() {
+  while (!stepping_ && !closed_ && !is_forked() && !stopped_.load()) step(kRunWait);
+  close_if_left();
+}
+
+void PolledDriver::stop() {
+  if (is_forked()) return;
+  stopped_.store(true);
+  engine_.loop().wake();
+}
+
+std::optional<SteadyClock::time_point> PolledDriver::next_deadline() const {
+  const auto next = engine_.loop().next_deadline();
+  if (!next || closed_ || is_forked()) return std::nullopt;
+  return SteadyClock::now() + (*next - io::now());
+}
+
+// Events that become ready during the call are handled too, until `until` has passed.
+bool PolledDriver::poll(SteadyClock::time_point until) {
+  if (stepping_ || closed_ || is_forked()) return true;
+  step(0ns);
+  for (auto now = SteadyClock::now(); now < until && !stopped_.load() && !is_forked();
+       now = SteadyClock::now()) {
+    step(std::min<Nanoseconds>(until - now, kRunWait));
+  }
+  close_if_left();
+  return true;
+}
+
+void PolledDriver::close() {
+  if (closed_) return;
+  GINNEL_ASSERT(!stepping_);
+  if (engine_.is_open()) {
+    wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; }, kLinger);
+    engine_.leave();
+    engine_.run();
+  }
+  closed_ = true;
+}
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,71 @@
+// The keys of a program's member, which can change while it runs (memberlist's Keyring).
+#include <ginnel/memberlist.h>
+
+#include "api/memberlist/memberlist_impl.h"
+#include "api/memberlist/memberlist_options.h"
+
+namespace ginnel::gossip {
+namespace {
+
+using Change = std::function<Result<void, swim::KeyError>(swim::KeyRing&, crypto::AesKey)>;
+
+std::string_view why_not(swim::KeyError error) {
+  switch (error) {
+    case swim::KeyError::kNoSuchKey: return "there is no such key";
+    case swim::KeyError::kPrimaryKey: return "it is in use; use another one first";
+    case swim::KeyError::kRingFull: return "16 keys are there already";
+  }
+  return "";
+}
+
+Result<void, Error> change_key(MemberlistImpl& impl, std::string_view what,
+                               std::span<const std::byte> bytes, const Change& change) {
+  auto key = key_of(bytes);
+  if (!key) return Fail(key.error());
+  Result<void, Error> out =
+      Fail(Error{Errc::kClosed, std::string(what) + ": the member was shut down", ""});
+  impl.with([&](swim::Agent& agent, Instant) {
+    const auto done = change(agent.keys(), *std::move(key));
+    out = {};
+    if (done) return;
+    const std::string why(why_not(done.error()));
+    out = Fail(Error{Errc::kRefused, std::string(what) + ": " + why, ""});
+  });
+  return out;
+}
+
+}  // namespace
+
+Result<void, Error> Memberlist::add_key(std::span<const std::byte> key) {
+  return change_key(*impl_, "add_key", key, [](swim::KeyRing& ring, crypto::AesKey added) {
+    return ring.install(std::move(added));
+  });
+}
+
+Result<void, Error> Memberlist::use_key(std::span<const std::byte> key) {
+  return change_key(*impl_, "use_key", key, [](swim::KeyRing& ring, const crypto::AesKey& used) {
+    return ring.use(used.bytes());
+  });
+}
+
+Result<void, Error> Memberlist::remove_key(std::span<const std::byte> key) {
+  return change_key(*impl_, "remove_key", key, [](swim::KeyRing& ring, const crypto::AesKey& old) {
+    return ring.remove(old.bytes());
+  });
+}
+
+std::vector<Data> Memberlist::key_ring() const {
+  std::vector<Data> out;
+  impl_->with([&](swim::Agent& agent, Instant) {
+    for (std::size_t i = 0; i < agent.keys().size(); ++i) {
+      out.push_back(to_vector(agent.keys().key(i)));
+    }
+  });
+  return out;
+}
+
+void Memberlist::require_encryption(bool incoming, bool outgoing) {
+  impl_->with([&](swim::Agent& agent, Instant) { agent.set_verify(incoming, outgoing); });
+}
+
+}  // namespace ginnel::gossip

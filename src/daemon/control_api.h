@@ -1,0 +1,87 @@
+// Answers the requests of the control socket. Each request goes to the part that knows its path,
+// and each event of the node goes to all parts. runtime/control/README.md describes the paths and
+// bodies.
+//
+// It lives on the loop's thread.
+#pragma once
+#include <nlohmann/json.hpp>
+
+#include "node/node.h"
+#include "daemon/control_server/line_ring.h"
+#include "daemon/control_server/message.h"
+#include "daemon/access_api.h"
+#include "daemon/bench_api.h"
+#include "daemon/guest_api.h"
+#include "daemon/lock_api.h"
+#include "daemon/map_api.h"
+#include "daemon/master_api.h"
+#include "daemon/message_api.h"
+#include "daemon/node_cluster.h"
+#include "daemon/ping_api.h"
+#include "daemon/register_api.h"
+#include "daemon/request_api.h"
+#include "daemon/route_api.h"
+#include "daemon/stream_api.h"
+#include "daemon/subscription_api.h"
+#include "daemon/undelivered_log.h"
+#include "daemon/wait_api.h"
+#include "daemon/watch_api.h"
+
+namespace ginnel::runtime {
+
+class Daemon;
+
+class ControlApi {
+ public:
+  // `socket` is the path of the control socket. The stream socket is in the same folder.
+  ControlApi(Daemon& daemon, const std::filesystem::path& socket);
+
+  void answer(const control_api::Request& request, const control_api::Responder& responder);
+  void handle(const node::Event& event);
+
+ private:
+  using json = nlohmann::json;
+  using Responder = control_api::Responder;
+
+  void dispatch(const control_api::Request& request, const Responder& responder);
+  // Answers the requests that no other part handles. False: the path is not one of these.
+  bool answer_own(const control_api::Request& request, const json& body,
+                  const Responder& responder);
+  void status(const Responder& responder);
+  void peers(const Responder& responder);
+  void hubs(const Responder& responder);
+  void why(const std::string& peer, const Responder& responder);
+  void look_for_hubs(const json& body, const Responder& responder);
+  void reload(const Responder& responder);
+  void leave(const Responder& responder);
+  void rotate_key(const Responder& responder);
+  void tell_rotated(const node::KeyRotated& rotated);
+  void forget(const Responder& responder);
+  void tell_ended(const node::IdentityEnded& ended);
+  void wg_show(const Responder& responder);
+  void lines(const control_api::LineRing& ring, const json& body, const Responder& responder);
+
+  Daemon& daemon_;
+  NodeCluster members_;
+  gossip::ClusterApi cluster_;
+  MessageApi messages_;
+  SubscriptionApi subscriptions_;
+  RequestApi requests_;
+  StreamApi streams_;
+  PingApi pings_;
+  WaitApi waits_;
+  WatchApi watch_;
+  RouteApi routes_;
+  GuestApi guests_;
+  RegisterApi register_;
+  AccessApi access_;
+  MasterApi master_;
+  MapApi map_;
+  LockApi locks_;
+  BenchApi bench_;
+  UndeliveredLog undelivered_;
+  std::optional<Responder> rotating_;  // waits for `ginnel key rotate`; the node does one at a time
+  std::vector<Responder> forgetting_;  // wait for `ginnel leave --forget`
+};
+
+}  // namespace ginnel::runtime

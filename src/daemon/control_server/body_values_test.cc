@@ -1,0 +1,25 @@
+#include "daemon/control_server/body_values.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace ginnel::control_api {
+namespace {
+
+TEST(BodyValues, AreCountedWithTheirNames) {
+  EXPECT_EQ(values_at_most(""), 1u);
+  EXPECT_EQ(values_at_most(R"("a")"), 1u);
+  EXPECT_EQ(values_at_most(R"({"a":[1,2],"b":{}})"), 8u);
+  EXPECT_EQ(values_at_most(std::string(1000, '[')), 1001u);
+}
+
+TEST(BodyValues, WhatStandsInAStringIsNone) {
+  EXPECT_EQ(values_at_most(R"(["[[,,::{{", 1])"), 3u);
+  EXPECT_EQ(values_at_most(R"(["\"[[", 1])"), 3u);
+  EXPECT_EQ(values_at_most(R"(["\\", [1]])"), 4u);
+  EXPECT_EQ(values_at_most(R"(["never ends [[[[ \")"), 2u);
+}
+
+}  // namespace
+}  // namespace ginnel::control_api

@@ -1,0 +1,181 @@
+#include "daemon/control_server/call.h"
+
+#include <boost/asio/post.hpp>
+
+#include "base/printable.h"
+#include "runtime/control/client.h"
+#include "daemon/control_server/connection.h"
+#include "runtime/control/error_document.h"
+
+namespace ginnel::control_api {
+
+template <class Action>
+void Call::post(Action action) {
+  boost::asio::post(service_->context, [weak = connection_, action = std::move(action)]() mutable {
+    if (const auto connection = weak.lock()) action(*connection);
+  });
+}
+
+Call::~Call() {
+  service_->unread_bytes -= unread_bytes_;
+  if (phase_ == Phase::kDone || cancelled_) return;
+  if (phase_ == Phase::kStreaming) {
+    post([](Connection& c) { c.close(); });
+    return;
+  }
+  std::string body = error_document({Errc::kInternal, "the daemon gave no answer", ""});
+  post([body = std::move(body)](Connection& c) mutable {
+    c.send_answer(500, std::move(body), "application/json");
+  });
+}
+
+void Call::answer(int status, std::string body, std::string_view content_type) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (phase_ != Phase::kOpen) return;
+    phase_ = Phase::kDone;
+  }
+  post([status, body = std::move(body), type = std::string(content_type)](Connection& c) mutable {
+    c.send_answer(status, std::move(body), type);
+  });
+}
+
+void Call::begin() {
+  const std::lock_guard lock(mutex_);
+  if (phase_ != Phase::kOpen || cancelled_) return;
+  phase_ = Phase::kStreaming;
+  post([](Connection& c) { c.begin_stream(); });
+}
+
+void Call::note(std::string text) {
+  if (!notes_) return;
+  post([text = printable(text)](Connection& c) { c.send_note(text); });
+}
+
+// Takes room for one more line. A stream may be behind by no more than the room that all streams
+// have left. So one or two may be far behind, or many by a little.
+bool Call::take_room(std::size_t bytes) {
+  const ServerOptions& options = service_->options;
+  const std::size_t unread = unread_bytes_ += bytes;
+  const std::size_t of_all = service_->unread_bytes += bytes;
+  const bool dealt_with = !taken_handler_ || untaken_lines_ < options.stream_lines_max;
+  if (dealt_with && unread <= options.stream_bytes_max &&
+      of_all + unread <= kStreamsShare * options.stream_bytes_max) {
+    return true;
+  }
+  unread_bytes_ -= bytes;
+  service_->unread_bytes -= bytes;
+  return false;
+}
+
+void Call::written(std::size_t bytes) {
+  unread_bytes_ -= bytes;
+  service_->unread_bytes -= bytes;
+  tell_missed();
+}
+
+void Call::post_line(std::string line) {
+  post([line = std::move(line)](Connection& c) mutable { c.send_line(std::move(line)); });
+}
+
+// This line is not confirmed by the client, so on_taken does not count it.
+void Call::post_missed() {
+  std::string line = missed_document(std::exchange(missed_lines_, 0)) + "\n";
+  unread_bytes_ += line.size();
+  service_->unread_bytes += line.size();
+  post_line(std::move(line));
+}
+
+// Sends the number of missed lines when the client has read everything before them.
+void Call::tell_missed() {
+  const std::lock_guard lock(mutex_);
+  const bool dealt_with =
+      !taken_handler_ || untaken_lines_ <= service_->options.stream_lines_max / 2;
+  const bool caught_up = phase_ == Phase::kStreaming && unread_bytes_ == 0 && dealt_with;
+  if (missed_lines_ > 0 && caught_up) post_missed();
+}
+
+bool Call::write_line(std::string line) {
+  const std::lock_guard lock(mutex_);  // held while posting, so that lines keep their order
+  if (phase_ == Phase::kDone || cancelled_) return false;
+  phase_ = Phase::kStreaming;
+  line += '\n';
+  if (missed_lines_ > 0 || !take_room(line.size())) {
+    ++missed_lines_;
+    return false;
+  }
+  ++untaken_lines_;
+  post_line(std::move(line));
+  return true;
+}
+
+// It may follow lines that the client misses, because their number goes out before it.
+bool Call::offer_line(std::string line) {
+  const std::lock_guard lock(mutex_);
+  if (phase_ == Phase::kDone || cancelled_) return false;
+  line += '\n';
+  if (!take_room(line.size())) return false;
+  phase_ = Phase::kStreaming;
+  if (missed_lines_ > 0) post_missed();
+  ++untaken_lines_;
+  post_line(std::move(line));
+  return true;
+}
+
+void Call::miss_line() {
+  {
+    const std::lock_guard lock(mutex_);
+    ++missed_lines_;
+  }
+  tell_missed();  // the client may have read everything already
+}
+
+void Call::finish() {
+  const std::lock_guard lock(mutex_);
+  if (phase_ == Phase::kDone) return;
+  if (missed_lines_ > 0) post_missed();
+  phase_ = Phase::kDone;
+  post([](Connection& c) { c.end_stream(); });
+}
+
+void Call::on_cancelled(std::function<void()> handler) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!cancelled_) {
+      cancel_handler_ = std::move(handler);
+      return;
+    }
+  }
+  handler();
+}
+
+void Call::on_taken(std::function<void(std::size_t)> handler) {
+  const std::lock_guard lock(mutex_);
+  taken_handler_ = std::move(handler);
+}
+
+void Call::cancel() {
+  std::function<void()> handler;
+  {
+    const std::lock_guard lock(mutex_);
+    if (cancelled_.exchange(true)) return;
+    handler = std::exchange(cancel_handler_, nullptr);
+    taken_handler_ = nullptr;
+  }
+  if (handler) handler();
+}
+
+bool Call::taken(std::size_t lines) {
+  std::function<void(std::size_t)> handler;
+  {
+    const std::lock_guard lock(mutex_);
+    if (lines > untaken_lines_) return false;
+    untaken_lines_ -= lines;
+    handler = taken_handler_;
+  }
+  if (handler) handler(lines);
+  tell_missed();
+  return true;
+}
+
+}  // namespace ginnel::control_api

@@ -1,0 +1,58 @@
+// The daemon's side of one request; a Responder holds it. If the daemon answers late, the Call
+// outlives its connection and then does nothing.
+#pragma once
+#include <atomic>
+#include <memory>
+#include <mutex>
+
+#include "daemon/control_server/service.h"
+
+namespace ginnel::control_api {
+
+class Call : public Exchange {
+ public:
+  // `notes`: the client asked for notes.
+  Call(std::shared_ptr<Service> service, std::weak_ptr<Connection> connection, bool notes)
+      : service_(std::move(service)), connection_(std::move(connection)), notes_(notes) {}
+  ~Call() override;
+
+  void note(std::string text) override;
+  void answer(int status, std::string body, std::string_view content_type) override;
+  void begin() override;
+  bool write_line(std::string line) override;
+  bool offer_line(std::string line) override;
+  void miss_line() override;
+  void finish() override;
+  bool cancelled() const override { return cancelled_; }
+  void on_cancelled(std::function<void()> handler) override;
+  void on_taken(std::function<void(std::size_t)> handler) override;
+
+  // The connection calls this on the server's thread.
+  void cancel();
+  // False: the client was not given so many lines.
+  bool taken(std::size_t lines);
+  void written(std::size_t bytes);
+
+ private:
+  enum class Phase : std::uint8_t { kOpen, kStreaming, kDone };
+  template <class Action>
+  void post(Action action);  // on the server's thread, if the connection still exists
+  bool take_room(std::size_t bytes);
+  void post_line(std::string line);
+  void post_missed();
+  void tell_missed();
+
+  std::shared_ptr<Service> service_;
+  std::weak_ptr<Connection> connection_;
+  const bool notes_;
+  std::atomic<bool> cancelled_ = false;
+  std::atomic<std::size_t> unread_bytes_ = 0;  // bytes of lines that the kernel has not taken yet
+  std::mutex mutex_;                           // guards the members below; never held in a handler
+  Phase phase_ = Phase::kOpen;
+  std::size_t untaken_lines_ = 0;
+  std::size_t missed_lines_ = 0;  // since the client is too slow
+  std::function<void()> cancel_handler_;
+  std::function<void(std::size_t)> taken_handler_;
+};
+
+}  // namespace ginnel::control_api

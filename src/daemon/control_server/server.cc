@@ -1,0 +1,253 @@
+#include "daemon/control_server/server.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <cerrno>
+#include <cstring>
+#include <map>
+#include <thread>
+#include <tuple>
+#include <vector>
+
+#include "io/signals_blocked.h"
+#include "runtime/control/client.h"
+#include "daemon/control_server/connection.h"
+
+namespace ginnel::control_api {
+namespace {
+
+namespace asio = boost::asio;
+using Local = asio::local::stream_protocol;
+using boost::system::error_code;
+
+Error socket_error(const std::filesystem::path& path, const error_code& error) {
+  const bool denied = error == boost::system::errc::permission_denied;
+  return {denied ? Errc::kPermission : Errc::kFile,
+          "control socket " + path.string() + ": " + error.message(),
+          denied ? "run as the folder's owner, or with sudo" : "choose another --dir"};
+}
+
+// The pause before the next accept() if no descriptor was left.
+constexpr std::chrono::milliseconds kAcceptAgain{100};
+// A call that takes longer than this counts as lasting. Most calls are answered in a millisecond.
+constexpr std::chrono::milliseconds kShortCall{100};
+// A new client has this long to send its request before it may be replaced. A busy machine needs
+// the time.
+constexpr std::chrono::seconds kAboutToAsk{1};
+
+// The common part of both kinds of server. It accepts connections and serves at most
+// kConnectionsMax of them at a time, on its own thread.
+template <class Protocol>
+class AcceptingServer : public Server {
+ public:
+  AcceptingServer(Handler handler, const ServerOptions& options)
+      : service_(std::make_shared<Service>()),
+        acceptor_(service_->context),
+        accept_again_(service_->context) {
+    service_->handler = std::move(handler);
+    service_->options = options;
+  }
+
+  ~AcceptingServer() override { stop_thread(); }
+
+ protected:
+  typename Protocol::acceptor& acceptor() { return acceptor_; }
+  void run() {
+    accept();
+    thread_ = io::thread_without_signals([this] { service_->context.run(); });
+  }
+  bool is_running() const { return thread_.joinable(); }
+  void stop_thread() {
+    if (!thread_.joinable()) return;
+    asio::post(service_->context, [this] { stop(); });
+    thread_.join();
+  }
+
+ private:
+  void accept() {
+    acceptor_.async_accept([this](error_code error, typename Protocol::socket socket) {
+      if (stopping_) return;
+      if (error) return accept_later();
+      serve(std::move(socket));
+      accept();
+    });
+  }
+
+  // Without a pause accept() would fail again at once.
+  void accept_later() {
+    accept_again_.expires_after(kAcceptAgain);
+    accept_again_.async_wait([this](error_code cancelled) {
+      if (!cancelled) accept();
+    });
+  }
+
+  void serve(Connection::Socket socket) {
+    std::erase_if(open_, [](const auto& weak) {
+      const auto connection = weak.lock();
+      return !connection || connection->is_closed();
+    });
+    if (open_.size() >= kConnectionsMax) make_room();
+    auto connection = std::make_shared<Connection>(std::move(socket), service_);
+    open_.push_back(connection);
+    connection->read_request();
+  }
+
+  void make_room() {
+    std::map<uid_t, std::vector<std::shared_ptr<Connection>>> of_users;
+    for (const auto& weak : open_) {
+      if (const auto connection = weak.lock()) of_users[connection->uid()].push_back(connection);
+    }
+    const auto count = [](const auto& user) { return user.second.size(); };
+    const auto& most = std::ranges::max_element(of_users, {}, count)->second;
+    const auto now = std::chrono::steady_clock::now();
+    const auto lasts = [now](const auto& connection) {
+      return !connection->waits_for_client() &&
+             (connection->is_streaming() || now - connection->since() > kShortCall);
+    };
+    const bool too_many_last = std::ranges::count_if(most, lasts) > kLastingKept;
+    std::map<pid_t, std::size_t> of_programs;
+    for (const auto& connection : most) ++of_programs[connection->pid()];
+    // The order in which connections are closed: first the one that has waited longest for its
+    // client; then the newest lasting call, if the user has more of them than may stay; then new
+    // connections, and at last short calls. Of equals the program with the most connections loses
+    // one, so that a `status` beside it gets its answer.
+    const auto dispensable = [&](const auto& connection) {
+      const auto age = now - connection->since();
+      const auto held = of_programs[connection->pid()];
+      if (lasts(connection)) return std::tuple(too_many_last ? 2 : -1, held, -age);
+      if (!connection->waits_for_client()) return std::tuple(0, held, -age);
+      return std::tuple(age <= kAboutToAsk ? 1 : 3, held, age);
+    };
+    (*std::ranges::max_element(most, {}, dispensable))->close();
+  }
+
+  void stop() {
+    stopping_ = true;
+    error_code ignored;
+    acceptor_.close(ignored);
+    accept_again_.cancel();
+    service_->forget_waiting();
+    for (const auto& weak : open_) {
+      if (const auto connection = weak.lock()) connection->close_soon();
+    }
+  }
+
+  std::shared_ptr<Service> service_;
+  typename Protocol::acceptor acceptor_;
+  asio::steady_timer accept_again_;
+  std::thread thread_;
+  // Only the server's thread uses the members below.
+  bool stopping_ = false;
+  std::vector<std::weak_ptr<Connection>> open_;  // the oldest first
+};
+
+class LocalServer : public AcceptingServer<Local> {
+ public:
+  LocalServer(std::filesystem::path path, Handler handler, const ServerOptions& options)
+      : AcceptingServer(std::move(handler), options), path_(std::move(path)) {}
+
+  ~LocalServer() override {
+    if (is_running()) unlink(path_.c_str());
+    stop_thread();
+  }
+
+  Result<void, Error> open() {
+    error_code error;
+    acceptor().open(Local(), error);
+    // The socket must have the right mode from its first moment. So it is created under a name that
+    // no client knows, and then renamed.
+    const std::filesystem::path hidden = path_.string() + ".new";
+    unlink(hidden.c_str());
+    if (!error) acceptor().bind(Local::endpoint(hidden.string()), error);
+    if (!error && chmod(hidden.c_str(), 0660) != 0)
+      error = error_code(errno, boost::system::system_category());
+    if (!error) acceptor().listen(asio::socket_base::max_listen_connections, error);
+    if (!error && rename(hidden.c_str(), path_.c_str()) != 0)
+      error = error_code(errno, boost::system::system_category());
+    if (error) {
+      unlink(hidden.c_str());
+      return Fail(socket_error(path_, error));
+    }
+    run();
+    return {};
+  }
+
+ private:
+  const std::filesystem::path path_;
+};
+
+Error http_error(const Endpoint& bind, const error_code& error) {
+  namespace errc = boost::system::errc;
+  const Errc code = error == errc::address_in_use          ? Errc::kPortBusy
+                    : error == errc::permission_denied     ? Errc::kPermission
+                    : error == errc::address_not_available ? Errc::kConfigValue
+                                                           : Errc::kInternal;
+  return {code, "listen on http://" + bind.text() + ": " + error.message(),
+          "choose another address or port"};
+}
+
+class HttpServer : public AcceptingServer<asio::ip::tcp> {
+ public:
+  using AcceptingServer::AcceptingServer;
+
+  Result<void, Error> open(const Endpoint& bind) {
+    error_code error;
+    const auto address = asio::ip::make_address(bind.address.text(), error);
+    const asio::ip::tcp::endpoint endpoint(address, bind.port);
+    if (!error) acceptor().open(endpoint.protocol(), error);
+    if (!error) acceptor().set_option(asio::socket_base::reuse_address(true), error);
+    if (!error) acceptor().bind(endpoint, error);
+    if (!error) acceptor().listen(asio::socket_base::max_listen_connections, error);
+    if (error) return Fail(http_error(bind, error));
+    run();
+    return {};
+  }
+};
+
+}  // namespace
+
+bool let_group_in(const std::filesystem::path& socket, gid_t group) {
+  constexpr uid_t kSameOwner = static_cast<uid_t>(-1);
+  if (chown(socket.c_str(), kSameOwner, group) != 0) return false;
+  const std::filesystem::path folder = socket.parent_path();
+  struct stat info {};
+  if (stat(folder.c_str(), &info) != 0) return false;
+  if ((info.st_mode & S_IXOTH) != 0) return true;
+  // Permission to enter the folder is not permission to read its files: they keep their own modes.
+  if (info.st_gid != group && chown(folder.c_str(), kSameOwner, group) != 0) return false;
+  return chmod(folder.c_str(), (info.st_mode & 0700) | S_IXGRP) == 0;
+}
+
+Result<void, Error> check_socket_path(const std::filesystem::path& path) {
+  if (path.string().size() + sizeof ".new" <= sizeof(sockaddr_un::sun_path)) return {};
+  return Fail(Error{Errc::kFile, "control socket " + path.string() + ": the path is too long",
+                    "choose a --dir with a path of less than 90 characters"});
+}
+
+Result<std::unique_ptr<Server>, Error> Server::listen(const std::filesystem::path& path,
+                                                      Handler handler,
+                                                      const ServerOptions& options) {
+  if (auto fits = check_socket_path(path); !fits) return Fail(fits.error());
+  if (Client::connect(path)) {
+    return Fail(Error{Errc::kAlreadyRunning, path.string() + ": a daemon answers there",
+                      "ginnel down, or choose another --dir"});
+  }
+  auto server = std::make_unique<LocalServer>(path, std::move(handler), options);
+  if (auto opened = server->open(); !opened) return Fail(opened.error());
+  return std::unique_ptr<Server>(std::move(server));
+}
+
+Result<std::unique_ptr<Server>, Error> Server::listen_http(const Endpoint& bind, Handler handler,
+                                                           const ServerOptions& options) {
+  auto server = std::make_unique<HttpServer>(std::move(handler), options);
+  if (auto opened = server->open(bind); !opened) return Fail(opened.error());
+  return std::unique_ptr<Server>(std::move(server));
+}
+
+}  // namespace ginnel::control_api

@@ -1,0 +1,11 @@
+// Collects the counters of the node and of its forwarding threads, and names them for /metrics.
+#pragma once
+#include "runtime/engine/engine.h"
+#include "daemon/web_ui/metrics.h"
+
+namespace ginnel::runtime {
+
+// Forwarding must have been started.
+page::Counters counters_of(Engine& engine);
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,340 @@
+#include "daemon/diagnostics/checks.h"
+
+#include <algorithm>
+
+#include "base/causes.h"
+#include "io/udp_socket.h"
+#include "runtime/config/ports.h"
+#include "runtime/config/values.h"
+#include "daemon/diagnostics/tcp_survey.h"
+
+namespace ginnel::host {
+namespace {
+
+constexpr std::int64_t kMebibyte = 1 << 20;
+
+Check ok(std::string_view code, std::string text) {
+  return {code, Severity::kOk, std::move(text), ""};
+}
+
+bool wants_tun(const NodeFacts& node) { return node.config.tun.enable != config::TunEnable::kNo; }
+bool has_tun(const Daemon& daemon) { return daemon && daemon->tun; }
+
+// docs/cli.md: "E_NO_TUN is a warning unless tun.enable = "yes"".
+Severity without_tun(const NodeFacts& node) {
+  return node.config.tun.enable == config::TunEnable::kYes ? Severity::kError : Severity::kWarning;
+}
+
+std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
+
+std::string joined(const std::vector<std::string>& words) {
+  std::string out;
+  for (const std::string& word : words) out += (out.empty() ? "" : ", ") + word;
+  return out;
+}
+
+std::string size_text(std::int64_t bytes) {
+  if (bytes % kMebibyte == 0) return std::to_string(bytes / kMebibyte) + " MiB";
+  return std::to_string(bytes / 1024) + " KiB";
+}
+
+std::string milliseconds_text(Nanoseconds span) { return std::to_string(span / 1ms) + " ms"; }
+
+std::string who_is(const SurveyedHub& hub) {
+  const std::string endpoint = hub.finding.endpoint.text();
+  return hub.name == endpoint ? endpoint : hub.name + " (" + endpoint + ")";
+}
+
+bool is_own_address(const HostFacts& host, const Address& address) {
+  if (address.is_loopback()) return true;
+  return host.network &&
+         std::ranges::count(host.network->addresses, address, &io::InterfaceAddress::address) > 0;
+}
+
+}  // namespace
+
+Check check_config(const NodeFacts& node) {
+  constexpr std::string_view kCode = "E_CONFIG_VALUE";
+  if (!node.config_error) return ok(kCode, "ginnel.toml has no problem");
+  return {kCode, Severity::kError, first_line(node.config_error->text),
+          node.config_error->hint.empty() ? "ginnel config check" : node.config_error->hint};
+}
+
+// A user may check a host before it joins a network. That is not a fault.
+Check check_identity(const NodeFacts& node, const Daemon& daemon) {
+  constexpr std::string_view kCode = "E_NOT_JOINED";
+  if (daemon) return ok(kCode, "the daemon runs");
+  if (node.identity_error) {
+    return {kCode, Severity::kError, node.identity_error->text,
+            node.identity_error->hint.empty() ? "run doctor as the user that runs the node"
+                                              : node.identity_error->hint};
+  }
+  if (node.joined) return ok(kCode, "the identity is readable; no daemon runs");
+  return ok(kCode, "no identity here yet (ginnel join, or ginnel init): only the host is checked");
+}
+
+Check check_files(const NodeFacts& node) {
+  constexpr std::string_view kCode = "E_KEY_FILE_MODE";
+  if (node.loose.empty()) return ok(kCode, "nobody else can read the state folder");
+  std::vector<std::string> paths;
+  for (const LooseFile& file : node.loose) paths.push_back(file.path.string());
+  return {kCode, Severity::kError, "others can read " + joined(paths),
+          "ginnel doctor --fix, or chmod go= these files; then consider the keys known"};
+}
+
+Check check_tun(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
+  constexpr std::string_view kCode = "E_NO_TUN";
+  if (!wants_tun(node)) return ok(kCode, "no TUN device is wanted (tun.enable = \"no\")");
+  if (has_tun(daemon)) return ok(kCode, "the daemon has its TUN device");
+  if (host.tun_error) {
+    return {kCode, without_tun(node), "no TUN device can be made: " + host.tun_error->text,
+            host.tun_error->hint};
+  }
+  if (!daemon) return ok(kCode, "a TUN device can be made");
+  return {kCode, without_tun(node), "the daemon runs without a TUN device, though one can be made",
+          "ginnel down, then ginnel up"};
+}
+
+Check check_capability(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
+  constexpr std::string_view kCode = "E_CAPABILITY";
+  if (has_tun(daemon)) return ok(kCode, "the daemon has what it needs");
+  if (!wants_tun(node)) return ok(kCode, "no capability is needed without a TUN device");
+  if (host.net_admin) return ok(kCode, "CAP_NET_ADMIN is there");
+  return {kCode, without_tun(node),
+          "CAP_NET_ADMIN is missing: no TUN device, no addresses, and UDP buffers as the system "
+          "has them",
+          "run as root; or setcap cap_net_admin+ep on the program; or AmbientCapabilities="
+          "CAP_NET_ADMIN in its unit"};
+}
+
+Check check_host_changes(const Daemon& daemon) {
+  constexpr std::string_view kCode = "E_HOST_CHANGED";
+  if (!daemon) return ok(kCode, "no daemon runs that has set anything on this host");
+  if (daemon->host_changes.empty())
+    return ok(kCode, "what the daemon has set on this host is there");
+  return {kCode, Severity::kError, joined(daemon->host_changes),
+          "find the program that does it (`ginnel events` has the times), and tell it to leave the "
+          "node's device and names alone"};
+}
+
+Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
+  constexpr std::string_view kCode = "E_ADDRESS_IN_USE";
+  if (!wants_tun(node)) return ok(kCode, "no range is needed without a TUN device");
+  if (!node.cidr) return ok(kCode, "no network yet, so no range is needed");
+  if (!host.network) return ok(kCode, "the kernel does not tell which ranges are in use");
+  io::InterfaceIndex own{};  // the daemon's device
+  for (const io::InterfaceAddress& entry : host.network->addresses) {
+    const bool ours = std::ranges::count(node.addresses, entry.address.text()) > 0;
+    if (daemon && ours) own = entry.index;
+  }
+  const auto clash = io::find_clash(*node.cidr, host.network->interfaces, host.network->addresses,
+                                    host.network->routes, own);
+  if (!clash) return ok(kCode, "the overlay range " + node.cidr->text() + " is free");
+  return {kCode, Severity::kWarning,
+          "the network runs on IPv6 alone here: its range " + node.cidr->text() + " holds " +
+              clash->range.text() + " on " + clash->interface,
+          "take that range off " + clash->interface + ", or make the network with another --cidr"};
+}
+
+// The kernel uses the larger value of "all" and of the interface (ip-sysctl, rp_filter).
+Check check_reverse_path(const HostFacts& host) {
+  constexpr std::string_view kCode = "E_RP_FILTER";
+  int all = 0;
+  std::vector<std::string> strict;
+  for (const ReversePathFilter& filter : host.filters) {
+    if (filter.interface == "all") all = filter.value;
+  }
+  for (const ReversePathFilter& filter : host.filters) {
+    const bool is_all = filter.interface == "all";
+    if (!is_all && std::max(all, filter.value) == 1) strict.push_back(filter.interface);
+  }
+  if (strict.empty()) return ok(kCode, "rp_filter is off or loose");
+  return {kCode, Severity::kWarning,
+          "rp_filter is strict on " + joined(strict) +
+              ": packets that come another way than they would go are dropped",
+          "ginnel doctor --fix, or sysctl -w net.ipv4.conf.all.rp_filter=2"};
+}
+
+Check check_forwarding(const HostFacts& host) {
+  constexpr std::string_view kCode = "E_FORWARDING";
+  if (!host.ip_forward) return ok(kCode, "the kernel does not tell net.ipv4.ip_forward");
+  return ok(kCode, "net.ipv4.ip_forward is " + std::to_string(*host.ip_forward) +
+                       "; this node forwards for no other host");
+}
+
+Check check_buffers(const HostFacts& host) {
+  constexpr std::string_view kCode = "E_UDP_BUFFERS";
+  if (!host.rmem_max) return ok(kCode, "the kernel does not tell net.core.rmem_max");
+  const std::string found = "net.core.rmem_max is " + size_text(*host.rmem_max);
+  if (*host.rmem_max >= kReceiveMaxWanted) return ok(kCode, found);
+  return {kCode, Severity::kWarning, found + ": bursts are lost before they are read",
+          "ginnel doctor --fix, or sysctl -w net.core.rmem_max=" +
+              std::to_string(io::kSocketBufferBytes)};
+}
+
+Check check_port(const NodeFacts& node, const Daemon& daemon, const std::optional<Error>& bound) {
+  constexpr std::string_view kCode = "E_PORT_BUSY";
+  // This host cannot see whether a router forwards the port.
+  const auto forwarding = config::forwarding_needed(node.config);
+  const std::string also = forwarding ? "; " + *forwarding : "";
+  if (daemon) return ok(kCode, "the daemon listens on " + daemon->listen + also);
+  if (!bound) return ok(kCode, "the UDP port is free" + also);
+  const bool only_kept = !config::listen_of(node.config);
+  return {kCode, only_kept ? Severity::kWarning : Severity::kError, bound->text, bound->hint};
+}
+
+Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
+  constexpr std::string_view kCode = "E_HOSTS_READ_ONLY";
+  if (!node.config.dns.names) return ok(kCode, "no names are written (dns.names = \"off\")");
+  const bool tun = has_tun(daemon) || (wants_tun(node) && !host.tun_error);
+  if (!tun) return ok(kCode, "no names are written without a TUN device");
+  if (host.hosts_trouble.empty()) return ok(kCode, "/etc/hosts can be written");
+  return {kCode, Severity::kWarning,
+          "/etc/hosts cannot be written (" + host.hosts_trouble +
+              "): without systemd-resolved, peers have no names here",
+          "make it writable (mount -o remount,rw, or chattr -i); or set dns.names = \"off\""};
+}
+
+// Its hub answers UDP at another one.
+static bool is_port_for_tcp(const SurveyedHub& hub, const Survey& survey) {
+  return !hub.finding.rtt && hub.answers_by_tcp() &&
+         std::ranges::any_of(survey.hubs, [&](const SurveyedHub& other) {
+           return other.name == hub.name && other.finding.rtt;
+         });
+}
+
+Check check_hubs(const NodeFacts& node, const Survey& survey) {
+  constexpr std::string_view kCode = "E_HUB_UNREACHABLE";
+  if (survey.error) return {kCode, Severity::kError, survey.error->text, survey.error->hint};
+  if (node.hubs.empty()) {
+    return ok(kCode, node.hub ? "no other hub is known" : "no hub is known yet");
+  }
+  std::vector<std::string> silent;
+  std::vector<std::string> fine;
+  bool by_tcp = false;
+  bool refused = false;
+  for (const SurveyedHub& hub : survey.hubs) {
+    by_tcp = by_tcp || hub.answers_by_tcp();
+    if (is_port_for_tcp(hub, survey)) continue;
+    const std::string who = who_is(hub);
+    (hub.finding.rtt ? fine : silent).push_back(who);
+    refused = refused || hub.finding.trouble == SendTrouble::kRefused;
+  }
+  if (silent.empty() && fine.empty()) return ok(kCode, "no hub has an address to ask");
+  if (silent.empty()) return ok(kCode, "every hub answers over UDP: " + joined(fine));
+  if (fine.empty() && by_tcp && !refused) {
+    return {kCode, Severity::kWarning, "no UDP gets to " + joined(silent) + ": " + verdict_of(survey),
+            "for faster paths let UDP through each firewall on the way"};
+  }
+  // A hub with several addresses needs only one that works, and a node needs only one hub.
+  const Severity severity = fine.empty() && !by_tcp ? Severity::kError : Severity::kWarning;
+  if (refused) {
+    return {kCode, severity, "a firewall of this host refuses UDP to " + joined(silent),
+            "let UDP out to these addresses (nft list ruleset shows the rule)"};
+  }
+  const Error silence = explain(Errc::kHubUnreachable, joined(silent));
+  return {kCode, severity, silence.text,
+          silence.hint + std::string(fine.empty() ? kIfHubMoved : "")};
+}
+
+Check check_hub_names(const Survey& survey) {
+  constexpr std::string_view kCode = "E_HUB_NAME";
+  if (survey.unresolved.empty()) return ok(kCode, "every hub that is known has an address");
+  const Error nameless = explain(Errc::kHubName, joined(survey.unresolved));
+  return {kCode, Severity::kError, nameless.text, nameless.hint};
+}
+
+Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& daemon,
+                   const Survey& survey, bool answers) {
+  constexpr std::string_view kCode = "E_HUB_PUBLIC";
+  if (!node.config.hub) return ok(kCode, "no address is told: this node is no hub");
+  const auto& told = node.config.hub->public_at;
+  if (config::lacks_public(node.config)) {
+    const Error hidden = config::hub_without_public();
+    return {kCode, Severity::kWarning, hidden.text, hidden.hint};
+  }
+  if (!told) return ok(kCode, "hub.public is not set: the peers name this hub themselves");
+  const std::string text = config::hub_name_text(*told);
+  if (node.public_at.empty()) {
+    return {kCode, Severity::kWarning, "nobody can find this hub: " + text + " has no address",
+            "make that name lead to this host (DNS), or ginnel config set hub.public HOST:PORT"};
+  }
+  const auto is_told = [&](const Address& address) {
+    return std::ranges::any_of(node.public_at,
+                               [&](const Endpoint& at) { return at.address == address; });
+  };
+  if (std::ranges::any_of(node.public_at,
+                          [&](const Endpoint& at) { return is_own_address(host, at.address); })) {
+    return ok(kCode, text + " is an address of this host");
+  }
+  std::string seen;
+  for (const SurveyedHub& hub : survey.hubs) {
+    if (!hub.finding.mapped) continue;
+    if (is_told(hub.finding.mapped->address))
+      return ok(kCode, "hubs see this one at " + text);
+    seen = "; " + who_is(hub) + " sees it at " + hub.finding.mapped->address.text();
+  }
+  if (answers) return ok(kCode, "a hub answers at " + text);
+  if (!daemon && seen.empty()) return ok(kCode, text + " cannot be tried: no daemon runs");
+  return {kCode, Severity::kWarning,
+          "new tokens lead to " + text +
+              ", which is no address of this host, and no hub answers there" + seen,
+          "ginnel config set hub.public ADDR:PORT, as others reach this host; then ginnel down, "
+          "ginnel up, and new tokens"};
+}
+
+Check check_witness(const NodeFacts& node, const Daemon& daemon) {
+  constexpr std::string_view kCode = "E_WITNESS";
+  if (!node.hub) return ok(kCode, "the hubs see to it that one of them is Master");
+  if (!daemon) return ok(kCode, "not asked who can be Master: no daemon runs");
+  if (!daemon->lacks_witness) return ok(kCode, "the number of hubs needs no witness");
+  const Error alone = two_hubs_alone();
+  return {kCode, Severity::kWarning, alone.text, alone.hint};
+}
+
+Check check_clock(const Survey& survey) {
+  constexpr std::string_view kCode = "E_CLOCK";
+  const auto ahead = survey.clock_ahead();
+  if (!ahead) return ok(kCode, "the clock was compared with nobody's: no hub told its own");
+  const Nanoseconds off = std::chrono::abs(*ahead);
+  if (off < kClockWarning) {
+    return ok(kCode, "the clock agrees with the hub's within " + milliseconds_text(off));
+  }
+  const Error wrong = explain_clock({.here = survey.clock, .hub_ahead = *ahead});
+  return {kCode, off < kClockError ? Severity::kWarning : Severity::kError, wrong.text, wrong.hint};
+}
+
+Check check_path_mtu(const Survey& survey) {
+  constexpr std::string_view kCode = "E_MTU_BLACK_HOLE";
+  if (!survey.any_answer()) return ok(kCode, "no path to a hub to measure");
+  std::size_t least = SIZE_MAX;
+  for (const SurveyedHub& hub : survey.hubs) {
+    const ProbeFinding& finding = hub.finding;
+    if (finding.rtt) least = std::min(least, finding.mtu_bytes);
+    if (!finding.is_black_hole()) continue;
+    // The kernel gives no IPv6 to an interface with an MTU below 1280 bytes.
+    constexpr std::size_t kIpv6Least = 1280;
+    const std::string narrower =
+        ", or set the MTU of the outgoing interface to " + std::to_string(finding.mtu_bytes);
+    return {kCode, Severity::kWarning,
+            "packets above " + std::to_string(finding.mtu_bytes) + " bytes vanish on the way to " +
+                who_is(hub) + " and no router says so",
+            "let ICMP \"fragmentation needed\" through on the way" +
+                (finding.mtu_bytes >= kIpv6Least ? narrower : "")};
+  }
+  return ok(kCode, "packets of " + std::to_string(least) + " bytes reach the hubs");
+}
+
+void add_troubles(const Daemon& daemon, std::vector<Check>& checks) {
+  if (!daemon) return;
+  for (const Check& wrong : daemon->troubles) {
+    const auto known = std::ranges::find(checks, wrong.code, &Check::code);
+    if (known == checks.end()) {
+      checks.push_back(wrong);
+    } else if (known->severity == Severity::kOk) {
+      *known = wrong;
+    }
+  }
+}
+
+}  // namespace ginnel::host

@@ -1,0 +1,60 @@
+#include "daemon/diagnostics/leftovers.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+
+#include "io/fd.h"
+#include "daemon/dns/hosts_file.h"
+#include "daemon/host_network/host_journal.h"
+#include "runtime/streams/packet.h"
+
+namespace ginnel::host {
+namespace {
+
+// If a socket's file exists and no process listens on it, the kernel refuses the connection at
+// once.
+bool is_dead_socket(const std::filesystem::path& path, int type) {
+  sockaddr_un name{};
+  name.sun_family = AF_UNIX;
+  const std::string text = path.string();
+  if (text.size() >= sizeof name.sun_path) return false;
+  std::memcpy(name.sun_path, text.data(), text.size());
+  const io::Fd fd(::socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  return fd && ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&name), sizeof name) != 0 &&
+         errno == ECONNREFUSED;
+}
+
+}  // namespace
+
+Check check_leftovers() {
+  constexpr std::string_view kCode = "E_LEFTOVERS";
+  if (!runtime::has_dead_names(runtime::kHostsPath))
+    return {kCode, Severity::kOk, "no killed node has left names in /etc/hosts", ""};
+  return {kCode, Severity::kWarning,
+          "/etc/hosts has names of a node that was killed: they may lead to the wrong host",
+          "ginnel doctor --fix, or start a node"};
+}
+
+std::vector<std::string> remove_leftovers(const identity::Places& places) {
+  std::vector<std::string> out;
+  if (runtime::has_dead_names(runtime::kHostsPath)) {
+    const auto done = runtime::remove_dead_names(runtime::kHostsPath);
+    out.push_back(done ? "took the names of a killed node from /etc/hosts"
+                       : "could not: " + done.error().text);
+  }
+  if (runtime::HostJournal::undo_leftovers(places.state))
+    out.push_back("undid the forwarding and the routing rules of a killed node");
+  const auto streams = runtime::stream_socket::path_beside(places.socket);
+  for (const auto& [path, type] :
+       {std::pair(places.socket, SOCK_STREAM), std::pair(streams, SOCK_SEQPACKET)}) {
+    if (is_dead_socket(path, type) && ::unlink(path.c_str()) == 0)
+      out.push_back("removed the socket of a killed node: " + path.string());
+  }
+  return out;
+}
+
+}  // namespace ginnel::host

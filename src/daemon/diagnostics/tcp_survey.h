@@ -1,0 +1,16 @@
+// Tries each way by TCP to the hubs of a survey, and says what follows from it.
+#pragma once
+#include <nlohmann/json_fwd.hpp>
+
+#include "daemon/diagnostics/survey.h"
+
+namespace ginnel::host {
+
+// Sets `tcp` and `proxy` of each hub. Blocks for 2 s at most.
+void survey_tcp(const carrier::Ways& ways, Survey& survey);
+// What `netcheck` says of TCP, port 443 and the proxy.
+nlohmann::ordered_json tcp_json(const Survey& survey);
+// One sentence: how this node reaches its hubs, or what it lacks for that.
+std::string verdict_of(const Survey& survey);
+
+}  // namespace ginnel::host

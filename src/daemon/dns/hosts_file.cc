@@ -1,0 +1,132 @@
+#include "daemon/dns/hosts_file.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <functional>
+
+#include "io/fd.h"
+#include "io/file.h"
+#include "io/process_mark.h"
+#include "daemon/dns/hosts_text.h"
+
+namespace ginnel::runtime {
+namespace {
+
+Error file_error(const std::filesystem::path& path, int number) {
+  const bool denied = number == EACCES || number == EPERM || number == EROFS;
+  return {denied ? Errc::kPermission : Errc::kFile,
+          "cannot write names to " + path.string() + ": " + std::strerror(number),
+          "make it writable, or set dns.names = \"off\""};
+}
+
+std::optional<std::string> read_all(int fd) {
+  struct stat status {};
+  if (::fstat(fd, &status) != 0) return std::nullopt;
+  if (status.st_size > static_cast<off_t>(kHostsBytesMax)) {
+    errno = EFBIG;
+    return std::nullopt;
+  }
+  std::string out(static_cast<std::size_t>(status.st_size), '\0');
+  const ssize_t got = ::pread(fd, out.data(), out.size(), 0);
+  if (got < 0) return std::nullopt;
+  out.resize(static_cast<std::size_t>(got));
+  return out;
+}
+
+// The new text is written first, and then the rest of a longer old text is cut off. So a reader
+// never sees a file that ends too early.
+bool write_all(int fd, const std::string& text) {
+  std::size_t done = 0;
+  while (done < text.size()) {
+    const ssize_t n =
+        ::pwrite(fd, text.data() + done, text.size() - done, static_cast<off_t>(done));
+    if (n <= 0) return false;
+    done += static_cast<std::size_t>(n);
+  }
+  return ::ftruncate(fd, static_cast<off_t>(text.size())) == 0;
+}
+
+// Changes the file while it is locked. `edit` returns the new text.
+Result<void, Error> edit_file(const std::filesystem::path& path, int flags,
+                              const std::function<std::string(const std::string&)>& edit) {
+  const io::Fd fd(::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0644));
+  if (!fd) return Fail(file_error(path, errno));
+  if (::flock(fd.get(), LOCK_EX) != 0) return Fail(file_error(path, errno));
+  const auto text = read_all(fd.get());
+  if (!text) return Fail(file_error(path, errno));
+  const std::string edited = edit(*text);
+  if (edited != *text && !write_all(fd.get(), edited)) return Fail(file_error(path, errno));
+  return {};
+}
+
+std::string text_of_file(const std::filesystem::path& path) {
+  const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
+  return bytes ? std::string(text_of(*bytes)) : std::string();
+}
+
+bool is_dead(const HostsBlock& block) { return !io::is_process_running(block.process); }
+
+}  // namespace
+
+HostsFile::HostsFile(std::filesystem::path path, const Id& id)
+    : path_(std::move(path)), id_(id), process_(io::own_process_mark()) {}
+
+Result<void, Error> HostsFile::write(const std::string& lines) {
+  const bool is_known =
+      lines == wanted_ && short_names_elsewhere(others(text_of_file(path_)), lines) == elsewhere_;
+  return is_known ? Result<void, Error>() : replace(lines);
+}
+
+// The text without our own block and without the blocks of ended processes.
+std::string HostsFile::others(const std::string& text) const {
+  return without_blocks(
+      text, [&](const HostsBlock& block) { return block.id == id_.text() || is_dead(block); });
+}
+
+Result<void, Error> HostsFile::replace(const std::string& lines) {
+  std::set<std::string> elsewhere;
+  std::string written;
+  const auto done = edit_file(path_, O_CREAT, [&](const std::string& text) {
+    std::string out = others(text);
+    if (lines.empty()) return out;
+    // The file is locked here. So if two nodes start at the same time, one of them is the first.
+    elsewhere = short_names_elsewhere(out, lines);
+    written = without_names(lines, elsewhere);
+    if (!out.empty() && out.back() != '\n') out += '\n';
+    return out + hosts_block(id_, process_, written);
+  });
+  if (done) {
+    wanted_ = lines;
+    elsewhere_ = std::move(elsewhere);
+    written_ = std::move(written);
+  }
+  return done;
+}
+
+bool HostsFile::is_intact() const {
+  return written_.empty() ||
+         text_of_file(path_).find(hosts_block(id_, process_, written_)) != std::string::npos;
+}
+
+HostsFile::~HostsFile() { (void)write(""); }
+
+bool has_dead_names(const std::filesystem::path& path) {
+  bool any = false;
+  (void)without_blocks(text_of_file(path), [&](const HostsBlock& block) {
+    any = any || is_dead(block);
+    return false;
+  });
+  return any;
+}
+
+Result<void, Error> remove_dead_names(const std::filesystem::path& path) {
+  if (!has_dead_names(path)) return {};
+  return edit_file(path, 0, [](const std::string& text) { return without_blocks(text, is_dead); });
+}
+
+}  // namespace ginnel::runtime

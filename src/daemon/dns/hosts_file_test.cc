@@ -1,0 +1,115 @@
+#include "daemon/dns/hosts_file.h"
+
+#include <gtest/gtest.h>
+#include <stdlib.h>
+
+#include <fstream>
+#include <iterator>
+
+#include "io/process_mark.h"
+#include "daemon/dns/hosts_text.h"
+
+namespace ginnel::runtime {
+namespace {
+
+const Id kId(Role::kPeer, {1});
+const Id kOther(Role::kPeer, {2});
+
+class HostsFileTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    char name[] = "/tmp/ginnel-hosts-XXXXXX";
+    folder_ = mkdtemp(name);
+    std::ofstream(path()) << kBefore;
+  }
+  void TearDown() override { std::filesystem::remove_all(folder_); }
+  std::filesystem::path path() const { return folder_ / "hosts"; }
+  std::string text() const {
+    std::ifstream in(path());
+    return {std::istreambuf_iterator<char>(in), {}};
+  }
+  static constexpr const char* kBefore = "127.0.0.1 localhost\n";
+  std::filesystem::path folder_;
+};
+
+TEST_F(HostsFileTest, WritesItsBlockAndTakesItAwayAtTheEnd) {
+  {
+    HostsFile hosts(path(), kId);
+    ASSERT_TRUE(hosts.write("10.66.0.3 bob\n"));
+    EXPECT_EQ(text(), kBefore + hosts_block(kId, io::own_process_mark(), "10.66.0.3 bob\n"));
+  }
+  EXPECT_EQ(text(), kBefore);
+}
+
+TEST_F(HostsFileTest, LeavesTheBlocksOfOthersAlone) {
+  HostsFile other(path(), kOther);
+  ASSERT_TRUE(other.write("10.66.0.9 carol\n"));
+  {
+    HostsFile mine(path(), kId);
+    ASSERT_TRUE(mine.write("10.66.0.3 bob\n"));
+    ASSERT_TRUE(mine.write("10.66.0.4 bob\n"));
+    EXPECT_EQ(text().find("10.66.0.3"), std::string::npos);
+  }
+  EXPECT_NE(text().find("10.66.0.9 carol"), std::string::npos);
+  EXPECT_EQ(text().find("10.66.0.4"), std::string::npos);
+}
+
+TEST_F(HostsFileTest, AShortNameThatTwoNetworksHaveStaysWithTheFirst) {
+  const std::string second = "10.9.0.3 bob bob.work.ginnel.internal\n";
+  HostsFile mine(path(), kId);
+  {
+    HostsFile first(path(), kOther);
+    ASSERT_TRUE(first.write("10.8.0.3 bob bob.home.ginnel.internal\n"));
+    ASSERT_TRUE(mine.write(second));
+    EXPECT_EQ(mine.names_elsewhere(), std::set<std::string>{"bob"});
+    EXPECT_NE(text().find("10.9.0.3 bob.work.ginnel.internal\n"), std::string::npos);
+    EXPECT_TRUE(mine.is_intact());
+    ASSERT_TRUE(first.write("10.8.0.4 bob bob.home.ginnel.internal\n"));
+    EXPECT_TRUE(first.names_elsewhere().empty());
+  }
+  ASSERT_TRUE(mine.write(second));  // the first block was removed
+  EXPECT_TRUE(mine.names_elsewhere().empty());
+  EXPECT_NE(text().find(second), std::string::npos);
+}
+
+TEST_F(HostsFileTest, TwoNodesOfOneNetworkHaveTheSameNames) {
+  HostsFile first(path(), kOther);
+  HostsFile mine(path(), kId);
+  ASSERT_TRUE(first.write("10.8.0.3 bob\nfd00::3 bob\n"));
+  ASSERT_TRUE(mine.write("fd00::3 bob\n"));
+  EXPECT_TRUE(mine.names_elsewhere().empty());
+}
+
+TEST_F(HostsFileTest, SeesThatAnotherProgramWroteTheFileAnewAndPutsItsBlockBack) {
+  HostsFile hosts(path(), kId);
+  ASSERT_TRUE(hosts.write("10.66.0.3 bob\n"));
+  EXPECT_TRUE(hosts.is_intact());
+  std::ofstream(path()) << "127.0.0.1 localhost\n192.0.2.1 printer\n";
+  EXPECT_FALSE(hosts.is_intact());
+  ASSERT_TRUE(hosts.write_again());
+  EXPECT_TRUE(hosts.is_intact());
+  EXPECT_NE(text().find("192.0.2.1 printer"), std::string::npos);
+}
+
+// A killed node cannot remove its names, and the next node may have another Id.
+TEST_F(HostsFileTest, NamesOfANodeThatWasKilledAreTakenAwayByTheNextOne) {
+  std::ofstream(path()) << kBefore << hosts_block(kOther, "1.1", "10.66.0.9 carol\n");
+  EXPECT_TRUE(has_dead_names(path()));
+  HostsFile hosts(path(), kId);
+  ASSERT_TRUE(hosts.write("10.66.0.3 bob\n"));
+  EXPECT_EQ(text().find("carol"), std::string::npos);
+  EXPECT_FALSE(has_dead_names(path()));
+  std::ofstream(path()) << kBefore << hosts_block(kOther, "1.1", "10.66.0.9 carol\n");
+  ASSERT_TRUE(remove_dead_names(path()));
+  EXPECT_EQ(text(), kBefore);
+}
+
+TEST_F(HostsFileTest, SaysWhichFileCannotBeWritten) {
+  HostsFile hosts(folder_ / "none" / "hosts", kId);
+  const auto done = hosts.write("10.66.0.3 bob\n");
+  ASSERT_FALSE(done);
+  EXPECT_EQ(done.error().code, Errc::kFile);
+}
+
+}  // namespace
+}  // namespace ginnel::runtime

@@ -1,0 +1,52 @@
+#include "daemon/dns/name_table.h"
+
+#include <algorithm>
+
+#include "base/peer_text.h"
+
+namespace ginnel::runtime {
+namespace {
+
+std::string lower(std::string_view text) {
+  std::string out(text);
+  std::ranges::transform(out, out.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  });
+  return out;
+}
+
+}  // namespace
+
+NameTable::NameTable(std::string_view network)
+    : domain_(domain_of(network)), search_domain_("bare." + domain_) {}
+
+void NameTable::set(const Names& names, const std::set<std::string>& bare) {
+  names_.clear();
+  for (const auto& [name, addresses] : names) names_[lower(name)] = addresses;
+  bare_.clear();
+  for (const std::string& name : bare) bare_.insert(lower(name));
+}
+
+// `name` comes from a question and is inside our domain.
+const std::vector<Address>* NameTable::find(std::string_view name) const {
+  if (name.ends_with("." + search_domain_)) {
+    name.remove_suffix(search_domain_.size() + 1);
+    if (!bare_.contains(name)) return nullptr;
+  } else {
+    name.remove_suffix(domain_.size() + 1);
+  }
+  const auto found = names_.find(name);
+  return found == names_.end() ? nullptr : &found->second;
+}
+
+dns::Answer NameTable::look_up(const dns::Query& query) const {
+  const std::string_view name = query.name;
+  if (name == domain_) return {};  // the domain exists but has no address
+  if (!name.ends_with("." + domain_)) return {.rcode = dns::Rcode::kRefused};
+  if (const auto* addresses = find(name))
+    return {.ttl_seconds = kNameTtlSeconds, .addresses = *addresses};
+  if (name == search_domain_) return {};
+  return {.rcode = dns::Rcode::kNoName};
+}
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,224 @@
+#include "daemon/dns/resolved.h"
+
+#include <sys/socket.h>
+#include <systemd/sd-bus.h>
+
+#include <algorithm>
+#include <cstring>
+
+namespace ginnel::runtime {
+namespace {
+
+constexpr const char* kService = "org.freedesktop.resolve1";
+constexpr const char* kPath = "/org/freedesktop/resolve1";
+constexpr const char* kManager = "org.freedesktop.resolve1.Manager";
+constexpr const char* kRestarted =
+    "type='signal',interface='org.freedesktop.DBus',member='NameOwnerChanged',"
+    "arg0='org.freedesktop.resolve1'";
+constexpr const char* kSettings =
+    "type='signal',interface='org.freedesktop.DBus.Properties',member='PropertiesChanged',"
+    "path='/org/freedesktop/resolve1'";
+
+std::uint64_t microseconds(Nanoseconds span) {
+  return static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::microseconds>(span).count());
+}
+
+class Message {
+ public:
+  Message(sd_bus* bus, const char* method) : bus_(bus), method_(method) {
+    number_ = sd_bus_message_new_method_call(bus, &message_, kService, kPath, kManager, method);
+    // Somebody may have stopped systemd-resolved. Our last call must not start it again.
+    if (number_ >= 0) number_ = sd_bus_message_set_auto_start(message_, 0);
+  }
+  ~Message() { sd_bus_message_unref(message_); }
+  Message(const Message&) = delete;
+
+  // Runs one sd_bus_message_… call, unless an earlier one failed.
+  template <class Append>
+  Message& then(Append append) {
+    if (number_ >= 0) number_ = append(message_);
+    return *this;
+  }
+  Result<void, Error> call();
+
+ private:
+  sd_bus* bus_;
+  std::string method_;
+  sd_bus_message* message_ = nullptr;
+  int number_ = 0;
+};
+
+Result<void, Error> Message::call() {
+  sd_bus_error error = SD_BUS_ERROR_NULL;
+  if (number_ >= 0)
+    number_ = sd_bus_call(bus_, message_, microseconds(Resolved::kAnswerMax), &error, nullptr);
+  if (number_ >= 0) return {};
+  const bool denied =
+      sd_bus_error_has_name(&error, SD_BUS_ERROR_ACCESS_DENIED) != 0 ||
+      sd_bus_error_has_name(&error, SD_BUS_ERROR_INTERACTIVE_AUTHORIZATION_REQUIRED);
+  const std::string why = error.message ? error.message : std::strerror(-number_);
+  sd_bus_error_free(&error);
+  return Fail(Error{denied ? Errc::kPermission : Errc::kInternal,
+                    "systemd-resolved, " + method_ + ": " + why, "resolvectl status"});
+}
+
+// Appends the address family, the address, the port, and the name for TLS.
+int append_server(sd_bus_message* m, const Endpoint& server) {
+  const bool v4 = server.address.is_v4();
+  const std::uint8_t* bytes = server.address.bytes.data() + (v4 ? 12 : 0);
+  int number = sd_bus_message_open_container(m, 'r', "iayqs");
+  if (number >= 0) number = sd_bus_message_append(m, "i", v4 ? AF_INET : AF_INET6);
+  if (number >= 0) number = sd_bus_message_append_array(m, 'y', bytes, v4 ? 4 : 16);
+  if (number >= 0) number = sd_bus_message_append(m, "qs", server.port, "");
+  return number < 0 ? number : sd_bus_message_close_container(m);
+}
+
+int append_servers(sd_bus_message* m, const std::vector<Endpoint>& servers) {
+  int number = sd_bus_message_open_container(m, 'a', "(iayqs)");
+  for (const Endpoint& server : servers) {
+    if (number >= 0) number = append_server(m, server);
+  }
+  return number < 0 ? number : sd_bus_message_close_container(m);
+}
+
+bool has_owner(sd_bus* bus) {
+  sd_bus_message* reply = nullptr;
+  int owned = 0;
+  int number =
+      sd_bus_call_method(bus, "org.freedesktop.DBus", "/org/freedesktop/DBus",
+                         "org.freedesktop.DBus", "NameHasOwner", nullptr, &reply, "s", kService);
+  if (number >= 0) number = sd_bus_message_read(reply, "b", &owned);
+  sd_bus_message_unref(reply);
+  return number >= 0 && owned != 0;
+}
+
+int note_change(sd_bus_message* message, void* changed, sd_bus_error*) {
+  const char* before = nullptr;
+  const char* after = "";
+  // The end of systemd-resolved is not a change yet, because it may be restarting.
+  const bool owner = sd_bus_message_is_signal(message, nullptr, "NameOwnerChanged") > 0;
+  if (owner) (void)sd_bus_message_read(message, "sss", nullptr, &before, &after);
+  if (!owner || *after != '\0') *static_cast<bool*>(changed) = true;
+  return 0;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Resolved>, Error> Resolved::connect() {
+  sd_bus* bus = nullptr;
+  const int number = sd_bus_open_system(&bus);
+  const Error none{Errc::kNotRunning, "systemd-resolved does not run", "names are in /etc/hosts"};
+  if (number < 0) return Fail(none);
+  auto out = std::make_unique<Resolved>(bus);
+  if (!has_owner(bus)) return Fail(none);
+  return out;
+}
+
+Resolved::Resolved(sd_bus* bus) : bus_(bus) {
+  (void)sd_bus_set_method_call_timeout(bus, microseconds(kAnswerMax));
+  (void)sd_bus_add_match(bus, nullptr, kRestarted, note_change, &changed_);
+  (void)sd_bus_add_match(bus, nullptr, kSettings, note_change, &changed_);
+}
+
+Resolved::~Resolved() {
+  revert();
+  sd_bus_flush_close_unref(bus_);
+}
+
+Result<void, Error> Resolved::set_link(const LinkNames& names) {
+  names_ = names;
+  is_told_ = true;
+  Result<void, Error> done = set_servers(names);
+  if (done) done = set_domains(names);
+  if (done) done = set_default_route(names.link);
+  if (!done) revert();
+  return done;
+}
+
+int Resolved::fd() const { return sd_bus_get_fd(bus_); }
+
+bool Resolved::take_changes() {
+  while (sd_bus_process(bus_, nullptr) > 0) continue;
+  return std::exchange(changed_, false);
+}
+
+bool Resolved::is_running() { return has_owner(bus_); }
+
+// Reads the property "Domains" of all links. Each row has an interface, a domain, and whether the
+// domain is only for routing.
+bool Resolved::is_set() {
+  sd_bus_message* reply = nullptr;
+  if (sd_bus_get_property(bus_, kService, kPath, kManager, "Domains", nullptr, &reply, "a(isb)") <
+      0)
+    return true;
+  bool found = false;
+  int link = 0;
+  const char* domain = nullptr;
+  int routing_only = 0;
+  (void)sd_bus_message_enter_container(reply, 'a', "(isb)");
+  while (sd_bus_message_read(reply, "(isb)", &link, &domain, &routing_only) > 0)
+    found = found || (static_cast<std::uint32_t>(link) == names_.link && names_.domain == domain);
+  sd_bus_message_unref(reply);
+  return found;
+}
+
+Result<void, Error> Resolved::set_servers(const LinkNames& names) {
+  return Message(bus_, "SetLinkDNSEx")
+      .then([&](auto* m) { return sd_bus_message_append(m, "i", static_cast<int>(names.link)); })
+      .then([&](auto* m) { return append_servers(m, names.servers); })
+      .call();
+}
+
+// The value "b" says whether the domain is only for routing questions (1), or is also added to
+// short names (0). For a short name, resolved tries the search domains of all links at the same
+// time and takes the first answer. Our answer would come before the answer of a company's server.
+// So our server must be able to recognise such questions, and they have a domain of their own.
+Result<void, Error> Resolved::set_domains(const LinkNames& names) {
+  return Message(bus_, "SetLinkDomains")
+      .then([&](auto* m) {
+        return sd_bus_message_append(m, "ia(sb)", static_cast<int>(names.link), 2,
+                                     names.domain.c_str(), 1, names.search_domain.c_str(), 0);
+      })
+      .call();
+}
+
+// Questions for other names must not come to our server.
+Result<void, Error> Resolved::set_default_route(std::uint32_t link) {
+  return Message(bus_, "SetLinkDefaultRoute")
+      .then([&](auto* m) { return sd_bus_message_append(m, "ib", static_cast<int>(link), 0); })
+      .call();
+}
+
+void Resolved::revert() {
+  if (!std::exchange(is_told_, false)) return;
+  const int link = static_cast<int>(names_.link);
+  (void)Message(bus_, "RevertLink")
+      .then([&](auto* m) { return sd_bus_message_append(m, "i", link); })
+      .call();
+}
+
+bool is_resolved_asked(std::string_view resolv_conf, std::string_view nsswitch_conf) {
+  const auto lines_with = [](std::string_view text, std::string_view key, std::string_view word) {
+    for (std::size_t at = 0; at < text.size();) {
+      const std::size_t end = std::min(text.find('\n', at), text.size());
+      const std::string_view line = text.substr(at, end - at);
+      if (line.starts_with(key) && line.find(word) != std::string_view::npos) return true;
+      at = end + 1;
+    }
+    return false;
+  };
+  return lines_with(resolv_conf, "nameserver", "127.0.0.53") ||
+         lines_with(resolv_conf, "nameserver", "127.0.0.54") ||
+         lines_with(nsswitch_conf, "hosts:", "resolve");
+}
+
+std::unique_ptr<SplitDns> connect_split_dns(std::string_view resolv_conf,
+                                            std::string_view nsswitch_conf) {
+  if (!is_resolved_asked(resolv_conf, nsswitch_conf)) return nullptr;
+  auto resolved = Resolved::connect();
+  if (!resolved) return nullptr;
+  return *std::move(resolved);
+}
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,109 @@
+// `ginnel gossip`: runs a member of a memberlist or serf cluster in the foreground.
+//
+//   return run_gossip(options);      // the exit code, or the error
+//
+// How events flow: MemberEngine (sockets, agent) -> Member::handle -> EventLog (lines) and
+// GossipApi (callers that wait). The threads of the control socket and the HTTP server only post to
+// the loop.
+#pragma once
+#include <filesystem>
+
+#include "io/file.h"
+#include "io/signals.h"
+#include "runtime/config/config.h"
+#include "daemon/control_server/server.h"
+#include "daemon/cluster/cluster_api.h"
+#include "runtime/gossip/member_engine.h"
+#include "runtime/gossip/seed_joiner.h"
+#include "daemon/gossip_agent/key_file.h"
+
+namespace ginnel::gossip {
+
+enum class Preset : std::uint8_t { kLan, kWan, kLocal };
+
+struct Options {
+  std::filesystem::path socket;  // the control socket; its folder is created
+  Endpoint bind;
+  std::optional<Endpoint> advertise;
+  std::vector<std::string> join;
+  bool join_once = false;  // end if no address answers
+  std::string name;
+  std::filesystem::path key_file;  // empty: no encryption
+  std::string label;
+  Preset preset = Preset::kLan;
+  std::optional<swim::App> app;  // nullopt: auto
+  swim::serf::Tags tags;
+  std::optional<std::string> meta;
+  std::optional<Endpoint> http;
+  Carrier carrier = Carrier::kUdp;
+  bool json = false;
+  bool compress = true;
+  config::Config::Log log;
+};
+
+class GossipApi;
+
+class Member final : public ClusterHost {
+ public:
+  explicit Member(Options options);
+  ~Member() override;
+  Member(const Member&) = delete;
+  Member& operator=(const Member&) = delete;
+
+  // Errors: kAlreadyRunning, kPortBusy, kPermission, kConfigValue, kFile, kKeyFileMode,
+  // kKeyUnreadable, kUsage (no address to advertise).
+  Result<void, Error> open();
+  // Runs until the member has left. Errors: kNameTaken, kUnreachable (join_once).
+  Result<int, Error> run();
+
+  // --- for the control API, on the loop's thread ---
+  MemberEngine& engine() { return engine_; }
+  swim::Agent& agent() override { return engine_.agent(); }
+  EventLog& events() override { return *events_; }
+  io::EventLoop& loop() override { return engine_.loop(); }
+  Result<void, Error> change_tags(const swim::serf::Tags& set,
+                                  const std::vector<std::string>& del) override;
+  void leave();
+  bool has_keys() const { return keys_.has_value(); }
+
+ private:
+  struct DropsTold {
+    std::uint64_t count = 0;
+    Instant again;  // log the next ones only after this time
+  };
+
+  static swim::AgentConfig agent_config(const Options& options);
+  Result<void, Error> open_folder();
+  Result<void, Error> open_servers();
+  Result<void, Error> watch_signals();
+  void open_joiner();
+  void handle(const swim::AgentEvent& event);
+  void handle_swim(const swim::Event& event);
+  void say(std::string_view name, nlohmann::json more);
+  void joined(const Endpoint& via);
+  void name_taken(const swim::NameTaken& taken);
+  void log_misfit(const swim::Misfit& misfit);
+  void save_keys();
+  void gone();
+  void end(Result<int, Error> outcome);
+  void watch_drops();
+
+  Options options_;
+  std::optional<io::LockFile> lock_;
+  std::optional<io::Signals> signals_;
+  std::optional<KeyFile> keys_;
+  MemberEngine engine_;
+  std::unique_ptr<EventLog> events_;
+  std::unique_ptr<SeedJoiner> joiner_;
+  std::unique_ptr<GossipApi> api_;
+  std::unique_ptr<control_api::Server> control_;
+  std::unique_ptr<control_api::Server> http_;
+  Result<int, Error> outcome_ = 0;
+  io::Alarm drops_alarm_;
+  std::map<swim::Drop, DropsTold> drops_told_;
+};
+
+// Opens a member and runs it. The log goes to stderr.
+Result<int, Error> run_gossip(Options options);
+
+}  // namespace ginnel::gossip

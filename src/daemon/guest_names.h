@@ -1,0 +1,32 @@
+// Runs the DNS server for guests (daemon/dns/guest_dns.h) while this node has any.
+//
+// It lives on the loop's thread.
+#pragma once
+#include "runtime/engine/engine.h"
+#include "daemon/dns/guest_dns.h"
+
+namespace ginnel::runtime {
+
+// The names of all nodes and stock peers that this node knows, with their overlay addresses.
+NameTable::Names names_of_network(const node::Node& node);
+
+class GuestNames {
+ public:
+  explicit GuestNames(Engine& engine) : engine_(engine) {}
+
+  bool is_needed() const;
+  // Call it when names or guests have changed. `addresses`: those of the TUN device.
+  void update(const std::vector<Address>& addresses);
+  // Null: there are no guests, or failure() says why it does not run.
+  GuestDns* server() const { return server_.get(); }
+  const std::optional<Error>& failure() const { return failure_; }
+
+ private:
+  Result<std::unique_ptr<GuestDns>, Error> open(const std::vector<Address>& addresses);
+
+  Engine& engine_;
+  std::unique_ptr<GuestDns> server_;
+  std::optional<Error> failure_;
+};
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,59 @@
+#include "daemon/host_network/device_loss.h"
+
+#include <gtest/gtest.h>
+
+namespace ginnel::runtime {
+namespace {
+
+constexpr io::InterfaceIndex kTun(7);
+constexpr io::InterfaceIndex kOther(2);
+const Address kV4 = Address::v4(10, 66, 0, 2);
+const Address kV6 = *Address::parse("fd3a::2");
+const Prefix kRangeV4 = *Prefix::parse("10.66.0.0/16");
+const Prefix kRangeV6 = *Prefix::parse("fd3a::/48");
+
+class DeviceLossTest : public ::testing::Test {
+ protected:
+  DeviceLoss found() const { return find_loss(wanted_, {interfaces_, addresses_, routes_}); }
+
+  DeviceSetup wanted_{kTun, 1392, {{kTun, kV4, 112}, {kTun, kV6, 48}}, {kRangeV4, kRangeV6}};
+  std::vector<io::Interface> interfaces_{{.index = kTun, .mtu_bytes = 1392, .up = true}};
+  std::vector<io::InterfaceAddress> addresses_{{kTun, kV4, 112}, {kTun, kV6, 48}};
+  std::vector<io::Route> routes_{{.target = kRangeV4, .index = kTun},
+                                 {.target = kRangeV6, .index = kTun}};
+};
+
+TEST_F(DeviceLossTest, ADeviceAsItWasSetUpHasLostNothing) { EXPECT_FALSE(found().any()); }
+
+TEST_F(DeviceLossTest, NamesTheAddressTheRouteAndTheMtuThatChanged) {
+  interfaces_[0].mtu_bytes = 1500;
+  addresses_.erase(addresses_.begin());
+  routes_.erase(routes_.begin());
+  EXPECT_EQ(found().text,
+            "the MTU was changed to 1500, the address 10.66.0.2 is gone, the route 10.66.0.0/16 is "
+            "gone");
+  EXPECT_EQ(found().routes, std::vector{kRangeV4});
+}
+
+// ip-address(8) and the kernel's addrconf: a link that goes down loses its routes and its IPv6
+// addresses.
+TEST_F(DeviceLossTest, ALinkThatWasSetDownIsOneLossNotMany) {
+  interfaces_[0].up = false;
+  addresses_.pop_back();
+  routes_.clear();
+  EXPECT_EQ(found().text, "the link was set down");
+  EXPECT_EQ(found().routes.size(), 2u);
+}
+
+TEST_F(DeviceLossTest, ARouteThatLeadsElsewhereNowIsGone) {
+  routes_[0].index = kOther;
+  EXPECT_EQ(found().text, "the route 10.66.0.0/16 is gone");
+}
+
+TEST_F(DeviceLossTest, ADeviceThatWasDeletedIsNotToBeSetUpAgain) {
+  interfaces_[0].index = kOther;
+  EXPECT_FALSE(found().any());
+}
+
+}  // namespace
+}  // namespace ginnel::runtime

@@ -1,0 +1,96 @@
+#include "daemon/host_network/host_router.h"
+
+#include "daemon/host_network/nftables.h"
+
+namespace ginnel::runtime {
+namespace {
+
+constexpr const char* kIpv6Forwarding = "ipv6/conf/all/forwarding";
+
+std::string ipv4_forwarding(const std::string& interface) {
+  return "ipv4/conf/" + interface + "/forwarding";
+}
+
+}  // namespace
+
+bool HostRouter::routes_family(bool v4) const {
+  return std::ranges::any_of(firewall_.routes,
+                             [&](const OwnRoute& r) { return r.range.address.is_v4() == v4; });
+}
+
+bool HostRouter::is_opened_by_us(const std::string& key) const {
+  return journal_.remembers(key) || read_setting(key) == 0;
+}
+
+std::set<std::string> HostRouter::closed_for_ipv4(std::span<const io::Interface> interfaces) const {
+  std::set<std::string> out;
+  if (read_setting("ipv4/ip_forward") == 1) return out;
+  for (const io::Interface& interface : interfaces) {
+    const bool is_usable = !interface.loopback && interface.name.find('"') == std::string::npos;
+    if (is_usable && is_opened_by_us(ipv4_forwarding(interface.name))) out.insert(interface.name);
+  }
+  return out;
+}
+
+void HostRouter::note_lans(std::span<const io::Route> routes) {
+  firewall_.public_lans.clear();
+  for (const io::Route& route : routes) {
+    const bool is_on_link =
+        route.table == io::kMainTable && route.gateway.is_unspecified() && !route.is_default();
+    if (is_on_link && is_routable(route.target) && !route.target.address.is_private()) {
+      firewall_.public_lans.insert(route.target);
+    }
+  }
+}
+
+// The table comes before the settings, so that the host never forwards without it.
+Result<void, Error> HostRouter::set(const std::vector<OwnRoute>& routes,
+                                    std::span<const io::Interface> interfaces) {
+  const bool had_ipv4 = routes_family(true), had_ipv6 = routes_family(false);
+  firewall_.routes = routes;
+  const bool ipv4 = routes_family(true), ipv6 = routes_family(false);
+  if ((had_ipv4 && !ipv4) || (had_ipv6 && !ipv6)) {
+    journal_.undo_forwarding();
+    loaded_.clear();
+  }
+  if (routes.empty()) return {};
+  journal_.begin();
+  firewall_.opened_ipv4 = ipv4 ? closed_for_ipv4(interfaces) : std::set<std::string>();
+  firewall_.opened_ipv6 = ipv6 && is_opened_by_us(kIpv6Forwarding);
+  if (const std::string commands = firewall_.commands(); commands != loaded_) {
+    if (const auto done = run_nft(commands); !done) return Fail(done.error());
+    loaded_ = commands;
+  }
+  for (const std::string& name : firewall_.opened_ipv4) {
+    if (auto done = journal_.set(ipv4_forwarding(name), 1); !done) return done;
+  }
+  return firewall_.opened_ipv6 ? open_ipv6(interfaces) : Result<void, Error>();
+}
+
+// IPv6 has only one switch for the host, and it overwrites the setting of each interface. With it
+// the host ignores router advertisements, and loses its default route, unless accept_ra is 2.
+Result<void, Error> HostRouter::open_ipv6(std::span<const io::Interface> interfaces) {
+  if (read_setting(kIpv6Forwarding) != 0) return {};
+  for (const io::Interface& interface : interfaces) {
+    const std::string folder = "ipv6/conf/" + interface.name + "/";
+    if (read_setting(folder + "forwarding") == 1) {
+      journal_.remember(folder + "forwarding");
+    } else if (read_setting(folder + "accept_ra") == 1 && interface.name != firewall_.device) {
+      if (auto done = journal_.set(folder + "accept_ra", 2); !done) return done;
+    }
+  }
+  return journal_.set(kIpv6Forwarding, 1);
+}
+
+std::string HostRouter::loss() const {
+  const bool is_gone = !loaded_.empty() && lacks_table(firewall_.table);
+  return is_gone ? "the nftables table " + firewall_.table + " is gone" : "";
+}
+
+Result<void, Error> HostRouter::put_back() const {
+  if (loss().empty()) return {};
+  if (const auto done = run_nft(loaded_); !done) return Fail(done.error());
+  return {};
+}
+
+}  // namespace ginnel::runtime

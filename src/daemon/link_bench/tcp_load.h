@@ -1,0 +1,34 @@
+// A load over TCP, as programs use it.
+//
+//   TcpLoad load(loop, *io::TcpStream::dial(peer), Load::Task::kSend);
+#pragma once
+#include "io/event_loop.h"
+#include "io/tcp.h"
+#include "daemon/link_bench/load.h"
+
+namespace ginnel::runtime::bench {
+
+class TcpLoad final : public Load {
+ public:
+  // After so many bytes everybody else on the loop has a turn.
+  static constexpr std::size_t kTurnBytes = std::size_t{256} << 10;
+
+  TcpLoad(io::EventLoop& loop, io::TcpStream stream, Task task);
+  ~TcpLoad() override;
+  TcpLoad(const TcpLoad&) = delete;
+  TcpLoad& operator=(const TcpLoad&) = delete;
+
+  std::uint64_t bytes() const override;
+  Nanoseconds round_trip() const override { return stream_.progress().round_trip; }
+
+ private:
+  void move();
+
+  io::EventLoop& loop_;
+  io::TcpStream stream_;
+  const Task task_;
+  ByteVector piece_;  // nobody looks at what is in it
+  std::uint64_t received_ = 0;
+};
+
+}  // namespace ginnel::runtime::bench

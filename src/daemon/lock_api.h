@@ -1,0 +1,47 @@
+// Answers `ginnel lock`, `ginnel locks` and the locks of attached programs
+// (runtime/control/README.md).
+//
+// It lives on the loop's thread.
+#pragma once
+#include <map>
+#include <nlohmann/json.hpp>
+
+#include "node/node.h"
+#include "daemon/control_server/message.h"
+
+namespace ginnel::runtime {
+
+class Daemon;
+
+class LockApi {
+ public:
+  explicit LockApi(Daemon& daemon) : daemon_(daemon) {}
+
+  // False: the request has another path.
+  bool answer(const control_api::Request& request, const nlohmann::json& body,
+              const control_api::Responder& responder);
+  void handle(const node::Event& event);
+
+ private:
+  using json = nlohmann::json;
+  using Responder = control_api::Responder;
+  struct Holder {
+    Responder responder;
+    std::string name;
+    bool has_it = false;  // it was told so
+  };
+
+  void lock(const json& body, const Responder& responder);
+  void unlock(const json& body, const Responder& responder);
+  void list(const Responder& responder);
+  void handle(const node::LockGranted& granted);
+  void handle(const node::LockWaiting& waiting);
+  void handle(const node::LockEnded& ended);
+  void handle(const node::LocksListed& listed);
+
+  Daemon& daemon_;
+  std::map<std::uint64_t, Holder> holders_;  // by call; the Master limits them
+  std::map<std::uint64_t, Responder> listing_;
+};
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,128 @@
+#include "daemon/log/log.h"
+
+#include <spdlog/details/null_mutex.h>
+#include <spdlog/formatter.h>
+#include <spdlog/sinks/base_sink.h>
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <nlohmann/json.hpp>
+
+#include "base/printable.h"
+#include "base/rfc3339.h"
+#include "daemon/systemd/systemd.h"
+
+namespace ginnel::runtime {
+namespace {
+
+using config::LogFormat;
+using config::LogLevel;
+
+spdlog::level::level_enum level_of(LogLevel level) {
+  switch (level) {
+    case LogLevel::kTrace:
+      return spdlog::level::trace;
+    case LogLevel::kDebug:
+      return spdlog::level::debug;
+    case LogLevel::kInfo:
+      return spdlog::level::info;
+    case LogLevel::kWarn:
+      return spdlog::level::warn;
+    case LogLevel::kError:
+      return spdlog::level::err;
+  }
+  return spdlog::level::info;
+}
+
+// systemd.exec(5): JOURNAL_STREAM is "DEVICE:INODE" of the connection to the journal. It is
+// compared with standard error, which may have been redirected since.
+bool stderr_is_the_journal() {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct stat own {};
+  if (stream == nullptr || ::fstat(STDERR_FILENO, &own) != 0) return false;
+  return stream == std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
+}
+
+class JsonFormatter : public spdlog::formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, spdlog::memory_buf_t& out) override {
+    const auto level = spdlog::level::to_string_view(message.level);
+    const std::string line = json_log_line(rfc3339(message.time), {level.data(), level.size()},
+                                           {message.payload.data(), message.payload.size()});
+    out.append(line.data(), line.data() + line.size());
+    out.push_back('\n');
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<JsonFormatter>();
+  }
+};
+
+// `TIME LEVEL TEXT` on one line, even if names or texts of others contain line breaks.
+class TextFormatter : public spdlog::formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, spdlog::memory_buf_t& out) override {
+    const auto level = spdlog::level::to_string_view(message.level);
+    const std::string line = rfc3339(message.time) + " " + std::string(level.data(), level.size()) +
+                             " " + printable({message.payload.data(), message.payload.size()}) +
+                             "\n";
+    out.append(line.data(), line.data() + line.size());
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<TextFormatter>();
+  }
+};
+
+// Needs no mutex, because the ring has its own lock. Any thread may use it.
+class RingSink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+ public:
+  explicit RingSink(const control_api::LineRing& ring) : ring_(ring) {}
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    const auto level = spdlog::level::to_string_view(message.level);
+    ring_.add(json_log_line(rfc3339(message.time), {level.data(), level.size()},
+                            {message.payload.data(), message.payload.size()}));
+  }
+  void flush_() override {}
+
+  control_api::LineRing ring_;
+};
+
+std::shared_ptr<spdlog::logger> make_logger(LogFormat format) {
+  if (format == LogFormat::kAuto && stderr_is_the_journal()) format = LogFormat::kJournald;
+  if (format == LogFormat::kJournald) {
+    if (auto sink = systemd::journal_sink())
+      return std::make_shared<spdlog::logger>("ginnel", std::move(sink));
+  }
+  auto sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+  auto logger = std::make_shared<spdlog::logger>("ginnel", std::move(sink));
+  if (format == LogFormat::kJson) {
+    logger->set_formatter(std::make_unique<JsonFormatter>());
+  } else {
+    logger->set_formatter(std::make_unique<TextFormatter>());
+  }
+  return logger;
+}
+
+}  // namespace
+
+void open_log(const config::Config::Log& log, const control_api::LineRing* ring) {
+  auto logger = make_logger(log.format);
+  if (ring) logger->sinks().push_back(std::make_shared<RingSink>(*ring));
+  logger->flush_on(spdlog::level::info);
+  spdlog::set_default_logger(std::move(logger));
+  set_log_level(log.level);
+}
+
+void set_log_level(LogLevel level) { spdlog::set_level(level_of(level)); }
+
+std::string json_log_line(std::string_view time, std::string_view level, std::string_view text) {
+  const nlohmann::ordered_json line{{"v", 1}, {"time", time}, {"level", level}, {"text", text}};
+  // A text may quote bytes that are not UTF-8, and dump() would throw an exception.
+  return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,41 @@
+// Answers `GET /v1/map` (`ginnel map`): who is linked with whom. A peer asks its hub first.
+//
+// It lives on the loop's thread.
+#pragma once
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "io/event_loop.h"
+#include "node/node.h"
+#include "daemon/control_server/message.h"
+
+namespace ginnel::runtime {
+
+class Daemon;
+
+// The document of `ginnel map --json`. `hub` has told the links.
+nlohmann::json map_json(const node::Node& node, Instant now, const Id& hub,
+                        const control::Links& links);
+
+class MapApi {
+ public:
+  explicit MapApi(Daemon& daemon);
+  ~MapApi();
+  MapApi(const MapApi&) = delete;
+  MapApi& operator=(const MapApi&) = delete;
+
+  // False: the request has another path.
+  bool answer(const control_api::Request& request, const nlohmann::json& body,
+              const control_api::Responder& responder);
+  void handle(const node::Event& event);
+
+ private:
+  void give_up();
+
+  Daemon& daemon_;
+  Id asked_;  // the hub whose answer `waiting_` wait for
+  std::vector<control_api::Responder> waiting_;
+  io::Alarm alarm_;
+};
+
+}  // namespace ginnel::runtime

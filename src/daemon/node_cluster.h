@@ -1,0 +1,30 @@
+// The node's gossip cluster as the control API needs it: its agent, and the events of its members.
+//
+// It lives on the loop's thread.
+#pragma once
+#include "node/node.h"
+#include "daemon/cluster/cluster_api.h"
+
+namespace ginnel::runtime {
+
+class NodeCluster final : public gossip::ClusterHost {
+ public:
+  NodeCluster(node::Node& node, io::EventLoop& loop, control_api::LineRing events)
+      : node_(node), loop_(loop), log_(std::move(events)) {}
+
+  swim::Agent& agent() override { return *node_.cluster().agent(); }
+  gossip::EventLog& events() override { return log_; }
+  io::EventLoop& loop() override { return loop_; }
+  Result<void, Error> change_tags(const swim::serf::Tags& set,
+                                  const std::vector<std::string>& del) override;
+
+  // Writes an event of a member to `ginnel events`.
+  void note(const swim::AgentEvent& event);
+
+ private:
+  node::Node& node_;
+  io::EventLoop& loop_;
+  gossip::EventLog log_;
+};
+
+}  // namespace ginnel::runtime

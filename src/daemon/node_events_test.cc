@@ -1,0 +1,154 @@
+#include "daemon/node_events.h"
+
+#include <gtest/gtest.h>
+
+#include "base/causes.h"
+
+namespace ginnel::runtime {
+namespace {
+
+constexpr NodeEvents::Time kAt{};
+
+PeerInfo bob(PathKind kind, std::string where, PeerState state = PeerState::kOnline) {
+  PeerInfo out;
+  out.id = *Id::parse("C0190c3f2-6f3a-8c1d-9e2b-0011223344ff");
+  out.name = "bob";
+  out.state = state;
+  out.path.kind = kind;
+  if (kind == PathKind::kRelayUdp) {
+    out.path.via = std::move(where);
+    out.path.reason = "R_SYMMETRIC_NAT";
+  } else {
+    out.path.endpoint = std::move(where);
+  }
+  return out;
+}
+
+TEST(NodeEvents, APeerThatComesAndGoesIsToldOfOnceEach) {
+  NodeEvents events;
+  const Id id = bob(PathKind::kNone, "").id;
+  EXPECT_FALSE(events.is_news(id, PeerState::kDown));
+  EXPECT_TRUE(events.is_news(id, PeerState::kOnline));
+  const auto came = events.note_peer(bob(PathKind::kDirect, "198.51.100.7:1"), kAt);
+  ASSERT_EQ(came.size(), 1u);
+  EXPECT_EQ(came[0]["event"], "peer_online");
+  EXPECT_EQ(came[0]["text"], "bob is online via direct 198.51.100.7:1");
+  EXPECT_EQ(came[0]["peer"]["name"], "bob");
+  EXPECT_TRUE(events.note_peer(bob(PathKind::kDirect, "198.51.100.7:1"), kAt).empty());
+  EXPECT_FALSE(events.is_news(id, PeerState::kOnline));
+  EXPECT_TRUE(events.is_news(id, PeerState::kDown));
+  const auto went = events.note_peer(bob(PathKind::kNone, "", PeerState::kDown), kAt);
+  ASSERT_EQ(went.size(), 1u);
+  EXPECT_EQ(went[0]["event"], "peer_down");
+  EXPECT_EQ(went[0]["text"], "bob is down, last via direct 198.51.100.7:1");
+}
+TEST(NodeEvents, ALostHubIsToldOnceUntilItIsBack) {
+  NodeEvents events;
+  const PeerInfo hub = bob(PathKind::kNone, "");
+  const auto lost = events.note_hub(hub, false, kAt);
+  ASSERT_TRUE(lost);
+  EXPECT_FALSE(events.note_hub(hub, false, kAt));
+  const node::Notice same{node::Notice::Level::kWarning, "E_HUB_UNREACHABLE", (*lost)["text"]};
+  EXPECT_FALSE(events.note_notice(same, kAt));
+  EXPECT_TRUE(events.note_hub(hub, true, kAt));
+  EXPECT_TRUE(events.note_notice(same, kAt));
+  EXPECT_TRUE(events.note_hub(hub, false, kAt));
+}
+TEST(NodeEvents, AHubThatShutsUsOutIsNotCalledUnreachable) {
+  NodeEvents events;
+  const Error revoked = explain(Errc::kRevoked, "bob");
+  const auto lost = events.note_hub(bob(PathKind::kNone, ""), false, kAt, revoked);
+  ASSERT_TRUE(lost);
+  EXPECT_EQ((*lost)["code"], "E_REVOKED");
+  EXPECT_EQ((*lost)["text"], revoked.text);
+}
+TEST(NodeEvents, RepairOfABadLinkIsToldInFigures) {
+  NodeEvents events;
+  PeerInfo peer = bob(PathKind::kDirect, "198.51.100.7:1");
+  events.note_peer(peer, kAt);
+  peer.repair = {.is_on = true, .loss = 0.031};
+  const auto began = events.note_peer(peer, kAt);
+  ASSERT_EQ(began.size(), 1u);
+  EXPECT_EQ(began[0]["event"], "repair_on");
+  EXPECT_EQ(began[0]["text"],
+            "3.1% of the packets to bob were lost, on the link or in a full queue: they are sent "
+            "again from now on");
+  EXPECT_TRUE(events.note_peer(peer, kAt).empty());
+  peer.repair = {.overhead = 0.04, .repaired = 812};
+  EXPECT_EQ(events.note_peer(peer, kAt).at(0)["text"],
+            "packets to bob are no longer sent again: 812 were saved, for 4.0% more bytes");
+  peer.repair = {.is_on = true};
+  events.note_peer(peer, kAt);
+  peer.repair = {.is_paused = true};
+  EXPECT_EQ(events.note_peer(peer, kAt).at(0)["text"],
+            "packets to bob are not sent again while `ginnel bench` measures");
+}
+TEST(NodeEvents, ADirectPathNeedsNoReason) {
+  NodeEvents events;
+  PeerInfo peer = bob(PathKind::kDirect, "198.51.100.7:1");
+  peer.path.reason = "R_NO_PATH";
+  EXPECT_TRUE(events.note_peer(peer, kAt).at(0)["code"].is_null());
+  peer.path.kind = PathKind::kLan;  // the same address, with its kind corrected
+  EXPECT_TRUE(events.note_peer(peer, kAt).empty());
+  peer.path.endpoint = "198.51.100.7:2";
+  EXPECT_TRUE(events.note_peer(peer, kAt).at(0)["code"].is_null());
+}
+TEST(NodeEvents, AnotherPathCarriesFromToAndWhy) {
+  NodeEvents events;
+  events.note_peer(bob(PathKind::kPunched, "198.51.100.7:1"), kAt);
+  const auto changed = events.note_peer(bob(PathKind::kRelayUdp, "hub-a"), kAt);
+  ASSERT_EQ(changed.size(), 1u);
+  EXPECT_EQ(changed[0]["event"], "path_changed");
+  EXPECT_EQ(changed[0]["from"]["endpoint"], "198.51.100.7:1");
+  EXPECT_EQ(changed[0]["to"]["via"], "hub-a");
+  EXPECT_EQ(changed[0]["code"], "R_SYMMETRIC_NAT");
+  EXPECT_EQ(changed[0]["text"], "bob: punched 198.51.100.7:1 -> relay-udp hub-a");
+}
+TEST(NodeEvents, TheSameKindAtAnotherAddressIsRoaming) {
+  NodeEvents events;
+  events.note_peer(bob(PathKind::kDirect, "198.51.100.7:1"), kAt);
+  const auto roamed = events.note_peer(bob(PathKind::kDirect, "203.0.113.5:9"), kAt);
+  ASSERT_EQ(roamed.size(), 1u);
+  EXPECT_EQ(roamed[0]["event"], "roamed");
+}
+TEST(NodeEvents, ASessionThatIsMadeAnewOverTheSamePathIsNoNews) {
+  NodeEvents events;
+  events.note_peer(bob(PathKind::kDirect, "198.51.100.7:1"), kAt);
+  EXPECT_TRUE(events.note_peer(bob(PathKind::kNone, "", PeerState::kConnecting), kAt).empty());
+  EXPECT_TRUE(events.note_peer(bob(PathKind::kDirect, "198.51.100.7:1"), kAt).empty());
+}
+TEST(NodeEvents, AddressesAreToldWhenTheyChangeAndNotAtTheStart) {
+  NodeEvents events;
+  const Address one = Address::v4(10, 0, 0, 1);
+  const Address two = Address::v4(10, 0, 0, 2);
+  EXPECT_FALSE(events.note_addresses({one, two}, kAt));
+  EXPECT_FALSE(events.note_addresses({two, one}, kAt));
+  const auto changed = events.note_addresses({two}, kAt);
+  ASSERT_TRUE(changed);
+  EXPECT_EQ((*changed)["addresses"], NodeEvents::Document::array({"10.0.0.2"}));
+}
+TEST(NodeEvents, ANoticeIsNamedByItsCode) {
+  using node::Notice;
+  const NodeEvents events;
+  const Notice clash{Notice::Level::kWarning, "E_NAME_CLASH", "two"};
+  EXPECT_EQ(events.note_notice(clash, kAt).value()["event"], "name_clash");
+  const auto plain = events.note_notice({Notice::Level::kInfo, "", "hm"}, kAt).value();
+  EXPECT_EQ(plain["event"], "notice");
+  EXPECT_TRUE(plain["code"].is_null());
+}
+TEST(NodeEvents, TheMemoryOfPeersIsBounded) {
+  NodeEvents events;
+  PeerInfo peer = bob(PathKind::kNone, "", PeerState::kDown);
+  for (std::size_t i = 0; i <= NodeEvents::kPeersMax; ++i) {
+    char text[40];
+    std::snprintf(text, sizeof text, "C0190c3f2-6f3a-8c1d-9e2b-%012zx", i);
+    peer.id = *Id::parse(text);
+    events.note_peer(peer, kAt);
+  }
+  peer.state = PeerState::kOnline;  // this one peer was beyond the limit
+  EXPECT_EQ(events.note_peer(peer, kAt).size(), 1u);
+  EXPECT_EQ(events.note_peer(peer, kAt).size(), 1u);
+}
+
+}  // namespace
+}  // namespace ginnel::runtime

@@ -1,0 +1,71 @@
+// Requests over the control socket: `ginnel req` asks, `ginnel reply` answers.
+//
+//   POST /v1/req       one question, one answer
+//   POST /v1/replier   a stream of requests for one program; it gets the next request when it has
+//                      read the last one and has fewer than `jobs` open requests
+//   POST /v1/reply     the answer to one of them, over another connection
+//
+// If a replier disconnects, its open requests fail. They are not given to another replier, because
+// the work may be done already. Everything lives on the loop's thread.
+#pragma once
+#include <deque>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "io/clock.h"
+#include "node/events.h"
+#include "daemon/control_server/message.h"
+
+namespace ginnel::runtime {
+
+class Daemon;
+
+class RequestApi {
+ public:
+  explicit RequestApi(Daemon& daemon) : daemon_(daemon) {}
+
+  // False: the request has another path.
+  bool answer(const control_api::Request& request, const nlohmann::json& body,
+              const control_api::Responder& responder);
+  void handle(const node::Event& event);
+
+ private:
+  using json = nlohmann::json;
+  using Responder = control_api::Responder;
+
+  // One run of `ginnel reply`.
+  struct Replier {
+    Responder responder;
+    std::string channel;
+    std::size_t jobs = 1;
+    bool reading = false;            // it has not confirmed the last line yet
+    std::set<std::uint64_t> having;  // open requests; keys of open_
+  };
+  struct Open {
+    std::uint64_t replier = 0;
+    Id from;
+    std::uint64_t id = 0;  // the node's number of the request
+  };
+
+  void ask(const json& body, const Responder& responder);
+  void serve(const json& body, const Responder& responder);
+  void reply(const json& body, const Responder& responder);
+  void settle(const node::RequestSettled& settled);
+  void deliver();
+  bool deliver_one(std::uint64_t number, Replier& replier);
+  void write(std::uint64_t number, Replier& replier, const Id& from, const json& line,
+             std::uint64_t id);
+  void end_replier(std::uint64_t number);
+
+  Daemon& daemon_;
+  // The first number is the time in microseconds. So an answer that was meant for an earlier run of
+  // the daemon never matches a request of this run.
+  std::uint64_t next_ = static_cast<std::uint64_t>(io::wall().ns / 1000);
+  std::map<std::uint64_t, Responder> asking_;   // by call number; the core limits them
+  std::map<std::uint64_t, Replier> repliers_;
+  std::map<std::uint64_t, Open> open_;          // by the number in the replier's line
+  std::set<std::pair<std::string, Id>> ready_;  // channels whose next request may be ready
+};
+
+}  // namespace ginnel::runtime

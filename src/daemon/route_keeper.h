@@ -1,0 +1,63 @@
+// Keeps [routes] of the configuration, the core and the host in step. A route is offered only while
+// the host really forwards, and an accepted one is in the kernel only while the core uses it.
+//
+// It lives on the loop's thread, while a TUN device is up. Its end undoes all changes of the host.
+#pragma once
+#include "daemon/tun_link.h"
+#include "runtime/engine/engine.h"
+#include "daemon/host_network/host_router.h"
+#include "daemon/host_network/host_routes.h"
+#include "daemon/host_network/upkeep.h"
+
+namespace ginnel::runtime {
+
+class RouteKeeper {
+ public:
+  struct Tell {
+    std::function<void(const UpkeepNews&)> upkeep;
+    std::function<void(const std::string&)> route;  // a range has another router, or none
+  };
+
+  RouteKeeper(Engine& engine, const TunLink& tun, Tell tell);
+  ~RouteKeeper() { engine_.loop().remove(alarm_); }
+
+  void set_network(const HostNetwork& network);
+  // Call it when the configuration, the core's routes or the hubs have changed.
+  void update();
+  // Why the host does not forward for our routes, or does not have the accepted ones.
+  const std::optional<Error>& router_failure() const { return router_failure_; }
+  const std::optional<Error>& routes_failure() const { return routes_failure_; }
+  // All that `status` should say.
+  std::vector<Error> troubles() const;
+  const std::string& given_up() const { return upkeep_.trouble(); }
+
+ private:
+  void update_router();
+  HostRoutes::Wanted wanted() const;
+  void tell_routers();
+  void check();
+
+  Engine& engine_;
+  const TunLink& tun_;
+  Tell tell_;
+  HostJournal journal_;
+  HostRouter router_;
+  HostRoutes routes_;
+  Upkeep upkeep_{"the routes of the network"};
+  io::Alarm alarm_;
+  bool is_checking_ = false;
+  std::vector<io::Interface> interfaces_;
+  std::vector<node::LocalRange> local_;
+  std::set<Address> addresses_;  // of the host's other interfaces
+  std::optional<Error> router_failure_, routes_failure_;
+  std::string blocking_table_;
+  Instant next_firewall_look_;
+  std::map<Prefix, Id> told_;  // the router of each range, as of the last event
+};
+
+// True: packets for the range of this row go to its router now.
+bool is_in_use(const node::Node& node, const node::RouteRow& row);
+// "192.168.1.0/24 cannot be used here: this host has 192.168.1.0/24 on eth0"
+Error route_clash(const Prefix& range, const node::LocalRange& local);
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,29 @@
+// The process around a Daemon: its limits, its log, and what systemd is told.
+#include "daemon/run_daemon.h"
+
+#include "io/descriptor_limit.h"
+#include "daemon/daemon.h"
+#include "daemon/spare_memory.h"
+#include "daemon/log/log.h"
+#include "daemon/systemd/systemd.h"
+
+namespace ginnel::runtime {
+
+Result<void, Error> run_daemon(const DaemonOptions& options) {
+  auto prepared =
+      prepare(options.places, [](const char* name) -> const char* { return getenv(name); });
+  if (!prepared) return Fail(prepared.error());
+  io::raise_descriptor_limit();
+  limit_spare_memory();
+  const control_api::LineRing log;
+  open_log(prepared->config.loaded.config.log, &log);
+  Daemon daemon(*std::move(prepared), options.places.socket, log);
+  if (auto opened = daemon.open(); !opened) return opened;
+  if (options.on_ready) options.on_ready();
+  systemd::notify("READY=1");
+  daemon.run();
+  systemd::notify("STOPPING=1");
+  return {};
+}
+
+}  // namespace ginnel::runtime

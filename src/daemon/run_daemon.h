@@ -1,0 +1,19 @@
+#pragma once
+#include <ginnel/error.h>
+
+#include <functional>
+
+#include "runtime/identity_store/places.h"
+
+namespace ginnel::runtime {
+
+struct DaemonOptions {
+  identity::Places places;
+  std::function<void()> on_ready;  // identity is loaded, socket is open, TUN is up or was refused
+};
+// Runs the node until SIGTERM, SIGINT or `down`, and then leaves the network properly. Logs to
+// stderr. Errors: kNotJoined, kAlreadyRunning, kPortBusy, kAddressInUse, kKeyUnreadable,
+// kKeyFileMode, kConfig*, kPermission.
+Result<void, Error> run_daemon(const DaemonOptions& options);
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,14 @@
+#include "daemon/systemd/systemd.h"
+
+#include <spdlog/sinks/systemd_sink.h>
+#include <systemd/sd-daemon.h>
+
+namespace ginnel::systemd {
+
+void notify(const char* state) { sd_notify(0, state); }
+
+std::shared_ptr<spdlog::sinks::sink> journal_sink() {
+  return std::make_shared<spdlog::sinks::systemd_sink_mt>("ginnel");
+}
+
+}  // namespace ginnel::systemd

@@ -1,0 +1,126 @@
+#include "daemon/tun_link.h"
+
+#include <algorithm>
+#include <array>
+
+#include "io/netlink.h"
+
+namespace ginnel::runtime {
+namespace {
+
+// All nodes of a network share fd00::/8 and the 40 bits of the network (docs/wire/ginnel.md section
+// 5).
+constexpr std::uint8_t kOverlayV6Length = 48;
+
+Prefix range_of(const TunLinkOptions& options, const Address& address) {
+  return Prefix::make(address, address.is_v4() ? options.overlay_v4.length : kOverlayV6Length);
+}
+
+// The routes that do not come with the addresses.
+std::vector<Prefix> further_routes(const TunLinkOptions& options) {
+  std::vector<Prefix> out;
+  for (const Prefix& route : options.routes) {
+    const bool covered = std::ranges::any_of(options.addresses, [&](const Address& address) {
+      const Prefix range = range_of(options, address);
+      return range.length <= route.length && range.contains(route.address);
+    });
+    if (!covered) out.push_back(route);
+  }
+  return out;
+}
+
+Error in_use(const Prefix& range, const std::string& outcome, const io::RangeClash& clash,
+             const std::string& hint) {
+  return {Errc::kAddressInUse,
+          outcome + ": this host uses " + clash.range.text() + " on " + clash.interface +
+              ", which is in " + range.text(),
+          hint};
+}
+
+// Opens the device with the name from the last run, if that name is free.
+Result<std::unique_ptr<io::Tun>, Error> open_device(const std::string& name) {
+  if (!name.empty()) {
+    if (auto tun = io::Tun::open({.name = name})) return tun;
+  }
+  return io::Tun::open({});
+}
+
+}  // namespace
+
+std::vector<Address> TunLink::reachable(std::vector<Address> addresses) const {
+  if (!has_ipv4_) std::erase_if(addresses, [](const Address& a) { return a.is_v4(); });
+  return addresses;
+}
+
+void TunLink::leave_out_used_ranges(const std::vector<io::Interface>& interfaces,
+                                    const std::vector<io::InterfaceAddress>& addresses,
+                                    const std::vector<io::Route>& routes) {
+  const auto clash_of = [&](const Prefix& range) {
+    return io::find_clash(range, interfaces, addresses, routes);
+  };
+  if (const auto clash = clash_of(options_.overlay_v4)) {
+    has_ipv4_ = false;
+    left_out_.push_back(in_use(options_.overlay_v4, "the network runs on IPv6 alone here", *clash,
+                               "free the range, or make the network with another --cidr"));
+  }
+  for (const Prefix& range : further_routes(options_)) {
+    const auto clash = clash_of(range);
+    if (!clash) continue;
+    std::erase(options_.routes, range);
+    left_out_.push_back(in_use(range, "a WireGuard peer is not reached", *clash,
+                               "give that [[wireguard.peer]] other allowed_ips"));
+  }
+}
+
+io::TunSetup TunLink::setup() const {
+  io::TunSetup out;
+  out.mtu_bytes = options_.mtu_bytes;
+  for (const Address& address : reachable(options_.addresses)) {
+    out.addresses.push_back({.address = address, .length = range_of(options_, address).length});
+  }
+  for (const Prefix& route : further_routes(options_)) out.routes.push_back({.target = route});
+  return out;
+}
+
+Result<std::unique_ptr<TunLink>, Error> TunLink::open(const TunLinkOptions& options) {
+  auto netlink = io::Netlink::open();
+  if (!netlink) return Fail(netlink.error());
+  const auto interfaces = (*netlink)->interfaces();
+  if (!interfaces) return Fail(interfaces.error());
+  const auto addresses = (*netlink)->addresses();
+  if (!addresses) return Fail(addresses.error());
+  const auto routes = (*netlink)->routes();
+  if (!routes) return Fail(routes.error());
+  std::unique_ptr<TunLink> out(new TunLink(options));
+  out->leave_out_used_ranges(*interfaces, *addresses, *routes);
+  auto tun = open_device(options.name);
+  if (!tun) return Fail(tun.error());
+  out->tun_ = *std::move(tun);
+  if (!out->has_ipv4_ && !io::has_ipv6(out->tun_->name())) return Fail(out->left_out_.front());
+  if (auto done = out->tun_->configure(**netlink, out->setup()); !done) return Fail(done.error());
+  return out;
+}
+
+// New addresses are added before the old ones are removed, so that the range always has a route.
+Result<void, Error> TunLink::change_addresses(const std::vector<Address>& addresses) {
+  auto netlink = io::Netlink::open();
+  if (!netlink) return Fail(netlink.error());
+  // All addresses are kept, because further_routes() compares routes with the network's range even
+  // if this host leaves that range out.
+  const auto before = reachable(std::exchange(options_.addresses, addresses));
+  const auto after = reachable(addresses);
+  for (const Address& address : after) {
+    if (std::ranges::count(before, address) > 0) continue;
+    const auto added = (*netlink)->add_address(
+        {.index = tun_->index(), .address = address, .length = range_of(options_, address).length});
+    if (!added) return added;
+  }
+  for (const Address& address : before) {
+    if (std::ranges::count(after, address) > 0) continue;
+    (void)(*netlink)->remove_address(
+        {.index = tun_->index(), .address = address, .length = range_of(options_, address).length});
+  }
+  return {};
+}
+
+}  // namespace ginnel::runtime

@@ -1,0 +1,41 @@
+// Uses real devices in a network namespace of its own.
+#include "daemon/tun_link.h"
+
+#include <gtest/gtest.h>
+
+#include "io/netlink.h"
+#include "io/test_namespace.h"
+
+namespace ginnel::runtime {
+namespace {
+
+const Prefix kOverlay = *Prefix::parse("10.66.0.0/16");
+const Prefix kOffice = *Prefix::parse("10.66.7.0/24");
+const Prefix kStockPeer = *Prefix::parse("10.66.0.9/32");
+const Address kV6 = *Address::parse("fd66::2");
+
+// setup() has the settings that the node restores when others remove them. It must have nothing in
+// a range that this host uses for something else.
+TEST(TunLink, AsksForNothingInARangeThatIsInUseAlsoAfterItsAddressChanged) {
+  IN_NAMESPACE({
+    const auto netlink = io::Netlink::open().value();
+    const auto office = io::Tun::open({}).value();
+    const io::InterfaceAddress own{.address = Address::v4(10, 66, 7, 1), .length = kOffice.length};
+    ASSERT_TRUE(office->configure(*netlink, {.addresses = {own}}));
+    const auto link = TunLink::open({.addresses = {Address::v4(10, 66, 0, 2), kV6},
+                                     .overlay_v4 = kOverlay,
+                                     .routes = {kStockPeer}});
+    ASSERT_TRUE(link) << link.error().text;
+    ASSERT_FALSE((*link)->families().v4);
+    for (const std::uint8_t host : {std::uint8_t{2}, std::uint8_t{3}}) {
+      ASSERT_TRUE((*link)->change_addresses({Address::v4(10, 66, 0, host), kV6}));
+      const io::TunSetup setup = (*link)->setup();
+      ASSERT_EQ(setup.addresses.size(), 1u);
+      EXPECT_EQ(setup.addresses[0].address, kV6);
+      EXPECT_TRUE(setup.routes.empty());
+    }
+  });
+}
+
+}  // namespace
+}  // namespace ginnel::runtime

@@ -1,0 +1,56 @@
+// `POST /v1/wait` answers when the node or a peer has the state that the caller waits for.
+//
+// It lives on the loop's thread.
+#pragma once
+#include <list>
+#include <nlohmann/json.hpp>
+
+#include "io/event_loop.h"
+#include "node/snapshot.h"
+#include "daemon/control_server/message.h"
+
+namespace ginnel::runtime {
+
+class Daemon;
+
+class WaitApi {
+ public:
+  explicit WaitApi(Daemon& daemon);
+  ~WaitApi();
+  WaitApi(const WaitApi&) = delete;
+  WaitApi& operator=(const WaitApi&) = delete;
+
+  // False: the request has another path, or the caller waits for members of the cluster.
+  // gossip::ClusterApi answers that.
+  bool answer(const control_api::Request& request, const nlohmann::json& body,
+              const control_api::Responder& responder);
+
+ private:
+  // One run of `ginnel wait`.
+  struct Condition {
+    control_api::Responder responder;
+    std::string what;  // "online", "direct", "names", "hub"
+    std::string peer;  // empty: this node
+    std::vector<std::string> places;  // for "hub": one that answers at any of them
+    std::optional<Instant> deadline;
+    std::optional<Instant> tell_at;  // when to tell the caller why it waits; nullopt: done
+    Instant ping_at{};               // for "direct"
+    std::optional<Instant> held_since{};
+  };
+
+  void check_all();
+  // True: the caller has its answer or is gone.
+  bool check(Condition& condition, const node::StatusSnapshot& status, Instant now) const;
+  static const node::HubStatus* hub_at(const Condition& condition,
+                                       const node::StatusSnapshot& status);
+  bool holds(const Condition& condition, const node::StatusSnapshot& status) const;
+  bool are_names_ready(Condition& condition, Instant now) const;
+  std::string why_not_yet(const Condition& condition) const;
+  Error not_in_time(const Condition& condition) const;
+
+  Daemon& daemon_;
+  std::list<Condition> conditions_;
+  io::Alarm alarm_;
+};
+
+}  // namespace ginnel::runtime

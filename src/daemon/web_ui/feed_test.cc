@@ -1,0 +1,100 @@
+#include "daemon/web_ui/feed.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+
+namespace ginnel::page {
+namespace {
+
+using control_api::Responder;
+
+struct Viewer : control_api::Exchange {
+  bool offer_line(std::string line) override {
+    if (!is_slow) lines.push_back(std::move(line));
+    return !is_slow;
+  }
+  void finish() override { is_gone = true; }
+  bool cancelled() const override { return is_gone; }
+  bool write_line(std::string) override { return false; }
+  void note(std::string) override {}
+  void answer(int, std::string, std::string_view) override {}
+  void begin() override {}
+  void miss_line() override {}
+  void on_cancelled(std::function<void()>) override {}
+  void on_taken(std::function<void(std::size_t)>) override {}
+
+  auto got(const std::string& status) const {
+    return std::ranges::count(lines, "event: status\ndata: " + status + "\n");
+  }
+  std::vector<std::string> lines;
+  bool is_slow = false;
+  bool is_gone = false;
+};
+
+// The node answers only `status`.
+class FeedTest : public testing::Test {
+ protected:
+  std::shared_ptr<Viewer> open() {
+    const auto viewer = std::make_shared<Viewer>();
+    return feed_.add(Responder(viewer)) ? viewer : nullptr;
+  }
+  void run(Nanoseconds time) {
+    for (auto ticks = time / Feed::kTick; ticks > 0; --ticks) feed_.tick();
+  }
+
+  std::string status_ = "1";
+  std::map<std::string, int> asked_;
+  Feed feed_{[this](const control_api::Request& request, const Responder& responder) {
+    ++asked_[request.target];
+    if (request.target == "/v1/status") responder.ok(status_);
+  }};
+};
+
+TEST_F(FeedTest, ADocumentIsMadeOnceForAllAndSentWhenItChanges) {
+  const auto first = open();
+  run(1s);
+  const auto second = open();
+  EXPECT_EQ(second->got("1"), 1);
+  run(9s);
+  EXPECT_EQ(asked_["/v1/status"], 10);
+  EXPECT_EQ(first->got("1"), 1);
+}
+
+TEST_F(FeedTest, WhatIsNotAnsweredIsNotAskedAgain) {
+  open();
+  run(60s);
+  EXPECT_EQ(asked_["/v1/map"], 1);
+}
+
+TEST_F(FeedTest, WithoutAViewerNothingIsAskedOrKept) {
+  const auto viewer = open();
+  run(1s);
+  viewer->is_gone = true;
+  EXPECT_FALSE(feed_.tick());
+  run(10s);
+  EXPECT_EQ(asked_["/v1/status"], 1);
+  EXPECT_TRUE(open()->lines.empty());
+}
+
+TEST_F(FeedTest, ASlowViewerLosesItsPlaceAndHoldsNobodyUp) {
+  const auto slow = open(), quick = open();
+  for (std::size_t i = 2; i < Feed::kViewersMax; ++i) ASSERT_TRUE(open());
+  EXPECT_FALSE(open());
+  slow->is_slow = true;
+  run(1s);
+  EXPECT_TRUE(slow->is_gone);
+  EXPECT_EQ(quick->got("1"), 1);
+  EXPECT_TRUE(open());
+}
+
+TEST_F(FeedTest, ALargeDocumentIsMadeLessOften) {
+  status_.assign(20 * Feed::kBytesPerTick, '1');
+  open();
+  run(10s);
+  EXPECT_EQ(asked_["/v1/status"], 2);
+}
+
+}  // namespace
+}  // namespace ginnel::page

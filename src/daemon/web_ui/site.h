@@ -1,0 +1,53 @@
+// The HTTP server of the page and of /metrics. README.md lists its paths.
+//
+//   Site site(loop, ask);         // `ask` answers requests for documents, on the loop's thread
+//   site.listen(endpoint, gate);
+//
+// It lives on the loop's thread. The server's own thread refuses requests and serves the files.
+#pragma once
+#include <atomic>
+#include <deque>
+
+#include "io/event_loop.h"
+#include "daemon/control_server/server.h"
+#include "daemon/web_ui/feed.h"
+#include "daemon/web_ui/gate.h"
+
+namespace ginnel::page {
+
+class Site {
+ public:
+  // Requests that wait for the loop. A further one gets the status 503.
+  static constexpr std::size_t kWaitingMax = 64;
+
+  Site(io::EventLoop& loop, control_api::Handler ask);
+  ~Site();
+
+  // Closes first. Errors: as control_api::Server::listen_http.
+  Result<void, Error> listen(const Endpoint& at, const Gate& gate);
+  // Ends all connections.
+  void close() { server_.reset(); }
+
+ private:
+  struct Waiting {
+    std::string path;
+    control_api::Responder client;
+  };
+  void route(std::string path, const control_api::Responder& client);  // on the server's thread
+  void serve_next();
+  void serve(const Waiting& request);
+  void tick();
+
+  io::EventLoop& loop_;
+  control_api::Handler ask_;
+  Feed feed_;
+  bool is_watched_ = false;
+  io::Alarm tick_alarm_;
+  io::Alarm serve_alarm_;
+  Instant rests_until_{};
+  std::deque<Waiting> waiting_;
+  std::atomic<std::size_t> unserved_ = 0;  // posted to the loop, or in waiting_
+  std::unique_ptr<control_api::Server> server_;
+};
+
+}  // namespace ginnel::page

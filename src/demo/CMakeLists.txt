@@ -1,6 +1,0 @@
-find_package(nlohmann_json 3.11 REQUIRED)
-
-ginnel_module(demo NOT_INSTALLED
-  SOURCES cast.cc demo.cc enter.cc far_world.cc hubs_story.cc link_story.cc process.cc scenes.cc stage.cc story.cc transfer.cc world.cc
-  DEPS ginnel_base ginnel_emulator ginnel_io nlohmann_json::nlohmann_json
-  TESTS demo_test.cc)

@@ -1,0 +1,26 @@
+#include "runtime/gossip/drop_error.h"
+
+namespace ginnel::gossip {
+
+Error drop_error(swim::Drop why, const std::string& what) {
+  const std::string prefix = what.empty() ? "" : what + ": ";
+  switch (why) {
+    case swim::Drop::kTooLarge:
+      return {Errc::kTooLarge, prefix + "too large", "send less"};
+    case swim::Drop::kEmpty:
+      return {Errc::kUsage, prefix + "there is nothing to send", ""};
+    case swim::Drop::kUnknownMember:
+      return {Errc::kUnknownPeer, prefix + "no such member", "ginnel members"};
+    default:
+      return {Errc::kWouldBlock, prefix + "too many are under way", "try again"};
+  }
+}
+
+Error no_shared_data(swim::App app, std::string_view what) {
+  return {Errc::kWrongApp,
+          std::string(what) + ": this cluster is \"" + std::string(app_name(app)) +
+              "\", whose members share no data",
+          "start each member with --app ginnel"};
+}
+
+}  // namespace ginnel::gossip

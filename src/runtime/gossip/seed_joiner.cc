@@ -1,0 +1,152 @@
+#include "runtime/gossip/seed_joiner.h"
+
+#include <algorithm>
+#include <mutex>
+#include <thread>
+
+#include "io/clock.h"
+#include "io/resolve.h"
+#include "io/signals_blocked.h"
+
+namespace ginnel::gossip {
+namespace {
+
+Errc code_of(swim::JoinError error) {
+  switch (error) {
+    case swim::JoinError::kUnreachable:
+      return Errc::kUnreachable;
+    case swim::JoinError::kTimeout:
+      return Errc::kTimeout;
+    case swim::JoinError::kVersions:
+      return Errc::kWrongApp;
+    case swim::JoinError::kRefused:
+    case swim::JoinError::kVetoed:
+      return Errc::kDenied;
+    case swim::JoinError::kBusy:
+      return Errc::kWouldBlock;
+  }
+  return Errc::kInternal;
+}
+
+}  // namespace
+
+struct SeedJoiner::Lookup {
+  std::mutex mutex;
+  SeedJoiner* owner = nullptr;  // guarded by the mutex; null: it is gone
+};
+
+SeedJoiner::SeedJoiner(Host host, Times times, Handlers handlers)
+    : host_(std::move(host)),
+      times_(times),
+      handlers_(std::move(handlers)),
+      alarm_(host_.loop.add_alarm([this] { attempt(); })),
+      lookup_(std::make_shared<Lookup>()) {
+  lookup_->owner = this;
+}
+
+SeedJoiner::~SeedJoiner() {
+  host_.loop.remove(alarm_);
+  const std::lock_guard lock(lookup_->mutex);
+  lookup_->owner = nullptr;
+}
+
+bool SeedJoiner::add(const std::string& address) {
+  const auto parsed = HostPort::parse(address);
+  if (!parsed || addresses_.size() >= kAddressesMax) return false;
+  if (addresses_.emplace(address, *parsed).second) host_.loop.set(alarm_, io::now());
+  return true;
+}
+
+SeedJoiner::Resolved SeedJoiner::resolve(const Addresses& addresses) {
+  Resolved out;
+  for (const auto& [text, at] : addresses) {
+    out.emplace_back(text, io::resolve(at.host, at.port.value_or(swim::kDefaultPort)));
+  }
+  return out;
+}
+
+void SeedJoiner::attempt() {
+  if (addresses_.empty()) return;
+  host_.loop.set(alarm_, io::now() + (joined_ ? times_.look : times_.retry));
+  if (host_.agent.is_leaving()) return;  // it may join again later
+  const auto is_literal = [](const auto& entry) { return entry.second.address().has_value(); };
+  if (std::ranges::all_of(addresses_, is_literal)) return try_all(resolve(addresses_));
+  if (std::exchange(resolving_, true)) return;
+  const io::SignalsBlocked blocked;
+  std::thread([lookup = lookup_, addresses = addresses_] {
+    const Resolved resolved = resolve(addresses);
+    const std::lock_guard lock(lookup->mutex);
+    if (lookup->owner == nullptr) return;
+    lookup->owner->host_.loop.post_end([lookup, resolved] {
+      // This runs on the loop's thread, and only that thread destroys the owner.
+      if (lookup->owner != nullptr) lookup->owner->try_all(resolved);
+    });
+  }).detach();
+}
+
+void SeedJoiner::try_all(const Resolved& resolved) {
+  resolving_ = false;
+  const swim::Swim& swim = host_.agent.swim();
+  for (const auto& [address, endpoints] : resolved) {
+    if (endpoints.empty()) fail(address, Errc::kUnreachable, "the name cannot be resolved");
+    for (const Endpoint& endpoint : endpoints) {
+      const bool ourselves = endpoint == swim.config().advertise;
+      const bool there = joined_ && swim.has_member_at(endpoint);
+      if (ourselves || there || host_.agent.is_leaving()) continue;
+      if (!under_way_.emplace(endpoint, address).second) continue;
+      host_.agent.join(io::now(), endpoint);
+    }
+  }
+  host_.pump();
+  check_all_failed();
+}
+
+void SeedJoiner::handle(const swim::Event& event) {
+  if (const auto* done = std::get_if<swim::JoinDone>(&event)) return settle(done->via);
+  if (const auto* taken = std::get_if<swim::NameTaken>(&event)) under_way_.erase(taken->via);
+  const bool gone =
+      std::holds_alternative<swim::Failed>(event) || std::holds_alternative<swim::Left>(event);
+  if (gone) return look_around();
+  const auto* failed = std::get_if<swim::JoinFailed>(&event);
+  if (failed == nullptr) return;
+  const auto it = under_way_.find(failed->via);
+  if (it == under_way_.end()) return;
+  const std::string address = it->second;
+  under_way_.erase(it);
+  fail(address, code_of(failed->error), failed->why);
+  check_all_failed();
+}
+
+// If the member is still alone after an answer, it has reached only itself, through another of its
+// addresses. This is normal if all members have the same list of addresses.
+void SeedJoiner::settle(const Endpoint& via) {
+  under_way_.erase(via);
+  if (joined_ || host_.agent.swim().is_alone()) return;
+  joined_ = ever_joined_ = true;
+  last_reason_.clear();
+  host_.loop.set(alarm_, io::now() + times_.look);
+  if (handlers_.joined) handlers_.joined(via);
+}
+
+void SeedJoiner::look_around() {
+  if (!joined_ || !host_.agent.swim().is_alone()) return;
+  joined_ = false;
+  host_.loop.set(alarm_, io::now() + times_.retry);
+}
+
+void SeedJoiner::fail(const std::string& address, Errc code, const std::string& text) {
+  if (joined_) return;
+  const std::string reason = std::string(code_name(code)) + text;
+  const auto [it, first] = last_reason_.emplace(address, reason);
+  if (!first && std::exchange(it->second, reason) == reason) return;
+  if (handlers_.failed) handlers_.failed(address, code, text);
+}
+
+void SeedJoiner::check_all_failed() {
+  if (ever_joined_ || reported_all_ || !under_way_.empty() || resolving_) return;
+  if (last_reason_.size() < addresses_.size()) return;
+  reported_all_ = true;
+  if (handlers_.all_failed) handlers_.all_failed();
+}
+
+}  // namespace ginnel::gossip

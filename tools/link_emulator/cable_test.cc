@@ -1,0 +1,102 @@
+// Real packets between two namespaces, beside the same link in virtual time: both lose and double
+// the same ones. That holds on a busy machine, too, where packets may only come later.
+#include "tools/link_emulator/cable.h"
+
+#include <arpa/inet.h>
+#include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include "io/clock.h"
+#include "io/test_namespace.h"
+
+namespace ginnel::emulator {
+namespace {
+
+constexpr std::uint16_t kPort = 4000;
+constexpr int kPackets = 5000;
+constexpr int kAtOnce = 10;               // far fewer than a socket keeps
+constexpr auto kPatience = 30s;           // without any packet
+constexpr std::size_t kHeaderBytes = 28;  // IPv4 and UDP
+
+struct End {
+  std::unique_ptr<io::Tun> tun;
+  io::Fd socket;  // it keeps the namespace alive
+};
+
+sockaddr_in address_of(std::uint8_t last) {
+  sockaddr_in out{};
+  out.sin_family = AF_INET;
+  out.sin_port = htons(kPort);
+  out.sin_addr.s_addr = htonl(0x0a630000U | last);  // 10.99.0.0/24
+  return out;
+}
+
+// In a new namespace, to which this thread moves.
+End make_end(std::uint8_t last) {
+  EXPECT_EQ(::unshare(CLONE_NEWNET), 0);
+  auto tun = open_end({.address = Address::v4(10, 99, 0, last), .length = 120});
+  EXPECT_TRUE(tun) << tun.error().text;
+  io::Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  const sockaddr_in mine = address_of(last);
+  EXPECT_EQ(::bind(socket.get(), reinterpret_cast<const sockaddr*>(&mine), sizeof mine), 0);
+  return {*std::move(tun), std::move(socket)};
+}
+
+struct Datagram {
+  int number;
+  Instant sent;
+};
+
+void send(const End& end, std::uint8_t to, int number) {
+  const Datagram datagram{number, io::now()};
+  const sockaddr_in target = address_of(to);
+  EXPECT_EQ(::sendto(end.socket.get(), &datagram, sizeof datagram, 0,
+                     reinterpret_cast<const sockaddr*>(&target), sizeof target),
+            static_cast<ssize_t>(sizeof datagram));
+}
+
+// The numbers that have come; none may have come too early.
+void receive(const End& end, Nanoseconds delay, std::vector<int>& numbers) {
+  Datagram datagram{};
+  while (::recv(end.socket.get(), &datagram, sizeof datagram, 0) > 0) {
+    EXPECT_GE(io::now() - datagram.sent, delay) << datagram.number;
+    numbers.push_back(datagram.number);
+  }
+}
+
+TEST(Cable, LosesAndDoublesExactlyThePacketsThatTheModelNames) {
+  IN_NAMESPACE({
+    Settings settings;
+    ASSERT_TRUE(settings.set("delay=3 loss=3 burst=0.5:20 duplicate=1"));
+    Direction model(settings, Rng::from_seed(7));
+    std::vector<int> expected;
+    for (int i = 0; i < kPackets; ++i) {
+      const int copies = model.offer({i}, kHeaderBytes + sizeof(Datagram)).copies;
+      for (int copy = 0; copy < copies; ++copy) expected.push_back(i);
+    }
+
+    End near = make_end(1);
+    End far = make_end(2);
+    Cable cable({std::move(near.tun), std::move(far.tun)},
+                {Direction(settings, Rng::from_seed(7)), Direction(settings, Rng::from_seed(8))});
+    std::vector<int> came;
+    Instant last = io::now();
+    for (int i = 0; io::now() < last + kPatience && (i < kPackets || came.size() < expected.size());
+         ++i) {
+      if (i < kPackets) send(near, 2, i);
+      if (i < kPackets && i % kAtOnce != 0) continue;
+      cable.run(io::now() + 200us, -1);
+      const std::size_t before = came.size();
+      receive(far, settings.delay, came);
+      if (came.size() > before) last = io::now();
+    }
+    EXPECT_EQ(came, expected);
+    const Counts counts = cable.way(0).take_counts();
+    EXPECT_EQ(counts.offered, static_cast<std::uint64_t>(kPackets));
+    EXPECT_EQ(cable.take_faults().dropped, 0U);
+  });
+}
+
+}  // namespace
+}  // namespace ginnel::emulator

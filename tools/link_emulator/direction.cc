@@ -1,0 +1,116 @@
+#include "tools/link_emulator/direction.h"
+
+#include <cmath>
+
+namespace ginnel::emulator {
+namespace {
+
+constexpr double kSecond = 1e9;  // nanoseconds
+// How long the load is averaged for `loss_at`: longer than a burst, shorter than a round trip's
+// reaction.
+constexpr double kLoadSeconds = 0.1;
+
+double seconds(Nanoseconds duration) { return static_cast<double>(duration.count()) / kSecond; }
+Nanoseconds duration(double seconds) {
+  return Nanoseconds{static_cast<std::int64_t>(seconds * kSecond)};
+}
+
+// Takes no number from the stream where nothing can happen: numbers cost more than all else here.
+bool happens(Rng& rng, double chance) { return chance > 0 && rng.chance(chance); }
+
+}  // namespace
+
+Direction::Direction(Settings settings, Rng rng)
+    : settings_(std::move(settings)),
+      loss_rng_(rng.fork("loss")),
+      burst_rng_(rng.fork("burst")),
+      load_rng_(rng.fork("load")),
+      time_rng_(rng.fork("time")),
+      copy_rng_(rng.fork("copy")) {}
+
+Fate Direction::offer(Instant now, std::size_t size) {
+  const auto bytes = static_cast<double>(size);
+  ++counts_.offered;
+  counts_.offered_bytes += size;
+  if (exceeds_policer(now, bytes)) {
+    ++counts_.policed;
+    return {};
+  }
+  if (finds_full_queue(now, bytes)) {
+    ++counts_.queue_full;
+    return {};
+  }
+  const Instant sent = serialise(now, bytes);
+  if (is_lost(sent, bytes)) {
+    ++counts_.lost;
+    return {};
+  }
+  ++counts_.delivered;
+  counts_.delivered_bytes += size;
+  const bool is_doubled = happens(copy_rng_, settings_.duplicate);
+  if (is_doubled) ++counts_.duplicated;
+  return {is_doubled ? 2 : 1, arrival(sent)};
+}
+
+// A token bucket, kept as what is missing in it.
+bool Direction::exceeds_policer(Instant now, double bytes) {
+  if (settings_.police_bits <= 0) return false;
+  const double refilled = seconds(now - policed_at_) * settings_.police_bits / 8;
+  policer_debt_ = std::max(policer_debt_ - refilled, 0.0);
+  policed_at_ = now;
+  // However small the burst is, a packet alone passes.
+  if (policer_debt_ > 0 && policer_debt_ + bytes > settings_.police_bytes) return true;
+  policer_debt_ += bytes;
+  return false;
+}
+
+bool Direction::finds_full_queue(Instant now, double bytes) const {
+  if (settings_.rate_bits <= 0 || free_at_ <= now) return false;
+  if (settings_.queue_bytes <= 0) return free_at_ - now > settings_.queue;
+  const double waiting = seconds(free_at_ - now) * settings_.rate_bits / 8;
+  return waiting + bytes > settings_.queue_bytes;
+}
+
+Instant Direction::serialise(Instant now, double bytes) {
+  const Instant begin = std::max(now, free_at_);
+  counts_.queued.add(begin - now);
+  free_at_ = begin;
+  if (settings_.rate_bits > 0) free_at_ = begin + duration(bytes * 8 / settings_.rate_bits);
+  return free_at_;
+}
+
+bool Direction::is_lost(Instant now, double bytes) {
+  // Each of the three is asked for each packet, whether another one has lost it or not.
+  const bool by_chance = happens(loss_rng_, settings_.loss);
+  const bool by_load = happens(load_rng_, loss_by_load(now, bytes));
+  is_bad_ = happens(burst_rng_, is_bad_ ? 1 - settings_.becomes_good : settings_.becomes_bad);
+  return by_chance || by_load || is_bad_;
+}
+
+double Direction::loss_by_load(Instant now, double bytes) {
+  const auto& points = settings_.loss_at;
+  if (points.empty()) return 0;
+  load_bytes_ = load_bytes_ * std::exp(-seconds(now - loaded_at_) / kLoadSeconds) + bytes;
+  loaded_at_ = now;
+  const double bits = load_bytes_ * 8 / kLoadSeconds;
+  const auto above = std::ranges::find_if(points, [&](const auto& p) { return p.bits > bits; });
+  if (above == points.begin()) return above->loss;
+  const auto below = std::prev(above);
+  if (above == points.end()) return below->loss;
+  const double part = (bits - below->bits) / (above->bits - below->bits);
+  return below->loss + part * (above->loss - below->loss);
+}
+
+Instant Direction::arrival(Instant sent) {
+  Instant at = sent + settings_.delay;
+  if (settings_.jitter > 0ns) at = at + time_rng_.between(0ns, settings_.jitter);
+  if (happens(time_rng_, settings_.reorder)) {
+    ++counts_.reordered;
+    return at + settings_.reorder_by;
+  }
+  at = std::max(at, last_arrival_);
+  last_arrival_ = at;
+  return at;
+}
+
+}  // namespace ginnel::emulator
