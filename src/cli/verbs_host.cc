@@ -29,7 +29,7 @@ std::optional<Json> running_status(const Context& context, const Arguments& argu
   client->set_timeout(kStatusTime);
   const auto answer = client->call({"GET", "/v1/status"});
   if (!answer) return std::nullopt;
-  return parse_document(*answer);
+  return std::make_optional(parse_document(*answer));
 }
 
 // The same code as a text that lasts. Empty: `ginnel help` does not explain it.

@@ -147,7 +147,7 @@ class Attachment : Part {
  private:
   // The questions of inquiry_ are numbered like configured_; from this number on they are for a hub
   // that we reach only through another one, by its handle.
-  static constexpr std::size_t kFarHubs = std::size_t{1} << 32;
+  static constexpr std::uint64_t kFarHubs = std::uint64_t{1} << 32;
 
   struct ConfiguredHub {
     std::string text;

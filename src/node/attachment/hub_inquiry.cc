@@ -6,7 +6,7 @@
 
 namespace ginnel::node {
 
-void HubInquiry::ask(Instant now, std::size_t hub, std::vector<Endpoint> endpoints) {
+void HubInquiry::ask(Instant now, std::uint64_t hub, std::vector<Endpoint> endpoints) {
   Asked& asked = asked_[hub];
   if (asked.endpoints == endpoints) return;
   asked.endpoints = std::move(endpoints);
@@ -16,7 +16,7 @@ void HubInquiry::ask(Instant now, std::size_t hub, std::vector<Endpoint> endpoin
   if (!asked.endpoints.empty()) asked.retry.start(now);
 }
 
-void HubInquiry::ask_by_tcp(Instant now, std::size_t hub, const Endpoint& at) {
+void HubInquiry::ask_by_tcp(Instant now, std::uint64_t hub, const Endpoint& at) {
   const auto it = asked_.find(hub);
   if (it == asked_.end() || it->second.paused_until) return;
   Asked& asked = it->second;
@@ -27,7 +27,7 @@ void HubInquiry::ask_by_tcp(Instant now, std::size_t hub, const Endpoint& at) {
   asked.retry.start(now);
 }
 
-void HubInquiry::pause(std::size_t hub, Instant at) {
+void HubInquiry::pause(std::uint64_t hub, Instant at) {
   const auto it = asked_.find(hub);
   if (it == asked_.end()) return;
   it->second.retry.stop();

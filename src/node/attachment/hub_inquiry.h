@@ -22,7 +22,7 @@
 namespace ginnel::node {
 
 struct HubCertificate {
-  std::size_t hub = 0;  // as in ask()
+  std::uint64_t hub = 0;  // as in ask()
   Endpoint endpoint;    // the one that answered
   ByteVector chain;
 };
@@ -38,13 +38,13 @@ class HubInquiry {
 
   // Asks the endpoints in turn until stop(). If the hub is being asked already, the endpoints are
   // replaced.
-  void ask(Instant now, std::size_t hub, std::vector<Endpoint> endpoints);
+  void ask(Instant now, std::uint64_t hub, std::vector<Endpoint> endpoints);
   // Sends no request before `at`, since the answer that came was of no use.
-  void pause(std::size_t hub, Instant at);
+  void pause(std::uint64_t hub, Instant at);
   // If this hub is being asked at `at`, the next question goes there now, over TCP.
-  void ask_by_tcp(Instant now, std::size_t hub, const Endpoint& at);
-  void stop(std::size_t hub) { asked_.erase(hub); }
-  bool is_asking(std::size_t hub) const { return asked_.contains(hub); }
+  void ask_by_tcp(Instant now, std::uint64_t hub, const Endpoint& at);
+  void stop(std::uint64_t hub) { asked_.erase(hub); }
+  bool is_asking(std::uint64_t hub) const { return asked_.contains(hub); }
 
   // True: the datagram answers a request of ours.
   bool handle_answer(Instant now, const Endpoint& from, ConstBytes datagram);
@@ -66,7 +66,7 @@ class HubInquiry {
   };
 
   Rng rng_;
-  std::map<std::size_t, Asked> asked_;
+  std::map<std::uint64_t, Asked> asked_;
   std::deque<HubCertificate> events_;
 };
 static_assert(TimedCore<HubInquiry>);

@@ -156,7 +156,7 @@ void Attachment::handle_certificates(Instant now) {
       go_directly(now, *found);
       continue;
     }
-    ConfiguredHub& hub = configured_[found->hub];
+    ConfiguredHub& hub = configured_[static_cast<std::size_t>(found->hub)];
     const auto record = trust_.inspect(found->chain, wall(now));
     if (record && record->id.is_hub()) {
       hub.wrong_network = false;

@@ -102,7 +102,7 @@ bool Attachment::is_far(const Session& hub) const {
 
 // Asks for its certificate: the session stays where it is until the right hub has answered.
 void Attachment::ask_directly(Instant now, Session& hub) {
-  const std::size_t question = kFarHubs + hub.handle.value();
+  const std::uint64_t question = kFarHubs + hub.handle.value();
   const bool is_over = inquiry_.is_asking(question);
   if (is_over) {
     inquiry_.stop(question);

@@ -3,40 +3,47 @@
 namespace ginnel::forward {
 namespace {
 
-constexpr std::size_t kWord = 8;
+// The accumulator is twice as wide as a word, so that it keeps the carries.
+#ifdef __SIZEOF_INT128__
+using Word = std::uint64_t;
+__extension__ using Accumulator = unsigned __int128;
+#else
+using Word = std::uint32_t;
+using Accumulator = std::uint64_t;
+#endif
+
+constexpr std::size_t kWord = sizeof(Word);
 constexpr std::size_t kStep = 4 * kWord;
 
-std::uint64_t load64(const std::byte* at) {
-  std::uint64_t out;
+Word load_word(const std::byte* at) {
+  Word out;
   std::memcpy(&out, at, sizeof out);
   return out;
 }
 
 }  // namespace
 
-// With 128-bit sums the compiler uses an addition and an addition with carry for each 8 bytes.
-// There are two sums, so that neither addition has to wait for the other.
+// Two independent accumulators let the additions overlap.
 void ChecksumSum::add(ConstBytes bytes) {
-  __extension__ using Wide = unsigned __int128;
-  Wide even = 0;
-  Wide odd = 0;
+  Accumulator even = 0;
+  Accumulator odd = 0;
   const std::byte* at = bytes.data();
   std::size_t left = bytes.size();
   for (; left >= kStep; left -= kStep, at += kStep) {
-    even += load64(at);
-    odd += load64(at + kWord);
-    even += load64(at + 2 * kWord);
-    odd += load64(at + 3 * kWord);
+    even += load_word(at);
+    odd += load_word(at + kWord);
+    even += load_word(at + 2 * kWord);
+    odd += load_word(at + 3 * kWord);
   }
-  for (; left >= kWord; left -= kWord, at += kWord) even += load64(at);
+  for (; left >= kWord; left -= kWord, at += kWord) even += load_word(at);
   if (left > 0) {  // the remaining bytes, padded with zeros
-    std::uint64_t last = 0;
+    Word last = 0;
     std::memcpy(&last, at, left);
     odd += last;
   }
   even += odd;
-  add64(static_cast<std::uint64_t>(even >> 64));
-  add64(static_cast<std::uint64_t>(even));
+  add64(static_cast<Word>(even >> (8 * kWord)));
+  add64(static_cast<Word>(even));
 }
 
 RawChecksum ChecksumSum::sum() const {

@@ -5,12 +5,25 @@
 // Immutable once built. Lookups never allocate.
 #pragma once
 #include <algorithm>
+#include <compare>
 #include <cstdint>
 #include <vector>
 
 namespace ginnel::forward {
 
-template <class Key>  // an unsigned integer
+// An IPv6 address as an ordered key. 32-bit targets have no 128-bit integer type.
+struct Key6 {
+  std::uint64_t high = 0;
+  std::uint64_t low = 0;
+
+  friend auto operator<=>(const Key6&, const Key6&) = default;
+  Key6& operator++() {
+    if (++low == 0) ++high;
+    return *this;
+  }
+};
+
+template <class Key>  // an unsigned integer or Key6
 class RangeMap {
  public:
   static constexpr std::uint32_t kNothing = UINT32_MAX;
@@ -53,10 +66,10 @@ class RangeMap {
   }
   // The innermost range ends; the one around it continues.
   void close(std::vector<Entry>& open) {
-    const Key last = open.back().last;
+    Key next = open.back().last;
     open.pop_back();
-    if (last == static_cast<Key>(~Key{0})) return;
-    begin(static_cast<Key>(last + 1), open.empty() ? kNothing : open.back().value);
+    if (++next == Key{}) return;  // end of the address space
+    begin(next, open.empty() ? kNothing : open.back().value);
   }
 
   std::vector<Key> starts_;  // ascending

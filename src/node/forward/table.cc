@@ -9,6 +9,20 @@ namespace {
 
 constexpr std::uint8_t kV4PrefixBits = 96;  // of a v4-mapped address
 
+Key6 key6(const Address& address) {
+  Key6 out;
+  for (std::size_t i = 0; i < 8; ++i) {
+    out.high = out.high << 8 | address.bytes[i];
+    out.low = out.low << 8 | address.bytes[i + 8];
+  }
+  return out;
+}
+
+// The bits of a 64-bit word that follow its first `prefix_bits` bits.
+std::uint64_t host_mask(int prefix_bits) {
+  return prefix_bits >= 64 ? 0 : ~std::uint64_t{0} >> std::max(prefix_bits, 0);
+}
+
 }  // namespace
 
 ForwardingTable::ForwardingTable(TableContents contents) : contents_(std::move(contents)) {
@@ -19,12 +33,6 @@ ForwardingTable::ForwardingTable(TableContents contents) : contents_(std::move(c
   }
   build_routes();
   build_origins();
-}
-
-ForwardingTable::Key6 ForwardingTable::key6(const Address& address) {
-  Key6 out = 0;
-  for (const std::uint8_t byte : address.bytes) out = out << 8 | byte;
-  return out;
 }
 
 void ForwardingTable::build_routes() {
@@ -38,8 +46,8 @@ void ForwardingTable::build_routes() {
       v4.push_back({first, static_cast<std::uint32_t>(first + (size - 1)), value});
     } else {
       const Key6 first = key6(prefix.address);
-      const Key6 hosts = prefix.length == 0 ? ~Key6{0} : (Key6{1} << (128 - prefix.length)) - 1;
-      v6.push_back({first, first | hosts, value});
+      const Key6 last{first.high | host_mask(prefix.length), first.low | host_mask(prefix.length - 64)};
+      v6.push_back({first, last, value});
     }
   };
   for (const Prefix& local : contents_.local_ranges) add(local, RangeMap<std::uint32_t>::kNothing);

@@ -111,8 +111,6 @@ class ForwardingTable {
   std::span<const Destination> destinations() const { return contents_.destinations; }
 
  private:
-  __extension__ using Key6 = unsigned __int128;
-  static Key6 key6(const Address& address);
   void build_routes();
   void build_origins();
 

@@ -1,5 +1,7 @@
 #include "proto/swim/push_pull_wire.h"
 
+#include <algorithm>
+
 #include "proto/swim/limits.h"
 
 namespace ginnel::swim {
@@ -10,12 +12,17 @@ constexpr std::array<std::string_view, 7> kNodeFields{"Name",        "Addr",  "P
                                                       "Incarnation", "State", "Vsn"};
 constexpr std::array<std::string_view, 1> kUserFields{"UserMsgLen"};
 
+// Saturates, so that a 64-bit length cannot wrap to an acceptable value on a 32-bit target.
+std::size_t read_size(MsgpackReader& r) {
+  return static_cast<std::size_t>(std::min<std::uint64_t>(r.number<std::uint64_t>(), SIZE_MAX));
+}
+
 Result<PushPullHeader, Drop> read_header(MsgpackReader& r) {
   PushPullHeader out;
   r.read_struct(kHeaderFields, [&](std::size_t field) {
     switch (field) {
-      case 0: out.nodes = r.number<std::uint64_t>(); break;
-      case 1: out.user_state_bytes = r.number<std::uint64_t>(); break;
+      case 0: out.nodes = read_size(r); break;
+      case 1: out.user_state_bytes = read_size(r); break;
       default: out.join = r.boolean(); break;
     }
   });
@@ -54,7 +61,7 @@ Result<NodeState, Drop> read_node(MsgpackReader& r) {
 
 Result<std::size_t, Drop> read_user_bytes(MsgpackReader& r) {
   std::size_t bytes = 0;
-  r.read_struct(kUserFields, [&](std::size_t) { bytes = r.number<std::uint64_t>(); });
+  r.read_struct(kUserFields, [&](std::size_t) { bytes = read_size(r); });
   if (r.problem()) return Fail(*r.problem());
   if (bytes > kStreamBytesMax) return Fail(Drop::kTooLarge);
   return bytes;

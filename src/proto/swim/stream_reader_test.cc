@@ -40,6 +40,16 @@ Drop refusal(ConstBytes stream, Framer framer = Framer({})) {
   return fed ? Drop::kCount : fed.error();
 }
 
+TEST(StreamReader, RejectsLengthsThatWouldWrapIn32Bits) {
+  for (const auto& [type, field] : {std::pair{MessageType::kPushPull, "Nodes"},
+                                    {MessageType::kPushPull, "UserStateLen"},
+                                    {MessageType::kUser, "UserMsgLen"}}) {
+    ByteVector message{static_cast<std::byte>(type)};
+    MsgpackWriter(message).map(1).key(field).number(std::uint64_t{1} << 32);
+    EXPECT_EQ(refusal(message), Drop::kTooLarge) << field;
+  }
+}
+
 TEST(StreamReader, RefusesAtOnceWhatCanNeverBeTaken) {
   EXPECT_EQ(refusal(*from_hex("07")), Drop::kUnknownType);
   EXPECT_EQ(refusal(*from_hex("f400")), Drop::kWrongLabel);

@@ -115,18 +115,18 @@ std::optional<std::string> set_key(std::string_view text, std::string_view path,
 std::optional<std::string> add_wireguard_peer(std::string_view text, const WireguardPeer& peer) {
   std::string ranges;
   for (const Prefix& prefix : peer.allowed_ips) {
-    ranges += (ranges.empty() ? "" : ", ") + quoted(prefix.text());
+    ranges += (ranges.empty() ? "" : ", ") + toml_string(prefix.text());
   }
   std::string tags;
   for (const auto& [key, value] : peer.tags) {
-    tags += (tags.empty() ? "" : ", ") + config::quoted(key + "=" + value);
+    tags += (tags.empty() ? "" : ", ") + config::toml_string(key + "=" + value);
   }
   const std::string more = (peer.is_guest ? "\nreach = \"network\"" : "") +
                            (tags.empty() ? "" : "\ntags = [" + tags + "]");
   const std::string gap = text.empty() ? "" : "\n";
   std::string out = insert_line(text, text.size(),
-                                gap + "[[wireguard.peer]]\nname = " + quoted(peer.name) +
-                                    "\npublic_key = " + quoted(peer.public_key.base64()) +
+                                gap + "[[wireguard.peer]]\nname = " + toml_string(peer.name) +
+                                    "\npublic_key = " + toml_string(peer.public_key.base64()) +
                                     "\nallowed_ips = [" + ranges + "]" + more);
   const std::size_t before = load(text).config.wireguard_peers.size();
   const Loaded after = load(out);

@@ -17,7 +17,7 @@ std::string section_of(std::string_view path) {
 // A key without a built-in value is shown as a comment, because the host or the network decides.
 std::string line_of(const Setting& setting) {
   const std::string name = setting.path.substr(setting.path.rfind('.') + 1);
-  if (is_secret(setting.path) && !setting.toml.empty()) return name + " = " + quoted(kHidden);
+  if (is_secret(setting.path) && !setting.toml.empty()) return name + " = " + toml_string(kHidden);
   return setting.toml.empty() ? "# " + name + " =" : name + " = " + setting.toml;
 }
 

@@ -98,7 +98,7 @@ Result<Value, Problem> parse_toml(std::string_view text) {
   }
 }
 
-std::string quoted(std::string_view text) {
+std::string toml_string(std::string_view text) {
   constexpr std::string_view kHex = "0123456789abcdef";
   std::string out = "\"";
   for (const char c : text) {
@@ -132,7 +132,7 @@ std::string toml_text(const Value& value) {
       return out + "]";
     }
     default:
-      return quoted(value.text);
+      return toml_string(value.text);
   }
 }
 

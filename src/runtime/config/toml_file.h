@@ -48,7 +48,7 @@ struct Field {
 Result<Value, Problem> parse_toml(std::string_view text);
 
 // `text` as a TOML string, with quotes.
-std::string quoted(std::string_view text);
+std::string toml_string(std::string_view text);
 // The value as TOML on one line.
 std::string toml_text(const Value& value);
 

@@ -94,7 +94,7 @@ inline bool is_short_as_text(ConstBytes data) {
   for (const char c : text_of(data)) {
     if (kInTwoBytes.find(c) != kInTwoBytes.npos) {
       more += 1;
-    } else if (c >= 0 && c < ' ') {
+    } else if (static_cast<unsigned char>(c) < ' ') {
       more += 5;
     }
   }

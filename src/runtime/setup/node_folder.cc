@@ -102,7 +102,7 @@ Result<NodeSummary, Error> write_folder(const Places& places, const Identity& id
 }
 
 Entry text_entry(std::string path, const std::string& text) {
-  return {std::move(path), config::quoted(text)};
+  return {std::move(path), config::toml_string(text)};
 }
 
 // Entries for the flags, and for keys without a built-in value. A key in the file stays if no flag
