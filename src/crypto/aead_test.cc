@@ -115,7 +115,6 @@ TEST(Aead, SealsAndOpensAllMessagesAsLibsodiumDoes) {
 }
 
 TEST(Aead, AllocatesOnceAndNotForFewMessages) {
-  if (!ginnel::testing::allocations_are_counted()) GTEST_SKIP() << "a sanitizer owns malloc";
   Aead sealer(some_key());
   Aead opener(some_key());
   std::array<std::byte, 1420 + kTagBytes> buffer{};

@@ -4,14 +4,11 @@
 //   const auto before = allocations();
 //   work();
 //   EXPECT_EQ(allocations() - before, 0);
-//
-// Sanitizers bring their own malloc: allocations_are_counted() is false there.
 #pragma once
 #include <cstdint>
 
 namespace ginnel::testing {
 
 std::uint64_t allocations();
-bool allocations_are_counted();
 
 }  // namespace ginnel::testing

@@ -8,7 +8,6 @@ namespace ginnel::forward {
 namespace {
 
 TEST(Forwarding, AllocatesNothingPerPacket) {
-  if (!ginnel::testing::allocations_are_counted()) GTEST_SKIP() << "a sanitizer has its own malloc";
   testing::Link link;
   Transmitter transmitter;
   SealedBatch batch;

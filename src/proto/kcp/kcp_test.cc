@@ -324,7 +324,6 @@ TEST(Kcp, WhatAPeerAsksForItIsTold) {
 
 // No allocation on the way of a datagram, once the buffers have their size.
 TEST(Kcp, AStreamInOrderAllocatesNothingOnceItRuns) {
-  if (!ginnel::testing::allocations_are_counted()) GTEST_SKIP() << "a sanitizer owns malloc";
   Kcp a({.conv = kOneConv});
   Kcp b({.conv = kOneConv});
   std::array<std::byte, 1400> slot;

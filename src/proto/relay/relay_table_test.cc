@@ -139,7 +139,6 @@ TEST_F(RelayTableTest, RemovedNodesNeitherSendNorReceive) {
 }
 
 TEST_F(RelayTableTest, ForwardingNeverAllocates) {
-  if (!testing::allocations_are_counted()) GTEST_SKIP() << "the sanitizer has its own malloc";
   RelayTable table(64);
   table.add({kAlice, kAliceKey, kSocket, {}});
   table.add({kBob, kBobKey, kSocket, {}});

@@ -135,7 +135,6 @@ TEST_F(KeyPairTest, TellsOnceThatItReceivedItsFirstPacket) {
 }
 
 TEST_F(KeyPairTest, AllocatesNothingOnceItIsBusy) {
-  if (!ginnel::testing::allocations_are_counted()) GTEST_SKIP() << "a sanitizer owns malloc";
   std::array<std::byte, 1420 + kDataOverheadBytes> buffer{};
   constexpr int kFirstPackets = ReplayWindow::kWords * ReplayWindow::kWordBits;
   auto before = ginnel::testing::allocations();

@@ -479,7 +479,6 @@ TEST(ForwardingThreads, NoKeyAndCounterIsEverUsedTwiceThroughARekeyEachSecond) {
 
 // The fast path must not allocate. 4 MiB pass between real sockets and devices.
 TEST(ForwardingThreads, AllocateNothingWhilePacketsPass) {
-  if (!ginnel::testing::allocations_are_counted()) GTEST_SKIP() << "a sanitizer has its own malloc";
   IN_WORLD({}, {
     const auto pairs = make_pairs();
     // The keys must have been busy before, so that their replay windows no longer grow.

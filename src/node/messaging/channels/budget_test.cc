@@ -137,7 +137,6 @@ TEST_F(BudgetTest, LanesWhoseLastBytesNeverArriveHoldNoMoreThanTheyCountFor) {
       for (int i = 0; i < 50; ++i) acknowledge_full_segments(mallory);
     }
     ASSERT_LT(mallory.here.outstanding_messages(), 20'000u);
-    if (ginnel::testing::heap_bytes() == 0) GTEST_SKIP() << "a sanitizer owns malloc";
     EXPECT_LT(ginnel::testing::heap_bytes() - node_.used(), before + 1'500'000) << message_bytes;
   }
 }
@@ -145,7 +144,6 @@ TEST_F(BudgetTest, LanesWhoseLastBytesNeverArriveHoldNoMoreThanTheyCountFor) {
 TEST_F(BudgetTest, TinyMessagesThatNobodyAcknowledgesHoldLittleMoreThanTheyCountFor) {
   Peer& mallory = add();
   const std::size_t before = ginnel::testing::heap_bytes();
-  if (before == 0) GTEST_SKIP() << "a sanitizer owns malloc";
   for (int i = 0; i < 10'000; ++i) {
     ASSERT_TRUE(mallory.here.send("chat", 0, ByteVector(1)));
     ASSERT_TRUE(mallory.here.send_control(control::ControlType::kTaken, ByteVector(8)));
