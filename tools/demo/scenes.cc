@@ -26,14 +26,15 @@ Result<void, Error> Scenes::play() {
     Done (Scenes::*play)();
     bool essential;
   };
-  constexpr std::array<Scene, 9> kScenes = {{{&Scenes::start_hub, true},
+  constexpr std::array<Scene, 10> kScenes = {{{&Scenes::start_hub, true},
                                              {&Scenes::start_peers, true},
                                              {&Scenes::look, false},
                                              {&Scenes::turn_direct, false},
-                                             {&Scenes::messages, false},
                                              {&Scenes::ip_ping, false},
                                              {&Scenes::tcp, false},
                                              {&Scenes::explain, false},
+{&Scenes::messages, false},
+{&Scenes::send_file, false},
                                              {&Scenes::leave, false}}};
   describe();
   for (const Scene& scene : kScenes) {
@@ -141,6 +142,19 @@ Result<void, Error> Scenes::exchange(const Actor& source, const Actor& target,
   const std::string start = source.name + " default ";
   if (*heard == start + by_name + "\n" + start + by_id + "\n") return {};
   return Fail(story_.failed("ginnel sub", {Errc::kInternal, "it heard something else", ""}));
+}
+
+Result<void, Error> Scenes::send_file() {
+  story_.heading("File transfer: alice sends the ginnel program to bob");
+  auto receiver = story_.background(stage_.bob, {"recv", "inbox", "-n", "1"});
+  if (!receiver) return Fail(receiver.error());
+  const auto sent = story_.ginnel(stage_.alice, {"send", ginnel_path(), "bob"});
+  if (!sent) return Fail(sent.error());
+  const auto received = story_.foreground(*receiver, "ginnel recv");
+  if (!received) return Fail(received.error());
+  const auto compared = story_.program(stage_.bob, {"cmp", ginnel_path(), "inbox/ginnel"});
+  if (compared) story_.say("The received file is identical.");
+  return without_value(compared);
 }
 
 Result<void, Error> Scenes::ip_ping() {

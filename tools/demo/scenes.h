@@ -30,6 +30,7 @@ class Scenes {
   Done turn_direct();
   Done messages();
   Done exchange(const Actor& source, const Actor& target, const std::string& target_id);
+  Done send_file();
   Done ip_ping();
   Done tcp();
   Done explain();

@@ -7,11 +7,6 @@
 namespace ginnel::demo {
 namespace {
 
-// The program is built into the same directory as the demo.
-std::string ginnel_path() {
-  return std::filesystem::read_symlink("/proc/self/exe").replace_filename("ginnel");
-}
-
 bool is_plain(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
          std::string_view("-_./:,=@%+").find(c) != std::string_view::npos;
@@ -24,6 +19,10 @@ Words with_dir(const Actor& actor, const Words& words) {
 }
 
 }  // namespace
+
+std::string ginnel_path() {
+  return std::filesystem::read_symlink("/proc/self/exe").replace_filename("ginnel");
+}
 
 std::string shell_quoted(std::string_view word) {
   if (!word.empty() && std::ranges::all_of(word, is_plain)) return std::string(word);

@@ -21,6 +21,9 @@ struct Actor {
 
 using Words = std::vector<std::string>;
 
+// The path of the ginnel program, which is built into the same directory as the demo.
+std::string ginnel_path();
+
 // The word as a shell reads it: in single quotes if it needs them.
 std::string shell_quoted(std::string_view word);
 
