@@ -11,22 +11,22 @@
 enum { kPatienceMs = 20000 };
 
 struct question {
-  ginnel_node *node;
+  ginnel_node* node;
   int answered;
 };
 
-static int fail(const ginnel_error *error) {
+static int fail(const ginnel_error* error) {
   fprintf(stderr, "ask: %s\n  %s\n", error->text, error->hint);
   return 1;
 }
 
-static void answer(void *user, const ginnel_message *message, ginnel_request *request) {
+static void answer(void* user, const ginnel_message* message, ginnel_request* request) {
   char text[256];
-  char *at = text;
-  char *end = text;
+  char* at = text;
+  char* end = text;
   long sum = 0;
   (void)user;
-  snprintf(text, sizeof text, "%.*s", (int)message->data_size, (const char *)message->data);
+  snprintf(text, sizeof text, "%.*s", (int)message->data_size, (const char*)message->data);
   for (sum = strtol(at, &end, 10); end != at; sum += strtol(at, &end, 10)) at = end;
   if (*end) {
     ginnel_refuse(request, GINNEL_E_REPLY_FAILED, NULL);
@@ -37,9 +37,9 @@ static void answer(void *user, const ginnel_message *message, ginnel_request *re
   ginnel_request_free(request);
 }
 
-static int serve(ginnel_node *node) {
+static int serve(ginnel_node* node) {
   ginnel_error error = GINNEL_ERROR_INIT;
-  ginnel_subscription *sums = ginnel_on_request(node, "sum", answer, NULL, &error);
+  ginnel_subscription* sums = ginnel_on_request(node, "sum", answer, NULL, &error);
   if (!sums) return fail(&error);
   puts("ready");
   fflush(stdout);
@@ -48,10 +48,10 @@ static int serve(ginnel_node *node) {
   return 0;
 }
 
-static void on_answer(void *user, const ginnel_message *reply, const ginnel_error *error) {
-  struct question *question = user;
+static void on_answer(void* user, const ginnel_message* reply, const ginnel_error* error) {
+  struct question* question = user;
   if (reply) {
-    printf("%.*s\n", (int)reply->data_size, (const char *)reply->data);
+    printf("%.*s\n", (int)reply->data_size, (const char*)reply->data);
     question->answered = 1;
   } else {
     fail(error);
@@ -59,7 +59,7 @@ static void on_answer(void *user, const ginnel_message *reply, const ginnel_erro
   ginnel_stop(question->node);
 }
 
-static int ask(ginnel_node *node, const char *peer, char **numbers, int count) {
+static int ask(ginnel_node* node, const char* peer, char** numbers, int count) {
   ginnel_error error = GINNEL_ERROR_INIT;
   struct question question = {node, 0};
   char text[256] = "";
@@ -74,10 +74,10 @@ static int ask(ginnel_node *node, const char *peer, char **numbers, int count) {
   return !question.answered;
 }
 
-int main(int argc, char **argv) {
+int main(int argc, char** argv) {
   ginnel_options options = GINNEL_OPTIONS_INIT;
   ginnel_error error = GINNEL_ERROR_INIT;
-  ginnel_node *node;
+  ginnel_node* node;
   int code;
   if (argc < 2) {
     fputs("usage: ask-c NAME [PEER NUMBER...]\n", stderr);

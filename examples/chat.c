@@ -9,20 +9,20 @@
 #include <string.h>
 
 struct talk {
-  ginnel_node *node;
-  const char *const *peers;
+  ginnel_node* node;
+  const char* const* peers;
   size_t peer_count;
   int open; /* lines that are on the way */
 };
 
-static void on_chat(void *user, const ginnel_message *message) {
+static void on_chat(void* user, const ginnel_message* message) {
   (void)user;
-  printf("%s: %.*s\n", message->from_name, (int)message->data_size, (const char *)message->data);
+  printf("%s: %.*s\n", message->from_name, (int)message->data_size, (const char*)message->data);
   fflush(stdout);
 }
 
-static void on_taken(void *user, const ginnel_failed *failed, size_t count) {
-  struct talk *talk = user;
+static void on_taken(void* user, const ginnel_failed* failed, size_t count) {
+  struct talk* talk = user;
   size_t i;
   for (i = 0; i < count; ++i)
     fprintf(stderr, "%s did not get that: %s\n", failed[i].peer, failed[i].error->text);
@@ -30,7 +30,7 @@ static void on_taken(void *user, const ginnel_failed *failed, size_t count) {
 }
 
 /* 0 at the end of the input. */
-static int say_a_line(struct talk *talk) {
+static int say_a_line(struct talk* talk) {
   char line[4096];
   if (!fgets(line, sizeof line, stdin)) return 0;
   ++talk->open;
@@ -39,7 +39,7 @@ static int say_a_line(struct talk *talk) {
   return 1;
 }
 
-static void take_part(struct talk *talk) {
+static void take_part(struct talk* talk) {
   int typing = 1;
   setvbuf(stdin, NULL, _IONBF, 0); /* what poll(2) sees and what fgets sees is the same */
   while (typing || talk->open > 0) {
@@ -53,10 +53,10 @@ static void take_part(struct talk *talk) {
   }
 }
 
-int main(int argc, char **argv) {
+int main(int argc, char** argv) {
   ginnel_options options = GINNEL_OPTIONS_INIT;
   ginnel_error error = GINNEL_ERROR_INIT;
-  ginnel_subscription *chat;
+  ginnel_subscription* chat;
   struct talk talk;
   if (argc < 3) {
     fputs("usage: chat-c NAME PEER...\n", stderr);
@@ -70,7 +70,7 @@ int main(int argc, char **argv) {
     fprintf(stderr, "chat: %s\n  %s\n", error.text, error.hint);
     return 1;
   }
-  talk.peers = (const char *const *)(argv + 2);
+  talk.peers = (const char* const*)(argv + 2);
   talk.peer_count = (size_t)argc - 2;
   talk.open = 0;
   chat = ginnel_on_message(talk.node, "chat", on_chat, NULL, NULL);

@@ -38,7 +38,8 @@ std::optional<Arguments> arguments_of(int argc, char** argv) {
 }
 
 // Until the peer's program has taken it: it may have to be started first. The error is the last.
-std::optional<ginnel::Error> greet(ginnel::Node& node, const Arguments& who, Clock::time_point end) {
+std::optional<ginnel::Error> greet(ginnel::Node& node, const Arguments& who,
+                                   Clock::time_point end) {
   const std::string text = "hello from " + who.name;
   for (;;) {
     const auto left = end - Clock::now();
@@ -69,8 +70,8 @@ int main(int argc, char** argv) {
   std::promise<void> greeted_by_peer;
   bool greeted = false;  // of the handlers' thread
 
-  auto node = ginnel::Node::join(
-      {.token = ginnel::token_from_env(), .name = who->name, .dir = who->dir});
+  auto node =
+      ginnel::Node::join({.token = ginnel::token_from_env(), .name = who->name, .dir = who->dir});
   if (!node) return fail(node.error());
   const auto hello = node->on_message("hello", [&](const ginnel::Message& message) {
     std::printf("%s: %s\n", std::string(message.from_name()).c_str(), message.text().c_str());

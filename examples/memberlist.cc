@@ -1,4 +1,5 @@
-// Two members of a gossip cluster in one program: they find each other, share a key, and one leaves.
+// Two members of a gossip cluster in one program: they find each other, share a key, and one
+// leaves.
 #include <ginnel/memberlist.h>
 
 #include <cstdio>

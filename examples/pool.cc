@@ -17,8 +17,8 @@
 #include <map>
 #include <mutex>
 #include <set>
-#include <sstream>
 #include <span>
+#include <sstream>
 #include <string>
 #include <thread>
 
@@ -118,8 +118,7 @@ class Pool {
   void tell(const std::string& text) {
     std::vector<std::string> others(members_.begin(), members_.end());
     std::erase(others, self_);
-    const auto failed =
-        node_.send_acked(others, "pool", std::as_bytes(std::span(text)), 5s).get();
+    const auto failed = node_.send_acked(others, "pool", std::as_bytes(std::span(text)), 5s).get();
     for (const ginnel::Failed& one : failed) members_.erase(one.peer);
   }
   // Nothing to do, and results are missing: are those still there whose jobs they are?

@@ -13,7 +13,8 @@ using namespace std::chrono_literals;
 class Counter {
  public:
   Counter(ginnel::Node& node, std::string peer)
-      : node_(node), peer_(std::move(peer)),
+      : node_(node),
+        peer_(std::move(peer)),
         steps_(node.on_message("step", [this](const ginnel::Message&) { ++heard_; })) {}
   void step() { node_.send(peer_, "step", "+1").value(); }
   int heard() const { return heard_; }

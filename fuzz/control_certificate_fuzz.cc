@@ -71,17 +71,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size == 0) return 0;
   const ConstBytes bytes = std::as_bytes(std::span(data, size)).subspan(1);
   switch (data[0] % 4) {
-    case 0:
-      check_certificate(bytes);
-      break;
-    case 1:
-      check_info(bytes);
-      break;
-    case 2:
-      check_chain(bytes);
-      break;
-    default:
-      check_revocations(bytes);
+    case 0: check_certificate(bytes); break;
+    case 1: check_info(bytes); break;
+    case 2: check_chain(bytes); break;
+    default: check_revocations(bytes);
   }
   return 0;
 }

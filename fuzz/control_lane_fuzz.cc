@@ -68,42 +68,26 @@ void dispatch(ControlType type, ConstBytes body) {
   switch (type) {
     case ControlType::kRules:
     case ControlType::kAmendment:
-    case ControlType::kDenied:
-      return;  // proto/access has a fuzz target of its own
-    case ControlType::kSnapshotBegin:
-      return check(parse_snapshot_begin(body), body);
-    case ControlType::kRows:
-      return check_rows(body);
-    case ControlType::kSnapshotEnd:
-      return check(parse_snapshot_end(body), body);
-    case ControlType::kDelta:
-      return check(parse_delta(body), body);
-    case ControlType::kSnapshotRequest:
-      return check(parse_snapshot_request(body), body);
-    case ControlType::kRevocations:
-      return check(parse_revocations(body), body);
+    case ControlType::kDenied: return;  // proto/access has a fuzz target of its own
+    case ControlType::kSnapshotBegin: return check(parse_snapshot_begin(body), body);
+    case ControlType::kRows: return check_rows(body);
+    case ControlType::kSnapshotEnd: return check(parse_snapshot_end(body), body);
+    case ControlType::kDelta: return check(parse_delta(body), body);
+    case ControlType::kSnapshotRequest: return check(parse_snapshot_request(body), body);
+    case ControlType::kRevocations: return check(parse_revocations(body), body);
     case ControlType::kRecall: return check(parse_recall(body), body);
     case ControlType::kKnown: return check(parse_known(body), body);
     case ControlType::kKeyHolders: return check(parse_key_holders(body), body);
-    case ControlType::kCancel:
-      return check(parse_cancel(body), body);
-    case ControlType::kRenew:
-      return check_renew(body);
-    case ControlType::kRenewed:
-      return check(parse_renewed(body), body);
-    case ControlType::kTaken:
-      return check(parse_taken(body), body);
-    case ControlType::kNotTaken:
-      return check(parse_not_taken(body), body);
-    case ControlType::kHubs:
-      return check(parse_hubs(body), body);
+    case ControlType::kCancel: return check(parse_cancel(body), body);
+    case ControlType::kRenew: return check_renew(body);
+    case ControlType::kRenewed: return check(parse_renewed(body), body);
+    case ControlType::kTaken: return check(parse_taken(body), body);
+    case ControlType::kNotTaken: return check(parse_not_taken(body), body);
+    case ControlType::kHubs: return check(parse_hubs(body), body);
     case ControlType::kHubsWanted: return check(parse_hubs_wanted(body), body);
-    case ControlType::kIssuer:
-      return check(parse_issuer(body), body);
-    case ControlType::kLaneReset:
-      return check(parse_lane_reset(body), body);
-    case ControlType::kStreamReset:
-      return check(parse_stream_reset(body), body);
+    case ControlType::kIssuer: return check(parse_issuer(body), body);
+    case ControlType::kLaneReset: return check(parse_lane_reset(body), body);
+    case ControlType::kStreamReset: return check(parse_stream_reset(body), body);
     case ControlType::kLinksRequest: return check(parse_links_request(body), body);
     case ControlType::kOffer: return check_offer(body);
     case ControlType::kLinks: return check(parse_links(body), body);
@@ -114,8 +98,7 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kHolder: return;  // election_messages_fuzz.cc
     case ControlType::kHeld: return check(parse_held(body), body);
     case ControlType::kRecords: return check_records(body);
-    case ControlType::kNotRenewed:
-      return check(parse_not_renewed(body), body);
+    case ControlType::kNotRenewed: return check(parse_not_renewed(body), body);
   }
 }
 

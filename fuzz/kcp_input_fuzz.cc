@@ -23,31 +23,17 @@ class Session {
     const std::uint8_t command = in.u8();
     Kcp& target = (command & 0x80) != 0 ? pair_.a : pair_.b;
     switch (command & 7) {
-      case 0:
-        raw(target, in.take(std::min<std::size_t>(in.u8(), in.remaining())));
-        break;
+      case 0: raw(target, in.take(std::min<std::size_t>(in.u8(), in.remaining()))); break;
       case 1:
         mutate_next_ = in.u8() + 1u;
         mutate_value_ = in.u8();
         break;
-      case 2:
-        static_cast<void>(target.send(ByteVector(in.u16le() % 8192)));
-        break;
-      case 3:
-        read(target);
-        break;
-      case 4:
-        advance(Nanoseconds(std::chrono::milliseconds(in.u16le())));
-        break;
-      case 5:
-        target.set_mtu(50 + in.u16le() % 1500);
-        break;
-      case 6:
-        lose_ = in.u8() % 4;
-        break;
-      case 7:
-        crafted(target, in);
-        break;
+      case 2: static_cast<void>(target.send(ByteVector(in.u16le() % 8192))); break;
+      case 3: read(target); break;
+      case 4: advance(Nanoseconds(std::chrono::milliseconds(in.u16le()))); break;
+      case 5: target.set_mtu(50 + in.u16le() % 1500); break;
+      case 6: lose_ = in.u8() % 4; break;
+      case 7: crafted(target, in); break;
     }
     check(pair_.a);
     check(pair_.b);

@@ -39,13 +39,14 @@ struct Visitor {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace ginnel;
   if (size == 0) return 0;
-  swim::Framer framer({.label = (data[0] & 2) != 0 ? "blue" : "",
-                       .verify_incoming = (data[0] & 4) == 0});
+  swim::Framer framer(
+      {.label = (data[0] & 2) != 0 ? "blue" : "", .verify_incoming = (data[0] & 4) == 0});
   ByteVector key(32);
   for (std::size_t i = 0; i < key.size(); ++i) key[i] = static_cast<std::byte>(i);
   if ((data[0] & 1) != 0) framer.keys().install(*crypto::AesKey::from(key)).value();
   ByteVector scratch;
-  const auto message = framer.open_datagram(std::as_bytes(std::span(data, size)).subspan(1), scratch);
+  const auto message =
+      framer.open_datagram(std::as_bytes(std::span(data, size)).subspan(1), scratch);
   swim::Visitor visitor;
   if (message) swim::Unfolder(visitor).unfold(*message);
   return 0;

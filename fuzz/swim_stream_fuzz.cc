@@ -33,7 +33,8 @@ void feed(ConstBytes stream, std::size_t step, const swim::FrameOptions& options
       while (push_pull->next()) {
       }
     }
-    if (auto user = swim::parse_user(reader.body())) GINNEL_ASSERT(user->size() <= stream.size() * 4000);
+    if (auto user = swim::parse_user(reader.body()))
+      GINNEL_ASSERT(user->size() <= stream.size() * 4000);
     return;
   }
 }

@@ -66,25 +66,17 @@ class Fuzz {
 
   void command() {
     switch (input_.u8() % 10) {
-      case 0:
-        return send(node(), input_.u8());
-      case 1:
-        return deliver_next({}, 0);
-      case 2:
-        return deliver_next(input_.u8(), input_.u8());
-      case 3:
-        return pass(1ms * input_.u8());
-      case 4:
-        return pass(1s * input_.u8());
-      case 5:
-        return raw();
-      case 6:
-        return devices_[node()].begin_handshake(now_, peers_[0]);
+      case 0: return send(node(), input_.u8());
+      case 1: return deliver_next({}, 0);
+      case 2: return deliver_next(input_.u8(), input_.u8());
+      case 3: return pass(1ms * input_.u8());
+      case 4: return pass(1s * input_.u8());
+      case 5: return raw();
+      case 6: return devices_[node()].begin_handshake(now_, peers_[0]);
       case 7:
         if (!flying_.empty()) flying_.pop_front();
         return;
-      case 8:
-        return devices_[node()].set_under_load((input_.u8() & 1) != 0);
+      case 8: return devices_[node()].set_under_load((input_.u8() & 1) != 0);
       case 9:
         if (!last_.bytes.empty()) deliver(last_.to, last_.bytes);
         return;

@@ -65,7 +65,8 @@ class BoundChecker : public Checker {
       const std::string& name = world.machine(id).name();
       if (node->sessions().count() > 2 * network_.nodes().size())
         violated("too many sessions: " + name);
-      if (node->messages().outstanding() > node::kNodeBudgetBytes) violated("too much waits: " + name);
+      if (node->messages().outstanding() > node::kNodeBudgetBytes)
+        violated("too much waits: " + name);
     }
   }
 
@@ -171,8 +172,7 @@ bool Chaos::build() {
     problems_.push_back("a node could not join");
     return false;
   }
-  if (!network_.wait(
-          kJoinTime, [&] { return network_.all_know_each_other(); }, kStep)) {
+  if (!network_.wait(kJoinTime, [&] { return network_.all_know_each_other(); }, kStep)) {
     problems_.push_back("not everybody knew everybody before the first fault");
     return false;
   }
@@ -197,9 +197,8 @@ void Chaos::rage(int minutes) {
 // In this minute every fault found its target down already. A network can always be partitioned, so
 // do that.
 void Chaos::make_up_for_stillness() {
-  FaultPlanOptions plan{.start = world_.now(),
-                        .stop = world_.now() + kMakeUpTime,
-                        .per_minute = 1min / kMakeUpTime};
+  FaultPlanOptions plan{
+      .start = world_.now(), .stop = world_.now() + kMakeUpTime, .per_minute = 1min / kMakeUpTime};
   plan.weights.fill(0);
   plan.weights[static_cast<std::size_t>(FaultKind::kPartition)] = 1;
   faults_.add(make_fault_plan(plan, targets_of(world_, network_.hubs()), world_.fork("still")));
@@ -223,8 +222,7 @@ void Chaos::calm() {
 void Chaos::finish() {
   traffic_.stop();
   world_.run_for(kLastWords);
-  if (!network_.wait(
-          kGossipHeals, [&] { return network_.all_are_members(); }, kStep)) {
+  if (!network_.wait(kGossipHeals, [&] { return network_.all_are_members(); }, kStep)) {
     problems_.push_back("not everybody is a member to everybody again");
   }
 }

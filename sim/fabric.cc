@@ -7,18 +7,12 @@ namespace {
 
 DropReason reason_of(NatVerdict verdict) {
   switch (verdict) {
-    case NatVerdict::kFiltered:
-      return DropReason::kNatFiltered;
-    case NatVerdict::kBlocked:
-      return DropReason::kNatBlocked;
-    case NatVerdict::kNoHairpin:
-      return DropReason::kNatNoHairpin;
-    case NatVerdict::kFull:
-      return DropReason::kNatFull;
-    case NatVerdict::kLocal:
-      return DropReason::kNatLocal;
-    default:
-      return DropReason::kNatNoMapping;
+    case NatVerdict::kFiltered: return DropReason::kNatFiltered;
+    case NatVerdict::kBlocked: return DropReason::kNatBlocked;
+    case NatVerdict::kNoHairpin: return DropReason::kNatNoHairpin;
+    case NatVerdict::kFull: return DropReason::kNatFull;
+    case NatVerdict::kLocal: return DropReason::kNatLocal;
+    default: return DropReason::kNatNoMapping;
   }
 }
 

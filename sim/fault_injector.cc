@@ -28,9 +28,7 @@ bool FaultInjector::apply(const Fault& fault) {
   const Instant until = fault.at + fault.duration;
   switch (fault.kind) {
     case FaultKind::kPartition:
-    case FaultKind::kOneWayPartition:
-      partition(fault, until);
-      return true;
+    case FaultKind::kOneWayPartition: partition(fault, until); return true;
     case FaultKind::kPathCut: {
       const std::array<AttachmentId, 1> one{AttachmentId{fault.subject}};
       const std::array<AttachmentId, 1> other{AttachmentId{fault.object}};
@@ -39,21 +37,16 @@ bool FaultInjector::apply(const Fault& fault) {
       return true;
     }
     case FaultKind::kNatRebind:
-    case FaultKind::kNatAddressChange:
-      return apply_to_box(fault);
+    case FaultKind::kNatAddressChange: return apply_to_box(fault);
     case FaultKind::kHostCrash:
     case FaultKind::kHubRestart:
     case FaultKind::kFolderBack:
     case FaultKind::kFolderLost: return crash(fault);
     case FaultKind::kClone: return clone(fault);
-    case FaultKind::kClockJump:
-      return jump_clock(fault);
-    case FaultKind::kRoam:
-      return roam(fault);
-    case FaultKind::kSuspend:
-      return suspend(fault);
-    default:
-      return apply_to_link(fault, until);
+    case FaultKind::kClockJump: return jump_clock(fault);
+    case FaultKind::kRoam: return roam(fault);
+    case FaultKind::kSuspend: return suspend(fault);
+    default: return apply_to_link(fault, until);
   }
 }
 

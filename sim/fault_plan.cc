@@ -43,26 +43,19 @@ MachineId pick_node(const FaultTargets& targets, Rng& rng) {
 bool has_target(FaultKind kind, const FaultTargets& targets) {
   switch (kind) {
     case FaultKind::kPartition:
-    case FaultKind::kOneWayPartition:
-      return targets.sites.size() >= 2;
+    case FaultKind::kOneWayPartition: return targets.sites.size() >= 2;
     case FaultKind::kNatRebind:
-    case FaultKind::kNatAddressChange:
-      return !targets.boxes.empty();
+    case FaultKind::kNatAddressChange: return !targets.boxes.empty();
     case FaultKind::kHostCrash:
     case FaultKind::kClockJump:
-    case FaultKind::kSuspend:
-      return !targets.peers.empty();
+    case FaultKind::kSuspend: return !targets.peers.empty();
     case FaultKind::kFolderBack:
     case FaultKind::kFolderLost:
     case FaultKind::kClone: return !targets.peers.empty() || !targets.hubs.empty();
-    case FaultKind::kRoam:
-      return targets.lans.size() >= 2;
-    case FaultKind::kHubRestart:
-      return !targets.hubs.empty();
-    case FaultKind::kPathCut:
-      return targets.peer_sites.size() >= 2;
-    default:
-      return !targets.links.empty();
+    case FaultKind::kRoam: return targets.lans.size() >= 2;
+    case FaultKind::kHubRestart: return !targets.hubs.empty();
+    case FaultKind::kPathCut: return targets.peer_sites.size() >= 2;
+    default: return !targets.links.empty();
   }
 }
 
@@ -98,17 +91,11 @@ std::vector<AttachmentId> half_of(const std::vector<AttachmentId>& sites, Rng& r
 void aim(Fault& fault, const FaultTargets& targets, Rng& rng) {
   switch (fault.kind) {
     case FaultKind::kPartition:
-    case FaultKind::kOneWayPartition:
-      fault.group = half_of(targets.sites, rng);
-      break;
+    case FaultKind::kOneWayPartition: fault.group = half_of(targets.sites, rng); break;
     case FaultKind::kNatRebind:
-    case FaultKind::kNatAddressChange:
-      fault.subject = pick(targets.boxes, rng).value();
-      break;
+    case FaultKind::kNatAddressChange: fault.subject = pick(targets.boxes, rng).value(); break;
     case FaultKind::kHostCrash:
-    case FaultKind::kSuspend:
-      fault.subject = pick(targets.peers, rng).value();
-      break;
+    case FaultKind::kSuspend: fault.subject = pick(targets.peers, rng).value(); break;
     case FaultKind::kFolderBack:
     case FaultKind::kFolderLost:
     case FaultKind::kClone: fault.subject = pick_node(targets, rng).value(); break;
@@ -116,9 +103,7 @@ void aim(Fault& fault, const FaultTargets& targets, Rng& rng) {
       fault.subject = pick(targets.movable, rng).value();
       fault.object = pick(targets.lans, rng).value();
       break;
-    case FaultKind::kHubRestart:
-      fault.subject = pick(targets.hubs, rng).value();
-      break;
+    case FaultKind::kHubRestart: fault.subject = pick(targets.hubs, rng).value(); break;
     case FaultKind::kClockJump:
       fault.subject = pick(targets.peers, rng).value();
       fault.amount = (rng.uniform() * 2 - 1) * 600;
@@ -130,9 +115,7 @@ void aim(Fault& fault, const FaultTargets& targets, Rng& rng) {
       fault.object = sites[(first + 1 + rng.below(sites.size() - 1)) % sites.size()].value();
       break;
     }
-    default:
-      fault.subject = pick(targets.links, rng).value();
-      break;
+    default: fault.subject = pick(targets.links, rng).value(); break;
   }
   if (fault.kind == FaultKind::kLossBurst) fault.amount = 0.3 + 0.6 * rng.uniform();
   if (fault.kind == FaultKind::kDuplicationStorm) fault.amount = 0.5;

@@ -42,8 +42,9 @@ void print(Trouble trouble, Way way, const Row& row) {
 }
 
 int run(std::uint64_t seeds) {
-  std::printf("| what happens | path | median stall | longest | sent | lost | doubled |\n"
-              "|---|---|---|---|---|---|---|\n");
+  std::printf(
+      "| what happens | path | median stall | longest | sent | lost | doubled |\n"
+      "|---|---|---|---|---|---|---|\n");
   bool good = true;
   for (std::size_t i = 0; i < kTroubles; ++i) {
     for (const Way way : {Way::kDirect, Way::kRelayed}) {

@@ -108,8 +108,8 @@ void warm_up(ThinLine& line) {
   line.programs.arrived.clear();
 }
 
-// docs/design.md: "a bulk stream never delays a small message". Half of the round trip is 25 ms. Where
-// packets are lost, some more wait in the queue, since what comes is less even.
+// docs/design.md: "a bulk stream never delays a small message". Half of the round trip is 25 ms.
+// Where packets are lost, some more wait in the queue, since what comes is less even.
 TEST(Load, ASmallMessageBesideABulkStreamWaitsForAFewPacketsAndNotForTheQueue) {
   for (const double loss : {0.0, 0.01, 0.02}) {
     ThinLine line({.loss = loss, .rate_bits = 5'000'000, .queue_bytes = 125'000});  // 200 ms
@@ -173,10 +173,9 @@ struct BusyHub {
   BusyHub() {
     const LinkPair wide = both({.delay = kQuarterOfRoundTrip});
     // What leaves the hub may have to queue, up to 100 ms.
-    const SiteOptions line{.wan = {{.delay = kQuarterOfRoundTrip,
-                                    .rate_bits = 400'000'000,
-                                    .queue_bytes = 5'000'000},
-                                   wide.down}};
+    const SiteOptions line{
+        .wan = {{.delay = kQuarterOfRoundTrip, .rate_bits = 400'000'000, .queue_bytes = 5'000'000},
+                wide.down}};
     network.set_relay_rate(kRelayRate);
     hub = network.add_hub("hub", places, places.add_site(NatKind::kOpen, line));
     world.run_for(100ms);

@@ -47,12 +47,9 @@ NatBox::Key NatBox::key_of(const Endpoint& a, const Endpoint& b) {
 NatBox::Key NatBox::inside_key(const Endpoint& inside, const Endpoint& remote) const {
   if (!translates(inside.address)) return key_of(inside, {});
   switch (config_.mapping) {
-    case Mapping::kAddressDependent:
-      return key_of(inside, {remote.address, 0});
-    case Mapping::kAddressAndPortDependent:
-      return key_of(inside, remote);
-    default:
-      return key_of(inside, {});
+    case Mapping::kAddressDependent: return key_of(inside, {remote.address, 0});
+    case Mapping::kAddressAndPortDependent: return key_of(inside, remote);
+    default: return key_of(inside, {});
   }
 }
 
@@ -132,11 +129,9 @@ std::optional<std::uint16_t> NatBox::resolve_conflict(Instant now, const Flow& f
     case PortConflict::kTakeOver:
       erase(by_outside_.find(outside_key({outside_, flow.source.port}, flow.target)));
       return flow.source.port;
-    case PortConflict::kRefuse:
-      return std::nullopt;
+    case PortConflict::kRefuse: return std::nullopt;
     case PortConflict::kAnotherPort:
-    case PortConflict::kPerRemote:
-      break;
+    case PortConflict::kPerRemote: break;
   }
   return random_port(now, flow.target);
 }
@@ -144,12 +139,9 @@ std::optional<std::uint16_t> NatBox::resolve_conflict(Instant now, const Flow& f
 std::optional<std::uint16_t> NatBox::choose_port(Instant now, const Flow& flow) {
   if (!translates(flow.source.address)) return flow.source.port;
   switch (config_.allocation) {
-    case PortAllocation::kRandom:
-      return random_port(now, flow.target);
-    case PortAllocation::kSequential:
-      return next_port(now, flow.target);
-    case PortAllocation::kPreserve:
-      break;
+    case PortAllocation::kRandom: return random_port(now, flow.target);
+    case PortAllocation::kSequential: return next_port(now, flow.target);
+    case PortAllocation::kPreserve: break;
   }
   if (is_free(now, flow.source.port, flow.target)) return flow.source.port;
   return resolve_conflict(now, flow);

@@ -69,8 +69,8 @@ TEST(NatBox, AllocatesPortsPreservedRandomOrInSequence) {
   EXPECT_EQ(out(sequential, kAlice, kRemote)->port, 30'000);
   EXPECT_EQ(out(sequential, kAlice, kRemotePort)->port, 30'001);
   EXPECT_EQ(out(sequential, kAlice, kOther)->port, 30'002);
-  NatBox random =
-      make_box({.mapping = Mapping::kAddressAndPortDependent, .allocation = PortAllocation::kRandom});
+  NatBox random = make_box(
+      {.mapping = Mapping::kAddressAndPortDependent, .allocation = PortAllocation::kRandom});
   EXPECT_NE(out(random, kAlice, kRemote)->port + 1, out(random, kAlice, kOther)->port);
 }
 
@@ -82,8 +82,8 @@ TEST(NatBox, PortConflictGivesAnotherPort) {
 }
 
 TEST(NatBox, PortConflictPerRemoteSharesThePortUntilTheRemoteIsTheSame) {
-  NatBox box =
-      make_box({.mapping = Mapping::kAddressAndPortDependent, .conflict = PortConflict::kPerRemote});
+  NatBox box = make_box(
+      {.mapping = Mapping::kAddressAndPortDependent, .conflict = PortConflict::kPerRemote});
   EXPECT_EQ(out(box, kAlice, kRemote)->port, 7700);
   EXPECT_EQ(out(box, kBob, kOther)->port, 7700);
   EXPECT_NE(out(box, kBob, kRemote)->port, 7700);
@@ -143,9 +143,9 @@ TEST(NatBox, PermissionTimesOutWhileTheMappingLives) {
 // A carrier NAT whose mappings die at a fixed age whatever flows.
 TEST(NatBox, LifetimeEndsAMappingInUse) {
   NatBox box = make_box({.mapping = Mapping::kEndpointIndependent,
-                     .allocation = PortAllocation::kRandom,
-                     .lifetime = 60s,
-                     .inbound_refreshes = true});
+                         .allocation = PortAllocation::kRandom,
+                         .lifetime = 60s,
+                         .inbound_refreshes = true});
   const Endpoint outside = *out(box, kAlice, kRemote);
   for (int i = 1; i < 60; ++i) EXPECT_EQ(out(box, kAlice, kRemote, 1s * i), outside);
   EXPECT_EQ(in(box, kRemote, outside, 60s), NatVerdict::kNoMapping);
@@ -240,8 +240,8 @@ TEST(NatBox, BlockedPassesNothing) {
 
 TEST(NatBox, SweepsDeadRowsSoThatTheTableStaysBounded) {
   NatBox box = make_box({.mapping = Mapping::kAddressAndPortDependent,
-                     .allocation = PortAllocation::kRandom,
-                     .timeout = 1s});
+                         .allocation = PortAllocation::kRandom,
+                         .timeout = 1s});
   for (int i = 0; i < 20'000; ++i) {
     const auto port = static_cast<std::uint16_t>(1 + i);
     ASSERT_TRUE(out(box, kAlice, {kRemote.address, port}, 10ms * i).has_value());

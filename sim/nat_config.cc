@@ -43,32 +43,21 @@ NatConfig home_box(NatKind kind) {
       return {.mapping = Mapping::kNone,
               .filtering = Filtering::kEndpointIndependent,
               .v6_filtering = Filtering::kEndpointIndependent};
-    case NatKind::kFirewall:
-      config.mapping = Mapping::kNone;
-      break;
-    case NatKind::kFullcone:
-      return {.filtering = Filtering::kEndpointIndependent};
-    case NatKind::kRestricted:
-      return {.filtering = Filtering::kAddressDependent};
+    case NatKind::kFirewall: config.mapping = Mapping::kNone; break;
+    case NatKind::kFullcone: return {.filtering = Filtering::kEndpointIndependent};
+    case NatKind::kRestricted: return {.filtering = Filtering::kAddressDependent};
     case NatKind::kSamelanhp:
       return {.filtering = Filtering::kEndpointIndependent, .hairpin = true};
-    case NatKind::kLinuxclash:
-      config.unsolicited = Unsolicited::kAccept;
-      break;
-    case NatKind::kSymmetric:
-      return with(config, PortAllocation::kRandom);
-    case NatKind::kSymseq:
-      return with(config, PortAllocation::kSequential);
-    case NatKind::kUdpblocked:
-      config.blocks_udp = true;
-      break;
+    case NatKind::kLinuxclash: config.unsolicited = Unsolicited::kAccept; break;
+    case NatKind::kSymmetric: return with(config, PortAllocation::kRandom);
+    case NatKind::kSymseq: return with(config, PortAllocation::kSequential);
+    case NatKind::kUdpblocked: config.blocks_udp = true; break;
     case NatKind::kPortrestricted:
     case NatKind::kCgnat:
     case NatKind::kCgnatsym:
     case NatKind::kSamelan:
     case NatKind::kCgnatpair:
-    case NatKind::kCount:
-      break;
+    case NatKind::kCount: break;
   }
   return config;
 }
@@ -76,12 +65,9 @@ NatConfig home_box(NatKind kind) {
 std::optional<NatConfig> carrier_box(NatKind kind) {
   switch (kind) {
     case NatKind::kCgnat:
-    case NatKind::kCgnatpair:
-      return linux_masquerade();
-    case NatKind::kCgnatsym:
-      return with(linux_masquerade(), PortAllocation::kRandom);
-    default:
-      return std::nullopt;
+    case NatKind::kCgnatpair: return linux_masquerade();
+    case NatKind::kCgnatsym: return with(linux_masquerade(), PortAllocation::kRandom);
+    default: return std::nullopt;
   }
 }
 

@@ -24,7 +24,8 @@ Network::Network(World& world, Programs& programs, double planes)
 
 MachineId Network::add_hub(const std::string& name, Places& places, const Site& site) {
   NodeSetup setup{.name = name, .identity = {}, .token = {}, .config = {}};
-  setup.config.hub = node::HubConfig{.public_endpoint = {}, .probe_port = kHubPort + 1, .relay_rate = relay_rate_};
+  setup.config.hub =
+      node::HubConfig{.public_endpoint = {}, .probe_port = kHubPort + 1, .relay_rate = relay_rate_};
   if (hubs_.empty()) {
     auto founded = node::found_network({name, kOverlay}, rng_, world_.wall());
     GINNEL_ASSERT(founded);
@@ -113,7 +114,8 @@ void Network::take_requests(MachineId at, const node::RequestReady& ready) {
 bool Network::send(MachineId from, MachineId to, std::string_view channel, ConstBytes bytes) {
   node::Node* node = this->node(from);
   if (!node) return false;
-  const bool done = node->messages().send(world_.now(), host(to).id().text(), channel, bytes).has_value();
+  const bool done =
+      node->messages().send(world_.now(), host(to).id().text(), channel, bytes).has_value();
   world_.poke(from);
   return done;
 }
@@ -140,8 +142,8 @@ Result<void, Error> Network::reply(MachineId at, MachineId to, std::uint64_t req
                                    ConstBytes bytes) {
   node::Node* node = this->node(at);
   if (!node) return Fail(Error{Errc::kClosed, "no node runs here", ""});
-  auto out =
-      node->requests().reply(world_.now(), host(to).id(), request, control::ReplyCode::kAnswered, bytes);
+  auto out = node->requests().reply(world_.now(), host(to).id(), request,
+                                    control::ReplyCode::kAnswered, bytes);
   world_.poke(at);
   return out;
 }

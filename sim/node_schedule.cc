@@ -34,8 +34,7 @@ class NodeSchedule : public Programs {
     }
     const auto is_done = [](const Flow& flow) { return flow.taken == flow.sent; };
     if (wrong_.empty() &&
-        !network_.wait(
-            5min, [&] { return std::ranges::all_of(flows_, is_done); }, kScheduleStep)) {
+        !network_.wait(5min, [&] { return std::ranges::all_of(flows_, is_done); }, kScheduleStep)) {
       complain("messages are missing in the end");
     }
     return wrong_;

@@ -22,9 +22,8 @@ ByteVector reply_to(std::uint64_t number, ConstBytes question) {
 }  // namespace
 
 void Questions::report(std::string_view what, MachineId at, std::uint64_t number) {
-  violated(std::string(what) + ": #" + std::to_string(number) + " at " +
-           world_.machine(at).name() + " at " + std::to_string(world_.now().ns / 1'000'000) +
-           " ms");
+  violated(std::string(what) + ": #" + std::to_string(number) + " at " + world_.machine(at).name() +
+           " at " + std::to_string(world_.now().ns / 1'000'000) + " ms");
 }
 
 void Questions::promised(MachineId to_whom, std::uint64_t number, Instant deadline) {

@@ -22,7 +22,8 @@ struct Hearing {
     return questions.taken(bob, alice, number, bytes_of("two and two"));
   }
   void settle(std::uint64_t number, Result<ByteVector, Error> reply) {
-    questions.settled(alice, {.call = number, .peer = {}, .peer_text = "", .reply = std::move(reply)});
+    questions.settled(alice,
+                      {.call = number, .peer = {}, .peer_text = "", .reply = std::move(reply)});
   }
   const std::vector<std::string>& violations() const { return questions.violations(); }
   using Texts = std::vector<std::string>;
@@ -46,7 +47,8 @@ TEST(Questions, ARequestThatIsGivenTwiceIsTold) {
   hearing.ask(1);
   (void)hearing.take(1);
   (void)hearing.take(1);
-  EXPECT_EQ(hearing.violations(), Hearing::Texts{"a request that was given twice: #1 at bob at 0 ms"});
+  EXPECT_EQ(hearing.violations(),
+            Hearing::Texts{"a request that was given twice: #1 at bob at 0 ms"});
 }
 
 TEST(Questions, ChangedRequestsAndChangedRepliesAreTold) {
@@ -68,7 +70,8 @@ TEST(Questions, ASecondAnswerIsTold) {
   const ByteVector reply = hearing.take(1);
   hearing.settle(1, reply);
   hearing.settle(1, reply);
-  EXPECT_EQ(hearing.violations(), Hearing::Texts{"settled twice, or never asked: #1 at alice at 0 ms"});
+  EXPECT_EQ(hearing.violations(),
+            Hearing::Texts{"settled twice, or never asked: #1 at alice at 0 ms"});
 }
 
 TEST(Questions, ADeadlineThatPassesIsToldUnlessTheMachineSleptOrCrashed) {

@@ -10,7 +10,7 @@ namespace ginnel::sim {
 namespace {
 
 constexpr std::array<std::string_view, kTroubles> kNames = {
-    "sender roams", "receiver roams", "interface swap", "silent cut",     "NAT rebind",
+    "sender roams", "receiver roams", "interface swap", "silent cut",      "NAT rebind",
     "NAT address",  "hub restart",    "sender sleeps",  "receiver sleeps", "MTU drop"};
 
 constexpr Nanoseconds kEvery = 10ms;  // 100 messages a second
@@ -181,9 +181,7 @@ Stall Pair::run() {
 
 }  // namespace
 
-std::string_view trouble_name(Trouble trouble) {
-  return kNames[static_cast<std::size_t>(trouble)];
-}
+std::string_view trouble_name(Trouble trouble) { return kNames[static_cast<std::size_t>(trouble)]; }
 
 Stall measure_stall(const StallCase& what) { return Pair(what).run(); }
 

@@ -114,7 +114,8 @@ struct Valley {
   }
   // All of it, both ways, unchanged.
   void expect_whole(Nanoseconds patience = 120s) {
-    for (const Instant end = world.now() + patience; world.now() < end && !(a.done() && b.done());) {
+    for (const Instant end = world.now() + patience;
+         world.now() < end && !(a.done() && b.done());) {
       turn();
     }
     for (const Ending* end : {&a, &b}) {

@@ -37,7 +37,7 @@ void StreamTraffic::say(MachineId from, MachineId to, std::size_t bytes, bool la
   if (is_new) {
     speaker.call = ++last_call_;
     node->streams().open(world_.now(), speaker.call, network_->host(to).id().text(), kChannel,
-                      kOpenDeadline);
+                         kOpenDeadline);
   }
   write(pair, speaker);
   world_.poke(from);

@@ -345,8 +345,8 @@ TEST(WholeNode, WhomTheHubTookForGoneIsBackWithinASecond) {
   EXPECT_TRUE(town.network.wait(1s, [&] { return count() == 1; }));
 }
 
-// Found by chaos seed 115: the hub dies between a newcomer's handshake and its registration, and does
-// not know it afterwards. The newcomer sent REGISTERs under dead keys for 15 s.
+// Found by chaos seed 115: the hub dies between a newcomer's handshake and its registration, and
+// does not know it afterwards. The newcomer sent REGISTERs under dead keys for 15 s.
 TEST(WholeNode, WhoRegistersAsTheHubDiesIsBackSoonAfterTheHub) {
   for (const auto into : {50ms, 100ms, 150ms, 200ms, 250ms}) {
     Town town;
@@ -436,7 +436,8 @@ TEST(WholeNode, AHubIsReachedAtItsOwnAddressAlthoughItWritesThroughAnotherHub) {
   town.world.resume(alice);
   town.world.run_for(10s);
   const Endpoint own{town.world.machine(second).addresses().front(), kHubPort};
-  for (const node::HubStatus& hub : town.network.node(alice)->look().status(town.world.now()).hubs) {
+  for (const node::HubStatus& hub :
+       town.network.node(alice)->look().status(town.world.now()).hubs) {
     if (hub.name != "hub2") continue;
     EXPECT_EQ(hub.endpoint, own.text());
   }

@@ -225,9 +225,7 @@ bool World::step() {
     case EventKind::kPacket:
       if (const auto delivery = fabric_.advance(now_, event.subject)) deliver(*delivery);
       break;
-    case EventKind::kWake:
-      wake(machine(MachineId{event.subject}));
-      break;
+    case EventKind::kWake: wake(machine(MachineId{event.subject})); break;
     case EventKind::kCall: {
       const Call call = std::exchange(calls_[event.subject], nullptr);
       free_calls_.push_back(event.subject);

@@ -3,9 +3,8 @@
 //   #include <ginnel/ginnel.h>
 //   int main() {
 //     auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = "alice"}).value();
-//     auto chat = node.on_message("chat", [](const ginnel::Message& m) { std::puts(m.text().c_str()); });
-//     node.send("bob", "chat", "hello").value();
-//     node.run();
+//     auto chat = node.on_message("chat", [](const ginnel::Message& m) {
+//     std::puts(m.text().c_str()); }); node.send("bob", "chat", "hello").value(); node.run();
 //   }
 //
 // node.h      the node: join, send, receive, look around

@@ -115,102 +115,102 @@ typedef enum ginnel_code {
 
 typedef struct ginnel_error {
   size_t size;
-  int code;        /* ginnel_code */
-  char name[32];   /* "E_HUB_UNREACHABLE" */
-  char text[512];  /* what failed: why; cut if it is longer */
-  char hint[256];  /* what to do next; may be empty */
+  int code;       /* ginnel_code */
+  char name[32];  /* "E_HUB_UNREACHABLE" */
+  char text[512]; /* what failed: why; cut if it is longer */
+  char hint[256]; /* what to do next; may be empty */
 } ginnel_error;
 #define GINNEL_ERROR_INIT {sizeof(ginnel_error), 0, {0}, {0}, {0}}
 
 /* "E_USAGE"; "E_INTERNAL" for an unknown number; "OK" for 0. Do not free the text. */
-GINNEL_EXPORT const char *ginnel_code_name(int code);
+GINNEL_EXPORT const char* ginnel_code_name(int code);
 /* "0.1.0". Do not free the text. */
-GINNEL_EXPORT const char *ginnel_version(void);
+GINNEL_EXPORT const char* ginnel_version(void);
 /* The GINNEL_ABI_VERSION of the library that is loaded. */
 GINNEL_EXPORT int ginnel_abi_version(void);
 
 /* ---- a node ---- */
 
 typedef enum ginnel_loop {
-  GINNEL_LOOP_MANAGED = 0,  /* one I/O thread of the node's own */
-  GINNEL_LOOP_EXTERNAL = 1  /* no thread: the program calls ginnel_poll */
+  GINNEL_LOOP_MANAGED = 0, /* one I/O thread of the node's own */
+  GINNEL_LOOP_EXTERNAL = 1 /* no thread: the program calls ginnel_poll */
 } ginnel_loop;
 
 /* NULL and 0 stand for the default of each field. */
 typedef struct ginnel_options {
   size_t size;
-  const char *token;      /* from `ginnel invite`; not needed once the folder has an identity */
-  const char *name;       /* default: the host name */
-  const char *dir;        /* identity and state; default: $XDG_STATE_HOME/ginnel/NAME */
-  const char *listen;     /* "ADDR:PORT"; default: a port kept in the folder */
-  int64_t timeout_ms;     /* how long ginnel_join may take; default: 15 s */
-  int loop;               /* ginnel_loop */
+  const char* token;  /* from `ginnel invite`; not needed once the folder has an identity */
+  const char* name;   /* default: the host name */
+  const char* dir;    /* identity and state; default: $XDG_STATE_HOME/ginnel/NAME */
+  const char* listen; /* "ADDR:PORT"; default: a port kept in the folder */
+  int64_t timeout_ms; /* how long ginnel_join may take; default: 15 s */
+  int loop;           /* ginnel_loop */
 } ginnel_options;
 #define GINNEL_OPTIONS_INIT {sizeof(ginnel_options), NULL, NULL, NULL, NULL, 0, 0}
 
 /* Enrols with the token if the folder has no identity yet. Connecting continues in the
  * background. */
-GINNEL_EXPORT ginnel_node *ginnel_join(const ginnel_options *options, ginnel_error *error);
+GINNEL_EXPORT ginnel_node* ginnel_join(const ginnel_options* options, ginnel_error* error);
 /* Like ginnel_join, but never uses the network: the folder must hold an identity. */
-GINNEL_EXPORT ginnel_node *ginnel_open(const ginnel_options *options, ginnel_error *error);
+GINNEL_EXPORT ginnel_node* ginnel_open(const ginnel_options* options, ginnel_error* error);
 /* The node of the daemon in `dir`; NULL: where the command line looks for it. */
-GINNEL_EXPORT ginnel_node *ginnel_attach(const char *dir, ginnel_error *error);
+GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, ginnel_error* error);
 /* The same, with a choice of ginnel_loop. */
-GINNEL_EXPORT ginnel_node *ginnel_attach_loop(const char *dir, int loop, ginnel_error *error);
+GINNEL_EXPORT ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error);
 /* Leaves the network: waits up to 1 s for sent messages to arrive, then tells the other nodes;
  * at most 3 s in all. The handles of subscriptions, requests and streams stay valid and must
  * still be freed. In a callback it returns at once and finishes in the background; no other
  * callback is called. */
-GINNEL_EXPORT void ginnel_close(ginnel_node *node);
+GINNEL_EXPORT void ginnel_close(ginnel_node* node);
 
 /* Copies the text into `out`, cut to `size` with its zero byte; returns its whole length. */
-GINNEL_EXPORT size_t ginnel_id(const ginnel_node *node, char *out, size_t size);
-GINNEL_EXPORT size_t ginnel_name(const ginnel_node *node, char *out, size_t size);
+GINNEL_EXPORT size_t ginnel_id(const ginnel_node* node, char* out, size_t size);
+GINNEL_EXPORT size_t ginnel_name(const ginnel_node* node, char* out, size_t size);
 /* Returns 1 once a hub has registered the node, 0 if the time ends first. In a callback it
  * returns the present state at once. */
-GINNEL_EXPORT int ginnel_wait_online(ginnel_node *node, int64_t timeout_ms);
+GINNEL_EXPORT int ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
 
 /* ---- sending ---- */
 
 /* Reliable, in order per (peer, channel). Never blocks: if the window is full it returns
  * GINNEL_E_WOULD_BLOCK, and ginnel_on_writable tells when to try again. `peer` is a name or the
  * text of an Id. */
-GINNEL_EXPORT int ginnel_send(ginnel_node *node, const char *peer, const char *channel,
-                              const void *data, size_t size, ginnel_error *error);
+GINNEL_EXPORT int ginnel_send(ginnel_node* node, const char* peer, const char* channel,
+                              const void* data, size_t size, ginnel_error* error);
 /* Sends up to ginnel_max_datagram bytes, which arrive once or not at all. */
-GINNEL_EXPORT int ginnel_send_datagram(ginnel_node *node, const char *peer, const char *channel,
-                                       const void *data, size_t size, ginnel_error *error);
-GINNEL_EXPORT size_t ginnel_max_datagram(const ginnel_node *node, const char *peer);
+GINNEL_EXPORT int ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel,
+                                       const void* data, size_t size, ginnel_error* error);
+GINNEL_EXPORT size_t ginnel_max_datagram(const ginnel_node* node, const char* peer);
 
 typedef struct ginnel_failed {
   size_t size;
-  const char *peer; /* as the caller named it */
-  const ginnel_error *error;
+  const char* peer; /* as the caller named it */
+  const ginnel_error* error;
 } ginnel_failed;
 /* `count` is 0 when the program at every peer has taken the message. */
-typedef void (*ginnel_acked_fn)(void *user, const ginnel_failed *failed, size_t count);
+typedef void (*ginnel_acked_fn)(void* user, const ginnel_failed* failed, size_t count);
 /* Sends to one or many peers. `done` is called once, at the latest when the time is over. If
  * `done` is NULL, the call waits instead and returns the error of the first peer that failed. */
-GINNEL_EXPORT int ginnel_send_acked(ginnel_node *node, const char *const *peers, size_t peer_count,
-                                    const char *channel, const void *data, size_t size,
-                                    int64_t timeout_ms, ginnel_acked_fn done, void *user,
-                                    ginnel_error *error);
+GINNEL_EXPORT int ginnel_send_acked(ginnel_node* node, const char* const* peers, size_t peer_count,
+                                    const char* channel, const void* data, size_t size,
+                                    int64_t timeout_ms, ginnel_acked_fn done, void* user,
+                                    ginnel_error* error);
 
 /* ---- receiving ---- */
 
 typedef struct ginnel_message {
   size_t size;
-  const char *from;      /* the Id's text */
-  const char *from_name; /* may be empty */
-  const char *channel;
-  const void *data;
+  const char* from;      /* the Id's text */
+  const char* from_name; /* may be empty */
+  const char* channel;
+  const void* data;
   size_t data_size;
 } ginnel_message;
-typedef void (*ginnel_message_fn)(void *user, const ginnel_message *message);
+typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
 /* Calls `handler` for each message on this channel, until ginnel_unsubscribe. */
-GINNEL_EXPORT ginnel_subscription *ginnel_on_message(ginnel_node *node, const char *channel,
-                                                     ginnel_message_fn handler, void *user,
-                                                     ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
+                                                     ginnel_message_fn handler, void* user,
+                                                     ginnel_error* error);
 
 typedef enum ginnel_outcome {
   GINNEL_NOT_SENT = 0, /* no byte of it left this node */
@@ -219,52 +219,52 @@ typedef enum ginnel_outcome {
 typedef struct ginnel_undelivered {
   size_t size;
   int outcome;      /* ginnel_outcome */
-  const char *peer; /* as the sender named it, or the Id's text */
-  const char *channel;
-  const void *data;
+  const char* peer; /* as the sender named it, or the Id's text */
+  const char* channel;
+  const void* data;
   size_t data_size;
-  const ginnel_error *error;
+  const ginnel_error* error;
 } ginnel_undelivered;
-typedef void (*ginnel_undelivered_fn)(void *user, const ginnel_undelivered *message);
+typedef void (*ginnel_undelivered_fn)(void* user, const ginnel_undelivered* message);
 /* Reports messages that ginnel_send accepted but could not deliver. */
-GINNEL_EXPORT ginnel_subscription *ginnel_on_undelivered(ginnel_node *node,
-                                                         ginnel_undelivered_fn handler, void *user,
-                                                         ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_undelivered(ginnel_node* node,
+                                                         ginnel_undelivered_fn handler, void* user,
+                                                         ginnel_error* error);
 
-typedef void (*ginnel_writable_fn)(void *user, const char *peer_id, const char *channel);
+typedef void (*ginnel_writable_fn)(void* user, const char* peer_id, const char* channel);
 /* Tells when the channel to a peer accepts messages again after GINNEL_E_WOULD_BLOCK. */
-GINNEL_EXPORT ginnel_subscription *ginnel_on_writable(ginnel_node *node, ginnel_writable_fn handler,
-                                                      void *user, ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_writable(ginnel_node* node, ginnel_writable_fn handler,
+                                                      void* user, ginnel_error* error);
 
 /* How many events never reached the callback because this program was too slow (ginnel_attach). */
-GINNEL_EXPORT uint64_t ginnel_missed(const ginnel_subscription *subscription);
+GINNEL_EXPORT uint64_t ginnel_missed(const ginnel_subscription* subscription);
 
 /* Also allowed after ginnel_close. On a thread that does not run callbacks, it returns when the
  * callback is not running and will not be called again; then `user` may be freed. */
-GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription *subscription);
+GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription* subscription);
 
 /* ---- requests ---- */
 
 /* Either `reply` or `error` is NULL. */
-typedef void (*ginnel_reply_fn)(void *user, const ginnel_message *reply, const ginnel_error *error);
+typedef void (*ginnel_reply_fn)(void* user, const ginnel_message* reply, const ginnel_error* error);
 /* `done` is called once, at the latest when the time is over. */
-GINNEL_EXPORT int ginnel_ask(ginnel_node *node, const char *peer, const char *channel,
-                             const void *data, size_t size, int64_t timeout_ms,
-                             ginnel_reply_fn done, void *user, ginnel_error *error);
+GINNEL_EXPORT int ginnel_ask(ginnel_node* node, const char* peer, const char* channel,
+                             const void* data, size_t size, int64_t timeout_ms,
+                             ginnel_reply_fn done, void* user, ginnel_error* error);
 
 /* The handler owns `request`: it answers and frees it, at once or later, from any thread. */
-typedef void (*ginnel_request_fn)(void *user, const ginnel_message *message,
-                                  ginnel_request *request);
-GINNEL_EXPORT ginnel_subscription *ginnel_on_request(ginnel_node *node, const char *channel,
-                                                     ginnel_request_fn handler, void *user,
-                                                     ginnel_error *error);
+typedef void (*ginnel_request_fn)(void* user, const ginnel_message* message,
+                                  ginnel_request* request);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_request(ginnel_node* node, const char* channel,
+                                                     ginnel_request_fn handler, void* user,
+                                                     ginnel_error* error);
 /* After GINNEL_E_WOULD_BLOCK and GINNEL_E_TOO_LARGE the request still waits for an answer. */
-GINNEL_EXPORT int ginnel_reply(ginnel_request *request, const void *data, size_t size,
-                               ginnel_error *error);
+GINNEL_EXPORT int ginnel_reply(ginnel_request* request, const void* data, size_t size,
+                               ginnel_error* error);
 /* If `code` is GINNEL_E_DENIED, the other side gets it; else it gets GINNEL_E_REPLY_FAILED. */
-GINNEL_EXPORT int ginnel_refuse(ginnel_request *request, int code, ginnel_error *error);
+GINNEL_EXPORT int ginnel_refuse(ginnel_request* request, int code, ginnel_error* error);
 /* A request that is freed without an answer fails with GINNEL_E_REPLY_FAILED. */
-GINNEL_EXPORT void ginnel_request_free(ginnel_request *request);
+GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
 
 /* ---- streams ---- */
 
@@ -282,62 +282,61 @@ GINNEL_EXPORT void ginnel_request_free(ginnel_request *request);
  * closed. */
 
 /* Waits until a program at the peer has accepted the stream in its ginnel_on_stream handler. */
-GINNEL_EXPORT ginnel_stream *ginnel_open_stream(ginnel_node *node, const char *peer,
-                                                const char *channel, int64_t timeout_ms,
-                                                ginnel_error *error);
+GINNEL_EXPORT ginnel_stream* ginnel_open_stream(ginnel_node* node, const char* peer,
+                                                const char* channel, int64_t timeout_ms,
+                                                ginnel_error* error);
 /* Either `stream` or `error` is NULL. The callback owns `stream` and must free it. */
-typedef void (*ginnel_opened_fn)(void *user, ginnel_stream *stream, const ginnel_error *error);
+typedef void (*ginnel_opened_fn)(void* user, ginnel_stream* stream, const ginnel_error* error);
 /* Like ginnel_open_stream, but returns at once. `done` is called once, at the latest when the
  * time is over. */
-GINNEL_EXPORT int ginnel_open_stream_async(ginnel_node *node, const char *peer,
-                                           const char *channel, int64_t timeout_ms,
-                                           ginnel_opened_fn done, void *user,
-                                           ginnel_error *error);
+GINNEL_EXPORT int ginnel_open_stream_async(ginnel_node* node, const char* peer, const char* channel,
+                                           int64_t timeout_ms, ginnel_opened_fn done, void* user,
+                                           ginnel_error* error);
 /* The handler owns `stream` and frees it, at once or later. A handler cannot wait for the
  * stream: if the node has a thread, let another thread do that. */
-typedef void (*ginnel_stream_fn)(void *user, ginnel_stream *stream);
+typedef void (*ginnel_stream_fn)(void* user, ginnel_stream* stream);
 /* Streams that peers open on this channel. If there are several handlers, the first one gets
  * them. */
-GINNEL_EXPORT ginnel_subscription *ginnel_on_stream(ginnel_node *node, const char *channel,
-                                                    ginnel_stream_fn handler, void *user,
-                                                    ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_stream(ginnel_node* node, const char* channel,
+                                                    ginnel_stream_fn handler, void* user,
+                                                    ginnel_error* error);
 
 /* Like ginnel_id, for the peer's Id and for the channel. */
-GINNEL_EXPORT size_t ginnel_stream_peer(const ginnel_stream *stream, char *out, size_t size);
-GINNEL_EXPORT size_t ginnel_stream_channel(const ginnel_stream *stream, char *out, size_t size);
+GINNEL_EXPORT size_t ginnel_stream_peer(const ginnel_stream* stream, char* out, size_t size);
+GINNEL_EXPORT size_t ginnel_stream_channel(const ginnel_stream* stream, char* out, size_t size);
 
 /* Writes all bytes, and waits up to `timeout_ms` for room: at most 1 MiB can be under way, and
  * up to 4 on a long path.
  * GINNEL_E_WOULD_BLOCK: the time was too short. `written` gets the number of bytes that were
  * accepted, also on error; it may be NULL. */
-GINNEL_EXPORT int ginnel_stream_write(ginnel_stream *stream, const void *data, size_t size,
-                                      int64_t timeout_ms, size_t *written, ginnel_error *error);
+GINNEL_EXPORT int ginnel_stream_write(ginnel_stream* stream, const void* data, size_t size,
+                                      int64_t timeout_ms, size_t* written, ginnel_error* error);
 /* Reads the bytes that have arrived, up to `size`. If there are none, it waits up to
  * `timeout_ms` for the first one (GINNEL_E_WOULD_BLOCK: none came). `*count` is 0 when the peer
  * has finished and everything was read. */
-GINNEL_EXPORT int ginnel_stream_read(ginnel_stream *stream, void *room, size_t size,
-                                     int64_t timeout_ms, size_t *count, ginnel_error *error);
+GINNEL_EXPORT int ginnel_stream_read(ginnel_stream* stream, void* room, size_t size,
+                                     int64_t timeout_ms, size_t* count, ginnel_error* error);
 /* Ends our direction: what was written still arrives, and reading is still possible. */
-GINNEL_EXPORT int ginnel_stream_finish(ginnel_stream *stream, ginnel_error *error);
+GINNEL_EXPORT int ginnel_stream_finish(ginnel_stream* stream, ginnel_error* error);
 /* Ends both directions at once: what the peer has not read yet is lost. */
-GINNEL_EXPORT void ginnel_stream_reset(ginnel_stream *stream);
+GINNEL_EXPORT void ginnel_stream_reset(ginnel_stream* stream);
 /* How many written bytes the peer's node has not acknowledged yet. */
-GINNEL_EXPORT size_t ginnel_stream_unacknowledged(const ginnel_stream *stream);
+GINNEL_EXPORT size_t ginnel_stream_unacknowledged(const ginnel_stream* stream);
 
-typedef void (*ginnel_ready_fn)(void *user);
+typedef void (*ginnel_ready_fn)(void* user);
 /* For programs that do not want to wait. `handler` is called when it is worth reading (writing)
  * again after GINNEL_E_WOULD_BLOCK, at the end, and after an error. If that is already so when
  * the handler is set, it is called once soon after. Only the last handler counts. NULL removes
  * it, as safely as ginnel_unsubscribe does. */
-GINNEL_EXPORT void ginnel_stream_on_readable(ginnel_stream *stream, ginnel_ready_fn handler,
-                                             void *user);
-GINNEL_EXPORT void ginnel_stream_on_writable(ginnel_stream *stream, ginnel_ready_fn handler,
-                                             void *user);
+GINNEL_EXPORT void ginnel_stream_on_readable(ginnel_stream* stream, ginnel_ready_fn handler,
+                                             void* user);
+GINNEL_EXPORT void ginnel_stream_on_writable(ginnel_stream* stream, ginnel_ready_fn handler,
+                                             void* user);
 
 /* Resets the stream unless both sides have finished and everything was read. Also allowed after
  * ginnel_close, but not while another thread is in a call of this stream: ginnel_stream_reset
  * ends such calls. */
-GINNEL_EXPORT void ginnel_stream_free(ginnel_stream *stream);
+GINNEL_EXPORT void ginnel_stream_free(ginnel_stream* stream);
 
 /* ---- data that the nodes of a network share ---- */
 
@@ -351,41 +350,41 @@ GINNEL_EXPORT void ginnel_stream_free(ginnel_stream *stream);
 
 typedef struct ginnel_value {
   size_t size;
-  const char *key;     /* empty: the value of ginnel_meta_publish */
-  const void *data;
+  const char* key; /* empty: the value of ginnel_meta_publish */
+  const void* data;
   size_t data_size;
-  const char *version;
-  const char *writer;  /* the name of the node */
-  int deleted;         /* only in watches: the key is gone, and there is no data */
+  const char* version;
+  const char* writer; /* the name of the node */
+  int deleted;        /* only in watches: the key is gone, and there is no data */
 } ginnel_value;
-typedef void (*ginnel_value_fn)(void *user, const ginnel_value *value);
-typedef void (*ginnel_key_fn)(void *user, const char *key);
+typedef void (*ginnel_value_fn)(void* user, const ginnel_value* value);
+typedef void (*ginnel_key_fn)(void* user, const char* key);
 
 /* A key has 1 to 512 bytes, a value up to 1 MiB. */
-GINNEL_EXPORT int ginnel_kv_put(ginnel_node *node, const char *key, const void *data, size_t size,
-                                char version[GINNEL_VERSION_SIZE], ginnel_error *error);
-GINNEL_EXPORT int ginnel_kv_delete(ginnel_node *node, const char *key,
-                                   char version[GINNEL_VERSION_SIZE], ginnel_error *error);
+GINNEL_EXPORT int ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
+                                char version[GINNEL_VERSION_SIZE], ginnel_error* error);
+GINNEL_EXPORT int ginnel_kv_delete(ginnel_node* node, const char* key,
+                                   char version[GINNEL_VERSION_SIZE], ginnel_error* error);
 /* Calls `each` before it returns, or returns GINNEL_E_UNKNOWN_KEY. */
-GINNEL_EXPORT int ginnel_kv_get(ginnel_node *node, const char *key, ginnel_value_fn each,
-                                void *user, ginnel_error *error);
+GINNEL_EXPORT int ginnel_kv_get(ginnel_node* node, const char* key, ginnel_value_fn each,
+                                void* user, ginnel_error* error);
 /* Calls `each` for every key that begins with `prefix`, in order, before it returns. "": all
  * keys. */
-GINNEL_EXPORT int ginnel_kv_keys(ginnel_node *node, const char *prefix, ginnel_key_fn each,
-                                 void *user, ginnel_error *error);
+GINNEL_EXPORT int ginnel_kv_keys(ginnel_node* node, const char* prefix, ginnel_key_fn each,
+                                 void* user, ginnel_error* error);
 /* Reports each change of such a key from now on. Of several quick changes it may report only the
  * last. */
-GINNEL_EXPORT ginnel_subscription *ginnel_kv_watch(ginnel_node *node, const char *prefix,
-                                                   ginnel_value_fn handler, void *user,
-                                                   ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix,
+                                                   ginnel_value_fn handler, void* user,
+                                                   ginnel_error* error);
 
 /* The same for the one value of the whole network, which has no key. */
-GINNEL_EXPORT int ginnel_meta_publish(ginnel_node *node, const void *data, size_t size,
-                                      char version[GINNEL_VERSION_SIZE], ginnel_error *error);
-GINNEL_EXPORT int ginnel_meta_read(ginnel_node *node, ginnel_value_fn each, void *user,
-                                   ginnel_error *error);
-GINNEL_EXPORT ginnel_subscription *ginnel_meta_watch(ginnel_node *node, ginnel_value_fn handler,
-                                                     void *user, ginnel_error *error);
+GINNEL_EXPORT int ginnel_meta_publish(ginnel_node* node, const void* data, size_t size,
+                                      char version[GINNEL_VERSION_SIZE], ginnel_error* error);
+GINNEL_EXPORT int ginnel_meta_read(ginnel_node* node, ginnel_value_fn each, void* user,
+                                   ginnel_error* error);
+GINNEL_EXPORT ginnel_subscription* ginnel_meta_watch(ginnel_node* node, ginnel_value_fn handler,
+                                                     void* user, ginnel_error* error);
 
 /* ---- the Master, and locks ---- */
 
@@ -395,34 +394,33 @@ GINNEL_EXPORT ginnel_subscription *ginnel_meta_watch(ginnel_node *node, ginnel_v
 
 typedef struct ginnel_master {
   size_t size;
-  const char *id;
-  const char *name;
+  const char* id;
+  const char* name;
   uint64_t fence; /* grows with each election; give it to what you write to */
   int here;       /* this node is it */
 } ginnel_master;
 /* `master` is NULL while there is none. */
-typedef void (*ginnel_master_fn)(void *user, const ginnel_master *master);
+typedef void (*ginnel_master_fn)(void* user, const ginnel_master* master);
 /* Calls `each` once before it returns. */
-GINNEL_EXPORT int ginnel_show_master(ginnel_node *node, ginnel_master_fn each, void *user,
-                                     ginnel_error *error);
+GINNEL_EXPORT int ginnel_show_master(ginnel_node* node, ginnel_master_fn each, void* user,
+                                     ginnel_error* error);
 /* Reports the present Master soon after this call, and then each change. */
-GINNEL_EXPORT ginnel_subscription *ginnel_on_master(ginnel_node *node, ginnel_master_fn handler,
-                                                    void *user, ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_master(ginnel_node* node, ginnel_master_fn handler,
+                                                    void* user, ginnel_error* error);
 
-typedef void (*ginnel_lost_fn)(void *user, const ginnel_error *why);
+typedef void (*ginnel_lost_fn)(void* user, const ginnel_error* why);
 /* Waits for a lock of the network: at most one program has it, on whatever node. With 0 it does not
  * wait for another one to release it (GINNEL_E_WOULD_BLOCK). `lost` may be NULL; it is called once
  * if the lock is lost, at least 2 s before another program gets it. */
-GINNEL_EXPORT ginnel_lock *ginnel_take_lock(ginnel_node *node, const char *name,
-                                            int64_t timeout_ms, ginnel_lost_fn lost, void *user,
-                                            ginnel_error *error);
+GINNEL_EXPORT ginnel_lock* ginnel_take_lock(ginnel_node* node, const char* name, int64_t timeout_ms,
+                                            ginnel_lost_fn lost, void* user, ginnel_error* error);
 /* Grows with each grant. A store that refuses smaller ones than it has seen is safe from a program
  * that stood still and does not know yet that it has lost the lock. */
-GINNEL_EXPORT uint64_t ginnel_lock_fence(const ginnel_lock *lock);
+GINNEL_EXPORT uint64_t ginnel_lock_fence(const ginnel_lock* lock);
 /* 0: it was lost. */
-GINNEL_EXPORT int ginnel_lock_is_held(const ginnel_lock *lock);
+GINNEL_EXPORT int ginnel_lock_is_held(const ginnel_lock* lock);
 /* Releases the lock: the next program gets it at once. Call it before ginnel_close. */
-GINNEL_EXPORT void ginnel_lock_free(ginnel_lock *lock);
+GINNEL_EXPORT void ginnel_lock_free(ginnel_lock* lock);
 
 /* ---- looking around ---- */
 
@@ -431,17 +429,17 @@ GINNEL_EXPORT void ginnel_lock_free(ginnel_lock *lock);
 
 typedef struct ginnel_peer {
   size_t size;
-  const char *id;      /* empty: a stock WireGuard peer */
-  const char *name;
-  const char *address; /* in the overlay; may be empty */
-  const char *state;   /* online, connecting, down */
+  const char* id; /* empty: a stock WireGuard peer */
+  const char* name;
+  const char* address; /* in the overlay; may be empty */
+  const char* state;   /* online, connecting, down */
   const char* path;    /* none, lan, direct, punched, direct-tcp, relay-udp, relay-tcp */
   double rtt_seconds;  /* negative: not known */
   uint64_t rx_bytes;
   uint64_t tx_bytes;
-  const char *via;      /* the hub that relays; empty: none */
-  const char *endpoint; /* "ADDR:PORT"; may be empty */
-  const char *reason;   /* R_...: why the path is not direct; empty when it is */
+  const char* via;      /* the hub that relays; empty: none */
+  const char* endpoint; /* "ADDR:PORT"; may be empty */
+  const char* reason;   /* R_...: why the path is not direct; empty when it is */
   double loss;          /* 0 to 1; negative: not known */
   size_t mtu;           /* size of the largest IP packet that is not fragmented; 0: no path */
   int64_t last_seen_ms; /* 0: never */
@@ -452,79 +450,79 @@ typedef struct ginnel_peer {
   uint64_t lost_ip_packets;   /* dropped: too many waited for a session */
   uint64_t lost_frames;       /* pings and datagrams dropped: too many waited for room */
 } ginnel_peer;
-typedef void (*ginnel_peer_fn)(void *user, const ginnel_peer *peer);
-GINNEL_EXPORT int ginnel_peers(ginnel_node *node, ginnel_peer_fn each, void *user,
-                               ginnel_error *error);
+typedef void (*ginnel_peer_fn)(void* user, const ginnel_peer* peer);
+GINNEL_EXPORT int ginnel_peers(ginnel_node* node, ginnel_peer_fn each, void* user,
+                               ginnel_error* error);
 /* Reports each change of the path to a peer. */
-GINNEL_EXPORT ginnel_subscription *ginnel_on_path(ginnel_node *node, ginnel_peer_fn handler,
-                                                  void *user, ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_path(ginnel_node* node, ginnel_peer_fn handler,
+                                                  void* user, ginnel_error* error);
 
 /* One attempt to reach a peer in one way, as `ginnel why` shows it. */
 typedef struct ginnel_attempt {
   size_t size;
-  const char *local;  /* "ADDR:PORT"; may be empty */
-  const char *remote; /* "ADDR:PORT", or the name of a relay; may be empty */
-  const char *kind;   /* as ginnel_peer.path */
-  const char *result; /* selected, proven, probing, no answer, ... */
-  const char *reason; /* R_... */
-  const char *fix;    /* what would help; may be empty */
+  const char* local;  /* "ADDR:PORT"; may be empty */
+  const char* remote; /* "ADDR:PORT", or the name of a relay; may be empty */
+  const char* kind;   /* as ginnel_peer.path */
+  const char* result; /* selected, proven, probing, no answer, ... */
+  const char* reason; /* R_... */
+  const char* fix;    /* what would help; may be empty */
   int64_t at_ms;
 } ginnel_attempt;
-typedef void (*ginnel_attempt_fn)(void *user, const ginnel_attempt *attempt);
+typedef void (*ginnel_attempt_fn)(void* user, const ginnel_attempt* attempt);
 /* Calls `each` for no row if nobody has tried to reach this peer. */
-GINNEL_EXPORT int ginnel_why(ginnel_node *node, const char *peer, ginnel_attempt_fn each,
-                             void *user, ginnel_error *error);
+GINNEL_EXPORT int ginnel_why(ginnel_node* node, const char* peer, ginnel_attempt_fn each,
+                             void* user, ginnel_error* error);
 
 typedef struct ginnel_hub {
   size_t size;
-  const char *id; /* may be empty: not known yet */
-  const char *name;
-  const char *state; /* as ginnel_peer.state */
-  const char *endpoint;
+  const char* id; /* may be empty: not known yet */
+  const char* name;
+  const char* state; /* as ginnel_peer.state */
+  const char* endpoint;
   double rtt_seconds; /* negative: not known */
 } ginnel_hub;
-typedef void (*ginnel_hub_fn)(void *user, const ginnel_hub *hub);
-GINNEL_EXPORT int ginnel_hubs(ginnel_node *node, ginnel_hub_fn each, void *user,
-                              ginnel_error *error);
+typedef void (*ginnel_hub_fn)(void* user, const ginnel_hub* hub);
+GINNEL_EXPORT int ginnel_hubs(ginnel_node* node, ginnel_hub_fn each, void* user,
+                              ginnel_error* error);
 
 /* A node of the network as gossip knows it; this one is among them. */
 typedef struct ginnel_member {
   size_t size;
-  const char *id; /* may be empty: not known yet */
-  const char *name;
-  const char *address;             /* in the overlay, with its port */
-  const char *state;               /* alive, suspect, failed, left */
-  const char *const *tags;         /* name, value, name, value, ..., NULL */
-  const char *const *suspected_by; /* names, first accuser first */
+  const char* id; /* may be empty: not known yet */
+  const char* name;
+  const char* address;             /* in the overlay, with its port */
+  const char* state;               /* alive, suspect, failed, left */
+  const char* const* tags;         /* name, value, name, value, ..., NULL */
+  const char* const* suspected_by; /* names, first accuser first */
 } ginnel_member;
-typedef void (*ginnel_member_fn)(void *user, const ginnel_member *member);
-GINNEL_EXPORT int ginnel_members(ginnel_node *node, ginnel_member_fn each, void *user,
-                                 ginnel_error *error);
+typedef void (*ginnel_member_fn)(void* user, const ginnel_member* member);
+GINNEL_EXPORT int ginnel_members(ginnel_node* node, ginnel_member_fn each, void* user,
+                                 ginnel_error* error);
 /* Reports members that came, changed, were suspected, failed or left. */
-GINNEL_EXPORT ginnel_subscription *ginnel_on_member(ginnel_node *node, ginnel_member_fn handler,
-                                                    void *user, ginnel_error *error);
+GINNEL_EXPORT ginnel_subscription* ginnel_on_member(ginnel_node* node, ginnel_member_fn handler,
+                                                    void* user, ginnel_error* error);
 /* Sets tags of this node (`set`: name, value, ..., NULL) and removes others (`del`: names). They
  * outlive the program. Either list may be NULL. */
-GINNEL_EXPORT int ginnel_change_tags(ginnel_node *node, const char *const *set,
-                                     const char *const *del, ginnel_error *error);
+GINNEL_EXPORT int ginnel_change_tags(ginnel_node* node, const char* const* set,
+                                     const char* const* del, ginnel_error* error);
 
 /* ---- running the node ---- */
 
 /* Blocks until ginnel_stop. Returns at once in a callback, and if ginnel_stop was called before. */
-GINNEL_EXPORT void ginnel_run(ginnel_node *node);
-GINNEL_EXPORT void ginnel_stop(ginnel_node *node);
+GINNEL_EXPORT void ginnel_run(ginnel_node* node);
+GINNEL_EXPORT void ginnel_stop(ginnel_node* node);
 /* 1 if the calling thread runs a callback of this node. */
-GINNEL_EXPORT int ginnel_in_callback(const ginnel_node *node);
+GINNEL_EXPORT int ginnel_in_callback(const ginnel_node* node);
 
 /* Only with GINNEL_LOOP_EXTERNAL; -1 if the node has a thread. The descriptor is readable when
  * ginnel_poll has something to do, also when a deadline has passed. Watch it, but do not read
  * from it. */
-GINNEL_EXPORT int ginnel_fd(const ginnel_node *node);
+GINNEL_EXPORT int ginnel_fd(const ginnel_node* node);
 /* Milliseconds until ginnel_poll must be called, for programs that do not watch ginnel_fd; -1:
  * no deadline. */
-GINNEL_EXPORT int64_t ginnel_next_deadline_ms(const ginnel_node *node);
+GINNEL_EXPORT int64_t ginnel_next_deadline_ms(const ginnel_node* node);
 /* Does all work that is due. With `wait_ms` > 0 it also does what becomes due in that time. */
-GINNEL_EXPORT int ginnel_poll(ginnel_node *node, int64_t wait_ms, ginnel_error *error);
+GINNEL_EXPORT int ginnel_poll(ginnel_node* node, int64_t wait_ms, ginnel_error* error);
 
 #ifdef __cplusplus
 }

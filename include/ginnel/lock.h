@@ -10,8 +10,8 @@
 //
 // Thread-safe. Release it before its Node is destroyed, or the lock stays taken for 10 s more.
 #pragma once
-#include <ginnel/export.h>
 #include <ginnel/error.h>
+#include <ginnel/export.h>
 #include <ginnel/id.h>
 
 #include <cstdint>

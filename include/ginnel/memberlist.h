@@ -13,8 +13,8 @@
 // A child that fork() makes has no member: its calls fail with kClosed, its sockets are closed, and
 // destroying the object does nothing. The parent's member goes on.
 #pragma once
-#include <ginnel/export.h>
 #include <ginnel/error.h>
+#include <ginnel/export.h>
 #include <ginnel/memberlist_tuning.h>
 
 #include <chrono>
@@ -39,7 +39,7 @@ struct MemberRow {
   std::string address;  // "ADDR:PORT"
   MemberState state = MemberState::kAlive;
   std::uint32_t incarnation = 0;
-  Data meta;                             // at most 512 bytes
+  Data meta;                              // at most 512 bytes
   std::vector<std::string> suspected_by;  // the members that suspected it last
 };
 
@@ -110,17 +110,17 @@ struct DelegateProtocol {
 };
 
 struct MemberlistOptions {
-  std::string name = {};       // default: the host name; unique in the cluster
+  std::string name = {};              // default: the host name; unique in the cluster
   std::string bind = "0.0.0.0:7946";  // "ADDR[:PORT]"; port 0: any
-  std::string advertise = {};  // where others reach us, if that is not `bind`
+  std::string advertise = {};         // where others reach us, if that is not `bind`
   // "ginnel": all members use Ginnel and share data. "none": members use plain memberlist, with raw
   // messages and no shared data. "serf": a serf cluster, without messages. "auto": the kind of the
   // first member that we meet.
   std::string app = "ginnel";
-  std::string preset = "lan";         // timing: "lan", "wan", "local"
-  Data meta = {};                     // at most 512 bytes
-  std::string label = {};             // only members with this label hear us
-  std::vector<Data> keys = {};        // 16, 24 or 32 bytes each; the first one encrypts
+  std::string preset = "lan";   // timing: "lan", "wan", "local"
+  Data meta = {};               // at most 512 bytes
+  std::string label = {};       // only members with this label hear us
+  std::vector<Data> keys = {};  // 16, 24 or 32 bytes each; the first one encrypts
   // See require_encryption().
   bool verify_incoming = true;
   bool verify_outgoing = true;

@@ -20,13 +20,13 @@ struct Tuning {
   using Number = std::optional<std::uint32_t>;
 
   // Finding out who is dead.
-  Time probe_interval = {};     // one member is probed each time
-  Time probe_timeout = {};      // then indirect probes begin; shorter than the interval
-  Number indirect_checks = {};  // members that probe for us; 0: none
-  bool stream_pings = true;     // then also probe over a stream
-  Number suspicion_mult = {};   // how long a suspect may refute
+  Time probe_interval = {};                // one member is probed each time
+  Time probe_timeout = {};                 // then indirect probes begin; shorter than the interval
+  Number indirect_checks = {};             // members that probe for us; 0: none
+  bool stream_pings = true;                // then also probe over a stream
+  Number suspicion_mult = {};              // how long a suspect may refute
   Number suspicion_max_timeout_mult = {};  // times that, while nobody else suspects it
-  Number awareness_max_multiplier = {};  // how much slower we probe while unhealthy
+  Number awareness_max_multiplier = {};    // how much slower we probe while unhealthy
 
   // Spreading news.
   Time gossip_interval = {};

@@ -1,8 +1,8 @@
 // Messages that arrive on a channel, requests and their answers, and messages that were not
 // delivered.
 #pragma once
-#include <ginnel/export.h>
 #include <ginnel/error.h>
+#include <ginnel/export.h>
 #include <ginnel/id.h>
 
 #include <cstddef>
@@ -37,9 +37,7 @@ class GINNEL_EXPORT Message {
   std::string_view from_name() const { return from_name_; }
   std::string_view channel() const { return channel_; }
   std::span<const std::byte> data() const { return data_; }
-  std::string text() const {
-    return {reinterpret_cast<const char*>(data_.data()), data_.size()};
-  }
+  std::string text() const { return {reinterpret_cast<const char*>(data_.data()), data_.size()}; }
 
  private:
   Id from_;
@@ -59,8 +57,8 @@ class GINNEL_EXPORT Message {
 class GINNEL_EXPORT Request : public Message {
  public:
   // Without a code, `data` is the answer. With a code, the request has failed.
-  using Answer = std::function<Result<void, Error>(std::optional<Errc> code,
-                                                   std::span<const std::byte> data)>;
+  using Answer =
+      std::function<Result<void, Error>(std::optional<Errc> code, std::span<const std::byte> data)>;
   Request(Message message, Answer answer)
       : Message(std::move(message)), open_(std::make_shared<Open>(std::move(answer))) {}
 
@@ -82,8 +80,8 @@ class GINNEL_EXPORT Request : public Message {
     Result<void, Error> answer(std::optional<Errc> code, std::span<const std::byte> data) {
       if (!send) return Fail(Error{Errc::kClosed, "the request was answered already", ""});
       auto out = send(code, data);
-      const bool again = !out && (out.error().code == Errc::kWouldBlock ||
-                                  out.error().code == Errc::kTooLarge);
+      const bool again =
+          !out && (out.error().code == Errc::kWouldBlock || out.error().code == Errc::kTooLarge);
       if (!again) send = nullptr;
       return out;
     }

@@ -1,9 +1,8 @@
 // A program's own node in the network: it talks to others by Id or name, not by IP and port.
 //
 //   auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = "alice"}).value();
-//   auto chat = node.on_message("chat", [](const ginnel::Message& m) { std::puts(m.text().c_str()); });
-//   node.send("bob", "chat", "hello").value();
-//   node.run();
+//   auto chat = node.on_message("chat", [](const ginnel::Message& m) { std::puts(m.text().c_str());
+//   }); node.send("bob", "chat", "hello").value(); node.run();
 //
 // Thread-safe: every call may come from any thread, also from inside a handler. Handlers run on the
 // node's one I/O thread, never two at once; a slow handler delays only its own node. A handler must
@@ -22,8 +21,8 @@
 //   pollfd wait{node.fd(), POLLIN, 0};           // beside the program's own descriptors
 //   while (::poll(&wait, 1, -1) >= 0) node.poll().value();
 #pragma once
-#include <ginnel/export.h>
 #include <ginnel/error.h>
+#include <ginnel/export.h>
 #include <ginnel/future.h>
 #include <ginnel/id.h>
 #include <ginnel/lock.h>
@@ -50,11 +49,11 @@ enum class Loop {
 };
 
 struct Options {
-  std::string token = {};           // from `ginnel invite`; not needed once the folder has an identity
-  std::string name = {};            // default: the host name
-  std::string dir = {};             // identity and state; default: $XDG_STATE_HOME/ginnel/NAME
-  std::string listen = {};          // "ADDR:PORT"; default: a port kept in the folder
-  std::chrono::seconds timeout{15}; // how long join may take
+  std::string token = {};   // from `ginnel invite`; not needed once the folder has an identity
+  std::string name = {};    // default: the host name
+  std::string dir = {};     // identity and state; default: $XDG_STATE_HOME/ginnel/NAME
+  std::string listen = {};  // "ADDR:PORT"; default: a port kept in the folder
+  std::chrono::seconds timeout{15};  // how long join may take
   Loop loop = Loop::kManaged;
 };
 
@@ -168,8 +167,7 @@ class GINNEL_EXPORT Node {
   // To the hub that is Master now; success means that a program there has taken the message. It is
   // the same as a send to "@master", which all calls know. Errors: as send_acked; kNotMaster
   // (another one is Master now; the former one may have taken it), kNoQuorum (there is none).
-  Future<Result<void, Error>> send_master(std::string_view channel,
-                                          std::span<const std::byte> data,
+  Future<Result<void, Error>> send_master(std::string_view channel, std::span<const std::byte> data,
                                           std::chrono::nanoseconds deadline);
   // Waits for a lock of the network (lock.h), of 1 to 64 ASCII characters without space. Errors:
   // kTimeout (another one has it), kNoQuorum (no Master who could grant it), kSharedSecret, kUsage,

@@ -15,8 +15,8 @@
 // reached), kChanged (`if_seen`), kUnknownKey (nothing to erase), kClosed; an attached node also
 // gives the errors of Node::attach. After an error nothing has changed.
 #pragma once
-#include <ginnel/export.h>
 #include <ginnel/error.h>
+#include <ginnel/export.h>
 #include <ginnel/subscription.h>
 
 #include <cstddef>
@@ -51,7 +51,8 @@ class GINNEL_EXPORT Metadata {
   explicit Metadata(api::Backend* backend) : backend_(backend) {}
 
   // Returns the new version.
-  Result<std::string, Error> publish(std::span<const std::byte> data, std::string_view if_seen = {});
+  Result<std::string, Error> publish(std::span<const std::byte> data,
+                                     std::string_view if_seen = {});
   Result<std::string, Error> publish(std::string_view text, std::string_view if_seen = {});
   std::optional<SharedValue> read() const;
   // `handler` is called like the node's handlers, for each change from now on. Of several quick

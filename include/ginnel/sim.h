@@ -24,10 +24,10 @@ inline namespace library {
 
 // What happens to packets between two nodes, the same in both directions.
 struct LinkOptions {
-  double loss = 0;                       // of each packet, 0 to 1; 1: nothing gets through
-  std::chrono::nanoseconds rtt{0};       // there and back
-  std::chrono::nanoseconds jitter{0};    // random extra delay in each direction, up to this
-  std::uint64_t bits_per_second = 0;     // 0: no limit
+  double loss = 0;                     // of each packet, 0 to 1; 1: nothing gets through
+  std::chrono::nanoseconds rtt{0};     // there and back
+  std::chrono::nanoseconds jitter{0};  // random extra delay in each direction, up to this
+  std::uint64_t bits_per_second = 0;   // 0: no limit
 };
 
 // What stands between a node and the internet.

@@ -10,8 +10,8 @@
 // network.retain while something waits for it. Handlers are destroyed when the stream is over;
 // until then they keep alive what they hold, even a handle of the stream itself.
 #pragma once
-#include <ginnel/export.h>
 #include <ginnel/error.h>
+#include <ginnel/export.h>
 #include <ginnel/id.h>
 
 #include <functional>

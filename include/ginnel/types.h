@@ -62,11 +62,11 @@ GINNEL_EXPORT std::string_view pacing_name(Pacing pacing);
 // Repair of the IP packets that go to a peer over a path that loses some.
 struct RepairInfo {
   bool is_on = false;
-  double rate = 0;            // bytes per second that the path carries; 0: not known yet
-  double loss = 0;            // 0..1, on the way there
-  double overhead = 0;        // bytes sent again, as a share of all others
-  std::uint64_t repaired = 0;  // packets that arrived because they were sent again
-  bool is_wanted = false;      // it is off by link.repair, though the path loses enough for it
+  double rate = 0;                // bytes per second that the path carries; 0: not known yet
+  double loss = 0;                // 0..1, on the way there
+  double overhead = 0;            // bytes sent again, as a share of all others
+  std::uint64_t repaired = 0;     // packets that arrived because they were sent again
+  bool is_wanted = false;         // it is off by link.repair, though the path loses enough for it
   Pacing pacing = Pacing::kNone;  // only while it is off
   bool is_paused = false;         // while the link is measured without it
 };

@@ -213,7 +213,8 @@ void Council::believe(std::size_t index, std::size_t by, const Mandate& mandate)
   };
   Hub& hub = hubs_[index];
   const bool is_news = hub.belief.take(mandate, hubs_[by].id, is_heard);
-  const bool follows = hub.elector->term() == mandate.term && hub.elector->leader(now_) == mandate.master;
+  const bool follows =
+      hub.elector->term() == mandate.term && hub.elector->leader(now_) == mandate.master;
   if (!is_news && follows) hub.belief.take(mandate, hub.id, is_heard);
   hub.elector->adopt(now_, *hub.belief.last());
 }

@@ -67,9 +67,8 @@ void AgentNet::wake(std::uint32_t member) {
 void AgentNet::settle(std::uint32_t member) {
   Node& node = *nodes_[member];
   Outbox outbox{*this, member};
-  const auto next = drain(node.agent, now_, outbox, [&](const swim::AgentEvent& event) {
-    handle_event(member, event);
-  });
+  const auto next = drain(node.agent, now_, outbox,
+                          [&](const swim::AgentEvent& event) { handle_event(member, event); });
   if (!next || (node.wake && *node.wake <= *next)) return;
   node.wake = std::max(*next, now_);
   queue_.add(*node.wake, EventKind::kWake, member);

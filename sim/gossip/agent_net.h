@@ -1,6 +1,6 @@
-// Whole members (swim::Agent, so with serf's layer and shared data) on a flat network in virtual time.
-// Datagrams take a delay and may be lost; streams take a delay. For faults see gossip_net.h, which
-// has bare Swims.
+// Whole members (swim::Agent, so with serf's layer and shared data) on a flat network in virtual
+// time. Datagrams take a delay and may be lost; streams take a delay. For faults see gossip_net.h,
+// which has bare Swims.
 //
 //   AgentNet net({.seed = 1, .loss = 0.05});
 //   net.add(config); net.add(config);

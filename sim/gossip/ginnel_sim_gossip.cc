@@ -13,7 +13,8 @@ namespace ginnel::sim {
 namespace {
 
 constexpr char kUsage[] =
-    "usage: ginnel-sim-gossip interval|threshold|scale|spread [--seed=N] [--runs=N] [--members=N,…]\n"
+    "usage: ginnel-sim-gossip interval|threshold|scale|spread [--seed=N] [--runs=N] "
+    "[--members=N,…]\n"
     "         [--part=SWIM|LHA-Probe|LHA-Suspicion|Buddy|Lifeguard] [--rules=memberlist|paper]\n"
     "         [--silence=blocked|stalled] [--concurrent=C,…] [--silent=MS,…] [--between=MS,…]\n"
     "         [--killed=N] [--quiet=SECONDS] [--partition=SECONDS]\n"
@@ -229,13 +230,13 @@ void print_spread(const Arguments& a) {
                                        .keys = a.keys[0],
                                        .loss = a.loss[0] / 100.0,
                                        .changes = a.changes[0]});
-    std::printf("| %u | %u | %u %% | %s | %.2f | %.2f | %.2f | %.2f | %u of %llu "
-                "| %.1f | %.3f | %llu |\n",
-                members, a.keys[0], a.loss[0], r.all_have_all ? "yes" : "no",
-                median(r.rounds_most), worst(r.rounds_most), median(r.rounds_all),
-                worst(r.rounds_all), r.late,
-                static_cast<unsigned long long>(a.changes[0]) * members, r.bytes_per_exchange,
-                r.exchanges_per_second, static_cast<unsigned long long>(r.differing));
+    std::printf(
+        "| %u | %u | %u %% | %s | %.2f | %.2f | %.2f | %.2f | %u of %llu "
+        "| %.1f | %.3f | %llu |\n",
+        members, a.keys[0], a.loss[0], r.all_have_all ? "yes" : "no", median(r.rounds_most),
+        worst(r.rounds_most), median(r.rounds_all), worst(r.rounds_all), r.late,
+        static_cast<unsigned long long>(a.changes[0]) * members, r.bytes_per_exchange,
+        r.exchanges_per_second, static_cast<unsigned long long>(r.differing));
     std::fflush(stdout);
   }
 }

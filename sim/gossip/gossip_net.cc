@@ -80,12 +80,8 @@ void GossipNet::run_until(Instant end) {
     const sim::Event event = queue_.take();
     now_ = event.at;
     switch (event.kind) {
-      case EventKind::kWake:
-        wake(event.subject);
-        break;
-      case EventKind::kCall:
-        release(event.subject);
-        break;
+      case EventKind::kWake: wake(event.subject); break;
+      case EventKind::kCall: release(event.subject); break;
       case EventKind::kPacket:
         free_packets_.push_back(event.subject);
         arrive(std::move(packets_[event.subject]));
@@ -216,12 +212,10 @@ void GossipNet::handle_stream(Packet& packet) {
       streams_[{packet.to, *accepted}] = {packet.from, packet.stream};
       return;
     }
-    case Packet::Kind::kData:
-      return swim.handle_stream_data(now_, packet.stream, packet.bytes);
+    case Packet::Kind::kData: return swim.handle_stream_data(now_, packet.stream, packet.bytes);
     case Packet::Kind::kClose:
       return swim.handle_stream_closed(now_, packet.stream, swim::StreamEnd::kClosed);
-    case Packet::Kind::kDatagram:
-      return;
+    case Packet::Kind::kDatagram: return;
   }
 }
 

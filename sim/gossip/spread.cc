@@ -106,9 +106,8 @@ class Spread {
       if (changed != nullptr && changed->key == key) heard.push_back(net_.now() - start);
     });
     const std::string value = "change " + std::to_string(i);
-    net_.with(writer, [&](swim::Agent& agent) {
-      (void)agent.put(net_.now(), key, bytes_of(value));
-    });
+    net_.with(writer,
+              [&](swim::Agent& agent) { (void)agent.put(net_.now(), key, bytes_of(value)); });
     net_.run_for(kChangeTime);
     net_.on_event(nullptr);
     const std::size_t most = (std::size_t{options_.members} * 99 + 99) / 100;

@@ -6,8 +6,7 @@ namespace ginnel::sim {
 namespace {
 
 TEST(Spread, AChangeIsAlmostEverywhereWithinEightRounds) {
-  const SpreadResult r =
-      run_spread({.members = 100, .keys = 300, .changes = 4, .quiet = 20s});
+  const SpreadResult r = run_spread({.members = 100, .keys = 300, .changes = 4, .quiet = 20s});
   EXPECT_TRUE(r.all_have_all);
   ASSERT_EQ(r.rounds_most.size(), 4u);
   for (const double rounds : r.rounds_most) EXPECT_LE(rounds, 8.0);
@@ -15,8 +14,7 @@ TEST(Spread, AChangeIsAlmostEverywhereWithinEightRounds) {
 }
 
 TEST(Spread, AnExchangeThatFindsNothingAddsAFewBytesToAPing) {
-  const SpreadResult r =
-      run_spread({.members = 20, .keys = 1000, .changes = 0, .quiet = 60s});
+  const SpreadResult r = run_spread({.members = 20, .keys = 1000, .changes = 0, .quiet = 60s});
   EXPECT_EQ(r.differing, 0u);
   EXPECT_GT(r.bytes_per_exchange, 10);
   EXPECT_LE(r.bytes_per_exchange, 40);

@@ -94,11 +94,13 @@ Network::World::Member& Network::World::member(std::string_view name) {
 }
 
 void Network::World::set_way(const Member& from, const Member& to, const LinkOptions& link) {
-  world.net().across(from.wan, to.wan).set_config({.delay = link.rtt / 2,
-                                                   .jitter = link.jitter,
-                                                   .loss = link.loss,
-                                                   .burst = {},
-                                                   .rate_bits = link.bits_per_second});
+  world.net()
+      .across(from.wan, to.wan)
+      .set_config({.delay = link.rtt / 2,
+                   .jitter = link.jitter,
+                   .loss = link.loss,
+                   .burst = {},
+                   .rate_bits = link.bits_per_second});
 }
 
 Network::Network(std::uint64_t seed) : world_(std::make_unique<World>(seed)) {

@@ -50,7 +50,8 @@ void WorldDriver::run() {
 void WorldDriver::close() {
   if (closed_) return;
   GINNEL_ASSERT(!busy_);  // a handler destroyed the network
-  wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; }, kLinger);
+  wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
+             kLinger);
   host().node()->leave(world_.now());
   closed_ = true;
   world_.poke(machine_);

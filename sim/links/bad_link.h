@@ -18,7 +18,7 @@ struct BadLinkConfig {
   double rate = 12.5e6;  // bytes per second
   Nanoseconds queue = 50ms;
   Nanoseconds delay = 50ms;
-  Nanoseconds jitter{0};  // uniform; packets may overtake each other
+  Nanoseconds jitter{0};     // uniform; packets may overtake each other
   bool keeps_order = false;  // they do not: a late packet holds up those behind it
   // At the beginning of each `pause_each`, packets are held for so long, and then come together.
   Nanoseconds pause{0};

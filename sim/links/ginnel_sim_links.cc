@@ -59,7 +59,7 @@ struct Options {
 
 struct Option {
   const char* prefix;
-  std::uint64_t Options::*value;
+  std::uint64_t Options::* value;
   const char* meaning;
 };
 

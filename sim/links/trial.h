@@ -28,13 +28,13 @@ struct TrialConfig {
   BadLinkConfig link;  // both ways
   Load load = Load::kTcp;
   Nanoseconds load_starts{0};  // of kGreedy
-  bool pings = false;      // 64 bytes there and back, 30 times a second, in the tunnel
+  bool pings = false;          // 64 bytes there and back, 30 times a second, in the tunnel
   Rival rival = Rival::kNone;
   Nanoseconds rival_starts{0};
   int rival_tunnels = 1;  // of kTunnel; each starts `rival_starts` after the one before
   // kTcp is on the link itself until then.
   Nanoseconds tunnel_starts{0};
-  Nanoseconds lateness{0};  // of both hosts
+  Nanoseconds lateness{0};                           // of both hosts
   double tcp_window = TcpFlow::Config().window_max;  // bytes, of kTcp
   std::uint64_t seed = 1;
   Nanoseconds prints_each{0};  // a line of figures to stdout; 0: never

@@ -1,4 +1,5 @@
-// ginnel-sim-mesh: an idle mesh, with gossip and without it. One line each; the difference is gossip.
+// ginnel-sim-mesh: an idle mesh, with gossip and without it. One line each; the difference is
+// gossip.
 #include <cstdio>
 #include <optional>
 #include <string_view>
@@ -11,18 +12,19 @@ namespace {
 
 constexpr char kMeshUsage[] =
     "usage: ginnel-sim-mesh [--peers=N] [--hubs=H] [--seed=S] [--minutes=M]\n"
-    "N (100) peers behind NATs and H (1) hubs, idle. M (15) simulated minutes after the last start,\n"
-    "5 more are measured: sessions of each peer, and what it sends; then the same without gossip.\n";
+    "N (100) peers behind NATs and H (1) hubs, idle. M (15) simulated minutes after the last "
+    "start,\n"
+    "5 more are measured: sessions of each peer, and what it sends; then the same without "
+    "gossip.\n";
 
 std::optional<IdleMeshOptions> parse_mesh(int count, char** texts) {
   IdleMeshOptions out;
   int minutes = 15;
   for (int i = 1; i < count; ++i) {
     const std::string_view text = texts[i];
-    const bool known = take_number(text, "--peers=", out.peers) ||
-                       take_number(text, "--hubs=", out.hubs) ||
-                       take_number(text, "--seed=", out.seed) ||
-                       take_number(text, "--minutes=", minutes);
+    const bool known =
+        take_number(text, "--peers=", out.peers) || take_number(text, "--hubs=", out.hubs) ||
+        take_number(text, "--seed=", out.seed) || take_number(text, "--minutes=", minutes);
     if (!known) return std::nullopt;
   }
   if (out.peers < 1 || out.hubs < 1 || minutes < 1 || minutes > 1440) return std::nullopt;

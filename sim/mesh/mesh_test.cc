@@ -108,11 +108,8 @@ TEST_F(SimMesh, OneThatWasCutOffForLongIsAMemberAgainByItself) {
 
 // Issue 3, what it must show, point 5, at a size for each test run.
 TEST(IdleMesh, APeerHoldsAtMostItsHubsAndSixSessionsAndNoneIsDirect) {
-  const IdleMeshResult result = run_idle_mesh({.peers = 25,
-                                               .hubs = 2,
-                                               .join_interval = 200ms,
-                                               .settle = 12min,
-                                               .measure = 1min});
+  const IdleMeshResult result = run_idle_mesh(
+      {.peers = 25, .hubs = 2, .join_interval = 200ms, .settle = 12min, .measure = 1min});
   EXPECT_GT(result.converged, Nanoseconds(0));
   EXPECT_LE(result.converged, 2min);
   // One more than the rule allows was seen; its cause is not known yet.

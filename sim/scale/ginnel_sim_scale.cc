@@ -13,7 +13,8 @@ namespace {
 constexpr char kScaleUsage[] =
     "usage: ginnel-sim-scale [--peers=N] [--seed=S] [--gossip]\n"
     "N (1000) peers on one hub: bytes of the table, how soon all are back when the hub restarts,\n"
-    "and the hub's memory. One line of NAME VALUE each; exits 1 if a bound is not held. With gossip,\n"
+    "and the hub's memory. One line of NAME VALUE each; exits 1 if a bound is not held. With "
+    "gossip,\n"
     "as in a daemon, bytes are not the table's alone and have no bound.\n";
 
 std::optional<HubScaleOptions> parse_scale(int count, char** texts) {
@@ -24,13 +25,11 @@ std::optional<HubScaleOptions> parse_scale(int count, char** texts) {
       out.gossip = swim::Config::wan();
       continue;
     }
-    const bool known = take_number(text, "--peers=", out.peers) ||
-                       take_number(text, "--seed=", out.seed);
+    const bool known =
+        take_number(text, "--peers=", out.peers) || take_number(text, "--seed=", out.seed);
     if (!known) return std::nullopt;
   }
-  out.stopwatch = [] {
-    return Nanoseconds(std::chrono::steady_clock::now().time_since_epoch());
-  };
+  out.stopwatch = [] { return Nanoseconds(std::chrono::steady_clock::now().time_since_epoch()); };
   return out.peers > out.changed ? std::optional(out) : std::nullopt;
 }
 

@@ -86,8 +86,8 @@ class HubScale {
     return attached() == peers_.size();
   }
   bool all_know(MachineId at) {
-    return std::ranges::all_of(peers_,
-                               [&](MachineId peer) { return peer == at || network_.knows(at, peer); });
+    return std::ranges::all_of(
+        peers_, [&](MachineId peer) { return peer == at || network_.knows(at, peer); });
   }
 
   // The average number of bytes that each peer before `count` received in `time`.
@@ -174,7 +174,7 @@ class HubScale {
   MachineId hub_;
   std::vector<MachineId> peers_;
   double empty_hub_ = 0;  // bytes of its heap
-  double idle_ = 0;  // bytes that a peer gets in kQuietTime
+  double idle_ = 0;       // bytes that a peer gets in kQuietTime
 };
 
 }  // namespace

@@ -16,8 +16,8 @@ namespace ginnel::sim {
 struct HubScaleOptions {
   std::size_t peers = 1000;
   std::uint64_t seed = 1;
-  std::size_t changed = 10;          // peers that restart at once, and join anew
-  Nanoseconds join_interval = 10ms;  // one peer starts after another
+  std::size_t changed = 10;                // peers that restart at once, and join anew
+  Nanoseconds join_interval = 10ms;        // one peer starts after another
   std::optional<swim::Config> gossip{};    // none: bytes are those of the table alone
   std::function<Nanoseconds()> stopwatch;  // of the real machine; none: status is not timed
 };
@@ -30,16 +30,16 @@ struct HubReturn {
 };
 
 struct HubScaleResult {
-  bool complete = false;            // everybody knew everybody where it should
-  double joined_seconds = 0;        // after the last start, until all were attached
-  double changed_row_bytes = 0;     // datagrams that a receiver got, per row: restarted peers
-  double added_row_bytes = 0;       // the same, newcomers
-  double snapshot_bytes = 0;        // datagrams that a peer got as it started, all rows in them
+  bool complete = false;             // everybody knew everybody where it should
+  double joined_seconds = 0;         // after the last start, until all were attached
+  double changed_row_bytes = 0;      // datagrams that a receiver got, per row: restarted peers
+  double added_row_bytes = 0;        // the same, newcomers
+  double snapshot_bytes = 0;         // datagrams that a peer got as it started, all rows in them
   double idle_bytes_per_second = 0;  // what a peer gets while nothing happens
-  double hub_bytes_per_peer = 0;    // of the hub's heap, idle
-  double status_milliseconds = 0;   // of this machine: Node::status at the hub
-  HubReturn back;                   // the hub's disk tells it who was attached
-  HubReturn back_without_state;     // it has forgotten who was attached
+  double hub_bytes_per_peer = 0;     // of the hub's heap, idle
+  double status_milliseconds = 0;    // of this machine: Node::status at the hub
+  HubReturn back;                    // the hub's disk tells it who was attached
+  HubReturn back_without_state;      // it has forgotten who was attached
 };
 
 HubScaleResult run_hub_scale(const HubScaleOptions& options);

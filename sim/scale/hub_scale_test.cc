@@ -1,5 +1,5 @@
-// Issue 4, what it must show, point 1, at a size for each test run; `./dev bench scale` runs it with
-// 1 000 peers.
+// Issue 4, what it must show, point 1, at a size for each test run; `./dev bench scale` runs it
+// with 1 000 peers.
 #include <gtest/gtest.h>
 
 #include "sim/scale/hub_scale.h"

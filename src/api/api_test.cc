@@ -82,9 +82,9 @@ class ApiTest : public ::testing::Test {
     config.overlay_v4 = kRange;
     config.hub = node::HubConfig{.public_endpoint = std::nullopt, .probe_port = 0};
     config.gossip = gossip;
-    world_->core = std::make_unique<node::Node>(std::move(config), std::move(identity),
-                                                node::Stored(), 1, rng_.fork("node"), world_->now,
-                                                kEpoch);
+    world_->core =
+        std::make_unique<node::Node>(std::move(config), std::move(identity), node::Stored(), 1,
+                                     rng_.fork("node"), world_->now, kEpoch);
     node_.emplace(std::make_unique<NodeImpl>(std::make_unique<ManualDriver>(world_)));
   }
   Subscription note_into(std::vector<std::string>& out, std::string_view channel) {
@@ -241,9 +241,8 @@ TEST_F(ApiTest, AFunctionThatIsCalledMaySendAgain) {
   std::vector<std::size_t> failed;
   node_->send_acked({"nobody"}, "chat", {}, 1s, [&](const std::vector<Failed>& first) {
     failed.push_back(first.size());
-    node_->send_acked({"nobody", "none"}, "chat", {}, 1s, [&](const std::vector<Failed>& second) {
-      failed.push_back(second.size());
-    });
+    node_->send_acked({"nobody", "none"}, "chat", {}, 1s,
+                      [&](const std::vector<Failed>& second) { failed.push_back(second.size()); });
   });
   world_->advance(2s);
   EXPECT_EQ(failed, std::vector<std::size_t>{1});

@@ -78,8 +78,7 @@ class Dispatcher {
 
   // Starts an acknowledged send; `done` gets its result.
   void send_acked(node::Node& core, Instant now, const std::vector<std::string>& peers,
-                  std::string_view channel, ConstBytes data, Nanoseconds deadline,
-                  AckedDone done);
+                  std::string_view channel, ConstBytes data, Nanoseconds deadline, AckedDone done);
   // Sends a request; `done` gets the answer.
   void request(node::Node& core, Instant now, std::string_view peer, std::string_view channel,
                ConstBytes data, Nanoseconds deadline, RequestDone done);

@@ -17,8 +17,7 @@ class Driver {
  public:
   using Work = std::function<void(node::Node& core, Instant now)>;
   using Condition = std::function<bool(const node::Node& core, Instant now)>;
-  using EventHandler =
-      std::function<void(node::Node& core, Instant now, const node::Event& event)>;
+  using EventHandler = std::function<void(node::Node& core, Instant now, const node::Event& event)>;
 
   virtual ~Driver() = default;
 

@@ -88,8 +88,8 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
   });
 }
 
-void Node::request(std::string_view peer, std::string_view channel,
-                   std::span<const std::byte> data, std::chrono::nanoseconds deadline,
+void Node::request(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
+                   std::chrono::nanoseconds deadline,
                    std::function<void(Result<Message, Error>)> done) {
   if (!done) done = [](Result<Message, Error>) {};
   if (!impl_) return done(Fail(moved_from()));

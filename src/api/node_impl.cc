@@ -11,11 +11,8 @@ constexpr Nanoseconds kWaitMax = std::chrono::hours(24 * 365);
 Error closed() { return {Errc::kClosed, "the node was closed", ""}; }
 
 HubInfo hub_info(const node::HubStatus& hub) {
-  return {.id = hub.id,
-          .name = hub.name,
-          .state = hub.state,
-          .endpoint = hub.endpoint,
-          .rtt = hub.rtt};
+  return {
+      .id = hub.id, .name = hub.name, .state = hub.state, .endpoint = hub.endpoint, .rtt = hub.rtt};
 }
 
 bool is_online(const node::Node& core, Instant now) {
@@ -73,9 +70,8 @@ std::function<Result<Nanoseconds, Error>()> NodeImpl::waiting() const {
 Result<void, Error> NodeImpl::send(std::string_view peer, std::string_view channel,
                                    ConstBytes data) {
   Result<void, Error> out = Fail(closed());
-  driver().with_core([&](node::Node& core, Instant now) {
-    out = core.messages().send(now, peer, channel, data);
-  });
+  driver().with_core(
+      [&](node::Node& core, Instant now) { out = core.messages().send(now, peer, channel, data); });
   return out;
 }
 
@@ -104,9 +100,8 @@ Subscription NodeImpl::subscribe(Add add) {
   return Subscription([weak = std::weak_ptr<Shared>(shared_), number] {
     const auto shared = weak.lock();
     if (!shared) return;
-    shared->driver->with_core([&](node::Node& core, Instant) {
-      shared->dispatcher.remove(core, number);
-    });
+    shared->driver->with_core(
+        [&](node::Node& core, Instant) { shared->dispatcher.remove(core, number); });
   });
 }
 
@@ -127,8 +122,8 @@ void NodeImpl::request(std::string_view peer, std::string_view channel, ConstByt
 
 // The answer may come after the node is gone.
 Request::Answer NodeImpl::answer_to(const Id& from, std::uint64_t id) const {
-  return [weak = std::weak_ptr<Shared>(shared_), from, id](
-             std::optional<Errc> error, ConstBytes data) -> Result<void, Error> {
+  return [weak = std::weak_ptr<Shared>(shared_), from, id](std::optional<Errc> error,
+                                                           ConstBytes data) -> Result<void, Error> {
     using control::ReplyCode;
     ReplyCode code = ReplyCode::kAnswered;
     if (error) code = *error == Errc::kDenied ? ReplyCode::kDenied : ReplyCode::kFailed;
@@ -183,9 +178,8 @@ Subscription NodeImpl::on_undelivered(UndeliveredHandler handler) {
 }
 
 Subscription NodeImpl::on_path(PathHandler handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node&) {
-    return dispatcher.add_path(std::move(handler));
-  });
+  return subscribe(
+      [&](Dispatcher& dispatcher, node::Node&) { return dispatcher.add_path(std::move(handler)); });
 }
 
 Subscription NodeImpl::on_member(MemberHandler handler) {
@@ -259,7 +253,8 @@ std::map<std::string, std::string> NodeImpl::tags() {
 Result<void, Error> NodeImpl::change_tags(const std::map<std::string, std::string>& set,
                                           const std::vector<std::string>& del) {
   Result<void, Error> out = Fail(closed());
-  driver().with_core([&](node::Node& core, Instant now) { out = core.cluster().change_tags(now, set, del); });
+  driver().with_core(
+      [&](node::Node& core, Instant now) { out = core.cluster().change_tags(now, set, del); });
   return out;
 }
 

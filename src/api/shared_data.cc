@@ -37,7 +37,8 @@ template <class Write>
 Result<std::string, Error> NodeImpl::write_shared(const SharedKey& key, std::string_view if_seen,
                                                   Write write) {
   std::optional<Version> seen;
-  if (!read_seen(if_seen, seen)) return Fail(Error{Errc::kUsage, "if_seen: no version of a value", ""});
+  if (!read_seen(if_seen, seen))
+    return Fail(Error{Errc::kUsage, "if_seen: no version of a value", ""});
   Result<std::string, Error> out = Fail(Error{Errc::kClosed, "the node is closed", ""});
   driver().with_core([&](node::Node& core, Instant now) {
     swim::Agent* const agent = core.cluster().agent();
@@ -57,13 +58,17 @@ Result<std::string, Error> NodeImpl::write_shared(const SharedKey& key, std::str
 
 Result<std::string, Error> NodeImpl::put(const SharedKey& key, ConstBytes data,
                                          std::string_view if_seen) {
-  return write_shared(key, if_seen, [&](swim::Agent& agent, Instant now, const Key& k,
-                                        const auto& seen) { return agent.put(now, k, data, seen); });
+  return write_shared(key, if_seen,
+                      [&](swim::Agent& agent, Instant now, const Key& k, const auto& seen) {
+                        return agent.put(now, k, data, seen);
+                      });
 }
 
 Result<std::string, Error> NodeImpl::erase(const SharedKey& key, std::string_view if_seen) {
-  return write_shared(key, if_seen, [&](swim::Agent& agent, Instant now, const Key& k,
-                                        const auto& seen) { return agent.erase(now, k, seen); });
+  return write_shared(key, if_seen,
+                      [&](swim::Agent& agent, Instant now, const Key& k, const auto& seen) {
+                        return agent.erase(now, k, seen);
+                      });
 }
 
 std::optional<SharedValue> NodeImpl::get(const SharedKey& key) {
@@ -89,11 +94,10 @@ std::vector<std::string> NodeImpl::keys(std::string_view prefix) {
 
 Subscription NodeImpl::on_shared(const SharedKey& prefix, SharedHandler handler) {
   return subscribe([&](Dispatcher& dispatcher, node::Node&) {
-    return dispatcher.add_shared(
-        [key = key_of(prefix), handler = std::move(handler)](const Key& changed,
-                                                             const SharedValue& value) {
-          if (changed.space == key.space && changed.name.starts_with(key.name)) handler(value);
-        });
+    return dispatcher.add_shared([key = key_of(prefix), handler = std::move(handler)](
+                                     const Key& changed, const SharedValue& value) {
+      if (changed.space == key.space && changed.name.starts_with(key.name)) handler(value);
+    });
   });
 }
 

@@ -19,7 +19,8 @@ class Allowance {
   }
   // When the next use is allowed.
   Instant next(Instant spent_until) const { return spent_until + (every_ - saved_); }
-  // True: one use is allowed, and it is counted. Unused uses are saved, but never more than `burst`.
+  // True: one use is allowed, and it is counted. Unused uses are saved, but never more than
+  // `burst`.
   bool take(Instant now, Instant& spent_until) const {
     if (!allows(now, spent_until)) return false;
     spent_until = std::max(spent_until, now) + every_;
@@ -37,9 +38,7 @@ class Allowances {
  public:
   explicit Allowances(const Allowance& of_each) : of_each_(of_each) {}
 
-  bool allows(Instant now, const Who& who) const {
-    return of_each_.allows(now, spent_until(who));
-  }
+  bool allows(Instant now, const Who& who) const { return of_each_.allows(now, spent_until(who)); }
   Instant next(const Who& who) const { return of_each_.next(spent_until(who)); }
   bool take(Instant now, const Who& who) {
     std::erase_if(spent_until_, [&](const auto& entry) { return entry.second <= now; });

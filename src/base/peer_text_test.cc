@@ -49,8 +49,8 @@ TEST(PeerText, MeansAPeerByEachOfThem) {
   bob.id = Id(Role::kPeer, {3});
   bob.name = "bob";
   bob.addresses = {"10.66.0.3", "fd12::3"};
-  for (const std::string& text : {std::string("Bob"), bob.id.text(), std::string("10.66.0.3"),
-                                  std::string("[FD12:0::3]")}) {
+  for (const std::string& text :
+       {std::string("Bob"), bob.id.text(), std::string("10.66.0.3"), std::string("[FD12:0::3]")}) {
     EXPECT_TRUE(PeerText::parse(text, "home").means(bob)) << text;
   }
   EXPECT_FALSE(PeerText::parse("10.66.0.4", "home").means(bob));

@@ -34,10 +34,10 @@ std::uint32_t code_point(std::string_view bytes) {
 }
 
 bool steers(std::uint32_t c) {
-  const bool control = c < 0x20 || (c >= 0x7f && c < 0xa0);      // ESC, and CSI as one character
+  const bool control = c < 0x20 || (c >= 0x7f && c < 0xa0);  // ESC, and CSI as one character
   const bool line = c == 0x2028 || c == 0x2029;
   const bool direction = c == 0x61c || c == 0x200e || c == 0x200f || (c >= 0x202a && c <= 0x202e) ||
-                         (c >= 0x2066 && c <= 0x2069);           // Unicode UAX #9 section 2
+                         (c >= 0x2066 && c <= 0x2069);  // Unicode UAX #9 section 2
   return control || line || direction;
 }
 

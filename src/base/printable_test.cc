@@ -6,18 +6,28 @@ namespace ginnel {
 namespace {
 
 TEST(Printable, WhatPeopleWriteStaysAsItIs) {
-  for (const char* text : {"", "hello, bob", "J\xc3\xbcrgen \xe2\x82\xac \xf0\x9f\x90\x88", "C:\\new"}) {
+  for (const char* text :
+       {"", "hello, bob", "J\xc3\xbcrgen \xe2\x82\xac \xf0\x9f\x90\x88", "C:\\new"}) {
     EXPECT_EQ(printable(text), text);
   }
 }
 
 TEST(Printable, NothingSteersATerminal) {
   EXPECT_EQ(printable("\x1b[2Jgone"), "\\u001b[2Jgone");
-  EXPECT_EQ(printable("\xc2\x9b" "31m"), "\\u009b31m") << "CSI as one character";
-  EXPECT_EQ(printable("\x9b" "31m\xff"), "\\x9b31m\\xff") << "CSI as one byte";
+  EXPECT_EQ(printable("\xc2\x9b"
+                      "31m"),
+            "\\u009b31m")
+      << "CSI as one character";
+  EXPECT_EQ(printable("\x9b"
+                      "31m\xff"),
+            "\\x9b31m\\xff")
+      << "CSI as one byte";
   EXPECT_EQ(printable("a\rb\x08\x7f"), "a\\rb\\u0008\\u007f");
   EXPECT_EQ(printable(std::string_view("a\0b", 3)), "a\\u0000b");
-  EXPECT_EQ(printable("\xe2\x80\xae" "exe.txt"), "\\u202eexe.txt") << "written from right to left";
+  EXPECT_EQ(printable("\xe2\x80\xae"
+                      "exe.txt"),
+            "\\u202eexe.txt")
+      << "written from right to left";
 }
 
 TEST(Printable, ALineCannotBeForged) {

@@ -33,8 +33,8 @@ class SpscRing {
   }
   // For the producer: at least this many items can be pushed now.
   std::size_t room() const {
-    return slots_.size() - (tail_.load(std::memory_order_relaxed) -
-                            head_.load(std::memory_order_acquire));
+    return slots_.size() -
+           (tail_.load(std::memory_order_relaxed) - head_.load(std::memory_order_acquire));
   }
   std::size_t capacity() const { return slots_.size(); }
   std::optional<T> pop() {

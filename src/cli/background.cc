@@ -14,9 +14,9 @@
 #include <cstring>
 #include <string>
 
+#include "daemon/run_daemon.h"
 #include "io/file.h"
 #include "runtime/control/error_document.h"
-#include "daemon/run_daemon.h"
 #include "runtime/setup.h"
 
 namespace ginnel::cli {
@@ -40,7 +40,7 @@ void detach(const identity::Places& places) {
   ::dup2(null, STDIN_FILENO);
   ::dup2(null, STDOUT_FILENO);
   const auto log = places.state / "daemon.log";
-  struct stat info {};
+  struct stat info{};
   const bool full = ::stat(log.c_str(), &info) == 0 && info.st_size > kLogBytesMax;
   const io::Fd file = io::open_or_make(log, O_WRONLY | O_APPEND | (full ? O_TRUNC : 0), 0600);
   ::dup2(file ? file.get() : null, STDERR_FILENO);

@@ -38,10 +38,14 @@ struct Part {
 };
 const std::vector<Part>& parts() {
   static const std::vector<Part> kParts = {
-      {"version.json", {"version", "--json"}}, {"doctor.txt", {"doctor"}},
-      {"doctor.json", {"doctor", "--json"}},   {"netcheck.json", {"netcheck", "--json"}},
-      {"status.json", {"status", "--json"}},   {"status.txt", {"status"}},
-      {"events.txt", {"events"}},              {"log.txt", {"log"}},
+      {"version.json", {"version", "--json"}},
+      {"doctor.txt", {"doctor"}},
+      {"doctor.json", {"doctor", "--json"}},
+      {"netcheck.json", {"netcheck", "--json"}},
+      {"status.json", {"status", "--json"}},
+      {"status.txt", {"status"}},
+      {"events.txt", {"events"}},
+      {"log.txt", {"log"}},
       {"config.toml", {"config", "show", "--origin"}},
   };
   return kParts;
@@ -126,17 +130,17 @@ std::string redacted(std::string_view text) {
 }
 
 std::vector<Verb> bugreport_verbs() {
-  return {{"bugreport",
-           "",
-           "Collect what a bug report needs in one file on this machine",
-           {"ginnel bugreport", "sudo ginnel bugreport -o report.tar"},
-           {{"Report",
-             {{"--output", "F", "the archive to write", "ginnel-bugreport-TIME.tar", "", false,
-               'o'}}}},
-           {1, 4},
-           0,
-           0,
-           run_bugreport}};
+  return {
+      {"bugreport",
+       "",
+       "Collect what a bug report needs in one file on this machine",
+       {"ginnel bugreport", "sudo ginnel bugreport -o report.tar"},
+       {{"Report",
+         {{"--output", "F", "the archive to write", "ginnel-bugreport-TIME.tar", "", false, 'o'}}}},
+       {1, 4},
+       0,
+       0,
+       run_bugreport}};
 }
 
 }  // namespace ginnel::cli

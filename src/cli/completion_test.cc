@@ -20,8 +20,8 @@ using testing::HasSubstr;
 std::optional<std::string> run_in(const std::string& shell, const std::string& script) {
   const std::string program = shell.substr(0, shell.find(' '));
   if (std::system(("command -v " + program + " >/dev/null").c_str()) != 0) return std::nullopt;
-  const auto path = std::filesystem::temp_directory_path() /
-                    ("ginnel-completion-" + std::to_string(getpid()));
+  const auto path =
+      std::filesystem::temp_directory_path() / ("ginnel-completion-" + std::to_string(getpid()));
   std::ofstream(path) << script;
   FILE* pipe = popen((shell + " " + path.string() + " 2>&1").c_str(), "r");
   std::string out;

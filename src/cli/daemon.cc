@@ -70,8 +70,7 @@ Kind kind_of(control_api::Client& client) {
 void warn_if_served(Context& context, const Arguments& arguments, const std::string& channel,
                     std::string_view what) {
   if (arguments.json) return;
-  const auto answer =
-      ask(context, arguments, {"POST", "/v1/served", dump({{"channel", channel}})});
+  const auto answer = ask(context, arguments, {"POST", "/v1/served", dump({{"channel", channel}})});
   if (!answer || !flag_at(parse_document(*answer), "served")) return;
   context.err << "ginnel: " << arguments.verb << ": another `ginnel " << arguments.verb
               << "` of this node takes " << what << "; this one does once that has ended\n"
@@ -109,7 +108,8 @@ std::string text_for_people(const Context& context, std::string_view text) {
 
 bool print_line(Context& context, const Arguments& arguments, std::string_view document,
                 const std::function<std::string(const Json&)>& render) {
-  const std::string line = arguments.json ? std::string(document) : render(parse_document(document));
+  const std::string line =
+      arguments.json ? std::string(document) : render(parse_document(document));
   context.out << (context.terminal ? ginnel::printable(line) : line) << "\n" << std::flush;
   return static_cast<bool>(context.out);
 }

@@ -16,8 +16,9 @@ class FilterTest : public ::testing::Test {
 TEST_F(FilterTest, WhatItIsGivenComesBackAsItMadeIt) {
   const std::string large(3'000'000, 'x');
   EXPECT_EQ(Filter({"cat"}, {}).run(large).value(), large);
-  const auto named = Filter({"sh", "-c", "printf %s \"$GINNEL_FROM_NAME\""},
-                            {{"GINNEL_FROM_NAME", "alice"}}).run("");
+  const auto named =
+      Filter({"sh", "-c", "printf %s \"$GINNEL_FROM_NAME\""}, {{"GINNEL_FROM_NAME", "alice"}})
+          .run("");
   EXPECT_EQ(named.value(), "alice");
 }
 

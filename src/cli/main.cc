@@ -54,7 +54,7 @@ int main(int argc, char** argv) {
   context.get_environment = [](const char* name) -> const char* { return std::getenv(name); };
   if (!needs_no_handler(words) && pipe2(interrupt_pipe, O_CLOEXEC) == 0) {
     context.interrupt_fd = interrupt_pipe[0];
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = on_interrupt;
     sigaction(SIGINT, &action, nullptr);
   }

@@ -45,7 +45,7 @@ Error unknown_verb(const std::string& name) {
   if (const auto space = name.find(' '); space != std::string::npos) {
     std::string_view noun = std::string_view(name).substr(0, space);
     return usage_error(name + ": unknown verb" + did_you_mean(name, known),
-                 "ginnel help " + std::string(noun));
+                       "ginnel help " + std::string(noun));
   }
   return usage_error(name + ": unknown verb" + did_you_mean(name, known), "ginnel help");
 }
@@ -182,8 +182,8 @@ class VerbParser {
       if (slot.option->count() == 0) continue;
       if (slot.values.size() > 1 && !slot.flag->repeats) {
         return Fail(usage_error(std::string(verb_.name) + ": " + std::string(slot.flag->name) +
-                              " is given more than once",
-                          hint()));
+                                    " is given more than once",
+                                hint()));
       }
       out.arguments.flags[std::string(slot.flag->name)] = slot.values;
     }
@@ -201,8 +201,8 @@ class VerbParser {
           usage_error(std::string(verb_.name) + ": too few words: it takes " + takes, hint()));
     if (arguments.words.size() > verb_.words_max) {
       return Fail(usage_error(std::string(verb_.name) + ": \"" + arguments.words[verb_.words_max] +
-                            "\" is one word too many: it takes " + takes,
-                        hint()));
+                                  "\" is one word too many: it takes " + takes,
+                              hint()));
     }
     return {};
   }

@@ -118,8 +118,8 @@ std::string own_line(const Json& self) {
 std::string move_line(const Json& hub) {
   const std::string before = text_at(hub, "moved_from");
   if (before.empty()) return "";
-  return text_at(hub, "name") + " moved from " + before + " to " + or_dash(text_at(hub, "endpoint")) +
-         "\n";
+  return text_at(hub, "name") + " moved from " + before + " to " +
+         or_dash(text_at(hub, "endpoint")) + "\n";
 }
 
 Table peer_table() {
@@ -308,7 +308,8 @@ std::string repair_line(const Json& repair) {
     out += ", for " + percent_text(at("overhead")) + " more bytes";
     if (at("overhead") > at("loss") + kOverheadOfBulk) out += " (small packets go several times)";
   }
-  if (at("rate") > 0) out += "; up to " + rate_text(at("rate")) + "bit/s of this traffic got through";
+  if (at("rate") > 0)
+    out += "; up to " + rate_text(at("rate")) + "bit/s of this traffic got through";
   if (at("loss") < kNoLoss) out += "\n  it ends a minute after some 15000 packets without loss";
   return out +
          "\n  this is about what this node sends; `ginnel why` on the other one shows the way "

@@ -80,13 +80,13 @@ TEST(Render, PeersAndHubsHaveAHeader) {
             "hub-a  S1  online  -     10ms  203.0.113.9:7700\n");
 }
 TEST(Render, AHubThatHasMovedIsToldInWords) {
-  const Json hub = {{"name", "paris"},
-                    {"endpoint", "198.51.100.7:7700"},
-                    {"moved_from", "203.0.113.9:7700"}};
+  const Json hub = {
+      {"name", "paris"}, {"endpoint", "198.51.100.7:7700"}, {"moved_from", "203.0.113.9:7700"}};
   const std::string said = "paris moved from 203.0.113.9:7700 to 198.51.100.7:7700\n";
   EXPECT_THAT(render_status({{"hubs", Json::array({hub})}}, {}), testing::HasSubstr(said));
   EXPECT_THAT(render_why({{"hub", hub}}, {}), testing::HasSubstr(said));
-  EXPECT_THAT(render_hubs({{"hubs", Json::array({hub})}}, {}), testing::HasSubstr("moved from 203.0.113.9"));
+  EXPECT_THAT(render_hubs({{"hubs", Json::array({hub})}}, {}),
+              testing::HasSubstr("moved from 203.0.113.9"));
 }
 // docs/cli.md: `pong from bob (10.66.0.3) via punched udp4 198.51.100.7:4164 in 3.1 ms`
 TEST(Render, PongLinesAreThoseOfTheContract) {

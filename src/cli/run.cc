@@ -88,11 +88,11 @@ int ended(Context& context, const Verb* verb, const Parsed& parsed, int exit) {
   const std::string_view if_lost = verb == nullptr ? "" : verb->if_lost;
   if (number == EPIPE && if_lost.empty()) return kNobodyReads;
   const std::string name(verb == nullptr ? "help" : verb->name);
-  return fail(context,
-              {Errc::kFile, name + ": standard output: " + std::strerror(number),
-               if_lost.empty() ? "its output is lost: write it to another place"
-                               : std::string(if_lost)},
-              parsed.arguments.json);
+  return fail(
+      context,
+      {Errc::kFile, name + ": standard output: " + std::strerror(number),
+       if_lost.empty() ? "its output is lost: write it to another place" : std::string(if_lost)},
+      parsed.arguments.json);
 }
 
 // True: whoever read the output has closed it.

@@ -31,9 +31,7 @@ InputBuffer::int_type InputBuffer::underflow() {
   }
 }
 
-OutputBuffer::OutputBuffer(int fd) : fd_(fd) {
-  setp(bytes_.data(), bytes_.data() + bytes_.size());
-}
+OutputBuffer::OutputBuffer(int fd) : fd_(fd) { setp(bytes_.data(), bytes_.data() + bytes_.size()); }
 
 OutputBuffer::int_type OutputBuffer::overflow(int_type next) {
   if (sync() != 0) return traits_type::eof();

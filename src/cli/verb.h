@@ -34,7 +34,7 @@ class Arguments {
  public:
   std::map<std::string, std::vector<std::string>, std::less<>> flags;  // by name, "--listen"
   std::vector<std::string> words;                                      // positional, in order
-  std::string verb;  // "config check"
+  std::string verb;                                                    // "config check"
   std::string dir;
   bool json = false;
 

@@ -64,22 +64,23 @@ Outcome run_bench(Context& context, const Arguments& arguments) {
 }  // namespace
 
 Verb bench_verb() {
-  return {"bench",
-          "PEER",
-          "Measure the link to a peer, without repair and with it",
-          {"ginnel bench bob", "ginnel bench bob --seconds 20", "ginnel bench bob --json | jq .to"},
-          {{"Bench",
-            {{"--seconds", "S", "length of each of the two to four transfers, up to 30",
-              "5, more on a long path"}}}},
-          {1, 3, 4, 5, 6, 130},
-          1,
-          1,
-          run_bench,
-          {},
-          {},
-          "It fills the path, so others who use it are slower meanwhile. For a part of the run, "
-          "no traffic to that peer is repaired. Where packets are lost, repair stays on afterwards "
-          "as long as it is needed. A node lets itself be measured ten times, then once in 5 minutes."};
+  return {
+      "bench",
+      "PEER",
+      "Measure the link to a peer, without repair and with it",
+      {"ginnel bench bob", "ginnel bench bob --seconds 20", "ginnel bench bob --json | jq .to"},
+      {{"Bench",
+        {{"--seconds", "S", "length of each of the two to four transfers, up to 30",
+          "5, more on a long path"}}}},
+      {1, 3, 4, 5, 6, 130},
+      1,
+      1,
+      run_bench,
+      {},
+      {},
+      "It fills the path, so others who use it are slower meanwhile. For a part of the run, "
+      "no traffic to that peer is repaired. Where packets are lost, repair stays on afterwards "
+      "as long as it is needed. A node lets itself be measured ten times, then once in 5 minutes."};
 }
 
 }  // namespace ginnel::cli

@@ -84,17 +84,14 @@ Json setting_value(const config::Setting& setting) {
   if (!parsed) return setting.toml;
   const config::Value& value = parsed->fields.at(0).value;
   switch (value.type) {
-    case config::ValueType::kInteger:
-      return value.integer;
-    case config::ValueType::kBoolean:
-      return value.boolean;
+    case config::ValueType::kInteger: return value.integer;
+    case config::ValueType::kBoolean: return value.boolean;
     case config::ValueType::kList: {
       Json out = Json::array();
       for (const config::Value& item : value.items) out.push_back(item.text);
       return out;
     }
-    default:
-      return value.text;
+    default: return value.text;
   }
 }
 

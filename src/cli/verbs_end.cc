@@ -7,8 +7,8 @@
 
 #include "cli/daemon.h"
 #include "cli/run.h"
-#include "io/file.h"
 #include "daemon/diagnostics/leftovers.h"
+#include "io/file.h"
 #include "runtime/identity_store/state_store.h"
 #include "runtime/setup.h"
 

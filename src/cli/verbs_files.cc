@@ -20,10 +20,10 @@
 #include "cli/other_networks.h"
 #include "cli/peer_name.h"
 #include "cli/run.h"
+#include "daemon/patience.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/system_error.h"
-#include "daemon/patience.h"
 
 namespace ginnel::cli {
 namespace {

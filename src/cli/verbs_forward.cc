@@ -3,6 +3,7 @@
 
 #include <charconv>
 
+#include "api/daemon_client/attached_node.h"
 #include "cli/allowed.h"
 #include "cli/daemon.h"
 #include "cli/forward/forwarder.h"
@@ -11,7 +12,6 @@
 #include "cli/verb.h"
 #include "io/descriptor_limit.h"
 #include "io/resolve.h"
-#include "api/daemon_client/attached_node.h"
 
 namespace ginnel::cli {
 namespace {
@@ -66,7 +66,8 @@ Result<std::unique_ptr<Relay>, Error> relay(const Context& context, const Argume
   if (!node) return Fail(node.error());
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
-  return std::unique_ptr<Relay>(new Relay{.loop = *std::move(loop), .node = Node(*std::move(node))});
+  return std::unique_ptr<Relay>(
+      new Relay{.loop = *std::move(loop), .node = Node(*std::move(node))});
 }
 
 Outcome run_forward(Context& context, const Arguments& arguments) {
@@ -95,8 +96,7 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   if (!known) return known;
   auto listener = io::TcpListener::open(*local);
   if (!listener) return Fail(listener.error());
-  Forwarder forwarder(all.node, *all.loop, all.tasks, context.err,
-                      {remote.host, *remote.port});
+  Forwarder forwarder(all.node, *all.loop, all.tasks, context.err, {remote.host, *remote.port});
   forwarder.listen(**listener);
   context.err << "forward: " << (*listener)->local().text() << " goes to " << remote.host << ":"
               << *remote.port << "\n"
@@ -152,7 +152,8 @@ std::vector<Verb> forward_verbs() {
        {"ginnel serve 80", "ginnel serve 22 --allow alice --allow carol",
         "ginnel serve 80 --to 192.168.1.5:8080"},
        {{"Serve",
-         {{"--allow", "PEER", "only these peers, by name or Id; may be repeated", "everybody", "", true},
+         {{"--allow", "PEER", "only these peers, by name or Id; may be repeated", "everybody", "",
+           true},
           {"--to", "HOST:PORT", "connect there instead", "127.0.0.1:PORT"}}}},
        {1, 3, 4, 130},
        1,

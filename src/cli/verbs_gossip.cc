@@ -7,9 +7,9 @@
 #include "base/host_port.h"
 #include "cli/daemon.h"
 #include "cli/tag_words.h"
+#include "daemon/gossip_agent/member.h"
 #include "proto/swim/limits.h"
 #include "runtime/config/load.h"
-#include "daemon/gossip_agent/member.h"
 
 namespace ginnel::cli {
 namespace {

@@ -8,10 +8,10 @@
 #include "cli/daemon.h"
 #include "cli/help.h"
 #include "cli/render_host.h"
-#include "runtime/engine/forwarded_port.h"
 #include "daemon/diagnostics/doctor.h"
 #include "daemon/diagnostics/netcheck.h"
 #include "daemon/diagnostics/tcp_survey.h"
+#include "runtime/engine/forwarded_port.h"
 
 namespace ginnel::cli {
 namespace {
@@ -50,7 +50,8 @@ host::Daemon daemon_view(const std::optional<Json>& status) {
   out.lacks_witness = child(child(*status, "master"), "lacks_witness") == Json(true);
   if (listen.is_array() && !listen.empty() && listen[0].is_string()) out.listen = listen[0];
   for (const Json& entry : child(*status, "health")) {
-    if (text_at(entry, "code") == "E_HOST_CHANGED") out.host_changes.push_back(text_at(entry, "text"));
+    if (text_at(entry, "code") == "E_HOST_CHANGED")
+      out.host_changes.push_back(text_at(entry, "text"));
     const std::string_view code = lasting(text_at(entry, "code"));
     if (code.empty()) continue;
     const bool is_warning = text_at(entry, "severity") == "warning";
@@ -85,9 +86,8 @@ Outcome run_doctor(Context& context, const Arguments& arguments) {
   const Json document = diagnosis_json(found, fix);
   context.out << (arguments.json ? dump(document) + "\n"
                                  : render_checks(for_people(context, document), style_of(context)));
-  const bool well = std::ranges::all_of(found.checks, [](const host::Check& check) {
-    return check.severity == host::Severity::kOk;
-  });
+  const bool well = std::ranges::all_of(
+      found.checks, [](const host::Check& check) { return check.severity == host::Severity::kOk; });
   return well ? 0 : kUnwell;
 }
 
@@ -127,8 +127,9 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
                                        .daemon_mapping = text_at(nat, "mapping"),
                                        .daemon_filtering = text_at(nat, "filtering")});
   document["port_mapping"] = port_mapping_json(status, node, survey);
-  context.out << (arguments.json ? dump(document) + "\n"
-                                 : render_netcheck(for_people(context, document), style_of(context)));
+  context.out << (arguments.json
+                      ? dump(document) + "\n"
+                      : render_netcheck(for_people(context, document), style_of(context)));
   const bool by_tcp = std::ranges::any_of(survey.hubs, &host::SurveyedHub::answers_by_tcp);
   return node.hubs.empty() || survey.any_answer() || by_tcp ? 0 : kNobodyAnswered;
 }
@@ -150,8 +151,7 @@ std::vector<Verb> host_verbs() {
        "",
        "Look for faults of this host, and say what mends them",
        {"ginnel doctor", "sudo ginnel doctor --fix", "ginnel doctor --json | jq .checks[]"},
-       {{"Mending",
-         {{"--fix", "", "mend what is safe: sysctl values and mode bits"}}}},
+       {{"Mending", {{"--fix", "", "mend what is safe: sysctl values and mode bits"}}}},
        {1, 8},
        0,
        0,

@@ -24,8 +24,7 @@ Outcome run_hub_moved(Context& context, const Arguments& arguments) {
     return Fail(Error{Errc::kHubName, "hub moved: the name " + place->host + " has no address",
                       "check the name, or give the hub's IP address"});
   }
-  const auto told =
-      ask(context, arguments, {"POST", "/v1/hub/moved", Json{{"at", places}}.dump()});
+  const auto told = ask(context, arguments, {"POST", "/v1/hub/moved", Json{{"at", places}}.dump()});
   if (!told) return Fail(told.error());
   const Json wish = {{"for", "hub"}, {"at", places}, {"timeout", kAnswerSeconds}};
   const auto answer = ask(context, arguments, {"POST", "/v1/wait", wish.dump()});
@@ -40,10 +39,10 @@ Outcome run_hub_moved(Context& context, const Arguments& arguments) {
   const bool is_over =
       answer.error().code == Errc::kCancelled || answer.error().code == Errc::kNotRunning;
   if (is_over) return Fail(answer.error());
-  return Fail(Error{Errc::kHubUnreachable,
-                    "hub moved: no hub of this network answers at " + text,
-                    "is that its public address, and does its firewall let UDP in? This node goes on "
-                    "trying it"});
+  return Fail(
+      Error{Errc::kHubUnreachable, "hub moved: no hub of this network answers at " + text,
+            "is that its public address, and does its firewall let UDP in? This node goes on "
+            "trying it"});
 }
 
 }  // namespace

@@ -49,8 +49,7 @@ Outcome print_peer(Context& context, const Arguments& arguments, const Json& sta
   if (peer == nullptr && PeerText::parse(name, network).is_elsewhere())
     return Fail(not_in_network(name, network));
   if (peer == nullptr)
-    return Fail(Error{Errc::kUnknownPeer, "status: nobody here is called " + name,
-                      "ginnel peers"});
+    return Fail(Error{Errc::kUnknownPeer, "status: nobody here is called " + name, "ginnel peers"});
   if (arguments.json) {
     context.out << text_for_people(context, dump({{"v", 1}, {"peer", *peer}})) << "\n";
   } else {

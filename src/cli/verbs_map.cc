@@ -58,7 +58,8 @@ std::string dot_of(const Json& map) {
   const auto names = names_in(map);
   std::string out = "graph ginnel {\n  node [shape=ellipse]\n";
   for (const Json& node : child(map, "nodes")) {
-    out += "  " + in_quotes(names.at(text_at(node, "id"))) + (flag_at(node, "hub") ? " [shape=box]" : "") + "\n";
+    out += "  " + in_quotes(names.at(text_at(node, "id"))) +
+           (flag_at(node, "hub") ? " [shape=box]" : "") + "\n";
   }
   for (const Json& link : child(map, "links")) {
     const bool relayed = text_at(link, "path").starts_with("relay");
@@ -70,25 +71,25 @@ std::string dot_of(const Json& map) {
 }
 
 Outcome run_map(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"GET", "/v1/map"},
-              arguments.has("--dot") ? dot_of : render_map);
+  return show(context, arguments, {"GET", "/v1/map"}, arguments.has("--dot") ? dot_of : render_map);
 }
 
 }  // namespace
 
 Verb map_verb() {
-  return {"map",
-           "",
-           "Who is linked with whom in the network, and by which path",
-           {"ginnel map", "ginnel map --dot | dot -Tsvg > map.svg"},
-           {{"Output", {{"--dot", "", "a graph for Graphviz: hubs are boxes, relayed paths dashed"}}}},
-           {1, 3, 4},
-           0,
-           0,
-           run_map,
-           {},
-           {},
-           "Each node reports its links to its hubs each 30 s, and when they change; `map` asks a hub."};
+  return {
+      "map",
+      "",
+      "Who is linked with whom in the network, and by which path",
+      {"ginnel map", "ginnel map --dot | dot -Tsvg > map.svg"},
+      {{"Output", {{"--dot", "", "a graph for Graphviz: hubs are boxes, relayed paths dashed"}}}},
+      {1, 3, 4},
+      0,
+      0,
+      run_map,
+      {},
+      {},
+      "Each node reports its links to its hubs each 30 s, and when they change; `map` asks a hub."};
 }
 
 }  // namespace ginnel::cli

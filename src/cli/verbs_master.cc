@@ -102,11 +102,11 @@ Outcome run_master(Context& context, const Arguments& arguments) {
                           text_at(other, "name") +
                           "; if two at once do no harm: ginnel master --allow-provisional"});
   }
-  return Fail(
-      Error{Errc::kNoQuorum, "master: the hubs have no Master now",
-            "`ginnel hubs` shows which of them are down; start them. If enough are online, `ginnel "
-            "doctor` there says which cannot vote, for a full disk for instance. Where they are gone "
-            "for good: ginnel hub recover --yes, on a hub that is left"});
+  return Fail(Error{
+      Errc::kNoQuorum, "master: the hubs have no Master now",
+      "`ginnel hubs` shows which of them are down; start them. If enough are online, `ginnel "
+      "doctor` there says which cannot vote, for a full disk for instance. Where they are gone "
+      "for good: ginnel hub recover --yes, on a hub that is left"});
 }
 
 Outcome run_recover(Context& context, const Arguments& arguments) {

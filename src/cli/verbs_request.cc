@@ -52,9 +52,8 @@ Outcome run_req(Context& context, const Arguments& arguments) {
   client->set_timeout(std::chrono::duration_cast<std::chrono::nanoseconds>(
                           std::chrono::duration<double>(deadline)) +
                       kReplyMargin);
-  Json body = {{"peer", arguments.words[0]},
-               {"channel", arguments.words[1]},
-               {"timeout", deadline}};
+  Json body = {
+      {"peer", arguments.words[0]}, {"channel", arguments.words[1]}, {"timeout", deadline}};
   put_data(body, bytes_of(*data));
   const auto answer = client->call({"POST", "/v1/req", dump(body)});
   if (!answer) {
@@ -103,9 +102,9 @@ class Jobs {
     peer.name = text_at(from, "name");
     if (!is_allowed(allow_, peer))
       return answer({{"request", child(request, "request")}, {"denied", true}, {"data_b64", ""}});
-    Filter filter({arguments_.words.begin() + 1, arguments_.words.end()},
-                  {{"GINNEL_FROM_ID", text_at(from, "id")},
-                   {"GINNEL_FROM_NAME", text_at(from, "name")}});
+    Filter filter(
+        {arguments_.words.begin() + 1, arguments_.words.end()},
+        {{"GINNEL_FROM_ID", text_at(from, "id")}, {"GINNEL_FROM_NAME", text_at(from, "name")}});
     {
       const std::lock_guard lock(mutex_);
       running_.insert(&filter);

@@ -11,11 +11,11 @@
 #include "cli/background.h"
 #include "cli/daemon.h"
 #include "cli/render.h"
-#include "daemon/run_daemon.h"
 #include "crypto/keys.h"
+#include "daemon/control_server/server.h"
+#include "daemon/run_daemon.h"
 #include "io/file.h"
 #include "runtime/config/values.h"
-#include "daemon/control_server/server.h"
 #include "runtime/keys.h"
 
 namespace ginnel::cli {
@@ -35,8 +35,8 @@ Result<std::string, Error> public_of(const Arguments& arguments, std::string ver
   const std::string text = arguments.get("--public");
   const auto place = config::parse_public(text);
   if (place) return config::hub_name_text(*place);
-  return Fail(usage(std::move(verb), "--public " + text +
-                                         ": must be ADDR:PORT or NAME:PORT, as others reach it"));
+  return Fail(usage(std::move(verb),
+                    "--public " + text + ": must be ADDR:PORT or NAME:PORT, as others reach it"));
 }
 
 Result<std::string, Error> name_of(const Arguments& arguments, std::string_view flag,
@@ -44,8 +44,8 @@ Result<std::string, Error> name_of(const Arguments& arguments, std::string_view 
   const std::string name = arguments.get(flag);
   if (name.empty() && !arguments.has(flag)) return name;
   if (config::is_node_name(name)) return name;
-  return Fail(usage(std::move(verb), std::string(flag) + " \"" + name +
-                                         "\": must be 1 to 63 of a-z, 0-9 and -"));
+  return Fail(usage(std::move(verb),
+                    std::string(flag) + " \"" + name + "\": must be 1 to 63 of a-z, 0-9 and -"));
 }
 
 // A node whose daemon could not start would be made in vain, and its token would be used.
@@ -325,7 +325,8 @@ std::vector<Verb> start_verbs() {
   const Flag name = {"--name", "N", "the node's name", "host name"};
   const Flag listen = {"--listen", "[ADDR:]PORT", "bind exactly here",
                        "for a hub the port of --public"};
-  const Flag reached_at = {"--public", "HOST:PORT", "where others reach this hub: an address or a DNS name"};
+  const Flag reached_at = {"--public", "HOST:PORT",
+                           "where others reach this hub: an address or a DNS name"};
   std::vector<Verb> out{
       {"init",
        "",

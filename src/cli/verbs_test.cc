@@ -19,8 +19,8 @@
 #include "cli/run.h"
 #include "crypto/base64.h"
 #include "crypto/dh.h"
-#include "runtime/control/error_document.h"
 #include "daemon/control_server/server.h"
+#include "runtime/control/error_document.h"
 
 namespace ginnel::cli {
 namespace {
@@ -128,8 +128,8 @@ TEST_F(Verbs, AnErrorIsTwoLines) {
   EXPECT_EQ(ran.exit, 3);
   EXPECT_EQ(ran.out, "");
   EXPECT_EQ(ran.err, "ginnel: status: " + (dir_ / "ginnel.sock").string() +
-                         ": no daemon is running [E_NOT_RUNNING]\n  -> ginnel --dir " + dir_.string() +
-                         " up\n");
+                         ": no daemon is running [E_NOT_RUNNING]\n  -> ginnel --dir " +
+                         dir_.string() + " up\n");
 }
 TEST_F(Verbs, WhereNoDaemonRunsTheErrorSaysWhatIsTrueForThisHost) {
   EXPECT_THAT(ginnel({"status"}).err, HasSubstr("there is no node here yet"));
@@ -231,8 +231,8 @@ TEST_F(Verbs, AFailedReplyIsAnErrorAndPrintsNothing) {
 
 TEST_F(Verbs, ReplyRunsItsCommandForEachRequestAndAnswers) {
   // The daemon ends when it has both replies: until then `reply` lets its commands run.
-  serve([this, requests = std::make_shared<std::optional<control_api::Responder>>(),
-         replies = 0](const control_api::Request& r, const control_api::Responder& responder) mutable {
+  serve([this, requests = std::make_shared<std::optional<control_api::Responder>>(), replies = 0](
+            const control_api::Request& r, const control_api::Responder& responder) mutable {
     note(r);
     if (r.target == "/v1/reply") {
       responder.ok(R"({"v":1})");
@@ -495,8 +495,9 @@ TEST_F(Verbs, MsgToSeveralPrintsThoseThatFailed) {
   EXPECT_EQ(ran.exit, 6);
   EXPECT_EQ(ran.out, "eve E_UNKNOWN_PEER no such peer\n");
   // In `msg bob chat hello`, the user meant "chat" as a channel.
-  EXPECT_EQ(ran.err, "  -> if eve is a channel: --channel eve; if it belongs to the text: put all of "
-                     "that in quotes\n");
+  EXPECT_EQ(ran.err,
+            "  -> if eve is a channel: --channel eve; if it belongs to the text: put all of "
+            "that in quotes\n");
 }
 TEST_F(Verbs, MsgToOneThatFailsIsAnError) {
   answer(R"({"v":1,"failed":[{"peer":"eve","code":"E_UNKNOWN_PEER","text":"no such peer"}]})");
@@ -516,8 +517,8 @@ TEST_F(Verbs, WhatRunsUntilInterruptedSaysThatTheDaemonEnded) {
   write_enrolment();
   serve(lines({}));
   const std::vector<std::vector<std::string>> endless = {
-      {"events", "-f"},   {"log", "-f"},   {"sub"},
-      {"sub", "-n", "2"}, {"kv", "watch"}, {"reply", "c", "--", "cat"},
+      {"events", "-f"},     {"log", "-f"},   {"sub"},
+      {"sub", "-n", "2"},   {"kv", "watch"}, {"reply", "c", "--", "cat"},
       {"master", "--watch"}};
   for (const auto& words : endless) {
     const Ran ran = ginnel(words);
@@ -748,7 +749,7 @@ TEST_F(Verbs, ConfigSetKeepsTheFilePrivate) {
   write("ginnel.toml", "");
   std::filesystem::permissions(dir_ / "ginnel.toml", std::filesystem::perms(0600));
   ginnel({"config", "set", "tun.mtu", "1280"});
-  struct stat info {};
+  struct stat info{};
   ASSERT_EQ(stat((dir_ / "ginnel.toml").c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 0777, 0600u);
 }
@@ -782,8 +783,9 @@ TEST_F(Verbs, EventsOfANodeAreLinesForPeopleAndDocumentsForPrograms) {
   EXPECT_EQ(ginnel({"events", "-n", "5"}).out,
             "2026-11-24T06:02:32.123Z path_changed  bob: direct 1.2.3.4:5 -> relay-udp hub-a "
             "[R_SYMMETRIC_NAT]\n");
-  EXPECT_EQ(asked(), "POST /v1/events {\"follow\":false}\n"
-                     "POST /v1/events {\"follow\":false,\"last\":5}\n");
+  EXPECT_EQ(asked(),
+            "POST /v1/events {\"follow\":false}\n"
+            "POST /v1/events {\"follow\":false,\"last\":5}\n");
 }
 TEST_F(Verbs, LogIsLinesOfTimeLevelAndText) {
   serve([&](const control_api::Request&, const control_api::Responder& responder) {
@@ -848,7 +850,8 @@ TEST_F(Verbs, HelpAsJsonIsTheSameText) {
 }
 TEST_F(Verbs, JoinTakesAPublicAddressForAHubOnly) {
   write("token", "ginnel1-x");
-  const Ran ran = ginnel({"join", "--token-file", (dir_ / "token").string(), "--public", "1.2.3.4:5"});
+  const Ran ran =
+      ginnel({"join", "--token-file", (dir_ / "token").string(), "--public", "1.2.3.4:5"});
   EXPECT_EQ(ran.exit, 2);
   EXPECT_THAT(ran.err, HasSubstr("--public is for a hub"));
 }

@@ -75,8 +75,8 @@ Result<bool, Error> Sender::send(std::string_view data) const {
     context.out << text_for_people(context, *answer) << "\n";
   } else {
     for (const Json& row : failed) {
-      const std::string text = text_at(row, "peer") + " " + text_at(row, "code") + " " +
-                               text_at(row, "text") + "\n";
+      const std::string text =
+          text_at(row, "peer") + " " + text_at(row, "code") + " " + text_at(row, "text") + "\n";
       context.out << text_for_people(context, text);
     }
     note_channel(failed);
@@ -103,16 +103,16 @@ Result<void, Error> check_flags(const Arguments& arguments, Kind kind) {
 
 Outcome run_msg(Context& context, const Arguments& arguments) {
   if (arguments.has("--all") && arguments.words.size() > 1) {
-    return Fail(Error{Errc::kUsage, "msg --all: it goes to everybody, name no peers",
-                      "ginnel msg --help"});
+    return Fail(
+        Error{Errc::kUsage, "msg --all: it goes to everybody, name no peers", "ginnel msg --help"});
   }
   const auto timeout = seconds_of(arguments, "--timeout", "msg");
   if (!timeout) return Fail(timeout.error());
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   constexpr std::array<std::string_view, 4> kOfOneKind = {"--udp", "--all", "--ack", "--channel"};
-  const bool has_such = std::ranges::any_of(
-      kOfOneKind, [&](std::string_view flag) { return arguments.has(flag); });
+  const bool has_such =
+      std::ranges::any_of(kOfOneKind, [&](std::string_view flag) { return arguments.has(flag); });
   const bool asks = has_such || arguments.words.back() == "-";
   const Kind kind = asks ? kind_of(*client) : Kind::kNode;
   if (auto fits = check_flags(arguments, kind); !fits) return Fail(fits.error());

@@ -63,7 +63,7 @@ std::string wg_comments(const Json& exported, bool has_private_key) {
 
 // The shell has made the file of `> phone.conf`, usually so that everybody can read it.
 void make_output_private(const Context& context) {
-  struct stat file {};
+  struct stat file{};
   if (fstat(context.output_fd, &file) == 0 && S_ISREG(file.st_mode))
     (void)fchmod(context.output_fd, 0600);
 }

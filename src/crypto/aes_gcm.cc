@@ -68,8 +68,8 @@ std::size_t AesGcm::seal(Nonce nonce, ConstBytes aad, ConstBytes aad_tail, Const
   const Bytes tag = out.subspan(plaintext.size(), kTagBytes);
   int written = 0;
   GINNEL_ASSERT(EVP_CipherFinal_ex(context_.get(), raw(tag), &written) == 1);
-  GINNEL_ASSERT(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_AEAD_GET_TAG, kTagBytes,
-                                    tag.data()) == 1);
+  GINNEL_ASSERT(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_AEAD_GET_TAG, kTagBytes, tag.data()) ==
+                1);
   return plaintext.size() + kTagBytes;
 }
 
@@ -80,8 +80,8 @@ bool AesGcm::open(Nonce nonce, ConstBytes aad, ConstBytes aad_tail, ConstBytes s
   start(nonce, aad, aad_tail, kDecrypt);
   std::array<std::byte, kTagBytes> tag;
   std::ranges::copy(sealed.last(kTagBytes), tag.begin());
-  GINNEL_ASSERT(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_AEAD_SET_TAG, kTagBytes,
-                                    tag.data()) == 1);
+  GINNEL_ASSERT(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_AEAD_SET_TAG, kTagBytes, tag.data()) ==
+                1);
   if (!update(context_.get(), raw(out), ciphertext)) return false;
   int written = 0;
   return EVP_CipherFinal_ex(context_.get(), raw(Bytes(tag)), &written) == 1;

@@ -18,15 +18,18 @@ constexpr std::string_view kPlaintext =
 constexpr std::string_view kAad = "feedfacedeadbeeffeedfacedeadbeefabaddad2";
 constexpr GcmVector kVectors[] = {
     {"feffe9928665731c6d6a8f9467308308", "cafebabefacedbaddecaf888", kAad, kPlaintext,
-     "42831ec2217774244b7221b784d0d49ce3aa212f2c02a4e035c17e2329aca12e21d514b25466931c7d8f6a5aac84aa"
+     "42831ec2217774244b7221b784d0d49ce3aa212f2c02a4e035c17e2329aca12e21d514b25466931c7d8f6a5aac84a"
+     "a"
      "051ba30b396a0aac973d58e0915bc94fbc3221a5db94fae95ae7121a47"},
     {"feffe9928665731c6d6a8f9467308308feffe9928665731c", "cafebabefacedbaddecaf888", kAad,
      kPlaintext,
-     "3980ca0b3c00e841eb06fac4872a2757859e1ceaa6efd984628593b40ca1e19c7d773d00c144c525ac619d18c84a3f"
+     "3980ca0b3c00e841eb06fac4872a2757859e1ceaa6efd984628593b40ca1e19c7d773d00c144c525ac619d18c84a3"
+     "f"
      "4718e2448b2fe324d9ccda27102519498e80f1478f37ba55bd6d27618c"},
     {"feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308", "cafebabefacedbaddecaf888",
      kAad, kPlaintext,
-     "522dc1f099567d07f47f37a32a84427d643a8cdcbfe5c0c97598a2bd2555d1aa8cb08e48590dbb3da7b08b1056828838"
+     "522dc1f099567d07f47f37a32a84427d643a8cdcbfe5c0c97598a2bd2555d1aa8cb08e48590dbb3da7b08b1056828"
+     "838"
      "c5f61e6393ba7a0abcc9f66276fc6ece0f4e1768cddf8853bb2d551b"},
 };
 

@@ -11,10 +11,8 @@ namespace ginnel::crypto {
 namespace {
 
 template <class T>
-concept Printable = requires(const T& t) {
-  t.hex();
-}
-|| requires(std::ostream& out, const T& t) { out << t; };
+concept Printable =
+    requires(const T& t) { t.hex(); } || requires(std::ostream& out, const T& t) { out << t; };
 
 static_assert(!std::is_copy_constructible_v<SessionSecret>);
 static_assert(!std::is_copy_assignable_v<SessionSecret>);

@@ -1,9 +1,9 @@
 #include "daemon/bench_api.h"
 
-#include "io/clock.h"
-#include "runtime/control/document.h"
 #include "daemon/daemon.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
+#include "daemon/daemon.h"
+#include "daemon/peers.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
 #include "runtime/control/target.h"
-#include "daemon/daemon.h"
-#include "daemon/peers.h"
 
 namespace ginnel::runtime {
 
@@ -126,9 +126,11 @@ void ControlApi::peers(const Responder& responder) {
 
 void ControlApi::hubs(const Responder& responder) {
   json rows = json::array();
-  for (const auto& hub : daemon_.node().look().status(io::now()).hubs) rows.push_back(hub_json(hub));
+  for (const auto& hub : daemon_.node().look().status(io::now()).hubs)
+    rows.push_back(hub_json(hub));
   json out{{"v", 1}, {"hubs", std::move(rows)}, {"full_disks", json::array()}};
-  for (const Error& full : DiskTag::troubles(daemon_.node())) out["full_disks"].push_back(full.text);
+  for (const Error& full : DiskTag::troubles(daemon_.node()))
+    out["full_disks"].push_back(full.text);
   master_.complete(out);
   responder.ok(dump(out));
 }
@@ -194,8 +196,8 @@ void ControlApi::rotate_key(const Responder& responder) {
   const auto entropy = io::entropy();
   if (!entropy) return responder.fail(entropy.error());
   Rng rng(*entropy);
-  const auto begun =
-      daemon_.node().certificate().rotate_session_key(io::now(), crypto::SessionSecret::generate(rng));
+  const auto begun = daemon_.node().certificate().rotate_session_key(
+      io::now(), crypto::SessionSecret::generate(rng));
   if (!begun) return responder.fail(begun.error());
   rotating_ = responder;
 }

@@ -6,11 +6,10 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
-#include "node/node.h"
-#include "daemon/control_server/line_ring.h"
-#include "daemon/control_server/message.h"
 #include "daemon/access_api.h"
 #include "daemon/bench_api.h"
+#include "daemon/control_server/line_ring.h"
+#include "daemon/control_server/message.h"
 #include "daemon/guest_api.h"
 #include "daemon/lock_api.h"
 #include "daemon/map_api.h"
@@ -26,6 +25,7 @@
 #include "daemon/undelivered_log.h"
 #include "daemon/wait_api.h"
 #include "daemon/watch_api.h"
+#include "node/node.h"
 
 namespace ginnel::runtime {
 

@@ -6,11 +6,11 @@
 #include <cerrno>
 #include <cstring>
 
+#include "daemon/control_api.h"
+#include "daemon/daemon.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/file.h"
-#include "daemon/control_api.h"
-#include "daemon/daemon.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -11,9 +11,9 @@
 #include <filesystem>
 #include <memory>
 
+#include "daemon/control_server/server.h"
 #include "io/event_loop.h"
 #include "node/events.h"
-#include "daemon/control_server/server.h"
 
 namespace ginnel::runtime {
 

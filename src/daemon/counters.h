@@ -1,7 +1,7 @@
 // Collects the counters of the node and of its forwarding threads, and names them for /metrics.
 #pragma once
-#include "runtime/engine/engine.h"
 #include "daemon/web_ui/metrics.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::runtime {
 

@@ -4,16 +4,16 @@
 
 #include <algorithm>
 
-#include "io/clock.h"
-#include "runtime/config/ports.h"
-#include "runtime/control/document.h"
 #include "daemon/control_socket.h"
+#include "daemon/log/log.h"
 #include "daemon/node_page.h"
 #include "daemon/peers.h"
 #include "daemon/spare_memory.h"
 #include "daemon/stock_peers.h"
 #include "daemon/version.h"
-#include "daemon/log/log.h"
+#include "io/clock.h"
+#include "runtime/config/ports.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -95,9 +95,10 @@ void Daemon::open_etcd() {
   const auto last = node().mastership().master(io::now());
   const std::uint64_t least = last ? (last->fence >> etcd::kRevisionBits) + 1 : 0;
   const node::PeerRecord& self = node().self();
-  etcd::Campaign campaign(
-      self.id.text(), "ginnel/" + engine_.prepared().identity.enrolment.network_name,
-      config().hub->etcd_ttl, {.now = static_cast<std::uint64_t>(now) + kTermsAhead, .least = least});
+  etcd::Campaign campaign(self.id.text(),
+                          "ginnel/" + engine_.prepared().identity.enrolment.network_name,
+                          config().hub->etcd_ttl,
+                          {.now = static_cast<std::uint64_t>(now) + kTermsAhead, .least = least});
   etcd_.emplace(loop(), std::move(campaign), config().hub->etcd,
                 [this](const etcd::Holder& holder) {
                   const auto id = Id::parse(holder.who);
@@ -273,10 +274,12 @@ void Daemon::tell_hub(const node::HubChanged& changed) {
 void Daemon::tell_master() {
   const auto master = node().mastership().master(io::now());
   const auto id = master && master->is_present ? std::optional(master->id) : std::nullopt;
-  if (std::exchange(master_, id) == id) return;  // none at the start, or the same one by another term
+  if (std::exchange(master_, id) == id)
+    return;  // none at the start, or the same one by another term
   if (!id) return tell(NodeEvents::plain("master_lost", "the hubs have no Master", this_moment()));
   const std::string name = info_of(node(), *id).name;
-  tell(NodeEvents::plain("master", (name.empty() ? id->text() : name) + " is Master", this_moment()));
+  tell(NodeEvents::plain("master", (name.empty() ? id->text() : name) + " is Master",
+                         this_moment()));
 }
 
 // Reports new addresses and the sleep of the machine as events. After each change of the host's

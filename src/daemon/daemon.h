@@ -8,11 +8,11 @@
 #pragma once
 #include <memory>
 
-#include "io/signals.h"
 #include "daemon/control_server/line_ring.h"
 #include "daemon/control_server/message.h"
 #include "daemon/device_upkeep.h"
 #include "daemon/disk_tag.h"
+#include "daemon/dns/names.h"
 #include "daemon/documents.h"
 #include "daemon/guest_names.h"
 #include "daemon/node_events.h"
@@ -20,9 +20,9 @@
 #include "daemon/route_keeper.h"
 #include "daemon/traffic_rates.h"
 #include "daemon/tun_link.h"
+#include "io/signals.h"
 #include "runtime/engine/engine.h"
 #include "runtime/etcd/client.h"
-#include "daemon/dns/names.h"
 
 namespace ginnel::runtime {
 

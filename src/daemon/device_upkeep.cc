@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "io/clock.h"
 #include "daemon/host_network/device_loss.h"
+#include "io/clock.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -8,10 +8,10 @@
 #pragma once
 #include <functional>
 
-#include "io/event_loop.h"
-#include "daemon/tun_link.h"
-#include "runtime/engine/host_network.h"
 #include "daemon/host_network/upkeep.h"
+#include "daemon/tun_link.h"
+#include "io/event_loop.h"
+#include "runtime/engine/host_network.h"
 
 namespace ginnel::runtime {
 

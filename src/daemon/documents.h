@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "daemon/traffic_rates.h"
 #include "node/events.h"
 #include "node/snapshot.h"
-#include "daemon/traffic_rates.h"
 #include "runtime/portmap/report.h"
 
 namespace ginnel::runtime {
@@ -14,9 +14,9 @@ namespace ginnel::runtime {
 struct DaemonFacts {
   std::string version;
   double uptime_seconds = 0;
-  std::string listen;      // "ADDR:PORT"
+  std::string listen;  // "ADDR:PORT"
   portmap::Report port_mapping;
-  std::string page;        // its URL; empty: none is served
+  std::string page;  // its URL; empty: none is served
   bool tun = false;
   std::optional<Error> no_tun;  // why there is no TUN device; empty: it exists or is not wanted
   // Address ranges, short names and ports that this host uses for something else. They do not lead
@@ -26,8 +26,8 @@ struct DaemonFacts {
   std::vector<Error> full_disks;  // of other hubs
   std::size_t mtu = 0;
   bool hub = false;
-  bool lacks_public = false;           // it is a hub to which no token can lead
-  std::vector<node::Notice> warnings;  // the recent ones
+  bool lacks_public = false;            // it is a hub to which no token can lead
+  std::vector<node::Notice> warnings;   // the recent ones
   const TrafficRates* rates = nullptr;  // the rates that the daemon measures
 };
 

@@ -3,12 +3,12 @@
 #include <spdlog/spdlog.h>
 
 #include "base/printable.h"
-#include "io/clock.h"
-#include "runtime/control/document.h"
-#include "runtime/control/error_document.h"
 #include "daemon/daemon.h"
 #include "daemon/peers.h"
 #include "daemon/wg_export.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
+#include "runtime/control/error_document.h"
 
 namespace ginnel::runtime {
 namespace {

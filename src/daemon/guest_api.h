@@ -6,8 +6,8 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
-#include "node/node.h"
 #include "daemon/control_server/message.h"
+#include "node/node.h"
 
 namespace ginnel::runtime {
 

@@ -2,8 +2,8 @@
 //
 // It lives on the loop's thread.
 #pragma once
-#include "runtime/engine/engine.h"
 #include "daemon/dns/guest_dns.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::runtime {
 

@@ -1,10 +1,10 @@
 #include "daemon/lock_api.h"
 
+#include "daemon/daemon.h"
+#include "daemon/peers.h"
 #include "io/clock.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/daemon.h"
-#include "daemon/peers.h"
 
 namespace ginnel::runtime {
 

@@ -2,10 +2,10 @@
 
 #include <set>
 
-#include "io/clock.h"
-#include "runtime/control/document.h"
 #include "daemon/daemon.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -60,11 +60,12 @@ nlohmann::json map_json(const node::Node& node, Instant now, const Id& hub,
     all.insert(from.node);
     for (const control::LinkReport& link : from.links) {
       all.insert(link.peer);
-      rows.push_back({{"from", from.node.text()},
-                      {"to", link.peer.text()},
-                      {"path", path_kind_name(link.path)},
-                      {"rtt", link.rtt_us == 0 ? nlohmann::json() : nlohmann::json(link.rtt_us / 1e6)},
-                      {"loss", link.loss_per_65536 / 65536.0}});
+      rows.push_back(
+          {{"from", from.node.text()},
+           {"to", link.peer.text()},
+           {"path", path_kind_name(link.path)},
+           {"rtt", link.rtt_us == 0 ? nlohmann::json() : nlohmann::json(link.rtt_us / 1e6)},
+           {"loss", link.loss_per_65536 / 65536.0}});
     }
   }
   nlohmann::json nodes = nlohmann::json::array();

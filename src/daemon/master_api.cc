@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/causes.h"
+#include "daemon/daemon.h"
+#include "daemon/peers.h"
 #include "io/clock.h"
 #include "proto/election/voters.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/daemon.h"
-#include "daemon/peers.h"
 
 namespace ginnel::runtime {
 namespace {

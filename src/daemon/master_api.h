@@ -5,9 +5,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "daemon/control_server/message.h"
 #include "io/event_loop.h"
 #include "node/node.h"
-#include "daemon/control_server/message.h"
 
 namespace ginnel::runtime {
 

@@ -2,12 +2,12 @@
 
 #include "base/peer_text.h"
 #include "base/timers.h"
-#include "io/clock.h"
-#include "runtime/control/document.h"
-#include "runtime/control/error_document.h"
 #include "daemon/daemon.h"
 #include "daemon/patience.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
+#include "runtime/control/error_document.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -69,8 +69,8 @@ void MessageApi::send_acked(const json& body, const Message& message, const Resp
     const auto why = why_it_lasts(daemon_.node(), io::now(), peer);
     if (why) responder.note(waiting_text(*why, deadline));
   }
-  daemon_.node().messages().send_acked(io::now(), call, message.peers, message.channel, message.data,
-                            deadline);
+  daemon_.node().messages().send_acked(io::now(), call, message.peers, message.channel,
+                                       message.data, deadline);
 }
 
 void MessageApi::settle(const node::AckSettled& settled) {
@@ -93,8 +93,9 @@ void MessageApi::send_now(const json& body, const Message& message, const Respon
   node::Node& node = daemon_.node();
   json failed = json::array();
   for (const std::string& peer : message.peers) {
-    const auto sent = datagram ? node.messages().send_datagram(io::now(), peer, message.channel, message.data)
-                               : node.messages().send(io::now(), peer, message.channel, message.data);
+    const auto sent =
+        datagram ? node.messages().send_datagram(io::now(), peer, message.channel, message.data)
+                 : node.messages().send(io::now(), peer, message.channel, message.data);
     if (!sent) failed.push_back(control_api::failed_json(peer, sent.error()));
   }
   responder.ok(dump({{"v", 1}, {"failed", std::move(failed)}}));
@@ -154,8 +155,8 @@ std::optional<Error> MessageApi::try_peer(const Waiting& waiting, const std::str
   if (may_appear) return Error{Errc::kWouldBlock, "", ""};
   // A program may send to its own node (Node::send), but who types this has taken the wrong host;
   // unless the same command runs on all of them.
-  const auto id = peer == kMasterText ? daemon_.node().resolve(peer)
-                                      : resolve_other(daemon_.node(), peer);
+  const auto id =
+      peer == kMasterText ? daemon_.node().resolve(peer) : resolve_other(daemon_.node(), peer);
   if (!id) return id.error();
   const Message& message = waiting.message;
   const auto sent = daemon_.node().messages().send(io::now(), peer, message.channel, message.data);

@@ -1,7 +1,7 @@
 #include "daemon/node_cluster.h"
 
-#include "io/clock.h"
 #include "daemon/cluster/documents.h"
+#include "io/clock.h"
 
 namespace ginnel::runtime {
 

@@ -2,8 +2,8 @@
 //
 // It lives on the loop's thread.
 #pragma once
-#include "node/node.h"
 #include "daemon/cluster/cluster_api.h"
+#include "node/node.h"
 
 namespace ginnel::runtime {
 

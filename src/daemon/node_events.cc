@@ -57,8 +57,8 @@ bool is_same_way(const PathInfo& a, const PathInfo& b) {
 Document path_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::Time at) {
   // The path has the same kind and another address. So the peer or its NAT has moved.
   const bool roamed = before.kind == peer.path.kind && !is_relayed(before);
-  const std::string text = peer.name + (roamed ? " roamed: " : ": ") + way_text(before) + " -> " +
-                           way_text(peer.path);
+  const std::string text =
+      peer.name + (roamed ? " roamed: " : ": ") + way_text(before) + " -> " + way_text(peer.path);
   const std::string reason = is_relayed(peer.path) ? peer.path.reason : "";
   Document out = head(roamed ? "roamed" : "path_changed", "info", reason, text, at);
   out["peer"] = name_of(peer);
@@ -178,10 +178,10 @@ std::optional<Document> NodeEvents::note_addresses(const std::vector<Address>& a
     texts.push_back(address.text());
     list += (list.empty() ? "" : ", ") + address.text();
   }
-  Document out = head("addresses_changed", "info", "",
-                      list.empty() ? "this host has no address any more"
-                                   : "this host's addresses are now " + list,
-                      at);
+  Document out = head(
+      "addresses_changed", "info", "",
+      list.empty() ? "this host has no address any more" : "this host's addresses are now " + list,
+      at);
   out["addresses"] = std::move(texts);
   return out;
 }

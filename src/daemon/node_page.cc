@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <charconv>
 
-#include "io/clock.h"
-#include "runtime/control/document.h"
 #include "daemon/counters.h"
 #include "daemon/web_ui/tap.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -5,9 +5,9 @@
 #pragma once
 #include "daemon/control_socket.h"
 #include "daemon/documents.h"
-#include "runtime/engine/engine.h"
 #include "daemon/web_ui/roll_call.h"
 #include "daemon/web_ui/site.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::runtime {
 

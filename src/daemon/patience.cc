@@ -16,7 +16,8 @@ std::optional<std::string> why_it_lasts(const node::Node& node, Instant now,
 }
 
 std::string nobody_takes(const node::NotServedYet& waiting) {
-  return "no program on " + waiting.peer_text + " takes channel " + waiting.channel + " yet; waiting";
+  return "no program on " + waiting.peer_text + " takes channel " + waiting.channel +
+         " yet; waiting";
 }
 
 std::string waiting_text(const std::string& why, Nanoseconds left) {

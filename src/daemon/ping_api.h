@@ -6,9 +6,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "daemon/control_server/message.h"
 #include "io/event_loop.h"
 #include "node/events.h"
-#include "daemon/control_server/message.h"
 
 namespace ginnel::runtime {
 

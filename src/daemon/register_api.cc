@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/rfc3339.h"
-#include "io/clock.h"
-#include "runtime/control/document.h"
 #include "daemon/daemon.h"
 #include "daemon/documents.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
 #include "runtime/identity_store/key_file.h"
 
 namespace ginnel::runtime {
@@ -185,7 +185,8 @@ RegisterApi::Answer RegisterApi::take_network_key() {
 
 RegisterApi::Answer RegisterApi::cancel(const json& body) {
   const std::string id = text_at(body, "id");
-  if (auto done = daemon_.node().hub().cancel_invite(io::now(), id); !done) return Fail(done.error());
+  if (auto done = daemon_.node().hub().cancel_invite(io::now(), id); !done)
+    return Fail(done.error());
   return json{{"v", 1}, {"id", id}};
 }
 

@@ -7,8 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "node/node.h"
 #include "daemon/control_server/message.h"
+#include "node/node.h"
 
 namespace ginnel::runtime {
 

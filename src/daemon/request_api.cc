@@ -1,11 +1,11 @@
 #include "daemon/request_api.h"
 
-#include "io/clock.h"
-#include "runtime/control/document.h"
-#include "runtime/control/error_document.h"
 #include "daemon/daemon.h"
 #include "daemon/patience.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
+#include "runtime/control/error_document.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -149,8 +149,8 @@ void RequestApi::reply(const json& body, const Responder& responder) {
   ReplyCode code = body.value("failed", false) ? ReplyCode::kFailed : ReplyCode::kAnswered;
   if (body.value("denied", false)) code = ReplyCode::kDenied;
   const auto sent = daemon_.node().requests().reply(io::now(), open.from, open.id, code, *data);
-  const bool stays = !sent && (sent.error().code == Errc::kWouldBlock ||
-                               sent.error().code == Errc::kTooLarge);
+  const bool stays =
+      !sent && (sent.error().code == Errc::kWouldBlock || sent.error().code == Errc::kTooLarge);
   if (!stays) {
     if (const auto it = repliers_.find(open.replier); it != repliers_.end()) {
       it->second.having.erase(found->first);

@@ -13,9 +13,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "daemon/control_server/message.h"
 #include "io/clock.h"
 #include "node/events.h"
-#include "daemon/control_server/message.h"
 
 namespace ginnel::runtime {
 
@@ -62,7 +62,7 @@ class RequestApi {
   // The first number is the time in microseconds. So an answer that was meant for an earlier run of
   // the daemon never matches a request of this run.
   std::uint64_t next_ = static_cast<std::uint64_t>(io::wall().ns / 1000);
-  std::map<std::uint64_t, Responder> asking_;   // by call number; the core limits them
+  std::map<std::uint64_t, Responder> asking_;  // by call number; the core limits them
   std::map<std::uint64_t, Replier> repliers_;
   std::map<std::uint64_t, Open> open_;          // by the number in the replier's line
   std::set<std::pair<std::string, Id>> ready_;  // channels whose next request may be ready

@@ -1,9 +1,9 @@
 #include "daemon/route_api.h"
 
-#include "runtime/config/edit.h"
-#include "runtime/control/document.h"
 #include "daemon/daemon.h"
 #include "daemon/peers.h"
+#include "runtime/config/edit.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -5,8 +5,8 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
-#include "runtime/config/config.h"
 #include "daemon/control_server/message.h"
+#include "runtime/config/config.h"
 
 namespace ginnel::runtime {
 

@@ -1,8 +1,8 @@
 #include "daemon/route_keeper.h"
 
-#include "io/clock.h"
-#include "daemon/peers.h"
 #include "daemon/host_network/nftables.h"
+#include "daemon/peers.h"
+#include "io/clock.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -3,11 +3,11 @@
 //
 // It lives on the loop's thread, while a TUN device is up. Its end undoes all changes of the host.
 #pragma once
-#include "daemon/tun_link.h"
-#include "runtime/engine/engine.h"
 #include "daemon/host_network/host_router.h"
 #include "daemon/host_network/host_routes.h"
 #include "daemon/host_network/upkeep.h"
+#include "daemon/tun_link.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::runtime {
 

@@ -1,11 +1,11 @@
 // The process around a Daemon: its limits, its log, and what systemd is told.
 #include "daemon/run_daemon.h"
 
-#include "io/descriptor_limit.h"
 #include "daemon/daemon.h"
-#include "daemon/spare_memory.h"
 #include "daemon/log/log.h"
+#include "daemon/spare_memory.h"
 #include "daemon/systemd/systemd.h"
+#include "io/descriptor_limit.h"
 
 namespace ginnel::runtime {
 

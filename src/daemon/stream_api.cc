@@ -7,12 +7,12 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "daemon/daemon.h"
+#include "daemon/peers.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/daemon.h"
-#include "daemon/peers.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -129,7 +129,7 @@ void StreamApi::open(const json& body, const Responder& responder) {
     if (opening_.erase(call) != 0) daemon_.node().cancel(call);
   });
   daemon_.node().streams().open(io::now(), call, peer, channel,
-                             seconds_at(body, "timeout", kDefaultOpenTime));
+                                seconds_at(body, "timeout", kDefaultOpenTime));
 }
 
 void StreamApi::serve(const json& body, const Responder& responder) {

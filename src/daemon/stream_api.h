@@ -15,9 +15,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/rng.h"
+#include "daemon/control_server/message.h"
 #include "io/event_loop.h"
 #include "node/events.h"
-#include "daemon/control_server/message.h"
 #include "runtime/streams/packet.h"
 
 namespace ginnel::runtime {
@@ -59,8 +59,8 @@ class StreamApi {
   struct Bridge {
     io::Fd fd;
     std::optional<node::StreamId> id;
-    ByteVector from_program;    // the rest of a packet for which the stream has no room
-    ByteVector to_program;      // a packet for which the socket had no room; first byte: its kind
+    ByteVector from_program;  // the rest of a packet for which the stream has no room
+    ByteVector to_program;    // a packet for which the socket had no room; first byte: its kind
     bool program_ended = false;
     bool end_told = false;      // the program knows that the peer has finished, or the error
     bool failed = false;        // the program was told an error; nothing follows it

@@ -6,10 +6,10 @@
 #include <atomic>
 
 #include "base/rfc3339.h"
-#include "io/clock.h"
-#include "runtime/control/document.h"
 #include "daemon/daemon.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -13,9 +13,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "daemon/control_server/message.h"
 #include "io/event_loop.h"
 #include "node/events.h"
-#include "daemon/control_server/message.h"
 
 namespace ginnel::runtime {
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/instant.h"
-#include "node/snapshot.h"
 #include "daemon/web_ui/rate_history.h"
+#include "node/snapshot.h"
 
 namespace ginnel::runtime {
 

@@ -25,8 +25,8 @@ class UndeliveredLog {
 
  private:
   struct Row {
-    Instant next;             // no new line before this time
-    std::size_t unsaid = 0;   // messages since the last line
+    Instant next;            // no new line before this time
+    std::size_t unsaid = 0;  // messages since the last line
   };
   std::map<std::string, Row> rows_;
 };

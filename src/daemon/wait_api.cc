@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/peer_text.h"
-#include "io/clock.h"
-#include "runtime/control/document.h"
 #include "daemon/daemon.h"
 #include "daemon/documents.h"
 #include "daemon/patience.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -5,9 +5,9 @@
 #include <list>
 #include <nlohmann/json.hpp>
 
+#include "daemon/control_server/message.h"
 #include "io/event_loop.h"
 #include "node/snapshot.h"
-#include "daemon/control_server/message.h"
 
 namespace ginnel::runtime {
 
@@ -29,8 +29,8 @@ class WaitApi {
   // One run of `ginnel wait`.
   struct Condition {
     control_api::Responder responder;
-    std::string what;  // "online", "direct", "names", "hub"
-    std::string peer;  // empty: this node
+    std::string what;                 // "online", "direct", "names", "hub"
+    std::string peer;                 // empty: this node
     std::vector<std::string> places;  // for "hub": one that answers at any of them
     std::optional<Instant> deadline;
     std::optional<Instant> tell_at;  // when to tell the caller why it waits; nullopt: done

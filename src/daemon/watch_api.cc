@@ -1,10 +1,10 @@
 #include "daemon/watch_api.h"
 
+#include "daemon/daemon.h"
+#include "daemon/documents.h"
 #include "io/clock.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/daemon.h"
-#include "daemon/documents.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -1,9 +1,9 @@
 #include "daemon/wg_export.h"
 
+#include "daemon/daemon.h"
 #include "io/clock.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/values.h"
-#include "daemon/daemon.h"
 
 namespace ginnel::runtime {
 namespace {

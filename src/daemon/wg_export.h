@@ -14,8 +14,8 @@ class Daemon;
 
 struct ExportRequest {
   std::string name;
-  std::string public_key;  // the peer's key in base64
-  std::string endpoint;    // "HOST:PORT" for the peer; empty: this node decides
+  std::string public_key;         // the peer's key in base64
+  std::string endpoint;           // "HOST:PORT" for the peer; empty: this node decides
   std::vector<std::string> tags;  // "key=value"
   bool as_exit = false;           // all packets of the peer go through the tunnel
 };

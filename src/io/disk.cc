@@ -27,10 +27,10 @@ fs::path nearest_existing(fs::path folder) {
 
 // The highest parent folder that is on the same disk.
 fs::path mount_point(fs::path folder) {
-  struct stat own {};
+  struct stat own{};
   if (::stat(folder.c_str(), &own) != 0) return folder;
   while (folder.has_relative_path()) {
-    struct stat above {};
+    struct stat above{};
     const fs::path parent = folder.parent_path();
     if (::stat(parent.c_str(), &above) != 0 || above.st_dev != own.st_dev) break;
     folder = parent;

@@ -152,8 +152,8 @@ void EventLoop::run() {
 void EventLoop::run_once(std::optional<Nanoseconds> max_wait) {
   arm_timer();
   std::array<epoll_event, kEventsPerRound> events;
-  const int count = ::epoll_wait(epoll_.get(), events.data(), kEventsPerRound,
-                                 to_milliseconds(max_wait));
+  const int count =
+      ::epoll_wait(epoll_.get(), events.data(), kEventsPerRound, to_milliseconds(max_wait));
   for (std::size_t i = 0; count > 0 && i < static_cast<std::size_t>(count); ++i) {
     dispatch(events[i].data.u64, events[i].events);
   }
@@ -186,8 +186,8 @@ void EventLoop::dispatch(std::uint64_t tag, std::uint32_t events) {
   }
   const bool broken = (events & (EPOLLERR | EPOLLHUP)) != 0;
   const std::shared_ptr<Handler> handler = it->second.handler;
-  (*handler)({.read = broken || (events & EPOLLIN) != 0,
-              .write = broken || (events & EPOLLOUT) != 0});
+  (*handler)(
+      {.read = broken || (events & EPOLLIN) != 0, .write = broken || (events & EPOLLOUT) != 0});
 }
 
 // An alarm that sets itself again while ringing waits for the next round. Otherwise an alarm that

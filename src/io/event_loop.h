@@ -58,7 +58,7 @@ class EventLoop {
   // accept this descriptor).
   Result<void, Error> watch(int fd, Interest interest, Handler handler);
   void set_interest(int fd, Interest interest);  // of a watched descriptor
-  void unwatch(int fd);  // does nothing if it is not watched
+  void unwatch(int fd);                          // does nothing if it is not watched
 
   // An alarm rings once, when its time has come; then it is stopped.
   Alarm add_alarm(Task task);

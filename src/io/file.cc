@@ -130,8 +130,7 @@ Result<void, Error> make_folder(const std::filesystem::path& folder, mode_t mode
   return Fail(std::move(refused));
 }
 
-Result<ByteVector, Error> read_file(const std::filesystem::path& path,
-                                    const ReadOptions& options) {
+Result<ByteVector, Error> read_file(const std::filesystem::path& path, const ReadOptions& options) {
   // O_NONBLOCK: a FIFO put in a file's place must not hang us.
   const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (!fd) return Fail(file_error(errno, "read", path));
@@ -157,10 +156,10 @@ Result<ByteVector, Error> read_file(const std::filesystem::path& path,
     size += static_cast<std::size_t>(got);
   }
   if (size > options.bytes_max) {
-    return Fail(Error{Errc::kFile,
-                      "read " + path.string() + ": longer than " +
-                          std::to_string(options.bytes_max) + " bytes",
-                      {}});
+    return Fail(Error{
+        Errc::kFile,
+        "read " + path.string() + ": longer than " + std::to_string(options.bytes_max) + " bytes",
+        {}});
   }
   bytes.resize(size);
   return bytes;

@@ -42,7 +42,7 @@ Result<void, Error> write_file(const std::filesystem::path& path, ConstBytes byt
 
 struct ReadOptions {
   std::size_t bytes_max = std::size_t{1} << 20;  // longer files are refused
-  bool secret = false;  // refuse a file that group or others can read
+  bool secret = false;                           // refuse a file that group or others can read
 };
 // Errors: kFile (missing, longer than bytes_max, not a regular file), kPermission, kKeyFileMode
 // (the hint is the command that repairs it).

@@ -97,17 +97,18 @@ Netlink::Reply Netlink::exchange(NetlinkRequest& request, Visit&& visit) {
     const ssize_t got = ::recv(fd_.get(), buffer_.data(), buffer_.size(), 0);
     if (got < 0 && errno == EINTR) continue;
     if (got <= 0) return {got < 0 ? errno : EIO};
-    for_each_message(std::span(buffer_).first(static_cast<std::size_t>(got)),
-                     [&](const nlmsghdr& header, ConstBytes payload) {
-      if (header.nlmsg_seq != sequence) return;  // the rest of an exchange that failed half-way
-      reply.interrupted = reply.interrupted || (header.nlmsg_flags & NLM_F_DUMP_INTR) != 0;
-      if (header.nlmsg_type == NLMSG_ERROR) {
-        const auto error = front_as<nlmsgerr>(payload);
-        reply.number = error ? -error->error : EBADMSG;
-      }
-      done = done || header.nlmsg_type == NLMSG_ERROR || header.nlmsg_type == NLMSG_DONE;
-      if (!done) visit(header.nlmsg_type, payload);
-    });
+    for_each_message(
+        std::span(buffer_).first(static_cast<std::size_t>(got)),
+        [&](const nlmsghdr& header, ConstBytes payload) {
+          if (header.nlmsg_seq != sequence) return;  // the rest of an exchange that failed half-way
+          reply.interrupted = reply.interrupted || (header.nlmsg_flags & NLM_F_DUMP_INTR) != 0;
+          if (header.nlmsg_type == NLMSG_ERROR) {
+            const auto error = front_as<nlmsgerr>(payload);
+            reply.number = error ? -error->error : EBADMSG;
+          }
+          done = done || header.nlmsg_type == NLMSG_ERROR || header.nlmsg_type == NLMSG_DONE;
+          if (!done) visit(header.nlmsg_type, payload);
+        });
   }
   return reply;
 }

@@ -99,8 +99,11 @@ TEST(Netlink, RouteWithGatewaySourceAndTableIsReadBack) {
     EXPECT_TRUE(netlink->set_link(kLoopback, {.up = true}));
     const Address mine = Address::v4(10, 66, 0, 2);
     EXPECT_TRUE(netlink->add_address({.index = kLoopback, .address = mine, .length = 112}));
-    const Route wanted{.target = *Prefix::parse("0.0.0.0/0"), .index = kLoopback,
-                       .gateway = Address::v4(10, 66, 0, 1), .source = mine, .table = 1000};
+    const Route wanted{.target = *Prefix::parse("0.0.0.0/0"),
+                       .index = kLoopback,
+                       .gateway = Address::v4(10, 66, 0, 1),
+                       .source = mine,
+                       .table = 1000};
     const auto added = netlink->add_route(wanted);
     EXPECT_TRUE(added) << added.error().text;
     EXPECT_EQ(find_route(*netlink, wanted.target), wanted);

@@ -11,8 +11,8 @@
 namespace ginnel::io {
 namespace {
 
-constexpr std::uint32_t kGroups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
-                                  RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
+constexpr std::uint32_t kGroups =
+    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE;
 
 template <class Change, class Parsed>
 std::optional<NetworkChange> change_of(const Parsed& state, bool removed) {
@@ -70,10 +70,10 @@ bool NetworkMonitor::receive() {
   if (got <= 0) return false;
   for_each_message(std::span(buffer_).first(static_cast<std::size_t>(got)),
                    [&](const nlmsghdr& header, ConstBytes payload) {
-    if (auto change = parse_change(header.nlmsg_type, payload)) {
-      changes_.push_back(*std::move(change));
-    }
-  });
+                     if (auto change = parse_change(header.nlmsg_type, payload)) {
+                       changes_.push_back(*std::move(change));
+                     }
+                   });
   return true;
 }
 

@@ -9,8 +9,8 @@
 
 namespace ginnel::io {
 
-std::optional<Interface> parse_interface(ConstBytes payload);       // RTM_NEWLINK, RTM_DELLINK
+std::optional<Interface> parse_interface(ConstBytes payload);  // RTM_NEWLINK, RTM_DELLINK
 std::optional<InterfaceAddress> parse_interface_address(ConstBytes payload);  // RTM_{NEW,DEL}ADDR
-std::optional<Route> parse_route(ConstBytes payload);               // RTM_NEWROUTE, RTM_DELROUTE
+std::optional<Route> parse_route(ConstBytes payload);  // RTM_NEWROUTE, RTM_DELROUTE
 
 }  // namespace ginnel::io

@@ -44,12 +44,12 @@ struct InterfaceAddress {
 struct Route {
   Prefix target{};
   InterfaceIndex index{};  // where it leads; 0 for routes with several next hops
-  Address gateway{};     // unspecified: on link
-  Address source{};      // preferred source; unspecified: the kernel's choice
+  Address gateway{};       // unspecified: on link
+  Address source{};        // preferred source; unspecified: the kernel's choice
   std::uint32_t metric = 0;
   std::uint32_t table = kMainTable;
-  bool unicast = true;        // false: blackhole, unreachable, local, broadcast, ...
-  bool is_default() const;    // also the halves that VPNs use: up to 3 bits long
+  bool unicast = true;      // false: blackhole, unreachable, local, broadcast, ...
+  bool is_default() const;  // also the halves that VPNs use: up to 3 bits long
   friend bool operator==(const Route&, const Route&) = default;
 };
 

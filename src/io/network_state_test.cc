@@ -7,8 +7,8 @@ namespace {
 
 Prefix range(const char* text) { return *Prefix::parse(text); }
 
-const std::vector<Interface> kInterfaces = {
-    {.index = InterfaceIndex(2), .name = "eth0"}, {.index = InterfaceIndex(7), .name = "corp0"}};
+const std::vector<Interface> kInterfaces = {{.index = InterfaceIndex(2), .name = "eth0"},
+                                            {.index = InterfaceIndex(7), .name = "corp0"}};
 
 TEST(RangeClash, OverlappingAddressIsNamedWithItsInterface) {
   const std::vector<InterfaceAddress> addresses = {
@@ -55,8 +55,7 @@ TEST(RangeClash, DefaultRoutesAndDeadEndsDoNotCount) {
 TEST(RangeClash, OurOwnDeviceIsNoClash) {
   const std::vector<InterfaceAddress> addresses = {
       {.index = InterfaceIndex(7), .address = Address::v4(10, 66, 0, 1), .length = 112}};
-  const std::vector<Route> routes = {
-      {.target = range("10.66.0.0/16"), .index = InterfaceIndex(7)}};
+  const std::vector<Route> routes = {{.target = range("10.66.0.0/16"), .index = InterfaceIndex(7)}};
   const Prefix wanted = range("10.66.0.0/16");
   EXPECT_TRUE(find_clash(wanted, kInterfaces, addresses, routes));
   EXPECT_FALSE(find_clash(wanted, kInterfaces, addresses, routes, InterfaceIndex(7)));

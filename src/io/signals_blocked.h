@@ -4,8 +4,8 @@
 //
 //   thread_ = thread_without_signals([this] { run(); });
 #pragma once
-#include <csignal>
 #include <pthread.h>
+#include <csignal>
 
 #include <thread>
 #include <utility>

@@ -28,8 +28,8 @@ std::string in_namespace(Body&& body) {
 
 // Runs a block of a test in a namespace. If that is impossible, the test is skipped, with the
 // reason.
-#define IN_NAMESPACE(...)                                           \
-  do {                                                              \
+#define IN_NAMESPACE(...)                                                  \
+  do {                                                                     \
     const std::string why_not = ginnel::io::in_namespace([&] __VA_ARGS__); \
-    if (!why_not.empty()) GTEST_SKIP() << why_not;                  \
+    if (!why_not.empty()) GTEST_SKIP() << why_not;                         \
   } while (false)

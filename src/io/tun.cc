@@ -28,8 +28,9 @@ Error open_error(int number) {
   Error error = system_error(number, Errc::kNoTun, std::string("open ") + kDevice);
   const bool missing = number == ENOENT || number == ENODEV || number == ENXIO;
   if (missing) {
-    error.hint = "modprobe tun; in a container, give it the device (--device /dev/net/tun) and "
-                 "CAP_NET_ADMIN. Messages work without it (tun.enable = \"no\")";
+    error.hint =
+        "modprobe tun; in a container, give it the device (--device /dev/net/tun) and "
+        "CAP_NET_ADMIN. Messages work without it (tun.enable = \"no\")";
   }
   if (error.code == Errc::kPermission) error.hint = "run as root, or make the device readable";
   return error;
@@ -39,8 +40,9 @@ Error attach_error(int number, const std::string& name) {
   const std::string shown = name.substr(0, name.find('%'));  // "ginnel%d": any number
   Error error = system_error(number, Errc::kNoTun, "make the TUN device " + shown);
   if (error.code == Errc::kPermission) {
-    error.hint = "a TUN device needs root or CAP_NET_ADMIN (systemd: AmbientCapabilities=). "
-                 "Messages work without it (tun.enable = \"no\")";
+    error.hint =
+        "a TUN device needs root or CAP_NET_ADMIN (systemd: AmbientCapabilities=). "
+        "Messages work without it (tun.enable = \"no\")";
   } else if (number == EBUSY) {
     error.hint = "another program has it open: stop that one";
   } else if (number == EINVAL) {
@@ -59,11 +61,11 @@ TunResult failed(int number) {
 
 }  // namespace
 
-Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) {
-  return attach(options);
-}
+Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) { return attach(options); }
 
-Result<std::unique_ptr<Tun>, Error> Tun::open_queue() const { return attach({.name = name_, .multi_queue = true}); }
+Result<std::unique_ptr<Tun>, Error> Tun::open_queue() const {
+  return attach({.name = name_, .multi_queue = true});
+}
 
 Result<std::unique_ptr<Tun>, Error> Tun::attach(const TunOptions& options) {
   ifreq request{};

@@ -96,9 +96,19 @@ std::uint16_t ones_sum(ConstBytes bytes, std::uint32_t sum = 0) {
 ByteVector udp_headers(std::uint16_t port, std::size_t payload) {
   ByteVector out(kIpBytes + kUdpBytes);
   const auto udp_length = static_cast<std::uint16_t>(kUdpBytes + payload);
-  Writer(out).u8(0x45).u8(0).u16be(static_cast<std::uint16_t>(kIpBytes + udp_length)).u32be(0x4000)
-      .u8(64).u8(17).u16be(0).put(kPeer.wire()).put(kMine.wire())
-      .u16be(7777).u16be(port).u16be(udp_length)
+  Writer(out)
+      .u8(0x45)
+      .u8(0)
+      .u16be(static_cast<std::uint16_t>(kIpBytes + udp_length))
+      .u32be(0x4000)
+      .u8(64)
+      .u8(17)
+      .u16be(0)
+      .put(kPeer.wire())
+      .put(kMine.wire())
+      .u16be(7777)
+      .u16be(port)
+      .u16be(udp_length)
       .u16be(ones_sum(kMine.wire(), ones_sum(kPeer.wire(), 17u + udp_length)));
   const auto checksum = static_cast<std::uint16_t>(~ones_sum(std::span(out).first(kIpBytes)));
   out[10] = static_cast<std::byte>(checksum >> 8);
@@ -115,10 +125,10 @@ VnetHeader needs_checksum() {
   return header;
 }
 
-#define WITH_TUN(...)                                                                \
-  do {                                                                               \
+#define WITH_TUN(...)                                                                            \
+  do {                                                                                           \
     if (::access("/dev/net/tun", R_OK | W_OK) != 0) GTEST_SKIP() << "no access to /dev/net/tun"; \
-    IN_NAMESPACE(__VA_ARGS__);                                                       \
+    IN_NAMESPACE(__VA_ARGS__);                                                                   \
   } while (false)
 
 TEST(Tun, ConfiguredDeviceHasItsAddressesRoutesAndMtu) {

@@ -113,7 +113,7 @@ class SendBatch {
   std::size_t messages_max_;
   std::vector<Outgoing> messages_;
   std::vector<SendFailure> failures_;  // of the last send; at most one per message
-  std::size_t first_ = 0;   // messages before it are done
+  std::size_t first_ = 0;              // messages before it are done
   std::size_t offset_ = 0;  // bytes of messages_[first_] that went out segment by segment
   std::vector<mmsghdr> headers_;
   std::vector<iovec> vectors_;

@@ -38,8 +38,8 @@ struct UdpOptions {
 };
 
 struct SendReport {
-  std::size_t messages = 0;  // left the batch, sent or failed
-  bool would_block = false;  // the rest stays in the batch; send again when writable
+  std::size_t messages = 0;               // left the batch, sent or failed
+  bool would_block = false;               // the rest stays in the batch; send again when writable
   std::span<const SendFailure> failures;  // valid until the batch's next send
 };
 

@@ -315,10 +315,11 @@ TEST(UdpSocket, LongerThanItsSlotIsDroppedAndCounted) {
 // buffer, until the kernel gives up after some 20 ms. (The loopback device takes every packet at
 // once, so no socket is ever full there.) False: this host cannot make one.
 bool make_silent_link() {
-  return std::system("ip link add v0 type veth peer name v1 && ip addr add 10.9.0.1/24 dev v0 && "
-                     "ip link set v0 up && ip link set v1 up && "
-                     "echo 1 > /proc/sys/net/ipv4/neigh/v0/mcast_solicit && "
-                     "echo 20 > /proc/sys/net/ipv4/neigh/v0/retrans_time_ms") == 0;
+  return std::system(
+             "ip link add v0 type veth peer name v1 && ip addr add 10.9.0.1/24 dev v0 && "
+             "ip link set v0 up && ip link set v1 up && "
+             "echo 1 > /proc/sys/net/ipv4/neigh/v0/mcast_solicit && "
+             "echo 20 > /proc/sys/net/ipv4/neigh/v0/retrans_time_ms") == 0;
 }
 
 // Datagrams that all sockets of this namespace have sent.

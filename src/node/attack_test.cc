@@ -110,7 +110,8 @@ TEST_F(Attack, RacedPacketsCaptureNoPathAndDoubleNoMessage) {
     wire_.send(kAttacker, to, to_vector(bytes));
   };
   for (int i = 0; i < 100; ++i) {
-    ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "chat", bytes_of(std::to_string(i))));
+    ASSERT_TRUE(
+        alice_->node->messages().send(wire_.now(), "bob", "chat", bytes_of(std::to_string(i))));
     run_for(100ms);
     captured = captured || seen(*bob_, "alice").path.endpoint == kAttacker.text();
   }
@@ -145,7 +146,8 @@ TEST_F(Attack, ASecondHolderOfAKeyTakesNoMessageAway) {
   later->node->messages().subscribe("chat");
   run_for(10s);
   for (int i = 0; i < 10; ++i) {
-    ASSERT_TRUE(bob_->node->messages().send(wire_.now(), "alice", "chat", bytes_of(std::to_string(i))));
+    ASSERT_TRUE(
+        bob_->node->messages().send(wire_.now(), "alice", "chat", bytes_of(std::to_string(i))));
     run_for(2s);
   }
   run_for(10s);
@@ -208,7 +210,8 @@ TEST_F(Attack, RelayedPacketsCarryNoNamesAndNoIds) {
     }
   };
   for (int i = 0; i < 20; ++i) {
-    ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "chat", bytes_of("what is said")));
+    ASSERT_TRUE(
+        alice_->node->messages().send(wire_.now(), "bob", "chat", bytes_of("what is said")));
     run_for(500ms);
   }
   EXPECT_EQ(bob_->messages.size(), 20u);

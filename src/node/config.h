@@ -22,8 +22,8 @@ inline constexpr std::size_t kPeersPerHub = 65'536;
 // the address (GINNEL-CERT).
 struct HubAddress {
   std::optional<crypto::SessionPublic> key;  // nullopt: ask the endpoints
-  std::vector<Endpoint> endpoints;  // as resolved; set_hub_endpoints adds more
-  std::string text{};               // as people write it: "hub.example.net:7700"
+  std::vector<Endpoint> endpoints;           // as resolved; set_hub_endpoints adds more
+  std::string text{};                        // as people write it: "hub.example.net:7700"
 };
 
 // A stock WireGuard peer that is accepted (`[[wireguard.peer]]`); it never gets a Ginnel frame.
@@ -33,15 +33,15 @@ struct StockPeer {
   std::optional<Endpoint> endpoint;
   std::vector<Prefix> allowed;
   std::optional<std::array<std::byte, 32>> preshared;  // wiped after the device has it
-  std::uint16_t keepalive_seconds = 0;  // 0: off
-  bool is_guest = false;                // it reaches the whole network, not only this node
+  std::uint16_t keepalive_seconds = 0;                 // 0: off
+  bool is_guest = false;  // it reaches the whole network, not only this node
   std::vector<std::pair<std::string, std::string>> tags{};
 };
 
 struct HubConfig {
   std::optional<Endpoint> public_endpoint;  // of a name: see Node::set_public_endpoint
   std::uint16_t probe_port = 0;             // second STUN port; 0: none
-  std::string public_text{};  // the same as people write it: "hub.example.net:7700"
+  std::string public_text{};                // the same as people write it: "hub.example.net:7700"
   // Empty: nobody has said where others reach this hub.
   std::string public_place() const {
     return public_text.empty() && public_endpoint ? public_endpoint->text() : public_text;
@@ -92,7 +92,7 @@ struct Config {
   std::optional<std::vector<Id>> allow{};
   bool connect_eagerly = false;    // open a session to every online node before there is traffic
   bool stop_without_hubs = false;  // no traffic to or from peers while all hubs are lost
-  std::size_t tun_mtu = 1392;  // bytes; no inner packet is larger
+  std::size_t tun_mtu = 1392;      // bytes; no inner packet is larger
   // Makes this node a member of the network's gossip cluster, with these times; the node sets the
   // name and address. nullopt: it is not a member.
   std::optional<swim::Config> gossip;

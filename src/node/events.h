@@ -124,8 +124,8 @@ struct LockGranted {
 // Why a program does not have its lock yet.
 struct LockWaiting {
   std::uint64_t call = 0;
-  Id holder;                // nil: nobody, but a new Master does not give it away yet
-  bool has_master = true;   // false: there is none who could
+  Id holder;               // nil: nobody, but a new Master does not give it away yet
+  bool has_master = true;  // false: there is none who could
 };
 // The program does not get the lock, or has lost it.
 struct LockEnded {

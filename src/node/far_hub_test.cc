@@ -20,8 +20,8 @@ class FarHubTest : public NodeTest {
         return (from.address == a.address && to.address == b.address) ||
                (from.address == b.address && to.address == a.address);
       };
-      return cut_ && (between(alice_at, kSecondAt) || between(bob_at, kHubAt) ||
-                      between(alice_at, bob_at));
+      return cut_ &&
+             (between(alice_at, kSecondAt) || between(bob_at, kHubAt) || between(alice_at, bob_at));
     };
     auto [of_alice, alice_identity] = enrol("alice");
     of_alice.hubs = {{hub_->node->self().session_key, {kHubAt}}};
@@ -80,7 +80,8 @@ TEST_F(FarHubTest, TwoHubsDoNotSendAPacketToEachOtherAgainAndAgain) {
   }
   int between_hubs = 0;
   wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
-    const bool is_between = (from == kHubAt && to == kSecondAt) || (from == kSecondAt && to == kHubAt);
+    const bool is_between =
+        (from == kHubAt && to == kSecondAt) || (from == kSecondAt && to == kHubAt);
     if (is_between && bytes.size() > 64 && relay::is_nested(bytes.subspan(16))) ++between_hubs;
   };
   wire_.send(alice_->station->at, kHubAt, packet);

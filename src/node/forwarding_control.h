@@ -19,15 +19,15 @@ namespace ginnel::node {
 // What publish() needs from a plane. If change_relay or inject returns false, the plane is full and
 // nothing happened.
 template <class P>
-concept PacketPlane = requires(P plane, std::unique_ptr<const forward::ForwardingTable> table,
-                               std::unique_ptr<wg::KeyPair> key_pair,
-                               const forward::RelayChange& change,
-                               const forward::ToControl& early) {
-  { plane.change_relay(change) } -> std::same_as<bool>;
-  plane.publish(std::move(table));
-  plane.retire(std::move(key_pair));
-  { plane.inject(early) } -> std::same_as<bool>;
-};
+concept PacketPlane =
+    requires(P plane, std::unique_ptr<const forward::ForwardingTable> table,
+             std::unique_ptr<wg::KeyPair> key_pair, const forward::RelayChange& change,
+             const forward::ToControl& early) {
+      { plane.change_relay(change) } -> std::same_as<bool>;
+      plane.publish(std::move(table));
+      plane.retire(std::move(key_pair));
+      { plane.inject(early) } -> std::same_as<bool>;
+    };
 
 class ForwardingControl {
  public:

@@ -73,8 +73,7 @@ forward::Destination ForwardingTableMaker::destination_to(const Session& session
     out.slow = out.slow || is_relay_path(hub->route->path);
     const control::Registered& registration = *hub->registration();
     out.to = hub->route->endpoint;
-    out.relay = forward::RelayVia{relay::Index(registration.relay_index),
-                                  relay->destination,
+    out.relay = forward::RelayVia{relay::Index(registration.relay_index), relay->destination,
                                   registration.relay_key};
   }
   out.key_pair = device_.current_key_pair(session.handle);
@@ -110,13 +109,14 @@ forward::TableContents ForwardingTableMaker::make() const {
   }
   for (const auto& [handle, session] : sessions_.all()) {
     for (wg::KeyPair* key_pair : session->key_pairs) {
-      out.origins.push_back({.key_pair = key_pair,
-                             .peer = handle,
-                             .expected = session->route.value_or(wg::Route{}),
-                             .ip_allowed = session->stock != nullptr ||
-                                           (session->is_ready() && !connector_.is_stopped(*session)),
-                             .takes_frames = !session->stock,
-                             .traffic = session->traffic});
+      out.origins.push_back(
+          {.key_pair = key_pair,
+           .peer = handle,
+           .expected = session->route.value_or(wg::Route{}),
+           .ip_allowed = session->stock != nullptr ||
+                         (session->is_ready() && !connector_.is_stopped(*session)),
+           .takes_frames = !session->stock,
+           .traffic = session->traffic});
     }
     if (!session->registration()) continue;
     const control::Registered& registration = *session->registration();

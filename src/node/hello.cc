@@ -36,7 +36,8 @@ void Node::handle_hello(Instant now, Session& session, const wg::Route& from, Co
   const bool has_shown_key = session.has_shown_key();
   auto record = admission_.admit(now, chain, has_shown_key ? &session : nullptr);
   if (record && record->session_key != session.key && !follow_rotation(now, session, *record)) {
-    record = Fail(Refusal{RefusedCode::kCertificateInvalid, "the certificate is of another key", {}});
+    record =
+        Fail(Refusal{RefusedCode::kCertificateInvalid, "the certificate is of another key", {}});
   }
   const bool is_another = record && session.id && *session.id != record->id;
   if (is_another && !has_shown_key) {

@@ -98,7 +98,8 @@ class HostileMember : public NodeTest {
   void work(int round) {
     const auto now = wire_.now();
     const auto call = static_cast<std::uint64_t>(round) * 3;
-    alice_->node->messages().send_acked(now, call, {"bob"}, "chat", bytes_of(std::to_string(round)), 10s);
+    alice_->node->messages().send_acked(now, call, {"bob"}, "chat", bytes_of(std::to_string(round)),
+                                        10s);
     alice_->node->messages().send_acked(now, call + 1, {"bob"}, "nobody takes this", {}, 10s);
     alice_->node->requests().ask(now, call + 2, "bob", "sum", bytes_of("1+1"), 10s);
     answer();
@@ -106,8 +107,8 @@ class HostileMember : public NodeTest {
   void answer() {
     const Id from = alice_->node->self().id;
     while (const auto request = bob_->node->requests().take(from, "sum")) {
-      EXPECT_TRUE(bob_->node->requests().reply(wire_.now(), from, request->id, control::ReplyCode::kAnswered,
-                                    bytes_of("2")));
+      EXPECT_TRUE(bob_->node->requests().reply(wire_.now(), from, request->id,
+                                               control::ReplyCode::kAnswered, bytes_of("2")));
     }
   }
 

@@ -38,7 +38,8 @@ class HubFaults : public NodeTest, public ::testing::WithParamInterface<int> {
   void adopt(const std::shared_ptr<Running>& node) {
     Hub& hub = *hubs_.emplace_back(std::make_unique<Hub>(Hub{node}));
     Station& station = *node->station;
-    station.receive = [&hub, receive = station.receive](Instant now, const Endpoint& from, Bytes bytes) {
+    station.receive = [&hub, receive = station.receive](Instant now, const Endpoint& from,
+                                                        Bytes bytes) {
       if (!hub.is_still) return receive(now, from, bytes);
       hub.held.emplace_back(from, to_vector(bytes));
     };
@@ -63,7 +64,9 @@ class HubFaults : public NodeTest, public ::testing::WithParamInterface<int> {
     const auto master = std::ranges::find_if(hubs_, [&](const auto& hub) { return leads(*hub); });
     switch (rng_.below(3)) {
       case 0: hubs_[any]->is_still = true; return rng_.between(1s, 10s);
-      case 1: (master != hubs_.end() ? *master : hubs_[any])->is_still = true; return rng_.between(1s, 10s);
+      case 1:
+        (master != hubs_.end() ? *master : hubs_[any])->is_still = true;
+        return rng_.between(1s, 10s);
       default: part(rng_.chance(0.5)); return rng_.between(500ms, 4s);
     }
   }
@@ -86,7 +89,8 @@ class HubFaults : public NodeTest, public ::testing::WithParamInterface<int> {
   bool hear_each_other(const Hub& a, const Hub& b) const {
     const Address& at_a = a.node->station->at.address;
     const Address& at_b = b.node->station->at.address;
-    return !a.is_still && !b.is_still && !cut_.contains({at_a, at_b}) && !cut_.contains({at_b, at_a});
+    return !a.is_still && !b.is_still && !cut_.contains({at_a, at_b}) &&
+           !cut_.contains({at_b, at_a});
   }
   // More than half of the hubs, each of which hears each; or nobody.
   std::vector<const Hub*> majority() const {
@@ -127,7 +131,8 @@ TEST_P(HubFaults, AMajorityHasAMasterWithinASecond) {
     if (well.empty() || std::ranges::any_of(well, [&](const Hub* hub) { return leads(*hub); })) {
       led = wire_.now();
     }
-    ASSERT_LE((wire_.now() - led) / 1ms, kMasterWithin / 1ms) << "at " << (wire_.now() - Instant{}) / 1ms;
+    ASSERT_LE((wire_.now() - led) / 1ms, kMasterWithin / 1ms)
+        << "at " << (wire_.now() - Instant{}) / 1ms;
   }
 }
 

@@ -74,9 +74,8 @@ TEST_F(MovedHubTest, LeavesSessionsBetweenPeersAsTheyAre) {
   ASSERT_TRUE(wire_.run(20s, [&] { return !is_attached(*alice_) && !is_attached(*bob_); }));
   bob_->node->messages().subscribe("orphans");
   ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "orphans", bytes_of("still here")));
-  EXPECT_TRUE(wire_.run(1s, [&] {
-    return !bob_->messages.empty() && bob_->messages.back().second == "still here";
-  }));
+  EXPECT_TRUE(wire_.run(
+      1s, [&] { return !bob_->messages.empty() && bob_->messages.back().second == "still here"; }));
 }
 
 TEST_F(MovedHubTest, IsNotWhereSomebodyElseAnswers) {

@@ -48,8 +48,8 @@ TEST_F(MastershipTest, AHubWithoutACertificateIsNobodysMaster) {
   const Id ghost = control::derive_id(identity_.network, Role::kHub, key);
   const election::Term term = control::seconds_of(wall()) + 1000;
   election::Mandate lie{term, ghost, {2 * term, {{ghost, key, true}}}, {}};
-  lie.votes.push_back({ghost, election::sign_vote(secret, identity_.network, term, ghost,
-                                                  lie.roster.members)});
+  lie.votes.push_back(
+      {ghost, election::sign_vote(secret, identity_.network, term, ghost, lie.roster.members)});
   ASSERT_TRUE(lie.holds(identity_.network));
   auto [config, identity] = enrol("alice");
   Stored stored;
@@ -150,7 +150,8 @@ TEST_F(MastershipTest, AHubThatIsTwoMachinesHasNoVote) {
 TEST_F(MastershipTest, TwoThatAreRevokedAtOnceBothGo) {
   for (const char* name : {"hub-b", "hub-c", "hub-d", "hub-e"}) add_hub(name);
   ASSERT_TRUE(wire_.run(30s, [&] { return voters(*hub_) == 5 && !master_of(*hub_).empty(); }));
-  for (const char* name : {"hub-d", "hub-e"}) ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), name));
+  for (const char* name : {"hub-d", "hub-e"})
+    ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), name));
   EXPECT_TRUE(wire_.run(20s, [&] { return voters(*hub_) == 3; }));
 }
 

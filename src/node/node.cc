@@ -131,10 +131,11 @@ Result<Id, Error> Node::resolve(std::string_view peer) const {
   if (by_name || by_address || text.id == self_.id) return self_.id;
   const std::string who(peer);
   if (stock_.has(peer) || guests().find(text.name)) {
-    return Fail(Error{Errc::kUnknownPeer,
-                      who + " is a stock WireGuard peer: it has no Id and takes IP packets only",
-                      "the system's ping reaches its address, which `ginnel peers` shows; for another "
-                      "name or other tags, revoke it and export it again"});
+    return Fail(
+        Error{Errc::kUnknownPeer,
+              who + " is a stock WireGuard peer: it has no Id and takes IP packets only",
+              "the system's ping reaches its address, which `ginnel peers` shows; for another "
+              "name or other tags, revoke it and export it again"});
   }
   if (directory_.is_ambiguous(peer)) {
     return Fail(Error{Errc::kUnknownPeer, "two peers are called " + who,

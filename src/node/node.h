@@ -265,7 +265,7 @@ class Node final : private Reach {
   wg::Device device_;
   Sessions sessions_;
   Allowances<Id> questions_{{64, 50ms}};  // of elections; an honest hub asks less often
-  std::optional<Instant> next_sweep_;  // when to read the forwarding threads' counters again
+  std::optional<Instant> next_sweep_;     // when to read the forwarding threads' counters again
   Place place_;
   Paths paths_;
   HubRates hub_rates_;

@@ -258,7 +258,8 @@ TEST_F(LoopbackTest, TwoNodesOfOneHostGoDirect) {
     const auto info = alice->node->look().peer_info(wire_.now(), id);
     return info && info->path.kind == PathKind::kLan;
   }));
-  for (const Attempt& attempt : alice->node->look().why(wire_.now(), id)) EXPECT_EQ(attempt.fix, "");
+  for (const Attempt& attempt : alice->node->look().why(wire_.now(), id))
+    EXPECT_EQ(attempt.fix, "");
 }
 
 TEST_F(NodeHostTest, ALoopbackAddressIsNoWayWhereTheHubIsElsewhere) {

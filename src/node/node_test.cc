@@ -66,9 +66,11 @@ TEST_F(NodeTest, AJoinThatTheHubCouldNotStoreLeavesItsTokenAndItsNameFree) {
 TEST_F(NodeTest, TagsThatNoCertificateCarriesAreRefusedAtTheInvitation) {
   std::vector<control::Tag> many;
   for (char c = 'a'; c < 'a' + 17; ++c) many.push_back({std::string(1, c), "1"});
-  const std::vector<std::vector<control::Tag>> bad{
-      many, {{"", "x"}}, {{std::string(65, 'k'), "x"}}, {{"a", "1"}, {"a", "2"}},
-      {{"a", std::string(254, 'v')}}};
+  const std::vector<std::vector<control::Tag>> bad{many,
+                                                   {{"", "x"}},
+                                                   {{std::string(65, 'k'), "x"}},
+                                                   {{"a", "1"}, {"a", "2"}},
+                                                   {{"a", std::string(254, 'v')}}};
   for (const auto& tags : bad) {
     const auto token = hub_->node->hub().invite(wire_.now(), {.tags = tags});
     ASSERT_FALSE(token);
@@ -107,7 +109,8 @@ TEST_F(NodeTest, ANodeThatStartsAsItsJoinsSessionEndsIsSeenAtOnce) {
     auto [config, identity] = enrol(name);
     wire_.run(pause, [] { return false; });
     const auto late = start(std::move(config), std::move(identity), next_place(), 5);
-    EXPECT_TRUE(wire_.run(1s, [&] { return knows(*alice, name) && knows(*late, "alice"); })) << name;
+    EXPECT_TRUE(wire_.run(1s, [&] { return knows(*alice, name) && knows(*late, "alice"); }))
+        << name;
   }
 }
 
@@ -177,8 +180,8 @@ TEST_F(NodeTest, MessagesArriveInOrderExactlyOnce) {
   int sent = 0;
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
   ASSERT_TRUE(wire_.run(300s, [&] {
-    while (sent < 500 &&
-           alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of(std::to_string(sent)))) {
+    while (sent < 500 && alice->node->messages().send(wire_.now(), "bob", "chat",
+                                                      bytes_of(std::to_string(sent)))) {
       ++sent;
     }
     return bob->messages.size() == 500;
@@ -240,7 +243,7 @@ TEST_F(NodeTest, AcknowledgedMessagesThatNobodyWaitsForAnyMoreAreNotSent) {
   ASSERT_TRUE(wire_.run(3s, [&] { return knows(*alice, "hub"); }));
   for (const std::uint64_t call : {1, 2}) {
     alice->node->messages().send_acked(wire_.now(), call, {"bob", "carol"}, "chat",
-                            bytes_of(std::to_string(call)), 1h);
+                                       bytes_of(std::to_string(call)), 1h);
   }
   alice->node->cancel(1);
   const auto bob = join_and_start("bob");
@@ -277,7 +280,8 @@ TEST_F(NodeTest, MessagesSentWhileASessionIsMadeAgainArrive) {
   };
   std::size_t sent = 1;
   const auto send_one = [&] {
-    if (alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of(std::to_string(sent)))) ++sent;
+    if (alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of(std::to_string(sent))))
+      ++sent;
   };
   send_one();
   wire_.run(300s, [] { return false; });
@@ -444,16 +448,16 @@ TEST_F(NodeTest, IpPacketsTravelAndForeignSourcesAreDropped) {
     return out;
   };
   const auto received = [&] {
-    return std::ranges::count_if(bob->events, [](const Event& e) {
-      return std::holds_alternative<TunPacket>(e);
-    });
+    return std::ranges::count_if(
+        bob->events, [](const Event& e) { return std::holds_alternative<TunPacket>(e); });
   };
   alice->node->handle_tun_packet(wire_.now(), packet(alice->node->self().addresses[0]));
   ASSERT_TRUE(wire_.run(2s, [&] { return received() == 1; }));
   alice->node->handle_tun_packet(wire_.now(), packet(Address::v4(10, 66, 9, 9)));
   wire_.run(1s, [] { return false; });
   EXPECT_EQ(received(), 1);
-  EXPECT_EQ(bob->node->look().peer_info(wire_.now(), alice->node->self().id)->losses.ip_packets, 1u);
+  EXPECT_EQ(bob->node->look().peer_info(wire_.now(), alice->node->self().id)->losses.ip_packets,
+            1u);
 }
 
 // docs/design.md section 4: "A name or overlay address stays with whom it was first seen with."

@@ -63,7 +63,8 @@ TEST(Outputs, ASenderThatFloodsTheRelayDropsItsOwnDatagramsAlone) {
   out.send({}, bytes_of("hello"), 8);
   ByteVector slot(64);
   std::size_t of_flood = 0;
-  for (auto next = out.poll_datagram(slot); next && next->size == 5; next = out.poll_datagram(slot)) {
+  for (auto next = out.poll_datagram(slot); next && next->size == 5;
+       next = out.poll_datagram(slot)) {
     if (text_of(ConstBytes(slot).first(5)) == "hello") break;
     ++of_flood;
   }

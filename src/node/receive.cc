@@ -37,7 +37,8 @@ void Node::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes
   if (bytes.size() < 4) return;
   const std::uint32_t first = Reader(bytes).u32le();
   if (first >= 1 && first <= 4) return handle_wireguard(now, path, from, bytes);
-  if (relay::is_relay(bytes)) return handle_relayed(now, is_relay_path(path) ? kRelaysMax : 0, bytes);
+  if (relay::is_relay(bytes))
+    return handle_relayed(now, is_relay_path(path) ? kRelaysMax : 0, bytes);
   const auto accept = config_.hub ? stun::Accept::kOldRequestsToo : stun::Accept::kWithCookie;
   if (stun::is_stun(bytes, accept)) handle_stun(now, path, from, bytes);
 }
@@ -110,8 +111,7 @@ void Node::handle_heard(Instant now, Session& session, const wg::Route& from) {
   paths_.handle_heard(now, session, from);
 }
 
-void Node::handle_plaintext(Instant now, Session& session, const wg::Route& from,
-                            Bytes plaintext) {
+void Node::handle_plaintext(Instant now, Session& session, const wg::Route& from, Bytes plaintext) {
   switch (control::inner_kind(plaintext)) {
     case control::InnerKind::kIp:
       if (connector_.is_stopped(session)) return;
@@ -139,8 +139,7 @@ void Node::handle_plaintext(Instant now, Session& session, const wg::Route& from
       return;
     }
     case control::InnerKind::kKeepalive:
-    case control::InnerKind::kUnknown:
-      return;
+    case control::InnerKind::kUnknown: return;
   }
 }
 
@@ -169,8 +168,9 @@ bool Node::may_say(Instant now, Session& session, const control::Frame& frame) {
 void Node::ignore(Instant now, Session& session, std::string_view what) {
   ++sessions_.losses_of(session).frames;
   if (!session.is_ready() || !session.id || what.empty()) return;
-  out_.warn_of(now, session.next_notice, "",
-          session.id->text() + " sent " + std::string(what) + ", which it may not; it was ignored");
+  out_.warn_of(
+      now, session.next_notice, "",
+      session.id->text() + " sent " + std::string(what) + ", which it may not; it was ignored");
 }
 
 void Node::handle_frame(Instant now, Session& session, const wg::Route& from,
@@ -267,8 +267,7 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
   out_.raise(TunPacket{to_vector(packet.first(header->size))});
 }
 
-void Node::handle_fragment(Instant now, Session& session, const wg::Route& from,
-                           ConstBytes body) {
+void Node::handle_fragment(Instant now, Session& session, const wg::Route& from, ConstBytes body) {
   const auto fragment = control::parse_fragment(body);
   if (!fragment) return;
   auto whole = session.fragments.add(now, *fragment);
@@ -313,8 +312,7 @@ void Node::handle_control(Instant now, Session& session, control::ControlType ty
     case ControlType::kRows:
     case ControlType::kSnapshotEnd:
     case ControlType::kDelta:
-    case ControlType::kIssuer:
-      return attachment_.handle_table(now, session, type, body);
+    case ControlType::kIssuer: return attachment_.handle_table(now, session, type, body);
     case ControlType::kSnapshotRequest: return hub_.handle_snapshot_request(session);
     case ControlType::kRevocations:
       if (!may_check_signature(now, session)) return;
@@ -340,10 +338,8 @@ void Node::handle_control(Instant now, Session& session, control::ControlType ty
     case ControlType::kRenew:
       if (may_check_signature(now, session)) hub_.handle_renew(now, session, body);
       return;
-    case ControlType::kRenewed:
-      return certificate_.handle_renewed(now, session, body);
-    case ControlType::kNotRenewed:
-      return certificate_.handle_not_renewed(now, session);
+    case ControlType::kRenewed: return certificate_.handle_renewed(now, session, body);
+    case ControlType::kNotRenewed: return certificate_.handle_not_renewed(now, session);
     case ControlType::kHubs:
       if (const auto hubs = control::parse_hubs(body)) {
         bool is_news = false;

@@ -12,7 +12,8 @@ class RegisterTest : public NodeTest {
  protected:
   static Stored stored(std::map<std::string, ByteVector>& disk) {
     return {disk["pins"],       disk["revocations"], disk["tokens"], disk["peers"],
-            disk["handshakes"], disk["tags"],        disk["issued"], {}, disk["consents"]};
+            disk["handshakes"], disk["tags"],        disk["issued"], {},
+            disk["consents"]};
   }
   // Starts the hub's next run with the content of this folder.
   void restart_hub(std::map<std::string, ByteVector> disk) {
@@ -139,8 +140,8 @@ TEST_F(RegisterTest, WhoWasLetInByARevokedHubGoesWithItUnlessTheNetworkKeyConfir
   // Its certificate now comes from the other hub, but this does not make the node more trusted.
   hub_b_->station->down = true;
   ASSERT_TRUE(wire_.run(10s, [&] { return !knows(*mallory, "hub-b"); }));
-  ASSERT_TRUE(
-      mallory->node->certificate().rotate_session_key(wire_.now(), crypto::SessionSecret::generate(rng_)));
+  ASSERT_TRUE(mallory->node->certificate().rotate_session_key(
+      wire_.now(), crypto::SessionSecret::generate(rng_)));
   const auto serial = mallory->node->self().serial;
   ASSERT_TRUE(wire_.run(5s, [&] { return mallory->node->self().serial > serial; }));
 
@@ -204,7 +205,8 @@ TEST_F(RegisterTest, ADelegatedHubIssuesByItsRenewedCertificate) {
   ASSERT_TRUE(wire_.run(5s, [&] { return hub_b_->node->attachment().has_all_hubs(); }));
   const auto serial = hub_b_->node->self().serial;
   run_for(2s);
-  ASSERT_TRUE(hub_b_->node->certificate().rotate_session_key(wire_.now(), crypto::SessionSecret::generate(rng_)));
+  ASSERT_TRUE(hub_b_->node->certificate().rotate_session_key(
+      wire_.now(), crypto::SessionSecret::generate(rng_)));
   ASSERT_TRUE(wire_.run(5s, [&] { return hub_b_->node->self().serial > serial; }));
   const auto alice = join_by_hub_b("alice");
   ASSERT_TRUE(alice);

@@ -62,7 +62,8 @@ class RelayRateTest : public NodeTest {
   }
   // Of alice.
   Session& session_with_carol() {
-    EXPECT_TRUE(peers_["carol"]->node->messages().send(wire_.now(), "alice", "bulk", bytes_of("hi")));
+    EXPECT_TRUE(
+        peers_["carol"]->node->messages().send(wire_.now(), "alice", "bulk", bytes_of("hi")));
     keep(2s, [] {});
     return *peers_["alice"]->node->sessions().find(peers_["carol"]->node->self().id);
   }

@@ -26,10 +26,9 @@ class RequestsTest : public NodeTest {
     while (auto request = bob_->node->requests().take(from, "sum")) out.push_back(*request);
     return out;
   }
-  bool reply(const Arrived& request, std::string_view text,
-             ReplyCode code = ReplyCode::kAnswered) {
-    return bob_->node
-        ->requests().reply(wire_.now(), alice_->node->self().id, request.id, code, bytes_of(text))
+  bool reply(const Arrived& request, std::string_view text, ReplyCode code = ReplyCode::kAnswered) {
+    return bob_->node->requests()
+        .reply(wire_.now(), alice_->node->self().id, request.id, code, bytes_of(text))
         .has_value();
   }
   const RequestSettled* settled(std::uint64_t call) const {
@@ -42,7 +41,9 @@ class RequestsTest : public NodeTest {
     }
     return out;
   }
-  bool run(Nanoseconds limit, const std::function<bool()>& until) { return wire_.run(limit, until); }
+  bool run(Nanoseconds limit, const std::function<bool()>& until) {
+    return wire_.run(limit, until);
+  }
   void run(Nanoseconds limit) {
     wire_.run(limit, [] { return false; });
   }
@@ -135,7 +136,7 @@ TEST_F(RequestsTest, LargeRequestsAndRepliesArriveBitExact) {
   ASSERT_TRUE(run(120s, [&] { return !(got = take()).empty(); }));
   EXPECT_EQ(got[0].data, large);
   EXPECT_TRUE(bob_->node->requests().reply(wire_.now(), alice_->node->self().id, got[0].id,
-                                ReplyCode::kAnswered, got[0].data));
+                                           ReplyCode::kAnswered, got[0].data));
   ASSERT_TRUE(run(120s, [&] { return settled(1) != nullptr; }));
   EXPECT_EQ(*settled(1)->reply, large);
 }

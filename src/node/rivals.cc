@@ -89,8 +89,8 @@ void Node::refuse_rival(Instant now, Session& session) {
   (void)sessions_.push_frame(session, refusal("another one calls from " + where));
   const Peer* peer = session.id ? directory_.find(*session.id) : nullptr;
   out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kTwoMachines)),
-         "two machines are " + (peer ? peer->record.name : std::string("one node")) +
-             ": the one that was there first stays, another one calls from " + where);
+              "two machines are " + (peer ? peer->record.name : std::string("one node")) +
+                  ": the one that was there first stays, another one calls from " + where);
 }
 
 // Sends the answer under the newcomer's own keys, to the newcomer's own address.
@@ -111,7 +111,7 @@ void Node::handle_two_machines(Instant now, Session& session, std::string_view t
   // report_troubles() tells the user. The other machine may stop at any moment.
   if (is_refused) return session.hello.ask_soon(now);
   out_.warn_of(now, session.next_notice, std::string(code_name(Errc::kTwoMachines)),
-          "two machines have the identity of this node: " + std::string(text));
+               "two machines have the identity of this node: " + std::string(text));
 }
 
 }  // namespace ginnel::node

@@ -19,9 +19,9 @@ struct HubStatus {
   std::string name;
   PeerState state = PeerState::kDown;
   std::optional<Nanoseconds> rtt;
-  std::string endpoint;  // empty: none known
-  std::string via{};         // the hub through whose relay it is reached; empty: directly
-  std::string moved_from{};  // where it was before, in this run; empty: it has not moved
+  std::string endpoint;            // empty: none known
+  std::string via{};               // the hub through whose relay it is reached; empty: directly
+  std::string moved_from{};        // where it was before, in this run; empty: it has not moved
   std::optional<Error> trouble{};  // why it is not online; one of base/causes.h
 };
 

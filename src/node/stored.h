@@ -11,21 +11,21 @@ namespace ginnel::node {
 struct Stored {
   ByteVector pins;
   ByteVector revocations;
-  ByteVector tokens;        // hubs
-  ByteVector peers;         // hubs: the attached nodes and their endpoints
-  ByteVector handshakes{};  // HandshakeMemory
-  ByteVector tags{};        // OwnTags: the user's changes
-  ByteVector issued{};      // hubs: the register
-  ByteVector hubs{};        // HubPlaces
-  ByteVector consents{};    // hubs: belongs to the register
-  ByteVector election{};    // hubs and witnesses
-  ByteVector master{};      // the proof of who was Master last
+  ByteVector tokens;         // hubs
+  ByteVector peers;          // hubs: the attached nodes and their endpoints
+  ByteVector handshakes{};   // HandshakeMemory
+  ByteVector tags{};         // OwnTags: the user's changes
+  ByteVector issued{};       // hubs: the register
+  ByteVector hubs{};         // HubPlaces
+  ByteVector consents{};     // hubs: belongs to the register
+  ByteVector election{};     // hubs and witnesses
+  ByteVector master{};       // the proof of who was Master last
   ByteVector invitations{};  // hubs: SharedTokens
   ByteVector members{};      // hubs: the certificates that Replica tells
-  ByteVector holders{};     // hubs: KeyHolders
-  ByteVector rules{};       // NetworkRules
-  ByteVector amendments{};  // Amender
-  ByteVector offers{};      // OfferBook
+  ByteVector holders{};      // hubs: KeyHolders
+  ByteVector rules{};        // NetworkRules
+  ByteVector amendments{};   // Amender
+  ByteVector offers{};       // OfferBook
 };
 
 // The names of the files that hold something and cannot be read. The node goes on without them.

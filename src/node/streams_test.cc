@@ -125,7 +125,8 @@ TEST_F(StreamsTest, AWriterThatFillsTheWindowIsToldWhenThereIsRoom) {
   serve_and_open();
   const ByteVector data = pattern(0, 64 << 10);
   std::size_t taken = 0;
-  for (auto n = alice_->node->streams().write(a_, data); n; n = alice_->node->streams().write(a_, data)) {
+  for (auto n = alice_->node->streams().write(a_, data); n;
+       n = alice_->node->streams().write(a_, data)) {
     taken += *n;
     ASSERT_LE(taken, kChannelWindowBytes);
   }

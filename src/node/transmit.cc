@@ -130,7 +130,8 @@ std::optional<Transmit> Node::poll_probe(Instant now, Session& session, Bytes sl
 }
 
 std::optional<Transmit> Node::poll_session(Instant now, Session& session, Bytes slot) {
-  if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session)) return std::nullopt;
+  if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session))
+    return std::nullopt;
   if (session.is_shut_out()) return std::nullopt;
   hub_.pump_table(now, session);
   if (auto probe = poll_probe(now, session, slot)) return probe;

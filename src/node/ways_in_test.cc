@@ -30,7 +30,8 @@ class WaysIn : public NodeTest {
   }
   void rotate(Running& who) {
     const auto before = who.node->self().session_key;
-    ASSERT_TRUE(who.node->certificate().rotate_session_key(wire_.now(), crypto::SessionSecret::generate(rng_)));
+    ASSERT_TRUE(who.node->certificate().rotate_session_key(wire_.now(),
+                                                           crypto::SessionSecret::generate(rng_)));
     ASSERT_TRUE(wire_.run(3s, [&] { return has_rotated(who); }));
     EXPECT_NE(who.node->self().session_key, before);
   }
@@ -55,7 +56,9 @@ class WaysIn : public NodeTest {
 TEST_F(WaysIn, AHubWithAListRefusesWhoIsNotOnItUntilTheListChanges) {
   const auto alice = join_and_start("alice");
   const auto bob = join_and_start("bob");
-  const auto attached = [&] { return alice->node->attachment().has_all_hubs() && bob->node->attachment().has_all_hubs(); };
+  const auto attached = [&] {
+    return alice->node->attachment().has_all_hubs() && bob->node->attachment().has_all_hubs();
+  };
   ASSERT_TRUE(wire_.run(3s, [&] { return attached() && knows(*alice, "bob"); }));
   const Id alices = alice->node->self().id, bobs = bob->node->self().id;
   bob->node->messages().subscribe("chat");
@@ -175,7 +178,8 @@ TEST_F(WaysIn, ARotationThatIsNotStoredDoesNotHappen) {
   ASSERT_TRUE(wire_.run(3s, [&] { return alice->node->attachment().has_all_hubs(); }));
   const auto before = alice->node->self().session_key;
   alice->disk_stuck = true;
-  ASSERT_TRUE(alice->node->certificate().rotate_session_key(wire_.now(), crypto::SessionSecret::generate(rng_)));
+  ASSERT_TRUE(alice->node->certificate().rotate_session_key(wire_.now(),
+                                                            crypto::SessionSecret::generate(rng_)));
   wait(15s);
   EXPECT_EQ(alice->node->self().session_key, before);
   EXPECT_FALSE(has_rotated(*alice));
@@ -184,8 +188,8 @@ TEST_F(WaysIn, ARotationThatIsNotStoredDoesNotHappen) {
 
 TEST_F(WaysIn, WithoutAHubAPeersNewKeyCannotBeCertified) {
   const auto alice = join_and_start("alice");
-  const auto done =
-      alice->node->certificate().rotate_session_key(wire_.now(), crypto::SessionSecret::generate(rng_));
+  const auto done = alice->node->certificate().rotate_session_key(
+      wire_.now(), crypto::SessionSecret::generate(rng_));
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().code, Errc::kHubUnreachable);
 }

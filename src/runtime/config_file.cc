@@ -95,7 +95,8 @@ Result<void, Error> check_strength(const std::filesystem::path& path, std::strin
       return Fail(weak_secret(path, "is shorter than 22 characters"));
     case control::SecretWeakness::kUniform:
       return Fail(weak_secret(path, "is made of fewer than 10 different characters"));
-    case control::SecretWeakness::kWord: return Fail(weak_secret(path, "is a word of a dictionary"));
+    case control::SecretWeakness::kWord:
+      return Fail(weak_secret(path, "is a word of a dictionary"));
     case control::SecretWeakness::kTooLong:
       return Fail(weak_secret(path, "is longer than 4096 characters, so this is another file"));
     case control::SecretWeakness::kNone: break;
@@ -125,7 +126,8 @@ Result<std::optional<control::SecretNetwork>, Error> read_secret_network(const C
   auto network = control::derive_network(bytes_of(control::trimmed_secret(text_of(*bytes))));
   crypto::wipe(*bytes);
   if (network) return std::optional(*std::move(network));
-  return Fail(Error{Errc::kInternal, "the network's key needs 64 MiB of memory, which are not there",
+  return Fail(Error{Errc::kInternal,
+                    "the network's key needs 64 MiB of memory, which are not there",
                     "free memory, or raise the limit of this process"});
 }
 

@@ -6,8 +6,8 @@
 #include <array>
 
 #include "base/address.h"
-#include "runtime/config/values.h"
 #include "base/reserved_name.h"
+#include "runtime/config/values.h"
 
 namespace ginnel::runtime {
 

@@ -14,8 +14,8 @@ std::string host_port(const config::HubName& hub) {
 
 std::string name_by_key(const std::vector<control::HubEntry>& hubs,
                         const std::optional<crypto::SessionPublic>& key) {
-  const auto found = std::ranges::find_if(
-      hubs, [&](const control::HubEntry& hub) { return key == hub.session; });
+  const auto found =
+      std::ranges::find_if(hubs, [&](const control::HubEntry& hub) { return key == hub.session; });
   return found == hubs.end() ? "" : found->name;
 }
 

@@ -64,7 +64,7 @@ TEST_F(Keys, ANewSecretIsStrongAndNeverTheSame) {
 // docs/cli.md: "`-o F` writes F with mode 0600 instead and never overwrites."
 TEST_F(Keys, APrivateFileIsForItsOwnerAndNeverOverwritten) {
   ASSERT_TRUE(write_private_file(top_ / "s", "one\n"));
-  struct stat info {};
+  struct stat info{};
   ASSERT_EQ(stat((top_ / "s").c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 0777, 0600u);
   EXPECT_EQ(write_private_file(top_ / "s", "two\n").error().code, Errc::kExists);

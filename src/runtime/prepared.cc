@@ -31,9 +31,9 @@ Result<void, Error> check_certified(const ConfigFile& file, const identity::Enro
         "take the line back; `ginnel nodes rename` on a hub gives another name");
   }
   if (config.network.cidr && *config.network.cidr != own.cidr) {
-    return wrong("network.cidr is " + config.network.cidr->text() + ", the network has " +
-                     own.cidr.text(),
-                 "take the line out: only init takes it");
+    return wrong(
+        "network.cidr is " + config.network.cidr->text() + ", the network has " + own.cidr.text(),
+        "take the line out: only init takes it");
   }
   const bool hub = own.role == Role::kHub;
   if (config.hub.has_value() == hub) return {};
@@ -46,10 +46,11 @@ Result<void, Error> check_certified(const ConfigFile& file, const identity::Enro
 Result<std::optional<control::SecretNetwork>, Error> secret_network_of(
     const ConfigFile& file, const identity::Enrolment& own) {
   if (own.by_secret && file.loaded.config.network.secret_file.empty()) {
-    return Fail(Error{Errc::kConfigValue,
-                      file.path.string() +
-                          ": network.secret_file is missing, and a shared secret makes this network",
-                      "put the line back"});
+    return Fail(
+        Error{Errc::kConfigValue,
+              file.path.string() +
+                  ": network.secret_file is missing, and a shared secret makes this network",
+              "put the line back"});
   }
   auto network = read_secret_network(file);
   if (!network || !*network) return network;
@@ -83,8 +84,8 @@ Result<Prepared, Error> prepare(const identity::Places& places,
   if (!secret_network) return Fail(secret_network.error());
   auto lock = io::LockFile::take(places.state / "lock");
   if (!lock) return Fail(lock_error(lock.error()));
-  return Prepared{std::move(*lock), std::move(*store), std::move(**identity), std::move(*config),
-                  *std::move(secret_network), get_environment};
+  return Prepared{std::move(*lock),   std::move(*store),          std::move(**identity),
+                  std::move(*config), *std::move(secret_network), get_environment};
 }
 
 }  // namespace ginnel::runtime

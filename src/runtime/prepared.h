@@ -14,7 +14,7 @@ struct Prepared {
   identity::Identity identity;
   ConfigFile config;
   std::optional<control::SecretNetwork> secret_network;  // set: the network has a shared secret
-  GetEnvironment get_environment;  // for reading the configuration again
+  GetEnvironment get_environment;                        // for reading the configuration again
 };
 
 // The error for a folder without an identity. It says what to do.

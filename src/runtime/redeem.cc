@@ -46,16 +46,14 @@ Error error_of(const node::Refusal& refusal) {
               "ginnel join --new-identity, with the same token"};
     case RefusedCode::kBusy:
       return {Errc::kTimeout, "join: " + refusal.text, "try again, or wait longer with --timeout"};
-    case RefusedCode::kWrongNetwork:
-      return {Errc::kWrongNetwork, "join: " + refusal.text, again};
+    case RefusedCode::kWrongNetwork: return {Errc::kWrongNetwork, "join: " + refusal.text, again};
     case RefusedCode::kCertificateExpired:
       return {Errc::kDenied, "join: the hub's own certificate is not valid now",
               "`ginnel doctor` on the hub says more"};
     case RefusedCode::kInternal:
       return {Errc::kDenied, "join: " + refusal.text,
               "mend that on the hub (`ginnel doctor` there says it, too), then use the same token"};
-    default:
-      return {Errc::kDenied, "join: " + refusal.text, again};
+    default: return {Errc::kDenied, "join: " + refusal.text, again};
   }
 }
 
@@ -145,7 +143,9 @@ std::string still_waiting(const node::Joiner& joiner, const std::string& hubs,
   return why + "; waiting up to " + config::duration_text(timeout);
 }
 
-bool is_literal_address(const std::string& endpoint) { return Endpoint::parse(endpoint).has_value(); }
+bool is_literal_address(const std::string& endpoint) {
+  return Endpoint::parse(endpoint).has_value();
+}
 
 // A hub that the token names by a DNS name keeps that name, since its address may change.
 Redeemed redeemed_of(const node::JoinedOutcome& outcome, const control::Token& token,
@@ -155,7 +155,8 @@ Redeemed redeemed_of(const node::JoinedOutcome& outcome, const control::Token& t
   for (control::HubEntry& hub : out.hubs) {
     const auto named = std::ranges::find(token.hubs, hub.session, &control::TokenHub::session);
     if (named == token.hubs.end()) continue;
-    if (!std::ranges::all_of(named->endpoints, is_literal_address)) hub.endpoints = named->endpoints;
+    if (!std::ranges::all_of(named->endpoints, is_literal_address))
+      hub.endpoints = named->endpoints;
   }
   return out;
 }

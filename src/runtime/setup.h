@@ -24,7 +24,7 @@ struct NodeSummary {
   Id id;
   std::string name;
   std::string network;
-  std::vector<std::string> addresses;  // overlay addresses, IPv4 first, no prefix length
+  std::vector<std::string> addresses;       // overlay addresses, IPv4 first, no prefix length
   std::optional<std::string> left_to_do{};  // before others can use this hub: see ports.h
 };
 
@@ -49,12 +49,12 @@ Result<NodeSummary, Error> init_node(const InitOptions& options);
 struct JoinOptions {
   identity::Places places;
   Result<std::string, Error> token = std::string();  // or why there is none: a member needs none
-  std::string name;  // empty: the host name
+  std::string name;                                  // empty: the host name
   bool no_tun = false;
   Nanoseconds timeout = 15s;
   bool hub = false;
   std::optional<Endpoint> listen;
-  std::string public_at;  // where others reach a hub, "HOST:PORT"; empty: not given
+  std::string public_at;      // where others reach a hub, "HOST:PORT"; empty: not given
   bool new_identity = false;  // the old one belongs to another machine, or is revoked
   bool running = false;       // the daemon of this node is running
   std::function<void(const std::string&)> say{};  // progress for the user who waits

@@ -44,7 +44,7 @@ class Setup : public testing::Test {
     std::ofstream(places_.config_file) << text;
   }
   static mode_t mode_of(const std::filesystem::path& path) {
-    struct stat info {};
+    struct stat info{};
     EXPECT_EQ(stat(path.c_str(), &info), 0) << path;
     return info.st_mode & 0777;
   }
@@ -139,8 +139,7 @@ TEST_F(Setup, EveryTokenThatIsNoneIsMalformed) {
 }
 
 TEST_F(Setup, InitSaysWhichPortHasToBeForwardedToTheHub) {
-  InitOptions options{places_, true, "", "h", Endpoint{{}, 7710}, "1.2.3.4:9000",
-                      {}};
+  InitOptions options{places_, true, "", "h", Endpoint{{}, 7710}, "1.2.3.4:9000", {}};
   EXPECT_THAT(init_node(options).value().left_to_do.value(), HasSubstr("UDP port 9000"));
   EXPECT_TRUE(init().value().left_to_do) << "and says it again";
 }

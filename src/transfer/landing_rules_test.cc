@@ -68,9 +68,9 @@ TEST(LandingRules, AFolderIsBelowTheReceiversOrRefused) {
   EXPECT_EQ(folder_names("a//b/./c/"), (Names{"a", "b", "c"}));
   EXPECT_EQ(folder_names("..a/b.."), (Names{"..a", "b.."}));
   EXPECT_EQ(folder_names("a\nb"), std::nullopt);
-  for (const std::string& folder : {std::string("/a"), std::string("/"), std::string(".."),
-                                    std::string("a/../b"), std::string("a/.."),
-                                    std::string("a\0b", 3)}) {
+  for (const std::string& folder :
+       {std::string("/a"), std::string("/"), std::string(".."), std::string("a/../b"),
+        std::string("a/.."), std::string("a\0b", 3)}) {
     EXPECT_EQ(folder_names(folder), std::nullopt) << folder;
     EXPECT_EQ(why("x", folder), Why::kDenied) << folder;
   }

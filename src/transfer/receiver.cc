@@ -31,16 +31,11 @@ Result<std::size_t, Drop> Receiver::handle_stream_data(ConstBytes bytes) {
 
 Result<void, Drop> Receiver::dispatch(MessageReader::Whole message) {
   switch (message.header.type) {
-    case Type::kOffer:
-      return handle_offer(message.body);
-    case Type::kStart:
-      return handle_start(message.body);
-    case Type::kData:
-      return handle_data(std::move(message.body));
-    case Type::kEnd:
-      return handle_end(message.body);
-    default:
-      return Fail(Drop::kBadType);  // a type that only a receiver sends
+    case Type::kOffer: return handle_offer(message.body);
+    case Type::kStart: return handle_start(message.body);
+    case Type::kData: return handle_data(std::move(message.body));
+    case Type::kEnd: return handle_end(message.body);
+    default: return Fail(Drop::kBadType);  // a type that only a receiver sends
   }
 }
 

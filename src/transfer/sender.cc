@@ -68,18 +68,12 @@ Result<void, Drop> Sender::dispatch_flying(const MessageReader::Whole& message) 
 Result<void, Drop> Sender::dispatch(const MessageReader::Whole& message) {
   if (!flying_.empty()) return dispatch_flying(message);
   switch (message.header.type) {
-    case Type::kTake:
-      return handle_take(message.body);
-    case Type::kHave:
-      return handle_have(message.body);
-    case Type::kWritten:
-      return handle_written(message.body);
-    case Type::kDone:
-      return handle_done();
-    case Type::kRefused:
-      return handle_refused(message.body);
-    default:
-      return Fail(Drop::kBadType);  // a type that only a sender sends
+    case Type::kTake: return handle_take(message.body);
+    case Type::kHave: return handle_have(message.body);
+    case Type::kWritten: return handle_written(message.body);
+    case Type::kDone: return handle_done();
+    case Type::kRefused: return handle_refused(message.body);
+    default: return Fail(Drop::kBadType);  // a type that only a sender sends
   }
 }
 
@@ -148,8 +142,8 @@ Result<void, Drop> Sender::handle_done() {
 Result<void, Drop> Sender::handle_refused(ConstBytes body) {
   auto refusal = parse_refusal(body);
   if (!refusal) return Fail(refusal.error());
-  const bool asked = state_ == State::kOffered || state_ == State::kSending ||
-                     state_ == State::kEnded;
+  const bool asked =
+      state_ == State::kOffered || state_ == State::kSending || state_ == State::kEnded;
   if (!asked) return Fail(Drop::kBadField);
   if (refusal->why == Why::kExists) {
     handle_existing(*std::move(refusal));

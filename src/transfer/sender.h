@@ -5,7 +5,8 @@
 //   …bytes from the stream: sender.handle_stream_data(bytes)
 //   …bytes to the stream:   while (n = sender.poll_transmit(room)) write(room.first(n))
 //   …poll_event(): Hash -> handle_hashed(hash of so many bytes); Begin -> read from there;
-//     while wanted() > 0 push(content); once all is pushed, and the file is still what it was, end()
+//     while wanted() > 0 push(content); once all is pushed, and the file is still what it was,
+//     end()
 //
 // Small files are sent with offer_whole(), which does not wait for answers; several can be under
 // way.
@@ -103,13 +104,13 @@ class Sender {
 
   State state_ = State::kIdle;
   Offer offer_;
-  bool replacing_ = false;           // the offer said that it replaces
-  std::uint64_t proposed_ = 0;       // the offset of TAKE
-  crypto::Digest theirs_{};          // the digest of TAKE
-  bool was_there_ = false;           // HAVE was said
-  crypto::Sha256 hash_;              // of the first pushed_ bytes
-  std::uint64_t pushed_ = 0;         // bytes of the file, those that TAKE had included
-  std::uint64_t acknowledged_ = 0;   // <= pushed_
+  bool replacing_ = false;          // the offer said that it replaces
+  std::uint64_t proposed_ = 0;      // the offset of TAKE
+  crypto::Digest theirs_{};         // the digest of TAKE
+  bool was_there_ = false;          // HAVE was said
+  crypto::Sha256 hash_;             // of the first pushed_ bytes
+  std::uint64_t pushed_ = 0;        // bytes of the file, those that TAKE had included
+  std::uint64_t acknowledged_ = 0;  // <= pushed_
   MessageReader reader_;
   Outgoing outgoing_;
   std::deque<Flying> flying_;

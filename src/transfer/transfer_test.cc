@@ -32,8 +32,7 @@ class Inbox {
   std::size_t room = ~std::size_t{0};  // bytes until the disk is full
 
   void work() {
-    while (auto event = core.poll_event())
-      std::visit([&](auto& one) { on(one); }, *event);
+    while (auto event = core.poll_event()) std::visit([&](auto& one) { on(one); }, *event);
   }
 
  private:
@@ -86,8 +85,7 @@ class Outbox {
     core.offer(std::move(offer));
   }
   void work() {
-    while (auto event = core.poll_event())
-      std::visit([&](auto& one) { on(one); }, *event);
+    while (auto event = core.poll_event()) std::visit([&](auto& one) { on(one); }, *event);
     while (const std::size_t wanted = core.wanted()) {
       core.push(bytes_of(content).subspan(at_, wanted));
       at_ += wanted;
@@ -391,8 +389,7 @@ TEST(Transfer, AnOfferOfAnotherVersionIsAnsweredAndTheStreamGoesOn) {
   EXPECT_TRUE(receiver.handle_stream_data(bytes));
   ByteVector room(1000);
   const std::size_t size = receiver.poll_transmit(room);
-  const auto refusal =
-      parse_refusal(ConstBytes(room).first(size).subspan(MessageHeader::kBytes));
+  const auto refusal = parse_refusal(ConstBytes(room).first(size).subspan(MessageHeader::kBytes));
   ASSERT_TRUE(refusal);
   EXPECT_EQ(refusal->why, Why::kVersion);
 }
@@ -418,8 +415,8 @@ TEST(Transfer, MessagesOutOfTurnEndTheStream) {
   EXPECT_FALSE(to_sender(false, Take{}));
   EXPECT_FALSE(to_sender(false, Written{}));
   EXPECT_FALSE(to_sender(false, Refusal{}));
-  EXPECT_FALSE(to_sender(true, Take{11, {}}));               // more than there is
-  EXPECT_FALSE(to_sender(true, Take{}, Written{1}));         // more than was sent
+  EXPECT_FALSE(to_sender(true, Take{11, {}}));        // more than there is
+  EXPECT_FALSE(to_sender(true, Take{}, Written{1}));  // more than was sent
   EXPECT_FALSE(to_sender(true, Take{}, Take{}));
   EXPECT_FALSE(to_sender(true, Start{0}));
   EXPECT_TRUE(to_sender(true, Take{}, Refusal{}));

@@ -20,21 +20,15 @@ constexpr std::uint8_t kReplaceFlag = 1;
 // The longest body of a type; nullopt: there is no such type.
 std::optional<std::size_t> body_bytes_max(Type type) {
   switch (type) {
-    case Type::kOffer:
-      return kOfferBytesMax;
+    case Type::kOffer: return kOfferBytesMax;
     case Type::kStart:
-    case Type::kWritten:
-      return sizeof(std::uint64_t);
-    case Type::kData:
-      return kDataBytesMax;
+    case Type::kWritten: return sizeof(std::uint64_t);
+    case Type::kData: return kDataBytesMax;
     case Type::kEnd: return crypto::kDigestBytes;
-    case Type::kTake:
-      return sizeof(std::uint64_t) + crypto::kDigestBytes;
+    case Type::kTake: return sizeof(std::uint64_t) + crypto::kDigestBytes;
     case Type::kHave:
-    case Type::kDone:
-      return 0;
-    case Type::kRefused:
-      return 1 + 2 + kReasonBytesMax;
+    case Type::kDone: return 0;
+    case Type::kRefused: return 1 + 2 + kReasonBytesMax;
   }
   return std::nullopt;
 }
@@ -154,9 +148,7 @@ void append(const Offer& offer, ByteVector& out) {
   append_message(Type::kOffer, body, out);
 }
 
-void append(const Start& start, ByteVector& out) {
-  append_number(Type::kStart, start.offset, out);
-}
+void append(const Start& start, ByteVector& out) { append_number(Type::kStart, start.offset, out); }
 
 void append_data(ConstBytes content, ByteVector& out) {
   GINNEL_ASSERT(content.size() <= kDataBytesMax);

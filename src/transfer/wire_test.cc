@@ -113,9 +113,9 @@ Drop offer_with(std::size_t at, std::uint8_t value) {
 
 TEST(TransferWire, AnOfferHoldsNothingThatItsFieldsDoNotAllow) {
   EXPECT_EQ(offer_with(0, 2), Drop::kBadVersion);
-  EXPECT_EQ(offer_with(1, 2), Drop::kBadField);   // a flag that nobody knows
-  EXPECT_EQ(offer_with(2, 4), Drop::kBadField);   // a kind that nobody knows
-  EXPECT_EQ(offer_with(4, 2), Drop::kBadField);   // set-user-id and the like
+  EXPECT_EQ(offer_with(1, 2), Drop::kBadField);  // a flag that nobody knows
+  EXPECT_EQ(offer_with(2, 4), Drop::kBadField);  // a kind that nobody knows
+  EXPECT_EQ(offer_with(4, 2), Drop::kBadField);  // set-user-id and the like
   ByteVector nameless = to_vector(body_of(message(Offer{.name = "x"})));
   nameless[21] = std::byte{0};
   nameless.erase(nameless.begin() + 23);

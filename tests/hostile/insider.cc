@@ -136,8 +136,7 @@ void Insider::push_register() {
   info.epoch = epoch_;
   info.sequence = ++sequence_;
   for (std::uint64_t i = rng_.below(4); i > 0; --i) {
-    info.candidates.push_back(
-        {control::Candidate::Kind::kPublic, {Address::v4(rng_.u32()), 7700}});
+    info.candidates.push_back({control::Candidate::Kind::kPublic, {Address::v4(rng_.u32()), 7700}});
   }
   const node::OwnIdentity& own = options_.identity;
   control::sign_network_info(info, own.identity, own.network);
@@ -183,9 +182,12 @@ std::size_t Insider::seal(Instant now, ConstBytes plaintext, Bytes slot) {
 std::size_t Insider::attack(Instant now, Bytes slot) {
   std::size_t size = 0;
   const std::uint64_t dice = rng_.below(100);
-  if (dice < 20) size = attack_by_lane(now, slot);
-  else if (dice < 32) size = attack_by_relay(slot);
-  else if (dice < 40) size = attack_by_ip(now, slot);
+  if (dice < 20)
+    size = attack_by_lane(now, slot);
+  else if (dice < 32)
+    size = attack_by_relay(slot);
+  else if (dice < 40)
+    size = attack_by_ip(now, slot);
   if (size == 0) size = attack_by_frames(now, slot);
   if (size == 0) return 0;
   ++attacks_;
@@ -198,9 +200,12 @@ std::size_t Insider::attack_by_frames(Instant now, Bytes slot) {
   Seeds& seeds = *options_.seeds;
   const std::uint64_t dice = rng_.below(10);
   ByteVector plaintext;
-  if (dice < 3) plaintext = seeds.random();
-  else if (dice < 8) plaintext = seeds.mutated_frame(seeds.frames());
-  else plaintext = seeds.mutated(seeds.frames());
+  if (dice < 3)
+    plaintext = seeds.random();
+  else if (dice < 8)
+    plaintext = seeds.mutated_frame(seeds.frames());
+  else
+    plaintext = seeds.mutated(seeds.frames());
   stay_possible(plaintext);
   // A GOODBYE that is right ends the life; one in a hundred may.
   const bool is_goodbye = plaintext[0] == std::byte{static_cast<std::uint8_t>(FrameType::kGoodbye)};
@@ -252,8 +257,7 @@ std::size_t Insider::attack_by_relay(Bytes slot) {
   if (relay_index_ == relay::Index(0)) return 0;
   Seeds& seeds = *options_.seeds;
   const ByteVector payload = rng_.chance(0.5) ? seeds.random() : seeds.mutated(seeds.outer());
-  const std::size_t size =
-      relay::kHeaderBytes + std::min(payload.size(), Seeds::kDatagramBytesMax);
+  const std::size_t size = relay::kHeaderBytes + std::min(payload.size(), Seeds::kDatagramBytesMax);
   std::ranges::copy(ConstBytes(payload).first(size - relay::kHeaderBytes),
                     slot.begin() + relay::kHeaderBytes);
   const relay::Index other(static_cast<std::uint32_t>(rng_.below(relay::kIndexMax)) + 1);
@@ -271,7 +275,8 @@ std::size_t Insider::attack_by_ip(Instant now, Bytes slot) {
   rng_.fill(packet);
   const bool v4 = rng_.chance(0.5);
   packet[0] = v4 ? std::byte{0x45} : std::byte{0x60};
-  const std::size_t length = v4 ? packet.size() : packet.size() - std::min<std::size_t>(40, packet.size());
+  const std::size_t length =
+      v4 ? packet.size() : packet.size() - std::min<std::size_t>(40, packet.size());
   const std::size_t at = v4 ? 2 : 4;
   if (rng_.chance(0.8)) {
     packet[at] = static_cast<std::byte>(length >> 8);

@@ -11,8 +11,8 @@
 #pragma once
 #include <memory>
 
-#include "node/messaging/channels/channels.h"
 #include "node/identity/own_identity.h"
+#include "node/messaging/channels/channels.h"
 #include "proto/relay/wire.h"
 #include "proto/wg/device.h"
 #include "seeds.h"
@@ -47,7 +47,8 @@ class Insider {
   static constexpr std::uint64_t kLife = 4000;  // attacks
   static constexpr Nanoseconds kLifeMin = 300ms;
   static constexpr Nanoseconds kPingEvery = 50ms;
-  // Without an answer; then it comes anew. Doubled while it is not let in: a busy target takes longer.
+  // Without an answer; then it comes anew. Doubled while it is not let in: a busy target takes
+  // longer.
   static constexpr Nanoseconds kPatience = 1500ms;
   static constexpr Nanoseconds kPatienceMax = 12s;
   static constexpr std::size_t kQueueMax = 64;

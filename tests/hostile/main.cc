@@ -32,7 +32,7 @@ namespace ginnel::hostile {
 namespace {
 
 constexpr std::uint64_t kInsidersPart = 4;  // one of so many datagrams is sealed by the insider
-constexpr std::size_t kBatch = 32;  // datagrams of one socket a round
+constexpr std::size_t kBatch = 32;          // datagrams of one socket a round
 constexpr std::uint64_t kQueuedMax = 48 * 1024;  // in the target's socket, before we go on
 constexpr Nanoseconds kStuck = 20s;
 constexpr Nanoseconds kShutOut = 60s;  // an insider that gets in no more; a busy target takes long
@@ -177,10 +177,10 @@ Attached lure(const node::OwnIdentity& own, io::UdpSocket& socket, Rng& rng) {
 }
 
 Front set_trap(Seeds& seeds, Rng& rng) {
-  node::OwnIdentity own = *node::found_network(
-      {"lure", *Prefix::parse("10.67.0.0/16")}, rng, io::wall());
-  Front front{.name = "peer", .at = {}, .key = {}, .lane = std::make_unique<Lane>(),
-              .insider = nullptr};
+  node::OwnIdentity own =
+      *node::found_network({"lure", *Prefix::parse("10.67.0.0/16")}, rng, io::wall());
+  Front front{
+      .name = "peer", .at = {}, .key = {}, .lane = std::make_unique<Lane>(), .insider = nullptr};
   const Attached victim = lure(own, front.lane->socket(), rng);
   front.at = victim.at;
   front.key = victim.key;
@@ -229,8 +229,8 @@ class Flood {
  private:
   void round(Front& front) {
     const Instant now = io::now();
-    // Demanded cookies, or a busy target, keep the insider out for a while: the others wait for it, or
-    // they would have sent all before it is in again.
+    // Demanded cookies, or a busy target, keep the insider out for a while: the others wait for it,
+    // or they would have sent all before it is in again.
     const std::uint64_t attacks = front.insider->counts().attacks;
     const bool waits = attacks * kInsidersPart < front.sent;
     for (std::size_t i = 0; i < kBatch && !waits; ++i) {
@@ -287,18 +287,20 @@ class Flood {
     std::this_thread::sleep_for(200ms);
     listen();
     const auto& outside = outsider_.counts();
-    std::printf("{\"sent\": %lu, \"random\": %lu, \"mutated\": %lu, \"stun\": %lu, "
-                "\"cookies\": %lu, \"responses\": %lu, \"wrong\": %lu",
-                sent_, outside.random, outside.mutated, outside.stun, outside.cookies,
-                outside.responses, outside.wrong);
+    std::printf(
+        "{\"sent\": %lu, \"random\": %lu, \"mutated\": %lu, \"stun\": %lu, "
+        "\"cookies\": %lu, \"responses\": %lu, \"wrong\": %lu",
+        sent_, outside.random, outside.mutated, outside.stun, outside.cookies, outside.responses,
+        outside.wrong);
     for (Front& front : fronts_) {
       const auto& inside = front.insider->counts();
       const auto state = socket_state(front.at.port);
-      std::printf(", \"%s\": {\"sent\": %lu, \"dropped\": %lu, \"warm_bytes\": %lu, "
-                  "\"end_bytes\": %lu, \"insider_lives\": %lu, \"insider_attacks\": %lu, "
-                  "\"insider_pings\": %lu}",
-                  front.name.c_str(), front.sent, state ? state->dropped : 0, front.warm_bytes,
-                  resident_bytes(front.process), inside.lives, inside.attacks, inside.answered);
+      std::printf(
+          ", \"%s\": {\"sent\": %lu, \"dropped\": %lu, \"warm_bytes\": %lu, "
+          "\"end_bytes\": %lu, \"insider_lives\": %lu, \"insider_attacks\": %lu, "
+          "\"insider_pings\": %lu}",
+          front.name.c_str(), front.sent, state ? state->dropped : 0, front.warm_bytes,
+          resident_bytes(front.process), inside.lives, inside.attacks, inside.answered);
     }
     std::printf("}\n");
   }
@@ -316,11 +318,16 @@ Options parse(int argc, char** argv) {
   Options out;
   for (int i = 1; i + 1 < argc; i += 2) {
     const std::string name = argv[i];
-    if (name == "--corpora") out.corpora = argv[i + 1];
-    else if (name == "--token") out.token_file = argv[i + 1];
-    else if (name == "--datagrams") out.datagrams = std::stoull(argv[i + 1]);
-    else if (name == "--seed") out.seed = std::stoull(argv[i + 1]);
-    else die("no such option: " + name);
+    if (name == "--corpora")
+      out.corpora = argv[i + 1];
+    else if (name == "--token")
+      out.token_file = argv[i + 1];
+    else if (name == "--datagrams")
+      out.datagrams = std::stoull(argv[i + 1]);
+    else if (name == "--seed")
+      out.seed = std::stoull(argv[i + 1]);
+    else
+      die("no such option: " + name);
   }
   return out;
 }

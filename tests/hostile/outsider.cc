@@ -22,9 +22,9 @@ std::size_t Outsider::write(Instant now, const crypto::SessionPublic& key, Bytes
   return bytes.size();
 }
 
-// A change may leave an initiation as good as it was: only its keys and timestamp are authentic, the
-// index in front and the MACs behind anybody can write. If the target refused it when its owner sent
-// it (a cookie was demanded), it is as good as new, and its due is a response.
+// A change may leave an initiation as good as it was: only its keys and timestamp are authentic,
+// the index in front and the MACs behind anybody can write. If the target refused it when its owner
+// sent it (a cookie was demanded), it is as good as new, and its due is a response.
 void Outsider::note_capture(ConstBytes seed, ConstBytes sent) {
   constexpr std::size_t kFirst = 8, kSize = wg::kInitiationBytes - 32 - kFirst;
   const auto initiation = wg::Initiation::parse(sent);

@@ -2,9 +2,9 @@
 // {"status":…,"map":…} for each of some seconds. browser.mjs plays these lines to the page.
 #include <cstdio>
 
-#include "runtime/control/document.h"
 #include "daemon/documents.h"
 #include "daemon/map_api.h"
+#include "runtime/control/document.h"
 #include "sim/network.h"
 
 namespace ginnel::sim {

@@ -6,10 +6,10 @@
 #include <chrono>
 #include <csignal>
 
+#include "io/signals.h"
 #include "tools/demo/hubs_story.h"
 #include "tools/demo/link_story.h"
 #include "tools/demo/scenes.h"
-#include "io/signals.h"
 
 namespace ginnel::demo {
 namespace {
@@ -69,8 +69,8 @@ Result<void, Error> run_hubs_demo(const Options& options) {
 Result<void, Error> run_link_demo(const Options& options) {
   const auto start = Clock::now();
   if (!options.root)
-    return Fail(Error{Errc::kPermission, "demo bad-link: creating network namespaces requires root",
-                      ""});
+    return Fail(
+        Error{Errc::kPermission, "demo bad-link: creating network namespaces requires root", ""});
   auto signals = io::Signals::block({SIGINT, SIGTERM, SIGHUP});
   if (!signals) return Fail(signals.error());
   const auto folder = Folder::make();

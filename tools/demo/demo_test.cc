@@ -2,11 +2,11 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "io/fd.h"
 #include "tools/demo/process.h"
 #include "tools/demo/story.h"
 #include "tools/demo/transfer.h"
 #include "tools/demo/world.h"
-#include "io/fd.h"
 
 namespace ginnel::demo {
 namespace {
@@ -74,8 +74,7 @@ TEST(DemoProcess, AnInterruptEndsTheWaiting) {
   ASSERT_EQ(::write(write.get(), "x", 1), 1);
   auto process = Process::start(shell("exec sleep 60"));
   ASSERT_TRUE(process);
-  const auto ended =
-      process->finish({std::chrono::steady_clock::now() + 10s, read.get()}, {});
+  const auto ended = process->finish({std::chrono::steady_clock::now() + 10s, read.get()}, {});
   ASSERT_FALSE(ended);
   EXPECT_EQ(ended.error().code, Errc::kCancelled);
 }

@@ -29,7 +29,9 @@ Result<void, Error> enter(const std::string& network, const std::string& etc) {
   if (etc.empty()) return {};
   // Only an existing file can be covered. A system made by debootstrap has no /etc/hosts, so an
   // empty one is created. The others may be missing: what programs do then suits the demo as well.
-  { const io::Fd there(::open("/etc/hosts", O_RDONLY | O_CREAT | O_CLOEXEC, 0644)); }
+  {
+    const io::Fd there(::open("/etc/hosts", O_RDONLY | O_CREAT | O_CLOEXEC, 0644));
+  }
   bool own = ::unshare(CLONE_NEWNS) == 0 &&
              ::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
   std::error_code error;

@@ -17,9 +17,9 @@ constexpr int kAskMilliseconds = 100;
 
 Result<void, Error> HubsStory::play() {
   story_.say("Three hubs and two peers on loopback. No NAT, no TUN, no root.");
-  for (const auto scene : {&HubsStory::start_hubs, &HubsStory::start_peers, &HubsStory::all_vote,
-                           &HubsStory::lose_the_master, &HubsStory::join_by_another,
-                           &HubsStory::end}) {
+  for (const auto scene :
+       {&HubsStory::start_hubs, &HubsStory::start_peers, &HubsStory::all_vote,
+        &HubsStory::lose_the_master, &HubsStory::join_by_another, &HubsStory::end}) {
     auto done = (this->*scene)();
     if (done) continue;
     if (!is_cancelled(done)) cast_.show_logs();
@@ -47,7 +47,7 @@ Result<void, Error> HubsStory::start_hub(const Actor& hub) {
   const bool is_first = &hub == &hubs_.front();
   const Words words =
       is_first ? Words{"init", "--hub", "--name", hub.name, "--network", "demo", "--public", at}
-               : Words{"join", "--hub",    "--token-file", "hub-token", "--name",
+               : Words{"join",   "--hub",    "--token-file", "hub-token", "--name",
                        hub.name, "--no-tun", "--public",     at};
   if (const auto made = story_.ginnel(hub, words); !made) return Fail(made.error());
   if (is_first) {

@@ -67,7 +67,8 @@ Result<void, Error> LinkStory::with_repair() {
   const auto rate = measure();
   if (!rate) return Fail(rate.error());
   char line[80];
-  std::snprintf(line, sizeof line, "(%.1f times as fast. TCP bbr would gain little.)", *rate / rate_before_);
+  std::snprintf(line, sizeof line, "(%.1f times as fast. TCP bbr would gain little.)",
+                *rate / rate_before_);
   story_.say(line);
   return {};
 }

@@ -14,8 +14,8 @@
 #include <cstdlib>
 #include <optional>
 
-#include "tools/demo/enter.h"
 #include "io/system_error.h"
+#include "tools/demo/enter.h"
 
 namespace ginnel::demo {
 namespace {
@@ -95,8 +95,10 @@ class Lines {
   void add(std::string_view bytes) {
     kept_.append(bytes.substr(0, std::min(bytes.size(), kOutputMax - kept_.size())));
     for (const char c : bytes) {
-      if (c == '\n') flush();
-      else line_.push_back(c);
+      if (c == '\n')
+        flush();
+      else
+        line_.push_back(c);
     }
   }
   std::string finish() {
@@ -119,7 +121,9 @@ Process::Process(pid_t pid, io::Fd end, io::Fd output)
     : pid_(pid), end_(std::move(end)), output_(std::move(output)) {}
 
 Process::Process(Process&& other) noexcept
-    : pid_(std::exchange(other.pid_, -1)), code_(other.code_), end_(std::move(other.end_)),
+    : pid_(std::exchange(other.pid_, -1)),
+      code_(other.code_),
+      end_(std::move(other.end_)),
       output_(std::move(other.output_)) {}
 
 Process::~Process() { stop(std::chrono::milliseconds(0)); }
@@ -153,8 +157,8 @@ Result<Ended, Error> Process::finish(const Patience& patience, const OnLine& on_
   std::array<char, 16 * 1024> bytes;
   while (output_ || pid_ >= 0) {
     // Waits first for the end of its output, then for the end of the process.
-    std::array<pollfd, 2> watched = {{{output_ ? output_.get() : end_.get(), POLLIN, 0},
-                                      {patience.interrupt_fd, POLLIN, 0}}};
+    std::array<pollfd, 2> watched = {
+        {{output_ ? output_.get() : end_.get(), POLLIN, 0}, {patience.interrupt_fd, POLLIN, 0}}};
     const int ready = ::poll(watched.data(), watched.size(), milliseconds_until(patience.end));
     if (ready < 0 && errno == EINTR) continue;
     if (watched[1].revents != 0) return Fail(Error{Errc::kCancelled, "interrupted", ""});
@@ -165,8 +169,10 @@ Result<Ended, Error> Process::finish(const Patience& patience, const OnLine& on_
     }
     const ssize_t size = ::read(output_.get(), bytes.data(), bytes.size());
     if (size < 0 && errno == EINTR) continue;
-    if (size <= 0) output_.close();
-    else lines.add({bytes.data(), static_cast<std::size_t>(size)});
+    if (size <= 0)
+      output_.close();
+    else
+      lines.add({bytes.data(), static_cast<std::size_t>(size)});
   }
   return Ended{code_, lines.finish()};
 }

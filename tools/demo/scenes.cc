@@ -27,15 +27,15 @@ Result<void, Error> Scenes::play() {
     bool essential;
   };
   constexpr std::array<Scene, 10> kScenes = {{{&Scenes::start_hub, true},
-                                             {&Scenes::start_peers, true},
-                                             {&Scenes::look, false},
-                                             {&Scenes::turn_direct, false},
-                                             {&Scenes::ip_ping, false},
-                                             {&Scenes::tcp, false},
-                                             {&Scenes::explain, false},
-{&Scenes::messages, false},
-{&Scenes::send_file, false},
-                                             {&Scenes::leave, false}}};
+                                              {&Scenes::start_peers, true},
+                                              {&Scenes::look, false},
+                                              {&Scenes::turn_direct, false},
+                                              {&Scenes::ip_ping, false},
+                                              {&Scenes::tcp, false},
+                                              {&Scenes::explain, false},
+                                              {&Scenes::messages, false},
+                                              {&Scenes::send_file, false},
+                                              {&Scenes::leave, false}}};
   describe();
   for (const Scene& scene : kScenes) {
     auto done = (this->*scene.play)();
@@ -50,7 +50,8 @@ Result<void, Error> Scenes::play() {
 
 void Scenes::describe() {
   if (!stage_.has_tun()) {
-    story_.say("On loopback without TUN: " + stage_.why_loopback + ".\n"
+    story_.say("On loopback without TUN: " + stage_.why_loopback +
+               ".\n"
                "A hub and two peers on 127.0.0.1: no NAT to get through, no IP ping, no TCP.");
     return;
   }
@@ -60,7 +61,8 @@ void Scenes::describe() {
       "  alice -- [NAT 198.51.100.20: address and port restricted] --+\n"
       "                                                              +-- hub 203.0.113.7\n"
       "  bob   -- [NAT 192.0.2.30: address restricted] --------------+\n\n"
-      "All in network namespaces of this machine (" + prefix + "*), gone at the end.");
+      "All in network namespaces of this machine (" +
+      prefix + "*), gone at the end.");
 }
 
 Result<void, Error> Scenes::start_hub() {
@@ -108,8 +110,8 @@ Result<void, Error> Scenes::turn_direct() {
     return without_value(story_.ginnel(stage_.alice, {"ping", "bob", "-c", "3", "-i", "0.25"}));
   }
   story_.heading("From the relay to a path of their own");
-  const auto pongs = story_.ginnel(
-      stage_.alice, {"ping", "bob", "--until-direct", "-c", "40", "-i", "0.25"});
+  const auto pongs =
+      story_.ginnel(stage_.alice, {"ping", "bob", "--until-direct", "-c", "40", "-i", "0.25"});
   if (!pongs) return Fail(pongs.error());
   const std::string first = first_line(*pongs);
   const bool relayed = first.find(" via relay") != std::string::npos;

@@ -94,12 +94,13 @@ Folder::~Folder() {
 Result<Stage, Error> set_stage(const StageOptions& options) {
   auto folder = Folder::make();
   if (!folder) return Fail(folder.error());
-  Stage stage{*std::move(folder), std::nullopt, objection(options), "",
-              {"hub", "", ""}, {"alice", "", ""}, {"bob", "", ""}};
+  Stage stage{*std::move(folder), std::nullopt,      objection(options), "",
+              {"hub", "", ""},    {"alice", "", ""}, {"bob", "", ""}};
   if (stage.why_loopback.empty()) {
     auto world = World::build({std::chrono::steady_clock::now() + kBuildMax, options.interrupt_fd});
     if (!world && world.error().code == Errc::kCancelled) return Fail(world.error());
-    if (!world) stage.why_loopback = world.error().text;
+    if (!world)
+      stage.why_loopback = world.error().text;
     else if (auto placed = place_in_world(stage, *std::move(world)); !placed)
       return Fail(placed.error());
   }

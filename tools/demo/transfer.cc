@@ -13,9 +13,9 @@
 #include <optional>
 #include <vector>
 
-#include "tools/demo/enter.h"
 #include "io/socket_address.h"
 #include "io/system_error.h"
+#include "tools/demo/enter.h"
 
 namespace ginnel::demo {
 namespace {
@@ -67,7 +67,7 @@ class Run {
   std::optional<Clock::time_point> started_;  // when the connection was accepted
   Clock::time_point heard_;                   // when the last byte arrived
   bool all_sent_ = false;
-  bool finished_ = false;                     // the receiver has seen the end
+  bool finished_ = false;  // the receiver has seen the end
 };
 
 sa_family_t family_of(const Address& address) { return address.is_v4() ? AF_INET : AF_INET6; }
@@ -189,8 +189,10 @@ Result<Transferred, Error> transfer(const Transfer& what) { return Run(what)(); 
 std::string bit_rate_text(double bits_per_second) {
   const double megabits = bits_per_second / 1e6;
   char text[64];
-  if (megabits < 999.95) std::snprintf(text, sizeof text, "%.1f Mbit/s", megabits);
-  else std::snprintf(text, sizeof text, "%.1f Gbit/s", megabits / 1e3);
+  if (megabits < 999.95)
+    std::snprintf(text, sizeof text, "%.1f Mbit/s", megabits);
+  else
+    std::snprintf(text, sizeof text, "%.1f Gbit/s", megabits / 1e3);
   return text;
 }
 

@@ -14,9 +14,9 @@
 namespace ginnel::demo {
 
 struct Transfer {
-  std::string source;  // the namespace of the sender; empty: ours
-  std::string target;  // the namespace of the receiver; empty: ours
-  Address address;     // the receiver's, as the sender reaches it
+  std::string source;                        // the namespace of the sender; empty: ours
+  std::string target;                        // the namespace of the receiver; empty: ours
+  Address address;                           // the receiver's, as the sender reaches it
   std::chrono::milliseconds duration{2000};  // how long to send
   std::string congestion{};  // TCP's congestion control, such as cubic; empty: the system's
   int interrupt_fd = -1;

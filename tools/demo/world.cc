@@ -8,13 +8,13 @@
 #include <initializer_list>
 #include <vector>
 
-#include "tools/demo/enter.h"
 #include "io/system_error.h"
+#include "tools/demo/enter.h"
 
 namespace ginnel::demo {
 namespace {
 
-constexpr std::array<std::string_view, 6> kPlaces = {"internet", "hub",   "router-a",
+constexpr std::array<std::string_view, 6> kPlaces = {"internet", "hub",      "router-a",
                                                      "alice",    "router-b", "bob"};
 constexpr std::string_view kInternet = "203.0.113.1";  // its address, the same on every cable
 constexpr std::chrono::seconds kTearDownMax{10};
@@ -23,16 +23,16 @@ constexpr std::chrono::seconds kTearDownMax{10};
 struct Site {
   std::string_view edge;  // the namespace with the public address
   std::string_view address;
-  std::string_view cable;  // the cable's end in the internet
-  std::string_view peer;   // the peer behind it; empty: none
-  std::string_view subnet; // "192.168.20"
+  std::string_view cable;   // the cable's end in the internet
+  std::string_view peer;    // the peer behind it; empty: none
+  std::string_view subnet;  // "192.168.20"
   bool answers_from_any_port = false;
 };
 
-constexpr std::array<Site, 3> kSites = {{{"hub", kHubAddress, "to-hub", "", ""},
-                                         {"router-a", kAliceRouter, "to-a", "alice", "192.168.20"},
-                                         {"router-b", kBobRouter, "to-b", "bob", "192.168.30",
-                                          true}}};
+constexpr std::array<Site, 3> kSites = {
+    {{"hub", kHubAddress, "to-hub", "", ""},
+     {"router-a", kAliceRouter, "to-a", "alice", "192.168.20"},
+     {"router-b", kBobRouter, "to-b", "bob", "192.168.30", true}}};
 
 std::string join(std::initializer_list<std::string_view> parts) {
   std::string out;
@@ -43,8 +43,8 @@ std::string join(std::initializer_list<std::string_view> parts) {
 // Runs one `ip` for many lines, because starting `ip` takes longer than its work.
 Result<void, Error> ip_batch(const std::string& network, const std::string& lines,
                              const Patience& patience) {
-  const auto done = run_quietly(
-      {.words = {"ip", "-batch", "-"}, .network = network, .input = lines}, patience);
+  const auto done =
+      run_quietly({.words = {"ip", "-batch", "-"}, .network = network, .input = lines}, patience);
   if (!done) return Fail(done.error());
   return {};
 }
@@ -61,8 +61,7 @@ std::string internet_lines() {
 std::string edge_lines(const Site& site) {
   std::string out = join({"link set lo up\naddress add ", site.address, "/32 dev wan\n",
                           "link set wan up\nroute add ", kInternet, "/32 dev wan scope link\n",
-                          "route add default via ",
-                          kInternet, " dev wan onlink\n"});
+                          "route add default via ", kInternet, " dev wan onlink\n"});
   if (!site.peer.empty())
     out += join({"address add ", site.subnet, ".1/24 dev lan\nlink set lan up\n"});
   return out;
@@ -96,8 +95,10 @@ std::string nat_rules(const Nat& nat) {
   set asked { type inet_service . ipv4_addr; flags dynamic,timeout; timeout 60s; size 65535; }
   chain learn {
     type filter hook prerouting priority mangle;
-    iifname "lan" ip saddr )", nat.lan, R"( meta l4proto udp update @inside { udp sport : ip saddr }
-    iifname "lan" ip saddr )", nat.lan, R"( meta l4proto udp update @asked { udp sport . ip daddr }
+    iifname "lan" ip saddr )",
+                  nat.lan, R"( meta l4proto udp update @inside { udp sport : ip saddr }
+    iifname "lan" ip saddr )",
+                  nat.lan, R"( meta l4proto udp update @asked { udp sport . ip daddr }
   }
   chain prerouting {
     type nat hook prerouting priority dstnat;
@@ -162,7 +163,8 @@ Result<void, Error> World::configure(const Patience& patience) {
     if (auto done = ip_batch(network(site.peer), peer_lines(site), patience); !done) return done;
     if (auto done = forward_packets(network(site.edge)); !done) return done;
     const std::string lan = join({site.subnet, ".0/24"});
-    const auto loaded = run_quietly({.words = {"nft", "-f", "-"}, .network = network(site.edge),
+    const auto loaded = run_quietly({.words = {"nft", "-f", "-"},
+                                     .network = network(site.edge),
                                      .input = nat_rules({lan, site.answers_from_any_port})},
                                     patience);
     if (!loaded) return Fail(loaded.error());
@@ -179,8 +181,9 @@ World::~World() {
   }
   const auto end = std::chrono::steady_clock::now() + kTearDownMax;
   // If something cannot be removed, it is left there: a destructor has nobody to report it to.
-  if (!lines.empty()) [[maybe_unused]] const auto done = run_quietly(
-      {.words = {"ip", "-force", "-batch", "-"}, .input = lines}, {end, -1});
+  if (!lines.empty()) [[maybe_unused]]
+    const auto done =
+        run_quietly({.words = {"ip", "-force", "-batch", "-"}, .input = lines}, {end, -1});
 }
 
 }  // namespace ginnel::demo

@@ -10,8 +10,8 @@
 #include <memory>
 #include <vector>
 
-#include "tools/link_emulator/direction.h"
 #include "io/tun.h"
+#include "tools/link_emulator/direction.h"
 
 namespace ginnel::emulator {
 

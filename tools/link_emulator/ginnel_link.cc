@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "sim/number_argument.h"
 #include "tools/demo/enter.h"
 #include "tools/link_emulator/served_link.h"
-#include "sim/number_argument.h"
 
 namespace {
 

@@ -131,8 +131,6 @@ TEST(CAbi, ACallWithoutAStreamIsRefused) {
   ginnel_stream_free(nullptr);
 }
 
-TEST(CAbi, TheLibraryIsOfTheHeadersVersion) {
-  EXPECT_EQ(ginnel_abi_version(), GINNEL_ABI_VERSION);
-}
+TEST(CAbi, TheLibraryIsOfTheHeadersVersion) { EXPECT_EQ(ginnel_abi_version(), GINNEL_ABI_VERSION); }
 
 }  // namespace

@@ -32,8 +32,8 @@ Result<std::string, Error> version_of(const Result<json, Error>& answer) {
 }
 
 SharedValue value_of(const json& row) {
-  SharedValue out{text_at(row, "key"), data_of(row).value_or(ByteVector()),
-                  text_at(row, "version"), text_at(row, "writer")};
+  SharedValue out{text_at(row, "key"), data_of(row).value_or(ByteVector()), text_at(row, "version"),
+                  text_at(row, "writer")};
   out.deleted = text_at(row, "event") == "del";
   return out;
 }

@@ -1,8 +1,8 @@
 #include "api/daemon_client/attached_lock.h"
 
-#include "io/clock.h"
 #include "api/daemon_client/attached_node.h"
 #include "api/daemon_client/documents.h"
+#include "io/clock.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
 

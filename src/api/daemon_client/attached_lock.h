@@ -4,9 +4,9 @@
 // It lives on the loop's thread.
 #pragma once
 #include "api/backend.h"
-#include "api/held_lock.h"
 #include "api/daemon_client/guest_loop.h"
 #include "api/daemon_client/open_query.h"
+#include "api/held_lock.h"
 
 namespace ginnel::runtime {
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "io/clock.h"
 #include "api/daemon_client/documents.h"
+#include "api/embedded/linger.h"
+#include "io/clock.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "api/embedded/linger.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -130,12 +130,12 @@ void AttachedNode::request(std::string_view peer, std::string_view channel, Cons
   put_data(body, data);
   auto text = document_of(body);
   if (!text) return done(Fail(not_text()));
-  call_behind({"POST", "/v1/req", *std::move(text)}, deadline,
-              [channel = std::string(channel),
-               done = std::move(done)](const Result<json, Error>& answer) {
-                if (!answer) return done(Fail(answer.error()));
-                done(message_of(*answer, channel));
-              });
+  call_behind(
+      {"POST", "/v1/req", *std::move(text)}, deadline,
+      [channel = std::string(channel), done = std::move(done)](const Result<json, Error>& answer) {
+        if (!answer) return done(Fail(answer.error()));
+        done(message_of(*answer, channel));
+      });
 }
 
 void AttachedNode::run() {

@@ -110,8 +110,7 @@ class AttachedNode final : public api::Backend {
   Result<void, Error> send_now(std::string_view peer, std::string_view channel, ConstBytes data,
                                bool datagram);
   // Calls `done` once, like a handler.
-  void call_behind(const control_api::Query& query, Nanoseconds limit,
-                   PendingCall::Answered done);
+  void call_behind(const control_api::Query& query, Nanoseconds limit, PendingCall::Answered done);
   Subscription subscribe(control_api::Query query, Feed::OnLine on_line);
   Subscription watch(const char* event, Feed::OnLine handler);
   static Result<Stream, Error> fetch(Shared& shared, const nlohmann::json& document,

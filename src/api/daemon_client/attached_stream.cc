@@ -116,7 +116,8 @@ void AttachedStream::take(Pipe& pipe, const stream_socket::Packet& packet) {
       std::memcpy(&pipe.arrived, packet.body.data(), sizeof pipe.arrived);
       return;
     case Kind::kError:
-      return fail(pipe, control_api::parse_error_document(text_of(packet.body)).value_or(daemon_gone()));
+      return fail(pipe,
+                  control_api::parse_error_document(text_of(packet.body)).value_or(daemon_gone()));
     default: break;
   }
   fail(pipe, daemon_gone());
@@ -250,7 +251,8 @@ void AttachedStream::on_readable(std::function<void()> handler) {
   if (loop_->is_forked()) return;
   {
     const std::lock_guard lock(pipe_->mutex);
-    pipe_->readable = handler ? std::make_shared<std::function<void()>>(std::move(handler)) : nullptr;
+    pipe_->readable =
+        handler ? std::make_shared<std::function<void()>>(std::move(handler)) : nullptr;
     pipe_->reader_waits = true;
   }
   look();
@@ -260,7 +262,8 @@ void AttachedStream::on_writable(std::function<void()> handler) {
   if (loop_->is_forked()) return;
   {
     const std::lock_guard lock(pipe_->mutex);
-    pipe_->writable = handler ? std::make_shared<std::function<void()>>(std::move(handler)) : nullptr;
+    pipe_->writable =
+        handler ? std::make_shared<std::function<void()>>(std::move(handler)) : nullptr;
     pipe_->writer_waits = true;
   }
   look();

@@ -7,9 +7,9 @@
 #include <deque>
 #include <mutex>
 
+#include "api/daemon_client/guest_loop.h"
 #include "api/stream_backend.h"
 #include "io/fd.h"
-#include "api/daemon_client/guest_loop.h"
 #include "runtime/streams/packet.h"
 
 namespace ginnel::runtime {

@@ -1,9 +1,9 @@
 // What an attached node knows about its network. All of it comes from answers of the daemon.
 #include <algorithm>
 
-#include "base/peer_text.h"
 #include "api/daemon_client/attached_node.h"
 #include "api/daemon_client/documents.h"
+#include "base/peer_text.h"
 #include "runtime/control/document.h"
 #include "runtime/control/target.h"
 

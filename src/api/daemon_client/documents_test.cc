@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
+#include "daemon/documents.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/documents.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -44,9 +44,9 @@ TEST(AttachedDocuments, APeersRowIsReadAsItWasWritten) {
 }
 
 TEST(AttachedDocuments, WhatIsMissingOrOfAnotherTypeHasItsDefault) {
-  const json strange{{"id", 7},       {"name", nullptr}, {"addresses", "x"}, {"state", "asleep"},
-                     {"path", "lan"}, {"rtt", "soon"},   {"rx_bytes", -1},   {"losses", 3},
-                     {"last_seen", "yesterday"}};
+  const json strange{{"id", 7},           {"name", nullptr}, {"addresses", "x"},
+                     {"state", "asleep"}, {"path", "lan"},   {"rtt", "soon"},
+                     {"rx_bytes", -1},    {"losses", 3},     {"last_seen", "yesterday"}};
   for (const json& row : {json::object(), strange}) {
     const PeerInfo peer = peer_of(row);
     EXPECT_TRUE(peer.id.is_nil());

@@ -13,8 +13,8 @@
 #include <memory>
 #include <thread>
 
-#include "io/event_loop.h"
 #include "api/daemon_client/link.h"
+#include "io/event_loop.h"
 
 namespace ginnel::runtime {
 

@@ -1,9 +1,9 @@
 #include "api/embedded/embedded_driver.h"
 
+#include "api/embedded/linger.h"
 #include "base/assert.h"
 #include "io/clock.h"
 #include "io/signals_blocked.h"
-#include "api/embedded/linger.h"
 
 namespace ginnel::runtime {
 
@@ -45,7 +45,8 @@ void EmbeddedDriver::close() {
   if (!thread_.is_running()) return;
   GINNEL_ASSERT(!thread_.is_here());
   stop();
-  wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; }, kLinger);
+  wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
+             kLinger);
   engine_.loop().post([this] { engine_.leave(); });
   thread_.join();
 }

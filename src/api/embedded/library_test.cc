@@ -126,7 +126,9 @@ TEST_P(Library, ANodeMayEndInItsOwnHandlerAndNoOtherHandlerIsCalled) {
   std::atomic<int> after = 0;
   const auto first = node_->on_message("test", [&](const Message&) {
     Node leaving = std::move(*node_);
-    { const Node here = std::move(leaving); }
+    {
+      const Node here = std::move(leaving);
+    }
     gone = true;
   });
   const auto second = node_->on_message("test", [&](const Message&) { ++after; });
@@ -205,7 +207,9 @@ gossip::MemberlistOptions named(std::string name) {
 TEST(LibraryThreads, BeginWithoutSignals) {
   const int before = threads_begun;
   threads_with_signals = 0;
-  { const auto member = gossip::Memberlist::create(named("a")).value(); }
+  {
+    const auto member = gossip::Memberlist::create(named("a")).value();
+  }
   EXPECT_GT(threads_begun, before);
   EXPECT_EQ(threads_with_signals, 0);
 }

@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "api/node_impl.h"
 #include "api/daemon_client/attached_node.h"
-#include "runtime/config/values.h"
 #include "api/embedded/embedded_driver.h"
 #include "api/embedded/polled_driver.h"
+#include "api/node_impl.h"
+#include "runtime/config/values.h"
 #include "runtime/host_name.h"
 #include "runtime/setup.h"
 
@@ -67,10 +67,10 @@ Result<Prepared, Error> prepare(const Options& options, const identity::Places& 
   const identity::Enrolment& own = prepared->identity.enrolment;
   const std::string name = own.present_name();
   if (options.name.empty() || options.name == name || options.name == own.name) return prepared;
-  return Fail(Error{Errc::kExists,
-                    places.state.string() + " holds the identity of " + name + ", not of " +
-                        options.name,
-                    "give each node its own Options.dir"});
+  return Fail(
+      Error{Errc::kExists,
+            places.state.string() + " holds the identity of " + name + ", not of " + options.name,
+            "give each node its own Options.dir"});
 }
 
 Result<Prepared, Error> enrol(const Options& options, const identity::Places& places,

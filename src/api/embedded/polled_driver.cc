@@ -1,8 +1,8 @@
 #include "api/embedded/polled_driver.h"
 
+#include "api/embedded/linger.h"
 #include "base/assert.h"
 #include "io/clock.h"
-#include "api/embedded/linger.h"
 
 namespace ginnel::runtime {
 
@@ -95,7 +95,8 @@ void PolledDriver::close() {
   if (closed_) return;
   GINNEL_ASSERT(!stepping_);
   if (engine_.is_open()) {
-    wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; }, kLinger);
+    wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
+               kLinger);
     engine_.leave();
     engine_.run();
   }

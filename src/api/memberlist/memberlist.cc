@@ -1,10 +1,10 @@
 // The public handle: each call runs on the member's thread, and the result comes back.
 #include <ginnel/memberlist.h>
 
-#include "proto/swim/metadata/refusal.h"
-#include "runtime/gossip/drop_error.h"
 #include "api/memberlist/memberlist_impl.h"
 #include "api/memberlist/memberlist_options.h"
+#include "proto/swim/metadata/refusal.h"
+#include "runtime/gossip/drop_error.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -59,8 +59,10 @@ Result<std::string, Error> write_with(MemberlistImpl& impl, const Key& key,
       return;
     }
     const auto done = writing(agent, now);
-    if (done) out = done->text();
-    else out = Fail(swim::metadata::refusal_error(done.error(), key));
+    if (done)
+      out = done->text();
+    else
+      out = Fail(swim::metadata::refusal_error(done.error(), key));
   });
   return out;
 }
@@ -124,8 +126,7 @@ std::string Memberlist::name() const {
 
 std::string Memberlist::address() const {
   std::string out;
-  impl_->with(
-      [&](swim::Agent& agent, Instant) { out = agent.swim().config().advertise.text(); });
+  impl_->with([&](swim::Agent& agent, Instant) { out = agent.swim().config().advertise.text(); });
   return out;
 }
 
@@ -184,9 +185,8 @@ Result<Memberlist::Nanoseconds, Error> Memberlist::ping(std::string_view name) {
 
 Result<void, Error> Memberlist::publish(std::span<const std::byte> data) {
   const Key key{Space::kPublished, "", ""};
-  const auto done = write_with(*impl_, key, [&](swim::Agent& agent, Instant now) {
-    return agent.put(now, key, data);
-  });
+  const auto done = write_with(
+      *impl_, key, [&](swim::Agent& agent, Instant now) { return agent.put(now, key, data); });
   return done ? Result<void, Error>() : Result<void, Error>(Fail(done.error()));
 }
 
@@ -202,9 +202,7 @@ void Memberlist::start() {
   impl_->with([](swim::Agent& agent, Instant now) { agent.set_heartbeats(now, true); });
 }
 
-Result<void, Error> Memberlist::set(const std::string& address) {
-  return impl_->add_seed(address);
-}
+Result<void, Error> Memberlist::set(const std::string& address) { return impl_->add_seed(address); }
 
 // ---- shared keys ----
 

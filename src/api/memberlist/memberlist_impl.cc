@@ -1,11 +1,11 @@
 #include "api/memberlist/memberlist_impl.h"
 
+#include "api/memberlist/memberlist_options.h"
+#include "api/memberlist/transport_driver.h"
 #include "io/clock.h"
 #include "io/resolve.h"
 #include "io/signals_blocked.h"
 #include "runtime/gossip/drop_error.h"
-#include "api/memberlist/memberlist_options.h"
-#include "api/memberlist/transport_driver.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -71,8 +71,8 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
   if (!carrier) return Fail(carrier.error());
   const auto on_event = [this](const swim::AgentEvent& event) { handle(event); };
   if (options.transport) {
-    driver_ = std::make_unique<TransportDriver>(*config, options.transport, *std::move(keys),
-                                                on_event);
+    driver_ =
+        std::make_unique<TransportDriver>(*config, options.transport, *std::move(keys), on_event);
   } else {
     const auto bind = endpoint_of(options.bind, "bind", swim::kDefaultPort);
     if (!bind) return Fail(bind.error());
@@ -194,9 +194,8 @@ void MemberlistImpl::handle_outcome(const swim::Event& event) {
     settle_join(failed->via, join_error(*failed));
   } else if (const auto* taken = std::get_if<swim::NameTaken>(&event)) {
     settle_join(taken->via, Error{Errc::kNameTaken,
-                                  "join " + taken->via.text() + ": the name " +
-                                      taken->holder.name + " is alive at " +
-                                      taken->holder.endpoint.text(),
+                                  "join " + taken->via.text() + ": the name " + taken->holder.name +
+                                      " is alive at " + taken->holder.endpoint.text(),
                                   "choose another name"});
   } else if (const auto* sent = std::get_if<swim::SendDone>(&event)) {
     const auto it = sending_.find(sent->stream);
@@ -243,15 +242,19 @@ Result<std::size_t, Error> MemberlistImpl::join(const std::vector<std::string>& 
   if (!ran) return Fail(closed_error("join"));
   std::size_t joined = 0;
   std::optional<Error> why;
-  wait_until([&] {
-    return std::ranges::all_of(targets, [&](const Endpoint& t) { return joining_[t].done; });
-  }, limit);
+  wait_until(
+      [&] {
+        return std::ranges::all_of(targets, [&](const Endpoint& t) { return joining_[t].done; });
+      },
+      limit);
   with([&](swim::Agent&, Instant) {
     for (const Endpoint& target : targets) {
       const Joining outcome = joining_[target];
       joining_.erase(target);
-      if (outcome.failed) why = outcome.failed;
-      else if (outcome.done) ++joined;
+      if (outcome.failed)
+        why = outcome.failed;
+      else if (outcome.done)
+        ++joined;
     }
   });
   if (joined > 0) return joined;

@@ -6,9 +6,9 @@
 #pragma once
 #include <ginnel/memberlist.h>
 
+#include "api/memberlist/member_driver.h"
 #include "io/loop_thread.h"
 #include "runtime/gossip/seed_joiner.h"
-#include "api/memberlist/member_driver.h"
 
 namespace ginnel::gossip {
 

@@ -2,10 +2,10 @@
 
 #include <unistd.h>
 
+#include "api/memberlist/tuning.h"
 #include "base/host_port.h"
 #include "proto/swim/limits.h"
 #include "runtime/gossip/own_address.h"
-#include "api/memberlist/tuning.h"
 
 namespace ginnel::gossip {
 namespace {

@@ -9,14 +9,17 @@ namespace ginnel::gossip {
 
 TransportDriver::TransportDriver(swim::AgentConfig config, std::shared_ptr<Transport> transport,
                                  std::vector<crypto::AesKey> keys, SocketDriver::OnEvent handler)
-    : config_(std::move(config)), transport_(std::move(transport)), keys_(std::move(keys)),
-      handler_(std::move(handler)), buffer_(swim::kDatagramBytesMax) {}
+    : config_(std::move(config)),
+      transport_(std::move(transport)),
+      keys_(std::move(keys)),
+      handler_(std::move(handler)),
+      buffer_(swim::kDatagramBytesMax) {}
 
 Result<void, Error> TransportDriver::open() {
   const auto address = Endpoint::parse(transport_->address());
   if (!address) {
-    return Fail(Error{Errc::kUsage, "transport: its address " + transport_->address() +
-                                        " is no ADDR:PORT", ""});
+    return Fail(Error{Errc::kUsage,
+                      "transport: its address " + transport_->address() + " is no ADDR:PORT", ""});
   }
   config_.swim.advertise = *address;
   auto loop = io::EventLoop::make();
@@ -70,38 +73,46 @@ void TransportDriver::take_inbox() {
 }
 
 void TransportDriver::on_datagram(std::string from, Data bytes) {
-  put([this, from = std::move(from), bytes = std::move(bytes)]() mutable {
-    const auto source = Endpoint::parse(from);
-    if (source) agent_->handle_datagram(io::now(), kSocket, *source, bytes);
-  }, true);
+  put(
+      [this, from = std::move(from), bytes = std::move(bytes)]() mutable {
+        const auto source = Endpoint::parse(from);
+        if (source) agent_->handle_datagram(io::now(), kSocket, *source, bytes);
+      },
+      true);
 }
 
 void TransportDriver::on_accepted(Stream stream, std::string from) {
-  put([this, stream, from = std::move(from)] {
-    const auto source = Endpoint::parse(from);
-    const auto id = source ? agent_->accept_stream(io::now(), *source) : std::nullopt;
-    if (!id) return transport_->close(stream);
-    outward_[*id] = stream;
-    inward_[stream] = *id;
-  }, false);
+  put(
+      [this, stream, from = std::move(from)] {
+        const auto source = Endpoint::parse(from);
+        const auto id = source ? agent_->accept_stream(io::now(), *source) : std::nullopt;
+        if (!id) return transport_->close(stream);
+        outward_[*id] = stream;
+        inward_[stream] = *id;
+      },
+      false);
 }
 
 void TransportDriver::on_data(Stream stream, Data bytes) {
-  put([this, stream, bytes = std::move(bytes)] {
-    const auto it = inward_.find(stream);
-    if (it != inward_.end()) agent_->handle_stream_data(io::now(), it->second, bytes);
-  }, false);
+  put(
+      [this, stream, bytes = std::move(bytes)] {
+        const auto it = inward_.find(stream);
+        if (it != inward_.end()) agent_->handle_stream_data(io::now(), it->second, bytes);
+      },
+      false);
 }
 
 void TransportDriver::on_closed(Stream stream, bool failed) {
-  put([this, stream, failed] {
-    const auto it = inward_.find(stream);
-    if (it == inward_.end()) return;
-    const swim::StreamId id = it->second;
-    forget(stream);
-    agent_->handle_stream_closed(io::now(), id,
-                                 failed ? swim::StreamEnd::kFailed : swim::StreamEnd::kClosed);
-  }, false);
+  put(
+      [this, stream, failed] {
+        const auto it = inward_.find(stream);
+        if (it == inward_.end()) return;
+        const swim::StreamId id = it->second;
+        forget(stream);
+        agent_->handle_stream_closed(io::now(), id,
+                                     failed ? swim::StreamEnd::kFailed : swim::StreamEnd::kClosed);
+      },
+      false);
 }
 
 void TransportDriver::forget(Stream stream) {

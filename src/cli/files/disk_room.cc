@@ -40,12 +40,12 @@ std::optional<Refusal> lack_of_room(const Disk& disk, std::uint64_t bytes) {
 }
 
 std::optional<Refusal> lack_of_room(const io::Fd& folder, std::uint64_t bytes) {
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::fstatvfs(folder.get(), &disk) != 0) return std::nullopt;
-  return lack_of_room(Disk{std::uint64_t{disk.f_blocks} * disk.f_frsize,
-                           std::uint64_t{disk.f_bavail} * disk.f_frsize, disk.f_files,
-                           disk.f_favail},
-                      bytes);
+  return lack_of_room(
+      Disk{std::uint64_t{disk.f_blocks} * disk.f_frsize,
+           std::uint64_t{disk.f_bavail} * disk.f_frsize, disk.f_files, disk.f_favail},
+      bytes);
 }
 
 std::string bytes_text(std::uint64_t bytes) {

@@ -53,7 +53,7 @@ class FileAcceptor {
   std::list<Serving> serving_;
   Shares<Id> open_{kOpen};
   Shares<Id> refused_{kRefused};
-  Subscription offers_;         // last member, so that it is destroyed first
+  Subscription offers_;  // last member, so that it is destroyed first
 };
 
 }  // namespace ginnel::cli

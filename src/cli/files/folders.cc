@@ -56,7 +56,7 @@ Result<io::Fd, Refusal> open_folder(const io::Fd& parent, const std::string& nam
 }
 
 Result<io::Fd, Refusal> open_own_folder(const io::Fd& parent, const std::string& name) {
-  struct stat status {};
+  struct stat status{};
   const bool there = ::fstatat(parent.get(), name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0;
   if (there && !S_ISDIR(status.st_mode)) remove_entry(parent.get(), name);  // it was a file earlier
   if (there && S_ISDIR(status.st_mode) && (status.st_mode & 0700) != 0700)

@@ -18,8 +18,8 @@ namespace ginnel::cli {
 
 // A file, or a folder with everything in it, that has arrived whole and has its final name.
 struct ReceivedFile {
-  std::string from;  // the Id of the sender's node
-  std::string path;  // relative to the receiver's folder
+  std::string from;        // the Id of the sender's node
+  std::string path;        // relative to the receiver's folder
   std::uint64_t size = 0;  // for a folder: the sum of all files in it
   crypto::Digest digest{};
   bool is_folder = false;
@@ -28,7 +28,7 @@ struct ReceivedFile {
 class Inbox {
  public:
   struct Limits {
-    unsigned mask = 077;                     // permission bits that no file gets
+    unsigned mask = 077;                          // permission bits that no file gets
     std::uint64_t files_max = ~std::uint64_t{0};  // then the inbox takes no more
     bool replace = false;  // existing files may be replaced if the sender wants it, too
   };
@@ -107,8 +107,8 @@ class Inbox {
   };
   std::size_t streams_ = 0;
   std::map<std::string, Sender> senders_;  // at most one for each node of the network
-  bool full_ = false;    // nothing more is taken
-  bool closed_ = false;  // all streams must end
+  bool full_ = false;                      // nothing more is taken
+  bool closed_ = false;                    // all streams must end
   std::map<Subject, Claim> claims_;
   // The last transfer of each folder: at most one entry for each folder on the disk.
   std::map<Subject, std::uint64_t> landed_;

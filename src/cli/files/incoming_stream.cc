@@ -45,8 +45,7 @@ void IncomingStream::run() {
 }
 
 bool IncomingStream::is_over() {
-  const bool replaced =
-      landing_ && inbox_.is_replaced(subject_, {offer_.transfer, number_});
+  const bool replaced = landing_ && inbox_.is_replaced(subject_, {offer_.transfer, number_});
   return inbox_.is_closed() || replaced;
 }
 

@@ -30,7 +30,7 @@ constexpr mode_t kOwnersMode = 0700;
 constexpr mode_t kUnfinishedMode = S_ISVTX | 0700;
 
 bool has_folder(const io::Fd& parent, const std::string& name) {
-  struct stat status {};
+  struct stat status{};
   return ::fstatat(parent.get(), name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
          S_ISDIR(status.st_mode);
 }
@@ -103,7 +103,7 @@ Result<Landing, Refusal> Landing::in_tree(io::Fd folder, const transfer::Offer& 
 }
 
 Landing::Existing Landing::existing() const {
-  struct stat status {};
+  struct stat status{};
   if (::fstatat(folder_.get(), offer_.name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
     return errno == ENOENT ? Existing::kNothing : Existing::kOther;
   if (S_ISDIR(status.st_mode)) return Existing::kFolder;
@@ -133,8 +133,8 @@ std::optional<crypto::Sha256> Landing::hash_existing(const std::function<bool()>
 
 // The transfer that had the lock before may have renamed or removed the file that we opened.
 bool Landing::part_is_ours() const {
-  struct stat opened {};
-  struct stat named {};
+  struct stat opened{};
+  struct stat named{};
   const std::string name = transfer::part_name(offer_.name);
   return ::fstat(part_.get(), &opened) == 0 &&
          ::fstatat(folder_.get(), name.c_str(), &named, AT_SYMLINK_NOFOLLOW) == 0 &&
@@ -147,7 +147,7 @@ Result<Landing::Part, Refusal> Landing::take_part() {
                           O_RDWR | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600));
   if (!part_ && errno == ELOOP)
     return Fail(Refusal{Why::kDenied, "there is a symbolic link where the file would be written"});
-  struct stat status {};
+  struct stat status{};
   if (!part_ || ::fstat(part_.get(), &status) != 0)
     return Fail(system_refusal(errno, "\"" + name + "\""));
   // If the file had a second name (a hard link), that file would change, too.
@@ -164,7 +164,7 @@ std::optional<Refusal> Landing::lack_of_room_behind(std::uint64_t offset) const 
 }
 
 std::uint64_t Landing::part_size() const {
-  struct stat status {};
+  struct stat status{};
   return ::fstat(part_.get(), &status) == 0 ? static_cast<std::uint64_t>(status.st_size) : 0;
 }
 
@@ -187,8 +187,8 @@ Result<void, Refusal> Landing::write(ConstBytes bytes) {
   if (at_ - flushed_ >= kWriteBehindBytes) {
     // Other programs may have filled the disk since the file was offered.
     if (auto lack = lack_of_room_behind(at_)) return Fail(*std::move(lack));
-    ::sync_file_range(part_.get(), static_cast<off_t>(flushed_),
-                      static_cast<off_t>(at_ - flushed_), SYNC_FILE_RANGE_WRITE);
+    ::sync_file_range(part_.get(), static_cast<off_t>(flushed_), static_cast<off_t>(at_ - flushed_),
+                      SYNC_FILE_RANGE_WRITE);
     flushed_ = at_;
   }
   return {};
@@ -273,7 +273,7 @@ Result<void, Refusal> Landing::complete_folder(ConstBytes list) {
 }
 
 Result<void, Refusal> Landing::open_to_others(const io::Fd& folder) {
-  struct stat status {};
+  struct stat status{};
   if (::fstat(folder.get(), &status) != 0) return Fail(system_refusal(errno, path()));
   if ((status.st_mode & 07777) != kUnfinishedMode) return {};
   has_changed_ = true;

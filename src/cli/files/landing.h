@@ -102,9 +102,9 @@ class Landing {
   bool may_replace_;
   bool merges_ = false;
   bool has_changed_ = false;
-  std::string tree_part_;  // the name of the sent folder until it is complete
-  io::Fd part_;           // locked
-  std::uint64_t at_ = 0;  // where the next bytes go
+  std::string tree_part_;      // the name of the sent folder until it is complete
+  io::Fd part_;                // locked
+  std::uint64_t at_ = 0;       // where the next bytes go
   std::uint64_t flushed_ = 0;  // up to here the kernel was asked to write to the disk
 };
 

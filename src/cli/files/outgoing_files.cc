@@ -33,12 +33,10 @@ bool is_final(const Error& error, bool was_there) {
     case Errc::kUsage:
     case Errc::kPermission:
     case Errc::kDenied:
-    case Errc::kCancelled:
-      return true;
+    case Errc::kCancelled: return true;
     case Errc::kNotRunning:
       return !was_there;  // false after a first answer: our daemon may come back
-    default:
-      return false;
+    default: return false;
   }
 }
 
@@ -304,10 +302,8 @@ Error OutgoingFiles::refused(const transfer::Refusal& refusal, const Source& sou
     case transfer::Why::kVersion:
       return {Errc::kDenied, what + options_.peer + " has another version: " + reason,
               "bring both nodes to one version"};
-    case transfer::Why::kChecksum:
-      return {Errc::kFile, what + reason, "send it again"};
-    case transfer::Why::kFile:
-      break;
+    case transfer::Why::kChecksum: return {Errc::kFile, what + reason, "send it again"};
+    case transfer::Why::kFile: break;
   }
   return {Errc::kFile, what + options_.peer + " cannot write it: " + reason,
           "mend that, and send it again: it goes on where it stopped"};

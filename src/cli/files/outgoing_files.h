@@ -21,8 +21,8 @@ namespace ginnel::cli {
 
 struct SentFile {
   crypto::Digest digest{};
-  bool was_there = false;    // the receiver had the same content already
-  std::uint64_t resumed = 0; // bytes that the receiver had from an earlier `send`
+  bool was_there = false;     // the receiver had the same content already
+  std::uint64_t resumed = 0;  // bytes that the receiver had from an earlier `send`
 };
 
 class OutgoingFiles {
@@ -44,7 +44,8 @@ class OutgoingFiles {
   using OnProgress = std::function<void(const Source&, std::uint64_t acknowledged)>;
 
   OutgoingFiles(OpenStream open, Options options, OnProgress on_progress)
-      : open_(std::move(open)), options_(std::move(options)),
+      : open_(std::move(open)),
+        options_(std::move(options)),
         on_progress_(std::move(on_progress)) {}
 
   // Called once for each source, in post() or in a later call, in any order. Errors: kNoSubscriber
@@ -114,10 +115,10 @@ class OutgoingFiles {
   std::deque<Flying> flying_;
   std::size_t offered_ = 0;  // how many of flying_ were offered on this stream
   bool shut_out_ = false;
-  bool was_there_ = false;  // a receiver has answered
-  bool told_ = false;       // on_wait was called for this wait
-  Instant heard_;           // when the receiver was last heard
-  std::uint64_t at_ = 0;    // the offset in the source that is read next
+  bool was_there_ = false;                // a receiver has answered
+  bool told_ = false;                     // on_wait was called for this wait
+  Instant heard_;                         // when the receiver was last heard
+  std::uint64_t at_ = 0;                  // the offset in the source that is read next
   std::optional<std::uint64_t> resumed_;  // the offset at which this file began first
   ByteVector piece_;
 };

@@ -53,8 +53,7 @@ void Progress::update(Instant now, std::uint64_t acknowledged) {
   if (samples_.size() > 1 && now - samples_[samples_.size() - 2].at < kSampleGap)
     samples_.pop_back();
   samples_.push_back({now, acknowledged});
-  while (samples_.size() > 2 &&
-         (samples_.size() > kSamplesMax || now - samples_[1].at > kRateSpan))
+  while (samples_.size() > 2 && (samples_.size() > kSamplesMax || now - samples_[1].at > kRateSpan))
     samples_.pop_front();
 }
 

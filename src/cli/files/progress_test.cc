@@ -31,8 +31,7 @@ TEST(Progress, ARateIsThatOfTheLastSeconds) {
   Progress progress("a", 1'000'000'000);
   for (int second = 0; second <= 10; ++second)
     progress.update(kBegin + second * 1s, static_cast<std::uint64_t>(second) * 10'000'000);
-  for (int second = 11; second <= 20; ++second)
-    progress.update(kBegin + second * 1s, 100'000'000);
+  for (int second = 11; second <= 20; ++second) progress.update(kBegin + second * 1s, 100'000'000);
   EXPECT_EQ(progress.line(kBegin + 20s, 80, false), "a   10%  0bit/s  -:--");
 }
 

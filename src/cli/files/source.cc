@@ -53,7 +53,7 @@ Source::Source(std::string path, std::string tree, io::Fd fd, const struct stat&
 Result<Source, Error> Source::open(const std::string& path) { return open_with(path, "", 0); }
 
 Result<Source, Error> Source::open_in(const std::string& path, const std::string& tree) {
-  struct stat status {};
+  struct stat status{};
   if (::lstat(path.c_str(), &status) != 0) return Fail(file_error(path));
   if (S_ISLNK(status.st_mode)) return open_link(path, {.name = last_name(path), .tree = tree});
   return open_with(path, tree, O_NOFOLLOW);
@@ -63,7 +63,7 @@ Result<Source, Error> Source::open_with(const std::string& path, const std::stri
                                         int flags) {
   // O_NONBLOCK: without it, open(2) would wait for a pipe or device, which is refused anyway.
   io::Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | flags));
-  struct stat status {};
+  struct stat status{};
   if (!fd || ::fstat(fd.get(), &status) != 0) return Fail(file_error(path));
   if (!S_ISREG(status.st_mode))
     return Fail(Error{Errc::kFile, "send " + path + ": it is neither a file nor a folder", ""});
@@ -109,7 +109,7 @@ std::optional<crypto::Sha256> Source::hash(std::uint64_t size,
 }
 
 bool Source::changed() const {
-  struct stat now {};
+  struct stat now{};
   if (!fd_) return false;
   return ::fstat(fd_.get(), &now) != 0 || now.st_size != status_.st_size ||
          now.st_mtim.tv_sec != status_.st_mtim.tv_sec ||

@@ -66,7 +66,7 @@ class Source {
   transfer::Offer offer_;
   io::Fd fd_;  // none: content_ has everything
   ByteVector content_;
-  struct stat status_ {};
+  struct stat status_{};
 };
 
 // The last name in a path, even if the path ends with a slash or a dot.

@@ -40,7 +40,7 @@ class TestFolder {
     return out;
   }
   unsigned mode(const std::string& name) const {
-    struct stat status {};
+    struct stat status{};
     return ::stat((path_ / name).c_str(), &status) == 0 ? status.st_mode & 07777 : 0;
   }
 

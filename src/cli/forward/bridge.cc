@@ -39,11 +39,14 @@ void Bridge::watch() {
   const bool watched = std::exchange(watched_, wanted.read || wanted.write);
   if (!watched_) return loop_.unwatch(tcp_.fd());
   if (watched) return loop_.set_interest(tcp_.fd(), wanted);
-  watched_ = loop_.watch(tcp_.fd(), wanted, [this](io::Ready ready) {
-    if (ready.write) tcp_full_ = false;
-    const auto self = shared_from_this();  // pump() may destroy this bridge
-    pump();
-  }).has_value();
+  watched_ = loop_
+                 .watch(tcp_.fd(), wanted,
+                        [this](io::Ready ready) {
+                          if (ready.write) tcp_full_ = false;
+                          const auto self = shared_from_this();  // pump() may destroy this bridge
+                          pump();
+                        })
+                 .has_value();
   if (!watched_) end(true);
 }
 

@@ -115,9 +115,7 @@ void Forwarder::opened(std::uint64_t number, Result<Stream, Error> stream) {
   }
   it->second.stream = *std::move(stream);
   it->second.stream->on_readable(
-      [this, &tasks = tasks_, number] {
-        tasks.put([this, number] { read_verdict(number); });
-      });
+      [this, &tasks = tasks_, number] { tasks.put([this, number] { read_verdict(number); }); });
 }
 
 void Forwarder::read_verdict(std::uint64_t number) {

@@ -54,9 +54,10 @@ void Service::take(Stream stream) {
   dialling.stream = std::move(stream);
   dialling.alarm = loop_.add_alarm([this, number] { give_up(number, ETIMEDOUT); });
   loop_.set(dialling.alarm, io::now() + kDialLimit);
-  const bool watched = loop_.watch(dialling.tcp->fd(), {.write = true}, [this, number](io::Ready) {
-    dialled(number);
-  }).has_value();
+  const bool watched = loop_
+                           .watch(dialling.tcp->fd(), {.write = true},
+                                  [this, number](io::Ready) { dialled(number); })
+                           .has_value();
   if (!watched) give_up(number, ENOMEM);
 }
 

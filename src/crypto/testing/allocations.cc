@@ -37,7 +37,8 @@ void* __libc_memalign(std::size_t alignment, std::size_t size);
   count.fetch_add(1, std::memory_order_relaxed);
   return __libc_realloc(old, size);
 }
-[[gnu::visibility("default")]] void* aligned_alloc(std::size_t alignment, std::size_t size) noexcept {
+[[gnu::visibility("default")]] void* aligned_alloc(std::size_t alignment,
+                                                   std::size_t size) noexcept {
   count.fetch_add(1, std::memory_order_relaxed);
   return __libc_memalign(alignment, size);
 }

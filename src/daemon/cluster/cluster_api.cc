@@ -1,12 +1,12 @@
 #include "daemon/cluster/cluster_api.h"
 
 #include "crypto/base64.h"
+#include "daemon/cluster/documents.h"
+#include "daemon/cluster/member_names.h"
 #include "io/clock.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/cluster/documents.h"
 #include "runtime/gossip/drop_error.h"
-#include "daemon/cluster/member_names.h"
 
 namespace ginnel::gossip {
 namespace {

@@ -11,11 +11,11 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "io/event_loop.h"
-#include "proto/swim/agent.h"
-#include "daemon/control_server/message.h"
 #include "daemon/cluster/event_log.h"
 #include "daemon/cluster/metadata_api.h"
+#include "daemon/control_server/message.h"
+#include "io/event_loop.h"
+#include "proto/swim/agent.h"
 
 namespace ginnel::gossip {
 

@@ -37,8 +37,8 @@ class SwimEvent {
     return event_json("refute", {{"incarnation", e.incarnation.value()}, {"by", e.by}}, at_);
   }
   json operator()(const swim::Conflict& e) const {
-    return event_json("conflict",
-                      {{"member", member_json(e.kept, agent_, at_)}, {"other", e.other.text()}}, at_);
+    return event_json(
+        "conflict", {{"member", member_json(e.kept, agent_, at_)}, {"other", e.other.text()}}, at_);
   }
   json operator()(const swim::UserMessage& e) const {
     return event_json("user", {{"data", crypto::to_base64(e.bytes)}}, at_);
@@ -65,14 +65,17 @@ class SerfEvent {
   explicit SerfEvent(const Moment& at) : at_(at) {}
 
   json operator()(const swim::serf::EventArrived& e) const {
-    return event_json("event",
-                      {{"name", e.name}, {"data", crypto::to_base64(e.payload)}, {"ltime", e.ltime}}, at_);
+    return event_json(
+        "event", {{"name", e.name}, {"data", crypto::to_base64(e.payload)}, {"ltime", e.ltime}},
+        at_);
   }
   json operator()(const swim::serf::QueryArrived& e) const {
-    return event_json(
-        "query",
-        {{"name", e.name}, {"data", crypto::to_base64(e.payload)}, {"ltime", e.ltime}, {"from", e.from}},
-        at_);
+    return event_json("query",
+                      {{"name", e.name},
+                       {"data", crypto::to_base64(e.payload)},
+                       {"ltime", e.ltime},
+                       {"from", e.from}},
+                      at_);
   }
   json operator()(const swim::serf::KeyChanged& e) const {
     return event_json("key", {{"op", op_name(e.op)}, {"fingerprint", e.fingerprint}}, at_);
@@ -129,31 +132,22 @@ std::string detail_of(const json& event, const std::string& name) {
 
 Moment this_moment() { return {io::now(), io::wall()}; }
 
-
 std::string_view state_name(swim::State state) {
   switch (state) {
-    case swim::State::kAlive:
-      return "alive";
-    case swim::State::kSuspect:
-      return "suspect";
-    case swim::State::kDead:
-      return "failed";
-    case swim::State::kLeft:
-      return "left";
+    case swim::State::kAlive: return "alive";
+    case swim::State::kSuspect: return "suspect";
+    case swim::State::kDead: return "failed";
+    case swim::State::kLeft: return "left";
   }
   return "";
 }
 
 std::string_view op_name(swim::serf::KeyOp op) {
   switch (op) {
-    case swim::serf::KeyOp::kInstall:
-      return "install";
-    case swim::serf::KeyOp::kUse:
-      return "use";
-    case swim::serf::KeyOp::kRemove:
-      return "rm";
-    case swim::serf::KeyOp::kList:
-      return "ls";
+    case swim::serf::KeyOp::kInstall: return "install";
+    case swim::serf::KeyOp::kUse: return "use";
+    case swim::serf::KeyOp::kRemove: return "rm";
+    case swim::serf::KeyOp::kList: return "ls";
   }
   return "";
 }

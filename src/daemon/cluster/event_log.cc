@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "runtime/control/document.h"
 #include "daemon/cluster/documents.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::gossip {
 

@@ -5,8 +5,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 
-#include "daemon/control_server/line_ring.h"
 #include "daemon/cluster/line_writer.h"
+#include "daemon/control_server/line_ring.h"
 
 namespace ginnel::gossip {
 

@@ -3,13 +3,13 @@
 #include <nlohmann/json.hpp>
 
 #include "base/rfc3339.h"
+#include "daemon/cluster/documents.h"
+#include "daemon/cluster/member_names.h"
 #include "io/clock.h"
 #include "proto/swim/metadata/refusal.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/cluster/documents.h"
 #include "runtime/gossip/drop_error.h"
-#include "daemon/cluster/member_names.h"
 
 namespace ginnel::gossip {
 namespace {

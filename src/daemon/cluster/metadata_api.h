@@ -10,8 +10,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
-#include "proto/swim/agent.h"
 #include "daemon/control_server/message.h"
+#include "proto/swim/agent.h"
 
 namespace ginnel::gossip {
 
@@ -35,8 +35,7 @@ class MetadataApi {
   };
   class Body;
 
-  void dispatch(const std::string& verb, const Body& body,
-                const control_api::Responder& responder);
+  void dispatch(const std::string& verb, const Body& body, const control_api::Responder& responder);
   void get(const Body& body, const control_api::Responder& responder) const;
   void put(const Body& body, const control_api::Responder& responder);
   void del(const Body& body, const control_api::Responder& responder);

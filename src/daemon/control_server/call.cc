@@ -3,8 +3,8 @@
 #include <boost/asio/post.hpp>
 
 #include "base/printable.h"
-#include "runtime/control/client.h"
 #include "daemon/control_server/connection.h"
+#include "runtime/control/client.h"
 #include "runtime/control/error_document.h"
 
 namespace ginnel::control_api {

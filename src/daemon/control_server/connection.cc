@@ -10,9 +10,9 @@
 #include <cstdio>
 
 #include "daemon/control_server/body_values.h"
+#include "daemon/control_server/tcp_user.h"
 #include "runtime/control/client.h"
 #include "runtime/control/error_document.h"
-#include "daemon/control_server/tcp_user.h"
 
 namespace ginnel::control_api {
 namespace {

@@ -94,14 +94,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Clock::time_point since_;
   bool waits_for_turn_ = false;
   bool keep_alive_ = false;
-  bool is_head_ = false;      // the method of the request
-  bool watching_ = false;     // a read is under way although phase_ is past kReading
-  bool writing_ = false;      // a chunk of a stream is being written
-  bool answering_ = false;    // the answer is being written
-  bool last_ = false;         // close_soon() was called
-  bool ending_ = false;       // the stream ends when chunks_ is empty
+  bool is_head_ = false;            // the method of the request
+  bool watching_ = false;           // a read is under way although phase_ is past kReading
+  bool writing_ = false;            // a chunk of a stream is being written
+  bool answering_ = false;          // the answer is being written
+  bool last_ = false;               // close_soon() was called
+  bool ending_ = false;             // the stream ends when chunks_ is empty
   std::shared_ptr<Answer> answer_;  // waits until the notes before it are written
-  std::deque<Chunk> chunks_;  // Call counts the lines and limits them
+  std::deque<Chunk> chunks_;        // Call counts the lines and limits them
 };
 
 }  // namespace ginnel::control_api

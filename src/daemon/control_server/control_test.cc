@@ -17,9 +17,9 @@
 #include <mutex>
 #include <thread>
 
+#include "daemon/control_server/server.h"
 #include "runtime/control/client.h"
 #include "runtime/control/error_document.h"
-#include "daemon/control_server/server.h"
 
 namespace ginnel::control_api {
 namespace {
@@ -85,7 +85,7 @@ TEST_F(Control, OneConnectionCarriesManyRequests) {
 // docs/cli.md: "ginnel.sock (HTTP/1.1 with JSON, mode 0660)".
 TEST_F(Control, TheSocketIsForOwnerAndGroupOnly) {
   serve([](const Request&, const Responder& r) { r.ok(""); });
-  struct stat info {};
+  struct stat info{};
   ASSERT_EQ(stat(path_.c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 0777, 0660u);
 }
@@ -340,7 +340,8 @@ TEST_F(Control, ANewcomerTakesThePlaceOfTheConnectionThatWaitsLongest) {
   for (const int fd : held) close(fd);
 }
 
-// Another process connects, and asks when `ask` can be read. Its exit status is 0 if it was answered.
+// Another process connects, and asks when `ask` can be read. Its exit status is 0 if it was
+// answered.
 pid_t somebody_else(const std::function<int()>& connect, int connected, int ask) {
   const pid_t child = fork();
   if (child != 0) return child;

@@ -15,9 +15,9 @@
 #include <tuple>
 #include <vector>
 
+#include "daemon/control_server/connection.h"
 #include "io/signals_blocked.h"
 #include "runtime/control/client.h"
-#include "daemon/control_server/connection.h"
 
 namespace ginnel::control_api {
 namespace {
@@ -216,7 +216,7 @@ bool let_group_in(const std::filesystem::path& socket, gid_t group) {
   constexpr uid_t kSameOwner = static_cast<uid_t>(-1);
   if (chown(socket.c_str(), kSameOwner, group) != 0) return false;
   const std::filesystem::path folder = socket.parent_path();
-  struct stat info {};
+  struct stat info{};
   if (stat(folder.c_str(), &info) != 0) return false;
   if ((info.st_mode & S_IXOTH) != 0) return true;
   // Permission to enter the folder is not permission to read its files: they keep their own modes.

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/causes.h"
+#include "daemon/diagnostics/tcp_survey.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
-#include "daemon/diagnostics/tcp_survey.h"
 
 namespace ginnel::host {
 namespace {
@@ -223,7 +223,8 @@ Check check_hubs(const NodeFacts& node, const Survey& survey) {
   if (silent.empty() && fine.empty()) return ok(kCode, "no hub has an address to ask");
   if (silent.empty()) return ok(kCode, "every hub answers over UDP: " + joined(fine));
   if (fine.empty() && by_tcp && !refused) {
-    return {kCode, Severity::kWarning, "no UDP gets to " + joined(silent) + ": " + verdict_of(survey),
+    return {kCode, Severity::kWarning,
+            "no UDP gets to " + joined(silent) + ": " + verdict_of(survey),
             "for faster paths let UDP through each firewall on the way"};
   }
   // A hub with several addresses needs only one that works, and a node needs only one hub.
@@ -270,8 +271,7 @@ Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& d
   std::string seen;
   for (const SurveyedHub& hub : survey.hubs) {
     if (!hub.finding.mapped) continue;
-    if (is_told(hub.finding.mapped->address))
-      return ok(kCode, "hubs see this one at " + text);
+    if (is_told(hub.finding.mapped->address)) return ok(kCode, "hubs see this one at " + text);
     seen = "; " + who_is(hub) + " sees it at " + hub.finding.mapped->address.text();
   }
   if (answers) return ok(kCode, "a hub answers at " + text);

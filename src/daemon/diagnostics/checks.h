@@ -19,7 +19,7 @@ inline constexpr Nanoseconds kClockWarning = 30s;
 // What the running daemon of this folder says about itself.
 struct DaemonView {
   bool tun = false;
-  std::string listen;  // "udp://[::]:7700"
+  std::string listen;          // "udp://[::]:7700"
   bool lacks_witness = false;  // two hubs elect the Master, and nobody decides between them
   // Settings that other programs changed so often that the daemon no longer restores them
   // (E_HOST_CHANGED in its health).

@@ -41,9 +41,8 @@ Survey a_survey() {
   return out;
 }
 void give(HostFacts& host, const char* address, std::uint8_t length) {
-  host.network->addresses.push_back({.index = io::InterfaceIndex(2),
-                                     .address = *Address::parse(address),
-                                     .length = length});
+  host.network->addresses.push_back(
+      {.index = io::InterfaceIndex(2), .address = *Address::parse(address), .length = length});
 }
 
 void set_public(NodeFacts& node, const char* text) {
@@ -93,7 +92,8 @@ TEST(Checks, OnlyAHubOfTwoIsAdvisedToHaveAWitness) {
   NodeFacts node;
   DaemonView daemon;
   daemon.lacks_witness = true;
-  EXPECT_EQ(check_witness(node, daemon).severity, Severity::kOk) << "a peer can do nothing about it";
+  EXPECT_EQ(check_witness(node, daemon).severity, Severity::kOk)
+      << "a peer can do nothing about it";
   node.hub = true;
   EXPECT_EQ(check_witness(node, daemon).severity, Severity::kWarning);
   EXPECT_THAT(check_witness(node, daemon).fix, HasSubstr("ginnel hub witness"));

@@ -2,13 +2,13 @@
 
 #include <fstream>
 
-#include "io/udp_socket.h"
-#include "runtime/config/ports.h"
-#include "runtime/config/values.h"
 #include "daemon/diagnostics/disk_check.h"
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/diagnostics/network_key_check.h"
 #include "daemon/diagnostics/tcp_survey.h"
+#include "io/udp_socket.h"
+#include "runtime/config/ports.h"
+#include "runtime/config/values.h"
 
 namespace ginnel::host {
 namespace {

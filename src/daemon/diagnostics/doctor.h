@@ -14,14 +14,14 @@ namespace ginnel::host {
 struct DoctorOptions {
   identity::Places places;
   runtime::GetEnvironment get_environment;
-  Daemon daemon;     // what the running daemon said; empty: none runs
+  Daemon daemon;  // what the running daemon said; empty: none runs
   // Repairs sysctl values and file modes, and removes what killed nodes left behind. It never
   // changes anything else.
   bool fix = false;
 };
 
 struct Diagnosis {
-  std::vector<Check> checks;       // after the repairs
+  std::vector<Check> checks;        // after the repairs
   std::vector<std::string> mended;  // what was repaired, or why that failed
 };
 

@@ -23,12 +23,12 @@ struct ReversePathFilter {
 };
 
 struct HostFacts {
-  bool net_admin = false;                 // CAP_NET_ADMIN is effective
-  std::optional<Error> tun_error;         // of creating a TUN device; empty: it works
-  std::optional<std::int64_t> rmem_max;   // bytes; nullopt: the kernel does not tell
+  bool net_admin = false;                // CAP_NET_ADMIN is effective
+  std::optional<Error> tun_error;        // of creating a TUN device; empty: it works
+  std::optional<std::int64_t> rmem_max;  // bytes; nullopt: the kernel does not tell
   std::optional<int> ip_forward;
   std::vector<ReversePathFilter> filters;  // of "all" and of the interfaces that are up
-  std::string hosts_trouble;              // why /etc/hosts cannot be written; empty: it can
+  std::string hosts_trouble;               // why /etc/hosts cannot be written; empty: it can
   std::optional<runtime::HostNetwork> network;
 };
 

@@ -8,9 +8,7 @@
 namespace ginnel::host {
 namespace {
 
-std::size_t header_bytes(const Endpoint& to) {
-  return (to.address.is_v4() ? 20u : 40u) + 8;
-}
+std::size_t header_bytes(const Endpoint& to) { return (to.address.is_v4() ? 20u : 40u) + 8; }
 
 // Common path MTUs: Ethernet, PPPoE, GRE, IPsec and other tunnels, and tunnels inside tunnels.
 constexpr std::array<std::size_t, 20> kLadder = {1492, 1480, 1460, 1440, 1420, 1400, 1380,
@@ -34,8 +32,8 @@ HubProbe::HubProbe(const std::vector<ProbeTarget>& targets, Rng rng, Instant now
     Asked& asked = asked_.emplace_back();
     asked.finding.endpoint = target.endpoint;
     // Jumbo frames inside a site do not help to measure the path outside it.
-    asked.finding.mtu_tried_bytes = std::clamp(target.packet_bytes_max, kPacketBytesMin,
-                                               std::size_t{1500});
+    asked.finding.mtu_tried_bytes =
+        std::clamp(target.packet_bytes_max, kPacketBytesMin, std::size_t{1500});
     begin(now, asked, Phase::kReach);
   }
 }

@@ -39,12 +39,12 @@ enum class SendTrouble : std::uint8_t {
 
 struct ProbeFinding {
   Endpoint endpoint;
-  std::optional<Nanoseconds> rtt;  // nullopt: no answer at all
-  std::optional<Endpoint> mapped;  // the address from which it sees us
-  std::uint16_t probe_port = 0;    // its second STUN port; 0: it has not said
-  std::optional<Nanoseconds> clock_ahead;  // its clock minus ours; nullopt: it has not said
-  std::size_t mtu_bytes = 0;               // the largest IP packet that was answered
-  std::size_t mtu_tried_bytes = 0;         // the largest that was sent
+  std::optional<Nanoseconds> rtt;            // nullopt: no answer at all
+  std::optional<Endpoint> mapped;            // the address from which it sees us
+  std::uint16_t probe_port = 0;              // its second STUN port; 0: it has not said
+  std::optional<Nanoseconds> clock_ahead;    // its clock minus ours; nullopt: it has not said
+  std::size_t mtu_bytes = 0;                 // the largest IP packet that was answered
+  std::size_t mtu_tried_bytes = 0;           // the largest that was sent
   SendTrouble trouble = SendTrouble::kNone;  // for datagrams that did not leave
 
   // True: larger packets are lost, and no router reports it.

@@ -7,9 +7,9 @@
 #include <cerrno>
 #include <cstring>
 
-#include "io/fd.h"
 #include "daemon/dns/hosts_file.h"
 #include "daemon/host_network/host_journal.h"
+#include "io/fd.h"
 #include "runtime/streams/packet.h"
 
 namespace ginnel::host {

@@ -6,8 +6,8 @@
 #pragma once
 #include <nlohmann/json_fwd.hpp>
 
-#include "runtime/engine/host_network.h"
 #include "daemon/diagnostics/survey.h"
+#include "runtime/engine/host_network.h"
 
 namespace ginnel::host {
 

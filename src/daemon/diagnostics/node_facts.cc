@@ -18,7 +18,7 @@ namespace {
 namespace fs = std::filesystem;
 
 void look_at_mode(NodeFacts& facts, const fs::path& path) {
-  struct stat status {};
+  struct stat status{};
   if (::lstat(path.c_str(), &status) != 0 || S_ISLNK(status.st_mode)) return;
   const unsigned mode = status.st_mode & 07777u;
   if ((mode & 077u) != 0) facts.loose.push_back({path, mode, mode & ~077u});
@@ -43,7 +43,8 @@ void read_config(NodeFacts& facts, const identity::Places& places,
   if (file) {
     facts.config = file->loaded.config;
     const auto& hub = facts.config.hub;
-    if (hub && hub->public_at) facts.public_at = io::resolve(hub->public_at->host, hub->public_at->port);
+    if (hub && hub->public_at)
+      facts.public_at = io::resolve(hub->public_at->host, hub->public_at->port);
   } else {
     facts.config_error = file.error();
   }

@@ -37,8 +37,8 @@ struct NodeFacts {
   std::optional<Error> identity_error;  // empty: it is readable or does not exist
   bool joined = false;
   bool hub = false;
-  std::optional<Prefix> cidr;            // of the overlay; nullopt: there is no network yet
-  std::vector<std::string> addresses;    // of the overlay
+  std::optional<Prefix> cidr;              // of the overlay; nullopt: there is no network yet
+  std::vector<std::string> addresses;      // of the overlay
   std::optional<std::uint16_t> kept_port;  // of a peer, from its last run
   std::vector<KnownHub> hubs;
   carrier::Ways tcp;             // to them

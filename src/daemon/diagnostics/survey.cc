@@ -49,8 +49,8 @@ class Surveyor {
     if (!probe) return Fail(probe.error());
     io::mark_as_underlay((*main)->fd());
     io::mark_as_underlay((*probe)->fd());
-    std::unique_ptr<Surveyor> out(new Surveyor(*std::move(loop), *std::move(main),
-                                               *std::move(probe)));
+    std::unique_ptr<Surveyor> out(
+        new Surveyor(*std::move(loop), *std::move(main), *std::move(probe)));
     if (auto watched = out->watch(*out->main_, kSocket); !watched) return Fail(watched.error());
     if (auto watched = out->watch(*out->probe_, node::kProbeSocket); !watched)
       return Fail(watched.error());
@@ -58,8 +58,8 @@ class Surveyor {
   }
 
   std::vector<ProbeFinding> probe(const std::vector<ProbeTarget>& targets, Rng rng);
-  stun::NatClass classify(const std::vector<node::StunServer>& servers,
-                          std::vector<Address> own, Rng rng);
+  stun::NatClass classify(const std::vector<node::StunServer>& servers, std::vector<Address> own,
+                          Rng rng);
 
  private:
   Surveyor(std::unique_ptr<io::EventLoop> loop, std::unique_ptr<io::UdpSocket> main,
@@ -164,8 +164,8 @@ std::vector<ProbeTarget> targets_of(const std::vector<KnownHub>& hubs,
 }  // namespace
 
 bool Survey::any_answer() const {
-  return std::ranges::any_of(
-      hubs, [](const SurveyedHub& hub) { return hub.finding.rtt.has_value(); });
+  return std::ranges::any_of(hubs,
+                             [](const SurveyedHub& hub) { return hub.finding.rtt.has_value(); });
 }
 
 // The clock that most agree with is right, and this host has a clock, too. So it is the one in the

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "proto/stun/nat_class.h"
 #include "daemon/diagnostics/hub_probe.h"
 #include "daemon/diagnostics/node_facts.h"
+#include "proto/stun/nat_class.h"
 
 namespace ginnel::host {
 

@@ -40,7 +40,7 @@ class Resolver {
   bool ready() const { return ready_; }
 
  private:
-  struct __res_state state_ {};
+  struct __res_state state_{};
   bool ready_;
 };
 

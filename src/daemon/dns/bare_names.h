@@ -19,8 +19,8 @@
 #include <string_view>
 
 #include "base/reserved_name.h"
-#include "io/event_loop.h"
 #include "daemon/dns/name_table.h"
+#include "io/event_loop.h"
 
 namespace ginnel::runtime {
 

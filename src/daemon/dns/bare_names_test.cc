@@ -81,8 +81,7 @@ TEST_F(BareNamesTest, NamesWithAMeaningOfTheirOwnAreNotEvenAskedFor) {
     EXPECT_TRUE(is_reserved_name(name)) << name;
   for (const char* name : {"bob", "wpad2", "local-host"})
     EXPECT_FALSE(is_reserved_name(name)) << name;
-  BareNames names(
-      *loop_, [] {}, [](const auto&, const auto&) { return Meaning::kNone; });
+  BareNames names(*loop_, [] {}, [](const auto&, const auto&) { return Meaning::kNone; });
   expect_free(names, {{"bob", {kBob}}, {"wpad", {kBob}}}, {"bob"});
 }
 

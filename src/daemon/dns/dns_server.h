@@ -11,9 +11,9 @@
 #pragma once
 #include <memory>
 
+#include "daemon/dns/name_table.h"
 #include "io/event_loop.h"
 #include "io/udp_socket.h"
-#include "daemon/dns/name_table.h"
 
 namespace ginnel::runtime {
 

@@ -7,10 +7,10 @@
 #pragma once
 #include <list>
 
+#include "daemon/dns/name_table.h"
 #include "io/event_loop.h"
 #include "io/tcp.h"
 #include "io/udp_socket.h"
-#include "daemon/dns/name_table.h"
 
 namespace ginnel::runtime {
 

@@ -9,10 +9,10 @@
 #include <cstring>
 #include <functional>
 
+#include "daemon/dns/hosts_text.h"
 #include "io/fd.h"
 #include "io/file.h"
 #include "io/process_mark.h"
-#include "daemon/dns/hosts_text.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -25,7 +25,7 @@ Error file_error(const std::filesystem::path& path, int number) {
 }
 
 std::optional<std::string> read_all(int fd) {
-  struct stat status {};
+  struct stat status{};
   if (::fstat(fd, &status) != 0) return std::nullopt;
   if (status.st_size > static_cast<off_t>(kHostsBytesMax)) {
     errno = EFBIG;

@@ -48,10 +48,10 @@ class HostsFile {
 
   std::filesystem::path path_;
   Id id_;
-  std::string process_;  // the mark of this process
-  std::string wanted_;   // the lines of the last write()
+  std::string process_;              // the mark of this process
+  std::string wanted_;               // the lines of the last write()
   std::set<std::string> elsewhere_;  // those short names that another network has
-  std::string written_;  // the lines in the file; empty: no block
+  std::string written_;              // the lines in the file; empty: no block
 };
 
 // True: the file has names of a node that was killed.

@@ -6,8 +6,8 @@
 #include <fstream>
 #include <iterator>
 
-#include "io/process_mark.h"
 #include "daemon/dns/hosts_text.h"
+#include "io/process_mark.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -3,9 +3,9 @@
 #include <spdlog/spdlog.h>
 
 #include "base/peer_text.h"
+#include "daemon/dns/hosts_text.h"
 #include "io/clock.h"
 #include "io/file.h"
-#include "daemon/dns/hosts_text.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -51,7 +51,8 @@ Names::~Names() {
 
 void Names::open_resolved() {
   if (options_.addresses.empty()) return;
-  auto resolved = connect_split_dns(system_file("/etc/resolv.conf"), system_file("/etc/nsswitch.conf"));
+  auto resolved =
+      connect_split_dns(system_file("/etc/resolv.conf"), system_file("/etc/nsswitch.conf"));
   if (!resolved) return;
   auto server = DnsServer::open(loop_, options_.addresses.front(), options_.network);
   if (!server) return warn(server.error());

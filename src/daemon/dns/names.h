@@ -9,18 +9,18 @@
 //   names.set({{"bob", {address}}});
 //   ~Names undoes everything
 //
-// If another program removes these settings, they are restored (daemon/host_network). Everything runs on
-// the loop's thread. If one way fails, this is logged and the next way is tried.
+// If another program removes these settings, they are restored (daemon/host_network). Everything
+// runs on the loop's thread. If one way fails, this is logged and the next way is tried.
 #pragma once
 #include <functional>
 #include <optional>
 
-#include "io/file_watch.h"
 #include "daemon/dns/bare_names.h"
 #include "daemon/dns/dns_server.h"
 #include "daemon/dns/hosts_file.h"
 #include "daemon/dns/split_dns.h"
 #include "daemon/host_network/upkeep.h"
+#include "io/file_watch.h"
 
 namespace ginnel::runtime {
 

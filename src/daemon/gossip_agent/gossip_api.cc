@@ -1,13 +1,13 @@
 #include "daemon/gossip_agent/gossip_api.h"
 
 #include "crypto/base64.h"
+#include "daemon/cluster/documents.h"
+#include "daemon/gossip_agent/member.h"
+#include "daemon/gossip_agent/metrics.h"
 #include "io/clock.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
-#include "daemon/cluster/documents.h"
 #include "runtime/gossip/drop_error.h"
-#include "daemon/gossip_agent/member.h"
-#include "daemon/gossip_agent/metrics.h"
 
 namespace ginnel::gossip {
 namespace {

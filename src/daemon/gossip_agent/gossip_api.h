@@ -7,10 +7,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "daemon/cluster/cluster_api.h"
+#include "daemon/control_server/message.h"
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
-#include "daemon/control_server/message.h"
-#include "daemon/cluster/cluster_api.h"
 
 namespace ginnel::gossip {
 

@@ -85,7 +85,8 @@ Result<void, Error> KeyFile::save(const swim::KeyRing& ring) const {
   std::string content;
   if (is_json_) {
     json document = json::array();
-    for (std::size_t i = 0; i < ring.size(); ++i) document.push_back(crypto::to_base64(ring.key(i)));
+    for (std::size_t i = 0; i < ring.size(); ++i)
+      document.push_back(crypto::to_base64(ring.key(i)));
     content = document.dump(2) + "\n";
   } else {
     for (std::size_t i = 0; i < ring.size(); ++i) content += crypto::to_base64(ring.key(i)) + "\n";

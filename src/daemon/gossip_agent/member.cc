@@ -7,13 +7,13 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "daemon/cluster/documents.h"
+#include "daemon/gossip_agent/gossip_api.h"
+#include "daemon/log/log.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "proto/swim/misfit.h"
-#include "daemon/cluster/documents.h"
 #include "runtime/gossip/own_address.h"
-#include "daemon/gossip_agent/gossip_api.h"
-#include "daemon/log/log.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -28,12 +28,9 @@ constexpr Nanoseconds kDropsPause = 10s;
 
 swim::Config preset_config(Preset preset) {
   switch (preset) {
-    case Preset::kWan:
-      return swim::Config::wan();
-    case Preset::kLocal:
-      return swim::Config::local();
-    case Preset::kLan:
-      break;
+    case Preset::kWan: return swim::Config::wan();
+    case Preset::kLocal: return swim::Config::local();
+    case Preset::kLan: break;
   }
   return swim::Config::lan();
 }
@@ -57,7 +54,8 @@ swim::AgentConfig Member::agent_config(const Options& options) {
 }
 
 Member::Member(Options options)
-    : options_(std::move(options)), engine_(agent_config(options_), options_.bind, options_.carrier) {}
+    : options_(std::move(options)),
+      engine_(agent_config(options_), options_.bind, options_.carrier) {}
 
 Member::~Member() {
   // These threads post to the loop, so they must end first.

@@ -8,14 +8,14 @@
 #pragma once
 #include <filesystem>
 
+#include "daemon/cluster/cluster_api.h"
+#include "daemon/control_server/server.h"
+#include "daemon/gossip_agent/key_file.h"
 #include "io/file.h"
 #include "io/signals.h"
 #include "runtime/config/config.h"
-#include "daemon/control_server/server.h"
-#include "daemon/cluster/cluster_api.h"
 #include "runtime/gossip/member_engine.h"
 #include "runtime/gossip/seed_joiner.h"
-#include "daemon/gossip_agent/key_file.h"
 
 namespace ginnel::gossip {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <fstream>
 
-#include "io/file.h"
-#include "io/process_mark.h"
 #include "daemon/host_network/host_routes.h"
 #include "daemon/host_network/nftables.h"
+#include "io/file.h"
+#include "io/process_mark.h"
 
 namespace ginnel::runtime {
 namespace {

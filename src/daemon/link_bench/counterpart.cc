@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "io/clock.h"
-#include "daemon/link_bench/decide.h"
 #include "daemon/daemon.h"
+#include "daemon/link_bench/decide.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
 
 namespace ginnel::runtime::bench {
 namespace {

@@ -1,8 +1,8 @@
 #include "daemon/link_bench/decide.h"
 
-#include "io/clock.h"
 #include "daemon/daemon.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
 
 namespace ginnel::runtime::bench {
 

@@ -6,13 +6,13 @@
 #include <sstream>
 #include <utility>
 
-#include "io/clock.h"
-#include "daemon/link_bench/decide.h"
-#include "runtime/control/document.h"
 #include "daemon/daemon.h"
 #include "daemon/documents.h"
+#include "daemon/link_bench/decide.h"
 #include "daemon/patience.h"
 #include "daemon/peers.h"
+#include "io/clock.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::runtime::bench {
 namespace {

@@ -4,12 +4,12 @@
 //
 // If it is destroyed early, everything is as it was before. Lives on the loop's thread.
 #pragma once
+#include "daemon/control_server/message.h"
 #include "daemon/link_bench/plan.h"
 #include "daemon/link_bench/steady_rate.h"
 #include "daemon/link_bench/stream_load.h"
 #include "daemon/link_bench/talk.h"
 #include "daemon/link_bench/tcp_load.h"
-#include "daemon/control_server/message.h"
 
 namespace ginnel::runtime {
 

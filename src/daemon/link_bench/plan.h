@@ -29,7 +29,7 @@ class Plan {
     std::optional<double> rate, repaired_rate;  // bytes per second
     // Of the transfer that lost less: TCP without repair may overfill the path's queue.
     control::Losses losses;
-    std::optional<Decision> decision;           // about the packets of this way
+    std::optional<Decision> decision;  // about the packets of this way
   };
 
   // nullopt: all is measured, or decide() is missing.

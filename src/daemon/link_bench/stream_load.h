@@ -1,7 +1,7 @@
 // A load over a stream of the node, where there is no TUN device for TCP.
 #pragma once
-#include "node/messaging/streams.h"
 #include "daemon/link_bench/load.h"
+#include "node/messaging/streams.h"
 
 namespace ginnel::runtime::bench {
 

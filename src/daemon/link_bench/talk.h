@@ -1,8 +1,8 @@
 // The messages of a measurement (message.h) over a stream between the two nodes. Whoever has it may
 // destroy it at any time; the other end then finds is_over().
 #pragma once
-#include "node/messaging/streams.h"
 #include "daemon/link_bench/message.h"
+#include "node/messaging/streams.h"
 
 namespace ginnel::runtime::bench {
 

@@ -2,9 +2,9 @@
 //
 //   TcpLoad load(loop, *io::TcpStream::dial(peer), Load::Task::kSend);
 #pragma once
+#include "daemon/link_bench/load.h"
 #include "io/event_loop.h"
 #include "io/tcp.h"
-#include "daemon/link_bench/load.h"
 
 namespace ginnel::runtime::bench {
 

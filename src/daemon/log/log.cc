@@ -23,16 +23,11 @@ using config::LogLevel;
 
 spdlog::level::level_enum level_of(LogLevel level) {
   switch (level) {
-    case LogLevel::kTrace:
-      return spdlog::level::trace;
-    case LogLevel::kDebug:
-      return spdlog::level::debug;
-    case LogLevel::kInfo:
-      return spdlog::level::info;
-    case LogLevel::kWarn:
-      return spdlog::level::warn;
-    case LogLevel::kError:
-      return spdlog::level::err;
+    case LogLevel::kTrace: return spdlog::level::trace;
+    case LogLevel::kDebug: return spdlog::level::debug;
+    case LogLevel::kInfo: return spdlog::level::info;
+    case LogLevel::kWarn: return spdlog::level::warn;
+    case LogLevel::kError: return spdlog::level::err;
   }
   return spdlog::level::info;
 }
@@ -41,7 +36,7 @@ spdlog::level::level_enum level_of(LogLevel level) {
 // compared with standard error, which may have been redirected since.
 bool stderr_is_the_journal() {
   const char* stream = std::getenv("JOURNAL_STREAM");
-  struct stat own {};
+  struct stat own{};
   if (stream == nullptr || ::fstat(STDERR_FILENO, &own) != 0) return false;
   return stream == std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
 }

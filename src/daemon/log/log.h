@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/config/config.h"
 #include "daemon/control_server/line_ring.h"
+#include "runtime/config/config.h"
 
 namespace ginnel::runtime {
 

@@ -1,4 +1,5 @@
-// Used when GINNEL_WITH_SYSTEMD is off: the daemon logs to stderr and publishes names in /etc/hosts.
+// Used when GINNEL_WITH_SYSTEMD is off: the daemon logs to stderr and publishes names in
+// /etc/hosts.
 #include "daemon/dns/split_dns.h"
 #include "daemon/systemd/systemd.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "runtime/control/document.h"
 #include "daemon/web_ui/tap.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::page {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <array>
 
-#include "runtime/control/document.h"
 #include "daemon/control_server/metrics_text.h"
+#include "runtime/control/document.h"
 
 namespace ginnel::page {
 namespace {

@@ -4,8 +4,8 @@
 #include <array>
 
 #include "base/rfc3339.h"
-#include "io/clock.h"
 #include "daemon/web_ui/files.h"
+#include "io/clock.h"
 
 namespace ginnel::page {
 namespace {

@@ -8,10 +8,10 @@
 #include <atomic>
 #include <deque>
 
-#include "io/event_loop.h"
 #include "daemon/control_server/server.h"
 #include "daemon/web_ui/feed.h"
 #include "daemon/web_ui/gate.h"
+#include "io/event_loop.h"
 
 namespace ginnel::page {
 

@@ -17,8 +17,8 @@ namespace ginnel::node {
 
 // One address of a hub is tried this long before the next one.
 inline constexpr Nanoseconds kHubEndpointTime = 1s;
-// A hub that is reached through another one is asked at its own addresses for kAskDirectly, and again
-// after kAskDirectlyAgain.
+// A hub that is reached through another one is asked at its own addresses for kAskDirectly, and
+// again after kAskDirectlyAgain.
 inline constexpr Nanoseconds kAskDirectly = 3s;
 inline constexpr Nanoseconds kAskDirectlyAgain = 30s;
 // A node that is revoked, or not on the allow list, asks its hub again after this time.
@@ -28,7 +28,12 @@ class Attachment : Part {
  public:
   Attachment(const Surroundings& node, const OwnIdentity& own, const Trust& trust,
              Directory& directory, Place& place, Paths& paths, Rng rng)
-      : Part(node), own_(own), trust_(trust), nodes_(directory), place_(place), paths_(paths),
+      : Part(node),
+        own_(own),
+        trust_(trust),
+        nodes_(directory),
+        place_(place),
+        paths_(paths),
         inquiry_(std::move(rng)) {}
   // Connects to the hubs of the configuration, and to those that the last run learned of. `stored`:
   // HubPlaces and LearnedHubs, as the last run stored them.
@@ -51,8 +56,8 @@ class Attachment : Part {
   bool is_unproven(const Endpoint& endpoint) const;
   // What hubs signed about themselves, for others; borrowed until the next call that learns.
   std::vector<control::HubRecord> records() const { return learned_.records(); }
-  // A person says that the lost hubs are at one of these endpoints now. It is true for a hub when it
-  // proves its key there. Errors: kUsage (every hub is online).
+  // A person says that the lost hubs are at one of these endpoints now. It is true for a hub when
+  // it proves its key there. Errors: kUsage (every hub is online).
   Result<void, Error> look_at(Instant now, const std::vector<Endpoint>& places);
   // Adds a hub: this is its key, and it is at one of these endpoints.
   void add(Instant now, const crypto::SessionPublic& key, std::vector<Endpoint> endpoints);

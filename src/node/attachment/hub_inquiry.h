@@ -23,7 +23,7 @@ namespace ginnel::node {
 
 struct HubCertificate {
   std::uint64_t hub = 0;  // as in ask()
-  Endpoint endpoint;    // the one that answered
+  Endpoint endpoint;      // the one that answered
   ByteVector chain;
 };
 
@@ -56,7 +56,7 @@ class HubInquiry {
  private:
   struct Asked {
     std::vector<Endpoint> endpoints;
-    std::size_t next = 0;  // index into endpoints
+    std::size_t next = 0;   // index into endpoints
     PathId path = kSocket;  // of the next question
     std::size_t request_bytes = stun::kCertRequestBytes;
     RetrySchedule retry{{.first = 500ms, .longest = 5s}};

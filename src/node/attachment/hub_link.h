@@ -106,19 +106,19 @@ class HubLink {
   Nanoseconds heartbeat_;
   std::uint16_t phase_;
   State state_ = State::kDown;
-  std::uint32_t sequence_ = 0;            // of REGISTER
+  std::uint32_t sequence_ = 0;  // of REGISTER
   path::Prober heartbeats_{0};
   LeastOfLast round_trips_;
   RetrySchedule register_{{.first = 250ms, .longest = 1s}};  // after an answer: for the refresh
   std::array<std::optional<Instant>, 4> registers_;  // when the last ones left, by their sequence
   std::optional<Instant> next_heartbeat_;
-  Instant last_heartbeat_;                // valid while kOnline, after the first one
-  int unanswered_ = 0;                    // heartbeats and REGISTERs since the last answer
+  Instant last_heartbeat_;  // valid while kOnline, after the first one
+  int unanswered_ = 0;      // heartbeats and REGISTERs since the last answer
   bool is_doubted_ = false;
-  Instant heard_;                         // when the last answer of any kind came; kOnline
+  Instant heard_;  // when the last answer of any kind came; kOnline
   std::optional<Instant> receipt_;
-  std::optional<Instant> asked_;          // the first heartbeat that was due since then
-  std::optional<Instant> behind_since_;   // since when our copy has been behind, without news
+  std::optional<Instant> asked_;         // the first heartbeat that was due since then
+  std::optional<Instant> behind_since_;  // since when our copy has been behind, without news
   std::optional<control::Registered> registration_;
 };
 

@@ -93,7 +93,7 @@ TEST_F(HubLinkTest, WhoIsAnsweredTogetherBeatsTogetherFromThenOn) {
   go_online(at(0s));
   control::HeartbeatAck to_nearer = ack(nearer.take_heartbeat(at(2000ms)));
   control::HeartbeatAck to_farther = ack(link_.take_heartbeat(at(2005ms)));
-  to_nearer.held_us = 90'000;  // came at 2005 ms, answered at 2095 ms
+  to_nearer.held_us = 90'000;   // came at 2005 ms, answered at 2095 ms
   to_farther.held_us = 70'000;  // came at 2025 ms
   (void)nearer.handle_heartbeat_ack(at(2100ms), to_nearer);
   (void)link_.handle_heartbeat_ack(at(2115ms), to_farther);

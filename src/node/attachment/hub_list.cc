@@ -169,8 +169,8 @@ void Attachment::handle_certificates(Instant now) {
       hub.wrong_network = true;
     } else {
       out_.notice(Notice::Level::kWarning, "",
-             "hub " + found->endpoint.text() + ": " +
-                 (record ? "its certificate is no hub's" : record.error().text));
+                  "hub " + found->endpoint.text() + ": " +
+                      (record ? "its certificate is no hub's" : record.error().text));
     }
   }
 }
@@ -245,7 +245,8 @@ Result<void, Error> Attachment::look_at(Instant now, const std::vector<Endpoint>
   for (const auto& [handle, hub] : sessions_.hubs()) {
     if (hub->is_to_online_hub()) continue;
     HubTries& tries = *hub->hub.tries;
-    std::erase_if(tries.endpoints, [&](const Endpoint& at) { return std::ranges::count(places, at) > 0; });
+    std::erase_if(tries.endpoints,
+                  [&](const Endpoint& at) { return std::ranges::count(places, at) > 0; });
     tries.endpoints.insert(tries.endpoints.begin(), places.begin(), places.end());
     tries.endpoint = tries.endpoints.size();  // so the first one is next
     tries.next = now;
@@ -338,9 +339,8 @@ Session* Attachment::find_key(const crypto::SessionPublic& key) const {
 }
 
 bool Attachment::has_online_hub() const {
-  return std::ranges::any_of(sessions_.hubs(), [](const auto& entry) {
-    return entry.second->is_to_online_hub();
-  });
+  return std::ranges::any_of(sessions_.hubs(),
+                             [](const auto& entry) { return entry.second->is_to_online_hub(); });
 }
 
 bool Attachment::is_lost() const {

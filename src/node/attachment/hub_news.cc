@@ -26,8 +26,8 @@ void HubNews::handle_wanted(Instant now, Session& session) {
   tell(session);
 }
 
-// What we told them may have been old: our hub was lost, too, and we did not know it yet. So they stay
-// on the list until a hub says that they are back.
+// What we told them may have been old: our hub was lost, too, and we did not know it yet. So they
+// stay on the list until a hub says that they are back.
 void HubNews::tell_askers() {
   std::erase_if(askers_, [&](const Id& id) {
     const Peer* peer = directory_.find(id);

@@ -1,5 +1,5 @@
-// How a node finds hubs that have moved while no other hub is there to tell it: by its peers. Each hub
-// signs its own addresses (hub_proof.h), so anybody may pass them on.
+// How a node finds hubs that have moved while no other hub is there to tell it: by its peers. Each
+// hub signs its own addresses (hub_proof.h), so anybody may pass them on.
 //
 //   1. a node whose hubs are all lost asks each peer that it talks to (HUBS_WANTED)
 //   2. the peer answers with the hubs that it knows of (HUBS)
@@ -8,8 +8,8 @@
 #include <set>
 
 #include "node/attachment/attachment.h"
-#include "node/place/place.h"
 #include "node/part.h"
+#include "node/place/place.h"
 
 namespace ginnel::node {
 
@@ -36,8 +36,8 @@ class HubNews : Part {
 
   const Attachment& attachment_;
   Place& place_;
-  bool is_lost_ = false;     // we have asked
-  std::set<Id> askers_;      // to be told when we learn more
+  bool is_lost_ = false;  // we have asked
+  std::set<Id> askers_;   // to be told when we learn more
   Allowances<Id> answers_{kLongAnswers};
 };
 

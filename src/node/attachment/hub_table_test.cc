@@ -1,9 +1,9 @@
 // Connects HubRegistry and TableCopy directly: a follower's copy must have what the hub sends.
 #include <gtest/gtest.h>
 
-#include "node/identity/founder.h"
-#include "node/hub/hub_registry.h"
 #include "node/attachment/table_copy.h"
+#include "node/hub/hub_registry.h"
+#include "node/identity/founder.h"
 
 namespace ginnel::node {
 namespace {

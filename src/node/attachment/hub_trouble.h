@@ -30,7 +30,7 @@ struct HubFacts {
   Wall clock{};                                 // ours at that moment
   bool is_alone = false;                        // no other hub is online
   bool we_are_hub = false;
-  bool others_agree = false;                    // another hub is online, so our clock is right
+  bool others_agree = false;  // another hub is online, so our clock is right
 };
 
 Error trouble_of(const HubFacts& facts);

@@ -13,9 +13,7 @@ class LeastOfLast {
  public:
   static constexpr std::size_t kCount = 16;
 
-  void note(Nanoseconds sample) {
-    samples_[next_++ % kCount] = sample;
-  }
+  void note(Nanoseconds sample) { samples_[next_++ % kCount] = sample; }
   std::optional<Nanoseconds> least() const {
     if (next_ == 0) return std::nullopt;
     return *std::min_element(samples_.begin(), samples_.begin() + std::min(next_, kCount));

@@ -148,8 +148,7 @@ void Attachment::ask_by_tcp(Instant now, const Endpoint& at) {
 
 // --- registration and heartbeat
 
-void Attachment::send_register(Instant now, Session& hub,
-                               std::vector<control::LinkReport> links) {
+void Attachment::send_register(Instant now, Session& hub, std::vector<control::LinkReport> links) {
   control::Register message = hub.hub.link->take_register(now);
   message.network_info = place_.network_info();
   message.links = std::move(links);
@@ -228,8 +227,7 @@ void Attachment::resume_waiting_sessions(Instant now) {
   }
 }
 
-void Attachment::handle_heartbeat_ack(Instant now, Session& hub,
-                                      const control::HeartbeatAck& ack) {
+void Attachment::handle_heartbeat_ack(Instant now, Session& hub, const control::HeartbeatAck& ack) {
   if (!hub.hub.link) return;
   HubLink& link = *hub.hub.link;
   const bool is_first = !link.rtt();
@@ -285,7 +283,8 @@ void Attachment::lose(Instant now, Session& hub) {
   reach_.hubs_changed(now);
   paths_.relay_lost(now, hub);
   for (const auto& [handle, other] : sessions_.hubs()) {
-    if (!is_far(*other) || hub_of(other->route->path) != hub.handle || !other->has_key_pair) continue;
+    if (!is_far(*other) || hub_of(other->route->path) != hub.handle || !other->has_key_pair)
+      continue;
     other->hub.tries->next = now;
     lose(now, *other);
   }

@@ -21,9 +21,7 @@ std::uint16_t sum_of(ConstBytes bytes) {
 }
 
 // RFC 1071 section 3.
-TEST(Checksum, SumsTheExampleOfTheRfc) {
-  EXPECT_EQ(sum_of(*from_hex("0001f203f4f5f6f7")), 0xddf2);
-}
+TEST(Checksum, SumsTheExampleOfTheRfc) { EXPECT_EQ(sum_of(*from_hex("0001f203f4f5f6f7")), 0xddf2); }
 
 TEST(Checksum, EqualsTheSlowSumForEverySizeAndAlignment) {
   Rng rng = Rng::from_seed(3);

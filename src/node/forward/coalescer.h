@@ -58,10 +58,10 @@ class Coalescer {
     std::uint32_t first = 0;  // into packets_
     std::uint32_t last = 0;
     IpPacket ip;
-    std::size_t count = 1;          // packets
-    std::size_t total = 0;          // bytes of the super packet
+    std::size_t count = 1;  // packets
+    std::size_t total = 0;  // bytes of the super packet
     std::uint32_t next_sequence = 0;
-    bool closed = true;             // accepts no more packets
+    bool closed = true;  // accepts no more packets
     VnetHeader vnet;
   };
   // The facts about a packet that may be joined.

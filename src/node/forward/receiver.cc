@@ -84,9 +84,8 @@ void Receiver::handle_relay(const Arrival& arrival, Bytes bytes, ReceiveOutput& 
 
 void Receiver::forward(const Transmit& transmit, Bytes bytes, ReceiveOutput& out) {
   if (!is_underlay(transmit.path)) {
-    out.control.push_back({.kind = ToControl::Kind::kRelayed,
-                           .from = {transmit.path, transmit.to},
-                           .bytes = bytes});
+    out.control.push_back(
+        {.kind = ToControl::Kind::kRelayed, .from = {transmit.path, transmit.to}, .bytes = bytes});
     return;
   }
   // Consecutive datagrams of one run to the same node are sent together.
@@ -164,8 +163,8 @@ void Receiver::lose(const Origin& origin, Drop why) {
 void Receiver::handle_opened(const Arrival& arrival, const Origin& origin, Bytes plaintext,
                              ReceiveOutput& out) {
   using Packet = wg::Activity::Packet;
-  origin.key_pair->activity().note_received(
-      arrival.now, plaintext.empty() ? Packet::kKeepalive : Packet::kData);
+  origin.key_pair->activity().note_received(arrival.now,
+                                            plaintext.empty() ? Packet::kKeepalive : Packet::kData);
   note_facts(arrival, origin, out);
   switch (control::inner_kind(plaintext)) {
     case control::InnerKind::kKeepalive: return;

@@ -53,8 +53,7 @@ TEST(Receiver, WhatTheTransmitterSealedComesOutOfTheTunDevice) {
     Receiving to({.relayed = relayed}, 128);
     relay::RelayTable hub(128);
     for (int i = 0; i < 2; ++i) {
-      hub.add({.index = i == 0 ? testing::kIndex0 : testing::kIndex1,
-                            .key = Link::relay_key(i)});
+      hub.add({.index = i == 0 ? testing::kIndex0 : testing::kIndex1, .key = Link::relay_key(i)});
     }
     Transmitter transmitter;
     SealedBatch batch;
@@ -63,9 +62,11 @@ TEST(Receiver, WhatTheTransmitterSealedComesOutOfTheTunDevice) {
         for (const std::size_t payload : {1, 1320, 1321, 20'000, 65'400}) {
           to.link.tables[0] = to.link.make_table(0);
           const ByteVector packet = make_packet(to.link.shape(v4, tcp, payload));
-          ASSERT_EQ(transmitter.push(to.link.now, *to.link.tables[0],
-                                     testing::as_read(packet, 1320), batch).outcome,
-                    Outcome::kSealed);
+          ASSERT_EQ(
+              transmitter
+                  .push(to.link.now, *to.link.tables[0], testing::as_read(packet, 1320), batch)
+                  .outcome,
+              Outcome::kSealed);
           for (const SealedMessage& message : batch.messages()) {
             ByteVector bytes = to_vector(message.bytes);
             for (std::size_t at = 0; relayed && at < bytes.size(); at += message.segment_size) {
@@ -93,7 +94,9 @@ TEST(Receiver, AnInnerSourceOfAnotherPeerIsDropped) {
   shape.source = third;
   to.receive(to.sealed(make_packet(shape)));
   EXPECT_EQ(to.dropped(Drop::kWrongSource), 1u);
-  EXPECT_EQ(to.link.tables[1]->origin(to.link.pairs[1]->local_index())->traffic->received_lost.load(), 1u);
+  EXPECT_EQ(
+      to.link.tables[1]->origin(to.link.pairs[1]->local_index())->traffic->received_lost.load(),
+      1u);
   EXPECT_TRUE(to.out.tun.empty());
 }
 
@@ -295,8 +298,7 @@ TEST_F(HubTest, ARunForOneNodeIsPassedOnAsOneSend) {
   EXPECT_EQ(relayed.segments, 5u);
   EXPECT_EQ(relayed.segment_size, 100u);
   for (std::size_t at = 0; at < relayed.bytes.size(); at += 100) {
-    EXPECT_TRUE(
-        relay::open(relayed.bytes.subspan(at, 100), relay::Index(11), testing::sip_key(1)));
+    EXPECT_TRUE(relay::open(relayed.bytes.subspan(at, 100), relay::Index(11), testing::sip_key(1)));
   }
 }
 

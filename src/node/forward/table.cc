@@ -46,7 +46,8 @@ void ForwardingTable::build_routes() {
       v4.push_back({first, static_cast<std::uint32_t>(first + (size - 1)), value});
     } else {
       const Key6 first = key6(prefix.address);
-      const Key6 last{first.high | host_mask(prefix.length), first.low | host_mask(prefix.length - 64)};
+      const Key6 last{first.high | host_mask(prefix.length),
+                      first.low | host_mask(prefix.length - 64)};
       v6.push_back({first, last, value});
     }
   };

@@ -48,8 +48,8 @@ struct Destination {
   // False: the MTU is an assumption, while the path is still being searched. Then no sender gets a
   // packet-too-big, since hosts remember it for minutes; larger packets are sent as fragments.
   bool mtu_is_known = true;
-  bool slow = false;             // under repair, or by two relays: packets go to control
-  bool takes_frames = true;      // false: a stock WireGuard peer, which knows no FRAGMENT
+  bool slow = false;         // under repair, or by two relays: packets go to control
+  bool takes_frames = true;  // false: a stock WireGuard peer, which knows no FRAGMENT
   // Shared with control and with the tables before and after this one.
   std::shared_ptr<Traffic> traffic = std::make_shared<Traffic>();
   bool is_guest = false;                  // a stock peer that reaches other peers through this node

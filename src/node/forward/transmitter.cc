@@ -13,9 +13,7 @@ namespace {
 // set, so that no id is used by both.
 constexpr std::uint32_t kFragmentIdBase = std::uint32_t{1} << 31;
 
-std::size_t front_bytes(const Destination& to) {
-  return to.relay ? relay::kHeaderBytes : 0;
-}
+std::size_t front_bytes(const Destination& to) { return to.relay ? relay::kHeaderBytes : 0; }
 
 std::size_t sealed_bytes(const Destination& to, std::size_t plaintext) {
   return front_bytes(to) + wg::kDataOverheadBytes + wg::padded_size(plaintext, to.mtu_bytes);
@@ -79,8 +77,8 @@ Pushed Transmitter::push(Instant now, const ForwardingTable& table, ConstBytes r
   const bool is_too_big = packet->segment_bytes(0) > to->mtu_bytes;
   if (is_too_big) {
     const bool can_be_told =
-        to->mtu_is_known && (packet->ip().is_v4 ? packet->ip().dont_fragment
-                                                : to->mtu_bytes >= kIpv6MtuBytesMin);
+        to->mtu_is_known &&
+        (packet->ip().is_v4 ? packet->ip().dont_fragment : to->mtu_bytes >= kIpv6MtuBytesMin);
     if (can_be_told || !to->takes_frames) return refuse(now, *packet, to);
   }
   if (to->slow || to->key_pair == nullptr || !to->key_pair->can_send(now)) {
@@ -114,10 +112,9 @@ Pushed Transmitter::progress(const TunPacket& packet) {
 Pushed Transmitter::seal(Instant now, const TunPacket& packet, const Destination& to,
                          SealedBatch& batch) {
   // The first segment is the largest.
-  const std::size_t count =
-      std::min({packet.segments() - next_segment_,
-                batch.room_for(sealed_bytes(to, packet.segment_bytes(0))),
-                std::size_t{wg::KeyPair::kReserveMax}});
+  const std::size_t count = std::min({packet.segments() - next_segment_,
+                                      batch.room_for(sealed_bytes(to, packet.segment_bytes(0))),
+                                      std::size_t{wg::KeyPair::kReserveMax}});
   if (count == 0) return {Outcome::kFull, {}};
   const auto first = to.key_pair->reserve(count);
   if (!first) return to_control();

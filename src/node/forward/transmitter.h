@@ -31,7 +31,7 @@ enum class Outcome : std::uint8_t {
 
 struct Pushed {
   Outcome outcome = Outcome::kDropped;
-  ConstBytes answer;  // virtio header and ICMP packet; valid until the next push
+  ConstBytes answer;              // virtio header and ICMP packet; valid until the next push
   std::size_t first_segment = 0;  // kToControl: the segments before it are in the batch
 };
 
@@ -55,9 +55,9 @@ class Transmitter {
 
   DropCounters drops_;
   IcmpAnswers icmp_;
-  std::size_t next_segment_ = 0;   // of a read that did not fit; 0: a new read
-  std::uint32_t next_fragment_;    // packet id
-  ByteVector scratch_;             // a segment that is split into fragments
+  std::size_t next_segment_ = 0;  // of a read that did not fit; 0: a new read
+  std::uint32_t next_fragment_;   // packet id
+  ByteVector scratch_;            // a segment that is split into fragments
 };
 
 }  // namespace ginnel::forward

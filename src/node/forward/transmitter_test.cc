@@ -42,8 +42,8 @@ struct Sending {
       EXPECT_LE(message.bytes.size(), kMessageBytesMax);
       std::size_t count = 0;
       for (std::size_t at = 0; at < message.bytes.size(); at += message.segment_size, ++count) {
-        const Bytes datagram = message.bytes.subspan(
-            at, std::min(message.segment_size, message.bytes.size() - at));
+        const Bytes datagram =
+            message.bytes.subspan(at, std::min(message.segment_size, message.bytes.size() - at));
         const auto plaintext = link.pairs[1]->open(link.now, datagram);
         EXPECT_TRUE(plaintext) << "at " << at;
         if (plaintext) out.push_back(to_vector(*plaintext));

@@ -29,7 +29,9 @@ MemberState public_state(swim::State state) {
 struct MemberOfEvent {
   template <class E>
   const swim::MemberInfo* operator()(const E& event) const {
-    if constexpr (requires { { event.member } -> std::same_as<const swim::MemberInfo&>; }) {
+    if constexpr (requires {
+                    { event.member } -> std::same_as<const swim::MemberInfo&>;
+                  }) {
       return &event.member;
     } else {
       return nullptr;
@@ -72,7 +74,7 @@ std::optional<MemberInfo> Cluster::member_of(const swim::AgentEvent& event) cons
 }
 
 Result<void, Error> Cluster::change_tags(Instant now, const std::map<std::string, std::string>& set,
-                                      const std::vector<std::string>& del) {
+                                         const std::vector<std::string>& del) {
   if (!gossip_) return Fail(Error{Errc::kUsage, "this node takes no part in gossip", ""});
   auto changed = gossip_->change_tags(now, set, del);
   if (changed) out_.store("tags", gossip_->stored_tags());
@@ -184,8 +186,7 @@ Session* Cluster::session_for(Instant now, const Id& id) {
   Session* session = find(id);
   if (session && (session->has_key_pair || session->stock)) return session;
   if (!gossip_->may_reach(id) || !directory_.find(id)) return nullptr;
-  const bool wanted_otherwise =
-      session && (session->is_to_hub() || session->has_waiting());
+  const bool wanted_otherwise = session && (session->is_to_hub() || session->has_waiting());
   session = reach_.reach_session(now, id);
   if (session && !wanted_otherwise) session->for_gossip = true;
   return session;
@@ -194,8 +195,7 @@ Session* Cluster::session_for(Instant now, const Id& id) {
 void Cluster::session_up(Instant now, const Session& session) {
   if (!gossip_ || !session.id) return;
   refresh(now);
-  gossip_->session_up(now, *session.id,
-                      {session.hello.own_epoch(), session.hello.peer_epoch()});
+  gossip_->session_up(now, *session.id, {session.hello.own_epoch(), session.hello.peer_epoch()});
   pump(now);
 }
 

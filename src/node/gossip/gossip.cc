@@ -100,9 +100,8 @@ bool Gossip::is_here(std::string_view name) const {
 // Drops the data for nodes that we contact no more and that cannot hear us: it would never be sent.
 void Gossip::set_reach(Reach reach) {
   reach_ = std::move(reach);
-  std::erase_if(links_, [&](const auto& entry) {
-    return !entry.second.is_open() && !hears(entry.first);
-  });
+  std::erase_if(links_,
+                [&](const auto& entry) { return !entry.second.is_open() && !hears(entry.first); });
 }
 
 void Gossip::session_up(Instant now, const Id& peer, const Channels::Options& epochs) {
@@ -315,8 +314,8 @@ Result<void, Error> Gossip::change_tags(Instant now, const OwnTags::Tags& set,
                                         const std::vector<std::string>& del) {
   OwnTags changed = tags_;
   if (!changed.change(set, del)) {
-    return Fail(Error{Errc::kUsage, "tags: role is what the certificate says",
-                      "choose another key"});
+    return Fail(
+        Error{Errc::kUsage, "tags: role is what the certificate says", "choose another key"});
   }
   if (!agent_.set_tags(now, changed.all())) {
     return Fail(Error{Errc::kUsage, "tags: one of them is too large, or there are too many",

@@ -46,7 +46,7 @@ class Gossip final : private swim::Neighbourhood {
   struct Options {
     PeerRecord self;
     const OwnIdentity& identity;  // must outlive it
-    swim::Config config;  // its name, address and packet size are set here
+    swim::Config config;          // its name, address and packet size are set here
     ByteVector stored_tags{};
     Wall wall{};
   };
@@ -101,7 +101,9 @@ class Gossip final : private swim::Neighbourhood {
   void leave(Instant now);
   // True if gossip considers this member alive or suspect.
   bool is_here(std::string_view name) const;
-  bool may_reach(const Id& id) const { return reach_.hubs.contains(id) || reach_.others.contains(id); }
+  bool may_reach(const Id& id) const {
+    return reach_.hubs.contains(id) || reach_.others.contains(id);
+  }
 
   std::uint64_t dropped() const { return dropped_; }  // frames, and datagrams without a receiver
 
@@ -155,9 +157,9 @@ class Gossip final : private swim::Neighbourhood {
   Reach reach_;
   std::map<Id, GossipLink> links_;  // of sessions that are up, and of those that we requested
   std::map<Id, relay::TokenBucket> forwarders_;  // whose datagrams we forwarded just now
-  std::map<swim::StreamId, Stream> streams_;  // limited by Swim
+  std::map<swim::StreamId, Stream> streams_;     // limited by Swim
   std::map<std::pair<Id, std::uint32_t>, swim::StreamId> theirs_;  // by the peer's number
-  DeadlineQueue<Id> deadlines_;     // of links_
+  DeadlineQueue<Id> deadlines_;                                    // of links_
   std::set<Id> wanted_;
   std::deque<Event> events_;
   std::uint64_t dropped_ = 0;

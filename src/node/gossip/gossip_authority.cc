@@ -77,8 +77,7 @@ ByteVector GossipAuthority::sign(Saying saying, ConstBytes content) const {
   return to_vector(crypto::sign(own_.identity, message_of(*row_of(saying), content)).bytes());
 }
 
-void GossipAuthority::certify(std::string_view member, bool proven,
-                              swim::serf::Tags& tags) const {
+void GossipAuthority::certify(std::string_view member, bool proven, swim::serf::Tags& tags) const {
   const auto id = pins_.holder_of_name(member);
   const Peer* peer = id && !proven ? directory_.find(*id) : nullptr;
   if (peer) {

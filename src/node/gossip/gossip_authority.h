@@ -1,5 +1,5 @@
-// Decides which node may say what by gossip, and in whose name. There is one row for each thing that
-// is said in a node's name; session/authority.h has the rows for frames. SECURITY.md and
+// Decides which node may say what by gossip, and in whose name. There is one row for each thing
+// that is said in a node's name; session/authority.h has the rows for frames. SECURITY.md and
 // docs/wire/ginnel.md section 15 explain the same rows.
 //
 // For something new, write its row first. Pure; allocates.
@@ -27,8 +27,8 @@ class GossipAuthority final : public swim::Authority {
   static constexpr Allowance kQueries{256, 50ms};
   // Push/pulls of one node: each costs our whole state.
   static constexpr Allowance kPulls{16, 1s};
-  // Signatures that turn out to be false, of one node that brings them. Then those that it passes on
-  // are refused for a while without a check, since a check costs some 60 us.
+  // Signatures that turn out to be false, of one node that brings them. Then those that it passes
+  // on are refused for a while without a check, since a check costs some 60 us.
   static constexpr Allowance kFalseSignatures{32, 100ms};
 
   // All three must outlive it.

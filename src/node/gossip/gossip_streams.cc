@@ -56,8 +56,8 @@ void Gossip::close_stream(const swim::StreamClose& close) {
 
 bool Gossip::send(const Stream& stream, StreamOp op, ConstBytes data) {
   wanted_.insert(stream.peer);
-  return links_[stream.peer].send(write(
-      {.op = op, .is_receivers = !stream.ours, .number = stream.number, .data = data}));
+  return links_[stream.peer].send(
+      write({.op = op, .is_receivers = !stream.ours, .number = stream.number, .data = data}));
 }
 
 void Gossip::handle_message(const Id& from, ConstBytes bytes) {

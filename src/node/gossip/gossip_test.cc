@@ -94,8 +94,10 @@ class GossipTest : public ::testing::Test {
     }
   }
   ByteVector alive(const PeerRecord& who, const PeerRecord& at) {
-    return swim::encode(swim::Alive{swim::Incarnation(9), who.name,
-                                    {at.addresses[0], swim::kDefaultPort}, {},
+    return swim::encode(swim::Alive{swim::Incarnation(9),
+                                    who.name,
+                                    {at.addresses[0], swim::kDefaultPort},
+                                    {},
                                     swim::Vsn{1, 5, 2, 2, 5, 5}});
   }
 
@@ -272,8 +274,8 @@ TEST(GossipLink, WhatACutKeptGoesAsSoonAsThePathIsAnother) {
 }
 
 TEST(StreamMessage, RoundTripsAndRefusesWhatIsCutOrUnknown) {
-  const ByteVector bytes = write({.op = StreamOp::kData, .is_receivers = true, .number = 7,
-                                  .data = bytes_of("hello")});
+  const ByteVector bytes =
+      write({.op = StreamOp::kData, .is_receivers = true, .number = 7, .data = bytes_of("hello")});
   const auto back = parse_stream_message(bytes);
   ASSERT_TRUE(back);
   EXPECT_EQ(back->op, StreamOp::kData);

@@ -121,12 +121,16 @@ TEST_F(MeshTest, AnEventReachesAllAndAQueryIsAnsweredByAllWithoutMoreSessions) {
     return out;
   };
   const auto before = sessions();
-  ASSERT_TRUE(nodes[3]->node->cluster().agent()->event(wire_.now(), "deploy", bytes_of("v1"), true));
-  ASSERT_TRUE(nodes[3]->node->cluster().agent()->query(wire_.now(), "uptime", {}, {.timeout = 10s}));
+  ASSERT_TRUE(
+      nodes[3]->node->cluster().agent()->event(wire_.now(), "deploy", bytes_of("v1"), true));
+  ASSERT_TRUE(
+      nodes[3]->node->cluster().agent()->query(wire_.now(), "uptime", {}, {.timeout = 10s}));
   EXPECT_TRUE(wire_.run(20s, [&] {
-    return std::ranges::all_of(nodes, [](const auto& node) {
-      return told<swim::serf::EventArrived>(*node).size() == 1;
-    }) && told<swim::serf::QueryAck>(*nodes[3]).size() == nodes.size();
+    return std::ranges::all_of(nodes,
+                               [](const auto& node) {
+                                 return told<swim::serf::EventArrived>(*node).size() == 1;
+                               }) &&
+           told<swim::serf::QueryAck>(*nodes[3]).size() == nodes.size();
   }));
   EXPECT_EQ(sessions(), before);
 }
@@ -148,7 +152,8 @@ TEST_F(MeshTest, ASplitThatLastedHealsByItself) {
   };
   wire_.drop = [&](const Endpoint& from, const Endpoint& to) { return is_far(from) != is_far(to); };
   ASSERT_TRUE(wire_.run(600s, [&] {
-    return state(*hub_, "p1") == swim::State::kDead && state(*nodes[1], "hub") == swim::State::kDead;
+    return state(*hub_, "p1") == swim::State::kDead &&
+           state(*nodes[1], "hub") == swim::State::kDead;
   }));
   wire_.drop = nullptr;
   EXPECT_TRUE(converge(nodes, 120s));

@@ -20,7 +20,8 @@ class RingTest : public ::testing::Test {
   std::set<int> neighbours(std::uint8_t of) const {
     std::set<int> out;
     for (const Id& id : neighbours_of(peer_id(of), peers_, [&](const Peer& peer) {
-           return std::ranges::none_of(away_, [&](const auto& id) { return &peers_.at(id) == &peer; });
+           return std::ranges::none_of(away_,
+                                       [&](const auto& id) { return &peers_.at(id) == &peer; });
          })) {
       out.insert(id.uuid()[0]);
     }
@@ -47,7 +48,8 @@ TEST_F(RingTest, HubsAreNobodysNeighboursAndHaveNone) {
   for (std::uint8_t i = 1; i <= 4; ++i) add(i);
   for (std::uint8_t i = 5; i <= 9; ++i) add(i, Role::kHub);
   EXPECT_EQ(neighbours(2), (std::set{1, 3, 4}));
-  EXPECT_TRUE(neighbours_of(peer_id(5, Role::kHub), peers_, [](const Peer&) { return true; }).empty());
+  EXPECT_TRUE(
+      neighbours_of(peer_id(5, Role::kHub), peers_, [](const Peer&) { return true; }).empty());
 }
 
 TEST_F(RingTest, ASmallNetworkIsAllNeighboursAndAnEmptyOneNone) {

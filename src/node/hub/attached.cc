@@ -40,8 +40,7 @@ constexpr Nanoseconds kRateNoticeEach = 10min;
 void HubRole::make_issuer() {
   if (own_.network_key) {
     issuer_.emplace(own_.network_key->clone(), config_.overlay_v4);
-  } else if (const auto chain = control::parse_chain(own_.chain);
-             chain && chain->leaf.delegation) {
+  } else if (const auto chain = control::parse_chain(own_.chain); chain && chain->leaf.delegation) {
     issuer_.emplace(own_.network, own_.identity.clone(), chain->leaf);
   }
   if (issuer_ && !own_.is_by_secret()) issuer_->hide_choice(own_.identity);
@@ -108,7 +107,8 @@ std::vector<control::HubRecord> HubRole::hub_list() {
   return out;
 }
 
-void HubRole::handle_register(Instant now, Session& session, const wg::Route& from, ConstBytes body) {
+void HubRole::handle_register(Instant now, Session& session, const wg::Route& from,
+                              ConstBytes body) {
   if (!config_.hub || !session.id) return;
   // Through another hub's relay, or over TCP, we do not see where its UDP socket is.
   const Endpoint observed = from.path == kSocket ? from.endpoint : Endpoint{};
@@ -132,10 +132,7 @@ void HubRole::handle_register(Instant now, Session& session, const wg::Route& fr
     const crypto::SipKey fresh = rng_.array<crypto::kSipKeyBytes>();
     attachment = attachments_.emplace(*session.id, std::pair(*free, fresh)).first;
     change_relay({forward::RelayChange::Kind::kAdd,
-                       {.index = *free,
-                        .key = fresh,
-                        .path = from.path,
-                        .to = from.endpoint}});
+                  {.index = *free, .key = fresh, .path = from.path, .to = from.endpoint}});
   }
   const auto& [index, key] = attachment->second;
   const bool is_new = before == nullptr;
@@ -176,7 +173,8 @@ void HubRole::send_hubs_to_all() {
   }
 }
 
-void HubRole::handle_heartbeat(Instant now, Session& session, const wg::Route& from, ConstBytes body) {
+void HubRole::handle_heartbeat(Instant now, Session& session, const wg::Route& from,
+                               ConstBytes body) {
   const auto heartbeat = control::parse_heartbeat(body);
   if (!heartbeat || !config_.hub || !session.id) return;
   if (!registry_.find(*session.id)) {
@@ -246,10 +244,10 @@ void HubRole::move_relay(const Id& id, const wg::Route& route) {
   const auto attachment = attachments_.find(id);
   if (attachment == attachments_.end()) return;
   change_relay({forward::RelayChange::Kind::kMove,
-                     {.index = attachment->second.first,
-                      .key = attachment->second.second,
-                      .path = route.path,
-                      .to = route.endpoint}});
+                {.index = attachment->second.first,
+                 .key = attachment->second.second,
+                 .path = route.path,
+                 .to = route.endpoint}});
 }
 
 void HubRole::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes) {
@@ -319,7 +317,8 @@ std::optional<Instant> HubRole::next_timeout() const {
   if (silent) silent = std::max(*silent + kSilence, looked_for_silence_ + kSilenceLooks);
   const auto table = earlier(registry_.publish_due(), registry_.snapshot_due());
   const auto asked = earlier(recall_.next_timeout(), say_holding_at_);
-  return earlier(earlier(earlier(silent, table), earlier(peers_due_, asked)), replica_.next_timeout());
+  return earlier(earlier(earlier(silent, table), earlier(peers_due_, asked)),
+                 replica_.next_timeout());
 }
 
 // The first change is stored at once; the changes within the next `spacing` are stored together.

@@ -35,7 +35,8 @@ ControlOut out(const T& message) {
 }  // namespace
 
 bool HubRegistry::attach(Instant now, const PeerRecord& record, ConstBytes network_info,
-                         const Endpoint& endpoint, std::uint32_t relay_index, control::TablePosition held) {
+                         const Endpoint& endpoint, std::uint32_t relay_index,
+                         control::TablePosition held) {
   const auto it = rows_.find(record.id);
   if (it == rows_.end() && rows_.size() >= kAttachedMax) return false;
   const control::Chain chain = chain_of(record.chain);
@@ -164,8 +165,8 @@ std::optional<ControlOut> HubRegistry::next_for(const Id& id, Instant now) {
   if (it == followers_.end()) return std::nullopt;
   Follower& follower = it->second;
   using Stage = Follower::Stage;
-  const bool lost_track = follower.stage == Stage::kDeltas &&
-                          sequence_ - follower.sequence > log_.size();
+  const bool lost_track =
+      follower.stage == Stage::kDeltas && sequence_ - follower.sequence > log_.size();
   if (lost_track) restart(id);
   switch (follower.stage) {
     case Stage::kBegin: {
@@ -182,8 +183,7 @@ std::optional<ControlOut> HubRegistry::next_for(const Id& id, Instant now) {
       if (auto issuer = issuer_for(follower, row->second)) return issuer;
       return next_rows(follower, now);
     }
-    case Stage::kEnd:
-      return out(control::SnapshotEnd{follower.sequence});
+    case Stage::kEnd: return out(control::SnapshotEnd{follower.sequence});
     case Stage::kDeltas: {
       if (follower.sequence == sequence_) return std::nullopt;
       const Change& change = log_[log_.size() - (sequence_ - follower.sequence)];
@@ -215,8 +215,8 @@ HubRegistry::Row HubRegistry::following(const Follower& follower, Row row) const
 }
 
 HubRegistry::Row HubRegistry::next_row(const Follower& follower) const {
-  return following(follower, follower.last_row ? rows_.upper_bound(*follower.last_row)
-                                               : rows_.begin());
+  return following(follower,
+                   follower.last_row ? rows_.upper_bound(*follower.last_row) : rows_.begin());
 }
 
 std::uint32_t HubRegistry::begin_snapshot(Follower& follower) const {
@@ -293,12 +293,8 @@ void HubRegistry::done(const Id& id) {
       follower.last_row = follower.last_at_hand;
       if (next_row(follower) == rows_.end()) follower.stage = Stage::kEnd;
       return;
-    case Stage::kEnd:
-      follower.stage = Stage::kDeltas;
-      return;
-    case Stage::kDeltas:
-      ++follower.sequence;
-      return;
+    case Stage::kEnd: follower.stage = Stage::kDeltas; return;
+    case Stage::kDeltas: ++follower.sequence; return;
   }
 }
 

@@ -113,10 +113,10 @@ class HubRegistry {
     // The stages follow in this order; a follower stays in kDeltas as long as it keeps up.
     enum class Stage : std::uint8_t { kBegin, kRows, kEnd, kDeltas };
     Stage stage = Stage::kBegin;
-    bool may_begin = false;            // kBegin: this snapshot was counted
-    std::uint32_t sequence = 0;        // kDeltas: the last delta sent; before: the snapshot
-    std::optional<Id> last_row;        // kRows: the last row sent
-    std::optional<Id> last_at_hand;    // kRows: the last row in the current message
+    bool may_begin = false;              // kBegin: this snapshot was counted
+    std::uint32_t sequence = 0;          // kDeltas: the last delta sent; before: the snapshot
+    std::optional<Id> last_row;          // kRows: the last row sent
+    std::optional<Id> last_at_hand;      // kRows: the last row in the current message
     std::set<control::KeyHash> issuers;  // sent in this session
     std::optional<control::KeyHash> issuer_at_hand;
   };
@@ -141,11 +141,11 @@ class HubRegistry {
   std::map<Id, Follower> followers_;
   Allowances<Id> snapshots_{kSnapshotsOfNode};  // also of nodes that left meanwhile
   DeadlineQueue<Id> waiting_;                   // for their next snapshot
-  std::deque<Change> log_;  // the newest kLogMax changes; back() has sequence_
+  std::deque<Change> log_;                      // the newest kLogMax changes; back() has sequence_
   std::map<Id, Op> gathered_;  // changes without a number yet: told state to present
   std::optional<Instant> gathered_since_;
   std::optional<Instant> published_;  // when publish() last did so
-  DeadlineQueue<Id> heard_;  // for each row a time at or before it was last heard
+  DeadlineQueue<Id> heard_;           // for each row a time at or before it was last heard
 };
 
 }  // namespace ginnel::node

@@ -35,7 +35,7 @@ struct InviteOptions {
   std::chrono::seconds ttl = std::chrono::hours(1);
   std::uint32_t uses = 1;
   std::vector<control::Tag> tags;
-  std::string name{};  // the newcomer's name; empty: it may choose one
+  std::string name{};             // the newcomer's name; empty: it may choose one
   bool with_network_key = false;  // the newcomer, a hub, gets the key; see kKeyTokenTime
 };
 
@@ -44,8 +44,15 @@ class HubRole : Part {
   // `epoch`: the number of this run. The objects behind the references must outlive the role.
   HubRole(const Surroundings& node, const OwnIdentity& own, Trust& trust, Directory& directory,
           Place& place, Rng& rng, std::uint64_t epoch)
-      : Part(node), own_(own), trust_(trust), nodes_(directory), place_(place), rng_(rng),
-        epoch_(epoch), replica_(node, own, trust, tokens_, issued_), registry_(epoch) {}
+      : Part(node),
+        own_(own),
+        trust_(trust),
+        nodes_(directory),
+        place_(place),
+        rng_(rng),
+        epoch_(epoch),
+        replica_(node, own, trust, tokens_, issued_),
+        registry_(epoch) {}
   // Only for a hub (Config::hub). Contacts the nodes that were attached when the last run ended.
   void start(Instant now, const Stored& stored);
 

@@ -25,7 +25,8 @@ bool is_long_over(const IssuedRow& row, Wall wall) {
 // Compares like PeerRecord::is_newer_than. If the row's serial is far in the future, it comes from
 // a time when our clock was ahead, and no certificate with it is valid.
 bool is_newer(const PeerRecord& record, const IssuedRow& row, Wall wall) {
-  const auto ahead = static_cast<std::uint64_t>(std::chrono::seconds(control::kSerialAhead).count());
+  const auto ahead =
+      static_cast<std::uint64_t>(std::chrono::seconds(control::kSerialAhead).count());
   if (row.serial > control::seconds_of(wall) + ahead) return true;
   return std::pair(record.consent.number, record.serial) > std::pair(row.consent, row.serial);
 }
@@ -34,7 +35,8 @@ bool is_newer(const PeerRecord& record, const IssuedRow& row, Wall wall) {
 
 bool Issued::has_room(Wall wall) const {
   return rows_.size() < kIssuedMax ||
-         std::ranges::any_of(rows_, [&](const auto& row) { return is_long_over(row.second, wall); });
+         std::ranges::any_of(
+             rows_, [&](const auto& row) { return is_long_over(row.second, wall); });
 }
 
 bool Issued::make_room(Wall wall) {

@@ -25,12 +25,12 @@ struct IssuedRow {
   std::string name;
   std::optional<Address> ipv4;
   crypto::SessionPublic session;  // this and the next three are from its newest certificate
-  std::uint64_t consent = 0;  // the number of its consent; only the holder can raise it
+  std::uint64_t consent = 0;      // the number of its consent; only the holder can raise it
   std::uint64_t serial = 0;
   std::uint64_t until_seconds = 0;
-  std::uint64_t since_seconds = 0;  // since 1970; when it was let in, as far as any hub knows
-  control::HubTag let_in_by{};      // zeros: the network key
-  control::InviteTag token{};        // zeros: none
+  std::uint64_t since_seconds = 0;    // since 1970; when it was let in, as far as any hub knows
+  control::HubTag let_in_by{};        // zeros: the network key
+  control::InviteTag token{};         // zeros: none
   std::uint64_t revoked_seconds = 0;  // 0: it is not revoked
   control::HubTag revoked_by{};       // zeros: the network key; its own tag: it left
   // The network key has confirmed the node: it stays if the hub that let it in is revoked.

@@ -102,7 +102,8 @@ TEST(Issued, WhatTheHolderAgreedToLastCountsWhateverTheSerialsAre) {
 TEST(Issued, ASerialFromWhenAClockWasAheadKeepsNoLaterCertificateOut) {
   Issued issued;
   const auto day = static_cast<std::uint64_t>(kFirstDay.ns / 1'000'000'000);
-  issued.note(certificate_of(1, "alice", day + 30 * 86'400), kFirstDay + std::chrono::hours(30 * 24));
+  issued.note(certificate_of(1, "alice", day + 30 * 86'400),
+              kFirstDay + std::chrono::hours(30 * 24));
   EXPECT_TRUE(issued.note(certificate_of(1, "alice", day), kFirstDay));
   EXPECT_EQ(issued.find(id_of(1))->serial, day);
 }

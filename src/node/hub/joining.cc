@@ -85,8 +85,7 @@ void HubRole::handle_join(Instant now, Session& session, ConstBytes body) {
                         recall_.is_under_way() && knows_other_hubs();
   if (!terms) return refuse_join(may_come ? RefusedCode::kBusy : terms.error());
   const std::string& name = (*terms)->name.empty() ? join->name : (*terms)->name;
-  if (name != join->name)
-    return refuse(session, FrameType::kJoin, RefusedCode::kOtherName, name);
+  if (name != join->name) return refuse(session, FrameType::kJoin, RefusedCode::kOtherName, name);
   if (!reach_.may_check_signature(now, session)) return;
   if (!control::verify_join(*join, own_.network, self_.session_key)) {
     return refuse_join(RefusedCode::kMalformed);

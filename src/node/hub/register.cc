@@ -109,7 +109,7 @@ void HubRole::greet(Instant now, Session& session) {
     constexpr std::uint64_t kGrace = 3600;
     const std::uint64_t newest = std::max(issued_.newest_before_start(), kGrace);
     sessions_.send_control(session, ControlType::kRecall,
-                                   control::to_bytes(control::Recall{newest - kGrace}));
+                           control::to_bytes(control::Recall{newest - kGrace}));
   }
   tell_key_holders(session);
   const Peer* peer = directory_.find(*session.id);
@@ -135,10 +135,11 @@ Result<std::string, Error> HubRole::invite(Instant now, const InviteOptions& opt
                       "run `ginnel invite` on a hub; `ginnel hubs` lists them"});
   }
   if (own_.is_by_secret()) {
-    return Fail(Error{Errc::kSharedSecret,
-                      "cannot invite: a shared secret makes this network, and whoever holds it is in",
-                      "copy the file of network.secret_file there, name it in ginnel.toml, and run "
-                      "`ginnel init --name N`"});
+    return Fail(
+        Error{Errc::kSharedSecret,
+              "cannot invite: a shared secret makes this network, and whoever holds it is in",
+              "copy the file of network.secret_file there, name it in ginnel.toml, and run "
+              "`ginnel init --name N`"});
   }
   if (!issuer_->may_issue(options.role)) {
     return Fail(Error{Errc::kNotAHub, "cannot invite a hub: this hub holds no network key",
@@ -214,8 +215,8 @@ control::Admission HubRole::admission_of(const PeerRecord& record) const {
 }
 
 Result<ByteVector, IssueError> HubRole::certify(Instant now, const PeerRecord& record,
-                                             const crypto::SessionPublic& key,
-                                             const control::Consent& consent) const {
+                                                const crypto::SessionPublic& key,
+                                                const control::Consent& consent) const {
   const IssuedRow* row = issued_.find(record.id);
   CertificateRequest request{.role = record.id.role(),
                              .identity = record.identity_key,
@@ -249,8 +250,8 @@ void HubRole::handle_renew(Instant now, Session& session, ConstBytes body) {
   };
   if (!reach_.still_holds(now, record)) return refuse_renewal(RefusedCode::kRevoked);
   const auto holder = directory_.holder_of(renew->session);
-  const bool is_own = control::verify_proof(*renew, record.identity_key, own_.network,
-                                            own_.session);
+  const bool is_own =
+      control::verify_proof(*renew, record.identity_key, own_.network, own_.session);
   if (!is_own || (holder && *holder != record.id)) return refuse_renewal(RefusedCode::kNotAllowed);
   const auto chain = certify(now, record, renew->session, renew->consent);
   if (!chain) return refuse_renewal(refused_code(chain.error()));
@@ -303,9 +304,10 @@ Result<Id, Error> HubRole::revoke(Instant now, std::string_view peer, bool lift)
   ids.push_back(*id);
   const Id signer = issuer_->has_network_key() ? Id() : self_.id;
   if (!trust_.revoked().has_room(signer, ids.size())) {
-    return Fail(Error{Errc::kInternal,
-                      "cannot revoke " + std::string(peer) + ": this hub has revoked as many as it may",
-                      "revoke it on another hub; the oldest revocations end after half a year"});
+    return Fail(
+        Error{Errc::kInternal,
+              "cannot revoke " + std::string(peer) + ": this hub has revoked as many as it may",
+              "revoke it on another hub; the oldest revocations end after half a year"});
   }
   for (const auto& batch : issuer_->revoke(ids, wall(now))) reach_.adopt_revocations(now, batch);
   return id;

@@ -28,7 +28,7 @@ constexpr Nanoseconds kCompareEach = 2s;
 // A hub that is told the same so many times cannot take it, or runs an earlier version. It is told
 // again when something has changed.
 constexpr int kRepeatsMax = 5;
-constexpr Nanoseconds kHeldKept = 60s;     // certificates end meanwhile
+constexpr Nanoseconds kHeldKept = 60s;  // certificates end meanwhile
 // So a thousand newcomers do not cause a thousand writes.
 constexpr Nanoseconds kMembersSpacing = 10s;
 // What is sent to a hub and not acknowledged yet. The table of attached nodes needs the lane, too.

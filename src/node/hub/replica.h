@@ -26,7 +26,11 @@ class Replica : Part {
  public:
   Replica(const Surroundings& node, const OwnIdentity& own, const Trust& trust, TokenBook& tokens,
           Issued& issued)
-      : Part(node), own_(own), trust_(trust), tokens_(tokens), issued_(issued),
+      : Part(node),
+        own_(own),
+        trust_(trust),
+        tokens_(tokens),
+        issued_(issued),
         shared_(own.network) {}
 
   void start(Instant now, const Stored& stored);

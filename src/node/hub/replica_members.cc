@@ -89,8 +89,7 @@ std::optional<Id> Replica::settle(Instant now, const Clash& clash, std::uint64_t
   const auto rank = [](const Id& id, std::uint64_t seconds) {
     return std::tuple(!id.is_hub(), seconds, id);
   };
-  const bool holder_stays =
-      rank(clash.holder, holder->since_seconds) < rank(clash.claimant, since);
+  const bool holder_stays = rank(clash.holder, holder->since_seconds) < rank(clash.claimant, since);
   const Id& late = holder_stays ? clash.claimant : clash.holder;
   return late.is_hub() ? std::nullopt : std::optional(late);
 }

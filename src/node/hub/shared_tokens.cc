@@ -20,8 +20,7 @@ bool may_have_signed(const control::Certificate& hub, std::uint64_t at, Wall wal
 }  // namespace
 
 SharedTokens::News SharedTokens::take(const control::Records& records,
-                                      const std::function<bool(const Id&)>& is_revoked,
-                                      Wall wall) {
+                                      const std::function<bool(const Id&)>& is_revoked, Wall wall) {
   News out;
   std::optional<control::Certificate> hub;  // that signed the items that follow
   for (const RecordItem& item : records.items) {

@@ -69,7 +69,7 @@ class SharedTokens {
 
   crypto::NetworkPublic network_;
   std::map<crypto::Digest, Row> rows_;
-  std::map<Id, std::size_t> counts_;         // by maker
+  std::map<Id, std::size_t> counts_;        // by maker
   std::map<Id, SharedBytes> certificates_;  // the last one of each hub, shared by its rows
 };
 

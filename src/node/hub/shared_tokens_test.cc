@@ -31,8 +31,8 @@ SharedTokens::News pass_on(const SharedTokens& from, SharedTokens& to, bool is_r
   from.tell(writer);
   SharedTokens::News out;
   for (const ByteVector& message : writer.take()) {
-    const auto news = to.take(*control::parse_records(message), [&](const Id&) { return is_revoked; },
-                              kLater);
+    const auto news =
+        to.take(*control::parse_records(message), [&](const Id&) { return is_revoked; }, kLater);
     out.tokens.insert(out.tokens.end(), news.tokens.begin(), news.tokens.end());
     out.withdrawn.insert(out.withdrawn.end(), news.withdrawn.begin(), news.withdrawn.end());
   }

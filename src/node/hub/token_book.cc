@@ -15,7 +15,9 @@ constexpr std::uint8_t kBookVersion = 2;
 // and a repeated JOIN whose answer was lost still gets its certificate.
 constexpr std::chrono::seconds kRemembered = std::chrono::hours(24);
 
-void append(ByteVector& out, ConstBytes bytes) { out.insert(out.end(), bytes.begin(), bytes.end()); }
+void append(ByteVector& out, ConstBytes bytes) {
+  out.insert(out.end(), bytes.begin(), bytes.end());
+}
 
 void append_u32(ByteVector& out, std::size_t value) {
   std::array<std::byte, 4> bytes{};
@@ -46,7 +48,8 @@ const TokenBook::Entry* TokenBook::find(const control::TokenSecret& secret) cons
 void TokenBook::forget_expired(Wall wall) {
   const std::uint64_t now = control::seconds_of(wall);
   std::erase_if(entries_, [&](const auto& entry) {
-    return entry.second.terms.expiry_seconds + static_cast<std::uint64_t>(kRemembered.count()) < now;
+    return entry.second.terms.expiry_seconds + static_cast<std::uint64_t>(kRemembered.count()) <
+           now;
   });
 }
 
@@ -100,8 +103,8 @@ const TokenTerms* TokenBook::terms(const control::InviteTag& tag) const {
 std::vector<TokenRow> TokenBook::list() const {
   std::vector<TokenRow> out;
   for (const auto& [hash, entry] : entries_) {
-    out.push_back({control::token_tag(hash), &entry.terms, entry.redeemed.size(), entry.withdrawn,
-                   hash});
+    out.push_back(
+        {control::token_tag(hash), &entry.terms, entry.redeemed.size(), entry.withdrawn, hash});
   }
   return out;
 }
@@ -119,7 +122,8 @@ Result<const TokenTerms*, RefusedCode> TokenBook::check(const control::TokenSecr
   const Entry* entry = find(secret);
   if (!entry) return Fail(RefusedCode::kTokenInvalid);
   if (entry->withdrawn) return Fail(RefusedCode::kTokenWithdrawn);
-  if (entry->terms.expiry_seconds <= control::seconds_of(wall)) return Fail(RefusedCode::kTokenExpired);
+  if (entry->terms.expiry_seconds <= control::seconds_of(wall))
+    return Fail(RefusedCode::kTokenExpired);
   if (entry->terms.role != role) return Fail(RefusedCode::kNotAllowed);
   const bool again = entry->redeemed.contains(identity);
   if (!again && entry->redeemed.size() >= entry->terms.uses) return Fail(RefusedCode::kTokenUsed);

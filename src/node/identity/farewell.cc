@@ -30,7 +30,8 @@ void Farewell::handle_timeout(Instant now) {
   }
   if (!departure_.take_due(now)) return;
   for (const auto& [handle, hub] : sessions_.hubs()) {
-    if (hub->refused_by() == RefusedCode::kRevoked) return handle_refused(*hub, RefusedCode::kRevoked);
+    if (hub->refused_by() == RefusedCode::kRevoked)
+      return handle_refused(*hub, RefusedCode::kRevoked);
     if (hub->is_ready()) {
       (void)sessions_.push_frame(*hub, control::Goodbye{control::Goodbye::Reason::kForGood});
     }

@@ -111,8 +111,8 @@ Result<ByteVector, IssueError> Issuer::issue(const CertificateRequest& request, 
     // The certificate ends together with ours, and is renewed after a third of its lifetime.
     const std::uint64_t end = own_->not_before_seconds + own_->lifetime_seconds;
     const std::uint64_t left = std::max(end, leaf.not_before_seconds + 1) - leaf.not_before_seconds;
-    leaf.lifetime_seconds = static_cast<std::uint32_t>(std::min<std::uint64_t>(
-        {left, leaf.lifetime_seconds, own_->delegation->lifetime_seconds}));
+    leaf.lifetime_seconds = static_cast<std::uint32_t>(
+        std::min<std::uint64_t>({left, leaf.lifetime_seconds, own_->delegation->lifetime_seconds}));
     control::sign_certificate(leaf, network_, *hub_);
     chain.issuer = *own_;
   }

@@ -22,18 +22,18 @@ struct CertificateRequest {
   std::string name;
   control::Consent consent;  // of the identity key, to this session key and this name
   std::vector<control::Tag> tags;
-  std::uint64_t after_serial = 0;               // the new serial is greater, unless this is absurd
-  std::optional<Address> ipv4;                  // kept at a renewal; nullopt: the issuer chooses
-  std::optional<Address> former;                // the first choice, if nobody else has it
-  std::vector<Prefix> reserved;                 // not chosen, since stock peers use them
-  std::vector<Prefix> resting;  // of nodes that are gone; chosen if none else is free
+  std::uint64_t after_serial = 0;  // the new serial is greater, unless this is absurd
+  std::optional<Address> ipv4;     // kept at a renewal; nullopt: the issuer chooses
+  std::optional<Address> former;   // the first choice, if nobody else has it
+  std::vector<Prefix> reserved;    // not chosen, since stock peers use them
+  std::vector<Prefix> resting;     // of nodes that are gone; chosen if none else is free
   std::optional<control::Admission> admission;  // how it was let in; not for our own certificate
 };
 
 enum class IssueError : std::uint8_t {
-  kNameTaken,    // the name is pinned to another Id
-  kRangeFull,    // no free address was found
-  kNotAllowed,   // this hub's delegation does not cover the role
+  kNameTaken,   // the name is pinned to another Id
+  kRangeFull,   // no free address was found
+  kNotAllowed,  // this hub's delegation does not cover the role
 };
 
 control::RefusedCode refused_code(IssueError error);

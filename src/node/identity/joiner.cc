@@ -60,7 +60,8 @@ Joiner::Joiner(Options options, const OwnIdentity& identity, Rng rng, Instant no
       wall_at_start_(wall),
       device_({}, identity.session.clone(), rng.fork("wg"), now, wall) {
   for (std::size_t i = 0; i < options_.token.hubs.size(); ++i) {
-    auto endpoints = i < options_.endpoints.size() ? options_.endpoints[i] : std::vector<Endpoint>{};
+    auto endpoints =
+        i < options_.endpoints.size() ? options_.endpoints[i] : std::vector<Endpoint>{};
     if (!endpoints.empty()) next_hubs_.push_back({options_.token.hubs[i], std::move(endpoints)});
   }
   ask_next_hub(now);

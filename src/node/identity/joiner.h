@@ -5,9 +5,9 @@
 //   Joiner joiner({.token = …, .endpoints = resolved}, identity, session, rng, now, wall);
 //   drain(joiner, now, outbox, deliver);              // until joiner.outcome()
 //
-// The hubs are asked in the order of the token: the next one when the one before refused, or did not
-// answer soon. The first one that answers JOINED wins. The last refusal is kept: it is the outcome if
-// the time is over or all hubs have refused.
+// The hubs are asked in the order of the token: the next one when the one before refused, or did
+// not answer soon. The first one that answers JOINED wins. The last refusal is kept: it is the
+// outcome if the time is over or all hubs have refused.
 #pragma once
 #include <deque>
 #include <map>
@@ -70,7 +70,7 @@ class Joiner {
     bool established = false;
     bool refused = false;     // for good
     bool is_renamed = false;  // the hub told us the name that the token demands
-    bool busy = false;  // the hub said so: we ask again, in a new session
+    bool busy = false;        // the hub said so: we ask again, in a new session
     RetrySchedule join{{.first = 250ms, .longest = 1s}};
     control::Reassembler fragments;
   };

@@ -193,12 +193,12 @@ void OwnCertificate::pick_address_again(Instant now) {
   const auto chain = certify(now, device_.public_key(), std::nullopt);
   if (!chain) {
     return out_.notice(Notice::Level::kError, "E_ADDRESS_IN_USE",
-                  "no address is free in " + config_.overlay_v4.text());
+                       "no address is free in " + config_.overlay_v4.text());
   }
   const std::string before = self_.addresses.front().text();
   adopt(now, *chain);
   out_.notice(Notice::Level::kInfo, "",
-         before + " is another node's; we have " + self_.addresses.front().text() + " now");
+              before + " is another node's; we have " + self_.addresses.front().text() + " now");
 }
 
 // --- 3: the network key

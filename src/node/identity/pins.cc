@@ -14,7 +14,8 @@ constexpr std::uint8_t kPinsVersion = 2;
 }  // namespace
 
 std::optional<Clash> Pins::clash_of(const PeerRecord& record) const {
-  if (const auto name = names_.find(record.name); name != names_.end() && name->second != record.id) {
+  if (const auto name = names_.find(record.name);
+      name != names_.end() && name->second != record.id) {
     return Clash{record.name, false, name->second, record.id};
   }
   for (const Address& address : record.addresses) {

@@ -1,5 +1,5 @@
-// The nodes that one contacts after a restart, as they are stored: a hub has its attached nodes there,
-// a peer some that it reached lately.
+// The nodes that one contacts after a restart, as they are stored: a hub has its attached nodes
+// there, a peer some that it reached lately.
 //
 //     0  version u8 = 1, then per node: session key 32, address 16, port u16be, chain length u16le,
 //        chain

@@ -21,9 +21,12 @@ Refusal refusal_of(CertError error) {
     case CertError::kOutOfRange:
       return {RefusedCode::kCertificateInvalid, "its address is outside the issuer's range", {}};
     case CertError::kLifetimeTooLong:
-      return {RefusedCode::kCertificateInvalid, "its lifetime exceeds what the issuer may give", {}};
+      return {
+          RefusedCode::kCertificateInvalid, "its lifetime exceeds what the issuer may give", {}};
     case CertError::kNotYetValid:
-      return {RefusedCode::kCertificateExpired, "the certificate is not valid yet: check the clocks", {}};
+      return {RefusedCode::kCertificateExpired,
+              "the certificate is not valid yet: check the clocks",
+              {}};
     case CertError::kExpired:
       return {RefusedCode::kCertificateExpired, "the certificate has expired", {}};
   }

@@ -1,5 +1,5 @@
-// Who is linked with whom in the whole network (`ginnel map`). Nodes report their links to their hubs
-// (table B). So a hub knows the answer, and a peer asks one.
+// Who is linked with whom in the whole network (`ginnel map`). Nodes report their links to their
+// hubs (table B). So a hub knows the answer, and a peer asks one.
 //
 //   map.ask();              // LinksKnown follows at once, or when the hub has answered
 #pragma once

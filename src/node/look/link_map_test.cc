@@ -9,8 +9,9 @@ class LinkMapTest : public NodeTest {
     node.events.clear();
     if (!node.node->link_map().ask()) return std::nullopt;
     const auto answered = [&] {
-      return std::ranges::any_of(
-          node.events, [](const Event& event) { return std::holds_alternative<LinksKnown>(event); });
+      return std::ranges::any_of(node.events, [](const Event& event) {
+        return std::holds_alternative<LinksKnown>(event);
+      });
     };
     wire_.run(3s, answered);
     for (Event& event : node.events) {

@@ -51,7 +51,8 @@ void Overview::describe_traffic(Instant now, const Session& session, PeerInfo& o
   out.repair = Repairs::info(now, session);
   out.rx_bytes = session.rx_total();
   out.tx_bytes = session.tx_total();
-  out.losses.ip_packets += session.traffic->sent_lost.load() + session.traffic->received_lost.load();
+  out.losses.ip_packets +=
+      session.traffic->sent_lost.load() + session.traffic->received_lost.load();
   if (const auto heard = session.heard()) out.last_seen = date_of(wall(now) + (*heard - now));
 }
 
@@ -215,7 +216,8 @@ std::string_view Overview::udp_state(Instant now) const {
 std::vector<control::LinkReport> Overview::links() const {
   std::vector<const Session*> live;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (session->has_key_pair && session->is_ready() && session->route) live.push_back(session.get());
+    if (session->has_key_pair && session->is_ready() && session->route)
+      live.push_back(session.get());
   }
   const auto importance = [](const Session* session) {
     return std::pair(session->is_to_hub(), session->heard().value_or(Instant{}));

@@ -89,10 +89,11 @@ std::optional<MasterInfo> Mastership::master(Instant now) const {
   const auto followed = elector_ ? elector_->leader(now) : std::nullopt;
   // A hub that takes no part in the election must not take itself for Master.
   const bool is_member = elector_ && (elector_->roster().find(self_.id) || last.master == self_.id);
-  return MasterInfo{.id = last.master,
-                    .fence = election::fence_of(last.term),
-                    .is_present = is_member ? followed == last.master : is_present(now, last.master),
-                    .members = last.roster.members};
+  return MasterInfo{
+      .id = last.master,
+      .fence = election::fence_of(last.term),
+      .is_present = is_member ? followed == last.master : is_present(now, last.master),
+      .members = last.roster.members};
 }
 
 std::optional<Id> Mastership::provisional(Instant now) const {
@@ -141,8 +142,8 @@ void Mastership::handle_election(Instant now, const Session& session, ConstBytes
 }
 
 void Mastership::handle_revoked(Instant now, const Session& hub) {
-  const bool is_known = hub.id && hub.id->is_hub() &&
-                        (!elector_ || elector_->roster().find(*hub.id));
+  const bool is_known =
+      hub.id && hub.id->is_hub() && (!elector_ || elector_->roster().find(*hub.id));
   if (!is_known) return;
   is_revoked_ = true;
   note_change(now);
@@ -158,8 +159,10 @@ void Mastership::handle_master(Instant now, Session& session, ConstBytes body) {
 election::Mandate Mastership::certified(election::Mandate mandate) const {
   for (election::Vote& vote : mandate.votes) {
     const Peer* voter = directory_.find(vote.voter);
-    if (vote.voter == self_.id) vote.chain = to_vector(self_.chain);
-    else if (voter) vote.chain = to_vector(voter->record.chain);
+    if (vote.voter == self_.id)
+      vote.chain = to_vector(self_.chain);
+    else if (voter)
+      vote.chain = to_vector(voter->record.chain);
   }
   return mandate;
 }

@@ -154,9 +154,9 @@ class Mastership : Part {
   Wishes wishes_;
   std::optional<Outside> outside_;  // who is Master, where no election says so
   std::optional<election::Holder> outside_told_;
-  bool is_revoked_ = false;          // as a hub has told us
-  std::optional<Instant> lost_;      // since then no Master is present
-  Told told_;                        // when MasterChanged was raised last
+  bool is_revoked_ = false;      // as a hub has told us
+  std::optional<Instant> lost_;  // since then no Master is present
+  Told told_;                    // when MasterChanged was raised last
   Instant next_note_;
 };
 

@@ -64,8 +64,10 @@ void Mastership::handle_two_machines(Instant now, const Id& id) {
   const Peer* peer = directory_.find(id);
   const std::string name = peer ? peer->record.name : id.text();
   out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kTwoMachines)),
-              name + " does not vote any more, since it is two machines: stop one of them, then run "
-                     "`ginnel hub " + (id.is_hub() ? "add " : "witness ") + name + "`");
+              name +
+                  " does not vote any more, since it is two machines: stop one of them, then run "
+                  "`ginnel hub " +
+                  (id.is_hub() ? "add " : "witness ") + name + "`");
   pump(now);
 }
 

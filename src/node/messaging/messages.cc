@@ -67,14 +67,15 @@ Result<void, Error> Messages::send_to(Session& session, const LaneKey& lane,
 // Keeps a copy until the other node's HELLO shows its run; see flush_early.
 Result<void, Error> Messages::keep_early(Session& session, const LaneKey& lane,
                                          std::uint64_t message_id, ConstBytes data) {
-  const bool fits =
-      session.messages.early.empty() || session.messages.early_bytes + data.size() <= kChannelWindowBytes;
+  const bool fits = session.messages.early.empty() ||
+                    session.messages.early_bytes + data.size() <= kChannelWindowBytes;
   if (!fits) {
     if (session.id) refuse_until_writable(*session.id, lane);
     return Fail(error_of(Channels::SendError::kWouldBlock));
   }
   bool in_lanes = false;
-  if (session.messages.channels && (session.messages.early.empty() || session.messages.early.back().in_lanes)) {
+  if (session.messages.channels &&
+      (session.messages.early.empty() || session.messages.early.back().in_lanes)) {
     const auto sent = session.messages.channels->send(lane, message_id, data);
     if (!sent && session.id) refuse_until_writable(*session.id, lane);
     if (!sent) return Fail(error_of(sent.error()));
@@ -133,8 +134,7 @@ Result<void, Error> Messages::send_datagram(Instant now, std::string_view peer,
   const LaneKey lane{LaneKind::kMessages, std::string(channel)};
   if (auto refusal = reach_.refusal_of(self_.id, *id, lane)) return Fail(*std::move(refusal));
   Session* session = reach_.session_with(now, *id);
-  const bool queued =
-      session && sessions_.push_frame(*session, control::Datagram{channel, data});
+  const bool queued = session && sessions_.push_frame(*session, control::Datagram{channel, data});
   if (!queued) return Fail(Error{Errc::kUnreachable, "no room, or no way to the peer", ""});
   return {};
 }

@@ -40,7 +40,11 @@ class Messages : Part {
  public:
   // `budget`: the one for all lanes of the node.
   Messages(const Surroundings& node, MessageIds& ids, Subscriptions& subscriptions, Budget& budget)
-      : Part(node), ids_(ids), subscriptions_(subscriptions), budget_(budget), own_budget_(budget) {}
+      : Part(node),
+        ids_(ids),
+        subscriptions_(subscriptions),
+        budget_(budget),
+        own_budget_(budget) {}
 
   // --- for programs
 
@@ -151,11 +155,11 @@ class Messages : Part {
   MessageIds& ids_;
   Subscriptions& subscriptions_;
   Budget& budget_;
-  PeerBudget own_budget_;                          // of own_
-  AckedSends acked_;                               // and requests; by message id
-  std::map<std::uint64_t, Waiting> waiting_;       // in the order of sending; acked: by message id
+  PeerBudget own_budget_;                     // of own_
+  AckedSends acked_;                          // and requests; by message id
+  std::map<std::uint64_t, Waiting> waiting_;  // in the order of sending; acked: by message id
   Shares<std::string> waiting_bytes_{{.all = kWaitingBytesMax, .one = kWaitingBytesOfPeerMax}};
-  std::set<std::pair<Id, std::string>> refused_;   // these are waiting for a ChannelWritable
+  std::set<std::pair<Id, std::string>> refused_;  // these are waiting for a ChannelWritable
   struct OwnMessage {
     std::string channel;
     ByteVector data;

@@ -11,10 +11,13 @@ void Messaging::cancel(std::uint64_t call) {
 
 // --- sessions
 
-Messaging::Lanes Messaging::begin_run(Instant now, Session& session, std::uint64_t peer_epoch, bool is_newer) {
+Messaging::Lanes Messaging::begin_run(Instant now, Session& session, std::uint64_t peer_epoch,
+                                      bool is_newer) {
   const bool had_lanes = session.messages.channels != nullptr;
-  if (!had_lanes) session.messages.channels = resting_.take(*session.id, {session.hello.own_epoch(), peer_epoch});
-  const bool is_other = !session.messages.channels || session.messages.channels->peer_epoch() != peer_epoch;
+  if (!had_lanes)
+    session.messages.channels = resting_.take(*session.id, {session.hello.own_epoch(), peer_epoch});
+  const bool is_other =
+      !session.messages.channels || session.messages.channels->peer_epoch() != peer_epoch;
   if (is_other) {
     const Error restarted{Errc::kUnreachable,
                           "the peer restarted; whether it had the message is unknown", ""};

@@ -2,8 +2,8 @@
 // of each session (channels/). The node reports the changes of sessions to this part.
 #pragma once
 #include "node/messaging/requests.h"
-#include "node/messaging/streams.h"
 #include "node/messaging/resting_lanes.h"
+#include "node/messaging/streams.h"
 
 namespace ginnel::node {
 
@@ -48,7 +48,8 @@ class Messaging : Part {
 
   // Handles KCP and KCP_BACK frames.
   void handle_packet(Instant now, Session& session, control::FrameType type, ConstBytes body);
-  // The frames of lanes that fit into `room`; their size. Acknowledgements first: they are not paced.
+  // The frames of lanes that fit into `room`; their size. Acknowledgements first: they are not
+  // paced.
   std::size_t poll_acks(Instant now, Session& session, Bytes room, Nanoseconds paced_trip);
   static bool has_unsent(const Session& session) { return session.messages.channels->has_unsent(); }
   // Only the first frame may use all of `room`; more follow while the packet stays small.

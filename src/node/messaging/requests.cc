@@ -82,15 +82,15 @@ void Requests::settle(const Id& from, Arrived reply) {
       reply.data.erase(reply.data.begin());
       return raise(RequestSettled{send->call, from, who, std::move(reply.data)});
     case ReplyCode::kDenied: return fail(Errc::kDenied, who + " refused the request");
-    default:
-      return fail(Errc::kReplyFailed, "the program that replies on " + who + " failed");
+    default: return fail(Errc::kReplyFailed, "the program that replies on " + who + " failed");
   }
 }
 
 void Requests::forget(const Id& peer) {
   const bool was_full = open_.size() >= kOpenRequestsMax;
   std::erase_if(open_, [&](const auto& entry) { return entry.first.from == peer; });
-  if (was_full && open_.size() < kOpenRequestsMax) subscriptions_.announce_waiting(LaneKind::kRequests);
+  if (was_full && open_.size() < kOpenRequestsMax)
+    subscriptions_.announce_waiting(LaneKind::kRequests);
   messages_.drop_replies_to(peer);
 }
 

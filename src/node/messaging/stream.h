@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "node/messaging/channels/channels.h"
 #include "node/events.h"
+#include "node/messaging/channels/channels.h"
 
 namespace ginnel::node {
 

@@ -48,8 +48,8 @@ Error not_there() { return {Errc::kClosed, "the stream was reset", ""}; }
 
 // ---- opening ----
 
-void Streams::open(Instant now, std::uint64_t call, std::string_view peer,
-                   std::string_view channel, Nanoseconds deadline) {
+void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
+                   Nanoseconds deadline) {
   if (channel.empty() || channel.size() > control::kChannelBytesMax) {
     return raise(StreamOpened{call, Fail(Error{Errc::kUsage, "a channel has 1 to 64 bytes", ""})});
   }
@@ -58,9 +58,9 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer,
   const bool is_its_share = to_peer >= std::ptrdiff_t{kOpeningsOfPeerMax};
   if (is_its_share || openings_.size() >= kOpeningsMax) {
     const std::string whom = is_its_share ? " to " + std::string(peer) : "";
-    return raise(StreamOpened{call, Fail(Error{Errc::kWouldBlock,
-                                               "too many streams" + whom + " are being opened",
-                                               "wait for some"})});
+    return raise(StreamOpened{
+        call, Fail(Error{Errc::kWouldBlock, "too many streams" + whom + " are being opened",
+                         "wait for some"})});
   }
   openings_.emplace(call, Opening{std::string(peer),
                                   std::string(channel),

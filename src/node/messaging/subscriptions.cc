@@ -11,7 +11,8 @@ void Subscriptions::add(const LaneKey& lane) {
   ++counts_[lane];
   if (lane.is_stream()) return;  // each stream is offered separately
   for (const auto& [handle, session] : sessions_.all()) {
-    if (session->id && session->messages.channels && session->messages.channels->has_message(lane)) {
+    if (session->id && session->messages.channels &&
+        session->messages.channels->has_message(lane)) {
       announce(*session->id, lane);
     }
   }

@@ -28,8 +28,8 @@ void Messages::raise_undelivered(Undelivered message) {
 void Messages::give_back(const Session& session, GivenBack back, const Error& why) {
   if (back.lane.kind != LaneKind::kMessages || back.message.id != 0) return;
   const Id peer = session.id.value_or(Id());
-  raise_undelivered({peer, peer.text(), back.lane.channel, std::move(back.message.data),
-                     back.message.sent, why});
+  raise_undelivered(
+      {peer, peer.text(), back.lane.channel, std::move(back.message.data), back.message.sent, why});
 }
 
 void Messages::give_back(const Session& session, const EarlyMessage& message, const Error& why) {

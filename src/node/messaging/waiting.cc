@@ -287,7 +287,7 @@ void Messages::withdraw(std::uint64_t message_id) {
   Session* session = send.peer ? find(*send.peer) : nullptr;
   if (!session || !session->messages.channels) return;
   session->messages.channels->send_control(control::ControlType::kCancel,
-                                  control::to_bytes(control::Cancel{message_id}));
+                                           control::to_bytes(control::Cancel{message_id}));
   wake(*session);
 }
 
@@ -309,9 +309,10 @@ void Messages::leave_former_master() {
   };
   for (const std::uint64_t message_id : acked_.ids_where(is_former)) {
     withdraw(message_id);
-    settle(message_id, Error{Errc::kNotMaster,
-                             "the Master changed meanwhile; whether the former one took it is unknown",
-                             "send it again if it may come twice"});
+    settle(message_id,
+           Error{Errc::kNotMaster,
+                 "the Master changed meanwhile; whether the former one took it is unknown",
+                 "send it again if it may come twice"});
   }
 }
 

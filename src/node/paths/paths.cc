@@ -19,8 +19,8 @@ void Paths::open(Instant now, Session& session) {
   run(now, session);
 }
 
-// The nearest hub first: the way through it is probably the shortest, until all are measured. Before
-// that, a hub that we reach directly.
+// The nearest hub first: the way through it is probably the shortest, until all are measured.
+// Before that, a hub that we reach directly.
 std::vector<path::Relay> Paths::relays_to(const Id& id) const {
   std::multimap<std::pair<Nanoseconds, std::size_t>, path::Relay> found;
   const Peer* peer = directory_.find(id);
@@ -30,10 +30,10 @@ std::vector<path::Relay> Paths::relays_to(const Id& id) const {
     const bool relays = via && via->is_to_online_hub() && via->route;
     if (!row.online || row.relay_index == 0 || !relays) continue;
     const wg::Route route = route_of(ByRelay{via->handle, relay::Index(row.relay_index)});
-    found.emplace(std::pair(via->rtt().value_or(Nanoseconds::max()), overhead_to(route)),
-                  path::Relay{.path = route.path,
-                              .endpoint = route.endpoint,
-                              .overhead_bytes = overhead_to(route)});
+    found.emplace(
+        std::pair(via->rtt().value_or(Nanoseconds::max()), overhead_to(route)),
+        path::Relay{
+            .path = route.path, .endpoint = route.endpoint, .overhead_bytes = overhead_to(route)});
   }
   std::vector<path::Relay> out;
   for (const auto& [order, relay] : found) out.push_back(relay);
@@ -90,9 +90,9 @@ void Paths::handle_frame(Instant now, Session& session, const wg::Route& from,
       (void)session.path.agent->handle_call_me_maybe(now, frame.body);
       break;
     case control::FrameType::kProbe:
-      (void)session.path.agent->handle_probe(now, from.path, from.endpoint, frame.body,
-                                        frame.body.size() + control::kFrameHeaderBytes +
-                                            wg::kDataOverheadBytes);
+      (void)session.path.agent->handle_probe(
+          now, from.path, from.endpoint, frame.body,
+          frame.body.size() + control::kFrameHeaderBytes + wg::kDataOverheadBytes);
       break;
     case control::FrameType::kProbeAnswer:
       (void)session.path.agent->handle_probe_answer(now, from.path, from.endpoint, frame.body);

@@ -62,7 +62,8 @@ void Paths::search_size(Instant now, Session& session) {
 // The path of a stock peer is not searched: it gets packets up to the device's MTU.
 bool Paths::mtu_is_known(const Session& session) const {
   if (session.stock || session.goes_by(kTcp)) return true;
-  return session.path.agent ? session.path.agent->mtu_is_settled() : session.path.size && session.path.size->is_settled();
+  return session.path.agent ? session.path.agent->mtu_is_settled()
+                            : session.path.size && session.path.size->is_settled();
 }
 
 // If the result has changed, the forwarding table must be made again.

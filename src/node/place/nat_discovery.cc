@@ -13,9 +13,7 @@ Endpoint probe_endpoint(const StunServer& server) {
 
 }  // namespace
 
-PathId NatDiscovery::socket_of(Step step) {
-  return step == Step::kFilter ? kProbeSocket : kSocket;
-}
+PathId NatDiscovery::socket_of(Step step) { return step == Step::kFilter ? kProbeSocket : kSocket; }
 
 void NatDiscovery::set_own(std::vector<Address> addresses, std::uint16_t port) {
   own_ = std::move(addresses);
@@ -115,11 +113,8 @@ void NatDiscovery::advance(Instant now, Inquiry& inquiry, const std::optional<En
     case Step::kProbePort:
       if (answer) classifier_.note_mapped(probe_endpoint(inquiry.server), *answer);
       return begin(now, inquiry, Step::kFilter);
-    case Step::kFilter:
-      note_change_port(answer.has_value());
-      return finish(now, inquiry);
-    case Step::kDone:
-      return;
+    case Step::kFilter: note_change_port(answer.has_value()); return finish(now, inquiry);
+    case Step::kDone: return;
   }
 }
 

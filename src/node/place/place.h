@@ -74,8 +74,8 @@ class Place : Part {
   std::map<wg::PeerHandle, Endpoint> observed_;  // by hub: the endpoint from which it sees us
   NatDiscovery nat_;
   std::uint32_t info_sequence_ = 0;
-  ByteVector info_;                                // the last signed bytes
-  std::vector<control::Candidate> info_holds_;     // the candidates in info_
+  ByteVector info_;                             // the last signed bytes
+  std::vector<control::Candidate> info_holds_;  // the candidates in info_
 };
 
 }  // namespace ginnel::node

@@ -71,8 +71,8 @@ class LinkRepair {
 
   // For packets with messages and streams, which share the rate: what may go now.
   pace::Share share(Instant now);
-  // A packet of theirs goes: `size` bytes of frames in `out`. Adds a NUMBERED frame; returns the new
-  // size. `lanes_have_more`: that waits.
+  // A packet of theirs goes: `size` bytes of frames in `out`. Adds a NUMBERED frame; returns the
+  // new size. `lanes_have_more`: that waits.
   std::size_t number(Instant now, std::size_t size, bool lanes_have_more,
                      std::size_t overhead_bytes, Bytes out);
 
@@ -125,10 +125,10 @@ class LinkRepair {
   std::unique_ptr<repair::Receiver> receiver_;
   std::uint64_t saved_ = 0;  // what saved() has more than the present sender
   std::uint64_t bytes_before_ = 0, extra_before_ = 0;  // of the present sender, at count_anew()
-  std::array<Instant, 2> asks_for_room_;  // by Way
-  std::uint32_t last_number_ = 0;    // of the other end
-  std::uint8_t run_ = 0;             // of the last sender
-  bool is_sending_ = false;          // also while there is no sender, since nothing is to be sent
+  std::array<Instant, 2> asks_for_room_;               // by Way
+  std::uint32_t last_number_ = 0;                      // of the other end
+  std::uint8_t run_ = 0;                               // of the last sender
+  bool is_sending_ = false;           // also while there is no sender, since nothing is to be sent
   std::optional<Instant> may_send_;   // IP packets wait until then
   std::optional<Instant> lanes_may_;  // and messages
   Instant lanes_have_more_until_;     // by their last packet; they may have given it up since
@@ -136,7 +136,7 @@ class LinkRepair {
   std::unique_ptr<SmallCopies> copies_;
   double lane_bytes_ = 0, lane_bytes_extra_ = 0;  // lanes repeat what is lost: estimated from that
   double overhead_max_;
-  bool waits_for_pace_ = false;      // or until a receipt comes
+  bool waits_for_pace_ = false;  // or until a receipt comes
   Instant last_push_;
   Instant last_arrival_;  // of a REPAIRED
   Instant last_numbered_;

@@ -17,8 +17,8 @@ namespace ginnel::node {
 class LossMeter {
  public:
   static constexpr Nanoseconds kEach = 200ms;  // TCP slows down with each round trip until then
-  // Of many losses at once the path is no bad one: it was cut for a moment, or a TCP connection that
-  // began has filled a queue. So there must be some in so many looks.
+  // Of many losses at once the path is no bad one: it was cut for a moment, or a TCP connection
+  // that began has filled a queue. So there must be some in so many looks.
   static constexpr int kLooksLeast = 3;
   static constexpr std::uint32_t kPacketsLeast = 50;
   // After so long what was counted is forgotten. A terminal sends too little for that, and

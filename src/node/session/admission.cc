@@ -48,8 +48,8 @@ Result<PeerRecord, Refusal> Admission::admit(Instant now, ConstBytes chain, cons
 Refusal Admission::explained(Refusal refusal, ConstBytes bytes) const {
   const auto chain = control::parse_chain(bytes);
   if (refusal.text != kNodeWasRevoked || !chain) return refusal;
-  refusal.text =
-      hub_.why_revoked(control::derive_id(trust_.network(), chain->leaf.role, chain->leaf.identity));
+  refusal.text = hub_.why_revoked(
+      control::derive_id(trust_.network(), chain->leaf.role, chain->leaf.identity));
   return refusal;
 }
 
@@ -127,6 +127,5 @@ void Admission::report_refusal(Instant now, Session& session, const Refusal& why
           why.clash->what + " belongs to " + why.clash->holder.text() + " and is claimed by " +
               why.clash->claimant.text());
 }
-
 
 }  // namespace ginnel::node

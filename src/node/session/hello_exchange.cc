@@ -36,7 +36,8 @@ void HelloExchange::accept(Instant now, const control::Hello& theirs, Instant ke
   we_accepted_peer_ = true;
   unheard_.reset();
   patience_ = kPatience;
-  if (const auto agreed = control::negotiate({.features = control::kOwnFeatures}, theirs)) features_ = agreed->features;
+  if (const auto agreed = control::negotiate({.features = control::kOwnFeatures}, theirs))
+    features_ = agreed->features;
   if (theirs.holds_your_certificate) peer_accepted_us_ = true;
   if (theirs.wants_answer || !theirs.holds_your_certificate) {
     retry_.start(now);

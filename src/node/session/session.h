@@ -59,9 +59,9 @@ struct SessionMessages {
 // The addresses at which we try to reach a hub.
 struct HubTries {
   std::vector<Endpoint> endpoints;
-  std::size_t endpoint = 0;     // the one that is tried now
-  std::optional<Instant> next;  // when to try the next one
-  std::string why_revoked{};    // in the words of the hub that refuses us
+  std::size_t endpoint = 0;                         // the one that is tried now
+  std::optional<Instant> next;                      // when to try the next one
+  std::string why_revoked{};                        // in the words of the hub that refuses us
   std::optional<Endpoint> answered_at, moved_from;  // where it is, and where it was before
 };
 
@@ -74,9 +74,9 @@ struct SessionWithHub {
 
 // The data of Paths in a session.
 struct SessionPath {
-  std::unique_ptr<path::PathAgent> agent;         // between peers: it changes the route
-  std::unique_ptr<path::MtuSearch> size;      // without an agent, once large packets go there
-  std::pair<std::uint32_t, bool> published{}; // bytes, known; in the last forwarding table
+  std::unique_ptr<path::PathAgent> agent;      // between peers: it changes the route
+  std::unique_ptr<path::MtuSearch> size;       // without an agent, once large packets go there
+  std::pair<std::uint32_t, bool> published{};  // bytes, known; in the last forwarding table
   // At a hub, of a node: the last round trip (0: none yet), and when it may be measured again.
   Nanoseconds trip{0};
   Instant next_trip_test;
@@ -174,7 +174,7 @@ struct Session {
   std::uint64_t tx_total() const { return tx_bytes + traffic->sent_bytes.load(); }
 
   const wg::PeerHandle handle;
-  crypto::SessionPublic key;         // changes when the other node rotates it
+  crypto::SessionPublic key;  // changes when the other node rotates it
   // When a certificate changed it; the least value: never.
   Instant key_changed{std::numeric_limits<std::int64_t>::min()};
   std::optional<Id> id;              // set: the directory knows the node
@@ -218,9 +218,9 @@ struct Session {
   std::uint64_t tx_bytes = 0;
   std::optional<Instant> last_received;
 
-  SignatureBudget::Share checks;       // signatures that it made us check
-  SignatureBudget::Share answers;      // kLongAnswers
-  Instant next_notice;                 // no log line about it before this
+  SignatureBudget::Share checks;   // signatures that it made us check
+  SignatureBudget::Share answers;  // kLongAnswers
+  Instant next_notice;             // no log line about it before this
 };
 
 }  // namespace ginnel::node

@@ -95,7 +95,7 @@ Result<void, Error> StockPeers::add(Instant now, StockPeer stock) {
   if (!handle) {
     const bool weak = handle.error() == wg::PeerError::kWeakKey;
     return Fail(stock_refusal(weak ? Errc::kUsage : Errc::kInternal, stock,
-                        weak ? "its key is weak" : "there are too many peers"));
+                              weak ? "its key is weak" : "there are too many peers"));
   }
   Session& session = sessions_.add(*handle, stock.key);
   sessions_.set_stock(session, std::make_unique<StockPeer>(std::move(stock)));
@@ -106,7 +106,8 @@ Result<void, Error> StockPeers::add(Instant now, StockPeer stock) {
 
 void StockPeers::remove(std::string_view name) {
   const Session* session = find_name(name);
-  if (session) reach_.drop_session(session->handle, {Errc::kUnreachable, "the peer was revoked", ""});
+  if (session)
+    reach_.drop_session(session->handle, {Errc::kUnreachable, "the peer was revoked", ""});
 }
 
 Session* StockPeers::find_name(std::string_view name) const {
@@ -140,7 +141,8 @@ bool StockPeers::is_taken(const Address& address) const {
 
 // Returns the addresses that a node would get if its identity key had these bytes. So they are
 // distributed like the nodes' addresses, and a key always gets the same ones.
-Result<std::vector<Address>, Error> StockPeers::free_addresses(const crypto::SessionPublic& key) const {
+Result<std::vector<Address>, Error> StockPeers::free_addresses(
+    const crypto::SessionPublic& key) const {
   const auto as_identity = crypto::IdentityPublic::from(key.bytes());
   const Id id = control::derive_id(trust_.network(), Role::kPeer, *as_identity);
   for (std::uint32_t n = 0; n < kAddressCandidatesMax; ++n) {

@@ -160,7 +160,8 @@ class NodeTest : public ::testing::Test {
       Wire::Slot outbox{wire_, self->station->at};
       std::optional<Instant> next;
       for (std::size_t before = 0;;) {
-        next = drain(*self->node, now, outbox, [&](Event event) { handle(*self, std::move(event)); });
+        next =
+            drain(*self->node, now, outbox, [&](Event event) { handle(*self, std::move(event)); });
         if (self->events.size() == before) return next;
         before = self->events.size();
       }
@@ -202,7 +203,8 @@ class NodeTest : public ::testing::Test {
     Config config;
     config.network_name = "home";
     config.overlay_v4 = kOverlay;
-    config.hub = HubConfig{.public_endpoint = kHubAt, .probe_port = static_cast<std::uint16_t>(kHubAt.port + 1)};
+    config.hub = HubConfig{.public_endpoint = kHubAt,
+                           .probe_port = static_cast<std::uint16_t>(kHubAt.port + 1)};
     return start(std::move(config), identity.clone(), kHubAt, epoch, stored);
   }
   // Redeems a token: runs the Joiner until its outcome. `hub_at`: the hub that made the token.
@@ -210,7 +212,8 @@ class NodeTest : public ::testing::Test {
                        const std::string& name, std::optional<Endpoint> hub_at = {}) {
     const auto token = control::parse_token(token_text);
     identity.network = token->network;
-    Joiner::Options options{.token = {}, .endpoints = {{hub_at.value_or(kHubAt)}}, .name = name, .own_endpoints = {}};
+    Joiner::Options options{
+        .token = {}, .endpoints = {{hub_at.value_or(kHubAt)}}, .name = name, .own_endpoints = {}};
     options.token = *control::parse_token(token_text);
     for (std::size_t i = 1; i < options.token.hubs.size(); ++i) {
       options.endpoints.push_back({*Endpoint::parse(options.token.hubs[i].endpoints.front())});
@@ -296,7 +299,7 @@ class NodeTest : public ::testing::Test {
   std::uint16_t port_ = 1000;
   std::uint8_t host_ = 0;
   std::optional<swim::Config> gossip_;  // of nodes that start from now on
-  Nanoseconds clock_error_{};  // of nodes that start from now on
+  Nanoseconds clock_error_{};           // of nodes that start from now on
 };
 
 }  // namespace ginnel::node

@@ -229,8 +229,7 @@ class Speech {
   void lock(Impostor& to) {
     const OwnIdentity& me = facts_.speaker;
     const std::uint64_t fence = rng_.u64() >> 11;
-    const auto signature =
-        control::sign_grant(me.identity, me.network, {"backup", me.id(), fence});
+    const auto signature = control::sign_grant(me.identity, me.network, {"backup", me.id(), fence});
     const control::LockProof proof{fence, anybody().id(), signature};
     const std::uint64_t number = rng_.below(9);
     const decltype(control::LockRequest::what) all[] = {
@@ -241,8 +240,10 @@ class Speech {
   }
   void locked(Impostor& to) {
     const decltype(control::LockAnswer::what) all[] = {
-        control::LockHeld{rng_.u64(), rng_.u64(), {}}, control::LockWaits{rng_.u64(), anybody().id()},
-        control::LockRefused{control::LockRefused::Code::kLost, anybody().id()}, control::LockRows{}};
+        control::LockHeld{rng_.u64(), rng_.u64(), {}},
+        control::LockWaits{rng_.u64(), anybody().id()},
+        control::LockRefused{control::LockRefused::Code::kLost, anybody().id()},
+        control::LockRows{}};
     to.say(control::LockAnswer{rng_.below(9), all[rng_.below(std::size(all))]});
   }
 

@@ -75,8 +75,8 @@ class Transports : Part {
     std::unique_ptr<transport::Choice> choice;  // set: we lead
     std::uint64_t stamp = 0;                    // of the leader's newest check
     std::vector<Endpoint> dialled;
-    std::optional<Endpoint> observed;     // where a hub has seen our connection come from
-    Instant next_dial, next_fill;         // what the other node asks for is not done before
+    std::optional<Endpoint> observed;  // where a hub has seen our connection come from
+    Instant next_dial, next_fill;      // what the other node asks for is not done before
     Instant busy_at;
     Instant flooded_until;  // by our large checks or filler
     Instant heard_by_tcp;

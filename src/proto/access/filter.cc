@@ -67,7 +67,7 @@ Filter::End Filter::end_of(const Party& party) const {
   return out;
 }
 
-void Filter::add_ranges(const std::vector<Who>& words, std::size_t bit, Mask End::*list) {
+void Filter::add_ranges(const std::vector<Who>& words, std::size_t bit, Mask End::* list) {
   for (const Who& who : words) {
     if (who.kind != Who::Kind::kRange) continue;
     auto range = std::ranges::find(ranges_, who.range, &Range::prefix);

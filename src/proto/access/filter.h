@@ -75,7 +75,7 @@ class Filter {
   };
 
   End end_of(const Party& party) const;
-  void add_ranges(const std::vector<Who>& words, std::size_t bit, Mask End::*list);
+  void add_ranges(const std::vector<Who>& words, std::size_t bit, Mask End::* list);
   End end_at(const Address& address) const;
   bool allows(const End& from, const End& to, std::uint8_t protocol,
               std::optional<std::uint16_t> port) const;

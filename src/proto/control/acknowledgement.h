@@ -76,7 +76,7 @@ struct StreamReset {
     kDenied = 5,     // by access rules; only to a node with the feature kAccessRules
   };
 
-  std::uint64_t stream = 0;     // not 0
+  std::uint64_t stream = 0;       // not 0
   bool opened_by_sender = false;  // of this message
   Code code = Code::kProgram;
   friend bool operator==(const StreamReset&, const StreamReset&) = default;

@@ -89,7 +89,7 @@ struct Delegation {
 // How the holder came into the network. Every renewal repeats it: so a revoked hub takes along the
 // nodes that it let in, and a hub that lost its state learns which tokens are used.
 struct Admission {
-  HubTag hub{};      // the hub that redeemed the token; zeros: it held the network key
+  HubTag hub{};       // the hub that redeemed the token; zeros: it held the network key
   InviteTag token{};  // zeros: none
 
   friend bool operator==(const Admission&, const Admission&) = default;

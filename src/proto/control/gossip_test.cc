@@ -13,8 +13,8 @@ using Kind = Gossip::Kind;
 const Address kFar = *Address::parse("fd00::1");
 
 TEST(GossipFrame, RoundTripsEachKind) {
-  for (const Kind kind : {Kind::kDatagram, Kind::kLane, Kind::kLaneBack, Kind::kForward,
-                          Kind::kForwarded}) {
+  for (const Kind kind :
+       {Kind::kDatagram, Kind::kLane, Kind::kLaneBack, Kind::kForward, Kind::kForwarded}) {
     Gossip gossip{.kind = kind, .address = {}, .data = bytes_of("hello")};
     if (gossip.has_address()) gossip.address = kFar;
     const ByteVector bytes = encoded(gossip);

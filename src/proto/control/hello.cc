@@ -14,10 +14,9 @@ constexpr std::uint16_t kWantsAnswer = 8;
 constexpr std::uint16_t kHelloFlags = kHoldsYours | kChainByHash | kNoCertificate | kWantsAnswer;
 
 std::uint16_t flags_of(const Hello& hello) {
-  return static_cast<std::uint16_t>((hello.holds_your_certificate ? kHoldsYours : 0) |
-                                    (hello.wants_answer ? kWantsAnswer : 0) |
-                                    (hello.leaf_hash ? kChainByHash : 0) |
-                                    (hello.has_certificate() ? 0 : kNoCertificate));
+  return static_cast<std::uint16_t>(
+      (hello.holds_your_certificate ? kHoldsYours : 0) | (hello.wants_answer ? kWantsAnswer : 0) |
+      (hello.leaf_hash ? kChainByHash : 0) | (hello.has_certificate() ? 0 : kNoCertificate));
 }
 
 // The flags say what the chain field contains; any other content is refused.

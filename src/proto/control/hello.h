@@ -20,11 +20,11 @@ namespace ginnel::control {
 inline constexpr std::uint8_t kWireVersion = 1;
 
 // Bits of Hello::features.
-inline constexpr std::uint64_t kRepairs = 1;  // takes REPAIRED, NUMBERED and LOSSES
-inline constexpr std::uint64_t kRelayRates = 1 << 1;  // takes RELAY_RATE
-inline constexpr std::uint64_t kAckMaps = 1 << 8;  // reads the map in an ACK of KCP
-inline constexpr std::uint64_t kAccessRules = 1 << 12;  // takes RULES, AMENDMENT and DENIED
-inline constexpr std::uint64_t kOffers = 1 << 14;       // takes OFFER
+inline constexpr std::uint64_t kRepairs = 1;                 // takes REPAIRED, NUMBERED and LOSSES
+inline constexpr std::uint64_t kRelayRates = 1 << 1;         // takes RELAY_RATE
+inline constexpr std::uint64_t kAckMaps = 1 << 8;            // reads the map in an ACK of KCP
+inline constexpr std::uint64_t kAccessRules = 1 << 12;       // takes RULES, AMENDMENT and DENIED
+inline constexpr std::uint64_t kOffers = 1 << 14;            // takes OFFER
 inline constexpr std::uint64_t kChecksTransports = 1 << 10;  // CHECK, CHECKED, DIAL_ME
 inline constexpr std::uint64_t kOwnFeatures =
     kRepairs | kRelayRates | kAckMaps | kAccessRules | kChecksTransports | kOffers;

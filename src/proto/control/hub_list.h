@@ -48,8 +48,8 @@ struct Hubs {
 Result<Hubs, Drop> parse_hubs(ConstBytes body);
 void encode(const Hubs& message, Writer& w);
 
-// The control message HUBS_WANTED: the sender has lost all its hubs, and wants to know where hubs are
-// now. The answer is HUBS.
+// The control message HUBS_WANTED: the sender has lost all its hubs, and wants to know where hubs
+// are now. The answer is HUBS.
 struct HubsWanted {
   static constexpr ControlType kControlType = ControlType::kHubsWanted;
   static constexpr std::size_t kBytesMax = 0;

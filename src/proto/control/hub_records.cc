@@ -21,8 +21,7 @@ ByteVector message_of(const TokenRecord& record, const Certificate& maker,
   ByteVector terms(TokenRecord::kBytesMax);
   Writer w(terms);
   encode_terms(record, w);
-  return signed_message("ginnel token v1",
-                        {network.bytes(), maker.identity.bytes(), w.written()});
+  return signed_message("ginnel token v1", {network.bytes(), maker.identity.bytes(), w.written()});
 }
 
 ByteVector message_of(const TokenWithdrawal& withdrawal, const crypto::NetworkPublic& network) {

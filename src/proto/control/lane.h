@@ -5,8 +5,8 @@
 //   lane.feed(bytes_from_kcp);
 //   if (lane.ready()) deliver(lane.take());   // take_open() said what the lane is
 //
-//   OPEN      0  kind u8    1  priority u8    2  channel text8    then, of a stream, its number u64le
-//   message   0  length u32le    4  message id u64le    12  data
+//   OPEN      0  kind u8    1  priority u8    2  channel text8    then, of a stream, its number
+//   u64le message   0  length u32le    4  message id u64le    12  data
 #pragma once
 #include <memory>
 #include <string>
@@ -26,8 +26,8 @@ inline constexpr std::uint32_t kControlLane = 0;
 struct LaneOpen {
   enum class Kind : std::uint8_t {
     kMessages = 0,
-    kRequests = 1,  // messages whose id is the request's
-    kReplies = 2,   // messages whose id is the request's, their first byte a ReplyCode
+    kRequests = 1,    // messages whose id is the request's
+    kReplies = 2,     // messages whose id is the request's, their first byte a ReplyCode
     kStream = 3,      // bytes of a stream in messages, from who opened it; an empty one is the end
     kStreamBack = 4,  // the other way
   };

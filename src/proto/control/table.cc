@@ -20,7 +20,8 @@ Result<Row, Drop> parse_row(ConstBytes bytes) {
   row.seen_seconds = r.u32le();
   row.certificate = read_blob16(r);
   row.network_info = read_blob16(r);
-  if (!is_state(flags & kStateMask) || (flags & ~(kStateMask | kCertificateByHash)) != 0) return refused(r);
+  if (!is_state(flags & kStateMask) || (flags & ~(kStateMask | kCertificateByHash)) != 0)
+    return refused(r);
   row.state = static_cast<Row::State>(flags & kStateMask);
   row.certificate_by_hash = (flags & kCertificateByHash) != 0;
   if (row.certificate_by_hash && row.certificate.size() != crypto::kDigestBytes) {

@@ -178,7 +178,8 @@ TEST(Recall, RoundTrips) {
 
 TEST(LinkMap, RoundTrips) {
   const Id alice(Role::kPeer, {1}), hub(Role::kHub, {2});
-  const LinkReport link{.peer = hub, .path = PathKind::kDirect, .rtt_us = 25'000, .loss_per_65536 = 7};
+  const LinkReport link{
+      .peer = hub, .path = PathKind::kDirect, .rtt_us = 25'000, .loss_per_65536 = 7};
   const Links links{.has_more = true, .nodes = {{alice, {link, link}}, {hub, {link}}}};
   EXPECT_EQ(*parse_links(encoded(links)), links);
   expect_round_trip(encoded(links), parse_links);

@@ -72,7 +72,8 @@ TEST_F(Vectors, Identity) {
 }
 
 TEST_F(Vectors, SharedSecret) {
-  const auto network = derive_network(bytes_of("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")).value();
+  const auto network =
+      derive_network(bytes_of("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")).value();
   expect("shared secret, network key", network.key.bytes());
   expect("shared secret, network id", crypto::public_of(network.key).bytes());
   expect("shared secret, preshared key", network.preshared.bytes());

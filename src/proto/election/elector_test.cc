@@ -143,7 +143,8 @@ TEST_F(ElectorTest, WhoHasHeardOfSlowLinksWaitsLongerForTheMaster) {
   ASSERT_TRUE(first.is_master(now)) << "no election for it";
   cut = {network.members[0].id};
   run(1500ms);
-  EXPECT_EQ(masters(), std::vector<Id>{network.members[0].id}) << "it may still count on the others";
+  EXPECT_EQ(masters(), std::vector<Id>{network.members[0].id})
+      << "it may still count on the others";
   run(5s);
   ASSERT_EQ(masters().size(), 1u);
   EXPECT_NE(masters().front(), network.members[0].id);

@@ -64,7 +64,9 @@ Result<Mandate, control::Drop> parse_mandate(ConstBytes bytes) {
     const std::size_t place = r.u8();
     const auto signature = control::read_key<crypto::Signature>(r);
     const ConstBytes chain = control::read_blob16(r);
-    if (!r.ok() || chain.size() > control::Chain::kBytesMax || place < next || place >= out.roster.members.size()) return control::refused(r);
+    if (!r.ok() || chain.size() > control::Chain::kBytesMax || place < next ||
+        place >= out.roster.members.size())
+      return control::refused(r);
     out.votes.push_back({out.roster.members[place].id, signature, to_vector(chain)});
     next = place + 1;
   }

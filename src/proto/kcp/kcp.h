@@ -89,8 +89,8 @@ class Kcp {
   // Writes one datagram of at most the mtu. `slot` should have datagram_bytes_max() bytes; a
   // segment that does not fit waits. Only `size` of the result is set: the owner chooses the path.
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
-  // For an owner that paces: from now on, or until the next call, poll_transmit writes no data, only
-  // answers and questions.
+  // For an owner that paces: from now on, or until the next call, poll_transmit writes no data,
+  // only answers and questions.
   void hold_data(bool is_held) { is_data_held_ = is_held; }
   // For mode kPrompt, if the peer is this core in that mode too: ACKs behind a hole have an AckMap.
   void write_ack_maps(bool is_on) { writes_maps_ = is_on; }

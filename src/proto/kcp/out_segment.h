@@ -14,7 +14,7 @@ struct OutSegment {
   std::uint64_t offset = 0;  // of its first byte in the stream of all sent bytes
   std::uint32_t size = 0;
   std::uint8_t frg = 0;
-  bool due = false;    // waits to be sent again; then in no heap
+  bool due = false;         // waits to be sent again; then in no heap
   bool goes_twice = false;  // when it is sent again
   FastList list = FastList::kNone;
   Instant sent;            // the last transmission, in whole milliseconds

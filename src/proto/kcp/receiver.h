@@ -89,8 +89,8 @@ class Receiver {
   Payloads payloads_;
   AckList acks_;
   Sn head_;
-  Sn nxt_;                          // head_ <= nxt_ <= head_ + window_max_
-  std::size_t head_read_ = 0;       // bytes of the head segment that were read (stream)
+  Sn nxt_;                     // head_ <= nxt_ <= head_ + window_max_
+  std::size_t head_read_ = 0;  // bytes of the head segment that were read (stream)
   std::size_t held_segments_ = 0;
   std::size_t in_order_bytes_ = 0;  // of the segments before nxt_
   std::size_t segment_bytes_max_;   // the largest payload seen: what one segment of window costs

@@ -106,14 +106,14 @@ class Control {
   StaleRate stale_;
   LastingQueue lasting_;
 
-  int rounds_unfilled_ = 0;  // the sender had too little to send, and there was no queue
+  int rounds_unfilled_ = 0;           // the sender had too little to send, and there was no queue
   std::optional<Instant> filled_at_;  // the path was full then, so its rate is known
   int rounds_with_queue_ = 0;         // of others
   Nanoseconds trip_at_fall_{0};
-  int falls_ = 0;  // how often the rate was cut for this queue
+  int falls_ = 0;                 // how often the rate was cut for this queue
   double round_rate_ = 0;         // the last sample
   Nanoseconds probe_longest_{0};  // round trip, since the last kUp began
-  Nanoseconds probe_before_{0};  // by how much it was above the shortest one even before that
+  Nanoseconds probe_before_{0};   // by how much it was above the shortest one even before that
 
   double rate_before_up_ = 0;
   Nanoseconds surplus_;  // how much the next kUp may add to the queue

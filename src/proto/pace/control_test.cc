@@ -76,7 +76,8 @@ TEST(PaceControl, InACrowdItSlowsDownWhenNearlyAllIsLost) {
   for (int i = 0; i < 1000; ++i) control.losses().note(0, i % 10 > 0, false);
   for (int i = 0; i < 10; ++i) {
     now = now + 400ms;
-    control.handle(now, {.round_trip = 150ms}, 150'000, static_cast<std::uint64_t>(now.ns / 10'000));
+    control.handle(now, {.round_trip = 150ms}, 150'000,
+                   static_cast<std::uint64_t>(now.ns / 10'000));
   }
   EXPECT_LT(control.pacing_rate(), 3 * kSmallRate);
   EXPECT_GT(control.pacing_rate(), kSmallRate);

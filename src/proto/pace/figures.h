@@ -10,7 +10,7 @@ struct Figures {
   double rate = 0;               // bytes per second that the path carries; 0: not known yet
   Nanoseconds shortest_trip{0};  // 0: not known yet
   Nanoseconds usual_trip{0};
-  double loss = 0;  // 0..1, of the last thousand packets or so
+  double loss = 0;       // 0..1, of the last thousand packets or so
   double link_loss = 0;  // the same, without what a full queue may have dropped
   double burst = 1;      // so many packets in a row are lost then, on average
   std::uint64_t packets_sent = 0;

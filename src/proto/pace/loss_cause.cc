@@ -55,7 +55,7 @@ constexpr double kSlopeGone = 1.5;  // times that floor
 constexpr std::uint32_t kSlopePackets = 2000;
 constexpr Nanoseconds kSlopeHolds = 16s;
 constexpr std::uint32_t kSlopeHoldsTimes = 4;  // if many packets have shown it
-constexpr Nanoseconds kTestMax = 3s;  // a thin flow sends no batch in that time
+constexpr Nanoseconds kTestMax = 3s;           // a thin flow sends no batch in that time
 
 bool is_far_above(double loss, double known) { return loss > known * kRisenTimes + kRisenBy; }
 double slope_step(double loss) { return kSlopeGain * (kSlopeLoss - loss); }

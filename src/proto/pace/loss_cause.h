@@ -117,8 +117,8 @@ class LossCause {
   double recent_ = 0;
   std::optional<double> ceiling_;
   Instant ceiling_until_{};
-  Nanoseconds holds_{0};  // the ceiling, before it is lifted
-  double limit_ = 0;      // where it was before that
+  Nanoseconds holds_{0};   // the ceiling, before it is lifted
+  double limit_ = 0;       // where it was before that
   double below_lift_ = 0;  // and before the last step
   Evidence evidence_;
   bool is_slope_ = false;

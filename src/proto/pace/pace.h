@@ -133,8 +133,8 @@ class Pace {
   Instant next_group_{};
   std::size_t filled_ = 0;  // bytes under way when the window last had room,
   Instant filled_at_{};     // if that was lately
-  Instant paused_at_{};  // there was nothing more to send
-  Instant steady_at_{};  // a packet went long after that
+  Instant paused_at_{};     // there was nothing more to send
+  Instant steady_at_{};     // a packet went long after that
   std::optional<Instant> probe_at_;
   int probes_ = 0;  // without an answer
   bool has_fixed_rate_ = false;
@@ -145,7 +145,7 @@ class Pace {
   Instant drops_until_{};  // that goes for what is missed until then
   Number last_lost_ = 0;
   Loss in_a_row_{.share = 0, .packets = 4};  // the link's losses that follow another one
-  std::vector<std::uint32_t> notes_;  // of the last receipts; cleared with each one
+  std::vector<std::uint32_t> notes_;         // of the last receipts; cleared with each one
 };
 
 }  // namespace ginnel::pace

@@ -1,5 +1,5 @@
-// What part of the traffic may go now over a path that is paced: for a caller that has packets of its
-// own beside those of others.
+// What part of the traffic may go now over a path that is paced: for a caller that has packets of
+// its own beside those of others.
 #pragma once
 #include <cstdint>
 

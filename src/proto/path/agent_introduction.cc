@@ -11,9 +11,9 @@
 //      (peer-reflexive); an answer to an own probe proves the pair, and the agent moves there.
 //
 // An A that knows no candidates of B calls "not primed": B primes, replies, and waits. The reply
-// tells A the candidates: A probes with full TTL, which opens its NAT, and says so by a second call;
-// B cannot wait for A's probe alone, which dies where B's priming did not reach (its carrier's NAT).
-// Both may start at once: each hears the other's call and is B then.
+// tells A the candidates: A probes with full TTL, which opens its NAT, and says so by a second
+// call; B cannot wait for A's probe alone, which dies where B's priming did not reach (its
+// carrier's NAT). Both may start at once: each hears the other's call and is B then.
 #include <algorithm>
 #include <utility>
 

@@ -59,8 +59,8 @@ const Pair* PathAgent::best_pair(Instant now) const {
   return best;
 }
 
-// The relay with the shortest round trip to the peer; before they are measured, the first one in the
-// node's order. The one in use stays while it answers, unless another one is much nearer.
+// The relay with the shortest round trip to the peer; before they are measured, the first one in
+// the node's order. The one in use stays while it answers, unless another one is much nearer.
 const RelayPath* PathAgent::best_relay() const {
   const RelayPath* best = nullptr;
   const RelayPath* current = nullptr;

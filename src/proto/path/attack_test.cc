@@ -29,7 +29,8 @@ TEST(Attack, ForgedIntroductionBindsNobodyToTheAttackersAddress) {
   for (std::uint32_t second = 0; second < 55; ++second) {
     world.talk(world.a, 100ms, 1s);
     const ProbeAnswer guess{.transaction = second, .sequence = second, .observed = world.a.host};
-    EXPECT_FALSE(world.a.agent->handle_probe_answer(world.now, kSocket, attacker, frame_body(guess)));
+    EXPECT_FALSE(
+        world.a.agent->handle_probe_answer(world.now, kSocket, attacker, frame_body(guess)));
     ASSERT_FALSE(world.a.is_direct());
   }
   EXPECT_GT(world.a.probes_to[attacker], 0u);

@@ -51,8 +51,8 @@ TEST(Reason, EachHasAStableCodeAndAText) {
     const auto reason = static_cast<Reason>(i);
     EXPECT_TRUE(reason_code(reason).starts_with("R_"));
     EXPECT_FALSE(reason_text(reason).empty());
-    const bool is_fine = reason == Reason::kOk || reason == Reason::kTcpNotNeeded ||
-                         reason == Reason::kTcpNoBetter;
+    const bool is_fine =
+        reason == Reason::kOk || reason == Reason::kTcpNotNeeded || reason == Reason::kTcpNoBetter;
     EXPECT_EQ(reason_fix(reason).empty(), is_fine);
   }
   EXPECT_EQ(reason_code(Reason::kNoPath), "R_NO_PATH");

@@ -10,7 +10,8 @@ namespace {
 constexpr Instant kBegin{5'000'000'000};
 constexpr std::uint64_t kRate = 1'000'000;  // bytes per second
 
-// Senders that want so many bytes a millisecond, in packets of 100 bytes; what each gets in a second.
+// Senders that want so many bytes a millisecond, in packets of 100 bytes; what each gets in a
+// second.
 std::vector<std::size_t> bytes_of(const std::vector<std::size_t>& wanted, std::uint64_t rate) {
   FairShare share(rate, kBegin);
   FairRate told(rate, wanted.size());

@@ -84,7 +84,7 @@ class Receiver {
     std::uint32_t waiting = 0;  // packets behind it
     std::uint32_t bytes = 0;    // in them
     Instant expires{};          // then the hole before the first of them is given up
-    std::uint32_t told = 0;  // `next`, when the sender was told last
+    std::uint32_t told = 0;     // `next`, when the sender was told last
     bool is_known = false;
     bool is_open = false;   // in open_
     bool is_ready = false;  // in ready_: what comes next is there
@@ -125,9 +125,9 @@ class Receiver {
   std::array<Flow, Frame::kFlows> flows_{};
   std::size_t waiting_max_;
   PacketStore<Meta> store_;
-  std::map<std::uint64_t, Slot> waiting_;  // by key()
-  std::vector<std::uint16_t> open_;   // flows in which something waits
-  std::vector<std::uint16_t> ready_;  // for poll()
+  std::map<std::uint64_t, Slot> waiting_;   // by key()
+  std::vector<std::uint16_t> open_;         // flows in which something waits
+  std::vector<std::uint16_t> ready_;        // for poll()
   FlowSlots<Decoder, kDecoders> decoders_;  // of thick flows
   bool lacks_decoder_ = false;
   Fifo<std::uint32_t> notes_;

@@ -47,7 +47,7 @@ class Sender {
   struct Path {
     double rate = 0;  // bytes per second; 0: not known yet
     Nanoseconds round_trip = 200ms;
-    double loss = 0;  // 0..1
+    double loss = 0;          // 0..1
     double link_loss = loss;  // without what a full queue drops: only that is worth a code
     double burst = 1;         // packets that are lost in a row, on average
     std::uint8_t copies = copies_for(loss);  // of a thin packet
@@ -180,11 +180,11 @@ class Sender {
   Path path_;
   PacketStore<Meta> store_;
   std::array<Flow, Frame::kFlows> flows_{};
-  Fifo<Slot> urgent_;  // of thin flows
+  Fifo<Slot> urgent_;         // of thin flows
   std::size_t thin_row_ = 0;  // their bytes, less what the turns of thick flows make up for
-  Fifo<Copy> acks_;    // that wait
-  Fifo<Slot> repeat_;  // lost ones of thick flows
-  Fifo<Copy> late_;    // lost ones that coded packets may have brought back
+  Fifo<Copy> acks_;           // that wait
+  Fifo<Slot> repeat_;         // lost ones of thick flows
+  Fifo<Copy> late_;           // lost ones that coded packets may have brought back
   CodedFlows coded_;
   ExtraBytes extra_;
   std::optional<Instant> unanswered_since_;  // nothing has arrived since then
@@ -194,8 +194,8 @@ class Sender {
   std::size_t light_waiting_ = 0;  // packets there
   // Each in order of time. The last one is of thick flows, which wait for the pace.
   std::array<Fifo<Copy>, kStages + 1> copies_;
-  Slot chosen_ = kNoSlot;                   // there was no room for it
-  std::vector<Slot> numbers_;               // what is under way, by number
+  Slot chosen_ = kNoSlot;      // there was no room for it
+  std::vector<Slot> numbers_;  // what is under way, by number
   pace::Number last_number_ = 0;
   Figures figures_;
 };

@@ -46,8 +46,8 @@ class BindingServer {
     Instant since;
     Wall wall;
   };
-  Message respond(Instant now, const Message& request, const Endpoint& from,
-                  ServerPort answer_from, std::size_t request_bytes) const;
+  Message respond(Instant now, const Message& request, const Endpoint& from, ServerPort answer_from,
+                  std::size_t request_bytes) const;
   Endpoint endpoint_of(ServerPort port) const;
 
   Options options_;

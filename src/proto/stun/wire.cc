@@ -105,32 +105,21 @@ bool keep_first(std::optional<T>& field, std::optional<T> value) {
 
 bool take_attribute(Message& m, std::uint16_t type, ConstBytes value) {
   switch (static_cast<Attribute>(type)) {
-    case Attribute::kMappedAddress:
-      return keep_first(m.mapped, read_address(value, nullptr));
+    case Attribute::kMappedAddress: return keep_first(m.mapped, read_address(value, nullptr));
     case Attribute::kXorMappedAddress:
       return keep_first(m.xor_mapped, read_address(value, &m.transaction));
-    case Attribute::kChangeRequest:
-      return keep_first(m.change, read_change(value));
+    case Attribute::kChangeRequest: return keep_first(m.change, read_change(value));
     case Attribute::kSourceAddress:
-    case Attribute::kResponseOrigin:
-      return keep_first(m.origin, read_address(value, nullptr));
+    case Attribute::kResponseOrigin: return keep_first(m.origin, read_address(value, nullptr));
     case Attribute::kChangedAddress:
-    case Attribute::kOtherAddress:
-      return keep_first(m.other, read_address(value, nullptr));
-    case Attribute::kErrorCode:
-      return keep_first(m.error, read_error(value));
-    case Attribute::kUnknownAttributes:
-      return keep_first(m.unknown, read_unknown(value));
-    case Attribute::kSoftware:
-      return keep_first(m.software, std::optional(value));
-    case Attribute::kGinnelCert:
-      return keep_first(m.certificate, std::optional(value));
-    case Attribute::kGinnelTime:
-      return keep_first(m.clock, read_clock(value));
-    case Attribute::kPadding:
-      return keep_first(m.padding, std::optional(value.size()));
-    case Attribute::kFingerprint:
-      return false;  // anywhere but at the end
+    case Attribute::kOtherAddress: return keep_first(m.other, read_address(value, nullptr));
+    case Attribute::kErrorCode: return keep_first(m.error, read_error(value));
+    case Attribute::kUnknownAttributes: return keep_first(m.unknown, read_unknown(value));
+    case Attribute::kSoftware: return keep_first(m.software, std::optional(value));
+    case Attribute::kGinnelCert: return keep_first(m.certificate, std::optional(value));
+    case Attribute::kGinnelTime: return keep_first(m.clock, read_clock(value));
+    case Attribute::kPadding: return keep_first(m.padding, std::optional(value.size()));
+    case Attribute::kFingerprint: return false;  // anywhere but at the end
   }
   if (type < kFirstOptional && !is_ignored(type)) m.not_understood.add(type);
   return true;

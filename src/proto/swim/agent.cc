@@ -243,8 +243,8 @@ bool Agent::is_others(Instant now, const swim::Event& event) {
   if (app_ == App::kGinnel) {
     const auto* user = std::get_if<UserMessage>(&event);
     if (user != nullptr && user->bytes.size() > 1 && user->bytes[0] == kUserEnvelope) {
-      route(now, UserMessage{to_vector(ConstBytes(user->bytes).subspan(1)), user->reliable,
-                             user->from});
+      route(now,
+            UserMessage{to_vector(ConstBytes(user->bytes).subspan(1)), user->reliable, user->from});
       return true;
     }
     if (metadata_.handle(now, event)) return true;
@@ -295,8 +295,7 @@ void Agent::route(serf::SerfEvent event) {
 // A tag that came as a row changes what the member shows, as one inside its metadata does.
 void Agent::route(metadata::Changed event) {
   const bool tag = event.key.space == metadata::Space::kOwn &&
-                   event.key.owner != swim_.config().name &&
-                   event.key.name.starts_with(kTagPrefix);
+                   event.key.owner != swim_.config().name && event.key.name.starts_with(kTagPrefix);
   if (tag) {
     auto row = member(event.key.owner);
     if (row) events_.emplace_back(swim::Event(Updated{*std::move(row)}));
@@ -341,8 +340,8 @@ std::optional<Instant> Agent::next_timeout() const {
 }
 
 MemberInfo Agent::as_shown(MemberInfo member) const {
-  const bool left = speaks_serf(app_) && member.state == State::kDead &&
-                    serf_.is_leaving(member.name);
+  const bool left =
+      speaks_serf(app_) && member.state == State::kDead && serf_.is_leaving(member.name);
   if (left) member.state = State::kLeft;
   return member;
 }

@@ -24,12 +24,9 @@ enum class App : std::uint8_t {
 };
 constexpr std::string_view app_name(App app) {
   switch (app) {
-    case App::kNone:
-      return "none";
-    case App::kSerf:
-      return "serf";
-    case App::kGinnel:
-      return "ginnel";
+    case App::kNone: return "none";
+    case App::kSerf: return "serf";
+    case App::kGinnel: return "ginnel";
   }
   return "";
 }
@@ -44,8 +41,10 @@ struct AgentConfig {
   std::optional<ByteVector> meta;  // raw; not together with tags
 };
 
-struct AppChosen { App app = App::kNone; };  // by the first member that was met
-struct Gone {};                              // our leave is over: the driver may stop
+struct AppChosen {
+  App app = App::kNone;
+};               // by the first member that was met
+struct Gone {};  // our leave is over: the driver may stop
 
 using AgentEvent = std::variant<swim::Event, serf::SerfEvent, metadata::Changed, AppChosen, Gone>;
 

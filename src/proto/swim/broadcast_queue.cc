@@ -13,8 +13,7 @@ void BroadcastQueue::add(std::string_view subject, ByteVector message) {
   }
   if (messages_.size() == kMessagesMax) erase(std::prev(messages_.end()));
   const Key key{0, inverse(message.size()), ~++added_};
-  const auto place =
-      subject.empty() ? by_subject_.end() : by_subject_.emplace(subject, key).first;
+  const auto place = subject.empty() ? by_subject_.end() : by_subject_.emplace(subject, key).first;
   messages_.emplace(key, Entry{place, std::move(message)});
 }
 

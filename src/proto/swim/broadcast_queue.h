@@ -41,8 +41,8 @@ class BroadcastQueue {
  private:
   struct Key {  // in the order of service
     std::uint32_t transmits = 0;
-    std::size_t size_inverse = 0;  // larger messages first
-    std::uint64_t age_inverse = 0; // newer ones first
+    std::size_t size_inverse = 0;   // larger messages first
+    std::uint64_t age_inverse = 0;  // newer ones first
     friend auto operator<=>(const Key&, const Key&) = default;
   };
   using Subjects = std::map<std::string, Key, std::less<>>;

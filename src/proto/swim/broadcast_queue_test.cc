@@ -8,7 +8,9 @@ namespace {
 
 using ::testing::ElementsAre;
 
-ByteVector message(std::size_t size, char c = 'x') { return ByteVector(size, static_cast<std::byte>(c)); }
+ByteVector message(std::size_t size, char c = 'x') {
+  return ByteVector(size, static_cast<std::byte>(c));
+}
 
 std::vector<std::size_t> take(BroadcastQueue& queue, std::size_t budget) {
   std::vector<ByteVector> out;
@@ -40,8 +42,8 @@ TEST(BroadcastQueue, TheLeastSentGoesFirstThenTheLargestThatFits) {
   queue.add("b", message(5));
   queue.add("c", message(7));
   queue.add("d", message(50));
-  EXPECT_THAT(take(queue, 20), ElementsAre(7, 5));   // 9 + 7 of 20; "d" does not fit
-  EXPECT_THAT(take(queue, 70), ElementsAre(50, 10)); // "d" was never sent, "a" once and is larger
+  EXPECT_THAT(take(queue, 20), ElementsAre(7, 5));    // 9 + 7 of 20; "d" does not fit
+  EXPECT_THAT(take(queue, 70), ElementsAre(50, 10));  // "d" was never sent, "a" once and is larger
 }
 
 TEST(BroadcastQueue, OfTheSameSizeTheNewestGoesFirst) {

@@ -14,9 +14,9 @@ class Authority;
 inline constexpr std::uint16_t kDefaultPort = 7946;
 
 struct Config {
-  std::string name;      // unique in the cluster, 1 to kNameBytesMax bytes
-  Endpoint advertise;    // where others reach us; its port is what members without ports get
-  ByteVector meta;       // at most kMetaBytesMax bytes
+  std::string name;    // unique in the cluster, 1 to kNameBytesMax bytes
+  Endpoint advertise;  // where others reach us; its port is what members without ports get
+  ByteVector meta;     // at most kMetaBytesMax bytes
   Vsn vsn;
   // Until the first member is met: take its delegate protocol numbers for our own.
   bool adopt_versions = false;

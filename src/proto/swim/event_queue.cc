@@ -27,8 +27,8 @@ bool is_owed(const Event& event) {
 
 void EventQueue::push_back(Event event) {
   const auto bytes = user_bytes_of(event);
-  const bool user_full = bytes && (user_events_ == kUserEventsMax ||
-                                   user_bytes_ + *bytes > kUserBytesMax);
+  const bool user_full =
+      bytes && (user_events_ == kUserEventsMax || user_bytes_ + *bytes > kUserBytesMax);
   if (user_full || (events_.size() >= kEventsMax && !is_owed(event))) {
     ++lost_;
     return;

@@ -47,45 +47,117 @@ struct MemberInfo {
 };
 
 // --- For the application: memberlist's Events, Conflict and Delegate.
-struct Joined { MemberInfo member; };     // alive that was unknown, dead or left; never ourselves
-struct Updated { MemberInfo member; };    // its meta or address has changed
-struct Suspected { MemberInfo member; std::string by; };
-struct Cleared { MemberInfo member; };    // suspect to alive: it refuted
-struct Failed { MemberInfo member; std::string by; };
-struct Left { MemberInfo member; };       // by its own will
-struct Reaped { MemberInfo member; };     // forgotten
-struct Refuted { Incarnation incarnation; std::string by; };  // we, after `by` (may be empty) accused us
-struct Conflict { MemberInfo kept; Endpoint other; };  // two addresses claim one name; or ours
-struct UserMessage { ByteVector bytes; bool reliable = false; Endpoint from; };
-struct RemoteState { ByteVector bytes; bool join = false; };  // the other's user state
-struct AckPayload { std::string name; Nanoseconds round_trip{}; ByteVector bytes; };
+struct Joined {
+  MemberInfo member;
+};  // alive that was unknown, dead or left; never ourselves
+struct Updated {
+  MemberInfo member;
+};  // its meta or address has changed
+struct Suspected {
+  MemberInfo member;
+  std::string by;
+};
+struct Cleared {
+  MemberInfo member;
+};  // suspect to alive: it refuted
+struct Failed {
+  MemberInfo member;
+  std::string by;
+};
+struct Left {
+  MemberInfo member;
+};  // by its own will
+struct Reaped {
+  MemberInfo member;
+};  // forgotten
+struct Refuted {
+  Incarnation incarnation;
+  std::string by;
+};  // we, after `by` (may be empty) accused us
+struct Conflict {
+  MemberInfo kept;
+  Endpoint other;
+};  // two addresses claim one name; or ours
+struct UserMessage {
+  ByteVector bytes;
+  bool reliable = false;
+  Endpoint from;
+};
+struct RemoteState {
+  ByteVector bytes;
+  bool join = false;
+};  // the other's user state
+struct AckPayload {
+  std::string name;
+  Nanoseconds round_trip{};
+  ByteVector bytes;
+};
 // The other side of a stream has another key or label, so the two cannot read each other. Raised at
 // most once per kMisfitPause. `theirs`: what the other side says of itself unencrypted, so it may
 // be false; may be empty.
-struct Misfit { Endpoint peer; Drop why; bool dialled_by_us = false; std::string theirs; };
-struct LeaveDone {};                      // our own leave has spread, or its time is over
+struct Misfit {
+  Endpoint peer;
+  Drop why;
+  bool dialled_by_us = false;
+  std::string theirs;
+};
+struct LeaveDone {};  // our own leave has spread, or its time is over
 
 // --- Results of what the application asked for.
-struct JoinDone { Endpoint via; };
-struct JoinFailed { Endpoint via; JoinError error; std::string why; };
+struct JoinDone {
+  Endpoint via;
+};
+struct JoinFailed {
+  Endpoint via;
+  JoinError error;
+  std::string why;
+};
 // The cluster that we joined has a live member with our name at another address. Nothing was
 // merged.
-struct NameTaken { MemberInfo holder; Endpoint via; };
-struct SendDone { StreamId stream; bool sent = false; };  // of send_reliable
-struct PingDone { std::string name; std::optional<Nanoseconds> round_trip; };  // of ping()
+struct NameTaken {
+  MemberInfo holder;
+  Endpoint via;
+};
+struct SendDone {
+  StreamId stream;
+  bool sent = false;
+};  // of send_reliable
+struct PingDone {
+  std::string name;
+  std::optional<Nanoseconds> round_trip;
+};  // of ping()
 // Config::adopt_versions: we now use these versions, those of the first member that we met.
-struct VersionsAdopted { Vsn vsn; };
-struct MergeRefused { Endpoint from; std::string why; };  // versions, or the application's veto
+struct VersionsAdopted {
+  Vsn vsn;
+};
+struct MergeRefused {
+  Endpoint from;
+  std::string why;
+};  // versions, or the application's veto
 
 // --- Questions to the application, only if the Config asks for them. Nothing happens until it
 // answers.
-struct AskAlive { AskId id; MemberInfo member; };  // answer_alive
-struct AskMerge { AskId id; std::vector<MemberInfo> members; };  // answer_merge
+struct AskAlive {
+  AskId id;
+  MemberInfo member;
+};  // answer_alive
+struct AskMerge {
+  AskId id;
+  std::vector<MemberInfo> members;
+};  // answer_merge
 
 // --- For the driver: TCP. An open, all writes, then a close that waits for what was written.
-struct StreamOpen { StreamId stream; Endpoint to; };
-struct StreamWrite { StreamId stream; ByteVector bytes; };
-struct StreamClose { StreamId stream; };
+struct StreamOpen {
+  StreamId stream;
+  Endpoint to;
+};
+struct StreamWrite {
+  StreamId stream;
+  ByteVector bytes;
+};
+struct StreamClose {
+  StreamId stream;
+};
 
 using EventVariant =
     std::variant<Joined, Updated, Suspected, Cleared, Failed, Left, Reaped, Refuted, Conflict,

@@ -63,8 +63,10 @@ Result<ByteVector, Drop> parse_compressed(ConstBytes body, std::size_t plain_byt
   std::uint64_t algorithm = 0;
   ConstBytes compressed;
   r.read_struct(kCompressFields, [&](std::size_t field) {
-    if (field == 0) algorithm = r.number<std::uint64_t>();
-    else compressed = r.raw();
+    if (field == 0)
+      algorithm = r.number<std::uint64_t>();
+    else
+      compressed = r.raw();
   });
   if (r.problem()) return Fail(*r.problem());
   if (algorithm != kLzw) return Fail(Drop::kBadCompression);
@@ -96,8 +98,10 @@ void Framer::seal_datagram(ConstBytes message, const SealOptions& how, Rng& rng,
     append_crc_frame(message, checked);
     message = checked;
   }
-  if (encrypts()) keys_.seal(how.encryption_version, label(), {}, message, rng, out);
-  else append(message, out);
+  if (encrypts())
+    keys_.seal(how.encryption_version, label(), {}, message, rng, out);
+  else
+    append(message, out);
 }
 
 Result<ConstBytes, Drop> Framer::open_datagram(ConstBytes datagram, ByteVector& scratch) {

@@ -20,8 +20,8 @@ struct FrameOptions {
   // An outer layer has removed the label already: if there is still one, that is an error.
   bool skip_inbound_label_check = false;
   // Encrypting a running cluster goes (false, false) -> (false, true) -> (true, true).
-  bool verify_incoming = true;   // with keys: refuse what is not encrypted
-  bool verify_outgoing = true;   // with keys: encrypt what is sent
+  bool verify_incoming = true;  // with keys: refuse what is not encrypted
+  bool verify_outgoing = true;  // with keys: encrypt what is sent
   bool compress = true;
 };
 

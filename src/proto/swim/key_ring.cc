@@ -31,9 +31,8 @@ Result<ConstBytes, Drop> unpadded(ConstBytes plain) {
 }  // namespace
 
 std::vector<KeyRing::Slot>::iterator KeyRing::find(ConstBytes key) {
-  return std::ranges::find_if(slots_, [&](const Slot& slot) {
-    return crypto::equal_constant_time(slot.key.bytes(), key);
-  });
+  return std::ranges::find_if(
+      slots_, [&](const Slot& slot) { return crypto::equal_constant_time(slot.key.bytes(), key); });
 }
 
 Result<void, KeyError> KeyRing::install(crypto::AesKey key) {

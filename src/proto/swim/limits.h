@@ -4,11 +4,11 @@
 
 namespace ginnel::swim {
 
-inline constexpr std::size_t kMetaBytesMax = 512;       // memberlist's MetaMaxSize
+inline constexpr std::size_t kMetaBytesMax = 512;        // memberlist's MetaMaxSize
 inline constexpr std::size_t kAckPayloadBytesMax = 512;  // an application's: acks fit a packet
-inline constexpr std::size_t kDatagramBytesMax = 65507; // the largest that UDP over IPv4 carries
-inline constexpr std::size_t kNameBytesMax = 256;       // memberlist has no limit; DNS has 253
-inline constexpr std::size_t kLabelBytesMax = 255;      // its length is one byte
+inline constexpr std::size_t kDatagramBytesMax = 65507;  // the largest that UDP over IPv4 carries
+inline constexpr std::size_t kNameBytesMax = 256;        // memberlist has no limit; DNS has 253
+inline constexpr std::size_t kLabelBytesMax = 255;       // its length is one byte
 
 // memberlist's limit for an encrypted stream, a user state and a user message.
 inline constexpr std::size_t kStreamBytesMax = 20u << 20;

@@ -1,4 +1,5 @@
-// LZW as Go's compress/lzw writes it with LSB order and 8-bit literals: the GIF flavour, not TIFF's.
+// LZW as Go's compress/lzw writes it with LSB order and 8-bit literals: the GIF flavour, not
+// TIFF's.
 //
 // Codes: 0..255 literals, 256 clear, 257 end, from 258 strings. Width 9 to 12 bits, least
 // significant bit first.

@@ -66,8 +66,7 @@ std::optional<Drop> Membership::refusal(const Alive& alive) const {
 }
 
 // Whether a known name may now belong to another address.
-Membership::Address Membership::judge_address(Instant now, const Member& member,
-                                              const Alive& alive,
+Membership::Address Membership::judge_address(Instant now, const Member& member, const Alive& alive,
                                               const AliveOptions& options) const {
   if (member.endpoint == alive.endpoint) return Address::kSame;
   if (is_self(member)) return Address::kConflict;
@@ -202,15 +201,17 @@ void Membership::apply(Instant now, const Dead& dead) {
   member->incarnation = dead.incarnation;
   become_gone(now, *member, dead.is_leave() ? State::kLeft : State::kDead);
   if (member == self_) return;
-  if (dead.is_leave()) events_.push_back(Left{member->info()});
-  else events_.push_back(Failed{member->info(), std::string(dead.from)});
+  if (dead.is_leave())
+    events_.push_back(Left{member->info()});
+  else
+    events_.push_back(Failed{member->info(), std::string(dead.from)});
 }
 
 Membership::Outcome Membership::apply(Instant now, const NodeState& state) {
   switch (state.state) {
     case State::kAlive:
-      return apply(now, Alive{state.incarnation, state.name, state.endpoint, state.meta,
-                              state.vsn});
+      return apply(now,
+                   Alive{state.incarnation, state.name, state.endpoint, state.meta, state.vsn});
     case State::kLeft: apply(now, Dead{state.incarnation, state.name, state.name}); break;
     case State::kDead:
     case State::kSuspect:
@@ -255,7 +256,8 @@ void Membership::start_round(Instant now) {
   for (Member* member : old) table_.retire(*member);
   old.clear();
   for (const auto& [name, member] : table_.all()) {
-    if (member->retired && now - member->since > config_.dead_kept_time) old.push_back(member.get());
+    if (member->retired && now - member->since > config_.dead_kept_time)
+      old.push_back(member.get());
   }
   for (Member* member : old) forget(*member);
   table_.shuffle();

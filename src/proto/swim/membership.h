@@ -108,7 +108,7 @@ class Membership {
   Member* self_ = nullptr;
   bool leaving_ = false;  // we have said that we leave
   bool silent_ = false;
-  Incarnation accused_;   // the highest of ours that was accused while we were silent
+  Incarnation accused_;  // the highest of ours that was accused while we were silent
   std::uint64_t arrivals_ = 0;
   BroadcastQueue broadcasts_;
   Awareness awareness_;

@@ -41,9 +41,12 @@ MsgpackWriter& MsgpackWriter::real(double value) {
 MsgpackWriter& MsgpackWriter::raw(ConstBytes bytes) {
   const std::size_t size = bytes.size();
   // The old format has no str8 (d9): 32 bytes already take the 16-bit length.
-  if (size < 32) big(static_cast<std::uint8_t>(0xa0 | size), 0, 0);
-  else if (size <= 0xffff) big(0xda, size, 2);
-  else big(0xdb, size, 4);
+  if (size < 32)
+    big(static_cast<std::uint8_t>(0xa0 | size), 0, 0);
+  else if (size <= 0xffff)
+    big(0xda, size, 2);
+  else
+    big(0xdb, size, 4);
   out_.insert(out_.end(), bytes.begin(), bytes.end());
   return *this;
 }
@@ -118,11 +121,16 @@ ConstBytes MsgpackReader::raw() {
   const std::uint8_t t = tag();
   if (problem_) return {};
   std::size_t size = 0;
-  if (within(t, 0xa0, 0xbf)) size = t & 0x1f;
-  else if (t == 0xd9 || t == 0xc4) size = length(1);
-  else if (t == 0xda || t == 0xc5) size = length(2);
-  else if (t == 0xdb || t == 0xc6) size = length(4);
-  else fail(Drop::kMalformed);
+  if (within(t, 0xa0, 0xbf))
+    size = t & 0x1f;
+  else if (t == 0xd9 || t == 0xc4)
+    size = length(1);
+  else if (t == 0xda || t == 0xc5)
+    size = length(2);
+  else if (t == 0xdb || t == 0xc6)
+    size = length(4);
+  else
+    fail(Drop::kMalformed);
   const ConstBytes out = in_.take(size);
   if (!in_.ok()) fail(Drop::kTooShort);
   return out;
@@ -189,11 +197,21 @@ void MsgpackReader::skip(int depth) {
     case 0xc7: size = length(1) + 1; break;  // ext8, 16, 32: a type byte more
     case 0xc8: size = length(2) + 1; break;
     case 0xc9: size = length(4) + 1; break;
-    case 0xcc: case 0xd0: size = 1; break;
-    case 0xcd: case 0xd1: size = 2; break;
-    case 0xca: case 0xce: case 0xd2: size = 4; break;
-    case 0xcb: case 0xcf: case 0xd3: size = 8; break;
-    case 0xd4: case 0xd5: case 0xd6: case 0xd7: case 0xd8:
+    case 0xcc:
+    case 0xd0: size = 1; break;
+    case 0xcd:
+    case 0xd1: size = 2; break;
+    case 0xca:
+    case 0xce:
+    case 0xd2: size = 4; break;
+    case 0xcb:
+    case 0xcf:
+    case 0xd3: size = 8; break;
+    case 0xd4:
+    case 0xd5:
+    case 0xd6:
+    case 0xd7:
+    case 0xd8:
       size = (1u << (t - 0xd4)) + 1u;  // fixext
       break;
     default:

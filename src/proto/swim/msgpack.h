@@ -53,8 +53,10 @@ class MsgpackReader {
     for (std::size_t i = 0; i < count && !problem_; ++i) {
       const std::size_t field = is_array ? i : field_of(text(), names);
       if (problem_ || take_nil()) continue;
-      if (field < names.size()) read(field);
-      else skip(0);
+      if (field < names.size())
+        read(field);
+      else
+        skip(0);
     }
   }
 

@@ -11,8 +11,7 @@ Endpoint member_at(std::uint8_t last) { return {Address::v4(10, 0, 0, last), kDe
 
 // What m2 sends to have m3 pinged.
 ByteVector ask_to_ping(std::uint32_t seq, bool nack = true) {
-  return encode(
-      IndirectPing{SequenceNumber(seq), member_at(3), "m3", nack, member_at(2), "m2"});
+  return encode(IndirectPing{SequenceNumber(seq), member_at(3), "m3", nack, member_at(2), "m2"});
 }
 
 struct Sent {
@@ -385,7 +384,8 @@ TEST_F(ProbeTest, AMessageForTheNextProbeIsMadeThenAndGoesOnceInItsDatagram) {
   news = "late";
   run(3s);
   ASSERT_EQ(sent_count(MessageType::kUser), 1u);
-  const auto probe = std::ranges::find_if(sent, [](const Sent& s) { return s.find(MessageType::kPing); });
+  const auto probe =
+      std::ranges::find_if(sent, [](const Sent& s) { return s.find(MessageType::kPing); });
   const ByteVector* rider = probe->find(MessageType::kUser);
   ASSERT_NE(rider, nullptr);
   EXPECT_EQ(text_of(*rider), "late");

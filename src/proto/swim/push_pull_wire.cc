@@ -89,8 +89,10 @@ void write(const NodeState& state, ByteVector& out) {
   w.key("Incarnation").number(state.incarnation.value()).key("Meta").bytes(state.meta);
   w.key("Name").text(state.name).key("Port").number(state.endpoint.port);
   w.key("State").number(static_cast<std::uint64_t>(state.state)).key("Vsn");
-  if (state.vsn == kNoVsn) w.bytes({});
-  else w.bytes(state.vsn.wire());
+  if (state.vsn == kNoVsn)
+    w.bytes({});
+  else
+    w.bytes(state.vsn.wire());
 }
 
 void write_user(ConstBytes message, ByteVector& out) {
@@ -142,17 +144,23 @@ Result<bool, Drop> MessageScanner::scan_header(ConstBytes message) {
   switch (static_cast<MessageType>(message[0])) {
     case MessageType::kPushPull: {
       const auto header = read_header(r);
-      if (!header) problem = header.error();
-      else nodes_left_ = header->nodes, tail_bytes_ = header->user_state_bytes;
+      if (!header)
+        problem = header.error();
+      else
+        nodes_left_ = header->nodes, tail_bytes_ = header->user_state_bytes;
       break;
     }
     case MessageType::kUser: {
       const auto bytes = read_user_bytes(r);
-      if (!bytes) problem = bytes.error();
-      else tail_bytes_ = *bytes;
+      if (!bytes)
+        problem = bytes.error();
+      else
+        tail_bytes_ = *bytes;
       break;
     }
-    case MessageType::kCompress: header_bytes_max = kStreamBytesMax + kHeaderBytesMax; [[fallthrough]];
+    case MessageType::kCompress:
+      header_bytes_max = kStreamBytesMax + kHeaderBytesMax;
+      [[fallthrough]];
     case MessageType::kPing:
     case MessageType::kAck:
     case MessageType::kError:

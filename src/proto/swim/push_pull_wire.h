@@ -1,7 +1,8 @@
-// What only streams carry: the whole state of a member (push/pull), and user messages with a length.
+// What only streams carry: the whole state of a member (push/pull), and user messages with a
+// length.
 //
-//    06 | {Join, Nodes, UserStateLen} | Nodes x {Addr, Incarnation, Meta, Name, Port, State, Vsn} | raw
-//    08 | {UserMsgLen}                | raw
+//    06 | {Join, Nodes, UserStateLen} | Nodes x {Addr, Incarnation, Meta, Name, Port, State, Vsn} |
+//    raw 08 | {UserMsgLen}                | raw
 //
 //   ByteVector out;
 //   write(PushPullHeader{.join = true, .nodes = 2, .user_state_bytes = 0}, out);

@@ -25,8 +25,8 @@ Nanoseconds suspicion_timeout(std::uint32_t mult, std::size_t n, Nanoseconds int
 Nanoseconds push_pull_scaled(Nanoseconds interval, std::size_t n) {
   if (n <= kPushPullScaleThreshold) return interval;
   if (n > kPushPullLinear) return interval * static_cast<std::int64_t>(n) / kPushPullLinearShare;
-  const double doublings = std::log2(static_cast<double>(n)) -
-                           std::log2(static_cast<double>(kPushPullScaleThreshold));
+  const double doublings =
+      std::log2(static_cast<double>(n)) - std::log2(static_cast<double>(kPushPullScaleThreshold));
   return interval * (static_cast<std::int64_t>(std::ceil(doublings)) + 1);
 }
 

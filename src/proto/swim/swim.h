@@ -139,7 +139,17 @@ class Swim {
   // kProbe: the next round may begin. kAckTimeout: the direct ping of this round was not answered.
   // kAdopt: the member that joined us did not take our versions, so we take its.
   // kProbeEnd: nobody has answered. kLeave: enough waited for our leave to spread.
-  enum class Timer { kProbe, kAckTimeout, kProbeEnd, kGossip, kPushPull, kReconnect, kLeave, kAdopt, kCount };
+  enum class Timer {
+    kProbe,
+    kAckTimeout,
+    kProbeEnd,
+    kGossip,
+    kPushPull,
+    kReconnect,
+    kLeave,
+    kAdopt,
+    kCount
+  };
   struct Datagram {
     PathId path;
     Endpoint to;
@@ -164,8 +174,11 @@ class Swim {
     Endpoint endpoint;
     Vsn vsn;
     explicit OwnedAlive(const Alive& a)
-        : node(a.node), meta(to_vector(a.meta)), incarnation(a.incarnation),
-          endpoint(a.endpoint), vsn(a.vsn) {}
+        : node(a.node),
+          meta(to_vector(a.meta)),
+          incarnation(a.incarnation),
+          endpoint(a.endpoint),
+          vsn(a.vsn) {}
     Alive view() const { return {incarnation, node, endpoint, meta, vsn}; }
   };
   // Our pings outside the probe round, by the purpose of their answer.
@@ -175,15 +188,23 @@ class Swim {
     SequenceNumber asker_seq;
     bool nack = false;
   };
-  struct MoveCheck { OwnedAlive claim; };  // does a name still answer at its old address?
-  struct AppPing { std::string name; };
+  struct MoveCheck {
+    OwnedAlive claim;
+  };  // does a name still answer at its old address?
+  struct AppPing {
+    std::string name;
+  };
   struct Awaited {
     Instant start;
     std::variant<Relay, MoveCheck, AppPing> purpose;
   };
   struct Inbound {};
-  struct PushPull { bool join = false; };
-  struct StreamPing { SequenceNumber seq; };
+  struct PushPull {
+    bool join = false;
+  };
+  struct StreamPing {
+    SequenceNumber seq;
+  };
   struct Knock {};  // has a member that was gone come back?
   // Does the holder of our name still answer to it? Asked when a join at `via` showed it to us.
   struct HolderCheck {
@@ -196,8 +217,14 @@ class Swim {
     StreamReader reader;
     std::variant<Inbound, PushPull, StreamPing, Knock, HolderCheck, UserSend> purpose;
   };
-  struct RemoteOf { Endpoint peer; bool we_join = false; };  // whose state, and why we have it
-  struct AskedMerge { ByteVector body; RemoteOf of; };
+  struct RemoteOf {
+    Endpoint peer;
+    bool we_join = false;
+  };  // whose state, and why we have it
+  struct AskedMerge {
+    ByteVector body;
+    RemoteOf of;
+  };
   struct Received;  // where a datagram's messages go
 
   // swim_receive.cc
@@ -290,9 +317,9 @@ class Swim {
   Membership members_;
   BroadcastQueue rumors_;
   std::optional<Endpoint> vacated_;  // where our name was, and nobody answers to it
-  bool adopting_ = false;  // Config::adopt_versions, and nobody met yet
-  Vsn to_adopt_;           // while Timer::kAdopt runs
-  bool rumors_first_ = false;  // of the next packet, when both queues have something
+  bool adopting_ = false;            // Config::adopt_versions, and nobody met yet
+  Vsn to_adopt_;                     // while Timer::kAdopt runs
+  bool rumors_first_ = false;        // of the next packet, when both queues have something
   Timers<Timer> timers_;
   std::uint64_t arrivals_exchanged_ = 0;  // what members_.arrivals() was at our last push/pull
 
@@ -301,8 +328,8 @@ class Swim {
   Instant probe_tick_;
   bool tick_missed_ = false;  // a tick came while a round was running
   std::optional<ProbeRound> probe_;
-  std::function<ByteVector()> rider_;  // of the next probe
-  std::map<std::uint32_t, Awaited> awaited_;  // by our sequence number
+  std::function<ByteVector()> rider_;               // of the next probe
+  std::map<std::uint32_t, Awaited> awaited_;        // by our sequence number
   DeadlineQueue<std::uint32_t> awaited_deadlines_;  // of exactly those
 
   Instant gossip_epoch_;
@@ -317,7 +344,7 @@ class Swim {
   std::size_t inbound_ = 0;
   // Of others' streams, not complete; by host.
   Shares<Address> buffered_bytes_{{.all = kStreamsBufferedMax, .one = kHostBufferedMax}};
-  Instant notes_since_;             // a second that has seen notes_ notes
+  Instant notes_since_;  // a second that has seen notes_ notes
   std::size_t notes_ = 0;
   std::array<std::optional<Instant>, 2> misfit_told_;  // by others' dials, by ours
   std::uint32_t streams_made_ = 0;

@@ -55,8 +55,10 @@ void Swim::send_packet(PathId path, const Endpoint& to, std::vector<ByteVector> 
                        Framer::SealOptions seal) {
   if (datagrams_.size() >= kDatagramsMax) return count(Drop::kQueueFull);
   ByteVector message;
-  if (messages.size() == 1) message = std::move(messages[0]);
-  else write_compound(messages, message);
+  if (messages.size() == 1)
+    message = std::move(messages[0]);
+  else
+    write_compound(messages, message);
   datagrams_.push_back({path, to, std::move(message), seal});
 }
 

@@ -38,9 +38,11 @@ Member* Swim::next_target(Instant now) {
 
 void Swim::send_probe(Instant now, Member& target) {
   const Awareness& awareness = members_.awareness();
-  const Nanoseconds timeout = config_.scale_probe_timeout ? awareness.scaled(config_.probe_timeout)
-                                                          : config_.probe_timeout;
-  probe_ = ProbeRound{.target = target.name, .seq = next_seq(), .start = now,
+  const Nanoseconds timeout =
+      config_.scale_probe_timeout ? awareness.scaled(config_.probe_timeout) : config_.probe_timeout;
+  probe_ = ProbeRound{.target = target.name,
+                      .seq = next_seq(),
+                      .start = now,
                       .end = now + awareness.scaled(config_.probe_interval)};
   timers_.set(Timer::kAckTimeout, now + timeout);
   timers_.set(Timer::kProbeEnd, probe_->end);
@@ -67,14 +69,17 @@ void Swim::ask_others(Instant now) {
     const bool nack = other->vsn.can_nack();
     if (nack) ++probe_->nacks_expected;
     send(kSocket, other->endpoint,
-         encode(IndirectPing{.seq = probe_->seq, .target = target->endpoint, .node = target->name,
-                             .nack = nack, .source = config_.advertise,
+         encode(IndirectPing{.seq = probe_->seq,
+                             .target = target->endpoint,
+                             .node = target->name,
+                             .nack = nack,
+                             .source = config_.advertise,
                              .source_node = config_.name}));
   }
   if (config_.disable_tcp_pings || !target->vsn.can_tcp_ping()) return;
-  const auto stream = open_stream(now, target->endpoint,
-                                  encode(make_ping(probe_->seq, target->name)),
-                                  StreamPing{probe_->seq}, seal_for(*target).encryption_version);
+  const auto stream =
+      open_stream(now, target->endpoint, encode(make_ping(probe_->seq, target->name)),
+                  StreamPing{probe_->seq}, seal_for(*target).encryption_version);
   if (stream) stream_deadlines_.set(*stream, probe_->end);
 }
 

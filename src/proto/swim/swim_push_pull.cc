@@ -143,7 +143,8 @@ void Swim::handle_remote_state(Instant now, const PushPullReader& remote, ConstB
     }
   }
   if (const auto fits = check_remote(remote); !fits) {
-    return refuse_merge(of, JoinError::kVersions, fits.error() + "; ours: " + ranges_of(config_.vsn));
+    return refuse_merge(of, JoinError::kVersions,
+                        fits.error() + "; ours: " + ranges_of(config_.vsn));
   }
   if (!config_.ask_merge || !remote.header().join) {
     merge(now, of.peer, remote);
@@ -155,9 +156,13 @@ void Swim::handle_remote_state(Instant now, const PushPullReader& remote, ConstB
   AskMerge ask{.id = id};
   PushPullReader reader = remote;
   while (const auto node = reader.next()) {
-    ask.members.push_back({.name = std::string(node->name), .endpoint = node->endpoint,
-                           .state = node->state, .incarnation = node->incarnation,
-                           .meta = to_vector(node->meta), .vsn = node->vsn, .since = now});
+    ask.members.push_back({.name = std::string(node->name),
+                           .endpoint = node->endpoint,
+                           .state = node->state,
+                           .incarnation = node->incarnation,
+                           .meta = to_vector(node->meta),
+                           .vsn = node->vsn,
+                           .since = now});
   }
   asked_merge_.emplace(id, AskedMerge{to_vector(body), of});
   events_.push_back(std::move(ask));
@@ -215,9 +220,13 @@ std::optional<MemberInfo> Swim::holder_of_our_name(Instant now,
     const bool here = node->state == State::kAlive || node->state == State::kSuspect;
     if (!here || node->name != config_.name || node->endpoint == config_.advertise) continue;
     if (node->endpoint == vacated_) continue;
-    return MemberInfo{.name = std::string(node->name), .endpoint = node->endpoint,
-                      .state = node->state, .incarnation = node->incarnation,
-                      .meta = to_vector(node->meta), .vsn = node->vsn, .since = now};
+    return MemberInfo{.name = std::string(node->name),
+                      .endpoint = node->endpoint,
+                      .state = node->state,
+                      .incarnation = node->incarnation,
+                      .meta = to_vector(node->meta),
+                      .vsn = node->vsn,
+                      .since = now};
   }
   return std::nullopt;
 }
@@ -249,8 +258,10 @@ void Swim::take_name(Instant now, const HolderCheck& check) {
 }
 
 void Swim::refuse_merge(const RemoteOf& of, JoinError error, std::string why) {
-  if (of.we_join) events_.push_back(JoinFailed{of.peer, error, std::move(why)});
-  else events_.push_back(MergeRefused{of.peer, std::move(why)});
+  if (of.we_join)
+    events_.push_back(JoinFailed{of.peer, error, std::move(why)});
+  else
+    events_.push_back(MergeRefused{of.peer, std::move(why)});
 }
 
 void Swim::merge(Instant now, const Endpoint& from, PushPullReader remote) {

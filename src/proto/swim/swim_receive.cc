@@ -28,8 +28,10 @@ void Swim::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes
 void Swim::handle_message(Instant now, PathId path, const Endpoint& from, MessageType type,
                           ConstBytes body) {
   const auto with = [&](const auto& parsed, auto&& handle) {
-    if (parsed) handle(*parsed);
-    else count(parsed.error());
+    if (parsed)
+      handle(*parsed);
+    else
+      count(parsed.error());
   };
   switch (type) {
     case MessageType::kPing:
@@ -39,8 +41,7 @@ void Swim::handle_message(Instant now, PathId path, const Endpoint& from, Messag
                   [&](const IndirectPing& m) { handle_indirect_ping(now, path, from, m); });
     case MessageType::kAck:
       return with(Ack::parse(body), [&](const Ack& m) { handle_ack(now, m); });
-    case MessageType::kNack:
-      return with(Nack::parse(body), [&](const Nack& m) { handle_nack(m); });
+    case MessageType::kNack: return with(Nack::parse(body), [&](const Nack& m) { handle_nack(m); });
     case MessageType::kAlive:
       return with(Alive::parse(body), [&](const Alive& m) { handle_alive(now, from, m); });
     case MessageType::kSuspect:
@@ -48,9 +49,7 @@ void Swim::handle_message(Instant now, PathId path, const Endpoint& from, Messag
                   [&](const Suspect& m) { members_.apply(now, m, Reason::kGossip); });
     case MessageType::kDead:
       return with(Dead::parse(body), [&](const Dead& m) { members_.apply(now, m); });
-    case MessageType::kUser:
-      events_.push_back(UserMessage{to_vector(body), false, from});
-      return;
+    case MessageType::kUser: events_.push_back(UserMessage{to_vector(body), false, from}); return;
     default: return count(Drop::kUnknownType);
   }
 }
@@ -88,8 +87,8 @@ void Swim::handle_indirect_ping(Instant now, PathId path, const Endpoint& from,
   const Relay relay{path, says_where ? ping.source : from, ping.seq, ping.nack};
   const SequenceNumber seq = next_seq();
   // Lifeguard's paper: the nack goes at 80 % of the timeout; memberlist waits for all of it.
-  const Nanoseconds wait = config_.early_nack ? config_.probe_timeout * 4 / 5
-                                              : config_.probe_timeout;
+  const Nanoseconds wait =
+      config_.early_nack ? config_.probe_timeout * 4 / 5 : config_.probe_timeout;
   if (!await(now, seq, wait, {now, relay})) return;
   send(kSocket, target, encode(make_ping(seq, ping.node)));
 }
@@ -111,8 +110,10 @@ void Swim::handle_ack(Instant now, const Ack& ack) {
 }
 
 void Swim::handle_nack(const Nack& nack) {
-  if (probe_ && probe_->seq == nack.seq) ++probe_->nacks;
-  else count(Drop::kUnmatched);
+  if (probe_ && probe_->seq == nack.seq)
+    ++probe_->nacks;
+  else
+    count(Drop::kUnmatched);
 }
 
 bool Swim::signs(std::string_view name) const {
@@ -158,9 +159,12 @@ void Swim::handle_alive(Instant now, const Endpoint& from, Alive alive) {
   if (asked_alive_.size() == kAsksMax) return count(Drop::kQueueFull);
   const AskId id(++asks_made_);
   asked_alive_.emplace(id, OwnedAlive(alive));
-  MemberInfo info{.name = std::string(alive.node), .endpoint = alive.endpoint,
-                  .incarnation = alive.incarnation, .meta = to_vector(alive.meta),
-                  .vsn = alive.vsn, .since = now};
+  MemberInfo info{.name = std::string(alive.node),
+                  .endpoint = alive.endpoint,
+                  .incarnation = alive.incarnation,
+                  .meta = to_vector(alive.meta),
+                  .vsn = alive.vsn,
+                  .since = now};
   events_.push_back(AskAlive{id, std::move(info)});
 }
 

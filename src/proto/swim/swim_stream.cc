@@ -22,8 +22,7 @@ std::optional<StreamId> Swim::open_stream(Instant now, const Endpoint& to, Const
   return id;
 }
 
-Result<StreamId, Drop> Swim::send_reliable(Instant now, std::string_view name,
-                                           ConstBytes message) {
+Result<StreamId, Drop> Swim::send_reliable(Instant now, std::string_view name, ConstBytes message) {
   const Member* member = members_.table().find(name);
   if (member == nullptr) return Fail(Drop::kUnknownMember);
   if (message.empty()) return Fail(Drop::kEmpty);
@@ -32,8 +31,8 @@ Result<StreamId, Drop> Swim::send_reliable(Instant now, std::string_view name,
   if (message.size() > kStreamBytesMax / 2) return Fail(Drop::kTooLarge);
   ByteVector out;
   write_user(message, out);
-  const auto stream = open_stream(now, member->endpoint, out, UserSend{},
-                                  seal_for(*member).encryption_version);
+  const auto stream =
+      open_stream(now, member->endpoint, out, UserSend{}, seal_for(*member).encryption_version);
   if (!stream) return Fail(Drop::kQueueFull);
   return *stream;
 }
@@ -64,8 +63,10 @@ void Swim::handle_stream_data(Instant now, StreamId id, ConstBytes bytes) {
   if (inbound) buffered_bytes_.add(host, stream.reader.buffered_bytes());
   if (!complete) return refuse_stream(now, id, complete.error());
   if (!*complete) return;
-  if (std::holds_alternative<Inbound>(stream.purpose)) handle_request(now, id, stream);
-  else handle_reply(now, id, stream);
+  if (std::holds_alternative<Inbound>(stream.purpose))
+    handle_request(now, id, stream);
+  else
+    handle_reply(now, id, stream);
   arm_gossip(now);
 }
 

@@ -28,8 +28,10 @@ class Unfolder {
       return visitor_.on_message(type, body);
     }
     if (depth == kNestingMax) return visitor_.on_drop(Drop::kNested);
-    if (type == MessageType::kCompound) unfold_compound(body, depth + 1);
-    else unfold_compressed(body, depth + 1);
+    if (type == MessageType::kCompound)
+      unfold_compound(body, depth + 1);
+    else
+      unfold_compressed(body, depth + 1);
   }
 
  private:

@@ -315,8 +315,7 @@ TEST_F(Vector, 20LabelledDatagram) {
   ByteVector scratch;
   EXPECT_EQ(framer_with("red!", true).open_datagram(vectors["20"], scratch).error(),
             Drop::kWrongLabel);
-  EXPECT_EQ(framer_with("", true).open_datagram(vectors["20"], scratch).error(),
-            Drop::kWrongLabel);
+  EXPECT_EQ(framer_with("", true).open_datagram(vectors["20"], scratch).error(), Drop::kWrongLabel);
   EXPECT_EQ("f404626c7565" + sealed_again(vectors["20"].subspan(6), bytes_of("blue"), {}),
             hex("20"));
 }

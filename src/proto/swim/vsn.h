@@ -1,4 +1,5 @@
-// The protocol numbers that each member announces (memberlist "Vsn"), and whether they fit together.
+// The protocol numbers that each member announces (memberlist "Vsn"), and whether they fit
+// together.
 #pragma once
 #include <ginnel/result.h>
 

@@ -22,8 +22,10 @@ std::string_view name(MsgpackReader& r) { return r.text().substr(0, kNameBytesMa
 // A member that announced none is passed on with none: six zeros would make others refuse it.
 void write_vsn(const Vsn& vsn, MsgpackWriter& w) {
   w.key("Vsn");
-  if (vsn == kNoVsn) w.bytes({});
-  else w.bytes(vsn.wire());
+  if (vsn == kNoVsn)
+    w.bytes({});
+  else
+    w.bytes(vsn.wire());
 }
 
 Address address(MsgpackReader& r) { return Address::from_wire(r.raw()); }
@@ -98,8 +100,10 @@ Result<Ack, Drop> Ack::parse(ConstBytes body) {
   MsgpackReader r(body);
   Ack out;
   r.read_struct(kAckFields, [&](std::size_t field) {
-    if (field == 0) out.seq = SequenceNumber(r.number<std::uint32_t>());
-    else out.payload = r.raw();
+    if (field == 0)
+      out.seq = SequenceNumber(r.number<std::uint32_t>());
+    else
+      out.payload = r.raw();
   });
   return finish(r, out);
 }

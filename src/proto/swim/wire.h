@@ -1,5 +1,5 @@
-// The messages of hashicorp/memberlist (0.2.2, and HEAD of 2026-07): a type byte, then a msgpack map
-// with Go's field names as keys.
+// The messages of hashicorp/memberlist (0.2.2, and HEAD of 2026-07): a type byte, then a msgpack
+// map with Go's field names as keys.
 //
 //   ByteVector out;
 //   write(Ping{.seq = seq, .node = "b"}, out);              // appends
@@ -7,12 +7,13 @@
 //
 //    0      1
 //    +------+------------------------------------------------------------+
-//    | type | msgpack map: key, value, ... with keys in bytewise order   |   then, for kPushPull and
+//    | type | msgpack map: key, value, ... with keys in bytewise order   |   then, for kPushPull
+//    and
 //    +------+------------------------------------------------------------+   kUser, a raw tail
 //
 // Texts and spans are borrowed: from the message parsed, or from whoever writes. A span with
-// data() == nullptr is Go's nil slice, which has a form of its own on the wire. Bytes behind the map
-// are ignored, as Go does.
+// data() == nullptr is Go's nil slice, which has a form of its own on the wire. Bytes behind the
+// map are ignored, as Go does.
 #pragma once
 #include <ginnel/result.h>
 

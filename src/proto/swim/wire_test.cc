@@ -26,8 +26,13 @@ TEST(Wire, EveryTruncationOfEveryMessageIsTooShort) {
 
 TEST(Wire, UnknownKeysOfEveryTypeAreSkippedAndMissingOnesLeaveZero) {
   // {"x": [1, {"y": nil}, 1.5 (f64), ext8], "SeqNo": 7, "z": str8}
-  const ByteVector bytes = hex("83a1789401" "81a179c0" "cb3ff8000000000000" "c70201aabb"
-                               "a55365714e6f07" "a17ad90161");
+  const ByteVector bytes =
+      hex("83a1789401"
+          "81a179c0"
+          "cb3ff8000000000000"
+          "c70201aabb"
+          "a55365714e6f07"
+          "a17ad90161");
   const auto p = Ping::parse(bytes);
   ASSERT_TRUE(p);
   EXPECT_EQ(p->seq, SequenceNumber(7));

@@ -64,7 +64,7 @@ class Choice {
     std::optional<Instant> sent;
     std::optional<Instant> unanswered_since;
     Instant answered{};  // when the last answered one was sent
-    int answers = 0;  // in a row
+    int answers = 0;     // in a row
     Nanoseconds round_trip{};
 
     bool take_due(Instant now, Nanoseconds every);

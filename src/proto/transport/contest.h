@@ -22,7 +22,7 @@ namespace ginnel::transport {
 struct Flow {
   double arrived = 0;  // bytes
   double lost = 0;
-  bool is_paced = false;  // its sender stays below a policer's rate, once it has found that
+  bool is_paced = false;    // its sender stays below a policer's rate, once it has found that
   bool is_relayed = false;  // it may be lost behind the other end
   void add(const Flow& more) {
     arrived += more.arrived, lost += more.lost;

@@ -57,7 +57,8 @@ TEST(Attack, UnderLoadAWrongCookieGetsACookieAndNoSession) {
   world.device(1).set_under_load(true);
   world.begin(0);
   ByteVector initiation = last_of(world, 0, MessageType::kInitiation);
-  for (std::size_t i = 1; i <= kCookieBytes; ++i) initiation[initiation.size() - i] = std::byte{0x5a};
+  for (std::size_t i = 1; i <= kCookieBytes; ++i)
+    initiation[initiation.size() - i] = std::byte{0x5a};
   EXPECT_EQ(world.deliver(1, initiation).error(), Drop::kCookieDemanded);
   EXPECT_EQ(world.count(1, MessageType::kCookieReply), 1);
   EXPECT_EQ(world.count(1, MessageType::kResponse), 0);

@@ -58,9 +58,9 @@ struct PeerConfig {
   Nanoseconds rtt{};                   // 0: not known; only kOwnNode uses it
   Nanoseconds persistent_keepalive{};  // 0: off
   bool is_provisional = false;         // removed after provisional_time unless keep() is called
-  bool shares_key = false;  // another peer may have this key, too: who calls by it is the
-                            // one that shook hands by it last
-  Timestamp greatest_accepted;         // of an earlier run: older initiations are replays
+  bool shares_key = false;      // another peer may have this key, too: who calls by it is the
+                                // one that shook hands by it last
+  Timestamp greatest_accepted;  // of an earlier run: older initiations are replays
 };
 
 }  // namespace ginnel::wg

@@ -94,7 +94,7 @@ enum class PeerError : std::uint8_t {
   kTooMany,      // kPeersMax, or kProvisionalMax
   kReplayed,     // its initiation is not newer than PeerConfig::greatest_accepted
   kNoSuchToken,  // never given, answered before, or expired
-};               // all: state unchanged
+};  // all: state unchanged
 
 class Device {
  public:

@@ -10,14 +10,10 @@ Result<Opened, Drop> Device::open(Instant now, PathId path, const Endpoint& from
   if (!type) return Fail(type.error());
   const Arrival arrival{now, {path, from}};
   switch (*type) {
-    case MessageType::kInitiation:
-      return handle_initiation(arrival, datagram);
-    case MessageType::kResponse:
-      return handle_response(arrival, datagram);
-    case MessageType::kCookieReply:
-      return handle_cookie_reply(arrival, datagram);
-    case MessageType::kData:
-      return handle_data(arrival, datagram);
+    case MessageType::kInitiation: return handle_initiation(arrival, datagram);
+    case MessageType::kResponse: return handle_response(arrival, datagram);
+    case MessageType::kCookieReply: return handle_cookie_reply(arrival, datagram);
+    case MessageType::kData: return handle_data(arrival, datagram);
   }
   return Fail(Drop::kUnknownType);
 }

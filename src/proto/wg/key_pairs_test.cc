@@ -9,16 +9,15 @@ struct KeyPairsTest : ::testing::Test {
   static std::unique_ptr<KeyPair> make(Instant created, bool was_heard) {
     Rng rng = Rng::from_seed(1);
     const auto key = crypto::SymmetricKey::generate(rng);
-    auto out = std::make_unique<KeyPair>(
-        TransportKeys{key.clone(), key.clone()},
-        KeyPair::Init{.peer = PeerHandle(1),
-                      .local_index = ReceiverIndex(1),
-                      .remote_index = ReceiverIndex(1),
-                      .is_initiator = true,
-                      .created = created,
-                      .reject_after_time = 180s,
-                      .reject_after_messages = 1000,
-                      .activity = std::make_shared<Activity>()});
+    auto out = std::make_unique<KeyPair>(TransportKeys{key.clone(), key.clone()},
+                                         KeyPair::Init{.peer = PeerHandle(1),
+                                                       .local_index = ReceiverIndex(1),
+                                                       .remote_index = ReceiverIndex(1),
+                                                       .is_initiator = true,
+                                                       .created = created,
+                                                       .reject_after_time = 180s,
+                                                       .reject_after_messages = 1000,
+                                                       .activity = std::make_shared<Activity>()});
     if (was_heard) hear(*out);
     return out;
   }

@@ -17,7 +17,7 @@ class ReplayWindow {
   static constexpr std::uint64_t kWords = 128;  // a power of two
   // How far behind the greatest accepted counter one may be: one word is always being refilled.
   static constexpr std::uint64_t kBehindMax = (kWords - 1) * kWordBits;  // 8128
-  static constexpr std::uint64_t kFirstWords = 4;  // a power of two
+  static constexpr std::uint64_t kFirstWords = 4;                        // a power of two
 
   // True once per counter. False: seen before, or more than kBehindMax behind.
   bool accept(std::uint64_t counter);

@@ -13,14 +13,10 @@ constexpr std::uint32_t word_of(MessageType type) { return static_cast<std::uint
 
 bool size_fits(MessageType type, std::size_t size) {
   switch (type) {
-    case MessageType::kInitiation:
-      return size == kInitiationBytes;
-    case MessageType::kResponse:
-      return size == kResponseBytes;
-    case MessageType::kCookieReply:
-      return size == kCookieReplyBytes;
-    case MessageType::kData:
-      return size >= kDataOverheadBytes;
+    case MessageType::kInitiation: return size == kInitiationBytes;
+    case MessageType::kResponse: return size == kResponseBytes;
+    case MessageType::kCookieReply: return size == kCookieReplyBytes;
+    case MessageType::kData: return size >= kDataOverheadBytes;
   }
   return false;
 }

@@ -52,8 +52,8 @@ enum class LogFormat : std::uint8_t { kAuto, kJournald, kText, kJson };
 
 struct Config {
   struct Node {
-    std::string name;                // empty: the name of the host
-    std::optional<Endpoint> listen;  // nullopt: ports.h chooses
+    std::string name;                  // empty: the name of the host
+    std::optional<Endpoint> listen;    // nullopt: ports.h chooses
     std::optional<HubName> public_at;  // a port that was forwarded by hand; its key is never set
   } node;
   struct Network {
@@ -62,9 +62,9 @@ struct Config {
     std::optional<Nanoseconds> heartbeat;  // nullopt: 2 s to hubs, by use to peers
     Nanoseconds resolve_timeout = 10s;
     Nanoseconds retain = 30s;
-    std::string secret_file;                // empty: nodes join by token; relative as psk_file
-    std::optional<std::vector<Id>> allow;   // nullopt: everybody with a valid certificate
-    std::string proxy = "auto";             // a URL, "none", or that of the environment
+    std::string secret_file;               // empty: nodes join by token; relative as psk_file
+    std::optional<std::vector<Id>> allow;  // nullopt: everybody with a valid certificate
+    std::string proxy = "auto";            // a URL, "none", or that of the environment
     Connect connect = Connect::kOnDemand;
     WhenHubsLost when_hubs_lost = WhenHubsLost::kContinue;
   } network;
@@ -107,7 +107,7 @@ struct Config {
   };
   std::optional<Hub> hub;  // if it is set, this node is a hub
   struct Control {
-    std::string group;  // may use the daemon, besides its user; empty: nobody else
+    std::string group;                   // may use the daemon, besides its user; empty: nobody else
     std::vector<std::string> wg_admins;  // nodes that may let stock peers in here, and revoke them
   } control;
   struct Http {

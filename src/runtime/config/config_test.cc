@@ -244,9 +244,9 @@ TEST(Config, TwoWireguardPeersShareNothing) {
 // Such a route would lead the tunnel's own packets into the tunnel.
 TEST(Config, AWireguardPeerIsNoDefaultRoute) {
   for (const char* everything : {"0.0.0.0/0", "::/0"}) {
-    const std::string text =
-        "[[wireguard.peer]]\nname = \"a\"\nallowed_ips = [\"" + std::string(everything) +
-        "\"]\npublic_key = \"B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=\"\n";
+    const std::string text = "[[wireguard.peer]]\nname = \"a\"\nallowed_ips = [\"" +
+                             std::string(everything) +
+                             "\"]\npublic_key = \"B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=\"\n";
     EXPECT_THAT(problems(text)[0], HasSubstr("must not hold everything"));
   }
 }

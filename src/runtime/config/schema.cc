@@ -178,8 +178,9 @@ Wrong set_punch_enable(Config& c, const Value& v) {
   return std::nullopt;
 }
 Wrong set_link_repair(Config& c, const Value& v) {
-  return choose(c.link.repair, v.text, std::array{Choice{std::string_view("auto"), true},
-                                                  Choice{std::string_view("off"), false}});
+  return choose(
+      c.link.repair, v.text,
+      std::array{Choice{std::string_view("auto"), true}, Choice{std::string_view("off"), false}});
 }
 Wrong set_overhead_max(Config& c, const Value& v) {
   const auto share = parse_percent(v.text);
@@ -320,7 +321,8 @@ constexpr std::array kPeerKeys = {
 };
 
 constexpr std::array<std::string_view, 13> kSections = {
-    "node", "network", "tun", "dns", "routes", "portmap", "punch", "link", "gossip", "hub", "control", "http", "log"};
+    "node", "network", "tun", "dns",     "routes", "portmap", "punch",
+    "link", "gossip",  "hub", "control", "http",   "log"};
 
 // Remove a row when its feature exists.
 constexpr std::array kLacking = {
@@ -376,8 +378,7 @@ bool is_secret(std::string_view path) {
 std::optional<std::string_view> wrong_form(Form form, const Value& value) {
   const ValueType type = value.type;
   switch (form) {
-    case Form::kText:
-      return type == ValueType::kText ? std::nullopt : std::optional("a text");
+    case Form::kText: return type == ValueType::kText ? std::nullopt : std::optional("a text");
     case Form::kTexts:
       if (type == ValueType::kList && all_texts(value)) return std::nullopt;
       return "a list of texts";

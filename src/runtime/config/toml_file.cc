@@ -57,20 +57,13 @@ Value convert(const toml::node& node) {
 
 std::string_view type_name(ValueType type) {
   switch (type) {
-    case ValueType::kText:
-      return "a text";
-    case ValueType::kInteger:
-      return "a whole number";
-    case ValueType::kNumber:
-      return "a number with a fraction";
-    case ValueType::kBoolean:
-      return "true or false";
-    case ValueType::kList:
-      return "a list";
-    case ValueType::kTable:
-      return "a table";
-    case ValueType::kTime:
-      return "a date or time";
+    case ValueType::kText: return "a text";
+    case ValueType::kInteger: return "a whole number";
+    case ValueType::kNumber: return "a number with a fraction";
+    case ValueType::kBoolean: return "true or false";
+    case ValueType::kList: return "a list";
+    case ValueType::kTable: return "a table";
+    case ValueType::kTime: return "a date or time";
   }
   return "something else";
 }
@@ -119,10 +112,8 @@ std::string toml_string(std::string_view text) {
 
 std::string toml_text(const Value& value) {
   switch (value.type) {
-    case ValueType::kInteger:
-      return std::to_string(value.integer);
-    case ValueType::kBoolean:
-      return value.boolean ? "true" : "false";
+    case ValueType::kInteger: return std::to_string(value.integer);
+    case ValueType::kBoolean: return value.boolean ? "true" : "false";
     case ValueType::kList: {
       std::string out = "[";
       for (const Value& item : value.items) {
@@ -131,8 +122,7 @@ std::string toml_text(const Value& value) {
       }
       return out + "]";
     }
-    default:
-      return toml_string(value.text);
+    default: return toml_string(value.text);
   }
 }
 

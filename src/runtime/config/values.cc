@@ -109,8 +109,7 @@ bool is_host_name(std::string_view text) {
 
 bool is_node_name(std::string_view text) {
   return !text.empty() && text.size() <= 63 && text.front() != '-' && text.back() != '-' &&
-         std::ranges::all_of(
-             text, [](char c) { return is_lower(c) || is_digit(c) || c == '-'; });
+         std::ranges::all_of(text, [](char c) { return is_lower(c) || is_digit(c) || c == '-'; });
 }
 
 std::string node_name_from_host(std::string_view host) {

@@ -12,7 +12,6 @@
 #include <cstring>
 #include <utility>
 
-
 namespace ginnel::control_api {
 namespace {
 
@@ -22,7 +21,7 @@ Error not_running(const std::string& where) {
 Error went_away() { return {Errc::kNotRunning, "the daemon went away", "ginnel up"}; }
 // "group netops". Empty: only the socket's user and root may use it.
 std::string group_of_socket(const std::filesystem::path& path) {
-  struct stat info {};
+  struct stat info{};
   if (::stat(path.c_str(), &info) != 0 || info.st_gid == 0) return "";
   const group* entry = getgrgid(info.st_gid);
   return entry == nullptr ? "" : entry->gr_name;
@@ -33,8 +32,11 @@ Error connect_error(const std::filesystem::path& path, int number) {
   if (number != EACCES && number != EPERM) return not_running(path.string());
   std::error_code hidden;
   if (!std::filesystem::exists(path, hidden)) {
-    return {Errc::kPermission, path.string() + ": this folder is closed to you, so nobody can say "
-                               "whether a node runs there", "sudo ginnel status"};
+    return {Errc::kPermission,
+            path.string() +
+                ": this folder is closed to you, so nobody can say "
+                "whether a node runs there",
+            "sudo ginnel status"};
   }
   const std::string group = group_of_socket(path);
   return {Errc::kPermission, path.string() + ": you may not use the node that runs here",

@@ -84,8 +84,8 @@ std::optional<ByteVector> any_data_of(const Json& object) {
   return object.contains("data") || object.contains("data_b64") ? data_of(object) : ByteVector();
 }
 
-// JSON writes some characters in two bytes or in six. A large message full of them would fit into no
-// stream, and take seconds to write. False: base64 is shorter.
+// JSON writes some characters in two bytes or in six. A large message full of them would fit into
+// no stream, and take seconds to write. False: base64 is shorter.
 inline bool is_short_as_text(ConstBytes data) {
   constexpr std::size_t kSmallBytes = std::size_t{64} << 10;
   if (data.size() <= kSmallBytes) return true;

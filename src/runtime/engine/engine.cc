@@ -85,10 +85,9 @@ Result<void, Error> Engine::watch_sockets() {
   outbox_.emplace(*main_, probe_.get(), tcp());
   // If there are forwarding threads, one of them reads the main socket, and this thread only writes
   // to it.
-  auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_},
-                              [this](io::Ready ready) {
-                                if (ready.read) receive(*main_, kSocket);
-                              });
+  auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_}, [this](io::Ready ready) {
+    if (ready.read) receive(*main_, kSocket);
+  });
   if (!watched) return watched;
   return loop_->watch(probe_->fd(), {.read = true},
                       [this](io::Ready) { receive(*probe_, node::kProbeSocket); });

@@ -166,7 +166,7 @@ class Engine {
   std::function<void()> renewed_handler_;
   std::unique_ptr<io::EventLoop> loop_;
   std::unique_ptr<io::UdpSocket> main_;
-  std::unique_ptr<io::UdpSocket> probe_;  // node::kProbeSocket
+  std::unique_ptr<io::UdpSocket> probe_;       // node::kProbeSocket
   std::unique_ptr<carrier::Carrier> carrier_;  // null: link.tcp is "off"
   std::optional<SocketOutbox> outbox_;
   io::ReceiveBatch batch_{16};
@@ -185,7 +185,7 @@ class Engine {
   std::vector<std::uint64_t> stored_tickets_;    // to be told to the core when it is not busy
   std::vector<std::uint64_t> unstored_tickets_;  // the same
   std::int64_t wall_ahead_ns_ = 0;  // the wall clock minus the other one, as the core knows them
-  Nanoseconds slept_{};  // how long the machine has slept since it was booted
+  Nanoseconds slept_{};             // how long the machine has slept since it was booted
   bool leaving_ = false;
 };
 

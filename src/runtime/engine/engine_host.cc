@@ -77,9 +77,8 @@ void Engine::watch_hub_names() {
 // use that. Then it is an address of the host, if that is a public one.
 void Engine::tell_own_place(const std::vector<Endpoint>& endpoints) {
   const bool is_on_loopback = main_->local().address.is_loopback();
-  const auto place = std::ranges::find_if(endpoints, [&](const Endpoint& at) {
-    return at.address.is_loopback() == is_on_loopback;
-  });
+  const auto place = std::ranges::find_if(
+      endpoints, [&](const Endpoint& at) { return at.address.is_loopback() == is_on_loopback; });
   if (place != endpoints.end()) return node_->set_public_endpoint(io::now(), *place);
   const auto own = node_->place().reachable_at();
   if (endpoints.empty() || !own || own->address.is_private()) return;

@@ -50,8 +50,9 @@ void Engine::set_aside(std::string_view name) {
   const auto bytes = prepared_.store.get(name);
   if (bytes && *bytes) store({kept, **bytes, kNoTicket});
   tell({node::Notice::Level::kError, std::string(code_name(Errc::kFile)),
-        (prepared_.store.folder() / name).string() + " is damaged, and is not used; it is kept as " +
-            kept + ", and `ginnel hub restore` brings back that of a backup"});
+        (prepared_.store.folder() / name).string() +
+            " is damaged, and is not used; it is kept as " + kept +
+            ", and `ginnel hub restore` brings back that of a backup"});
 }
 
 }  // namespace ginnel::runtime

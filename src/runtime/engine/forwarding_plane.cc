@@ -33,10 +33,8 @@ void ForwardingPlane::receive() {
 
 void ForwardingPlane::take(Instant now, ControlItem& item) {
   switch (item.kind) {
-    case ControlItem::Kind::kReceived:
-      return control_.take(now, item.received());
-    case ControlItem::Kind::kTunPacket:
-      return node_.handle_tun_packet(now, item.bytes());
+    case ControlItem::Kind::kReceived: return control_.take(now, item.received());
+    case ControlItem::Kind::kTunPacket: return node_.handle_tun_packet(now, item.bytes());
     case ControlItem::Kind::kSendFailed:
       if (item.failure.why == io::SendError::kTooBig) {
         node_.handle_too_large(now, item.failure.to, item.failure.datagram_bytes);

@@ -86,7 +86,8 @@ void HubNames::run(const std::shared_ptr<Shared>& shared) {
     // kUrgentAgain.
     const auto over = [&] {
       const auto waited = std::chrono::steady_clock::now() - start;
-      return !shared->loop || shared->now || waited >= kAgain || (shared->urgent && waited >= kUrgentAgain);
+      return !shared->loop || shared->now || waited >= kAgain ||
+             (shared->urgent && waited >= kUrgentAgain);
     };
     while (!over()) {
       shared->changed.wait_until(lock, start + (shared->urgent ? kUrgentAgain : kAgain));

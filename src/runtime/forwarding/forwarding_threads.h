@@ -26,7 +26,7 @@
 namespace ginnel::forwarding {
 
 struct ForwardingOptions {
-  std::size_t relay_places = 0;  // how many nodes this hub can relay; 0: not a hub
+  std::size_t relay_places = 0;                  // how many nodes this hub can relay; 0: not a hub
   std::uint64_t relay_rate = relay::kUnlimited;  // bytes per second
   forward::Families families = {};
   // The most items of each thread that wait for control. At the limit new ones are dropped.

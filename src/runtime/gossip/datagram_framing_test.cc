@@ -25,7 +25,9 @@ TEST(DatagramFraming, WritesTheVectorOfTheWireDocument) {
   write_datagram_hello(7946, out);
   write_framed(bytes_of("ping"), out);
   write_framed(bytes_of("ack"), out);
-  EXPECT_EQ(to_hex(out), "67011f0a040070696e670300" "61636b");
+  EXPECT_EQ(to_hex(out),
+            "67011f0a040070696e670300"
+            "61636b");
 }
 
 TEST(DatagramFraming, ReadsTheSameHoweverTheStreamIsCut) {

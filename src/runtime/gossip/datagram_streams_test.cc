@@ -22,9 +22,11 @@ struct End {
                  [this](io::TcpStream stream, ConstBytes first) {
                    others.emplace_back(std::move(stream), to_vector(first));
                  }}) {
-    loop.watch(listener->fd(), {.read = true}, [this](io::Ready) {
-      while (auto stream = listener->accept()) streams.accepted(*std::move(stream));
-    }).value();
+    loop.watch(listener->fd(), {.read = true},
+               [this](io::Ready) {
+                 while (auto stream = listener->accept()) streams.accepted(*std::move(stream));
+               })
+        .value();
   }
   ~End() { loop.unwatch(listener->fd()); }
   Endpoint at() const { return listener->local(); }

@@ -5,14 +5,11 @@ namespace ginnel::gossip {
 Error drop_error(swim::Drop why, const std::string& what) {
   const std::string prefix = what.empty() ? "" : what + ": ";
   switch (why) {
-    case swim::Drop::kTooLarge:
-      return {Errc::kTooLarge, prefix + "too large", "send less"};
-    case swim::Drop::kEmpty:
-      return {Errc::kUsage, prefix + "there is nothing to send", ""};
+    case swim::Drop::kTooLarge: return {Errc::kTooLarge, prefix + "too large", "send less"};
+    case swim::Drop::kEmpty: return {Errc::kUsage, prefix + "there is nothing to send", ""};
     case swim::Drop::kUnknownMember:
       return {Errc::kUnknownPeer, prefix + "no such member", "ginnel members"};
-    default:
-      return {Errc::kWouldBlock, prefix + "too many are under way", "try again"};
+    default: return {Errc::kWouldBlock, prefix + "too many are under way", "try again"};
   }
 }
 

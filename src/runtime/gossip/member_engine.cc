@@ -108,8 +108,8 @@ Result<void, Error> MemberEngine::open_carrier(std::unique_ptr<io::UdpSocket> ud
       .on_stream = [this](io::TcpStream stream,
                           ConstBytes first) { accept(std::move(stream), first); }};
   if (!udp) {
-    datagrams_ = std::make_unique<DatagramStreams>(*loop_, config_.swim.advertise.port,
-                                                   std::move(handlers));
+    datagrams_ =
+        std::make_unique<DatagramStreams>(*loop_, config_.swim.advertise.port, std::move(handlers));
     return {};
   }
   auto over_udp = std::make_unique<UdpDatagrams>(*loop_, std::move(udp), std::move(handlers));

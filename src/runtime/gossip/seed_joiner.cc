@@ -13,17 +13,12 @@ namespace {
 
 Errc code_of(swim::JoinError error) {
   switch (error) {
-    case swim::JoinError::kUnreachable:
-      return Errc::kUnreachable;
-    case swim::JoinError::kTimeout:
-      return Errc::kTimeout;
-    case swim::JoinError::kVersions:
-      return Errc::kWrongApp;
+    case swim::JoinError::kUnreachable: return Errc::kUnreachable;
+    case swim::JoinError::kTimeout: return Errc::kTimeout;
+    case swim::JoinError::kVersions: return Errc::kWrongApp;
     case swim::JoinError::kRefused:
-    case swim::JoinError::kVetoed:
-      return Errc::kDenied;
-    case swim::JoinError::kBusy:
-      return Errc::kWouldBlock;
+    case swim::JoinError::kVetoed: return Errc::kDenied;
+    case swim::JoinError::kBusy: return Errc::kWouldBlock;
   }
   return Errc::kInternal;
 }

@@ -29,7 +29,7 @@ Error folder_error(const std::filesystem::path& folder, int number) {
 // may keep it anyway, so this is not a guarantee.
 void overwrite(const std::filesystem::path& path) {
   const io::Fd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW));
-  struct stat info {};
+  struct stat info{};
   if (!fd || ::fstat(fd.get(), &info) != 0 || !S_ISREG(info.st_mode)) return;
   const ByteVector zeros(
       std::min<std::size_t>(static_cast<std::size_t>(info.st_size), kStateBytesMax));

@@ -92,7 +92,8 @@ Result<Identity, Error> new_identity(const control::Token& token, const Places& 
 
 std::string list_literal(const std::vector<std::string>& texts) {
   std::string out;
-  for (const std::string& text : texts) out += (out.empty() ? "" : ", ") + config::toml_string(text);
+  for (const std::string& text : texts)
+    out += (out.empty() ? "" : ", ") + config::toml_string(text);
   return "[" + out + "]";
 }
 

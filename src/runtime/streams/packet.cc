@@ -23,7 +23,8 @@ std::optional<Packet> receive_packet(int fd, Bytes room, bool& gone) {
   for (int errors = 0;;) {
     const ssize_t size = recv(fd, room.data(), room.size(), MSG_DONTWAIT);
     if (size > 0) {
-      return Packet{static_cast<Kind>(room[0]), room.subspan(1, static_cast<std::size_t>(size) - 1)};
+      return Packet{static_cast<Kind>(room[0]),
+                    room.subspan(1, static_cast<std::size_t>(size) - 1)};
     }
     if (size < 0 && errno == EINTR) continue;
     // The other side closed the connection with unread packets. The kernel reports this error once,

@@ -23,9 +23,7 @@ inline crypto::SipKey sip_key(std::uint8_t n) {
 inline Address v4_of(int node) {
   return Address::v4(10, 66, 0, static_cast<std::uint8_t>(node + 1));
 }
-inline Address v6_of(int node) {
-  return *Address::parse("fd66::" + std::to_string(node + 1));
-}
+inline Address v6_of(int node) { return *Address::parse("fd66::" + std::to_string(node + 1)); }
 inline Endpoint endpoint_of(int node) {
   return {Address::v4(192, 0, 2, static_cast<std::uint8_t>(node + 1)), 7700};
 }

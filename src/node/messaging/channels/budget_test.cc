@@ -106,7 +106,7 @@ class BudgetTest : public ::testing::Test {
   Budget node_{kNodeBytes};
   std::vector<std::unique_ptr<Peer>> peers_;
   std::size_t carried_ = 0;  // bytes, in both directions
-  bool takes_ = true;  // the node's programs read what comes
+  bool takes_ = true;        // the node's programs read what comes
 };
 
 // No budget counts what one of our own lanes receives, and nobody would read it.

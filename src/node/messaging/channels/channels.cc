@@ -19,8 +19,7 @@ bool is_acknowledgement(control::ControlType type) {
 
 }  // namespace
 
-Channels::Channels(const Options& options, Budget& budget)
-    : options_(options), budget_(budget) {}
+Channels::Channels(const Options& options, Budget& budget) : options_(options), budget_(budget) {}
 
 SendLane* Channels::find_lane(const LaneKey& key) const {
   const auto known = out_by_key_.find(key);
@@ -231,7 +230,8 @@ std::optional<Instant> Channels::next_timeout() const {
   auto out = earlier(stall_look_, path_ ? path_->next_timeout() : std::nullopt);
   if (acks_held_ms_ > 0) out = earlier(out, acked_at_ + acks_held_ms_ * 1ms);
   if (control_) {
-    out = earlier(out, earlier(control_->out.kcp().next_timeout(), control_->in.kcp().next_timeout()));
+    out = earlier(out,
+                  earlier(control_->out.kcp().next_timeout(), control_->in.kcp().next_timeout()));
   }
   for (const auto& [number, lane] : out_) out = earlier(out, lane->kcp().next_timeout());
   for (const auto& [number, lane] : in_) out = earlier(out, lane->kcp().next_timeout());

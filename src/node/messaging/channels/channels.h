@@ -183,8 +183,8 @@ class Channels {
     const std::size_t size = poll_acks(now, room);
     return size > 0 ? size : poll_data(now, room);
   }
-  // The same in two steps, acknowledgements first: they are not paced. `paced_trip`: the round trip,
-  // if the other end is paced.
+  // The same in two steps, acknowledgements first: they are not paced. `paced_trip`: the round
+  // trip, if the other end is paced.
   std::size_t poll_acks(Instant now, Bytes room, Nanoseconds paced_trip = 0ns);
   std::size_t poll_data(Instant now, Bytes room);
   // Data waits that has never been sent.
@@ -307,17 +307,17 @@ class Channels {
   std::map<std::uint32_t, std::unique_ptr<SendLane>> out_;
   std::map<LaneKey, std::uint32_t> out_by_key_;
   std::uint32_t stream_lanes_ = 0;  // of out_
-  std::uint32_t next_lane_ = 1;   // no number is used twice
+  std::uint32_t next_lane_ = 1;     // no number is used twice
   IncomingMap in_;
   SeenLanes seen_;  // lanes of the peer that are, or were, in in_
   // The lanes of out_ that were served last: one prompt, one bulk. The next one is served first.
   std::array<std::uint32_t, 2> last_served_{};
-  std::uint32_t turn_ = 0;             // counts frames of channels
+  std::uint32_t turn_ = 0;                // counts frames of channels
   mutable std::uint32_t last_first_ = 0;  // the lane that first_of() found last; 0: none
-  std::optional<Instant> stall_look_;  // set: a message of in_ may be unfinished
-  std::unique_ptr<PathWindow> path_;   // for all our lanes together; null: not used yet
-  std::unique_ptr<Ids> ids_;           // null: there are none
-  std::list<Event> events_;  // not a deque, which is large while it is empty
+  std::optional<Instant> stall_look_;     // set: a message of in_ may be unfinished
+  std::unique_ptr<PathWindow> path_;      // for all our lanes together; null: not used yet
+  std::unique_ptr<Ids> ids_;              // null: there are none
+  std::list<Event> events_;               // not a deque, which is large while it is empty
   Instant next_shrink_{};
   // Results that are stored, since a node asks all its channels often, and few of them change.
   mutable std::optional<std::optional<Instant>> due_;  // next_timeout(), once asked
@@ -325,12 +325,12 @@ class Channels {
   mutable std::optional<std::size_t> outstanding_;     // outstanding_messages(), once asked
   bool is_quiet_ = false;                              // no lane has data that may be sent now
   bool has_ack_maps_ = false;
-  std::uint8_t acks_held_ms_ = 0;     // after acked_at_; 0: none are held
-  bool holds_bulk_ = false;           // this one and the next two as in Way
+  std::uint8_t acks_held_ms_ = 0;  // after acked_at_; 0: none are held
+  bool holds_bulk_ = false;        // this one and the next two as in Way
   std::optional<pace::Share> share_;
   std::uint16_t frame_bytes_ = kSmallFrameBytes;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // so far: segments keep their size
-  Instant acked_at_;                  // acknowledgements were sent last
+  Instant acked_at_;                                  // acknowledgements were sent last
 };
 
 }  // namespace ginnel::node

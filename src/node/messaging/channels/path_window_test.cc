@@ -15,11 +15,11 @@ using Urgency = PathWindow::Urgency;
 constexpr std::size_t kPacket = 1200;
 
 struct NarrowPath {
-  std::uint64_t rate = 0;  // bytes per second
-  Nanoseconds length{};    // round trip without a queue
-  int loses_one_in = 0;    // 0: none
-  Nanoseconds together{};  // the other end answers only so often
-  int holds_one_in = 0;    // it comes a round trip late, and those behind it wait
+  std::uint64_t rate = 0;    // bytes per second
+  Nanoseconds length{};      // round trip without a queue
+  int loses_one_in = 0;      // 0: none
+  Nanoseconds together{};    // the other end answers only so often
+  int holds_one_in = 0;      // it comes a round trip late, and those behind it wait
   bool is_over_tcp = false;  // a "lost" packet is a needless repetition
 
   PathWindow window{};

@@ -105,9 +105,7 @@ class ReceiveLane {
     const std::size_t most = receiver.has_holes() ? kLossyWindowMax : kChannelWindowMax;
     return std::min({receiver.held_bytes() + room, most, std::size_t{window_max_}});
   }
-  std::size_t readable() const {
-    return kcp_.live() ? kcp_.live()->next_size().value_or(0) : 0;
-  }
+  std::size_t readable() const { return kcp_.live() ? kcp_.live()->next_size().value_or(0) : 0; }
   bool charge_whole() {
     const std::size_t whole = stream_.whole_bytes();
     if (whole <= charged_) return true;

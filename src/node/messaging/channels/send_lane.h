@@ -109,8 +109,8 @@ class SendLane {
   LaneKcp kcp_;
   std::list<Queued> queued_;  // messages whose last byte is not known to have arrived
   std::list<Queued>::iterator next_ = queued_.end();  // the first one not completely in KCP
-  std::uint64_t given_;        // stream bytes that KCP took, with the opening
-  std::uint64_t accepted_;     // bytes of the stream; given_ <= accepted_
+  std::uint64_t given_;                 // stream bytes that KCP took, with the opening
+  std::uint64_t accepted_;              // bytes of the stream; given_ <= accepted_
   std::size_t outstanding_ = 0;         // not arrived, as of the last pump
   std::size_t charged_ = 0;             // the messages of which these are a part, whole
   std::optional<std::size_t> blocked_;  // the smallest message for which there was no room

@@ -9,12 +9,9 @@ namespace ginnel::path::testing {
 
 Nat::Key Nat::key_of(const Endpoint& inside, const Endpoint& to) const {
   switch (options_.mapping) {
-    case Mapping::kAdm:
-      return {inside, {to.address, 0}};
-    case Mapping::kApdm:
-      return {inside, to};
-    default:
-      return {inside, {}};
+    case Mapping::kAdm: return {inside, {to.address, 0}};
+    case Mapping::kApdm: return {inside, to};
+    default: return {inside, {}};
   }
 }
 

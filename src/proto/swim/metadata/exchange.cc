@@ -60,8 +60,8 @@ void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
     return;
   }
   answers_.add(std::string(message.from));
-  send(now, message.from, same ? encode(Same{own_name()})
-                               : encode(Branches{store_.branches(), own_name()}));
+  send(now, message.from,
+       same ? encode(Same{own_name()}) : encode(Branches{store_.branches(), own_name()}));
 }
 
 void Metadata::handle(Instant, const Endpoint&, const Same&) { timers_.stop(Timer::kCatchUp); }

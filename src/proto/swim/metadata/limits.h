@@ -6,7 +6,7 @@
 
 namespace ginnel::swim::metadata {
 
-inline constexpr std::size_t kKeyBytesMax = 512;      // a key's name, without its space and owner
+inline constexpr std::size_t kKeyBytesMax = 512;  // a key's name, without its space and owner
 inline constexpr std::size_t kValueBytesMax = 1u << 20;
 // Rows, with deleted ones. At the limit new keys are refused, our own and those from others.
 inline constexpr std::size_t kRowsMax = 65'536;

@@ -8,9 +8,7 @@ namespace {
 
 constexpr Nanoseconds kPullTimeout = 10s;  // then we react to a new announcement of it
 
-Refusal refusal_of(Merge merge) {
-  return merge == Merge::kFull ? Refusal::kFull : Refusal::kClock;
-}
+Refusal refusal_of(Merge merge) { return merge == Merge::kFull ? Refusal::kFull : Refusal::kClock; }
 
 }  // namespace
 
@@ -64,8 +62,8 @@ void Metadata::tell(const Change& change) {
     ++events_lost_;
     return;
   }
-  events_.push_back({*Key::from_wire(change.key),
-                     {change.time, std::string(change.writer)}, change.deleted});
+  events_.push_back(
+      {*Key::from_wire(change.key), {change.time, std::string(change.writer)}, change.deleted});
 }
 
 // ---- the application ----
@@ -83,8 +81,7 @@ Result<Version, Refusal> Metadata::erase(Instant now, const Key& key,
 }
 
 Result<Version, Refusal> Metadata::write(Instant now, const Key& key, bool deleted,
-                                         ConstBytes value,
-                                         const std::optional<Version>& if_seen) {
+                                         ConstBytes value, const std::optional<Version>& if_seen) {
   if (key.name.size() > kKeyBytesMax) return Fail(Refusal::kTooLarge);
   const bool foreign = key.space == Space::kOwn && key.owner != own_name();
   if (!key.is_valid() || foreign) return Fail(Refusal::kMalformed);
@@ -100,8 +97,10 @@ Result<Version, Refusal> Metadata::write(Instant now, const Key& key, bool delet
   const Merge merge = store_.apply(now, change);
   if (merge != Merge::kApplied) return Fail(refusal_of(merge));
   if (key.space == Space::kOwn) {
-    if (deleted) own_.erase(wire);
-    else own_.insert_or_assign(wire, to_vector(value));
+    if (deleted)
+      own_.erase(wire);
+    else
+      own_.insert_or_assign(wire, to_vector(value));
   }
   tell(change);
   pass_on(now, change);
@@ -207,8 +206,8 @@ void Metadata::renew_own(Instant now) {
   std::vector<std::pair<Key, ByteVector>> due;
   for (const auto& [wire, value] : own_) {
     const Row* row = store_.find(wire);
-    const bool fresh = row != nullptr &&
-                       !store_.clock().is_older(now, row->version.time, kRenewTime);
+    const bool fresh =
+        row != nullptr && !store_.clock().is_older(now, row->version.time, kRenewTime);
     if (!fresh) due.emplace_back(*Key::from_wire(wire), value);
   }
   for (const auto& [key, value] : due) (void)put(now, key, value, std::nullopt);

@@ -83,8 +83,8 @@ class Metadata {
   // False until a member that was met has answered our first digest.
   bool is_caught_up() const { return !timers_.is_set(Timer::kCatchUp); }
   std::uint64_t refused(Merge why) const { return refused_[static_cast<std::size_t>(why)]; }
-  std::uint64_t unreadable() const { return unreadable_; }  // messages that we could not read
-  std::uint64_t unanswered() const { return unanswered_; }  // at a limit, or the asker is unknown
+  std::uint64_t unreadable() const { return unreadable_; }    // messages that we could not read
+  std::uint64_t unanswered() const { return unanswered_; }    // at a limit, or the asker is unknown
   std::uint64_t differences() const { return differences_; }  // roots of others that were not ours
   std::uint64_t events_lost() const { return events_lost_; }
 

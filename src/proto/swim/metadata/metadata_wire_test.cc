@@ -59,10 +59,23 @@ TEST(MetadataWire, NoPieceOfAMessageIsAMessage) {
 TEST(MetadataWire, TheVectorsOfTheSpecification) {
   const auto messages = one_of_each();
   EXPECT_EQ(to_hex(messages[0]),
-            "6701000200050008070605040302010500000001" "6b" "616c696365" "76616c7565");
-  EXPECT_EQ(to_hex(messages[2]), "6703" "1817161514131211" "01" "0300626f62");
-  EXPECT_EQ(to_hex(messages[3]), "6704" "0300626f62");
-  EXPECT_EQ(to_hex(messages[6]), "670702000000" "0100000000000000" "0200000000000000" "0300626f62");
+            "6701000200050008070605040302010500000001"
+            "6b"
+            "616c696365"
+            "76616c7565");
+  EXPECT_EQ(to_hex(messages[2]),
+            "6703"
+            "1817161514131211"
+            "01"
+            "0300626f62");
+  EXPECT_EQ(to_hex(messages[3]),
+            "6704"
+            "0300626f62");
+  EXPECT_EQ(to_hex(messages[6]),
+            "670702000000"
+            "0100000000000000"
+            "0200000000000000"
+            "0300626f62");
 }
 
 // Changes one field at a time in the rumor of the vector above.

@@ -25,8 +25,7 @@ Error refusal_error(Refusal refusal, const Key& key) {
     case Refusal::kChanged:
       return {Errc::kChanged, what + ": it is not the version that was seen",
               "ginnel kv get --json shows the present one"};
-    case Refusal::kUnknownKey:
-      return {Errc::kUnknownKey, what + ": there is none", "ginnel kv ls"};
+    case Refusal::kUnknownKey: return {Errc::kUnknownKey, what + ": there is none", "ginnel kv ls"};
     case Refusal::kClock:
       return {Errc::kUsage, what + ": this machine's clock was put back by more than 5 minutes",
               "set the clock, and restart the member"};

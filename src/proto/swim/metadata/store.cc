@@ -34,13 +34,10 @@ std::string share_of(const Change& change, const Row* row) {
   return change.proven ? std::string(change.writer) : "";
 }
 
-bool is_own(std::string_view wire_key) {
-  return wire_key[0] == static_cast<char>(Space::kOwn);
-}
+bool is_own(std::string_view wire_key) { return wire_key[0] == static_cast<char>(Space::kOwn); }
 
 bool is_foreign(const Change& change) {
-  return is_own(change.key) &&
-         change.key.substr(1, change.key.find('\0', 1) - 1) != change.writer;
+  return is_own(change.key) && change.key.substr(1, change.key.find('\0', 1) - 1) != change.writer;
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ struct Row {
   std::string key;  // as on the wire
   Version version;
   bool deleted = false;
-  ByteVector value;  // empty when deleted
+  ByteVector value;        // empty when deleted
   std::uint64_t hash = 0;  // of all above
   ByteVector signature;    // of the writer; empty: none
   std::string share;       // whose room it takes; empty: that of all who are not proven
@@ -42,11 +42,11 @@ struct Change {
 
 enum class Merge : std::uint8_t {
   kApplied,
-  kKnown,   // we have this one or a later one
-  kAhead,   // its time is in the future
-  kExpired, // deleted, or a member's own, and so old that we have forgotten it
-  kForeign, // a member's own row, written by another
-  kFull,    // no room
+  kKnown,    // we have this one or a later one
+  kAhead,    // its time is in the future
+  kExpired,  // deleted, or a member's own, and so old that we have forgotten it
+  kForeign,  // a member's own row, written by another
+  kFull,     // no room
 };
 
 class Store {
@@ -93,7 +93,7 @@ class Store {
   void fold(std::uint64_t hash, const Row& row);
 
   Clock clock_;
-  std::map<std::uint64_t, Row> rows_;  // by the key's hash
+  std::map<std::uint64_t, Row> rows_;                        // by the key's hash
   std::set<std::pair<std::uint64_t, std::uint64_t>> aging_;  // (time, hash) of rows that age
   // The exclusive or of the rows' hashes, so that adding and removing a row are the same operation.
   std::array<std::uint64_t, kBranches> branches_{};

@@ -9,9 +9,7 @@ namespace {
 
 constexpr Instant kNow{1'000'000'000'000'000};
 
-std::string common(std::string_view name) {
-  return Key{.name = std::string(name)}.wire();
-}
+std::string common(std::string_view name) { return Key{.name = std::string(name)}.wire(); }
 
 Merge apply(Store& store, std::string_view key, std::uint64_t time, std::string_view writer,
             std::string_view value, bool deleted = false) {

@@ -15,9 +15,7 @@ std::uint64_t unsigned_of(Wall wall) {
 
 }  // namespace
 
-std::string Version::text() const {
-  return time == 0 ? "0" : std::to_string(time) + "@" + writer;
-}
+std::string Version::text() const { return time == 0 ? "0" : std::to_string(time) + "@" + writer; }
 
 std::optional<Version> Version::parse(std::string_view text) {
   if (text == "0") return Version{};

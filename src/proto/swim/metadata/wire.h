@@ -33,7 +33,9 @@ enum class Kind : std::uint8_t {
 };
 
 // One change. Every member that did not know it passes it on.
-struct Rumor { Change change; };
+struct Rumor {
+  Change change;
+};
 // Announces a change that is too large for a rumor: `from` has the value.
 struct Announce {
   Change change;  // without its value
@@ -45,7 +47,9 @@ struct Root {
   bool answer_wanted = false;  // also if our hash is the same
   std::string_view from;
 };
-struct Same { std::string_view from; };  // to a Root
+struct Same {
+  std::string_view from;
+};  // to a Root
 // "I hold something else": the hash of each branch. The answer to a Root.
 struct Branches {
   std::array<std::uint64_t, Store::kBranches> hashes{};

@@ -2,8 +2,8 @@
 // member, such that the distance between two members estimates their round trip.
 //
 //   CoordinateClient client;
-//   client.update("a", other, 3ms);     // of an ack: where the other said it is, and how long it took
-//   to_payload(client.coordinate());    // what our acks carry
+//   client.update("a", other, 3ms);     // of an ack: where the other said it is, and how long it
+//   took to_payload(client.coordinate());    // what our acks carry
 //
 // Sources: serf a24f620, coordinate/{client,config,coordinate}.go.
 #pragma once

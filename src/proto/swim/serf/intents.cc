@@ -15,13 +15,9 @@ bool Intents::update(std::string_view name, const Status& status) {
   return true;
 }
 
-bool Intents::apply(const JoinIntent& intent) {
-  return update(intent.node, {intent.ltime, false});
-}
+bool Intents::apply(const JoinIntent& intent) { return update(intent.node, {intent.ltime, false}); }
 
-bool Intents::apply(const LeaveIntent& intent) {
-  return update(intent.node, {intent.ltime, true});
-}
+bool Intents::apply(const LeaveIntent& intent) { return update(intent.node, {intent.ltime, true}); }
 
 bool Intents::is_leaving(std::string_view name) const {
   const auto it = statuses_.find(name);

@@ -46,7 +46,8 @@ KeyOutcome apply(KeyOp op, ConstBytes key, KeyRing& ring) {
   }
   if (op == KeyOp::kList) {
     out.response.result = true;
-    for (std::size_t i = 0; i < ring.size(); ++i) out.response.keys.push_back(crypto::to_base64(ring.key(i)));
+    for (std::size_t i = 0; i < ring.size(); ++i)
+      out.response.keys.push_back(crypto::to_base64(ring.key(i)));
     out.response.primary_key = out.response.keys.front();
     return out;
   }

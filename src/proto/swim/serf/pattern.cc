@@ -101,8 +101,9 @@ class PatternParser {
       case 's': range('\t', '\n'), range('\f', '\r'), out.set(' '); break;
       default:
         // Other letters and digits mean things that are not read here.
-        failed_ = failed_ || std::string_view("0123456789abcdefghijklmnopqrstuvwxyz"
-                                              "ABCDEFGHIJKLMNOPQRSTUVWXYZ")
+        failed_ = failed_ || std::string_view(
+                                 "0123456789abcdefghijklmnopqrstuvwxyz"
+                                 "ABCDEFGHIJKLMNOPQRSTUVWXYZ")
                                      .find(escaped) != std::string_view::npos;
         out.set(static_cast<unsigned char>(escaped));
     }
@@ -115,8 +116,8 @@ class PatternParser {
     for (bool first = true; more() && (first || peek() != ']'); first = false) {
       const char low = peek();
       if (low == '[' && at_ + 1 < text_.size() && text_[at_ + 1] == ':') return fail();
-      const bool range = low != '\\' && at_ + 2 < text_.size() && text_[at_ + 1] == '-' &&
-                         text_[at_ + 2] != ']';
+      const bool range =
+          low != '\\' && at_ + 2 < text_.size() && text_[at_ + 1] == '-' && text_[at_ + 2] != ']';
       if (!range) {
         out |= one();
         continue;

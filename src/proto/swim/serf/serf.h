@@ -25,15 +25,38 @@ namespace ginnel::swim::serf {
 
 using QueryNumber = StrongInt<struct QueryNumberTag, std::uint32_t>;
 
-struct EventArrived { std::string name; ByteVector payload; Ltime ltime = 0; };
-struct QueryArrived { std::string name; ByteVector payload; Ltime ltime = 0; std::string from; };
+struct EventArrived {
+  std::string name;
+  ByteVector payload;
+  Ltime ltime = 0;
+};
+struct QueryArrived {
+  std::string name;
+  ByteVector payload;
+  Ltime ltime = 0;
+  std::string from;
+};
 // Of a query of ours; each member acknowledges and answers once.
-struct QueryAck { QueryNumber query; std::string from; };
-struct QueryAnswer { QueryNumber query; std::string from; ByteVector payload; };
-struct QueryDone { QueryNumber query; };  // its time is over
-struct KeyChanged { KeyOp op = KeyOp::kList; std::string fingerprint; };  // of our own ring
+struct QueryAck {
+  QueryNumber query;
+  std::string from;
+};
+struct QueryAnswer {
+  QueryNumber query;
+  std::string from;
+  ByteVector payload;
+};
+struct QueryDone {
+  QueryNumber query;
+};  // its time is over
+struct KeyChanged {
+  KeyOp op = KeyOp::kList;
+  std::string fingerprint;
+};  // of our own ring
 // A failed member counts as left from now on, because another member announced its leave.
-struct CalledLeft { std::string name; };
+struct CalledLeft {
+  std::string name;
+};
 
 using SerfEvent = std::variant<EventArrived, QueryArrived, QueryAck, QueryAnswer, QueryDone,
                                KeyChanged, CalledLeft>;
@@ -98,9 +121,7 @@ class Serf {
   void refresh_user_state();
 
   void handle_timeout(Instant now);
-  std::optional<Instant> next_timeout() const {
-    return earlier(deadlines_.next(), unsaid_.next());
-  }
+  std::optional<Instant> next_timeout() const { return earlier(deadlines_.next(), unsaid_.next()); }
   std::optional<SerfEvent> poll_event();
   std::uint64_t dropped() const { return dropped_; }  // messages that were no serf messages
 

@@ -24,10 +24,16 @@ Result<QueryNumber, Drop> Serf::query(Instant now, std::string_view name, ConstB
   for (const auto& [tag, pattern] : options.tags) filters.push_back(tag_filter(tag, pattern));
   if (filters.size() > kFiltersMax) return Fail(Drop::kTooLarge);
   const std::size_t n = swim_.alive_count();
-  Query query{.ltime = queries_seen_.clock().time(), .id = rng_.u32(),
-              .source = swim_.config().advertise, .source_node = own_name(), .filters = {},
-              .flags = options.ack ? kFlagAck : 0, .relay_factor = options.relay_factor,
-              .timeout = options.timeout, .name = name, .payload = payload};
+  Query query{.ltime = queries_seen_.clock().time(),
+              .id = rng_.u32(),
+              .source = swim_.config().advertise,
+              .source_node = own_name(),
+              .filters = {},
+              .flags = options.ack ? kFlagAck : 0,
+              .relay_factor = options.relay_factor,
+              .timeout = options.timeout,
+              .name = name,
+              .payload = payload};
   for (const ByteVector& filter : filters) query.filters.emplace_back(filter);
   if (query.timeout <= 0ns) {
     query.timeout = swim_.config().gossip_interval * retransmit_limit(kQueryTimeoutMult, n);
@@ -76,9 +82,8 @@ void Serf::handle_query(Instant now, const Query& query, ConstBytes message) {
 bool Serf::is_for_us(const Query& query) const {
   if (query.filters.empty()) return true;
   const Tags tags = tags_as_serf_shows_them(swim_.config().meta);
-  return std::ranges::all_of(query.filters, [&](ConstBytes filter) {
-    return holds(filter, own_name(), tags);
-  });
+  return std::ranges::all_of(query.filters,
+                             [&](ConstBytes filter) { return holds(filter, own_name(), tags); });
 }
 
 void Serf::take_query(Instant, const Query& query) {
@@ -131,9 +136,11 @@ void Serf::answer_conflict(const Query& query) {
   const auto member = swim_.member(name);
   if (!member) return;
   const Tags tags = tags_as_serf_shows_them(member->meta);
-  answer(query, 0, encode(ConflictResponse{.name = member->name, .endpoint = member->endpoint,
-                                           .tags = {tags.begin(), tags.end()},
-                                           .vsn = member->vsn}));
+  answer(query, 0,
+         encode(ConflictResponse{.name = member->name,
+                                 .endpoint = member->endpoint,
+                                 .tags = {tags.begin(), tags.end()},
+                                 .vsn = member->vsn}));
 }
 
 void Serf::answer_key(const Query& query, KeyOp op) {

@@ -80,9 +80,15 @@ TEST_F(SerfVector, TheUserStateOfARealAgentIsRead) {
 }
 
 TEST(SerfWire, EveryTruncationIsTooShort) {
-  const Query query{.ltime = 300, .id = 77, .source = *Endpoint::parse("10.0.0.1:7946"),
-                    .source_node = "a", .filters = {bytes_of("x")}, .flags = kFlagAck,
-                    .timeout = 3s, .name = "q", .payload = bytes_of("p")};
+  const Query query{.ltime = 300,
+                    .id = 77,
+                    .source = *Endpoint::parse("10.0.0.1:7946"),
+                    .source_node = "a",
+                    .filters = {bytes_of("x")},
+                    .flags = kFlagAck,
+                    .timeout = 3s,
+                    .name = "q",
+                    .payload = bytes_of("p")};
   const ByteVector message = encode(query);
   const auto read = Query::parse(ConstBytes(message).subspan(1));
   ASSERT_TRUE(read);
@@ -111,8 +117,12 @@ TEST(SerfWire, ARelayCarriesAWholeMessage) {
 }
 
 TEST(UserState, ComesBackAsItWas) {
-  UserState state{.ltime = 7, .event_ltime = 8, .query_ltime = 9,
-                  .status_ltimes = {{"a", 3}, {"b", 4}}, .left_members = {"b"}, .events = {}};
+  UserState state{.ltime = 7,
+                  .event_ltime = 8,
+                  .query_ltime = 9,
+                  .status_ltimes = {{"a", 3}, {"b", 4}},
+                  .left_members = {"b"},
+                  .events = {}};
   state.events.push_back({5, {{"deploy", to_vector(bytes_of("v1"))}}});
   const auto read = UserState::parse(encode(state));
   ASSERT_TRUE(read);

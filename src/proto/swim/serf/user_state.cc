@@ -7,7 +7,7 @@ namespace ginnel::swim::serf {
 namespace {
 
 constexpr std::array<std::string_view, 6> kStateFields{"LTime",      "StatusLTimes", "LeftMembers",
-                                                  "EventLTime", "Events",       "QueryLTime"};
+                                                       "EventLTime", "Events",       "QueryLTime"};
 constexpr std::array<std::string_view, 2> kSlotFields{"LTime", "Events"};
 constexpr std::array<std::string_view, 2> kUserEventFields{"Name", "Payload"};
 
@@ -80,8 +80,10 @@ class StateReader {
   SeenEvent read_event() {
     SeenEvent event;
     r_.read_struct(kUserEventFields, [&](std::size_t field) {
-      if (field == 0) event.name = r_.text();
-      else event.payload = to_vector(r_.raw());
+      if (field == 0)
+        event.name = r_.text();
+      else
+        event.payload = to_vector(r_.raw());
     });
     return event;
   }

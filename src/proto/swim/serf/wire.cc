@@ -61,8 +61,10 @@ Result<JoinIntent, Drop> JoinIntent::parse(ConstBytes body) {
   JoinIntent out;
   std::optional<Drop> problem;
   r.read_struct(kJoinFields, [&](std::size_t field) {
-    if (field == 0) out.ltime = read_ltime(r, problem);
-    else out.node = read_name(r, problem);
+    if (field == 0)
+      out.ltime = read_ltime(r, problem);
+    else
+      out.node = read_name(r, problem);
   });
   if (problem) return Fail(*problem);
   return finished(r, out);
@@ -73,9 +75,12 @@ Result<LeaveIntent, Drop> LeaveIntent::parse(ConstBytes body) {
   LeaveIntent out;
   std::optional<Drop> problem;
   r.read_struct(kLeaveFields, [&](std::size_t field) {
-    if (field == 0) out.ltime = read_ltime(r, problem);
-    else if (field == 1) out.node = read_name(r, problem);
-    else out.prune = r.boolean();
+    if (field == 0)
+      out.ltime = read_ltime(r, problem);
+    else if (field == 1)
+      out.node = read_name(r, problem);
+    else
+      out.prune = r.boolean();
   });
   if (problem) return Fail(*problem);
   return finished(r, out);
@@ -151,9 +156,12 @@ Result<Relay, Drop> Relay::parse(ConstBytes body) {
   r.read_struct(kRelayFields, [&](std::size_t field) {
     if (field != 0) return r.skip_value();
     r.read_struct(kUdpAddrFields, [&](std::size_t part) {
-      if (part == 0) out.to.address = Address::from_wire(r.raw());
-      else if (part == 1) out.to.port = r.number<std::uint16_t>();
-      else r.skip_value();
+      if (part == 0)
+        out.to.address = Address::from_wire(r.raw());
+      else if (part == 1)
+        out.to.port = r.number<std::uint16_t>();
+      else
+        r.skip_value();
     });
   });
   if (r.problem()) return Fail(*r.problem());
@@ -196,17 +204,24 @@ void write(const JoinIntent& message, ByteVector& out) {
 
 void write(const LeaveIntent& message, ByteVector& out) {
   begin(Type::kLeave, 3, out)
-      .key("LTime").number(message.ltime)
-      .key("Node").text(message.node)
-      .key("Prune").boolean(message.prune);
+      .key("LTime")
+      .number(message.ltime)
+      .key("Node")
+      .text(message.node)
+      .key("Prune")
+      .boolean(message.prune);
 }
 
 void write(const UserEvent& message, ByteVector& out) {
   begin(Type::kUserEvent, 4, out)
-      .key("CC").boolean(message.coalesce)
-      .key("LTime").number(message.ltime)
-      .key("Name").text(message.name)
-      .key("Payload").bytes(message.payload);
+      .key("CC")
+      .boolean(message.coalesce)
+      .key("LTime")
+      .number(message.ltime)
+      .key("Name")
+      .text(message.name)
+      .key("Payload")
+      .bytes(message.payload);
 }
 
 void write(const Query& message, ByteVector& out) {
@@ -227,11 +242,16 @@ void write(const Query& message, ByteVector& out) {
 
 void write(const QueryResponse& message, ByteVector& out) {
   begin(Type::kQueryResponse, 5, out)
-      .key("Flags").number(message.flags)
-      .key("From").text(message.from)
-      .key("ID").number(message.id)
-      .key("LTime").number(message.ltime)
-      .key("Payload").bytes(message.payload);
+      .key("Flags")
+      .number(message.flags)
+      .key("From")
+      .text(message.from)
+      .key("ID")
+      .number(message.id)
+      .key("LTime")
+      .number(message.ltime)
+      .key("Payload")
+      .bytes(message.payload);
 }
 
 void write(const Relay& message, ByteVector& out) {

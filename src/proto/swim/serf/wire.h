@@ -1,5 +1,5 @@
-// The messages that serf carries as memberlist's user messages: a type byte, then a msgpack map with
-// Go's field names, as in swim's wire.h.
+// The messages that serf carries as memberlist's user messages: a type byte, then a msgpack map
+// with Go's field names, as in swim's wire.h.
 //
 //   ByteVector out = encode(JoinIntent{.ltime = 7, .node = "a"});
 //   auto intent = JoinIntent::parse(ConstBytes(out).subspan(1));   // without the type byte
@@ -54,7 +54,7 @@ struct UserEvent {
   static Result<UserEvent, Drop> parse(ConstBytes body);
 };
 
-inline constexpr std::uint32_t kFlagAck = 1;          // of a query: acknowledge; of a response: is one
+inline constexpr std::uint32_t kFlagAck = 1;  // of a query: acknowledge; of a response: is one
 inline constexpr std::uint32_t kFlagNoBroadcast = 2;  // of a query: do not pass it on
 
 // At most so many filters of a query are read; more are malformed.

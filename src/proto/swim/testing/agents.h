@@ -113,7 +113,9 @@ class Agents {
     ByteVector bytes = ByteVector(70'000);
     std::vector<std::pair<Endpoint, ByteVector>> out;
     Bytes slot() { return bytes; }
-    void commit(const Transmit& t) { out.emplace_back(t.to, to_vector(Bytes(bytes).first(t.size))); }
+    void commit(const Transmit& t) {
+      out.emplace_back(t.to, to_vector(Bytes(bytes).first(t.size)));
+    }
   };
 
   std::optional<Instant> next_time() const {

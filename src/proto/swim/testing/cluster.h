@@ -1,5 +1,5 @@
-// For tests: many members on a network in virtual time. Datagrams and streams take a delay and may be
-// lost; members can be cut off from each other, stopped for good or paused.
+// For tests: many members on a network in virtual time. Datagrams and streams take a delay and may
+// be lost; members can be cut off from each other, stopped for good or paused.
 #pragma once
 #include <functional>
 #include <map>
@@ -22,7 +22,8 @@ class Cluster {
     std::function<bool(std::size_t from, std::size_t to, bool stream)> passes;
   };
 
-  explicit Cluster(Options options) : options_(std::move(options)), rng_(Rng::from_seed(options_.seed)) {}
+  explicit Cluster(Options options)
+      : options_(std::move(options)), rng_(Rng::from_seed(options_.seed)) {}
   Cluster() : Cluster(Options()) {}
 
   static Endpoint endpoint_of(std::size_t i) {
@@ -80,7 +81,8 @@ class Cluster {
     const Instant end = now_ + duration;
     for (;;) {
       const auto timer = next_timer();
-      const bool event_first = !queue_.empty() && (!timer || queue_.begin()->first.first <= timer->first);
+      const bool event_first =
+          !queue_.empty() && (!timer || queue_.begin()->first.first <= timer->first);
       const Instant next = event_first ? queue_.begin()->first.first : timer ? timer->first : end;
       if (next > end || (!event_first && !timer)) break;
       now_ = std::max(now_, next);
@@ -114,9 +116,8 @@ class Cluster {
   }
   // Every running member sees exactly this many members alive.
   bool all_see(std::size_t alive) const {
-    return std::ranges::all_of(nodes_, [&](const auto& node) {
-      return node->dead || node->swim.alive_count() == alive;
-    });
+    return std::ranges::all_of(
+        nodes_, [&](const auto& node) { return node->dead || node->swim.alive_count() == alive; });
   }
   std::size_t datagrams(std::size_t i) const { return nodes_[i]->datagrams; }
 
@@ -136,7 +137,9 @@ class Cluster {
     std::vector<std::byte> bytes = std::vector<std::byte>(70'000);
     std::vector<std::pair<Endpoint, ByteVector>> out;
     Bytes slot() { return bytes; }
-    void commit(const Transmit& t) { out.emplace_back(t.to, to_vector(Bytes(bytes).first(t.size))); }
+    void commit(const Transmit& t) {
+      out.emplace_back(t.to, to_vector(Bytes(bytes).first(t.size)));
+    }
   };
 
   std::optional<std::pair<Instant, std::size_t>> next_timer() const {
@@ -159,8 +162,10 @@ class Cluster {
   void at_node(std::size_t i, std::function<void()> action) {
     Node& node = *nodes_[i];
     if (node.dead) return;
-    if (node.paused) node.waiting.push_back(std::move(action));
-    else action();
+    if (node.paused)
+      node.waiting.push_back(std::move(action));
+    else
+      action();
   }
   std::optional<std::size_t> find(const Endpoint& to) const {
     for (std::size_t i = nodes_.size(); i-- > 0;) {
@@ -222,9 +227,10 @@ class Cluster {
     });
   }
   void write_stream(std::size_t i, StreamWrite write) {
-    to_other_end(i, write.stream, [this, bytes = std::move(write.bytes)](std::size_t o, StreamId s) {
-      nodes_[o]->swim.handle_stream_data(now_, s, bytes);
-    });
+    to_other_end(i, write.stream,
+                 [this, bytes = std::move(write.bytes)](std::size_t o, StreamId s) {
+                   nodes_[o]->swim.handle_stream_data(now_, s, bytes);
+                 });
   }
   void close_stream(std::size_t i, StreamId mine) {
     to_other_end(i, mine, [this](std::size_t o, StreamId s) {
