@@ -1,6 +1,6 @@
 // What the codes of proto/fec cost for packets of 1350 bytes, in CPU time.
 //
-//   build/release/bench/fec_core_bench
+//   build/bench/bench/fec_core_bench
 #include <cstdio>
 #include <ctime>
 

@@ -1,7 +1,7 @@
 // What the forwarding plane costs a packet, without any system call: split and seal, open and join,
 // checksum, route. Figures are per datagram and per byte of inner packets.
 //
-//   build/release/bench/forward_core_bench --benchmark_filter=Seal
+//   build/bench/bench/forward_core_bench --benchmark_filter=Seal
 #include <benchmark/benchmark.h>
 
 #include "node/forward/checksum.h"

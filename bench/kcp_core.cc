@@ -4,7 +4,7 @@
 // With messages of 64 bytes this is the work of the protocol. With 1024 bytes a large window does
 // not fit into the processor's cache, and what is measured there is mostly memory.
 //
-//   build/release/bench/kcp_core_bench
+//   build/bench/bench/kcp_core_bench
 #include <chrono>
 #include <cstdio>
 #include <optional>

@@ -1,5 +1,5 @@
 ginnel_script_test(lint_rules LABEL unit COMMAND lint/breaches.py ${PROJECT_SOURCE_DIR}/tools/lint)
-add_subdirectory(build)
+add_subdirectory(packaging)
 
 if(GINNEL_BUILD_DAEMON AND NOT CMAKE_CROSSCOMPILING)
   set(ginnel $<TARGET_FILE:ginnel>)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """TCP through Ginnel and through others, in one interleaved run.
 
-    bench/forward/run.py --ginnel build/release/ginnel
+    bench/forward/run.py --ginnel build/bench/ginnel
 
 All tunnels are up at once between the same two namespaces; each round measures each of them for a
 few seconds, so that a disturbance of the machine hits all alike. Reported are medians over the

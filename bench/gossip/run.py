@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Gossip in virtual time: Lifeguard's experiments, and clusters of many members.
 
-usage: bench/gossip/run.py --simulator build/release/ginnel-sim-gossip [--large | --report] [--jobs N]
+usage: bench/gossip/run.py --simulator build/bench/ginnel-sim-gossip [--large | --report] [--jobs N]
 
 Runs what is missing in bench/gossip/results/*.csv, one row a run, and then writes the plots in
 docs/plots and the two sections in docs/benchmarks.md. It may be stopped and started again. All
@@ -120,7 +120,7 @@ def run_all(todo, simulator, at_once):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--simulator", default=os.path.join(ROOT, "build/release/ginnel-sim-gossip"))
+    parser.add_argument("--simulator", default=os.path.join(ROOT, "build/bench/ginnel-sim-gossip"))
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--large", action="store_true")
     parser.add_argument("--report", action="store_true")

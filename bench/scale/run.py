@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A thousand peers on one hub in the simulator, and two hundred real ones on loopback.
 
-    bench/scale/run.py --ginnel build/release/ginnel --simulator build/release/ginnel-sim-scale
-                       --mesh build/release/ginnel-sim-mesh [--simulated 1000] [--real 200]
+    bench/scale/run.py --ginnel build/bench/ginnel --simulator build/bench/ginnel-sim-scale
+                       --mesh build/bench/ginnel-sim-mesh [--simulated 1000] [--real 200]
 
 Writes the section between its markers in docs/benchmarks.md (--print: only to stdout). The real ones
 run in a network namespace of their own, without TUN devices; needs root.
@@ -88,7 +88,7 @@ def make(options):
                    os.path.abspath(options.ginnel), str(options.real)]
         out, _ = figures(command)
         lines += [f"{options.real} processes without TUN on loopback "
-                  f"(`bench/scale/real.py build/release/ginnel {options.real}`).", "",
+                  f"(`bench/scale/real.py build/bench/ginnel {options.real}`).", "",
                   *rows_text(real_rows(options.real, out))]
     if options.mesh_peers:
         done = subprocess.run([options.mesh, f"--peers={options.mesh_peers}", "--seed=1"],
@@ -100,9 +100,9 @@ def make(options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--ginnel", default="build/release/ginnel")
-    parser.add_argument("--simulator", default="build/release/ginnel-sim-scale")
-    parser.add_argument("--mesh", default="build/release/ginnel-sim-mesh")
+    parser.add_argument("--ginnel", default="build/bench/ginnel")
+    parser.add_argument("--simulator", default="build/bench/ginnel-sim-scale")
+    parser.add_argument("--mesh", default="build/bench/ginnel-sim-mesh")
     parser.add_argument("--simulated", type=int, default=1000)
     parser.add_argument("--real", type=int, default=200)
     parser.add_argument("--mesh-peers", type=int, default=1000)

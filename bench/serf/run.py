@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Our gossip members beside Debian's serf, both clusters at once, each in a namespace of its own.
 
-    bench/serf/run.py --ginnel build/release/ginnel [--members 50] [--kills 20] [--idle 60]
+    bench/serf/run.py --ginnel build/bench/ginnel [--members 50] [--kills 20] [--idle 60]
 
 Both join, then both are idle, then members of both are killed at the same moments: a disturbance of
 the machine hits both alike. Needs root and serf. Writes the section between its markers in

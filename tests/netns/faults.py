@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """What must survive: hubs that die and come back, paths that die without a word.
 
-    faults.py --ginnel build/release/ginnel [--only silent_cut,hub_restart]
-              [--checker build/release/checker [--count 10000] [--seed 1]]
+    faults.py --ginnel build/bench/ginnel [--only silent_cut,hub_restart]
+              [--checker build/bench/checker [--count 10000] [--seed 1]]
 
 Each case builds its own world. Bounds are those of docs/design.md (liveness by authenticated data: a
 dead direct path is back on the relay within 2 s).

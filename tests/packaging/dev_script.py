@@ -21,7 +21,7 @@ STAND_INS = {"ninja": 'echo "ninja $*"; exit ${NINJA_EXIT:-0}',
 BUILDING = ("test", "test unit", "test all", "test ^base_test$", "demo", "sim", "fuzz", "coverage",
             "mutants", "bench", "soak", "interop", "tidy", "package", "install --prefix p")
 WHAT_FOLLOWS = ("tools/run-tests", "tools/fuzz", "tools/coverage", "tools/mutants", "tools/soak", "tools/lint",
-                "bench/run", "packaging/build", "build/release/ginnel", "build/release/ginnel-sim")
+                "bench/run", "tools/package", "build/release/ginnel", "build/release/ginnel-sim")
 # A compiler's error, ^C, a configuration that fails, a package that cannot be installed.
 FAILURES = ({"NINJA_EXIT": "1"}, {"NINJA_EXIT": "130"}, {"CMAKE_EXIT": "1"}, {"DPKG_SAYS": "unknown"})
 

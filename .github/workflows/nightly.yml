@@ -1,0 +1,33 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [clang-tidy, coverage, mutants, debian-12, debian-13, clang, library, arm64, armhf,
+              packages, container, kernel-wireguard, soaks]
+    container:
+      image: debian:12
+      options: --privileged --init  # the jobs create namespaces and containers
+    steps:
+      - run: apt-get update && apt-get install -y ca-certificates git
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$PWD"
+      - run: ./dev nightly ${{ matrix.job }}
+
+  workflows:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - run: go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+      - run: PATH="$PATH:$(go env GOPATH)/bin" ./dev nightly workflows

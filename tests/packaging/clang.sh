@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# A plain CMake build and install with Clang, on a fresh system (see tools/debian-root) that lacks
+# the optional dependencies.
+set -euo pipefail
+./dev deps clang cmake make pkgconf python3 iproute2 nlohmann-json3-dev \
+  lib{boost,cli11,isal,qrcodegen,sodium,spdlog,ssl,tomlplusplus}-dev
+export CC=clang CXX=clang++
+
+# One error lists everything that is missing.
+cmake -B build >/tmp/missing.log 2>&1 && exit 1
+for name in libsystemd esbuild d3-force; do grep "$name" /tmp/missing.log; done
+
+cmake -B build -DGINNEL_WITH_SYSTEMD=OFF -DGINNEL_WITH_WEB_UI=OFF
+cmake --build build -j "$(nproc)"
+cmake --install build | grep -v /man/
+tests/packaging/hardening.py --stripped /usr/local/bin/ginnel /usr/local/lib/libginnel.so
+tests/packaging/join.sh ginnel ginnel

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Cross-builds on a fresh system (see tools/debian-root) and runs unit tests under qemu-user.
+# usage: tests/packaging/cross.sh DEBIAN_ARCHITECTURE QEMU [TEST...]     default: all unit tests
+set -euo pipefail
+arch=$1 qemu=$2
+shift 2
+
+dpkg --add-architecture "$arch"
+./dev deps "crossbuild-essential-$arch" ccache cmake ninja-build python3 qemu-user iproute2 \
+  esbuild node-d3-force libcli11-dev nlohmann-json3-dev "pkgconf:$arch" \
+  lib{boost,gmock,isal,qrcodegen,sodium,spdlog,ssl,systemd,tomlplusplus}-dev:"$arch"
+triplet=$(dpkg-architecture -a "$arch" -q DEB_HOST_GNU_TYPE 2>/dev/null)
+
+CC=$triplet-gcc CXX=$triplet-g++ PKG_CONFIG=$triplet-pkg-config cmake -B build -G Ninja \
+  -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_CROSSCOMPILING_EMULATOR="$qemu" \
+  -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DCMAKE_COMPILE_WARNING_AS_ERROR=ON -DGINNEL_BUILD_TESTS=ON
+cmake --build build -j "$(nproc)" --target ginnel libginnel "${@:-unit_tests}" -- -k 0
+
+if [ "$arch" = arm64 ]; then
+  OBJDUMP=$triplet-objdump tests/packaging/hardening.py build/ginnel build/lib/libginnel.so
+  export QEMU_CPU=cortex-a72 # a Raspberry Pi 4; emulating pointer authentication is very slow
+fi
+tools/run-tests build -L '^unit$' -R "^($(IFS='|' && echo "${*:-.*}"))$"

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Uses the library in every supported way, on a fresh system (see tools/debian-root) that has none
+# of the daemon's dependencies.
+set -euo pipefail
+./dev deps g++ ccache cmake ninja-build pkgconf nlohmann-json3-dev lib{isal,sodium,ssl,tomlplusplus}-dev
+CMAKE_BUILD_PARALLEL_LEVEL=$(nproc)
+export CMAKE_BUILD_PARALLEL_LEVEL CMAKE_GENERATOR=Ninja CMAKE_CXX_COMPILER_LAUNCHER=ccache
+
+# consume METHOD [CMAKE_OPTION...]. Reusing the directory name lets ccache serve later builds.
+consume() {
+  echo "== consumer: $*"
+  rm -rf build/consumer
+  cmake -S tests/packaging/consumer -B build/consumer -DMETHOD="$1" "${@:2}" >/dev/null
+  cmake --build build/consumer
+  ctest --test-dir build/consumer --output-on-failure --no-tests=error
+}
+
+for shared in ON OFF; do
+  prefix=/opt/shared-$shared start=$SECONDS
+  cmake -B build/wheel/cmake -DGINNEL_BUILD_DAEMON=OFF -DBUILD_SHARED_LIBS=$shared >/dev/null
+  cmake --build build/wheel/cmake
+  echo "library-only build: $((SECONDS - start)) s"
+  cmake --install build/wheel/cmake --prefix /opt/staging >/dev/null
+  rm -rf $prefix && mv /opt/staging $prefix # the installation must be relocatable
+  [ "$(find $prefix -type f -name 'lib*' | wc -l)" -eq 1 ]
+  consume find_package -DCMAKE_PREFIX_PATH=$prefix
+  # shellcheck disable=SC2046
+  cc tests/packaging/consumer/main.c -o build/main-c \
+    $(PKG_CONFIG_PATH=$prefix/lib/pkgconfig pkg-config --cflags --libs ginnel)
+  LD_LIBRARY_PATH=$prefix/lib build/main-c
+done
+consume add_subdirectory
+consume FetchContent -DBUILD_SHARED_LIBS=ON
+
+./dev package wheel
+./dev deps python3-venv
+python3 -m venv --clear /opt/venv
+/opt/venv/bin/pip install --no-index build/packages/*.whl
+/opt/venv/bin/python -I tests/packaging/consumer/main.py
