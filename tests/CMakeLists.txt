@@ -1,4 +1,4 @@
-ginnel_script_test(lint_rules LABEL unit COMMAND lint/breaches.py ${PROJECT_SOURCE_DIR}/tools/lint)
+ginnel_script_test(lint_rules LABEL lint COMMAND lint/breaches.py ${PROJECT_SOURCE_DIR}/tools/lint)
 add_subdirectory(packaging)
 
 if(GINNEL_BUILD_DAEMON AND NOT CMAKE_CROSSCOMPILING)

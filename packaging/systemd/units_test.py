@@ -53,7 +53,7 @@ def check_units(options, folder):
                    f"--threshold={EXPOSURE_MAX}", "--no-pager", path)
         rated = [line for line in done.stdout.splitlines() if "Overall exposure" in line]
         if not rated:
-            print("skip   this systemd-analyze rates no files")
+            print("skipped: this systemd-analyze cannot rate unit files offline")
             continue
         assert done.returncode == 0, done.stdout
         print("ok     " + rated[0].lstrip("→ ").strip())

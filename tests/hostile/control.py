@@ -438,6 +438,8 @@ def own_nodes(report, options):
             report.check("it rests afterwards", busy < 0.1, f"{busy * 100:.0f} % of a core")
             if os.getuid() == 0:
                 as_another_user(report, hub)
+            else:
+                print("skipped: connecting as another user needs root")
         finally:
             for node in (victim, hub):
                 report.check(f"the {node.name} ends gracefully", node.end() == 0)

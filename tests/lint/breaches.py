@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """tools/lint notices what it is there for: each breach is made in a tree of its own, and complained of.
 
-usage: breaches.py TIDY
+usage: breaches.py LINT
 """
 import importlib.machinery
 import importlib.util
@@ -11,8 +11,8 @@ import tempfile
 
 
 def load(path):
-    loader = importlib.machinery.SourceFileLoader("tidy", path)
-    module = importlib.util.module_from_spec(importlib.util.spec_from_loader("tidy", loader))
+    loader = importlib.machinery.SourceFileLoader("lint", path)
+    module = importlib.util.module_from_spec(importlib.util.spec_from_loader("lint", loader))
     sys.dont_write_bytecode = True
     loader.exec_module(module)
     return module
@@ -33,7 +33,7 @@ def complaints(check, files):
 
 
 def main():
-    tidy = load(os.path.abspath(sys.argv[1]))
+    lint = load(os.path.abspath(sys.argv[1]))
     failed = 0
 
     def expect(name, check, path, text, is_breach):
@@ -55,16 +55,12 @@ def main():
             ("src/api/memberlist/a.cc", "daemon/gossip_agent/key_file.h", True),
             ("src/api/memberlist/a.cc", "runtime/gossip/member_engine.h", False),
             ("src/runtime/control/a.cc", "daemon/daemon.h", True),
+            ("src/api/embedded/a.cc", "daemon/log/log.h", True),
+            ("src/runtime/engine/a.cc", "daemon/dns/names.h", True),
+            ("src/cli/a.cc", "tools/demo/demo.h", True),
             ("tools/demo/a.cc", "cli/verb.h", True)]:
-        expect("includes", tidy.check_includes, path, f'#include "{header}"\n', is_breach)
+        expect("includes", lint.check_includes, path, f'#include "{header}"\n', is_breach)
 
-    lines = tidy.LINES_MAX
-    expect("sizes", tidy.check_sizes, "src/io/a.cc", "//\n" * lines, False)
-    expect("sizes", tidy.check_sizes, "src/io/a.cc", "//\n" * (lines + 1), True)
-    expect("sizes", tidy.check_sizes, "src/io/a_test.cc", "//\n" * (lines + 1), False)
-    for known in tidy.TOO_LONG:
-        expect("sizes", tidy.check_sizes, known, "//\n" * (lines + 1), False)
-        expect("sizes", tidy.check_sizes, known, "//\n" * lines, True)
     print("1 failed" if failed else "each breach is noticed")
     return 1 if failed else 0
 

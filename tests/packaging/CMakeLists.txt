@@ -1,5 +1,5 @@
 # Tests of the build system and its output.
-ginnel_script_test(dev_script COMMAND dev_script.py --source ${PROJECT_SOURCE_DIR})
+ginnel_script_test(dev_script COMMAND dev_script.py)
 
 if(GINNEL_BUILD_DAEMON AND BUILD_SHARED_LIBS AND NOT GINNEL_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   if(GINNEL_HARDEN)

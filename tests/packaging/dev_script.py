@@ -1,92 +1,102 @@
 #!/usr/bin/env python3
-"""What `./dev` says about a build, and that nothing goes on after one that failed; with stand-ins for cmake and ninja.
-
-usage: dev_says.py --source FOLDER
-"""
-import argparse
+"""Tests ./dev with fake tools that only print their arguments, and the reports of tools/run-tests."""
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
+import unittest
+from pathlib import Path
 
-from requests import check
-
-STAND_INS = {"ninja": 'echo "ninja $*"; exit ${NINJA_EXIT:-0}',
-             "cmake": "mkdir -p build/$2; exit ${CMAKE_EXIT:-0}",
-             "dpkg-query": 'echo "${DPKG_SAYS:-ok installed}"', "apt-get": "exit ${APT_EXIT:-100}", "sudo": '"$@"',
-             "service": ":", "update-rc.d": 'echo "it went on: $*"',
-             "ldconfig": "echo it went on"}
-# Verbs that build first, and the programs that they run then.
-BUILDING = ("test", "test unit", "test all", "test ^base_test$", "demo", "sim", "fuzz", "coverage",
-            "mutants", "bench", "soak", "interop", "tidy", "package", "install --prefix p")
-WHAT_FOLLOWS = ("tools/run-tests", "tools/fuzz", "tools/coverage", "tools/mutants", "tools/soak", "tools/lint",
-                "bench/run", "tools/package", "build/release/ginnel", "build/release/ginnel-sim")
-# A compiler's error, ^C, a configuration that fails, a package that cannot be installed.
-FAILURES = ({"NINJA_EXIT": "1"}, {"NINJA_EXIT": "130"}, {"CMAKE_EXIT": "1"}, {"DPKG_SAYS": "unknown"})
-
-
-def put_program(folder, name, command):
-    path = os.path.join(folder, name)
-    os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(f"#!/bin/sh\n{command}\n")
-    os.chmod(path, 0o755)
+SOURCE = Path(__file__).resolve().parents[2]
+FAKES = {
+    "ninja": 'echo "ninja $*"; exit ${NINJA_EXIT:-0}',
+    "cmake": "exit ${CMAKE_EXIT:-0}",
+    "dpkg-query": 'echo "${DPKG_STATUS:-ok installed}"',
+    "apt-get": 'echo "apt-get $*"; exit ${APT_EXIT:-0}',
+    "id": "echo ${FAKE_UID:-0}",
+    "sudo": 'echo "sudo $*"; "$@"',
+    "service": ":",
+    "update-rc.d": 'echo "update-rc.d $*"',
+}
+AFTER_BUILD = ("tools/run-tests tools/fuzz tools/coverage tools/mutants tools/soak tools/lint bench/run "
+               "build/release/ginnel-demo build/debug/ginnel-sim ldconfig").split()
 
 
-def nothing_follows_a_failure(folder, environment):
-    for name in WHAT_FOLLOWS:
-        put_program(folder, name, "echo it went on")
-    good = True
-    for verb in BUILDING:
-        def run(failure):
-            return subprocess.run(["./dev", *verb.split()], cwd=folder, env={**environment, **failure}, text=True,
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-        for failure in FAILURES:
-            done = run(failure)
-            good &= check(f"./dev {verb} ends with its build: {failure}",
-                          done.returncode != 0 and "it went on" not in done.stdout, done.stdout)
-        done = run({})
-        good &= check(f"./dev {verb} goes on after a build", "it went on" in done.stdout, done.stdout)
-    return good
+class InTemporaryDirectory(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def execute(self, *command, **variables):
+        return subprocess.run(command, cwd=self.root, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env={"PATH": f"{self.root}:{os.environ['PATH']}", **variables})
 
 
-def only_new_servers_are_switched_off(folder, environment):
-    new, old = (subprocess.run(["./dev", "deps"], cwd=folder, env={**environment, "APT_EXIT": "0", "DPKG_SAYS": state},
-                               text=True, capture_output=True, check=True).stderr
-                for state in ("unknown", "ok installed"))
-    return (check("a server that it installs is switched off", "etcd disable" in new and "serf disable" in new, new)
-            & check("one that was there is left alone", old == "", old))
+class Dev(InTemporaryDirectory):
+    def setUp(self):
+        super().setUp()
+        shutil.copy(SOURCE / "dev", self.root)
+        (self.root / "packaging").symlink_to(SOURCE / "packaging")
+        for name, body in {**FAKES, **dict.fromkeys(AFTER_BUILD, "echo continued")}.items():
+            path = self.root / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(f"#!/bin/sh\n{body}\n")
+            path.chmod(0o755)
+
+    def dev(self, arguments, **variables):
+        return self.execute("./dev", *arguments.split(), **variables)
+
+    def test_a_failed_build_stops_the_command(self):
+        for command in ("test", "test integration", "test all", "test base", "demo", "sim", "fuzz", "coverage",
+                        "mutants", "bench", "soak", "interop", "lint", "install --prefix p"):
+            self.assertIn("continued", self.dev(command).stdout, command)
+            for failure in ({"NINJA_EXIT": "1"}, {"NINJA_EXIT": "130"}, {"CMAKE_EXIT": "1"},
+                            {"DPKG_STATUS": "unknown", "APT_EXIT": "100"}):
+                with self.subTest(command=command, failure=failure):
+                    result = self.dev(command, **failure)
+                    self.assertNotEqual(result.returncode, 0)
+                    self.assertNotIn("continued", result.stdout)
+
+    def test_demo_and_test_install_only_their_groups(self):
+        demo, test = (self.dev(command, DPKG_STATUS="unknown").stdout for command in ("demo", "test"))
+        self.assertIn("libsodium-dev", demo)
+        self.assertNotIn("libgmock-dev", demo)
+        self.assertIn("libgmock-dev", test)
+        self.assertNotRegex(demo + test, "etcd|serf|nebula|miniupnpd|clang")
+
+    def test_only_newly_installed_servers_are_disabled(self):
+        self.assertRegex(self.dev("deps interop", DPKG_STATUS="unknown").stdout, "(?s)etcd disable.*serf disable")
+        self.assertEqual(self.dev("deps interop").stdout, "")
+
+    def test_it_builds_without_apt(self):
+        output = self.dev("demo", GINNEL_NO_APT="1", DPKG_STATUS="unknown").stdout
+        self.assertNotIn("apt-get", output)
+        self.assertIn("continued", output)
+
+    def test_only_demos_with_namespaces_use_sudo(self):
+        self.assertIn("sudo build/release/ginnel-demo", self.dev("demo", FAKE_UID="1000").stdout)
+        self.assertNotIn("sudo", self.dev("demo --loopback", FAKE_UID="1000").stdout)
 
 
-def an_unknown_test_is_a_failure(source, folder):
-    with open(os.path.join(folder, "CTestTestfile.cmake"), "w", encoding="utf-8") as file:
-        file.write("add_test(there true)\n")
-    done = subprocess.run([os.path.join(source, "tools", "run-tests"), folder, "their"], text=True,
-                          capture_output=True, check=False)
-    return check("a name that no test has is a failure",
-                 done.returncode == 1 and "no test has such a name" in done.stdout, done.stdout)
+class RunTests(InTemporaryDirectory):
+    def run_tests(self, pattern, **variables):
+        (self.root / "CTestTestfile.cmake").write_text(f"""
+            add_test(unbuilt no-such-program)
+            add_test(unmet "{SOURCE}/tests/require" sh no-such-program -- true)
+            set_tests_properties(unmet PROPERTIES SKIP_RETURN_CODE 77)""")
+        return self.execute(SOURCE / "tools/run-tests", ".", "-R", pattern, **variables)
 
+    def test_a_skip_is_reported_with_its_reason(self):
+        result = self.run_tests("unmet")
+        self.assertEqual(result.returncode, 0)
+        self.assertIn("skipped unmet: needs no-such-program\n0 passed, 0 failed, 1 skipped", result.stdout)
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--source", required=True)
-    source = parser.parse_args().source
-    with tempfile.TemporaryDirectory() as folder:
-        shutil.copy(os.path.join(source, "dev"), folder)
-        shutil.copytree(os.path.join(source, "packaging"), os.path.join(folder, "packaging"))
-        for name, command in STAND_INS.items():
-            put_program(folder, name, command)
-        environment = {**os.environ, "PATH": folder + ":" + os.environ["PATH"]}
-        first, again = (subprocess.run(["./dev", "build", "release"], cwd=folder, env=environment, text=True,
-                                       capture_output=True, check=True).stderr for _ in range(2))
-        good = check("the first build says how long it takes", "takes 5 to 15 minutes" in first, first)
-        good &= check("the next one has nothing to say", again == "", again)
-        good &= nothing_follows_a_failure(folder, environment)
-        good &= only_new_servers_are_switched_off(folder, environment)
-        good &= an_unknown_test_is_a_failure(source, folder)
-    return 0 if good else 1
+    def test_a_skip_fails_in_ci(self):
+        self.assertEqual(self.run_tests("unmet", GINNEL_NO_SKIP="1").returncode, 1)
+
+    def test_an_unknown_or_unbuilt_test_fails(self):
+        for pattern in ("unknown", "unbuilt"):
+            self.assertEqual(self.run_tests(pattern).returncode, 1, pattern)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    unittest.main()

@@ -1,17 +1,12 @@
 #!/usr/bin/env python3
-"""What was installed is enough to build with: the cores one by one, and the library.
+"""Installs a build into a temporary prefix, and builds and runs applications against it.
 
 usage: install.py --build BUILD --source SOURCE
-
- 1. `cmake --install BUILD` into a folder of its own; the program there says its version
- 2. the systemd units start the program there, and Debian's Python finds the module
- 3. headers: those of the cores and the public ones, none that is for tests
- 4. examples/cores, copied out of the tree, builds with find_package(ginnel); each program exits 0
- 5. a core without cryptography asks for no other package
- 6. examples/hello.cc builds with ginnel::ginnel, and two of it greet each other (hello.py)
 """
 import argparse
+import glob
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -24,6 +19,15 @@ project(hello LANGUAGES CXX)
 find_package(ginnel REQUIRED)
 add_executable(hello hello.cc)
 target_link_libraries(hello PRIVATE ginnel::ginnel)
+"""
+# The code under test usually links ginnel::ginnel already, so both libraries must work together.
+SIM_PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+project(sim LANGUAGES CXX)
+find_package(ginnel REQUIRED COMPONENTS sim)
+find_package(GTest REQUIRED)
+add_executable(sim_test sim_test.cc)
+target_link_libraries(sim_test PRIVATE ginnel::ginnel ginnel::sim GTest::gtest_main)
 """
 FLAGS = "-O0 -Wall -Wextra -Werror -Wshadow -Wconversion -Wno-missing-field-initializers"
 BUILD_SECONDS = 600  # against hanging; it takes 30 s of one processor
@@ -47,7 +51,11 @@ class Installed:
         self.folder, self.prefix = folder, os.path.join(folder, "prefix")
         # The folder has another name each time: what ccache holds must not depend on it.
         self.environment = dict(os.environ, CCACHE_BASEDIR=folder, CCACHE_NOHASHDIR="1")
-        run("cmake", "--install", build, "--prefix", self.prefix)
+        self.install_command = ["cmake", "--install", build, "--prefix", self.prefix]
+        run(*self.install_command)
+
+    def add(self, component):
+        run(*self.install_command, "--component", component)
 
     def build(self, source, *options):
         """Configures and builds the project in `source` against this prefix; returns its folder."""
@@ -66,6 +74,27 @@ class Installed:
                 for folder, _, names in os.walk(top) for name in names}
 
 
+def default_install_is_minimal(installed, source):
+    public = {"ginnel/" + name for name in os.listdir(f"{source}/include/ginnel") if name != "sim.h"}
+    libraries = {os.path.realpath(path) for path in glob.glob(f"{installed.prefix}/lib*/lib*")}
+    programs = os.listdir(f"{installed.prefix}/bin")
+    if installed.headers() != public or len(libraries) != 1 or programs != ["ginnel"]:
+        raise Failed(f"headers: {installed.headers() ^ public}, libraries: {libraries}, programs: {programs}")
+    symbols = run("nm", "--dynamic", "--defined-only", "--demangle", *libraries)
+    if internal := re.findall(r"^\w+ \w ((?:std|nlohmann|ginnel::(?:api|node|runtime|swim))::.*)", symbols, re.M):
+        raise Failed(f"the library exports internal symbols: {internal[:10]}")
+
+
+def simulator_component_works(installed, source):
+    installed.add("sim")
+    project = os.path.join(installed.folder, "sim")
+    os.mkdir(project)
+    shutil.copy(os.path.join(source, "examples", "sim_test.cc"), project)
+    with open(os.path.join(project, "CMakeLists.txt"), "w", encoding="utf-8") as out:
+        out.write(SIM_PROJECT)
+    run(os.path.join(installed.build(project), "sim_test"))
+
+
 def shows_version(installed, _):
     text = run(os.path.join(installed.prefix, "bin", "ginnel"), "version")
     if "ginnel" not in text:
@@ -82,6 +111,7 @@ def has_units_that_start_it(installed, _):
 
 
 def has_the_python_module(installed, _):
+    installed.add("python")
     version = run("/usr/bin/python3", "-c", "import sys; print('%d.%d' % sys.version_info[:2])").strip()
     folder = os.path.join(installed.prefix, "lib", f"python{version}", "dist-packages")
     run("/usr/bin/python3", "-c", "import ginnel; print(ginnel.version())",
@@ -89,6 +119,7 @@ def has_the_python_module(installed, _):
 
 
 def has_the_headers_and_no_others(installed, _):
+    installed.add("cores")
     headers = installed.headers()
     wanted = {"ginnel/ginnel.h", "ginnel-cores/base/drain.h", "ginnel-cores/proto/kcp/kcp.h"}
     strange = {h for h in headers if "testing" in h or "test" in os.path.basename(h)[:-2].split("_") or
@@ -136,9 +167,9 @@ def main():
     good = True
     with tempfile.TemporaryDirectory() as folder:
         installed = Installed(folder, options.build)
-        for check in (shows_version, has_units_that_start_it, has_the_python_module,
+        for check in (default_install_is_minimal, shows_version, has_units_that_start_it, has_the_python_module,
                       has_the_headers_and_no_others, shows_each_core, asks_for_no_other_package,
-                      greets_by_the_library):
+                      greets_by_the_library, simulator_component_works):
             what = check.__name__.replace("_", " ")
             try:
                 check(installed, options.source)

@@ -342,7 +342,8 @@ def no_way_in(ginnel, world, daemon):
     except ginnel.GinnelError as error:
         must(error.code == ginnel.Code.NOT_RUNNING and error.hint, str(error))
     if os.geteuid() != 0:
-        return  # there is no other user to be
+        print("skipped: attaching as another user needs root")
+        return
     daemon.start()
     try:
         child = os.fork()

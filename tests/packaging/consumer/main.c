@@ -1,0 +1,7 @@
+#include <ginnel/ginnel_c.h>
+
+int main(void) {
+  ginnel_error error = GINNEL_ERROR_INIT;
+  ginnel_node* node = ginnel_attach("/nonexistent", &error);
+  return node == NULL && error.code == GINNEL_E_NOT_RUNNING ? 0 : 1;
+}
