@@ -36,6 +36,11 @@ else()
   add_compile_options(-Wno-sign-conversion)  # implied by -Wconversion in Clang only
 endif()
 
+# Tests and the simulator use small 64-bit values as sizes.
+if(CMAKE_SIZEOF_VOID_P EQUAL 4)
+  set(GINNEL_TEST_CODE_FLAGS -Wno-conversion -Wno-narrowing)
+endif()
+
 # Source: OpenSSF, "Compiler Options Hardening Guide for C and C++".
 function(ginnel_harden)
   set(CMAKE_REQUIRED_FLAGS -Werror=unused-command-line-argument)

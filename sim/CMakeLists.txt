@@ -1,3 +1,5 @@
+add_compile_options(${GINNEL_TEST_CODE_FLAGS})
+
 # The deterministic world: links, NAT boxes, faults. Sees base; what runs whole nodes sees node too.
 # Never io.
 ginnel_module(sim_world

@@ -18,6 +18,8 @@
 
 namespace ginnel {
 
+inline constexpr std::uint16_t kDnsPort = 53;
+
 struct Address {
   std::array<std::uint8_t, 16> bytes{};
 

@@ -11,7 +11,7 @@ namespace ginnel {
 // Where a core's datagrams go. slot() is the room for the next one; it is empty when the socket is
 // full.
 template <class O>
-concept Outbox = requires(O outbox, const Transmit& transmit) {
+concept Outbox = requires(O& outbox, const Transmit& transmit) {
   { outbox.slot() } -> std::convertible_to<std::span<std::byte>>;
   outbox.commit(transmit);
 };

@@ -36,6 +36,8 @@ class Rng {
   std::uint32_t u32() { return static_cast<std::uint32_t>(u64()); }
   // Uniform in [0, bound); bound > 0.
   std::uint64_t below(std::uint64_t bound);
+  // A uniform index into a container of `size` > 0 elements.
+  std::size_t index(std::size_t size) { return static_cast<std::size_t>(below(size)); }
   // Uniform in [0, 1).
   double uniform();
   bool chance(double probability) { return uniform() < probability; }

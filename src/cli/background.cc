@@ -16,6 +16,7 @@
 
 #include "daemon/run_daemon.h"
 #include "io/file.h"
+#include "io/system_error.h"
 #include "runtime/control/error_document.h"
 #include "runtime/setup.h"
 
@@ -75,10 +76,10 @@ std::string read_to_end(int fd) {
 Result<void, Error> run_in_background(const identity::Places& places) {
   int pipe[2];
   if (::pipe2(pipe, O_CLOEXEC) != 0)
-    return Fail(Error{Errc::kInternal, std::string("up: pipe: ") + std::strerror(errno), ""});
+    return Fail(Error{Errc::kInternal, std::string("up: pipe: ") + io::errno_text(errno), ""});
   const pid_t child = ::fork();
   if (child < 0)
-    return Fail(Error{Errc::kInternal, std::string("up: fork: ") + std::strerror(errno), ""});
+    return Fail(Error{Errc::kInternal, std::string("up: fork: ") + io::errno_text(errno), ""});
   if (child == 0) {
     ::close(pipe[0]);
     run_child(places, pipe[1]);

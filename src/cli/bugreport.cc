@@ -74,7 +74,7 @@ std::string system_text() {
 }
 
 std::string default_name(std::int64_t now) {
-  const std::time_t seconds = now;
+  const auto seconds = static_cast<std::time_t>(now);
   std::tm parts{};
   gmtime_r(&seconds, &parts);
   char text[64];

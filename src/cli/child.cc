@@ -10,11 +10,13 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "io/system_error.h"
+
 namespace ginnel::cli {
 namespace {
 
 Error cannot_start(const std::string& word, int number) {
-  return {Errc::kFile, word + ": " + std::strerror(number), ""};
+  return {Errc::kFile, word + ": " + io::errno_text(number), ""};
 }
 
 struct Start {
@@ -31,7 +33,7 @@ struct Start {
   if (::getppid() != start.parent) ::_exit(1);  // it was killed before that
   sigset_t none;
   sigemptyset(&none);
-  ::sigprocmask(SIG_SETMASK, &none, nullptr);
+  ::pthread_sigmask(SIG_SETMASK, &none, nullptr);
   ::signal(SIGPIPE, SIG_DFL);
   ::execvp(start.words[0], start.words.data());
   const int number = errno;
@@ -65,6 +67,7 @@ Result<Child, Error> Child::start(const std::vector<std::string>& words,
               .failed = write.get()};
   for (const std::string& word : words) start.words.push_back(const_cast<char*>(word.c_str()));
   start.words.push_back(nullptr);
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the forked child has one thread
   for (const auto& [name, value] : variables) ::setenv(name.c_str(), value.c_str(), 1);
   const pid_t pid = ::fork();
   if (pid == 0) become(start);

@@ -13,6 +13,7 @@
 #include <cstring>
 
 #include "io/fd.h"
+#include "io/system_error.h"
 
 namespace ginnel::cli {
 namespace {
@@ -26,7 +27,7 @@ struct FilterPipe {
 Result<FilterPipe, Error> open_filter_pipe() {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) {
-    return Fail(Error{Errc::kFile, std::string("no pipe: ") + std::strerror(errno), ""});
+    return Fail(Error{Errc::kFile, std::string("no pipe: ") + io::errno_text(errno), ""});
   }
   return FilterPipe{io::Fd(ends[0]), io::Fd(ends[1])};
 }
@@ -98,7 +99,7 @@ Result<pid_t, Error> Filter::start(int input, int output) const {
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
   if (failed == 0) return pid;
-  return Fail(Error{Errc::kFile, words_[0] + ": " + std::strerror(failed), ""});
+  return Fail(Error{Errc::kFile, words_[0] + ": " + io::errno_text(failed), ""});
 }
 
 Result<std::string, Error> Filter::run(std::string_view input) {

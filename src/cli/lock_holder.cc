@@ -19,7 +19,7 @@ io::Fd catch_signals() {
   sigset_t set;
   sigemptyset(&set);
   for (const int number : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&set, number);
-  ::sigprocmask(SIG_BLOCK, &set, nullptr);
+  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
   return io::Fd(::signalfd(-1, &set, SFD_CLOEXEC));
 }
 

@@ -1,6 +1,7 @@
 #include "cli/render.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 
 #include "base/rfc3339.h"
@@ -9,7 +10,7 @@
 
 namespace ginnel::cli {
 
-std::string coloured(std::string text, const Style& style, const char* code) {
+std::string coloured(const std::string& text, const Style& style, const char* code) {
   return style.colour ? std::string("\x1b[") + code + "m" + text + "\x1b[0m" : text;
 }
 
@@ -36,7 +37,7 @@ std::string repair_text(const Json& row) {
   const auto overhead = number_at(repair, "overhead");
   if (!text_at(repair, "paced").empty()) return "paced";
   if (mode.empty() || mode == "off" || !overhead) return or_dash(mode);
-  return mode + " +" + std::to_string(static_cast<int>(*overhead * 100 + 0.5)) + "%";
+  return mode + " +" + std::to_string(std::lround(*overhead * 100)) + "%";
 }
 
 // Repair counts every packet, other paths only pings.

@@ -42,6 +42,6 @@ std::string repair_text(const Json& row);
 std::string rate_cell(const Json& row, std::string_view key, const Style& style);
 std::optional<double> loss_of(const Json& peer);
 // `code`: of the terminal, such as "31" for red.
-std::string coloured(std::string text, const Style& style, const char* code);
+std::string coloured(const std::string& text, const Style& style, const char* code);
 
 }  // namespace ginnel::cli

@@ -12,6 +12,7 @@
 #include "cli/other_networks.h"
 #include "cli/parse.h"
 #include "cli/standard_streams.h"
+#include "io/system_error.h"
 #include "runtime/control/error_document.h"
 
 namespace ginnel::cli {
@@ -90,7 +91,7 @@ int ended(Context& context, const Verb* verb, const Parsed& parsed, int exit) {
   const std::string name(verb == nullptr ? "help" : verb->name);
   return fail(
       context,
-      {Errc::kFile, name + ": standard output: " + std::strerror(number),
+      {Errc::kFile, name + ": standard output: " + io::errno_text(number),
        if_lost.empty() ? "its output is lost: write it to another place" : std::string(if_lost)},
       parsed.arguments.json);
 }
@@ -106,7 +107,7 @@ Outcome run_verb(Context& context, const Parsed& parsed) {
     return parsed.verb->run(context, parsed.arguments);
   } catch (const InputError& error) {
     if (error.number == EINTR) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-    return Fail(Error{Errc::kFile, std::string("standard input: ") + std::strerror(error.number),
+    return Fail(Error{Errc::kFile, std::string("standard input: ") + io::errno_text(error.number),
                       "give it a file or a pipe that can be read"});
   }
 }

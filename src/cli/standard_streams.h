@@ -5,10 +5,12 @@
 //   OutputBuffer buffer(STDOUT_FILENO);
 //   std::ostream out(&buffer);
 //   …
-//   if (const int number = buffer.end()) complain(std::strerror(number));
+//   if (const int number = buffer.end()) complain(io::errno_text(number));
 #pragma once
 #include <array>
 #include <streambuf>
+
+#include "io/system_error.h"
 
 namespace ginnel::cli {
 

@@ -10,7 +10,7 @@ namespace ginnel::cli {
 std::size_t display_width(std::string_view text);
 
 // For a cell without a value.
-inline std::string or_dash(std::string text) { return text.empty() ? "-" : text; }
+inline std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
 
 class Table {
  public:

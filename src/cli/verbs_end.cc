@@ -79,7 +79,7 @@ std::optional<Error> free_name(const Context& context, const Arguments& argument
 Outcome run_leave(Context& context, const Arguments& arguments) {
   const bool forget = arguments.has("--forget");
   const auto name_stays = forget ? free_name(context, arguments) : std::nullopt;
-  const auto left = end_and_tidy(context, arguments, "/v1/leave");
+  auto left = end_and_tidy(context, arguments, "/v1/leave");
   const bool stopped = !left && left.error().code == Errc::kNotRunning;
   if (!left && !(forget && stopped)) return left;  // keys can be erased without a daemon, too
   if (!forget) return 0;

@@ -88,7 +88,7 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   auto running = relay(context, arguments);
   if (!running) return Fail(running.error());
   Relay& all = **running;
-  const Outcome known = with_newcomers(context, arguments, [&]() -> Outcome {
+  Outcome known = with_newcomers(context, arguments, [&]() -> Outcome {
     if (all.node.path(remote.host)) return 0;
     return Fail(Error{Errc::kUnknownPeer, "forward: there is no peer " + remote.host,
                       "ginnel peers lists those that are known"});

@@ -28,7 +28,7 @@ Outcome watched(Context& context, const Arguments& arguments,
                 const std::function<Outcome()>& once) {
   if (!arguments.has("--watch")) return once();
   while (true) {
-    const Outcome outcome = once();
+    Outcome outcome = once();
     if (!outcome) return outcome;
     context.out << (arguments.json ? "" : "\n") << std::flush;
     if (!context.out) return outcome;  // run() says why

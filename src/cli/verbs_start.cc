@@ -15,13 +15,15 @@
 #include "daemon/control_server/server.h"
 #include "daemon/run_daemon.h"
 #include "io/file.h"
+#include "io/system_error.h"
 #include "runtime/config/values.h"
 #include "runtime/keys.h"
 
 namespace ginnel::cli {
 namespace {
 
-Result<std::optional<Endpoint>, Error> listen_of(const Arguments& arguments, std::string verb) {
+Result<std::optional<Endpoint>, Error> listen_of(const Arguments& arguments,
+                                                 const std::string& verb) {
   if (!arguments.has("--listen")) return std::optional<Endpoint>();
   const std::string text = arguments.get("--listen");
   const auto endpoint = config::parse_listen(text);
@@ -30,7 +32,7 @@ Result<std::optional<Endpoint>, Error> listen_of(const Arguments& arguments, std
 }
 
 // Empty: the flag is not given.
-Result<std::string, Error> public_of(const Arguments& arguments, std::string verb) {
+Result<std::string, Error> public_of(const Arguments& arguments, const std::string& verb) {
   if (!arguments.has("--public")) return std::string();
   const std::string text = arguments.get("--public");
   const auto place = config::parse_public(text);
@@ -40,7 +42,7 @@ Result<std::string, Error> public_of(const Arguments& arguments, std::string ver
 }
 
 Result<std::string, Error> name_of(const Arguments& arguments, std::string_view flag,
-                                   std::string verb) {
+                                   const std::string& verb) {
   const std::string name = arguments.get(flag);
   if (name.empty() && !arguments.has(flag)) return name;
   if (config::is_node_name(name)) return name;
@@ -187,7 +189,7 @@ Result<std::string, Error> token_of(const Context& context, const Arguments& arg
   } else {
     std::ifstream in(file);
     if (!in) {
-      return Fail(Error{Errc::kFile, "join: token file " + file + ": " + std::strerror(errno),
+      return Fail(Error{Errc::kFile, "join: token file " + file + ": " + io::errno_text(errno),
                         "make one on a hub: ginnel invite > " + file});
     }
     text.assign(std::istreambuf_iterator(in), {});

@@ -51,7 +51,7 @@ Outcome top_as_lines(Context& context, const Arguments& arguments, std::int64_t 
     const auto status = status_for_top(context, arguments);
     if (!status) return top_ends_by(status.error());
     view.add(for_people(context, parse_document(*status)));
-    context.out << (arguments.json ? *status : view.text(style_of(context))) << std::endl;
+    context.out << (arguments.json ? *status : view.text(style_of(context))) << '\n' << std::flush;
   }
   return 0;
 }

@@ -49,7 +49,7 @@ ginnel_module(daemon_host COLD
 if(GINNEL_WITH_SYSTEMD)
   ginnel_module(systemd COLD
     SOURCES dns/resolved.cc systemd/systemd.cc
-    DEPS ginnel_base spdlog::spdlog PkgConfig::GINNEL_SYSTEMD
+    DEPS ginnel_io spdlog::spdlog PkgConfig::GINNEL_SYSTEMD
     TESTS dns/resolved_test.cc)
 else()
   ginnel_module(systemd COLD SOURCES systemd/unsupported.cc DEPS ginnel_base spdlog::spdlog)

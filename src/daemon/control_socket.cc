@@ -11,6 +11,7 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/file.h"
+#include "io/system_error.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -27,7 +28,7 @@ ControlSocket::ControlSocket(Daemon& daemon, std::filesystem::path path)
 ControlSocket::~ControlSocket() { daemon_.loop().remove(again_); }
 
 Result<void, Error> ControlSocket::open() {
-  const auto opened = listen();
+  auto opened = listen();
   if (opened) return {};
   const auto disk = io::disk_trouble(path_.parent_path());
   if (!disk) return opened;
@@ -49,7 +50,7 @@ Result<void, Error> ControlSocket::listen() {
   api_ = std::make_unique<ControlApi>(daemon_, path_);
   auto server = control_api::Server::listen(
       path_, [this, &loop = daemon_.loop()](const control_api::Request& request,
-                                            control_api::Responder responder) {
+                                            const control_api::Responder& responder) {
         loop.post([this, request, responder] { api_->answer(request, responder); });
       });
   if (!server) return Fail(server.error());
@@ -63,13 +64,14 @@ Result<void, Error> ControlSocket::listen() {
 void ControlSocket::let_group_in() const {
   const std::string& name = daemon_.config().control.group;
   if (name.empty()) return;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): only the control thread looks up groups
   const group* entry = getgrnam(name.c_str());
   bool done = entry != nullptr;
   for (const auto& socket : {path_, stream_socket::path_beside(path_)})
     done = done && control_api::let_group_in(socket, entry->gr_gid);
   if (done) return;
   spdlog::error("control.group: the group {} cannot use this node: {} [E_CONFIG_VALUE]", name,
-                entry == nullptr ? "this host has none of that name" : std::strerror(errno));
+                entry == nullptr ? "this host has none of that name" : io::errno_text(errno));
 }
 
 void ControlSocket::answer(const control_api::Request& request,

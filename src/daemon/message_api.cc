@@ -201,7 +201,7 @@ void MessageApi::schedule_retry() {
   for (const Waiting& waiting : waiting_) {
     // After `known_by` it only waits for a window, and the node sends an event when there is room.
     if (waiting.known_by > now) next = earlier(next, waiting.known_by);
-    if (waiting.tell_at) next = earlier(next, *waiting.tell_at);
+    next = earlier(next, waiting.tell_at);
   }
   daemon_.loop().set(retry_alarm_, next);
 }

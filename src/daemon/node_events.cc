@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 
 #include "base/causes.h"
 #include "base/rfc3339.h"
@@ -82,7 +83,7 @@ Document state_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::T
 
 // 0.0123 -> "1.2%"
 std::string percent_text(double share) {
-  const auto tenths = static_cast<int>(share * 1000 + 0.5);
+  const auto tenths = std::lround(share * 1000);
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + "%";
 }
 

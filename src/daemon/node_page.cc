@@ -28,6 +28,7 @@ std::optional<uid_t> user_called(const std::string& name) {
   const char* const end = name.data() + name.size();
   const auto read = std::from_chars(name.data(), end, number);
   if (read.ec == std::errc() && read.ptr == end) return number;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): only the control thread looks up users
   if (const passwd* entry = getpwnam(name.c_str())) return entry->pw_uid;
   spdlog::warn("http.users: this host has no user {} [E_CONFIG_VALUE]", name);
   return std::nullopt;

@@ -14,8 +14,10 @@ constexpr std::size_t kWorthBytes = 256 << 10;
 }  // namespace
 
 void limit_spare_memory() {
+  // NOLINTBEGIN(concurrency-mt-unsafe): runs before any thread starts
   (void)mallopt(M_MMAP_THRESHOLD, kOwnPagesBytes);
   (void)mallopt(M_TRIM_THRESHOLD, kOwnPagesBytes);
+  // NOLINTEND(concurrency-mt-unsafe)
 }
 
 void give_back_spare_memory() {

@@ -11,6 +11,7 @@
 #include "daemon/peers.h"
 #include "io/clock.h"
 #include "io/entropy.h"
+#include "io/system_error.h"
 #include "runtime/control/document.h"
 #include "runtime/control/error_document.h"
 
@@ -29,7 +30,7 @@ nlohmann::json stream_json(const Daemon& daemon, const Id& peer, const std::stri
 
 }  // namespace
 
-StreamApi::StreamApi(Daemon& daemon, std::filesystem::path control_socket)
+StreamApi::StreamApi(Daemon& daemon, const std::filesystem::path& control_socket)
     : daemon_(daemon),
       path_(stream_socket::path_beside(control_socket)),
       ticket_alarm_(daemon.loop().add_alarm([this] { expire_tickets(); })),
@@ -57,7 +58,7 @@ Result<void, Error> StreamApi::listen() {
   if (!key) return Fail(key.error());
   rng_.emplace(*key);
   const auto failed = [this] {
-    return Fail(Error{Errc::kFile, path_.string() + ": " + std::strerror(errno), ""});
+    return Fail(Error{Errc::kFile, path_.string() + ": " + io::errno_text(errno), ""});
   };
   sockaddr_un address{};
   address.sun_family = AF_UNIX;

@@ -41,7 +41,7 @@ class StreamApi {
   // How often a program is told how many of its bytes have arrived.
   static constexpr Nanoseconds kArrivedEvery = 100ms;
 
-  StreamApi(Daemon& daemon, std::filesystem::path control_socket);
+  StreamApi(Daemon& daemon, const std::filesystem::path& control_socket);
   ~StreamApi();
   StreamApi(const StreamApi&) = delete;
   StreamApi& operator=(const StreamApi&) = delete;

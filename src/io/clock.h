@@ -2,6 +2,8 @@
 //
 // Any thread. Never allocates.
 #pragma once
+#include <ctime>
+
 #include "base/instant.h"
 
 namespace ginnel::io {
@@ -13,5 +15,10 @@ Instant now();
 Nanoseconds slept();
 // UTC. May jump.
 Wall wall();
+
+// `duration` must not be negative.
+inline timespec to_timespec(Nanoseconds duration) {
+  return {static_cast<std::time_t>(duration / 1s), static_cast<long>((duration % 1s).count())};
+}
 
 }  // namespace ginnel::io

@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "io/fd.h"
+#include "io/system_error.h"
 
 namespace ginnel::io {
 namespace {
@@ -69,7 +70,7 @@ std::optional<Error> disk_trouble(const fs::path& folder) {
   const std::string disk = mount_point(where).string();
   return Error{Errc::kFile,
                "nothing can be written in " + folder.string() + " (disk " + disk +
-                   "): " + std::strerror(number),
+                   "): " + io::errno_text(number),
                fix_for(number, disk)};
 }
 

@@ -20,7 +20,6 @@ namespace {
 
 // Descriptors served per round; more wait for the next one.
 constexpr std::size_t kEventsPerRound = 64;
-constexpr std::int64_t kNanosecondsPerSecond = 1'000'000'000;
 
 std::uint64_t tag_of(int fd, std::uint32_t generation) {
   return std::uint64_t{generation} << 32 | static_cast<std::uint32_t>(fd);
@@ -169,8 +168,7 @@ void EventLoop::arm_timer() {
   itimerspec spec{};  // all zero stops it
   if (next) {
     const std::int64_t ns = std::max<std::int64_t>(next->ns, 1);
-    spec.it_value.tv_sec = ns / kNanosecondsPerSecond;
-    spec.it_value.tv_nsec = ns % kNanosecondsPerSecond;
+    spec.it_value = to_timespec(Nanoseconds(ns));
   }
   ::timerfd_settime(timer_.get(), TFD_TIMER_ABSTIME, &spec, nullptr);
   armed_ = next;

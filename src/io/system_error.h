@@ -10,6 +10,9 @@
 
 namespace ginnel::io {
 
+// A thread-safe strerror.
+std::string errno_text(int number);
+
 // "WHAT: Permission denied". EPERM and EACCES become kPermission, all else `otherwise`.
 Error system_error(int number, Errc otherwise, const std::string& what);
 

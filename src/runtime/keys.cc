@@ -16,6 +16,7 @@
 #include "io/entropy.h"
 #include "io/fd.h"
 #include "io/file.h"
+#include "io/system_error.h"
 #include "proto/control/chain.h"
 #include "proto/election/ballot.h"
 #include "runtime/config_file.h"
@@ -176,12 +177,12 @@ Result<void, Error> write_private_file(const std::filesystem::path& path, std::s
     }
     const bool denied = number == EACCES || number == EPERM || number == EROFS;
     return Fail(Error{denied ? Errc::kPermission : Errc::kFile,
-                      path.string() + ": " + std::strerror(number), "choose another place"});
+                      path.string() + ": " + io::errno_text(number), "choose another place"});
   }
   while (!text.empty()) {
     const ssize_t n = ::write(fd.get(), text.data(), text.size());
     if (n <= 0) {
-      const std::string why = std::strerror(errno);
+      const std::string why = io::errno_text(errno);
       ::unlink(path.c_str());
       return Fail(Error{Errc::kFile, path.string() + ": " + why, "choose another place"});
     }

@@ -61,7 +61,9 @@ bool SocketOutbox::flush() {
   close_run();
   if (tcp_ && !by_tcp_.batch.empty()) tcp_->send(io::now(), by_tcp_.batch.pending());
   by_tcp_.batch.clear();
-  if (!(flush(main_) & flush(probe_))) return false;
+  const bool main_flushed = flush(main_);
+  const bool probe_flushed = flush(probe_);
+  if (!main_flushed || !probe_flushed) return false;
   used_ = runs_ = 0;
   return true;
 }

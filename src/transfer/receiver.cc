@@ -50,7 +50,7 @@ Result<void, Drop> Receiver::handle_offer(ConstBytes body) {
   offer_ = *std::move(offer);
   received_ = written_ = acknowledged_ = 0;
   if (auto refusal = refusal_of(offer_)) {
-    refuse(*std::move(refusal));
+    refuse(*refusal);
     return {};
   }
   state_ = State::kOffered;
@@ -142,7 +142,7 @@ void Receiver::done() {
   state_ = State::kIdle;
 }
 
-void Receiver::refuse(Refusal refusal) {
+void Receiver::refuse(const Refusal& refusal) {
   append(refusal, outgoing_.tail());
   state_ = State::kSkipping;
 }

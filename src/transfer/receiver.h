@@ -54,7 +54,7 @@ class Receiver {
   void have(const crypto::Digest& digest);
   void wrote();
   void done();
-  void refuse(Refusal refusal);
+  void refuse(const Refusal& refusal);
   // Call it every second or so: it tells the sender that we are alive and how far we are. Does
   // nothing while idle().
   void alive();

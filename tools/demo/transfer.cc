@@ -144,7 +144,7 @@ Result<void, Error> Run::send() {
     all_sent_ = true;
     return {};
   }
-  const std::size_t at = sent_ % kPatternBytes;
+  const std::size_t at = static_cast<std::size_t>(sent_ % kPatternBytes);
   const ssize_t size =
       ::send(sender_.get(), pattern_.data() + at, kPatternBytes - at, MSG_NOSIGNAL);
   if (size > 0) sent_ += static_cast<std::uint64_t>(size);
@@ -155,7 +155,7 @@ Result<void, Error> Run::send() {
 
 Result<void, Error> Run::receive() {
   if (!receiver_) return {};
-  const std::size_t at = received_ % kPatternBytes;
+  const std::size_t at = static_cast<std::size_t>(received_ % kPatternBytes);
   const std::size_t most = kPatternBytes - at;
   const ssize_t size = ::recv(receiver_.get(), buffer_.data(), most, 0);
   if (size == 0) finished_ = true;

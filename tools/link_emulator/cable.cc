@@ -69,7 +69,7 @@ bool Cable::run(Instant until, int interrupt_fd) {
 bool Cable::wait(Instant until, int interrupt_fd) {
   if (!flying_.empty()) until = std::min(until, flying_.front().at);
   const auto left = std::max(until - io::now(), Nanoseconds{0}).count();
-  const timespec time{left / 1'000'000'000, left % 1'000'000'000};
+  const timespec time = io::to_timespec(Nanoseconds(left));
   std::array<pollfd, 3> wanted{
       {{ends_[0]->fd(), POLLIN, 0}, {ends_[1]->fd(), POLLIN, 0}, {interrupt_fd, POLLIN, 0}}};
   return ::ppoll(wanted.data(), wanted.size(), &time, nullptr) > 0 && wanted[2].revents != 0;

@@ -43,9 +43,9 @@ class Spread {
   static constexpr std::uint64_t kEach = 1U << kBits;
 
   static std::size_t bucket(std::uint64_t ns) {
-    if (ns < kEach) return ns;
+    if (ns < kEach) return static_cast<std::size_t>(ns);
     const auto shift = static_cast<unsigned>(std::bit_width(ns)) - kBits - 1;
-    return (shift + 1) * kEach + ((ns >> shift) - kEach);
+    return static_cast<std::size_t>((shift + 1) * kEach + ((ns >> shift) - kEach));
   }
   static Nanoseconds top(std::size_t bucket) {
     if (bucket < kEach) return Nanoseconds{static_cast<std::int64_t>(bucket)};

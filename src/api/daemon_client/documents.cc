@@ -48,7 +48,7 @@ PathInfo path_of(const json& row) {
           .reason = text_at(path, "reason"),
           .rtt = duration_at(row, "rtt"),
           .loss = number_at(row, "loss"),
-          .mtu = count_at(path, "mtu")};
+          .mtu = static_cast<std::size_t>(count_at(path, "mtu"))};
 }
 
 Losses losses_of(const json& row) {

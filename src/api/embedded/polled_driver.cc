@@ -6,8 +6,6 @@
 
 namespace ginnel::runtime {
 
-using SteadyClock = std::chrono::steady_clock;
-
 Result<std::unique_ptr<PolledDriver>, Error> PolledDriver::open(Prepared prepared) {
   std::unique_ptr<PolledDriver> out(new PolledDriver(std::move(prepared)));
   if (auto opened = out->engine_.open(); !opened) return Fail(opened.error());
@@ -73,18 +71,18 @@ void PolledDriver::stop() {
   engine_.loop().wake();
 }
 
-std::optional<SteadyClock::time_point> PolledDriver::next_deadline() const {
+std::optional<std::chrono::steady_clock::time_point> PolledDriver::next_deadline() const {
   const auto next = engine_.loop().next_deadline();
   if (!next || closed_ || is_forked()) return std::nullopt;
-  return SteadyClock::now() + (*next - io::now());
+  return std::chrono::steady_clock::now() + (*next - io::now());
 }
 
 // Events that become ready during the call are handled too, until `until` has passed.
-bool PolledDriver::poll(SteadyClock::time_point until) {
+bool PolledDriver::poll(std::chrono::steady_clock::time_point until) {
   if (stepping_ || closed_ || is_forked()) return true;
   step(0ns);
-  for (auto now = SteadyClock::now(); now < until && !stopped_.load() && !is_forked();
-       now = SteadyClock::now()) {
+  for (auto now = std::chrono::steady_clock::now(); now < until && !stopped_.load() && !is_forked();
+       now = std::chrono::steady_clock::now()) {
     step(std::min<Nanoseconds>(until - now, kRunWait));
   }
   close_if_left();

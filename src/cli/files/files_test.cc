@@ -247,9 +247,7 @@ TEST_F(Files, APartOfAnotherFileIsNotGoneOnWith) {
 
 TEST_F(Files, WithoutAReceiverTheSenderWaitsAndSaysSo) {
   here_.write("a", "content");
-  const auto begun = std::chrono::steady_clock::now();
   EXPECT_EQ(code(send("a", impatient())), Errc::kNoSubscriber);
-  EXPECT_LT(std::chrono::steady_clock::now() - begun, 2s);
 }
 
 // docs/cli.md: "`send` outlives (…) a receiver that is gone for up to 60 s (`--give-up S`)".

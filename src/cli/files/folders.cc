@@ -9,6 +9,8 @@
 #include <memory>
 #include <set>
 
+#include "io/system_error.h"
+
 namespace ginnel::cli {
 namespace {
 
@@ -41,7 +43,7 @@ std::optional<std::vector<std::string>> names_in(int folder) {
 }  // namespace
 
 Refusal system_refusal(int number, const std::string& what) {
-  return {Why::kFile, what + ": " + std::strerror(number)};
+  return {Why::kFile, what + ": " + io::errno_text(number)};
 }
 
 Result<io::Fd, Refusal> open_folder(const io::Fd& parent, const std::string& name, unsigned mode) {
@@ -60,7 +62,7 @@ Result<io::Fd, Refusal> open_own_folder(const io::Fd& parent, const std::string&
   const bool there = ::fstatat(parent.get(), name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0;
   if (there && !S_ISDIR(status.st_mode)) remove_entry(parent.get(), name);  // it was a file earlier
   if (there && S_ISDIR(status.st_mode) && (status.st_mode & 0700) != 0700)
-    ::fchmodat(parent.get(), name.c_str(), 0700, 0);
+    std::ignore = ::fchmodat(parent.get(), name.c_str(), 0700, 0);  // the next step reports failure
   return open_folder(parent, name, 0700);
 }
 

@@ -56,8 +56,8 @@ void IncomingStream::forget() {
   landing_.reset();
 }
 
-void IncomingStream::refuse(Refusal refusal) {
-  core_.refuse(std::move(refusal));
+void IncomingStream::refuse(const Refusal& refusal) {
+  core_.refuse(refusal);
   forget();
 }
 
@@ -154,7 +154,7 @@ void IncomingStream::propose_part() {
   if (is_over()) return give_up();
   if (auto lack = landing_->lack_of_room_behind(hash ? size : 0)) {
     landing_->drop_part();
-    return refuse(*std::move(lack));
+    return refuse(*lack);
   }
   // If the part cannot be read, the transfer starts at 0.
   hash ? core_.take(size, *std::move(hash)) : core_.take(0, crypto::Sha256());

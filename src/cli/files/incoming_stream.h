@@ -46,7 +46,7 @@ class IncomingStream {
   bool tick();
   bool is_over();
   void give_up();
-  void refuse(Refusal refusal);
+  void refuse(const Refusal& refusal);
   void forget();
 
   Inbox& inbox_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 
 #include "cli/human.h"
 
@@ -20,7 +21,7 @@ double seconds(Nanoseconds span) { return std::chrono::duration<double>(span).co
 
 // "1:02:03" or "0:07".
 std::string clock_text(double left) {
-  const auto s = static_cast<std::uint64_t>(left + 0.5);
+  const auto s = static_cast<std::uint64_t>(std::llround(left));
   const auto two = [](std::uint64_t n) { return (n < 10 ? "0" : "") + std::to_string(n); };
   if (s < 3600) return std::to_string(s / 60) + ":" + two(s % 60);
   return std::to_string(s / 3600) + ":" + two(s / 60 % 60) + ":" + two(s % 60);

@@ -36,7 +36,7 @@ Result<Source, Error> open_link(const std::string& path, transfer::Offer offer) 
 }  // namespace
 
 std::string last_name(const std::string& path) {
-  const std::string name = std::filesystem::path(path).filename().string();
+  std::string name = std::filesystem::path(path).filename().string();
   if (!name.empty() && name != "." && name != "..") return name;
   std::error_code error;
   return std::filesystem::canonical(path, error).filename().string();
@@ -97,7 +97,8 @@ Result<void, Error> Source::read_whole(std::size_t max) {
 bool Source::read(std::uint64_t offset, Bytes room) const {
   if (fd_) return read_at(fd_.get(), offset, room) == room.size();
   if (offset + room.size() > content_.size()) return false;
-  std::ranges::copy(ConstBytes(content_).subspan(offset, room.size()), room.begin());
+  std::ranges::copy(ConstBytes(content_).subspan(static_cast<std::size_t>(offset), room.size()),
+                    room.begin());
   return true;
 }
 
@@ -105,7 +106,7 @@ std::optional<crypto::Sha256> Source::hash(std::uint64_t size,
                                            const std::function<bool()>& tick) const {
   if (fd_) return hash_of_file(fd_.get(), size, tick);
   if (size > content_.size()) return std::nullopt;
-  return crypto::Sha256().update(ConstBytes(content_).first(size));
+  return crypto::Sha256().update(ConstBytes(content_).first(static_cast<std::size_t>(size)));
 }
 
 bool Source::changed() const {

@@ -12,7 +12,6 @@ namespace ginnel::gossip {
 namespace {
 
 constexpr Nanoseconds kDefaultWait = std::chrono::hours(24 * 365);
-const char* const kOk = R"({"v":1})";
 
 }  // namespace
 

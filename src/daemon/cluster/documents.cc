@@ -176,7 +176,7 @@ json members_json(const swim::Agent& agent, const Moment& at) {
           {"members", std::move(rows)}};
 }
 
-json event_json(std::string_view name, json more, const Moment& at) {
+json event_json(std::string_view name, const json& more, const Moment& at) {
   json out = {{"v", 1}, {"time", rfc3339(at.wall)}, {"event", name}};
   if (more.is_object()) out.update(more);
   return out;
@@ -198,7 +198,7 @@ std::string human_line(const json& event) {
 
 std::string human_text(const json& event) {
   const std::string name = at(event, "event");
-  std::string out = name;
+  const std::string& out = name;
   if (const auto member = event.find("member"); member != event.end()) {
     return out + " " + at(*member, "name") + " " + at(*member, "address") + detail_of(event, name);
   }

@@ -18,13 +18,16 @@ Moment this_moment();
 std::string_view state_name(swim::State state);  // "alive", "suspect", "failed", "left"
 std::string_view op_name(swim::serf::KeyOp op);  // "install", "use", "rm", "ls"
 
+// The response of a command that has no result.
+inline constexpr const char* kOk = R"({"v":1})";
+
 // One row of `members`.
 nlohmann::json member_json(const swim::MemberInfo& member, const swim::Agent& agent,
                            const Moment& at);
 nlohmann::json members_json(const swim::Agent& agent, const Moment& at);
 
 // {"v":1,"time":…,"event":name}, and the fields of `more`.
-nlohmann::json event_json(std::string_view name, nlohmann::json more, const Moment& at);
+nlohmann::json event_json(std::string_view name, const nlohmann::json& more, const Moment& at);
 // The document for an event of the agent. null: users do not see this kind of event.
 nlohmann::json event_json(const swim::AgentEvent& event, const swim::Agent& agent,
                           const Moment& at);

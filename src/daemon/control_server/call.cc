@@ -75,7 +75,7 @@ void Call::written(std::size_t bytes) {
 }
 
 void Call::post_line(std::string line) {
-  post([line = std::move(line)](Connection& c) mutable { c.send_line(std::move(line)); });
+  post([line = std::move(line)](Connection& c) { c.send_line(line); });
 }
 
 // This line is not confirmed by the client, so on_taken does not count it.

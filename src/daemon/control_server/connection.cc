@@ -168,11 +168,11 @@ void Connection::send_answer(int status, std::string body, const std::string& co
   if (writing_) {
     answer_ = std::move(message);
   } else {
-    write_answer(std::move(message));
+    write_answer(message);
   }
 }
 
-void Connection::write_answer(std::shared_ptr<Answer> answer) {
+void Connection::write_answer(const std::shared_ptr<Answer>& answer) {
   set_deadline(write_timeout());
   http::async_write(socket_, *answer,
                     [self = shared_from_this(), answer](error_code error, std::size_t) {
@@ -208,7 +208,7 @@ void Connection::begin_stream() {
   push({head + "Connection: close\r\nTransfer-Encoding: chunked\r\n\r\n"});
 }
 
-void Connection::send_line(std::string line) {
+void Connection::send_line(const std::string& line) {
   begin_stream();
   if (phase_ == Phase::kStreaming) push({chunk_of(line), line.size()});
 }

@@ -55,7 +55,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void send_note(const std::string& text);
   void send_answer(int status, std::string body, const std::string& content_type);
   void begin_stream();
-  void send_line(std::string line);
+  void send_line(const std::string& line);
   void end_stream();
 
  private:
@@ -73,7 +73,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void watch_client();
   void on_client_bytes(error_code error, std::size_t size);
   using Answer = boost::beast::http::response<boost::beast::http::string_body>;
-  void write_answer(std::shared_ptr<Answer> answer);
+  void write_answer(const std::shared_ptr<Answer>& answer);
   void push(Chunk chunk);
   void pump();
   void on_pumped(error_code error, std::size_t line_bytes);

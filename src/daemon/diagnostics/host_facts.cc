@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "io/fd.h"
+#include "io/system_error.h"
 #include "io/tun.h"
 
 namespace ginnel::host {
@@ -61,7 +62,7 @@ void read_filters(HostFacts& facts) {
 // Opens the file in the same way as names/hosts_file.cc, but does not create it.
 std::string hosts_trouble() {
   const io::Fd fd(::open("/etc/hosts", O_RDWR | O_CLOEXEC));
-  return fd ? "" : std::strerror(errno);
+  return fd ? "" : io::errno_text(errno);
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ KeyPlaces read_key_places(const identity::Places& places) {
 }
 
 Check check_network_key(const KeyPlaces& found) {
-  constexpr std::string_view kCode = "E_NETWORK_KEY";
+  static constexpr std::string_view kCode = "E_NETWORK_KEY";
   const auto ok = [](std::string text) { return Check{kCode, Severity::kOk, std::move(text), ""}; };
   if (!found.concerns_us) return ok("this node needs no network key");
   std::string names;

@@ -11,7 +11,6 @@
 namespace ginnel::runtime {
 namespace {
 
-constexpr std::uint16_t kDnsPort = 53;
 // Each exchange needs a socket. At a limit a question is dropped, and the guest asks again.
 constexpr std::size_t kExchangesMax = 256;
 constexpr std::ptrdiff_t kExchangesOfGuestMax = 64;

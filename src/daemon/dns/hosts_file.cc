@@ -13,6 +13,7 @@
 #include "io/fd.h"
 #include "io/file.h"
 #include "io/process_mark.h"
+#include "io/system_error.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -20,7 +21,7 @@ namespace {
 Error file_error(const std::filesystem::path& path, int number) {
   const bool denied = number == EACCES || number == EPERM || number == EROFS;
   return {denied ? Errc::kPermission : Errc::kFile,
-          "cannot write names to " + path.string() + ": " + std::strerror(number),
+          "cannot write names to " + path.string() + ": " + io::errno_text(number),
           "make it writable, or set dns.names = \"off\""};
 }
 

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "io/system_error.h"
+
 namespace ginnel::runtime {
 namespace {
 
@@ -57,7 +59,7 @@ Result<void, Error> Message::call() {
   const bool denied =
       sd_bus_error_has_name(&error, SD_BUS_ERROR_ACCESS_DENIED) != 0 ||
       sd_bus_error_has_name(&error, SD_BUS_ERROR_INTERACTIVE_AUTHORIZATION_REQUIRED);
-  const std::string why = error.message ? error.message : std::strerror(-number_);
+  const std::string why = error.message ? error.message : io::errno_text(-number_);
   sd_bus_error_free(&error);
   return Fail(Error{denied ? Errc::kPermission : Errc::kInternal,
                     "systemd-resolved, " + method_ + ": " + why, "resolvectl status"});

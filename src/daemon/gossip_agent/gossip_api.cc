@@ -16,8 +16,6 @@ using nlohmann::json;
 using swim::App;
 using swim::serf::KeyOp;
 
-const char* const kOk = R"({"v":1})";
-
 }  // namespace
 
 GossipApi::GossipApi(Member& member) : member_(member), cluster_(member) {}

@@ -12,6 +12,7 @@
 #include "daemon/log/log.h"
 #include "io/clock.h"
 #include "io/file.h"
+#include "io/system_error.h"
 #include "proto/swim/misfit.h"
 #include "runtime/gossip/own_address.h"
 
@@ -96,14 +97,16 @@ Result<void, Error> Member::open_folder() {
 Result<void, Error> Member::open_servers() {
   api_ = std::make_unique<GossipApi>(*this);
   auto control = control_api::Server::listen(
-      options_.socket, [this](const control_api::Request& request, control_api::Responder to) {
+      options_.socket,
+      [this](const control_api::Request& request, const control_api::Responder& to) {
         engine_.loop().post([this, request, to] { api_->answer(request, to); });
       });
   if (!control) return Fail(control.error());
   control_ = *std::move(control);
   if (!options_.http) return {};
   auto http = control_api::Server::listen_http(
-      *options_.http, [this](const control_api::Request& request, control_api::Responder to) {
+      *options_.http,
+      [this](const control_api::Request& request, const control_api::Responder& to) {
         engine_.loop().post([this, request, to] { api_->answer_http(request, to); });
       });
   if (!http) return Fail(http.error());
@@ -131,7 +134,7 @@ Result<int, Error> Member::run() {
   engine_.loop().run();
   const int number = events_->output_error();
   if (!outcome_ || *outcome_ != 0 || number == 0) return outcome_;
-  return Fail(Error{Errc::kFile, std::string("standard output: ") + std::strerror(number),
+  return Fail(Error{Errc::kFile, std::string("standard output: ") + io::errno_text(number),
                     "what happened from then on is not printed; the member ran and has left"});
 }
 
@@ -162,8 +165,8 @@ Result<void, Error> Member::change_tags(const swim::serf::Tags& set,
                     "shorten them, or take some out with ginnel tags del"});
 }
 
-void Member::say(std::string_view name, json more) {
-  events_->add(event_json(name, std::move(more), this_moment()));
+void Member::say(std::string_view name, const json& more) {
+  events_->add(event_json(name, more, this_moment()));
 }
 
 void Member::joined(const Endpoint& via) {
@@ -267,9 +270,11 @@ namespace {
 // do little work have no heap of their own.
 void give_memory_back() {
   constexpr int kLargeBlockBytes = 256 << 10;
+  // NOLINTBEGIN(concurrency-mt-unsafe): runs before any thread starts
   mallopt(M_MMAP_THRESHOLD, kLargeBlockBytes);
   mallopt(M_TRIM_THRESHOLD, 2 * kLargeBlockBytes);
   mallopt(M_ARENA_MAX, 1);
+  // NOLINTEND(concurrency-mt-unsafe)
 }
 
 }  // namespace

@@ -11,7 +11,6 @@ namespace {
 constexpr std::uint32_t kPriorityBase = 27'000;
 // Each step has one priority for each device, since a host may be in several networks.
 constexpr std::uint32_t kPrioritiesOfStep = 1000;
-constexpr std::uint16_t kDnsPort = 53;
 
 template <class T>
 std::vector<T> without(const std::set<T>& all, const std::set<T>& these) {

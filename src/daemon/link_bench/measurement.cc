@@ -35,7 +35,7 @@ nlohmann::json way_json(const Plan::Findings& found, PathKind path) {
 std::optional<Address> address_of(const PeerInfo& peer, const std::vector<Address>& own) {
   for (const std::string& text : peer.addresses) {
     const auto address = Address::parse(text);
-    if (address && std::ranges::count(own, address->is_v4(), &Address::is_v4) > 0) return *address;
+    if (address && std::ranges::count(own, address->is_v4(), &Address::is_v4) > 0) return address;
   }
   return std::nullopt;
 }

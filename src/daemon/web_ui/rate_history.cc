@@ -16,7 +16,7 @@ void RateHistory::add(Instant now, const Peer& peer, double rx, double tx) {
   if (rx + tx < kIdleRate) return;
   auto& [newest, steps] = rows_[peer];
   const auto passed = std::clamp<std::int64_t>(step_of(now) - newest, 0, std::ssize(steps));
-  std::shift_right(steps.begin(), steps.end(), passed);
+  std::shift_right(steps.begin(), steps.end(), static_cast<std::ptrdiff_t>(passed));
   std::fill_n(steps.begin(), passed, Bits{});
   newest = step_of(now);
   steps[0].rx += static_cast<float>(rx);

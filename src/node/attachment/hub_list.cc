@@ -156,11 +156,12 @@ void Attachment::handle_certificates(Instant now) {
       go_directly(now, *found);
       continue;
     }
-    ConfiguredHub& hub = configured_[static_cast<std::size_t>(found->hub)];
+    const auto index = static_cast<std::size_t>(found->hub);
+    ConfiguredHub& hub = configured_[index];
     const auto record = trust_.inspect(found->chain, wall(now));
     if (record && record->id.is_hub()) {
       hub.wrong_network = false;
-      meet(now, found->hub, record->session_key);
+      meet(now, index, record->session_key);
       continue;
     }
     inquiry_.pause(found->hub, now + kUselessAgain);

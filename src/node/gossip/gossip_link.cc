@@ -6,7 +6,7 @@ namespace ginnel::node {
 namespace {
 
 using control::FrameType;
-using Kind = control::Gossip::Kind;
+using GossipKind = control::Gossip::Kind;
 
 constexpr std::string_view kChannel = "gossip";
 
@@ -43,7 +43,7 @@ void GossipLink::pump_backlog() {
 
 void GossipLink::handle_lane(Instant now, const control::Gossip& frame) {
   if (!channels_) return;
-  const auto type = frame.kind == Kind::kLane ? FrameType::kKcp : FrameType::kKcpBack;
+  const auto type = frame.kind == GossipKind::kLane ? FrameType::kKcp : FrameType::kKcpBack;
   (void)channels_->handle_kcp(now, type, frame.data);
   pump_backlog();
 }
@@ -111,7 +111,7 @@ std::size_t GossipLink::poll_lane(Instant now, Bytes room) {
   Writer(room)
       .u8(static_cast<std::uint8_t>(FrameType::kGossip))
       .u16le(static_cast<std::uint16_t>(length + 1))
-      .u8(static_cast<std::uint8_t>(back ? Kind::kLaneBack : Kind::kLane));
+      .u8(static_cast<std::uint8_t>(back ? GossipKind::kLaneBack : GossipKind::kLane));
   return size + 1;
 }
 

@@ -1,7 +1,6 @@
 #include "node/identity/joiner.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "base/causes.h"
 #include "base/timers.h"
@@ -173,8 +172,8 @@ void Joiner::handle_joined(Instant now, wg::PeerHandle peer, const control::Join
                            .overlay_v4 = joined.overlay_v4,
                            .network_name = joined.network_name,
                            .hubs = {entry_of(*hub)}};
-  for (const control::HubRecord& record : joined.hubs | std::views::drop(1)) {
-    const auto other = prove_hub(record, trust, wall(now));
+  for (std::size_t i = 1; i < joined.hubs.size(); ++i) {
+    const auto other = prove_hub(joined.hubs[i], trust, wall(now));
     if (other && !other->endpoints.empty()) (*outcome_)->hubs.push_back(entry_of(*other));
   }
 }

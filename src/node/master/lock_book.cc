@@ -140,7 +140,8 @@ void LockBook::handle_list(const Id& from, const control::LockList& list) {
 // --- who gets it next
 
 void LockBook::settle(Instant now, Locks::iterator at) {
-  auto& [name, lock] = *at;
+  const auto& name = at->first;
+  auto& lock = at->second;
   drop_silent(now, lock);
   if (!lock.holder && !is_quiet(now)) grant(name, lock);
   if (lock.holder) {

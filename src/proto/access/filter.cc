@@ -7,8 +7,6 @@
 namespace ginnel::access {
 namespace {
 
-constexpr std::uint16_t kDnsPort = 53;
-
 template <class Visit>
 void for_each_rule(const Policy& policy, const Visit& visit) {
   for (std::size_t i = 0; i < policy.network.size(); ++i) visit(policy.network[i], i);

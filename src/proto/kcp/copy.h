@@ -51,7 +51,7 @@ inline void stream_line(const std::byte* from, std::byte* to) {
   for (std::size_t at = 0; at < kLineBytes; at += sizeof(__m128i)) {
     __m128i part;
     std::memcpy(&part, from + at, sizeof(part));
-    _mm_stream_si128(static_cast<__m128i*>(static_cast<void*>(to + at)), part);
+    _mm_stream_si128(reinterpret_cast<__m128i*>(to + at), part);
   }
 #else
   std::memcpy(to, from, kLineBytes);

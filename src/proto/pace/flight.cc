@@ -38,7 +38,8 @@ void Flight::add(Instant now, std::size_t bytes, bool is_app_limited, std::uint8
 
 void Flight::grow() {
   std::vector<Packet> larger(std::max(kRingMin, packets_.size() * 2));
-  for (Number n = oldest_; n < next_; ++n) larger[n & (larger.size() - 1)] = at(n);
+  for (Number n = oldest_; n < next_; ++n)
+    larger[static_cast<std::size_t>(n & (larger.size() - 1))] = at(n);
   packets_ = std::move(larger);
 }
 
@@ -156,7 +157,7 @@ void Flight::detect_losses(Instant now) {
     const bool is_overtaken =
         newest_ - oldest_ >= kOvertakenMin && at(newest_).sent - packet.sent >= overtaking_;
     if (!is_overtaken && now - packet.sent < patience()) return;
-    last_lost_[packets_lost_++ % last_lost_.size()] = oldest_;
+    last_lost_[static_cast<std::size_t>(packets_lost_++ % last_lost_.size())] = oldest_;
     close(oldest_, true);
   }
   while (oldest_ < next_ && !at(oldest_).is_open) ++oldest_;

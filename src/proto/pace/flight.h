@@ -79,7 +79,9 @@ class Flight {
   // The outcomes since the last call, which poll_outcome() gives as well. Valid until the next
   // call.
   std::span<const Outcome> news();
-  const Packet& packet(Number number) const { return packets_[number & (packets_.size() - 1)]; }
+  const Packet& packet(Number number) const {
+    return packets_[static_cast<std::size_t>(number & (packets_.size() - 1))];
+  }
 
   std::size_t bytes() const { return bytes_; }  // under way
   std::uint64_t delivered() const { return delivered_; }
@@ -98,7 +100,9 @@ class Flight {
     Instant oldest_sent{};
   };
 
-  Packet& at(Number number) { return packets_[number & (packets_.size() - 1)]; }
+  Packet& at(Number number) {
+    return packets_[static_cast<std::size_t>(number & (packets_.size() - 1))];
+  }
   void grow();
   void deliver(Instant now, Number first, Number last, News& news);
   void close(Number number, bool is_lost);

@@ -20,7 +20,7 @@ IndexAllocator::IndexAllocator(std::size_t peers_max, Rng rng)
     generation = static_cast<std::uint32_t>(rng.below(generations));
   }
   std::iota(queue_.begin(), queue_.end(), 0u);
-  for (std::size_t i = queue_.size(); i > 1; --i) std::swap(queue_[i - 1], queue_[rng.below(i)]);
+  for (std::size_t i = queue_.size(); i > 1; --i) std::swap(queue_[i - 1], queue_[rng.index(i)]);
   free_count_ = queue_.size();
 }
 

@@ -39,7 +39,7 @@ Member& MemberTable::insert(std::string_view name) {
 // memberlist: a random place, so that nobody is probed last by everyone.
 void MemberTable::insert_in_order(Member& member) {
   order_.push_back(&member);
-  std::swap(order_.back(), order_[rng_.below(order_.size())]);
+  std::swap(order_.back(), order_[rng_.index(order_.size())]);
 }
 
 void MemberTable::retire(Member& member) {
@@ -61,7 +61,7 @@ void MemberTable::erase(Member& member) {
 }
 
 void MemberTable::shuffle() {
-  for (std::size_t i = order_.size(); i > 1; --i) std::swap(order_[i - 1], order_[rng_.below(i)]);
+  for (std::size_t i = order_.size(); i > 1; --i) std::swap(order_[i - 1], order_[rng_.index(i)]);
 }
 
 }  // namespace ginnel::swim

@@ -64,7 +64,7 @@ class MemberTable {
     std::vector<Member*> out;
     const std::size_t tries = 3 * order_.size();
     for (std::size_t i = 0; i < tries + order_.size() && out.size() < count; ++i) {
-      Member* member = order_[i < tries ? rng_.below(order_.size()) : i - tries];
+      Member* member = order_[i < tries ? rng_.index(order_.size()) : i - tries];
       const bool twice = std::ranges::find(out, member) != out.end();
       if (!twice && wanted(*member)) out.push_back(member);
     }
@@ -75,7 +75,7 @@ class MemberTable {
   struct NameHash {
     crypto::SipKey key;
     std::size_t operator()(std::string_view name) const {
-      return crypto::siphash(key, bytes_of(name));
+      return static_cast<std::size_t>(crypto::siphash(key, bytes_of(name)));
     }
   };
   void insert_in_order(Member& member);

@@ -79,7 +79,7 @@ void Swim::reconnect(Instant now) {
   });
   const double attempts = static_cast<double>(gone) / std::max(static_cast<double>(alive), 1.0);
   if (!rng_.chance(attempts)) return;
-  Member& target = *due[rng_.below(due.size())];
+  Member& target = *due[rng_.index(due.size())];
   const int doublings = std::min<int>(++target.contact_failures, 20);
   target.next_contact = now + std::min(interval * (1 << doublings), config_.reconnect_wait_max);
   const Ping ping = make_ping(next_seq(), target.name);

@@ -13,7 +13,7 @@ SendQueue::SendQueue(Nanoseconds round_trip)
 // The first 8 bytes name the flow: a relay header has source and destination there, and a WireGuard
 // message its receiver.
 void SendQueue::push(Instant now, ConstBytes run, std::size_t segment_size, std::size_t room) {
-  Flow& flow = flows_[Reader(run).u64le() % kFlowsMax];
+  Flow& flow = flows_[static_cast<std::size_t>(Reader(run).u64le() % kFlowsMax)];
   flow.sent = std::max(flow.sent, turn_);
   const Nanoseconds age = run.size() <= kSmallBytes ? kAgeOfSmall : age_max_;
   flow.runs.push_back({now + age, to_vector(run), segment_size});

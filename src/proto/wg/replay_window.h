@@ -27,6 +27,10 @@ class ReplayWindow {
   std::uint64_t greatest() const { return greatest_; }
 
  private:
+  std::size_t slot(std::uint64_t word) const {
+    return static_cast<std::size_t>(word % words_.size());
+  }
+
   std::uint64_t greatest_ = 0;
   // Bit c % 64 of word (c / 64) % size: c was seen.
   std::vector<std::uint64_t> words_ = std::vector<std::uint64_t>(kFirstWords);

@@ -68,7 +68,7 @@ class Loader {
           field.value.begin, Errc::kConfigValue,
           field.key + " must be a section, not " + std::string(type_name(field.value.type)));
     }
-    if (field.key == "hub") out_.config.hub.emplace();
+    if (field.key == "hub") out_.config.hub = Config::Hub{};
     for (const Field& inner : field.value.fields) read_key(field.key + "." + inner.key, inner);
   }
 
@@ -303,7 +303,7 @@ Result<std::string, Problem> literal_for(std::string_view path, std::string_view
                         ""});
   }
   Config scratch;
-  scratch.hub.emplace();
+  scratch.hub = Config::Hub{};
   if (const auto wrong = key->assign(scratch, *literal))
     return Fail(Problem{{},
                         Errc::kConfigValue,

@@ -19,6 +19,8 @@ struct Choice {
   std::string_view word;
   T value;
 };
+template <class T>
+Choice(std::string_view, T) -> Choice<T>;
 
 template <class T, std::size_t N>
 Wrong choose(T& field, const std::string& text, const std::array<Choice<T>, N>& choices) {

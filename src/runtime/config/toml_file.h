@@ -32,8 +32,8 @@ struct Value {
   std::string text{};
   std::int64_t integer = 0;
   bool boolean = false;
-  std::vector<Value> items{};   // for kList
-  std::vector<Field> fields{};  // for kTable, in the order of the file
+  std::vector<Value> items;   // for kList
+  std::vector<Field> fields;  // for kTable, in the order of the file
 
   const Field* find(std::string_view key) const;
 };

@@ -170,13 +170,13 @@ std::optional<std::uint64_t> parse_rate(std::string_view text) {
     std::string_view name;
     std::uint64_t bits;
   };
-  constexpr std::array kUnits = {Unit{"kbit", 1000}, Unit{"mbit", 1'000'000},
-                                 Unit{"gbit", 1'000'000'000}};
+  constexpr std::array kRateUnits = {Unit{"kbit", 1000}, Unit{"mbit", 1'000'000},
+                                     Unit{"gbit", 1'000'000'000}};
   if (text == "unlimited") return 0;
   std::uint64_t number = 0;
   const char* const end = text.data() + text.size();
   const auto [rest, error] = std::from_chars(text.data(), end, number);
-  const auto unit = std::ranges::find(kUnits, std::string_view(rest, end), &Unit::name);
+  const auto unit = std::ranges::find(kRateUnits, std::string_view(rest, end), &Unit::name);
   const bool is_rate = error == std::errc() && unit != kUnits.end() && number > 0;
   return is_rate && number <= 1'000'000 ? std::optional(number * unit->bits) : std::nullopt;
 }

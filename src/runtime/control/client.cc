@@ -12,6 +12,8 @@
 #include <cstring>
 #include <utility>
 
+#include "io/system_error.h"
+
 namespace ginnel::control_api {
 namespace {
 
@@ -53,7 +55,7 @@ Result<io::Fd, Error> connect_to_daemon(const std::filesystem::path& path, int t
   if (name.size() >= sizeof address.sun_path) return Fail(not_running(name));
   std::memcpy(address.sun_path, name.data(), name.size());
   io::Fd fd(socket(AF_UNIX, type | SOCK_CLOEXEC, 0));
-  if (!fd) return Fail(Error{Errc::kFile, std::string("socket: ") + std::strerror(errno), ""});
+  if (!fd) return Fail(Error{Errc::kFile, std::string("socket: ") + io::errno_text(errno), ""});
   if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
     return fd;
   return Fail(connect_error(path, errno));

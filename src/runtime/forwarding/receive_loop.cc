@@ -117,7 +117,7 @@ void ReceiveLoop::wait() {
                     {parts_.tcp ? parts_.tcp->fd() : -1, POLLIN, 0}};
   const auto due = parts_.control.next_wake();
   timespec patience{};
-  if (due) patience.tv_nsec = std::clamp(*due - io::now(), 0ns, kGatherTime).count();
+  if (due) patience = io::to_timespec(std::clamp(*due - io::now(), 0ns, kGatherTime));
   ::ppoll(ready, std::size(ready), due ? &patience : nullptr, nullptr);
   if (ready[0].revents != 0) parts_.wakeup.acknowledge();
 }

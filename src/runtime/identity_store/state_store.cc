@@ -12,6 +12,7 @@
 #include "io/disk.h"
 #include "io/fd.h"
 #include "io/file.h"
+#include "io/system_error.h"
 
 namespace ginnel::identity {
 namespace {
@@ -20,7 +21,7 @@ bool is_key(std::string_view name) { return name.ends_with(".key"); }
 
 Error folder_error(const std::filesystem::path& folder, int number) {
   const bool denied = number == EACCES || number == EPERM || number == EROFS;
-  return {denied ? Errc::kPermission : Errc::kFile, folder.string() + ": " + std::strerror(number),
+  return {denied ? Errc::kPermission : Errc::kFile, folder.string() + ": " + io::errno_text(number),
           denied ? "run with sudo, or choose another folder with --dir"
                  : "choose another folder with --dir"};
 }

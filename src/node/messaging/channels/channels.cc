@@ -129,7 +129,9 @@ Result<void, Channels::Drop> Channels::handle_back(Instant now, const control::L
   const kcp::Sender& sender = kcp.sender();
   const std::uint64_t arrived = sender.arrived_bytes();
   const auto fed = kcp.handle_segments(now, packet.segments);
-  if (!share_) path().acknowledged(now, sender.arrived_bytes() - arrived, sender.last_round_trip());
+  if (!share_)
+    path().acknowledged(now, static_cast<std::size_t>(sender.arrived_bytes() - arrived),
+                        sender.last_round_trip());
   lane.set_path(share_ ? share_->path_bytes : path().bytes(), share_.has_value());
   if (!is_control) lane.set_bulk_packet_bytes(frame_bytes_ - kBeforePacket);
   lane.pump();

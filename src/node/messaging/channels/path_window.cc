@@ -65,7 +65,8 @@ pace::Known PathWindow::known() const {
 }
 
 std::size_t PathWindow::carried_in(Nanoseconds time) const {
-  return rate() * static_cast<std::uint64_t>(time.count() / 1000) / 1'000'000;
+  return static_cast<std::size_t>(rate() * static_cast<std::uint64_t>(time.count() / 1000) /
+                                  1'000'000);
 }
 
 std::size_t PathWindow::bytes() const {
@@ -78,7 +79,7 @@ std::size_t PathWindow::bytes() const {
     return std::max(path + carried_in(shortest_ / 2 + kStanding + held), kWindowInitial);
   }
   const std::size_t window = std::max(path + carried_in(kStanding), kWindowMin);
-  return round_ % kProbeEach == 0 ? an_eighth_more(window) : window;
+  return round_ % kProbeEach == 0 ? static_cast<std::size_t>(an_eighth_more(window)) : window;
 }
 
 // A whole window is sent within eight ninths of the shortest round trip. After a pause a burst may

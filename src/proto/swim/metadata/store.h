@@ -53,7 +53,7 @@ class Store {
  public:
   // The hashes of the keys are divided into this many parts of equal size.
   static constexpr std::size_t kBranches = 256;
-  static std::size_t branch_of(std::uint64_t hash) { return hash >> 56; }
+  static std::size_t branch_of(std::uint64_t hash) { return static_cast<std::size_t>(hash >> 56); }
 
   // `has_shares`: one writer leaves room for the others (limits.h).
   explicit Store(bool has_shares = false) : has_shares_(has_shares) {}

@@ -123,7 +123,7 @@ void Serf::relay(const Query& query, ConstBytes response) {
   ByteVector message;
   write(Relay{query.source, response}, message);
   for (std::size_t i = 0; i < query.relay_factor; ++i) {
-    std::swap(members[i], members[i + rng_.below(members.size() - i)]);
+    std::swap(members[i], members[i + rng_.index(members.size() - i)]);
     if (!swim_.send_to(members[i].endpoint, message)) ++dropped_;
   }
 }
