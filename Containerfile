@@ -1,0 +1,30 @@
+# See docs/container.md.
+ARG BASE=docker.io/library/debian:13-slim
+
+FROM ${BASE} AS build
+RUN apt-get update -qq \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
+      cmake g++ ninja-build pkgconf esbuild node-d3-force \
+      libboost-dev libcli11-dev libisal-dev libqrcodegen-dev libsodium-dev libspdlog-dev \
+      libssl-dev libtomlplusplus-dev nlohmann-json3-dev \
+      busybox netbase nftables tini
+WORKDIR /src
+COPY . .
+# Parallel compile jobs (default: one per core). Allow 2 GiB of memory for each.
+ARG JOBS=""
+# The commit that `ginnel version` reports.
+ARG COMMIT=""
+RUN cmake -B build/release -G Ninja -DGINNEL_WITH_SYSTEMD=OFF -DGINNEL_COMMIT="${COMMIT}" \
+ && cmake --build build/release --parallel "${JOBS:-$(nproc)}" \
+ && cmake --install build/release --component program
+RUN packaging/container/make-rootfs /rootfs
+
+FROM scratch
+LABEL org.opencontainers.image.title="Ginnel" \
+      org.opencontainers.image.description="Mesh VPN node"
+COPY --from=build /rootfs/ /
+ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin GINNEL_DIR=/var/lib/ginnel
+VOLUME /var/lib/ginnel
+HEALTHCHECK --timeout=10s --start-period=30s CMD ["ginnel", "wait", "--timeout", "5"]
+# PID 1 ignores signals that it does not handle, so without tini `join` could not be interrupted.
+ENTRYPOINT ["tini", "-s", "-g", "--", "/usr/local/bin/entrypoint"]
