@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Two programs that greet each other by name, in Python; see hello.cc.
 
-usage: hello.py [--dir DIR] NAME PEER        with PYTHONPATH=build/release/python
+usage: hello.py [--dir DIR] NAME PEER        with PYTHONPATH=build/debug/python
 
 The token comes from `ginnel invite --uses 2` on a hub. Either may start first.
 """
