@@ -11,7 +11,7 @@ namespace {
 
 static_assert(ginnel::Outbox<SendBatch&>);  // so base/drain.h serves a host's core
 
-constexpr std::uint16_t kPort = 7700;
+constexpr std::uint16_t kTestPort = 7700;
 
 // A busy world: pairs over lossy, jittery, reordering links.
 struct Busy {
@@ -23,14 +23,15 @@ struct Busy {
                                        .duplicate = 0.05,
                                        .corrupt = 0.01})};
     for (int i = 0; i < 5; ++i) {
-      const auto echo = world.add_machine("echo", std::make_unique<EchoHost>(kPort));
-      const auto ping = world.add_machine("ping", std::make_unique<Pinger>(kPort));
+      const auto echo = world.add_machine("echo", std::make_unique<EchoHost>(kTestPort));
+      const auto ping = world.add_machine("ping", std::make_unique<Pinger>(kTestPort));
       places.put(echo, places.add_site(NatKind::kOpen, bad));
       places.put(ping, places.add_site(NatKind::kSymmetric, bad));
       world.start(echo);
       world.start(ping);
       world.host<Pinger>(ping).send_series(
-          {.letter = {.to = {world.machine(echo).addresses()[0], kPort}, .bytes = ByteVector(50)},
+          {.letter = {.to = {world.machine(echo).addresses()[0], kTestPort},
+                      .bytes = ByteVector(50)},
            .interval = 100ms,
            .count = 200});
       world.poke(ping);
@@ -57,9 +58,9 @@ TEST(World, AnotherSeedMakesAnotherRun) {
 struct Lone {
   World world{{.seed = 9}};
   Places places{world};
-  MachineId id = world.add_machine("lone", std::make_unique<Pinger>(kPort));
+  MachineId id = world.add_machine("lone", std::make_unique<Pinger>(kTestPort));
   AttachmentId at = places.put(id, places.add_site(NatKind::kOpen));
-  Endpoint self{world.machine(id).addresses()[0], kPort};
+  Endpoint self{world.machine(id).addresses()[0], kTestPort};
   Pinger& host() { return world.host<Pinger>(id); }
 };
 
@@ -134,7 +135,7 @@ TEST(World, ManyDatagramsOfOneDrainAllLeave) {
 // A host that sends one block for the kernel to split (UDP GSO).
 class Splitter : public Pinger {
  public:
-  explicit Splitter(const Endpoint& to) : Pinger(kPort), to_(to) {}
+  explicit Splitter(const Endpoint& to) : Pinger(kTestPort), to_(to) {}
   void drain(const Clock&, SendBatch& batch) override {
     if (sent_) return;
     sent_ = true;
@@ -163,7 +164,7 @@ TEST(World, BindGivesEachSocketItsOwnPort) {
   Lone lone;
   lone.world.start(lone.id);
   Machine& machine = lone.world.machine(lone.id);
-  EXPECT_EQ(machine.bind(PathId{5}, kPort), std::nullopt);
+  EXPECT_EQ(machine.bind(PathId{5}, kTestPort), std::nullopt);
   const auto port = machine.bind(PathId{5}, Machine::kAnyPort);
   ASSERT_TRUE(port.has_value());
   EXPECT_EQ(machine.path_of(*port), PathId{5});

@@ -13,7 +13,7 @@ ginnel_module(backends COLD
     daemon_client/link.cc daemon_client/open_query.cc daemon_client/pending_call.cc
     embedded/embedded_driver.cc embedded/node_factory.cc embedded/polled_driver.cc
   DEPS ginnel_api ginnel_runtime
-  TESTS daemon_client/documents_test.cc daemon_client/open_query_test.cc)
+  TESTS daemon_client/open_query_test.cc)
 ginnel_test(library_test SOURCES embedded/library_test.cc DEPS ginnel_backends ginnel_memberlist)
 
 ginnel_module(memberlist COLD

@@ -37,6 +37,7 @@ class Driver {
   virtual void close() = 0;
   // The same from a handler: returns at once and closes in the background. `owner` keeps the driver
   // alive until then.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides take ownership
   virtual void close_behind(std::shared_ptr<void> owner) { (void)owner; }
 
   // True if the caller runs in a handler, for which the driver waits.

@@ -38,6 +38,7 @@ void LockHandlers::grant(const node::LockGranted& granted) {
   done(Lock(held));  // it may release the lock at once
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the handlers may erase the original
 void LockHandlers::end(Row row, const Error& why) {
   if (!row.is_granted) return row.wish.done(Fail(why));
   if (const auto held = row.held.lock()) held->lose();

@@ -60,7 +60,7 @@ Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& pee
 void Node::send_acked(const std::vector<std::string>& peers, std::string_view channel,
                       std::span<const std::byte> data, std::chrono::nanoseconds deadline,
                       std::function<void(std::vector<Failed>)> done) {
-  if (!done) done = [](std::vector<Failed>) {};
+  if (!done) done = [](const std::vector<Failed>&) {};
   if (!impl_) return done(api::all_failed(peers, moved_from()));
   impl_->send_acked(peers, channel, data, deadline, std::move(done));
 }
@@ -91,7 +91,7 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
 void Node::request(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
                    std::chrono::nanoseconds deadline,
                    std::function<void(Result<Message, Error>)> done) {
-  if (!done) done = [](Result<Message, Error>) {};
+  if (!done) done = [](const Result<Message, Error>&) {};
   if (!impl_) return done(Fail(moved_from()));
   impl_->request(peer, channel, data, deadline, std::move(done));
 }
@@ -140,7 +140,7 @@ Future<Result<void, Error>> Node::send_master(std::string_view channel,
       impl_.get(), [](Error error) -> Result<void, Error> { return Fail(std::move(error)); },
       [&](auto done) {
         send_acked({std::string(kMasterText)}, channel, data, deadline,
-                   [done](std::vector<Failed> failed) {
+                   [done = std::move(done)](std::vector<Failed> failed) {
                      if (failed.empty()) return done({});
                      done(Fail(std::move(failed.front().error)));
                    });

@@ -45,7 +45,8 @@ NodeImpl::NodeImpl(std::unique_ptr<Driver> driver) : shared_(std::make_shared<Sh
 
 NodeImpl::~NodeImpl() {
   if (driver().is_forked()) {
-    (void)new std::shared_ptr<Shared>(shared_);  // never freed, as Driver::is_forked() demands
+    (void)new (std::nothrow)
+        std::shared_ptr<Shared>(shared_);  // never freed, as Driver::is_forked() demands
   } else if (driver().in_handler()) {
     shared_->dispatcher.end();
     driver().close_behind(shared_);

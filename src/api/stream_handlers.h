@@ -43,6 +43,7 @@ class StreamHandlers {
   static Shared share(Handler handler) {
     return handler ? std::make_shared<Handler>(std::move(handler)) : nullptr;
   }
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): the handler may replace itself
   static void call(Shared handler) {
     if (handler) (*handler)();
   }

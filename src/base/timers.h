@@ -81,7 +81,7 @@ class DeadlineQueue {
   // The key whose time has come first; it is stopped then.
   std::optional<Key> take_expired(Instant now) {
     if (order_.empty() || order_.begin()->first > now) return std::nullopt;
-    const Key key = order_.begin()->second;
+    Key key = order_.begin()->second;
     stop(key);
     return key;
   }

@@ -17,7 +17,9 @@ ginnel_module(daemon COLD
     web_ui/roll_call.cc web_ui/site.cc web_ui/tap.cc
   DEPS ginnel_control_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
     ginnel_runtime_gossip
-  TESTS documents_test.cc node_events_test.cc recent_warnings_test.cc traffic_rates_test.cc
+  TEST_DEPS ginnel_backends
+  TESTS client_documents_test.cc
+    documents_test.cc node_events_test.cc recent_warnings_test.cc traffic_rates_test.cc
     tun_link_test.cc undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
     diagnostics/network_key_check_test.cc link_bench/message_test.cc link_bench/plan_test.cc

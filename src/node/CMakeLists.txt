@@ -45,8 +45,9 @@ ginnel_module(node
     place/nat_discovery_test.cc place/place_test.cc register_test.cc relay_choice_test.cc relay_rate_test.cc repair/link_repair_test.cc repair/small_copies_test.cc repairs_test.cc requests_test.cc runs_test.cc
     secret_network_test.cc session/absence_test.cc session/authority_test.cc
     session/hello_exchange_test.cc shut_out_test.cc stock/stock_peers_test.cc stock_peer_test.cc
-    streams_test.cc to_master_test.cc undelivered_test.cc ways_in_test.cc)
-ginnel_test(node_access_test SOURCES access/access_test.cc DEPS ginnel::node)
-ginnel_test(routes_test SOURCES routes/routes_test.cc DEPS ginnel_node)
+    streams_test.cc to_master_test.cc undelivered_test.cc ways_in_test.cc
+    access/access_test.cc routes/routes_test.cc)
+set_source_files_properties(session/authority_test.cc PROPERTIES
+  COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 # A source of its own where others are compiled together: tests/mutants changes it again and again.
 set_source_files_properties(session/authority.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -10,7 +10,7 @@
 namespace ginnel::node {
 namespace {
 
-const Endpoint kMalloryAt{Address::v4(192, 0, 2, 66), 66};
+const Endpoint kAttackerEndpoint{Address::v4(192, 0, 2, 66), 66};
 
 class MemberLimits : public NodeTest {
  protected:
@@ -19,7 +19,7 @@ class MemberLimits : public NodeTest {
   }
   // A member that sends what it likes to the hub, as if its run had this epoch.
   std::shared_ptr<Impostor> attach(const OwnIdentity& who, std::uint64_t epoch) {
-    auto mouth = impose(who, *hub_, kMalloryAt);
+    auto mouth = impose(who, *hub_, kAttackerEndpoint);
     mouth->present(who.chain, epoch);
     EXPECT_TRUE(wire_.run(5s, [&] { return mouth->has_lanes(); }));
     enter(who, *mouth, epoch);
@@ -104,7 +104,7 @@ TEST_F(MemberLimits, OnePacketOfManyChecksBringsNoAnswers) {
 TEST_F(MemberLimits, OnePacketOfManyProbesBringsNoAnswers) {
   const auto alice = join_and_start("alice");
   const OwnIdentity mallory = enrol("mallory").second;
-  const auto mouth = impose(mallory, *alice, kMalloryAt);
+  const auto mouth = impose(mallory, *alice, kAttackerEndpoint);
   mouth->present(mallory.chain, 7);
   ASSERT_TRUE(wire_.run(5s, [&] { return mouth->has_lanes(); }));
   expect_answers_only_if_alone(*mouth,
@@ -120,7 +120,7 @@ TEST_F(MemberLimits, WhoBeginsANewRunEachTimeGetsTheTableNowAndThen) {
   for (int i = 0; i < 20; ++i) join_and_start("p" + std::to_string(i));
   run_for(5s);
   wire_.tap = [&](const Endpoint&, const Endpoint& to, ConstBytes packet) {
-    bytes += to == kMalloryAt ? packet.size() : 0;
+    bytes += to == kAttackerEndpoint ? packet.size() : 0;
   };
   enter(mallory, *mouth, 7);
   mouth->say(control::SnapshotRequest{});

@@ -40,7 +40,8 @@ std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
       if (auto transmit = poll_session(now, *session, slot)) return transmit;
     }
     sessions_.rest(*next);
-    if (!(session = find(*next))) continue;
+    session = find(*next);
+    if (!session) continue;
     hub_rates_.rest(now, *session);
     rest(now, *session);
   }

@@ -2,9 +2,7 @@
 # Runs the README's quick start on a fresh system (see tools/debian-root).
 set -euo pipefail
 
-# The first sh block of the README, without comments.
-# shellcheck disable=SC2016
-mapfile -t commands < <(sed -n '/^```sh$/,${/^```$/q; /^```/d; s/ *#.*//; p}' README.md)
+mapfile -t commands < <(grep '^\./dev ' README.md)
 [ "${commands[0]}" = "./dev demo" ]
 for command in "${commands[@]}"; do
   start=$SECONDS

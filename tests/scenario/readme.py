@@ -38,6 +38,8 @@ exec sleep infinity
 """
 
 EXCUSED = {
+    "./dev demo": "covered by demo_nat and tests/packaging/quick_start.sh",
+    "include(FetchContent)": "covered by tests/packaging/library.sh",
     '#include "proto/kcp/kcp.h"': "install.py builds examples/cores with these headers",
     "find_package(ginnel REQUIRED COMPONENTS kcp)": "install.py builds examples/cores so",
 }
@@ -157,9 +159,7 @@ class Story:
         return self.hosts[name]
 
     def install(self, lines):
-        """`./dev` finds what was built for this test in place of build/release, and has nothing to compile.
-        The host knows no packages: its /var/lib is empty. Of the lines before `./dev install`, demo_nat tests the
-        first, and this test is part of the second."""
+        """Runs `./dev install` with the build under test in place of build/release."""
         source = os.path.join(self.folder, "source")
         os.makedirs(os.path.join(source, "build"))
         shutil.copy(os.path.join(self.options.source, "dev"), source)
@@ -236,7 +236,7 @@ class Story:
 
 
 STORY = [  # in the order of the README; with the first words of the block
-    ("./dev demo", Story.install),
+    ("./dev test", Story.install),
     ("hub$   ginnel init --hub", Story.make_network),
     ("#include <ginnel/ginnel.h>", Story.cpp_is_built_later),
     ("find_package(ginnel REQUIRED)", Story.in_cpp),

@@ -12,7 +12,7 @@ using nlohmann::json;
 
 void AttachedLock::begin(Result<OpenQuery, Error> query) {
   alarm_ = loop_.events->add_alarm([self = shared_from_this()] { self->end(self->late_); });
-  if (query) query_ = *std::move(query);
+  if (query) query_ = std::move(*query);
   const bool watched =
       query_ && loop_.events->watch(query_->fd(), {.read = true},
                                     [self = shared_from_this()](io::Ready) { self->receive(); });

@@ -23,8 +23,8 @@ GuestLoop::~GuestLoop() {
   if (is_forked()) {
     // The thread does not exist in this process, and the loop's descriptors may be other files now.
     // So both are leaked on purpose.
-    (void)new std::shared_ptr<Inner>(inner_);
-    (void)new std::thread(std::move(thread_));
+    (void)new (std::nothrow) std::shared_ptr<Inner>(inner_);
+    (void)new (std::nothrow) std::thread(std::move(thread_));
     return;
   }
   if (is_polled()) return;

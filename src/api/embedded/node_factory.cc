@@ -50,7 +50,7 @@ identity::Places places_of(const Options& options) {
 Result<std::optional<Endpoint>, Error> listen_of(const Options& options) {
   if (options.listen.empty()) return std::optional<Endpoint>();
   const auto endpoint = Endpoint::parse(options.listen);
-  if (endpoint) return std::optional(*endpoint);
+  if (endpoint) return endpoint;
   return Fail(Error{Errc::kUsage, "Options.listen: " + options.listen + " is no ADDR:PORT",
                     "for instance 0.0.0.0:7701"});
 }

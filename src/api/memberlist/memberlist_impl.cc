@@ -62,6 +62,7 @@ Result<std::unique_ptr<MemberlistImpl>, Error> MemberlistImpl::create(Memberlist
   return out;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): consumes the options
 Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
   auto config = config_of(options);
   if (!config) return Fail(config.error());

@@ -79,7 +79,7 @@ class Member final : public ClusterHost {
   void open_joiner();
   void handle(const swim::AgentEvent& event);
   void handle_swim(const swim::Event& event);
-  void say(std::string_view name, nlohmann::json more);
+  void say(std::string_view name, const nlohmann::json& more);
   void joined(const Endpoint& via);
   void name_taken(const swim::NameTaken& taken);
   void log_misfit(const swim::Misfit& misfit);

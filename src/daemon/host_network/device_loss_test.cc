@@ -6,7 +6,7 @@ namespace ginnel::runtime {
 namespace {
 
 constexpr io::InterfaceIndex kTun(7);
-constexpr io::InterfaceIndex kOther(2);
+constexpr io::InterfaceIndex kOtherInterface(2);
 const Address kV4 = Address::v4(10, 66, 0, 2);
 const Address kV6 = *Address::parse("fd3a::2");
 const Prefix kRangeV4 = *Prefix::parse("10.66.0.0/16");
@@ -46,12 +46,12 @@ TEST_F(DeviceLossTest, ALinkThatWasSetDownIsOneLossNotMany) {
 }
 
 TEST_F(DeviceLossTest, ARouteThatLeadsElsewhereNowIsGone) {
-  routes_[0].index = kOther;
+  routes_[0].index = kOtherInterface;
   EXPECT_EQ(found().text, "the route 10.66.0.0/16 is gone");
 }
 
 TEST_F(DeviceLossTest, ADeviceThatWasDeletedIsNotToBeSetUpAgain) {
-  interfaces_[0].index = kOther;
+  interfaces_[0].index = kOtherInterface;
   EXPECT_FALSE(found().any());
 }
 

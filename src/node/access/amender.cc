@@ -53,7 +53,7 @@ Result<Id, Error> Amender::subject(Instant now, std::string_view peer, Amendment
   if (!config_.hub) {
     return fail(Errc::kNotAHub, "this node is no hub", "run it on a hub; `ginnel hubs` lists them");
   }
-  const auto id = hub_.resolve_issued(peer);
+  auto id = hub_.resolve_issued(peer);
   if (!id) return id;
   if (hub_.issued().is_revoked(*id))
     return fail(Errc::kUnknownPeer, "it was revoked", "ginnel nodes");
@@ -75,7 +75,7 @@ std::vector<control::Tag> Amender::tags_of(const Id& id) const {
 Result<Id, Error> Amender::tag(Instant now, std::string_view peer,
                                const std::map<std::string, std::string>& set,
                                const std::vector<std::string>& del) {
-  const auto id = subject(now, peer, Amendment::Kind::kTags);
+  auto id = subject(now, peer, Amendment::Kind::kTags);
   if (!id) return id;
   std::vector<control::Tag> tags = tags_of(*id);
   for (const std::string& key : del) {
@@ -106,7 +106,7 @@ bool Amender::is_name_taken(const std::string& name, const Id& by_other_than) co
 }
 
 Result<Id, Error> Amender::rename(Instant now, std::string_view peer, const std::string& name) {
-  const auto id = subject(now, peer, Amendment::Kind::kName);
+  auto id = subject(now, peer, Amendment::Kind::kName);
   if (!id) return id;
   if (!control::is_name(name)) {
     return Fail(

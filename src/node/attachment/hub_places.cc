@@ -13,7 +13,7 @@ HubPlaces HubPlaces::parse(ConstBytes stored) {
     const std::size_t space = line.find(' ');
     if (space == std::string_view::npos) continue;
     const auto at = Endpoint::parse(line.substr(space + 1));
-    if (at) out.note(std::string(line.substr(0, space)), *at);
+    if (at) out.note(std::string(line.substr(0, space)), at);
   }
   return out;
 }

@@ -25,7 +25,7 @@ std::vector<ByteVector> segments_of(ConstBytes read) {
   return out;
 }
 
-Shape shape(bool v4, bool tcp, std::size_t payload) {
+Shape tun_shape(bool v4, bool tcp, std::size_t payload) {
   return {.v4 = v4,
           .tcp = tcp,
           .source = v4 ? testing::v4_of(0) : testing::v6_of(0),
@@ -44,7 +44,7 @@ TEST(TunPacket, SuperPacketsOfEverySizeSplitAsTheSlowSegmenterDoes) {
     for (const bool tcp : {true, false}) {
       for (std::size_t payload = 1; payload < 400; ++payload) {
         for (const std::size_t gso_size : {1, 7, 100, 101, 399, 1352}) {
-          expect_equal_to_slow(shape(v4, tcp, payload), gso_size);
+          expect_equal_to_slow(tun_shape(v4, tcp, payload), gso_size);
         }
       }
     }
@@ -56,7 +56,7 @@ TEST(TunPacket, SuperPacketsOf64KiBSplitAsTheSlowSegmenterDoes) {
     for (const bool tcp : {true, false}) {
       for (const std::size_t gso_size : {1352, 1353, 1220, 88, 65'000}) {
         for (std::size_t payload = 65'535 - 40 - 32 - 5; payload <= 65'535 - 40 - 32; ++payload) {
-          expect_equal_to_slow(shape(v4, tcp, payload), gso_size);
+          expect_equal_to_slow(tun_shape(v4, tcp, payload), gso_size);
         }
       }
     }
@@ -65,12 +65,12 @@ TEST(TunPacket, SuperPacketsOf64KiBSplitAsTheSlowSegmenterDoes) {
 
 TEST(TunPacket, EachFlagStandsWhereItBelongs) {
   for (std::uint8_t flags = 0;; ++flags) {
-    Shape s = shape(true, true, 350);
+    Shape s = tun_shape(true, true, 350);
     s.flags = flags;
     expect_equal_to_slow(s, 100);
     if (flags == 0xff) break;
   }
-  Shape s = shape(true, true, 300);
+  Shape s = tun_shape(true, true, 300);
   s.flags = 0x99;  // CWR, ACK, PSH, FIN
   const auto segments = segments_of(as_read(make_packet(s), 100));
   ASSERT_EQ(segments.size(), 3u);
@@ -80,7 +80,7 @@ TEST(TunPacket, EachFlagStandsWhereItBelongs) {
 }
 
 TEST(TunPacket, SequenceAndIdentificationWrap) {
-  Shape s = shape(true, true, 1000);
+  Shape s = tun_shape(true, true, 1000);
   s.sequence = 0xffffff80;
   s.id = 0xfffe;
   for (const std::size_t options : {0, 4, 40}) {
@@ -90,7 +90,7 @@ TEST(TunPacket, SequenceAndIdentificationWrap) {
 }
 
 TEST(TunPacket, TheEcnBitOfTheTypeIsNoOtherType) {
-  ByteVector read = as_read(make_packet(shape(true, true, 300)), 100);
+  ByteVector read = as_read(make_packet(tun_shape(true, true, 300)), 100);
   read[1] |= std::byte{VnetHeader::kGsoEcn};
   EXPECT_EQ(segments_of(read).size(), 3u);
 }
@@ -99,7 +99,7 @@ TEST(TunPacket, APartialChecksumIsCompleted) {
   for (const bool v4 : {true, false}) {
     for (const bool tcp : {true, false}) {
       for (std::size_t payload = 0; payload < 200; ++payload) {
-        const ByteVector packet = make_packet(shape(v4, tcp, payload));
+        const ByteVector packet = make_packet(tun_shape(v4, tcp, payload));
         ASSERT_EQ(segments_of(as_read(packet, 0)), std::vector<ByteVector>{packet}) << payload;
       }
     }
@@ -108,7 +108,7 @@ TEST(TunPacket, APartialChecksumIsCompleted) {
 
 // RFC 768: "If the computed checksum is zero, it is transmitted as all ones."
 TEST(TunPacket, AUdpChecksumOfZeroIsSentAsAllOnes) {
-  Shape s = shape(true, false, 2);
+  Shape s = tun_shape(true, false, 2);
   ByteVector packet = make_packet(s);
   // This word makes the sum 0xffff.
   const std::size_t payload = packet.size() - 2;
@@ -121,7 +121,7 @@ TEST(TunPacket, AUdpChecksumOfZeroIsSentAsAllOnes) {
 }
 
 TEST(TunPacket, WhatFollowsThePacketIsNotPartOfIt) {
-  const ByteVector packet = make_packet(shape(true, true, 10));
+  const ByteVector packet = make_packet(tun_shape(true, true, 10));
   ByteVector read = testing::as_plain_read(packet);
   read.resize(read.size() + 3);
   EXPECT_EQ(segments_of(read), std::vector<ByteVector>{packet});
@@ -129,7 +129,7 @@ TEST(TunPacket, WhatFollowsThePacketIsNotPartOfIt) {
 
 TEST(TunPacket, EveryTruncationIsRefused) {
   for (const bool v4 : {true, false}) {
-    const ByteVector read = as_read(make_packet(shape(v4, true, 300)), 100);
+    const ByteVector read = as_read(make_packet(tun_shape(v4, true, 300)), 100);
     for (std::size_t size = 0; size < read.size(); ++size) {
       ASSERT_FALSE(TunPacket::parse(ConstBytes(read).first(size))) << size;
     }
@@ -154,7 +154,7 @@ TEST(TunPacket, AHeaderThatContradictsThePacketIsRefused) {
                            {"data offset too small", kVnetHeaderBytes + 32, 0x40},
                            {"a fragment", kVnetHeaderBytes + 6, 0x20}};
   for (const Offload& c : cases) {
-    ByteVector read = as_read(make_packet(shape(true, true, 300)), 100);
+    ByteVector read = as_read(make_packet(tun_shape(true, true, 300)), 100);
     read[c.at] = std::byte{c.value};
     const auto packet = TunPacket::parse(read);
     ASSERT_FALSE(packet) << c.what;

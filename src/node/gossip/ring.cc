@@ -7,8 +7,8 @@ namespace {
 
 // Walks once around the ring of `left` nodes, from `at` on, until it has found enough.
 template <class Iterator>
-void collect(Iterator at, Iterator begin, Iterator end, std::size_t left, const Id& self,
-             const std::function<bool(const Peer&)>& counts, std::set<Id>& out) {
+void collect(Iterator at, const Iterator& begin, const Iterator& end, std::size_t left,
+             const Id& self, const std::function<bool(const Peer&)>& counts, std::set<Id>& out) {
   for (std::size_t found = 0; left > 0 && found < kRingNeighbours; --left) {
     if (at == end) at = begin;
     const auto& [id, peer] = *at++;

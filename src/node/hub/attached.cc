@@ -71,7 +71,7 @@ void HubRole::moved(Instant) {
   send_hubs_to_all();
 }
 
-void HubRole::refuse(Session& session, FrameType of, RefusedCode code, std::string text) {
+void HubRole::refuse(Session& session, FrameType of, RefusedCode code, const std::string& text) {
   (void)sessions_.push_frame(session, control::Refused{of, code, text});
 }
 

@@ -172,7 +172,8 @@ class HubRole : Part {
   void call_stored_peers(Instant now, ConstBytes stored);
   void tell_rate(const Id& id, std::uint64_t part = UINT64_MAX);
   void change_relay(const forward::RelayChange& change);
-  void refuse(Session& session, control::FrameType of, control::RefusedCode code, std::string text);
+  void refuse(Session& session, control::FrameType of, control::RefusedCode code,
+              const std::string& text);
   void turn_away(Instant now, Session& session, const std::string& why);
   bool answer_again(Instant now, Session& session, ConstBytes before, std::string_view name);
   void answer_join(Session& session, ConstBytes chain);

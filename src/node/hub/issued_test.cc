@@ -11,7 +11,7 @@ constexpr Wall kFirstDay{1'700'000'000'000'000'000};
 constexpr control::HubTag kTagA{0xa};
 constexpr control::HubTag kTagB{0xb};
 
-Id id_of(std::uint32_t n, Role role = Role::kPeer) {
+Id numbered_id(std::uint32_t n, Role role = Role::kPeer) {
   Id::Uuid uuid{};
   for (int i = 0; i < 4; ++i)
     uuid[15 - static_cast<std::size_t>(i)] = static_cast<std::uint8_t>(n >> 8 * i);
@@ -20,7 +20,7 @@ Id id_of(std::uint32_t n, Role role = Role::kPeer) {
 
 PeerRecord certificate_of(std::uint32_t n, const std::string& name, std::uint64_t serial = 1) {
   PeerRecord out;
-  out.id = id_of(n);
+  out.id = numbered_id(n);
   out.name = name;
   out.session_key.writable()[0] = static_cast<std::byte>(n);
   out.addresses = {Address::v4(10, 66, 0, static_cast<std::uint8_t>(n))};
@@ -35,12 +35,12 @@ TEST(Issued, KeepsWhoeverWasLetInAcrossRestarts) {
   PeerRecord bob = certificate_of(2, "bob");
   bob.consent.number = 7;
   EXPECT_TRUE(issued.note(bob, kFirstDay));
-  issued.revoke(id_of(2), kTagA, kFirstDay);
+  issued.revoke(numbered_id(2), kTagA, kFirstDay);
   const auto again = Issued::parse(issued.write(), issued.write_consents());
   ASSERT_TRUE(again);
   EXPECT_EQ(again->rows(), issued.rows());
-  EXPECT_EQ(again->find_name("alice"), id_of(1));
-  EXPECT_TRUE(again->is_revoked(id_of(2)));
+  EXPECT_EQ(again->find_name("alice"), numbered_id(1));
+  EXPECT_TRUE(again->is_revoked(numbered_id(2)));
   ByteVector damaged = issued.write();
   damaged.pop_back();
   EXPECT_FALSE(Issued::parse(damaged, {}));
@@ -51,7 +51,7 @@ TEST(Issued, TheAddressOfARevokedNodeRestsUntilItsCertificateEnds) {
   Issued issued;
   issued.note(certificate_of(1, "alice"), kFirstDay);
   issued.note(certificate_of(2, "bob"), kFirstDay);
-  issued.revoke(id_of(1), kTagA, kFirstDay);
+  issued.revoke(numbered_id(1), kTagA, kFirstDay);
   const std::vector<Prefix> hers{Prefix::host(Address::v4(10, 66, 0, 1))};
   EXPECT_EQ(issued.resting_addresses(kFirstDay + std::chrono::hours(23)), hers);
   EXPECT_TRUE(issued.resting_addresses(kFirstDay + std::chrono::hours(24)).empty());
@@ -65,8 +65,8 @@ TEST(Issued, ReadsARegisterWithoutItsConsents) {
   issued.note(alice, kFirstDay);
   const auto read = Issued::parse(issued.write(), {});
   ASSERT_TRUE(read);
-  EXPECT_EQ(read->find(id_of(1))->consent, 0u);
-  EXPECT_EQ(read->find(id_of(1))->name, "alice");
+  EXPECT_EQ(read->find(numbered_id(1))->consent, 0u);
+  EXPECT_EQ(read->find(numbered_id(1))->name, "alice");
 }
 
 TEST(Issued, ALaterCertificateSaysWhatANodeIsAndTheFirstOneHowItCameIn) {
@@ -78,8 +78,8 @@ TEST(Issued, ALaterCertificateSaysWhatANodeIsAndTheFirstOneHowItCameIn) {
   later.issuer = kTagB;
   EXPECT_TRUE(issued.note(later, kFirstDay));
   EXPECT_FALSE(issued.note(first, kFirstDay)) << "an older one says nothing new";
-  EXPECT_EQ(issued.find(id_of(1))->name, "carol");
-  EXPECT_EQ(issued.find(id_of(1))->let_in_by, kTagA);
+  EXPECT_EQ(issued.find(numbered_id(1))->name, "carol");
+  EXPECT_EQ(issued.find(numbered_id(1))->let_in_by, kTagA);
 }
 
 // Another hub can sign an old consent again with a new serial. So the holder's last consent counts
@@ -93,7 +93,7 @@ TEST(Issued, WhatTheHolderAgreedToLastCountsWhateverTheSerialsAre) {
     Issued issued;
     issued.note(is_old_first ? old : last, kFirstDay);
     issued.note(is_old_first ? last : old, kFirstDay);
-    EXPECT_EQ(issued.find(id_of(1))->session, last.session_key);
+    EXPECT_EQ(issued.find(numbered_id(1))->session, last.session_key);
     EXPECT_TRUE(issued.has_later_key(old));
     EXPECT_FALSE(issued.has_later_key(last));
   }
@@ -105,7 +105,7 @@ TEST(Issued, ASerialFromWhenAClockWasAheadKeepsNoLaterCertificateOut) {
   issued.note(certificate_of(1, "alice", day + 30 * 86'400),
               kFirstDay + std::chrono::hours(30 * 24));
   EXPECT_TRUE(issued.note(certificate_of(1, "alice", day), kFirstDay));
-  EXPECT_EQ(issued.find(id_of(1))->serial, day);
+  EXPECT_EQ(issued.find(numbered_id(1))->serial, day);
 }
 
 // A hub can write anything into its own certificates.
@@ -115,36 +115,36 @@ TEST(Issued, WhoIsKnownByAHubsWordAloneIsThatHubs) {
   claimed.issuer = kTagB;
   claimed.let_in_by = kTagA;
   issued.note(claimed, kFirstDay);
-  EXPECT_EQ(issued.let_in_by(kTagB), std::vector{id_of(1)});
+  EXPECT_EQ(issued.let_in_by(kTagB), std::vector{numbered_id(1)});
 }
 
 TEST(Issued, OfTwoWithOneNameTheOneThatIsNotRevokedIsMeant) {
   Issued issued;
   issued.note(certificate_of(1, "bob", 9), kFirstDay);
-  issued.revoke(id_of(1), {}, kFirstDay);
+  issued.revoke(numbered_id(1), {}, kFirstDay);
   issued.note(certificate_of(2, "bob", 5), kFirstDay);
-  EXPECT_EQ(issued.find_name("bob"), id_of(2));
-  EXPECT_EQ(issued.find_name(id_of(1).text()), id_of(1));
+  EXPECT_EQ(issued.find_name("bob"), numbered_id(2));
+  EXPECT_EQ(issued.find_name(numbered_id(1).text()), numbered_id(1));
   EXPECT_EQ(issued.find_name("nobody"), std::nullopt);
 }
 
 TEST(Issued, TheNetworkKeysRevocationStaysWhenAHubsIsLifted) {
   Issued issued;
-  for (std::uint32_t n : {1u, 2u}) issued.revoke(id_of(n), kTagA, kFirstDay);
-  issued.revoke(id_of(1), {}, kFirstDay);
-  EXPECT_EQ(issued.revoked_by(kTagA), std::vector{id_of(2)});
+  for (std::uint32_t n : {1u, 2u}) issued.revoke(numbered_id(n), kTagA, kFirstDay);
+  issued.revoke(numbered_id(1), {}, kFirstDay);
+  EXPECT_EQ(issued.revoked_by(kTagA), std::vector{numbered_id(2)});
 }
 
 TEST(Issued, AFullRegisterMakesRoomFromThoseThatEndedLongAgo) {
   Issued issued;
   for (std::uint32_t n = 0; n < kIssuedMax; ++n) issued.note(certificate_of(n, "x"), kFirstDay);
-  issued.revoke(id_of(7), {}, kFirstDay);
+  issued.revoke(numbered_id(7), {}, kFirstDay);
   EXPECT_FALSE(issued.has_room(kFirstDay));
   EXPECT_FALSE(issued.note(certificate_of(kIssuedMax, "late"), kFirstDay));
   const Wall later = kFirstDay + kIssuedKept + std::chrono::hours(25);
   EXPECT_TRUE(issued.has_room(later));
   EXPECT_TRUE(issued.note(certificate_of(kIssuedMax, "late"), later));
-  EXPECT_TRUE(issued.is_revoked(id_of(7))) << "a revoked one never goes";
+  EXPECT_TRUE(issued.is_revoked(numbered_id(7))) << "a revoked one never goes";
   EXPECT_EQ(issued.rows().size(), 2u);
 }
 
@@ -171,9 +171,9 @@ TEST(Issued, CountsWhoLeftOfThoseThatCameInAlike) {
   EXPECT_EQ(left(note(6, own, 1)), std::pair(std::size_t{5}, std::size_t{2})) << "by one token";
   EXPECT_EQ(left(note(7, other, 3)), std::pair(std::size_t{5}, std::size_t{2}))
       << "another hub writes any token";
-  EXPECT_EQ(issued.left_like(id_of(6), own, control::seconds_of(kFirstDay)).all, 0u);
+  EXPECT_EQ(issued.left_like(numbered_id(6), own, control::seconds_of(kFirstDay)).all, 0u);
   issued.revoke(hub, own, kFirstDay);
-  EXPECT_EQ(left(id_of(6)), std::pair(std::size_t{3}, std::size_t{2}))
+  EXPECT_EQ(left(numbered_id(6)), std::pair(std::size_t{3}, std::size_t{2}))
       << "those of the hub went with it";
 }
 

@@ -274,7 +274,7 @@ Result<void, Error> HubRole::may_revoke() const {
 
 // The register also finds nodes that are offline, or were last seen before this hub started.
 Result<Id, Error> HubRole::resolve_issued(std::string_view peer) const {
-  const auto id = reach_.resolve(peer);
+  auto id = reach_.resolve(peer);
   if (id) return id;
   const PeerText text = PeerText::parse(peer, config_.network_name);
   if (const auto issued = issued_.find_name(text.id ? peer : text.name)) return *issued;
@@ -283,7 +283,7 @@ Result<Id, Error> HubRole::resolve_issued(std::string_view peer) const {
 
 Result<Id, Error> HubRole::revoke(Instant now, std::string_view peer, bool lift) {
   if (auto may = may_revoke(); !may) return Fail(may.error());
-  const auto id = resolve_issued(peer);
+  auto id = resolve_issued(peer);
   if (!id) return id;
   if (*id == self_.id) return Fail(Error{Errc::kUsage, "a hub cannot revoke itself", ""});
   if (lift && !id->is_hub()) {
@@ -340,7 +340,7 @@ Result<std::vector<Id>, Error> HubRole::confirm(Instant now, std::string_view pe
               "cannot answer for " + std::string(peer) + ": this hub does not hold the network key",
               at_key_holder(now)});
   }
-  const auto id = resolve_issued(peer);
+  auto id = resolve_issued(peer);
   if (!id) return Fail(id.error());
   const std::vector<Id> ids =
       id->is_hub() ? issued_.let_in_by(control::hub_tag(*id)) : std::vector<Id>{*id};

@@ -101,7 +101,7 @@ class Paths : Part {
   bool wants_agent(const Session& session) const;
   std::size_t room(const Session& session, path::Size size) const;
   // The first leg of a route: where its packets go when they leave this host.
-  const wg::Route& first_leg(const wg::Route& route) const;
+  wg::Route first_leg(const wg::Route& route) const;
   void announce_size(Session& session);
 
   const Place& place_;

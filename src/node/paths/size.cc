@@ -8,7 +8,7 @@
 
 namespace ginnel::node {
 
-const wg::Route& Paths::first_leg(const wg::Route& route) const {
+wg::Route Paths::first_leg(const wg::Route& route) const {
   const Session* hub = is_relay_path(route.path) ? find(hub_of(route.path)) : nullptr;
   if (!hub) return route;
   const std::optional<wg::Route>& leg = sessions_.first_leg(*hub).route;

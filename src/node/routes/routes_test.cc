@@ -10,7 +10,7 @@ AcceptRule rule(std::string_view text) { return AcceptRule::parse(text).value();
 
 const Prefix kOffice = range("192.168.7.0/24");
 const Address kPrinter = Address::v4(192, 168, 7, 9);
-const Address kPhone = Address::v4(10, 66, 9, 9);
+const Address kClientAddress = Address::v4(10, 66, 9, 9);
 
 TEST(RouteRules, OnlyUnicastSubnetsAndExitsAreRoutes) {
   for (const char* good : {"10.0.0.0/8", "0.0.0.0/0", "::/0", "fd00::/8 no-masquerade"}) {
@@ -65,11 +65,12 @@ class Routing : public NodeTest {
   }
   void let_phone_in() {
     const auto key = crypto::public_of(crypto::SessionSecret::generate(rng_));
-    ASSERT_TRUE(gw_->node->stock_peers().add(wire_.now(), {.name = "phone",
-                                                           .key = key,
-                                                           .allowed = {Prefix::host(kPhone)},
-                                                           .is_guest = true,
-                                                           .tags = {{"role", "ops"}}}));
+    ASSERT_TRUE(
+        gw_->node->stock_peers().add(wire_.now(), {.name = "phone",
+                                                   .key = key,
+                                                   .allowed = {Prefix::host(kClientAddress)},
+                                                   .is_guest = true,
+                                                   .tags = {{"role", "ops"}}}));
     gw_->node->routes().review_soon(wire_.now());
     pass(2s);
   }
@@ -100,14 +101,14 @@ TEST_F(Routing, OnlyTheAcceptedRouterGetsPacketsAndMaySendThem) {
 }
 
 TEST_F(Routing, AnExitSpeaksNeitherForTheOverlayNorForTheLocalSubnet) {
-  set(*gw_, {.advertised = {kAllIpv4, range("10.0.0.0/8"), Prefix::host(kPhone), kOffice}});
+  set(*gw_, {.advertised = {kAllIpv4, range("10.0.0.0/8"), Prefix::host(kClientAddress), kOffice}});
   set(*alice_,
       {.accept = {rule("0.0.0.0/0 via gw"), rule("any via gw")}, .local = {{kOffice, ""}}});
   const Address web = Address::v4(192, 0, 2, 1);
   EXPECT_TRUE(arrives(*gw_, web, address(*alice_), *alice_));
   const forward::ForwardingTable table(alice_->node->forwarding_table());
   ASSERT_TRUE(table.route(web));
-  for (const Address& source : {kPrinter, kPhone, address(*hub_)}) {
+  for (const Address& source : {kPrinter, kClientAddress, address(*hub_)}) {
     EXPECT_FALSE(arrives(*gw_, source, address(*alice_), *alice_)) << source.text();
     EXPECT_TRUE(!table.route(source) || table.route(source)->peer != table.route(web)->peer);
   }
@@ -136,7 +137,7 @@ TEST_F(Routing, AMemberTakesNoNameOrAddressByItsGuests) {
   mouth->say(signed_by(mallory, {.serial = 2,
                                  .guests = {{"phone", {Address::v4(10, 66, 9, 1)}},
                                             {"gw", {Address::v4(10, 66, 9, 2)}},
-                                            {"a", {kPhone}},
+                                            {"a", {kClientAddress}},
                                             {"b", {address(*gw_)}},
                                             {"c", {kPrinter}},
                                             {"honest", {Address::v4(10, 66, 9, 3)}}}}));
@@ -147,11 +148,11 @@ TEST_F(Routing, AMemberTakesNoNameOrAddressByItsGuests) {
   EXPECT_TRUE(hub_->node->guests().find("honest"));
   for (const auto& who : {hub_, alice_, late}) {
     const GuestList& guests = who->node->guests();
-    EXPECT_EQ(guests.via(kPhone), id(*gw_));
+    EXPECT_EQ(guests.via(kClientAddress), id(*gw_));
     for (const auto& [name, guest] : guests.all())
       EXPECT_TRUE(name == "honest" || guest.via == id(*gw_));
   }
-  EXPECT_EQ(late->node->routes().next_hop(wire_.now(), kPhone), id(*gw_));
+  EXPECT_EQ(late->node->routes().next_hop(wire_.now(), kClientAddress), id(*gw_));
 }
 
 TEST_F(Routing, AGuestInheritsNothingFromARevokedNode) {
@@ -159,7 +160,7 @@ TEST_F(Routing, AGuestInheritsNothingFromARevokedNode) {
   const auto mouth = speaker(mallory, *hub_);
   const std::vector<Address> old = gw_->node->self().addresses;
   mouth->say(signed_by(mallory, {.serial = 1,
-                                 .guests = {{"gw", {kPhone}},
+                                 .guests = {{"gw", {kClientAddress}},
                                             {"a", {old[0]}},
                                             {"b", {old[1]}},
                                             {"honest", {Address::v4(10, 66, 9, 3)}}}}));
@@ -173,7 +174,8 @@ TEST_F(Routing, AMemberCannotWaitForAPhoneToBeRevoked) {
   let_phone_in();
   const OwnIdentity mallory = enrol("mallory").second;
   const auto mouth = speaker(mallory, *hub_);
-  const std::vector<control::Guest> claims{{"phone", {Address::v4(10, 66, 9, 1)}}, {"a", {kPhone}}};
+  const std::vector<control::Guest> claims{{"phone", {Address::v4(10, 66, 9, 1)}},
+                                           {"a", {kClientAddress}}};
   mouth->say(signed_by(mallory, {.serial = 1, .guests = claims}));
   pass(1s);
   gw_->node->stock_peers().remove("phone");
@@ -182,7 +184,7 @@ TEST_F(Routing, AMemberCannotWaitForAPhoneToBeRevoked) {
   pass(1s);
   EXPECT_TRUE(hub_->node->guests().all().empty());
   let_phone_in();
-  EXPECT_EQ(alice_->node->guests().via(kPhone), id(*gw_));
+  EXPECT_EQ(alice_->node->guests().via(kClientAddress), id(*gw_));
 }
 
 TEST_F(Routing, APeerGainsNoRightsByItsGuest) {
@@ -255,7 +257,7 @@ TEST_F(Routing, AHubKnowsTheGuestsOfAnAbsentNodeAfterItsRestart) {
   gw_->station->down = hub_->station->down = true;
   const auto again =
       start_hub(identity_, 2, {.pins = hub_->disk["pins"], .offers = hub_->disk["offers"]});
-  EXPECT_EQ(again->node->guests().via(kPhone), id(*gw_));
+  EXPECT_EQ(again->node->guests().via(kClientAddress), id(*gw_));
 }
 
 }  // namespace

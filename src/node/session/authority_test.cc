@@ -16,7 +16,7 @@ namespace ginnel::node {
 namespace {
 
 std::string read_document(const std::string& name) {
-  const auto path = std::filesystem::path(GINNEL_TESTDATA) / "../../.." / name;
+  const auto path = std::filesystem::path(GINNEL_SOURCE_DIR) / name;
   return ginnel::testing::read_text_file(path.lexically_normal());
 }
 

@@ -12,7 +12,10 @@ Result<LaneOpen, Drop> parse_lane_open(ConstBytes bytes) {
   out.channel = text_of(read_text8(r));
   if (kind > static_cast<std::uint8_t>(LaneOpen::Kind::kStreamBack)) return refused(r);
   out.kind = static_cast<LaneOpen::Kind>(kind);
-  if (LaneOpen::is_stream(out.kind) && (out.stream = r.u64le()) == 0) return refused(r);
+  if (LaneOpen::is_stream(out.kind)) {
+    out.stream = r.u64le();
+    if (out.stream == 0) return refused(r);
+  }
   if (out.priority > kPriorityMax || out.channel.empty()) return refused(r);
   if (out.channel.size() > kChannelBytesMax) return Fail(Drop::kTooLong);
   return finish(r, std::move(out));

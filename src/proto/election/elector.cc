@@ -28,7 +28,7 @@ Elector::Elector(const Id& self, const crypto::NetworkPublic& network,
 bool Elector::start(Instant now, Wall wall, ConstBytes saved) {
   set_wall(now, wall);
   auto kept = saved.empty() ? std::optional(Ballot{}) : Ballot::read(saved);
-  if (kept) kept_ = *std::move(kept);
+  if (kept) kept_ = std::move(*kept);
   // Before the restart it may have promised a leader to elect nobody else.
   heard_ = now;
   wait_for_beat(now);

@@ -43,7 +43,7 @@ struct AgentConfig {
 
 struct AppChosen {
   App app = App::kNone;
-};               // by the first member that was met
+};  // by the first member that was met
 struct Gone {};  // our leave is over: the driver may stop
 
 using AgentEvent = std::variant<swim::Event, serf::SerfEvent, metadata::Changed, AppChosen, Gone>;

@@ -8,7 +8,7 @@ namespace ginnel::carrier {
 namespace {
 
 std::shared_ptr<SSL_CTX> make_context(const SSL_METHOD* method, int least_version) {
-  const std::shared_ptr<SSL_CTX> out(SSL_CTX_new(method), SSL_CTX_free);
+  std::shared_ptr<SSL_CTX> out(SSL_CTX_new(method), SSL_CTX_free);
   if (!out) return nullptr;
   SSL_CTX_set_min_proto_version(out.get(), least_version);
   SSL_CTX_set_options(out.get(), SSL_OP_NO_RENEGOTIATION);

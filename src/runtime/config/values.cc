@@ -177,7 +177,7 @@ std::optional<std::uint64_t> parse_rate(std::string_view text) {
   const char* const end = text.data() + text.size();
   const auto [rest, error] = std::from_chars(text.data(), end, number);
   const auto unit = std::ranges::find(kRateUnits, std::string_view(rest, end), &Unit::name);
-  const bool is_rate = error == std::errc() && unit != kUnits.end() && number > 0;
+  const bool is_rate = error == std::errc() && unit != kRateUnits.end() && number > 0;
   return is_rate && number <= 1'000'000 ? std::optional(number * unit->bits) : std::nullopt;
 }
 

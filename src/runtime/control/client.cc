@@ -25,7 +25,10 @@ Error went_away() { return {Errc::kNotRunning, "the daemon went away", "ginnel u
 std::string group_of_socket(const std::filesystem::path& path) {
   struct stat info{};
   if (::stat(path.c_str(), &info) != 0 || info.st_gid == 0) return "";
-  const group* entry = getgrgid(info.st_gid);
+  group storage{};
+  group* entry = nullptr;
+  std::string buffer(64 * 1024, '\0');
+  ::getgrgid_r(info.st_gid, &storage, buffer.data(), buffer.size(), &entry);
   return entry == nullptr ? "" : entry->gr_name;
 }
 

@@ -12,7 +12,7 @@ Result<std::optional<ByteVector>, Error> load_key_bytes(const StateStore& store,
   if (line.ends_with('\n')) line.remove_suffix(1);
   auto key = crypto::from_base64(line);
   crypto::wipe(**file);
-  if (key && key->size() == crypto::kKeyBytes) return std::optional(std::move(*key));
+  if (key && key->size() == crypto::kKeyBytes) return key;
   return Fail(Error{Errc::kKeyUnreadable,
                     (store.folder() / name).string() + ": the file holds no key",
                     "restore it from a backup, or join again in a new folder"});

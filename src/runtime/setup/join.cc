@@ -105,7 +105,7 @@ Result<std::string, Error> config_after(const NodeFolder& before,
   if (const auto hubs = hubs_after_join(before.config.network.hubs, enrolment.hubs))
     entries.push_back({"network.hubs", list_literal(*hubs)});
   if (options.no_tun) entries.push_back(text_entry("tun.enable", "no"));
-  const auto text = with_entries(before.text, entries, options.places);
+  auto text = with_entries(before.text, entries, options.places);
   if (!text) return text;
   return with_hub_section(*text, options.hub);
 }
@@ -170,7 +170,7 @@ Result<NodeSummary, Error> join_first(const NodeFolder& before, const control::T
       attempt->undo();
     return Fail(error);
   }
-  const auto text = config_after(before, identity->enrolment, options);
+  auto text = config_after(before, identity->enrolment, options);
   if (!text) return Fail(let_in_but(text.error()));
   if (before.identity) {
     const auto store = identity::StateStore::open(options.places.state);
@@ -186,7 +186,7 @@ Result<NodeSummary, Error> join_first(const NodeFolder& before, const control::T
 
 // Why a member's join changed nothing.
 std::string because(const Error& error) {
-  const std::string_view text = error.text;
+  std::string_view text = error.text;
   constexpr std::string_view kVerb = "join: ";
   return ": " + std::string(text.substr(text.starts_with(kVerb) ? kVerb.size() : 0));
 }
@@ -217,7 +217,7 @@ Result<NodeSummary, Error> join_again(NodeFolder& before, const control::Token& 
     say_unchanged(options, because(redeemed.error()));
     return unchanged;
   }
-  const auto text = config_after(before, identity.enrolment, options);
+  auto text = config_after(before, identity.enrolment, options);
   if (!text) return Fail(text.error());
   auto written = write_folder(options.places, identity, *text);
   if (*text != before.text) return written;
@@ -258,7 +258,7 @@ Result<void, Error> forget_network(const Places& places) {
   const auto& hubs = file->loaded.config.network.hubs;
   const bool written_by_join = std::ranges::all_of(hubs, [](const auto& hub) { return !!hub.key; });
   if (!written_by_join) return {};
-  const auto text = read_config_text(places.config_file);
+  auto text = read_config_text(places.config_file);
   if (!text) return Fail(text.error());
   const auto edited = config::set_key(*text, "network.hubs", "[]");
   return edited ? write_config_text(places.config_file, *edited) : Result<void, Error>();

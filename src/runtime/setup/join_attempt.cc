@@ -55,7 +55,7 @@ Result<JoinAttempt, Error> JoinAttempt::begin(const identity::Places& places,
 
 Result<void, Error> JoinAttempt::write(const identity::Identity& identity, const NodeFolder& before,
                                        const std::string& config_text) {
-  const auto made = io::make_folder(places_.config_file.parent_path(), 0700);
+  auto made = io::make_folder(places_.config_file.parent_path(), 0700);
   if (!made) return made;
   const auto store = StateStore::open(places_.state);
   if (!store) return Fail(store.error());

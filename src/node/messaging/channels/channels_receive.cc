@@ -99,6 +99,7 @@ Channels::Incoming* Channels::first_of(const LaneKey& key) const {
 
 // Removes lanes of `key` that have ended and contain no complete message. If a lane still has one,
 // the next lane has to wait.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the original may be erased
 void Channels::announce(const LaneKey key) {
   for (Incoming* first = first_of(key); first; first = first_of(key)) {
     if (!first->ending || first->holds_whole()) {

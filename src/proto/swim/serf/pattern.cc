@@ -92,7 +92,7 @@ class PatternParser {
     if (c != '\\') return out.set(static_cast<unsigned char>(c));
     if (!more()) return failed_ = true, out;
     const char escaped = text_[at_++];
-    const auto range = [&](char low, char high) {
+    const auto range = [&](unsigned char low, unsigned char high) {
       for (int i = low; i <= high; ++i) out.set(static_cast<std::size_t>(i));
     };
     switch (escaped) {
