@@ -78,3 +78,8 @@ foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
 endforeach()
 add_test(NAME chaos COMMAND ginnel-sim --seed=1 --seeds=10 --minutes=2 --faults=4)
 set_tests_properties(chaos PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
+
+# Start the longest tests first.
+if(TEST sim_links_test)
+  set_tests_properties(sim_links_test sim_nodes_test PROPERTIES COST 100)
+endif()

@@ -20,4 +20,5 @@ if [ "$arch" = arm64 ]; then
   OBJDUMP=$triplet-objdump tests/packaging/hardening.py build/ginnel build/lib/libginnel.so
   export QEMU_CPU=cortex-a72 # a Raspberry Pi 4; emulating pointer authentication is very slow
 fi
-tools/run-tests build -L '^unit$' -R "^($(IFS='|' && echo "${*:-.*}"))$"
+# The two long simulations are too slow under emulation.
+tools/run-tests build -L '^unit$' -E '^sim_(links|nodes)_' -R "^($(IFS='|' && echo "${*:-.*}"))$"
