@@ -41,6 +41,7 @@ Error error_of(const Json& failed, const std::string& peer) {
 // Helps after `msg bob chat hello`, where "chat" was meant as a channel, and after `msg bob hello
 // world`, where both words were meant as one text.
 void Sender::note_channel(const Json& failed) const {
+  if (peers.empty()) return;  // --all
   const std::string& last = peers.back();
   const bool unknown = std::ranges::any_of(failed, [&](const Json& row) {
     return text_at(row, "peer") == last && text_at(row, "code") == code_name(Errc::kUnknownPeer);
