@@ -33,6 +33,14 @@ ginnel_find_package(tomlplusplus::tomlplusplus libtomlplusplus-dev tomlplusplus 
 ginnel_find_pkg_config(GINNEL_SODIUM libsodium)
 ginnel_find_pkg_config(GINNEL_ISAL libisal)
 
+# Targets without 64-bit atomic instructions, such as ARMv6, need libatomic.
+include(CheckCXXSourceCompiles)
+check_cxx_source_compiles("long long n; int main() { return __atomic_fetch_add(&n, 1, 5) > 0; }"
+  GINNEL_HAS_INLINE_ATOMICS)
+if(NOT GINNEL_HAS_INLINE_ATOMICS)
+  set(GINNEL_ATOMIC_LIBRARY -latomic)
+endif()
+
 if(GINNEL_BUILD_DAEMON)
   set(ginnel_hint ", or set -DGINNEL_BUILD_DAEMON=OFF")
   ginnel_find_package(Boost::headers libboost-dev Boost 1.74 CONFIG)

@@ -25,13 +25,21 @@ write_basic_package_version_file(ginnelConfigVersion.cmake COMPATIBILITY SameMin
 install(FILES ${PROJECT_BINARY_DIR}/ginnelConfig.cmake
   ${PROJECT_BINARY_DIR}/ginnelConfigVersion.cmake DESTINATION ${package_dir} COMPONENT development)
 
-# The pkg-config file is relocatable, so that `cmake --install --prefix` works.
-file(RELATIVE_PATH pc_includedir ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
+# The pkg-config file is relocatable, so that `cmake --install --prefix` works. The exception is
+# /usr: pkg-config omits system directories from its output only if they are spelled literally.
+if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
+  set(pc_libdir ${CMAKE_INSTALL_FULL_LIBDIR})
+  set(pc_includedir ${CMAKE_INSTALL_FULL_INCLUDEDIR})
+else()
+  set(pc_libdir [[${pcfiledir}/..]])
+  file(RELATIVE_PATH pc_includedir ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
+  string(PREPEND pc_includedir [[${libdir}/]])
+endif()
 set(pc_requires "")
 set(pc_libs "")
 if(GINNEL_LIBRARY_TYPE STREQUAL "STATIC_LIBRARY")
   set(pc_requires "openssl libsodium libisal tomlplusplus")
-  set(pc_libs "-lstdc++ -lm -pthread")
+  set(pc_libs "-lstdc++ -lm -pthread ${GINNEL_ATOMIC_LIBRARY}")
 endif()
 configure_file(cmake/ginnel.pc.in ginnel.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/ginnel.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig

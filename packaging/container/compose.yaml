@@ -20,6 +20,8 @@ services:
     cap_add: [NET_ADMIN]
     devices:
       - /dev/net/tun:/dev/net/tun
+    healthcheck: # without its TUN device, the node would be online but the site unreachable
+      test: ginnel wait --timeout 5 && test -e /sys/class/net/ginnel0
     restart: unless-stopped
 
   # Shares the node's network namespace, so peers reach it at the node's overlay address.

@@ -6,9 +6,9 @@ foreach(unit ginnel.service ginnel@.service)
   # The path of the program is known only at install time, because of `cmake --install --prefix`.
   string(CONFIGURE [[
     get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
-    get_filename_component(program "@CMAKE_INSTALL_BINDIR@/ginnel" ABSOLUTE BASE_DIR "${prefix}")
+    get_filename_component(ginnel_path "@CMAKE_INSTALL_BINDIR@/ginnel" ABSOLUTE BASE_DIR "${prefix}")
     file(READ "@CMAKE_CURRENT_BINARY_DIR@/@unit@" text)
-    string(REPLACE "@CMAKE_INSTALL_FULL_BINDIR@/ginnel" "${program}" text "${text}")
+    string(REPLACE "@CMAKE_INSTALL_FULL_BINDIR@/ginnel" "${ginnel_path}" text "${text}")
     file(INSTALL "@CMAKE_CURRENT_BINARY_DIR@/@unit@" DESTINATION "${prefix}/lib/systemd/system")
     file(WRITE "$ENV{DESTDIR}${prefix}/lib/systemd/system/@unit@" "${text}")
   ]] code @ONLY)

@@ -165,7 +165,11 @@ def _find():
 
 
 def _load():
-    library = c.CDLL(_find())
+    try:
+        library = c.CDLL(_find())
+    except OSError as error:
+        raise ImportError(f"cannot load libginnel: {error}. It requires OpenSSL 3, libsodium, ISA-L and toml++; "
+                          "set GINNEL_LIBRARY to load it from another path") from error
     for name, (result, arguments) in SIGNATURES.items():
         function = getattr(library, name)
         function.restype, function.argtypes = result, arguments

@@ -11,7 +11,7 @@ cmake -B build >/tmp/missing.log 2>&1 && exit 1
 for name in libsystemd esbuild d3-force; do grep "$name" /tmp/missing.log; done
 
 cmake -B build -DGINNEL_WITH_SYSTEMD=OFF -DGINNEL_WITH_WEB_UI=OFF
-cmake --build build -j "$(nproc)"
+cmake --build build
 cmake --install build | grep -v /man/
 tests/packaging/hardening.py --stripped /usr/local/bin/ginnel /usr/local/lib/libginnel.so
 tests/packaging/join.sh ginnel ginnel

@@ -14,7 +14,7 @@ triplet=$(dpkg-architecture -a "$arch" -q DEB_HOST_GNU_TYPE 2>/dev/null)
 CC=$triplet-gcc CXX=$triplet-g++ PKG_CONFIG=$triplet-pkg-config cmake -B build -G Ninja \
   -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_CROSSCOMPILING_EMULATOR="$qemu" \
   -DCMAKE_CXX_COMPILER_LAUNCHER=ccache -DCMAKE_COMPILE_WARNING_AS_ERROR=ON -DGINNEL_BUILD_TESTS=ON
-cmake --build build -j "$(nproc)" --target ginnel libginnel "${@:-unit_tests}" -- -k 0
+cmake --build build --target ginnel libginnel "${@:-unit_tests}" -- -k 0
 
 if [ "$arch" = arm64 ]; then
   OBJDUMP=$triplet-objdump tests/packaging/hardening.py build/ginnel build/lib/libginnel.so

@@ -102,6 +102,8 @@ def shows_version(installed, _):
 
 
 def has_units_that_start_it(installed, _):
+    shutil.rmtree(f"{installed.prefix}/lib/systemd")
+    installed.add("program")
     program = os.path.join(installed.prefix, "bin", "ginnel")
     for name in ("ginnel.service", "ginnel@.service"):
         with open(os.path.join(installed.prefix, "lib", "systemd", "system", name), encoding="utf-8") as file:
@@ -115,7 +117,7 @@ def has_the_python_module(installed, _):
     version = run("/usr/bin/python3", "-c", "import sys; print('%d.%d' % sys.version_info[:2])").strip()
     folder = os.path.join(installed.prefix, "lib", f"python{version}", "dist-packages")
     run("/usr/bin/python3", "-c", "import ginnel; print(ginnel.version())",
-        env={**os.environ, "PYTHONPATH": folder, "LD_LIBRARY_PATH": os.path.join(installed.prefix, "lib")})
+        env={**os.environ, "PYTHONPATH": folder})
 
 
 def has_the_headers_and_no_others(installed, _):

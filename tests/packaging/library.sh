@@ -2,9 +2,8 @@
 # Uses the library in every supported way, on a fresh system (see tools/debian-root) that has none
 # of the daemon's dependencies.
 set -euo pipefail
-./dev deps g++ ccache cmake ninja-build pkgconf nlohmann-json3-dev lib{isal,sodium,ssl,tomlplusplus}-dev
-CMAKE_BUILD_PARALLEL_LEVEL=$(nproc)
-export CMAKE_BUILD_PARALLEL_LEVEL CMAKE_GENERATOR=Ninja CMAKE_CXX_COMPILER_LAUNCHER=ccache
+./dev deps library
+export CMAKE_GENERATOR=Ninja CMAKE_CXX_COMPILER_LAUNCHER=ccache
 
 # consume METHOD [CMAKE_OPTION...]. Reusing the directory name lets ccache serve later builds.
 consume() {

@@ -74,5 +74,11 @@ TEST(Values, APercentageIsAWholeNumberUpToHundred) {
     EXPECT_EQ(parse_percent(wrong), std::nullopt) << wrong;
 }
 
+TEST(Values, ARateRequiresAKnownUnit) {
+  EXPECT_EQ(parse_rate("20mbit"), 20'000'000u);
+  EXPECT_FALSE(parse_rate("20mb"));
+  EXPECT_FALSE(parse_rate("20"));
+}
+
 }  // namespace
 }  // namespace ginnel::config
