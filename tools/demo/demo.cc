@@ -27,12 +27,12 @@ std::string seconds_text(Clock::duration length) {
 Result<void, Error> verdict(Story& story, Clock::time_point start) {
   const auto took = seconds_text(Clock::now() - start);
   if (story.failures().empty()) {
-    story.say("\nEvery step did what it should, in " + took + ".");
+    story.say("\nAll steps succeeded in " + took + ".");
     return {};
   }
   std::string list;
   for (const std::string& what : story.failures()) list += (list.empty() ? "" : ", ") + what;
-  return Fail(Error{Errc::kInternal, "demo: not every step did what it should: " + list,
+  return Fail(Error{Errc::kInternal, "demo: failed steps: " + list,
                     "see above what failed, and the end of its log"});
 }
 

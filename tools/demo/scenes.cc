@@ -192,7 +192,7 @@ Result<void, Error> Scenes::explain() {
 }
 
 Result<void, Error> Scenes::leave() {
-  story_.heading("Everybody leaves");
+  story_.heading("Shutting down");
   return cast_.leave({&stage_.bob, &stage_.alice, &stage_.hub});
 }
 
