@@ -106,7 +106,7 @@ void Connection::on_request(error_code error) {
   since_ = Clock::now();
   auto message = parser_->release();
   keep_alive_ = message.keep_alive() && buffer_.size() == 0;
-  const bool notes = message.find(kNotesHeader) != message.end();
+  const bool notes = message.find({kNotesHeader.data(), kNotesHeader.size()}) != message.end();
   const auto call = std::make_shared<Call>(service_, weak_from_this(), notes);
   call_ = call;
   watch_client();
