@@ -1,5 +1,5 @@
 # What any running node needs, whether it is embedded or a daemon.
-ginnel_module(runtime COLD
+ginnel_module(runtime
   SOURCES config_file.cc host_name.cc hub_sources.cc keys.cc network_key.cc outbox.cc prepared.cc
     redeem.cc control/client.cc control/error_document.cc control/http_client.cc control/target.cc
     engine/engine.cc engine/engine_host.cc engine/engine_state.cc engine/engine_tcp.cc
