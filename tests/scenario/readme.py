@@ -166,7 +166,8 @@ class Story:
         os.symlink(os.path.join(self.options.source, "packaging"), os.path.join(source, "packaging"))
         os.symlink(self.options.build, os.path.join(source, "build", "release"))
         host = self.host("alice", "203.0.113.21")
-        nothing_missing = "ninja() { :; }; dpkg-query() { echo ok installed; }; export -f ninja dpkg-query"
+        nothing_missing = ("ninja() { :; }; cmake() { [ $1 = --preset ] || command cmake \"$@\"; }; "
+                           "export -f ninja cmake; export GINNEL_NO_APT=1")
         host.run(f"cd {source} && {nothing_missing} && {lines[-1]}", as_root=True)
         self.installed = host
 
