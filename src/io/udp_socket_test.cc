@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <netinet/udp.h>
 #include <poll.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 
 #include <cerrno>
@@ -448,7 +449,9 @@ TEST(PortOwner, FreePortHasNone) {
     const auto owner = port_owner(Transport::kUdp, free);
     ASSERT_TRUE(owner);
     EXPECT_EQ(owner->pid, ::getpid());
-    EXPECT_EQ(owner->program, "io_test");
+    char name[16] = {};  // not "io_test" under an emulator
+    ASSERT_EQ(::prctl(PR_GET_NAME, name), 0);
+    EXPECT_EQ(owner->program, name);
     EXPECT_FALSE(port_owner(Transport::kUdp, {Address::v4(127, 0, 0, 99), free.port}));
     EXPECT_TRUE(port_owner(Transport::kUdp, {{}, free.port}));
   }
