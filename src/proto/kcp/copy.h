@@ -53,7 +53,7 @@ inline void copy_line_non_temporal(const std::byte* from, std::byte* to) {
     _mm_stream_si128(reinterpret_cast<__m128i*>(to + offset), part);
   }
 #else
-  std::memcpy(to, from, kLineBytes);
+  std::memcpy(to, from, kCacheLineBytes);
 #endif
 }
 
