@@ -19,7 +19,7 @@
 #include "cli/run.h"
 #include "crypto/base64.h"
 #include "crypto/dh.h"
-#include "daemon/api_server/server.h"
+#include "runtime/api_server/server.h"
 #include "runtime/local_api/error_document.h"
 
 namespace ginnel::cli {

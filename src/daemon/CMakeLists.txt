@@ -1,7 +1,7 @@
 ginnel_module(daemon COLD
-  SOURCES control_socket.cc counters.cc daemon.cc disk_tag.cc documents.cc heap_trim.cc
-    node_cluster.cc node_events.cc node_web_ui.cc peers.cc recent_warnings.cc route_manager.cc
-    run_daemon.cc traffic_rates.cc undelivered_log.cc wait_reason.cc wg_client_config.cc
+  SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc
+    node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
+    run_daemon.cc undelivered_log.cc wait_reason.cc wg_client_config.cc
     wg_client_names.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/message_api.cc api/ping_api.cc
     api/registry_api.cc api/request_api.cc api/route_api.cc api/stream_api.cc
@@ -16,26 +16,18 @@ ginnel_module(daemon COLD
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
-    web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/rate_history.cc web_ui/tap.cc
+    web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc
   DEPS ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
-    ginnel_runtime_gossip
+    ginnel_runtime_gossip ginnel_status
   TEST_DEPS ginnel_backends
-  TESTS client_documents_test.cc documents_test.cc node_events_test.cc recent_warnings_test.cc
-    traffic_rates_test.cc undelivered_log_test.cc diagnostics/checks_test.cc
+  TESTS client_documents_test.cc node_events_test.cc
+    undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
     diagnostics/network_key_check_test.cc link_bench/message_test.cc link_bench/plan_test.cc
     log/log_test.cc tun/tun_link_test.cc web_ui/access_policy_test.cc web_ui/feed_test.cc
-    web_ui/liveness_probe_test.cc web_ui/metrics_test.cc web_ui/rate_history_test.cc)
+    web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)
 target_compile_definitions(ginnel_daemon PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
-
-# The only module that includes Boost.
-ginnel_module(api_server COLD
-  SOURCES api_server/body_values.cc api_server/call.cc api_server/connection.cc
-    api_server/line_ring.cc api_server/metrics_text.cc api_server/server.cc api_server/service.cc
-    api_server/tcp_user.cc
-  DEPS ginnel_runtime Boost::headers
-  TESTS api_server/body_values_test.cc api_server/line_ring_test.cc api_server/server_test.cc)
 
 # Configures the host: DNS, routes and firewall.
 ginnel_module(daemon_host COLD

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
-#include "daemon/documents.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/documents.h"
 
 namespace ginnel::daemon {
 namespace {

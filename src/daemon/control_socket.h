@@ -5,9 +5,9 @@
 #include <filesystem>
 #include <memory>
 
-#include "daemon/api_server/server.h"
 #include "io/event_loop.h"
 #include "node/events.h"
+#include "runtime/api_server/server.h"
 
 namespace ginnel::daemon {
 

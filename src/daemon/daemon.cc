@@ -8,12 +8,12 @@
 #include "daemon/heap_trim.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
-#include "daemon/peers.h"
 #include "daemon/version.h"
 #include "daemon/wg_client_config.h"
 #include "io/clock.h"
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -8,21 +8,21 @@
 #pragma once
 #include <memory>
 
-#include "daemon/api_server/line_ring.h"
-#include "daemon/api_server/message.h"
-#include "daemon/disk_tag.h"
 #include "daemon/dns/name_publisher.h"
-#include "daemon/documents.h"
 #include "daemon/node_events.h"
-#include "daemon/recent_warnings.h"
 #include "daemon/route_manager.h"
-#include "daemon/traffic_rates.h"
 #include "daemon/tun/tun_link.h"
 #include "daemon/tun/tun_reconciler.h"
 #include "daemon/wg_client_names.h"
 #include "io/signals.h"
+#include "runtime/api_server/line_ring.h"
+#include "runtime/api_server/message.h"
 #include "runtime/engine/engine.h"
 #include "runtime/etcd/client.h"
+#include "runtime/status/disk_tag.h"
+#include "runtime/status/documents.h"
+#include "runtime/status/recent_warnings.h"
+#include "runtime/status/traffic_rates.h"
 
 namespace ginnel::daemon {
 

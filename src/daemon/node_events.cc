@@ -6,7 +6,7 @@
 
 #include "base/hub_errors.h"
 #include "base/rfc3339.h"
-#include "daemon/documents.h"
+#include "runtime/status/documents.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -2,10 +2,10 @@
 // Event loop thread only.
 #pragma once
 #include "daemon/control_socket.h"
-#include "daemon/documents.h"
 #include "daemon/web_ui/liveness_probe.h"
 #include "daemon/web_ui/web_server.h"
 #include "runtime/engine/engine.h"
+#include "runtime/status/documents.h"
 
 namespace ginnel::daemon {
 

@@ -1,8 +1,8 @@
 #include "daemon/route_manager.h"
 
 #include "daemon/host_network/nftables.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -16,7 +16,7 @@ ginnel_module(runtime
     portmap/lan_test.cc store/identity_store_test.cc)
 ginnel_test(disk_faults_test SOURCES disk_faults_test.cc DEPS ginnel_runtime)
 
-foreach(module config forwarding gossip tcp_transport)
+foreach(module api_server config forwarding gossip status tcp_transport)
   add_subdirectory(${module})
 endforeach()
 if(GINNEL_BUILD_DAEMON)

@@ -12,10 +12,10 @@
 #include "cli/daemon.h"
 #include "cli/render.h"
 #include "crypto/keys.h"
-#include "daemon/api_server/server.h"
 #include "daemon/run_daemon.h"
 #include "io/file.h"
 #include "io/system_error.h"
+#include "runtime/api_server/server.h"
 #include "runtime/config/values.h"
 #include "runtime/keys.h"
 

@@ -8,7 +8,7 @@
 
 #include "cli/humanize.h"
 #include "cli/table.h"
-#include "daemon/web_ui/rate_history.h"
+#include "runtime/status/rate_history.h"
 
 namespace ginnel::cli {
 namespace {
@@ -21,7 +21,7 @@ std::string top_key(const Json& peer) { return string_at(peer, "id", string_at(p
 double traffic_of(const Json& peer) {
   const double total =
       number_at(peer, "rx_rate").value_or(0) + number_at(peer, "tx_rate").value_or(0);
-  return total < web_ui::RateHistory::kIdleRate ? 0 : total;
+  return total < RateHistory::kIdleRate ? 0 : total;
 }
 
 std::string trend_text(const std::deque<double>& rates) {

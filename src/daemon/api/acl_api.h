@@ -2,8 +2,8 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
 #include "node/node.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/local_api/percent_encoding.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 

@@ -18,11 +18,11 @@
 #include "daemon/api/wait_api.h"
 #include "daemon/api/watch_api.h"
 #include "daemon/api/wg_client_api.h"
-#include "daemon/api_server/line_ring.h"
-#include "daemon/api_server/message.h"
 #include "daemon/node_cluster.h"
 #include "daemon/undelivered_log.h"
 #include "node/node.h"
+#include "runtime/api_server/line_ring.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

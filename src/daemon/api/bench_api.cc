@@ -1,9 +1,9 @@
 #include "daemon/api/bench_api.h"
 
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

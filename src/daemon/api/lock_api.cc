@@ -1,10 +1,10 @@
 #include "daemon/api/lock_api.h"
 
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 

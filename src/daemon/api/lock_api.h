@@ -3,8 +3,8 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
 #include "node/node.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

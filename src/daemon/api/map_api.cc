@@ -3,9 +3,9 @@
 #include <set>
 
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

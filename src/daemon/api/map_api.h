@@ -4,9 +4,9 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "daemon/api_server/message.h"
 #include "io/event_loop.h"
 #include "node/node.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

@@ -3,11 +3,11 @@
 #include "base/peer_spec.h"
 #include "base/timers.h"
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -1,10 +1,10 @@
 #include "daemon/api/ping_api.h"
 
 #include "daemon/daemon.h"
-#include "daemon/documents.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/documents.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

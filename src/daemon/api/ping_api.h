@@ -3,9 +3,9 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
 #include "io/event_loop.h"
 #include "node/events.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

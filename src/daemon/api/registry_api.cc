@@ -4,9 +4,9 @@
 
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
-#include "daemon/documents.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/documents.h"
 #include "runtime/store/key_file.h"
 
 namespace ginnel::daemon {

@@ -5,8 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
 #include "node/node.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

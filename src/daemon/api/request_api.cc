@@ -1,11 +1,11 @@
 #include "daemon/api/request_api.h"
 
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

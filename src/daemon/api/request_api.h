@@ -13,9 +13,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "daemon/api_server/message.h"
 #include "io/clock.h"
 #include "node/events.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

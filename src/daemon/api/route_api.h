@@ -3,7 +3,7 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
+#include "runtime/api_server/message.h"
 #include "runtime/config/config.h"
 
 namespace ginnel::daemon {

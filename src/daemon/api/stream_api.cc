@@ -8,12 +8,12 @@
 #include <cerrno>
 
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/system_error.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -14,9 +14,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/rng.h"
-#include "daemon/api_server/message.h"
 #include "io/event_loop.h"
 #include "node/events.h"
+#include "runtime/api_server/message.h"
 #include "runtime/streams/packet.h"
 
 namespace ginnel::daemon {

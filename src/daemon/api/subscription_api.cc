@@ -7,9 +7,9 @@
 
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

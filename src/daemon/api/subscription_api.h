@@ -12,9 +12,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "daemon/api_server/message.h"
 #include "io/event_loop.h"
 #include "node/events.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

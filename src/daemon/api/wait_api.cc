@@ -4,11 +4,11 @@
 
 #include "base/peer_spec.h"
 #include "daemon/daemon.h"
-#include "daemon/documents.h"
-#include "daemon/peers.h"
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/documents.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

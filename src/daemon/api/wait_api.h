@@ -4,9 +4,9 @@
 #include <list>
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
 #include "io/event_loop.h"
 #include "node/snapshot.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

@@ -4,8 +4,8 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
 #include "node/node.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

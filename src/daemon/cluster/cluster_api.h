@@ -4,11 +4,11 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "daemon/api_server/message.h"
 #include "daemon/cluster/event_log.h"
 #include "daemon/cluster/metadata_api.h"
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::gossip {
 

@@ -3,8 +3,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 
-#include "daemon/api_server/line_ring.h"
 #include "daemon/cluster/line_writer.h"
+#include "runtime/api_server/line_ring.h"
 
 namespace ginnel::gossip {
 

@@ -3,8 +3,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
-#include "daemon/api_server/message.h"
 #include "proto/swim/agent.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::gossip {
 

@@ -5,10 +5,10 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "daemon/api_server/message.h"
 #include "daemon/cluster/cluster_api.h"
 #include "io/event_loop.h"
 #include "proto/swim/agent.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::gossip {
 

@@ -5,11 +5,11 @@
 #pragma once
 #include <filesystem>
 
-#include "daemon/api_server/server.h"
 #include "daemon/cluster/cluster_api.h"
 #include "daemon/gossip_agent/key_file.h"
 #include "io/file.h"
 #include "io/signals.h"
+#include "runtime/api_server/server.h"
 #include "runtime/config/config.h"
 #include "runtime/gossip/member_engine.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "daemon/api_server/metrics_text.h"
 #include "daemon/cluster/documents.h"
+#include "runtime/api_server/metrics_text.h"
 
 namespace ginnel::gossip {
 

@@ -4,8 +4,8 @@
 
 #include "daemon/daemon.h"
 #include "daemon/link_bench/repair_decision.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon::bench {
 namespace {

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "daemon/daemon.h"
-#include "daemon/documents.h"
 #include "daemon/link_bench/repair_decision.h"
-#include "daemon/peers.h"
 #include "daemon/wait_reason.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/documents.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon::bench {
 namespace {

@@ -4,12 +4,12 @@
 //
 // Destroying it cancels the benchmark cleanly. Event loop thread only.
 #pragma once
-#include "daemon/api_server/message.h"
 #include "daemon/link_bench/control_stream.h"
 #include "daemon/link_bench/plan.h"
 #include "daemon/link_bench/steady_rate.h"
 #include "daemon/link_bench/stream_load.h"
 #include "daemon/link_bench/tcp_load.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {
 

@@ -1,8 +1,8 @@
 #include "daemon/link_bench/repair_decision.h"
 
 #include "daemon/daemon.h"
-#include "daemon/peers.h"
 #include "io/clock.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon::bench {
 

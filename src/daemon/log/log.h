@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "daemon/api_server/line_ring.h"
+#include "runtime/api_server/line_ring.h"
 #include "runtime/config/config.h"
 
 namespace ginnel::daemon {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/api_server/message.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::web_ui {
 

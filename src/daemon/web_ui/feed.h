@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/instant.h"
-#include "daemon/api_server/message.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::web_ui {
 

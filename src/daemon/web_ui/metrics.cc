@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "daemon/api_server/metrics_text.h"
+#include "runtime/api_server/metrics_text.h"
 #include "runtime/local_api/json_util.h"
 
 namespace ginnel::web_ui {

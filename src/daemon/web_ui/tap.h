@@ -2,7 +2,7 @@
 //
 //   fetch({"GET", "/v1/status"}, tap([](std::string document) { … }));
 #pragma once
-#include "daemon/api_server/message.h"
+#include "runtime/api_server/message.h"
 
 namespace ginnel::web_ui {
 

@@ -6,10 +6,10 @@
 #include <atomic>
 #include <deque>
 
-#include "daemon/api_server/server.h"
 #include "daemon/web_ui/access_policy.h"
 #include "daemon/web_ui/feed.h"
 #include "io/event_loop.h"
+#include "runtime/api_server/server.h"
 
 namespace ginnel::web_ui {
 

@@ -3,8 +3,8 @@
 #include <cstdio>
 
 #include "daemon/api/map_api.h"
-#include "daemon/documents.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/documents.h"
 #include "sim/network.h"
 
 namespace ginnel::sim {
@@ -39,8 +39,8 @@ class LargeNetwork final : Workload {
     rates_.sample(world_.now(), hub.status().activity(world_.now()));
     const Id queried = hub.link_map().request().value();
     const auto known = std::get<node::LinksReceived>(hub.poll_event().value());
-    const daemon::DaemonInfo facts{.version = "simulated", .hub = true, .rates = &rates_};
-    return dump({{"status", daemon::status_json(hub.status().snapshot(world_.now()), facts)},
+    const DaemonInfo facts{.version = "simulated", .hub = true, .rates = &rates_};
+    return dump({{"status", status_json(hub.status().snapshot(world_.now()), facts)},
                  {"map", daemon::map_json(hub, world_.now(), queried, known.links)}});
   }
 
@@ -61,7 +61,7 @@ class LargeNetwork final : Workload {
   World world_{{.seed = 1, .trace_entries = 0, .hash_payloads = false}};
   SiteBuilder sites_{world_};
   Network network_{world_, *this, 0};
-  daemon::TrafficRates rates_;
+  TrafficRates rates_;
 };
 
 }  // namespace

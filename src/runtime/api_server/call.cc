@@ -1,0 +1,181 @@
+#include "runtime/api_server/call.h"
+
+#include <boost/asio/post.hpp>
+
+#include "base/printable.h"
+#include "runtime/api_server/connection.h"
+#include "runtime/local_api/client.h"
+#include "runtime/local_api/error_document.h"
+
+namespace ginnel::local_api {
+
+template <class Action>
+void Call::post(Action action) {
+  boost::asio::post(service_->context, [weak = connection_, action = std::move(action)]() mutable {
+    if (const auto connection = weak.lock()) action(*connection);
+  });
+}
+
+Call::~Call() {
+  service_->unread_bytes -= unread_bytes_;
+  if (phase_ == Phase::kDone || cancelled_) return;
+  if (phase_ == Phase::kStreaming) {
+    post([](Connection& c) { c.close(); });
+    return;
+  }
+  std::string body = error_document({Errc::kInternal, "the daemon did not respond", ""});
+  post([body = std::move(body)](Connection& c) mutable {
+    c.send_response(500, std::move(body), "application/json");
+  });
+}
+
+void Call::respond(int status, std::string body, std::string_view content_type) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (phase_ != Phase::kOpen) return;
+    phase_ = Phase::kDone;
+  }
+  post([status, body = std::move(body), type = std::string(content_type)](Connection& c) mutable {
+    c.send_response(status, std::move(body), type);
+  });
+}
+
+void Call::begin() {
+  const std::lock_guard lock(mutex_);
+  if (phase_ != Phase::kOpen || cancelled_) return;
+  phase_ = Phase::kStreaming;
+  post([](Connection& c) { c.begin_stream(); });
+}
+
+void Call::note(std::string text) {
+  if (!wants_notes_) return;
+  post([text = printable(text)](Connection& c) { c.send_note(text); });
+}
+
+// Reserves buffer space for a line. A stream may use no more than what remains of the shared
+// budget, so each stream's limit shrinks as more streams fall behind.
+bool Call::try_reserve(std::size_t bytes) {
+  const ServerOptions& options = service_->options;
+  const std::size_t unread = unread_bytes_ += bytes;
+  const std::size_t total_unread = service_->unread_bytes += bytes;
+  const bool within_ack_window = !ack_handler_ || unacked_lines_ < options.stream_lines_max;
+  if (within_ack_window && unread <= options.stream_bytes_max &&
+      total_unread + unread <= kTotalStreamBufferFactor * options.stream_bytes_max) {
+    return true;
+  }
+  unread_bytes_ -= bytes;
+  service_->unread_bytes -= bytes;
+  return false;
+}
+
+void Call::on_written(std::size_t bytes) {
+  unread_bytes_ -= bytes;
+  service_->unread_bytes -= bytes;
+  maybe_report_missed();
+}
+
+void Call::post_line(std::string line) {
+  post([line = std::move(line)](Connection& c) { c.send_line(line); });
+}
+
+// Sends the number of missed lines. The client does not acknowledge this marker.
+void Call::post_missed() {
+  std::string line = missed_document(std::exchange(missed_lines_, 0)) + "\n";
+  unread_bytes_ += line.size();
+  service_->unread_bytes += line.size();
+  post_line(std::move(line));
+}
+
+// Reports the number of missed lines once the client has caught up.
+void Call::maybe_report_missed() {
+  const std::lock_guard lock(mutex_);
+  const bool within_ack_window =
+      !ack_handler_ || unacked_lines_ <= service_->options.stream_lines_max / 2;
+  const bool caught_up = phase_ == Phase::kStreaming && unread_bytes_ == 0 && within_ack_window;
+  if (missed_lines_ > 0 && caught_up) post_missed();
+}
+
+bool Call::write_line(std::string line) {
+  const std::lock_guard lock(mutex_);  // held while posting, to preserve order
+  if (phase_ == Phase::kDone || cancelled_) return false;
+  phase_ = Phase::kStreaming;
+  line += '\n';
+  if (missed_lines_ > 0 || !try_reserve(line.size())) {
+    ++missed_lines_;
+    return false;
+  }
+  ++unacked_lines_;
+  post_line(std::move(line));
+  return true;
+}
+
+// If earlier lines were dropped, sends their count before this line.
+bool Call::try_write_line(std::string line) {
+  const std::lock_guard lock(mutex_);
+  if (phase_ == Phase::kDone || cancelled_) return false;
+  line += '\n';
+  if (!try_reserve(line.size())) return false;
+  phase_ = Phase::kStreaming;
+  if (missed_lines_ > 0) post_missed();
+  ++unacked_lines_;
+  post_line(std::move(line));
+  return true;
+}
+
+void Call::drop_line() {
+  {
+    const std::lock_guard lock(mutex_);
+    ++missed_lines_;
+  }
+  maybe_report_missed();  // the client may have read everything already
+}
+
+void Call::finish() {
+  const std::lock_guard lock(mutex_);
+  if (phase_ == Phase::kDone) return;
+  if (missed_lines_ > 0) post_missed();
+  phase_ = Phase::kDone;
+  post([](Connection& c) { c.end_stream(); });
+}
+
+void Call::on_cancelled(std::function<void()> handler) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!cancelled_) {
+      cancel_handler_ = std::move(handler);
+      return;
+    }
+  }
+  handler();
+}
+
+void Call::on_acked(std::function<void(std::size_t)> handler) {
+  const std::lock_guard lock(mutex_);
+  ack_handler_ = std::move(handler);
+}
+
+void Call::cancel() {
+  std::function<void()> handler;
+  {
+    const std::lock_guard lock(mutex_);
+    if (cancelled_.exchange(true)) return;
+    handler = std::exchange(cancel_handler_, nullptr);
+    ack_handler_ = nullptr;
+  }
+  if (handler) handler();
+}
+
+bool Call::acknowledge(std::size_t lines) {
+  std::function<void(std::size_t)> handler;
+  {
+    const std::lock_guard lock(mutex_);
+    if (lines > unacked_lines_) return false;
+    unacked_lines_ -= lines;
+    handler = ack_handler_;
+  }
+  if (handler) handler(lines);
+  maybe_report_missed();
+  return true;
+}
+
+}  // namespace ginnel::local_api

@@ -1,0 +1,250 @@
+#include "runtime/api_server/server.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <cerrno>
+#include <cstring>
+#include <map>
+#include <thread>
+#include <tuple>
+#include <vector>
+
+#include "io/signals_blocked.h"
+#include "runtime/api_server/connection.h"
+#include "runtime/local_api/client.h"
+
+namespace ginnel::local_api {
+namespace {
+
+namespace asio = boost::asio;
+using Local = asio::local::stream_protocol;
+using boost::system::error_code;
+
+Error socket_error(const std::filesystem::path& path, const error_code& error) {
+  const bool denied = error == boost::system::errc::permission_denied;
+  return {denied ? Errc::kPermission : Errc::kFile,
+          "control socket " + path.string() + ": " + error.message(),
+          denied ? "run as the directory's owner, or with sudo" : "choose another --dir"};
+}
+
+// Backoff after running out of file descriptors.
+constexpr std::chrono::milliseconds kAcceptRetryDelay{100};
+// A call that takes longer than this counts as long-lived. Most complete within a millisecond.
+constexpr std::chrono::milliseconds kLongCallThreshold{100};
+// Time a new client gets to send its request before it counts as idle. Allows for a loaded machine.
+constexpr std::chrono::seconds kNewConnectionGrace{1};
+
+// Accept loop and connection limit shared by the Unix and TCP servers.
+template <class Protocol>
+class AcceptingServer : public Server {
+ public:
+  AcceptingServer(Handler handler, const ServerOptions& options)
+      : service_(std::make_shared<Service>()),
+        acceptor_(service_->context),
+        accept_timer_(service_->context) {
+    service_->handler = std::move(handler);
+    service_->options = options;
+  }
+
+  ~AcceptingServer() override { stop_thread(); }
+
+ protected:
+  typename Protocol::acceptor& acceptor() { return acceptor_; }
+  void run() {
+    accept();
+    thread_ = io::thread_without_signals([this] { service_->context.run(); });
+  }
+  bool is_running() const { return thread_.joinable(); }
+  void stop_thread() {
+    if (!thread_.joinable()) return;
+    asio::post(service_->context, [this] { stop(); });
+    thread_.join();
+  }
+
+ private:
+  void accept() {
+    acceptor_.async_accept([this](error_code error, typename Protocol::socket socket) {
+      if (stopping_) return;
+      if (error) return accept_later();
+      serve(std::move(socket));
+      accept();
+    });
+  }
+
+  // Retries a failed accept after a delay, because retrying immediately would busy-loop.
+  void accept_later() {
+    accept_timer_.expires_after(kAcceptRetryDelay);
+    accept_timer_.async_wait([this](error_code cancelled) {
+      if (!cancelled) accept();
+    });
+  }
+
+  void serve(Connection::Socket socket) {
+    std::erase_if(open_, [](const auto& weak) {
+      const auto connection = weak.lock();
+      return !connection || connection->is_closed();
+    });
+    if (open_.size() >= kConnectionsMax) evict_connection();
+    auto connection = std::make_shared<Connection>(std::move(socket), service_);
+    open_.push_back(connection);
+    connection->read_request();
+  }
+
+  void evict_connection() {
+    std::map<uid_t, std::vector<std::shared_ptr<Connection>>> by_user;
+    for (const auto& weak : open_) {
+      if (const auto connection = weak.lock()) by_user[connection->uid()].push_back(connection);
+    }
+    const auto count = [](const auto& user) { return user.second.size(); };
+    const auto& candidates = std::ranges::max_element(by_user, {}, count)->second;
+    const auto now = std::chrono::steady_clock::now();
+    const auto is_long_lived = [now](const auto& connection) {
+      return !connection->waits_for_client() &&
+             (connection->is_streaming() || now - connection->since() > kLongCallThreshold);
+    };
+    const bool too_many_long_lived =
+        std::ranges::count_if(candidates, is_long_lived) > kProtectedLongCalls;
+    std::map<pid_t, std::size_t> count_by_pid;
+    for (const auto& connection : candidates) ++count_by_pid[connection->pid()];
+    // Eviction order: the longest-idle connection, the newest long-lived call beyond the protected
+    // number, new connections, then short calls. Ties go against the process with the most
+    // connections, so that it cannot lock out `ginnel status`.
+    const auto eviction_rank = [&](const auto& connection) {
+      const auto age = now - connection->since();
+      const auto held = count_by_pid[connection->pid()];
+      if (is_long_lived(connection)) return std::tuple(too_many_long_lived ? 2 : -1, held, -age);
+      if (!connection->waits_for_client()) return std::tuple(0, held, -age);
+      return std::tuple(age <= kNewConnectionGrace ? 1 : 3, held, age);
+    };
+    (*std::ranges::max_element(candidates, {}, eviction_rank))->close();
+  }
+
+  void stop() {
+    stopping_ = true;
+    error_code ignored;
+    acceptor_.close(ignored);
+    accept_timer_.cancel();
+    service_->clear_waiting();
+    for (const auto& weak : open_) {
+      if (const auto connection = weak.lock()) connection->close_gracefully();
+    }
+  }
+
+  std::shared_ptr<Service> service_;
+  typename Protocol::acceptor acceptor_;
+  asio::steady_timer accept_timer_;
+  std::thread thread_;
+  // Server thread only:
+  bool stopping_ = false;
+  std::vector<std::weak_ptr<Connection>> open_;  // oldest first
+};
+
+class LocalServer : public AcceptingServer<Local> {
+ public:
+  LocalServer(std::filesystem::path path, Handler handler, const ServerOptions& options)
+      : AcceptingServer(std::move(handler), options), path_(std::move(path)) {}
+
+  ~LocalServer() override {
+    if (is_running()) unlink(path_.c_str());
+    stop_thread();
+  }
+
+  Result<void, Error> open() {
+    error_code error;
+    acceptor().open(Local(), error);
+    // Bind to a temporary name and rename, so that the socket is never visible with the wrong mode.
+    const std::filesystem::path temp_path = path_.string() + ".new";
+    unlink(temp_path.c_str());
+    if (!error) acceptor().bind(Local::endpoint(temp_path.string()), error);
+    if (!error && chmod(temp_path.c_str(), 0660) != 0)
+      error = error_code(errno, boost::system::system_category());
+    if (!error) acceptor().listen(asio::socket_base::max_listen_connections, error);
+    if (!error && rename(temp_path.c_str(), path_.c_str()) != 0)
+      error = error_code(errno, boost::system::system_category());
+    if (error) {
+      unlink(temp_path.c_str());
+      return Fail(socket_error(path_, error));
+    }
+    run();
+    return {};
+  }
+
+ private:
+  const std::filesystem::path path_;
+};
+
+Error http_error(const Endpoint& bind, const error_code& error) {
+  namespace errc = boost::system::errc;
+  const Errc code = error == errc::address_in_use          ? Errc::kPortBusy
+                    : error == errc::permission_denied     ? Errc::kPermission
+                    : error == errc::address_not_available ? Errc::kConfigValue
+                                                           : Errc::kInternal;
+  return {code, "listen on http://" + bind.text() + ": " + error.message(),
+          "choose another address or port"};
+}
+
+class HttpServer : public AcceptingServer<asio::ip::tcp> {
+ public:
+  using AcceptingServer::AcceptingServer;
+
+  Result<void, Error> open(const Endpoint& bind) {
+    error_code error;
+    const auto address = asio::ip::make_address(bind.address.text(), error);
+    const asio::ip::tcp::endpoint endpoint(address, bind.port);
+    if (!error) acceptor().open(endpoint.protocol(), error);
+    if (!error) acceptor().set_option(asio::socket_base::reuse_address(true), error);
+    if (!error) acceptor().bind(endpoint, error);
+    if (!error) acceptor().listen(asio::socket_base::max_listen_connections, error);
+    if (error) return Fail(http_error(bind, error));
+    run();
+    return {};
+  }
+};
+
+}  // namespace
+
+bool grant_group_access(const std::filesystem::path& socket, gid_t group) {
+  constexpr uid_t kSameOwner = static_cast<uid_t>(-1);
+  if (chown(socket.c_str(), kSameOwner, group) != 0) return false;
+  const std::filesystem::path directory = socket.parent_path();
+  struct stat info{};
+  if (stat(directory.c_str(), &info) != 0) return false;
+  if ((info.st_mode & S_IXOTH) != 0) return true;
+  // Grants search permission only. The files keep their own modes.
+  if (info.st_gid != group && chown(directory.c_str(), kSameOwner, group) != 0) return false;
+  return chmod(directory.c_str(), (info.st_mode & 0700) | S_IXGRP) == 0;
+}
+
+Result<void, Error> check_socket_path(const std::filesystem::path& path) {
+  if (path.string().size() + sizeof ".new" <= sizeof(sockaddr_un::sun_path)) return {};
+  return Fail(Error{Errc::kFile, "control socket " + path.string() + ": the path is too long",
+                    "use a --dir path shorter than 90 characters"});
+}
+
+Result<std::unique_ptr<Server>, Error> Server::listen(const std::filesystem::path& path,
+                                                      Handler handler,
+                                                      const ServerOptions& options) {
+  if (auto fits = check_socket_path(path); !fits) return Fail(fits.error());
+  if (Client::connect(path)) {
+    return Fail(Error{Errc::kAlreadyRunning, path.string() + ": a daemon is already running",
+                      "ginnel down, or use a different --dir"});
+  }
+  auto server = std::make_unique<LocalServer>(path, std::move(handler), options);
+  if (auto opened = server->open(); !opened) return Fail(opened.error());
+  return std::unique_ptr<Server>(std::move(server));
+}
+
+Result<std::unique_ptr<Server>, Error> Server::listen_http(const Endpoint& bind, Handler handler,
+                                                           const ServerOptions& options) {
+  auto server = std::make_unique<HttpServer>(std::move(handler), options);
+  if (auto opened = server->open(bind); !opened) return Fail(opened.error());
+  return std::unique_ptr<Server>(std::move(server));
+}
+
+}  // namespace ginnel::local_api

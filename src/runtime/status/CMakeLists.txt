@@ -1,0 +1,5 @@
+# The status documents of the local API, which both the daemon and embedded nodes serve.
+ginnel_module(status COLD
+  SOURCES disk_tag.cc documents.cc peers.cc rate_history.cc recent_warnings.cc traffic_rates.cc
+  DEPS ginnel_runtime
+  TESTS documents_test.cc rate_history_test.cc recent_warnings_test.cc traffic_rates_test.cc)

@@ -1,0 +1,23 @@
+// Publishes the member tag "disk=full" while this hub cannot write to disk and has therefore
+// stopped voting. Event loop thread only.
+#pragma once
+#include <ginnel/error.h>
+
+#include <optional>
+#include <vector>
+
+#include "node/node.h"
+
+namespace ginnel {
+
+class DiskFullTag {
+ public:
+  // Sets or clears this node's tag. Call periodically.
+  void update(node::Node& node, bool is_full);
+  static std::vector<Error> problems(const node::Node& node);
+
+ private:
+  std::optional<bool> published_;
+};
+
+}  // namespace ginnel

@@ -1,0 +1,176 @@
+#include "runtime/status/documents.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "base/hub_errors.h"
+#include "base/rfc3339.h"
+#include "runtime/config/ports.h"
+
+namespace ginnel {
+namespace {
+
+using nlohmann::json;
+
+std::string hint_for(const std::string& code) {
+  for (const HubErrorInfo& cause : hub_errors()) {
+    if (code_name(cause.code) == code) return std::string(cause.hint);
+  }
+  return "ginnel help " + code;
+}
+
+json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
+  json out = json::array();
+  for (const node::HubStatus& hub : status.hubs) {
+    if (!hub.diagnosis) continue;
+    const bool unreachable = hub.diagnosis->code == Errc::kHubUnreachable;
+    out.push_back({{"code", code_name(hub.diagnosis->code)},
+                   {"severity", unreachable ? "warning" : "error"},
+                   {"text", hub.diagnosis->text},
+                   {"fix", hub.diagnosis->hint}});
+  }
+  if (info.lacks_public_address) {
+    const Error no_public = config::missing_public_address_error();
+    out.push_back({{"code", "E_HUB_PUBLIC"},
+                   {"severity", "warning"},
+                   {"text", no_public.text},
+                   {"fix", no_public.hint}});
+  }
+  if (info.tun_error) {
+    out.push_back(
+        {{"code", "E_NO_TUN"},
+         {"severity", "warning"},
+         {"text", "no TUN device, messages only: " + info.tun_error->text},
+         {"fix", info.tun_error->hint.empty() ? hint_for("E_NO_TUN") : info.tun_error->hint}});
+  }
+  std::vector<Error> problems = info.conflicts;
+  problems.insert(problems.end(), info.route_problems.begin(), info.route_problems.end());
+  for (const Error& problem : problems) {
+    out.push_back({{"code", code_name(problem.code)},
+                   {"severity", "warning"},
+                   {"text", problem.text},
+                   {"fix", problem.hint}});
+  }
+  for (const Error& full : info.full_disks) {
+    out.push_back(
+        {{"code", "E_DISK"}, {"severity", "warning"}, {"text", full.text}, {"fix", full.hint}});
+  }
+  for (const node::Notice& notice : info.warnings) {
+    const bool error = notice.level == node::Notice::Level::kError;
+    out.push_back({{"code", notice.code},
+                   {"severity", error ? "error" : "warning"},
+                   {"text", notice.text},
+                   {"fix", hint_for(notice.code)}});
+  }
+  return out;
+}
+
+}  // namespace
+
+json text_or_null(const std::string& text) { return text.empty() ? json() : json(text); }
+
+json seconds_or_null(const std::optional<Nanoseconds>& time) {
+  return time ? json(std::chrono::duration<double>(*time).count()) : json();
+}
+
+bool is_direct(PathKind kind) {
+  return kind == PathKind::kLan || kind == PathKind::kDirect || kind == PathKind::kPunched;
+}
+
+json path_json(const PathInfo& path) {
+  return {{"kind", path_kind_name(path.kind)},
+          {"via", text_or_null(path.via)},
+          {"endpoint", text_or_null(path.endpoint)},
+          {"reason", text_or_null(is_direct(path.kind) ? "" : path.reason)},  // why relayed
+          {"mtu", path.mtu == 0 ? json() : json(path.mtu)}};
+}
+
+json repair_json(const RepairInfo& repair) {
+  return {{"mode", repair.is_on ? "on" : "off"},
+          {"wanted", repair.is_recommended},
+          {"overhead", repair.overhead},
+          {"loss", repair.loss},
+          {"repaired", repair.repaired},
+          {"rate", repair.rate * 8},
+          {"paced", repair.pacing == Pacing::kNone ? json() : json(pacing_name(repair.pacing))}};
+}
+
+json peer_json(const PeerInfo& peer, const TrafficRate& rate) {
+  return {{"id", peer.id.is_nil() ? json() : json(peer.id.text())},
+          {"name", peer.name},
+          {"addresses", peer.addresses},
+          {"state", peer_state_name(peer.state)},
+          {"path", path_json(peer.path)},
+          {"rtt", seconds_or_null(peer.path.rtt)},
+          {"loss", peer.path.loss ? json(*peer.path.loss) : json()},
+          {"repair", repair_json(peer.repair)},
+          {"rx_bytes", peer.rx_bytes},
+          {"tx_bytes", peer.tx_bytes},
+          {"rx_rate", rate.rx},
+          {"tx_rate", rate.tx},
+          {"losses",
+           {{"messages_not_sent", peer.losses.messages_not_sent},
+            {"messages_unknown", peer.losses.messages_unknown},
+            {"lane_packets", peer.losses.kcp_packets},
+            {"ip_packets", peer.losses.ip_packets},
+            {"frames", peer.losses.frames}}},
+          {"last_seen", peer.last_seen ? json(rfc3339(*peer.last_seen)) : json()}};
+}
+
+json hub_json(const node::HubStatus& hub) {
+  return {{"id", hub.id.is_nil() ? json() : json(hub.id.text())},
+          {"name", text_or_null(hub.name)},
+          {"state", peer_state_name(hub.state)},
+          {"rtt", seconds_or_null(hub.rtt)},
+          {"endpoint", text_or_null(hub.endpoint)},
+          {"via", text_or_null(hub.via)},
+          {"moved_from", text_or_null(hub.moved_from)},
+          {"role", nullptr}};
+}
+
+json offline_json(const PeerInfo& peer, const std::vector<node::HubStatus>& hubs) {
+  const auto hub = std::ranges::find(hubs, PeerState::kOnline, &node::HubStatus::state);
+  return {{"since", peer.last_seen ? json(rfc3339(*peer.last_seen)) : json()},
+          {"said_by", hub == hubs.end() ? json() : text_or_null(hub->name)}};
+}
+
+json attempt_json(const Attempt& attempt) {
+  return {{"local", text_or_null(attempt.local)},
+          {"remote", attempt.remote},
+          {"kind", attempt.kind},
+          {"result", attempt.result},
+          {"reason", text_or_null(attempt.reason)},
+          {"fix", text_or_null(attempt.fix)},
+          {"at", rfc3339(attempt.at)}};
+}
+
+json status_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
+  json hubs = json::array();
+  for (const auto& hub : status.hubs) hubs.push_back(hub_json(hub));
+  json peers = json::array();
+  for (const auto& peer : status.peers)
+    peers.push_back(peer_json(peer, info.rates->rate_for(peer)));
+  return {{"v", 1},
+          {"network", status.network},
+          {"self",
+           {{"id", status.id.text()},
+            {"name", status.name},
+            {"addresses", status.addresses},
+            {"listen", json::array({"udp://" + info.listen})},
+            {"nat",
+             {{"mapping", stun::mapping_name(status.nat.mapping)},
+              {"filtering", stun::filtering_name(status.nat.filtering)}}},
+            {"port_mapping", info.port_mapping.document<json>()},
+            {"page", text_or_null(info.web_ui_url)},
+            {"version", info.version},
+            {"uptime", info.uptime_seconds},
+            {"mtu", info.tun ? json(info.mtu) : json()},
+            {"role", info.hub ? "hub" : "peer"},
+            {"udp", status.udp}}},
+          {"hubs", std::move(hubs)},
+          {"master", nullptr},
+          {"peers", std::move(peers)},
+          {"health", health_json(status, info)}};
+}
+
+}  // namespace ginnel

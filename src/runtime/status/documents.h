@@ -1,0 +1,47 @@
+// JSON documents returned by the local API.
+#pragma once
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <vector>
+
+#include "node/events.h"
+#include "node/snapshot.h"
+#include "runtime/portmap/report.h"
+#include "runtime/status/traffic_rates.h"
+
+namespace ginnel {
+
+struct DaemonInfo {
+  std::string version;
+  double uptime_seconds = 0;
+  std::string listen;  // "ADDR:PORT"
+  portmap::Report port_mapping;
+  std::string web_ui_url;  // empty if disabled
+  bool tun = false;
+  std::optional<Error> tun_error;  // set if a wanted TUN device is unavailable
+  // Address ranges, short names and ports that are already in use on this host.
+  std::vector<Error> conflicts;
+  std::vector<Error> route_problems;  // includes WireGuard client problems
+  std::vector<Error> full_disks;      // on other hubs
+  std::size_t mtu = 0;
+  bool hub = false;
+  bool lacks_public_address = false;   // hub with no address to put in tokens
+  std::vector<node::Notice> warnings;  // recent only
+  const TrafficRates* rates = nullptr;
+};
+
+nlohmann::json text_or_null(const std::string& text);
+nlohmann::json seconds_or_null(const std::optional<Nanoseconds>& time);
+// Returns true if the path is not relayed through a hub.
+bool is_direct(PathKind kind);
+
+nlohmann::json path_json(const PathInfo& path);
+nlohmann::json repair_json(const RepairInfo& repair);
+nlohmann::json peer_json(const PeerInfo& peer, const TrafficRate& rate);
+nlohmann::json hub_json(const node::HubStatus& hub);
+// When the peer was last seen, and which hub reported it offline.
+nlohmann::json offline_json(const PeerInfo& peer, const std::vector<node::HubStatus>& hubs);
+nlohmann::json attempt_json(const Attempt& attempt);
+nlohmann::json status_json(const node::StatusSnapshot& status, const DaemonInfo& info);
+
+}  // namespace ginnel

@@ -1,0 +1,34 @@
+#include "runtime/status/documents.h"
+
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+namespace ginnel {
+namespace {
+
+TEST(StatusDocument, SuggestsFixForMissingTun) {
+  const TrafficRates rates;
+  DaemonInfo info;
+  info.rates = &rates;
+  EXPECT_TRUE(status_json({}, info)["health"].empty());
+  info.tun_error =
+      Error{Errc::kNoTun, "open /dev/net/tun: No such file or directory", "modprobe tun"};
+  const auto health = status_json({}, info)["health"];
+  ASSERT_EQ(health.size(), 1u);
+  EXPECT_EQ(health[0]["code"], "E_NO_TUN");
+  EXPECT_EQ(health[0]["fix"], "modprobe tun");
+}
+
+TEST(StatusDocument, WarnsAboutHubWithoutPublicAddress) {
+  const TrafficRates rates;
+  DaemonInfo info;
+  info.rates = &rates;
+  info.hub = info.lacks_public_address = true;
+  const auto health = status_json({}, info)["health"];
+  ASSERT_EQ(health.size(), 1u);
+  EXPECT_EQ(health[0]["code"], "E_HUB_PUBLIC");
+}
+
+}  // namespace
+}  // namespace ginnel
