@@ -75,6 +75,9 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   if (state_.config.hub) hub_.start(now, stored);
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
+  const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
+                            (!state_.config.hub || hub_.members().entries().size() <= 1);
+  cluster_.await_sync(now, is_only_node);
   for (WgClientConfig& client : std::exchange(state_.config.wg_clients, {})) {
     const auto added = wg_clients_.add(now, std::move(client));
     if (added) continue;

@@ -106,10 +106,9 @@ def test_per_node_keys_and_long_tags(members):
 
 def test_watch_reports_matching_keys(members):
     a, b, _ = members
-    watch = subprocess.Popen([b.program, "kv", "watch", "w/", "--present", "-n", "3", "--dir", b.dir],
+    b.ok("kv", "put", "w/1", "one")
+    watch = subprocess.Popen([b.program, "kv", "watch", "w/", "-n", "3", "--dir", b.dir],
                              stdout=subprocess.PIPE, text=True)
-    first = None
-    a.ok("kv", "put", "w/1", "one")
     first = watch.stdout.readline()
     a.ok("kv", "put", "other", "-", stdin=b"ignored")
     a.ok("kv", "put", "w/1", "two")

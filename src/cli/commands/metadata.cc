@@ -93,11 +93,9 @@ Outcome watch(Context& context, const Arguments& arguments, const char* path, co
   if (!count) return Fail(count.error());
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  if (context.terminal && !arguments.json && !arguments.has("--present")) {
-    context.err << "ginnel: " << arguments.command
-                << ": waiting for changes; use --present to include current values\n"
+  if (context.terminal && !arguments.json)
+    context.err << "ginnel: " << arguments.command << ": current values, then changes\n"
                 << std::flush;
-  }
   client->set_output_fd(context.output_fd);
   std::int64_t remaining = count->value_or(-1);
   const auto done = follow(*client, {"POST", path, dump(body)}, [&](std::string_view text) {
@@ -109,8 +107,7 @@ Outcome watch(Context& context, const Arguments& arguments, const char* path, co
 
 Outcome run_kv_watch(Context& context, const Arguments& arguments) {
   Json body = {{"key", arguments.positional.empty() ? "" : arguments.positional[0]},
-               {"prefix", true},
-               {"present", arguments.has("--present")}};
+               {"prefix", true}};
   add_key_flags(arguments, body);
   return watch(context, arguments, "/v1/kv/watch", body);
 }
@@ -127,7 +124,7 @@ Outcome run_meta_read(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_meta_watch(Context& context, const Arguments& arguments) {
-  return watch(context, arguments, "/v1/meta/watch", {{"present", arguments.has("--present")}});
+  return watch(context, arguments, "/v1/meta/watch", Json::object());
 }
 
 const Flag kExpectedVersionFlag = {"--expected-version", "V",
@@ -136,8 +133,7 @@ const Flag kExpectedVersionFlag = {"--expected-version", "V",
 const Flag kOwn = {"--own", "", "use a key that only this member can write"};
 const Flag kNode = {"--node", "NAME", "read keys owned by member NAME"};
 const FlagGroup kWatchGroup = {"Watch",
-                               {{"--present", "", "print current values before changes"},
-                                {"--number", "N", "exit after N lines", "", "", false, 'n'}}};
+                               {{"--number", "N", "exit after N lines", "", "", false, 'n'}}};
 
 FlagGroup kv_watch_flags() {
   FlagGroup out = kWatchGroup;
@@ -190,8 +186,8 @@ std::vector<Command> metadata_commands() {
        run_kv_ls},
       {"kv watch",
        "[PREFIX]",
-       "Watch shared keys for changes",
-       {"ginnel kv watch db/", "ginnel kv watch --present --json"},
+       "Print shared keys, then their changes",
+       {"ginnel kv watch db/", "ginnel kv watch --json"},
        {kv_watch_flags()},
        {1, 3, 4, 130},
        0,
@@ -217,8 +213,8 @@ std::vector<Command> metadata_commands() {
        run_meta_read},
       {"meta watch",
        "",
-       "Watch the cluster-wide metadata value for changes",
-       {"ginnel meta watch", "ginnel meta watch --present -n 1"},
+       "Print the cluster-wide metadata value, then its changes",
+       {"ginnel meta watch", "ginnel meta watch -n 1"},
        {kWatchGroup},
        {1, 3, 4, 130},
        0,

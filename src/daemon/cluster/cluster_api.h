@@ -28,7 +28,7 @@ class ClusterHost {
 class ClusterApi {
  public:
   // `host` must already have an agent and must outlive this object.
-  explicit ClusterApi(ClusterHost& host) : host_(host), metadata_(host.agent()) {}
+  explicit ClusterApi(ClusterHost& host) : host_(host), metadata_(host.agent(), host.loop()) {}
 
   // Returns false, without responding, if the path is not handled here.
   bool handle_request(const local_api::Request& request, const nlohmann::json& body,

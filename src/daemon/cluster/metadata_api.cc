@@ -20,7 +20,11 @@ using swim::metadata::Item;
 using swim::metadata::Key;
 using swim::metadata::Keyspace;
 using swim::metadata::Version;
+using swim::metadata::Watch;
 using swim::metadata::WriteError;
+
+// The server does not signal when a slow watcher has buffer space again.
+constexpr Nanoseconds kWatchRetryInterval = 200ms;
 
 nlohmann::json entry_json(const Key& key, const Version& version) {
   nlohmann::json out = {{"v", 1},
@@ -62,6 +66,9 @@ class MetadataApi::Body {
     if (flag("own")) owner = agent_.swim().config().name;
     return {owner.empty() ? Keyspace::kShared : Keyspace::kMember, owner, text("key")};
   }
+  Nanoseconds timeout() const {
+    return seconds_at(json_, "timeout", swim::metadata::kWriteSyncTimeout);
+  }
   std::optional<ByteVector> data() const { return get_data_or_empty(json_); }
   std::optional<Version> expected_version() const {
     return has("expected_version") ? Version::parse(text("expected_version")) : std::nullopt;
@@ -72,6 +79,9 @@ class MetadataApi::Body {
   Keyspace space_;
   const swim::Agent& agent_;
 };
+
+MetadataApi::MetadataApi(swim::Agent& agent, io::EventLoop& loop)
+    : agent_(agent), loop_(loop), alarm_(loop.add_alarm([this] { resume(); })) {}
 
 bool MetadataApi::handle_request(const local_api::Request& request, const Responder& responder) {
   const bool kv = request.target.starts_with("/v1/kv/");
@@ -86,8 +96,20 @@ bool MetadataApi::handle_request(const local_api::Request& request, const Respon
     responder.fail(local_api::malformed_request_error());
     return true;
   }
-  dispatch(request.target.substr(std::string_view(kv ? "/v1/kv/" : "/v1/meta/").size()), body,
-           responder);
+  const std::string command =
+      request.target.substr(std::string_view(kv ? "/v1/kv/" : "/v1/meta/").size());
+  const bool needs_sync =
+      command == "put" || command == "publish" || command == "del" || command == "sync";
+  if (needs_sync && !agent_.shared().is_synced() && held_.size() < kHeldMax) {
+    // Keeping the permit bounds the memory of large requests.
+    held_.push_back({io::now() + body.timeout(), responder,
+                     [this, command, body, responder, permit = request.permit] {
+                       dispatch(command, body, responder);
+                     }});
+    resume();
+  } else {
+    dispatch(command, body, responder);
+  }
   return true;
 }
 
@@ -97,6 +119,10 @@ void MetadataApi::dispatch(const std::string& command, const Body& body,
   if (command == "put" || command == "publish") return put(body, responder);
   if (command == "del") return del(body, responder);
   if (command == "ls") return list(body, responder);
+  if (command == "sync") {
+    if (agent_.shared().is_synced()) return responder.ok(R"({"v":1})");
+    return responder.fail(swim::metadata::sync_timeout_error());
+  }
   if (command == "watch") return watch(body, responder);
   responder.fail(
       {Errc::kUsage, "unknown metadata command " + command.substr(0, 64), "ginnel help"});
@@ -131,7 +157,8 @@ void MetadataApi::list(const Body& body, const Responder& responder) const {
   responder.ok(dump({{"v", 1}, {"keys", std::move(keys)}}));
 }
 
-// With `present`, sends existing entries first, avoiding a race between list and watch.
+// With `markers`, a "reset" and a "synced" line enclose the current values, so that a client that
+// reconnects can tell which keys were deleted in the meantime.
 void MetadataApi::watch(const Body& body, const Responder& responder) {
   if (watchers_.size() == kWatchersMax) {
     std::erase_if(watchers_, [](const Watcher& w) { return w.responder.cancelled(); });
@@ -140,37 +167,62 @@ void MetadataApi::watch(const Body& body, const Responder& responder) {
     return responder.fail(
         {Errc::kWouldBlock, "watch: too many watchers (limit 256)", "stop another watcher"});
   }
-  Watcher watcher{responder, body.key(), body.flag("prefix")};
   responder.begin();
-  for (const Item& item : agent_.shared().list(watcher.key)) {
-    if (!body.flag("present") || (!watcher.prefix && item.key != watcher.key)) continue;
-    nlohmann::json line = item_json(item);
-    line["event"] = "put";
-    responder.write_line(dump(line));
-  }
-  watchers_.push_back(std::move(watcher));
+  const bool markers = body.flag("markers");
+  if (markers && !responder.try_write_line(R"({"v":1,"event":"reset"})")) return responder.finish();
+  const auto match = body.flag("prefix") ? Watch::Match::kPrefix : Watch::Match::kExact;
+  watchers_.push_back({responder, Watch(body.key(), match), markers});
+  resume();
 }
 
 void MetadataApi::handle(const swim::AgentEvent& event) {
-  if (const auto* change = std::get_if<Changed>(&event)) notify_watchers(*change);
-  if (!std::holds_alternative<swim::LeaveCompleted>(event)) return;
-  for (const Watcher& watcher : watchers_) watcher.responder.finish();
-  watchers_.clear();
+  if (const auto* change = std::get_if<Changed>(&event)) {
+    for (Watcher& watcher : watchers_) watcher.watch.mark(change->key);
+    loop_.set(alarm_, io::now());
+  } else if (std::holds_alternative<swim::metadata::Resynced>(event)) {
+    for (Watcher& watcher : watchers_) watcher.watch.rescan();
+    loop_.set(alarm_, io::now());
+  } else if (std::holds_alternative<swim::LeaveCompleted>(event)) {
+    for (const Watcher& watcher : std::exchange(watchers_, {})) watcher.responder.finish();
+  }
 }
 
-// Sends the current value, so rapid changes are coalesced.
-void MetadataApi::notify_watchers(const Changed& change) {
-  if (watchers_.empty()) return;
-  const auto item = agent_.shared().get(change.key);
-  nlohmann::json line = item ? item_json(*item) : entry_json(change.key, change.version);
-  line["event"] = item ? "put" : "del";
-  const std::string text = dump(line);
-  std::erase_if(watchers_, [&](const Watcher& watcher) {
-    const bool matches = watcher.prefix ? change.key.wire().starts_with(watcher.key.wire())
-                                        : change.key == watcher.key;
-    if (matches) (void)watcher.responder.write_line(text);
-    return watcher.responder.cancelled();
-  });
+// Returns false if the watcher's buffer is full.
+bool MetadataApi::flush(Watcher& watcher) const {
+  while (const auto update = watcher.watch.peek(agent_.shared().store())) {
+    nlohmann::json line = entry_json(update->key, update->version);
+    line["event"] = update->deleted ? "del" : "put";
+    if (!update->deleted) put_data(line, update->value);
+    if (!watcher.responder.try_write_line(dump(line))) return false;
+    watcher.watch.pop(*update);
+  }
+  if (!watcher.owes_marker || !agent_.shared().is_synced()) return true;
+  // The events of the sync may still be queued.
+  watcher.watch.rescan();
+  watcher.owes_marker = watcher.watch.peek(agent_.shared().store()) ||
+                        !watcher.responder.try_write_line(R"({"v":1,"event":"synced"})");
+  return !watcher.owes_marker;
+}
+
+// Continues whatever was waiting for the first sync, a change or buffer space.
+void MetadataApi::resume() {
+  const Instant now = io::now();
+  std::optional<Instant> next;
+  for (HeldRequest& held : std::exchange(held_, {})) {
+    if (held.responder.cancelled()) continue;
+    if (agent_.shared().is_synced() || held.deadline <= now) {
+      held.run();
+    } else {
+      next = earlier(next, held.deadline);
+      held_.push_back(std::move(held));
+    }
+  }
+  std::erase_if(watchers_, [](const Watcher& watcher) { return watcher.responder.cancelled(); });
+  for (Watcher& watcher : watchers_) {
+    if (watcher.retry_at <= now && !flush(watcher)) watcher.retry_at = now + kWatchRetryInterval;
+    if (watcher.retry_at > now) next = earlier(next, watcher.retry_at);
+  }
+  loop_.set(alarm_, next);
 }
 
 }  // namespace ginnel::gossip

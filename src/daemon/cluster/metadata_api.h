@@ -3,7 +3,9 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
+#include "io/event_loop.h"
 #include "proto/swim/agent.h"
+#include "proto/swim/metadata/watch.h"
 #include "runtime/api_server/message.h"
 
 namespace ginnel::gossip {
@@ -12,8 +14,11 @@ class MetadataApi {
  public:
   // Further watchers get E_WOULD_BLOCK.
   static constexpr std::size_t kWatchersMax = 256;
+  // Requests that wait for the first sync. Further ones fail without waiting.
+  static constexpr std::size_t kHeldMax = 64;
 
-  explicit MetadataApi(swim::Agent& agent) : agent_(agent) {}
+  MetadataApi(swim::Agent& agent, io::EventLoop& loop);
+  ~MetadataApi() { loop_.remove(alarm_); }
   MetadataApi(const MetadataApi&) = delete;
   MetadataApi& operator=(const MetadataApi&) = delete;
 
@@ -23,8 +28,14 @@ class MetadataApi {
  private:
   struct Watcher {
     local_api::Responder responder;
-    swim::metadata::Key key;
-    bool prefix = false;  // treat the key as a prefix
+    swim::metadata::Watch watch;
+    bool owes_marker = false;  // the "synced" line
+    Instant retry_at{};
+  };
+  struct HeldRequest {
+    Instant deadline;
+    local_api::Responder responder;
+    std::function<void()> run;
   };
   class Body;
 
@@ -35,10 +46,14 @@ class MetadataApi {
   void del(const Body& body, const local_api::Responder& responder);
   void list(const Body& body, const local_api::Responder& responder) const;
   void watch(const Body& body, const local_api::Responder& responder);
-  void notify_watchers(const swim::metadata::Changed& change);
+  bool flush(Watcher& watcher) const;
+  void resume();
 
   swim::Agent& agent_;
+  io::EventLoop& loop_;
+  io::Alarm alarm_;  // calls resume()
   std::vector<Watcher> watchers_;
+  std::vector<HeldRequest> held_;
 };
 
 }  // namespace ginnel::gossip

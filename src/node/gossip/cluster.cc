@@ -15,6 +15,8 @@ constexpr Nanoseconds kRefreshInterval = 2s;
 // Up to this size, also refresh when a member joins. Otherwise early broadcasts would travel only
 // through the hub, which gossips to a subset of its nodes.
 constexpr std::size_t kSmallNetworkPeers = 32;
+// Shared data is not persisted. A restarted hub waits this long for a node that still has it.
+constexpr Nanoseconds kHubSyncGrace = 15s;
 
 MemberState to_public_state(swim::State state) {
   switch (state) {
@@ -50,6 +52,15 @@ void GossipCluster::start(Instant now, ByteVector stored_tags, Rng rng) {
                                                      .stored_tags = std::move(stored_tags),
                                                      .wall = wall(now)},
                                      directory_, trust_.pins(), std::move(rng), now);
+}
+
+// A peer waits indefinitely, since it depends on its hubs anyway.
+void GossipCluster::await_sync(Instant now, bool is_current) {
+  if (!gossip_) return;
+  std::optional<Nanoseconds> grace;
+  if (config_.hub || config_.hubs.empty()) grace = kHubSyncGrace;
+  if (is_current) grace = 0s;
+  gossip_->agent().await_sync(now, grace);
 }
 
 MemberInfo GossipCluster::to_public_member(const swim::MemberInfo& member) const {
@@ -110,9 +121,11 @@ void GossipCluster::set_certified(Instant now, const PeerRecord& self) {
 
 void GossipCluster::rename(Instant now, Rng rng) {
   if (!gossip_) return;
+  const bool was_synced = gossip_->agent().shared().is_synced();
   gossip_->rename(
       {.self = self_, .identity = identity_, .config = *config_.gossip, .wall = wall(now)},
       std::move(rng), now);
+  await_sync(now, was_synced);
 }
 
 void GossipCluster::set_clock(Instant now, Wall wall) {

@@ -31,6 +31,9 @@ class GossipCluster : Component {
         identity_(identity),
         trust_(trust) {}
   void start(Instant now, ByteVector stored_tags, Rng rng);
+  // Call after start(). `is_current` means that no other node can have shared data that this one
+  // lacks.
+  void await_sync(Instant now, bool is_current);
 
   // --- application API
 

@@ -298,12 +298,16 @@ void Gossip::deliver(swim::AgentEvent event) {
     ++dropped_;
     // Any member can flood serf events, so they must not displace membership events.
     if (std::holds_alternative<swim::serf::SerfEvent>(event)) return;
+    dropped_changes_ = dropped_changes_ ||
+                       std::holds_alternative<swim::metadata::Changed>(events_.front()) ||
+                       std::holds_alternative<swim::metadata::Resynced>(events_.front());
     events_.pop_front();
   }
   events_.push_back(std::move(event));
 }
 
 std::optional<Gossip::Event> Gossip::poll_event() {
+  if (std::exchange(dropped_changes_, false)) return swim::metadata::Resynced{};
   if (events_.empty()) return std::nullopt;
   Event out = std::move(events_.front());
   events_.pop_front();

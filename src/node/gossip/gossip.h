@@ -169,6 +169,7 @@ class Gossip final : private swim::Topology {
   // Names seen during a join before their certificates arrived. Recorded by admits().
   mutable std::set<std::string> unknown_names_;
   bool has_left_ = false;
+  bool dropped_changes_ = false;  // a Resynced event is due
 };
 
 }  // namespace ginnel::node

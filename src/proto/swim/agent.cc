@@ -98,6 +98,7 @@ void Agent::join(Instant now, const Endpoint& to) {
     serf_.cancel_leave();
   }
   if (uses_serf(app_)) serf_.refresh_user_state();
+  await_sync(now);
   swim_.join(now, to);
   process_events(now);
 }
@@ -235,6 +236,7 @@ void Agent::process_events(Instant now) {
   }
   while (auto event = serf_.poll_event()) dispatch(*std::move(event));
   while (auto event = metadata_.poll_event()) dispatch(*std::move(event));
+  if (metadata_.take_resynced()) events_.emplace_back(metadata::Resynced{});
 }
 
 // Returns true if the event was consumed.

@@ -47,8 +47,11 @@ struct AppDetected {
 };
 struct LeaveCompleted {};  // the driver may now stop
 
-using AgentEvent =
-    std::variant<swim::Event, serf::SerfEvent, metadata::Changed, AppDetected, LeaveCompleted>;
+using AgentEvent = std::variant<swim::Event, serf::SerfEvent, metadata::Changed, metadata::Resynced,
+                                AppDetected, LeaveCompleted>;
+
+// A standalone member that finds no synced member for this long assumes that it is the first.
+inline constexpr Nanoseconds kStandaloneSyncGrace = 5s;
 
 class Agent {
  public:
@@ -96,6 +99,10 @@ class Agent {
       Instant now, const metadata::Key& key,
       const std::optional<metadata::Version>& expected_version = std::nullopt);
   const metadata::Metadata& shared() const { return metadata_; }
+  // See Metadata::await_sync. join() implies it.
+  void await_sync(Instant now, std::optional<Nanoseconds> grace = kStandaloneSyncGrace) {
+    if (swim_.alive_count() <= 1) metadata_.await_sync(now, grace);
+  }
   // See Metadata::inherit. Call it right after start().
   void inherit(Instant now, metadata::Store store, const std::string& former_name) {
     metadata_.inherit(now, std::move(store), former_name);

@@ -48,6 +48,7 @@ SeedJoiner::~SeedJoiner() {
 bool SeedJoiner::add(const std::string& address) {
   const auto parsed = HostPort::parse(address);
   if (!parsed || addresses_.size() >= kAddressesMax) return false;
+  host_.agent.await_sync(io::now());
   if (addresses_.emplace(address, *parsed).second) host_.loop.set(alarm_, io::now());
   return true;
 }

@@ -6,44 +6,80 @@ namespace ginnel::swim::metadata {
 namespace {
 
 constexpr Nanoseconds kCatchUpRetry = 1s;
+constexpr Nanoseconds kCatchUpRetryMax = 4s;
 
 }  // namespace
 
 void Metadata::handle_timeout(Instant now) {
   while (pulls_.take_expired(now)) {
   }
+  if (timers_.take_expired(Timer::kGrace, now)) become_synced();
   if (timers_.take_expired(Timer::kCatchUp, now)) catch_up(now);
   if (!timers_.take_expired(Timer::kSync, now)) return;
   const Nanoseconds interval = kSyncInterval;
   timers_.set(Timer::kSync, now + rng_.between(interval * 3 / 4, interval * 5 / 4));
   response_quota_.clear();
   response_bytes_quota_.clear();
+  remove_stale_entries(now);
+  renew_owned(now);
+  swim_.send_with_probe([this, now] { return encode_root(now, false); });
+}
+
+void Metadata::remove_stale_entries(Instant now) {
+  const std::size_t before = store_.size();
   store_.expire(now);
   if (authenticator() != nullptr) {
     store_.release_quotas(
         [this](std::string_view name) { return authenticator()->is_member(name); });
   }
-  renew_owned(now);
-  swim_.send_with_probe([this] { return encode(Root{store_.root(), false, local_name()}); });
+  if (store_.size() != before) resynced_ = true;
+}
+
+ByteVector Metadata::encode_root(Instant now, bool wants_response) const {
+  return encode(Root{store_.root(), wants_response, local_name(), store_.clock().wall(now)});
+}
+
+ByteVector Metadata::encode_in_sync(Instant now) const {
+  return encode(InSync{local_name(), store_.clock().wall(now), is_synced()});
+}
+
+void Metadata::await_sync(Instant now, std::optional<Nanoseconds> grace) {
+  if (sync_state_ != SyncState::kStandalone) return;
+  sync_state_ = grace == Nanoseconds{} ? SyncState::kSynced : SyncState::kWaiting;
+  grace_ = grace;
+  extend_grace(now);
+}
+
+void Metadata::extend_grace(Instant now) {
+  if (!is_synced() && grace_) timers_.set(Timer::kGrace, now + *grace_);
+}
+
+void Metadata::become_synced() {
+  if (!is_synced()) resynced_ = true;
+  sync_state_ = SyncState::kSynced;
+  timers_.stop(Timer::kGrace);
 }
 
 // After a join, sync immediately over a reliable stream. Start with the seed, which already knows
-// us, then try others until one responds.
+// us, then try others until one responds and the replica is synced.
 void Metadata::on_joined(Instant now, const Endpoint& via) {
+  extend_grace(now);
+  catch_up_backoff_ = {};
   for (const MemberInfo& member : swim_.members()) {
     if (member.endpoint != via || member.name == local_name()) continue;
     timers_.set(Timer::kCatchUp, now + kCatchUpRetry);
-    send(now, member.name, encode(Root{store_.root(), true, local_name()}));
+    send(now, member.name, encode_root(now, true));
     return;
   }
   catch_up(now);
 }
 
 void Metadata::catch_up(Instant now) {
-  timers_.set(Timer::kCatchUp, now + kCatchUpRetry);
+  catch_up_backoff_ = std::clamp(catch_up_backoff_ * 2, kCatchUpRetry, kCatchUpRetryMax);
+  timers_.set(Timer::kCatchUp, now + catch_up_backoff_);
   const auto peer = swim_.pick_sync_peer();
-  if (!peer) return timers_.stop(Timer::kCatchUp);
-  send(now, *peer, encode(Root{store_.root(), true, local_name()}));
+  if (!peer && (is_synced() || swim_.alive_count() <= 1)) timers_.stop(Timer::kCatchUp);
+  if (peer) send(now, *peer, encode_root(now, true));
 }
 
 bool Metadata::send(Instant now, std::string_view to, const ByteVector& message) {
@@ -57,13 +93,18 @@ void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
   if (!response_quota_.has_capacity(message.from)) return;
   response_quota_.add(std::string(message.from));
   send(now, message.from,
-       same ? encode(InSync{local_name()}) : encode(Branches{store_.branches(), local_name()}));
+       same ? encode_in_sync(now)
+            : encode(Branches{store_.branches(), local_name(), store_.clock().wall(now)}));
 }
 
-void Metadata::handle(Instant, const Endpoint&, const InSync&) { timers_.stop(Timer::kCatchUp); }
+void Metadata::handle(Instant, const Endpoint&, const InSync& message) {
+  if (message.synced) become_synced();
+  if (is_synced()) timers_.stop(Timer::kCatchUp);
+}
 
 void Metadata::handle(Instant now, const Endpoint&, const Branches& message) {
   timers_.stop(Timer::kCatchUp);
+  if (!is_synced()) timers_.set(Timer::kCatchUp, now + kCatchUpRetryMax);
   Leaves leaves{.branches = {}, .entries = {}, .from = local_name()};
   bool differ = false;
   for (std::size_t b = 0; b < Store::kBranches; ++b) {
@@ -73,7 +114,7 @@ void Metadata::handle(Instant now, const Endpoint&, const Branches& message) {
       leaves.entries.push_back({key, entry.version.time, entry.hash});
     });
   }
-  if (differ) send(now, message.from, encode(leaves));
+  if (differ || !is_synced()) send(now, message.from, encode(leaves));
 }
 
 // Entries with equal timestamps but different content are sent both ways, and Store::apply() breaks
@@ -99,7 +140,8 @@ void Metadata::handle(Instant now, const Endpoint&, const Leaves& message) {
   for (const auto& [key, leaf] : remote) {
     if (!store_.clock().is_ahead(now, leaf->time)) want.keys.push_back(key);
   }
-  send_entries(now, message.from, newer_local);
+  if (newer_local.empty()) send(now, message.from, encode_in_sync(now));
+  send_entries(now, message.from, newer_local, is_synced());
   if (!want.keys.empty()) send(now, message.from, encode(want));
 }
 
@@ -112,8 +154,9 @@ void Metadata::handle(Instant now, const Endpoint&, const Want& message) {
 }
 
 // Sends up to kResponseBytesMax in messages of kMessageBytesMax, and sets `more` if entries remain.
+// Messages may be reordered, so only a response that fits in one can be marked `complete`.
 void Metadata::send_entries(Instant now, std::string_view to,
-                            const std::vector<const Entry*>& entries) {
+                            const std::vector<const Entry*>& entries, bool completes_sync) {
   std::size_t total = 0;
   const bool sign = authenticator() != nullptr;
   const std::size_t limit = sign ? kSignedEntriesMax : kEntriesMax;
@@ -129,6 +172,7 @@ void Metadata::send_entries(Instant now, std::string_view to,
     total += bytes;
     response_bytes_quota_.add(std::string(to), bytes);
     message.more = index < entries.size() && total >= kResponseBytesMax;
+    message.complete = completes_sync && message.changes.size() == entries.size();
     if (!send(now, to, encode(message))) return;
   }
 }
@@ -144,10 +188,17 @@ void Metadata::handle(Instant now, const Endpoint& from, const Entries& message)
     if (was_announced) gossip_change(now, to_change(*store_.find(change.key)));
     reassert_owned(now, change);
   }
+  if (message.complete) {
+    become_synced();
+    timers_.stop(Timer::kCatchUp);
+  } else if (!is_synced() && applied > 0) {
+    extend_grace(now);
+    timers_.set(Timer::kCatchUp, now + kCatchUpRetry);
+  }
   // Sync again only if something was applied. Otherwise rejected entries would cause an endless
   // loop.
   if (message.more && applied > 0) {
-    send(now, message.from, encode(Root{store_.root(), false, local_name()}));
+    send(now, message.from, encode_root(now, false));
   }
 }
 

@@ -32,6 +32,8 @@ void Metadata::inherit(Instant now, Store entries, const std::string& former_nam
 
 bool Metadata::handle(Instant now, const swim::Event& event) {
   if (const auto* joined = std::get_if<JoinDone>(&event)) return on_joined(now, joined->via), false;
+  const bool is_stalled = !is_synced() && !timers_.is_set(Timer::kCatchUp);
+  if (is_stalled && std::holds_alternative<Joined>(event)) timers_.set(Timer::kCatchUp, now);
   const auto* user = std::get_if<UserMessage>(&event);
   if (user == nullptr || user->bytes.empty() || user->bytes[0] != kEnvelope) return false;
   const auto message = parse(user->bytes);
@@ -41,6 +43,7 @@ bool Metadata::handle(Instant now, const swim::Event& event) {
         if constexpr (requires { m.from; }) {
           if (!verify_sender(now, user->from, m.from)) return;
         }
+        if constexpr (requires { m.clock; }) skew_.add(now, m.from, m.clock);
         handle(now, user->from, m);
       },
       *message);
@@ -62,6 +65,7 @@ std::optional<Changed> Metadata::poll_event() {
 void Metadata::emit_changed(const Change& change) {
   if (events_.size() == kEventsMax) {
     ++events_dropped_;
+    resynced_ = true;
     return;
   }
   events_.push_back(
@@ -69,6 +73,13 @@ void Metadata::emit_changed(const Change& change) {
 }
 
 // ---- local API ----
+
+Result<void, WriteError> Metadata::check_writable(Instant now) const {
+  if (skew_.is_skewed(now, store_.clock().wall(now))) return Fail(WriteError::kWrongClock);
+  // This applies to unconditional writes too, because the first sync is what checks the clock.
+  if (!is_synced()) return Fail(WriteError::kNotSynced);
+  return {};
+}
 
 Result<Version, WriteError> Metadata::put(Instant now, const Key& key, ConstBytes value,
                                           const std::optional<Version>& expected_version) {

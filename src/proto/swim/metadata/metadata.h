@@ -20,6 +20,7 @@
 
 #include "base/timers.h"
 #include "proto/swim/metadata/limits.h"
+#include "proto/swim/metadata/skew_detector.h"
 #include "proto/swim/metadata/wire.h"
 #include "proto/swim/swim.h"
 
@@ -40,6 +41,9 @@ struct Changed {
   bool deleted = false;
 };
 
+// The first sync has completed, or entries changed without a Changed event. Reread the store.
+struct Resynced {};
+
 enum class WriteError : std::uint8_t {
   kMalformed,   // invalid key, or owned by another member
   kTooLarge,    // the key or the value
@@ -47,6 +51,8 @@ enum class WriteError : std::uint8_t {
   kConflict,    // `expected_version` does not match
   kUnknownKey,  // nothing to erase
   kClockSkew,   // the clock moved back so far that peers would reject the version
+  kWrongClock,  // the clock disagrees with those of the other members
+  kNotSynced,   // the first sync is pending
 };
 
 class Metadata {
@@ -57,6 +63,13 @@ class Metadata {
 
   void set_clock(Instant now, Wall wall) { store_.clock().set(now, wall); }
   void start(Instant now);
+  // Declares that other members may hold data. The replica is then unsynced until it has everything
+  // from a synced member, or until `grace` passes without progress, which is how a cluster starts
+  // from nothing. Only the first call has an effect.
+  void await_sync(Instant now, std::optional<Nanoseconds> grace);
+  bool is_synced() const { return sync_state_ != SyncState::kWaiting; }
+  // Checks that an application's write could not override data unseen or written later.
+  Result<void, WriteError> check_writable(Instant now) const;
   // Imports the store that this member had under `former_name`, and rewrites its owned entries.
   void inherit(Instant now, Store entries, const std::string& former_name);
   // Returns true if the event was consumed.
@@ -76,10 +89,10 @@ class Metadata {
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const { return earlier(timers_.next(), pulls_.next()); }
   std::optional<Changed> poll_event();
+  // Returns true once for each Resynced event that is due.
+  bool take_resynced() { return std::exchange(resynced_, false); }
 
   const Store& store() const { return store_; }
-  // False after a join, until a peer responds to our first digest.
-  bool is_caught_up() const { return !timers_.is_set(Timer::kCatchUp); }
   std::uint64_t rejected(MergeResult reason) const {
     return rejected_[static_cast<std::size_t>(reason)];
   }
@@ -89,7 +102,8 @@ class Metadata {
 
  private:
   // kCatchUp retries the initial sync.
-  enum class Timer { kSync, kCatchUp, kCount };
+  enum class Timer { kSync, kCatchUp, kGrace, kCount };
+  enum class SyncState { kStandalone, kWaiting, kSynced };
 
   // metadata.cc
   const std::string& local_name() const;
@@ -109,8 +123,14 @@ class Metadata {
   // anti_entropy.cc
   void on_joined(Instant now, const Endpoint& via);
   void catch_up(Instant now);
+  void extend_grace(Instant now);
+  void become_synced();
+  void remove_stale_entries(Instant now);
+  ByteVector encode_root(Instant now, bool wants_response) const;
+  ByteVector encode_in_sync(Instant now) const;
   bool send(Instant now, std::string_view to, const ByteVector& message);
-  void send_entries(Instant now, std::string_view to, const std::vector<const Entry*>& entries);
+  void send_entries(Instant now, std::string_view to, const std::vector<const Entry*>& entries,
+                    bool completes_sync = false);
   void handle(Instant now, const Endpoint& from, const Root& message);
   void handle(Instant now, const Endpoint& from, const InSync& message);
   void handle(Instant now, const Endpoint& from, const Branches& message);
@@ -124,6 +144,11 @@ class Metadata {
   std::map<std::string, ByteVector> owned_;  // desired values of our entries, by wire key
   DeadlineQueue<std::uint64_t> pulls_;       // pending fetches of announced values
   Timers<Timer> timers_;
+  SyncState sync_state_ = SyncState::kStandalone;
+  std::optional<Nanoseconds> grace_;
+  Nanoseconds catch_up_backoff_{};
+  bool resynced_ = false;
+  SkewDetector skew_;
   // Per-member quotas, reset every sync interval.
   PerPeerQuota<std::string> response_quota_{
       {.total = kResponsesMax, .per_owner = kMemberResponsesMax}};

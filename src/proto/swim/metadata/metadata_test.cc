@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/swim/metadata/limits.h"
+#include "proto/swim/metadata/watch.h"
 #include "proto/swim/testing/agent_cluster.h"
 
 namespace ginnel::swim::metadata {
@@ -73,7 +74,7 @@ TEST(Metadata, JoinerCatchesUpInOneSync) {
   a.join(late, 1);
   a.run(100ms);
   EXPECT_EQ(a[late].shared().store().size(), 3001u);
-  EXPECT_TRUE(a[late].shared().is_caught_up());
+  EXPECT_TRUE(a[late].shared().is_synced());
   EXPECT_EQ(value_at(a, late, {.space = Keyspace::kPublished}), "blob");
 }
 
@@ -282,6 +283,95 @@ TEST(Metadata, CoexistsWithEventsAndUserMessages) {
   for (const auto& message : a.events_of<UserMessage>(1))
     received.emplace(as_string_view(message.bytes));
   EXPECT_EQ(received, (std::multiset<std::string>{"g raw", "u raw"}));
+}
+
+TEST(Metadata, ConditionalWriteNeverOverwritesUnseenValue) {
+  AgentCluster a;
+  start_cluster(a, 1);
+  // These need several messages.
+  for (const char* name : {"a", "b", "c"}) put(a, 0, key(name), std::string(kValueBytesMax, 'v'));
+  a.join(a.add(make_config()), 0);
+  for (int ms = 0; ms < 2000 && !a[1].shared().is_synced(); ++ms) {
+    ASSERT_EQ(a[1].put(a.now(), key("c"), {}, Version{}).error(), WriteError::kNotSynced);
+    a.run(1ms);
+  }
+  EXPECT_EQ(a[1].shared().store().size(), 3u);
+  EXPECT_EQ(a[1].put(a.now(), key("c"), {}, Version{}).error(), WriteError::kConflict);
+  EXPECT_EQ(a.events_of<Resynced>(1).size(), 1u);
+}
+
+TEST(Metadata, UnsyncedMemberCannotCompleteAnothersSync) {
+  AgentCluster a;
+  a[a.add(make_config())].await_sync(a.now(), 20s);
+  a[a.add(make_config())].await_sync(a.now(), std::nullopt);
+  a.join(1, 0);
+  a.run(19s);
+  EXPECT_FALSE(a[0].shared().is_synced());
+  EXPECT_FALSE(a[1].shared().is_synced());
+  a.run(6s);
+  EXPECT_TRUE(a[0].shared().is_synced());
+  EXPECT_TRUE(a[1].shared().is_synced());
+}
+
+TEST(Metadata, WaitingMemberSyncsFromJoiner) {
+  AgentCluster a;
+  a[a.add(make_config())].await_sync(a.now(), std::nullopt);
+  a[a.add(make_config())].await_sync(a.now(), 0s);
+  put(a, 1, key("k"), "v");
+  a.join(1, 0);
+  a.run(2s);
+  EXPECT_EQ(a[0].put(a.now(), key("k"), {}, Version{}).error(), WriteError::kConflict);
+}
+
+TEST(Metadata, RejectsWritesWhileClockIsAhead) {
+  AgentCluster a;
+  start_cluster(a, 2);
+  a[1].set_clock(a.now(), Wall{a.now().ns} + 1h);
+  EXPECT_EQ(a[1].put(a.now(), key("k"), {}).error(), WriteError::kWrongClock);
+  a.run(SkewDetector::kSampleTtl + 1s);
+  EXPECT_EQ(a[1].put(a.now(), key("k"), {}).error(), WriteError::kWrongClock);
+  put(a, 0, key("k"), "from the correct clock");
+  a.run(2s);
+  a[1].set_clock(a.now(), Wall{a.now().ns});
+  put(a, 1, key("k"), "corrected");
+  a.run(2s);
+  EXPECT_EQ(value_at(a, 0, key("k")), "corrected");
+}
+
+TEST(SkewDetector, FollowsMajorityAndCountsEachMemberOnce) {
+  const Wall noon = Wall{} + 12h;
+  SkewDetector detector;
+  detector.add({}, "a", noon);
+  detector.add({}, "b", noon);
+  for (int i = 0; i < 20; ++i) detector.add({}, "wrong", Wall{INT64_MAX});
+  EXPECT_FALSE(detector.is_skewed({}, noon));
+  EXPECT_TRUE(detector.is_skewed({}, Wall{} + 11h));
+  EXPECT_TRUE(detector.is_skewed({}, Wall{} + 13h));
+  EXPECT_FALSE(detector.is_skewed(Instant{} + 9min, noon + 9min));
+  EXPECT_FALSE(detector.is_skewed(Instant{} + 11min, Wall{} + 13h));
+}
+
+TEST(MetadataWatch, StartsWithCurrentValuesAndRecoversFromGap) {
+  AgentCluster a;
+  start_cluster(a, 1);
+  Watch watch(key("w/"), Watch::Match::kPrefix);
+  const auto take_all = [&](const Store& store) {
+    std::string out;
+    while (const auto update = watch.peek(store)) {
+      out += update->key.name + (update->deleted ? "-" : "=") +
+             std::string(as_string_view(update->value)) + " ";
+      watch.pop(*update);
+    }
+    return out;
+  };
+  for (const char* name : {"w/a", "w/b", "w/c", "other"}) put(a, 0, key(name), "1");
+  EXPECT_EQ(take_all(a[0].shared().store()), "w/a=1 w/b=1 w/c=1 ");
+  put(a, 0, key("w/a"), "2");
+  ASSERT_TRUE(a[0].erase(a.now(), key("w/c")));
+  watch.rescan();
+  EXPECT_EQ(take_all(a[0].shared().store()), "w/a=2 w/c- ");
+  watch.rescan();
+  EXPECT_EQ(take_all(Store()), "w/a- w/b- ") << "evicted entries leave no tombstone";
 }
 
 }  // namespace

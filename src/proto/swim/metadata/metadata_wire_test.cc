@@ -22,14 +22,15 @@ std::vector<ByteVector> sample_messages() {
   leaves.branches[0] = leaves.branches[9] = leaves.branches[255] = true;
   return {encode(Update{change}),
           encode(Announce{change, "bob"}),
-          encode(Root{0x1112131415161718, true, "bob"}),
-          encode(InSync{"bob"}),
+          encode(Root{0x1112131415161718, true, "bob", Wall{0x21}}),
+          encode(InSync{"bob", Wall{0x21}, true}),
           encode(branches),
           encode(leaves),
           encode(Want{{1, 2}, "bob"}),
           encode(Entries{true, {change, tombstone}, "bob"}),
           encode(Update{with_signature}),
-          encode(Entries{false, {with_signature, tombstone}, "bob", true})};
+          encode(Entries{false, {with_signature, tombstone}, "bob", true}),
+          encode(Entries{false, {change}, "bob", false, true})};
 }
 
 ByteVector reencode(const Message& message) {
@@ -66,10 +67,13 @@ TEST(MetadataWire, MatchesSpecVectors) {
             "6703"
             "1817161514131211"
             "01"
-            "0300626f62");
+            "0300626f62"
+            "2100000000000000");
   EXPECT_EQ(to_hex(messages[3]),
             "6704"
-            "0300626f62");
+            "0300626f62"
+            "2100000000000000"
+            "01");
   EXPECT_EQ(to_hex(messages[6]),
             "670702000000"
             "0100000000000000"

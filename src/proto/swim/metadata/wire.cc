@@ -9,6 +9,9 @@ namespace ginnel::swim::metadata {
 namespace {
 
 constexpr std::uint8_t kDeleted = 1;  // the only defined change flag
+// The states of an Entries message, other than 0.
+constexpr std::uint8_t kEntriesTruncated = 1;
+constexpr std::uint8_t kEntriesComplete = 2;
 constexpr std::size_t kChangeHeadBytes = 1 + 2 + 2 + 8 + 4;
 constexpr std::size_t kLeafBytes = 24;
 constexpr std::size_t kBitmapBytes = Store::kBranches / 8;
@@ -36,6 +39,9 @@ class MessageBuilder {
   MessageBuilder& name(std::string_view text) {
     return number(static_cast<std::uint16_t>(text.size())).put(bytes_of(text));
   }
+  MessageBuilder& clock(Wall wall) {
+    return number(static_cast<std::uint64_t>(std::max<std::int64_t>(wall.ns, 0)));
+  }
   MessageBuilder& signature(const Change& c) {
     return number(static_cast<std::uint8_t>(c.signature.size())).put(c.signature);
   }
@@ -59,6 +65,18 @@ std::string_view read_name(Reader& in) {
   const std::string_view out = as_string_view(in.take(in.u16le()));
   if (out.empty() || out.size() > kNameBytesMax) in.fail();
   return out;
+}
+
+Wall read_clock(Reader& in) {
+  const Wall out{static_cast<std::int64_t>(in.u64le())};
+  if (out.ns < 0) in.fail();
+  return out;
+}
+
+bool read_flag(Reader& in) {
+  const std::uint8_t value = in.u8();
+  if (value > 1) in.fail();
+  return value == 1;
 }
 
 Change read_change(Reader& in) {
@@ -102,6 +120,7 @@ Message read_branches(Reader& in) {
   Branches out;
   for (std::uint64_t& hash : out.hashes) hash = in.u64le();
   out.from = read_name(in);
+  out.clock = read_clock(in);
   return out;
 }
 
@@ -132,9 +151,10 @@ Message read_want(Reader& in) {
 Message read_entries(Reader& in, bool with_signatures) {
   Entries out;
   out.with_signatures = with_signatures;
-  const std::uint8_t more = in.u8();
-  out.more = more == 1;
-  if (more > 1) in.fail();
+  const std::uint8_t state = in.u8();
+  out.more = state == kEntriesTruncated;
+  out.complete = state == kEntriesComplete;
+  if (state > kEntriesComplete) in.fail();
   const std::size_t count = read_count(in, kChangeHeadBytes);
   out.changes.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
@@ -158,16 +178,6 @@ Message read_announce(Reader& in) {
   return out;
 }
 
-Message read_root(Reader& in) {
-  Root out;
-  out.hash = in.u64le();
-  const std::uint8_t wanted = in.u8();
-  out.wants_response = wanted == 1;
-  if (wanted > 1) in.fail();
-  out.from = read_name(in);
-  return out;
-}
-
 }  // namespace
 
 Result<Message, Drop> parse(ConstBytes message) {
@@ -182,8 +192,8 @@ Result<Message, Drop> parse(ConstBytes message) {
   switch (kind) {
     case Kind::kUpdate: return done(Update{read_change(in)});
     case Kind::kAnnounce: return done(read_announce(in));
-    case Kind::kRoot: return done(read_root(in));
-    case Kind::kInSync: return done(InSync{read_name(in)});
+    case Kind::kRoot: return done(Root{in.u64le(), read_flag(in), read_name(in), read_clock(in)});
+    case Kind::kInSync: return done(InSync{read_name(in), read_clock(in), read_flag(in)});
     case Kind::kBranches: return done(read_branches(in));
     case Kind::kLeaves: return done(read_leaves(in));
     case Kind::kWant: return done(read_want(in));
@@ -217,17 +227,22 @@ ByteVector encode(const Root& message) {
       .number(message.hash)
       .number<std::uint8_t>(message.wants_response ? 1 : 0)
       .name(message.from)
+      .clock(message.clock)
       .take();
 }
 
 ByteVector encode(const InSync& message) {
-  return MessageBuilder(Kind::kInSync, 64).name(message.from).take();
+  return MessageBuilder(Kind::kInSync, 64)
+      .name(message.from)
+      .clock(message.clock)
+      .number<std::uint8_t>(message.synced ? 1 : 0)
+      .take();
 }
 
 ByteVector encode(const Branches& message) {
   MessageBuilder out(Kind::kBranches, 8 * Store::kBranches + 64);
   for (const std::uint64_t hash : message.hashes) out.number(hash);
-  return out.name(message.from).take();
+  return out.name(message.from).clock(message.clock).take();
 }
 
 ByteVector encode(const Leaves& message) {
@@ -254,7 +269,9 @@ ByteVector encode(const Entries& message) {
   std::size_t size = 64;
   for (const Change& change : message.changes) size += wire_bytes(change);
   MessageBuilder out(message.with_signatures ? Kind::kSignedEntries : Kind::kEntries, size);
-  out.number<std::uint8_t>(message.more ? 1 : 0);
+  out.number<std::uint8_t>(message.more       ? kEntriesTruncated
+                           : message.complete ? kEntriesComplete
+                                              : std::uint8_t{0});
   out.number(static_cast<std::uint32_t>(message.changes.size()));
   for (const Change& change : message.changes) {
     if (message.with_signatures) out.signature(change);

@@ -46,15 +46,19 @@ struct Root {
   std::uint64_t hash = 0;
   bool wants_response = false;  // even if the hashes match
   std::string_view from;
+  Wall clock{};  // the sender's
 };
-// Response to a matching Root.
+// Response to a Root or Leaves whose sender lacks nothing.
 struct InSync {
   std::string_view from;
+  Wall clock{};
+  bool synced = false;  // the sender has completed its own first sync
 };
 // Response to a mismatching Root.
 struct Branches {
   std::array<std::uint64_t, Store::kBranches> hashes{};
   std::string_view from;
+  Wall clock{};
 };
 // Leaves, the response to Branches, has one of these per entry in the differing branches.
 struct Leaf {
@@ -76,6 +80,7 @@ struct Entries {
   std::vector<Change> changes;
   std::string_view from;
   bool with_signatures = false;
+  bool complete = false;  // a synced member's entire response to Leaves; excludes `more`
 };
 
 using Message = std::variant<Update, Announce, Root, InSync, Branches, Leaves, Want, Entries>;

@@ -32,8 +32,18 @@ Error to_error(WriteError error, const Key& key) {
     case WriteError::kUnknownKey:
       return {Errc::kUnknownKey, subject + ": not found", "ginnel kv ls"};
     case WriteError::kClockSkew:
-      return {Errc::kUsage, subject + ": the system clock moved back by more than 5 minutes",
+      return {Errc::kClock, subject + ": the system clock moved back by more than 5 minutes",
               "correct the clock and restart the member"};
+    case WriteError::kWrongClock:
+      return {Errc::kClock,
+              subject +
+                  ": not written, because this host's clock differs from the other members' by "
+                  "more than 5 minutes",
+              "synchronize the clocks, for example with NTP"};
+    case WriteError::kNotSynced:
+      return {Errc::kUnreachable,
+              subject + ": not written, because this member has not received the shared data yet",
+              "check that it can reach the others (ginnel members), then retry"};
   }
   return {Errc::kInternal, subject, ""};
 }

@@ -8,4 +8,9 @@ namespace ginnel::swim::metadata {
 
 Error to_error(WriteError error, const Key& key);
 
+inline Error sync_timeout_error() {
+  return {Errc::kTimeout, "this member has not received the shared data yet",
+          "check that it can reach the others: ginnel members"};
+}
+
 }  // namespace ginnel::swim::metadata
