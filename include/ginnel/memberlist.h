@@ -17,6 +17,7 @@
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>
+#include <ginnel/log.h>
 #include <ginnel/memberlist_tuning.h>
 
 #include <chrono>
@@ -151,6 +152,10 @@ struct MemberlistOptions {
   std::string protocol = "udp";
   std::shared_ptr<Transport> transport = {};  ///< Optional custom transport.
   Tuning tuning = {};                         ///< Overrides individual preset values.
+  LogHandler log = {};  ///< Logs joins, failures and conflicts, like pekonode's IsPrint.
+  /// The UDP receive queue (SO_RCVBUF), like pekonode's Buffer. 0 selects 2 MiB. Without
+  /// CAP_NET_ADMIN, the kernel caps it at net.core.rmem_max.
+  std::size_t receive_buffer_bytes = 0;
 };
 
 class MemberlistImpl;
@@ -238,7 +243,7 @@ class GINNEL_EXPORT Memberlist {
 
   /// Sets the single cluster-wide value, like pekonode's Publish.
   ///
-  /// Errors: kWrongApp (app is not "ginnel"), kTooLarge (over 1 MiB), kClosed.
+  /// Errors: kWrongApp (app is not "ginnel"), kTooLarge (over 1 MiB), and those of put().
   Result<void, Error> publish(std::span<const std::byte> data);
   /// Returns the cluster-wide value, or nullopt if none was published.
   std::optional<Data> read() const;
@@ -258,8 +263,10 @@ class GINNEL_EXPORT Memberlist {
   /// Sets a key in the shared key-value store (`ginnel kv`) and returns the new version.
   /// If `expected_version` is given ("0" for absent) and the local replica differs, fails with
   /// kConflict. The check is local, so another member may still write concurrently.
+  /// Outside a handler, it first waits up to 15 s as in wait_synced().
   ///
-  /// Errors: kWrongApp, kTooLarge, kUsage, kConflict, kUnknownKey, kClosed.
+  /// Errors: kWrongApp, kTooLarge, kUsage, kConflict, kUnknownKey, kUnreachable (not synced),
+  /// kClock (over 5 minutes from the other members' clocks), kClosed.
   Result<std::string, Error> put(std::string_view key, std::span<const std::byte> value,
                                  std::string_view expected_version = {});
   /// Deletes a key. Versions and errors are as for put().
@@ -268,6 +275,11 @@ class GINNEL_EXPORT Memberlist {
   std::optional<Data> value(std::string_view key) const;
   /// Returns the keys in the key-value store that start with `prefix`.
   std::vector<std::string> keys(std::string_view prefix = {}) const;
+  /// Waits until this member has the cluster's shared data, after the first join() or set(). A
+  /// member that finds no synced member for 5 s assumes that it is the first.
+  ///
+  /// Errors: kTimeout (immediately inside a handler), kClosed.
+  Result<void, Error> wait_synced(Nanoseconds timeout);
 
  private:
   explicit Memberlist(std::unique_ptr<MemberlistImpl> impl);

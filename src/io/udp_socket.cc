@@ -20,9 +20,13 @@ bool set_option(const Fd& fd, int level, int option, int value) {
 }
 
 // The FORCE options may exceed rmem_max and wmem_max, and need CAP_NET_ADMIN.
-void set_buffers(const Fd& fd, int bytes) {
-  if (!set_option(fd, SOL_SOCKET, SO_RCVBUFFORCE, bytes))
-    set_option(fd, SOL_SOCKET, SO_RCVBUF, bytes);
+void set_buffers(const Fd& fd, const UdpOptions& options) {
+  const int bytes = options.buffer_bytes;
+  const int requested =
+      static_cast<int>(std::min<std::size_t>(options.receive_buffer_bytes, INT32_MAX));
+  const int receive_bytes = requested > 0 ? requested : bytes;
+  if (!set_option(fd, SOL_SOCKET, SO_RCVBUFFORCE, receive_bytes))
+    set_option(fd, SOL_SOCKET, SO_RCVBUF, receive_bytes);
   if (!set_option(fd, SOL_SOCKET, SO_SNDBUFFORCE, bytes))
     set_option(fd, SOL_SOCKET, SO_SNDBUF, bytes);
 }
@@ -103,7 +107,7 @@ Result<std::unique_ptr<UdpSocket>, Error> UdpSocket::open(const UdpOptions& opti
 }
 
 void UdpSocket::set_options(const UdpOptions& options) {
-  set_buffers(fd_, options.buffer_bytes);
+  set_buffers(fd_, options);
   set_v4_options(fd_, options);
   if (family_ == AF_INET6) {
     set_v6_options(fd_, options);

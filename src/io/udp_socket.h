@@ -27,7 +27,8 @@ struct UdpOptions {
   bool gro = true;
   // Enforce the kernel's path MTU estimate rather than only the interface MTU.
   bool obey_path_mtu = false;
-  bool fragment = false;  // allow IP fragmentation
+  bool fragment = false;                 // allow IP fragmentation
+  std::size_t receive_buffer_bytes = 0;  // overrides buffer_bytes unless 0
 };
 
 struct SendReport {

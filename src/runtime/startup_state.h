@@ -15,6 +15,7 @@ struct StartupState {
   ConfigFile config;
   std::optional<wire::SharedSecretKeys> secret_network;  // shared-secret networks only
   GetEnvironment get_environment;                        // for reloads
+  std::size_t receive_buffer_bytes = 0;  // of the main socket; 0 selects the default
 };
 
 Error not_joined_error(const store::StatePaths& paths);

@@ -30,15 +30,13 @@ std::vector<MemberSnapshot> list_members(MemberlistImpl& impl, bool include_depa
 
 using SendFn = std::function<Result<void, swim::Drop>(swim::Agent&, Instant)>;
 
-// Runs `send` on the member's thread. Fails in a serf cluster, where a raw message would be misread
-// as a serf message.
+// Runs `send` on the member's thread.
 Result<void, Error> run_send(MemberlistImpl& impl, const std::string& operation,
                              const SendFn& send) {
   Result<void, Error> out;
   const bool ran = impl.with_agent([&](swim::Agent& agent, Instant now) {
     if (agent.app() == swim::AppProtocol::kSerf) {
-      out = Fail(Error{Errc::kWrongApp,
-                       operation + ": raw messages are not supported in a serf cluster", ""});
+      out = Fail(raw_message_error(operation));
       return;
     }
     const auto sent = send(agent, now);
@@ -51,6 +49,7 @@ using WriteFn = std::function<Result<Version, WriteError>(swim::Agent&, Instant)
 
 Result<std::string, Error> run_write(MemberlistImpl& impl, const Key& key, const WriteFn& write) {
   Result<std::string, Error> out = Fail(shutdown_error("metadata"));
+  (void)impl.wait_synced(swim::metadata::kWriteSyncTimeout);  // the write reports a failure
   impl.with_agent([&](swim::Agent& agent, Instant now) {
     if (agent.app() != swim::AppProtocol::kGinnel) {
       out = Fail(metadata_unsupported_error(agent.app(), "metadata"));
@@ -204,6 +203,10 @@ void Memberlist::start() {
 Result<void, Error> Memberlist::set(const std::string& address) { return impl_->add_seed(address); }
 
 // ---- shared keys ----
+
+Result<void, Error> Memberlist::wait_synced(Nanoseconds timeout) {
+  return impl_->wait_synced(timeout);
+}
 
 Result<std::string, Error> Memberlist::put(std::string_view key, std::span<const std::byte> value,
                                            std::string_view expected_version) {

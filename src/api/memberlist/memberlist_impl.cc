@@ -2,9 +2,11 @@
 
 #include "api/memberlist/memberlist_options.h"
 #include "api/memberlist/transport_driver.h"
+#include "base/printable.h"
 #include "io/clock.h"
 #include "io/resolve.h"
 #include "io/signals_blocked.h"
+#include "proto/swim/metadata/write_error.h"
 #include "runtime/gossip/drop_error.h"
 #include "runtime/gossip/member_engine.h"
 
@@ -42,6 +44,28 @@ Error join_error(const swim::JoinFailed& failed) {
   return {code, "join " + failed.via.text() + ": " + failed.reason, ""};
 }
 
+// Names come from the network, so they are escaped.
+void log_event(const LogHandler& log, const swim::Event& event) {
+  const auto about = [&](LogLevel level, const swim::MemberInfo& member, const std::string& text) {
+    log(level, printable(member.name + " (" + member.endpoint.text() + ") " + text));
+  };
+  if (const auto* joined = std::get_if<swim::Joined>(&event)) {
+    about(LogLevel::kInfo, joined->member, "joined");
+  } else if (const auto* left = std::get_if<swim::Left>(&event)) {
+    about(LogLevel::kInfo, left->member, "left");
+  } else if (const auto* suspected = std::get_if<swim::Suspected>(&event)) {
+    about(LogLevel::kWarning, suspected->member, "is suspected by " + suspected->by);
+  } else if (const auto* failed = std::get_if<swim::Failed>(&event)) {
+    about(LogLevel::kWarning, failed->member, "failed");
+  } else if (const auto* conflict = std::get_if<swim::Conflict>(&event)) {
+    about(LogLevel::kError, conflict->existing, "has the same name as " + conflict->other.text());
+  } else if (const auto* taken = std::get_if<swim::NameTaken>(&event)) {
+    about(LogLevel::kError, taken->holder, "already has this member's name");
+  } else if (const auto* join = std::get_if<swim::JoinFailed>(&event)) {
+    log(LogLevel::kWarning, printable(join_error(*join).text));
+  }
+}
+
 }  // namespace
 
 MemberSnapshot to_public_member(const swim::MemberInfo& member) {
@@ -62,6 +86,7 @@ Result<std::unique_ptr<MemberlistImpl>, Error> MemberlistImpl::create(Memberlist
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): consumes the options
 Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
+  log_ = options.log;
   auto config = to_agent_config(options);
   if (!config) return Fail(config.error());
   auto keys = parse_keys(options.keys);
@@ -77,7 +102,7 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
     const auto advertise = advertise_endpoint(options, *bind);
     if (!advertise) return Fail(advertise.error());
     config->swim.advertise = *advertise;
-    driver_ = std::make_unique<MemberEngine>(*bind, *transport_kind);
+    driver_ = std::make_unique<MemberEngine>(*bind, *transport_kind, options.receive_buffer_bytes);
   }
   if (auto done = driver_->open(*config, *std::move(keys), on_event); !done) return done;
   driver_->enable_seeds({.retry = kSeedRetryInterval, .refresh = kSeedRefreshInterval}, {});
@@ -142,6 +167,7 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
 }
 
 void MemberlistImpl::handle(const swim::Event& event) {
+  if (log_) log_event(log_, event);
   const auto notify = [](const auto& handler, auto&&... operation) {
     if (handler) handler(std::forward<decltype(operation)>(operation)...);
   };
@@ -278,11 +304,13 @@ Result<void, Error> MemberlistImpl::send_reliable(std::string_view name, ConstBy
   if (on_loop_thread()) return Fail(reentrancy_error("send"));
   std::optional<Result<swim::StreamId, swim::Drop>> stream;
   const bool ran = with_agent([&](swim::Agent& agent, Instant now) {
+    if (agent.app() == swim::AppProtocol::kSerf) return;
     stream = agent.send_reliable(now, name, message);
     if (*stream) pending_sends_[**stream] = std::nullopt;
   });
   if (!ran) return Fail(shutdown_error("send"));
   const std::string operation = "send to " + std::string(name);
+  if (!stream) return Fail(raw_message_error(operation));
   if (!*stream) return Fail(drop_error(stream->error(), operation));
   wait_until([&] { return pending_sends_[**stream].has_value(); }, timeout);
   std::optional<bool> sent;
@@ -317,6 +345,17 @@ Result<Nanoseconds, Error> MemberlistImpl::ping(std::string_view name) {
       timeout);
   if (rtt) return *rtt;
   return Fail(Error{Errc::kUnreachable, operation + ": no response", ""});
+}
+
+// Other application protocols have no shared data to wait for.
+Result<void, Error> MemberlistImpl::wait_synced(Nanoseconds timeout) {
+  const auto is_synced = [this] {
+    const swim::Agent& agent = driver_->agent();
+    return agent.app() != swim::AppProtocol::kGinnel || agent.shared().is_synced();
+  };
+  if (on_loop_thread() ? is_synced() : wait_until(is_synced, timeout)) return {};
+  if (!with_agent([](swim::Agent&, Instant) {})) return Fail(shutdown_error("wait_synced"));
+  return Fail(swim::metadata::sync_timeout_error());
 }
 
 Result<void, Error> MemberlistImpl::add_seed(const std::string& address) {

@@ -13,6 +13,11 @@ inline Error shutdown_error(std::string_view operation) {
   return {Errc::kClosed, std::string(operation) + ": memberlist is shut down", ""};
 }
 
+// Serf would misread a raw message as one of its own.
+inline Error raw_message_error(const std::string& operation) {
+  return {Errc::kWrongApp, operation + ": raw messages are not supported in a serf cluster", ""};
+}
+
 class MemberlistImpl {
  public:
   static Result<std::unique_ptr<MemberlistImpl>, Error> create(MemberlistOptions options);
@@ -37,6 +42,7 @@ class MemberlistImpl {
   Result<void, Error> send_reliable(std::string_view name, ConstBytes message, Nanoseconds timeout);
   Result<Nanoseconds, Error> ping(std::string_view name);
   Result<void, Error> add_seed(const std::string& address);
+  Result<void, Error> wait_synced(Nanoseconds timeout);
 
  private:
   struct PendingJoin {
@@ -56,6 +62,7 @@ class MemberlistImpl {
   swim::Swim::Delegate make_swim_delegate() const;
 
   Delegate delegate_;
+  LogHandler log_;
   std::unique_ptr<MemberDriver> driver_;
   io::LoopThread thread_;
 

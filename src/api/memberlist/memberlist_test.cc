@@ -9,6 +9,8 @@
 #include <set>
 #include <thread>
 
+#include "proto/swim/wire.h"
+
 namespace ginnel::gossip {
 namespace {
 
@@ -386,6 +388,100 @@ TEST(Memberlist, WorksOverCustomTransport) {
   ASSERT_TRUE(a.put("big", bytes(big)));
   EXPECT_TRUE(eventually([&] { return text(b.value("big")) == big; }));
   EXPECT_FALSE(b.join({"10.0.0.9:7946"}, 5s));
+}
+
+TEST(Memberlist, SendsToAddressOfNonMember) {
+  std::atomic<bool> received = false;
+  MemberlistOptions options = make_options("a");
+  options.delegate.on_message = [&](const Data& data) { received = text(data) == "hello"; };
+  Memberlist a = Memberlist::create(options).value();
+  Memberlist b = Memberlist::create(make_options("b")).value();
+  ASSERT_TRUE(b.send_to(a.address(), bytes("hello")));
+  EXPECT_TRUE(eventually([&] { return received.load(); }));
+  EXPECT_FALSE(b.send_to("not an address", bytes("hello")));
+}
+
+TEST(Memberlist, RejectsRawMessagesInSerfCluster) {
+  MemberlistOptions options = make_options("a");
+  options.app = "serf";
+  Memberlist a = Memberlist::create(options).value();
+  options.name = "b";
+  Memberlist b = Memberlist::create(options).value();
+  ASSERT_TRUE(b.join({a.address()}));
+  for (const auto& sent : {b.send_reliable("a", bytes("x")), b.send_best_effort("a", bytes("x")),
+                           b.send_to(a.address(), bytes("x")), b.broadcast(bytes("x"))}) {
+    ASSERT_FALSE(sent);
+    EXPECT_EQ(sent.error().code, Errc::kWrongApp);
+  }
+}
+
+// Injects pings and records the destinations of the ACKs.
+class PingInjector final : public Transport {
+ public:
+  void ping(std::string from, std::string_view target) {
+    swim::Ping message;
+    message.node = target;
+    receiver_->on_datagram(std::move(from), swim::encode(message));
+  }
+  bool was_answered(const std::string& from) {
+    const std::lock_guard lock(mutex_);
+    return answered_.contains(from);
+  }
+
+  std::string address() const override { return "10.0.0.1:1"; }
+  Result<void, Error> start(Receiver& receiver) override {
+    receiver_ = &receiver;
+    return {};
+  }
+  void stop() override {}
+  void send(const std::string& to, std::span<const std::byte>) override {
+    const std::lock_guard lock(mutex_);
+    answered_.insert(to);
+  }
+  Stream dial(const std::string&) override { return 0; }
+  void write(Stream, std::span<const std::byte>) override {}
+  void close(Stream) override {}
+
+ private:
+  Receiver* receiver_ = nullptr;
+  std::mutex mutex_;
+  std::set<std::string> answered_;
+};
+
+TEST(Memberlist, RequireNodeNamesIgnoresUnnamedPings) {
+  for (const bool required : {false, true}) {
+    const auto injector = std::make_shared<PingInjector>();
+    const auto member =
+        Memberlist::create({.name = "a", .require_node_names = required, .transport = injector})
+            .value();
+    injector->ping("10.0.0.2:1", "");
+    injector->ping("10.0.0.3:1", "a");
+    ASSERT_TRUE(eventually([&] { return injector->was_answered("10.0.0.3:1"); }));
+    EXPECT_EQ(injector->was_answered("10.0.0.2:1"), !required);
+  }
+}
+
+TEST(Memberlist, LogsMembershipChanges) {
+  std::atomic<bool> logged = false;
+  Memberlist a = Memberlist::create(make_options("a")).value();
+  MemberlistOptions options = make_options("b");
+  options.log = [&, expected = "a (" + a.address() + ") joined"](LogLevel level,
+                                                                 std::string_view line) {
+    if (level == LogLevel::kInfo && line == expected) logged = true;
+  };
+  Memberlist b = Memberlist::create(options).value();
+  ASSERT_TRUE(b.join({a.address()}));
+  EXPECT_TRUE(eventually([&] { return logged.load(); }));
+}
+
+TEST(Memberlist, WriteWaitsForSeedsData) {
+  Memberlist a = Memberlist::create(make_options("a")).value();
+  ASSERT_TRUE(a.put("k", bytes("configured")));
+  Memberlist b = Memberlist::create(make_options("b")).value();
+  ASSERT_TRUE(b.set(a.address()));
+  EXPECT_EQ(b.put("k", bytes("default"), "0").error().code, Errc::kConflict);
+  EXPECT_TRUE(b.wait_synced(20s));
+  EXPECT_EQ(text(b.value("k")), "configured");
 }
 
 }  // namespace

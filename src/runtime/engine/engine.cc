@@ -54,10 +54,11 @@ Result<void, Error> Engine::open_main_socket() {
   if (persist_port) {
     bind.port = static_cast<std::uint16_t>(load_u64(startup_state_.store, kPortState).value_or(0));
   }
-  auto socket = io::UdpSocket::open({.bind = bind});
+  const std::size_t buffer_bytes = startup_state_.receive_buffer_bytes;
+  auto socket = io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes});
   if (!socket && persist_port && bind.port != 0) {
     bind.port = 0;  // the saved port is in use; pick any
-    socket = io::UdpSocket::open({.bind = bind});
+    socket = io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes});
   }
   if (!socket) return Fail(config::add_port_hint(socket.error(), config()));
   main_ = *std::move(socket);

@@ -31,8 +31,11 @@ Error with_bind_hint(Error error) {
 
 // Opens the listener, and a UDP socket on the same port. Returns null if only TCP is used.
 Result<std::unique_ptr<io::UdpSocket>, Error> MemberEngine::open_sockets() {
-  const io::UdpOptions options{
-      .bind = bind_, .buffer_bytes = kSocketBufferBytes, .gro = false, .fragment = true};
+  const io::UdpOptions options{.bind = bind_,
+                               .buffer_bytes = kSocketBufferBytes,
+                               .gro = false,
+                               .fragment = true,
+                               .receive_buffer_bytes = receive_buffer_bytes_};
   for (int tries = 1;; ++tries) {
     std::unique_ptr<io::UdpSocket> udp;
     Endpoint bind = bind_;

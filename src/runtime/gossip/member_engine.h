@@ -11,8 +11,8 @@ class MemberEngine final : public MemberDriver {
  public:
   /// An unspecified advertised address or port defaults to the bound one.
   /// Errors of open(): kPortBusy, kPermission, kConfigValue.
-  MemberEngine(const Endpoint& bind, TransportKind transport)
-      : bind_(bind), transport_(transport) {}
+  MemberEngine(const Endpoint& bind, TransportKind transport, std::size_t receive_buffer_bytes = 0)
+      : bind_(bind), transport_(transport), receive_buffer_bytes_(receive_buffer_bytes) {}
 
   Endpoint local() const { return tcp_->local(); }
   const DatagramTransport& datagrams() const { return *datagrams_; }
@@ -41,6 +41,7 @@ class MemberEngine final : public MemberDriver {
 
   Endpoint bind_;
   TransportKind transport_;
+  std::size_t receive_buffer_bytes_;  // 0 selects the default
   std::unique_ptr<io::TcpListener> tcp_;
   std::unique_ptr<DatagramTransport> datagrams_;
   std::unique_ptr<StreamTable> streams_;

@@ -1,0 +1,16 @@
+/// @file
+/// Log output of Node and gossip::Memberlist, which is discarded unless a handler is set.
+#pragma once
+#include <functional>
+#include <string_view>
+
+namespace ginnel {
+
+/// The severity of a log line.
+enum class LogLevel { kInfo, kWarning, kError };
+
+/// Receives one line, without a newline. It runs like any other handler. The text is meant for
+/// people and may change between versions.
+using LogHandler = std::function<void(LogLevel level, std::string_view text)>;
+
+}  // namespace ginnel
