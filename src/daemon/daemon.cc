@@ -14,6 +14,7 @@
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
+#include "runtime/status/responses.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -237,9 +238,7 @@ void Daemon::trim_memory() {
 void Daemon::handle(const node::Event& event) {
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     log(*notice);
-    // status_info() already reports a full disk for as long as it persists.
-    const bool is_in_status = notice->in_status || notice->code == "E_DISK";
-    if (!is_in_status) warnings_.add(io::now(), *notice);
+    warnings_.add(io::now(), *notice);
     if (const auto document = events_.from_notice(*notice, event_time())) emit(*document);
   } else {
     if (std::holds_alternative<node::SelfChanged>(event)) update_tun_addresses();
@@ -360,11 +359,7 @@ std::vector<Address> Daemon::tun_addresses() const {
 }
 
 DaemonInfo Daemon::status_info() const {
-  DaemonInfo out;
-  out.version = kVersion;
-  out.uptime_seconds = std::chrono::duration<double>(io::now() - started_).count();
-  out.listen = engine_.local().text();
-  out.port_mapping = engine_.port_mapping();
+  DaemonInfo out = engine_info(engine_, started_, warnings_, rates_);
   out.tun = tun_ && !tun_error_;
   out.tun_error = tun_error_;
   if (out.tun) out.conflicts = tun_->skipped_ranges();
@@ -373,22 +368,15 @@ DaemonInfo Daemon::status_info() const {
   if (routes_) out.route_problems = routes_->problems();
   if (out.tun && wg_client_names_.failure())
     out.route_problems.push_back(*wg_client_names_.failure());
-  out.warnings = warnings_.active(io::now());
-  if (const auto& disk = engine_.disk_error())
-    out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
-  out.full_disks = DiskFullTag::problems(node());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
                                      routes_ ? routes_->reconcile_problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
     if (!problem.empty())
       out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});
   }
-  out.lacks_public_address = config::is_missing_public_address(engine_.config());
-  out.rates = &rates_;
   if (web_ui_) web_ui_->describe(out);
   const config::Config& config = engine_.config();
   out.mtu = config.tun.mtu.value_or(TunLinkOptions{}.mtu_bytes);
-  out.hub = config.hub.has_value();
   return out;
 }
 

@@ -9,6 +9,7 @@
 #include "runtime/local_api/json_util.h"
 #include "runtime/local_api/percent_encoding.h"
 #include "runtime/status/peers.h"
+#include "runtime/status/responses.h"
 
 namespace ginnel::daemon {
 
@@ -112,29 +113,17 @@ void ApiRouter::handle(const node::Event& event) {
 }
 
 void ApiRouter::status(const Responder& responder) {
-  json out = status_json(daemon_.node().status().snapshot(io::now()), daemon_.status_info());
+  json out = status_response(daemon_.node(), daemon_.status_info());
   out["routes"] = routes_.routes_json();
-  master_.add_election_status(out);
   responder.ok(dump(out));
 }
 
 void ApiRouter::peers(const Responder& responder) {
-  json rows = json::array();
-  for (const PeerInfo& peer : daemon_.node().status().snapshot(io::now()).peers) {
-    rows.push_back(peer_json(peer, daemon_.rates().rate_for(peer)));
-  }
-  responder.ok(dump({{"v", 1}, {"peers", std::move(rows)}}));
+  responder.ok(dump(peers_response(daemon_.node(), daemon_.rates())));
 }
 
 void ApiRouter::hubs(const Responder& responder) {
-  json rows = json::array();
-  for (const auto& hub : daemon_.node().status().snapshot(io::now()).hubs)
-    rows.push_back(hub_json(hub));
-  json out{{"v", 1}, {"hubs", std::move(rows)}, {"full_disks", json::array()}};
-  for (const Error& full : DiskFullTag::problems(daemon_.node()))
-    out["full_disks"].push_back(full.text);
-  master_.add_election_status(out);
-  responder.ok(dump(out));
+  responder.ok(dump(hubs_response(daemon_.node())));
 }
 
 void ApiRouter::explain_path(const std::string& peer, const Responder& responder) {

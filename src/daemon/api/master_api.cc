@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "base/hub_errors.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
 #include "proto/raft/voters.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
+#include "runtime/status/election_status.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -15,12 +15,6 @@ namespace {
 
 // The node emits no events for the steps of a membership change, so poll.
 constexpr Nanoseconds kChangePollInterval = 50ms;
-
-std::string_view election_role_name(const raft::Member& member) {
-  if (member.is_demoted) return "out";
-  if (member.is_witness()) return member.is_voter ? "witness" : "idle witness";
-  return member.is_voter ? "voter" : "standby";
-}
 
 }  // namespace
 
@@ -126,47 +120,6 @@ nlohmann::json MasterApi::master_json() const {
   }
   out["members"] = std::move(members);
   return out;
-}
-
-void MasterApi::add_election_status(json& document) const {
-  const auto master = daemon_.node().election_manager().master(io::now());
-  if (!master) return;
-  const auto provisional = daemon_.node().election_manager().provisional(io::now());
-  const bool lacks_witness = raft::provisional_leader(master->members).has_value();
-  if (lacks_witness && daemon_.node().is_hub() && document.contains("health")) {
-    const Error warning = make_no_witness_error();
-    document["health"].push_back({{"code", "E_WITNESS"},
-                                  {"severity", "warning"},
-                                  {"text", warning.text},
-                                  {"fix", warning.hint}});
-  }
-  if (document.contains("master") && master->is_present) {
-    document["master"] = sender_json(daemon_.node(), master->id);
-    document["master"]["fence"] = master->fence;
-    document["master"]["lacks_witness"] = lacks_witness;
-  }
-  if (provisional) document["provisional"] = sender_json(daemon_.node(), *provisional);
-  json witnesses = json::array();
-  for (const raft::Member& member : master->members) {
-    if (!member.is_witness()) continue;
-    json& witness = witnesses.emplace_back(sender_json(daemon_.node(), member.id));
-    const bool is_self = member.id == daemon_.node().self().id;
-    const PeerState state =
-        is_self ? PeerState::kOnline : lookup_peer(daemon_.node(), member.id).state;
-    witness["state"] = peer_state_name(state);
-    witness["role"] = election_role_name(member);
-  }
-  document["witnesses"] = std::move(witnesses);
-  for (json& hub : document["hubs"]) {
-    if (master->is_present && hub["id"] == master->id.text()) hub["role"] = "master";
-    const auto matches = [&](const auto& member) { return hub["id"] == member.id.text(); };
-    const auto member = std::ranges::find_if(master->members, matches);
-    if (member == master->members.end()) continue;
-    const bool is_master = member->id == master->id && master->is_present;
-    hub["role"] = is_master                   ? "master"
-                  : member->id == provisional ? "provisional"
-                                              : election_role_name(*member);
-  }
 }
 
 }  // namespace ginnel::daemon

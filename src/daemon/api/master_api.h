@@ -23,10 +23,6 @@ class MasterApi {
                       const local_api::Responder& responder);
   void handle(const node::Event& event);
 
-  // Adds `master`, `provisional`, `witnesses` and each hub's `role` to a `status` or `hubs`
-  // response.
-  void add_election_status(nlohmann::json& document) const;
-
  private:
   using json = nlohmann::json;
 

@@ -1,0 +1,54 @@
+#include "runtime/status/status_socket.h"
+
+#include <nlohmann/json.hpp>
+
+#include "io/clock.h"
+#include "runtime/local_api/json_util.h"
+#include "runtime/status/responses.h"
+
+namespace ginnel {
+
+StatusSocket::StatusSocket(runtime::Engine& engine)
+    : engine_(engine),
+      started_(io::now()),
+      traffic_alarm_(engine.loop().add_alarm([this] { sample_traffic(); })) {
+  sample_traffic();
+}
+
+Result<void, Error> StatusSocket::listen(const std::filesystem::path& path) {
+  auto server = local_api::Server::listen(
+      path, [this](const local_api::Request& request, const local_api::Responder& responder) {
+        engine_.loop().post([this, responder, call = request.method + " " + request.target] {
+          respond(call, responder);
+        });
+      });
+  if (!server) return Fail(server.error());
+  server_ = *std::move(server);
+  return {};
+}
+
+void StatusSocket::handle(const node::Event& event) {
+  if (const auto* notice = std::get_if<node::Notice>(&event)) warnings_.add(io::now(), *notice);
+}
+
+void StatusSocket::respond(const std::string& call, const local_api::Responder& responder) const {
+  const node::Node& node = engine_.node();
+  if (call == "GET /v1/kind") return responder.ok(R"({"v":1,"kind":"node"})");
+  if (call == "GET /v1/peers") return responder.ok(dump(peers_response(node, rates_)));
+  if (call == "GET /v1/hubs") return responder.ok(dump(hubs_response(node)));
+  if (call == "GET /v1/status") {
+    const DaemonInfo info = engine_info(engine_, started_, warnings_, rates_);
+    return responder.ok(dump(status_response(node, info)));
+  }
+  responder.fail({Errc::kUsage,
+                  "this node is embedded in an application and only reports its status",
+                  "ginnel status, ginnel peers or ginnel hubs"});
+}
+
+void StatusSocket::sample_traffic() {
+  const Instant now = io::now();
+  rates_.sample(now, engine_.node().status().activity(now));
+  engine_.loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
+}
+
+}  // namespace ginnel
