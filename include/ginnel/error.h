@@ -48,7 +48,7 @@ enum class Errc : std::uint8_t {
   kAlreadyRunning,     ///< A daemon is already using this state directory.
   kNameTaken,          ///< Gossip: a live member already has this name.
   kWrongApp,           ///< Gossip: the cluster runs a different application.
-  kReplyFailed,        ///< The remote request handler failed.
+  kReplyFailed,        ///< The remote handler failed.
   kDenied,             ///< The receiver denied the request.
   kExists,             ///< Already exists with different content.
   kWrongNetwork,       ///< The certificate belongs to another network.
@@ -67,6 +67,7 @@ enum class Errc : std::uint8_t {
   kCancelled,          ///< Canceled by the caller.
   kNotJoined,          ///< The state directory has no identity.
   kNoTun,              ///< No TUN device; messaging still works.
+  kLimit,              ///< A fixed limit was reached; the text names it.
   kInternal,           ///< A bug in Ginnel.
 };
 
@@ -88,8 +89,8 @@ struct GINNEL_EXPORT Error {
 /// Thrown by Result::value() on an error. This is the only exception type in the API.
 class GINNEL_EXPORT BadResult : public std::runtime_error {
  public:
-  /// Wraps `error`, whose text becomes what().
-  explicit BadResult(Error error) : std::runtime_error(error.text), error_(std::move(error)) {}
+  /// Wraps `error`. what() is "E_CODE: text (hint: ...)".
+  explicit BadResult(Error error);
   /// Returns the wrapped error.
   const Error& error() const { return error_; }
 

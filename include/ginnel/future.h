@@ -6,9 +6,9 @@
 ///   if (auto reply = future.get()) std::puts(reply->text().c_str());
 /// @endcode
 ///
-/// Similar to std::future, except that get() returns an error instead of deadlocking: kUsage inside
-/// a handler, and kClosed in a forked child. With Loop::kExternal, get() drives the node's event
-/// loop while it waits. Not thread-safe.
+/// Similar to std::future. The result does not pass through the handler thread, so a handler may
+/// wait for it. With Loop::kExternal, get() drives the node's event loop while it waits. In a
+/// forked child, it returns kClosed. Not thread-safe.
 #pragma once
 #include <ginnel/error.h>
 

@@ -40,8 +40,9 @@ class HeldLock;
 /// An acquired distributed lock, released on destruction. See lock.h.
 class GINNEL_EXPORT Lock {
  public:
-  /// Called once, on the handler thread, if the lock is lost. The lock is not granted again for at
-  /// least 2 s.
+  /// Called once, on the handler thread, if the lock is lost. It runs ahead of queued messages, but
+  /// after the handler that is running. The lock is not granted again for at least 2 s after
+  /// is_held() turns false.
   using OnLost = std::function<void(const Error&)>;
 
   /// For internal use; call Node::lock().
@@ -54,7 +55,8 @@ class GINNEL_EXPORT Lock {
 
   /// Returns the fencing token of this grant.
   std::uint64_t fence() const;
-  /// Returns false once the lock is lost or released.
+  /// Returns false once the lock is lost or released, or its lease has expired. Reads the
+  /// clock, so the result is correct even if the node has been stalled.
   bool is_held() const;
   /// Releases the lock. The next waiter acquires it immediately.
   void release();

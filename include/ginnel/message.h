@@ -5,19 +5,51 @@
 #include <ginnel/export.h>
 #include <ginnel/id.h>
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ginnel {
 
+/// A message that is still being processed after its handler has returned; see Message::defer().
+/// It may be moved to any thread and may outlive the node.
+class [[nodiscard]] Delivery {
+ public:
+  Delivery() = default;
+  /// For internal use. The message is settled when the last owner of `failed` releases it.
+  explicit Delivery(std::shared_ptr<std::atomic<bool>> failed) : failed_(std::move(failed)) {}
+  /// Move constructor.
+  Delivery(Delivery&&) noexcept = default;
+  /// Fails this delivery and takes over `other`.
+  Delivery& operator=(Delivery&& other) noexcept {
+    fail();
+    failed_ = std::move(other.failed_);
+    return *this;
+  }
+  ~Delivery() { fail(); }
+
+  /// Acknowledges the message. Later calls do nothing.
+  void complete() { failed_.reset(); }
+  /// Acts as if the handler had thrown an exception. Later calls do nothing.
+  void fail() {
+    if (const auto failed = std::exchange(failed_, nullptr)) *failed = true;
+  }
+
+ private:
+  std::shared_ptr<std::atomic<bool>> failed_;
+};
+
 /// A received message. Its views are valid only until the handler returns, unless it was created by
-/// owning(), as replies are. In that case they are valid as long as any copy of the message exists.
+/// owning(), as requests and replies are. In that case they are valid as long as any copy of the
+/// message exists.
 class GINNEL_EXPORT Message {
  public:
   /// Creates a message that owns its contents.
@@ -29,10 +61,10 @@ class GINNEL_EXPORT Message {
     out.owned_ = owned;
     return out;
   }
-  /// Creates a message that borrows its contents.
+  /// Creates a message that borrows its contents. `defer_fn` is for internal use.
   Message(const Id& from, std::string_view from_name, std::string_view channel,
-          std::span<const std::byte> data)
-      : from_(from), from_name_(from_name), channel_(channel), data_(data) {}
+          std::span<const std::byte> data, const std::function<Delivery()>* defer_fn = nullptr)
+      : from_(from), from_name_(from_name), channel_(channel), data_(data), defer_(defer_fn) {}
 
   /// Returns the sender's Id.
   const Id& from() const { return from_; }
@@ -44,6 +76,10 @@ class GINNEL_EXPORT Message {
   std::span<const std::byte> data() const { return data_; }
   /// Returns a copy of the payload as a string.
   std::string text() const { return {reinterpret_cast<const char*>(data_.data()), data_.size()}; }
+  /// Postpones the acknowledgment until Delivery::complete(). Meanwhile, later messages are
+  /// delivered, but this one counts against the channel's 1 MiB receive queue. Call it only inside
+  /// an on_message() handler. It does not extend the lifetime of the views.
+  Delivery defer() const { return defer_ ? (*defer_)() : Delivery(); }
 
  private:
   Id from_;
@@ -55,11 +91,13 @@ class GINNEL_EXPORT Message {
     std::vector<std::byte> data;
   };
   std::span<const std::byte> data_;
+  const std::function<Delivery()>* defer_;
   std::shared_ptr<const Owned> owned_;  ///< Backing storage; null if borrowed.
 };
 
 /// A message that expects one reply, which may be sent from the handler or later from any thread.
 /// Copies refer to the same request, which fails if the last copy is destroyed without a reply.
+/// Thread-safe: if several threads reply, exactly one succeeds.
 class GINNEL_EXPORT Request : public Message {
  public:
   /// Sends `data` as the reply, or fails the request if `code` is set.
@@ -69,10 +107,11 @@ class GINNEL_EXPORT Request : public Message {
   Request(Message message, ReplyFn reply_fn)
       : Message(std::move(message)), state_(std::make_shared<State>(std::move(reply_fn))) {}
 
-  /// Sends the reply.
+  /// Queues the reply and returns.
   ///
-  /// Errors: kWouldBlock (send window full) and kTooLarge (over 16 MiB), which leave the request
-  /// pending; kClosed (already answered, or the requester is no longer waiting).
+  /// Errors: kWouldBlock (16 MiB of replies to this peer are queued; see Node::on_writable()) and
+  /// kTooLarge (16 MiB or more), which leave the request pending; kClosed (already answered, or the
+  /// node is closed).
   Result<void, Error> reply(std::span<const std::byte> data) const {
     return state_->respond(std::nullopt, data);
   }
@@ -80,8 +119,8 @@ class GINNEL_EXPORT Request : public Message {
   Result<void, Error> reply(std::string_view text) const {
     return reply(std::as_bytes(std::span(text)));
   }
-  /// Fails the request. The requester receives kDenied if that is `code`, and kReplyFailed
-  /// otherwise.
+  /// Fails the request. The requester receives `code` if it is kDenied or kNotServed, and
+  /// kReplyFailed otherwise. After kNotServed, the requester may send the request again.
   Result<void, Error> fail(Errc code = Errc::kReplyFailed) const {
     return state_->respond(code, {});
   }
@@ -91,6 +130,7 @@ class GINNEL_EXPORT Request : public Message {
     explicit State(ReplyFn reply_fn) : send(std::move(reply_fn)) {}
     ~State() { (void)respond(Errc::kReplyFailed, {}); }
     Result<void, Error> respond(std::optional<Errc> code, std::span<const std::byte> data) {
+      const std::lock_guard lock(mutex);
       if (!send) return Fail(Error{Errc::kClosed, "the request was already answered", ""});
       auto out = send(code, data);
       const bool can_retry =
@@ -98,6 +138,7 @@ class GINNEL_EXPORT Request : public Message {
       if (!can_retry) send = nullptr;
       return out;
     }
+    std::mutex mutex;
     ReplyFn send;  ///< Empty once answered.
   };
   std::shared_ptr<State> state_;
@@ -109,7 +150,7 @@ struct Undelivered {
   /// How far delivery progressed.
   enum class Outcome {
     kNotSent,  ///< No part of the message left this node.
-    kUnknown,  ///< Sent at least in part; may have arrived.
+    kUnknown,  ///< The message may have arrived.
   };
   Outcome outcome = Outcome::kNotSent;  ///< Whether it may have arrived.
   Id peer;                              ///< Nil if the name did not resolve.

@@ -11,18 +11,20 @@
 ///   node.run();
 /// @endcode
 ///
-/// All methods are thread-safe and may be called from handlers. Handlers run serially on the node's
-/// I/O thread, so a slow handler delays only its own node. Handlers must not throw. Inside a
-/// handler, a call that would block on the same node fails with kUsage instead of deadlocking.
+/// All methods are thread-safe and may be called from handlers. Handlers and callbacks run one at a
+/// time on the node's handler thread, in order within each channel. The protocol runs on a separate
+/// I/O thread, so a slow handler only applies backpressure to senders. A handler may block, even on
+/// a request, unless the reply depends on another handler of the same node. If a handler throws,
+/// its request or acknowledged message fails with kReplyFailed, and the exception is logged.
 /// Calls on a moved-from Node fail with kClosed or return empty results.
 ///
 /// After fork(), the node is unusable in the child: calls fail with kClosed or return empty
 /// results, sockets are closed and the destructor does nothing. The parent is unaffected. A child
 /// can open its own node with a different state directory.
 ///
-/// With Loop::kExternal there is no I/O thread, and all calls except stop() must come from the same
-/// thread. The node makes progress and runs handlers only inside poll(), wait_online(), run(),
-/// Future::get() and its destructor.
+/// With Loop::kExternal there are no threads, and all calls except stop() must come from the same
+/// thread. The node makes progress only inside blocking calls and poll(). It runs handlers only
+/// inside poll(), wait_online(), run(), flush(), close(), Future::get() and its destructor.
 ///
 /// @code
 ///   pollfd pfd{node.fd(), POLLIN, 0};  // alongside the application's own descriptors
@@ -52,8 +54,29 @@ namespace ginnel {
 
 /// Selects the thread that runs the node's event loop.
 enum class Loop {
-  kManaged,   ///< The node runs its own I/O thread.
+  kManaged,   ///< The node runs its own I/O and handler threads.
   kExternal,  ///< The application calls Node::poll().
+};
+
+/// What a request does if its channel has no responder.
+enum class IfUnserved {
+  kFail,  ///< Fail with kNotServed within one round trip.
+  kWait,  ///< Retry until the timeout. Such requests may be reordered.
+};
+
+/// A peer name for Node::request() that selects one responder of the channel, possibly this node.
+///
+/// The live responder with the fewest unanswered requests from this node is chosen. If it no longer
+/// serves the channel, the next one is tried. A request that may have been handled is never resent.
+inline constexpr std::string_view kAnyResponder = "@any";
+
+/// The default for how long closing a node waits for queued messages.
+inline constexpr std::chrono::seconds kDefaultLinger{10};
+
+/// The result of Node::close().
+struct CloseReport {
+  /// Messages that failed or remained unconfirmed, except failures that flush() has reported.
+  std::size_t undelivered = 0;
 };
 
 /// Options for Node::join() and Node::open().
@@ -64,6 +87,7 @@ struct Options {
   std::string listen = {};           ///< "ADDR:PORT". Default: the port saved in `dir`.
   std::chrono::seconds timeout{15};  ///< Timeout for Node::join().
   Loop loop = Loop::kManaged;        ///< Which thread runs the event loop.
+  std::chrono::nanoseconds linger = kDefaultLinger;  ///< See Node::close().
 };
 
 /// Returns the value of $GINNEL_TOKEN, or an empty string.
@@ -88,20 +112,17 @@ class GINNEL_EXPORT Node {
   /// Like join(), but never enrolls: the state directory must already have an identity.
   static Result<Node, Error> open(const Options& options);
   /// Connects to the daemon whose state directory is `dir` (by default the CLI's) and uses its
-  /// node. The API is the same, but each call blocks until the daemon accepts it, even with
-  /// Loop::kExternal.
+  /// node. The API is the same. Messages, requests and locks share one pipelined connection.
+  /// Subscribing and status queries block until the daemon responds, even with Loop::kExternal.
   ///
-  /// A subscription loses events that are pending when the daemon exits or that arrive while it is
-  /// 32 MiB behind (see Subscription::missed()); acknowledged sends of lost messages fail. While
-  /// the daemon is down, calls fail with kNotRunning and subscriptions reconnect with backoff from
-  /// 100 ms to 5 s.
+  /// If the daemon exits, unconfirmed messages are reported to on_undelivered(), locks are lost and
+  /// calls fail with kNotRunning. Subscriptions resume when it is back. If several programs
+  /// subscribe to a channel, one that is 32 MiB behind the fastest misses messages (see
+  /// Subscription::missed()).
   ///
-  /// At most 64 calls and 64 subscriptions can be active. Further calls fail with kWouldBlock, and
-  /// further subscriptions receive no events. on_undelivered(), on_path() and on_writable() cover
-  /// the whole node, including the traffic of other clients.
-  ///
-  /// Errors: kNotRunning, kPermission (another user's daemon), kTimeout.
-  static Result<Node, Error> attach(std::string_view dir = {}, Loop loop = Loop::kManaged);
+  /// Errors: kNotRunning, kPermission (another user's daemon), kTimeout, kLimit.
+  static Result<Node, Error> attach(std::string_view dir = {}, Loop loop = Loop::kManaged,
+                                    std::chrono::nanoseconds linger = kDefaultLinger);
 
   /// For internal use; call join(), open() or attach().
   explicit Node(std::unique_ptr<api::Backend> impl);
@@ -109,31 +130,63 @@ class GINNEL_EXPORT Node {
   Node(Node&&) noexcept;
   /// Move assignment.
   Node& operator=(Node&&) noexcept;
-  /// Leaves the network. Waits up to 1 s for pending messages to be delivered, then notifies the
-  /// other nodes, taking at most 3 s in total. Inside one of this node's handlers, returns
-  /// immediately and closes in the background; no further handlers run.
+  /// Calls close(), and logs a warning about undelivered messages that were not reported otherwise.
+  /// Inside one of this node's handlers, returns immediately and closes in the background; no
+  /// further handlers run.
   ~Node();
+
+  /// Waits up to `linger` (default: Options::linger) for queued messages and replies, and reports
+  /// the remaining messages to on_undelivered(). Then fails pending calls with kClosed, waits for
+  /// the running handler and leaves the network, which takes up to 3 s.
+  ///
+  /// Errors: kUsage (called from a handler), kClosed (already closed).
+  Result<CloseReport, Error> close(std::optional<std::chrono::nanoseconds> linger = std::nullopt);
 
   /// Returns this node's Id.
   Id id() const;
   /// Returns this node's name.
   std::string name() const;
 
-  /// Sends a message reliably, in order per (peer, channel) and without duplicates. `peer` is a
-  /// name or an Id string; `channel` is 1 to 64 bytes. Never blocks: fails with kWouldBlock if the
-  /// send window (1 MiB, or up to 4 MiB on high-RTT paths) is full, and on_writable() signals when
-  /// to retry. An empty window accepts a message of any valid size.
+  /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.
+  /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.
   ///
-  /// A message to an unknown name is queued for up to network.resolve_timeout (10 s) and then
-  /// reported to on_undelivered(). So are unacknowledged messages when the peer restarts, leaves or
-  /// is unresponsive for network.retain (30 s).
+  /// If their send window (4 MiB) is full, waits up to `timeout` for space. With no timeout, fails
+  /// with kWouldBlock, and on_writable() signals when to retry. An empty window accepts a message
+  /// of any valid size.
   ///
-  /// Errors: kWouldBlock, kTooLarge (over 16 MiB), kUnknownPeer (ambiguous name or WireGuard
-  /// client), kUnreachable, kUsage (invalid channel), kClosed. A failed call has no effect.
+  /// Later failures are reported to on_undelivered() and flush(): the access rules deny the
+  /// message, the name stays unknown for network.resolve_timeout (10 s), or the peer restarts,
+  /// leaves or is unresponsive for network.retain (30 s).
+  ///
+  /// Errors: kWouldBlock, kTimeout, kTooLarge (over 16 MiB), kUsage (invalid peer or channel),
+  /// kClosed. A failed call has no effect.
   Result<void, Error> send(std::string_view peer, std::string_view channel,
-                           std::span<const std::byte> data);
+                           std::span<const std::byte> data, std::chrono::nanoseconds timeout = {});
   /// Overload for text.
-  Result<void, Error> send(std::string_view peer, std::string_view channel, std::string_view text);
+  Result<void, Error> send(std::string_view peer, std::string_view channel, std::string_view text,
+                           std::chrono::nanoseconds timeout = {});
+
+  /// Like send(), to each node in subscribers(). The slowest one sets the rate. The message is not
+  /// retained for later subscribers, and it is not an error if there are none.
+  Result<void, Error> publish(std::string_view channel, std::span<const std::byte> data,
+                              std::chrono::nanoseconds timeout = {});
+  /// Overload for text.
+  Result<void, Error> publish(std::string_view channel, std::string_view text,
+                              std::chrono::nanoseconds timeout = {});
+  /// Returns the live nodes, including this one, that have an on_message() handler for `channel`
+  /// and that the access rules let this node reach. Changes spread by gossip, within seconds.
+  ///
+  /// Errors: kUsage (invalid channel), kClosed.
+  Result<std::vector<Id>, Error> subscribers(std::string_view channel) const;
+  /// Like subscribers(), for on_request() handlers.
+  Result<std::vector<Id>, Error> responders(std::string_view channel) const;
+
+  /// Waits until the destination nodes have received all messages and replies queued so far. Use
+  /// send_acked() to learn whether an application has processed a message.
+  ///
+  /// Errors: kTimeout (the messages stay queued), kClosed, or the error of a message that has
+  /// failed since the previous flush().
+  Result<void, Error> flush(std::chrono::nanoseconds timeout);
 
   /// Sends a message to one or more peers with application-level acknowledgment. The result lists
   /// the peers whose application did not consume it within `timeout`, and is empty on success.
@@ -146,20 +199,23 @@ class GINNEL_EXPORT Node {
                   std::function<void(std::vector<Failed>)> done);
 
   /// Sends a request, which completes with a reply or an error within `timeout`. The remote
-  /// application receives it at most once.
+  /// application receives it at most once. `peer` may be this node, `@master` or kAnyResponder.
   ///
-  /// Errors: kTimeout (also if there is no handler), kReplyFailed, kDenied, kUnknownPeer,
+  /// Errors: kTimeout, kNotServed (no responder), kReplyFailed, kDenied, kUnknownPeer,
   /// kUnreachable (the peer restarted or left, possibly after handling the request), kTooLarge,
   /// kWouldBlock (4096 requests to this peer in flight), kUsage, kClosed.
   Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
                                          std::span<const std::byte> data,
-                                         std::chrono::nanoseconds timeout);
+                                         std::chrono::nanoseconds timeout,
+                                         IfUnserved unserved = IfUnserved::kFail);
   /// Overload for text.
   Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
-                                         std::string_view text, std::chrono::nanoseconds timeout);
+                                         std::string_view text, std::chrono::nanoseconds timeout,
+                                         IfUnserved unserved = IfUnserved::kFail);
   /// Callback version. `done` runs on the handler thread.
   void request(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
-               std::chrono::nanoseconds timeout, std::function<void(Result<Message, Error>)> done);
+               std::chrono::nanoseconds timeout, std::function<void(Result<Message, Error>)> done,
+               IfUnserved unserved = IfUnserved::kFail);
 
   /// Opens a stream, which the remote application must accept within `timeout`. At most 256 streams
   /// can be open between two nodes.
@@ -204,24 +260,30 @@ class GINNEL_EXPORT Node {
   /// Like lock(), but fails with kWouldBlock if the lock is held. May take up to 10 s right after a
   /// Master change.
   Future<Result<Lock, Error>> try_lock(std::string_view name, Lock::OnLost on_lost = {});
+  /// Callback version of lock(). `done` runs on the handler thread.
+  void lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
+            std::function<void(Result<Lock, Error>)> done);
+  /// Callback version of try_lock(). `done` runs on the handler thread.
+  void try_lock(std::string_view name, Lock::OnLost on_lost,
+                std::function<void(Result<Lock, Error>)> done);
 
   /// Subscribes to messages on a channel. As with all on_* methods, the handler is called only
-  /// while the returned Subscription is alive. An invalid channel name or an empty handler receives
-  /// nothing.
+  /// while the returned Subscription is alive. Subscription::status() reports a failure to
+  /// subscribe.
   Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler);
   /// Subscribes to requests on a channel. Only the first registered handler receives them. A node
   /// dispatches up to 1024 unanswered requests and queues the rest.
   Subscription on_request(std::string_view channel, std::function<void(const Request&)> handler);
   /// Accepts incoming streams on a channel. Only the first registered handler receives them.
   Subscription on_stream(std::string_view channel, std::function<void(Stream)> handler);
-  /// Reports messages that send() accepted but could not deliver. Without a handler they are only
-  /// counted in PeerInfo::losses.
+  /// Reports messages that send() accepted but could not deliver. See also flush().
   Subscription on_undelivered(std::function<void(const Undelivered&)> handler);
   /// Reports every change of the path to a peer.
   Subscription on_path(std::function<void(const PeerInfo&)> handler);
   /// Reports members that join, change, become suspect, fail or leave.
   Subscription on_member(std::function<void(const MemberInfo&)> handler);
-  /// Reports when a channel becomes writable again after kWouldBlock.
+  /// Reports when a channel becomes writable again after send(), publish() or Request::reply()
+  /// returned kWouldBlock. `peer` is nil for publish(), or if the name has not been resolved.
   Subscription on_writable(std::function<void(const Id& peer, std::string_view channel)> handler);
 
   /// Returns the status of all known peers.
@@ -250,8 +312,7 @@ class GINNEL_EXPORT Node {
   /// Returns a handle to the replicated key-value store (see shared_data.h).
   Kv kv() { return Kv(impl_.get()); }
 
-  /// Returns true once the node has registered with a hub, or false on timeout. Inside a handler,
-  /// returns the current state immediately.
+  /// Returns true once the node has registered with a hub, or false on timeout.
   bool wait_online(std::chrono::nanoseconds timeout);
   /// Blocks until stop(). Returns immediately inside a handler or if already stopped.
   void run();
@@ -266,8 +327,8 @@ class GINNEL_EXPORT Node {
   int fd() const;
   /// Returns when poll() must next be called, for applications that do not watch fd().
   std::optional<std::chrono::steady_clock::time_point> next_deadline() const;
-  /// Processes all pending events, and keeps processing up to `until` if given. Does nothing inside
-  /// a handler.
+  /// Runs one turn of the event loop, or more up to `until` if given. A turn starts no further
+  /// handler after 1 ms, and fd() stays readable while work remains. Does nothing inside a handler.
   ///
   /// Errors: kUsage (the node does not use Loop::kExternal), kClosed.
   Result<void, Error> poll(

@@ -73,8 +73,8 @@ class GINNEL_EXPORT Stream {
   /// Like on_readable(), for when the stream becomes writable.
   void on_writable(std::function<void()> handler);
 
-  /// Returns true if called from a handler of the stream's node. No data arrives until that handler
-  /// returns.
+  /// Returns true if called from a handler of the stream's node. The readiness handlers do not
+  /// run until it returns.
   bool in_handler() const;
 
   /// Returns the number of written bytes not yet acknowledged by the peer's node.

@@ -1,6 +1,8 @@
 /// @file
 /// The RAII handle returned by the on_* methods of Node.
 #pragma once
+#include <ginnel/error.h>
+
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -19,29 +21,39 @@ class [[nodiscard]] Subscription {
   explicit Subscription(std::function<void()> unsubscribe,
                         std::shared_ptr<const Count> missed = nullptr)
       : unsubscribe_(std::move(unsubscribe)), missed_(std::move(missed)) {}
+  /// For internal use: a subscription that was rejected.
+  explicit Subscription(Error error) : status_(Fail(std::move(error))) {}
   /// Move constructor.
   Subscription(Subscription&& other) noexcept
       : unsubscribe_(std::exchange(other.unsubscribe_, nullptr)),
-        missed_(std::move(other.missed_)) {}
+        missed_(std::move(other.missed_)),
+        status_(std::move(other.status_)) {}
   /// Cancels this subscription and takes over `other`.
   Subscription& operator=(Subscription&& other) noexcept {
     cancel();
     unsubscribe_ = std::exchange(other.unsubscribe_, nullptr);
     missed_ = std::move(other.missed_);
+    status_ = std::move(other.status_);
     return *this;
   }
   ~Subscription() { cancel(); }
-  /// Unregisters the handler. Later calls do nothing.
+  /// Returns the reason if the handler was not registered.
+  ///
+  /// Errors: kUsage (invalid channel or empty handler), kLimit, kClosed.
+  const Result<void, Error>& status() const { return status_; }
+  /// Unregisters the handler. If it is running on another thread, waits for it to return, so do not
+  /// hold a mutex that it takes. Later calls do nothing.
   void cancel() {
     if (auto unsubscribe = std::exchange(unsubscribe_, nullptr)) unsubscribe();
   }
-  /// Returns the number of events dropped because a daemon client (Node::attach()) fell behind. The
-  /// next event delivered follows the gap. Always 0 for an embedded node.
+  /// Returns the number of events or datagrams dropped because the handler fell too far behind.
+  /// Messages are dropped only if another program on the same daemon received them.
   std::uint64_t missed() const { return missed_ ? missed_->load() : 0; }
 
  private:
   std::function<void()> unsubscribe_;
   std::shared_ptr<const Count> missed_;
+  Result<void, Error> status_;
 };
 
 }  // namespace ginnel

@@ -63,6 +63,7 @@ constexpr std::array kErrcTable = {
     ErrcInfo{Errc::kCancelled, "E_CANCELLED", 1},
     ErrcInfo{Errc::kNotJoined, "E_NOT_JOINED", 1},
     ErrcInfo{Errc::kNoTun, "E_NO_TUN", 1},
+    ErrcInfo{Errc::kLimit, "E_LIMIT", 1},
     ErrcInfo{Errc::kInternal, "E_INTERNAL", 1},
 };
 
@@ -77,5 +78,10 @@ constexpr const ErrcInfo& find_errc_info(Errc code) {
 
 std::string_view code_name(Errc code) { return find_errc_info(code).name; }
 int exit_code(Errc code) { return find_errc_info(code).exit; }
+
+BadResult::BadResult(Error error)
+    : std::runtime_error(std::string(code_name(error.code)) + ": " + error.text +
+                         (error.hint.empty() ? "" : " (hint: " + error.hint + ")")),
+      error_(std::move(error)) {}
 
 }  // namespace ginnel

@@ -135,6 +135,9 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kWouldBlock,
               "The send window is full because the peer is consuming messages too slowly. Nothing "
               "was lost. Wait and send again."},
+    Paragraph{Errc::kLimit,
+              "A fixed limit was reached, such as the number of subscriptions. The message names "
+              "the limit. Release what is no longer needed, then try again."},
     Paragraph{Errc::kTooLarge,
               "The data exceeds a size limit: 16 MiB for a reliable message, 512 bytes for a "
               "shared key, or 1 MiB for a shared value."},
