@@ -21,6 +21,7 @@ ginnel_module(node
     master/election_manager.cc master/external_election.cc master/lock_client.cc
     master/lock_service.cc master/lock_table.cc master/pending_conf_changes.cc
     messaging/acl_enforcement.cc messaging/messages.cc messaging/messaging.cc messaging/pending.cc
+    gossip/channel_directory.cc messaging/pending_queue.cc messaging/request_router.cc
     messaging/pings.cc messaging/requests.cc messaging/streams.cc messaging/subscriptions.cc
     messaging/undelivered.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
     paths/round_trip.cc routes/route_advertiser.cc routes/route_manager.cc routes/route_policy.cc

@@ -34,8 +34,8 @@ struct AckCompleted {
   std::string peer_text;       // as given by the caller
   std::optional<Error> error;  // unset if an application received the message
 };
-// An acknowledged send or request reached a node with no listener on its channel. It stays queued
-// there until its deadline.
+// An acknowledged send or request reached a node with no listener on its channel. It waits for one
+// until its deadline.
 struct AwaitingListener {
   std::uint64_t call = 0;
   std::string peer_text;  // as given by the caller
@@ -49,6 +49,11 @@ struct Undelivered {
   ByteVector data;
   bool sent = false;  // at least partially transmitted
   Error error;
+  std::uint64_t call = 0;  // of its batch, if any
+};
+// Each message of a batch has reached its destination node or was reported as Undelivered.
+struct BatchSettled {
+  std::uint64_t call = 0;
 };
 // A request is available on the channel.
 struct RequestReady {
@@ -183,12 +188,13 @@ struct Notice {
 };
 
 using EventVariant =
-    std::variant<MessageReady, ChannelWritable, AckCompleted, Undelivered, RequestReady,
-                 RequestCompleted, DatagramReceived, PongReceived, PeerChanged, HubChanged,
-                 TunPacket, StoreRequest, ForwardingChanged, RelayChanged, KeyPairReleased,
-                 GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,
-                 StreamIncoming, StreamReadable, StreamWritable, AwaitingListener, Deregistered,
-                 MasterChanged, LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed>;
+    std::variant<MessageReady, BatchSettled, ChannelWritable, AckCompleted, Undelivered,
+                 RequestReady, RequestCompleted, DatagramReceived, PongReceived, PeerChanged,
+                 HubChanged, TunPacket, StoreRequest, ForwardingChanged, RelayChanged,
+                 KeyPairReleased, GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated,
+                 StreamOpened, StreamIncoming, StreamReadable, StreamWritable, AwaitingListener,
+                 Deregistered, MasterChanged, LinksReceived, LockGranted, LockWaiting, LockEnded,
+                 LocksListed>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -67,6 +67,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .session_control = &session_manager_,
                      .admission = &admission_,
                      .acl = &access_,
+                     .channels = &cluster_,
                      .revocations = &revocations_,
                      .registered = &hub_,
                      .observer = this};

@@ -82,6 +82,7 @@ class Node final : ChangeObserver,
   Result<Id, Error> resolve(std::string_view peer) const { return resolver_.resolve(peer); }
   bool is_ambiguous(std::string_view peer) const { return state_.directory.is_ambiguous(peer); }
   bool is_unresolvable(std::string_view peer) const { return resolver_.is_unresolvable(peer); }
+  const Directory& directory() const { return state_.directory; }
   const SessionTable& sessions() const { return state_.sessions; }
   void change_settings(const Settings& settings);
   // Replaces Config::allow and closes sessions that are no longer allowed.

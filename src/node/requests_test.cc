@@ -18,7 +18,8 @@ class RequestsTest : public NodeTest {
         wire_.run(3s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
   }
   void send_request(std::uint64_t call, std::string_view text, Nanoseconds timeout = 10s) {
-    alice_->node->requests().send(wire_.now(), call, "bob", "sum", bytes_of(text), timeout);
+    alice_->node->requests().send(wire_.now(), call, "bob", "sum", bytes_of(text), timeout,
+                                  WhenUnserved::kWait);
   }
   // Dequeues Bob's pending requests.
   std::vector<ReceivedMessage> take_requests() {

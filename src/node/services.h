@@ -81,6 +81,22 @@ class ChannelAcl {
   ~ChannelAcl() = default;
 };
 
+/// Tracks which nodes subscribe to, or respond on, each channel.
+class ChannelDirectory {
+ public:
+  struct Listener {
+    Id id;
+    bool is_suspect = false;
+  };
+  /// Replaces this node's list. Returns false if it must be tried again later.
+  virtual bool advertise(Instant now, const std::vector<KcpStreamKey>& channels) = 0;
+  /// Returns the other members that advertise `channel` and have neither failed nor left.
+  virtual std::vector<Listener> listeners(const KcpStreamKey& channel) const = 0;
+
+ protected:
+  ~ChannelDirectory() = default;
+};
+
 /// Keeps revocations synchronized between nodes.
 class RevocationSync {
  public:
@@ -129,6 +145,7 @@ struct Services {
   SessionControl* session_control = nullptr;
   AdmissionPolicy* admission = nullptr;
   ChannelAcl* acl = nullptr;
+  ChannelDirectory* channels = nullptr;
   RevocationSync* revocations = nullptr;
   RegisteredPeers* registered = nullptr;
   ChangeObserver* observer = nullptr;

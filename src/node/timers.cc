@@ -12,6 +12,7 @@ std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   if (messaging_.take_freed_budget()) resume_blocked_senders(now);
   certificate_.finish_rotation(now);
   if (access_.pump(now)) messaging_.enforce_acl();
+  messaging_.pump(now);
   cluster_.pump(now);
   if (auto transmit = packets_.poll_device(now, slot)) return transmit;
   if (auto transmit = state_.out.poll_datagram(slot)) return transmit;
@@ -38,7 +39,7 @@ void Node::resume_blocked_senders(Instant now) {
     messaging_.handle_budget_freed(*session);
     handle_stream_events(now, *session);
   }
-  messaging_.messages().notify_writable();
+  messaging_.messages().resume(now);
 }
 
 void Node::handle_timeout(Instant now) {

@@ -173,6 +173,7 @@ void GossipCluster::pump(Instant now) {
     if (Session* session = session_for(now, id)) wake(*session);
   }
   while (auto event = gossip_->poll_event()) {
+    if (track_advertiser(*event)) continue;
     if (std::holds_alternative<swim::LeaveCompleted>(*event)) observer_->cluster_left(now);
     const auto* inner = std::get_if<swim::Event>(&*event);
     const bool has_joined = inner && std::holds_alternative<swim::Joined>(*inner);

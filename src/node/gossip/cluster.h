@@ -21,7 +21,7 @@ struct FrameKinds {
   void add(wire::FrameType type);
 };
 
-class GossipCluster : Component {
+class GossipCluster final : Component, public ChannelDirectory {
  public:
   GossipCluster(const NodeContext& node, const LocalIdentity& identity, const TrustStore& trust)
       : Component(node),
@@ -47,6 +47,11 @@ class GossipCluster : Component {
   // Leaves the cluster. swim::LeaveCompleted is emitted within 2 s.
   void leave(Instant now);
 
+  // --- ChannelDirectory (channel_directory.cc)
+
+  bool advertise(Instant now, const std::vector<KcpStreamKey>& channels) override;
+  std::vector<Listener> listeners(const KcpStreamKey& channel) const override;
+
   // --- node events
 
   void session_up(Instant now, const Session& session);
@@ -69,6 +74,8 @@ class GossipCluster : Component {
 
  private:
   MemberInfo to_public_member(const swim::MemberInfo& member) const;
+  // Returns true if the event was about a channel list.
+  bool track_advertiser(const swim::AgentEvent& event);
   void refresh_targets(Instant now);
   void drop_idle_sessions();
   Session* session_for(Instant now, const Id& id);
@@ -80,6 +87,7 @@ class GossipCluster : Component {
   const TrustStore& trust_;
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
+  std::set<std::string> advertisers_;  // members with a channel list in the store
 };
 
 }  // namespace ginnel::node

@@ -15,6 +15,20 @@ namespace ginnel::node {
 using wire::ControlType;
 using wire::MessageNack;
 
+namespace {
+
+Result<void, Channels::SendError> send_early(Channels& channels, const EarlyMessage& message) {
+  return message.batch ? channels.send(message.stream_key, message.batch)
+                       : channels.send(message.stream_key, message.id, message.data);
+}
+
+}  // namespace
+
+Error not_served_error(const std::string& peer, const std::string& channel) {
+  return {Errc::kNotServed, "no program on " + peer + " handles requests on channel " + channel,
+          "on that node, run: ginnel reply " + channel};
+}
+
 Error to_error(Channels::SendError error) {
   switch (error) {
     case Channels::SendError::kWouldBlock:
@@ -24,7 +38,8 @@ Error to_error(Channels::SendError error) {
     case Channels::SendError::kBadChannel:
       return {Errc::kUsage, "channel name must be 1 to 64 bytes", ""};
     case Channels::SendError::kTooManyStreams:
-      return {Errc::kWouldBlock, "too many channels to this peer (limit 64)", ""};
+      return {Errc::kWouldBlock, "64 channels to this peer have messages in flight",
+              "wait until it is writable"};
   }
   return {};
 }
@@ -34,12 +49,12 @@ Result<void, Error> Messages::send(Instant now, std::string_view peer, std::stri
   if (channel.empty() || channel.size() > wire::kChannelBytesMax) {
     return Fail(to_error(Channels::SendError::kBadChannel));
   }
+  if (data.size() > wire::kMessageBytesMax) return Fail(to_error(Channels::SendError::kTooLarge));
   const auto id = names_->resolve(peer);
   if (!id) {
     if (names_->is_unresolvable(peer)) return Fail(id.error());
     return queue_unresolved(now, peer, channel, data);
   }
-  if (*id == self_.id) return send_to_self(channel, data);
   const KcpStreamKey kcp_stream{KcpStreamKind::kMessages, std::string(channel)};
   if (auto rejection = acl_->check_stream(self_.id, *id, kcp_stream))
     return Fail(*std::move(rejection));
@@ -47,43 +62,73 @@ Result<void, Error> Messages::send(Instant now, std::string_view peer, std::stri
     mark_blocked(*id, kcp_stream);
     return Fail(to_error(Channels::SendError::kWouldBlock));
   }
-  Session* session = opener_->ensure_session(now, *id);
-  if (!session) return Fail(Error{Errc::kUnreachable, "no path to " + std::string(peer), ""});
-  return send_to(*session, kcp_stream, 0, data);
+  Session* session = *id == self_.id ? nullptr : opener_->ensure_session(now, *id);
+  if (!session && *id != self_.id)
+    return Fail(Error{Errc::kUnreachable, "no path to " + std::string(peer), ""});
+  const auto sent =
+      session ? send_to(*session, kcp_stream, 0, data) : send_to_self(kcp_stream, 0, data);
+  if (sent) return {};
+  if (!session || sent.error() == Channels::SendError::kTooManyStreams)
+    mark_blocked(*id, kcp_stream);
+  return Fail(to_error(sent.error()));
 }
 
-Result<void, Error> Messages::send_to(Session& session, const KcpStreamKey& kcp_stream,
-                                      std::uint64_t message_id, ConstBytes data) {
-  if (data.size() > wire::kMessageBytesMax) {
-    return Fail(to_error(Channels::SendError::kTooLarge));
-  }
+BatchPtr Messages::make_batch(std::uint64_t call, std::shared_ptr<const ByteVector> bytes) {
+  return {new OutgoingBatch{call, std::move(bytes)},
+          [settled = settled_](const OutgoingBatch* batch) {
+            settled->push_back(batch->call);
+            delete batch;
+          }};
+}
+
+void Messages::send_batch(Instant now, std::string_view peer, const KcpStreamKey& kcp_stream,
+                          BatchPtr batch) {
+  const std::uint64_t sequence = ids_.allocate();
+  PendingMessage message{std::string(peer), kcp_stream, {}, now + config_.resolve_timeout, 0,
+                         std::move(batch)};
+  if (!try_dispatch(now, sequence, message)) enqueue(sequence, std::move(message));
+}
+
+std::vector<Id> Messages::listeners(const KcpStreamKey& kcp_stream) const {
+  std::vector<Id> out;
+  for (const auto& listener : subscriptions_.listeners(kcp_stream)) out.push_back(listener.id);
+  return out;
+}
+
+void Messages::pump(Instant now) {
+  if (std::exchange(should_resume_, false)) resume(now);
+  for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
+  settled_->clear();
+}
+
+Result<void, Channels::SendError> Messages::send_to(Session& session,
+                                                    const KcpStreamKey& kcp_stream,
+                                                    std::uint64_t message_id, ConstBytes data,
+                                                    const BatchPtr& batch) {
   wake(session);
-  if (!session.is_ready() || !session.messages.early.empty()) {
-    return queue_early(session, kcp_stream, message_id, data);
+  if (session.is_ready() && session.messages.early.empty()) {
+    Channels& channels = *session.messages.channels;
+    return batch ? channels.send(kcp_stream, batch) : channels.send(kcp_stream, message_id, data);
   }
-  const auto sent = session.messages.channels->send(kcp_stream, message_id, data);
-  return sent ? Result<void, Error>{} : Fail(to_error(sent.error()));
+  const std::size_t size = batch ? batch->bytes->size() : data.size();
+  Result<void, Channels::SendError> queued = Fail(Channels::SendError::kWouldBlock);
+  if (session.messages.early.empty() ||
+      session.messages.early_bytes + size <= kChannelWindowBytes) {
+    queued = queue_early(session, {kcp_stream, message_id, to_vector(data), false, batch});
+  }
+  if (!queued && session.id) mark_blocked(*session.id, kcp_stream);
+  return queued;
 }
 
 // Retains a copy until the peer's HELLO confirms its epoch; see flush_early().
-Result<void, Error> Messages::queue_early(Session& session, const KcpStreamKey& kcp_stream,
-                                          std::uint64_t message_id, ConstBytes data) {
-  const bool fits = session.messages.early.empty() ||
-                    session.messages.early_bytes + data.size() <= kChannelWindowBytes;
-  if (!fits) {
-    if (session.id) mark_blocked(*session.id, kcp_stream);
-    return Fail(to_error(Channels::SendError::kWouldBlock));
-  }
-  bool in_streams = false;
+Result<void, Channels::SendError> Messages::queue_early(Session& session, EarlyMessage message) {
   if (session.messages.channels &&
       (session.messages.early.empty() || session.messages.early.back().enqueued)) {
-    const auto sent = session.messages.channels->send(kcp_stream, message_id, data);
-    if (!sent && session.id) mark_blocked(*session.id, kcp_stream);
-    if (!sent) return Fail(to_error(sent.error()));
-    in_streams = true;
+    if (auto sent = send_early(*session.messages.channels, message); !sent) return sent;
+    message.enqueued = true;
   }
-  session.messages.early.push_back({kcp_stream, message_id, to_vector(data), in_streams});
-  session.messages.early_bytes += data.size();
+  session.messages.early_bytes += message.size();
+  session.messages.early.push_back(std::move(message));
   if (!session.messages.channels) open_early_channels(session);
   return {};
 }
@@ -99,8 +144,7 @@ void Messages::open_early_channels(Session& session) {
   session.messages.channels = std::make_unique<Channels>(
       Channels::Options{.own_epoch = session.hello.own_epoch(), .peer_epoch = epoch}, budget_);
   for (EarlyMessage& message : session.messages.early) {
-    const auto sent = session.messages.channels->send(message.stream_key, message.id, message.data);
-    if (!sent) return;
+    if (!send_early(*session.messages.channels, message)) return;
     message.enqueued = true;
   }
 }
@@ -110,16 +154,11 @@ void Messages::open_early_channels(Session& session) {
 void Messages::flush_early(Session& session) {
   while (!session.messages.early.empty()) {
     const EarlyMessage& message = session.messages.early.front();
-    if (!message.enqueued) {
-      const auto sent =
-          session.messages.channels->send(message.stream_key, message.id, message.data);
-      if (!sent && sent.error() == Channels::SendError::kWouldBlock) return;
-      // The send can fail if too many channels are open.
-      if (!sent) report_undelivered(session, message, to_error(sent.error()));
-    }
-    session.messages.early_bytes -= message.data.size();
+    if (!message.enqueued && !send_early(*session.messages.channels, message)) return;
+    session.messages.early_bytes -= message.size();
     session.messages.early.pop_front();
   }
+  should_resume_ = has_pending();
   notify_writable();
 }
 
@@ -149,19 +188,22 @@ Result<void, Error> Messages::send_datagram(Instant now, std::string_view peer,
 
 void Messages::subscribe(std::string_view channel) {
   subscriptions_.add({KcpStreamKind::kMessages, std::string(channel)});
-  const bool has_loopback = std::ranges::any_of(
-      loopback_, [&](const auto& message) { return message.channel == channel; });
-  if (has_loopback) emit(MessageReady{self_.id, std::string(channel)});
 }
 
 void Messages::unsubscribe(std::string_view channel) {
-  subscriptions_.remove({KcpStreamKind::kMessages, std::string(channel)});
+  unsubscribe({KcpStreamKind::kMessages, std::string(channel)});
 }
 
-void Messages::subscribe_all() {
-  subscriptions_.add_all();
-  for (const LoopbackMessage& message : loopback_) emit(MessageReady{self_.id, message.channel});
+void Messages::unsubscribe(const KcpStreamKey& kcp_stream) {
+  subscriptions_.remove(kcp_stream);
+  if (subscriptions_.contains(kcp_stream)) return;
+  handle_no_listener(self_.id, kcp_stream);
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (session->id) handle_no_listener(*session->id, kcp_stream);
+  }
 }
+
+void Messages::subscribe_all() { subscriptions_.add_all(); }
 
 void Messages::handle_datagram(const Session& session, ConstBytes body) {
   const auto datagram = wire::parse_datagram(body);
@@ -174,13 +216,32 @@ void Messages::handle_datagram(const Session& session, ConstBytes body) {
 void Messages::handle_arrived(Session& session, const KcpStreamKey& kcp_stream) {
   if (drop_if_denied(session, kcp_stream)) return;
   if (subscriptions_.contains(kcp_stream)) return subscriptions_.notify(*session.id, kcp_stream);
-  // Notify the sender that there is no subscriber, but keep the message for a later one.
-  if (const auto head_id = session.messages.channels->peek(kcp_stream); head_id && *head_id != 0) {
-    session.messages.channels->send_control(
-        ControlType::kMessageNack,
-        wire::to_bytes(MessageNack{*head_id, MessageNack::Code::kNoSubscriber}));
-    wake(session);
+  handle_no_listener(*session.id, kcp_stream);
+}
+
+// Rejects requests and drops published messages. Other messages are kept for a later subscriber.
+void Messages::handle_no_listener(const Id& from, const KcpStreamKey& kcp_stream) {
+  while (const auto id = peek(from, kcp_stream)) {
+    const bool is_published = *id == wire::kPublishedMessageId;
+    if (!is_published) reject(from, *id, MessageNack::Code::kNoSubscriber);
+    if (!is_published && kcp_stream.kind != KcpStreamKind::kRequests) return;
+    (void)take(from, kcp_stream);
   }
+}
+
+// Without this, unread channels would eventually block all other traffic from the peer.
+bool Messages::evict_unsubscribed(Instant now, Session& session) {
+  for (const KcpStreamKey& kcp_stream : session.messages.channels->closed_channels()) {
+    if (!session.id || subscriptions_.contains(kcp_stream)) continue;
+    while (session.messages.channels->take(kcp_stream)) {
+    }
+    warn_rate_limited(
+        now, session, "E_LIMIT",
+        session.id->text() +
+            " sent messages on too many channels that have no subscriber; dropping the oldest");
+    return true;
+  }
+  return false;
 }
 
 // Flush queued messages before notifying the application, which would otherwise block again.
@@ -189,17 +250,54 @@ void Messages::handle_writable(Session& session, const KcpStreamKey& kcp_stream)
   if (session.id) mark_blocked(*session.id, kcp_stream);
 }
 
+std::optional<std::uint64_t> Messages::peek(const Id& from, const KcpStreamKey& kcp_stream) const {
+  if (from == self_.id) return loopback_.peek(kcp_stream);
+  const Session* session = find(from);
+  return session && session->has_streams() ? session->messages.channels->peek(kcp_stream)
+                                           : std::nullopt;
+}
+
 std::optional<ReceivedMessage> Messages::take(const Id& from, std::string_view channel) {
-  if (from == self_.id) return take_loopback(channel);
+  return take(from, {KcpStreamKind::kMessages, std::string(channel)});
+}
+
+std::optional<ReceivedMessage> Messages::take(const Id& from, const KcpStreamKey& kcp_stream) {
+  if (from == self_.id) {
+    should_resume_ = true;
+    return loopback_.take(kcp_stream);
+  }
   Session* session = find(from);
   if (!session || !session->messages.channels) return std::nullopt;
-  auto out = session->messages.channels->take(channel);
   wake(*session);
-  return out;
+  return session->messages.channels->take(kcp_stream);
+}
+
+ByteVector Messages::take_batch(const Id& from, std::string_view channel, std::size_t limit) {
+  const KcpStreamKey kcp_stream{KcpStreamKind::kMessages, std::string(channel)};
+  if (Session* session = find(from); session && session->has_streams()) {
+    wake(*session);
+    return session->messages.channels->take_batch(kcp_stream, limit);
+  }
+  ByteVector batch;
+  while (batch.size() < limit) {
+    const auto message = take(from, kcp_stream);
+    if (!message) break;
+    wire::append_message(batch, message->id, message->data);
+  }
+  return batch;
+}
+
+void Messages::reject(const Id& from, std::uint64_t message_id, MessageNack::Code code) {
+  const MessageNack nack{message_id, code};
+  if (from == self_.id) return handle_nack(from, nack);
+  Session* session = find(from);
+  if (message_id == 0 || !session || !session->messages.channels) return;
+  session->messages.channels->send_control(ControlType::kMessageNack, wire::to_bytes(nack));
+  wake(*session);
 }
 
 void Messages::acknowledge(const Id& from, std::uint64_t message_id) {
-  if (from == self_.id) return complete(message_id, {});
+  if (from == self_.id) return handle_ack(from, message_id);
   Session* session = find(from);
   if (message_id == 0 || !session || !session->messages.channels) return;
   session->messages.channels->acknowledge(message_id);
@@ -207,7 +305,7 @@ void Messages::acknowledge(const Id& from, std::uint64_t message_id) {
 }
 
 std::size_t Messages::outstanding() const {
-  std::size_t out = pending_bytes_.total_usage();
+  std::size_t out = pending_.bytes().total_usage();
   for (const auto& [handle, session] : sessions_.all()) {
     out += session->messages.early_bytes;
     if (session->messages.channels) out += session->messages.channels->outstanding();
@@ -217,29 +315,15 @@ std::size_t Messages::outstanding() const {
 
 // --- Loopback
 
-Result<void, Error> Messages::send_to_self(std::string_view channel, ConstBytes data,
-                                           std::uint64_t message_id) {
-  if (data.size() > wire::kMessageBytesMax) {
-    return Fail(to_error(Channels::SendError::kTooLarge));
-  }
-  const KcpStreamKey kcp_stream{KcpStreamKind::kMessages, std::string(channel)};
-  if (loopback_.size() >= kUnresolvedMax || !loopback_budget_.try_charge_receive(data.size())) {
-    mark_blocked(self_.id, kcp_stream);
-    return Fail(to_error(Channels::SendError::kWouldBlock));
-  }
-  loopback_.push_back({kcp_stream.channel, to_vector(data), message_id});
+Result<void, Channels::SendError> Messages::send_to_self(const KcpStreamKey& kcp_stream,
+                                                         std::uint64_t message_id, ConstBytes data,
+                                                         const BatchPtr& batch) {
+  ByteVector single;
+  if (!batch) wire::append_message(single, message_id, data);
+  if (!loopback_.push(kcp_stream, batch ? *batch->bytes : single))
+    return Fail(Channels::SendError::kWouldBlock);
   if (subscriptions_.contains(kcp_stream)) subscriptions_.notify(self_.id, kcp_stream);
   return {};
-}
-
-std::optional<ReceivedMessage> Messages::take_loopback(std::string_view channel) {
-  const auto it = std::ranges::find(loopback_, channel, &LoopbackMessage::channel);
-  if (it == loopback_.end()) return std::nullopt;
-  ReceivedMessage out{it->id, std::move(it->data)};
-  loopback_.erase(it);
-  loopback_budget_.release_receive(out.data.size());
-  notify_writable();
-  return out;
 }
 
 }  // namespace ginnel::node

@@ -5,6 +5,7 @@
 namespace ginnel::node {
 
 void Messaging::cancel(std::uint64_t call) {
+  router_.cancel(call);
   messages_.cancel(call);
   streams_.cancel(call);
 }
@@ -64,7 +65,11 @@ void Messaging::end_session(Session& session, const Error& reason) {
 void Messaging::handle_packet(Instant now, Session& session, wire::FrameType type,
                               ConstBytes body) {
   if (!session.has_streams()) return;
-  const auto handled = session.messages.channels->handle_kcp(now, type, body);
+  auto handled = session.messages.channels->handle_kcp(now, type, body);
+  if (!handled && handled.error() == Channels::Drop::kTooManyStreams &&
+      messages_.evict_unsubscribed(now, session)) {
+    handled = session.messages.channels->handle_kcp(now, type, body);
+  }
   if (!handled) ++sessions_.losses_of(session).kcp_packets;
 }
 
@@ -113,6 +118,12 @@ std::optional<Instant> Messaging::next_deadline(const Session& session) {
 
 // --- Events
 
+void Messaging::pump(Instant now) {
+  subscriptions_.advertise(now);
+  messages_.pump(now);
+  router_.pump(now);
+}
+
 void Messaging::resume(Instant now) {
   streams_.retry_pending_opens(now);
   messages_.resume(now);
@@ -134,15 +145,16 @@ void Messaging::handle_writable(Instant now, Session& session, const KcpStreamKe
 
 void Messaging::handle_control(Session& session, wire::ControlType type, ConstBytes body) {
   using wire::ControlType;
+  if (!session.id) return;
   switch (type) {
     case ControlType::kMessageAck:
       if (const auto ack = wire::parse_message_ack(body)) {
-        messages_.handle_ack(session, ack->message_id);
+        messages_.handle_ack(*session.id, ack->message_id);
       }
       return;
     case ControlType::kMessageNack:
       if (const auto nack = wire::parse_message_nack(body)) {
-        messages_.handle_nack(session, *nack);
+        messages_.handle_nack(*session.id, *nack);
       }
       return;
     case ControlType::kCancel:
@@ -211,6 +223,7 @@ void Messaging::handle_timeout(Instant now) {
   if (messages_.has_pending()) resume(now);
   messages_.handle_timeout(now);
   streams_.handle_timeout(now);
+  pump(now);
 }
 
 }  // namespace ginnel::node

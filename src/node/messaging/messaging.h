@@ -17,9 +17,10 @@ class Messaging : Component {
   Messaging(const NodeContext& node, std::uint64_t epoch)
       : Component(node),
         ids_(epoch),
-        subscriptions_(node),
-        messages_(node, ids_, subscriptions_, budget_),
-        requests_(node, subscriptions_, messages_),
+        subscriptions_(node, loopback_),
+        messages_(node, ids_, subscriptions_, loopback_, budget_),
+        router_(node, subscriptions_, messages_),
+        requests_(node, subscriptions_, messages_, router_),
         streams_(node, ids_, subscriptions_),
         pings_(node) {}
 
@@ -71,6 +72,8 @@ class Messaging : Component {
 
   // --- Events
 
+  // Completes deferred work. Call it before transmitting.
+  void pump(Instant now);
   // Call when a name resolves or a session is established.
   void resume(Instant now);
   // Terminates the streams and queued messages that a changed ACL denies.
@@ -89,7 +92,8 @@ class Messaging : Component {
   static void update_peer_timeout(Instant now, Session& session);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return earlier(messages_.next_timeout(), streams_.next_timeout());
+    return earlier(earlier(messages_.next_timeout(), streams_.next_timeout()),
+                   earlier(router_.next_timeout(), subscriptions_.next_timeout()));
   }
 
  private:
@@ -97,9 +101,11 @@ class Messaging : Component {
   void handle_peer_timeout(Session& session);
 
   MemoryBudget budget_{kNodeBudgetBytes};
+  Loopback loopback_{budget_};
   MessageIds ids_;
   Subscriptions subscriptions_;
   Messages messages_;
+  RequestRouter router_;
   Requests requests_;
   Streams streams_;
   Pings pings_;

@@ -1,8 +1,8 @@
 // The pending queue and acknowledged sends.
 //
-// A message waits in `pending_` if its peer is unresolved, or if it is an acknowledged send and the
-// window is full. Order is preserved per peer and channel. Once dispatched, an acknowledged send
-// stays in `acked_` until its ACK or deadline.
+// A message waits in `pending_` if its peer is unresolved, or if it is a batch or an acknowledged
+// send and the window is full. Order is preserved per peer and channel. Once dispatched, an
+// acknowledged send stays in `acked_` until its ACK or deadline.
 #include <algorithm>
 
 #include "base/assert.h"
@@ -17,51 +17,38 @@ namespace ginnel::node {
 
 // Maps all names of a known peer to the same key.
 std::string Messages::canonical_peer(std::string_view peer_text) const {
+  if (peer_text == kMasterAlias) return std::string(peer_text);  // may change while queued
   const auto id = names_->resolve(peer_text);
   return id ? id->text() : std::string(peer_text);
 }
 
 bool Messages::has_pending_for(std::string_view peer_text, const KcpStreamKey& kcp_stream) const {
   if (pending_.empty()) return false;
-  const std::string key = canonical_peer(peer_text);
-  return std::ranges::any_of(pending_, [&](const auto& entry) {
-    const PendingMessage& message = entry.second;
-    return message.kcp_stream == kcp_stream &&
-           (message.peer_text == peer_text || canonical_peer(message.peer_text) == key);
-  });
+  return pending_.contains(peer_text, kcp_stream) ||
+         pending_.contains(canonical_peer(peer_text), kcp_stream);
 }
 
 // Names the peer only if its own quota is the cause.
 Error Messages::queue_full_error(std::string_view peer_text, std::size_t bytes) const {
-  const bool is_global_limit =
-      acked_.is_within_peer_quota(peer_text) && pending_bytes_.within_owner_limit(peer_text, bytes);
+  const bool is_global_limit = acked_.is_within_peer_quota(peer_text) &&
+                               pending_.bytes().within_owner_limit(peer_text, bytes);
   const std::string target = is_global_limit ? "" : " for " + std::string(peer_text);
   return {Errc::kWouldBlock, "too many messages queued" + target, "wait for some to be delivered"};
 }
 
 void Messages::enqueue(std::uint64_t sequence, PendingMessage message) {
-  pending_bytes_.add(message.peer_text, message.data.size());
-  pending_.emplace(sequence, std::move(message));
-}
-
-void Messages::dequeue(std::uint64_t sequence) {
-  const auto it = pending_.find(sequence);
-  if (it == pending_.end()) return;
-  pending_bytes_.remove(it->second.peer_text, it->second.data.size());
-  pending_.erase(it);
+  message.peer_key = canonical_peer(message.peer_text);
+  pending_.push(sequence, std::move(message));
 }
 
 Result<void, Error> Messages::queue_unresolved(Instant now, std::string_view peer,
                                                std::string_view channel, ConstBytes data) {
-  if (data.size() > wire::kMessageBytesMax) {
-    return Fail(to_error(Channels::SendError::kTooLarge));
-  }
-  if (!pending_bytes_.has_capacity(peer, data.size()))
+  if (!pending_.bytes().has_capacity(peer, data.size()))
     return Fail(queue_full_error(peer, data.size()));
   std::size_t unresolved = 0;
   std::size_t bytes = 0;
-  for (const auto& [sequence, message] : pending_) {
-    if (!message.deadline) continue;
+  for (const auto& [sequence, message] : pending_.messages()) {
+    if (!message.deadline || message.batch) continue;
     ++unresolved;
     if (message.peer_text == peer && message.kcp_stream.channel == channel)
       bytes += message.data.size();
@@ -79,29 +66,25 @@ Result<void, Error> Messages::queue_unresolved(Instant now, std::string_view pee
 // --- Replies
 
 bool Messages::can_queue_reply(const PendingMessage& reply) const {
-  const auto count = std::ranges::count_if(pending_, [&](const auto& entry) {
-    return entry.second.reply_to != 0 && entry.second.peer_text == reply.peer_text;
-  });
-  return static_cast<std::size_t>(count) < kOpenRequestsPerPeerMax &&
-         pending_bytes_.has_capacity(reply.peer_text, reply.data.size());
+  // A well-behaved peer never awaits more replies than this.
+  return pending_.replies_to(reply.peer_text) <
+             (reply.batch ? kAckedSendsMax : kOpenRequestsPerPeerMax) &&
+         pending_.bytes().has_capacity(reply.peer_text, reply.data.size());
 }
 
 bool Messages::send_reply(Instant now, PendingMessage reply) {
   const std::uint64_t sequence = ids_.allocate();
-  if (!has_pending_for(reply.peer_text, reply.kcp_stream) && try_dispatch(now, sequence, reply))
-    return true;
+  if (try_dispatch(now, sequence, reply)) return true;
   if (!can_queue_reply(reply)) return false;
   enqueue(sequence, std::move(reply));
   return true;
 }
 
 void Messages::drop_replies_to(const Id& peer) {
-  const std::string text = peer.text();
-  std::vector<std::uint64_t> replies;
-  for (const auto& [sequence, message] : pending_) {
-    if (message.reply_to != 0 && message.peer_text == text) replies.push_back(sequence);
+  for (const std::uint64_t sequence : pending_.sequences_of(peer.text())) {
+    if (pending_.messages().at(sequence).kcp_stream.kind == KcpStreamKind::kReplies)
+      pending_.take(sequence);
   }
-  for (const std::uint64_t sequence : replies) dequeue(sequence);
 }
 
 // --- Acknowledged sends
@@ -121,77 +104,64 @@ void Messages::send_acked(Instant now, std::uint64_t call, const std::vector<std
 
 void Messages::start_send(Instant now, AckedSend send, ConstBytes data) {
   const std::string& peer = send.peer_text;
+  if (send.kcp_stream.channel.empty() || send.kcp_stream.channel.size() > wire::kChannelBytesMax) {
+    return emit_completion(send, to_error(Channels::SendError::kBadChannel));
+  }
   if (data.size() > wire::kMessageBytesMax) {
     return emit_completion(send, to_error(Channels::SendError::kTooLarge));
   }
-  if (!acked_.has_capacity(peer) || !pending_bytes_.has_capacity(peer, data.size())) {
+  if (!acked_.has_capacity(peer) || !pending_.bytes().has_capacity(peer, data.size())) {
     return emit_completion(send, queue_full_error(peer, data.size()));
   }
   const std::uint64_t id = ids_.allocate();
-  const bool must_queue = has_pending_for(send.peer_text, send.kcp_stream);
   PendingMessage message{send.peer_text, send.kcp_stream, to_vector(data), {}};
   acked_.add(id, std::move(send));
-  if (!must_queue && try_dispatch(now, id, message)) return;
+  if (try_dispatch(now, id, message)) return;
   enqueue(id, std::move(message));
 }
 
 // --- Dispatch
 
-// Passes the message to its channel or fails it. Returns false if it must stay queued.
+// Returns false if a new message must be queued.
 bool Messages::try_dispatch(Instant now, std::uint64_t sequence, const PendingMessage& message) {
-  AckedSend* acked = acked_.find(sequence);
+  return !has_pending_for(message.peer_text, message.kcp_stream) &&
+         dispatch(now, sequence, message) == PendingQueue::Outcome::kDone;
+}
+
+// Passes the message to its channel or fails it, unless it must wait.
+PendingQueue::Outcome Messages::dispatch(Instant now, std::uint64_t sequence,
+                                         const PendingMessage& message) {
+  using Outcome = PendingQueue::Outcome;
+  const KcpStreamKey& kcp_stream = message.kcp_stream;
   const auto id = names_->resolve(message.peer_text);
-  if (!id) {
-    // An unknown peer may register in time, but an ambiguous name stays ambiguous.
-    if (!acked || !names_->is_unresolvable(message.peer_text)) return false;
-    complete(sequence, id.error());
-    return true;
+  // An unknown peer may register in time, but an ambiguous name stays ambiguous.
+  if (!id && !names_->is_unresolvable(message.peer_text)) return Outcome::kPeerBlocked;
+  if (const auto error =
+          id ? acl_->check_stream(self_.id, *id, kcp_stream) : std::optional(id.error())) {
+    fail_pending(sequence, message, *error);
+    return Outcome::kDone;
   }
-  const bool is_to_self = acked && *id == self_.id;
-  if (is_to_self && message.peer_text == kMasterAlias && !acked->is_request()) {
-    if (!send_to_self(message.kcp_stream.channel, message.data, sequence)) return false;
-    acked->peer = *id;
-    return true;
-  }
-  if (is_to_self) {
-    complete(sequence, Error{Errc::kUsage, "a node cannot send this message to itself", ""});
-    return true;
-  }
-  if (const auto rejection = acl_->check_stream(self_.id, *id, message.kcp_stream)) {
-    if (!acked) {
-      emit_undelivered(
-          {*id, message.peer_text, message.kcp_stream.channel, message.data, false, *rejection});
-    }
-    complete(sequence, rejection);
-    return true;
-  }
-  Session* session = opener_->ensure_session(now, *id);
-  if (!session) return false;
+  const bool is_local = *id == self_.id;
+  Session* session = is_local ? nullptr : opener_->ensure_session(now, *id);
+  if (!session && !is_local) return Outcome::kPeerBlocked;
+  AckedSend* acked = acked_.find(sequence);
   const std::uint64_t message_id = acked ? sequence : message.reply_to;
-  const auto sent = send_to(*session, message.kcp_stream, message_id, message.data);
-  if (sent && acked) acked->peer = *id;
-  if (sent) return true;
-  if (sent.error().code == Errc::kWouldBlock || !acked) return false;
-  complete(sequence, sent.error());
-  return true;
+  const auto sent = session ? send_to(*session, kcp_stream, message_id, message.data, message.batch)
+                            : send_to_self(kcp_stream, message_id, message.data, message.batch);
+  if (!sent) {
+    return sent.error() == Channels::SendError::kTooManyStreams ? Outcome::kPeerBlocked
+                                                                : Outcome::kChannelBlocked;
+  }
+  if (acked) acked->peer = *id;
+  if (is_local && !subscriptions_.contains(kcp_stream)) handle_no_listener(*id, kcp_stream);
+  return Outcome::kDone;
 }
 
 void Messages::resume(Instant now) {
-  // Channels with an earlier message still queued, keyed by the caller's peer name and by Id.
-  std::set<std::pair<std::string_view, KcpStreamKey>> blocked_names;
-  std::set<std::pair<std::string, KcpStreamKey>> blocked_ids;
-  for (auto it = pending_.begin(); it != pending_.end();) {
-    const auto current = it++;
-    const PendingMessage& message = current->second;
-    if (blocked_names.contains({message.peer_text, message.kcp_stream})) continue;
-    const std::pair key(canonical_peer(message.peer_text), message.kcp_stream);
-    if (!blocked_ids.contains(key) && try_dispatch(now, current->first, message)) {
-      dequeue(current->first);
-      continue;
-    }
-    blocked_names.emplace(message.peer_text, message.kcp_stream);
-    blocked_ids.insert(key);
-  }
+  pending_.regroup([&](const std::string& peer) { return canonical_peer(peer); });
+  pending_.drain([&](std::uint64_t sequence, const PendingMessage& message) {
+    return dispatch(now, sequence, message);
+  });
   notify_writable();
 }
 
@@ -221,23 +191,26 @@ void Messages::notify_writable() {
 
 // --- Completion
 
-void Messages::complete(std::uint64_t message_id, std::optional<Error> error) {
-  if (const auto send = acked_.take(message_id)) emit_completion(*send, std::move(error));
+void Messages::complete(std::uint64_t message_id, std::optional<Error> error, bool was_rejected) {
+  if (const auto send = acked_.take(message_id))
+    emit_completion(*send, std::move(error), was_rejected);
 }
 
-void Messages::emit_completion(const AckedSend& send, std::optional<Error> error) {
+void Messages::emit_completion(const AckedSend& send, std::optional<Error> error,
+                               bool was_rejected) {
   const Id peer = send.peer.value_or(Id{});
   if (!send.is_request()) {
     return emit(AckCompleted{send.call, peer, send.peer_text, std::move(error)});
   }
   GINNEL_ASSERT(error);  // the Requests class reports successful replies
-  emit(RequestCompleted{send.call, peer, send.peer_text, Fail(*std::move(error))});
+  request_observer_->handle_outcome({send.call, peer, send.peer_text, Fail(*std::move(error))},
+                                    was_rejected);
 }
 
 // Only the addressee may respond, since IDs are guessable.
-AckedSend* Messages::find_send_to(const Session& session, std::uint64_t message_id) {
+AckedSend* Messages::find_send_to(const Id& peer, std::uint64_t message_id) {
   AckedSend* send = acked_.find(message_id);
-  return send && send->peer && send->peer == session.id ? send : nullptr;
+  return send && send->peer == peer ? send : nullptr;
 }
 
 std::optional<AckedSend> Messages::take_request(const Id& from, std::uint64_t id) {
@@ -247,15 +220,24 @@ std::optional<AckedSend> Messages::take_request(const Id& from, std::uint64_t id
 }
 
 // A request completes with its reply, not with the ACK.
-void Messages::handle_ack(const Session& session, std::uint64_t message_id) {
-  const AckedSend* send = find_send_to(session, message_id);
+void Messages::handle_ack(const Id& from, std::uint64_t message_id) {
+  const AckedSend* send = find_send_to(from, message_id);
   if (send && !send->is_request()) complete(message_id, {});
 }
 
-void Messages::handle_nack(const Session& session, const wire::MessageNack& message) {
-  AckedSend* send = find_send_to(session, message.message_id);
+void Messages::handle_nack(const Id& from, const wire::MessageNack& message) {
+  AckedSend* send = find_send_to(from, message.message_id);
   if (!send) return;
+  if (message.code == wire::MessageNack::Code::kHandlerFailed) {
+    return complete(
+        message.message_id,
+        Error{Errc::kReplyFailed, "the message handler on " + send->peer_text + " failed", ""});
+  }
   if (message.code == wire::MessageNack::Code::kNoSubscriber) {
+    if (send->is_request()) {
+      return complete(message.message_id,
+                      not_served_error(send->peer_text, send->kcp_stream.channel), true);
+    }
     if (std::exchange(send->no_subscriber, true)) return;  // a subscriber may still appear
     return emit(AwaitingListener{send->call, send->peer_text, send->kcp_stream.channel});
   }
@@ -263,7 +245,7 @@ void Messages::handle_nack(const Session& session, const wire::MessageNack& mess
     const std::string& name = send->peer_text;
     const std::string text =
         "the access rules on " + name + " deny channel/" + send->kcp_stream.channel;
-    return complete(message.message_id, Error{Errc::kDenied, text, "ginnel why " + name});
+    return complete(message.message_id, Error{Errc::kDenied, text, "ginnel why " + name}, true);
   }
   complete(message.message_id, Error{Errc::kDenied, "the receiver rejected the message", ""});
 }
@@ -280,13 +262,9 @@ void Messages::fail_unanswered(const Session& session, const Error& reason) {
 // delivered later.
 void Messages::cancel_delivery(std::uint64_t message_id) {
   const AckedSend& send = *acked_.find(message_id);
-  dequeue(message_id);
-  if (send.peer == self_.id) {
-    std::erase_if(loopback_, [&](const LoopbackMessage& message) {
-      if (message.id == message_id) loopback_budget_.release_receive(message.data.size());
-      return message.id == message_id;
-    });
-  }
+  pending_.take(message_id);
+  should_resume_ = true;  // the next message may fit
+  if (send.peer == self_.id) (void)loopback_.take(send.kcp_stream, message_id);
   Session* session = send.peer ? find(*send.peer) : nullptr;
   if (!session || !session->messages.channels) return;
   session->messages.channels->send_control(wire::ControlType::kCancel,
@@ -329,32 +307,28 @@ void Messages::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> Messages::next_timeout() const {
-  std::optional<Instant> out = acked_.next_timeout();
-  for (const auto& [sequence, message] : pending_) out = earlier(out, message.deadline);
-  return out;
+  return earlier(acked_.next_timeout(), pending_.next_timeout());
 }
 
 void Messages::expire_pending(Instant now) {
-  for (auto it = pending_.begin(); it != pending_.end();) {
-    const auto current = it++;
-    const PendingMessage& message = current->second;
-    if (!message.deadline || *message.deadline > now) continue;
+  while (const auto sequence = pending_.take_expired(now)) {
+    PendingMessage message = *pending_.take(*sequence);
     const auto id = names_->resolve(message.peer_text);
-    Error reason{Errc::kUnreachable, "no path to " + message.peer_text, ""};
-    if (!id) reason = id.error();
-    emit_undelivered({id ? *id : Id(), message.peer_text, message.kcp_stream.channel, message.data,
-                      false, std::move(reason)});
-    dequeue(current->first);
+    if (id && (*id == self_.id || find(*id))) {
+      // It only waits for window space, which is not an error while the peer is alive.
+      message.deadline = now + std::max<Nanoseconds>(config_.resolve_timeout, 1s);
+      pending_.push(*sequence, std::move(message));
+      continue;
+    }
+    fail_pending(
+        *sequence, message,
+        id ? Error{Errc::kUnreachable, "no path to " + message.peer_text, ""} : id.error());
   }
 }
 
 Error Messages::timeout_error(const AckedSend& send) const {
   const std::string& name = send.peer_text;
   const std::string& channel = send.kcp_stream.channel;
-  if (send.no_subscriber && send.is_request()) {
-    return {Errc::kNotServed, "no program on " + name + " handles requests on channel " + channel,
-            "on that node, run: ginnel reply " + channel};
-  }
   if (send.no_subscriber) {
     return {Errc::kNoSubscriber, "no program on " + name + " is subscribed to channel " + channel,
             "on that node, run: ginnel sub " + channel};

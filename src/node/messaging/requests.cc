@@ -7,14 +7,15 @@ namespace ginnel::node {
 using wire::ReplyCode;
 
 void Requests::send(Instant now, std::uint64_t call, std::string_view peer,
-                    std::string_view channel, ConstBytes data, Nanoseconds timeout) {
-  messages_.start_send(now,
-                       {.call = call,
-                        .peer_text = std::string(peer),
-                        .peer = {},
-                        .kcp_stream = {KcpStreamKind::kRequests, std::string(channel)},
-                        .deadline = now + timeout},
-                       data);
+                    std::string_view channel, ConstBytes data, Nanoseconds timeout,
+                    WhenUnserved unserved) {
+  router_.send(now,
+               {.call = call,
+                .peer_text = std::string(peer),
+                .peer = {},
+                .kcp_stream = {KcpStreamKind::kRequests, std::string(channel)},
+                .deadline = now + timeout},
+               data, unserved);
 }
 
 void Requests::subscribe(std::string_view channel) {
@@ -22,7 +23,7 @@ void Requests::subscribe(std::string_view channel) {
 }
 
 void Requests::unsubscribe(std::string_view channel) {
-  subscriptions_.remove({KcpStreamKind::kRequests, std::string(channel)});
+  messages_.unsubscribe({KcpStreamKind::kRequests, std::string(channel)});
 }
 
 bool Requests::has_capacity(const Id& from) const {
@@ -33,10 +34,8 @@ bool Requests::has_capacity(const Id& from) const {
 }
 
 std::optional<ReceivedMessage> Requests::take(const Id& from, std::string_view channel) {
-  Session* session = find(from);
-  if (!session || !session->messages.channels || !has_capacity(from)) return std::nullopt;
-  auto out = session->messages.channels->take({KcpStreamKind::kRequests, std::string(channel)});
-  wake(*session);
+  if (!has_capacity(from)) return std::nullopt;
+  auto out = messages_.take(from, {KcpStreamKind::kRequests, std::string(channel)});
   if (out) open_.emplace(RequestKey{from, out->id}, std::string(channel));
   return out;
 }
@@ -44,7 +43,7 @@ std::optional<ReceivedMessage> Requests::take(const Id& from, std::string_view c
 Result<void, Error> Requests::reply(Instant now, const Id& from, std::uint64_t request,
                                     ReplyCode code, ConstBytes data) {
   const auto open = open_.find({from, request});
-  if (open == open_.end() || !find(from)) {
+  if (open == open_.end() || (from != self_.id && !find(from))) {
     return Fail(Error{Errc::kClosed, "the requester is no longer waiting for this reply", ""});
   }
   if (data.size() >= wire::kMessageBytesMax) {
@@ -53,14 +52,38 @@ Result<void, Error> Requests::reply(Instant now, const Id& from, std::uint64_t r
   PendingMessage reply{from.text(), {KcpStreamKind::kReplies, open->second}, {}, {}, request};
   reply.data.push_back(static_cast<std::byte>(code));
   reply.data.insert(reply.data.end(), data.begin(), data.end());
-  if (!messages_.send_reply(now, std::move(reply))) {
+  if (!send_reply(now, from, std::move(reply))) {
     return Fail(Error{Errc::kWouldBlock, "too many messages queued", "retry later"});
   }
-  // Freeing a slot may unblock queued requests.
-  const bool was_full = !has_capacity(from);
-  open_.erase(open);
-  if (was_full) subscriptions_.notify_queued(KcpStreamKind::kRequests);
+  close({from, request});
   return {};
+}
+
+void Requests::reply(Instant now, const Id& from, BatchPtr batch) {
+  ConstBytes bytes = *batch->bytes;
+  const wire::MessageView message = *wire::pop_message(bytes);
+  const auto open = open_.find({from, message.id});
+  if (open == open_.end()) return;
+  if (from == self_.id) {
+    complete(from, {message.id, to_vector(message.data)});
+  } else {
+    (void)messages_.send_reply(
+        now, {from.text(), {KcpStreamKind::kReplies, open->second}, {}, {}, 0, std::move(batch)});
+  }
+  close({from, message.id});
+}
+
+bool Requests::send_reply(Instant now, const Id& to, PendingMessage message) {
+  if (to != self_.id) return messages_.send_reply(now, std::move(message));
+  complete(to, {message.reply_to, std::move(message.data)});
+  return true;
+}
+
+// Freeing a slot may unblock queued requests.
+void Requests::close(const RequestKey& request) {
+  const bool was_full = !has_capacity(request.from);
+  open_.erase(request);
+  if (was_full) subscriptions_.notify_queued(KcpStreamKind::kRequests);
 }
 
 void Requests::handle_replies(Session& session, const KcpStreamKey& kcp_stream) {
@@ -76,12 +99,16 @@ void Requests::complete(const Id& from, ReceivedMessage reply) {
       reply.data.empty() ? ReplyCode::kFailed : static_cast<ReplyCode>(reply.data.front());
   const std::string& name = send->peer_text;
   const auto fail = [&](Errc error, std::string text) {
-    emit(RequestCompleted{send->call, from, name, Fail(Error{error, std::move(text), ""})});
+    router_.handle_outcome({send->call, from, name, Fail(Error{error, std::move(text), ""})},
+                           false);
   };
   switch (code) {
     case ReplyCode::kOk:
       reply.data.erase(reply.data.begin());
-      return emit(RequestCompleted{send->call, from, name, std::move(reply.data)});
+      return router_.handle_outcome({send->call, from, name, std::move(reply.data)}, false);
+    case ReplyCode::kNotServed:
+      return router_.handle_outcome(
+          {send->call, from, name, Fail(not_served_error(name, send->kcp_stream.channel))}, true);
     case ReplyCode::kDenied: return fail(Errc::kDenied, name + " denied the request");
     default: return fail(Errc::kReplyFailed, "the request handler on " + name + " failed");
   }

@@ -1,7 +1,7 @@
 // Request/reply on top of Messages. A request is sent like an acknowledged message, on a kRequests
 // KCP stream; its reply carries the same ID on a kReplies stream. Late replies are ignored.
 #pragma once
-#include "node/messaging/messages.h"
+#include "node/messaging/request_router.h"
 
 namespace ginnel::node {
 
@@ -14,13 +14,14 @@ inline constexpr std::size_t kOpenRequestsPerPeerMax = kOpenRequestsMax / 4;
 
 class Requests : Component {
  public:
-  Requests(const NodeContext& node, Subscriptions& subscriptions, Messages& messages)
-      : Component(node), subscriptions_(subscriptions), messages_(messages) {}
+  Requests(const NodeContext& node, Subscriptions& subscriptions, Messages& messages,
+           RequestRouter& router)
+      : Component(node), subscriptions_(subscriptions), messages_(messages), router_(router) {}
 
   // Emits one RequestCompleted, tagged with `call`, within `timeout`. At most one remote handler
-  // receives the request.
+  // receives the request. `peer` may be this node or kAnyAlias.
   void send(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
-            ConstBytes data, Nanoseconds timeout);
+            ConstBytes data, Nanoseconds timeout, WhenUnserved unserved = WhenUnserved::kFail);
   // RequestReady is emitted only for subscribed channels.
   void subscribe(std::string_view channel);
   void unsubscribe(std::string_view channel);
@@ -29,6 +30,8 @@ class Requests : Component {
   // Errors: kWouldBlock and kTooLarge (the request stays open), kClosed (the requester is gone).
   Result<void, Error> reply(Instant now, const Id& from, std::uint64_t request,
                             wire::ReplyCode code, ConstBytes data);
+  // Sends a batch that holds one encoded reply. It is dropped if the requester is gone.
+  void reply(Instant now, const Id& from, BatchPtr batch);
 
   // --- Node events
 
@@ -43,10 +46,13 @@ class Requests : Component {
     friend auto operator<=>(const RequestKey&, const RequestKey&) = default;
   };
   bool has_capacity(const Id& from) const;
+  bool send_reply(Instant now, const Id& to, PendingMessage message);
+  void close(const RequestKey& request);
   void complete(const Id& from, ReceivedMessage reply);
 
   Subscriptions& subscriptions_;
   Messages& messages_;
+  RequestRouter& router_;
   std::map<RequestKey, std::string> open_;  // maps to the channel name
 };
 

@@ -1,15 +1,20 @@
-// Reference-counted application subscriptions, by kind and channel.
+// Reference-counted application subscriptions, by kind and channel, and those of other nodes.
 #pragma once
 #include <map>
 
 #include "node/component.h"
-#include "node/messaging/channels/channels.h"
+#include "node/messaging/loopback.h"
 
 namespace ginnel::node {
 
 class Subscriptions : Component {
  public:
-  explicit Subscriptions(const NodeContext& node) : Component(node) {}
+  Subscriptions(const NodeContext& node, const Loopback& loopback)
+      : Component(node),
+        admission_(node.services.admission),
+        acl_(node.services.acl),
+        channels_(node.services.channels),
+        loopback_(loopback) {}
 
   // Immediately emits events for matching messages that are already queued.
   void add(const KcpStreamKey& kcp_stream);
@@ -27,7 +32,19 @@ class Subscriptions : Component {
   // Calls notify() for all subscribed channels of this kind with queued messages.
   void notify_queued(KcpStreamKind kind);
 
+  // Returns the live nodes, including this one, that listen on the channel and may be sent to.
+  std::vector<ChannelDirectory::Listener> listeners(const KcpStreamKey& kcp_stream) const;
+  // Advertises changed subscriptions, at a limited rate.
+  void advertise(Instant now);
+  std::optional<Instant> next_timeout() const { return quiet_until_; }
+
  private:
+  Service<AdmissionPolicy> admission_;
+  Service<ChannelAcl> acl_;
+  Service<ChannelDirectory> channels_;
+  const Loopback& loopback_;
+  bool has_changed_ = false;  // since the last advertisement
+  std::optional<Instant> quiet_until_;
   std::map<KcpStreamKey, std::uint32_t> counts_;
   std::uint32_t wildcard_count_ = 0;
 };

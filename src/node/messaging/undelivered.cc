@@ -27,16 +27,56 @@ void Messages::emit_undelivered(Undelivered message) {
   emit(std::move(message));
 }
 
+void Messages::emit_undelivered(Undelivered report, const OutgoingBatch& batch) {
+  report.call = batch.call;
+  ConstBytes rest = *batch.bytes;
+  while (const auto message = wire::pop_message(rest)) {
+    report.data = to_vector(message->data);
+    emit_undelivered(report);
+  }
+}
+
+void Messages::fail_pending(std::uint64_t sequence, const PendingMessage& message,
+                            const Error& reason) {
+  if (acked_.find(sequence)) return complete(sequence, reason);
+  if (message.kcp_stream.kind != KcpStreamKind::kMessages) return;
+  Undelivered report{names_->resolve(message.peer_text).value_or(Id()),
+                     message.peer_text,
+                     message.kcp_stream.channel,
+                     message.data,
+                     false,
+                     reason};
+  if (message.batch) return emit_undelivered(std::move(report), *message.batch);
+  emit_undelivered(std::move(report));
+}
+
+// Otherwise a backlog would fail one window at a time, each after another Config::retain.
+void Messages::fail_pending_batches(const Session& session, const Error& reason) {
+  if (!session.id || find(*session.id) != &session) return;
+  for (const std::uint64_t sequence : pending_.sequences_of(session.id->text())) {
+    if (pending_.messages().at(sequence).batch)
+      fail_pending(sequence, *pending_.take(sequence), reason);
+  }
+}
+
 void Messages::report_undelivered(const Session& session, AbandonedMessage abandoned,
                                   const Error& reason) {
   if (abandoned.kcp_stream.kind != KcpStreamKind::kMessages || abandoned.message.id != 0) return;
   const Id peer = session.id.value_or(Id());
   emit_undelivered({peer, peer.text(), abandoned.kcp_stream.channel,
-                    std::move(abandoned.message.data), abandoned.message.sent, reason});
+                    std::move(abandoned.message.data), abandoned.message.sent, reason,
+                    abandoned.message.call});
 }
 
 void Messages::report_undelivered(const Session& session, const EarlyMessage& message,
                                   const Error& reason) {
+  if (message.stream_key.kind == KcpStreamKind::kReplies) return;
+  if (message.batch) {
+    const Id peer = session.id.value_or(Id());
+    return emit_undelivered(
+        {peer, peer.text(), message.stream_key.channel, {}, message.enqueued, reason},
+        *message.batch);
+  }
   if (message.id != 0) return complete(message.id, reason);
   report_undelivered(session, {message.stream_key, {0, message.data, message.enqueued}}, reason);
 }
@@ -57,6 +97,7 @@ void Messages::fail_early(Session& session, const Error& reason) {
   for (const EarlyMessage& message : std::exchange(session.messages.early, {})) {
     report_undelivered(session, message, reason);
   }
+  fail_pending_batches(session, reason);
 }
 
 void Messages::handle_peer_timeout(Session& session, const Error& reason) {
@@ -80,6 +121,7 @@ void Messages::handle_peer_timeout(Session& session, const Error& reason) {
     if (message.id == 0) report_undelivered(session, message, reason);
   }
   session.messages.early_bytes = 0;
+  fail_pending_batches(session, reason);
 }
 
 }  // namespace ginnel::node

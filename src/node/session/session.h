@@ -35,6 +35,8 @@ struct EarlyMessage {
   std::uint64_t id = 0;  // 0 if no ACK is wanted
   ByteVector data;
   bool enqueued = false;  // already queued under the presumed epoch
+  BatchPtr batch = {};    // replaces `id` and `data`
+  std::size_t size() const { return batch ? batch->bytes->size() : data.size(); }
 };
 
 // Returns true if the rejection lasts until an operator intervenes.

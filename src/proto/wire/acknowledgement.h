@@ -27,10 +27,11 @@ struct MessageNack {
   static constexpr ControlType kControlType = ControlType::kMessageNack;
   static constexpr std::size_t kBytesMax = 9;
   enum class Code : std::uint8_t {
-    kNoSubscriber = 1,  // no subscriber before the deadline
+    kNoSubscriber = 1,  // final for a request; a message waits for a subscriber
     kRejected = 2,
     kTooLarge = 3,  // too large for the receiver
     kStopping = 4,  // the receiver is shutting down
+    kHandlerFailed = 5,
   };
 
   std::uint64_t message_id = 0;

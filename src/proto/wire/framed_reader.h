@@ -64,6 +64,11 @@ class FramedReader {
     header_size_ = 0;
     return out;
   }
+  // Provides the buffer for the next body. Call it before any of that body has been fed.
+  void reuse(ByteVector body) {
+    body_ = std::move(body);
+    body_.clear();
+  }
   // The fatal parse error, if any.
   std::optional<Drop> drop() const { return drop_; }
   bool failed() const { return drop_.has_value(); }

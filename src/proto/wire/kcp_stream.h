@@ -17,6 +17,8 @@ inline constexpr std::size_t kMessageBytesMax = std::size_t{16} << 20;
 inline constexpr std::size_t kMessageHeaderBytes = 12;
 inline constexpr std::uint8_t kPriorityMax = 7;  // lowest priority
 inline constexpr std::uint32_t kControlKcpStream = 0;
+// Marks a published message, which is neither acknowledged nor kept for a later subscriber.
+inline constexpr std::uint64_t kPublishedMessageId = ~std::uint64_t{0};
 
 struct KcpStreamOpen {
   enum class Kind : std::uint8_t {
@@ -53,9 +55,10 @@ void encode(const MessageHeader& header, Writer& w);
 
 // The first byte of a reply's data.
 enum class ReplyCode : std::uint8_t {
-  kOk = 0,      // the response follows
-  kFailed = 1,  // the handler failed
-  kDenied = 2,  // the handler denied the request
+  kOk = 0,         // the response follows
+  kFailed = 1,     // the handler failed
+  kDenied = 2,     // the handler denied the request
+  kNotServed = 3,  // the responder went away without handling it
 };
 
 using MessageReader = FramedReader<MessageHeader>;
@@ -67,6 +70,7 @@ class KcpStreamReader {
   std::size_t feed(ConstBytes bytes);
   bool ready() const { return messages_.ready(); }
   MessageReader::Message take() { return messages_.take(); }
+  void reuse(ByteVector body) { messages_.reuse(std::move(body)); }
   std::size_t bytes_needed() const {
     if (failed()) return 0;
     return is_open() ? messages_.bytes_needed() : pending_open_->reader.bytes_needed();

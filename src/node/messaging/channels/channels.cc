@@ -30,7 +30,8 @@ KcpSendStream* Channels::find_stream(const KcpStreamKey& key) const {
 KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   if (KcpSendStream* existing = find_stream(key)) return existing;
   const std::size_t channel_count = out_.size() - byte_stream_count_;
-  if (key.is_stream() ? byte_stream_count_ >= kStreamsMax : channel_count >= kChannelsMax)
+  if (key.is_stream() ? byte_stream_count_ >= kStreamsMax
+                      : channel_count >= kChannelsMax && !close_idle_channel())
     return nullptr;
   invalidate_caches();
   if (key.is_stream()) ++byte_stream_count_;
@@ -43,22 +44,46 @@ KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   return out_.emplace(number, std::move(kcp_stream)).first->second.get();
 }
 
-Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, std::uint64_t id,
-                                                 ConstBytes data) {
+bool Channels::close_idle_channel() {
+  const auto idle = std::ranges::find_if(out_, [](const auto& entry) {
+    return !entry.second->key().is_stream() && entry.second->is_idle();
+  });
+  awaits_idle_channel_ = idle == out_.end();
+  if (!awaits_idle_channel_) reset_stream(idle->first);
+  return !awaits_idle_channel_;
+}
+
+void Channels::emit_writable(const KcpSendStream& kcp_stream) {
+  if (!kcp_stream.key().is_stream()) awaits_idle_channel_ = false;
+  events_.push_back(KcpStreamWritable{kcp_stream.key()});
+}
+
+Result<void, Channels::SendError> Channels::push(const KcpStreamKey& key, std::size_t size,
+                                                 const auto&... message) {
   if (key.channel.empty() || key.channel.size() > wire::kChannelBytesMax) {
     return Fail(SendError::kBadChannel);
   }
-  if (data.size() > wire::kMessageBytesMax) return Fail(SendError::kTooLarge);
-  KcpSendStream* kcp_stream = find_or_open_stream(key);
+  if (size > kLargestMessageBytes) return Fail(SendError::kTooLarge);
+  // While a channel waits for a stream, the others pause. Otherwise none might ever become idle.
+  const bool is_paused = awaits_idle_channel_ && !key.is_stream();
+  KcpSendStream* kcp_stream = is_paused ? nullptr : find_or_open_stream(key);
   if (!kcp_stream) return Fail(SendError::kTooManyStreams);
+  invalidate_caches();
+  if (kcp_stream->can_accept(size) && kcp_stream->push(message...)) return {};
+  kcp_stream->mark_blocked(size);
+  return Fail(SendError::kWouldBlock);
+}
+
+Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, std::uint64_t id,
+                                                 ConstBytes data) {
   std::array<std::byte, wire::kMessageHeaderBytes> header{};
   Writer w(header);
   encode(wire::MessageHeader{static_cast<std::uint32_t>(data.size()), id}, w);
-  const std::size_t size = header.size() + data.size();
-  invalidate_caches();
-  if (kcp_stream->can_accept(size) && kcp_stream->push(id, header, data)) return {};
-  kcp_stream->mark_blocked(size);
-  return Fail(SendError::kWouldBlock);
+  return push(key, header.size() + data.size(), header, data);
+}
+
+Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, const BatchPtr& batch) {
+  return push(key, batch->bytes->size(), batch);
 }
 
 bool Channels::open_stream(const KcpStreamKey& key) { return find_or_open_stream(key) != nullptr; }
@@ -103,7 +128,7 @@ bool Channels::send_control(wire::ControlType type, ConstBytes body) {
   Writer(header).u8(static_cast<std::uint8_t>(type)).u32le(static_cast<std::uint32_t>(body.size()));
   const std::size_t limit = kControlWindowBytes + (uses_ack_reserve(type) ? kAckReserveBytes : 0);
   if (control_outstanding() + header.size() + body.size() > limit) return false;
-  return control().out.push(0, header, body);
+  return control().out.push(header, body);
 }
 
 Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, ConstBytes body) {
@@ -137,7 +162,9 @@ Result<void, Channels::Drop> Channels::handle_ack_packet(Instant now,
   kcp_stream.set_path(permit_ ? permit_->bdp_bytes : congestion().cwnd(), permit_.has_value());
   if (!is_control) kcp_stream.set_bulk_packet_bytes(frame_bytes_ - kFramePrefixBytes);
   kcp_stream.pump();
-  if (kcp_stream.take_writable()) events_.push_back(KcpStreamWritable{kcp_stream.key()});
+  const bool is_idle_channel = !is_control && !kcp_stream.key().is_stream() && kcp_stream.is_idle();
+  if (kcp_stream.take_writable() || (awaits_idle_channel_ && is_idle_channel))
+    emit_writable(kcp_stream);
   if (kcp_stream.is_drained()) {
     events_.push_back(KcpStreamDrained{kcp_stream.key()});
     reset_stream(kcp_stream.number());
@@ -154,7 +181,7 @@ std::vector<AbandonedMessage> Channels::abandon_unacked() {
       out.push_back({kcp_stream->key(), std::move(message)});
     (void)send_control(wire::ControlType::kKcpStreamReset,
                        wire::to_bytes(wire::KcpStreamReset{number}));
-    if (kcp_stream->is_blocked()) events_.push_back(KcpStreamWritable{kcp_stream->key()});
+    if (kcp_stream->is_blocked() || awaits_idle_channel_) emit_writable(*kcp_stream);
     out_by_key_.erase(kcp_stream->key());
   }
   std::erase_if(out_,
@@ -204,7 +231,7 @@ void Channels::handle_budget_freed() {
     if (kcp_stream.is_ready()) after_receive(kcp_stream);  // O(streams)
   });
   for (auto& [number, kcp_stream] : out_) {
-    if (kcp_stream->take_writable()) events_.push_back(KcpStreamWritable{kcp_stream->key()});
+    if (kcp_stream->take_writable()) emit_writable(*kcp_stream);
   }
 }
 

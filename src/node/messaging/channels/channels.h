@@ -32,7 +32,8 @@ namespace ginnel::node {
 
 class FallbackCongestionControl;
 
-// Per direction, excluding the control stream.
+// KCP streams for channels, per direction. A further channel replaces an idle one, or waits for
+// one.
 inline constexpr std::size_t kChannelsMax = 64;
 // Byte streams between two nodes, opened by either side, in addition to kChannelsMax.
 inline constexpr std::size_t kStreamsMax = 256;
@@ -112,10 +113,10 @@ class Channels {
     bool is_tcp = false;
   };
   enum class SendError : std::uint8_t {
-    kWouldBlock,  // wait for KcpStreamWritable
-    kTooLarge,    // exceeds kMessageBytesMax
-    kBadChannel,  // the name is empty or longer than 64 bytes
-    kTooManyStreams,
+    kWouldBlock,      // wait for KcpStreamWritable
+    kTooLarge,        // exceeds kMessageBytesMax
+    kBadChannel,      // the name is empty or longer than 64 bytes
+    kTooManyStreams,  // all are busy; wait for any KcpStreamWritable
   };
   enum class Drop : std::uint8_t {
     kMalformed,      // not a KCP packet
@@ -135,6 +136,7 @@ class Channels {
   Result<void, SendError> send(std::string_view channel, std::uint64_t id, ConstBytes data) {
     return send({KcpStreamKind::kMessages, std::string(channel)}, id, data);
   }
+  Result<void, SendError> send(const KcpStreamKey& key, const BatchPtr& batch);
   // Opens our direction of a byte stream. Returns false at kStreamsMax.
   bool open_stream(const KcpStreamKey& key);
   // Emits KcpStreamDrained once all data is acknowledged.
@@ -188,6 +190,10 @@ class Channels {
   std::optional<ReceivedMessage> take(std::string_view channel) {
     return take({KcpStreamKind::kMessages, std::string(channel)});
   }
+  // Takes messages as a batch, until it has at least `limit` bytes.
+  ByteVector take_batch(const KcpStreamKey& key, std::size_t limit);
+  // The channels whose stream was reset but still holds unread messages, oldest first.
+  std::vector<KcpStreamKey> closed_channels() const;
   std::set<KcpStreamKey> readable_streams() const;
   // Returns the ID of the next complete message.
   std::optional<std::uint64_t> peek(const KcpStreamKey& key) const;
@@ -247,6 +253,9 @@ class Channels {
     if (!ids_) ids_ = std::make_unique<MessageIdSets>();
     return *ids_;
   }
+  Result<void, SendError> push(const KcpStreamKey& key, std::size_t size, const auto&... message);
+  bool close_idle_channel();
+  void emit_writable(const KcpSendStream& kcp_stream);
   KcpSendStream* find_or_open_stream(const KcpStreamKey& key);
   KcpSendStream* find_stream(const KcpStreamKey& key) const;
   void reset_stream(std::uint32_t number);
@@ -306,6 +315,7 @@ class Channels {
   mutable std::optional<std::optional<Instant>> cached_timeout_;
   std::optional<std::size_t> in_flight_;            // bytes
   mutable std::optional<std::size_t> outstanding_;  // outstanding_messages()
+  bool awaits_idle_channel_ = false;
   bool nothing_to_send_ = false;
   std::uint8_t ack_delay_ms_ = 0;  // from last_ack_at_; 0 if no ACK is delayed
   bool bulk_paused_ = false;       // this and the next two mirror PathState

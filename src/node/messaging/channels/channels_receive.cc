@@ -171,10 +171,35 @@ std::optional<ReceivedMessage> Channels::take(const KcpStreamKey& key) {
   if (!kcp_stream || !kcp_stream->is_ready()) return std::nullopt;
   invalidate_caches();
   auto message = kcp_stream->take();
-  const std::uint64_t id = message.header.message_id;
+  const std::uint64_t id =
+      message.header.message_id == wire::kPublishedMessageId ? 0 : message.header.message_id;
   if (id != 0 && key.kind != KcpStreamKind::kReplies) ids().delivered.add(id);
   after_receive(*kcp_stream);  // may erase the stream
   return ReceivedMessage{id, std::move(message.body)};
+}
+
+ByteVector Channels::take_batch(const KcpStreamKey& key, std::size_t limit) {
+  ByteVector batch;
+  invalidate_caches();
+  while (batch.size() < limit && has_message(key)) {
+    Incoming& kcp_stream = *oldest_incoming(key);
+    kcp_stream.take_plain(batch, limit);
+    after_receive(kcp_stream);  // may erase the stream
+    if (batch.size() >= limit) break;
+    if (const auto message = take(key)) wire::append_message(batch, message->id, message->data);
+  }
+  return batch;
+}
+
+std::vector<KcpStreamKey> Channels::closed_channels() const {
+  std::vector<KcpStreamKey> out;
+  for (const auto& [number, kcp_stream] : in_) {
+    if (kcp_stream->is_reset && kcp_stream->is_ready() &&
+        kcp_stream->key->kind == KcpStreamKind::kMessages) {
+      out.push_back(*kcp_stream->key);
+    }
+  }
+  return out;
 }
 
 }  // namespace ginnel::node

@@ -51,6 +51,27 @@ class KcpReceiveStream {
     return out;
   }
 
+  // Moves the leading messages that need no acknowledgment to `batch`, until it has `limit` bytes.
+  // Unlike take(), it neither allocates nor updates the window for each one.
+  void take_plain(ByteVector& batch, std::size_t limit) {
+    while (is_ready() && batch.size() < limit) {
+      const std::uint64_t id = decoder_.peek_header().message_id;
+      if (id != 0 && id != wire::kPublishedMessageId) break;
+      budget_.release_receive(std::exchange(charged_, 0));
+      notified_ = false;
+      auto message = decoder_.take();
+      if (batch.empty()) {
+        batch.reserve(wire::kMessageHeaderBytes + message.body.size() +
+                      std::min(readable(), limit));
+      }
+      wire::append_message(batch, 0, message.body);
+      if (!read_more() || !reserve_message()) break;
+      // The buffer must not be larger than what was charged for.
+      if (message.body.capacity() <= charged_) decoder_.reuse(std::move(message.body));
+      read_message();
+    }
+  }
+
   // Returns true if a complete message is buffered, even if it is waiting for budget.
   bool has_complete_message() const {
     if (is_ready()) return true;
@@ -72,8 +93,7 @@ class KcpReceiveStream {
 
   // Reads from KCP until the next message is complete or the node's budget is used up.
   void pull() {
-    while (!decoder_.ready() && !decoder_.failed() && reserve_message() && read_more()) {
-    }
+    read_message();
     if (decoder_.failed()) discard();
     update_window();
   }
@@ -108,6 +128,10 @@ class KcpReceiveStream {
   }
   std::size_t readable() const {
     return kcp_.active() ? kcp_.active()->next_size().value_or(0) : 0;
+  }
+  void read_message() {
+    while (!decoder_.ready() && !decoder_.failed() && reserve_message() && read_more()) {
+    }
   }
   bool reserve_message() {
     const std::size_t total = decoder_.message_size();

@@ -61,31 +61,46 @@ std::size_t KcpSendStream::outstanding_data() const {
   return out;
 }
 
-bool KcpSendStream::push(std::uint64_t id, ConstBytes header, ConstBytes data) {
+bool KcpSendStream::push(ConstBytes header, ConstBytes data) {
   const std::size_t size = header.size() + data.size();
   // Control messages are never reported as undelivered, so small ones can share an entry.
   constexpr std::size_t kCoalesceBytesMax = 2048;
   const bool coalesce = number_ == wire::kControlKcpStream && !queued_.empty() &&
                         queued_.back().bytes.size() + size <= kCoalesceBytesMax;
-  const std::size_t cost = size + (coalesce ? 0 : kQueueEntryOverheadBytes);
-  if (!budget_.try_charge_send(cost, guaranteed_bytes())) return false;
-  charged_ += cost;
-  outstanding_ += size;
-  if (!coalesce) queued_.push_back({id, header.size(), write_offset_, {}});
-  if (next_ == queued_.end()) --next_;
+  if (!charge(size + (coalesce ? 0 : kQueueEntryOverheadBytes))) return false;
+  if (!coalesce) queued_.push_back({header.size(), write_offset_, {}});
   ByteVector& bytes = queued_.back().bytes;
   bytes.insert(bytes.end(), header.begin(), header.end());
   bytes.insert(bytes.end(), data.begin(), data.end());
+  commit(size);
+  return true;
+}
+
+bool KcpSendStream::push(const BatchPtr& batch) {
+  if (!charge(batch->bytes->size() + kQueueEntryOverheadBytes)) return false;
+  queued_.push_back({0, write_offset_, {}, batch});
+  commit(batch->bytes->size());
+  return true;
+}
+
+bool KcpSendStream::charge(std::size_t cost) {
+  if (!budget_.try_charge_send(cost, guaranteed_bytes())) return false;
+  charged_ += cost;
+  return true;
+}
+
+// Starts sending the `size` bytes that were added to the last entry.
+void KcpSendStream::commit(std::size_t size) {
+  if (next_ == queued_.end()) --next_;
+  outstanding_ += size;
   write_offset_ += size;
   pump();
-  return true;
 }
 
 void KcpSendStream::feed_kcp() {
   for (; next_ != queued_.end(); ++next_) {
     const QueuedMessage& message = *next_;
-    const auto rest =
-        ConstBytes(message.bytes).subspan(static_cast<std::size_t>(kcp_offset_ - message.begin));
+    const auto rest = message.view().subspan(static_cast<std::size_t>(kcp_offset_ - message.begin));
     kcp::Kcp& kcp = kcp_.activate();
     kcp.set_mtu(is_bulk() ? bulk_packet_bytes_ : kBaseKcpPacketBytes);
     const auto written = kcp.send(rest);
@@ -98,7 +113,7 @@ void KcpSendStream::pump() {
   feed_kcp();
   const std::uint64_t acked = kcp_offset_ - kcp_.bytes();
   while (!queued_.empty() && queued_.front().end() <= acked) {
-    const std::size_t cost = queued_.front().bytes.size() + kQueueEntryOverheadBytes;
+    const std::size_t cost = queued_.front().view().size() + kQueueEntryOverheadBytes;
     budget_.release_send(cost);
     charged_ -= cost;
     queued_.pop_front();
@@ -111,10 +126,17 @@ std::vector<UnackedMessage> KcpSendStream::take_unacked() {
   const kcp::Kcp* live = kcp_.active();
   const std::uint64_t sent = kcp_offset_ - (live ? live->sender().unsent_bytes() : 0);
   std::vector<UnackedMessage> out;
-  for (QueuedMessage& message : queued_) {
-    message.bytes.erase(message.bytes.begin(),
-                        message.bytes.begin() + static_cast<std::ptrdiff_t>(message.header_bytes));
-    out.push_back({message.id, std::move(message.bytes), message.begin < sent});
+  const std::uint64_t acked = write_offset_ - outstanding_;
+  for (const QueuedMessage& entry : queued_) {
+    ConstBytes rest = entry.view();
+    std::uint64_t begin = entry.begin;
+    while (const auto message = wire::pop_message(rest)) {
+      const bool was_sent = begin < sent;
+      begin = entry.end() - rest.size();
+      if (begin <= acked) continue;
+      out.push_back({entry.batch ? 0 : message->id, to_vector(message->data), was_sent,
+                     entry.batch ? entry.batch->call : 0});
+    }
   }
   queued_.clear();
   next_ = queued_.end();

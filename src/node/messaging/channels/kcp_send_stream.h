@@ -12,6 +12,7 @@
 
 #include "node/messaging/channels/budget.h"
 #include "node/messaging/channels/lazy_kcp.h"
+#include "node/messaging/channels/outgoing_batch.h"
 #include "proto/wire/kcp_stream.h"
 
 namespace ginnel::node {
@@ -36,7 +37,8 @@ struct KcpStreamKey {
 struct UnackedMessage {
   std::uint64_t id = 0;
   ByteVector data;
-  bool sent = false;  // sent at least in part, so it may have arrived
+  bool sent = false;       // sent at least in part, so it may have arrived
+  std::uint64_t call = 0;  // of its batch, if any
 };
 
 class KcpSendStream {
@@ -63,7 +65,8 @@ class KcpSendStream {
   // An empty stream accepts a message of any valid size; otherwise it must fit the window.
   bool can_accept(std::size_t bytes) const;
   // Returns false if the budget is exhausted.
-  bool push(std::uint64_t id, ConstBytes header, ConstBytes data);
+  bool push(ConstBytes header, ConstBytes data);
+  bool push(const BatchPtr& batch);
   // Feeds queued data to KCP and releases the budget of acknowledged messages.
   void pump();
 
@@ -80,20 +83,24 @@ class KcpSendStream {
   void mark_blocked(std::size_t bytes) { blocked_ = std::min(blocked_.value_or(bytes), bytes); }
   bool take_writable();
   bool is_blocked() const { return blocked_.has_value(); }
+  bool is_idle() const { return outstanding_ == 0 && !is_blocked(); }
   // Returns the unacknowledged messages in send order. The stream is unusable afterwards.
   std::vector<UnackedMessage> take_unacked();
 
  private:
   struct QueuedMessage {
-    std::uint64_t id = 0;
     std::size_t header_bytes = 0;
     std::uint64_t begin = 0;  // stream offset
     ByteVector bytes;
-    std::uint64_t end() const { return begin + bytes.size(); }
+    BatchPtr batch = {};  // replaces `bytes`
+    ConstBytes view() const { return batch ? *batch->bytes : bytes; }
+    std::uint64_t end() const { return begin + view().size(); }
   };
   std::size_t window() const;  // the limit of outstanding_
   std::size_t guaranteed_bytes() const;
   std::size_t budget_available() const;  // for one more message
+  bool charge(std::size_t cost);
+  void commit(std::size_t size);
   void feed_kcp();
 
   const std::uint32_t number_;
