@@ -61,10 +61,16 @@ class GINNEL_EXPORT Message {
     out.owned_ = owned;
     return out;
   }
-  /// Creates a message that borrows its contents. `defer_fn` is for internal use.
+  /// Creates a message that borrows its contents. The last two arguments are for internal use.
   Message(const Id& from, std::string_view from_name, std::string_view channel,
-          std::span<const std::byte> data, const std::function<Delivery()>* defer_fn = nullptr)
-      : from_(from), from_name_(from_name), channel_(channel), data_(data), defer_(defer_fn) {}
+          std::span<const std::byte> data, const std::function<Delivery()>* defer_fn = nullptr,
+          bool acked = false)
+      : from_(from),
+        from_name_(from_name),
+        channel_(channel),
+        data_(data),
+        defer_(defer_fn),
+        wants_ack_(acked) {}
 
   /// Returns the sender's Id.
   const Id& from() const { return from_; }
@@ -76,6 +82,8 @@ class GINNEL_EXPORT Message {
   std::span<const std::byte> data() const { return data_; }
   /// Returns a copy of the payload as a string.
   std::string text() const { return {reinterpret_cast<const char*>(data_.data()), data_.size()}; }
+  /// Returns true if the message was sent with Node::send_acked().
+  bool wants_ack() const { return wants_ack_; }
   /// Postpones the acknowledgment until Delivery::complete(). Meanwhile, later messages are
   /// delivered, but this one counts against the channel's 1 MiB receive queue. Call it only inside
   /// an on_message() handler. It does not extend the lifetime of the views.
@@ -92,6 +100,7 @@ class GINNEL_EXPORT Message {
   };
   std::span<const std::byte> data_;
   const std::function<Delivery()>* defer_;
+  bool wants_ack_;
   std::shared_ptr<const Owned> owned_;  ///< Backing storage; null if borrowed.
 };
 

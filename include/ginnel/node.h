@@ -318,6 +318,9 @@ class GINNEL_EXPORT Node {
   void run();
   /// Makes run() return.
   void stop();
+  /// Runs `task` on the handler thread, after earlier tasks and in turn with the channels that have
+  /// queued messages. If the node is closed, runs it immediately.
+  void post(std::function<void()> task);
   /// Returns true if called from a handler of this node.
   bool in_handler() const;
 

@@ -11,9 +11,9 @@
 /// @endcode
 ///
 /// Nodes run the production code, apart from sockets. A hub named "hub" is created automatically.
-/// Time advances, and handlers run, only inside run_for(), run_until(), Node::wait_online() and
-/// Node::run(); these return immediately if called from a handler. Do not block on a Future; run
-/// the network until it is ready.
+/// Time advances, and handlers run, only inside run_for(), run_until() and the blocking calls of a
+/// Node, such as Future::get(). Unlike on a real node, these return immediately if called from a
+/// handler.
 ///
 /// Not thread-safe. Link with ginnel::sim.
 #pragma once

@@ -19,8 +19,12 @@ class [[nodiscard]] Subscription {
   Subscription() = default;
   /// For internal use.
   explicit Subscription(std::function<void()> unsubscribe,
-                        std::shared_ptr<const Count> missed = nullptr)
-      : unsubscribe_(std::move(unsubscribe)), missed_(std::move(missed)) {}
+                        std::shared_ptr<const Count> count = nullptr)
+      : Subscription(std::move(unsubscribe),
+                     [count = std::move(count)] { return count ? count->load() : 0; }) {}
+  /// For internal use.
+  Subscription(std::function<void()> unsubscribe, std::function<std::uint64_t()> count)
+      : unsubscribe_(std::move(unsubscribe)), missed_(std::move(count)) {}
   /// For internal use: a subscription that was rejected.
   explicit Subscription(Error error) : status_(Fail(std::move(error))) {}
   /// Move constructor.
@@ -48,11 +52,11 @@ class [[nodiscard]] Subscription {
   }
   /// Returns the number of events or datagrams dropped because the handler fell too far behind.
   /// Messages are dropped only if another program on the same daemon received them.
-  std::uint64_t missed() const { return missed_ ? missed_->load() : 0; }
+  std::uint64_t missed() const { return missed_ ? missed_() : 0; }
 
  private:
   std::function<void()> unsubscribe_;
-  std::shared_ptr<const Count> missed_;
+  std::function<std::uint64_t()> missed_;
   Result<void, Error> status_;
 };
 

@@ -77,6 +77,7 @@ Network::World::Member& Network::World::add(NodeSetup setup, Nat nat) {
   GINNEL_ASSERT(members.size() < kNodesMax);
   const std::string name = setup.name;
   setup.all_channels = false;
+  setup.config.gossip = swim::Config::wan();
   const MachineId machine = world.add_machine(name, std::make_unique<NodeHost>(std::move(setup)));
   const AttachmentId attachment = sites.attach(machine, sites.add_site(kind_of(nat)));
   world.start(machine);

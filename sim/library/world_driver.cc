@@ -1,57 +1,75 @@
 #include "sim/library/world_driver.h"
 
+#include "api/inline_executor.h"
 #include "base/assert.h"
 
 namespace ginnel::sim {
 namespace {
 
 constexpr Nanoseconds kStep = 1ms;
-// Like the real drivers, allow time on close to flush messages and deregister.
-constexpr Nanoseconds kLinger = 1s;
 constexpr Nanoseconds kDeregisterTime = 100ms;
+
+// Runs tasks and handlers as events of the World, at the current virtual time.
+class WorldExecutor final : public api::InlineExecutor {
+ public:
+  WorldExecutor(World& world, MachineId machine, bool& busy)
+      : world_(world), machine_(machine), busy_(busy) {}
+
+  Instant now() const override { return is_open() ? world_.now() : Instant{}; }
+  void post(Task task) override {
+    if (!is_open()) return;
+    world_.call_at(world_.now(), [this, self = shared_from_this(), task = std::move(task)](World&) {
+      if (!is_open()) return;
+      const bool was_busy = std::exchange(busy_, true);
+      task();
+      busy_ = was_busy;
+      world_.poke(machine_);
+    });
+  }
+  // The node's output is drained later, because the World may be draining already.
+  bool call(const Task& task) override {
+    if (!is_open()) return false;
+    task();
+    post([] {});
+    return true;
+  }
+
+ private:
+  void wake_handlers() override {
+    post([this] { run_handlers(); });
+  }
+  bool step(Nanoseconds) override {
+    if (busy_) return false;
+    world_.run_for(kStep);
+    return true;
+  }
+
+  World& world_;
+  const MachineId machine_;
+  bool& busy_;
+};
 
 }  // namespace
 
+WorldDriver::WorldDriver(World& world, MachineId machine, bool& busy)
+    : world_(world),
+      machine_(machine),
+      busy_(busy),
+      executor_(std::make_shared<WorldExecutor>(world, machine, busy)) {}
+
 void WorldDriver::start(EventHandler handler) {
   host().on_event([this, handler = std::move(handler)](Instant now, const node::Event& event) {
-    if (closed_) return;
-    const bool was_busy = std::exchange(busy_, true);
-    handler(*host().node(), now, event);
-    busy_ = was_busy;
+    if (!closed_) handler(*host().node(), now, event);
   });
 }
 
-// Runs `work` on the node, then has the World drain the node's output. Inside a handler, that step
-// is deferred because the World may already be draining.
 bool WorldDriver::with_core(const Work& work) {
-  if (closed_ || !host().node()) return false;
-  work(*host().node(), world_.now());
-  if (busy_) {
-    world_.call_at(world_.now(), [machine = machine_](World& world) { world.poke(machine); });
-  } else {
-    world_.poke(machine_);
-  }
-  return true;
-}
-
-bool WorldDriver::wait_until(const Condition& condition, Nanoseconds limit) {
-  const Instant end = world_.now() + limit;
-  while (!closed_ && !condition(*host().node(), world_.now())) {
-    if (busy_ || world_.now() >= end) return false;
-    world_.run_for(kStep);
-  }
-  return !closed_;
-}
-
-void WorldDriver::run() {
-  while (!busy_ && !closed_ && !stopped_) world_.run_for(kStep);
+  return executor_->call([&] { work(*host().node(), world_.now()); });
 }
 
 void WorldDriver::close() {
-  if (closed_) return;
   GINNEL_ASSERT(!busy_);  // a handler must not destroy the network
-  wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
-             kLinger);
+  executor_->shutdown();
   host().node()->leave(world_.now());
   closed_ = true;
   world_.poke(machine_);

@@ -12,15 +12,11 @@ namespace ginnel::sim {
 class WorldDriver final : public api::Driver {
  public:
   // The machine must be running and have joined; `world` and `busy` must outlive this object.
-  WorldDriver(World& world, MachineId machine, bool& busy)
-      : world_(world), machine_(machine), busy_(busy) {}
-  ~WorldDriver() override { close(); }
+  WorldDriver(World& world, MachineId machine, bool& busy);
 
+  std::shared_ptr<api::Executor> executor() override { return executor_; }
   void start(EventHandler handler) override;
   bool with_core(const Work& work) override;
-  bool wait_until(const Condition& condition, Nanoseconds limit) override;
-  void run() override;
-  void stop() override { stopped_ = true; }
   void close() override;
 
  private:
@@ -29,7 +25,7 @@ class WorldDriver final : public api::Driver {
   World& world_;
   const MachineId machine_;
   bool& busy_;
-  bool stopped_ = false;
+  const std::shared_ptr<api::Executor> executor_;
   bool closed_ = false;
 };
 

@@ -2,6 +2,7 @@
 #include <ginnel/node.h>
 #include <gtest/gtest.h>
 
+#include "api/inline_executor.h"
 #include "api/node_impl.h"
 #include "base/drain.h"
 #include "node/identity/bootstrap.h"
@@ -19,28 +20,43 @@ struct NullOutbox {
 };
 
 // Driver state that stays accessible to the test after the Node takes ownership of the driver.
-struct DriverState {
+struct DriverState final : InlineExecutor {
   std::unique_ptr<node::Node> core;
-  Instant now{1'000'000'000};
+  Instant time{1'000'000'000};
   Driver::EventHandler handler;
   bool closed = false;
   bool draining = false;
+  std::vector<Task> posted;
+
+  Instant now() const override { return time; }
+  void post(Task task) override { posted.push_back(std::move(task)); }
+  bool call(const Task& task) override {
+    if (closed) return false;
+    task();
+    pump();
+    return true;
+  }
+  void wake_handlers() override {}
+  bool step(Nanoseconds max_wait) override { return advance(max_wait), true; }
 
   void pump() {
-    if (std::exchange(draining, true)) return;
+    if (closed || !core || std::exchange(draining, true)) return;
     NullOutbox outbox;
-    for (bool more = true; more;) {
-      more = false;
-      (void)drain(*core, now, outbox, [&](const node::Event& event) {
-        handler(*core, now, event);
+    for (bool more = true; more || !posted.empty();) {
+      more = !is_idle() && !in_handler();
+      run_handlers();
+      for (const Task& task : std::exchange(posted, {})) task();
+      (void)drain(*core, time, outbox, [&](const node::Event& event) {
+        handler(*core, time, event);
         more = true;
       });
     }
     draining = false;
   }
-  void advance(Nanoseconds time) {
-    now = now + time;
-    core->handle_timeout(now);
+  void advance(Nanoseconds duration) {
+    pump();
+    time = time + duration;
+    if (core) core->handle_timeout(time);
     pump();
   }
 };
@@ -50,22 +66,13 @@ class ManualDriver final : public Driver {
   explicit ManualDriver(std::shared_ptr<DriverState> state) : state_(std::move(state)) {}
   void start(EventHandler handler) override { state_->handler = std::move(handler); }
   bool with_core(const Work& work) override {
-    if (state_->closed) return false;
-    work(*state_->core, state_->now);
-    state_->pump();
-    return true;
+    return state_->call([&] { work(*state_->core, state_->time); });
   }
-  bool wait_until(const Condition& condition, Nanoseconds limit) override {
-    const Instant end = state_->now + limit;
-    while (!condition(*state_->core, state_->now)) {
-      if (state_->now >= end) return false;
-      state_->advance(100ms);
-    }
-    return true;
+  std::shared_ptr<Executor> executor() override { return state_; }
+  void close() override {
+    state_->closed = true;
+    state_->shutdown();
   }
-  void run() override {}
-  void stop() override {}
-  void close() override { state_->closed = true; }
 
  private:
   std::shared_ptr<DriverState> state_;
@@ -84,8 +91,13 @@ class ApiTest : public ::testing::Test {
     config.gossip = gossip;
     state_->core = std::make_unique<node::Node>(std::move(config), std::move(identity),
                                                 node::PersistentState(), 1, rng_.fork("node"),
-                                                state_->now, kEpoch);
+                                                state_->time, kEpoch);
     node_.emplace(std::make_unique<NodeImpl>(std::make_unique<ManualDriver>(state_)));
+  }
+  bool send(std::string_view peer, std::string_view channel, std::string_view text) {
+    const bool accepted = node_->send(peer, channel, text).has_value();
+    state_->pump();
+    return accepted;
   }
   Subscription record_messages(std::vector<std::string>& out, std::string_view channel) {
     return node_->on_message(channel, [&out](const Message& m) {
@@ -113,7 +125,8 @@ TEST_F(ApiTest, OnMemberReportsOnlyMemberEvents) {
   bob.name = "bob";
   bob.state = swim::State::kSuspect;
   const auto emit = [&](swim::AgentEvent event) {
-    state_->handler(*state_->core, state_->now, node::GossipEvent{std::move(event)});
+    state_->handler(*state_->core, state_->time, node::GossipEvent{std::move(event)});
+    state_->pump();
   };
   emit(swim::Event(swim::Suspected{bob, "solo"}));
   emit(swim::Event(swim::LeaveDone{}));
@@ -131,7 +144,7 @@ TEST_F(ApiTest, DeliversOnceToEachHandlerOfChannel) {
   const auto a = record_messages(first, "chat");
   const auto b = record_messages(second, "chat");
   const auto c = record_messages(other, "jobs");
-  ASSERT_TRUE(node_->send("solo", "chat", "hello"));
+  ASSERT_TRUE(send("solo", "chat", "hello"));
   EXPECT_EQ(first, std::vector<std::string>{"solo: hello"});
   EXPECT_EQ(second, first);
   EXPECT_TRUE(other.empty());
@@ -142,7 +155,7 @@ TEST_F(ApiTest, CancelStopsDelivery) {
   auto a = record_messages(cancelled, "chat");
   const auto b = record_messages(survivor, "chat");
   a.cancel();
-  ASSERT_TRUE(node_->send("solo", "chat", "hello"));
+  ASSERT_TRUE(send("solo", "chat", "hello"));
   EXPECT_TRUE(cancelled.empty());
   EXPECT_EQ(survivor.size(), 1u);
 }
@@ -154,8 +167,8 @@ TEST_F(ApiTest, HandlerCanCancelItself) {
     ++calls;
     once.cancel();
   });
-  ASSERT_TRUE(node_->send("solo", "chat", "one"));
-  ASSERT_TRUE(node_->send("solo", "chat", "two"));
+  ASSERT_TRUE(send("solo", "chat", "one"));
+  ASSERT_TRUE(send("solo", "chat", "two"));
   EXPECT_EQ(calls, 1);
 }
 
@@ -166,7 +179,7 @@ TEST_F(ApiTest, HandlerCanSendAndSubscribe) {
     inner = record_messages(replies, "answer");
     EXPECT_TRUE(node_->send(m.from().text(), "answer", "yes"));
   });
-  ASSERT_TRUE(node_->send("solo", "ask", "may I?"));
+  ASSERT_TRUE(send("solo", "ask", "may I?"));
   EXPECT_EQ(replies, std::vector<std::string>{"solo: yes"});
 }
 
@@ -289,7 +302,7 @@ TEST_F(ApiTest, MovedFromNodeRejectsAllCalls) {
 TEST_F(ApiTest, EmptyHandlerDoesNotSubscribe) {
   const auto none = node_->on_message("chat", nullptr);
   const auto path = node_->on_path(nullptr);
-  ASSERT_TRUE(node_->send("solo", "chat", "kept"));
+  ASSERT_TRUE(send("solo", "chat", "kept"));
   std::vector<std::string> got;
   const auto chat = record_messages(got, "chat");
   state_->pump();
@@ -304,7 +317,7 @@ TEST_F(ApiTest, ReportsUndeliveredAfterResolveTimeout) {
     undelivered.push_back(std::string(u.peer_text) + "/" + std::string(u.channel) + ": " +
                           std::string(as_string_view(u.data)));
   });
-  ASSERT_TRUE(node_->send("bob", "chat", "hello"));
+  ASSERT_TRUE(send("bob", "chat", "hello"));
   state_->advance(9s);
   EXPECT_TRUE(undelivered.empty());
   state_->advance(2s);
@@ -376,10 +389,111 @@ TEST(Message, OwningCopyOutlivesOriginal) {
 }
 
 TEST_F(ApiTest, ClosedDriverRejectsAllCalls) {
-  state_->closed = true;
+  ASSERT_TRUE(node_->close());
   EXPECT_EQ(node_->send("solo", "chat", "x").error().code, Errc::kClosed);
   EXPECT_EQ(node_->send_acked({"bob"}, "chat", {}, 1s).get().at(0).error.code, Errc::kClosed);
   EXPECT_TRUE(node_->hubs().empty());
+}
+
+TEST_F(ApiTest, MessagesQueuedAtCancelGoToTheNextSubscriber) {
+  Subscription once;
+  once = node_->on_message("chat", [&](const Message&) { once.cancel(); });
+  for (const char* text : {"1", "2", "3"}) ASSERT_TRUE(node_->send("solo", "chat", text));
+  state_->pump();
+  std::vector<std::string> got;
+  const auto next = record_messages(got, "chat");
+  EXPECT_EQ(got, (std::vector<std::string>{"solo: 2", "solo: 3"}));
+}
+
+TEST_F(ApiTest, DestructorWarnsAboutUnreportedMessages) {
+  std::string warning;
+  state_->on_warning([&](const std::string& text) { warning = text; });
+  ASSERT_TRUE(send("nobody", "chat", "x"));
+  node_.reset();
+  EXPECT_NE(warning.find("undelivered messages: 1;"), std::string::npos) << warning;
+}
+
+TEST(BadResult, WhatHasCodeAndHint) {
+  EXPECT_STREQ(BadResult({Errc::kTimeout, "too slow", "retry"}).what(),
+               "E_TIMEOUT: too slow (hint: retry)");
+  EXPECT_STREQ(BadResult({Errc::kClosed, "closed", ""}).what(), "E_CLOSED: closed");
+}
+
+// The test plays the Broker.
+class ClientTest : public ::testing::Test {
+ protected:
+  ~ClientTest() override {
+    client_.handle_disconnect(node_closed_error());
+    executor_->shutdown();
+  }
+  Result<void, Error> send(const std::string& channel, std::size_t size) {
+    return client_.send(SendQueue::Kind::kMessages, "bob", channel, ByteVector(size), 0s);
+  }
+  Lock acquire(Lock::OnLost on_lost) {
+    std::optional<Lock> lock;
+    client_.lock(
+        {.kind = broker::Call::Kind::kLock, .channel = "x"},
+        [&](Result<Lock, Error> result) { lock = std::move(result).value(); }, std::move(on_lost));
+    client_.handle(broker::Granted{1, 7, executor_->time + 6s});
+    return *std::move(lock);
+  }
+
+  std::shared_ptr<DriverState> executor_ = std::make_shared<DriverState>();
+  Client client_{executor_, [] {}};
+};
+
+TEST_F(ClientTest, FirstMessageWakesTheLoopAndLaterOnesJoinItsBatch) {
+  ASSERT_TRUE(send("chat", 64));
+  EXPECT_EQ(executor_->posted.size(), 1u);
+  for (int i = 1; i < 100; ++i) ASSERT_TRUE(send("chat", 64));
+  EXPECT_EQ(executor_->posted.size(), 1u);
+  const auto commands = client_.outgoing()->take();
+  ASSERT_EQ(commands.size(), 1u);
+  EXPECT_EQ(wire::count_messages(*std::get<broker::Send>(commands[0]).batch), 100u);
+}
+
+TEST_F(ClientTest, StalledChannelsLeaveSpaceForOthers) {
+  constexpr std::size_t kSize = 60'000;
+  std::size_t accepted = 0;
+  for (int channel = 0; channel < 100; ++channel) {
+    while (send(std::to_string(channel), kSize)) accepted += kSize;
+  }
+  EXPECT_LT(accepted, SendQueue::kTotalBytesMax);
+  EXPECT_TRUE(send("healthy", kSize));
+}
+
+TEST_F(ClientTest, LockExpiresByTheClockAlone) {
+  const Lock lock = acquire({});
+  executor_->time = executor_->time + 5s;
+  EXPECT_TRUE(lock.is_held());
+  executor_->time = executor_->time + 1s;
+  EXPECT_FALSE(lock.is_held());
+  client_.handle(broker::Granted{1, 7, executor_->time + 6s});
+  EXPECT_FALSE(lock.is_held());
+}
+
+TEST_F(ClientTest, LockLossOvertakesQueuedHandlers) {
+  std::string order;
+  const Lock lock = acquire([&](const Error&) { order += "lost "; });
+  executor_->dispatch(this, [&] { order += "job"; });
+  client_.calls().expire(executor_->time + 6s);
+  while (executor_->run_handler()) {
+  }
+  EXPECT_EQ(order, "lost job");
+}
+
+TEST_F(ClientTest, SubscriptionBeyondTheLimitReportsIt) {
+  const auto queue = std::make_shared<ReceiveQueue>(executor_, client_.outgoing());
+  std::vector<Subscription> all;
+  const auto add = [&] {
+    return queue->subscribe({.channel = std::to_string(all.size())}, [](const Message&) {});
+  };
+  while (all.size() < broker::kTopicsMax) ASSERT_TRUE(all.emplace_back(add()).status());
+  const Subscription excess = add();
+  ASSERT_FALSE(excess.status());
+  EXPECT_EQ(excess.status().error().code, Errc::kLimit);
+  all.front().cancel();
+  EXPECT_TRUE(add().status());
 }
 
 class SharedDataTest : public ApiTest {
@@ -428,7 +542,7 @@ TEST_F(SharedDataTest, InvalidWritesReturnErrors) {
   EXPECT_EQ(node_->kv().put("k", std::string((std::size_t{1} << 20) + 1, 'x')).error().code,
             Errc::kTooLarge);
   EXPECT_EQ(node_->kv().erase("nothing").error().code, Errc::kUnknownKey);
-  state_->closed = true;
+  ASSERT_TRUE(node_->close());
   EXPECT_EQ(node_->kv().put("k", "x").error().code, Errc::kClosed);
 }
 

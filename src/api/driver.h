@@ -1,12 +1,11 @@
 // Runs a node core for the library, on real sockets (api/embedded) or in the simulator.
 //
-// The core is confined to the driver thread. All methods are thread-safe; blocking methods return
-// immediately when called on the driver thread. If the driver has no thread (PolledDriver), all
-// calls except stop() must come from one application thread.
+// The core is confined to the executor's I/O thread.
 #pragma once
 #include <functional>
 #include <memory>
 
+#include "api/executor.h"
 #include "node/node.h"
 
 namespace ginnel::api {
@@ -19,37 +18,23 @@ class Driver {
 
   virtual ~Driver() = default;
 
-  // Starts the core and delivers its events to `handler` on the driver thread. Call once.
+  virtual std::shared_ptr<Executor> executor() = 0;
+  // Starts the core and delivers its events to `handler` on the I/O thread. Call once.
   virtual void start(EventHandler handler) = 0;
-  // Runs `work` synchronously on the driver thread. Returns false without running it if the driver
-  // is closed.
+  // Runs `work` synchronously on the I/O thread. Returns false without running it if the driver is
+  // closed.
   virtual bool with_core(const Work& work) = 0;
-  // Returns true once `condition` holds, or false on timeout or close. The condition is evaluated
-  // on the driver thread after events.
-  virtual bool wait_until(const Condition& condition, Nanoseconds timeout) = 0;
-  // Blocks until stop() has been called.
-  virtual void run() = 0;
-  virtual void stop() = 0;
-  // Drains pending messages, leaves the network and joins the driver thread; no events follow.
-  // Idempotent. Must not be called on the driver thread.
+  // Leaves the network and shuts the executor down; no events follow. Call once, after start().
   virtual void close() = 0;
-  // Closes in the background, for use from a handler. `owner` keeps the driver alive until then.
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides take ownership
-  virtual void close_async(std::shared_ptr<void> owner) { (void)owner; }
 
-  virtual bool in_handler() const { return false; }
-  // Returns true in a forked child. Calls have no effect there, and the driver must not be
-  // destroyed because its threads and descriptors belong to the parent.
-  virtual bool is_forked() const { return false; }
-
-  // External loop support. poll() returns false if the driver has its own thread.
-  virtual int fd() const { return -1; }
-  virtual std::optional<std::chrono::steady_clock::time_point> next_deadline() const {
-    return std::nullopt;
-  }
-  virtual bool poll(std::chrono::steady_clock::time_point until) {
-    (void)until;
-    return false;
+  // Returns true once `condition` holds, or false on timeout or close.
+  bool wait_until(const Condition& condition, Nanoseconds timeout) {
+    const auto holds = [&] {
+      bool result = false;
+      with_core([&](const node::Node& core, Instant now) { result = condition(core, now); });
+      return result;
+    };
+    return executor()->wait_until(holds, timeout, Executor::Handlers::kRun);
   }
 };
 

@@ -1,30 +1,42 @@
 // The shared state behind a public Lock. Thread-safe.
 #pragma once
-#include <atomic>
-#include <cstdint>
-#include <functional>
+#include "api/executor.h"
 
 namespace ginnel::api {
 
 class HeldLock {
  public:
-  HeldLock(std::uint64_t fence, std::function<void()> release)
-      : fence_(fence), release_(std::move(release)) {}
-  ~HeldLock() { release(); }
-  HeldLock(const HeldLock&) = delete;
-  HeldLock& operator=(const HeldLock&) = delete;
+  HeldLock(std::shared_ptr<Executor> executor, std::uint64_t fence, Instant until,
+           std::function<void()> release)
+      : executor_(std::move(executor)),
+        fence_(fence),
+        release_(std::move(release)),
+        until_(until.ns) {}
 
   std::uint64_t fence() const { return fence_; }
-  bool is_held() const { return held_.load(); }
-  void release() {
-    if (held_.exchange(false)) release_();
+  // Once false, it stays false, even if a renewal was on its way.
+  bool is_held() {
+    if (held_ && (executor_->is_forked() || executor_->now().ns >= until_)) held_ = false;
+    return held_;
   }
-  void mark_lost() { held_.store(false); }
+  // Returns false if it is too late.
+  bool renew(Instant until) {
+    if (is_held()) until_ = until.ns;
+    return held_;
+  }
+  void mark_lost() { held_ = false; }
+  void release() {
+    held_ = false;
+    if (!released_.exchange(true)) release_();
+  }
 
  private:
+  const std::shared_ptr<Executor> executor_;
   const std::uint64_t fence_;
   const std::function<void()> release_;
+  std::atomic<std::int64_t> until_;
   std::atomic<bool> held_{true};
+  std::atomic<bool> released_{false};
 };
 
 }  // namespace ginnel::api

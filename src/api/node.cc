@@ -1,5 +1,5 @@
-// Node forwards each call to its Backend. join(), open() and attach() are defined next to the
-// drivers, in api/embedded/node_factory.cc.
+// Node forwards each call to its Backend, and moves handlers and callbacks to the handler thread.
+// join(), open() and attach() are defined next to the drivers, in api/embedded/node_factory.cc.
 #include <ginnel/node.h>
 
 #include <span>
@@ -13,13 +13,36 @@ namespace {
 
 Error moved_from_error() { return {Errc::kClosed, "this Node was moved from", ""}; }
 
+using CallKind = broker::Call::Kind;
+template <class T>
+using Callback = std::function<void(T)>;
+
+// The node ends a try_lock() itself, well within this time.
+constexpr Nanoseconds kTryLockTimeout = 30s;
+static_assert(kAnyResponder == node::kAnyAlias);
+
 // Adapts a callback-style call to a Future. The promise is shared because callbacks must be
 // copyable.
 template <class T, class Start>
 Future<T> make_future(const api::Backend* backend, std::function<T(Error)> on_error, Start start) {
   const auto promise = std::make_shared<std::promise<T>>();
+  auto result = promise->get_future();
+  const auto executor = backend ? backend->executor() : nullptr;
   start([promise](T value) { promise->set_value(std::move(value)); });
-  return {promise->get_future(), backend ? backend->future_step() : nullptr, std::move(on_error)};
+  return {std::move(result), [executor] { return executor->future_step(); }, std::move(on_error)};
+}
+
+// Returns a callback for the I/O thread. `done` is called and destroyed on the handler thread.
+template <class T>
+Callback<T> on_handler_thread(const api::Backend* backend, Callback<T> done) {
+  if (!done) return [](const T&) {};
+  if (!backend) return done;
+  return [executor = backend->executor(),
+          callback = std::make_shared<Callback<T>>(std::move(done))](T value) {
+    executor->dispatch(executor.get(), [callback, result = std::make_shared<T>(std::move(value))] {
+      std::exchange(*callback, nullptr)(std::move(*result));
+    });
+  };
 }
 
 template <class T>
@@ -27,25 +50,147 @@ Result<T, Error> failure(Error error) {
   return Fail(std::move(error));
 }
 
+std::vector<Failed> all_failed(const std::vector<std::string>& peers, const Error& error) {
+  std::vector<Failed> out;
+  for (const std::string& peer : peers) out.push_back({peer, error});
+  return out;
+}
+
+Subscription rejected_subscription(const api::Backend* backend) {
+  return Subscription(backend ? Error{Errc::kUsage, "the handler is empty", ""}
+                              : moved_from_error());
+}
+
+void start_acked(api::Backend* backend, const std::vector<std::string>& peers,
+                 std::string_view channel, ConstBytes data, Nanoseconds timeout,
+                 Callback<std::vector<Failed>> done) {
+  if (!backend) return done(all_failed(peers, moved_from_error()));
+  backend->client().send_acked(peers, channel, data, timeout, std::move(done));
+}
+
+void start_request(api::Backend* backend, std::string_view peer, std::string_view channel,
+                   ConstBytes data, Nanoseconds timeout, IfUnserved unserved,
+                   Callback<Result<Message, Error>> done) {
+  if (!backend) return done(Fail(moved_from_error()));
+  const auto kind = unserved == IfUnserved::kWait ? CallKind::kWaitingRequest : CallKind::kRequest;
+  backend->client().start(
+      {0, kind, std::string(peer), std::string(channel), timeout,
+       broker::make_payload(to_vector(data))},
+      [name = std::string(channel), done = std::move(done)](broker::Completed result) {
+        if (result.error) return done(Fail(*std::move(result.error)));
+        done(Message::owning(result.peer, std::move(result.peer_name), name,
+                             std::move(result.data)));
+      });
+}
+
+void start_stream(api::Backend* backend, std::string_view peer, std::string_view channel,
+                  Nanoseconds timeout, api::StreamDone done) {
+  if (!backend) return done(Fail(moved_from_error()));
+  backend->open_stream(peer, channel, timeout, std::move(done));
+}
+
+// `timeout` is nullopt for try_lock().
+void start_lock(api::Backend* backend, std::string_view name, std::optional<Nanoseconds> timeout,
+                Lock::OnLost on_lost, Callback<Result<Lock, Error>> done) {
+  if (!backend) return done(Fail(moved_from_error()));
+  backend->client().lock({.kind = timeout ? CallKind::kLock : CallKind::kTryLock,
+                          .channel = std::string(name),
+                          .timeout = timeout.value_or(kTryLockTimeout)},
+                         std::move(done), std::move(on_lost));
+}
+
+Result<std::vector<Id>, Error> list_nodes(api::Backend* backend, CallKind kind,
+                                          std::string_view channel) {
+  if (!backend) return Fail(moved_from_error());
+  const auto list = backend->client().query({.kind = kind, .channel = std::string(channel)});
+  if (!list) return Fail(list.error());
+  std::vector<Id> out;
+  for (Reader r(*list); const auto id = Id::parse(as_string_view(r.take(Id::kTextSize)));)
+    out.push_back(*id);
+  return out;
+}
+
+void close_and_warn(api::Backend& backend) {
+  const auto failures = backend.close();
+  if (!failures || failures->unreported == 0) return;
+  backend.executor()->warn(
+      "closed with undelivered messages: " + std::to_string(failures->unreported) +
+      "; use flush(), close() or on_undelivered() to handle this");
+}
+
 }  // namespace
 
 Node::Node(std::unique_ptr<api::Backend> impl) : impl_(std::move(impl)) {}
 Node::Node(Node&&) noexcept = default;
-Node& Node::operator=(Node&&) noexcept = default;
-Node::~Node() = default;
+
+Node& Node::operator=(Node&& other) noexcept {
+  Node previous(std::move(other));
+  impl_.swap(previous.impl_);
+  return *this;
+}
+
+Node::~Node() {
+  if (!impl_) return;
+  const auto executor = impl_->executor();
+  if (executor->is_forked()) {
+    // Leaked on purpose: its threads and descriptors belong to the parent.
+    [[maybe_unused]] const api::Backend* leaked = impl_.release();
+  } else if (executor->in_handler()) {
+    impl_->client().silence();
+    executor->defer([backend = std::shared_ptr(std::move(impl_))] { close_and_warn(*backend); });
+  } else {
+    close_and_warn(*impl_);
+  }
+}
+
+Result<CloseReport, Error> Node::close(std::optional<std::chrono::nanoseconds> linger) {
+  if (!impl_) return Fail(moved_from_error());
+  if (in_handler()) {
+    return Fail(Error{Errc::kUsage, "close() cannot wait for the handler that calls it",
+                      "call stop(), and close the node when run() returns"});
+  }
+  const auto failures = impl_->executor()->is_forked() ? std::nullopt : impl_->close(linger);
+  if (!failures) return Fail(api::node_closed_error());
+  return CloseReport{failures->count};
+}
 
 Id Node::id() const { return impl_ ? impl_->id() : Id(); }
 std::string Node::name() const { return impl_ ? impl_->name() : ""; }
 
 Result<void, Error> Node::send(std::string_view peer, std::string_view channel,
-                               std::span<const std::byte> data) {
+                               std::span<const std::byte> data, std::chrono::nanoseconds timeout) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->send(peer, channel, data);
+  return impl_->client().send(broker::Send::Kind::kMessages, peer, channel, data, timeout);
 }
 
 Result<void, Error> Node::send(std::string_view peer, std::string_view channel,
-                               std::string_view text) {
-  return send(peer, channel, std::as_bytes(std::span(text)));
+                               std::string_view text, std::chrono::nanoseconds timeout) {
+  return send(peer, channel, bytes_of(text), timeout);
+}
+
+Result<void, Error> Node::publish(std::string_view channel, std::span<const std::byte> data,
+                                  std::chrono::nanoseconds timeout) {
+  if (!impl_) return Fail(moved_from_error());
+  return impl_->client().send(broker::Send::Kind::kPublish, {}, channel, data, timeout);
+}
+
+Result<void, Error> Node::publish(std::string_view channel, std::string_view text,
+                                  std::chrono::nanoseconds timeout) {
+  return publish(channel, bytes_of(text), timeout);
+}
+
+Result<std::vector<Id>, Error> Node::subscribers(std::string_view channel) const {
+  return list_nodes(impl_.get(), CallKind::kSubscribers, channel);
+}
+
+Result<std::vector<Id>, Error> Node::responders(std::string_view channel) const {
+  return list_nodes(impl_.get(), CallKind::kResponders, channel);
+}
+
+Result<void, Error> Node::flush(std::chrono::nanoseconds timeout) {
+  if (!impl_) return Fail(moved_from_error());
+  const auto queue = impl_->client().outgoing();  // a handler may destroy the node
+  return queue->flush(timeout);
 }
 
 Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& peers,
@@ -53,22 +198,28 @@ Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& pee
                                              std::span<const std::byte> data,
                                              std::chrono::nanoseconds timeout) {
   return make_future<std::vector<Failed>>(
-      impl_.get(), [peers](const Error& error) { return api::all_failed(peers, error); },
-      [&](auto done) { send_acked(peers, channel, data, timeout, std::move(done)); });
+      impl_.get(), [peers](const Error& error) { return all_failed(peers, error); },
+      [&](auto done) { start_acked(impl_.get(), peers, channel, data, timeout, std::move(done)); });
 }
 
 void Node::send_acked(const std::vector<std::string>& peers, std::string_view channel,
                       std::span<const std::byte> data, std::chrono::nanoseconds timeout,
                       std::function<void(std::vector<Failed>)> done) {
-  if (!done) done = [](const std::vector<Failed>&) {};
-  if (!impl_) return done(api::all_failed(peers, moved_from_error()));
-  impl_->send_acked(peers, channel, data, timeout, std::move(done));
+  start_acked(impl_.get(), peers, channel, data, timeout,
+              on_handler_thread(impl_.get(), std::move(done)));
 }
 
 Result<void, Error> Node::send_datagram(std::string_view peer, std::string_view channel,
                                         std::span<const std::byte> data) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->send_datagram(peer, channel, data);
+  const auto sent = impl_->client().query({0,
+                                           CallKind::kDatagram,
+                                           std::string(peer),
+                                           std::string(channel),
+                                           {},
+                                           broker::make_payload(to_vector(data))});
+  if (!sent) return Fail(sent.error());
+  return {};
 }
 
 // Use the limit for the minimum MTU, since the path may change before the send.
@@ -76,51 +227,55 @@ std::size_t Node::max_datagram(std::string_view) const { return node::kDatagramB
 
 Subscription Node::on_message(std::string_view channel,
                               std::function<void(const Message&)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_message(channel, std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return impl_->client().subscribe({broker::Topic::Kind::kMessages, std::string(channel)},
+                                   std::move(handler));
 }
 
 Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
                                              std::span<const std::byte> data,
-                                             std::chrono::nanoseconds timeout) {
+                                             std::chrono::nanoseconds timeout,
+                                             IfUnserved unserved) {
   return make_future<Result<Message, Error>>(impl_.get(), failure<Message>, [&](auto done) {
-    request(peer, channel, data, timeout, std::move(done));
+    start_request(impl_.get(), peer, channel, data, timeout, unserved, std::move(done));
   });
 }
 
 void Node::request(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
                    std::chrono::nanoseconds timeout,
-                   std::function<void(Result<Message, Error>)> done) {
-  if (!done) done = [](const Result<Message, Error>&) {};
-  if (!impl_) return done(Fail(moved_from_error()));
-  impl_->request(peer, channel, data, timeout, std::move(done));
+                   std::function<void(Result<Message, Error>)> done, IfUnserved unserved) {
+  start_request(impl_.get(), peer, channel, data, timeout, unserved,
+                on_handler_thread(impl_.get(), std::move(done)));
 }
 
 Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
                                              std::string_view text,
-                                             std::chrono::nanoseconds timeout) {
-  return request(peer, channel, std::as_bytes(std::span(text)), timeout);
+                                             std::chrono::nanoseconds timeout,
+                                             IfUnserved unserved) {
+  return request(peer, channel, bytes_of(text), timeout, unserved);
 }
 
 Subscription Node::on_request(std::string_view channel,
                               std::function<void(const Request&)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_request(channel, std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return impl_->client().subscribe({broker::Topic::Kind::kRequests, std::string(channel)},
+                                   [handler = std::move(handler)](const Message& request) {
+                                     handler(static_cast<const Request&>(request));
+                                   });
 }
 
 Future<Result<Stream, Error>> Node::open_stream(std::string_view peer, std::string_view channel,
                                                 std::chrono::nanoseconds timeout) {
   return make_future<Result<Stream, Error>>(impl_.get(), failure<Stream>, [&](auto done) {
-    open_stream(peer, channel, timeout, std::move(done));
+    start_stream(impl_.get(), peer, channel, timeout, std::move(done));
   });
 }
 
 void Node::open_stream(std::string_view peer, std::string_view channel,
                        std::chrono::nanoseconds timeout,
                        std::function<void(Result<Stream, Error>)> done) {
-  if (!done) done = [](const Result<Stream, Error>&) {};
-  if (!impl_) return done(Fail(moved_from_error()));
-  impl_->open_stream(peer, channel, timeout, std::move(done));
+  start_stream(impl_.get(), peer, channel, timeout,
+               on_handler_thread(impl_.get(), std::move(done)));
 }
 
 std::optional<MasterInfo> Node::master() const {
@@ -129,69 +284,83 @@ std::optional<MasterInfo> Node::master() const {
 }
 
 Subscription Node::on_master(std::function<void(const std::optional<MasterInfo>&)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_master(std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return api::relay<std::optional<MasterInfo>>(
+      impl_->executor(), std::move(handler),
+      [&](auto on_io) { return impl_->on_master(std::move(on_io)); });
 }
 
 Future<Result<void, Error>> Node::send_master(std::string_view channel,
                                               std::span<const std::byte> data,
                                               std::chrono::nanoseconds timeout) {
-  return make_future<Result<void, Error>>(
-      impl_.get(), [](Error error) -> Result<void, Error> { return Fail(std::move(error)); },
-      [&](auto done) {
-        send_acked({std::string(kMasterAlias)}, channel, data, timeout,
-                   [done = std::move(done)](std::vector<Failed> failed) {
-                     if (failed.empty()) return done({});
-                     done(Fail(std::move(failed.front().error)));
-                   });
-      });
-}
-
-namespace {
-
-Future<Result<Lock, Error>> acquire_lock(api::Backend* backend, api::LockCall request) {
-  return make_future<Result<Lock, Error>>(backend, failure<Lock>, [&](auto done) {
-    if (!backend) return done(Fail(moved_from_error()));
-    request.done = std::move(done);
-    backend->lock(std::move(request));
+  return make_future<Result<void, Error>>(impl_.get(), failure<void>, [&](auto done) {
+    start_acked(impl_.get(), {std::string(kMasterAlias)}, channel, data, timeout,
+                [done = std::move(done)](std::vector<Failed> failed) {
+                  if (failed.empty()) return done({});
+                  done(Fail(std::move(failed.front().error)));
+                });
   });
 }
 
-}  // namespace
-
 Future<Result<Lock, Error>> Node::lock(std::string_view name, std::chrono::nanoseconds timeout,
                                        Lock::OnLost on_lost) {
-  return acquire_lock(impl_.get(), {std::string(name), timeout, {}, std::move(on_lost)});
+  return make_future<Result<Lock, Error>>(impl_.get(), failure<Lock>, [&](auto done) {
+    start_lock(impl_.get(), name, timeout, std::move(on_lost), std::move(done));
+  });
 }
 
 Future<Result<Lock, Error>> Node::try_lock(std::string_view name, Lock::OnLost on_lost) {
-  return acquire_lock(impl_.get(), {std::string(name), {}, {}, std::move(on_lost)});
+  return make_future<Result<Lock, Error>>(impl_.get(), failure<Lock>, [&](auto done) {
+    start_lock(impl_.get(), name, std::nullopt, std::move(on_lost), std::move(done));
+  });
+}
+
+void Node::lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
+                std::function<void(Result<Lock, Error>)> done) {
+  start_lock(impl_.get(), name, timeout, std::move(on_lost),
+             on_handler_thread(impl_.get(), std::move(done)));
+}
+
+void Node::try_lock(std::string_view name, Lock::OnLost on_lost,
+                    std::function<void(Result<Lock, Error>)> done) {
+  start_lock(impl_.get(), name, std::nullopt, std::move(on_lost),
+             on_handler_thread(impl_.get(), std::move(done)));
 }
 
 Subscription Node::on_stream(std::string_view channel, std::function<void(Stream)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_stream(channel, std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  if (!broker::is_valid_channel(channel))
+    return Subscription(node::to_error(node::Channels::SendError::kBadChannel));
+  return api::relay<Stream>(impl_->executor(), std::move(handler), [&](auto on_io) {
+    return impl_->on_stream(channel, std::move(on_io));
+  });
 }
 
 Subscription Node::on_undelivered(std::function<void(const Undelivered&)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_undelivered(std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return impl_->client().outgoing()->undelivered().add(
+      impl_->executor(), [handler = std::move(handler)](const broker::Undelivered& lost) {
+        handler({lost.sent ? Undelivered::Outcome::kUnknown : Undelivered::Outcome::kNotSent,
+                 lost.peer, lost.peer_text, lost.channel, *lost.data, lost.error});
+      });
 }
 
 Subscription Node::on_path(std::function<void(const PeerInfo&)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_path(std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return api::relay<PeerInfo>(impl_->executor(), std::move(handler),
+                              [&](auto on_io) { return impl_->on_path(std::move(on_io)); });
 }
 
 Subscription Node::on_member(std::function<void(const MemberInfo&)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_member(std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return api::relay<MemberInfo>(impl_->executor(), std::move(handler),
+                                [&](auto on_io) { return impl_->on_member(std::move(on_io)); });
 }
 
 Subscription Node::on_writable(
     std::function<void(const Id& peer, std::string_view channel)> handler) {
-  if (!impl_ || !handler) return {};
-  return impl_->on_writable(std::move(handler));
+  if (!impl_ || !handler) return rejected_subscription(impl_.get());
+  return impl_->client().outgoing()->writable().add(impl_->executor(), std::move(handler));
 }
 
 std::vector<PeerInfo> Node::peers() const {
@@ -235,25 +404,31 @@ bool Node::wait_online(std::chrono::nanoseconds timeout) {
 }
 
 void Node::run() {
-  if (impl_) impl_->run();
+  if (impl_) std::shared_ptr(impl_->executor())->run();
 }
 
 void Node::stop() {
-  if (impl_) impl_->stop();
+  if (impl_) impl_->executor()->stop();
 }
 
-bool Node::in_handler() const { return impl_ && impl_->in_handler(); }
+void Node::post(std::function<void()> task) {
+  if (!task) return;
+  if (!impl_) return task();
+  impl_->executor()->dispatch(impl_->executor().get(), std::move(task));
+}
 
-int Node::fd() const { return impl_ ? impl_->fd() : -1; }
+bool Node::in_handler() const { return impl_ && impl_->executor()->in_handler(); }
+
+int Node::fd() const { return impl_ ? impl_->executor()->fd() : -1; }
 
 std::optional<std::chrono::steady_clock::time_point> Node::next_deadline() const {
   if (!impl_) return std::nullopt;
-  return impl_->next_deadline();
+  return impl_->executor()->next_deadline();
 }
 
 Result<void, Error> Node::poll(std::chrono::steady_clock::time_point until) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->poll(until);
+  return impl_->executor()->poll(until);
 }
 
 }  // namespace ginnel

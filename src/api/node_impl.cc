@@ -5,8 +5,8 @@
 namespace ginnel::api {
 namespace {
 
-// Caps timeouts so that adding Nanoseconds::max() to the clock cannot overflow.
-constexpr Nanoseconds kWaitMax = std::chrono::hours(24 * 365);
+// How long closing waits for stream data and acknowledgments.
+constexpr Nanoseconds kControlLinger = 1s;
 
 HubInfo hub_info(const node::HubStatus& hub) {
   return {
@@ -22,74 +22,41 @@ bool is_online(const node::Node& core, Instant now) {
 
 }  // namespace
 
-std::vector<Failed> all_failed(const std::vector<std::string>& peers, const Error& error) {
-  std::vector<Failed> out;
-  for (const std::string& peer : peers) out.push_back({peer, error});
-  return out;
-}
-
-NodeImpl::NodeImpl(std::unique_ptr<Driver> driver) : shared_(std::make_shared<Shared>()) {
+NodeImpl::NodeImpl(std::unique_ptr<Driver> driver, Nanoseconds linger)
+    : Backend(driver->executor(), linger), shared_(std::make_shared<Shared>()) {
   shared_->driver = std::move(driver);
-  // The raw pointer is safe: ~NodeImpl stops the driver thread before Shared is destroyed.
-  shared_->driver->start(
-      [dispatcher = &shared_->dispatcher](node::Node& core, Instant now, const node::Event& event) {
-        dispatcher->handle(core, now, event);
-      });
+  shared_->driver->start([this](node::Node& core, Instant now, const node::Event& event) {
+    if (broker_) broker_->handle(now, event);
+    shared_->dispatcher.handle(core, now, event);
+    if (std::holds_alternative<node::HubChanged>(event)) executor()->notify();
+  });
   shared_->driver->with_core([this](node::Node& core, Instant) {
     id_ = core.self().id;
     name_ = core.self().name;
+    client_id_ = broker_.emplace(core).connect(
+        [this](broker::Notification notification) { client().handle(std::move(notification)); });
   });
 }
 
-NodeImpl::~NodeImpl() {
-  if (driver().is_forked()) {
-    (void)new (std::nothrow)
-        std::shared_ptr<Shared>(shared_);  // leaked on purpose; see Driver::is_forked()
-  } else if (driver().in_handler()) {
-    shared_->dispatcher.shutdown();
-    driver().close_async(shared_);
-  } else {
-    driver().close();
+void NodeImpl::transmit() {
+  driver().with_core([this](node::Node&, Instant now) {
+    for (const broker::Command& command : client().outgoing()->take()) {
+      const bool is_valid = broker_->execute(now, client_id_, command);
+      GINNEL_ASSERT(is_valid);
+    }
+  });
+}
+
+void NodeImpl::disconnect(Nanoseconds linger) {
+  driver().with_core([this](node::Node&, Instant now) {
+    broker_->disconnect(now, client_id_);
     shared_->dispatcher.fail_all();
-  }
-}
-
-std::function<Result<Nanoseconds, Error>()> NodeImpl::future_step() const {
-  return [weak = std::weak_ptr<Shared>(shared_)]() -> Result<Nanoseconds, Error> {
-    const auto shared = weak.lock();
-    if (!shared) return kWaitStep;  // closed; pending calls are being failed
-    if (shared->driver->is_forked()) return Fail(node_closed_error());
-    if (shared->driver->in_handler()) return Fail(would_deadlock_error());
-    if (shared->driver->fd() < 0) return kWaitStep;
-    shared->driver->wait_until([](const node::Node&, Instant) { return false; }, kPollStep);
-    return Nanoseconds(0);
-  };
-}
-
-Result<void, Error> NodeImpl::send(std::string_view peer, std::string_view channel,
-                                   ConstBytes data) {
-  Result<void, Error> out = Fail(node_closed_error());
-  driver().with_core(
-      [&](node::Node& core, Instant now) { out = core.messages().send(now, peer, channel, data); });
-  return out;
-}
-
-Result<void, Error> NodeImpl::send_datagram(std::string_view peer, std::string_view channel,
-                                            ConstBytes data) {
-  Result<void, Error> out = Fail(node_closed_error());
-  driver().with_core([&](node::Node& core, Instant now) {
-    out = core.messages().send_datagram(now, peer, channel, data);
   });
-  return out;
-}
-
-void NodeImpl::send_acked(const std::vector<std::string>& peers, std::string_view channel,
-                          ConstBytes data, Nanoseconds timeout, AckedDone done) {
-  timeout = std::min(timeout, kWaitMax);
-  const bool ran = driver().with_core([&](node::Node& core, Instant now) {
-    shared_->dispatcher.send_acked(core, now, peers, channel, data, timeout, std::move(done));
-  });
-  if (!ran) done(all_failed(peers, node_closed_error()));
+  driver().wait_until(
+      [](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
+      std::min(linger, kControlLinger));
+  driver().close();
+  shared_->dispatcher.fail_all();  // those that other threads started meanwhile
 }
 
 template <class Add>
@@ -102,48 +69,6 @@ Subscription NodeImpl::subscribe(Add add) {
     if (!shared) return;
     shared->driver->with_core(
         [&](node::Node& core, Instant) { shared->dispatcher.remove(core, handler_id); });
-  });
-}
-
-Subscription NodeImpl::on_message(std::string_view channel, MessageHandler handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node& core) {
-    return dispatcher.add_message(core, channel, std::move(handler));
-  });
-}
-
-void NodeImpl::request(std::string_view peer, std::string_view channel, ConstBytes data,
-                       Nanoseconds timeout, RequestDone done) {
-  timeout = std::min(timeout, kWaitMax);
-  const bool ran = driver().with_core([&](node::Node& core, Instant now) {
-    shared_->dispatcher.request(core, now, peer, channel, data, timeout, std::move(done));
-  });
-  if (!ran) done(Fail(node_closed_error()));
-}
-
-// The returned function may outlive the node.
-Request::ReplyFn NodeImpl::make_reply_fn(const Id& from, std::uint64_t id) const {
-  return [weak = std::weak_ptr<Shared>(shared_), from, id](std::optional<Errc> error,
-                                                           ConstBytes data) -> Result<void, Error> {
-    using wire::ReplyCode;
-    ReplyCode code = ReplyCode::kOk;
-    if (error) code = *error == Errc::kDenied ? ReplyCode::kDenied : ReplyCode::kFailed;
-    Result<void, Error> out = Fail(node_closed_error());
-    const auto shared = weak.lock();
-    if (!shared) return out;
-    shared->driver->with_core([&](node::Node& core, Instant now) {
-      out = core.requests().reply(now, from, id, code, data);
-    });
-    return out;
-  };
-}
-
-Subscription NodeImpl::on_request(std::string_view channel, RequestCallback handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node& core) {
-    return dispatcher.add_request(
-        core, channel,
-        [this, handler = std::move(handler)](const Message& message, std::uint64_t id) {
-          handler(Request(message, make_reply_fn(message.from(), id)));
-        });
   });
 }
 
@@ -171,12 +96,6 @@ Subscription NodeImpl::on_stream(std::string_view channel, StreamCallback handle
   });
 }
 
-Subscription NodeImpl::on_undelivered(UndeliveredHandler handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node&) {
-    return dispatcher.add_undelivered(std::move(handler));
-  });
-}
-
 Subscription NodeImpl::on_path(PathHandler handler) {
   return subscribe(
       [&](Dispatcher& dispatcher, node::Node&) { return dispatcher.add_path(std::move(handler)); });
@@ -185,12 +104,6 @@ Subscription NodeImpl::on_path(PathHandler handler) {
 Subscription NodeImpl::on_member(MemberHandler handler) {
   return subscribe([&](Dispatcher& dispatcher, node::Node&) {
     return dispatcher.add_member(std::move(handler));
-  });
-}
-
-Subscription NodeImpl::on_writable(WritableHandler handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node&) {
-    return dispatcher.add_writable(std::move(handler));
   });
 }
 
@@ -204,22 +117,6 @@ Subscription NodeImpl::on_master(MasterHandler handler) {
   return subscribe([&](Dispatcher& dispatcher, node::Node& core) {
     return dispatcher.add_master(core, std::move(handler));
   });
-}
-
-void NodeImpl::lock(LockCall request) {
-  if (request.timeout) request.timeout = std::min(*request.timeout, kWaitMax);
-  const LockDone done = request.done;
-  auto release = [weak = std::weak_ptr<Shared>(shared_)](std::uint64_t call) {
-    const auto shared = weak.lock();
-    if (!shared) return;
-    shared->driver->with_core([&](node::Node& core, Instant now) {
-      shared->dispatcher.locks().release(core, now, call);
-    });
-  };
-  const bool ran = driver().with_core([&](node::Node& core, Instant now) {
-    shared_->dispatcher.lock(core, now, std::move(request), std::move(release));
-  });
-  if (!ran) done(Fail(node_closed_error()));
 }
 
 std::vector<PeerInfo> NodeImpl::peers() {
@@ -278,8 +175,6 @@ std::vector<Attempt> NodeImpl::reason(std::string_view peer) {
   return out;
 }
 
-bool NodeImpl::wait_online(Nanoseconds timeout) {
-  return driver().wait_until(is_online, std::min(timeout, kWaitMax));
-}
+bool NodeImpl::wait_online(Nanoseconds timeout) { return driver().wait_until(is_online, timeout); }
 
 }  // namespace ginnel::api

@@ -1,10 +1,11 @@
-// Backend for an in-process node: a driver and the dispatcher for its events.
+// Backend for an in-process node: a driver, with a broker and a dispatcher for its events.
 //
-// Thread-safe. The core and dispatcher are only accessed on the driver thread.
+// Thread-safe. The core and dispatcher are only accessed on the I/O thread.
 #pragma once
 #include <ginnel/node.h>
 
 #include "api/backend.h"
+#include "api/broker/broker.h"
 #include "api/dispatcher.h"
 #include "api/driver.h"
 #include "api/node_stream.h"
@@ -14,37 +15,22 @@ namespace ginnel::api {
 class NodeImpl final : public Backend {
  public:
   // Starts the driver.
-  explicit NodeImpl(std::unique_ptr<Driver> driver);
-  // Leaves the network.
-  ~NodeImpl() override;
+  explicit NodeImpl(std::unique_ptr<Driver> driver, Nanoseconds linger = kDefaultLinger);
+  ~NodeImpl() override { close(); }
   NodeImpl(const NodeImpl&) = delete;
   NodeImpl& operator=(const NodeImpl&) = delete;
 
   Id id() const override { return id_; }
   std::string name() const override { return name_; }
 
-  Result<void, Error> send(std::string_view peer, std::string_view channel,
-                           ConstBytes data) override;
-  Result<void, Error> send_datagram(std::string_view peer, std::string_view channel,
-                                    ConstBytes data) override;
-  void send_acked(const std::vector<std::string>& peers, std::string_view channel, ConstBytes data,
-                  Nanoseconds timeout, AckedDone done) override;
-  void request(std::string_view peer, std::string_view channel, ConstBytes data,
-               Nanoseconds timeout, RequestDone done) override;
-
-  Subscription on_message(std::string_view channel, MessageHandler handler) override;
-  Subscription on_request(std::string_view channel, RequestCallback handler) override;
   void open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
                    StreamDone done) override;
   Subscription on_stream(std::string_view channel, StreamCallback handler) override;
-  Subscription on_undelivered(UndeliveredHandler handler) override;
   Subscription on_path(PathHandler handler) override;
   Subscription on_member(MemberHandler handler) override;
-  Subscription on_writable(WritableHandler handler) override;
 
   std::optional<MasterInfo> master() override;
   Subscription on_master(MasterHandler handler) override;
-  void lock(LockCall request) override;
 
   std::vector<PeerInfo> peers() override;
   std::vector<HubInfo> hubs() override;
@@ -63,31 +49,21 @@ class NodeImpl final : public Backend {
   std::vector<Attempt> reason(std::string_view peer) override;
   bool wait_online(Nanoseconds timeout) override;
 
-  void run() override { driver().run(); }
-  void stop() override { driver().stop(); }
-  bool in_handler() const override { return shared_->driver->in_handler(); }
-  std::function<Result<Nanoseconds, Error>()> future_step() const override;
-  int fd() const override { return shared_->driver->fd(); }
-  std::optional<std::chrono::steady_clock::time_point> next_deadline() const override {
-    return shared_->driver->next_deadline();
-  }
-  Result<void, Error> poll(std::chrono::steady_clock::time_point until) override {
-    if (!shared_->driver->poll(until)) return Backend::poll(until);
-    return {};
-  }
-
  private:
   using Shared = SharedNodeState;
+  void transmit() override;
+  void disconnect(Nanoseconds linger) override;
   Driver& driver() { return *shared_->driver; }
   template <class Add>
   Subscription subscribe(Add add);
   template <class Write>
   Result<std::string, Error> write_shared(const SharedKey& key, std::string_view expected_version,
                                           Write write);
-  Request::ReplyFn make_reply_fn(const Id& from, std::uint64_t id) const;
 
   // Shared because a Subscription may be destroyed after, or concurrently with, its node.
   std::shared_ptr<Shared> shared_;
+  std::optional<broker::Broker> broker_;
+  broker::Broker::ClientId client_id_ = 0;
   Id id_;
   std::string name_;
 };

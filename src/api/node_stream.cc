@@ -59,9 +59,9 @@ std::size_t NodeStream::unacknowledged() const {
   return out;
 }
 
-bool NodeStream::in_handler() const {
+std::shared_ptr<Executor> NodeStream::executor() const {
   const auto state = state_.lock();
-  return state && state->driver->in_handler();
+  return state ? state->driver->executor() : nullptr;
 }
 
 }  // namespace ginnel::api

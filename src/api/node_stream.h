@@ -31,7 +31,7 @@ class NodeStream final : public StreamBackend {
   void on_readable(std::function<void()> handler) override;
   void on_writable(std::function<void()> handler) override;
   std::size_t unacknowledged() const override;
-  bool in_handler() const override;
+  std::shared_ptr<Executor> executor() const override;
 
  private:
   template <class Work>

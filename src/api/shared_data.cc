@@ -138,7 +138,9 @@ std::optional<SharedValue> Metadata::read() const {
 
 Subscription Metadata::watch(SharedHandler handler) {
   if (!backend_ || !handler) return {};
-  return backend_->on_shared({.is_metadata = true}, std::move(handler));
+  return api::relay<SharedValue>(backend_->executor(), std::move(handler), [&](auto on_io) {
+    return backend_->on_shared({.is_metadata = true}, std::move(on_io));
+  });
 }
 
 Result<std::string, Error> Kv::put(std::string_view key, std::span<const std::byte> value,
@@ -169,7 +171,9 @@ std::vector<std::string> Kv::keys(std::string_view prefix) const {
 
 Subscription Kv::watch(std::string_view prefix, SharedHandler handler) {
   if (!backend_ || !handler) return {};
-  return backend_->on_shared({.name = std::string(prefix)}, std::move(handler));
+  return api::relay<SharedValue>(backend_->executor(), std::move(handler), [&](auto on_io) {
+    return backend_->on_shared({.name = std::string(prefix)}, std::move(on_io));
+  });
 }
 
 }  // namespace ginnel

@@ -6,6 +6,7 @@ ginnel_module(daemon COLD
     api/lock_api.cc api/map_api.cc api/master_api.cc api/message_api.cc api/ping_api.cc
     api/registry_api.cc api/request_api.cc api/route_api.cc api/stream_api.cc
     api/subscription_api.cc api/wait_api.cc api/watch_api.cc api/wg_client_api.cc
+    api/attach_api.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc
@@ -19,7 +20,7 @@ ginnel_module(daemon COLD
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/rate_history.cc web_ui/tap.cc
     web_ui/web_server.cc
   DEPS ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
-    ginnel_runtime_gossip
+    ginnel_runtime_gossip ginnel_broker
   TEST_DEPS ginnel_backends
   TESTS client_documents_test.cc documents_test.cc node_events_test.cc recent_warnings_test.cc
     traffic_rates_test.cc undelivered_log_test.cc diagnostics/checks_test.cc

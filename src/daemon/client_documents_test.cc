@@ -59,16 +59,5 @@ TEST(ClientDocuments, MissingOrMistypedFieldsUseDefaults) {
   }
 }
 
-TEST(ClientDocuments, MessageCarriesArbitraryBytes) {
-  ByteVector all_bytes;
-  for (int i = 0; i < 256; ++i) all_bytes.push_back(static_cast<std::byte>(i));
-  json line{{"from", {{"id", "C0190c3f2-6f3a-8c1d-9e2b-0011223344ff"}, {"name", "bob"}}}};
-  put_data(line, all_bytes);
-  const Message message = api::parse_message(line, "chat");
-  EXPECT_EQ(message.from_name(), "bob");
-  EXPECT_EQ(message.channel(), "chat");
-  EXPECT_EQ(ByteVector(message.data().begin(), message.data().end()), all_bytes);
-}
-
 }  // namespace
 }  // namespace ginnel::daemon

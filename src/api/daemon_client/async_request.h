@@ -1,6 +1,6 @@
 // An in-flight local API request whose response is read without blocking.
 //
-//   auto request = AsyncRequest::send(socket, {"POST", "/v1/sub", body});
+//   auto request = AsyncRequest::send(socket, {"POST", "/v1/events", body});
 //   // Whenever request->fd() is readable:
 //   request->receive();
 //   while (auto line = request->next()) handle(*line);

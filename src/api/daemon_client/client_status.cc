@@ -78,7 +78,6 @@ std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
 
 // This call may block for a long time, so it is not serialized with other calls.
 bool DaemonClient::wait_online(Nanoseconds timeout) {
-  if (in_handler()) timeout = 0ns;
   timeout = std::min<Nanoseconds>(timeout, std::chrono::hours(24 * 365));
   const json body{{"for", "online"}, {"timeout", to_seconds(timeout)}};
   const local_api::HttpRequest query{"POST", "/v1/wait", body.dump()};

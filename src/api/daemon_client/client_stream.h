@@ -35,7 +35,7 @@ class ClientStream final : public api::StreamBackend {
   void on_readable(std::function<void()> handler) override;
   void on_writable(std::function<void()> handler) override;
   std::size_t unacknowledged() const override;
-  bool in_handler() const override { return loop_->in_handler(); }
+  std::shared_ptr<Executor> executor() const override { return loop_->executor(); }
 
  private:
   using Handler = std::shared_ptr<std::function<void()>>;

@@ -1,4 +1,4 @@
-// Daemon client subscriptions to messages, requests, streams and events. Each is a stream of JSON
+// Daemon client subscriptions to streams and events. Each is a stream of JSON
 // lines from the daemon.
 #include "api/daemon_client/daemon_client.h"
 #include "api/daemon_client/json_codec.h"
@@ -12,25 +12,17 @@ using nlohmann::json;
 
 // How long subscribe() waits for the response headers before continuing in the background.
 constexpr Nanoseconds kSubscribeTimeout = 5s;
-// Unanswered requests per subscription. Matches the daemon's limit; the daemon queues the rest.
-constexpr std::size_t kConcurrentRequestsMax = 256;
-
-Result<void, Error> reply(RpcClient& link, std::uint64_t request, std::optional<Errc> code,
-                          ConstBytes data) {
-  json body{{"request", request}};
-  if (code) body[*code == Errc::kDenied ? "denied" : "failed"] = true;
-  put_data(body, data);
-  const auto done = link.call({"POST", "/v1/reply", body.dump()});
-  if (!done) return Fail(done.error());
-  return {};
-}
 
 }  // namespace
 
 // Blocks until the daemon has registered the subscription.
 Subscription DaemonClient::subscribe(local_api::HttpRequest query, EventFeed::OnLine on_line) {
-  if (shared_->link->is_closed() || !shared_->try_acquire_slot(shared_->feed_count, kFeedsMax))
-    return {};
+  if (shared_->link->is_closed()) return Subscription(node_closed_error());
+  if (!shared_->try_acquire_slot(shared_->feed_count, kFeedsMax)) {
+    return Subscription(
+        Error{Errc::kLimit, "too many stream listeners and watches on an attached node (limit 64)",
+              "cancel those that are no longer needed"});
+  }
   auto first = AsyncRequest::send(shared_->link->socket(), query);
   if (first) first->wait_for_headers(kSubscribeTimeout);
   const std::uint64_t feed_id = shared_->next_id++;
@@ -55,34 +47,6 @@ void DaemonClient::cancel_feed(Shared& shared, std::uint64_t feed_id) {
     --shared.feed_count;
     feed.mapped()->cancel();
   });
-}
-
-Subscription DaemonClient::on_message(std::string_view channel, api::MessageHandler handler) {
-  auto text = serialize_body(json{{"channel", channel}});
-  if (channel.empty() || !text) return {};
-  return subscribe({"POST", "/v1/sub", *std::move(text)},
-                   [channel = std::string(channel), handler = std::move(handler)](
-                       const json& line) { handler(parse_message(line, channel)); });
-}
-
-// The daemon fails a connection's pending requests when it closes. Request IDs are not reused, so a
-// late reply is harmless.
-Subscription DaemonClient::on_request(std::string_view channel, api::RequestCallback handler) {
-  auto text = serialize_body(json{{"channel", channel}, {"jobs", kConcurrentRequestsMax}});
-  if (channel.empty() || !text) return {};
-  return subscribe({"POST", "/v1/replier", *std::move(text)},
-                   [link = shared_->link, channel = std::string(channel),
-                    handler = std::move(handler)](const json& line) {
-                     const std::uint64_t request_id = line.value("request", std::uint64_t{0});
-                     handler(Request(parse_message(line, channel),
-                                     [link, request_id](std::optional<Errc> code, ConstBytes data) {
-                                       return reply(*link, request_id, code, data);
-                                     }));
-                   });
-}
-
-Subscription DaemonClient::watch(const char* event, EventFeed::OnLine handler) {
-  return subscribe({"POST", "/v1/watch", json{{"event", event}}.dump()}, std::move(handler));
 }
 
 Result<Stream, Error> DaemonClient::claim_stream(Shared& shared, const json& document,
@@ -111,7 +75,7 @@ void DaemonClient::open_stream(std::string_view peer, std::string_view channel, 
 // The daemon resets streams that are not claimed.
 Subscription DaemonClient::on_stream(std::string_view channel, api::StreamCallback handler) {
   auto text = serialize_body(json{{"channel", channel}});
-  if (channel.empty() || !text) return {};
+  if (!text) return Subscription(invalid_utf8_error());
   return subscribe({"POST", "/v1/streams", *std::move(text)},
                    [weak = std::weak_ptr<Shared>(shared_), channel = std::string(channel),
                     handler = std::move(handler)](const json& line) {
@@ -122,22 +86,11 @@ Subscription DaemonClient::on_stream(std::string_view channel, api::StreamCallba
                    });
 }
 
-Subscription DaemonClient::on_undelivered(api::UndeliveredHandler handler) {
-  return watch("undelivered", [handler = std::move(handler)](const json& line) {
-    const std::string peer = string_at(line, "peer");
-    const std::string channel = string_at(line, "channel");
-    const ByteVector data = get_data(line).value_or(ByteVector());
-    const bool sent = string_at(line, "outcome") == "unknown";
-    using Outcome = Undelivered::Outcome;
-    handler({sent ? Outcome::kUnknown : Outcome::kNotSent, id_at(line, "id"), peer, channel, data,
-             local_api::error_from_json(line.value("error", json::object()))});
-  });
-}
-
 Subscription DaemonClient::on_path(api::PathHandler handler) {
-  return watch("path", [handler = std::move(handler)](const json& line) {
-    handler(parse_peer_info(line.value("peer", json::object())));
-  });
+  return subscribe({"POST", "/v1/watch", R"({"event":"path"})"},
+                   [handler = std::move(handler)](const json& line) {
+                     handler(parse_peer_info(line.value("peer", json::object())));
+                   });
 }
 
 // The first line reports the current Master, including after a daemon restart.
@@ -154,12 +107,6 @@ Subscription DaemonClient::on_member(api::MemberHandler handler) {
                      if (entry != line.end() && entry->is_object())
                        handler(parse_member_info(*entry));
                    });
-}
-
-Subscription DaemonClient::on_writable(api::WritableHandler handler) {
-  return watch("writable", [handler = std::move(handler)](const json& line) {
-    handler(id_at(line, "id"), string_at(line, "channel"));
-  });
 }
 
 }  // namespace ginnel::api

@@ -1,8 +1,6 @@
 // Keeps a streaming response from the daemon open for one subscription.
 //
-// If the daemon stops, reconnects indefinitely with exponential backoff. Unconsumed messages on the
-// old connection are lost, as with `ginnel sub`, and their acknowledged sends fail. Runs on the
-// loop thread.
+// If the daemon stops, reconnects indefinitely with exponential backoff. Runs on the I/O thread.
 #pragma once
 #include <ginnel/subscription.h>
 

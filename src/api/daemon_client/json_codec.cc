@@ -148,10 +148,4 @@ Attempt parse_attempt(const json& entry) {
           .at = time_at(entry, "at").value_or(SystemClock::time_point())};
 }
 
-Message parse_message(const json& line, std::string channel) {
-  const json& from = child(line, "from");
-  return Message::owning(id_at(from, "id"), string_at(from, "name"), std::move(channel),
-                         get_data(line).value_or(ByteVector()));
-}
-
 }  // namespace ginnel::api

@@ -33,7 +33,5 @@ std::optional<MasterInfo> parse_master_info(const nlohmann::json& entry);
 // Leaves the Id nil, since the daemon does not report it.
 MemberInfo parse_member_info(const nlohmann::json& entry);
 Attempt parse_attempt(const nlohmann::json& entry);
-// Parses one line from /v1/sub or /v1/replier.
-Message parse_message(const nlohmann::json& line, std::string channel);
 
 }  // namespace ginnel::api

@@ -11,7 +11,7 @@ class PendingCall : public std::enable_shared_from_this<PendingCall> {
  public:
   using Callback = std::function<void(Result<nlohmann::json, Error>)>;
 
-  // `done` is called once, on the handler thread.
+  // `done` is called once, on the I/O thread.
   PendingCall(ClientLoop::Inner& loop, Callback done) : loop_(loop), done_(std::move(done)) {}
 
   // A send error is reported on the next loop iteration.

@@ -1,7 +1,7 @@
 // Makes synchronous local API calls on behalf of a daemon client. Thread-safe.
 //
 // Each call uses a new connection, so there are no stale connections and no retries that could
-// execute twice. call() is serialized to preserve message order.
+// execute twice. call() is serialized to bound the number of connections.
 #pragma once
 #include <ginnel/error.h>
 

@@ -1,60 +1,38 @@
 #include "api/embedded/embedded_driver.h"
 
-#include "api/embedded/driver_timeouts.h"
-#include "base/assert.h"
+#include "api/embedded/loop_executor.h"
 #include "io/clock.h"
-#include "io/signals_blocked.h"
 
 namespace ginnel::api {
 
-Result<std::unique_ptr<EmbeddedDriver>, Error> EmbeddedDriver::open(
-    runtime::StartupState prepared) {
-  std::unique_ptr<EmbeddedDriver> out(new EmbeddedDriver(std::move(prepared)));
-  if (auto opened = out->engine_.open(); !opened) return Fail(opened.error());
+Result<std::unique_ptr<EmbeddedDriver>, Error> EmbeddedDriver::open(runtime::StartupState prepared,
+                                                                    Loop loop) {
+  auto out = std::make_unique<EmbeddedDriver>();
+  out->engine_ = std::make_unique<runtime::Engine>(
+      std::move(prepared),
+      loop == Loop::kExternal ? runtime::Threads::kNone : runtime::Threads::kResolver);
+  if (auto opened = out->engine_->open(); !opened) return Fail(opened.error());
+  out->executor_ = make_executor(out->engine_->loop(), loop);
   return out;
 }
 
 void EmbeddedDriver::start(EventHandler handler) {
-  GINNEL_ASSERT(!thread_.is_running());
-  engine_.on_event([this, handler = std::move(handler)](const node::Event& event) {
-    handler(engine_.node(), io::now(), event);
-    thread_.notify_waiters();
+  engine_->on_event([this, handler = std::move(handler)](const node::Event& event) {
+    handler(engine_->node(), io::now(), event);
   });
-  engine_.loop().close_on_fork({engine_.startup_state().lock.fd()});
-  thread_.start(engine_.loop(), [this] { engine_.run(); });
+  engine_->loop().close_on_fork({engine_->startup_state().lock.fd()});
+  engine_->loop().wake();  // the first iteration sends the core's first datagrams
+  executor_->start();
 }
 
 bool EmbeddedDriver::with_core(const Work& work) {
-  return thread_.run([&] { work(engine_.node(), io::now()); });
-}
-
-bool EmbeddedDriver::wait_until(const Condition& condition, Nanoseconds timeout) {
-  return thread_.wait_until([&] { return condition(engine_.node(), io::now()); }, timeout);
-}
-
-void EmbeddedDriver::run() {
-  if (!is_forked() && !thread_.is_current_thread()) stopped_.wait(false);
-}
-
-void EmbeddedDriver::stop() {
-  if (is_forked()) return;
-  stopped_ = true;
-  stopped_.notify_all();
+  return executor_->call([&] { work(engine_->node(), io::now()); });
 }
 
 void EmbeddedDriver::close() {
-  if (!thread_.is_running()) return;
-  GINNEL_ASSERT(!thread_.is_current_thread());
-  stop();
-  wait_until([](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
-             kLinger);
-  engine_.loop().post([this] { engine_.leave(); });
-  thread_.join();
-}
-
-void EmbeddedDriver::close_async(std::shared_ptr<void> owner) {
-  stop();
-  io::thread_without_signals([this, owner = std::move(owner)] { close(); }).detach();
+  executor_->post([this] { engine_->leave(); });
+  executor_->shutdown();
+  engine_.reset();  // releases the port and the state directory
 }
 
 }  // namespace ginnel::api

@@ -100,15 +100,16 @@ class Library : public ::testing::TestWithParam<Loop> {
   std::optional<Node> node_;
 };
 
-TEST_P(Library, BlockingCallsReturnImmediatelyInHandler) {
+TEST_P(Library, HandlerCanBlock) {
   run_in_handler([&] {
     EXPECT_TRUE(node_->in_handler());
-    EXPECT_EQ(node_->request("other", "nobody", "", 1h).get().error().code, Errc::kUsage);
-    EXPECT_EQ(node_->open_stream("other", "nobody", 1h).get().error().code, Errc::kUsage);
-    const auto failed = node_->send_acked({"other"}, "test", {}, 1h).get();
+    EXPECT_EQ(node_->request(kName, "nobody", "", 1h).get().error().code, Errc::kNotServed);
+    EXPECT_EQ(node_->open_stream("other", "nobody", 1ms).get().error().code, Errc::kUnknownPeer);
+    const auto failed = node_->send_acked({"other"}, "test", {}, 1ms).get();
     ASSERT_EQ(failed.size(), 1u);
-    EXPECT_EQ(failed[0].error.code, Errc::kUsage);
-    (void)node_->wait_online(1h);
+    EXPECT_EQ(failed[0].error.code, Errc::kUnknownPeer);
+    EXPECT_TRUE(node_->wait_online(1h));
+    EXPECT_EQ(node_->close().error().code, Errc::kUsage);
     node_->run();
   });
   EXPECT_FALSE(node_->in_handler());
@@ -123,8 +124,10 @@ TEST_P(Library, FutureCanBeAwaitedOutsideHandler) {
 
 TEST_P(Library, DestroyingNodeInHandlerStopsOtherHandlers) {
   std::atomic<bool> destroyed = false;
+  std::atomic<bool> sent = false;
   std::atomic<int> later_calls = 0;
   const auto first = node_->on_message("test", [&](const Message&) {
+    sent.wait(false);  // the node must outlive the call to send()
     Node moved = std::move(*node_);
     {
       const Node doomed = std::move(moved);
@@ -134,6 +137,8 @@ TEST_P(Library, DestroyingNodeInHandlerStopsOtherHandlers) {
   const auto second = node_->on_message("test", [&](const Message&) { ++later_calls; });
   Node& node = *node_;
   node.send(kName, "test", "go").value();
+  sent = true;
+  sent.notify_one();
   if (GetParam() == Loop::kExternal) {
     while (!destroyed) (void)node.poll(std::chrono::steady_clock::now() + 1ms);
   }

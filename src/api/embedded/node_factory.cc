@@ -7,7 +7,6 @@
 
 #include "api/daemon_client/daemon_client.h"
 #include "api/embedded/embedded_driver.h"
-#include "api/embedded/polled_driver.h"
 #include "api/node_impl.h"
 #include "runtime/config/values.h"
 #include "runtime/host_name.h"
@@ -76,7 +75,6 @@ Result<runtime::StartupState, Error> prepare(const Options& options,
 Result<runtime::StartupState, Error> enroll(const Options& options, const store::StatePaths& paths,
                                             std::optional<Endpoint> listen) {
   if (options.token.empty()) {
-    // The message must be self-contained, since an uncaught BadResult does not print the hint.
     return Fail(
         Error{Errc::kNotJoined,
               paths.state.string() + ": no identity, and no token (GINNEL_TOKEN) to enroll with",
@@ -96,19 +94,13 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
   return prepare(options, paths);
 }
 
-template <class Driver>
-Result<Node, Error> start_with(runtime::StartupState prepared) {
-  auto driver = Driver::open(std::move(prepared));
-  if (!driver) return Fail(driver.error());
-  return Node(std::make_unique<api::NodeImpl>(*std::move(driver)));
-}
-
 Result<Node, Error> start(Result<runtime::StartupState, Error> prepared,
-                          std::optional<Endpoint> listen, Loop loop) {
+                          std::optional<Endpoint> listen, const Options& options) {
   if (!prepared) return Fail(prepared.error());
   if (listen) prepared->config.loaded.config.node.listen = listen;
-  if (loop == Loop::kExternal) return start_with<api::PolledDriver>(*std::move(prepared));
-  return start_with<EmbeddedDriver>(*std::move(prepared));
+  auto driver = EmbeddedDriver::open(*std::move(prepared), options.loop);
+  if (!driver) return Fail(driver.error());
+  return Node(std::make_unique<api::NodeImpl>(*std::move(driver), options.linger));
 }
 
 }  // namespace
@@ -125,18 +117,17 @@ Result<Node, Error> Node::join(const Options& options) {
   const auto paths = state_paths(options);
   auto prepared = prepare(options, paths);
   const bool is_new = !prepared && prepared.error().code == Errc::kNotJoined;
-  return start(is_new ? enroll(options, paths, *listen) : std::move(prepared), *listen,
-               options.loop);
+  return start(is_new ? enroll(options, paths, *listen) : std::move(prepared), *listen, options);
 }
 
 // Uses the CLI's default directory, not that of Options, which is for embedded nodes.
-Result<Node, Error> Node::attach(std::string_view dir, Loop loop) {
+Result<Node, Error> Node::attach(std::string_view dir, Loop loop, std::chrono::nanoseconds linger) {
   std::string directory(dir);
   if (const char* env_dir = environment("GINNEL_DIR"); directory.empty() && env_dir)
     directory = env_dir;
   const auto socket = store::daemon_socket(
       {.dir = directory, .root = geteuid() == 0, .get_environment = environment});
-  auto node = api::DaemonClient::attach(socket, loop);
+  auto node = api::DaemonClient::attach(socket, loop, linger);
   if (!node) return Fail(node.error());
   return Node(*std::move(node));
 }
@@ -145,7 +136,7 @@ Result<Node, Error> Node::open(const Options& options) {
   if (auto checked = check_name(options); !checked) return Fail(checked.error());
   const auto listen = parse_listen(options);
   if (!listen) return Fail(listen.error());
-  return start(prepare(options, state_paths(options)), *listen, options.loop);
+  return start(prepare(options, state_paths(options)), *listen, options);
 }
 
 }  // namespace ginnel

@@ -16,8 +16,10 @@ ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
     : daemon_(daemon),
       members_(daemon.node(), daemon.loop(), daemon.event_lines()),
       cluster_(members_),
+      broker_(daemon.node()),
+      attach_(daemon.loop(), broker_),
       messages_(daemon),
-      subscriptions_(daemon),
+      subscriptions_(daemon, broker_.distributor()),
       requests_(daemon),
       streams_(daemon, socket),
       pings_(daemon),
@@ -58,7 +60,7 @@ void ApiRouter::dispatch(const local_api::Request& request, const Responder& res
       handled_by(subscriptions_) || handled_by(acl_) || handled_by(requests_) ||
       handled_by(streams_) || handled_by(pings_) || handled_by(waits_) || handled_by(watch_) ||
       handled_by(registry_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
-      handled_by(bench_) || handled_by(cluster_)) {
+      handled_by(bench_) || handled_by(attach_) || handled_by(cluster_)) {
     return;
   }
   responder.fail({Errc::kUsage,
@@ -94,7 +96,7 @@ void ApiRouter::handle(const node::Event& event) {
   streams_.handle(event);
   watch_.handle(event);
   messages_.handle(event);
-  subscriptions_.handle(event);
+  broker_.handle(io::now(), event);
   pings_.handle(event);
   master_.handle(event);
   map_.handle(event);

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/api/acl_api.h"
+#include "daemon/api/attach_api.h"
 #include "daemon/api/bench_api.h"
 #include "daemon/api/lock_api.h"
 #include "daemon/api/map_api.h"
@@ -61,6 +62,8 @@ class ApiRouter {
   Daemon& daemon_;
   NodeCluster members_;
   gossip::ClusterApi cluster_;
+  broker::Broker broker_;
+  AttachApi attach_;
   MessageApi messages_;
   SubscriptionApi subscriptions_;
   RequestApi requests_;

@@ -57,10 +57,13 @@ void RequestApi::send_request(const json& body, const Responder& responder) {
     if (pending_.erase(call) != 0) daemon_.node().cancel(call);
   });
   const Nanoseconds timeout = seconds_at(body, "timeout", kDefaultRequestTimeout);
-  if (const auto reason = wait_reason(daemon_.node(), io::now(), peer)) {
+  if (const auto reason = wait_reason(daemon_.node(), io::now(), peer);
+      reason && peer != node::kAnyAlias) {
     responder.note(waiting_text(*reason, timeout));
   }
-  daemon_.node().requests().send(io::now(), call, peer, channel, *data, timeout);
+  daemon_.node().requests().send(
+      io::now(), call, peer, channel, *data, timeout,
+      body.value("wait", true) ? node::WhenUnserved::kWait : node::WhenUnserved::kFail);
 }
 
 void RequestApi::complete_request(const node::RequestCompleted& result) {

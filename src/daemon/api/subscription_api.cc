@@ -2,8 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
 #include <atomic>
+#include <deque>
 
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
@@ -28,9 +28,100 @@ constexpr Nanoseconds kDropWarningInterval = std::chrono::minutes(1);
 
 }  // namespace
 
-SubscriptionApi::SubscriptionApi(Daemon& daemon)
-    : daemon_(daemon), retry_alarm_(daemon.loop().add_alarm([this] {
-        deliver();
+// One invocation of `ginnel sub`.
+class SubscriptionApi::LineSubscriber final : public broker::Subscriber {
+ public:
+  LineSubscriber(SubscriptionApi& api, Responder responder, const std::string& channel)
+      : api_(api), responder_(std::move(responder)), label_(channel.empty() ? "*" : channel) {}
+
+  bool has_capacity(const broker::Topic&) const override {
+    return backlog_.empty() && message_bytes_ < kSubscriberBytes;
+  }
+
+  void deliver(const broker::Deliver& delivery) override {
+    const bool is_datagram = delivery.topic.kind == broker::Topic::Kind::kDatagrams;
+    const bool must_keep = !is_datagram && has_capacity(delivery.topic);
+    const nlohmann::json common{{"v", 1},
+                                {"at", rfc3339(io::wall())},
+                                {"from", sender_json(api_.daemon_.node(), delivery.from)},
+                                {"channel", delivery.topic.channel}};
+    ConstBytes rest = *delivery.batch;
+    while (const auto message = wire::pop_message(rest)) {
+      nlohmann::json document = common;
+      put_data(document, message->data);
+      std::string text = dump(document);
+      const Line line{delivery.from, message->id, text.size(), is_datagram};
+      if (must_keep) {
+        backlog_.emplace_back(line, std::move(text));
+      } else {
+        write_or_drop(line, std::move(text));
+      }
+    }
+    write_backlog();
+  }
+
+  void write_backlog() {
+    for (; !backlog_.empty() && responder_.try_write_line(backlog_.front().second);
+         backlog_.pop_front()) {
+      record_written(backlog_.front().first);
+    }
+    if (!backlog_.empty())
+      api_.daemon_.loop().set_if_earlier(api_.retry_alarm_, io::now() + kDeliveryRetryDelay);
+  }
+
+  void handle_acks(std::size_t lines) {
+    for (; lines > 0 && !unacked_.empty(); --lines, unacked_.pop_front()) {
+      const Line& line = unacked_.front();
+      api_.daemon_.node().messages().acknowledge(line.from, line.id);
+      unacked_bytes(line) -= line.bytes;
+    }
+  }
+
+ private:
+  struct Line {
+    Id from;
+    std::uint64_t id = 0;  // message ID; 0 if no ACK was requested
+    std::size_t bytes = 0;
+    bool is_datagram = false;
+  };
+
+  std::size_t& unacked_bytes(const Line& line) {
+    return line.is_datagram ? datagram_bytes_ : message_bytes_;
+  }
+
+  void write_or_drop(const Line& line, std::string text) {
+    if (line.is_datagram ? datagram_bytes_ >= kDatagramBytes : !backlog_.empty()) {
+      responder_.drop_line();
+    } else if (responder_.write_line(std::move(text))) {
+      return record_written(line);
+    }
+    ++dropped_;
+  }
+
+  void record_written(const Line& line) {
+    if (dropped_ > 0 && io::now() >= next_warning_) {
+      spdlog::warn("slow subscriber on channel {} missed {} messages", label_,
+                   std::exchange(dropped_, 0));
+      next_warning_ = io::now() + kDropWarningInterval;
+    }
+    unacked_.push_back(line);
+    unacked_bytes(line) += line.bytes;
+  }
+
+  SubscriptionApi& api_;
+  const Responder responder_;
+  const std::string label_;
+  std::deque<std::pair<Line, std::string>> backlog_;  // at most one batch
+  std::deque<Line> unacked_;
+  std::size_t message_bytes_ = 0;   // unacknowledged
+  std::size_t datagram_bytes_ = 0;  // unacknowledged
+  std::size_t dropped_ = 0;         // lines since the last warning
+  Instant next_warning_;
+};
+
+SubscriptionApi::SubscriptionApi(Daemon& daemon, broker::Distributor& distributor)
+    : daemon_(daemon), distributor_(distributor), retry_alarm_(daemon.loop().add_alarm([this] {
+        resume();
         daemon_.pump();
       })) {}
 
@@ -39,174 +130,36 @@ SubscriptionApi::~SubscriptionApi() { daemon_.loop().remove(retry_alarm_); }
 bool SubscriptionApi::handle_request(const local_api::Request& request, const nlohmann::json& body,
                                      const Responder& responder) {
   if (request.method != "POST" || request.target != "/v1/sub") return false;
-  const std::string channel = string_at(body, "channel");
-  subscribe(channel.empty() ? std::nullopt : std::optional(channel), responder);
+  subscribe({broker::Topic::Kind::kMessages, string_at(body, "channel")}, responder);
   return true;
 }
 
-void SubscriptionApi::handle(const node::Event& event) {
-  if (const auto* ready = std::get_if<node::MessageReady>(&event)) {
-    ready_.emplace(ready->from, ready->channel);
-    deliver();
-  } else if (const auto* datagram = std::get_if<node::DatagramReceived>(&event)) {
-    deliver(*datagram);
-  }
-}
-
-void SubscriptionApi::subscribe(std::optional<std::string> channel, const Responder& responder) {
+void SubscriptionApi::subscribe(const broker::Topic& topic, const Responder& responder) {
   const std::uint64_t subscriber_id = next_id_++;
   responder.begin();
-  subscribers_.emplace(subscriber_id, Subscriber{responder, channel});
-  daemon_.on_disconnect(responder, [this, subscriber_id] { unsubscribe(subscriber_id); });
+  subscribers_[subscriber_id] = std::make_unique<LineSubscriber>(*this, responder, topic.channel);
+  distributor_.add(topic, *subscribers_[subscriber_id]);
+  daemon_.on_disconnect(responder, [this, topic, subscriber_id] {
+    distributor_.remove(topic, *subscribers_.at(subscriber_id));
+    subscribers_.erase(subscriber_id);
+  });
   // Coalesce ACKs so that at most one task is queued on the loop.
   const auto acked = std::make_shared<std::atomic<std::size_t>>(0);
   responder.on_acked([this, &loop = daemon_.loop(), subscriber_id, acked](std::size_t lines) {
     if (acked->fetch_add(lines) != 0) return;
     loop.post_unbounded([this, subscriber_id, acked] {
-      handle_acks(subscriber_id, acked->exchange(0));
+      const auto it = subscribers_.find(subscriber_id);
+      if (it == subscribers_.end()) return;
+      it->second->handle_acks(acked->exchange(0));
+      resume();
       daemon_.pump();
     });
   });
-  if (channel) {
-    daemon_.node().messages().subscribe(*channel);
-  } else {
-    daemon_.node().messages().subscribe_all();
-  }
 }
 
-void SubscriptionApi::unsubscribe(std::uint64_t subscriber_id) {
-  const auto it = subscribers_.find(subscriber_id);
-  if (it == subscribers_.end()) return;
-  if (it->second.channel) {
-    daemon_.node().messages().unsubscribe(*it->second.channel);
-  } else {
-    daemon_.node().messages().unsubscribe_all();
-  }
-  subscribers_.erase(it);
-}
-
-// Round-robin, one message per sender, so that none is starved.
-void SubscriptionApi::deliver() {
-  bool more = deliver_pending();
-  while (more) {
-    more = false;
-    std::vector<Source> order(ready_.upper_bound(last_served_), ready_.end());
-    order.insert(order.end(), ready_.begin(), ready_.upper_bound(last_served_));
-    for (const Source& source : order) {
-      more = deliver_one(source) || more;
-      if (pending_) return;
-    }
-  }
-}
-
-// Returns false if the source is empty or no subscriber has capacity.
-bool SubscriptionApi::deliver_one(const Source& source) {
-  const auto& [from, channel] = source;
-  if (is_subscribed(channel) && !has_capacity(channel)) return false;
-  const auto message =
-      is_subscribed(channel) ? daemon_.node().messages().take(from, channel) : std::nullopt;
-  if (!message) {
-    ready_.erase(source);
-    return false;
-  }
-  last_served_ = source;
-  pending_ = Line{from, message->id, false, channel, format_line(from, channel, message->data)};
-  return deliver_pending();
-}
-
-// Returns false if a line is still pending.
-bool SubscriptionApi::deliver_pending() {
-  if (!pending_) return true;
-  // With no subscriber left, the line is dropped like any other unacknowledged line.
-  if (!is_subscribed(pending_->channel) || deliver(*pending_)) pending_.reset();
-  daemon_.loop().set(retry_alarm_,
-                     pending_ ? std::optional(io::now() + kDeliveryRetryDelay) : std::nullopt);
-  return !pending_;
-}
-
-// Returns false if no subscriber has capacity. A full subscriber can miss a message only if another
-// one receives it.
-bool SubscriptionApi::deliver(const Line& line) {
-  std::vector<Subscriber*> lagging;
-  bool delivered = false;
-  for (auto& [subscriber_id, subscriber] : subscribers_) {
-    if (!subscriber.matches(line.channel)) continue;
-    const bool has_capacity = subscriber.message_bytes < kSubscriberBytes;
-    if (has_capacity && subscriber.responder.try_write_line(line.text)) {
-      record_written(subscriber, line);
-      delivered = true;
-    } else {
-      lagging.push_back(&subscriber);
-    }
-  }
-  if (!delivered) return false;
-  for (Subscriber* subscriber : lagging) write(*subscriber, line);
-  return true;
-}
-
-void SubscriptionApi::deliver(const node::DatagramReceived& datagram) {
-  if (!is_subscribed(datagram.channel)) return;
-  const Line line{datagram.from, 0, true, datagram.channel,
-                  format_line(datagram.from, datagram.channel, datagram.data)};
-  for (auto& [subscriber_id, subscriber] : subscribers_) {
-    if (!subscriber.matches(line.channel)) continue;
-    if (subscriber.datagram_bytes < kDatagramBytes) {
-      write(subscriber, line);
-    } else {
-      subscriber.responder.drop_line();
-      ++subscriber.dropped;
-    }
-  }
-}
-
-bool SubscriptionApi::is_subscribed(const std::string& channel) const {
-  return std::ranges::any_of(subscribers_,
-                             [&](const auto& entry) { return entry.second.matches(channel); });
-}
-
-bool SubscriptionApi::has_capacity(const std::string& channel) const {
-  return std::ranges::any_of(subscribers_, [&](const auto& entry) {
-    const Subscriber& subscriber = entry.second;
-    return subscriber.matches(channel) && subscriber.message_bytes < kSubscriberBytes;
-  });
-}
-
-void SubscriptionApi::write(Subscriber& subscriber, const Line& line) {
-  if (subscriber.responder.write_line(line.text)) return record_written(subscriber, line);
-  ++subscriber.dropped;
-}
-
-void SubscriptionApi::record_written(Subscriber& subscriber, const Line& line) {
-  if (subscriber.dropped > 0 && io::now() >= subscriber.next_warning) {
-    spdlog::warn("slow subscriber on channel {} missed {} messages",
-                 subscriber.channel.value_or("*"), std::exchange(subscriber.dropped, 0));
-    subscriber.next_warning = io::now() + kDropWarningInterval;
-  }
-  subscriber.unacked.push_back({line.from, line.id, line.text.size(), line.is_datagram});
-  subscriber.unacked_bytes(line.is_datagram) += line.text.size();
-}
-
-std::string SubscriptionApi::format_line(const Id& from, const std::string& channel,
-                                         ConstBytes data) const {
-  nlohmann::json line{{"v", 1},
-                      {"at", rfc3339(io::wall())},
-                      {"from", sender_json(daemon_.node(), from)},
-                      {"channel", channel}};
-  put_data(line, data);
-  return dump(line);
-}
-
-void SubscriptionApi::handle_acks(std::uint64_t subscriber_id, std::size_t lines) {
-  const auto it = subscribers_.find(subscriber_id);
-  if (it == subscribers_.end()) return;
-  Subscriber& subscriber = it->second;
-  for (; lines > 0 && !subscriber.unacked.empty(); --lines) {
-    const Subscriber::Written& line = subscriber.unacked.front();
-    daemon_.node().messages().acknowledge(line.from, line.id);
-    subscriber.unacked_bytes(line.is_datagram) -= line.bytes;
-    subscriber.unacked.pop_front();
-  }
-  if (subscriber.message_bytes < kSubscriberBytes) deliver();
+void SubscriptionApi::resume() {
+  for (const auto& [subscriber_id, subscriber] : subscribers_) subscriber->write_backlog();
+  distributor_.resume_all(io::now());
 }
 
 }  // namespace ginnel::daemon

@@ -1,4 +1,4 @@
-// Handles `POST /v1/watch`, which streams one kind of node event to a daemon client. Event loop
+// Handles `POST /v1/watch`, which streams path changes to a daemon client. Event loop
 // thread only.
 #pragma once
 #include <map>
@@ -23,18 +23,9 @@ class WatchApi {
  private:
   using json = nlohmann::json;
 
-  // A client that is watching events. The server's connection limit bounds their number.
-  struct Watcher {
-    local_api::Responder responder;
-    std::string event;
-  };
-
-  bool is_watched(const char* event) const;
-  void write(const char* event, const json& line);
-
   Daemon& daemon_;
   std::uint64_t next_id_ = 1;
-  std::map<std::uint64_t, Watcher> watchers_;
+  std::map<std::uint64_t, local_api::Responder> watchers_;  // bounded by the connection limit
 };
 
 }  // namespace ginnel::daemon

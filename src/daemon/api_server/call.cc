@@ -47,6 +47,15 @@ void Call::begin() {
   post([](Connection& c) { c.begin_stream(); });
 }
 
+void Call::upgrade(const std::function<void(io::Fd)>& adopt) {
+  const std::lock_guard lock(mutex_);
+  if (phase_ != Phase::kOpen) return;
+  phase_ = Phase::kDone;
+  post([adopt](Connection& c) {
+    if (io::Fd socket = c.release()) adopt(std::move(socket));
+  });
+}
+
 void Call::note(std::string text) {
   if (!wants_notes_) return;
   post([text = printable(text)](Connection& c) { c.send_note(text); });

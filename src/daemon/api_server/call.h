@@ -20,6 +20,7 @@ class Call : public Exchange {
   void note(std::string text) override;
   void respond(int status, std::string body, std::string_view content_type) override;
   void begin() override;
+  void upgrade(const std::function<void(io::Fd)>& adopt) override;
   bool write_line(std::string line) override;
   bool try_write_line(std::string line) override;
   void drop_line() override;

@@ -220,6 +220,14 @@ void Connection::end_stream() {
   push({"0\r\n\r\n"});
 }
 
+io::Fd Connection::release() {
+  error_code ignored;
+  const bool is_clean = phase_ == Phase::kHandling && buffer_.size() == 0 && !writing_;
+  io::Fd socket(is_clean ? socket_.release(ignored) : -1);
+  close();
+  return socket;
+}
+
 void Connection::push(Chunk chunk) {
   chunks_.push_back(std::move(chunk));
   if (!writing_) pump();

@@ -57,6 +57,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void begin_stream();
   void send_line(const std::string& line);
   void end_stream();
+  // Gives up the socket. Fails if the client has not waited for the response.
+  io::Fd release();
 
  private:
   using error_code = boost::system::error_code;

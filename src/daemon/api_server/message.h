@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "io/fd.h"
 #include "runtime/local_api/error_document.h"
 
 namespace ginnel::local_api {
@@ -34,6 +35,10 @@ class Exchange {
   virtual void note(std::string text) = 0;
   virtual void respond(int status, std::string body, std::string_view content_type) = 0;
   virtual void begin() = 0;
+  virtual void upgrade(const std::function<void(io::Fd)>&) {
+    respond(400, error_document({Errc::kUsage, "this connection cannot be upgraded", ""}),
+            "application/json");
+  }
   virtual bool write_line(std::string line) = 0;
   virtual bool try_write_line(std::string line) = 0;
   virtual void drop_line() = 0;
@@ -61,6 +66,9 @@ class Responder {
   }
   void ok(std::string body) const { respond(200, std::move(body)); }
   void fail(const Error& error) const { respond(http_status(error.code), error_document(error)); }
+
+  // Passes the socket to `adopt` on the server thread. Its new owner writes the 101 response.
+  void upgrade(const std::function<void(io::Fd)>& adopt) const { exchange_->upgrade(adopt); }
 
   // Sends the stream's headers without waiting for the first line.
   void begin() const { exchange_->begin(); }

@@ -1,0 +1,175 @@
+#include "api/broker/protocol.h"
+
+#include <tuple>
+
+namespace ginnel::broker {
+namespace {
+
+constexpr std::size_t kFrameBytesMax = wire::kMessageBytesMax + (std::size_t{1} << 20);
+
+template <class T, class Type>
+concept Is = std::same_as<std::remove_const_t<T>, Type>;
+
+// The fields of each structure in wire order, for both directions.
+auto fields(Is<Topic> auto& v) { return std::tie(v.kind, v.channel); }
+auto fields(Is<Error> auto& v) { return std::tie(v.code, v.text, v.hint); }
+auto fields(Is<Send> auto& v) { return std::tie(v.call, v.kind, v.peer, v.channel, v.batch); }
+auto fields(Is<Call> auto& v) {
+  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data);
+}
+auto fields(Is<Subscribe> auto& v) { return std::tie(v.topic, v.is_active); }
+auto fields(Is<Consumed> auto& v) { return std::tie(v.topic, v.cost); }
+auto fields(Is<Acknowledge> auto& v) { return std::tie(v.from, v.message, v.failed); }
+auto fields(Is<Unlock> auto& v) { return std::tie(v.call, v.let_expire); }
+auto fields(Is<Settled> auto& v) { return std::tie(v.call, v.peer); }
+auto fields(Is<Undelivered> auto& v) {
+  return std::tie(v.peer, v.peer_text, v.channel, v.sent, v.error, v.data);
+}
+auto fields(Is<Completed> auto& v) {
+  return std::tie(v.call, v.error, v.peer, v.peer_name, v.data);
+}
+auto fields(Is<Deliver> auto& v) { return std::tie(v.topic, v.from, v.from_name, v.batch); }
+auto fields(Is<Missed> auto& v) { return std::tie(v.channel, v.count); }
+auto fields(Is<Granted> auto& v) { return std::tie(v.call, v.fence, v.until); }
+
+template <class T>
+concept HasFields = requires(T& value) { fields(value); };
+template <class T>
+concept Enumeration = std::is_enum_v<T>;
+
+class Encoder {
+ public:
+  explicit Encoder(ByteVector& out) : out_(out) {}
+
+  void frame(const auto& variant) {
+    const std::size_t start = out_.size();
+    grow(5).u32le(0).u8(static_cast<std::uint8_t>(variant.index()));
+    std::visit([this](const auto& value) { this->put(value); }, variant);
+    Writer(Bytes(out_).subspan(start)).u32le(static_cast<std::uint32_t>(out_.size() - start - 4));
+  }
+
+ private:
+  Writer grow(std::size_t size) {
+    out_.resize(out_.size() + size);
+    return Writer(Bytes(out_).last(size));
+  }
+  void put(bool value) { grow(1).u8(value); }
+  void put(Enumeration auto value) { grow(1).u8(static_cast<std::uint8_t>(value)); }
+  void put(std::uint64_t value) { grow(8).u64le(value); }
+  void put(Nanoseconds value) { put(static_cast<std::uint64_t>(value.count())); }
+  void put(Instant value) { put(static_cast<std::uint64_t>(value.ns)); }
+  void put(const Id& id) { grow(17).u8(static_cast<std::uint8_t>(id.role())).array(id.uuid()); }
+  void put(ConstBytes bytes) {
+    grow(4).u32le(static_cast<std::uint32_t>(bytes.size()));
+    out_.insert(out_.end(), bytes.begin(), bytes.end());
+  }
+  void put(const std::string& text) { put(bytes_of(text)); }
+  void put(const Payload& payload) { put(*payload); }
+  void put(const std::optional<Error>& error) {
+    put(error.has_value());
+    if (error) put(*error);
+  }
+  void put(const HasFields auto& value) {
+    std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
+  }
+
+  ByteVector& out_;
+};
+
+class Decoder {
+ public:
+  explicit Decoder(ConstBytes body) : r_(body) {}
+
+  template <class... Types>
+  bool frame(std::variant<Types...>& variant) {
+    const std::size_t type = below(sizeof...(Types));
+    std::size_t index = 0;
+    ((index++ == type ? get(variant.template emplace<Types>()) : void()), ...);
+    return r_.finished();
+  }
+
+ private:
+  std::uint8_t below(auto limit) {
+    const std::uint8_t value = r_.u8();
+    if (value >= static_cast<std::size_t>(limit)) r_.fail();
+    return value;
+  }
+  void get(bool& value) { value = below(2) != 0; }
+  template <Enumeration Kind>
+  void get(Kind& kind) {
+    kind = static_cast<Kind>(below(Kind::kCount));
+  }
+  void get(Errc& code) { code = static_cast<Errc>(below(static_cast<int>(Errc::kInternal) + 1)); }
+  void get(std::uint64_t& value) { value = r_.u64le(); }
+  void get(Nanoseconds& value) { value = Nanoseconds(static_cast<std::int64_t>(r_.u64le())); }
+  void get(Instant& value) { value.ns = static_cast<std::int64_t>(r_.u64le()); }
+  void get(Id& id) {
+    const auto role = static_cast<Role>(r_.u8());
+    if (role != Role::kPeer && role != Role::kHub) r_.fail();
+    id = Id(role, r_.array<16>());
+  }
+  void get(ByteVector& bytes) { bytes = to_vector(r_.take(r_.u32le())); }
+  void get(std::string& text) { text = as_string_view(r_.take(r_.u32le())); }
+  void get(Payload& payload) { payload = make_payload(to_vector(r_.take(r_.u32le()))); }
+  void get(std::optional<Error>& error) {
+    if (below(2) != 0) get(error.emplace());
+  }
+  template <HasFields Structure>
+  void get(Structure& value) {
+    std::apply([this](auto&... field) { (this->get(field), ...); }, fields(value));
+  }
+
+  Reader r_;
+};
+
+// A batch is copied into a KCP stream that other clients share, so its framing must be exact.
+bool is_valid(const Send& send) {
+  const bool is_reply = send.kind == Send::Kind::kReply;
+  const std::uint64_t id = send.kind == Send::Kind::kPublish ? wire::kPublishedMessageId : 0;
+  ConstBytes rest = *send.batch;
+  std::size_t count = 0;
+  for (; const auto message = wire::pop_message(rest); ++count) {
+    if (!is_reply && message->id != id) return false;
+  }
+  const bool may_have_several = !is_reply && send.batch->size() <= kSendBatchBytes;
+  return rest.empty() && (count == 1 || (count > 1 && may_have_several)) &&
+         is_valid_channel(send.channel) && send.peer.size() <= kPeerTextBytesMax;
+}
+bool is_valid(const Call& call) {
+  return call.timeout >= 0ns && call.timeout <= kTimeoutMax &&
+         call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax;
+}
+bool is_valid(const Subscribe& subscribe) {
+  return subscribe.topic.kind != Topic::Kind::kDatagrams &&
+         is_valid_channel(subscribe.topic.channel);
+}
+bool is_valid(const auto&) { return true; }
+
+template <class Variant>
+Result<Variant, FrameError> pop_frame(ConstBytes& input) {
+  Reader r(input);
+  const std::uint32_t size = r.u32le();
+  if (size > kFrameBytesMax) return Fail(FrameError::kMalformed);
+  const ConstBytes body = r.take(size);
+  if (!r.ok()) return Fail(FrameError::kIncomplete);
+  Variant out;
+  if (!Decoder(body).frame(out) || !std::visit([](const auto& v) { return is_valid(v); }, out)) {
+    return Fail(FrameError::kMalformed);
+  }
+  input = r.rest();
+  return out;
+}
+
+}  // namespace
+
+void append_frame(ByteVector& out, const Command& command) { Encoder(out).frame(command); }
+void append_frame(ByteVector& out, const Notification& notification) {
+  Encoder(out).frame(notification);
+}
+
+Result<Command, FrameError> pop_command(ConstBytes& input) { return pop_frame<Command>(input); }
+Result<Notification, FrameError> pop_notification(ConstBytes& input) {
+  return pop_frame<Notification>(input);
+}
+
+}  // namespace ginnel::broker

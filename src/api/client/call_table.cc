@@ -1,0 +1,126 @@
+#include "api/client/call_table.h"
+
+#include "api/held_lock.h"
+
+namespace ginnel::api {
+namespace {
+
+Error lease_expired_error() {
+  return {Errc::kNotMaster, "lock lost: its lease was not renewed in time", "ginnel status"};
+}
+
+}  // namespace
+
+// Used on the I/O thread only, once the call has been queued.
+struct CallTable::LockState {
+  LockDone done;
+  std::shared_ptr<Listener<Error>> on_lost;
+  std::shared_ptr<HeldLock> held;  // set once granted
+};
+
+void CallTable::add(broker::Call call, Entry entry) {
+  if (executor_->is_forked()) return entry.done({0, node_closed_error()});
+  call.timeout = std::clamp(call.timeout, 0ns, broker::kTimeoutMax);
+  entry.deadline = executor_->now() + call.timeout + kTimeoutGrace;
+  std::unique_lock guard(mutex_);
+  const std::uint64_t id = call.call = ++last_call_;
+  entries_.emplace(id, std::move(entry));
+  guard.unlock();
+  if (const auto queued = out_->call(std::move(call)); !queued)
+    handle(broker::Completed{id, queued.error()});
+}
+
+std::optional<CallTable::Entry> CallTable::take(std::uint64_t call) {
+  const std::lock_guard guard(mutex_);
+  auto entry = entries_.extract(call);
+  return entry.empty() ? std::nullopt : std::optional(std::move(entry.mapped()));
+}
+
+void CallTable::handle(broker::Completed result) {
+  if (const auto entry = take(result.call)) entry->done(std::move(result));
+}
+
+void CallTable::give_up(std::uint64_t call, const Error& reason) {
+  const auto entry = take(call);
+  if (!entry) return;
+  if (entry->lock) out_->push(broker::Unlock{call, true});
+  entry->done({call, reason});
+}
+
+void CallTable::expire(Instant now) {
+  std::vector<std::pair<std::uint64_t, bool>> expired;
+  {
+    const std::lock_guard guard(mutex_);
+    for (const auto& [call, entry] : entries_) {
+      if (entry.deadline <= now) expired.emplace_back(call, entry.lock && entry.lock->held);
+    }
+  }
+  for (const auto& [call, was_held] : expired) {
+    give_up(call, was_held
+                      ? lease_expired_error()
+                      : Error{Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"});
+  }
+}
+
+void CallTable::abort(const Error& reason) {
+  std::unique_lock guard(mutex_);
+  const auto entries = std::exchange(entries_, {});
+  guard.unlock();
+  for (const auto& [call, entry] : entries) entry.done({call, reason});
+}
+
+bool CallTable::empty() const {
+  const std::lock_guard guard(mutex_);
+  return entries_.empty();
+}
+
+// --- Locks
+
+void CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_lost) {
+  if (!on_lost) on_lost = [](const Error&) {};
+  const auto state = std::make_shared<LockState>(
+      LockState{std::move(done), Listener<Error>::make(executor_, std::move(on_lost)), {}});
+  auto ended = [executor = executor_, state](const broker::Completed& result) {
+    const Error reason = result.error.value_or(lease_expired_error());
+    if (state->held) {
+      state->held->mark_lost();
+    } else {
+      state->done(Fail(reason));
+    }
+    executor->dispatch(HandlerQueue::kUrgent,
+                       [listener = state->on_lost, was_held = state->held != nullptr, reason] {
+                         if (was_held) listener->call(reason);
+                         listener->close();
+                       });
+  };
+  add(std::move(call), {std::move(ended), state});
+}
+
+// Granted is repeated on each renewal.
+void CallTable::handle(const broker::Granted& granted) {
+  std::unique_lock guard(mutex_);
+  const auto it = entries_.find(granted.call);
+  const auto state = it == entries_.end() ? nullptr : it->second.lock;
+  if (state) it->second.deadline = granted.until;
+  guard.unlock();
+  if (!state) return out_->push(broker::Unlock{granted.call, true});
+  if (state->held) {
+    if (!state->held->renew(granted.until)) give_up(granted.call, lease_expired_error());
+    return;
+  }
+  state->held = std::make_shared<HeldLock>(
+      executor_, granted.fence, granted.until,
+      [weak = weak_from_this(), call = granted.call, listener = state->on_lost] {
+        listener->close();
+        if (const auto self = weak.lock()) self->release(call);
+      });
+  std::exchange(state->done, nullptr)(Lock(state->held));
+}
+
+void CallTable::release(std::uint64_t call) {
+  if (executor_->is_forked()) return;
+  out_->push(broker::Unlock{call});
+  (void)take(call);
+}
+
+}  // namespace ginnel::api

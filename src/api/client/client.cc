@@ -1,0 +1,170 @@
+#include "api/client/client.h"
+
+#include "node/routes/wg_client_list.h"
+
+namespace ginnel::api {
+namespace {
+
+std::optional<Error> check_arguments(std::string_view peer, std::string_view channel,
+                                     std::size_t bytes) {
+  if (!broker::is_valid_channel(channel))
+    return Error{Errc::kUsage, "a channel or lock name must be 1 to 64 bytes", ""};
+  if (channel == node::kWgClientChannel)
+    return Error{Errc::kUsage, "the name " + std::string(channel) + " is reserved", ""};
+  if (peer.size() > broker::kPeerTextBytesMax)
+    return Error{Errc::kUsage, "peer name exceeds 255 bytes", ""};
+  if (bytes > wire::kMessageBytesMax)
+    return Error{Errc::kTooLarge, "message exceeds 16 MiB", "send it on a stream instead"};
+  return std::nullopt;
+}
+
+// Collects the results of one send_acked().
+struct AckedResults {
+  std::vector<std::optional<Failed>> results;  // each is written by one thread
+  std::atomic<std::size_t> remaining;
+  std::function<void(std::vector<Failed>)> done;
+
+  void finish_one() {
+    if (--remaining > 0) return;
+    std::vector<Failed> failed;
+    for (auto& result : results) {
+      if (result) failed.push_back(*std::move(result));
+    }
+    done(std::move(failed));
+  }
+};
+
+}  // namespace
+
+Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
+    : executor_(std::move(executor)),
+      out_(std::make_shared<SendQueue>(executor_, std::move(transmit))),
+      in_(std::make_shared<ReceiveQueue>(executor_, out_)),
+      calls_(std::make_shared<CallTable>(executor_, out_)) {}
+
+Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
+                                 std::string_view channel, ConstBytes data, Nanoseconds timeout) {
+  if (auto error = check_arguments(peer, channel, data.size())) return Fail(*std::move(error));
+  Result<void, Error> result;
+  const auto attempt = [&] {
+    result = out_->send(kind, peer, channel, data);
+    return result || result.error().code != Errc::kWouldBlock;
+  };
+  // Handlers must not run here, because the caller may hold a mutex that they take.
+  if (attempt() || timeout <= 0ns ||
+      executor_->wait_until(attempt, timeout, Executor::Handlers::kHold))
+    return result;
+  return Fail(Error{Errc::kTimeout, "the message was not sent: " + result.error().text,
+                    "check that the receiver is reading"});
+}
+
+void Client::send_acked(const std::vector<std::string>& peers, std::string_view channel,
+                        ConstBytes data, Nanoseconds timeout,
+                        std::function<void(std::vector<Failed>)> done) {
+  if (peers.empty()) return done({});
+  const auto state = std::make_shared<AckedResults>();
+  state->results.resize(peers.size());
+  state->remaining = peers.size();
+  state->done = std::move(done);
+  const broker::Payload payload = broker::make_payload(to_vector(data));
+  for (std::size_t i = 0; i < peers.size(); ++i) {
+    start({0, broker::Call::Kind::kAcked, peers[i], std::string(channel), timeout, payload},
+          [state, i, peer = peers[i]](const broker::Completed& result) {
+            if (result.error) state->results[i] = Failed{peer, *result.error};
+            state->finish_one();
+          });
+  }
+}
+
+void Client::start(broker::Call call, CallTable::Done done) {
+  if (call.kind != broker::Call::Kind::kSync) {
+    if (auto error = check_arguments(call.peer, call.channel, call.data->size()))
+      return done({0, std::move(error)});
+  }
+  calls_->start(std::move(call), std::move(done));
+}
+
+Result<ByteVector, Error> Client::query(broker::Call call) {
+  struct Response {
+    broker::Completed result;
+    std::atomic<bool> is_ready = false;
+  };
+  const auto response = std::make_shared<Response>();
+  start(std::move(call), [response, executor = executor_](broker::Completed result) {
+    response->result = std::move(result);
+    response->is_ready = true;
+    executor->notify();
+  });
+  out_->transmit_now();
+  executor_->wait_until([&] { return response->is_ready.load(); }, kWaitMax,
+                        Executor::Handlers::kHold);
+  if (!response->is_ready) return Fail(node_closed_error());
+  if (response->result.error) return Fail(*response->result.error);
+  return std::move(response->result.data);
+}
+
+void Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost) {
+  if (auto error = check_arguments({}, call.channel, 0)) return done(Fail(*std::move(error)));
+  calls_->lock(std::move(call), std::move(done), std::move(on_lost));
+}
+
+Subscription Client::subscribe(const broker::Topic& topic, Listener<Message>::Handler handler) {
+  if (auto error = check_arguments({}, topic.channel, 0)) return Subscription(*std::move(error));
+  Subscription subscription = in_->subscribe(topic, std::move(handler));
+  (void)query({});  // if the daemon is down, the subscription starts when it is back
+  return subscription;
+}
+
+void Client::silence() {
+  in_->close();
+  executor_->mute();
+  executor_->call([this] { calls_->abort(node_closed_error()); });
+  while (executor_->run_handler()) {
+  }
+}
+
+SendQueue::Failures Client::close(Instant deadline) {
+  const auto remaining = [&] { return deadline - executor_->now(); };
+  // Keep receiving at first, or two nodes that close at once could wait for each other.
+  out_->wait_settled(remaining());
+  in_->close();
+  // The running handler may still reply or acknowledge.
+  executor_->wait_until([&] { return executor_->is_idle(); }, remaining(),
+                        Executor::Handlers::kRun);
+  out_->wait_settled(remaining());
+  (void)query({});
+  executor_->call([this] {
+    handle_disconnect(node_closed_error());
+    closed_ = true;
+  });
+  return out_->failures();
+}
+
+void Client::handle(broker::Notification notification) {
+  if (closed_) return;
+  std::visit(
+      [this]<class Type>(Type& value) {
+        if constexpr (std::same_as<Type, broker::Settled> ||
+                      std::same_as<Type, broker::Undelivered>) {
+          out_->handle(value);
+        } else if constexpr (std::same_as<Type, broker::Deliver> ||
+                             std::same_as<Type, broker::Missed>) {
+          in_->handle(std::move(value));
+        } else {
+          calls_->handle(std::move(value));
+        }
+      },
+      notification);
+}
+
+void Client::handle_disconnect(const Error& reason) {
+  out_->abort(reason);
+  calls_->abort(reason);
+}
+
+void Client::handle_reconnect() {
+  out_->reopen();
+  in_->resubscribe();
+}
+
+}  // namespace ginnel::api

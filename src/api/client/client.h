@@ -1,0 +1,52 @@
+// The application's side of messaging and locks, which is the same for embedded and attached nodes.
+// A backend carries its commands to a Broker and brings the notifications back.
+//
+// Thread-safe. Completion callbacks run on the I/O thread or the calling one.
+#pragma once
+#include <ginnel/node.h>
+
+#include "api/client/call_table.h"
+#include "api/client/receive_queue.h"
+
+namespace ginnel::api {
+
+class Client {
+ public:
+  // See SendQueue for `transmit`.
+  Client(std::shared_ptr<Executor> executor, Executor::Task transmit);
+
+  // --- Application threads
+
+  Result<void, Error> send(SendQueue::Kind kind, std::string_view peer, std::string_view channel,
+                           ConstBytes data, Nanoseconds timeout);
+  void send_acked(const std::vector<std::string>& peers, std::string_view channel, ConstBytes data,
+                  Nanoseconds timeout, std::function<void(std::vector<Failed>)> done);
+  void start(broker::Call call, CallTable::Done done);
+  // Blocks, so it is only for calls that the Broker answers immediately.
+  Result<ByteVector, Error> query(broker::Call call);
+  void lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost);
+  // Returns once the node has the subscription.
+  Subscription subscribe(const broker::Topic& topic, Listener<Message>::Handler handler);
+  const std::shared_ptr<SendQueue>& outgoing() const { return out_; }
+
+  // Stops all handlers and fails the pending calls, before returning to the running handler.
+  void silence();
+  SendQueue::Failures close(Instant deadline);
+
+  // --- I/O thread
+
+  void handle(broker::Notification notification);
+  void handle_disconnect(const Error& reason);
+  void handle_reconnect();
+  CallTable& calls() { return *calls_; }
+
+ private:
+  const std::shared_ptr<Executor> executor_;
+  // Shared with requests, subscriptions and locks, which may outlive the node.
+  const std::shared_ptr<SendQueue> out_;
+  const std::shared_ptr<ReceiveQueue> in_;
+  const std::shared_ptr<CallTable> calls_;
+  bool closed_ = false;  // I/O thread only
+};
+
+}  // namespace ginnel::api

@@ -1,0 +1,121 @@
+// The commands on their way from application threads to the I/O thread, and the send windows.
+//
+// The first command wakes the I/O thread. Messages that are sent before it gets to them join the
+// same batch, so batching grows with the load and adds no delay. A batch occupies its window, and
+// is retained, until it is settled. Thread-safe.
+#pragma once
+#include <tuple>
+
+#include "api/broker/protocol.h"
+#include "api/listener.h"
+
+namespace ginnel::api {
+
+class SendQueue {
+ public:
+  using Kind = broker::Send::Kind;
+
+  // Per peer and channel.
+  static constexpr std::size_t kWindowBytes = std::size_t{4} << 20;
+  static constexpr std::size_t kReplyWindowBytes = std::size_t{16} << 20;
+  // For all windows. Beyond half of this, each one shrinks to kReducedWindowBytes, so that stalled
+  // channels leave space for the others.
+  static constexpr std::size_t kTotalBytesMax = std::size_t{96} << 20;
+  static constexpr std::size_t kReducedWindowBytes = std::size_t{64} << 10;
+
+  // `transmit` runs on the I/O thread. It reconnects if necessary, and passes on take().
+  SendQueue(std::shared_ptr<Executor> executor, Executor::Task transmit)
+      : executor_(std::move(executor)), transmit_(std::move(transmit)) {}
+
+  // --- Any thread
+
+  // Errors: kWouldBlock, or the reason for abort().
+  Result<void, Error> send(Kind kind, std::string_view peer, std::string_view channel,
+                           ConstBytes data);
+  Result<void, Error> reply(const Id& to, std::string_view channel, std::uint64_t request,
+                            wire::ReplyCode code, ConstBytes data);
+  Result<void, Error> call(broker::Call command);
+  // For commands that are meaningless once the connection is lost.
+  void push(broker::Command command);
+  // Ignored if `connection` has ended.
+  void push_consumed(broker::Consumed consumed, std::uint64_t connection);
+  std::uint64_t connection() const;
+  // Hands the queued commands over before returning.
+  void transmit_now() { executor_->call(transmit_); }
+
+  Result<void, Error> flush(Nanoseconds timeout);
+  // Waits for the batches that are queued now.
+  bool wait_settled(Nanoseconds timeout);
+  struct Failures {
+    std::size_t count = 0;
+    std::size_t unreported = 0;  // to any on_undelivered() handler
+  };
+  // Returns those since the last flush().
+  Failures failures() const;
+  ListenerList<broker::Undelivered>& undelivered() { return undelivered_; }
+  ListenerList<Id, std::string>& writable() { return writable_; }
+
+  // --- I/O thread
+
+  std::vector<broker::Command> take();
+  void handle(const broker::Settled& settled);
+  void handle(const broker::Undelivered& message);
+  // Reports all unsettled messages, and rejects commands until reopen(). kClosed is permanent.
+  void abort(const Error& reason);
+  void reopen();
+
+ private:
+  using Guard = std::unique_lock<std::mutex>;
+  using WindowKey = std::tuple<Kind, std::string, std::string>;  // peer and channel
+  struct Window {
+    std::size_t bytes = 0;
+    std::uint64_t last_call = 0;
+    ByteVector* last_batch = nullptr;  // may grow while last_call > sealed_
+    std::size_t wanted = 0;            // nonzero while a sender is blocked
+    Id peer;
+  };
+  struct KeyOrder {
+    using is_transparent = void;
+    using View = std::tuple<Kind, std::string_view, std::string_view>;
+    bool operator()(const View& a, const View& b) const { return a < b; }
+  };
+  using Windows = std::map<WindowKey, Window, KeyOrder>;
+  struct Batch {
+    Windows::iterator window;
+    broker::Payload bytes;
+  };
+
+  Result<Guard, Error> lock_if_open();
+  Windows::iterator find_window(Kind kind, std::string_view peer, std::string_view channel);
+  bool fits(Windows::iterator window, std::size_t size) const;
+  Error block(Windows::iterator window, std::size_t size);
+  ByteVector& batch_for(Windows::iterator window, std::size_t size);
+  void unblock(Guard& lock);
+  void wake(Guard& lock);
+
+  const std::shared_ptr<Executor> executor_;
+  const Executor::Task transmit_;
+  ListenerList<broker::Undelivered> undelivered_;
+  ListenerList<Id, std::string> writable_;
+
+  mutable std::mutex mutex_;  // guards the members below
+  std::optional<Error> error_;
+  std::uint64_t connection_ = 0;
+  std::vector<broker::Command> commands_;
+  std::size_t call_bytes_ = 0;        // in commands_
+  std::uint64_t consumed_bytes_ = 0;  // likewise
+  bool is_awake_ = false;
+  Windows windows_;  // only those that are occupied or blocked
+  std::vector<Windows::iterator> blocked_;
+  std::map<std::uint64_t, Batch> batches_;  // by call
+  std::size_t total_bytes_ = 0;
+  std::uint64_t last_call_ = 0;
+  std::uint64_t sealed_ = 0;   // batches up to this call accept no more messages
+  std::uint64_t awaited_ = 0;  // the last call that a flush waits for
+  std::size_t failed_ = 0;     // messages, ever
+  std::size_t flushed_failures_ = 0;
+  std::size_t unreported_ = 0;
+  Error last_failure_;
+};
+
+}  // namespace ginnel::api

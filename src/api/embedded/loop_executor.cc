@@ -1,0 +1,248 @@
+#include "api/embedded/loop_executor.h"
+
+#include <algorithm>
+#include <condition_variable>
+#include <cstdio>
+
+#include "api/inline_executor.h"
+#include "io/clock.h"
+#include "io/signals_blocked.h"
+
+namespace ginnel::api {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+
+// An event count: read count(), test a condition, then wait_for_change().
+class EventCount {
+ public:
+  std::uint64_t count() {
+    const std::lock_guard lock(mutex_);
+    return count_;
+  }
+  void signal() {
+    {
+      const std::lock_guard lock(mutex_);
+      ++count_;
+    }
+    changed_.notify_all();  // makes no system call unless a thread is asleep
+  }
+  void wait(const auto& condition) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, condition);
+  }
+  void wait_for_change(std::uint64_t seen, Nanoseconds timeout) {
+    std::unique_lock lock(mutex_);
+    changed_.wait_for(lock, timeout, [&] { return count_ != seen; });
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::uint64_t count_ = 0;
+};
+
+// Thread-safe access to a loop that is destroyed before its executor.
+class LoopHandle {
+ public:
+  explicit LoopHandle(io::EventLoop& events) : events_(&events) {}
+  bool is_forked() const { return guard_.is_forked(); }
+  void post(Executor::Task task) {
+    if (is_forked()) return;
+    const std::lock_guard lock(mutex_);
+    if (events_) events_->post_unbounded(std::move(task));
+  }
+  void wake() {
+    if (is_forked()) return;
+    const std::lock_guard lock(mutex_);
+    if (events_) events_->wake();
+  }
+  void detach() {
+    const std::lock_guard lock(mutex_);
+    events_ = nullptr;
+  }
+
+ private:
+  std::mutex mutex_;
+  io::EventLoop* events_;
+  const io::ForkGuard guard_{[] {}};
+};
+
+class ThreadedExecutor final : public Executor {
+ public:
+  explicit ThreadedExecutor(io::EventLoop& events) : events_(events), handle_(events) {}
+
+  void start() override {
+    io_thread_ = io::thread_without_signals([this] { run_io(); });
+    handler_thread_ = io::thread_without_signals([this] { run_handlers(); });
+  }
+  void shutdown() override {
+    io_thread_.join();
+    handler_thread_.join();
+  }
+  Instant now() const override { return io::now(); }
+  bool is_forked() const override { return handle_.is_forked(); }
+
+  void post(Task task) override { handle_.post(std::move(task)); }
+  bool call(const Task& task) override {
+    if (is_forked()) return false;
+    if (io_id_.load() == std::this_thread::get_id()) return task(), true;
+    std::atomic<bool> done = false;
+    post([this, &task, &done] {
+      task();
+      done = true;
+      calls_.signal();
+    });
+    calls_.wait([&] { return done || finished_; });
+    return done;
+  }
+
+  bool in_handler() const override {
+    return !is_forked() && handler_id_.load() == std::this_thread::get_id();
+  }
+  void defer(Task task) override { io::thread_without_signals(std::move(task)).detach(); }
+
+  bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers) override {
+    const Instant deadline = now() + std::clamp(timeout, 0ns, kWaitMax);
+    while (!is_forked()) {
+      const std::uint64_t seen = changes_.count();
+      if (condition()) return true;
+      if (finished_ || now() >= deadline) break;
+      changes_.wait_for_change(seen, std::min(deadline - now(), kConditionPollInterval));
+    }
+    return false;
+  }
+  void notify() override {
+    if (!is_forked()) changes_.signal();
+  }
+  Result<Nanoseconds, Error> future_step() override {
+    if (is_forked() || finished_) return Fail(node_closed_error());
+    return Nanoseconds(200ms);
+  }
+  void run() override {
+    if (!is_forked() && !in_handler()) stopped_.wait(false);
+  }
+  void stop() override {
+    if (is_forked()) return;
+    stopped_ = true;
+    stopped_.notify_all();
+  }
+
+ private:
+  void wake_handlers() override { work_.signal(); }
+  void run_io() {
+    io_id_ = std::this_thread::get_id();
+    events_.run();
+    handle_.detach();
+    io_id_ = std::thread::id();
+    finished_ = true;
+    for (EventCount* waiters : {&calls_, &changes_, &work_}) waiters->signal();
+  }
+  void run_handlers() {
+    handler_id_ = std::this_thread::get_id();
+    while (!finished_) {
+      work_.wait([this] { return finished_ || !is_idle(); });
+      while (run_handler()) {
+      }
+      if (is_forked()) return;  // a handler called fork(), and this is the child
+    }
+    finish_handlers();
+    handler_id_ = std::thread::id();
+  }
+
+  io::EventLoop& events_;
+  LoopHandle handle_;
+  std::thread io_thread_, handler_thread_;
+  std::atomic<std::thread::id> io_id_{}, handler_id_{};
+  EventCount calls_, changes_, work_;
+  std::atomic<bool> finished_{false};  // the loop runs no more tasks
+  std::atomic<bool> stopped_{false};
+};
+
+class PolledExecutor final : public InlineExecutor {
+ public:
+  explicit PolledExecutor(io::EventLoop& events) : events_(events), handle_(events) {}
+
+  void shutdown() override {
+    events_.run();
+    handle_.detach();
+    InlineExecutor::shutdown();
+  }
+  Instant now() const override { return io::now(); }
+  bool is_forked() const override { return handle_.is_forked(); }
+  void post(Task task) override {
+    has_work_ = true;
+    handle_.post(std::move(task));
+  }
+  bool call(const Task& task) override {
+    if (!is_open()) return false;
+    task();
+    if (is_waiting_) return true;
+    has_work_ = true;  // the next step transmits the task's output
+    handle_.wake();
+    return true;
+  }
+  bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) override {
+    // A condition that inspects the core must not wake the loop, or the wait would spin.
+    const auto quietly = [&] {
+      is_waiting_ = true;
+      const bool satisfied = condition();
+      is_waiting_ = false;
+      return satisfied;
+    };
+    return InlineExecutor::wait_until(quietly, timeout, handlers);
+  }
+  void stop() override {
+    InlineExecutor::stop();
+    handle_.wake();
+  }
+
+  int fd() const override { return is_open() ? events_.fd() : -1; }
+  std::optional<TimePoint> next_deadline() const override {
+    if (!is_open()) return std::nullopt;
+    const auto next = has_work_ || !is_idle() ? now() : events_.next_deadline();
+    return next ? std::optional(SteadyClock::now() + (*next - now())) : std::nullopt;
+  }
+  Result<void, Error> poll(TimePoint until) override {
+    const auto self = shared_from_this();
+    if (!is_open()) return Fail(node_closed_error());
+    if (in_handler()) return {};
+    for (Nanoseconds wait = 0ns; turn(wait, Handlers::kRun) && !is_stopped();) {
+      const auto time = SteadyClock::now();
+      if (time >= until) break;
+      wait = std::min<Nanoseconds>(until - time, 60s);
+    }
+    return {};
+  }
+
+ private:
+  void wake_handlers() override { handle_.wake(); }
+  // Re-arms the timer afterwards, so that the descriptor becomes readable at the next deadline.
+  bool step(Nanoseconds max_wait) override {
+    has_work_ = false;
+    events_.run_once(max_wait);
+    events_.arm_timer();
+    return true;
+  }
+
+  io::EventLoop& events_;
+  LoopHandle handle_;
+  std::atomic<bool> has_work_{true};
+  bool is_waiting_ = false;
+};
+
+}  // namespace
+
+std::shared_ptr<Executor> make_executor(io::EventLoop& events, Loop loop) {
+  std::shared_ptr<Executor> out;
+  if (loop == Loop::kExternal) {
+    out = std::make_shared<PolledExecutor>(events);
+  } else {
+    out = std::make_shared<ThreadedExecutor>(events);
+  }
+  out->on_warning(
+      [](const std::string& text) { std::fprintf(stderr, "ginnel: %s\n", text.c_str()); });
+  return out;
+}
+
+}  // namespace ginnel::api

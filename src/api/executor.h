@@ -1,0 +1,112 @@
+// Decides where a node's I/O and its application handlers run: on two threads
+// (embedded/loop_executor.h), or on the caller's thread (inline_executor.h).
+//
+// Shared with handles that may outlive the node. After shutdown(), it no longer touches the loop.
+#pragma once
+#include <ginnel/error.h>
+
+#include <atomic>
+#include <memory>
+#include <optional>
+
+#include "api/handler_queue.h"
+#include "base/instant.h"
+
+namespace ginnel::api {
+
+// Handlers yield to other channels, and to an external loop's I/O, after this time.
+inline constexpr Nanoseconds kHandlerSlice = 1ms;
+// Caps timeouts so that adding them to the clock cannot overflow.
+inline constexpr Nanoseconds kWaitMax = std::chrono::hours(24 * 365);
+// How often a blocked call checks for changes that cause no notify().
+inline constexpr Nanoseconds kConditionPollInterval = 50ms;
+
+inline Error node_closed_error() { return {Errc::kClosed, "the node was closed", ""}; }
+
+class Executor : public std::enable_shared_from_this<Executor> {
+ public:
+  using Task = std::function<void()>;
+  using Condition = std::function<bool()>;
+  using TimePoint = std::chrono::steady_clock::time_point;
+  // Whether an external loop runs handlers during a wait.
+  enum class Handlers : std::uint8_t { kRun, kHold };
+
+  virtual ~Executor() = default;
+
+  virtual void start() {}
+  // Waits for the I/O loop to stop, then runs the remaining handlers. Must not be called from a
+  // handler.
+  virtual void shutdown() = 0;
+  virtual Instant now() const = 0;
+  // In a forked child, calls have no effect, and no lock may be taken.
+  virtual bool is_forked() const { return false; }
+
+  // --- I/O thread
+
+  virtual void post(Task task) = 0;
+  // Runs `task` and waits for it. Returns false after shutdown().
+  virtual bool call(const Task& task) = 0;
+
+  // --- Handler thread
+
+  // Queues application code. After shutdown(), runs it immediately.
+  void dispatch(HandlerQueue::Key key, Task task);
+  // Runs the next queued task on this thread. Returns false if there is none.
+  bool run_handler();
+  bool is_idle() const { return queue_.is_idle(); }
+  virtual bool in_handler() const = 0;
+  // Runs `task` outside the current handler.
+  virtual void defer(Task task) = 0;
+  // Stops subscription handlers permanently. Completion callbacks still run.
+  void mute() { muted_ = true; }
+  bool is_muted() const { return muted_ || is_forked(); }
+
+  // Runs application code. Returns false, after logging it, if it throws an exception.
+  bool invoke(const auto& code) {
+    try {
+      code();
+      return true;
+    } catch (const std::exception& exception) {
+      warn(std::string("a handler threw an exception: ") + exception.what());
+    } catch (...) {
+      if (!std::current_exception()) throw;  // pthread_exit() is unwinding the stack
+      warn("a handler threw an exception");
+    }
+    return false;
+  }
+  // Sets the destination of problems that no call can return. Call it before start().
+  void on_warning(std::function<void(const std::string&)> sink) { warn_ = std::move(sink); }
+  void warn(const std::string& text) const {
+    if (warn_) warn_(text);
+  }
+
+  // --- Blocking
+
+  // Evaluates `condition` on the calling thread. Returns false on timeout or after shutdown().
+  virtual bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) = 0;
+  // Makes wait_until() evaluate its condition again.
+  virtual void notify() {}
+  // See Future::Step.
+  virtual Result<Nanoseconds, Error> future_step() = 0;
+  virtual void run() = 0;
+  virtual void stop() = 0;
+
+  // --- Loop::kExternal
+
+  virtual int fd() const { return -1; }
+  virtual std::optional<TimePoint> next_deadline() const { return std::nullopt; }
+  virtual Result<void, Error> poll(TimePoint until);
+
+ protected:
+  // Called when the handler queue is no longer idle.
+  virtual void wake_handlers() = 0;
+  // Runs the remaining tasks and closes the queue.
+  void finish_handlers();
+
+ private:
+  HandlerQueue queue_;
+  std::atomic<bool> muted_{false};
+  std::function<void(const std::string&)> warn_;
+};
+
+}  // namespace ginnel::api

@@ -1,0 +1,99 @@
+#include "daemon/api/attach_api.h"
+
+#include <spdlog/spdlog.h>
+
+#include "io/clock.h"
+
+namespace ginnel::daemon {
+
+AttachApi::~AttachApi() {
+  for (const Attached& client : clients_) loop_.unwatch(client.socket.fd());
+}
+
+bool AttachApi::handle_request(const local_api::Request& request, const nlohmann::json& body,
+                               const local_api::Responder& responder) {
+  if (request.method != "POST" || request.target != "/v1/attach") return false;
+  if (body.value("version", 0) != broker::kProtocolVersion) {
+    responder.fail({Errc::kVersion, "the library and the daemon are incompatible",
+                    "install the same version of both"});
+  } else if (!quota_.has_capacity(request.uid)) {
+    responder.fail({Errc::kLimit, "too many attached programs (limit 256, and 128 per user)",
+                    "share one Node within each program"});
+  } else {
+    responder.upgrade([this, uid = request.uid](io::Fd socket) {
+      loop_.post_unbounded([this, uid, fd = std::make_shared<io::Fd>(std::move(socket))] {
+        adopt(std::move(*fd), uid);
+      });
+    });
+  }
+  return true;
+}
+
+void AttachApi::adopt(io::Fd socket, uid_t uid) {
+  if (!quota_.has_capacity(uid)) return;
+  quota_.add(uid);
+  const Handle client =
+      clients_.insert(clients_.end(), Attached{local_api::BufferedSocket(std::move(socket)), uid});
+  client->socket.output() = to_vector(bytes_of(
+      "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ginnel\r\n\r\n"));
+  client->id = broker_.connect([this, client](const broker::Notification& notification) {
+    broker::append_frame(client->socket.output(), notification);
+    schedule_flush();
+  });
+  const auto watched =
+      loop_.watch(client->socket.fd(), {.read = true}, [this, client](io::Ready ready) {
+        if (ready.read && !receive(*client)) return drop(client);
+        if (ready.write) send(*client);
+      });
+  if (!watched) return drop(client);
+  send(*client);
+}
+
+bool AttachApi::receive(Attached& client) {
+  if (!client.socket.receive()) return false;
+  const Instant now = io::now();
+  ConstBytes input = client.socket.input();
+  auto command = broker::pop_command(input);
+  for (; command; command = broker::pop_command(input)) {
+    if (!broker_.execute(now, client.id, *command)) return false;
+  }
+  client.socket.keep_input(input);
+  if (!input.empty()) schedule_flush();  // enforces the buffer limit
+  return command.error() == broker::FrameError::kIncomplete;
+}
+
+// A failure is left to receive(), which first executes the commands that the client has left.
+void AttachApi::send(Attached& client) {
+  if (!client.socket.send()) return;
+  client.is_blocked = client.socket.unsent() > 0;
+  loop_.set_interest(client.socket.fd(), {.read = true, .write = client.is_blocked});
+}
+
+// One write carries all notifications of a loop iteration.
+void AttachApi::schedule_flush() {
+  if (!std::exchange(is_flush_scheduled_, true)) loop_.post_unbounded([this] { flush(); });
+}
+
+void AttachApi::flush() {
+  is_flush_scheduled_ = false;
+  std::size_t buffered = 0;
+  for (Attached& client : clients_) {
+    if (!client.is_blocked && client.socket.unsent() > 0) send(client);
+    buffered += client.buffered();
+  }
+  while (buffered > kBufferedBytesMax) {
+    const Handle fullest = std::ranges::max_element(clients_, {}, &Attached::buffered);
+    spdlog::warn("disconnecting a stalled program of user {} [E_LIMIT]", fullest->uid);
+    buffered -= fullest->buffered();
+    drop(fullest);
+  }
+}
+
+void AttachApi::drop(Handle client) {
+  loop_.unwatch(client->socket.fd());
+  broker_.disconnect(io::now(), client->id);
+  quota_.remove(client->uid);
+  clients_.erase(client);
+}
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,55 @@
+// Handles `POST /v1/attach`, which upgrades a connection to the binary protocol of the library
+// (api/broker/protocol.h). From then on, the event loop reads the socket itself, so a message
+// crosses no further thread. Event loop thread only.
+#pragma once
+#include <list>
+#include <nlohmann/json.hpp>
+
+#include "api/broker/broker.h"
+#include "daemon/api_server/message.h"
+#include "io/event_loop.h"
+#include "runtime/local_api/buffered_socket.h"
+
+namespace ginnel::daemon {
+
+class AttachApi {
+ public:
+  // Further clients are rejected with kLimit.
+  static constexpr std::size_t kClientsMax = 256;
+  static constexpr std::size_t kClientsPerUserMax = 128;
+  // For all clients. Beyond this, the one with the fullest buffers is disconnected.
+  static constexpr std::size_t kBufferedBytesMax = std::size_t{256} << 20;
+
+  AttachApi(io::EventLoop& loop, broker::Broker& broker) : loop_(loop), broker_(broker) {}
+  ~AttachApi();
+  AttachApi(const AttachApi&) = delete;
+
+  // Returns false if the path is not handled here.
+  bool handle_request(const local_api::Request& request, const nlohmann::json& body,
+                      const local_api::Responder& responder);
+
+ private:
+  struct Attached {
+    local_api::BufferedSocket socket;
+    uid_t uid;
+    broker::Broker::ClientId id = 0;
+    bool is_blocked = false;  // the socket is full
+    std::size_t buffered() const { return socket.unsent() + socket.input().size(); }
+  };
+  using Handle = std::list<Attached>::iterator;
+
+  void adopt(io::Fd socket, uid_t uid);
+  bool receive(Attached& client);
+  void send(Attached& client);
+  void schedule_flush();
+  void flush();
+  void drop(Handle client);
+
+  io::EventLoop& loop_;
+  broker::Broker& broker_;
+  std::list<Attached> clients_;
+  PerPeerQuota<uid_t> quota_{{.total = kClientsMax, .per_owner = kClientsPerUserMax}};
+  bool is_flush_scheduled_ = false;
+};
+
+}  // namespace ginnel::daemon
