@@ -50,7 +50,7 @@ static void request_next_chunk(struct download* download) {
   char offset[32];
   const int size = snprintf(offset, sizeof offset, "%ld", ftell(download->file));
   if (ginnel_send_request(download->node, download->peer, "file", offset, (size_t)size, kTimeoutMs,
-                          on_chunk, download, &error))
+                          0, on_chunk, download, &error))
     on_chunk(download, NULL, &error);
 }
 

@@ -67,7 +67,7 @@ static int request_sum(ginnel_node* node, const char* peer, char** numbers, int 
     const size_t used = strlen(text);
     snprintf(text + used, sizeof text - used, i ? " %s" : "%s", numbers[i]);
   }
-  if (ginnel_send_request(node, peer, "sum", text, strlen(text), kTimeoutMs, on_reply,
+  if (ginnel_send_request(node, peer, "sum", text, strlen(text), kTimeoutMs, 0, on_reply,
                           &pending_call, &error))
     return fail(&error);
   ginnel_run(node); /* until the callback calls ginnel_stop() */

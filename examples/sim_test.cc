@@ -90,4 +90,15 @@ TEST(Counter, SupportsRequestsAndBlockingCalls) {
   EXPECT_EQ(reply.get().value().text(), "abab");
 }
 
+// A new node must not mistake its empty replica for an unconfigured network.
+TEST(Configuration, DefaultDoesNotOverwriteExistingValue) {
+  ginnel::sim::Network net;
+  net["hub"].kv().put("color", "blue").value();
+  net.link("hub", "late", {.rtt = 150ms});
+  ginnel::Kv kv = net["late"].kv();
+  EXPECT_EQ(kv.wait_synced(0s).error().code, ginnel::Errc::kTimeout);
+  EXPECT_EQ(kv.put("color", "default", "0").error().code, ginnel::Errc::kConflict);
+  EXPECT_EQ(kv.get("color").value()->text(), "blue");
+}
+
 }  // namespace

@@ -19,9 +19,9 @@
  * - Ownership: each handle type has its own free function, which must be called once and accepts
  *   NULL. Callback arguments are valid until the callback returns, except for requests and
  *   streams, which the callback owns and must free.
- * - Callbacks run serially on the node's I/O thread or, with GINNEL_LOOP_EXTERNAL, inside
- *   ginnel_poll and blocking calls. They may call any function, but a call that would block on the
- *   same node fails with GINNEL_E_USAGE instead of deadlocking.
+ * - Callbacks run serially on the node's handler thread or, with GINNEL_LOOP_EXTERNAL, inside
+ *   ginnel_poll and blocking calls. They may call any function, and may block without stalling the
+ *   protocol. Only waiting for a stream's data or window fails there, with GINNEL_E_USAGE.
  * - After fork(), the node is unusable in the child: functions fail with GINNEL_E_CLOSED or return
  *   empty results, and ginnel_close does nothing. The parent is unaffected.
  * - All functions are thread-safe. With GINNEL_LOOP_EXTERNAL, all calls except ginnel_stop must
@@ -115,7 +115,8 @@ typedef enum ginnel_code {
   GINNEL_E_CERTIFICATE = 49,
   GINNEL_E_REVOKED = 50,
   GINNEL_E_DUPLICATE_IDENTITY = 51,
-  GINNEL_E_VERSION = 52
+  GINNEL_E_VERSION = 52,
+  GINNEL_E_LIMIT = 53
 } ginnel_code;
 
 /** Details of a failure. */
@@ -143,36 +144,62 @@ GINNEL_EXPORT int ginnel_abi_version(void);
 
 /** Selects the thread that runs the node's event loop. */
 typedef enum ginnel_loop {
-  GINNEL_LOOP_MANAGED = 0, /**< The node runs its own I/O thread. */
+  GINNEL_LOOP_MANAGED = 0, /**< The node runs its own threads. */
   GINNEL_LOOP_EXTERNAL = 1 /**< The application calls ginnel_poll. */
 } ginnel_loop;
 
+/** The severity of a log line. */
+typedef enum ginnel_log_level {
+  GINNEL_LOG_INFO = 0,
+  GINNEL_LOG_WARNING = 1,
+  GINNEL_LOG_ERROR = 2
+} ginnel_log_level;
+/** Receives a log line. `level` is a ginnel_log_level. */
+typedef void (*ginnel_log_fn)(void* user, int level, const char* text);
+/** Receives a string. */
+typedef void (*ginnel_text_fn)(void* user, const char* text);
+
 /** Node options. NULL or 0 selects a field's default. */
 typedef struct ginnel_options {
-  size_t size;        /**< Size of this struct. */
-  const char* token;  /**< From `ginnel invite`; only needed to enroll. */
-  const char* name;   /**< Default: the host name. */
-  const char* dir;    /**< State directory. Default: $XDG_STATE_HOME/ginnel/NAME. */
-  const char* listen; /**< "ADDR:PORT". Default: the port saved in `dir`. */
-  int64_t timeout_ms; /**< Timeout for ginnel_join. Default: 15 s. */
-  int loop;           /**< A ginnel_loop. */
+  size_t size;                 /**< Size of this struct. */
+  const char* token;           /**< From `ginnel invite`; only needed to enroll. */
+  const char* name;            /**< Default: the host name. */
+  const char* dir;             /**< State directory. Default: $XDG_STATE_HOME/ginnel/NAME. */
+  const char* listen;          /**< "ADDR:PORT". Default: the port saved in `dir`. */
+  int64_t timeout_ms;          /**< Timeout for ginnel_join. Default: 15 s. */
+  int loop;                    /**< A ginnel_loop. */
+  int hub;                     /**< Nonzero to enroll as a hub, with a hub token. */
+  int control_socket;          /**< Nonzero to serve `ginnel --dir DIR status`. */
+  int64_t linger_ms;           /**< See ginnel_close. Default: 10 s. */
+  const char* network;         /**< The network's name, for ginnel_create. */
+  const char* public_address;  /**< A new hub's "HOST:PORT". Default: `listen`. */
+  size_t receive_buffer_bytes; /**< SO_RCVBUF of the UDP socket. Default: 8 MiB. */
+  ginnel_log_fn log;           /**< Receives the node's log, on the handler thread. */
+  void* log_user;              /**< Passed to `log`. */
 } ginnel_options;
 /** Initializer for ginnel_options that selects all defaults. */
-#define GINNEL_OPTIONS_INIT {sizeof(ginnel_options), NULL, NULL, NULL, NULL, 0, 0}
+#define GINNEL_OPTIONS_INIT \
+  {sizeof(ginnel_options), NULL, NULL, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, 0, NULL, NULL}
 
 /** Starts a node, first enrolling with the token if the state directory has no identity. The node
  * connects in the background. */
 GINNEL_EXPORT ginnel_node* ginnel_join(const ginnel_options* options, ginnel_error* error);
+/** Starts a hub, first creating a network if the state directory has no identity. */
+GINNEL_EXPORT ginnel_node* ginnel_create(const ginnel_options* options, ginnel_error* error);
 /** Like ginnel_join, but never enrolls: the state directory must already have an identity. */
 GINNEL_EXPORT ginnel_node* ginnel_open(const ginnel_options* options, ginnel_error* error);
 /** Connects to the daemon whose state directory is `dir`. NULL selects the CLI's default. */
 GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, ginnel_error* error);
 /** Like ginnel_attach, with a choice of ginnel_loop. */
 GINNEL_EXPORT ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error);
-/** Closes and frees the node. Waits up to 1 s for pending messages to be delivered, then notifies
- * the other nodes, taking at most 3 s in total. Subscription, request and stream handles remain
- * valid and must still be freed. Inside a callback, returns immediately and closes in the
- * background; no further callbacks run. */
+/** Closes the node without freeing it, so other threads may still be using it. Waits up to
+ * `linger_ms` for queued messages, and stores the number of undelivered ones in `*undelivered`
+ * unless that is NULL. Fails with GINNEL_E_USAGE inside a callback. */
+GINNEL_EXPORT int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
+                                  ginnel_error* error);
+/** Closes and frees the node. Waits up to ginnel_options.linger_ms for queued messages, and up to
+ * 3 s to notify the other nodes. Other handles remain valid and must still be freed. Inside a
+ * callback, returns immediately and closes in the background; no further callbacks run. */
 GINNEL_EXPORT void ginnel_close(ginnel_node* node);
 
 /** Copies the node's Id to `out`, truncated to `size` bytes including the NUL. Returns
@@ -180,9 +207,31 @@ GINNEL_EXPORT void ginnel_close(ginnel_node* node);
 GINNEL_EXPORT size_t ginnel_id(const ginnel_node* node, char* out, size_t size);
 /** Copies the node's name to `out`, like ginnel_id(). */
 GINNEL_EXPORT size_t ginnel_name(const ginnel_node* node, char* out, size_t size);
-/** Returns 1 once the node has registered with a hub, or 0 on timeout. Inside a callback, returns
- * the current state immediately. */
+/** Returns 1 once the node has registered with a hub, or 0 on timeout. */
 GINNEL_EXPORT int ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
+
+/** @} */
+/** @name Administration
+ * These fail with GINNEL_E_NOT_A_HUB on a peer.
+ * @{ */
+
+/** The terms of a token. NULL or 0 selects a field's default. */
+typedef struct ginnel_invitation {
+  size_t size;             /**< Size of this struct. */
+  int hub;                 /**< Nonzero to invite a hub. */
+  uint32_t uses;           /**< Default: 1. */
+  int64_t ttl_ms;          /**< Default: one hour. */
+  const char* name;        /**< The name that the node gets. Default: any. */
+  const char* const* tags; /**< ACL tags: name, value, ..., NULL. */
+  int network_key;         /**< Nonzero to give the network key to the invited hub. */
+} ginnel_invitation;
+/** Initializer for a ginnel_invitation that selects all defaults. */
+#define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, 0}
+/** Calls `callback` synchronously with a new token. `invitation` may be NULL. */
+GINNEL_EXPORT int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation,
+                                ginnel_text_fn callback, void* user, ginnel_error* error);
+/** Permanently revokes the node with this name or Id. */
+GINNEL_EXPORT int ginnel_revoke(ginnel_node* node, const char* peer, ginnel_error* error);
 
 /** @} */
 /** @name Sending
@@ -193,6 +242,22 @@ GINNEL_EXPORT int ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
  * when to retry. */
 GINNEL_EXPORT int ginnel_send(ginnel_node* node, const char* peer, const char* channel,
                               const void* data, size_t size, ginnel_error* error);
+/** Like ginnel_send, but waits up to `timeout_ms` for space, then fails with GINNEL_E_TIMEOUT. */
+GINNEL_EXPORT int ginnel_send_wait(ginnel_node* node, const char* peer, const char* channel,
+                                   const void* data, size_t size, int64_t timeout_ms,
+                                   ginnel_error* error);
+/** Like ginnel_send_wait, or ginnel_send if the timeout is 0, to all current subscribers. */
+GINNEL_EXPORT int ginnel_publish(ginnel_node* node, const char* channel, const void* data,
+                                 size_t size, int64_t timeout_ms, ginnel_error* error);
+/** Waits until the destination nodes have received everything queued so far. Returns
+ * GINNEL_E_TIMEOUT, or the error of a message that has failed since the previous flush. */
+GINNEL_EXPORT int ginnel_flush(ginnel_node* node, int64_t timeout_ms, ginnel_error* error);
+/** Calls `callback` synchronously with the Id of each live node that subscribes to `channel`. */
+GINNEL_EXPORT int ginnel_subscribers(ginnel_node* node, const char* channel,
+                                     ginnel_text_fn callback, void* user, ginnel_error* error);
+/** Like ginnel_subscribers, for the nodes that respond to requests. */
+GINNEL_EXPORT int ginnel_responders(ginnel_node* node, const char* channel, ginnel_text_fn callback,
+                                    void* user, ginnel_error* error);
 /** Sends an unreliable datagram of up to ginnel_max_datagram bytes, delivered at most once. */
 GINNEL_EXPORT int ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel,
                                        const void* data, size_t size, ginnel_error* error);
@@ -235,6 +300,36 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_message(ginnel_node* node, const ch
                                                      ginnel_message_fn handler, void* user,
                                                      ginnel_error* error);
 
+/** A subscription whose messages the application takes in batches and may process later, on any
+ * thread. Free it with ginnel_inbox_free(). */
+typedef struct ginnel_inbox ginnel_inbox;
+/** Consecutive messages from one sender. A message from ginnel_send_acked has a batch to itself. */
+typedef struct ginnel_batch {
+  size_t size;           /**< Size of this struct. */
+  const char* from;      /**< The sender's Id. */
+  const char* from_name; /**< May be empty. */
+  const void* data;      /**< The concatenated payloads. */
+  size_t data_size;      /**< Size of `data` in bytes. */
+  const uint32_t* ends;  /**< The offset in `data` at which each payload ends. */
+  size_t count;          /**< Number of messages; at least 1. */
+} ginnel_batch;
+/** Signals new messages. Return nonzero to be called again after other pending callbacks. */
+typedef int (*ginnel_inbox_fn)(void* user);
+/** Subscribes to `channel`. A message occupies the channel's receive window, and is not
+ * acknowledged, until its batch is freed. */
+GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* channel,
+                                              ginnel_inbox_fn ready, void* user,
+                                              ginnel_error* error);
+/** Returns the oldest batch, or NULL if there is none. Never blocks. */
+GINNEL_EXPORT ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
+/** Acknowledges and frees a batch. If `failed` is nonzero, an acknowledged send fails with
+ * GINNEL_E_REPLY_FAILED instead. */
+GINNEL_EXPORT void ginnel_batch_free(ginnel_batch* batch, int failed);
+/** Like ginnel_missed, for an inbox. */
+GINNEL_EXPORT uint64_t ginnel_inbox_missed(const ginnel_inbox* inbox);
+/** Like ginnel_unsubscribe. Batches that were not taken fail. */
+GINNEL_EXPORT void ginnel_inbox_free(ginnel_inbox* inbox);
+
 /** How far delivery of a message progressed. */
 typedef enum ginnel_outcome {
   GINNEL_NOT_SENT = 0, /**< No part of the message left this node. */
@@ -263,8 +358,7 @@ typedef void (*ginnel_writable_fn)(void* user, const char* peer_id, const char* 
 GINNEL_EXPORT ginnel_subscription* ginnel_on_writable(ginnel_node* node, ginnel_writable_fn handler,
                                                       void* user, ginnel_error* error);
 
-/** Returns the number of events dropped because the application fell behind (ginnel_attach only).
- */
+/** Returns the number of events dropped because the application fell behind. */
 GINNEL_EXPORT uint64_t ginnel_missed(const ginnel_subscription* subscription);
 
 /** Cancels and frees a subscription; also valid after ginnel_close. When called outside the
@@ -275,11 +369,16 @@ GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription* subscription);
 /** @name Requests
  * @{ */
 
+/** Peer name that addresses one live responder of the request's channel, balancing the load. */
+#define GINNEL_ANY "@any"
+/** Request flag: wait for a responder instead of failing with GINNEL_E_NOT_SERVED. */
+#define GINNEL_WAIT_FOR_RESPONDER 1
+
 /** Exactly one of `reply` and `error` is NULL. */
 typedef void (*ginnel_reply_fn)(void* user, const ginnel_message* reply, const ginnel_error* error);
 /** Sends a request. `done` is called once, no later than the timeout. */
 GINNEL_EXPORT int ginnel_send_request(ginnel_node* node, const char* peer, const char* channel,
-                                      const void* data, size_t size, int64_t timeout_ms,
+                                      const void* data, size_t size, int64_t timeout_ms, int flags,
                                       ginnel_reply_fn done, void* user, ginnel_error* error);
 
 /** The handler owns `request`. It may reply to it and free it at any time, from any thread. */
@@ -397,10 +496,12 @@ typedef struct ginnel_value {
 } ginnel_value;
 /** Receives a replicated value. */
 typedef void (*ginnel_value_fn)(void* user, const ginnel_value* value);
-/** Callback for ginnel_kv_keys(). */
-typedef void (*ginnel_key_fn)(void* user, const char* key);
 
-/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). */
+/** Waits until this node has the network's data. Until then, reads may miss existing keys. */
+GINNEL_EXPORT int ginnel_kv_wait_synced(ginnel_node* node, int64_t timeout_ms, ginnel_error* error);
+/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). All writes wait up to 15 s for the first
+ * sync and then fail with GINNEL_E_UNREACHABLE. They fail with GINNEL_E_CLOCK if the clock is
+ * wrong. */
 GINNEL_EXPORT int ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
                                 char version[GINNEL_VERSION_SIZE], ginnel_error* error);
 /** Deletes a key, or returns GINNEL_E_UNKNOWN_KEY. */
@@ -411,9 +512,10 @@ GINNEL_EXPORT int ginnel_kv_get(ginnel_node* node, const char* key, ginnel_value
                                 void* user, ginnel_error* error);
 /** Calls `callback` synchronously for each key that starts with `prefix`, in sorted order. An empty
  * prefix matches all keys. */
-GINNEL_EXPORT int ginnel_kv_keys(ginnel_node* node, const char* prefix, ginnel_key_fn callback,
+GINNEL_EXPORT int ginnel_kv_keys(ginnel_node* node, const char* prefix, ginnel_text_fn callback,
                                  void* user, ginnel_error* error);
-/** Reports future changes to keys that start with `prefix`. Rapid changes may be coalesced. */
+/** Reports the current values of the keys that start with `prefix`, then their changes. Rapid
+ * changes may be coalesced, but the latest state is always reported. */
 GINNEL_EXPORT ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix,
                                                    ginnel_value_fn handler, void* user,
                                                    ginnel_error* error);
@@ -461,6 +563,12 @@ typedef void (*ginnel_lost_fn)(void* user, const ginnel_error* reason);
 GINNEL_EXPORT ginnel_lock* ginnel_lock_acquire(ginnel_node* node, const char* name,
                                                int64_t timeout_ms, ginnel_lost_fn lost, void* user,
                                                ginnel_error* error);
+/** Exactly one of `lock` and `error` is NULL. The callback owns `lock` and must free it. */
+typedef void (*ginnel_locked_fn)(void* user, ginnel_lock* lock, const ginnel_error* error);
+/** Non-blocking version of ginnel_lock_acquire. `done` is called once. */
+GINNEL_EXPORT int ginnel_lock_acquire_async(ginnel_node* node, const char* name, int64_t timeout_ms,
+                                            ginnel_lost_fn lost, ginnel_locked_fn done, void* user,
+                                            ginnel_error* error);
 /** Returns the fencing token, which increases with each grant. A store that rejects tokens below
  * the highest it has seen is safe from a stalled process that has unknowingly lost the lock. */
 GINNEL_EXPORT uint64_t ginnel_lock_fence(const ginnel_lock* lock);
@@ -469,6 +577,42 @@ GINNEL_EXPORT int ginnel_lock_is_held(const ginnel_lock* lock);
 /** Releases and frees the lock; the next waiter acquires it immediately. Call before ginnel_close.
  */
 GINNEL_EXPORT void ginnel_lock_free(ginnel_lock* lock);
+
+/** @} */
+/** @name Futures
+ * A future's result does not pass through the handler thread, so a callback may wait for it.
+ * @{ */
+
+/** A call in progress. Not thread-safe. Free it with ginnel_future_free(). */
+typedef struct ginnel_future ginnel_future;
+/** The result of a future, valid until that is freed. Fields of other calls are zero. */
+typedef struct ginnel_result {
+  size_t size;                 /**< Size of this struct. */
+  const ginnel_error* error;   /**< NULL on success. */
+  const ginnel_message* reply; /**< The reply to a request. */
+  const ginnel_failed* failed; /**< The failures of an acknowledged send. */
+  size_t failed_count;         /**< Number of entries in `failed`. */
+  ginnel_stream* stream;       /**< The opened stream, which the caller must free. */
+} ginnel_result;
+/** Like ginnel_send_request, but returns a future. */
+GINNEL_EXPORT ginnel_future* ginnel_request_future(ginnel_node* node, const char* peer,
+                                                   const char* channel, const void* data,
+                                                   size_t size, int64_t timeout_ms, int flags,
+                                                   ginnel_error* error);
+/** Like ginnel_send_acked, but returns a future. */
+GINNEL_EXPORT ginnel_future* ginnel_send_acked_future(ginnel_node* node, const char* const* peers,
+                                                      size_t peer_count, const char* channel,
+                                                      const void* data, size_t size,
+                                                      int64_t timeout_ms, ginnel_error* error);
+/** Like ginnel_open_stream, but returns a future. */
+GINNEL_EXPORT ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer,
+                                                       const char* channel, int64_t timeout_ms,
+                                                       ginnel_error* error);
+/** Returns the result, or NULL if it is still pending after `timeout_ms`. Inside a callback of an
+ * external loop, it ignores the timeout. Call it before ginnel_close. */
+GINNEL_EXPORT const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms);
+/** Frees a future. A pending call continues, and its result is discarded. */
+GINNEL_EXPORT void ginnel_future_free(ginnel_future* future);
 
 /** @} */
 /** @name Status

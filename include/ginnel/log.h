@@ -1,5 +1,5 @@
 /// @file
-/// Log output of Node and gossip::Memberlist, which is discarded unless a handler is set.
+/// Log output of Node and gossip::Memberlist.
 #pragma once
 #include <functional>
 #include <string_view>

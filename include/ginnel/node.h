@@ -36,6 +36,7 @@
 #include <ginnel/future.h>
 #include <ginnel/id.h>
 #include <ginnel/lock.h>
+#include <ginnel/log.h>
 #include <ginnel/message.h>
 #include <ginnel/shared_data.h>
 #include <ginnel/stream.h>
@@ -79,7 +80,7 @@ struct CloseReport {
   std::size_t undelivered = 0;
 };
 
-/// Options for Node::join() and Node::open().
+/// Options for Node::create(), Node::join() and Node::open().
 struct Options {
   std::string token = {};            ///< From `ginnel invite`; only needed to enroll.
   std::string name = {};             ///< Default: the host name.
@@ -88,6 +89,31 @@ struct Options {
   std::chrono::seconds timeout{15};  ///< Timeout for Node::join().
   Loop loop = Loop::kManaged;        ///< Which thread runs the event loop.
   std::chrono::nanoseconds linger = kDefaultLinger;  ///< See Node::close().
+  bool hub = false;  ///< Makes Node::join() enroll as a hub, which needs a hub token.
+  /// The "HOST:PORT" at which other nodes reach a new hub. Default: `listen`, which must then name
+  /// one address. A hub also uses PORT + 1. With port 0 in `listen`, it picks free ports and keeps
+  /// them.
+  std::string public_address = {};
+  std::string network = {};  ///< The name of a new network. Default: derived from its key.
+  /// Serves `ginnel --dir DIR status`, `peers` and `hubs` on a read-only socket in `dir`. This
+  /// starts a thread, even with Loop::kExternal.
+  bool control_socket = false;
+  /// Receives the log on the handler thread. Without it, only exceptions from handlers and lost
+  /// messages are reported, on standard error.
+  LogHandler log = {};
+  /// The UDP receive queue (SO_RCVBUF). 0 selects 8 MiB. Without CAP_NET_ADMIN, the kernel caps it
+  /// at net.core.rmem_max.
+  std::size_t receive_buffer_bytes = 0;
+};
+
+/// The terms of a token; see Node::invite().
+struct Invitation {
+  bool hub = false;                ///< Invite a hub rather than a peer.
+  std::uint32_t uses = 1;          ///< How many nodes may enroll, up to 100,000.
+  std::chrono::seconds ttl{3600};  ///< How long the token is valid, up to one year.
+  std::string name = {};           ///< The name that the node gets. Default: its own choice.
+  std::map<std::string, std::string> tags = {};  ///< ACL tags for its certificate.
+  bool network_key = false;                      ///< Give the network key to the invited hub.
 };
 
 /// Returns the value of $GINNEL_TOKEN, or an empty string.
@@ -109,6 +135,11 @@ class GINNEL_EXPORT Node {
   /// use by another process), kExists (directory belongs to a different name), kUsage (invalid name
   /// or listen address).
   static Result<Node, Error> join(const Options& options);
+  /// Starts a hub, first creating a network if the state directory has no identity.
+  ///
+  /// Errors: those of open(), kUsage (no public address), kExists (the directory belongs to a peer,
+  /// or has a different public address).
+  static Result<Node, Error> create(const Options& options);
   /// Like join(), but never enrolls: the state directory must already have an identity.
   static Result<Node, Error> open(const Options& options);
   /// Connects to the daemon whose state directory is `dir` (by default the CLI's) and uses its
@@ -146,6 +177,16 @@ class GINNEL_EXPORT Node {
   Id id() const;
   /// Returns this node's name.
   std::string name() const;
+
+  /// Returns a token for join(), with which this hub introduces a node to the network.
+  ///
+  /// Errors: kNotAHub (also when inviting a hub without the network key), kSharedSecret, kUsage,
+  /// kConfigValue (no public address), kPermission (daemon client), kClosed.
+  Result<std::string, Error> invite(const Invitation& invitation = {});
+  /// Permanently revokes the node with this name or Id.
+  ///
+  /// Errors: kNotAHub, kUnknownPeer, kUsage, kPermission (daemon client), kClosed.
+  Result<void, Error> revoke(std::string_view peer);
 
   /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.
   /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.

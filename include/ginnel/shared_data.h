@@ -4,7 +4,7 @@
 ///
 /// @code
 ///   node.kv().put("color", "blue").value();
-///   if (const auto color = node.kv().get("color")) std::puts(color->text().c_str());
+///   if (const auto color = node.kv().get("color").value()) std::puts(color->text().c_str());
 ///   auto watch = node.kv().watch("co", [](const ginnel::SharedValue& v) { ... });  // by prefix
 ///   node.metadata().publish("a network-wide value").value();
 /// @endcode
@@ -13,15 +13,22 @@
 /// that version ("0" for absent). The check is local, so another node may still write concurrently.
 /// Metadata and Kv are handles with the lifetime and thread safety of their Node.
 ///
-/// Write errors: kUsage (empty key, gossip disabled, or the clock went backwards), kTooLarge (key
-/// over 512 bytes, value over 1 MiB, or store full at 65536 keys or 128 MiB), kConflict (version
-/// mismatch), kUnknownKey (nothing to erase), kClosed and, for a daemon client, those of
-/// Node::attach(). A failed write has no effect.
+/// A replica starts empty. Reads may miss keys until the first sync (see Kv::wait_synced()), and
+/// writes wait up to 15 s for it.
+///
+/// Read errors: kUsage (gossip disabled), kClosed and, for a daemon client, those of
+/// Node::attach().
+///
+/// Write errors: kUsage (empty key), kUnreachable (not synced), kClock (this clock is over 5
+/// minutes from the other nodes', or went backwards), kTooLarge (key over 512 bytes, value over 1
+/// MiB, or store full at 65536 keys or 128 MiB), kConflict (version mismatch), kUnknownKey (nothing
+/// to erase), and the read errors. A failed write has no effect.
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>
 #include <ginnel/subscription.h>
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -63,8 +70,9 @@ class GINNEL_EXPORT Metadata {
   /// Overload for text.
   Result<std::string, Error> publish(std::string_view text, std::string_view expected_version = {});
   /// Returns the value from the local replica, or nullopt if none was published.
-  std::optional<SharedValue> read() const;
-  /// Calls `handler` on the handler thread for future changes. Rapid changes may be coalesced.
+  Result<std::optional<SharedValue>, Error> read() const;
+  /// Calls `handler` on the handler thread with the current value, if any, and then with changes.
+  /// They may be coalesced, but the latest state is always reported, even after a daemon restart.
   Subscription watch(SharedHandler handler);
 
  private:
@@ -77,6 +85,10 @@ class GINNEL_EXPORT Kv {
   /// For internal use; call Node::kv().
   explicit Kv(api::Backend* backend) : backend_(backend) {}
 
+  /// Waits until this node has received the network's shared data, including the Metadata value.
+  ///
+  /// Errors: kTimeout, and the read errors.
+  Result<void, Error> wait_synced(std::chrono::nanoseconds timeout) const;
   /// Sets a key and returns its new version.
   Result<std::string, Error> put(std::string_view key, std::span<const std::byte> value,
                                  std::string_view expected_version = {});
@@ -86,9 +98,9 @@ class GINNEL_EXPORT Kv {
   /// Deletes a key and returns the version of the deletion.
   Result<std::string, Error> erase(std::string_view key, std::string_view expected_version = {});
   /// Returns the value from the local replica, or nullopt if the key is absent.
-  std::optional<SharedValue> get(std::string_view key) const;
+  Result<std::optional<SharedValue>, Error> get(std::string_view key) const;
   /// Returns the keys that start with `prefix`, in sorted order.
-  std::vector<std::string> keys(std::string_view prefix = {}) const;
+  Result<std::vector<std::string>, Error> keys(std::string_view prefix = {}) const;
   /// Like Metadata::watch(), for all keys that start with `prefix`.
   Subscription watch(std::string_view prefix, SharedHandler handler);
 

@@ -18,8 +18,8 @@ ginnel_module(backends COLD
     daemon_client/client_stream.cc daemon_client/client_subscriptions.cc
     daemon_client/daemon_client.cc daemon_client/event_feed.cc daemon_client/json_codec.cc
     daemon_client/pending_call.cc daemon_client/rpc_client.cc embedded/embedded_driver.cc
-    embedded/loop_executor.cc embedded/node_factory.cc
-  DEPS ginnel_api ginnel_runtime
+    embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
+  DEPS ginnel_api ginnel_runtime ginnel_status
   TESTS daemon_client/async_request_test.cc)
 ginnel_test(library_test SOURCES embedded/library_test.cc DEPS ginnel_backends ginnel_memberlist)
 

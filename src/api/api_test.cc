@@ -508,11 +508,11 @@ TEST_F(SharedDataTest, PutAndEraseNotifyPrefixWatchers) {
   });
   ASSERT_TRUE(node_->kv().put("color", "blue"));
   ASSERT_TRUE(node_->kv().put("shape", "round"));
-  EXPECT_EQ(node_->kv().get("color")->text(), "blue");
-  EXPECT_EQ(node_->kv().get("color")->writer, "solo");
-  EXPECT_EQ(node_->kv().keys(), (std::vector<std::string>{"color", "shape"}));
+  EXPECT_EQ(node_->kv().get("color").value()->text(), "blue");
+  EXPECT_EQ(node_->kv().get("color").value()->writer, "solo");
+  EXPECT_EQ(node_->kv().keys().value(), (std::vector<std::string>{"color", "shape"}));
   ASSERT_TRUE(node_->kv().erase("color"));
-  EXPECT_FALSE(node_->kv().get("color"));
+  EXPECT_FALSE(node_->kv().get("color").value());
   EXPECT_EQ(changes, (std::vector<std::string>{"color=blue", "color deleted"}));
 }
 
@@ -521,16 +521,16 @@ TEST_F(SharedDataTest, PutChecksExpectedVersion) {
   EXPECT_EQ(node_->kv().put("color", "red", "0").error().code, Errc::kConflict);
   EXPECT_TRUE(node_->kv().put("color", "red", first));
   EXPECT_EQ(node_->kv().put("color", "green", "nonsense").error().code, Errc::kUsage);
-  EXPECT_EQ(node_->kv().get("color")->text(), "red");
+  EXPECT_EQ(node_->kv().get("color").value()->text(), "red");
 }
 
 TEST_F(SharedDataTest, MetadataIsSeparateFromKv) {
   std::vector<std::string> changes;
   auto watch = node_->metadata().watch([&](const SharedValue& v) { changes.push_back(v.text()); });
-  EXPECT_FALSE(node_->metadata().read());
+  EXPECT_FALSE(node_->metadata().read().value());
   ASSERT_TRUE(node_->metadata().publish("one"));
-  EXPECT_EQ(node_->metadata().read()->text(), "one");
-  EXPECT_TRUE(node_->kv().keys().empty());
+  EXPECT_EQ(node_->metadata().read().value()->text(), "one");
+  EXPECT_TRUE(node_->kv().keys().value().empty());
   watch.cancel();
   ASSERT_TRUE(node_->metadata().publish("two"));
   EXPECT_EQ(changes, (std::vector<std::string>{"one"}));
@@ -544,6 +544,29 @@ TEST_F(SharedDataTest, InvalidWritesReturnErrors) {
   EXPECT_EQ(node_->kv().erase("nothing").error().code, Errc::kUnknownKey);
   ASSERT_TRUE(node_->close());
   EXPECT_EQ(node_->kv().put("k", "x").error().code, Errc::kClosed);
+  EXPECT_EQ(node_->kv().get("k").error().code, Errc::kClosed);
+  EXPECT_EQ(node_->kv().keys().error().code, Errc::kClosed);
+}
+
+TEST_F(SharedDataTest, WatchStartsWithCurrentValues) {
+  ASSERT_TRUE(node_->kv().put("color", "blue"));
+  std::vector<std::string> seen;
+  const auto watch = node_->kv().watch("", [&](const SharedValue& v) { seen.push_back(v.text()); });
+  EXPECT_EQ(seen, std::vector<std::string>{"blue"});
+}
+
+// The core's event queue overflows while the test driver is inside the handler.
+TEST_F(SharedDataTest, WatchMissesNothingInBurst) {
+  constexpr std::size_t kBurst = node::kGossipEventsMax + 10;
+  std::set<std::string> seen;
+  const auto watch = node_->kv().watch("", [&](const SharedValue& value) {
+    seen.insert(value.key);
+    if (value.key != "first") return;
+    node_->kv().put("early", "").value();
+    for (std::size_t i = 0; i < kBurst; ++i) node_->kv().put("busy", "").value();
+  });
+  ASSERT_TRUE(node_->kv().put("first", ""));
+  EXPECT_EQ(seen, (std::set<std::string>{"busy", "early", "first"}));
 }
 
 }  // namespace

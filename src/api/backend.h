@@ -58,6 +58,9 @@ class Backend {
   virtual std::optional<MasterInfo> master() = 0;
   virtual Subscription on_master(MasterHandler handler) = 0;
 
+  virtual Result<std::string, Error> invite(const Invitation& invitation) = 0;
+  virtual Result<void, Error> revoke(std::string_view peer) = 0;
+
   virtual std::vector<PeerInfo> peers() = 0;
   virtual std::vector<HubInfo> hubs() = 0;
   virtual std::vector<MemberInfo> members() = 0;
@@ -69,8 +72,9 @@ class Backend {
                                          std::string_view expected_version) = 0;
   virtual Result<std::string, Error> erase(const SharedKey& key,
                                            std::string_view expected_version) = 0;
-  virtual std::optional<SharedValue> get(const SharedKey& key) = 0;
-  virtual std::vector<std::string> keys(std::string_view prefix) = 0;
+  virtual Result<std::optional<SharedValue>, Error> get(const SharedKey& key) = 0;
+  virtual Result<std::vector<std::string>, Error> keys(std::string_view prefix) = 0;
+  virtual Result<void, Error> wait_synced(Nanoseconds timeout) = 0;
   virtual Subscription on_shared(const SharedKey& prefix, SharedHandler handler) = 0;
   virtual std::optional<PathInfo> path(std::string_view peer) = 0;
   virtual std::vector<Attempt> reason(std::string_view peer) = 0;

@@ -28,8 +28,10 @@ void Dispatcher::handle(node::Node& core, Instant now, const node::Event& event)
     if (!masters_.empty()) masters_.call(master_info(core, now));
   } else if (const auto* gossiped = std::get_if<node::GossipEvent>(&event)) {
     if (const auto* change = std::get_if<swim::metadata::Changed>(&gossiped->event)) {
-      return report_shared(core, *change);
+      return shared_.call(core.cluster().agent()->shared().store(), &change->key);
     }
+    if (std::holds_alternative<swim::metadata::Resynced>(gossiped->event))
+      return shared_.call(core.cluster().agent()->shared().store(), nullptr);
     if (members_.empty()) return;
     if (const auto member = core.cluster().member_for_event(gossiped->event))
       members_.call(*member);

@@ -17,7 +17,9 @@
 
 namespace ginnel::api {
 
-using SharedChangeHandler = std::function<void(const swim::metadata::Key&, const SharedValue&)>;
+// `changed` is null if any key may have changed.
+using SharedChangeHandler =
+    std::function<void(const swim::metadata::Store& store, const swim::metadata::Key* changed)>;
 using IncomingStreamHandler = std::function<void(const node::StreamId& id)>;
 using OpenedHandler = std::function<void(Result<node::StreamId, Error> stream)>;
 
@@ -80,7 +82,6 @@ class Dispatcher {
   void remove_if_closed(const node::Node& core, const node::StreamId& id);
   void accept_stream(node::Node& core, const node::StreamIncoming& incoming);
   void report_path(node::Node& core, Instant now, const Id& id) const;
-  void report_shared(node::Node& core, const swim::metadata::Changed& change) const;
 
   std::uint64_t next_id_ = 1;
   std::map<std::string, HandlerList<IncomingStreamHandler>, std::less<>>

@@ -383,6 +383,20 @@ std::map<std::string, std::string> Node::tags() const {
   return impl_->tags();
 }
 
+Result<std::string, Error> Node::invite(const Invitation& invitation) {
+  constexpr std::uint32_t kUsesMax = 100'000;
+  if (!impl_) return Fail(moved_from_error());
+  if (invitation.uses == 0 || invitation.uses > kUsesMax || invitation.ttl <= 0s ||
+      invitation.ttl > std::chrono::years(1))
+    return Fail(Error{Errc::kUsage, "invite: uses must be 1 to 100000, and ttl 1 s to 1 year", ""});
+  return impl_->invite(invitation);
+}
+
+Result<void, Error> Node::revoke(std::string_view peer) {
+  if (!impl_) return Fail(moved_from_error());
+  return impl_->revoke(peer);
+}
+
 Result<void, Error> Node::change_tags(const std::map<std::string, std::string>& set,
                                       const std::vector<std::string>& del) {
   if (!impl_) return Fail(moved_from_error());

@@ -119,6 +119,28 @@ Subscription NodeImpl::on_master(MasterHandler handler) {
   });
 }
 
+Result<std::string, Error> NodeImpl::invite(const Invitation& invitation) {
+  node::InviteOptions options{.role = invitation.hub ? Role::kHub : Role::kPeer,
+                              .ttl = invitation.ttl,
+                              .uses = invitation.uses,
+                              .tags = {},
+                              .name = invitation.name,
+                              .with_network_key = invitation.network_key};
+  for (const auto& [key, value] : invitation.tags) options.tags.push_back({key, value});
+  Result<std::string, Error> out = Fail(node_closed_error());
+  driver().with_core([&](node::Node& core, Instant now) { out = core.hub().invite(now, options); });
+  return out;
+}
+
+Result<void, Error> NodeImpl::revoke(std::string_view peer) {
+  Result<void, Error> out = Fail(node_closed_error());
+  driver().with_core([&](node::Node& core, Instant now) {
+    const auto revoked = core.hub().revoke(now, peer, /*lift=*/false);
+    out = revoked ? Result<void, Error>() : Fail(revoked.error());
+  });
+  return out;
+}
+
 std::vector<PeerInfo> NodeImpl::peers() {
   std::vector<PeerInfo> out;
   driver().with_core(

@@ -32,6 +32,9 @@ class NodeImpl final : public Backend {
   std::optional<MasterInfo> master() override;
   Subscription on_master(MasterHandler handler) override;
 
+  Result<std::string, Error> invite(const Invitation& invitation) override;
+  Result<void, Error> revoke(std::string_view peer) override;
+
   std::vector<PeerInfo> peers() override;
   std::vector<HubInfo> hubs() override;
   std::vector<MemberInfo> members() override;
@@ -42,8 +45,9 @@ class NodeImpl final : public Backend {
                                  std::string_view expected_version) override;
   Result<std::string, Error> erase(const SharedKey& key,
                                    std::string_view expected_version) override;
-  std::optional<SharedValue> get(const SharedKey& key) override;
-  std::vector<std::string> keys(std::string_view prefix) override;
+  Result<std::optional<SharedValue>, Error> get(const SharedKey& key) override;
+  Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
+  Result<void, Error> wait_synced(Nanoseconds timeout) override;
   Subscription on_shared(const SharedKey& prefix, SharedHandler handler) override;
   std::optional<PathInfo> path(std::string_view peer) override;
   std::vector<Attempt> reason(std::string_view peer) override;

@@ -2,6 +2,8 @@
 #include <ginnel/shared_data.h>
 
 #include "api/node_impl.h"
+#include "api/watch_queue.h"
+#include "proto/swim/metadata/watch.h"
 #include "proto/swim/metadata/write_error.h"
 
 namespace ginnel {
@@ -29,7 +31,34 @@ bool parse_expected_version(std::string_view text, std::optional<Version>& expec
   return expected.has_value();
 }
 
+// Returns what `work` returns for the agent and the time.
+template <class T>
+Result<T, Error> with_agent(Driver& driver, const auto& work) {
+  Result<T, Error> out = Fail(node_closed_error());
+  driver.with_core([&](node::Node& core, Instant now) {
+    if (swim::Agent* const agent = core.cluster().agent()) {
+      out = work(*agent, now);
+    } else {
+      out = Fail(Error{Errc::kUsage, "gossip is disabled on this node", ""});
+    }
+  });
+  return out;
+}
+
 }  // namespace
+
+Result<void, Error> NodeImpl::wait_synced(Nanoseconds timeout) {
+  Result<bool, Error> synced = false;
+  const auto is_settled = [&] {
+    synced = with_agent<bool>(
+        driver(), [](swim::Agent& agent, Instant) { return agent.shared().is_synced(); });
+    return !synced || *synced;
+  };
+  if (!executor()->wait_until(is_settled, timeout, Executor::Handlers::kHold) && !is_settled())
+    return Fail(swim::metadata::sync_timeout_error());
+  if (!synced) return Fail(synced.error());
+  return {};
+}
 
 // `write` takes the agent, time, key and expected version, and returns the new version or an error.
 template <class Write>
@@ -38,21 +67,13 @@ Result<std::string, Error> NodeImpl::write_shared(const SharedKey& key,
   std::optional<Version> expected;
   if (!parse_expected_version(expected_version, expected))
     return Fail(Error{Errc::kUsage, "expected_version is not a valid version", ""});
-  Result<std::string, Error> out = Fail(Error{Errc::kClosed, "the node is closed", ""});
-  driver().with_core([&](node::Node& core, Instant now) {
-    swim::Agent* const agent = core.cluster().agent();
-    if (!agent) {
-      out = Fail(Error{Errc::kUsage, "gossip is disabled on this node", ""});
-      return;
-    }
-    const Result<Version, WriteError> result = write(*agent, now, to_store_key(key), expected);
-    if (result) {
-      out = result->text();
-    } else {
-      out = Fail(swim::metadata::to_error(result.error(), to_store_key(key)));
-    }
-  });
-  return out;
+  (void)wait_synced(swim::metadata::kWriteSyncTimeout);  // the write reports a failure
+  return with_agent<std::string>(
+      driver(), [&](swim::Agent& agent, Instant now) -> Result<std::string, Error> {
+        const Result<Version, WriteError> result = write(agent, now, to_store_key(key), expected);
+        if (!result) return Fail(swim::metadata::to_error(result.error(), to_store_key(key)));
+        return result->text();
+      });
 }
 
 Result<std::string, Error> NodeImpl::put(const SharedKey& key, ConstBytes data,
@@ -71,44 +92,38 @@ Result<std::string, Error> NodeImpl::erase(const SharedKey& key,
                       });
 }
 
-std::optional<SharedValue> NodeImpl::get(const SharedKey& key) {
-  std::optional<SharedValue> out;
-  driver().with_core([&](node::Node& core, Instant) {
-    const swim::Agent* const agent = core.cluster().agent();
-    const auto item = agent ? agent->shared().get(to_store_key(key)) : std::nullopt;
-    if (item) out = to_shared_value(*item);
+Result<std::optional<SharedValue>, Error> NodeImpl::get(const SharedKey& key) {
+  return with_agent<std::optional<SharedValue>>(driver(), [&](swim::Agent& agent, Instant) {
+    const auto item = agent.shared().get(to_store_key(key));
+    return item ? std::optional(to_shared_value(*item)) : std::nullopt;
   });
-  return out;
 }
 
-std::vector<std::string> NodeImpl::keys(std::string_view prefix) {
-  std::vector<std::string> out;
-  driver().with_core([&](node::Node& core, Instant) {
-    const swim::Agent* const agent = core.cluster().agent();
-    if (!agent) return;
-    const Key first{Keyspace::kShared, "", std::string(prefix)};
-    for (const Item& item : agent->shared().list(first)) out.push_back(item.key.name);
+Result<std::vector<std::string>, Error> NodeImpl::keys(std::string_view prefix) {
+  return with_agent<std::vector<std::string>>(driver(), [&](swim::Agent& agent, Instant) {
+    std::vector<std::string> out;
+    for (const Item& item : agent.shared().list({Keyspace::kShared, "", std::string(prefix)}))
+      out.push_back(item.key.name);
+    return out;
   });
-  return out;
 }
 
 Subscription NodeImpl::on_shared(const SharedKey& prefix, SharedHandler handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node&) {
-    return dispatcher.add_shared([key = to_store_key(prefix), handler = std::move(handler)](
-                                     const Key& changed, const SharedValue& value) {
-      if (changed.space == key.space && changed.name.starts_with(key.name)) handler(value);
-    });
+  using swim::metadata::Watch;
+  auto report = [watch = Watch(to_store_key(prefix), Watch::Match::kPrefix),
+                 deliver = std::move(handler)](const swim::metadata::Store& store,
+                                               const Key* changed) mutable {
+    changed ? watch.mark(*changed) : watch.rescan();
+    while (auto update = watch.peek(store)) {
+      watch.pop(*update);
+      deliver({update->key.name, std::move(update->value), update->version.text(),
+               update->version.writer, update->deleted});
+    }
+  };
+  return subscribe([&](Dispatcher& dispatcher, node::Node& core) {
+    if (const swim::Agent* agent = core.cluster().agent()) report(agent->shared().store(), nullptr);
+    return dispatcher.add_shared(std::move(report));
   });
-}
-
-// Reads the value at dispatch time, which coalesces rapid changes.
-void Dispatcher::report_shared(node::Node& core, const swim::metadata::Changed& change) const {
-  const swim::Agent* const agent = core.cluster().agent();
-  if (shared_.empty() || !agent) return;
-  const auto item = agent->shared().get(change.key);
-  SharedValue value{change.key.name, {}, change.version.text(), change.version.writer, !item};
-  if (item) value = to_shared_value(*item);
-  shared_.call(change.key, value);
 }
 
 }  // namespace api
@@ -117,6 +132,20 @@ namespace {
 
 Error no_backend_error() { return {Errc::kClosed, "the node was moved from", ""}; }
 std::span<const std::byte> bytes(std::string_view text) { return std::as_bytes(std::span(text)); }
+
+Subscription start_watch(api::Backend* backend, const api::SharedKey& prefix,
+                         SharedHandler handler) {
+  if (!backend || backend->executor()->is_muted()) return Subscription(api::node_closed_error());
+  if (!handler) return Subscription(Error{Errc::kUsage, "the handler is empty", ""});
+  const auto queue = std::make_shared<api::WatchQueue>(backend->executor(), std::move(handler));
+  const auto source = std::make_shared<Subscription>(
+      backend->on_shared(prefix, [queue](const SharedValue& value) { queue->push(value); }));
+  if (!source->status()) return std::move(*source);
+  return Subscription([queue, source] {
+    source->cancel();
+    queue->close();
+  });
+}
 
 }  // namespace
 
@@ -131,16 +160,13 @@ Result<std::string, Error> Metadata::publish(std::string_view text,
   return publish(bytes(text), expected_version);
 }
 
-std::optional<SharedValue> Metadata::read() const {
-  if (!backend_) return std::nullopt;
+Result<std::optional<SharedValue>, Error> Metadata::read() const {
+  if (!backend_) return Fail(no_backend_error());
   return backend_->get({.is_metadata = true});
 }
 
 Subscription Metadata::watch(SharedHandler handler) {
-  if (!backend_ || !handler) return {};
-  return api::relay<SharedValue>(backend_->executor(), std::move(handler), [&](auto on_io) {
-    return backend_->on_shared({.is_metadata = true}, std::move(on_io));
-  });
+  return start_watch(backend_, {.is_metadata = true}, std::move(handler));
 }
 
 Result<std::string, Error> Kv::put(std::string_view key, std::span<const std::byte> value,
@@ -159,21 +185,23 @@ Result<std::string, Error> Kv::erase(std::string_view key, std::string_view expe
   return backend_->erase({.name = std::string(key)}, expected_version);
 }
 
-std::optional<SharedValue> Kv::get(std::string_view key) const {
-  if (!backend_) return std::nullopt;
+Result<std::optional<SharedValue>, Error> Kv::get(std::string_view key) const {
+  if (!backend_) return Fail(no_backend_error());
   return backend_->get({.name = std::string(key)});
 }
 
-std::vector<std::string> Kv::keys(std::string_view prefix) const {
-  if (!backend_) return {};
+Result<std::vector<std::string>, Error> Kv::keys(std::string_view prefix) const {
+  if (!backend_) return Fail(no_backend_error());
   return backend_->keys(prefix);
 }
 
+Result<void, Error> Kv::wait_synced(std::chrono::nanoseconds timeout) const {
+  if (!backend_) return Fail(no_backend_error());
+  return backend_->wait_synced(timeout);
+}
+
 Subscription Kv::watch(std::string_view prefix, SharedHandler handler) {
-  if (!backend_ || !handler) return {};
-  return api::relay<SharedValue>(backend_->executor(), std::move(handler), [&](auto on_io) {
-    return backend_->on_shared({.name = std::string(prefix)}, std::move(on_io));
-  });
+  return start_watch(backend_, {.name = std::string(prefix)}, std::move(handler));
 }
 
 }  // namespace ginnel

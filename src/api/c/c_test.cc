@@ -87,7 +87,7 @@ TEST(CAbi, EveryErrcMapsToUniqueCode) {
   for (int i = 0; i <= static_cast<int>(ginnel::Errc::kInternal); ++i) {
     const std::string expected(ginnel::code_name(static_cast<ginnel::Errc>(i)));
     int found = 0;
-    for (int code = 1; code <= GINNEL_E_VERSION; ++code) {
+    for (int code = 1; code <= GINNEL_E_LIMIT; ++code) {
       found += expected == ginnel_code_name(code);
     }
     EXPECT_EQ(found, 1) << expected;

@@ -5,12 +5,15 @@
 #include <ginnel/ginnel.h>
 #include <ginnel/ginnel_c.h>
 
+#include <atomic>
 #include <cstring>
 #include <exception>
 
 struct ginnel_node {
   ginnel::Node node;
   bool external = false;  // GINNEL_LOOP_EXTERNAL
+  // Set by ginnel_close(), for handles that outlive the node.
+  std::shared_ptr<std::atomic<bool>> freed = std::make_shared<std::atomic<bool>>(false);
 };
 struct ginnel_subscription {
   ginnel::Subscription subscription;
@@ -62,13 +65,35 @@ std::chrono::nanoseconds to_timeout(std::int64_t milliseconds);
 // Copies at most `size` bytes including the NUL and returns the full length, like snprintf.
 std::size_t copy_text(const std::string& text, char* out, std::size_t size);
 
+// `list` is NULL or NULL-terminated.
+std::vector<std::string> to_strings(const char* const* list);
+LogHandler to_log_handler(ginnel_log_fn log, void* user);
+inline IfUnserved to_if_unserved(int flags) {
+  return (flags & GINNEL_WAIT_FOR_RESPONDER) != 0 ? IfUnserved::kWait : IfUnserved::kFail;
+}
+ginnel_stream* make_stream(Stream stream, ginnel_node* node);
+
+// Calls `function`, which returns a Result, and passes its value to `consume` if that is given.
+template <class Function, class... Consume>
+int call(bool args_valid, ginnel_error* error, Function function, Consume... consume) {
+  return catch_exceptions(error, [&]() -> int {
+    if (!args_valid) return usage_error(error, "a required argument is NULL or invalid");
+    auto result = function();
+    if (!result) return set_error(error, result.error());
+    if constexpr (sizeof...(Consume) > 0) (consume(*std::move(result)), ...);
+    return GINNEL_OK;
+  });
+}
+
 template <class Subscribe>
 ginnel_subscription* subscribe(bool args_valid, ginnel_error* error, Subscribe&& function) {
   ginnel_subscription* out = nullptr;
   catch_exceptions(error, [&]() -> int {
     if (!args_valid)
       return usage_error(error, "node, string and callback arguments must not be NULL");
-    out = new ginnel_subscription{function()};
+    Subscription subscription = function();
+    if (!subscription.status()) return set_result(error, subscription.status());
+    out = new ginnel_subscription{std::move(subscription)};
     return GINNEL_OK;
   });
   return out;
@@ -92,6 +117,19 @@ class MessageView {
   std::string from_name_;
   std::string channel_;
   ginnel_message view_{};
+};
+
+// An array of ginnel_failed that owns its contents.
+class FailuresView {
+ public:
+  explicit FailuresView(std::vector<Failed> failures);
+  FailuresView(const FailuresView&) = delete;
+  std::span<const ginnel_failed> get() const { return entries_; }
+
+ private:
+  std::vector<Failed> failures_;
+  std::vector<ginnel_error> errors_;
+  std::vector<ginnel_failed> entries_;
 };
 
 }  // namespace ginnel::c

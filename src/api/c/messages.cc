@@ -2,20 +2,14 @@
 #include "api/c/handles.h"
 
 namespace ginnel::c {
-namespace {
 
-void report_failures(ginnel_acked_fn done, void* user, const std::vector<Failed>& failed) {
-  std::vector<ginnel_error> errors;
-  std::vector<ginnel_failed> entries;
-  errors.reserve(failed.size());  // `entries` points into it
-  for (const Failed& failure : failed) {
-    errors.push_back(to_c_error(failure.error));
-    entries.push_back({sizeof(ginnel_failed), failure.peer.c_str(), &errors.back()});
+FailuresView::FailuresView(std::vector<Failed> failures) : failures_(std::move(failures)) {
+  errors_.reserve(failures_.size());  // `entries_` points into it
+  for (const Failed& failure : failures_) {
+    errors_.push_back(to_c_error(failure.error));
+    entries_.push_back({sizeof(ginnel_failed), failure.peer.c_str(), &errors_.back()});
   }
-  done(user, entries.data(), entries.size());
 }
-
-}  // namespace
 
 MessageView::MessageView(const Message& message)
     : from_(message.from().text()),
@@ -32,11 +26,43 @@ extern "C" {
 
 int ginnel_send(ginnel_node* node, const char* peer, const char* channel, const void* data,
                 size_t size, ginnel_error* error) {
-  return catch_exceptions(error, [&] {
-    if (!node || !peer || !channel)
-      return usage_error(error, "node, peer and channel are required");
-    return set_result(error, node->node.send(peer, channel, to_span(data, size)));
+  return ginnel_send_wait(node, peer, channel, data, size, 0, error);
+}
+
+int ginnel_send_wait(ginnel_node* node, const char* peer, const char* channel, const void* data,
+                     size_t size, int64_t timeout_ms, ginnel_error* error) {
+  return call(node && peer && channel, error, [&] {
+    return node->node.send(peer, channel, to_span(data, size), to_timeout(timeout_ms));
   });
+}
+
+int ginnel_publish(ginnel_node* node, const char* channel, const void* data, size_t size,
+                   int64_t timeout_ms, ginnel_error* error) {
+  return call(node && channel, error, [&] {
+    return node->node.publish(channel, to_span(data, size), to_timeout(timeout_ms));
+  });
+}
+
+int ginnel_flush(ginnel_node* node, int64_t timeout_ms, ginnel_error* error) {
+  return call(node, error, [&] { return node->node.flush(to_timeout(timeout_ms)); });
+}
+
+int ginnel_subscribers(ginnel_node* node, const char* channel, ginnel_text_fn callback, void* user,
+                       ginnel_error* error) {
+  return call(
+      node && channel && callback, error, [&] { return node->node.subscribers(channel); },
+      [&](const auto& ids) {
+        for (const ginnel::Id& id : ids) callback(user, id.text().c_str());
+      });
+}
+
+int ginnel_responders(ginnel_node* node, const char* channel, ginnel_text_fn callback, void* user,
+                      ginnel_error* error) {
+  return call(
+      node && channel && callback, error, [&] { return node->node.responders(channel); },
+      [&](const auto& ids) {
+        for (const ginnel::Id& id : ids) callback(user, id.text().c_str());
+      });
 }
 
 int ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel, const void* data,
@@ -68,25 +94,28 @@ int ginnel_send_acked(ginnel_node* node, const char* const* peers, size_t peer_c
     }
     node->node.send_acked(to, channel, to_span(data, size), timeout,
                           [done, user](const std::vector<ginnel::Failed>& failed) {
-                            report_failures(done, user, failed);
+                            const FailuresView view(failed);
+                            done(user, view.get().data(), view.get().size());
                           });
     return static_cast<int>(GINNEL_OK);
   });
 }
 
 int ginnel_send_request(ginnel_node* node, const char* peer, const char* channel, const void* data,
-                        size_t size, int64_t timeout_ms, ginnel_reply_fn done, void* user,
-                        ginnel_error* error) {
+                        size_t size, int64_t timeout_ms, int flags, ginnel_reply_fn done,
+                        void* user, ginnel_error* error) {
   return catch_exceptions(error, [&] {
     if (!node || !peer || !channel || !done) {
       return usage_error(error, "node, peer, channel and done are required");
     }
-    node->node.request(peer, channel, to_span(data, size), to_timeout(timeout_ms),
-                       [done, user](const ginnel::Result<ginnel::Message, ginnel::Error>& reply) {
-                         if (reply) return done(user, MessageView(*reply).get(), nullptr);
-                         const ginnel_error failed = to_c_error(reply.error());
-                         done(user, nullptr, &failed);
-                       });
+    node->node.request(
+        peer, channel, to_span(data, size), to_timeout(timeout_ms),
+        [done, user](const ginnel::Result<ginnel::Message, ginnel::Error>& reply) {
+          if (reply) return done(user, MessageView(*reply).get(), nullptr);
+          const ginnel_error failed = to_c_error(reply.error());
+          done(user, nullptr, &failed);
+        },
+        to_if_unserved(flags));
     return static_cast<int>(GINNEL_OK);
   });
 }

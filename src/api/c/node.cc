@@ -33,6 +33,13 @@ ginnel_node* start(Result<Node, Error> (*factory)(const Options&), const ginnel_
     if (from.timeout_ms > 0) {
       to.timeout = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.timeout_ms));
     }
+    if (from.linger_ms != 0) to.linger = to_timeout(from.linger_ms);
+    to.hub = from.hub != 0;
+    to.network = text_or_empty(from.network);
+    to.public_address = text_or_empty(from.public_address);
+    to.control_socket = from.control_socket != 0;
+    to.receive_buffer_bytes = from.receive_buffer_bytes;
+    to.log = to_log_handler(from.log, from.log_user);
     const bool external = from.loop == GINNEL_LOOP_EXTERNAL;
     if (external) to.loop = Loop::kExternal;
     out = make_handle(factory(to), external, error);
@@ -41,7 +48,34 @@ ginnel_node* start(Result<Node, Error> (*factory)(const Options&), const ginnel_
   return out;
 }
 
+std::optional<Invitation> to_invitation(const ginnel_invitation* invitation) {
+  ginnel_invitation from{};
+  if (invitation && !copy_versioned_struct(invitation, sizeof from.size, from)) return std::nullopt;
+  Invitation out{
+      .hub = from.hub != 0, .name = text_or_empty(from.name), .network_key = from.network_key != 0};
+  if (from.uses != 0) out.uses = from.uses;
+  if (from.ttl_ms != 0) out.ttl = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.ttl_ms));
+  const std::vector<std::string> tags = to_strings(from.tags);
+  if (tags.size() % 2 != 0) return std::nullopt;
+  for (std::size_t i = 0; i < tags.size(); i += 2) out.tags[tags[i]] = tags[i + 1];
+  return out;
+}
+
 }  // namespace
+
+std::vector<std::string> to_strings(const char* const* list) {
+  std::vector<std::string> out;
+  for (; list && *list; ++list) out.emplace_back(*list);
+  return out;
+}
+
+LogHandler to_log_handler(ginnel_log_fn log, void* user) {
+  static_assert(static_cast<int>(LogLevel::kError) == GINNEL_LOG_ERROR);
+  if (!log) return {};
+  return [log, user](LogLevel level, std::string_view text) {
+    log(user, static_cast<int>(level), std::string(text).c_str());
+  };
+}
 
 // Negative and very large values are treated as infinite (one year).
 std::chrono::nanoseconds to_timeout(std::int64_t milliseconds) {
@@ -78,6 +112,10 @@ ginnel_node* ginnel_join(const ginnel_options* options, ginnel_error* error) {
   return start(&ginnel::Node::join, options, error);
 }
 
+ginnel_node* ginnel_create(const ginnel_options* options, ginnel_error* error) {
+  return start(&ginnel::Node::create, options, error);
+}
+
 ginnel_node* ginnel_open(const ginnel_options* options, ginnel_error* error) {
   return start(&ginnel::Node::open, options, error);
 }
@@ -99,7 +137,33 @@ ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error) 
   return out;
 }
 
-void ginnel_close(ginnel_node* node) { delete node; }
+int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
+                    ginnel_error* error) {
+  return call(
+      node, error, [&] { return node->node.close(to_timeout(linger_ms)); },
+      [&](const ginnel::CloseReport& report) {
+        if (undelivered) *undelivered = report.undelivered;
+      });
+}
+
+void ginnel_close(ginnel_node* node) {
+  if (node) *node->freed = true;
+  delete node;
+}
+
+int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation, ginnel_text_fn callback,
+                  void* user, ginnel_error* error) {
+  return catch_exceptions(error, [&] {
+    const auto terms = to_invitation(invitation);
+    return call(
+        node && terms && callback, error, [&] { return node->node.invite(*terms); },
+        [&](const std::string& token) { callback(user, token.c_str()); });
+  });
+}
+
+int ginnel_revoke(ginnel_node* node, const char* peer, ginnel_error* error) {
+  return call(node && peer, error, [&] { return node->node.revoke(peer); });
+}
 
 size_t ginnel_id(const ginnel_node* node, char* out, size_t size) {
   return copy_text(node ? node->node.id().text() : "", out, size);

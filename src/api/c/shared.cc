@@ -32,9 +32,10 @@ int read_value(bool args_valid, ginnel_value_fn callback, void* user, ginnel_err
                Read read) {
   return catch_exceptions(error, [&]() -> int {
     if (!args_valid || !callback) return usage_error(error, "node, key and callback are required");
-    const std::optional<SharedValue> value = read();
-    if (!value) return set_error(error, {Errc::kUnknownKey, "no such key", ""});
-    invoke_callback(*value, callback, user);
+    const auto value = read();
+    if (!value) return set_error(error, value.error());
+    if (!*value) return set_error(error, {Errc::kUnknownKey, "no such key", ""});
+    invoke_callback(**value, callback, user);
     return GINNEL_OK;
   });
 }
@@ -64,15 +65,17 @@ int ginnel_kv_get(ginnel_node* node, const char* key, ginnel_value_fn callback, 
   return read_value(node && key, callback, user, error, [&] { return node->node.kv().get(key); });
 }
 
-int ginnel_kv_keys(ginnel_node* node, const char* prefix, ginnel_key_fn callback, void* user,
+int ginnel_kv_keys(ginnel_node* node, const char* prefix, ginnel_text_fn callback, void* user,
                    ginnel_error* error) {
-  return catch_exceptions(error, [&]() -> int {
-    if (!node || !callback) return usage_error(error, "node and callback are required");
-    for (const std::string& key : node->node.kv().keys(text_or_empty(prefix))) {
-      callback(user, key.c_str());
-    }
-    return GINNEL_OK;
-  });
+  return call(
+      node && callback, error, [&] { return node->node.kv().keys(text_or_empty(prefix)); },
+      [&](const auto& keys) {
+        for (const std::string& key : keys) callback(user, key.c_str());
+      });
+}
+
+int ginnel_kv_wait_synced(ginnel_node* node, int64_t timeout_ms, ginnel_error* error) {
+  return call(node, error, [&] { return node->node.kv().wait_synced(to_timeout(timeout_ms)); });
 }
 
 ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix, ginnel_value_fn handler,

@@ -102,6 +102,11 @@ void report_opened(ginnel_node* node, Result<Stream, Error> stream, ginnel_opene
 }
 
 }  // namespace
+
+ginnel_stream* make_stream(Stream stream, ginnel_node* node) {
+  return new ginnel_stream(std::move(stream), node);
+}
+
 }  // namespace ginnel::c
 
 using namespace ginnel::c;

@@ -1,5 +1,6 @@
 // Shared data through the daemon's /v1/meta and /v1/kv endpoints.
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "api/daemon_client/daemon_client.h"
 #include "api/daemon_client/json_codec.h"
@@ -38,6 +39,37 @@ SharedValue parse_shared_value(const json& entry) {
   return out;
 }
 
+// Each connection starts with all current values. This filter turns them into the changes that
+// were missed since the previous connection.
+class ResyncFilter {
+ public:
+  explicit ResyncFilter(SharedHandler handler) : handler_(std::move(handler)) {}
+
+  void handle(const json& line) {
+    const std::string event = string_at(line, "event");
+    if (event == "reset") {
+      for (const auto& [key, version] : versions_) unconfirmed_.insert(key);
+    } else if (event == "synced") {
+      while (!unconfirmed_.empty()) report({*unconfirmed_.begin(), {}, "0", "", true});
+    } else {
+      report(parse_shared_value(line));
+    }
+  }
+
+ private:
+  void report(const SharedValue& value) {
+    unconfirmed_.erase(value.key);
+    const bool changed = value.deleted
+                             ? versions_.erase(value.key) != 0
+                             : std::exchange(versions_[value.key], value.version) != value.version;
+    if (changed) handler_(value);
+  }
+
+  SharedHandler handler_;
+  std::map<std::string, std::string> versions_;  // as reported, by key
+  std::set<std::string> unconfirmed_;            // not yet seen on this connection
+};
+
 }  // namespace
 
 Result<std::string, Error> DaemonClient::put(const api::SharedKey& key, ConstBytes data,
@@ -58,32 +90,44 @@ Result<std::string, Error> DaemonClient::erase(const api::SharedKey& key,
       shared_->link->call(shared_data_request(key.is_metadata, "del", "del", *std::move(text))));
 }
 
-std::optional<SharedValue> DaemonClient::get(const api::SharedKey& key) {
+Result<std::optional<SharedValue>, Error> DaemonClient::get(const api::SharedKey& key) {
   auto text = serialize_body(shared_key_body(key, {}));
-  if (!text) return std::nullopt;
+  if (!text) return Fail(invalid_key_error());
   const auto response =
       shared_->link->call(shared_data_request(key.is_metadata, "get", "read", *std::move(text)));
-  if (!response) return std::nullopt;
-  return parse_shared_value(*response);
+  if (response) return std::optional(parse_shared_value(*response));
+  if (response.error().code == Errc::kUnknownKey) return std::optional<SharedValue>();
+  return Fail(response.error());
 }
 
-std::vector<std::string> DaemonClient::keys(std::string_view prefix) {
+Result<std::vector<std::string>, Error> DaemonClient::keys(std::string_view prefix) {
   auto text = serialize_body(json{{"key", prefix}});
-  if (!text) return {};
+  if (!text) return Fail(invalid_key_error());
   const auto response =
       shared_->link->call(shared_data_request(false, "ls", "ls", *std::move(text)));
-  if (!response) return {};
+  if (!response) return Fail(response.error());
   return parse_list(*response, "keys", [](const json& entry) { return string_at(entry, "key"); });
+}
+
+Result<void, Error> DaemonClient::wait_synced(Nanoseconds timeout) {
+  timeout = std::clamp(timeout, 0ns, kWaitMax);
+  const json body{{"timeout", to_seconds(timeout)}};
+  const auto response =
+      shared_->link->call_unordered({"POST", "/v1/kv/sync", body.dump()}, timeout + kTimeoutGrace);
+  if (!response) return Fail(response.error());
+  return {};
 }
 
 Subscription DaemonClient::on_shared(const api::SharedKey& prefix, SharedHandler handler) {
   json body = shared_key_body(prefix, {});
+  body["markers"] = true;
   if (!prefix.is_metadata) body["prefix"] = true;
   auto text = serialize_body(body);
-  if (!text) return {};
-  return subscribe(
-      shared_data_request(prefix.is_metadata, "watch", "watch", *std::move(text)),
-      [handler = std::move(handler)](const json& line) { handler(parse_shared_value(line)); });
+  if (!text) return Subscription(invalid_key_error());
+  return subscribe(shared_data_request(prefix.is_metadata, "watch", "watch", *std::move(text)),
+                   [filter = ResyncFilter(std::move(handler))](const json& line) mutable {
+                     filter.handle(line);
+                   });
 }
 
 }  // namespace ginnel::api

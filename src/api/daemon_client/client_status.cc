@@ -77,6 +77,27 @@ std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
 }
 
 // This call may block for a long time, so it is not serialized with other calls.
+Result<std::string, Error> DaemonClient::invite(const Invitation& invitation) {
+  auto text = serialize_body(json{{"hub", invitation.hub},
+                                  {"uses", invitation.uses},
+                                  {"ttl", invitation.ttl.count()},
+                                  {"name", invitation.name},
+                                  {"tags", invitation.tags},
+                                  {"network_key", invitation.network_key}});
+  if (!text) return Fail(invalid_utf8_error());
+  const auto response = shared_->link->call({"POST", "/v1/invite", *std::move(text)});
+  if (!response) return Fail(response.error());
+  return string_at(*response, "token");
+}
+
+Result<void, Error> DaemonClient::revoke(std::string_view peer) {
+  auto text = serialize_body(json{{"peer", peer}});
+  if (!text) return Fail(invalid_utf8_error());
+  const auto response = shared_->link->call({"POST", "/v1/revoke", *std::move(text)});
+  if (!response) return Fail(response.error());
+  return {};
+}
+
 bool DaemonClient::wait_online(Nanoseconds timeout) {
   timeout = std::min<Nanoseconds>(timeout, std::chrono::hours(24 * 365));
   const json body{{"for", "online"}, {"timeout", to_seconds(timeout)}};

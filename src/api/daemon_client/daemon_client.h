@@ -43,6 +43,9 @@ class DaemonClient final : public api::Backend {
   std::optional<MasterInfo> master() override;
   Subscription on_master(api::MasterHandler handler) override;
 
+  Result<std::string, Error> invite(const Invitation& invitation) override;
+  Result<void, Error> revoke(std::string_view peer) override;
+
   std::vector<PeerInfo> peers() override;
   std::vector<HubInfo> hubs() override;
   std::vector<MemberInfo> members() override;
@@ -53,8 +56,9 @@ class DaemonClient final : public api::Backend {
                                  std::string_view expected_version) override;
   Result<std::string, Error> erase(const api::SharedKey& key,
                                    std::string_view expected_version) override;
-  std::optional<SharedValue> get(const api::SharedKey& key) override;
-  std::vector<std::string> keys(std::string_view prefix) override;
+  Result<std::optional<SharedValue>, Error> get(const api::SharedKey& key) override;
+  Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
+  Result<void, Error> wait_synced(Nanoseconds timeout) override;
   Subscription on_shared(const api::SharedKey& prefix, SharedHandler handler) override;
   std::optional<PathInfo> path(std::string_view peer) override;
   std::vector<Attempt> reason(std::string_view peer) override;

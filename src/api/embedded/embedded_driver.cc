@@ -16,8 +16,23 @@ Result<std::unique_ptr<EmbeddedDriver>, Error> EmbeddedDriver::open(runtime::Sta
   return out;
 }
 
+Result<void, Error> EmbeddedDriver::open_control_socket(const std::filesystem::path& path) {
+  return status_.emplace(*engine_).listen(path);
+}
+
+void EmbeddedDriver::open_log(LogHandler handler) {
+  log_ = std::make_shared<NodeLog>(*executor_, std::move(handler));
+  executor_->on_warning(
+      [log = log_](const std::string& text) { log->write(LogLevel::kWarning, text); });
+  const node::PeerRecord& self = engine_->node().self();
+  log_->write(LogLevel::kInfo, "started as " + self.name + " " + self.id.text() +
+                                   ", listening on udp://" + engine_->local().text());
+}
+
 void EmbeddedDriver::start(EventHandler handler) {
   engine_->on_event([this, handler = std::move(handler)](const node::Event& event) {
+    if (status_) status_->handle(event);
+    if (log_ && !executor_->is_muted()) log_->handle(engine_->node(), io::now(), event);
     handler(engine_->node(), io::now(), event);
   });
   engine_->loop().close_on_fork({engine_->startup_state().lock.fd()});
@@ -32,6 +47,7 @@ bool EmbeddedDriver::with_core(const Work& work) {
 void EmbeddedDriver::close() {
   executor_->post([this] { engine_->leave(); });
   executor_->shutdown();
+  status_.reset();
   engine_.reset();  // releases the port and the state directory
 }
 

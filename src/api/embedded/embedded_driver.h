@@ -1,10 +1,12 @@
-// Runs the engine inside the application, without a TUN device or control socket.
+// Runs the engine inside the application, without a TUN device.
 // Thread-safe.
 #pragma once
 #include <ginnel/node.h>
 
 #include "api/driver.h"
+#include "api/embedded/node_log.h"
 #include "runtime/engine/engine.h"
+#include "runtime/status/status_socket.h"
 
 namespace ginnel::api {
 
@@ -14,6 +16,10 @@ class EmbeddedDriver final : public api::Driver {
   static Result<std::unique_ptr<EmbeddedDriver>, Error> open(runtime::StartupState prepared,
                                                              Loop loop);
 
+  // Both must precede start(). Errors: see StatusSocket::listen.
+  Result<void, Error> open_control_socket(const std::filesystem::path& path);
+  void open_log(LogHandler handler);
+
   void start(EventHandler handler) override;
   bool with_core(const Work& work) override;
   void close() override;
@@ -22,6 +28,8 @@ class EmbeddedDriver final : public api::Driver {
  private:
   std::unique_ptr<runtime::Engine> engine_;  // null once closed
   std::shared_ptr<Executor> executor_;
+  std::optional<StatusSocket> status_;
+  std::shared_ptr<NodeLog> log_;  // shared with the executor
 };
 
 }  // namespace ginnel::api

@@ -1,4 +1,4 @@
-// Node::join(), Node::open() and Node::attach().
+// Node::create(), Node::join(), Node::open() and Node::attach().
 #include <ginnel/node.h>
 #include <unistd.h>
 
@@ -8,6 +8,7 @@
 #include "api/daemon_client/daemon_client.h"
 #include "api/embedded/embedded_driver.h"
 #include "api/node_impl.h"
+#include "io/tcp.h"
 #include "runtime/config/values.h"
 #include "runtime/host_name.h"
 #include "runtime/setup.h"
@@ -72,8 +73,71 @@ Result<runtime::StartupState, Error> prepare(const Options& options,
                     "give each node its own Options.dir"});
 }
 
+// Tokens carry a hub's port, so it is chosen once, before the hub first starts.
+Result<Endpoint, Error> pick_hub_port(const Endpoint& any_port) {
+  constexpr int kAttemptsMax = 16;
+  for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
+    const auto socket = io::UdpSocket::open({.bind = any_port});
+    if (!socket) return Fail(socket.error());
+    const Endpoint chosen{any_port.address, (*socket)->local().port};
+    const Endpoint probe{any_port.address, static_cast<std::uint16_t>(chosen.port + 1)};
+    if (probe.port != 0 && io::UdpSocket::open({.bind = probe}) && io::TcpListener::open(chosen))
+      return chosen;
+  }
+  return Fail(Error{Errc::kPortBusy, "no two consecutive ports are free", "set Options.listen"});
+}
+
+// The addresses that a new node saves in its configuration.
+struct NewAddresses {
+  std::optional<Endpoint> listen;
+  std::string public_address;
+};
+
+Result<NewAddresses, Error> choose_addresses(const Options& options,
+                                             std::optional<Endpoint> listen) {
+  if (!options.hub) return NewAddresses{listen, ""};
+  if (!options.public_address.empty()) {
+    if (config::parse_hub_address(options.public_address))
+      return NewAddresses{listen, options.public_address};
+  } else if (listen && !listen->address.is_unspecified()) {
+    const auto chosen = listen->port == 0 ? pick_hub_port(*listen) : *listen;
+    if (!chosen) return Fail(chosen.error());
+    return NewAddresses{*chosen, chosen->text()};
+  }
+  return Fail(Error{Errc::kUsage, "a hub needs an address at which other nodes can reach it",
+                    "set Options.public_address to HOST:PORT"});
+}
+
+// Rejects options that contradict the existing node instead of silently ignoring them.
+Result<void, Error> check_role(const Options& options, const StartupState& state) {
+  const auto& hub = state.config.loaded.config.hub;
+  if (options.hub && !hub) return Fail(runtime::not_a_hub_error("Options.hub"));
+  if (!hub || options.public_address.empty()) return {};
+  if (hub->public_address &&
+      config::format_hub_address(*hub->public_address) == options.public_address)
+    return {};
+  return Fail(Error{Errc::kExists, "this hub already exists with a different public address",
+                    "change hub.public in " + state.config.path.string()});
+}
+
+Result<StartupState, Error> create_network(const Options& options, const store::StatePaths& paths,
+                                           const NewAddresses& addresses) {
+  if (!options.network.empty() && !config::is_node_name(options.network)) {
+    return Fail(Error{Errc::kUsage, "Options.network: " + options.network + " is not a valid name",
+                      "use 1 to 63 characters from a-z, 0-9 and -"});
+  }
+  const auto created = runtime::init_node({.paths = paths,
+                                           .hub = true,
+                                           .network = options.network,
+                                           .name = options.name,
+                                           .listen = addresses.listen,
+                                           .public_address = addresses.public_address});
+  if (!created) return Fail(created.error());
+  return prepare(options, paths);
+}
+
 Result<runtime::StartupState, Error> enroll(const Options& options, const store::StatePaths& paths,
-                                            std::optional<Endpoint> listen) {
+                                            const NewAddresses& addresses) {
   if (options.token.empty()) {
     return Fail(
         Error{Errc::kNotJoined,
@@ -89,18 +153,45 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
                                           .name = effective_name(options),
                                           .no_tun = true,
                                           .timeout = std::min(options.timeout, kJoinTimeoutMax),
-                                          .listen = listen});
+                                          .hub = options.hub,
+                                          .listen = addresses.listen,
+                                          .public_address = addresses.public_address});
   if (!joined) return Fail(joined.error());
   return prepare(options, paths);
 }
 
-Result<Node, Error> start(Result<runtime::StartupState, Error> prepared,
-                          std::optional<Endpoint> listen, const Options& options) {
-  if (!prepared) return Fail(prepared.error());
-  if (listen) prepared->config.loaded.config.node.listen = listen;
-  auto driver = EmbeddedDriver::open(*std::move(prepared), options.loop);
+Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
+                           std::optional<Endpoint> listen, const Options& options) {
+  if (auto checked = check_role(options, state); !checked) return Fail(checked.error());
+  config::Config& settings = state.config.loaded.config;
+  if (listen && listen->port == 0 && settings.hub && settings.node.listen)
+    listen->port = settings.node.listen->port;
+  if (listen) settings.node.listen = listen;
+  state.receive_buffer_bytes = options.receive_buffer_bytes;
+  auto driver = EmbeddedDriver::open(std::move(state), options.loop);
   if (!driver) return Fail(driver.error());
+  if (options.control_socket) {
+    if (auto opened = (*driver)->open_control_socket(paths.socket); !opened)
+      return Fail(opened.error());
+  }
+  if (options.log) (*driver)->open_log(options.log);
   return Node(std::make_unique<api::NodeImpl>(*std::move(driver), options.linger));
+}
+
+// `set_up` creates a missing identity, and may be null.
+Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
+  if (auto checked = check_name(options); !checked) return Fail(checked.error());
+  const auto listen = parse_listen(options);
+  if (!listen) return Fail(listen.error());
+  const auto paths = state_paths(options);
+  auto existing = prepare(options, paths);
+  if (existing) return launch(*std::move(existing), paths, *listen, options);
+  if (!set_up || existing.error().code != Errc::kNotJoined) return Fail(existing.error());
+  const auto addresses = choose_addresses(options, *listen);
+  if (!addresses) return Fail(addresses.error());
+  auto created = set_up(options, paths, *addresses);
+  if (!created) return Fail(created.error());
+  return launch(*std::move(created), paths, *listen, options);
 }
 
 }  // namespace
@@ -110,14 +201,14 @@ std::string token_from_env() {
   return token ? token : "";
 }
 
-Result<Node, Error> Node::join(const Options& options) {
-  if (auto checked = check_name(options); !checked) return Fail(checked.error());
-  const auto listen = parse_listen(options);
-  if (!listen) return Fail(listen.error());
-  const auto paths = state_paths(options);
-  auto prepared = prepare(options, paths);
-  const bool is_new = !prepared && prepared.error().code == Errc::kNotJoined;
-  return start(is_new ? enroll(options, paths, *listen) : std::move(prepared), *listen, options);
+Result<Node, Error> Node::join(const Options& options) { return start(options, enroll); }
+
+Result<Node, Error> Node::open(const Options& options) { return start(options, nullptr); }
+
+Result<Node, Error> Node::create(const Options& options) {
+  Options hub = options;
+  hub.hub = true;
+  return start(hub, create_network);
 }
 
 // Uses the CLI's default directory, not that of Options, which is for embedded nodes.
@@ -130,13 +221,6 @@ Result<Node, Error> Node::attach(std::string_view dir, Loop loop, std::chrono::n
   auto node = api::DaemonClient::attach(socket, loop, linger);
   if (!node) return Fail(node.error());
   return Node(*std::move(node));
-}
-
-Result<Node, Error> Node::open(const Options& options) {
-  if (auto checked = check_name(options); !checked) return Fail(checked.error());
-  const auto listen = parse_listen(options);
-  if (!listen) return Fail(listen.error());
-  return start(prepare(options, state_paths(options)), *listen, options);
 }
 
 }  // namespace ginnel

@@ -100,7 +100,7 @@ bool MetadataApi::handle_request(const local_api::Request& request, const Respon
       request.target.substr(std::string_view(kv ? "/v1/kv/" : "/v1/meta/").size());
   const bool needs_sync =
       command == "put" || command == "publish" || command == "del" || command == "sync";
-  if (needs_sync && !agent_.shared().is_synced() && held_.size() < kHeldMax) {
+  if (needs_sync && !body.flag("own") && !agent_.shared().is_synced() && held_.size() < kHeldMax) {
     // Keeping the permit bounds the memory of large requests.
     held_.push_back({io::now() + body.timeout(), responder,
                      [this, command, body, responder, permit = request.permit] {

@@ -44,6 +44,12 @@ bool GossipCluster::advertise(Instant now, const std::vector<KcpStreamKey>& chan
 }
 
 bool GossipCluster::track_advertiser(const swim::AgentEvent& event) {
+  if (std::holds_alternative<swim::metadata::Resynced>(event)) {
+    agent()->shared().store().for_each([&](const swim::metadata::Entry& entry) {
+      if (!entry.deleted && entry.key.ends_with(kChannelListName))
+        advertisers_.insert(entry.version.writer);
+    });
+  }
   const auto* change = std::get_if<swim::metadata::Changed>(&event);
   if (!change || change->key.owner.empty() || change->key.name != kChannelListName) return false;
   // Entries expire without an event, so prune whenever the set has outgrown the network.

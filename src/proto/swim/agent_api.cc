@@ -8,7 +8,7 @@ namespace ginnel::swim {
 Result<metadata::Version, metadata::WriteError> Agent::put(
     Instant now, const metadata::Key& key, ConstBytes value,
     const std::optional<metadata::Version>& expected_version) {
-  if (auto writable = metadata_.check_writable(now); !writable) return Fail(writable.error());
+  if (auto writable = metadata_.check_writable(now, key); !writable) return Fail(writable.error());
   auto out = metadata_.put(now, key, value, expected_version);
   process_events(now);
   return out;
@@ -17,7 +17,7 @@ Result<metadata::Version, metadata::WriteError> Agent::put(
 Result<metadata::Version, metadata::WriteError> Agent::erase(
     Instant now, const metadata::Key& key,
     const std::optional<metadata::Version>& expected_version) {
-  if (auto writable = metadata_.check_writable(now); !writable) return Fail(writable.error());
+  if (auto writable = metadata_.check_writable(now, key); !writable) return Fail(writable.error());
   auto out = metadata_.erase(now, key, expected_version);
   process_events(now);
   return out;

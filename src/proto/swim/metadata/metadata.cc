@@ -74,10 +74,11 @@ void Metadata::emit_changed(const Change& change) {
 
 // ---- local API ----
 
-Result<void, WriteError> Metadata::check_writable(Instant now) const {
+Result<void, WriteError> Metadata::check_writable(Instant now, const Key& key) const {
   if (skew_.is_skewed(now, store_.clock().wall(now))) return Fail(WriteError::kWrongClock);
   // This applies to unconditional writes too, because the first sync is what checks the clock.
-  if (!is_synced()) return Fail(WriteError::kNotSynced);
+  // A member's own keys have no other writer to override.
+  if (!is_synced() && key.space != Keyspace::kMember) return Fail(WriteError::kNotSynced);
   return {};
 }
 

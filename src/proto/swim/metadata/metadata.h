@@ -69,7 +69,7 @@ class Metadata {
   void await_sync(Instant now, std::optional<Nanoseconds> grace);
   bool is_synced() const { return sync_state_ != SyncState::kWaiting; }
   // Checks that an application's write could not override data unseen or written later.
-  Result<void, WriteError> check_writable(Instant now) const;
+  Result<void, WriteError> check_writable(Instant now, const Key& key) const;
   // Imports the store that this member had under `former_name`, and rewrites its owned entries.
   void inherit(Instant now, Store entries, const std::string& former_name);
   // Returns true if the event was consumed.

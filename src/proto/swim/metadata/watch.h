@@ -25,8 +25,6 @@ class Watch {
   void mark(const Key& changed);
   // Compares the whole store with what the watcher has seen, in the next peek().
   void rescan() { needs_scan_ = true; }
-  // Returns false if peek() would certainly return nullopt.
-  bool has_work() const { return needs_scan_ || !dirty_.empty(); }
 
   std::optional<WatchUpdate> peek(const Store& store);
   // Records that the result of peek() was delivered.

@@ -1,0 +1,201 @@
+/** @file
+ * The C API of a standalone gossip member. It follows the conventions of ginnel_c.h. See
+ * ginnel::gossip::Memberlist for threading rules and errors. Custom transports require C++.
+ *
+ * @code
+ *   ginnel_memberlist_options options = {.size = sizeof options, .name = "a"};
+ *   ginnel_memberlist *list = ginnel_memberlist_create(&options, &error);
+ *   ginnel_memberlist_add_seed(list, "10.0.0.2", &error);
+ * @endcode
+ *
+ * Callbacks that are passed to functions are called synchronously. */
+#ifndef GINNEL_MEMBERLIST_C_H
+#define GINNEL_MEMBERLIST_C_H
+
+#include <ginnel/ginnel_c.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/** A member. Free it with ginnel_memberlist_free(). */
+typedef struct ginnel_memberlist ginnel_memberlist;
+
+/** Borrowed binary data. */
+typedef struct ginnel_bytes {
+  const void* data; /**< The bytes. */
+  size_t data_size; /**< Size of `data`. */
+} ginnel_bytes;
+
+/** An entry in the member list. */
+typedef struct ginnel_gossip_member {
+  size_t size;                     /**< Size of this struct. */
+  const char* name;                /**< Unique in the cluster. */
+  const char* address;             /**< "ADDR:PORT" */
+  const char* state;               /**< alive, suspect, failed, left */
+  uint32_t incarnation;            /**< SWIM incarnation number. */
+  ginnel_bytes meta;               /**< At most 512 bytes. */
+  const char* const* suspected_by; /**< Member names. */
+} ginnel_gossip_member;
+/** Receives a member list entry. */
+typedef void (*ginnel_gossip_member_fn)(void* user, const ginnel_gossip_member* member);
+/** Receives binary data. */
+typedef void (*ginnel_data_fn)(void* user, const void* data, size_t size);
+
+/** Optional hooks, as in ginnel::gossip::Delegate. They run on the member's thread. Data returned
+ * through `out` must stay valid until the hook is called again. */
+typedef struct ginnel_delegate {
+  size_t size;                       /**< Size of this struct. */
+  ginnel_gossip_member_fn on_join;   /**< A member joined or rejoined. */
+  ginnel_gossip_member_fn on_leave;  /**< A member failed or left. */
+  ginnel_gossip_member_fn on_update; /**< Metadata or address changed. */
+  /** The member named `by` suspects `member`. */
+  void (*on_suspect)(void* user, const ginnel_gossip_member* member, const char* by);
+  /** The address `other` claims the name of `member`. */
+  void (*on_conflict)(void* user, const ginnel_gossip_member* member, const char* other);
+  ginnel_data_fn on_message;   /**< A message or broadcast arrived. */
+  ginnel_data_fn on_published; /**< The cluster-wide value changed. */
+  ginnel_text_fn on_key;       /**< A shared key was set or deleted. */
+  /** Return 0 to reject the member. */
+  int (*accept_alive)(void* user, const ginnel_gossip_member* member);
+  /** Return 0 to reject a merge with these members. */
+  int (*accept_merge)(void* user, const ginnel_gossip_member* const* members, size_t count);
+  /** Provides application data for a push/pull. */
+  void (*local_state)(void* user, int join, ginnel_bytes* out);
+  /** Receives another member's local_state. */
+  void (*merge_remote_state)(void* user, const void* data, size_t size, int join);
+  /** Provides up to 512 bytes for a probe ACK. */
+  void (*ack_payload)(void* user, ginnel_bytes* out);
+  /** Receives the RTT and ack_payload of a direct probe. */
+  void (*on_ping)(void* user, const ginnel_gossip_member* member, double rtt_seconds,
+                  const void* data, size_t size);
+} ginnel_delegate;
+
+/** Overrides one value of the timing preset. */
+typedef struct ginnel_tuning {
+  const char* name; /**< A field of ginnel::gossip::Tuning, such as "probe_interval". */
+  uint32_t value;   /**< A count, a flag, or a duration in milliseconds. */
+} ginnel_tuning;
+
+/** As ginnel::gossip::MemberlistOptions. NULL or 0 selects a field's default. */
+typedef struct ginnel_memberlist_options {
+  size_t size;                     /**< Size of this struct. */
+  const char* name;                /**< Default: the host name. */
+  const char* bind;                /**< Default: "0.0.0.0:7946". */
+  const char* advertise;           /**< Default: derived from `bind`. */
+  const char* app;                 /**< "ginnel" (default), "none", "serf" or "auto". */
+  const char* preset;              /**< "lan" (default), "wan" or "local". */
+  const char* protocol;            /**< "udp" (default) or "tcp". */
+  const char* label;               /**< Must match on all members. */
+  ginnel_bytes meta;               /**< At most 512 bytes. */
+  const ginnel_bytes* keys;        /**< Encryption keys, primary first. */
+  size_t key_count;                /**< Number of entries in `keys`. */
+  const char* const* allowed;      /**< Allowed member CIDRs. */
+  const ginnel_tuning* tuning;     /**< Overrides of the preset. */
+  size_t tuning_count;             /**< Number of entries in `tuning`. */
+  size_t receive_buffer_bytes;     /**< Default: 2 MiB. */
+  int accept_plaintext;            /**< Nonzero to accept plaintext despite having keys. */
+  int send_plaintext;              /**< Nonzero to send plaintext despite having keys. */
+  int no_compression;              /**< Nonzero to send uncompressed messages. */
+  int require_node_names;          /**< Nonzero to ignore pings that name no target. */
+  uint8_t delegate_protocol[3];    /**< Minimum, maximum and current; app "none" only. */
+  const ginnel_delegate* delegate; /**< Copied by ginnel_memberlist_create. */
+  ginnel_log_fn log;               /**< Receives the log. */
+  void* user;                      /**< Passed to the hooks and to `log`. */
+} ginnel_memberlist_options;
+
+/** Opens the sockets and starts the member. */
+GINNEL_EXPORT ginnel_memberlist* ginnel_memberlist_create(const ginnel_memberlist_options* options,
+                                                          ginnel_error* error);
+/** Shuts the member down and frees it. */
+GINNEL_EXPORT void ginnel_memberlist_free(ginnel_memberlist* list);
+
+/** Joins through `addresses`, and stores how many responded in `*joined` unless that is NULL. */
+GINNEL_EXPORT int ginnel_memberlist_join(ginnel_memberlist* list, const char* const* addresses,
+                                         int64_t timeout_ms, size_t* joined, ginnel_error* error);
+/** Keeps trying to join `address`, like Memberlist::set(). */
+GINNEL_EXPORT int ginnel_memberlist_add_seed(ginnel_memberlist* list, const char* address,
+                                             ginnel_error* error);
+/** Announces that this member is leaving, and waits for that to propagate. */
+GINNEL_EXPORT int ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms,
+                                          ginnel_error* error);
+/** Replaces this member's metadata (at most 512 bytes). */
+GINNEL_EXPORT int ginnel_memberlist_update_node(ginnel_memberlist* list, const void* data,
+                                                size_t size, ginnel_error* error);
+/** Sends one datagram to a member. */
+GINNEL_EXPORT int ginnel_memberlist_send_best_effort(ginnel_memberlist* list, const char* name,
+                                                     const void* data, size_t size,
+                                                     ginnel_error* error);
+/** Sends a message over a stream, and waits until the member has received it. */
+GINNEL_EXPORT int ginnel_memberlist_send_reliable(ginnel_memberlist* list, const char* name,
+                                                  const void* data, size_t size, int64_t timeout_ms,
+                                                  ginnel_error* error);
+/** Sends one datagram to "ADDR[:PORT]". */
+GINNEL_EXPORT int ginnel_memberlist_send_to(ginnel_memberlist* list, const char* address,
+                                            const void* data, size_t size, ginnel_error* error);
+/** Queues a broadcast, which replaces a queued one with the same `subject` (may be NULL). */
+GINNEL_EXPORT int ginnel_memberlist_broadcast(ginnel_memberlist* list, const void* data,
+                                              size_t size, const char* subject,
+                                              ginnel_error* error);
+/** Pings a member and stores the RTT. */
+GINNEL_EXPORT int ginnel_memberlist_ping(ginnel_memberlist* list, const char* name,
+                                         double* rtt_seconds, ginnel_error* error);
+/** Adds a key of 16, 24 or 32 bytes to the local keyring. */
+GINNEL_EXPORT int ginnel_memberlist_add_key(ginnel_memberlist* list, const void* data, size_t size,
+                                            ginnel_error* error);
+/** Makes an installed key the primary key. */
+GINNEL_EXPORT int ginnel_memberlist_use_key(ginnel_memberlist* list, const void* data, size_t size,
+                                            ginnel_error* error);
+/** Removes a key other than the primary key. */
+GINNEL_EXPORT int ginnel_memberlist_remove_key(ginnel_memberlist* list, const void* data,
+                                               size_t size, ginnel_error* error);
+/** Waits until this member has the cluster's shared data. */
+GINNEL_EXPORT int ginnel_memberlist_wait_synced(ginnel_memberlist* list, int64_t timeout_ms,
+                                                ginnel_error* error);
+/** Sets the single cluster-wide value. */
+GINNEL_EXPORT int ginnel_memberlist_publish(ginnel_memberlist* list, const void* data, size_t size,
+                                            ginnel_error* error);
+/** Sets a shared key, like ginnel_kv_put(). */
+GINNEL_EXPORT int ginnel_memberlist_put(ginnel_memberlist* list, const char* key, const void* data,
+                                        size_t size, char version[GINNEL_VERSION_SIZE],
+                                        ginnel_error* error);
+/** Deletes a shared key, like ginnel_kv_delete(). */
+GINNEL_EXPORT int ginnel_memberlist_delete(ginnel_memberlist* list, const char* key,
+                                           char version[GINNEL_VERSION_SIZE], ginnel_error* error);
+/** Stops the member without freeing it. Without a prior leave, the others see a failure. */
+GINNEL_EXPORT int ginnel_memberlist_shutdown(ginnel_memberlist* list, ginnel_error* error);
+/** Lists the live members, or all if `all` is nonzero, sorted by name. */
+GINNEL_EXPORT int ginnel_memberlist_members(ginnel_memberlist* list, int all,
+                                            ginnel_gossip_member_fn callback, void* user,
+                                            ginnel_error* error);
+/** Reports this member's own entry. */
+GINNEL_EXPORT int ginnel_memberlist_local(ginnel_memberlist* list, ginnel_gossip_member_fn callback,
+                                          void* user, ginnel_error* error);
+/** Stores the Lifeguard health score; 0 is healthy. */
+GINNEL_EXPORT int ginnel_memberlist_health_score(ginnel_memberlist* list, int* score,
+                                                 ginnel_error* error);
+/** Stops acknowledging probes, so that the others soon mark this member as failed. */
+GINNEL_EXPORT int ginnel_memberlist_stop(ginnel_memberlist* list, ginnel_error* error);
+/** Reverses ginnel_memberlist_stop(). */
+GINNEL_EXPORT int ginnel_memberlist_start(ginnel_memberlist* list, ginnel_error* error);
+/** Lists the encryption keys, primary first. */
+GINNEL_EXPORT int ginnel_memberlist_key_ring(ginnel_memberlist* list, ginnel_data_fn callback,
+                                             void* user, ginnel_error* error);
+/** Sets whether incoming and outgoing messages must be encrypted. */
+GINNEL_EXPORT int ginnel_memberlist_require_encryption(ginnel_memberlist* list, int incoming,
+                                                       int outgoing, ginnel_error* error);
+/** Reports the cluster-wide value, if there is one. */
+GINNEL_EXPORT int ginnel_memberlist_read(ginnel_memberlist* list, ginnel_data_fn callback,
+                                         void* user, ginnel_error* error);
+/** Reports the value of a shared key, if there is one. */
+GINNEL_EXPORT int ginnel_memberlist_value(ginnel_memberlist* list, const char* key,
+                                          ginnel_data_fn callback, void* user, ginnel_error* error);
+/** Lists the shared keys that start with `prefix`. */
+GINNEL_EXPORT int ginnel_memberlist_keys(ginnel_memberlist* list, const char* prefix,
+                                         ginnel_text_fn callback, void* user, ginnel_error* error);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

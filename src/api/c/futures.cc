@@ -1,0 +1,123 @@
+// C API: futures.
+#include <variant>
+
+#include "api/c/handles.h"
+
+namespace ginnel::c {
+
+class PendingResult {
+ public:
+  template <class T>
+  PendingResult(ginnel_node* node, Future<T> future)
+      : node_(node), freed_(node->freed), future_(std::move(future)) {}
+
+  const ginnel_result* wait(std::chrono::nanoseconds timeout) {
+    const auto complete = [&](auto& future) {
+      if (!wait_ready(future, timeout)) return;
+      store(future.get());
+      result_.size = sizeof result_;
+    };
+    if (result_.size == 0) std::visit(complete, future_);
+    return result_.size == 0 ? nullptr : &result_;
+  }
+
+ private:
+  // Returns true if get() should be called.
+  bool wait_ready(const auto& future, std::chrono::nanoseconds timeout) {
+    if (*freed_) return true;
+    if (!node_->external) return future.wait_for(timeout) == std::future_status::ready;
+    if (node_->node.in_handler()) return true;  // only get() can drive the loop here
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
+    while (!future.is_ready() && !*freed_) {
+      poll_once(node_->node, deadline);
+      if (std::chrono::steady_clock::now() >= deadline) return future.is_ready();
+    }
+    return true;
+  }
+
+  void store(const Error& error) { result_.error = &error_.emplace(to_c_error(error)); }
+  void store(Result<Message, Error> reply) {
+    if (!reply) return store(reply.error());
+    result_.reply = reply_view_.emplace(reply_.emplace(*std::move(reply))).get();
+  }
+  void store(Result<Stream, Error> stream) {
+    if (!stream) return store(stream.error());
+    if (*freed_) return store(Error{Errc::kClosed, "the node was closed", ""});
+    result_.stream = make_stream(*std::move(stream), node_);
+  }
+  void store(std::vector<Failed> failures) {
+    const auto entries = failures_.emplace(std::move(failures)).get();
+    result_.failed = entries.data();
+    result_.failed_count = entries.size();
+    if (!entries.empty()) result_.error = entries.front().error;
+  }
+
+  ginnel_node* node_;
+  std::shared_ptr<std::atomic<bool>> freed_;  // a callback may free the node during a wait
+  std::variant<Future<Result<Message, Error>>, Future<Result<Stream, Error>>,
+               Future<std::vector<Failed>>>
+      future_;
+  ginnel_result result_{};  // points into the members below
+  std::optional<ginnel_error> error_;
+  std::optional<Message> reply_;
+  std::optional<MessageView> reply_view_;
+  std::optional<FailuresView> failures_;
+};
+
+}  // namespace ginnel::c
+
+struct ginnel_future {
+  ginnel::c::PendingResult pending;
+};
+
+using namespace ginnel::c;
+
+namespace {
+
+ginnel_future* start_future(ginnel_node* node, bool args_valid, ginnel_error* error,
+                            auto function) {
+  ginnel_future* out = nullptr;
+  catch_exceptions(error, [&]() -> int {
+    if (!node || !args_valid) return usage_error(error, "node, peer and channel are required");
+    out = new ginnel_future{PendingResult(node, function())};
+    return GINNEL_OK;
+  });
+  return out;
+}
+
+}  // namespace
+
+extern "C" {
+
+ginnel_future* ginnel_request_future(ginnel_node* node, const char* peer, const char* channel,
+                                     const void* data, size_t size, int64_t timeout_ms, int flags,
+                                     ginnel_error* error) {
+  return start_future(node, peer && channel, error, [&] {
+    return node->node.request(peer, channel, to_span(data, size), to_timeout(timeout_ms),
+                              to_if_unserved(flags));
+  });
+}
+
+ginnel_future* ginnel_send_acked_future(ginnel_node* node, const char* const* peers,
+                                        size_t peer_count, const char* channel, const void* data,
+                                        size_t size, int64_t timeout_ms, ginnel_error* error) {
+  return start_future(node, (peers || peer_count == 0) && channel, error, [&] {
+    const std::vector<std::string> to(peers, peers + peer_count);
+    return node->node.send_acked(to, channel, to_span(data, size), to_timeout(timeout_ms));
+  });
+}
+
+ginnel_future* ginnel_open_stream_future(ginnel_node* node, const char* peer, const char* channel,
+                                         int64_t timeout_ms, ginnel_error* error) {
+  return start_future(node, peer && channel, error, [&] {
+    return node->node.open_stream(peer, channel, to_timeout(timeout_ms));
+  });
+}
+
+const ginnel_result* ginnel_future_wait(ginnel_future* future, int64_t timeout_ms) {
+  return future ? future->pending.wait(to_timeout(timeout_ms)) : nullptr;
+}
+
+void ginnel_future_free(ginnel_future* future) { delete future; }
+
+}  // extern "C"

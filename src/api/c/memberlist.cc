@@ -1,0 +1,343 @@
+// C API: standalone gossip members.
+#include <ginnel/memberlist.h>
+#include <ginnel/memberlist_c.h>
+
+#include <deque>
+
+#include "api/c/handles.h"
+
+struct ginnel_memberlist {
+  ginnel::gossip::Memberlist list;
+};
+
+namespace ginnel::c {
+namespace {
+
+using gossip::Data;
+using gossip::MemberSnapshot;
+using gossip::Tuning;
+
+// Borrows from the snapshot.
+class SnapshotView {
+ public:
+  explicit SnapshotView(const MemberSnapshot& member) {
+    constexpr const char* kStates[] = {"alive", "suspect", "failed", "left"};
+    for (const std::string& name : member.suspected_by) suspected_by_.push_back(name.c_str());
+    suspected_by_.push_back(nullptr);
+    view_ = {sizeof view_,           member.name.c_str(),
+             member.address.c_str(), kStates[static_cast<int>(member.state)],
+             member.incarnation,     {member.meta.data(), member.meta.size()},
+             suspected_by_.data()};
+  }
+  SnapshotView(const SnapshotView&) = delete;
+  const ginnel_gossip_member* get() const { return &view_; }
+
+ private:
+  std::vector<const char*> suspected_by_;
+  ginnel_gossip_member view_{};
+};
+
+Data to_data(const ginnel_bytes& bytes) {
+  const auto span = to_span(bytes.data, bytes.data_size);
+  return {span.begin(), span.end()};
+}
+
+gossip::Delegate to_delegate(const ginnel_delegate& from, void* user) {
+  const auto connect = [](auto& target, auto hook, auto adapter) {
+    if (hook) target = std::bind_front(adapter, hook);
+  };
+  const auto with_member = [user](auto hook, const MemberSnapshot& member, const auto&... text) {
+    return hook(user, SnapshotView(member).get(), text.c_str()...);
+  };
+  const auto with_data = [user](auto hook, const Data& data, auto... join) {
+    hook(user, data.data(), data.size(), join...);
+  };
+  const auto returning_data = [user](auto hook, auto... join) {
+    ginnel_bytes bytes{};
+    hook(user, join..., &bytes);
+    return to_data(bytes);
+  };
+  gossip::Delegate out;
+  connect(out.on_join, from.on_join, with_member);
+  connect(out.on_leave, from.on_leave, with_member);
+  connect(out.on_update, from.on_update, with_member);
+  connect(out.on_suspect, from.on_suspect, with_member);
+  connect(out.on_conflict, from.on_conflict, with_member);
+  connect(out.accept_alive, from.accept_alive, with_member);
+  connect(out.on_message, from.on_message, with_data);
+  connect(out.on_published, from.on_published, with_data);
+  connect(out.merge_remote_state, from.merge_remote_state, with_data);
+  connect(out.local_state, from.local_state, returning_data);
+  connect(out.ack_payload, from.ack_payload, returning_data);
+  connect(out.on_key, from.on_key,
+          [user](auto hook, const std::string& key) { hook(user, key.c_str()); });
+  connect(out.on_ping, from.on_ping,
+          [user](auto hook, const MemberSnapshot& member, std::chrono::duration<double> rtt,
+                 const Data& data) {
+            hook(user, SnapshotView(member).get(), rtt.count(), data.data(), data.size());
+          });
+  connect(out.accept_merge, from.accept_merge,
+          [user](auto hook, const std::vector<MemberSnapshot>& members) {
+            std::deque<SnapshotView> views;
+            std::vector<const ginnel_gossip_member*> pointers;
+            for (const MemberSnapshot& member : members)
+              pointers.push_back(views.emplace_back(member).get());
+            return hook(user, pointers.data(), pointers.size());
+          });
+  return out;
+}
+
+// Returns false for an unknown name.
+bool apply_tuning(std::string_view name, std::uint32_t value, Tuning& out) {
+  const std::map<std::string_view, Tuning::Time Tuning::*> times = {
+      {"probe_interval", &Tuning::probe_interval},
+      {"probe_timeout", &Tuning::probe_timeout},
+      {"gossip_interval", &Tuning::gossip_interval},
+      {"gossip_to_the_dead_time", &Tuning::gossip_to_the_dead_time},
+      {"push_pull_interval", &Tuning::push_pull_interval},
+      {"tcp_timeout", &Tuning::tcp_timeout},
+      {"dead_node_reclaim_time", &Tuning::dead_node_reclaim_time},
+      {"reconnect_interval", &Tuning::reconnect_interval}};
+  const std::map<std::string_view, Tuning::Number Tuning::*> numbers = {
+      {"indirect_checks", &Tuning::indirect_checks},
+      {"suspicion_mult", &Tuning::suspicion_mult},
+      {"suspicion_max_timeout_mult", &Tuning::suspicion_max_timeout_mult},
+      {"awareness_max_multiplier", &Tuning::awareness_max_multiplier},
+      {"gossip_nodes", &Tuning::gossip_nodes},
+      {"retransmit_mult", &Tuning::retransmit_mult}};
+  if (times.contains(name)) {
+    out.*times.at(name) = std::chrono::milliseconds(value);
+  } else if (numbers.contains(name)) {
+    out.*numbers.at(name) = value;
+  } else if (name == "packet_bytes") {
+    out.packet_bytes = value;
+  } else if (name == "stream_pings") {
+    out.stream_pings = value != 0;
+  } else {
+    return false;
+  }
+  return true;
+}
+
+Result<gossip::Memberlist, Error> create_member(const ginnel_memberlist_options& from,
+                                                const ginnel_delegate& delegate) {
+  gossip::MemberlistOptions to;
+  if (from.name) to.name = from.name;
+  if (from.bind) to.bind = from.bind;
+  if (from.advertise) to.advertise = from.advertise;
+  if (from.app) to.app = from.app;
+  if (from.preset) to.preset = from.preset;
+  if (from.protocol) to.protocol = from.protocol;
+  if (from.label) to.label = from.label;
+  to.meta = to_data(from.meta);
+  for (const ginnel_bytes& key : std::span(from.keys, from.key_count))
+    to.keys.push_back(to_data(key));
+  to.allowed = to_strings(from.allowed);
+  for (const ginnel_tuning& setting : std::span(from.tuning, from.tuning_count)) {
+    const std::string name = text_or_empty(setting.name);
+    if (!apply_tuning(name, setting.value, to.tuning))
+      return Fail(Error{Errc::kUsage, "unknown tuning setting " + name, "see memberlist_tuning.h"});
+  }
+  to.receive_buffer_bytes = from.receive_buffer_bytes;
+  to.verify_incoming = from.accept_plaintext == 0;
+  to.verify_outgoing = from.send_plaintext == 0;
+  to.compress = from.no_compression == 0;
+  to.require_node_names = from.require_node_names != 0;
+  to.delegate_protocol = {from.delegate_protocol[0], from.delegate_protocol[1],
+                          from.delegate_protocol[2]};
+  to.delegate = to_delegate(delegate, from.user);
+  to.log = to_log_handler(from.log, from.user);
+  return gossip::Memberlist::create(std::move(to));
+}
+
+int call_infallible(bool args_valid, ginnel_error* error, const std::function<void()>& function) {
+  return call(args_valid, error, [&] {
+    function();
+    return Result<void, Error>();
+  });
+}
+
+}  // namespace
+}  // namespace ginnel::c
+
+using namespace ginnel::c;
+
+extern "C" {
+
+ginnel_memberlist* ginnel_memberlist_create(const ginnel_memberlist_options* options,
+                                            ginnel_error* error) {
+  ginnel_memberlist_options from{};
+  ginnel_delegate delegate{};
+  const bool valid =
+      copy_versioned_struct(options, sizeof from.size, from) &&
+      (!from.delegate || copy_versioned_struct(from.delegate, sizeof delegate.size, delegate)) &&
+      (from.keys || from.key_count == 0) && (from.tuning || from.tuning_count == 0);
+  ginnel_memberlist* out = nullptr;
+  call(
+      valid, error, [&] { return create_member(from, delegate); },
+      [&](ginnel::gossip::Memberlist list) { out = new ginnel_memberlist{std::move(list)}; });
+  return out;
+}
+
+void ginnel_memberlist_free(ginnel_memberlist* list) { delete list; }
+
+int ginnel_memberlist_join(ginnel_memberlist* list, const char* const* addresses,
+                           int64_t timeout_ms, size_t* joined, ginnel_error* error) {
+  return call(
+      list && addresses, error,
+      [&] { return list->list.join(to_strings(addresses), to_timeout(timeout_ms)); },
+      [&](std::size_t count) {
+        if (joined) *joined = count;
+      });
+}
+
+int ginnel_memberlist_add_seed(ginnel_memberlist* list, const char* address, ginnel_error* error) {
+  return call(list && address, error, [&] { return list->list.set(address); });
+}
+
+int ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms, ginnel_error* error) {
+  return call(list, error, [&] { return list->list.leave(to_timeout(timeout_ms)); });
+}
+
+int ginnel_memberlist_update_node(ginnel_memberlist* list, const void* data, size_t size,
+                                  ginnel_error* error) {
+  return call(list, error, [&] { return list->list.update_node(to_span(data, size)); });
+}
+
+int ginnel_memberlist_send_best_effort(ginnel_memberlist* list, const char* name, const void* data,
+                                       size_t size, ginnel_error* error) {
+  return call(list && name, error,
+              [&] { return list->list.send_best_effort(name, to_span(data, size)); });
+}
+
+int ginnel_memberlist_send_reliable(ginnel_memberlist* list, const char* name, const void* data,
+                                    size_t size, int64_t timeout_ms, ginnel_error* error) {
+  return call(list && name, error, [&] {
+    return list->list.send_reliable(name, to_span(data, size), to_timeout(timeout_ms));
+  });
+}
+
+int ginnel_memberlist_send_to(ginnel_memberlist* list, const char* address, const void* data,
+                              size_t size, ginnel_error* error) {
+  return call(list && address, error,
+              [&] { return list->list.send_to(address, to_span(data, size)); });
+}
+
+int ginnel_memberlist_broadcast(ginnel_memberlist* list, const void* data, size_t size,
+                                const char* subject, ginnel_error* error) {
+  return call(list, error,
+              [&] { return list->list.broadcast(to_span(data, size), text_or_empty(subject)); });
+}
+
+int ginnel_memberlist_ping(ginnel_memberlist* list, const char* name, double* rtt_seconds,
+                           ginnel_error* error) {
+  return call(
+      list && name && rtt_seconds, error, [&] { return list->list.ping(name); },
+      [&](std::chrono::duration<double> rtt) { *rtt_seconds = rtt.count(); });
+}
+
+int ginnel_memberlist_add_key(ginnel_memberlist* list, const void* data, size_t size,
+                              ginnel_error* error) {
+  return call(list, error, [&] { return list->list.add_key(to_span(data, size)); });
+}
+
+int ginnel_memberlist_use_key(ginnel_memberlist* list, const void* data, size_t size,
+                              ginnel_error* error) {
+  return call(list, error, [&] { return list->list.use_key(to_span(data, size)); });
+}
+
+int ginnel_memberlist_remove_key(ginnel_memberlist* list, const void* data, size_t size,
+                                 ginnel_error* error) {
+  return call(list, error, [&] { return list->list.remove_key(to_span(data, size)); });
+}
+
+int ginnel_memberlist_wait_synced(ginnel_memberlist* list, int64_t timeout_ms,
+                                  ginnel_error* error) {
+  return call(list, error, [&] { return list->list.wait_synced(to_timeout(timeout_ms)); });
+}
+
+int ginnel_memberlist_publish(ginnel_memberlist* list, const void* data, size_t size,
+                              ginnel_error* error) {
+  return call(list, error, [&] { return list->list.publish(to_span(data, size)); });
+}
+
+int ginnel_memberlist_put(ginnel_memberlist* list, const char* key, const void* data, size_t size,
+                          char version[GINNEL_VERSION_SIZE], ginnel_error* error) {
+  return call(
+      list && key, error,
+      [&] { return list->list.put(key, to_span(data, size), text_or_empty(version)); },
+      [&](const std::string& written) { copy_text(written, version, GINNEL_VERSION_SIZE); });
+}
+
+int ginnel_memberlist_delete(ginnel_memberlist* list, const char* key,
+                             char version[GINNEL_VERSION_SIZE], ginnel_error* error) {
+  return call(
+      list && key, error, [&] { return list->list.erase(key, text_or_empty(version)); },
+      [&](const std::string& written) { copy_text(written, version, GINNEL_VERSION_SIZE); });
+}
+
+int ginnel_memberlist_shutdown(ginnel_memberlist* list, ginnel_error* error) {
+  return call_infallible(list, error, [&] { list->list.shutdown(); });
+}
+
+int ginnel_memberlist_members(ginnel_memberlist* list, int all, ginnel_gossip_member_fn callback,
+                              void* user, ginnel_error* error) {
+  return call_infallible(list && callback, error, [&] {
+    for (const auto& member : all != 0 ? list->list.all_members() : list->list.members())
+      callback(user, SnapshotView(member).get());
+  });
+}
+
+int ginnel_memberlist_local(ginnel_memberlist* list, ginnel_gossip_member_fn callback, void* user,
+                            ginnel_error* error) {
+  return call_infallible(list && callback, error,
+                         [&] { callback(user, SnapshotView(list->list.local()).get()); });
+}
+
+int ginnel_memberlist_health_score(ginnel_memberlist* list, int* score, ginnel_error* error) {
+  return call_infallible(list && score, error, [&] { *score = list->list.health_score(); });
+}
+
+int ginnel_memberlist_stop(ginnel_memberlist* list, ginnel_error* error) {
+  return call_infallible(list, error, [&] { list->list.stop(); });
+}
+
+int ginnel_memberlist_start(ginnel_memberlist* list, ginnel_error* error) {
+  return call_infallible(list, error, [&] { list->list.start(); });
+}
+
+int ginnel_memberlist_key_ring(ginnel_memberlist* list, ginnel_data_fn callback, void* user,
+                               ginnel_error* error) {
+  return call_infallible(list && callback, error, [&] {
+    for (const auto& key : list->list.key_ring()) callback(user, key.data(), key.size());
+  });
+}
+
+int ginnel_memberlist_require_encryption(ginnel_memberlist* list, int incoming, int outgoing,
+                                         ginnel_error* error) {
+  return call_infallible(list, error,
+                         [&] { list->list.require_encryption(incoming != 0, outgoing != 0); });
+}
+
+int ginnel_memberlist_read(ginnel_memberlist* list, ginnel_data_fn callback, void* user,
+                           ginnel_error* error) {
+  return call_infallible(list && callback, error, [&] {
+    if (const auto value = list->list.read()) callback(user, value->data(), value->size());
+  });
+}
+
+int ginnel_memberlist_value(ginnel_memberlist* list, const char* key, ginnel_data_fn callback,
+                            void* user, ginnel_error* error) {
+  return call_infallible(list && key && callback, error, [&] {
+    if (const auto value = list->list.value(key)) callback(user, value->data(), value->size());
+  });
+}
+
+int ginnel_memberlist_keys(ginnel_memberlist* list, const char* prefix, ginnel_text_fn callback,
+                           void* user, ginnel_error* error) {
+  return call_infallible(list && callback, error, [&] {
+    for (const auto& key : list->list.keys(text_or_empty(prefix))) callback(user, key.c_str());
+  });
+}
+
+}  // extern "C"
