@@ -6,7 +6,7 @@ if(NOT DEFINED GINNEL_PYTHON_DIR)
 endif()
 if(GINNEL_PYTHON_DIR)
   install(DIRECTORY ginnel DESTINATION ${GINNEL_PYTHON_DIR} COMPONENT python EXCLUDE_FROM_ALL
-    FILES_MATCHING PATTERN "*.py" PATTERN __pycache__ EXCLUDE)
+    FILES_MATCHING PATTERN "*.py" PATTERN py.typed PATTERN __pycache__ EXCLUDE)
   # The module looks next to itself first, so this link makes any prefix work.
   cmake_path(ABSOLUTE_PATH GINNEL_PYTHON_DIR BASE_DIRECTORY ${CMAKE_INSTALL_PREFIX}
     OUTPUT_VARIABLE module_dir)

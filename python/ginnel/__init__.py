@@ -15,22 +15,24 @@ These conventions apply throughout:
   1 to 64 bytes. `data` is a bytes-like object, or a string that is encoded as UTF-8.
 - Durations are in seconds, and timestamps are seconds since the Unix epoch.
 - Failures raise `GinnelError`. "Fails with `Code.TIMEOUT`" refers to its `code` attribute.
-- Nodes are thread-safe. Handlers run serially on the node's I/O thread, and their exceptions are
-  printed to standard error. Inside a handler, a call that would block on the same node fails with
-  `Code.USAGE`; pass a `done` callback or make the call from another thread.
+- Nodes are thread-safe. Handlers run serially on the node's handler thread, in order within each
+  subscription, and their exceptions are printed to standard error. They may block, even on a request.
+- For asyncio and `async def` handlers, use `ginnel.aio`.
 - The `Node.on_*` and `watch` methods return a `Subscription`.
-- With `external=True` there is no I/O thread. Use the node from a single thread, and call `Node.poll()`
+- With `external=True` there are no threads. Use the node from a single thread, and call `Node.poll()`
   whenever `Node.fileno()` is readable.
 - After `os.fork()`, calls in the child fail with `Code.CLOSED`. The parent is unaffected.
 """
 from ._call import Code, GinnelError
 from ._lock import Lock
-from ._node import (Attempt, Failed, Hub, Losses, Master, Member, Message, Node, Peer, Request, Subscription,
-                    Undelivered, token_from_env, version)
+from ._memberlist import Delegate, GossipMember, Memberlist
+from ._message import Message, Request, Subscription
+from ._node import Node, token_from_env, version
 from ._shared import Kv, Metadata, Value
 from ._stream import Stream
+from ._types import Attempt, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
 # The API reference follows this order.
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "Metadata", "Value", "Peer",
            "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered", "GinnelError", "Code",
-           "token_from_env", "version"]
+           "Memberlist", "Delegate", "GossipMember", "token_from_env", "version"]

@@ -1,29 +1,87 @@
 """Helpers for calling the C API: errors, type conversion, callbacks and interruptible waits."""
+from __future__ import annotations
+
 import collections
 import ctypes as c
 import enum
+import inspect
+import itertools
+import logging
+import math
 import os
 import sys
 import threading
 import time
 import traceback
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar, Union
 
 from . import _native
-from ._native import lib
+
+T = TypeVar("T")
+Data = Union[str, bytes, bytearray, memoryview]
+StrPath = Union[str, "os.PathLike[str]"]
+Handler = Callable[[T], object]
+LogHandler = Callable[[int, str], object]
+CFunction = Callable[..., Any]
 
 
-def _error_codes():
-    names, number = {}, 1
-    while True:
-        name = lib.ginnel_code_name(number).decode().removeprefix("E_")
-        if name in names:  # past the last code: unknown numbers also map to INTERNAL
-            return names
-        names[name] = number
-        number += 1
+class Code(enum.IntEnum):
+    """The error codes, named without the `E_` prefix: `Code.TIMEOUT` is `E_TIMEOUT`."""
 
-
-Code = enum.IntEnum("Code", _error_codes())
-Code.__doc__ = """An `IntEnum` of error codes, named without the `E_` prefix: `Code.TIMEOUT` is `E_TIMEOUT`."""
+    USAGE = 1
+    FILE = 2
+    NOT_RUNNING = 3
+    PERMISSION = 4
+    TOKEN_MALFORMED = 5
+    TOKEN_INVALID = 6
+    TOKEN_USED = 7
+    TOKEN_EXPIRED = 8
+    TOKEN_REVOKED = 9
+    KEY_UNREADABLE = 10
+    KEY_FILE_MODE = 11
+    SHARED_SECRET = 12
+    SECRET_WEAK = 13
+    UNKNOWN_PEER = 14
+    HUB_UNREACHABLE = 15
+    UNREACHABLE = 16
+    NO_SUBSCRIBER = 17
+    TIMEOUT = 18
+    CONFIG_SYNTAX = 19
+    CONFIG_KEY = 20
+    CONFIG_VALUE = 21
+    NO_QUORUM = 22
+    NOT_MASTER = 23
+    PORT_BUSY = 24
+    ADDRESS_IN_USE = 25
+    NAME_CLASH = 26
+    NOT_A_HUB = 27
+    ALREADY_RUNNING = 28
+    NAME_TAKEN = 29
+    WRONG_APP = 30
+    REPLY_FAILED = 31
+    DENIED = 32
+    EXISTS = 33
+    WRONG_NETWORK = 34
+    NOT_SERVED = 35
+    REFUSED = 36
+    WOULD_BLOCK = 37
+    TOO_LARGE = 38
+    CLOSED = 39
+    CANCELLED = 40
+    NOT_JOINED = 41
+    NO_TUN = 42
+    UNKNOWN_KEY = 43
+    CONFLICT = 44
+    INTERNAL = 45
+    HUB_NAME = 46
+    CLOCK = 47
+    HANDSHAKE = 48
+    CERTIFICATE = 49
+    REVOKED = 50
+    DUPLICATE_IDENTITY = 51
+    VERSION = 52
+    LIMIT = 53
 
 
 class GinnelError(Exception):
@@ -35,12 +93,12 @@ class GinnelError(Exception):
     - `hint`: a suggested fix; may be empty.
     """
 
-    def __init__(self, code, name, text, hint):
+    def __init__(self, code: Code, name: str, text: str, hint: str) -> None:
         super().__init__(f"{text} [{name}]" + (f"\n  {hint}" if hint else ""))
         self.code, self.name, self.text, self.hint = code, name, text, hint
 
     @classmethod
-    def _from_c(cls, error):
+    def _from_c(cls, error: _native.Error) -> GinnelError:
         number = error.code
         code = Code(number) if number in Code._value2member_map_ else Code.INTERNAL
         return cls(code, error.name.decode(), error.text.decode("utf-8", "replace"),
@@ -51,10 +109,10 @@ class GinnelError(Exception):
 SLICE_SECONDS = 0.2
 
 # Keeps recently unregistered callbacks alive, because they may still be executing.
-retired_callbacks = collections.deque(maxlen=64)
+retired_callbacks: collections.deque[object] = collections.deque(maxlen=64)
 
 
-def wait_in_slices(timeout, attempt):
+def wait_in_slices(timeout: float | None, attempt: Callable[[int], T]) -> T:
     """Retries attempt(milliseconds) until it returns a true value or `timeout` (None: no limit)
     expires.
     """
@@ -66,19 +124,21 @@ def wait_in_slices(timeout, attempt):
             return result
 
 
-def run_interruptibly(work, cleanup=None):
+def run_interruptibly(work: Callable[[], T], cleanup: Handler[T] | None = None) -> T:
     """Runs the blocking call work() in a helper thread, so that Ctrl-C can interrupt the caller.
 
     After an interruption, the eventual result is passed to cleanup().
     """
     if threading.current_thread() is not threading.main_thread():
         return work()  # signals only reach the main thread
-    results, interrupted, finished, lock = [], [], threading.Event(), threading.Lock()
+    results: list[tuple[Any, Exception | None]] = []
+    interrupted: list[bool] = []
+    finished, lock = threading.Event(), threading.Lock()
 
-    def run():
+    def run() -> None:
         try:
             results.append((work(), None))
-        except GinnelError as error:
+        except Exception as error:
             results.append((None, error))
         with lock:
             finished.set()
@@ -106,31 +166,92 @@ def run_interruptibly(work, cleanup=None):
     return result
 
 
-def c_callback(prototype, function):
-    """Wraps `function` as a C callback that prints exceptions to standard error."""
+def reject_async(handler: object) -> None:
+    """Raises TypeError for a coroutine or coroutine function, which nothing here would run."""
+    if inspect.iscoroutine(handler):
+        handler.close()
+    elif not inspect.iscoroutinefunction(handler):
+        return
+    raise TypeError("this handler cannot be `async def`; use ginnel.aio for asynchronous handlers")
 
-    def call(_, *values):
+
+def c_callback(prototype: Any, function: CFunction, convert: CFunction | None = None) -> Any:
+    """Wraps `function` as a C callback that prints exceptions to standard error and then returns 0.
+
+    `convert` turns the C arguments into the function's single argument.
+    """
+    reject_async(function)
+
+    def call(_: object, *values: Any) -> Any:
         try:
-            function(*values)
+            result = function(convert(*values)) if convert else function(*values)
+            if inspect.iscoroutine(result):
+                reject_async(result)
+            return result
         except Exception:
             traceback.print_exc(file=sys.stderr)
+            return 0
 
     return prototype(call)
 
 
-def new_error():
+def log_callback(log: LogHandler | None) -> Any:
+    if log is None:
+        return _native.LogFn(0)
+    handler, levels = log, (logging.INFO, logging.WARNING, logging.ERROR)
+    return c_callback(_native.LogFn, lambda level, text: handler(levels[level], decode(text)))
+
+
+def collect(prototype: Any, convert: Callable[..., T], function: CFunction, *arguments: Any) -> list[T]:
+    """Returns what `function` passes to its synchronous callback."""
+    items: list[T] = []
+    check(function, *arguments, c_callback(prototype, items.append, convert), None)
+    return items
+
+
+def check_in_slices(timeout: float | None, function: CFunction, *arguments: Any) -> None:
+    """Like check(), for a function that takes a timeout last and can be repeated after it expires."""
+    deadline = math.inf if timeout is None else time.monotonic() + timeout
+    while (remaining := deadline - time.monotonic()) > SLICE_SECONDS:
+        try:
+            return check(function, *arguments, milliseconds(SLICE_SECONDS))
+        except GinnelError as error:
+            if error.code != Code.TIMEOUT:
+                raise
+    check(function, *arguments, 0 if timeout == 0 else max(1, milliseconds(remaining)))
+
+
+def closed_error(subject: str) -> GinnelError:
+    return GinnelError(Code.CLOSED, "E_CLOSED", f"the {subject} was closed", "")
+
+
+def decode(text: bytes) -> str:
+    return text.decode("utf-8", "replace")
+
+
+def to_string_array(strings: Iterable[str]) -> Any:
+    """Converts strings to a NULL-terminated C array."""
+    items = [c_string(text) for text in strings] + [None]
+    return (c.c_char_p * len(items))(*items)
+
+
+def from_string_array(array: Any) -> list[str]:
+    return [decode(text) for text in itertools.takewhile(lambda text: text is not None, array)]
+
+
+def new_error() -> _native.Error:
     out = _native.Error()
     out.size = c.sizeof(out)
     return out
 
 
-def check(function, *arguments):
+def check(function: CFunction, *arguments: Any) -> None:
     error = new_error()
     if function(*arguments, c.byref(error)) != 0:
         raise GinnelError._from_c(error)
 
 
-def create_handle(function, *arguments):
+def create_handle(function: CFunction, *arguments: Any) -> int:
     error = new_error()
     handle = function(*arguments, c.byref(error))
     if not handle:
@@ -138,11 +259,11 @@ def create_handle(function, *arguments):
     return handle
 
 
-def c_string(value):
+def c_string(value: StrPath | None) -> bytes | None:
     return None if value is None else os.fsencode(value)
 
 
-def to_bytes(data):
+def to_bytes(data: Data) -> bytes:
     if isinstance(data, bytes):
         return data
     if isinstance(data, str):
@@ -153,16 +274,16 @@ def to_bytes(data):
         raise TypeError(f"data must be a str or a bytes-like object, not {type(data).__name__}") from None
 
 
-def get_string(function, handle):
+def get_string(function: CFunction, handle: object) -> str:
     """Returns the string that `function` copies into a buffer."""
     out = c.create_string_buffer(256)
     function(handle, out, len(out))
     return out.value.decode()
 
 
-def copy_data(view):
+def copy_data(view: Any) -> bytes:
     return c.string_at(view.data, view.data_size) if view.data_size else b""
 
 
-def milliseconds(seconds):
-    return -1 if seconds is None else int(seconds * 1000)
+def milliseconds(seconds: float | None) -> int:
+    return -1 if seconds is None else max(0, math.ceil(seconds * 1000))

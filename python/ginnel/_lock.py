@@ -1,7 +1,14 @@
 """Distributed locks."""
-from ._call import (GinnelError, c_callback, c_string, create_handle, milliseconds, retired_callbacks,
-                    run_interruptibly)
+from __future__ import annotations
+
+from typing import Any
+
+from ._call import GinnelError, Handler, c_callback, retired_callbacks
 from ._native import LostFn, lib
+
+
+def lost_callback(on_lost: Handler[GinnelError] | None) -> Any:
+    return c_callback(LostFn, on_lost, lambda error: GinnelError._from_c(error[0])) if on_lost else LostFn(0)
 
 
 class Lock:
@@ -12,36 +19,33 @@ class Lock:
       highest it has seen is safe from a stalled process that has unknowingly lost the lock.
     """
 
-    def __init__(self, node, name, timeout, on_lost):
-        self._callback = c_callback(LostFn, lambda error: on_lost and on_lost(GinnelError._from_c(error[0])))
-        timeout_ms = milliseconds(timeout)
-        self._handle = run_interruptibly(
-            lambda: create_handle(lib.ginnel_lock_acquire, node._checked_handle(), c_string(name), timeout_ms,
-                                  self._callback, None),
-            lib.ginnel_lock_free)
-        self.name, self.fence = name, lib.ginnel_lock_fence(self._handle)
+    def __init__(self, handle: int, name: str, callback: object) -> None:
+        self._handle: int | None = handle
+        self._callback = callback
+        self.name = name
+        self.fence: int = lib.ginnel_lock_fence(handle)
 
-    def __repr__(self):
+    def __repr__(self) -> str:
         return f"<Lock name={self.name!r} fence={self.fence} held={self.held}>"
 
     @property
-    def held(self):
+    def held(self) -> bool:
         """False once the lock has been lost or released."""
         return bool(self._handle and lib.ginnel_lock_is_held(self._handle))
 
-    def release(self):
+    def release(self) -> None:
         """Releases the lock. Further calls have no effect."""
         handle, self._handle = self._handle, None
         if handle:
             lib.ginnel_lock_free(handle)
             retired_callbacks.append(self._callback)
 
-    def __enter__(self):
+    def __enter__(self) -> Lock:
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.release()
 
-    def __del__(self):
+    def __del__(self) -> None:
         if lib is not None and getattr(self, "_handle", None):
             self.release()

@@ -1,9 +1,11 @@
-"""ctypes declarations that mirror ginnel_c.h."""
+"""ctypes declarations that mirror ginnel_c.h and memberlist_c.h."""
 import ctypes as c
 import ctypes.util
 import os
+from typing import Any
 
 P, S, I64 = c.c_void_p, c.c_size_t, c.c_int64
+LogFn = c.CFUNCTYPE(None, P, c.c_int, c.c_char_p)
 
 
 class Error(c.Structure):
@@ -13,7 +15,14 @@ class Error(c.Structure):
 
 class Options(c.Structure):
     _fields_ = [("size", S), ("token", c.c_char_p), ("name", c.c_char_p), ("dir", c.c_char_p),
-                ("listen", c.c_char_p), ("timeout_ms", I64), ("loop", c.c_int)]
+                ("listen", c.c_char_p), ("timeout_ms", I64), ("loop", c.c_int), ("hub", c.c_int),
+                ("control_socket", c.c_int), ("linger_ms", I64), ("network", c.c_char_p),
+                ("public_address", c.c_char_p), ("receive_buffer_bytes", S), ("log", LogFn), ("log_user", P)]
+
+
+class Invitation(c.Structure):
+    _fields_ = [("size", S), ("hub", c.c_int), ("uses", c.c_uint32), ("ttl_ms", I64), ("name", c.c_char_p),
+                ("tags", c.POINTER(c.c_char_p)), ("network_key", c.c_int)]
 
 
 class Failed(c.Structure):
@@ -66,6 +75,29 @@ class Master(c.Structure):
                 ("here", c.c_int)]
 
 
+class Batch(c.Structure):
+    _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p), ("data", P), ("data_size", S),
+                ("ends", c.POINTER(c.c_uint32)), ("count", S)]
+
+
+class Result(c.Structure):
+    _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
+                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P)]
+
+
+class Bytes(c.Structure):
+    _fields_ = [("data", P), ("data_size", S)]
+
+
+class GossipMember(c.Structure):
+    _fields_ = [("size", S), ("name", c.c_char_p), ("address", c.c_char_p), ("state", c.c_char_p),
+                ("incarnation", c.c_uint32), ("meta", Bytes), ("suspected_by", c.POINTER(c.c_char_p))]
+
+
+class Tuning(c.Structure):
+    _fields_ = [("name", c.c_char_p), ("value", c.c_uint32)]
+
+
 AckedFn = c.CFUNCTYPE(None, P, c.POINTER(Failed), S)
 MessageFn = c.CFUNCTYPE(None, P, c.POINTER(Message))
 UndeliveredFn = c.CFUNCTYPE(None, P, c.POINTER(Undelivered))
@@ -80,12 +112,44 @@ OpenedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
 StreamFn = c.CFUNCTYPE(None, P, P)
 ReadyFn = c.CFUNCTYPE(None, P)
 ValueFn = c.CFUNCTYPE(None, P, c.POINTER(Value))
-KeyFn = c.CFUNCTYPE(None, P, c.c_char_p)
+TextFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MasterFn = c.CFUNCTYPE(None, P, c.POINTER(Master))
 LostFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
+LockedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
+InboxFn = c.CFUNCTYPE(c.c_int, P)
+DataFn = c.CFUNCTYPE(None, P, P, S)
+GossipMemberFn = c.CFUNCTYPE(None, P, c.POINTER(GossipMember))
+GossipMemberTextFn = c.CFUNCTYPE(None, P, c.POINTER(GossipMember), c.c_char_p)
+
+HOOKS: dict[str, Any] = {
+    "on_join": GossipMemberFn, "on_leave": GossipMemberFn, "on_update": GossipMemberFn,
+    "on_suspect": GossipMemberTextFn, "on_conflict": GossipMemberTextFn,
+    "on_message": DataFn, "on_published": DataFn, "on_key": TextFn,
+    "accept_alive": c.CFUNCTYPE(c.c_int, P, c.POINTER(GossipMember)),
+    "accept_merge": c.CFUNCTYPE(c.c_int, P, c.POINTER(c.POINTER(GossipMember)), S),
+    "local_state": c.CFUNCTYPE(None, P, c.c_int, c.POINTER(Bytes)),
+    "merge_remote_state": c.CFUNCTYPE(None, P, P, S, c.c_int),
+    "ack_payload": c.CFUNCTYPE(None, P, c.POINTER(Bytes)),
+    "on_ping": c.CFUNCTYPE(None, P, c.POINTER(GossipMember), c.c_double, P, S),
+}
+
+
+class Delegate(c.Structure):
+    _fields_ = [("size", S), *HOOKS.items()]
+
+
+class MemberlistOptions(c.Structure):
+    _fields_ = [("size", S), ("name", c.c_char_p), ("bind", c.c_char_p), ("advertise", c.c_char_p),
+                ("app", c.c_char_p), ("preset", c.c_char_p), ("protocol", c.c_char_p), ("label", c.c_char_p),
+                ("meta", Bytes), ("keys", c.POINTER(Bytes)), ("key_count", S), ("allowed", c.POINTER(c.c_char_p)),
+                ("tuning", c.POINTER(Tuning)), ("tuning_count", S), ("receive_buffer_bytes", S),
+                ("accept_plaintext", c.c_int), ("send_plaintext", c.c_int), ("no_compression", c.c_int),
+                ("require_node_names", c.c_int), ("delegate_protocol", c.c_uint8 * 3),
+                ("delegate", c.POINTER(Delegate)), ("log", LogFn), ("user", P)]
+
 
 E, T = c.POINTER(Error), c.c_char_p
-SIGNATURES = {
+SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_code_name": (T, [c.c_int]),
     "ginnel_version": (T, []),
     "ginnel_abi_version": (c.c_int, []),
@@ -106,7 +170,7 @@ SIGNATURES = {
     "ginnel_on_writable": (P, [P, WritableFn, P, E]),
     "ginnel_missed": (c.c_uint64, [P]),
     "ginnel_unsubscribe": (None, [P]),
-    "ginnel_send_request": (c.c_int, [P, T, T, T, S, I64, ReplyFn, P, E]),
+    "ginnel_send_request": (c.c_int, [P, T, T, T, S, I64, c.c_int, ReplyFn, P, E]),
     "ginnel_on_request": (P, [P, T, RequestFn, P, E]),
     "ginnel_reply": (c.c_int, [P, T, S, E]),
     "ginnel_reject": (c.c_int, [P, c.c_int, E]),
@@ -127,7 +191,7 @@ SIGNATURES = {
     "ginnel_kv_put": (c.c_int, [P, T, T, S, P, E]),
     "ginnel_kv_delete": (c.c_int, [P, T, P, E]),
     "ginnel_kv_get": (c.c_int, [P, T, ValueFn, P, E]),
-    "ginnel_kv_keys": (c.c_int, [P, T, KeyFn, P, E]),
+    "ginnel_kv_keys": (c.c_int, [P, T, TextFn, P, E]),
     "ginnel_kv_watch": (P, [P, T, ValueFn, P, E]),
     "ginnel_meta_publish": (c.c_int, [P, T, S, P, E]),
     "ginnel_meta_read": (c.c_int, [P, ValueFn, P, E]),
@@ -151,20 +215,70 @@ SIGNATURES = {
     "ginnel_fd": (c.c_int, [P]),
     "ginnel_next_deadline_ms": (I64, [P]),
     "ginnel_poll": (c.c_int, [P, I64, E]),
+    "ginnel_create": (P, [c.POINTER(Options), E]),
+    "ginnel_shutdown": (c.c_int, [P, I64, c.POINTER(S), E]),
+    "ginnel_invite": (c.c_int, [P, c.POINTER(Invitation), TextFn, P, E]),
+    "ginnel_revoke": (c.c_int, [P, T, E]),
+    "ginnel_send_wait": (c.c_int, [P, T, T, T, S, I64, E]),
+    "ginnel_publish": (c.c_int, [P, T, T, S, I64, E]),
+    "ginnel_flush": (c.c_int, [P, I64, E]),
+    "ginnel_subscribers": (c.c_int, [P, T, TextFn, P, E]),
+    "ginnel_responders": (c.c_int, [P, T, TextFn, P, E]),
+    "ginnel_inbox_open": (P, [P, T, InboxFn, P, E]),
+    "ginnel_inbox_take": (c.POINTER(Batch), [P]),
+    "ginnel_inbox_missed": (c.c_uint64, [P]),
+    "ginnel_inbox_free": (None, [P]),
+    "ginnel_batch_free": (None, [P, c.c_int]),
+    "ginnel_kv_wait_synced": (c.c_int, [P, I64, E]),
+    "ginnel_lock_acquire_async": (c.c_int, [P, T, I64, LostFn, LockedFn, P, E]),
+    "ginnel_request_future": (P, [P, T, T, T, S, I64, c.c_int, E]),
+    "ginnel_send_acked_future": (P, [P, c.POINTER(T), S, T, T, S, I64, E]),
+    "ginnel_open_stream_future": (P, [P, T, T, I64, E]),
+    "ginnel_future_wait": (c.POINTER(Result), [P, I64]),
+    "ginnel_future_free": (None, [P]),
+    "ginnel_memberlist_create": (P, [c.POINTER(MemberlistOptions), E]),
+    "ginnel_memberlist_free": (None, [P]),
+    "ginnel_memberlist_join": (c.c_int, [P, c.POINTER(T), I64, c.POINTER(S), E]),
+    "ginnel_memberlist_add_seed": (c.c_int, [P, T, E]),
+    "ginnel_memberlist_leave": (c.c_int, [P, I64, E]),
+    "ginnel_memberlist_update_node": (c.c_int, [P, T, S, E]),
+    "ginnel_memberlist_send_best_effort": (c.c_int, [P, T, T, S, E]),
+    "ginnel_memberlist_send_reliable": (c.c_int, [P, T, T, S, I64, E]),
+    "ginnel_memberlist_send_to": (c.c_int, [P, T, T, S, E]),
+    "ginnel_memberlist_broadcast": (c.c_int, [P, T, S, T, E]),
+    "ginnel_memberlist_ping": (c.c_int, [P, T, c.POINTER(c.c_double), E]),
+    "ginnel_memberlist_add_key": (c.c_int, [P, T, S, E]),
+    "ginnel_memberlist_use_key": (c.c_int, [P, T, S, E]),
+    "ginnel_memberlist_remove_key": (c.c_int, [P, T, S, E]),
+    "ginnel_memberlist_wait_synced": (c.c_int, [P, I64, E]),
+    "ginnel_memberlist_publish": (c.c_int, [P, T, S, E]),
+    "ginnel_memberlist_put": (c.c_int, [P, T, T, S, P, E]),
+    "ginnel_memberlist_delete": (c.c_int, [P, T, P, E]),
+    "ginnel_memberlist_shutdown": (c.c_int, [P, E]),
+    "ginnel_memberlist_members": (c.c_int, [P, c.c_int, GossipMemberFn, P, E]),
+    "ginnel_memberlist_local": (c.c_int, [P, GossipMemberFn, P, E]),
+    "ginnel_memberlist_health_score": (c.c_int, [P, c.POINTER(c.c_int), E]),
+    "ginnel_memberlist_stop": (c.c_int, [P, E]),
+    "ginnel_memberlist_start": (c.c_int, [P, E]),
+    "ginnel_memberlist_key_ring": (c.c_int, [P, DataFn, P, E]),
+    "ginnel_memberlist_require_encryption": (c.c_int, [P, c.c_int, c.c_int, E]),
+    "ginnel_memberlist_read": (c.c_int, [P, DataFn, P, E]),
+    "ginnel_memberlist_value": (c.c_int, [P, T, DataFn, P, E]),
+    "ginnel_memberlist_keys": (c.c_int, [P, T, TextFn, P, E]),
 }
 ABI_VERSION = 1
 VERSION_SIZE = 320
 
 
-def _find_library():
+def _find_library() -> str:
     override = os.environ.get("GINNEL_LIBRARY")
     if override:
         return override
     bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "libginnel.so.1")
-    return bundled if os.path.exists(bundled) else c.util.find_library("ginnel") or "libginnel.so.1"
+    return bundled if os.path.exists(bundled) else ctypes.util.find_library("ginnel") or "libginnel.so.1"
 
 
-def _load_library():
+def _load_library() -> c.CDLL:
     try:
         library = c.CDLL(_find_library())
     except OSError as error:

@@ -1,140 +1,45 @@
-"""The Node class and the types that it returns."""
+"""The Node class."""
+from __future__ import annotations
+
 import atexit
-import collections
+import contextlib
 import ctypes as c
 import itertools
 import os
 import threading
+import warnings
 import weakref
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
 
-from . import _native
-from ._call import (Code, GinnelError, SLICE_SECONDS, c_callback, c_string, check, copy_data, create_handle,
-                    get_string, milliseconds, retired_callbacks, run_interruptibly, to_bytes,
+from . import _native, _types
+from ._call import (SLICE_SECONDS, CFunction, Data, GinnelError, Handler, LogHandler, StrPath, T, c_callback, c_string,
+                    check, check_in_slices, closed_error, collect, create_handle, decode, get_string, log_callback,
+                    milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_string_array,
                     wait_in_slices)
+from ._lock import Lock, lost_callback
+from ._message import Message, MessageSubscription, Request, Subscription, message_fields
 from ._native import lib
-from ._lock import Lock
 from ._shared import Kv, Metadata
 from ._stream import Stream
+from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
 
-
-class Failed(collections.namedtuple("Failed", "peer error")):
-    """A peer that did not acknowledge `Node.send_acked()`.
-
-    - `peer`: the name or Id given by the caller.
-    - `error`: the cause, as a `GinnelError`.
-    """
-
-    __slots__ = ()
-
-
-class Peer(collections.namedtuple("Peer", "id name address state path rtt rx_bytes tx_bytes via endpoint "
-                                  "reason loss mtu last_seen losses")):
-    """A snapshot of a peer and the path to it.
-
-    - `id`, `name`: the peer's identity. `id` is empty for a WireGuard client.
-    - `address`: the overlay address; may be empty.
-    - `state`: `online`, `connecting` or `down`.
-    - `path`: `none`, `lan`, `direct`, `punched`, `direct-tcp`, `relay-udp` or `relay-tcp`.
-    - `rtt`: the round-trip time, or None if unknown.
-    - `rx_bytes`, `tx_bytes`: the bytes received from and sent to the peer.
-    - `via`: the relaying hub; empty for a direct path.
-    - `endpoint`: the remote `ADDR:PORT`; may be empty.
-    - `reason`: an `R_*` code that explains why the path is not direct, or empty.
-    - `loss`: the packet loss rate from 0 to 1, or None if unknown.
-    - `mtu`: the largest unfragmented IP packet in bytes; 0 if there is no path.
-    - `last_seen`: a timestamp, or None if the peer has never been seen.
-    - `losses`: the `Losses` counters.
-    """
-
-    __slots__ = ()
-
-
-class Losses(collections.namedtuple("Losses", "not_sent unknown kcp_packets ip_packets frames")):
-    """Loss counters for one peer since the node started.
-
-    - `not_sent`: undelivered messages that were never sent.
-    - `unknown`: undelivered messages that may have arrived.
-    - `kcp_packets`: dropped KCP packets, which are retransmitted.
-    - `ip_packets`: IP packets dropped while waiting for a session, or for a spoofed source address.
-    - `frames`: pings and datagrams dropped on queue overflow.
-    """
-
-    __slots__ = ()
-
-
-class Attempt(collections.namedtuple("Attempt", "local remote kind result reason fix at")):
-    """An attempt to reach a peer over one path, as shown by `ginnel why`.
-
-    - `local`, `remote`: the endpoints as `ADDR:PORT`, or empty. `remote` may also name a relay.
-    - `kind`: the path type, as in `Peer.path`.
-    - `result`: the outcome, such as `selected` or `probing`.
-    - `reason`: an `R_*` code.
-    - `fix`: a suggested fix; may be empty.
-    - `at`: the timestamp of the attempt.
-    """
-
-    __slots__ = ()
-
-
-class Hub(collections.namedtuple("Hub", "id name state endpoint rtt")):
-    """A snapshot of a hub.
-
-    - `id`, `name`: the hub's identity. `id` is empty if not yet known.
-    - `state`, `endpoint`, `rtt`: as in `Peer`.
-    """
-
-    __slots__ = ()
-
-
-class Member(collections.namedtuple("Member", "id name address state tags suspected_by")):
-    """An entry in the gossip member list.
-
-    - `id`, `name`: the member's identity. `id` is empty if not yet known.
-    - `address`: the overlay address and port.
-    - `state`: `alive`, `suspect`, `failed` or `left`.
-    - `tags`: a dict of the member's tags.
-    - `suspected_by`: the names of the members that suspected it of failure, earliest first.
-    """
-
-    __slots__ = ()
-
-
-class Master(collections.namedtuple("Master", "id name fence here")):
-    """The hub that is the elected leader.
-
-    - `id`, `name`: the hub's identity.
-    - `fence`: the fencing token, which increases with each election.
-    - `here`: true if the local node is the Master.
-    """
-
-    __slots__ = ()
-
-
-class Undelivered(collections.namedtuple("Undelivered", "sent peer channel data error")):
-    """A message that `Node.send()` accepted but could not deliver.
-
-    - `sent`: true if it was sent at least in part, and so may have arrived.
-    - `peer`, `channel`, `data`: the destination and payload.
-    - `error`: the cause, as a `GinnelError`.
-    """
-
-    __slots__ = ()
-
-
-_open_nodes = weakref.WeakSet()
+_open_nodes: weakref.WeakSet[Node] = weakref.WeakSet()
 
 
 @atexit.register
-def _close_all():
+def _close_all() -> None:
     """Closes all nodes at interpreter exit, which stops their handlers and notifies their peers."""
     for node in list(_open_nodes):
-        node.close()
+        node.__exit__()
 
 
-def _invalidate_after_fork():
+def _invalidate_after_fork() -> None:
     """Marks all nodes as closed in a forked child, which has neither their threads nor their sockets."""
     for node in list(_open_nodes):
-        node._handle = None  # never freed: see ginnel_c.h
+        node._handle = node._allocation = None  # never freed: see ginnel_c.h
+        for subscription in node._subscriptions:
+            subscription._handle = None
         node._stopped = threading.Event()  # a parent thread may have held the old event's lock
         node._stopped.set()
         _open_nodes.discard(node)
@@ -143,110 +48,26 @@ def _invalidate_after_fork():
 os.register_at_fork(after_in_child=_invalidate_after_fork)
 
 
-class Message:
-    """A received message. It remains valid after the handler returns.
-
-    - `from_id`, `from_name`: the sender's identity. `from_name` may be empty.
-    - `channel`: the channel on which it arrived.
-    - `data`: the payload as bytes.
-    """
-
-    __slots__ = ("from_id", "from_name", "channel", "data")
-
-    def __init__(self, view):
-        self.from_id = view.from_.decode()
-        self.from_name = view.from_name.decode()
-        self.channel = view.channel.decode("utf-8", "replace")
-        self.data = copy_data(view)
-
-    def __repr__(self):
-        data = repr(self.data[:64]) + ("..." if len(self.data) > 64 else "")
-        sender = self.from_name or self.from_id
-        return f"<{type(self).__name__} from={sender!r} channel={self.channel!r} data={data}>"
-
-    @property
-    def text(self):
-        """`data` decoded as UTF-8, with invalid bytes replaced."""
-        return self.data.decode("utf-8", "replace")
-
-
-class Request(Message):
-    """A `Message` that expects one reply, which may be sent after the handler returns.
-
-    A request that is garbage-collected without a reply fails with `Code.REPLY_FAILED`.
-    """
-
-    __slots__ = ("_handle",)
-
-    def __init__(self, view, handle):
-        super().__init__(view)
-        self._handle = handle
-
-    def reply(self, data):
-        """Sends the reply. After `Code.WOULD_BLOCK` or `Code.TOO_LARGE`, the request is still pending."""
-        raw = to_bytes(data)
-        check(lib.ginnel_reply, self._handle, raw, len(raw))
-
-    def fail(self, code=None):
-        """Rejects the request.
-
-        The requester receives `Code.DENIED` if that is `code`, and `Code.REPLY_FAILED` otherwise.
-        """
-        number = Code.REPLY_FAILED if code is None else code
-        check(lib.ginnel_reject, self._handle, int(number))
-
-    def __del__(self):
-        if lib is not None:
-            lib.ginnel_request_free(self._handle)
-
-
-class Subscription:
-    """A registered handler, active until it is canceled, its `with` block ends or the node closes.
-
-    The node holds a reference to it, so you only need to store it in order to cancel it.
-    """
-
-    def __init__(self, node, handle, function):
-        self._node, self._handle, self._callback = node, handle, function
-        node._subscriptions.add(self)
-
-    @property
-    def missed(self):
-        """The number of events dropped because the application fell behind (`Node.attach()` only)."""
-        return lib.ginnel_missed(self._handle) if self._handle else 0
-
-    def cancel(self):
-        """Unregisters the handler. May be called from the handler itself."""
-        handle, self._handle = self._handle, None
-        if handle:
-            lib.ginnel_unsubscribe(handle)
-        # A handler may cancel its own subscription, so the callback must outlive this call.
-        retired_callbacks.append(self._callback)
-        self._node._subscriptions.discard(self)
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.cancel()
-
-
 class Node:
     """A network node, either embedded in this process or provided by the local daemon.
 
-    Create one with `join()`, `open()` or `attach()`. Leaving a `with` block closes it.
+    Create one with `create()`, `join()`, `open()` or `attach()`. Leaving a `with` block closes it.
     """
 
-    def __init__(self, handle, external=False):
-        self._handle = handle
-        self._external = external
+    def __init__(self, handle: int, external: bool, linger: float, log: object = None) -> None:
+        self._handle: int | None = handle  # None once closed
+        self._allocation: int | None = handle  # freed last, since other threads may be inside a call
+        self._external, self._linger, self._log = external, linger, log
         self._stopped = threading.Event()
-        self._subscriptions = set()
+        self._subscriptions: set[Subscription] = set()
+        self._pending_calls: dict[object, object] = {}  # keeps C callbacks alive until their calls complete
         _open_nodes.add(self)
-        self._pending_calls = {}  # keeps C callbacks alive until their calls complete
 
     @classmethod
-    def join(cls, token=None, name=None, dir=None, listen=None, timeout=None, external=False):
+    def join(cls, token: str | None = None, name: str | None = None, dir: StrPath | None = None,
+             listen: str | None = None, timeout: float = 15, external: bool = False, *, hub: bool = False,
+             public_address: str | None = None, control_socket: bool = False, log: LogHandler | None = None,
+             receive_buffer_bytes: int = 0, linger: float = 10) -> Node:
         """Starts and returns a node, first enrolling it if the state directory has no identity.
 
         The node connects in the background; see `wait_online()`.
@@ -255,216 +76,278 @@ class Node:
         - `name`: the node name. Defaults to the host name.
         - `dir`: the state directory. Defaults to `$XDG_STATE_HOME/ginnel/NAME`.
         - `listen`: the `ADDR:PORT` to bind. Defaults to the port saved in the state directory.
-        - `timeout`: the time limit for enrollment. Defaults to 15 seconds.
-        - `external`: if true, no I/O thread is started and the application calls `poll()`.
+        - `timeout`: the time limit for enrollment.
+        - `external`: if true, no threads are started and the application calls `poll()`.
+        - `hub`: enroll as a hub, with a token from `invite(hub=True)`.
+        - `public_address`: the `HOST:PORT` at which others reach a new hub. Defaults to `listen`.
+        - `control_socket`: serve `ginnel --dir DIR status`, `peers` and `hubs`.
+        - `log`: a handler that takes a `logging` level and a line, such as `logging.getLogger().log`.
+        - `receive_buffer_bytes`: the size of the UDP receive queue. Defaults to 8 MiB.
+        - `linger`: how long `close()` waits for queued messages.
         """
-        options = _options(token, name, dir, listen, timeout, external)
-        return cls(_create_node(lib.ginnel_join, c.byref(options)), external)
+        return cls._start(lib.ginnel_join, name, dir, listen, external, control_socket, log, receive_buffer_bytes,
+                          linger, token=c_string(token), timeout_ms=max(1, milliseconds(timeout)), hub=hub,
+                          public_address=c_string(public_address))
 
     @classmethod
-    def open(cls, name=None, dir=None, listen=None, external=False):
+    def create(cls, name: str | None = None, dir: StrPath | None = None, listen: str | None = None,
+               external: bool = False, *, network: str | None = None, public_address: str | None = None,
+               control_socket: bool = False, log: LogHandler | None = None, receive_buffer_bytes: int = 0,
+               linger: float = 10) -> Node:
+        """Like `join()`, but starts a hub, and creates `network` if the state directory has no identity."""
+        return cls._start(lib.ginnel_create, name, dir, listen, external, control_socket, log, receive_buffer_bytes,
+                          linger, network=c_string(network), public_address=c_string(public_address))
+
+    @classmethod
+    def open(cls, name: str | None = None, dir: StrPath | None = None, listen: str | None = None,
+             external: bool = False, *, control_socket: bool = False, log: LogHandler | None = None,
+             receive_buffer_bytes: int = 0, linger: float = 10) -> Node:
         """Like `join()`, but never enrolls: the state directory must already have an identity."""
-        options = _options(None, name, dir, listen, None, external)
-        return cls(_create_node(lib.ginnel_open, c.byref(options)), external)
+        return cls._start(lib.ginnel_open, name, dir, listen, external, control_socket, log, receive_buffer_bytes,
+                          linger)
 
     @classmethod
-    def attach(cls, dir=None, external=False):
+    def attach(cls, dir: StrPath | None = None, external: bool = False, *, linger: float = 10) -> Node:
         """Connects to a running daemon and returns its node.
 
         `dir` is the daemon's state directory, with the same default as the CLI. Fails with
         `Code.NOT_RUNNING` if there is no daemon.
         """
-        return cls(_create_node(lib.ginnel_attach_loop, c_string(dir), int(external)), external)
+        return cls(_create_node(lib.ginnel_attach_loop, c_string(dir), int(external)), external, linger)
 
-    def close(self):
-        """Cancels all subscriptions and closes the node.
+    @classmethod
+    def _start(cls, function: CFunction, name: str | None, dir: StrPath | None, listen: str | None, external: bool,
+               control_socket: bool, log: LogHandler | None, receive_buffer_bytes: int, linger: float,
+               **fields: object) -> Node:
+        callback = log_callback(log)
+        options = _native.Options(
+            size=c.sizeof(_native.Options), name=c_string(name), dir=c_string(dir), listen=c_string(listen),
+            loop=external, control_socket=control_socket, log=callback, receive_buffer_bytes=receive_buffer_bytes,
+            linger_ms=max(1, milliseconds(linger)), **fields)
+        return cls(_create_node(function, c.byref(options)), external, linger, callback)
 
-        An embedded node waits up to 1 second for pending messages and then notifies its peers, taking
-        at most 3 seconds in total. Inside a handler, returns immediately and closes in the background.
+    def close(self, linger: float | None = None) -> int:
+        """Closes the node, and returns the number of messages that were not delivered.
+
+        Waits up to `linger` (default: as given to `join()`) for queued messages, reports the rest to
+        `on_undelivered()`, and takes up to 3 seconds to notify the other nodes. Inside a handler, returns 0
+        immediately and closes in the background. If the count cannot be returned, as at the end of a `with`
+        block, a nonzero count causes a `RuntimeWarning`.
         """
-        handle, self._handle = self._handle, None
+        handle = self._handle
         if not handle:
-            return
-        in_handler = lib.ginnel_in_callback(handle)
+            return 0
+        if not lib.ginnel_in_callback(handle):
+            return self._blocking(lambda: self._shut_down(handle, linger))
+        self._mark_closed()
+        if self._external:
+            self._free()  # deferred by poll() until the handler returns
+        else:
+            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger))).start()
+        return 0
+
+    def _shut_down(self, handle: int | None, linger: float | None) -> int:
+        undelivered = c.c_size_t()
+        # This fails only if another thread has closed the node.
+        lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger), undelivered, None)
+        self._mark_closed()
+        return undelivered.value
+
+    def _mark_closed(self) -> None:
+        self._handle = None
         for subscription in list(self._subscriptions):
             subscription.cancel()
         self._stopped.set()
-        _open_nodes.discard(self)
-        if not in_handler:
-            run_interruptibly(lambda: lib.ginnel_close(handle))
-        elif self._external:
-            lib.ginnel_close(handle)  # deferred by poll() until the handler returns
-        else:
-            threading.Thread(target=lib.ginnel_close, args=(handle,)).start()
 
-    def __enter__(self):
+    def _free(self) -> None:
+        allocation, self._allocation = self._allocation, None
+        retired_callbacks.append(self._log)
+        lib.ginnel_close(allocation)
+
+    def __enter__(self) -> Node:
         return self
 
-    def __exit__(self, *_):
-        self.close()
+    def __exit__(self, *_: object) -> None:
+        _warn_undelivered(self.close())
 
-    def __del__(self):
-        if lib is not None and getattr(self, "_handle", None):
-            self.close()
+    def __del__(self) -> None:
+        if lib is not None and self._allocation:
+            self._mark_closed()
+            self._free()
 
     @property
-    def id(self):
+    def id(self) -> str:
         """The node's Id, as a string."""
         return get_string(lib.ginnel_id, self._checked_handle())
 
     @property
-    def name(self):
+    def name(self) -> str:
         """The node's name."""
         return get_string(lib.ginnel_name, self._checked_handle())
 
-    def wait_online(self, timeout=None):
-        """Returns True once the node has registered with a hub, or False on timeout.
-
-        Inside a handler, returns the current state immediately.
-        """
-        if lib.ginnel_in_callback(self._checked_handle()):
-            timeout = 0
+    def wait_online(self, timeout: float | None = None) -> bool:
+        """Returns True once the node has registered with a hub, or False on timeout."""
         return bool(wait_in_slices(timeout, lambda ms: lib.ginnel_wait_online(self._checked_handle(), ms)))
 
-    def send(self, peer, channel, data):
-        """Sends a message of up to 16 MiB reliably, in order per peer and channel.
+    def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
+               tags: Mapping[str, str] | None = None, network_key: bool = False) -> str:
+        """Returns a token for `join()`, like `ginnel invite`. Fails with `Code.NOT_A_HUB` on a peer."""
+        if not 0 < uses < 1 << 32 or ttl <= 0:
+            raise ValueError("uses and ttl must be positive")
+        terms = _native.Invitation(c.sizeof(_native.Invitation), hub, uses, milliseconds(ttl), c_string(name),
+                                   _to_pair_array(tags), network_key)
+        return self._collect(_native.TextFn, decode, lib.ginnel_invite, terms)[0]
 
-        Fails with `Code.WOULD_BLOCK` if the send window is full; `on_writable()` signals when to retry.
-        Later delivery failures are reported to `on_undelivered()`.
+    def revoke(self, peer: str) -> None:
+        """Permanently revokes a node. Fails with `Code.NOT_A_HUB` on a peer."""
+        check(lib.ginnel_revoke, self._checked_handle(), c_string(peer))
+
+    def send(self, peer: str, channel: str, data: Data, timeout: float | None = 0) -> None:
+        """Queues a message of up to 16 MiB. Messages arrive reliably, in order per peer and channel.
+
+        If the send window is full, waits up to `timeout` (None: no limit) and fails with `Code.TIMEOUT`. By
+        default, fails at once with `Code.WOULD_BLOCK`; `on_writable()` signals when to retry. Later delivery
+        failures are reported to `on_undelivered()` and `flush()`.
         """
-        raw = to_bytes(data)
-        check(lib.ginnel_send, self._checked_handle(), c_string(peer), c_string(channel), raw, len(raw))
+        raw = data if type(data) is bytes else to_bytes(data)
+        # A failed call has no effect, so the first attempt saves the cost of an error structure.
+        if lib.ginnel_send(self._handle, peer.encode(), channel.encode(), raw, len(raw), None):
+            check_in_slices(timeout, lib.ginnel_send_wait, self._checked_handle(), peer.encode(), channel.encode(),
+                            raw, len(raw))
 
-    def send_datagram(self, peer, channel, data):
+    def publish(self, channel: str, data: Data, timeout: float | None = 0) -> None:
+        """Like `send()`, to each node in `subscribers()`. It is not an error if there are none."""
+        raw = data if type(data) is bytes else to_bytes(data)
+        if lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), 0, None):
+            check_in_slices(timeout, lib.ginnel_publish, self._checked_handle(), channel.encode(), raw, len(raw))
+
+    def flush(self, timeout: float | None = None) -> None:
+        """Waits until the destination nodes have received everything queued so far.
+
+        Fails with `Code.TIMEOUT`, or with the error of a message that has failed since the previous flush.
+        """
+        self._blocking(lambda: check(lib.ginnel_flush, self._checked_handle(), milliseconds(timeout)))
+
+    def subscribers(self, channel: str) -> list[str]:
+        """Returns the Ids of the live nodes that receive messages on `channel`. Changes take seconds to spread."""
+        return self._collect(_native.TextFn, decode, lib.ginnel_subscribers, c_string(channel))
+
+    def responders(self, channel: str) -> list[str]:
+        """Like `subscribers()`, for the nodes that respond to requests."""
+        return self._collect(_native.TextFn, decode, lib.ginnel_responders, c_string(channel))
+
+    def send_datagram(self, peer: str, channel: str, data: Data) -> None:
         """Sends an unreliable datagram of up to `max_datagram(peer)` bytes, delivered at most once."""
         raw = to_bytes(data)
         check(lib.ginnel_send_datagram, self._checked_handle(), c_string(peer), c_string(channel),
               raw, len(raw))
 
-    def max_datagram(self, peer):
+    def max_datagram(self, peer: str) -> int:
         """Returns the maximum datagram payload for `peer`, in bytes."""
         return lib.ginnel_max_datagram(self._checked_handle(), c_string(peer))
 
-    def send_acked(self, peers, channel, data, timeout=10.0, done=None):
-        """Sends a message to one peer or an iterable of peers, and waits for their applications to
-        consume it.
+    def send_acked(self, peers: str | Iterable[str], channel: str, data: Data,
+                   timeout: float | None = 10) -> list[Failed]:
+        """Sends a message to one or more peers, and waits for their handlers to process it.
 
-        Returns a list of `Failed`, which is empty on success. If `done` is given, returns immediately
-        and later calls `done` as a handler with that list.
+        Returns the failures, so an empty list means success.
         """
-        names = [peers] if isinstance(peers, str) else list(peers)
-        raw, array = to_bytes(data), (c.c_char_p * len(names))(*[c_string(name) for name in names])
+        return self._wait(lambda result: _types.to_failures(result.failed, result.failed_count),
+                          lib.ginnel_send_acked_future, *_peer_array(peers), *_call_arguments(channel, data, timeout))
 
-        def start(function):
-            check(lib.ginnel_send_acked, self._checked_handle(), array, len(names), c_string(channel), raw,
-                  len(raw), milliseconds(timeout), function, None)
+    def start_send_acked(self, peers: str | Iterable[str], channel: str, data: Data, timeout: float | None = 10, *,
+                         done: Handler[list[Failed]]) -> None:
+        """Like `send_acked()`, but returns immediately and later calls `done` as a handler."""
+        self._start_call(_native.AckedFn, done, _types.to_failures,
+                         lib.ginnel_send_acked, *_peer_array(peers), *_call_arguments(channel, data, timeout))
 
-        def convert(items, count):
-            return [Failed(items[i].peer.decode(), GinnelError._from_c(items[i].error[0]))
-                    for i in range(count)]
+    def request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
+                wait_for_responder: bool = False) -> Message:
+        """Sends a request and returns the reply, or fails with `Code.TIMEOUT`.
 
-        return self._call(_native.AckedFn, start, convert, done)
-
-    def request(self, peer, channel, data, timeout=10.0, done=None):
-        """Sends a request and returns the reply as a `Message`, or fails with `Code.TIMEOUT`.
-
-        If `done` is given, returns immediately and later calls `done` as a handler with the `Message`
-        or a `GinnelError`.
+        The peer `"@any"` selects one of `responders()`, balancing the load. If there is no responder, fails
+        with `Code.NOT_SERVED` unless `wait_for_responder` is set.
         """
-        raw = to_bytes(data)
+        return self._wait(lambda result: Message(*message_fields(_succeeded(result).reply)), lib.ginnel_request_future,
+                          c_string(peer), *_call_arguments(channel, data, timeout), wait_for_responder)
 
-        def start(function):
-            check(lib.ginnel_send_request, self._checked_handle(), c_string(peer), c_string(channel),
-                  raw, len(raw), milliseconds(timeout), function, None)
+    def start_request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
+                      wait_for_responder: bool = False, done: Handler[Message | GinnelError]) -> None:
+        """Like `request()`, but returns immediately and later calls `done` as a handler."""
+        self._start_call(_native.ReplyFn, done, _or_error(lambda reply: Message(*message_fields(reply))),
+                         lib.ginnel_send_request, c_string(peer), *_call_arguments(channel, data, timeout),
+                         wait_for_responder)
 
-        def convert(reply, error):
-            return Message(reply[0]) if reply else GinnelError._from_c(error[0])
+    def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Stream:
+        """Opens a `Stream` and returns it once the remote application has accepted it."""
+        return self._wait(lambda result: Stream(_succeeded(result).stream),
+                          lib.ginnel_open_stream_future, c_string(peer), c_string(channel), milliseconds(timeout))
 
-        return _or_raise(self._call(_native.ReplyFn, start, convert, done))
+    def start_open_stream(self, peer: str, channel: str, timeout: float | None = 10, *,
+                          done: Handler[Stream | GinnelError]) -> None:
+        """Like `open_stream()`, but returns immediately and later calls `done` as a handler."""
+        self._start_call(_native.OpenedFn, done, _or_error(Stream),
+                         lib.ginnel_open_stream_async, c_string(peer), c_string(channel), milliseconds(timeout))
 
-    def open_stream(self, peer, channel, timeout=10.0, done=None):
-        """Opens a `Stream` and returns it once the remote application has accepted it.
+    def on_message(self, channel: str, handler: Handler[Message]) -> Subscription:
+        """Calls `handler(Message)` for each message on `channel`. If it raises, an acknowledged send fails."""
+        return MessageSubscription(self, channel, handler)
 
-        If `done` is given, returns immediately and later calls `done` as a handler with the `Stream` or
-        a `GinnelError`.
-        """
-
-        def start(function):
-            check(lib.ginnel_open_stream_async, self._checked_handle(), c_string(peer), c_string(channel),
-                  milliseconds(timeout), function, None)
-
-        def convert(stream, error):
-            return Stream(stream) if stream else GinnelError._from_c(error[0])
-
-        return _or_raise(self._call(_native.OpenedFn, start, convert, done))
-
-    def on_message(self, channel, handler):
-        """Calls `handler(Message)` for each message on `channel`."""
-        function = c_callback(_native.MessageFn, lambda view: handler(Message(view[0])))
-        return self._subscribe(lib.ginnel_on_message, function, c_string(channel))
-
-    def on_request(self, channel, handler):
+    def on_request(self, channel: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Calls `handler(Request)` for each request on `channel`.
 
         The handler either returns the reply data, or returns None and uses `Request.reply()` or
         `Request.fail()`. If it raises an exception, the request fails.
         """
+        reject_async(handler)
 
-        def dispatch(view, handle):
-            request = Request(view[0], handle)
+        def dispatch(view: Any, handle: int) -> None:
+            request = Request(view, handle)
             try:
-                result = handler(request)
-                data = None if result is None else to_bytes(result)
-            except Exception:
-                request.fail()
+                if (result := handler(request)) is not None:
+                    reject_async(result)
+                    request.reply(result)
+            except BaseException:
+                with contextlib.suppress(GinnelError):  # the handler may have replied already
+                    request.fail()
                 raise
-            if data is not None:
-                request.reply(data)
 
         function = c_callback(_native.RequestFn, dispatch)
         return self._subscribe(lib.ginnel_on_request, function, c_string(channel))
 
-    def on_stream(self, channel, handler):
+    def on_stream(self, channel: str, handler: Handler[Stream]) -> Subscription:
         """Calls `handler(Stream)` for each incoming stream on `channel`.
 
-        A handler cannot block, so pass the stream to another thread for blocking I/O, for example by
+        A handler cannot wait for the stream, so pass it to another thread for blocking I/O, for example by
         using the `put` method of a `queue.Queue` as the handler.
         """
-        function = c_callback(_native.StreamFn, lambda stream: handler(Stream(stream)))
+        function = c_callback(_native.StreamFn, handler, Stream)
         return self._subscribe(lib.ginnel_on_stream, function, c_string(channel))
 
-    def on_undelivered(self, handler):
+    def on_undelivered(self, handler: Handler[Undelivered]) -> Subscription:
         """Calls `handler(Undelivered)` for each message that `send()` accepted but could not deliver."""
+        function = c_callback(_native.UndeliveredFn, handler, _types.to_undelivered)
+        return self._subscribe(lib.ginnel_on_undelivered, function)
 
-        def convert(view):
-            message = view[0]
-            handler(Undelivered(message.outcome == 1, message.peer.decode(),
-                                message.channel.decode("utf-8", "replace"), copy_data(message),
-                                GinnelError._from_c(message.error[0])))
-
-        return self._subscribe(lib.ginnel_on_undelivered, c_callback(_native.UndeliveredFn, convert))
-
-    def on_writable(self, handler):
+    def on_writable(self, handler: Callable[[str, str], object]) -> Subscription:
         """Calls `handler(peer_id, channel)` when a channel becomes writable after `Code.WOULD_BLOCK`."""
+        reject_async(handler)
         function = c_callback(_native.WritableFn, lambda peer, channel: handler(
             peer.decode(), channel.decode("utf-8", "replace")))
         return self._subscribe(lib.ginnel_on_writable, function)
 
-    def master(self):
+    def master(self) -> Master | None:
         """Returns the current `Master`, or None if there is none."""
-        found = []
-        callback = c_callback(_native.MasterFn, lambda view: found.append(_master(view)))
-        check(lib.ginnel_get_master, self._checked_handle(), callback, None)
-        return found[0]
+        return self._collect(_native.MasterFn, _types.to_master, lib.ginnel_get_master)[0]
 
-    def on_master(self, handler):
+    def on_master(self, handler: Handler[Master | None]) -> Subscription:
         """Calls `handler` with the current `Master` or None, shortly after this call and on every
         change.
         """
-        function = c_callback(_native.MasterFn, lambda view: handler(_master(view)))
+        function = c_callback(_native.MasterFn, handler, _types.to_master)
         return self._subscribe(lib.ginnel_on_master, function)
 
-    def send_master(self, channel, data, timeout=10.0):
+    def send_master(self, channel: str, data: Data, timeout: float | None = 10) -> None:
         """Sends a message to the current Master and waits for an application there to consume it.
 
         Fails with `Code.NOT_MASTER` if the Master changes first. The previous Master may still have
@@ -473,7 +356,7 @@ class Node:
         for failed in self.send_acked("@master", channel, data, timeout):
             raise failed.error
 
-    def lock(self, name, timeout=None, on_lost=None):
+    def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Acquires the network-wide lock `name` and returns a `Lock`.
 
         Waits indefinitely by default. When `timeout` expires, fails with `Code.TIMEOUT`, or with
@@ -481,57 +364,65 @@ class Node:
         called as a handler at least 2 seconds before the lock is granted again, unless this process is
         stalled.
         """
-        return Lock(self, name, timeout, on_lost)
+        lost = lost_callback(on_lost)
+        arguments = self._checked_handle(), c_string(name), milliseconds(timeout), lost, None
+        return self._blocking(lambda: Lock(create_handle(lib.ginnel_lock_acquire, *arguments), name, lost), Lock.release)
 
-    def try_lock(self, name, on_lost=None):
+    def start_lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None, *,
+                   done: Handler[Lock | GinnelError]) -> None:
+        """Like `lock()`, but returns immediately and later calls `done` as a handler."""
+        lost = lost_callback(on_lost)
+        self._start_call(_native.LockedFn, done, _or_error(lambda handle: Lock(handle, name, lost)),
+                         lib.ginnel_lock_acquire_async, c_string(name), milliseconds(timeout), lost)
+
+    def try_lock(self, name: str, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Like `lock()`, but fails with `Code.WOULD_BLOCK` if the lock is already held."""
-        return Lock(self, name, 0, on_lost)
+        return self.lock(name, 0, on_lost)
 
     @property
-    def kv(self):
+    def kv(self) -> Kv:
         """The replicated key-value store, a `Kv`."""
         return Kv(self)
 
     @property
-    def metadata(self):
+    def metadata(self) -> Metadata:
         """The network-wide `Metadata` value."""
         return Metadata(self)
 
-    def peers(self):
+    def peers(self) -> list[Peer]:
         """Returns the known peers as a list of `Peer`."""
-        return self._collect(_native.PeerFn, _peer, lib.ginnel_peers)
+        return self._collect(_native.PeerFn, _types.to_peer, lib.ginnel_peers)
 
-    def why(self, peer):
+    def why(self, peer: str) -> list[Attempt]:
         """Returns the attempts to establish a path to `peer`, as a list of `Attempt`."""
-        return self._collect(_native.AttemptFn, _attempt, lib.ginnel_why, c_string(peer))
+        return self._collect(_native.AttemptFn, _types.to_attempt, lib.ginnel_why, c_string(peer))
 
-    def hubs(self):
+    def hubs(self) -> list[Hub]:
         """Returns the known hubs as a list of `Hub`."""
-        return self._collect(_native.HubFn, _hub, lib.ginnel_hubs)
+        return self._collect(_native.HubFn, _types.to_hub, lib.ginnel_hubs)
 
-    def members(self):
+    def members(self) -> list[Member]:
         """Returns the gossip members, including this node, as a list of `Member`."""
-        return self._collect(_native.MemberFn, _member, lib.ginnel_members)
+        return self._collect(_native.MemberFn, _types.to_member, lib.ginnel_members)
 
-    def on_path(self, handler):
+    def on_path(self, handler: Handler[Peer]) -> Subscription:
         """Calls `handler(Peer)` when the path to a peer changes."""
-        function = c_callback(_native.PeerFn, lambda view: handler(_peer(view[0])))
+        function = c_callback(_native.PeerFn, handler, _types.to_peer)
         return self._subscribe(lib.ginnel_on_path, function)
 
-    def on_member(self, handler):
+    def on_member(self, handler: Handler[Member]) -> Subscription:
         """Calls `handler(Member)` when a member joins, changes, becomes suspect, fails or leaves."""
-        function = c_callback(_native.MemberFn, lambda view: handler(_member(view[0])))
+        function = c_callback(_native.MemberFn, handler, _types.to_member)
         return self._subscribe(lib.ginnel_on_member, function)
 
-    def change_tags(self, set=None, remove=()):
+    def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> None:
         """Sets the member tags in the dict `set` and removes those named in `remove`.
 
         Tags persist across restarts.
         """
-        check(lib.ginnel_change_tags, self._checked_handle(),
-              _to_string_array(itertools.chain(*(set or {}).items())), _to_string_array(remove))
+        check(lib.ginnel_change_tags, self._checked_handle(), _to_pair_array(set), to_string_array(remove))
 
-    def run(self):
+    def run(self) -> None:
         """Blocks until `stop()`, `close()` or Ctrl-C. Inside a handler, returns immediately."""
         if lib.ginnel_in_callback(self._checked_handle()):
             return
@@ -541,19 +432,19 @@ class Node:
             else:
                 self._stopped.wait(SLICE_SECONDS)  # wakes up for signals
 
-    def stop(self):
+    def stop(self) -> None:
         """Makes current and future calls to `run()` return. The node stays open."""
         self._stopped.set()
 
-    def fileno(self):
-        """Returns a descriptor, for `select` or `asyncio`, that is readable when `poll()` has work to
+    def fileno(self) -> int:
+        """Returns a descriptor, for `select`, that is readable when `poll()` has work to
         do.
 
         Returns -1 unless the node was created with `external=True`.
         """
         return lib.ginnel_fd(self._checked_handle())
 
-    def next_deadline(self):
+    def next_deadline(self) -> float | None:
         """Returns the seconds until `poll()` must next be called, or None if there is no deadline.
 
         Only needed by applications that do not watch `fileno()`.
@@ -561,138 +452,100 @@ class Node:
         remaining = lib.ginnel_next_deadline_ms(self._checked_handle())
         return None if remaining < 0 else remaining / 1000
 
-    def poll(self, wait=0.0):
+    def poll(self, wait: float = 0) -> None:
         """Processes pending events, and continues for `wait` seconds or until `stop()`.
 
         Requires `external=True`. Does nothing inside a handler.
         """
         handle = self._checked_handle()
 
-        def poll_once(timeout_ms):
+        def poll_once(timeout_ms: int) -> bool:
             check(lib.ginnel_poll, handle, timeout_ms)
             return not self._handle or self._stopped.is_set()
 
         wait_in_slices(0 if lib.ginnel_in_callback(handle) else wait, poll_once)
 
-    def _checked_handle(self):
+    def _checked_handle(self) -> int:
         if not self._handle:
-            raise GinnelError(Code.CLOSED, "E_CLOSED", "the node was closed", "")
+            raise closed_error("node")
         return self._handle
 
-    def _collect(self, prototype, convert, function, *arguments):
-        items = []
-        add = c_callback(prototype, lambda view: items.append(convert(view[0])))
-        check(function, self._checked_handle(), *arguments, add, None)
-        return items
+    def _collect(self, prototype: Any, convert: Callable[..., T], function: CFunction, *arguments: Any) -> list[T]:
+        return collect(prototype, convert, function, self._checked_handle(), *arguments)
 
-    def _subscribe(self, subscribe, function, *arguments):
+    def _subscribe(self, subscribe: CFunction, function: object, *arguments: Any) -> Subscription:
         handle = create_handle(subscribe, self._checked_handle(), *arguments, function, None)
         return Subscription(self, handle, function)
 
-    def _call(self, prototype, start, convert, done):
-        """Starts an asynchronous C call, and blocks until it completes unless `done` is given."""
-        if not done and lib.ginnel_in_callback(self._checked_handle()):
-            raise GinnelError(Code.USAGE, "E_USAGE", "a blocking call inside a handler would deadlock",
-                              "pass a `done` callback, or make the call from another thread")
-        results, finished, key = [], threading.Event(), object()
+    def _blocking(self, work: Callable[[], T], cleanup: Handler[T] | None = None) -> T:
+        """Lets Ctrl-C interrupt `work`, unless the node is confined to this thread."""
+        return work() if self._external else run_interruptibly(work, cleanup)
 
-        def finish(*values):
-            try:
-                results.append(convert(*values))
-                if done:
-                    done(results[0])
-            finally:
-                retired_callbacks.append(self._pending_calls.pop(key, None))
-                finished.set()
-
-        function = c_callback(prototype, finish)
-        self._pending_calls[key] = function
+    def _wait(self, convert: Callable[[Any], T], start: CFunction, *arguments: Any) -> T:
+        future = create_handle(start, self._checked_handle(), *arguments)
         try:
-            start(function)
+            return convert(wait_in_slices(None, lambda ms: lib.ginnel_future_wait(future, ms))[0])
+        finally:
+            lib.ginnel_future_free(future)
+
+    def _start_call(self, prototype: Any, done: Handler[Any], convert: CFunction, start: CFunction,
+                    *arguments: Any) -> None:
+        reject_async(done)
+        key = object()
+
+        def finish(result: object) -> object:
+            try:
+                return done(result)
+            finally:
+                retired_callbacks.append(self._pending_calls.pop(key))
+
+        callback = self._pending_calls[key] = c_callback(prototype, finish, convert)
+        try:
+            check(start, self._checked_handle(), *arguments, callback, None)
         except GinnelError:
-            self._pending_calls.pop(key, None)
+            del self._pending_calls[key]
             raise
-        if done:
-            return None
-        while not finished.wait(0.0 if self._external else SLICE_SECONDS):
-            if self._external:
-                self.poll(0.01)
-        return results[0]
 
 
-def _create_node(function, *arguments):
+def _create_node(function: CFunction, *arguments: Any) -> int:
     return run_interruptibly(lambda: create_handle(function, *arguments), lib.ginnel_close)
 
 
-def token_from_env():
+def token_from_env() -> str:
     """Returns the value of `$GINNEL_TOKEN`, or an empty string."""
     return os.environ.get("GINNEL_TOKEN", "")
 
 
-def version():
+def version() -> str:
     """Returns the version of the loaded library, such as `"0.1.0"`."""
     return lib.ginnel_version().decode()
 
 
-def _options(token, name, dir, listen, timeout, external):
-    out = _native.Options()
-    out.size = c.sizeof(out)
-    out.token, out.name = c_string(token), c_string(name)
-    out.dir, out.listen = c_string(dir), c_string(listen)
-    out.timeout_ms = 0 if timeout is None else max(1, milliseconds(timeout))
-    out.loop = 1 if external else 0
-    return out
+def _warn_undelivered(count: int) -> None:
+    if count:
+        warnings.warn(f"the node was closed with {count} undelivered messages", RuntimeWarning, stacklevel=3)
 
 
-def _or_raise(result):
-    if isinstance(result, GinnelError):
-        raise result
+def _to_pair_array(pairs: Mapping[str, str] | None) -> Any:
+    return to_string_array(itertools.chain(*(pairs or {}).items()))
+
+
+def _peer_array(peers: str | Iterable[str]) -> tuple[Any, int]:
+    array = to_string_array([peers] if isinstance(peers, str) else peers)
+    return array, len(array) - 1
+
+
+def _call_arguments(channel: str, data: Data, timeout: float | None) -> tuple[bytes, bytes, int, int]:
+    raw = to_bytes(data)
+    return channel.encode(), raw, len(raw), milliseconds(timeout)
+
+
+def _succeeded(result: _native.Result) -> _native.Result:
+    if result.error:
+        raise GinnelError._from_c(result.error[0])
     return result
 
 
-def _to_string_array(strings):
-    """Converts strings to a NULL-terminated C array."""
-    items = [c_string(text) for text in strings] + [None]
-    return (c.c_char_p * len(items))(*items)
-
-
-def _from_string_array(array):
-    """Converts a NULL-terminated C array to a list of strings."""
-    items = itertools.takewhile(lambda text: text is not None, array)
-    return [text.decode("utf-8", "replace") for text in items]
-
-
-def _string_fields(entry, *names):
-    return [getattr(entry, name).decode("utf-8", "replace") for name in names]
-
-
-def _none_if_negative(number):
-    return number if number >= 0 else None
-
-
-def _peer(entry):
-    losses = Losses(entry.lost_not_sent, entry.lost_unknown, entry.lost_kcp_packets, entry.lost_ip_packets,
-                    entry.lost_frames)
-    return Peer(*_string_fields(entry, "id", "name", "address", "state", "path"),
-                _none_if_negative(entry.rtt_seconds), entry.rx_bytes, entry.tx_bytes,
-                *_string_fields(entry, "via", "endpoint", "reason"),
-                _none_if_negative(entry.loss), entry.mtu, entry.last_seen_ms / 1000 or None, losses)
-
-
-def _attempt(entry):
-    return Attempt(*_string_fields(entry, "local", "remote", "kind", "result", "reason", "fix"),
-                   entry.at_ms / 1000)
-
-
-def _hub(entry):
-    return Hub(*_string_fields(entry, "id", "name", "state", "endpoint"), _none_if_negative(entry.rtt_seconds))
-
-
-def _master(view):
-    return Master(*_string_fields(view[0], "id", "name"), view[0].fence, bool(view[0].here)) if view else None
-
-
-def _member(entry):
-    tags = _from_string_array(entry.tags)
-    return Member(*_string_fields(entry, "id", "name", "address", "state"), dict(zip(tags[::2], tags[1::2])),
-                  _from_string_array(entry.suspected_by))
+def _or_error(convert: CFunction) -> CFunction:
+    """Adapts `convert` to a C callback that receives either a value or an error."""
+    return lambda value, error: convert(value) if value else GinnelError._from_c(error[0])

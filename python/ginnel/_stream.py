@@ -1,21 +1,25 @@
 """Streams as Python file objects."""
+from __future__ import annotations
+
 import ctypes as c
 import io
+from collections.abc import Callable
+from typing import Any
 
 from . import _native
-from ._call import (Code, GinnelError, c_callback, check, get_string, retired_callbacks, to_bytes,
-                    wait_in_slices)
+from ._call import (CFunction, Code, GinnelError, c_callback, check, closed_error, get_string, retired_callbacks,
+                    to_bytes, wait_in_slices)
 from ._native import lib
 
 
 class _Handle:
     """Frees the C stream with its last reference, since close() may race with a call in another thread."""
 
-    def __init__(self, value):
+    def __init__(self, value: int) -> None:
         self._as_parameter_ = value
-        self.handlers = {}  # setter name -> C callback
+        self.handlers: dict[str, object] = {}  # setter name -> C callback
 
-    def __del__(self):
+    def __del__(self) -> None:
         if lib is not None:
             lib.ginnel_stream_free(self._as_parameter_)
             retired_callbacks.extend(self.handlers.values())
@@ -37,29 +41,29 @@ class Stream(io.RawIOBase):
     `timeout` is 0.
     """
 
-    def __init__(self, handle):
-        self._handle = _Handle(handle)
-        self.timeout = None
+    def __init__(self, handle: int) -> None:
+        self._handle: _Handle | None = _Handle(handle)
+        self.timeout: float | None = None
 
     @property
-    def peer(self):
+    def peer(self) -> str:
         """The Id of the remote node."""
         return get_string(lib.ginnel_stream_peer, self._checked_handle())
 
     @property
-    def channel(self):
+    def channel(self) -> str:
         """The channel on which the stream was opened."""
         return get_string(lib.ginnel_stream_channel, self._checked_handle())
 
-    def readable(self):
+    def readable(self) -> bool:
         """Always returns True."""
         return True
 
-    def writable(self):
+    def writable(self) -> bool:
         """Always returns True."""
         return True
 
-    def readinto(self, buffer):
+    def readinto(self, buffer: Any) -> int:
         """Waits for data, reads it into `buffer` and returns the byte count, or 0 at end of stream."""
         view = memoryview(buffer).cast("B")
         if not view:
@@ -69,14 +73,14 @@ class Stream(io.RawIOBase):
                                             len(view), timeout_ms, c.byref(count)))
         return count.value
 
-    def write(self, data):
+    def write(self, data: Any) -> int:
         """Writes `data` and returns the number of bytes accepted, which is all unless `timeout`
         expires.
         """
         raw, written, count = to_bytes(data), 0, c.c_size_t()
-        start = c.cast(raw, c.c_void_p).value
+        start = c.cast(c.c_char_p(raw), c.c_void_p).value or 0
 
-        def write_remaining(timeout_ms):
+        def write_remaining(timeout_ms: int) -> None:
             nonlocal written
             try:
                 check(lib.ginnel_stream_write, self._checked_handle(), start + written, len(raw) - written,
@@ -91,18 +95,18 @@ class Stream(io.RawIOBase):
                 raise
         return written
 
-    def finish(self):
+    def finish(self) -> None:
         """Half-closes the stream. Written data is still delivered, and reading remains possible."""
         check(lib.ginnel_stream_finish, self._checked_handle())
 
-    def reset(self):
+    def reset(self) -> None:
         """Aborts both directions. Data that the peer has not yet read is discarded."""
         handle, self._handle = self._handle, None
         if handle:
             lib.ginnel_stream_reset(handle)
         super().close()
 
-    def close(self, timeout=10.0):
+    def close(self, timeout: float | None = 10.0) -> None:
         """Half-closes the stream, then discards incoming data until the peer finishes too.
 
         `timeout` applies to each read. If this call fails, the peer may not have read all the data.
@@ -116,32 +120,33 @@ class Stream(io.RawIOBase):
         finally:
             self.reset()
 
-    def __exit__(self, exc_type, *_):
+    def __exit__(self, exc_type: object, *_: object) -> None:
         if exc_type is None:
             self.close()
         else:
             self.reset()  # the peer must not mistake truncated data for a complete stream
 
-    def __del__(self):
+    def __del__(self) -> None:
         """Overrides the inherited finalizer, which would block in close(). An unclosed stream is reset."""
 
-    def on_readable(self, handler):
+    def on_readable(self, handler: Callable[[], object]) -> None:
         """Calls `handler()` when the stream becomes readable, ends or fails.
 
         Use this for non-blocking I/O, with `timeout` set to 0. It replaces any previous handler.
         """
         self._set_handler(lib.ginnel_stream_on_readable, handler)
 
-    def on_writable(self, handler):
+    def on_writable(self, handler: Callable[[], object]) -> None:
         """Like `on_readable()`, but calls `handler()` when the stream becomes writable."""
         self._set_handler(lib.ginnel_stream_on_writable, handler)
 
-    def makefile(self, mode="r", encoding="utf-8"):
+    def makefile(self, mode: str = "r", encoding: str = "utf-8") -> Any:
         """Returns a buffered file object, like `socket.makefile()`. Closing it leaves the stream open.
 
         `mode` is `"r"`, `"w"` or `"rw"`; add `"b"` for binary I/O.
         """
         raw = _BorrowedStream(self)
+        file: Any
         if "r" in mode and "w" in mode:
             file = io.BufferedRWPair(raw, raw)
         else:
@@ -149,26 +154,26 @@ class Stream(io.RawIOBase):
         return file if "b" in mode else io.TextIOWrapper(file, encoding)
 
     @property
-    def unacknowledged(self):
+    def unacknowledged(self) -> int:
         """The number of written bytes that the remote node has not yet acknowledged."""
         return lib.ginnel_stream_unacknowledged(self._checked_handle())
 
-    def _checked_handle(self):
+    def _checked_handle(self) -> _Handle:
         if not self._handle:
-            raise GinnelError(Code.CLOSED, "E_CLOSED", "the stream was closed", "")
+            raise closed_error("stream")
         return self._handle
 
-    def _set_handler(self, setter, handler):
+    def _set_handler(self, setter: CFunction, handler: Callable[[], object]) -> None:
         handle, function = self._checked_handle(), c_callback(_native.ReadyFn, handler)
         setter(handle, function, None)
         retired_callbacks.append(handle.handlers.get(setter.__name__))
         handle.handlers[setter.__name__] = function
 
-    def _wait(self, attempt):
+    def _wait(self, attempt: Callable[[int], None]) -> None:
         """Calls attempt(milliseconds) until the result is not WOULD_BLOCK."""
-        blocked = None
+        blocked: GinnelError | None = None
 
-        def try_once(timeout_ms):
+        def try_once(timeout_ms: int) -> bool:
             nonlocal blocked
             try:
                 attempt(timeout_ms)
@@ -179,24 +184,24 @@ class Stream(io.RawIOBase):
                 blocked = error
                 return False
 
-        if not wait_in_slices(self.timeout, try_once):
+        if not wait_in_slices(self.timeout, try_once) and blocked:
             raise blocked
 
 
 class _BorrowedStream(io.RawIOBase):
     """A non-owning wrapper, so that closing a buffered file does not close the stream."""
 
-    def __init__(self, stream):
+    def __init__(self, stream: Stream) -> None:
         self._stream = stream
 
-    def readable(self):
+    def readable(self) -> bool:
         return True
 
-    def writable(self):
+    def writable(self) -> bool:
         return True
 
-    def readinto(self, buffer):
+    def readinto(self, buffer: Any) -> int:
         return self._stream.readinto(buffer)
 
-    def write(self, data):
+    def write(self, data: Any) -> int:
         return self._stream.write(data)

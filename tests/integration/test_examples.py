@@ -4,7 +4,6 @@ import json
 import os
 import queue
 import re
-import subprocess
 import sys
 import threading
 import time
@@ -13,8 +12,8 @@ import pytest
 
 from support import SOURCE_DIR
 from support.daemon import start_peer
+from support.program import Program
 
-HELLO_SECONDS = 40
 SUM_OF_SQUARES = sum(n * n for n in range(100))
 HELLOS = {"cc": ["examples/hello"], "c": ["examples/hello-c"], "polled": ["examples/hello-polled"],
           "py": [sys.executable, "hello.py"]}
@@ -35,51 +34,6 @@ class Examples:
         env.update(GINNEL_TOKEN=self.token, XDG_STATE_HOME=self.workdir, **environment,
                    PYTHONPATH=os.path.join(self.build, "python"))
         return Program([*program, *arguments], env)
-
-
-class Program:
-    def __init__(self, command, environment):
-        self.lines, self.errors = [], []
-        self.process = subprocess.Popen(command, env=environment, text=True, stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.readers = [threading.Thread(target=self._read, args=pair) for pair in
-                        ((self.process.stdout, self.lines), (self.process.stderr, self.errors))]
-        for reader in self.readers:
-            reader.start()
-
-    @staticmethod
-    def _read(stream, lines):
-        for line in stream:
-            lines.append(line.rstrip("\n"))
-        stream.close()
-
-    def send_line(self, line):
-        self.process.stdin.write(line + "\n")
-        self.process.stdin.flush()
-
-    def wait_for(self, line, seconds=30):
-        deadline = time.monotonic() + seconds
-        while line not in self.lines:
-            assert time.monotonic() < deadline, f"no '{line}' from {self.describe()}"
-            time.sleep(0.02)
-
-    def wait(self, seconds=HELLO_SECONDS):
-        """Closes stdin, waits for the program and returns its exit code."""
-        self.process.stdin.close()
-        try:
-            code = self.process.wait(seconds)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            code = self.process.wait()
-        for reader in self.readers:
-            reader.join()
-        return code
-
-    def assert_success(self):
-        assert self.wait() == 0, self.describe()
-
-    def describe(self):
-        return f"{self.process.args} ({self.process.returncode}): {self.lines} {self.errors}"
 
 
 @pytest.fixture(scope="module")
@@ -364,8 +318,10 @@ def test_attach_as_another_user(examples):
 
 def test_python_binds_exactly_the_c_api(examples):
     import ginnel._native as native
-    with open(os.path.join(examples.source, "..", "include", "ginnel", "ginnel_c.h"), encoding="utf-8") as file:
-        text = re.sub(r"/\*.*?\*/", "", file.read(), flags=re.DOTALL)
+    from ginnel import Code
+    text = "".join(path.read_text() for path in SOURCE_DIR.glob("include/ginnel/*_c.h"))
+    text = re.sub(r"/\*.*?\*/", "", text, flags=re.DOTALL)
+    assert {name: int(number) for name, number in re.findall(r"GINNEL_E_(\w+) = (\d+)", text)} == Code.__members__
     declared = set(re.findall(r"GINNEL_EXPORT [^;(]*?(ginnel_\w+)\(", text))
     assert declared == set(native.SIGNATURES), declared ^ set(native.SIGNATURES)
     assert f"GINNEL_VERSION_SIZE {native.VERSION_SIZE}\n" in text
@@ -513,6 +469,7 @@ def check_shared_data(ginnel, local, remote):
         assert remote.kv.get(color)[:4] == (color, b"blue", first, local.name), remote.kv.get(color)
         assert local.kv.get(color).text == "blue" and local.kv.keys("color/")[-1] == color, local.kv.keys()
         assert_raises_code(ginnel.Code.CONFLICT, lambda: local.kv.put(color, "red", expected_version="0"))
+        poll_until(local, lambda: changes and not changes[-1].deleted, "the watcher missed the value")
         second = local.kv.put(color, "red", expected_version=first)
         assert second != first and local.kv.delete(color, expected_version=second)
         poll_until(local, lambda: changes and changes[-1].deleted, f"the watcher missed the deletion: {changes}")

@@ -1,7 +1,8 @@
 """Checks that no blocking call of the Python module hangs in these situations:
 
  1. Ctrl-C interrupts the call with KeyboardInterrupt.
- 2. In a handler, the call raises Code.USAGE or returns at once. Closing the node is allowed.
+ 2. In a handler, a call that depends on other handlers raises Code.USAGE or returns at once, and any
+    other call ends with its own result. Closing the node is allowed.
  3. After os.fork(), the call raises Code.CLOSED in the child, and the parent's node keeps working.
 
 test_blocking_calls.py runs this in a separate process, because it raises SIGINT and forks.
@@ -69,6 +70,17 @@ def returns_or_raises(ginnel, name, call, code):
     return outcome in (code.name, "no error")
 
 
+def waits_for_results(ginnel, node):
+    node.wait_online(0.05)
+    codes = [failed.error.code for failed in node.send_acked("nobody", "x", "x", 0.05)]
+    for call in (lambda: node.request("nobody", "x", "x", 0.05), lambda: node.open_stream("nobody", "x", 0.05)):
+        try:
+            call()
+        except ginnel.GinnelError as error:
+            codes.append(error.code)
+    return len(codes) == 3 and set(codes) <= {ginnel.Code.UNKNOWN_PEER, ginnel.Code.TIMEOUT}
+
+
 def in_handler(node, work):
     """Runs `work` in a message handler and returns whether it succeeded."""
     done, results = threading.Event(), []
@@ -126,7 +138,9 @@ def main(workdir, token, hub, stuck, stuck_token):
             calls = {name: call for name, call in calls.items()
                      if node is alice or not name.startswith("Stream")}
             assert in_handler(node, lambda calls=calls: all(
-                [returns_or_raises(ginnel, name, call, ginnel.Code.USAGE) for name, call in calls.items()]))
+                [returns_or_raises(ginnel, name, call, ginnel.Code.USAGE) for name, call in calls.items()
+                 if name.startswith("Stream") or name.endswith(("run", "poll"))]))
+            assert in_handler(node, lambda node=node: waits_for_results(ginnel, node))
             assert in_child(lambda calls=calls: all(
                 [returns_or_raises(ginnel, name, call, ginnel.Code.CLOSED) for name, call in calls.items()]))
             assert in_handler(node, lambda: True)  # the parent's node still works

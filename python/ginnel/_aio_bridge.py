@@ -1,0 +1,229 @@
+"""Carries results and events from the library's threads to an asyncio event loop."""
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextlib
+import inspect
+import itertools
+import threading
+from collections.abc import Awaitable, Callable, Coroutine, Hashable
+from typing import Any, Generic
+
+from ._call import Code, GinnelError, Handler, T
+from ._message import Inbox, Message, Subscription
+from ._node import Node
+
+# Events that a Receiver holds, which covers a full key-value store twice. Further ones count as missed.
+EVENTS_MAX = 1 << 18
+
+
+def threadsafe(function: Callable[..., object]) -> Callable[..., None]:
+    """Returns a function that any thread can call to run `function` on the current event loop."""
+    loop = asyncio.get_running_loop()
+
+    def schedule(*arguments: object) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop has been closed
+            loop.call_soon_threadsafe(function, *arguments)
+
+    return schedule
+
+
+async def completion(start: Callable[[Handler[Any]], object], discard: Handler[Any] | None = None) -> Any:
+    """Calls start(done) and waits for done(result or exception). After cancellation, `discard` gets the result."""
+    future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+
+    def abandon(_: object) -> None:
+        if discard and not isinstance(future.result(), Exception):
+            discard(future.result())
+
+    # The C callback outlives the call, and must not keep a lock or stream alive through the future.
+    pending = [future]
+    start(threadsafe(lambda outcome: pending.pop().set_result(outcome)))
+    try:
+        result = await asyncio.shield(future)
+    except asyncio.CancelledError:
+        future.add_done_callback(abandon)
+        raise
+    if isinstance(result, Exception):
+        raise result
+    return result
+
+
+async def in_thread(work: Callable[[], T], discard: Handler[T] | None = None) -> T:
+    """Unlike with asyncio.to_thread(), long waits neither exhaust a pool nor keep the program from exiting."""
+
+    def run(done: Handler[Any]) -> None:
+        try:
+            done(work())
+        except Exception as error:
+            done(error)
+
+    return await completion(lambda done: threading.Thread(target=run, args=(done,), daemon=True).start(), discard)
+
+
+async def when_ready(ready: asyncio.Event, attempt: Callable[[], T]) -> T:
+    """Repeats `attempt` each time that `ready` is set, for as long as it fails with WOULD_BLOCK."""
+    while True:
+        try:
+            return attempt()
+        except GinnelError as error:
+            if error.code != Code.WOULD_BLOCK:
+                raise
+        ready.clear()
+        await ready.wait()
+
+
+async def resolve(result: T | Awaitable[T]) -> T:
+    """Lets a handler be either a plain function or a coroutine function."""
+    value: Any = result
+    return await value if inspect.isawaitable(value) else value
+
+
+def report(error: Exception) -> None:
+    asyncio.get_running_loop().call_exception_handler({"message": "a Ginnel handler failed", "exception": error})
+
+
+class Receiver(Generic[T]):
+    """A subscription that one task reads with `async for`.
+
+    Iteration ends when it is canceled, its `with` block ends or the node closes.
+    """
+
+    _subscription: Subscription
+
+    def __init__(self, registry: set[Receiver[Any]]) -> None:
+        self._registry = registry
+        self._changed = asyncio.Event()
+        self._canceled = False
+        self._dropped = 0
+        self._tasks: set[asyncio.Task[None]] = set()
+
+    @property
+    def missed(self) -> int:
+        """The number of events dropped because the application fell behind."""
+        return self._subscription.missed + self._dropped
+
+    def cancel(self) -> None:
+        """Unsubscribes, and cancels running handlers other than the calling one."""
+        self._canceled = True
+        self._subscription.cancel()
+        self._registry.discard(self)
+        self._changed.set()
+        for task in self._tasks - {asyncio.current_task()}:
+            task.cancel()
+
+    def __enter__(self) -> Receiver[T]:
+        return self
+
+    def __exit__(self, exc_type: object, *_: object) -> None:
+        self.cancel()
+
+    def __aiter__(self) -> Receiver[T]:
+        return self
+
+    async def __anext__(self) -> T:
+        raise NotImplementedError
+
+    async def _wait(self) -> None:
+        self._changed.clear()
+        await self._changed.wait()
+
+    def _spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.create_task(coroutine)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    def _serve(self, handle: Callable[[T], Coroutine[Any, Any, None]]) -> Receiver[T]:
+        """Handles each item in its own task."""
+
+        async def accept() -> None:
+            async for item in self:
+                self._spawn(handle(item))
+                del item  # an abandoned request or stream ends with its last reference
+
+        self._spawn(accept())
+        return self
+
+
+class EventReceiver(Receiver[T]):
+    """Queues the events of a subscription. An event replaces a queued one with the same `key`."""
+
+    def __init__(self, registry: set[Receiver[Any]], subscribe: Callable[[Handler[Any]], Subscription],
+                 key: Callable[[T], Hashable] | None = None, convert: Callable[[Any], T] = lambda event: event) -> None:
+        super().__init__(registry)
+        self._key, self._convert, self._numbers = key, convert, itertools.count()
+        self._events: collections.OrderedDict[Hashable, T] = collections.OrderedDict()
+        self._subscription = subscribe(threadsafe(self._add))
+        registry.add(self)
+
+    def _add(self, event: Any) -> None:
+        key = self._key(event) if self._key else next(self._numbers)
+        if self._canceled or len(self._events) >= EVENTS_MAX and key not in self._events:
+            self._dropped += 1
+        else:
+            self._events[key] = self._convert(event)
+            self._changed.set()
+
+    def cancel(self) -> None:
+        super().cancel()
+        if self._subscription._node._handle:  # what a closing node has reported stays readable
+            self._events.clear()
+
+    async def __anext__(self) -> T:
+        while not self._events:
+            if self._canceled:
+                raise StopAsyncIteration
+            await self._wait()
+        return self._events.popitem(last=False)[1]
+
+
+class MessageReceiver(Receiver[Message]):
+    """Leaves messages in the library until they are read, so that a slow task slows the senders."""
+
+    def __init__(self, registry: set[Receiver[Any]], node: Node, channel: str) -> None:
+        super().__init__(registry)
+        self._wake = threadsafe(self._changed.set)
+        self._subscription = self._inbox = Inbox(node, channel, self._on_ready)
+        registry.add(self)
+
+    def _on_ready(self) -> bool:
+        self._wake()
+        return False
+
+    def cancel(self) -> None:
+        super().cancel()
+        if not self._tasks:
+            self._inbox.failed = True
+            self._inbox.settle()
+
+    def __exit__(self, exc_type: object, *_: object) -> None:
+        if exc_type is None and not self._tasks:
+            self._inbox.settle()
+        self.cancel()
+
+    async def __anext__(self) -> Message:
+        while not self._canceled:
+            for message in self._inbox.messages:
+                return message
+            self._inbox.settle()
+            await asyncio.sleep(0)  # a busy channel must not starve other tasks
+            while not self._canceled and not self._inbox.advance():
+                await self._wait()
+        raise StopAsyncIteration
+
+    async def run(self, handler: Handler[Message]) -> None:
+        """Calls `handler` for one message at a time."""
+        try:
+            async for message in self:
+                try:
+                    if (result := handler(message)) is not None:
+                        await resolve(result)
+                except Exception as error:
+                    self._inbox.failed = True
+                    report(error)
+        except BaseException:
+            self._inbox.failed = True
+            raise
+        finally:
+            self._inbox.settle()

@@ -1,0 +1,396 @@
+"""The asyncio interface, `ginnel.aio`.
+
+    from ginnel import aio
+
+    async with await aio.Node.join(token, "alice") as node:
+        reply = await node.request("bob", "upper", "hello")
+        async for message in node.messages("chat"):
+            print(message.text)
+
+Methods behave like those of the blocking classes. Use an object only on the event loop that created it. The
+protocol runs on its own thread, so a busy loop does not cause timeouts or the loss of locks.
+
+Handlers may be plain or `async def` functions. Their exceptions go to the loop's exception handler. Waits
+without a `timeout` argument can be limited with `asyncio.timeout()`.
+"""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import weakref
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from typing import Any, Generic, ParamSpec
+
+from . import _node, _stream
+from ._aio_bridge import (EventReceiver, MessageReceiver, Receiver, completion, in_thread, report, resolve, threadsafe,
+                          when_ready)
+from ._call import Code, Data, GinnelError, Handler, reject_async, to_bytes
+from ._lock import Lock
+from ._message import Message, Request
+from ._shared import Value
+from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
+
+__all__ = ["Node", "Receiver", "Stream", "Kv", "Metadata"]
+
+_P = ParamSpec("_P")
+_CHUNK_BYTES = 1 << 16
+
+
+class _Factory(Generic[_P]):
+    """Makes a factory of the blocking Node awaitable, keeping its signature."""
+
+    def __init__(self, start: Callable[_P, _node.Node]) -> None:
+        self._start = start
+
+    async def __call__(self, *arguments: _P.args, **options: _P.kwargs) -> Node:
+        return Node(await in_thread(lambda: self._start(*arguments, **options), _node.Node.close))
+
+
+class Node:
+    """A network node for asyncio. Leaving an `async with` block closes it.
+
+    Create one with `await Node.create()`, `join()`, `open()` or `attach()`, which take the arguments of
+    `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
+    """
+
+    create = _Factory(_node.Node.create)
+    join = _Factory(_node.Node.join)
+    open = _Factory(_node.Node.open)
+    attach = _Factory(_node.Node.attach)
+
+    def __init__(self, node: _node.Node) -> None:
+        if node.fileno() >= 0:
+            raise ValueError("ginnel.aio does not support external=True")
+        self._node = node
+        self._receivers: set[Receiver[Any]] = set()
+        self._streams: weakref.WeakSet[Stream] = weakref.WeakSet()
+        self._writable = asyncio.Event()
+        node.on_writable(threadsafe(lambda *_: self._writable.set()))
+        self.id, self.name = node.id, node.name
+        self.kv, self.metadata = Kv(node, self._receivers), Metadata(node, self._receivers)
+
+    async def close(self, linger: float | None = None) -> int:
+        """Closes the node, cancels its handlers, and returns the number of undelivered messages."""
+        for receiver in list(self._receivers):
+            if isinstance(receiver, MessageReceiver):
+                receiver.cancel()  # this thread reads the inbox, so the closing one must not free it
+        try:
+            return await in_thread(lambda: self._node.close(linger))
+        finally:
+            self._writable.set()
+            for receiver in list(self._receivers):
+                receiver.cancel()
+            for stream in list(self._streams):
+                stream.reset()
+
+    async def __aenter__(self) -> Node:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        _node._warn_undelivered(await self.close())
+
+    async def send(self, peer: str, channel: str, data: Data) -> None:
+        """Queues a message, waiting while the send window is full."""
+        await when_ready(self._writable, lambda: self._node.send(peer, channel, data))
+
+    async def publish(self, channel: str, data: Data) -> None:
+        """Like `send()`, to all current subscribers."""
+        await when_ready(self._writable, lambda: self._node.publish(channel, data))
+
+    def send_datagram(self, peer: str, channel: str, data: Data) -> None:
+        """See `ginnel.Node.send_datagram()`."""
+        self._node.send_datagram(peer, channel, data)
+
+    async def send_acked(self, peers: str | Iterable[str], channel: str, data: Data,
+                         timeout: float | None = 10) -> list[Failed]:
+        """See `ginnel.Node.send_acked()`."""
+        return await completion(lambda done: self._node.start_send_acked(peers, channel, data, timeout, done=done))
+
+    async def request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
+                      wait_for_responder: bool = False) -> Message:
+        """See `ginnel.Node.request()`. A canceled request may still be handled."""
+        return await completion(lambda done: self._node.start_request(
+            peer, channel, data, timeout, wait_for_responder=wait_for_responder, done=done))
+
+    async def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Stream:
+        """See `ginnel.Node.open_stream()`."""
+        return self._adopt(await completion(
+            lambda done: self._node.start_open_stream(peer, channel, timeout, done=done), _stream.Stream.reset))
+
+    async def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
+        """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
+
+        With a timeout of 0, fails with `Code.WOULD_BLOCK` if the lock is held. If the wait is canceled, the
+        lock is released as soon as it is granted.
+        """
+        reject_async(on_lost)
+        lost = threadsafe(on_lost) if on_lost else None
+        return await completion(lambda done: self._node.start_lock(name, timeout, lost, done=done), Lock.release)
+
+    def messages(self, channel: str) -> Receiver[Message]:
+        """Subscribes to messages.
+
+        A message is acknowledged when the next one is requested, or when the receiver's `with` block ends
+        without an exception.
+        """
+        return MessageReceiver(self._receivers, self._node, channel)
+
+    def requests(self, channel: str) -> Receiver[Request]:
+        """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
+        subscribe: Any = self._node.on_request
+        return EventReceiver(self._receivers, lambda add: subscribe(channel, add))
+
+    def streams(self, channel: str) -> Receiver[Stream]:
+        """Accepts incoming streams."""
+        return EventReceiver(self._receivers, lambda add: self._node.on_stream(channel, add), convert=self._adopt)
+
+    def on_message(self, channel: str, handler: Handler[Message]) -> Receiver[Message]:
+        """Runs `handler` for one message at a time. A message is acknowledged once the handler has succeeded."""
+        receiver = MessageReceiver(self._receivers, self._node, channel)
+        receiver._spawn(receiver.run(handler))
+        return receiver
+
+    def on_request(self, channel: str,
+                   handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
+        """Runs `handler` in a new task for each request. It replies as in `ginnel.Node.on_request()`."""
+
+        async def respond(request: Request) -> None:
+            try:
+                reply: Any = await resolve(handler(request))
+                if reply is not None:
+                    await when_ready(self._writable, lambda: request.reply(reply))
+            except BaseException as error:
+                with contextlib.suppress(GinnelError):  # the handler may have replied already
+                    request.fail()
+                if not isinstance(error, Exception):
+                    raise
+                report(error)
+
+        return self.requests(channel)._serve(respond)
+
+    def on_stream(self, channel: str, handler: Callable[[Stream], Awaitable[object]]) -> Receiver[Stream]:
+        """Runs `handler` in a new task for each stream, and then closes the stream, or resets it on failure."""
+
+        async def serve(stream: Stream) -> None:
+            try:
+                async with stream:
+                    await handler(stream)
+            except Exception as error:
+                report(error)
+
+        return self.streams(channel)._serve(serve)
+
+    def undelivered(self) -> Receiver[Undelivered]:
+        """Reports messages that `send()` accepted but could not deliver."""
+        return EventReceiver(self._receivers, self._node.on_undelivered)
+
+    def watch_members(self) -> Receiver[Member]:
+        """Reports the latest state of each member that changes."""
+        return EventReceiver(self._receivers, self._node.on_member, lambda member: member.name)
+
+    def watch_paths(self) -> Receiver[Peer]:
+        """Reports the latest state of each peer whose path changes."""
+        return EventReceiver(self._receivers, self._node.on_path, lambda peer: peer.name)
+
+    def watch_master(self) -> Receiver[Master | None]:
+        """Reports the current Master, and then the latest one after each change."""
+        return EventReceiver(self._receivers, self._node.on_master, lambda _: "master")
+
+    async def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
+                     tags: Mapping[str, str] | None = None, network_key: bool = False) -> str:
+        """See `ginnel.Node.invite()`."""
+        return await in_thread(
+            lambda: self._node.invite(hub=hub, uses=uses, ttl=ttl, name=name, tags=tags, network_key=network_key))
+
+    async def revoke(self, peer: str) -> None:
+        """See `ginnel.Node.revoke()`."""
+        await in_thread(lambda: self._node.revoke(peer))
+
+    async def wait_online(self, timeout: float | None = None) -> bool:
+        """See `ginnel.Node.wait_online()`."""
+        return await in_thread(lambda: self._node.wait_online(timeout))
+
+    async def flush(self, timeout: float | None = None) -> None:
+        """See `ginnel.Node.flush()`."""
+        await in_thread(lambda: self._node.flush(timeout))
+
+    async def max_datagram(self, peer: str) -> int:
+        """See `ginnel.Node.max_datagram()`."""
+        return await in_thread(lambda: self._node.max_datagram(peer))
+
+    async def subscribers(self, channel: str) -> list[str]:
+        """See `ginnel.Node.subscribers()`."""
+        return await in_thread(lambda: self._node.subscribers(channel))
+
+    async def responders(self, channel: str) -> list[str]:
+        """See `ginnel.Node.responders()`."""
+        return await in_thread(lambda: self._node.responders(channel))
+
+    async def master(self) -> Master | None:
+        """See `ginnel.Node.master()`."""
+        return await in_thread(self._node.master)
+
+    async def peers(self) -> list[Peer]:
+        """See `ginnel.Node.peers()`."""
+        return await in_thread(self._node.peers)
+
+    async def hubs(self) -> list[Hub]:
+        """See `ginnel.Node.hubs()`."""
+        return await in_thread(self._node.hubs)
+
+    async def members(self) -> list[Member]:
+        """See `ginnel.Node.members()`."""
+        return await in_thread(self._node.members)
+
+    async def why(self, peer: str) -> list[Attempt]:
+        """See `ginnel.Node.why()`."""
+        return await in_thread(lambda: self._node.why(peer))
+
+    async def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> None:
+        """See `ginnel.Node.change_tags()`."""
+        await in_thread(lambda: self._node.change_tags(set, remove))
+
+    def _adopt(self, raw: _stream.Stream) -> Stream:
+        stream = Stream(raw)
+        self._streams.add(stream)
+        return stream
+
+
+class Stream:
+    """A byte stream for one reading and one writing task, with the attributes `peer` and `channel`.
+
+    `async for` yields lines. Leaving an `async with` block closes the stream, or resets it after an exception.
+    """
+
+    def __init__(self, raw: _stream.Stream) -> None:
+        self._raw, self._buffer = raw, bytearray()
+        self._readable, self._writable = asyncio.Event(), asyncio.Event()
+        self.peer, self.channel = raw.peer, raw.channel
+        raw.timeout = 0
+        raw.on_readable(threadsafe(self._readable.set))
+        raw.on_writable(threadsafe(self._writable.set))
+
+    async def read(self, size: int = -1) -> bytes:
+        """Returns up to `size` bytes, or by default all until the peer finishes. Returns `b""` at the end."""
+        while (size < 0 or size and not self._buffer) and await self._fill():
+            pass
+        return self._take(size if size >= 0 else len(self._buffer))
+
+    async def readexactly(self, size: int) -> bytes:
+        """Returns `size` bytes, or raises `asyncio.IncompleteReadError`."""
+        while len(self._buffer) < size:
+            if not await self._fill():
+                raise asyncio.IncompleteReadError(self._take(size), size)
+        return self._take(size)
+
+    async def readline(self, limit: int = 1 << 20) -> bytes:
+        """Returns the next line, including its newline. Fails with `Code.TOO_LARGE` after `limit` bytes."""
+        while (end := self._buffer.find(b"\n", 0, limit)) < 0:
+            if len(self._buffer) >= limit:
+                raise GinnelError(Code.TOO_LARGE, "E_TOO_LARGE", f"the line exceeds {limit} bytes", "")
+            if not await self._fill():
+                return self._take(limit)
+        return self._take(end + 1)
+
+    async def write(self, data: Data) -> None:
+        """Writes all of `data`, waiting while the send window is full."""
+        rest = memoryview(to_bytes(data))
+        while rest:
+            rest = rest[await when_ready(self._writable, lambda: self._raw.write(rest[:_CHUNK_BYTES])):]
+
+    def finish(self) -> None:
+        """See `ginnel.Stream.finish()`."""
+        self._raw.finish()
+
+    def reset(self) -> None:
+        """See `ginnel.Stream.reset()`."""
+        self._raw.reset()
+        self._readable.set()
+        self._writable.set()
+
+    async def close(self, timeout: float | None = 10) -> None:
+        """Finishes, and discards incoming data until the peer finishes too. Raises `TimeoutError` if it stalls."""
+        try:
+            if not self._raw.closed:
+                self.finish()
+                while await asyncio.wait_for(self.read(_CHUNK_BYTES), timeout):
+                    pass
+        finally:
+            self.reset()
+
+    async def __aenter__(self) -> Stream:
+        return self
+
+    async def __aexit__(self, exc_type: object, *_: object) -> None:
+        if exc_type is None:
+            await self.close()
+        else:
+            self.reset()
+
+    def __aiter__(self) -> Stream:
+        return self
+
+    async def __anext__(self) -> bytes:
+        if line := await self.readline():
+            return line
+        raise StopAsyncIteration
+
+    async def _fill(self) -> bool:
+        chunk = await when_ready(self._readable, lambda: self._raw.read(_CHUNK_BYTES))
+        self._buffer += chunk or b""
+        return bool(chunk)
+
+    def _take(self, size: int) -> bytes:
+        data = bytes(self._buffer[:size])
+        del self._buffer[:size]
+        return data
+
+
+class Kv:
+    """The replicated key-value store. See `ginnel.Kv`."""
+
+    def __init__(self, node: _node.Node, receivers: set[Receiver[Any]]) -> None:
+        self._kv, self._receivers = node.kv, receivers
+
+    async def wait_synced(self, timeout: float | None = None) -> None:
+        """See `ginnel.Kv.wait_synced()`."""
+        await in_thread(lambda: self._kv.wait_synced(timeout))
+
+    async def put(self, key: str, data: Data, expected_version: str = "") -> str:
+        """See `ginnel.Kv.put()`."""
+        return await in_thread(lambda: self._kv.put(key, data, expected_version))
+
+    async def delete(self, key: str, expected_version: str = "") -> str:
+        """See `ginnel.Kv.delete()`."""
+        return await in_thread(lambda: self._kv.delete(key, expected_version))
+
+    async def get(self, key: str) -> Value | None:
+        """See `ginnel.Kv.get()`."""
+        return await in_thread(lambda: self._kv.get(key))
+
+    async def keys(self, prefix: str = "") -> list[str]:
+        """See `ginnel.Kv.keys()`."""
+        return await in_thread(lambda: self._kv.keys(prefix))
+
+    def watch(self, prefix: str = "") -> Receiver[Value]:
+        """Reports the current values, and then the latest state of each key that changes."""
+        return EventReceiver(self._receivers, lambda add: self._kv.watch(prefix, add), lambda value: value.key)
+
+
+class Metadata:
+    """The network-wide value. See `ginnel.Metadata`."""
+
+    def __init__(self, node: _node.Node, receivers: set[Receiver[Any]]) -> None:
+        self._metadata, self._receivers = node.metadata, receivers
+
+    async def publish(self, data: Data, expected_version: str = "") -> str:
+        """See `ginnel.Metadata.publish()`."""
+        return await in_thread(lambda: self._metadata.publish(data, expected_version))
+
+    async def read(self) -> Value | None:
+        """See `ginnel.Metadata.read()`."""
+        return await in_thread(self._metadata.read)
+
+    def watch(self) -> Receiver[Value]:
+        """Reports the current value, and then the latest one after each change."""
+        return EventReceiver(self._receivers, self._metadata.watch, lambda value: value.key)

@@ -1,0 +1,335 @@
+"""Hubs, shared data, asyncio and Memberlist through the Python module, and thus through the C API."""
+import asyncio
+import contextlib
+import logging
+import os
+import queue
+import signal
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from support.daemon import Daemon, start_peer
+from support.polling import TIMEOUT, wait_for
+
+ANY_PORT = "127.0.0.1:0"
+
+
+@pytest.fixture(scope="module")
+def api(artifact):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(artifact("python"))
+        import ginnel.aio
+        yield ginnel
+
+
+@pytest.fixture(scope="module")
+def origin(api, module_workdir):
+    """An embedded hub."""
+    with api.Node.create("origin", f"{module_workdir}/origin", ANY_PORT, network="lab", control_socket=True) as node:
+        yield node
+
+
+@pytest.fixture(scope="module")
+def peer(api, origin, module_workdir):
+    with api.Node.join(origin.invite(), "peer", f"{module_workdir}/peer") as node:
+        assert node.wait_online(TIMEOUT)
+        yield node
+
+
+@pytest.fixture(scope="module")
+def run_async(api, origin, module_workdir):
+    """Runs test(node) with an asyncio node, and returns the exceptions that handlers raised."""
+    with asyncio.Runner() as runner:
+        node = runner.run(api.aio.Node.join(origin.invite(), "async", f"{module_workdir}/async"))
+
+        def run(test):
+            errors = []
+            runner.get_loop().set_exception_handler(lambda _, context: errors.append(type(context.get("exception"))))
+            runner.run(asyncio.wait_for(test(node), TIMEOUT))
+            return errors
+
+        yield run
+        assert runner.run(node.close()) == 0
+
+
+@contextlib.contextmanager
+def fails_with(name):
+    with pytest.raises(Exception) as caught:
+        yield
+    assert getattr(caught.value, "name", None) == name, repr(caught.value)
+
+
+def receive_buffers():
+    """Returns the sizes requested for this process's sockets. The kernel reports twice as much."""
+    sizes = set()
+    for fd in map(int, os.listdir("/proc/self/fd")):
+        with contextlib.suppress(OSError):
+            if os.readlink(f"/proc/self/fd/{fd}").startswith("socket:"):
+                with socket.socket(fileno=os.dup(fd)) as duplicate:
+                    sizes.add(duplicate.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) // 2)
+    return sizes
+
+
+def test_control_socket(ginnel, origin, peer, module_workdir):
+    cli = Daemon(ginnel, f"{module_workdir}/origin")
+    status = cli.status()
+    assert (status["network"], status["self"]["id"], status["self"]["role"]) == ("lab", origin.id, "hub")
+    assert "origin" in cli.run("status") and peer.id in cli.run("peers", "--json") and cli.run("hubs")
+    assert "embedded" in cli.call("invite").stderr
+    assert "E_NOT_RUNNING" in Daemon(ginnel, f"{module_workdir}/peer").call("status").stderr
+
+
+def test_second_hub_invites_and_revokes(api, hub, workdir):
+    log = []
+    with api.Node.attach(hub.dir) as first:
+        with fails_with("E_USAGE"):
+            api.Node.join(first.invite(hub=True), "second", f"{workdir}/second", hub=True)  # has no address
+        with api.Node.join(first.invite(hub=True), "second", f"{workdir}/second", ANY_PORT, hub=True) as second, \
+                api.Node.join(second.invite(tags={"team": "a"}), "leaf", f"{workdir}/leaf",
+                              log=lambda *line: log.append(line), receive_buffer_bytes=54_321) as leaf:
+            assert 54_321 in receive_buffers()
+            wait_for("both hubs", lambda: {h.name for h in leaf.hubs() if h.state == "online"} == {"hub-a", "second"})
+            assert [m.tags["team"] for m in leaf.members() if m.name == "leaf"] == ["a"]
+            with fails_with("E_NOT_A_HUB"):
+                leaf.invite()
+            with fails_with("E_UNKNOWN_PEER"):
+                first.revoke("nobody")
+            second.revoke("leaf")
+            wait_for("the revocation", lambda: any(level > logging.INFO and "E_REVOKED" in text for level, text in log))
+            assert log[0][0] == logging.INFO and leaf.id in log[0][1]
+    with fails_with("E_EXISTS"):
+        api.Node.create("leaf", f"{workdir}/leaf", ANY_PORT)
+
+
+def test_hub_keeps_its_identity_and_port(api, workdir):
+    with api.Node.create("solo", f"{workdir}/solo", ANY_PORT) as before:
+        identity, token = before.id, before.invite()
+    with api.Node.create("solo", f"{workdir}/solo", ANY_PORT) as after:
+        assert after.id == identity
+        api.Node.join(token, "late", f"{workdir}/late").close()
+
+
+def test_kv_across_a_daemon_restart(api, ginnel, origin, workdir, exit_stack):
+    for key in ("kept", "changed", "removed"):
+        origin.kv.put(f"cfg/{key}", "1")
+    daemon, seen = start_peer(ginnel, workdir, "daemon", origin.invite()), []
+    exit_stack.callback(daemon.stop, signal.SIGKILL)
+    client = exit_stack.enter_context(api.Node.attach(daemon.dir))
+    client.kv.wait_synced(TIMEOUT)
+    client.kv.watch("cfg/", lambda value: seen.append((value.key, None if value.deleted else value.text)))
+    wait_for("the current values", lambda: len(seen) == 3)
+    daemon.stop()
+    for read in (client.kv.keys, lambda: client.kv.get("cfg/kept"), client.metadata.read, client.kv.wait_synced):
+        with fails_with("E_NOT_RUNNING"):
+            read()
+    origin.kv.put("cfg/changed", "2")
+    origin.kv.delete("cfg/removed")
+    daemon.up()
+    wait_for("the resync", lambda: len(seen) >= 5)
+    assert seen[3:] == [("cfg/changed", "2"), ("cfg/removed", None)]
+
+
+def test_daemon_holds_writes_until_synced_and_checks_its_clock(api, hub, skew_library, workdir):
+    hub.run("kv", "put", "key", "configured")
+    daemon = Daemon(hub.program, f"{workdir}/late")
+    daemon.run("join", "--token-file", "-", "--name", "late", "--no-tun", input=hub.invite(1))
+    daemon.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": f"{workdir}/skew"}
+    hub.stop(signal.SIGSTOP)
+    daemon.up()
+    with api.Node.attach(daemon.dir) as client, ThreadPoolExecutor() as pool:
+        put = pool.submit(client.kv.put, "key", "default", "0")
+        with fails_with("E_TIMEOUT"):
+            client.kv.wait_synced(0.3)
+        hub.stop(signal.SIGCONT)
+        with fails_with("E_CONFLICT"):
+            put.result()
+    with open(f"{workdir}/skew", "w", encoding="ascii") as file:
+        file.write("3600")
+    daemon.run("status")  # the daemon notices the step at the end of this loop iteration
+    result = daemon.call("kv", "put", "key", "from the future")
+    assert result.returncode != 0 and "E_CLOCK" in result.stderr
+    assert daemon.run("kv", "get", "key") == "configured"
+
+
+def test_failed_and_unrunnable_handlers_are_not_acknowledged(origin, peer):
+    async def handler(_):
+        pass
+
+    for subscribe in (peer.on_message, peer.on_request, peer.on_stream, peer.kv.watch):
+        with pytest.raises(TypeError, match="ginnel.aio"):
+            subscribe("bad", handler)
+    for function in (lambda message: handler(message), lambda _: 1 / 0):
+        with peer.on_message("bad", function):
+            assert [failed.error.name for failed in origin.send_acked("peer", "bad", "", TIMEOUT)] == ["E_REPLY_FAILED"]
+    with fails_with("E_USAGE"):
+        peer.on_message("", print)
+
+
+def test_publish_flush_and_blocking_request_in_handler(origin, peer):
+    payloads, received = [bytes([n % 256]) * (n % 100) for n in range(3000)] + [bytes(100_000)], []
+    with peer.on_message("news", lambda message: received.append(message.data)), \
+            peer.on_request("outer", lambda request: peer.request("origin", "inner", request.data).data), \
+            origin.on_request("inner", lambda request: request.data * 2):
+        assert origin.request("@any", "outer", "ab", TIMEOUT, wait_for_responder=True).text == "abab"
+        wait_for("discovery", lambda: origin.subscribers("news") == origin.responders("outer") == [peer.id])
+        for payload in payloads:
+            origin.publish("news", payload, timeout=None)
+        origin.flush(TIMEOUT)
+        wait_for("all messages, in order", lambda: received == payloads)
+
+
+def test_backlog_does_not_starve_other_handlers(origin, peer):
+    finished, handled = threading.Event(), []
+    with peer.on_message("slow", lambda _: handled.append(finished.wait(0.1))), \
+            peer.on_request("progress", lambda _: str(len(handled))):
+        for _ in range(400):
+            origin.send("peer", "slow", "")
+        wait_for("the first messages", lambda: len(handled) > 3)
+        assert int(origin.request("peer", "progress", "", TIMEOUT).text) < 200
+        finished.set()
+
+
+def test_close_reports_undelivered_messages(api, workdir):
+    lost = []
+    with pytest.warns(RuntimeWarning, match="1 undelivered"), api.Node.create("solo", workdir, ANY_PORT, linger=0) as node:
+        node.on_undelivered(lost.append)
+        node.send("nobody", "chat", "lost")
+    assert [message.data for message in lost] == [b"lost"]
+
+
+def test_async_handlers(run_async, peer):
+    async def test(node):
+        started, release, both = asyncio.Event(), asyncio.Event(), asyncio.Barrier(2)
+
+        async def consume(message):
+            started.set()
+            await release.wait()
+            int(message.text)
+
+        async def respond(request):
+            await both.wait()  # requests are handled concurrently
+            return (await node.request("peer", "upper", request.data)).data if request.data else 7
+
+        with node.on_message("m", consume), node.on_request("r", respond), peer.on_request("upper", lambda r: r.data.upper()):
+            acked = asyncio.create_task(asyncio.to_thread(peer.send_acked, "async", "m", "1", TIMEOUT))
+            await started.wait()
+            good, bad = await asyncio.gather(*(node.request("async", "r", data) for data in ("a", "")), return_exceptions=True)
+            assert (good.text, bad.name) == ("A", "E_REPLY_FAILED")
+            assert not acked.done()
+            release.set()
+            assert await acked == []
+            assert [failed.error.name for failed in await node.send_acked("async", "m", "x")] == ["E_REPLY_FAILED"]
+
+    assert run_async(test) == [TypeError, ValueError]
+
+
+def test_async_iteration_applies_backpressure(run_async):
+    async def test(node):
+        async def produce():
+            for number in range(100):
+                await node.send("async", "bulk", bytes([number]) * 300_000)
+
+        with node.messages("bulk") as messages:
+            producer = asyncio.create_task(produce())
+            assert (await asyncio.wait([producer], timeout=0.5))[1] == {producer}
+            assert [(await anext(messages)).data[0] for _ in range(100)] == list(range(100))
+            await producer
+        assert [message async for message in messages] == []
+
+    assert run_async(test) == []
+
+
+def test_async_streams(run_async, peer):
+    payload, incoming = os.urandom(5 << 20), queue.Queue()  # exceeds the window
+
+    async def shout(stream):
+        async for line in stream:
+            await stream.write(line.upper())
+
+    def call():
+        with peer.open_stream("async", "shout") as stream:
+            stream.write("a\nb")
+            stream.finish()
+            return stream.read()
+
+    def verify():
+        with incoming.get(timeout=TIMEOUT) as stream:
+            stream.write(str(stream.read() == payload))
+
+    async def test(node):
+        with node.on_stream("shout", shout), peer.on_stream("verify", incoming.put):
+            assert await asyncio.to_thread(call) == b"A\nB"
+            verifier = asyncio.create_task(asyncio.to_thread(verify))
+            async with await node.open_stream("peer", "verify") as stream:
+                await stream.write(payload)
+                stream.finish()
+                assert (await stream.readexactly(1), await stream.read()) == (b"T", b"rue")
+            await verifier
+
+    assert run_async(test) == []
+
+
+def test_canceled_lock_wait_does_not_keep_the_lock(run_async, peer):
+    async def test(node):
+        with await asyncio.to_thread(peer.lock, "one", TIMEOUT) as first, pytest.raises(TimeoutError):
+            await asyncio.wait_for(node.lock("one"), 0.2)
+        with await node.lock("one") as second:
+            assert second.held and second.fence > first.fence
+
+    assert run_async(test) == []
+
+
+def test_memberlist(api):
+    events, log, key, next_key = set(), [], os.urandom(16), os.urandom(16)
+
+    class Hooks(api.Delegate):
+        def on_join(self, member):
+            events.add(member.meta)
+
+        def on_leave(self, member):
+            events.add(member.state)
+
+        def on_message(self, data):
+            events.add(data)
+
+        def accept_merge(self, members):
+            return all(member.name != "mallory" for member in members)
+
+        def local_state(self, join):
+            return "state"
+
+        def merge_remote_state(self, data, join):
+            events.add(data)
+
+    def start(name, **options):
+        return api.Memberlist(name, ANY_PORT, keys=[key], delegate=Hooks(), tuning={"probe_timeout": 0.9}, **options)
+
+    with start("a", log=lambda _, text: log.append(text), receive_buffer_bytes=43_210) as a, start("b", meta="meta") as b:
+        assert 43_210 in receive_buffers()
+        version = a.put("key", "value")
+        a.publish("blob")
+        assert b.join(a.local().address) == 1
+        b.wait_synced(TIMEOUT)
+        assert (b.keys(), b.value("key"), b.read()) == (["key"], b"value", b"blob")
+        assert b.delete("key", version) and b.value("key") is None
+        assert [member.name for member in b.members()] == ["a", "b"] and b.ping("a") > 0
+        for change, argument in ((api.Memberlist.add_key, next_key), (api.Memberlist.use_key, next_key)):
+            change(a, argument)
+            change(b, argument)
+        assert a.key_ring() == [next_key, key]
+        b.send_reliable("a", "reliable")
+        b.send_best_effort("a", "datagram")
+        b.send_to(a.local().address, "addressed")
+        b.broadcast("broadcast")
+        b.leave(TIMEOUT)
+        wait_for("the hooks", lambda: events >= {b"meta", b"state", b"reliable", b"datagram", b"addressed", b"broadcast", "left"})
+        assert f"b ({b.local().address}) joined" in log
+    with fails_with("E_CLOSED"):
+        a.put("key", "value")
+    with start("c") as c, start("mallory") as mallory, fails_with("E_DENIED"):
+        c.join(mallory.local().address)
+    with fails_with("E_USAGE"):
+        api.Memberlist("d", ANY_PORT, tuning={"no_such_setting": 1})
