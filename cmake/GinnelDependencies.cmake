@@ -73,6 +73,8 @@ endif()
 if(GINNEL_BUILD_BENCHMARKS)
   set(ginnel_hint ", or set -DGINNEL_BUILD_BENCHMARKS=OFF")
   ginnel_find_package(benchmark::benchmark libbenchmark-dev benchmark 1.7)
+  ginnel_find_pkg_config(GINNEL_NATS libnats libnats-dev)
+  ginnel_find_pkg_config(GINNEL_ZMQ libzmq libzmq3-dev)
 endif()
 
 if(ginnel_missing)

@@ -1,0 +1,308 @@
+// One side of the messaging benchmark. run.py starts it and describes its protocol.
+//
+// usage: messaging_bench SYSTEM TARGET server INDEX | messaging_bench SYSTEM TARGET client SERVERS
+#include <ginnel/ginnel.h>
+#include <nats/nats.h>
+#include <zmq.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstdlib>
+#include <iostream>
+#include <thread>
+
+namespace {
+
+using namespace std::chrono_literals;
+using Clock = std::chrono::steady_clock;
+using Seconds = std::chrono::duration<double>;
+
+constexpr std::chrono::milliseconds kTimeout = 30s;
+constexpr auto kSlowHandlerTime = 2us;
+constexpr std::size_t kSmallBytes = 64;
+
+void require(bool ok, const char* operation) {
+  if (!ok) throw std::runtime_error(std::string(operation) + " failed");
+}
+
+// A server answers every request with the number of messages that it has received.
+class Counter {
+ public:
+  void add() { count_.fetch_add(1, std::memory_order_relaxed); }
+  std::string reply() const {
+    std::string out = std::to_string(count_.load());
+    out.resize(kSmallBytes, ' ');
+    return out;
+  }
+
+ private:
+  std::atomic<std::uint64_t> count_ = 0;
+};
+
+// Resources are released by process exit.
+class System {
+ public:
+  virtual ~System() = default;
+  virtual void serve(std::size_t index) = 0;  // never returns
+  virtual void connect(std::size_t servers) = 0;
+  virtual void send(std::string_view data) = 0;  // to server 0
+  virtual void publish(std::string_view data) = 0;
+  virtual void send_to_slow_handler(std::string_view) { require(false, "slow handler"); }
+  virtual std::string request(std::size_t server, std::string_view data) = 0;
+
+ protected:
+  Counter counter_;
+};
+
+class Ginnel final : public System {
+ public:
+  Ginnel(const std::string& mode, const std::string& dir)
+      : mode_(mode), first_server_(mode + "-0"), node_(open(mode, dir).value()) {}
+
+  void serve(std::size_t) override {
+    const auto fast = node_.on_message(mode_, [this](const ginnel::Message&) { counter_.add(); });
+    const auto slow = node_.on_message("slow", [this](const ginnel::Message&) {
+      for (const auto end = Clock::now() + kSlowHandlerTime; Clock::now() < end;) {
+      }
+      counter_.add();
+    });
+    const auto count = node_.on_request(
+        "count", [this](const ginnel::Request& r) { r.reply(counter_.reply()).value(); });
+    std::cout << "ready" << std::endl;
+    node_.run();
+  }
+  void connect(std::size_t servers) override {
+    const auto deadline = Clock::now() + kTimeout;
+    for (std::size_t i = 0; i < servers; ++i) {
+      do {
+        require(Clock::now() < deadline, "finding a direct path");
+        request(i, "");
+        std::this_thread::sleep_for(10ms);
+      } while (!node_.path(name(i)).value().via.empty() ||
+               node_.subscribers(mode_).value().size() < servers);
+    }
+  }
+  void send(std::string_view data) override {
+    node_.send(first_server_, mode_, data, kTimeout).value();
+  }
+  void publish(std::string_view data) override { node_.publish(mode_, data, kTimeout).value(); }
+  void send_to_slow_handler(std::string_view data) override {
+    node_.send(first_server_, "slow", data, kTimeout).value();
+  }
+  std::string request(std::size_t server, std::string_view data) override {
+    return node_.request(name(server), "count", data, kTimeout).get().value().text();
+  }
+
+ private:
+  static ginnel::Result<ginnel::Node, ginnel::Error> open(const std::string& mode,
+                                                          const std::string& dir) {
+    return mode == "attached" ? ginnel::Node::attach(dir) : ginnel::Node::open({.dir = dir});
+  }
+  std::string name(std::size_t server) const { return mode_ + "-" + std::to_string(server); }
+
+  std::string mode_;
+  std::string first_server_;
+  ginnel::Node node_;
+};
+
+// Fan-out uses one PUSH socket per server, which, unlike PUB, never drops messages.
+class ZeroMq final : public System {
+ public:
+  explicit ZeroMq(std::string host) : host_(std::move(host)) {}
+
+  void serve(std::size_t index) override {
+    void* const pull = open(ZMQ_PULL, 2 * index);
+    void* const rep = open(ZMQ_REP, 2 * index + 1);
+    const std::jthread responder([&] {
+      for (;;) {
+        read(rep);
+        write(rep, counter_.reply());
+      }
+    });
+    std::cout << "ready" << std::endl;
+    zmq_msg_t message;
+    zmq_msg_init(&message);
+    while (zmq_msg_recv(&message, pull, 0) >= 0) counter_.add();
+  }
+  void connect(std::size_t servers) override {
+    for (std::size_t i = 0; i < servers; ++i) {
+      push_.push_back(open(ZMQ_PUSH, 2 * i));
+      req_.push_back(open(ZMQ_REQ, 2 * i + 1));
+    }
+  }
+  void send(std::string_view data) override { write(push_[0], data); }
+  void publish(std::string_view data) override {
+    for (void* socket : push_) write(socket, data);
+  }
+  std::string request(std::size_t server, std::string_view data) override {
+    write(req_[server], data);
+    return read(req_[server]);
+  }
+
+ private:
+  static constexpr std::size_t kFirstPort = 5600;
+
+  void* open(int type, std::size_t port_offset) {
+    void* const socket = zmq_socket(context_, type);
+    const auto set = [&](int option, const auto& value) {
+      require(zmq_setsockopt(socket, option, &value, sizeof value) == 0, "CURVE setup");
+    };
+    const char secret[] = "benchmarkbenchmarkbenchmarkbenchmark0000";
+    char public_key[sizeof secret];
+    require(zmq_curve_public(public_key, secret) == 0, "CURVE setup");
+    set(ZMQ_CURVE_SECRETKEY, secret);
+    const std::string address = "tcp://" + host_ + ":" + std::to_string(kFirstPort + port_offset);
+    if (type == ZMQ_PULL || type == ZMQ_REP) {
+      set(ZMQ_CURVE_SERVER, 1);
+      require(zmq_bind(socket, address.c_str()) == 0, "bind");
+    } else {
+      set(ZMQ_CURVE_PUBLICKEY, public_key);
+      set(ZMQ_CURVE_SERVERKEY, public_key);
+      require(zmq_connect(socket, address.c_str()) == 0, "connect");
+    }
+    return socket;
+  }
+  static void write(void* socket, std::string_view data) {
+    require(zmq_send(socket, data.data(), data.size(), 0) >= 0, "send");
+  }
+  static std::string read(void* socket) {
+    std::string out(kSmallBytes, ' ');
+    require(zmq_recv(socket, out.data(), out.size(), 0) >= 0, "receive");
+    return out;
+  }
+
+  std::string host_;
+  void* context_ = zmq_ctx_new();
+  std::vector<void*> push_;
+  std::vector<void*> req_;
+};
+
+// The client library favors either throughput or latency, so each gets its own connection.
+class Nats final : public System {
+ public:
+  explicit Nats(const std::string& host)
+      : buffered_(open(host, false)), immediate_(open(host, true)) {}
+
+  void serve(std::size_t index) override {
+    if (index == 0) subscribe(buffered_, "one");
+    subscribe(buffered_, "all");
+    subscribe(immediate_, "count." + std::to_string(index));
+    std::cout << "ready" << std::endl;
+    for (;;) std::this_thread::sleep_for(1h);
+  }
+  void connect(std::size_t) override {}
+  void send(std::string_view data) override { write(buffered_, "one", data); }
+  void publish(std::string_view data) override { write(buffered_, "all", data); }
+  std::string request(std::size_t server, std::string_view data) override {
+    const std::string subject = "count." + std::to_string(server);
+    natsMsg* reply = nullptr;
+    check(natsConnection_Request(&reply, immediate_, subject.c_str(), data.data(),
+                                 static_cast<int>(data.size()), kTimeout.count()));
+    std::string out(natsMsg_GetData(reply), kSmallBytes);
+    natsMsg_Destroy(reply);
+    return out;
+  }
+
+ private:
+  static void check(natsStatus status) {
+    if (status != NATS_OK) throw std::runtime_error(natsStatus_GetText(status));
+  }
+  static natsConnection* open(const std::string& host, bool send_asap) {
+    natsOptions* options = nullptr;
+    natsConnection* out = nullptr;
+    check(natsOptions_Create(&options));
+    check(natsOptions_SetURL(options, ("nats://" + host).c_str()));
+    check(natsOptions_SetSendAsap(options, send_asap));
+    check(natsOptions_SetRetryOnFailedConnect(options, true, nullptr, nullptr));
+    check(natsConnection_Connect(&out, options));
+    return out;
+  }
+  static void write(natsConnection* connection, const char* subject, std::string_view data) {
+    check(natsConnection_Publish(connection, subject, data.data(), static_cast<int>(data.size())));
+  }
+  static void handle(natsConnection* connection, natsSubscription*, natsMsg* message,
+                     void* counter) {
+    if (const char* inbox = natsMsg_GetReply(message)) {
+      write(connection, inbox, static_cast<Counter*>(counter)->reply());
+    } else {
+      static_cast<Counter*>(counter)->add();
+    }
+    natsMsg_Destroy(message);
+  }
+  void subscribe(natsConnection* connection, const std::string& subject) {
+    natsSubscription* subscription = nullptr;
+    check(natsConnection_Subscribe(&subscription, connection, subject.c_str(), handle, &counter_));
+    check(natsSubscription_SetPendingLimits(subscription, -1, -1));
+    check(natsConnection_Flush(connection));
+  }
+
+  natsConnection* buffered_;
+  natsConnection* immediate_;
+};
+
+class Client {
+ public:
+  Client(System& system, std::size_t servers) : system_(system), sent_(servers) {
+    system.connect(servers);
+    wait_for_delivery();
+  }
+
+  double run(const std::string& command, const std::string& data, double limit) {
+    if (command == "request") return median_rtt(data, Seconds(limit)).count();
+    const bool is_slow = command == "slow";
+    const bool to_all = command == "publish";
+    const auto send = is_slow  ? &System::send_to_slow_handler
+                      : to_all ? &System::publish
+                               : &System::send;
+    const auto start = Clock::now();
+    std::uint64_t count = 0;
+    while ((is_slow ? static_cast<double>(count) : Seconds(Clock::now() - start).count()) < limit) {
+      for (int i = 0; i < 100; ++i, ++count) (system_.*send)(data);
+    }
+    const std::size_t receivers = to_all ? sent_.size() : 1;
+    for (std::size_t i = 0; i < receivers; ++i) sent_[i] += count;
+    wait_for_delivery();
+    return static_cast<double>(count * receivers) / Seconds(Clock::now() - start).count();
+  }
+
+ private:
+  void wait_for_delivery() {
+    for (std::size_t i = 0; i < sent_.size(); ++i) {
+      while (std::stoull(system_.request(i, "?")) != sent_[i]) std::this_thread::sleep_for(1ms);
+    }
+  }
+  Seconds median_rtt(const std::string& data, Seconds duration) {
+    std::vector<Seconds> samples;
+    const auto start = Clock::now();
+    for (auto before = start; before - start < duration; before = Clock::now()) {
+      system_.request(0, data);
+      samples.emplace_back(Clock::now() - before);
+    }
+    std::ranges::sort(samples);
+    return samples.at(samples.size() / 2);
+  }
+
+  System& system_;
+  std::vector<std::uint64_t> sent_;  // by server
+};
+
+std::unique_ptr<System> make_system(const std::string& name, const std::string& target) {
+  if (name == "zeromq") return std::make_unique<ZeroMq>(target);
+  if (name == "nats") return std::make_unique<Nats>(target);
+  return std::make_unique<Ginnel>(name, target);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  require(argc == 5, "parsing the arguments");
+  const auto system = make_system(argv[1], argv[2]);
+  const std::size_t number = std::stoul(argv[4]);
+  if (std::string_view(argv[3]) == "server") system->serve(number);
+  Client client(*system, number);
+  std::cout << "ready" << std::endl;
+  std::string command;
+  std::size_t bytes = 0;
+  for (double limit = 0; std::cin >> command >> bytes >> limit;)
+    std::cout << client.run(command, std::string(bytes, 'x'), limit) << std::endl;
+}
