@@ -29,6 +29,7 @@ nav:
       - guides/moving.md
       - guides/messages.md
       - guides/library.md
+      - guides/job-queue.md
       - guides/gossip.md
       - guides/serf.md
   - Reference:

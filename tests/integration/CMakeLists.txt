@@ -31,7 +31,7 @@ if(GINNEL_SANITIZE)
   list(REMOVE_ITEM modules hub_diagnosis network_key unset_clock)
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
-  list(REMOVE_ITEM modules blocking_calls examples readme)
+  list(REMOVE_ITEM modules blocking_calls examples job_queue python readme)
 endif()
 
 # These assert on response times, so nothing else runs at the same time.

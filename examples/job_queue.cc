@@ -1,0 +1,79 @@
+// A job queue with discovery, a leader and live configuration. See docs/guides/job-queue.md.
+//
+// usage: job_queue hub ADDR:PORT   print a token, then submit each line of stdin as a job;
+//                                  a line that starts with "=" sets the greeting
+//        job_queue worker NAME     process jobs; needs GINNEL_TOKEN the first time
+#include <ginnel/ginnel.h>
+
+#include <iostream>
+#include <thread>
+
+using namespace std::chrono_literals;
+using ginnel::Node;
+
+namespace {
+
+void run_hub(const std::string& address) {
+  auto hub = Node::create({.name = "hub", .listen = address, .control_socket = true}).value();
+  const auto results = hub.on_message(
+      "results", [](const ginnel::Message& result) { std::cout << result.text() << std::endl; });
+  std::cout << hub.invite({.uses = 10}).value() << std::endl;
+  for (std::string line; std::getline(std::cin, line);) {
+    if (line.starts_with('=')) {
+      hub.kv().put("config/greeting", line.substr(1)).value();
+    } else {
+      hub.kv().put("jobs/" + line, line).value();
+    }
+  }
+}
+
+void dispatch(Node& node, const std::string& key) {
+  const auto job = node.kv().get(key).value();
+  if (!job) return;
+  const auto result = node.request(ginnel::kAnyResponder, "jobs", job->data, 5s).get();
+  if (result && node.send_acked({"hub"}, "results", result->data(), 5s).get().empty())
+    (void)node.kv().erase(key, job->version);
+}
+
+void lead(Node& node) {
+  const auto lock = node.lock("scheduler", 1min).get();
+  if (!lock) return;
+  std::cout << "leading\n" << std::flush;
+  while (lock->is_held()) {
+    const auto keys = node.kv().keys("jobs/").value();
+    for (const std::string& key : keys) {
+      if (lock->is_held()) dispatch(node, key);
+    }
+    std::this_thread::sleep_for(100ms);
+  }
+}
+
+void run_worker(const std::string& name) {
+  auto node = Node::join({.token = ginnel::token_from_env(), .name = name}).value();
+  node.kv().wait_synced(1min).value();
+  std::string greeting = "hello";  // handlers run one at a time, so this needs no mutex
+  const auto config = node.kv().watch("config/greeting", [&](const ginnel::SharedValue& value) {
+    greeting = value.deleted ? "hello" : value.text();
+    std::cout << "greeting: " + greeting + "\n" << std::flush;
+  });
+  const auto jobs = node.on_request("jobs", [&](const ginnel::Request& job) {
+    job.reply(greeting + ", " + job.text() + " (from " + name + ")").value();
+  });
+  for (;; std::this_thread::sleep_for(1s)) lead(node);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  const std::string role = argc == 3 ? argv[1] : "";
+  if (role != "hub" && role != "worker") {
+    std::cerr << "usage: job_queue hub ADDR:PORT | job_queue worker NAME\n";
+    return 2;
+  }
+  try {
+    role == "hub" ? run_hub(argv[2]) : run_worker(argv[2]);
+  } catch (const ginnel::BadResult& error) {
+    std::cerr << "job_queue: " << error.what() << "\n";
+    return 1;
+  }
+}
