@@ -98,8 +98,8 @@ struct Options {
   /// Serves `ginnel --dir DIR status`, `peers` and `hubs` on a read-only socket in `dir`. This
   /// starts a thread, even with Loop::kExternal.
   bool control_socket = false;
-  /// Receives the log on the handler thread. Without it, only exceptions from handlers and lost
-  /// messages are reported, on standard error.
+  /// Receives the log on the handler thread. Without it, or once the node is closed, only
+  /// exceptions from handlers and lost messages are reported, on standard error.
   LogHandler log = {};
   /// The UDP receive queue (SO_RCVBUF). 0 selects 8 MiB. Without CAP_NET_ADMIN, the kernel caps it
   /// at net.core.rmem_max.

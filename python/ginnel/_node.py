@@ -147,6 +147,9 @@ class Node:
         return 0
 
     def _shut_down(self, handle: int | None, linger: float | None) -> int:
+        for subscription in list(self._subscriptions):
+            if isinstance(subscription, MessageSubscription):
+                subscription.cancel()  # waits for a running handler, so that its message is acknowledged
         undelivered = c.c_size_t()
         # This fails only if another thread has closed the node.
         lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger), undelivered, None)

@@ -9,7 +9,7 @@ class PendingResult {
  public:
   template <class T>
   PendingResult(ginnel_node* node, Future<T> future)
-      : node_(node), freed_(node->freed), future_(std::move(future)) {}
+      : node_(node), closed_(node->closed), future_(std::move(future)) {}
 
   const ginnel_result* wait(std::chrono::nanoseconds timeout) {
     const auto complete = [&](auto& future) {
@@ -24,11 +24,11 @@ class PendingResult {
  private:
   // Returns true if get() should be called.
   bool wait_ready(const auto& future, std::chrono::nanoseconds timeout) {
-    if (*freed_) return true;
+    if (*closed_) return true;
     if (!node_->external) return future.wait_for(timeout) == std::future_status::ready;
     if (node_->node.in_handler()) return true;  // only get() can drive the loop here
     const auto deadline = std::chrono::steady_clock::now() + timeout;
-    while (!future.is_ready() && !*freed_) {
+    while (!future.is_ready() && !*closed_) {
       poll_once(node_->node, deadline);
       if (std::chrono::steady_clock::now() >= deadline) return future.is_ready();
     }
@@ -42,7 +42,7 @@ class PendingResult {
   }
   void store(Result<Stream, Error> stream) {
     if (!stream) return store(stream.error());
-    if (*freed_) return store(Error{Errc::kClosed, "the node was closed", ""});
+    if (*closed_) return store(Error{Errc::kClosed, "the node was closed", ""});
     result_.stream = make_stream(*std::move(stream), node_);
   }
   void store(std::vector<Failed> failures) {
@@ -53,7 +53,7 @@ class PendingResult {
   }
 
   ginnel_node* node_;
-  std::shared_ptr<std::atomic<bool>> freed_;  // a callback may free the node during a wait
+  std::shared_ptr<std::atomic<bool>> closed_;  // a callback may free the node during a wait
   std::variant<Future<Result<Message, Error>>, Future<Result<Stream, Error>>,
                Future<std::vector<Failed>>>
       future_;

@@ -12,8 +12,8 @@
 struct ginnel_node {
   ginnel::Node node;
   bool external = false;  // GINNEL_LOOP_EXTERNAL
-  // Set by ginnel_close(), for handles that outlive the node.
-  std::shared_ptr<std::atomic<bool>> freed = std::make_shared<std::atomic<bool>>(false);
+  // Set once closing starts, for handles that outlive the node.
+  std::shared_ptr<std::atomic<bool>> closed = std::make_shared<std::atomic<bool>>(false);
 };
 struct ginnel_subscription {
   ginnel::Subscription subscription;

@@ -53,7 +53,7 @@ class InboxBatch : public ginnel_batch {
 class BatchQueue : public std::enable_shared_from_this<BatchQueue> {
  public:
   BatchQueue(ginnel_node& node, ginnel_inbox_fn ready, void* user)
-      : node_(node.node), node_freed_(node.freed), ready_(ready), user_(user) {}
+      : node_(node.node), node_closed_(node.closed), ready_(ready), user_(user) {}
 
   // Handler thread only.
   void add(const Message& message) {
@@ -81,17 +81,17 @@ class BatchQueue : public std::enable_shared_from_this<BatchQueue> {
  private:
   // The task runs after the messages that have already arrived, so batching adds no waiting.
   void schedule() {
-    if (std::exchange(scheduled_, true) || *node_freed_) return;
+    if (std::exchange(scheduled_, true) || *node_closed_) return;
     node_.post([self = shared_from_this()] { self->notify(); });
   }
   void notify() {
     scheduled_ = false;
     const std::lock_guard lock(callback_mutex_);
-    if (ready_ && !*node_freed_ && ready_(user_) != 0) schedule();
+    if (ready_ && !*node_closed_ && ready_(user_) != 0) schedule();
   }
 
   Node& node_;
-  const std::shared_ptr<std::atomic<bool>> node_freed_;
+  const std::shared_ptr<std::atomic<bool>> node_closed_;
   bool scheduled_ = false;               // handler thread only
   std::recursive_mutex callback_mutex_;  // guards ready_
   ginnel_inbox_fn ready_;

@@ -139,6 +139,7 @@ ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error) 
 
 int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
                     ginnel_error* error) {
+  if (node && !node->node.in_handler()) *node->closed = true;
   return call(
       node, error, [&] { return node->node.close(to_timeout(linger_ms)); },
       [&](const ginnel::CloseReport& report) {
@@ -147,7 +148,7 @@ int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
 }
 
 void ginnel_close(ginnel_node* node) {
-  if (node) *node->freed = true;
+  if (node) *node->closed = true;
   delete node;
 }
 

@@ -1,5 +1,7 @@
 #include "api/embedded/node_log.h"
 
+#include <cstdio>
+
 #include "base/printable.h"
 
 namespace ginnel::api {
@@ -29,6 +31,11 @@ void NodeLog::write(LogLevel level, const std::string& text) {
 
 void NodeLog::deliver(LogLevel level, const std::string& text) {
   const std::size_t dropped = --queued_ == 0 ? dropped_.exchange(0) : 0;
+  if (executor_.is_muted()) {
+    // The node is closed, so whatever the handler refers to may be gone.
+    if (level != LogLevel::kInfo) std::fprintf(stderr, "ginnel: %s\n", text.c_str());
+    return;
+  }
   try {
     handler_(level, text);
     if (dropped > 0) handler_(LogLevel::kWarning, std::to_string(dropped) + " log lines dropped");
