@@ -36,8 +36,10 @@ bool MessageApi::handle_request(const local_api::Request& request, const json& b
   message.data = *std::move(data);
   if (body.value("ack", false)) {
     send_acked(body, message, responder);
-  } else {
+  } else if (body.value("wait", true)) {
     send(body, std::move(message), responder);
+  } else {
+    send_now(body, message, responder);
   }
   return true;
 }
@@ -77,6 +79,21 @@ void MessageApi::handle_ack_result(const node::AckCompleted& result) {
   if (--call.outstanding > 0) return;
   call.responder.ok(dump({{"v", 1}, {"failed", std::move(call.failed)}}));
   acked_.erase(it);
+}
+
+// The caller must retry if the send window is full. A message to a peer that never resolves
+// produces an `undelivered` event.
+void MessageApi::send_now(const json& body, const Message& message, const Responder& responder) {
+  const bool datagram = body.value("datagram", false);
+  node::Node& node = daemon_.node();
+  json failed = json::array();
+  for (const std::string& peer : message.peers) {
+    const auto sent =
+        datagram ? node.messages().send_datagram(io::now(), peer, message.channel, message.data)
+                 : node.messages().send(io::now(), peer, message.channel, message.data);
+    if (!sent) failed.push_back(local_api::failed_json(peer, sent.error()));
+  }
+  responder.ok(dump({{"v", 1}, {"failed", std::move(failed)}}));
 }
 
 void MessageApi::send(const json& body, Message message, const Responder& responder) {

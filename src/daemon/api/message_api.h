@@ -1,8 +1,9 @@
-// Handles `POST /v1/msg`, which has two modes:
+// Handles `POST /v1/msg`, which has three modes:
 //
 //   default       responds once the node accepts the message, waiting for buffer space or for
 //                 an unknown peer to appear
 //   `ack`         responds once the receiving applications have consumed it, or on timeout
+//   `wait` false  responds immediately, like an embedded node
 //
 // Event loop thread only.
 #pragma once
@@ -55,6 +56,7 @@ class MessageApi {
 
   void send(const json& body, Message message, const Responder& responder);
   void send_acked(const json& body, const Message& message, const Responder& responder);
+  void send_now(const json& body, const Message& message, const Responder& responder);
   bool try_all(BlockedSend& waiting);
   std::optional<Error> try_peer(const BlockedSend& waiting, const std::string& peer);
   std::optional<Error> check_queue_limit(const Message& message) const;
