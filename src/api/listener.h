@@ -36,17 +36,18 @@ class Listener : public std::enable_shared_from_this<Listener<Args...>> {
     return returned ? HandlerResult::kReturned : HandlerResult::kThrew;
   }
   // Queues a call. Returns false if the event was dropped.
-  bool post(std::size_t weight, const Args&... args) {
+  bool post(std::size_t weight, Args... args) {
     if (!is_open()) return false;
     if (queued_ >= kQueuedMax) {
       ++*missed_;
       return false;
     }
     queued_ += weight;
-    executor_->dispatch(this, [self = this->shared_from_this(), weight, args...] {
-      self->queued_ -= weight;
-      self->call(args...);
-    });
+    executor_->dispatch(this,
+                        [self = this->shared_from_this(), weight, ... event = std::move(args)] {
+                          self->queued_ -= weight;
+                          self->call(event...);
+                        });
     return true;
   }
   // Destroys the handler, first waiting for it if it is running on another thread.
@@ -109,8 +110,9 @@ Subscription relay(const std::shared_ptr<Executor>& executor,
                    typename Listener<Event>::Handler handler, const auto& subscribe) {
   if (executor->is_muted()) return Subscription(node_closed_error());
   const auto listener = Listener<Event>::make(executor, std::move(handler));
+  // The event is moved, so that the I/O thread never holds the last handle of a Stream.
   const auto source = std::make_shared<Subscription>(
-      subscribe([listener](const Event& event) { listener->post(1, event); }));
+      subscribe([listener](Event event) { listener->post(1, std::move(event)); }));
   if (!source->status()) return std::move(*source);
   return Subscription(
       [listener, source] {
