@@ -2,6 +2,10 @@
 add_executable(checker programs/checker.cc)
 target_link_libraries(checker PRIVATE ginnel::ginnel)
 
+add_executable(conformance programs/conformance.cc)
+target_link_libraries(conformance PRIVATE ginnel::ginnel GTest::gtest)
+ginnel_disable_optimization(conformance)
+
 add_library(skewed_clock MODULE programs/skewed_clock.c)
 
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc

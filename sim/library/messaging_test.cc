@@ -1,0 +1,189 @@
+// The library's delivery guarantees on slow and failing links, in virtual time.
+#include <ginnel/sim.h>
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "base/testing/heap.h"
+
+namespace ginnel {
+namespace {
+
+using namespace std::chrono_literals;
+
+class SimulatedMessaging : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    set_links("b", {.rtt = 20ms});
+    count_ = b_.on_message("count", [this](const Message&) { ++received_; });
+    ASSERT_TRUE(a_.send_acked({"b"}, "count", {}, 10s).get().empty());
+    net_.run_for(3s);
+    received_ = 0;
+  }
+  void set_links(std::string_view node, const sim::LinkOptions& link) {
+    for (const char* other : {"a", "hub"}) net_.link(node, other, link);
+  }
+  static Subscription serve(Node& node) {
+    return node.on_request("work", [&node](const Request& r) { r.reply(node.name()).value(); });
+  }
+  std::multiset<std::string> ask_any(int requests) {
+    std::multiset<std::string> out;
+    for (int i = 0; i < requests; ++i) {
+      const auto reply = a_.request(kAnyResponder, "work", "", 3s).get();
+      out.insert(reply ? reply->text() : std::string(code_name(reply.error().code)));
+    }
+    return out;
+  }
+
+  sim::Network net_;
+  Node& a_ = net_["a"];
+  Node& b_ = net_["b"];
+  std::size_t received_ = 0;
+  Subscription count_;
+  const std::string kilobyte_ = std::string(1000, 'x');
+};
+
+TEST_F(SimulatedMessaging, CloseLingersOnASlowLink) {
+  set_links("b", {.rtt = 20ms, .bits_per_second = 1'000'000});
+  for (int i = 0; i < 900; ++i) a_.send("b", "count", kilobyte_).value();
+  EXPECT_EQ(a_.close().value().undelivered, 0u);
+  EXPECT_EQ(received_, 900u);
+}
+
+TEST_F(SimulatedMessaging, CloseReportsEveryMessageThatDidNotArrive) {
+  set_links("b", {.rtt = 20ms, .bits_per_second = 1'000'000});
+  std::set<std::string> accounted;
+  std::size_t reported = 0;
+  const auto arrivals =
+      b_.on_message("count", [&](const Message& m) { accounted.insert(m.text()); });
+  const auto losses = a_.on_undelivered([&](const Undelivered& lost) {
+    ++reported;
+    accounted.emplace(reinterpret_cast<const char*>(lost.data.data()), lost.data.size());
+  });
+  for (int i = 0; i < 900; ++i) a_.send("b", "count", std::to_string(i) + kilobyte_).value();
+  EXPECT_EQ(a_.flush(1s).error().code, Errc::kTimeout);
+  const CloseReport report = a_.close(1s).value();
+  EXPECT_EQ(report.undelivered, reported);
+  EXPECT_LT(received_, 900u);
+  EXPECT_LT(reported, 900u);
+  EXPECT_EQ(accounted.size(), 900u);
+}
+
+TEST_F(SimulatedMessaging, WholeBacklogFailsWhenThePeerTimesOut) {
+  set_links("b", {.loss = 1});
+  std::size_t accepted = 0, reported = 0;
+  const auto losses = a_.on_undelivered([&](const Undelivered&) { ++reported; });
+  while (a_.send("b", "count", kilobyte_)) ++accepted;
+  EXPECT_EQ(a_.flush(40s).error().code, Errc::kUnreachable);
+  EXPECT_EQ(reported, accepted);
+  EXPECT_TRUE(a_.flush(0s));
+}
+
+TEST_F(SimulatedMessaging, IdleMessageIsNotDelayed) {
+  a_.send("b", "count", "x").value();
+  net_.run_for(11ms);
+  EXPECT_EQ(received_, 1u);
+}
+
+// With a packet or a KCP segment each, they would need more than 3 s.
+TEST_F(SimulatedMessaging, SmallMessagesSharePackets) {
+  set_links("b", {.rtt = 20ms, .bits_per_second = 1'000'000});
+  for (int i = 0; i < 10'000; ++i) a_.send("b", "count", "tiny").value();
+  net_.run_for(2500ms);
+  EXPECT_EQ(received_, 10'000u);
+}
+
+TEST_F(SimulatedMessaging, UnservedRequestsFailInOneRoundTrip) {
+  auto waiting = a_.request("b", "work", "", 60s, IfUnserved::kWait);
+  std::vector<Future<Result<Message, Error>>> replies;
+  for (int i = 0; i < 10; ++i) replies.push_back(a_.request("b", "work", "", 60s));
+  const auto start = net_.now();
+  for (auto& reply : replies) EXPECT_EQ(reply.get().error().code, Errc::kNotServed);
+  EXPECT_LT(net_.now() - start, 30ms);
+  net_.run_for(5s);
+  const auto responder = serve(b_);
+  EXPECT_EQ(waiting.get().value().text(), "b");
+}
+
+TEST_F(SimulatedMessaging, TenThousandChannelsInTurnUseBoundedMemory) {
+  std::size_t warm = 0;
+  for (std::size_t first = 0; first < 10'000; first += 100) {
+    std::vector<Subscription> subscriptions;
+    for (std::size_t i = first; i < first + 100; ++i) {
+      subscriptions.push_back(
+          b_.on_message(std::to_string(i), [&](const Message&) { ++received_; }));
+      a_.send("b", std::to_string(i), "x").value();
+    }
+    a_.flush(10s).value();
+    ASSERT_EQ(received_, first + 100);
+    if (first == 2000) warm = testing::heap_bytes();
+  }
+  EXPECT_LT(testing::heap_bytes(), warm + (256 << 10));
+}
+
+TEST_F(SimulatedMessaging, BusyChannelsDoNotStarveANewOne) {
+  for (int round = 0; round < 30; ++round) {
+    for (int i = 0; i < 64; ++i) a_.send("b", std::to_string(i), "x").value();
+    if (round == 5) a_.send("b", "count", "x").value();
+    net_.run_for(5ms);
+  }
+  EXPECT_EQ(received_, 1u);
+}
+
+TEST_F(SimulatedMessaging, UnreadChannelsDoNotBlockOthers) {
+  for (int i = 0; i < 500; ++i) a_.send("b", std::to_string(i), "x").value();
+  a_.send("b", "count", "x").value();
+  a_.flush(10s).value();
+  EXPECT_EQ(received_, 1u);
+}
+
+TEST_F(SimulatedMessaging, PublishReachesOnlyCurrentSubscribers) {
+  Node& c = net_["c"];
+  std::size_t at_c = 0;
+  auto subscription = c.on_message("count", [&](const Message&) { ++at_c; });
+  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 2; }));
+  a_.publish("count", "both").value();
+  a_.flush(10s).value();
+  subscription.cancel();
+  a_.publish("count", "sent to c, which discards it").value();
+  a_.flush(10s).value();
+  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 1; }));
+  subscription = c.on_message("count", [&](const Message&) { ++at_c; });
+  net_.run_for(1s);
+  EXPECT_EQ(received_, 2u);
+  EXPECT_EQ(at_c, 1u);
+}
+
+TEST_F(SimulatedMessaging, AnyResponderBalancesAndSkipsDeadPeers) {
+  EXPECT_EQ(ask_any(1).count("E_NOT_SERVED"), 1u);
+  const auto at_b = serve(b_);
+  const auto at_c = serve(net_["c"]);
+  auto at_hub = serve(net_["hub"]);
+  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 3; }));
+  EXPECT_EQ(ask_any(6), (std::multiset<std::string>{"b", "b", "c", "c", "hub", "hub"}));
+  at_hub.cancel();  // gossip has not told `a` yet
+  EXPECT_EQ(ask_any(4), (std::multiset<std::string>{"b", "b", "c", "c"}));
+  set_links("c", {.loss = 1});
+  net_.link("c", "b", {.loss = 1});
+  EXPECT_GE(ask_any(20).count("b"), 19u);  // one request discovers the failure
+  net_.run_for(120s);
+  EXPECT_EQ(a_.responders("work").value(), std::vector{b_.id()});
+}
+
+TEST_F(SimulatedMessaging, AnyResponderAvoidsABusyOne) {
+  std::vector<Request> stuck;
+  const auto at_a = a_.on_request("work", [&](const Request& r) { stuck.push_back(r); });
+  const auto pending = a_.request(kAnyResponder, "work", "", 1h);
+  ASSERT_TRUE(net_.run_until([&] { return !stuck.empty(); }));
+  const auto at_b = serve(b_);
+  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  EXPECT_EQ(ask_any(5).count("b"), 5u);
+}
+
+TEST_F(SimulatedMessaging, MasterCanRequestFromItself) {
+  const auto responder = serve(net_["hub"]);
+  EXPECT_EQ(net_["hub"].request("@master", "work", "", 30s).get().value().text(), "hub");
+}
+
+}  // namespace
+}  // namespace ginnel

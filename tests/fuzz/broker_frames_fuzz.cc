@@ -1,0 +1,21 @@
+#include "api/broker/protocol.h"
+#include "base/assert.h"
+
+namespace {
+
+// The encoding is canonical, so the accepted frames must encode to the bytes that were consumed.
+void check_round_trip(ginnel::ConstBytes input, const auto& pop) {
+  ginnel::ConstBytes rest = input;
+  ginnel::ByteVector encoded;
+  while (const auto frame = pop(rest)) ginnel::broker::append_frame(encoded, *frame);
+  GINNEL_ASSERT(ginnel::equal(encoded, input.first(input.size() - rest.size())));
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const auto input = std::as_bytes(std::span(data, size));
+  check_round_trip(input, ginnel::broker::pop_command);
+  check_round_trip(input, ginnel::broker::pop_notification);
+  return 0;
+}

@@ -1,0 +1,382 @@
+// The behavior that embedded, external-loop and attached nodes have in common. test_library.py runs
+// it once for each of them.
+//
+// usage: conformance embedded|external|attached|attached-external DIR PEER_DIR [GTEST_OPTION...]
+//
+// Both directories hold enrolled nodes. The peer is always embedded. The access rules must deny the
+// channel "forbidden" and allow the others.
+#include <ginnel/ginnel.h>
+#include <gtest/gtest.h>
+#include <poll.h>
+
+#include <filesystem>
+#include <iostream>
+#include <thread>
+
+namespace ginnel {
+namespace {
+
+using namespace std::chrono_literals;
+using Clock = std::chrono::steady_clock;
+
+constexpr auto kTimeout = 60s;
+
+template <class T>
+std::string code_of(const Result<T, Error>& result) {
+  return result ? "ok" : std::string(code_name(result.error().code));
+}
+
+class Conformance : public ::testing::Test {
+ public:
+  static inline std::string mode, dir;
+  static inline std::optional<Node> node, peer;
+
+  static void open() {
+    const Loop loop = mode.ends_with("external") ? Loop::kExternal : Loop::kManaged;
+    node = (mode.starts_with("attached") ? Node::attach(dir, loop)
+                                         : Node::open({.dir = dir, .loop = loop}))
+               .value();
+  }
+
+ protected:
+  // An external loop is polled only when its descriptor asks for it.
+  static bool eventually(const std::function<bool()>& condition) {
+    for (const auto deadline = Clock::now() + kTimeout; !condition();) {
+      if (Clock::now() > deadline) return false;
+      pollfd descriptor{node->fd(), POLLIN, 0};
+      if (::poll(&descriptor, 1, 2) > 0) node->poll().value();
+    }
+    return true;
+  }
+  template <class T>
+  static T await(Future<T> future) {
+    EXPECT_TRUE(eventually([&] { return future.is_ready(); }));
+    return future.get();
+  }
+  static Subscription echo(Node& at, std::string_view channel) {
+    return at.on_request(channel,
+                         [](const Request& request) { (void)request.reply(request.data()); });
+  }
+  Subscription count(Node& at, std::string_view channel) {
+    return at.on_message(channel, [this](const Message&) { ++counted_; });
+  }
+
+  const std::string self_ = node->name();
+  const std::string other_ = peer->name();
+  std::atomic<int> counted_ = 0;
+};
+
+TEST_F(Conformance, MessagesOfAllSizesMakeARoundTripInOrder) {
+  const auto text = [](int i) {
+    return std::string(i == 1000 ? 16 << 20 : static_cast<std::size_t>(i % 300),
+                       static_cast<char>(i));
+  };
+  const auto mirror = peer->on_message(
+      "order", [&](const Message& m) { peer->send(self_, "order", m.data(), kTimeout).value(); });
+  const auto check = node->on_message("order", [&](const Message& m) {
+    EXPECT_EQ(m.from_name(), other_);
+    EXPECT_TRUE(m.text() == text(counted_++));
+  });
+  for (int i = 0; i < 2000; ++i) {
+    const std::string message = text(i);
+    if (i % 100 == 50) {
+      node->send_acked({other_}, "order", std::as_bytes(std::span(message)), kTimeout, {});
+    } else {
+      node->send(other_, "order", message, kTimeout).value();
+    }
+  }
+  EXPECT_TRUE(eventually([&] { return counted_ == 2000; }));
+}
+
+TEST_F(Conformance, RepliesLeaveWhileRequestsAreQueued) {
+  const auto slow = node->on_request("slow", [&](const Request& request) {
+    ++counted_;
+    std::this_thread::sleep_for(100ms);
+    request.reply("done").value();
+  });
+  std::vector<Future<Result<Message, Error>>> replies;
+  for (int i = 0; i < 200; ++i) replies.push_back(peer->request(self_, "slow", "", kTimeout));
+  EXPECT_EQ(code_of(await(std::move(replies[5]))), "ok");
+  EXPECT_LT(counted_, 60);
+}
+
+// The jobs take longer than the lease.
+TEST_F(Conformance, LockIsRenewedBehindABacklog) {
+  Lock lock = node->lock(self_, kTimeout).get().value();
+  const auto worker = node->on_message("jobs", [&](const Message&) {
+    std::this_thread::sleep_for(100ms);
+    EXPECT_TRUE(lock.is_held());
+    ++counted_;
+  });
+  auto rival = peer->lock(self_, kTimeout);
+  for (int i = 0; i < 110; ++i) peer->send(self_, "jobs", "job").value();
+  ASSERT_TRUE(eventually([&] { return counted_ == 110; }));
+  EXPECT_FALSE(rival.is_ready());
+  lock.release();
+  EXPECT_GT(await(std::move(rival)).value().fence(), lock.fence());
+}
+
+TEST_F(Conformance, HandlerCanMakeABlockingRequest) {
+  const auto inner = echo(*peer, "inner");
+  const auto outer = node->on_request("outer", [&](const Request& request) {
+    request.reply(node->request(other_, "inner", request.data(), kTimeout).get().value().data())
+        .value();
+  });
+  EXPECT_EQ(await(peer->request(self_, "outer", "hi", kTimeout)).value().text(), "hi");
+}
+
+TEST_F(Conformance, SendDoesNotWaitForTheRunningHandler) {
+  std::mutex mutex;
+  const auto handler = node->on_message("mutex", [&](const Message&) {
+    ++counted_;
+    const std::lock_guard lock(mutex);
+  });
+  std::unique_lock lock(mutex);
+  node->send(self_, "mutex", "").value();
+  EXPECT_TRUE(node->fd() >= 0 || eventually([&] { return counted_ == 1; }));
+  node->send(self_, "mutex", "").value();
+  EXPECT_FALSE(node->peers().empty());
+  lock.unlock();
+  EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
+}
+
+TEST_F(Conformance, StalledConsumerBlocksOnlyItsChannel) {
+  for (const auto& [from, to] : {std::pair(&*node, &*peer), std::pair(&*peer, &*node)}) {
+    Node& sender = *from;
+    std::vector<Delivery> held;  // these two belong to the handler thread
+    bool is_stalled = true;
+    std::atomic<bool> is_writable = false;
+    counted_ = 0;
+    const auto consumer = to->on_message("bulk", [&](const Message& m) {
+      if (is_stalled) held.push_back(m.defer());
+      ++counted_;
+    });
+    const std::string chunk(64 << 10, 'x'), name = to->name();
+    int sent = 0;
+    auto progress = Clock::now();
+    ASSERT_TRUE(eventually([&] {
+      for (; sent < 1000 && sender.send(name, "bulk", chunk); ++sent) progress = Clock::now();
+      return counted_ >= 16 && Clock::now() - progress > 300ms;
+    }));
+    const auto writable =
+        sender.on_writable([&](const Id&, std::string_view) { is_writable = true; });
+    while (sent < 1000 && code_of(sender.send(name, "bulk", chunk, 10ms)) != "E_TIMEOUT") ++sent;
+    EXPECT_LT(sent, 400);
+    EXPECT_LT(counted_, 20);
+    const auto responder = echo(*to, "other");
+    EXPECT_EQ(code_of(await(sender.request(name, "other", "", kTimeout))), "ok");
+    to->post([&] {
+      is_stalled = false;
+      held.clear();
+    });
+    ASSERT_TRUE(eventually([&] { return counted_ == sent && is_writable; }));
+  }
+}
+
+TEST_F(Conformance, HandlerThatThrowsIsNotAcknowledged) {
+  const auto raise = [](const Message&) { throw std::runtime_error("expected by the test"); };
+  const auto messages = node->on_message("throw", raise);
+  const auto requests = node->on_request("throw", raise);
+  EXPECT_EQ(await(peer->send_acked({self_}, "throw", {}, kTimeout)).at(0).error.code,
+            Errc::kReplyFailed);
+  EXPECT_EQ(code_of(await(peer->request(self_, "throw", "", kTimeout))), "E_REPLY_FAILED");
+}
+
+TEST_F(Conformance, DeferredMessageIsAcknowledgedOnCompletion) {
+  std::vector<Delivery> held;
+  const auto handler = node->on_message("defer", [&](const Message& m) {
+    held.push_back(m.defer());
+    ++counted_;
+  });
+  auto first = peer->send_acked({self_}, "defer", {}, kTimeout);
+  auto second = peer->send_acked({self_}, "defer", {}, kTimeout);
+  ASSERT_TRUE(eventually([&] { return counted_ == 2; }));
+  held.pop_back();
+  EXPECT_EQ(await(std::move(second)).size(), 1u);
+  EXPECT_FALSE(first.is_ready());
+  held.back().complete();
+  EXPECT_TRUE(await(std::move(first)).empty());
+}
+
+TEST_F(Conformance, HundredsOfChannelsNeedNoDescriptors) {
+  const auto descriptors = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  const auto before = descriptors();
+  std::vector<Subscription> responders;
+  std::vector<Future<Result<Message, Error>>> replies;
+  for (int i = 0; i < 150; ++i) {
+    const std::string channel = "n" + std::to_string(i);
+    responders.push_back(echo(*node, channel));
+    responders.push_back(echo(*peer, channel));
+    replies.push_back(node->request(other_, channel, "", kTimeout));
+    replies.push_back(peer->request(self_, channel, "", kTimeout));
+  }
+  EXPECT_LT(descriptors(), before + 10);
+  for (auto& reply : replies) ASSERT_EQ(code_of(await(std::move(reply))), "ok");
+}
+
+TEST_F(Conformance, InvalidCallsReportTheirOwnError) {
+  EXPECT_EQ(code_of(count(*node, "").status()), "E_USAGE");
+  EXPECT_EQ(code_of(echo(*node, "ginnel.wg").status()), "E_USAGE");
+  EXPECT_EQ(code_of(node->send(other_, std::string(65, 'c'), "")), "E_USAGE");
+  EXPECT_EQ(code_of(node->send(other_, "order", std::string((16 << 20) + 1, 'x'))), "E_TOO_LARGE");
+  EXPECT_EQ(code_of(node->request(other_, "other", "", 1h).get()), "E_NOT_SERVED");
+  std::vector<Subscription> watches;
+  while (watches.size() < 65) watches.push_back(node->on_path([](const PeerInfo&) {}));
+  EXPECT_EQ(code_of(watches.back().status()), mode.starts_with("attached") ? "E_LIMIT" : "ok");
+}
+
+TEST_F(Conformance, RequestToItself) {
+  auto waiting = node->request(self_, "self", "early", kTimeout, IfUnserved::kWait);
+  EXPECT_EQ(code_of(node->request(self_, "self", "", 1h).get()), "E_NOT_SERVED");
+  const auto responder = echo(*node, "self");
+  EXPECT_EQ(waiting.get().value().text(), "early");
+}
+
+TEST_F(Conformance, PublishAndAnyResponderFollowTheAccessRules) {
+  const auto denied_messages = count(*peer, "forbidden");
+  const auto denied_requests = echo(*peer, "forbidden");
+  const auto responder = echo(*peer, self_);
+  const auto remote = count(*peer, self_);
+  const auto local = count(*node, self_);
+  ASSERT_TRUE(eventually([&] { return node->subscribers(self_).value().size() == 2; }));
+  EXPECT_TRUE(node->subscribers("forbidden").value().empty());
+  node->publish("forbidden", "x").value();
+  node->publish(self_, "x").value();
+  node->flush(kTimeout).value();
+  EXPECT_EQ(node->request(kAnyResponder, self_, "", kTimeout).get().value().from(), peer->id());
+  EXPECT_EQ(code_of(node->request(kAnyResponder, "forbidden", "", 1h).get()), "E_NOT_SERVED");
+  node->send(other_, "forbidden", "x").value();
+  EXPECT_EQ(code_of(node->flush(kTimeout)), "E_DENIED");
+  EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
+}
+
+TEST_F(Conformance, DatagramsAndStreams) {
+  const auto datagrams = count(*node, "other");
+  EXPECT_TRUE(eventually([&] { return peer->send_datagram(self_, "other", {}) && counted_ > 0; }));
+  const auto acceptor = peer->on_stream("other", [](Stream stream) {
+    stream.finish().value();
+    stream.on_readable([stream] {});  // keeps it open
+  });
+  std::atomic<bool> is_readable = false;
+  Stream stream = node->open_stream(other_, "other", kTimeout).get().value();
+  stream.on_readable([&] { is_readable = node->in_handler(); });
+  ASSERT_TRUE(eventually([&] { return is_readable.load(); }));
+  std::array<std::byte, 1> buffer;
+  EXPECT_EQ(stream.read(buffer).value(), 0u);
+}
+
+TEST_F(Conformance, CloseDeliversOrReports) {
+  const auto receiver = count(*peer, "close");
+  for (int i = 0; i < 900; ++i) node->send(other_, "close", std::string(1000, 'x')).value();
+  EXPECT_EQ(node->close(kTimeout).value().undelivered, 0u);
+  EXPECT_TRUE(eventually([&] { return counted_ == 900; }));
+  EXPECT_EQ(code_of(node->send(other_, "close", "")), "E_CLOSED");
+  open();
+  std::string reported;
+  const auto losses =
+      node->on_undelivered([&](const Undelivered& lost) { reported = lost.peer_text; });
+  node->send("nobody", "close", "x").value();
+  auto pending = node->request("nobody", "close", "", 1h);
+  EXPECT_EQ(node->close(10ms).value().undelivered, 1u);
+  EXPECT_EQ(reported, "nobody");
+  EXPECT_EQ(code_of(pending.get()), "E_CLOSED");
+  open();
+}
+
+// Not for external loops, which are single-threaded.
+class Stress : public Conformance {
+ protected:
+  // Repeats `work` on a new thread until the test ends.
+  void spawn(std::function<void()> work) {
+    threads_.emplace_back([work = std::move(work)](const std::stop_token& stop) {
+      for (; !stop.stop_requested(); std::this_thread::sleep_for(1ms)) work();
+    });
+  }
+  void use_stream() {
+    auto stream = node->open_stream(other_, "other", kTimeout).get();
+    if (!stream) return;
+    stream->on_writable([] {});
+    (void)stream->write(std::as_bytes(std::span(self_)));
+  }
+
+  std::vector<std::jthread> threads_;
+};
+
+TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
+  constexpr int kRounds = 100;
+  std::array<int, 3> sent{}, received{};
+  std::atomic<int> replies = 0;
+  const auto sink = peer->on_message("order", [&](const Message& m) {
+    const std::string text = m.text();
+    EXPECT_EQ(std::stoi(text.substr(1)), received.at(static_cast<std::size_t>(text[0]))++);
+    ++counted_;
+  });
+  const auto responder = echo(*peer, "inner");
+  const auto acceptor = peer->on_stream("other", [](const Stream&) {});
+  const auto racing = node->on_request("outer", [](const Request& request) {
+    auto rival = std::async(std::launch::async, [&] { return request.reply("a").has_value(); });
+    const bool won = request.reply("b").has_value();
+    EXPECT_FALSE(rival.get() && won);
+  });
+  node->request(other_, "inner", "", kTimeout).get().value();
+  for (std::size_t i = 0; i < sent.size(); ++i) {
+    spawn([&, i] {
+      while (node->send(other_, "order", static_cast<char>(i) + std::to_string(sent[i]), 1s) &&
+             ++sent[i] % 10 != 0) {
+      }
+    });
+  }
+  spawn([&] { replies += peer->request(self_, "outer", "", 2s).get().has_value(); });
+  spawn([&] { (void)node->request(other_, "inner", "", kTimeout).get(); });
+  spawn([&] { (void)node->flush(1s), (void)node->peers(), (void)node->try_lock(self_).get(); });
+  spawn([&] { use_stream(); });
+  spawn([&] {
+    int calls = 0;  // must not be touched after cancel()
+    const auto brief =
+        node->on_message(self_, [&](const Message& m) { ++calls, m.defer().complete(); });
+    const auto paths = node->on_path([&](const PeerInfo&) { ++calls; });
+    (void)node->publish(self_, "x");
+    node->send_acked({self_}, self_, {}, 1s, [](const std::vector<Failed>&) {});
+  });
+  EXPECT_TRUE(eventually([&] { return replies >= kRounds; }));
+  const auto undelivered = static_cast<int>(node->close(kTimeout).value().undelivered);
+  threads_.clear();
+  EXPECT_TRUE(eventually([&] { return counted_ + undelivered >= sent[0] + sent[1] + sent[2]; }));
+  open();
+}
+
+// Only for attached nodes. The caller restarts the daemon on request.
+using Restart = Conformance;
+
+TEST_F(Restart, ReportsLossesAndResumesSubscriptions) {
+  const auto responder = echo(*node, "outer");
+  const auto losses = node->on_undelivered([&](const Undelivered&) { ++counted_; });
+  const Lock lock =
+      node->lock("restart", kTimeout, [&](const Error&) { ++counted_; }).get().value();
+  node->send("nobody", "close", "x").value();
+  auto pending = node->request("nobody", "close", "", 1h);
+  std::cout << "restart the daemon" << std::endl;
+  EXPECT_EQ(code_of(pending.get()), "E_NOT_RUNNING");
+  EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
+  EXPECT_FALSE(lock.is_held());
+  EXPECT_TRUE(eventually([&] { return await(peer->request(self_, "outer", "", 1s)).has_value(); }));
+}
+
+}  // namespace
+}  // namespace ginnel
+
+int main(int argc, char** argv) {
+  using ginnel::Conformance;
+  ::testing::InitGoogleTest(&argc, argv);
+  if (argc != 4) return 2;
+  Conformance::mode = argv[1];
+  Conformance::dir = argv[2];
+  Conformance::peer = ginnel::Node::open({.dir = argv[3]}).value();
+  Conformance::open();
+  const int status = RUN_ALL_TESTS();
+  Conformance::node.reset();
+  Conformance::peer.reset();
+  return status;
+}

@@ -1,0 +1,118 @@
+"""The C++ library in each of its modes (programs/conformance.cc), and the daemon's side of attached mode."""
+import concurrent.futures
+import json
+import os
+import signal
+import socket
+import struct
+import subprocess
+
+import pytest
+
+from support.daemon import join
+from support.polling import TIMEOUT
+
+MODES = ["embedded", "external", "attached", "attached-external"]
+# "n*" covers the numbered channels and those that are named after a node.
+CHANNELS = ["order", "slow", "jobs", "inner", "outer", "mutex", "bulk", "other", "throw", "defer", "close", "n*"]
+
+
+@pytest.fixture(scope="module")
+def start_suite(shared_hub, artifact, module_workdir):
+    """A function that runs the selected tests on two new nodes."""
+    rules = os.path.join(module_workdir, "rules.toml")
+    with open(rules, "w", encoding="utf-8") as file:
+        services = json.dumps([f"channel/{name}" for name in CHANNELS])
+        file.write(f'[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = {services}\n')
+    shared_hub.run("acl", "set", rules)
+    shared_hub.run("acl", "confirm")
+
+    def run(mode, suite):
+        node, peer = (join(shared_hub, f"{role}-{suite.lower()}-{mode}") for role in ("node", "peer"))
+        if mode.startswith("attached"):
+            node.up(wait_online=True)
+        command = ["timeout", "280", artifact("conformance"), mode, node.dir, peer.dir, f"--gtest_filter={suite}.*"]
+        output = ""
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+            for line in process.stdout:
+                output += line
+                if line == "restart the daemon\n":
+                    node.stop(signal.SIGKILL)
+                    node.up()
+        print(output)
+        assert process.returncode == 0 and "[       OK ]" in output, output
+        assert not node.stop(), "the daemon must exit cleanly"
+
+    # The suites mostly wait, so they run concurrently.
+    with concurrent.futures.ThreadPoolExecutor(len(MODES)) as pool:
+        yield lambda mode, suite: pool.submit(run, mode, suite)
+
+
+@pytest.fixture(scope="module")
+def conformance_runs(start_suite):
+    return {mode: start_suite(mode, "Conformance") for mode in MODES}
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_conformance(conformance_runs, mode):
+    conformance_runs[mode].result()
+
+
+@pytest.mark.parametrize("mode", ["embedded", "attached"])
+def test_stress(start_suite, mode):
+    start_suite(mode, "Stress").result()
+
+
+def test_daemon_restart(start_suite):
+    start_suite("attached", "Restart").result()
+
+
+def attach(daemon, stack, version=1):
+    """Returns the socket and the daemon's response to the upgrade."""
+    client = stack.enter_context(socket.socket(socket.AF_UNIX))
+    client.settimeout(TIMEOUT)
+    client.connect(os.path.join(daemon.dir, "ginnel.sock"))
+    body = json.dumps({"version": version})
+    client.sendall(f"POST /v1/attach HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+    return client, client.recv(4096)
+
+
+def sized(data):
+    return struct.pack("<I", len(data)) + data
+
+
+def call(number, kind=0, channel=b""):
+    return sized(struct.pack("<BQB", 1, number, kind) + sized(b"hub") + sized(channel) + bytes(8) + sized(b""))
+
+
+def test_calls_are_pipelined(shared_hub, exit_stack):
+    client, response = attach(shared_hub, exit_stack)
+    assert response.startswith(b"HTTP/1.1 101")
+    client.sendall(b"".join(call(number) for number in range(100)))
+    expected = b"".join(sized(struct.pack("<BQB", 2, number, 0) + b"C" + bytes(24)) for number in range(100))
+    with client.makefile("rb") as frames:
+        assert frames.read(len(expected)) == expected
+
+
+VIOLATIONS = {
+    "oversized frame": b"\xff\xff\xff\xff",
+    "unknown type": sized(b"\x63"),
+    "truncated message in a batch": sized(bytes(10) + sized(b"hub") + sized(b"c") + sized(struct.pack("<IQ", 9, 0))),
+    "credit for nothing": sized(b"\x03\x00" + sized(b"c") + struct.pack("<Q", 1)),
+    "request on the reserved channel": call(1, 2, b"ginnel.wg"),
+    "responder on the reserved channel": sized(b"\x02\x01" + sized(b"ginnel.wg") + b"\x01"),
+}
+
+
+@pytest.mark.parametrize("name", VIOLATIONS)
+def test_violation_ends_the_connection(shared_hub, exit_stack, name):
+    client, _ = attach(shared_hub, exit_stack)
+    client.sendall(VIOLATIONS[name])
+    assert client.recv(1) == b""
+    assert shared_hub.status()
+
+
+def test_rejections_have_their_own_errors(shared_hub, exit_stack):
+    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=2)[1]
+    responses = [attach(shared_hub, exit_stack)[1] for _ in range(129)]
+    assert responses[127].startswith(b"HTTP/1.1 101") and b"E_LIMIT" in responses[128]
