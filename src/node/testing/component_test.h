@@ -18,6 +18,7 @@ struct FakeServices final : NameResolver,
                             ChannelAcl,
                             RevocationSync,
                             RegisteredPeers,
+                            ChannelDirectory,
                             ChangeObserver {
   explicit FakeServices(SessionTable& all, const Directory& names)
       : sessions(all), directory(names) {}
@@ -53,6 +54,8 @@ struct FakeServices final : NameResolver,
   bool is_registered(const Id&) const override { return false; }
   const WgClientList& clients() const override { return no_clients; }
   WgClientList no_clients;
+  bool advertise(Instant, const std::vector<KcpStreamKey>&) override { return true; }
+  std::vector<Listener> listeners(const KcpStreamKey&) const override { return {}; }
   void nodes_changed(Instant) override {}
   void hubs_changed(Instant) override {}
   void cluster_left(Instant) override {}
@@ -115,7 +118,7 @@ class ComponentTest : public ::testing::Test {
   SessionTable sessions{1};
   Outputs out{false};
   FakeServices fake{sessions, directory};
-  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
+  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;
 };
 
