@@ -55,11 +55,11 @@ set_tests_properties(gossip_rows PROPERTIES LABELS sim TIMEOUT 60
 
 # Master election.
 ginnel_module(sim_election
-  SOURCES election/election_sim.cc
-  DEPS ginnel::raft
+  SOURCES election/election_checker.cc election/election_faults.cc election/election_sim.cc
+  DEPS ginnel::node
   TESTS election/election_sim_test.cc)
-add_executable(ginnel-sim-election election/ginnel_sim_election.cc)
-target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election)
+add_executable(ginnel-sim-election election/ginnel_sim_election.cc crypto_memo.cc)
+target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_sim_world)
 
 # TCP through a tunnel with link repair, over lossy links.
 ginnel_module(sim_links
@@ -76,6 +76,7 @@ target_link_libraries(ginnel-sim PRIVATE ginnel_sim_nodes)
 foreach(function crypto_scalarmult_curve25519 crypto_scalarmult_curve25519_base
                  crypto_sign_ed25519_verify_detached)
   target_link_options(ginnel-sim PRIVATE -Wl,--wrap=${function})
+  target_link_options(ginnel-sim-election PRIVATE -Wl,--wrap=${function})
   target_link_options(ginnel-sim-scale PRIVATE -Wl,--wrap=${function})
 endforeach()
 add_test(NAME chaos COMMAND ginnel-sim --seed=1 --seeds=10 --minutes=2 --faults=4)

@@ -6,6 +6,7 @@
 #include "base/reader.h"
 #include "base/timers.h"
 #include "base/writer.h"
+#include "node/identity/bootstrap.h"
 #include "node/identity/epoch.h"
 #include "sim/machine.h"
 
@@ -42,6 +43,11 @@ std::vector<Endpoint> parse_endpoints(const std::vector<std::string>& texts) {
 }
 
 }  // namespace
+
+NodeHost::NodeHost(NodeSetup setup) : setup_(std::move(setup)), id_(setup_.identity.id()) {
+  // Only the first hub has the network key before it starts.
+  if (setup_.identity.network_key) disk_["election"] = node::bootstrap_election(setup_.identity);
+}
 
 void NodeHost::start(const Clock& clock, Machine& machine) {
   machine_ = &machine;

@@ -41,7 +41,7 @@ class NodeHost final : public Host {
   using EventHandler = std::function<void(Instant, const node::Event&)>;
   using DatagramHandler = std::function<void(ConstBytes)>;
 
-  explicit NodeHost(NodeSetup setup) : setup_(std::move(setup)), id_(setup_.identity.id()) {}
+  explicit NodeHost(NodeSetup setup);
 
   // Sets the handler for all events except StoreRequest. It may call the node, but not the World.
   void on_event(EventHandler handler) { on_event_ = std::move(handler); }

@@ -1,292 +1,319 @@
 #include "sim/election/election_sim.h"
 
 #include <algorithm>
+#include <set>
 
+#include "base/timers.h"
 #include "crypto/sign.h"
 #include "proto/raft/voters.h"
 #include "proto/wire/identity.h"
 
 namespace ginnel::sim {
-namespace {
 
+using raft::HardState;
 using raft::QuorumCertificate;
 using raft::Raft;
 
-constexpr Wall kStart{1'800'000'000'000'000'000};
-constexpr Nanoseconds kMeanFaultInterval = 400ms;
-
-}  // namespace
-
+// All seeds use the same keys, so that signature checks can be memoized. The preferred slots
+// differ, since a hub without any state cannot otherwise choose a unique generation.
 ElectionSim::ElectionSim(const ElectionSimOptions& options)
-    : options_(options), rng_(Rng::from_seed(options.seed)) {
-  const auto network = crypto::NetworkSecret::generate(rng_);
-  network_ = crypto::derive_public_key(network);
-  for (std::size_t i = 0; i < options.hubs; ++i) {
-    Hub& hub = hubs_.emplace_back(network_);
-    hub.key = crypto::IdentitySecret::generate(rng_);
-    const bool is_witness = i > 1 && rng_.chance(0.2);
-    hub.id = wire::derive_id(network_, is_witness ? Role::kPeer : Role::kHub,
-                             crypto::derive_public_key(hub.key));
+    : options_(options), rng_(Rng::from_seed(options.seed)), hubs_(options.hubs) {
+  Rng keys = Rng::from_seed(0);
+  network_key_ = crypto::NetworkSecret::generate(keys);
+  network_ = crypto::derive_public_key(network_key_);
+  std::set<std::size_t> slots;
+  for (Hub& hub : hubs_) {
+    do {
+      hub.key = crypto::IdentitySecret::generate(keys);
+      hub.public_key = crypto::derive_public_key(hub.key);
+    } while (
+        !slots.insert(std::to_integer<std::size_t>(hub.public_key.bytes()[0]) % raft::kMembersMax)
+             .second);
+    const bool is_witness = slots.size() > 2 && rng_.chance(0.3);
+    hub.id = wire::derive_id(network_, is_witness ? Role::kPeer : Role::kHub, hub.public_key);
   }
-  cut_.assign(hubs_.size(), std::vector<bool>(hubs_.size(), false));
 }
 
 std::string ElectionSim::run() {
-  for (std::size_t i = 0; i < hubs_.size(); ++i) start(i);
-  // Let the cluster form before injecting faults.
-  schedule(now_, [this] { announce(); });
-  step_until(now_ + 2s);
-  schedule(now_, [this] { inject_fault(); });
-  step_until(now_ + options_.duration);
+  form_cluster();
+  has_faults_ = true;
+  inject_fault();
+  run_for(options_.duration);
   heal();
-  step_until(now_ + kRecoveryTimeout);
-  if (failure_.empty()) check_healed();
+  run_for(5s + kLivenessLimit);
+  // As with the command, the first attempt may find that the hub is still probing.
+  for (int attempt = 0; attempt < 2 && !master(); ++attempt) {
+    if (!has_lost_state_) fail("no Master although no state was lost");
+    recover(hubs_[0]);
+    run_for(kLivenessLimit);
+  }
+  check_healed();
   return failure_;
 }
 
-void ElectionSim::schedule(Instant when, std::function<void()> action) {
-  events_.emplace(std::pair(when, next_++), std::move(action));
+Nanoseconds ElectionSim::measure_failover() {
+  form_cluster();
+  run_for(rng_.between(0s, options_.election_timeout));
+  if (Hub* hub = master()) hub->process.reset();
+  const Instant crashed_at = now_;
+  while (!master() && now_ < crashed_at + 10s) run_for(1ms);
+  return now_ - crashed_at;
 }
 
-void ElectionSim::schedule_on_hub(std::size_t index, Instant when, std::function<void()> action) {
-  schedule(when, [this, index, incarnation = hubs_[index].incarnation,
-                  action = std::move(action)]() mutable {
-    Hub& hub = hubs_[index];
-    if (!hub.elector || hub.incarnation != incarnation) return;
-    if (hub.paused_until && *hub.paused_until > now_) {
-      return schedule_on_hub(index, *hub.paused_until, std::move(action));
-    }
-    action();
-    pump(index);
+void ElectionSim::schedule(Nanoseconds delay, std::function<void()> action) {
+  events_.emplace(now_ + delay, std::move(action));
+}
+
+void ElectionSim::schedule_on(Hub& hub, Nanoseconds delay, std::function<void()> action) {
+  schedule(delay, [this, &hub, incarnation = hub.incarnation, work = std::move(action)]() mutable {
+    if (!hub.process || hub.incarnation != incarnation) return;
+    if (!is_running(hub))
+      return schedule_on(hub, hub.process->paused_until - now_, std::move(work));
+    work();
+    pump(hub);
   });
 }
 
-void ElectionSim::step_until(Instant end) {
-  while (failure_.empty() && !events_.empty() && events_.begin()->first.first <= end) {
+void ElectionSim::run_for(Nanoseconds duration) {
+  const Instant end = now_ + duration;
+  while (failure_.empty() && !events_.empty() && events_.begin()->first <= end) {
     auto event = events_.extract(events_.begin());
-    now_ = event.key().first;
+    now_ = event.key();
     event.mapped()();
   }
   now_ = end;
 }
 
-void ElectionSim::pump(std::size_t index) {
-  Hub& hub = hubs_[index];
-  if (!hub.elector) return;
-  check(index);
-  change_members(index);
-  while (const auto save = hub.elector->poll_persist()) write(index, *save);
-  while (auto message = hub.elector->poll_message()) deliver(index, *std::move(message));
-  const auto next = hub.elector->next_timeout();
-  if (!next || (hub.wake_at && *hub.wake_at <= *next && *hub.wake_at > now_)) return;
-  hub.wake_at = std::max(*next, now_);
-  schedule_on_hub(index, *hub.wake_at, [this, index] {
-    hubs_[index].wake_at.reset();
-    hubs_[index].elector->handle_timeout(now_);
+void ElectionSim::form_cluster() {
+  Hub& first = hubs_[0];
+  first.backup = first.disk =
+      HardState::bootstrap(QuorumCertificate::bootstrap(network_key_, first.key, {}, {})).write();
+  for (Hub& hub : hubs_) start(hub);
+  first.process->table.mark_new_network();
+  tick();
+  run_for(2s);
+}
+
+// --- The driver, which stands in for ElectionManager and LockService
+
+void ElectionSim::start(Hub& hub) {
+  if (hub.process) return;
+  ++hub.incarnation;
+  hub.clock_offset = rng_.between(1s, 3600s);
+  hub.process.reset(new Process{Raft(hub.id, network_, hub.key, rng_.fork("raft")),
+                                node::LockTable(hub.id, network_, hub.key),
+                                node::LockClient(rng_.fork("locks"))});
+  HardState state = HardState::read(hub.disk).value_or(HardState{});
+  if (hub.is_restored) state.is_admitted = false;
+  hub.process->raft.set_election_timeout(options_.election_timeout);
+  hub.process->raft.start(clock(hub), std::move(state));
+  pump(hub);
+}
+
+void ElectionSim::pump(Hub& hub) {
+  Process& process = *hub.process;
+  check(hub);
+  if (process.raft.is_committed() && process.raft.certificate().id() > hub.announced.id())
+    hub.announced = process.raft.certificate();
+  pump_locks(hub);
+  while (const auto save = process.raft.poll_persist()) write(hub, *save);
+  while (const auto message = process.raft.poll_message()) deliver(hub, *message);
+  const auto next = earlier(process.raft.next_timeout(), process.client.next_timeout());
+  if (!next || (process.wake_at && *process.wake_at <= *next)) return;
+  process.wake_at = next;
+  schedule_on(hub, std::max(*next - clock(hub), 0ns), [this, &hub, next] {
+    if (hub.process->wake_at != next) return;
+    hub.process->wake_at.reset();
+    hub.process->raft.handle_timeout(clock(hub));
+    hub.process->client.handle_timeout(clock(hub));
   });
 }
 
-void ElectionSim::deliver(std::size_t from, Raft::Outgoing message) {
-  const std::size_t to = index_of(message.to);
-  const int copies = is_healed_ || !rng_.chance(0.02) ? 1 : 2;
-  for (int i = 0; i < copies; ++i) {
-    if (cut_[from][to] || rng_.chance(loss_)) continue;
-    schedule_on_hub(to, now_ + rng_.between(1ms, delay_max_),
-                    [this, from, to, body = message.body] {
-                      hubs_[to].elector->handle_message(now_, hubs_[from].id, body);
-                    });
+void ElectionSim::pump_locks(Hub& hub) {
+  Process& process = *hub.process;
+  process.table.set_master(clock(hub),
+                           is_master(hub) ? std::optional(process.raft.term()) : std::nullopt);
+  process.table.handle_timeout(clock(hub));
+  while (const auto out = process.table.poll()) {
+    Hub& to = find(out->to);
+    transmit(hub, to, [this, &hub, &to, out, generation = process.raft.certificate().generation] {
+      to.process->granted_by = generation;
+      to.process->client.handle_timeout(clock(to));
+      to.process->client.handle_response(clock(to), hub.id, out->response);
+    });
   }
+  while (const auto out = process.client.poll_request()) {
+    if (out->to.is_nil()) continue;
+    Hub& to = find(out->to);
+    transmit(hub, to, [this, &hub, &to, body = out->request.body] {
+      pump_locks(to);
+      if (const auto* acquire = std::get_if<wire::LockAcquire>(&body))
+        return to.process->table.handle_acquire(clock(to), hub.id, *acquire, true);
+      to.process->table.handle_release(clock(to), hub.id, std::get<wire::LockRelease>(body));
+    });
+  }
+  while (const auto event = process.client.poll_event()) {
+    if (std::holds_alternative<node::LockEnded>(*event)) {
+      process.wants_lock = false;
+      process.holds_until.reset();
+    }
+    const auto* granted = std::get_if<node::LockGranted>(&*event);
+    if (!granted || std::exchange(process.holds_until, granted->until)) continue;
+    const auto others = std::ranges::count_if(hubs_, [&](const Hub& other) {
+      return &other != &hub && other.process && other.process->holds_until > clock(other);
+    });
+    fail(checker_.check_grant(now_, process.granted_by, granted->fence,
+                              static_cast<std::size_t>(others)));
+  }
+}
+
+void ElectionSim::transmit(const Hub& from, Hub& to, const std::function<void()>& receive) {
+  if (!to.process || (from.side != to.side && (!is_one_way_ || from.side))) return;
+  if (loss_ == 0 || !rng_.chance(loss_)) schedule_on(to, rng_.between(100us, delay_max_), receive);
+}
+
+void ElectionSim::deliver(const Hub& from, const Raft::Outgoing& message) {
+  Hub& to = find(message.to);
+  const std::function<void()> receive = [this, &from, &to, body = message.body] {
+    if (const auto parsed = raft::parse_message(body))
+      to.process->raft.handle_message(clock(to), from.id, *parsed);
+  };
+  transmit(from, to, receive);
+  if (has_faults_ && rng_.chance(0.02))
+    schedule(rng_.between(0s, 1s), [this, &from, &to, receive] { transmit(from, to, receive); });
 }
 
 // May crash either before the write or after it but before its completion is reported.
-void ElectionSim::write(std::size_t index, const Raft::PersistRequest& save) {
-  if (!is_healed_ && rng_.chance(0.01)) {
-    if (rng_.chance(0.5)) hubs_[index].disk = save.bytes;
-    return schedule(now_, [this, index] { crash(index); });
-  }
-  schedule_on_hub(index, now_ + rng_.between(100us, 5ms), [this, index, save] {
-    Hub& hub = hubs_[index];
-    if (hub.disk_fails) return hub.elector->handle_persist_failed(now_);
-    hub.disk = save.bytes;
-    hub.elector->handle_persisted(now_, save.number);
+void ElectionSim::write(Hub& hub, const Raft::PersistRequest& save) {
+  hub.process->requested = save.number;
+  const bool crashes = has_faults_ && rng_.chance(0.01);
+  schedule_on(hub, rng_.between(100us, 5ms), [this, &hub, save, crashes] {
+    if (hub.disk_fails) return hub.process->raft.handle_persist_failed(clock(hub));
+    if (save.number > hub.process->written && (!crashes || rng_.chance(0.5))) {
+      hub.process->written = save.number;
+      hub.disk = save.bytes;
+      hub.is_restored = false;
+    }
+    if (crashes && has_faults_) return schedule(0s, [this, &hub] { crash(hub); });
+    if (crashes) return hub.process->raft.handle_persist_failed(clock(hub));
+    hub.process->raft.handle_persisted(clock(hub), save.number);
   });
 }
 
-void ElectionSim::start(std::size_t index) {
-  Hub& hub = hubs_[index];
-  if (hub.elector) return;
-  ++hub.incarnation;
-  hub.wake_at.reset();
-  hub.paused_until.reset();
-  hub.elector = std::make_unique<Raft>(hub.id, network_, hub.key, rng_.fork("hub"));
-  hub.elector->set_election_timeout(options_.election_timeout);
-  if (!hub.elector->start(now_, wall(hub), hub.disk)) fail("persistent state is corrupt");
-  if (index == 0 && hub.disk.empty()) hub.elector->bootstrap(now_);
-  pump(index);
-}
-
-void ElectionSim::crash(std::size_t index) {
-  Hub& hub = hubs_[index];
-  if (!hub.elector) return;
-  hub.elector.reset();
-  ++hub.incarnation;
-  schedule(now_ + rng_.between(10ms, 3s), [this, index] { start(index); });
-}
-
-void ElectionSim::inject_fault() {
-  if (is_healed_) return;
-  const std::size_t index = rng_.below(hubs_.size());
-  Hub& hub = hubs_[index];
-  switch (rng_.below(9)) {
-    case 0: crash(index); break;
-    case 1: repartition(); break;
-    case 2: repartition(); break;
-    case 3:  // pause the process, never shortening an ongoing pause
-      hub.paused_until = std::max(hub.paused_until.value_or(now_), now_ + rng_.between(50ms, 5s));
-      break;
-    case 4: hub.disk_fails = !hub.disk_fails; break;
-    case 5:
-      hub.clock_skew = rng_.between(-3600s, 3600s);
-      if (hub.elector) hub.elector->set_wall(now_, wall(hub));
-      break;
-    case 6: loss_ = rng_.chance(0.5) ? 0 : 0.2 * rng_.uniform(); break;
-    case 7: delay_max_ = rng_.chance(0.7) ? 5ms : 60ms; break;
-    case 8:
-      if (hub.elector)
-        hub.elector->set_election_timeout(
-            rng_.between(options_.election_timeout / 2, options_.election_timeout * 2));
-      break;
+// Adds, removes, demotes and promotes members.
+void ElectionSim::change_members(Hub& hub) {
+  Raft& leader = hub.process->raft;
+  raft::Members members = leader.config().members;
+  for (const Hub& other : hubs_) raft::add_member(members, other.id, other.public_key);
+  if (has_faults_ && rng_.chance(0.02)) {
+    const auto member = members.begin() + static_cast<std::ptrdiff_t>(rng_.below(members.size()));
+    member->is_demoted = !member->is_demoted && member->id.is_hub();
+    if (rng_.chance(0.5)) members.erase(member);
   }
-  schedule(now_ + rng_.between(0ns, kMeanFaultInterval * 2), [this] { inject_fault(); });
+  const auto is_online = [&](const Id& id) { return leader.is_recently_active(clock(hub), id); };
+  const auto next =
+      members != leader.config().members ? members : raft::next_conf_change(members, is_online);
+  if (!next || !leader.propose_conf_change(clock(hub), *next)) return;
+  schedule_on(hub, rng_.between(1ms, 50ms), [this, &hub] { change_members(hub); });
 }
 
-// Heals the network half of the time; otherwise creates a symmetric or one-way partition.
-void ElectionSim::repartition() {
-  const bool heals = rng_.chance(0.5);
-  const bool one_way = rng_.chance(0.3);
-  std::vector<bool> side;
-  for (std::size_t i = 0; i < hubs_.size(); ++i) side.push_back(rng_.chance(0.5));
-  for (std::size_t i = 0; i < hubs_.size(); ++i) {
-    for (std::size_t j = 0; j < hubs_.size(); ++j) {
-      cut_[i][j] = !heals && side[i] != side[j] && (!one_way || side[i]);
-    }
-  }
-}
-
-// Emulates the Master's driver, which adds, removes and promotes members.
-void ElectionSim::change_members(std::size_t index) {
-  Raft& elector = *hubs_[index].elector;
-  if (!elector.is_master(now_)) return;
-  raft::Members members = elector.config().members;
-  for (const Hub& hub : hubs_) {
-    if (elector.config().find(hub.id)) continue;
-    if (!is_healed_ && !rng_.chance(0.3)) continue;
-    members.push_back({hub.id, crypto::derive_public_key(hub.key), false});
-    elector.propose_conf_change(now_, std::move(members));
-    return;
-  }
-  if (!is_healed_ && members.size() > 1 && rng_.chance(0.002)) {
-    const auto removed = members.begin() + static_cast<std::ptrdiff_t>(rng_.below(members.size()));
-    members.erase(removed);
-    elector.propose_conf_change(now_, std::move(members));
-    return;
-  }
-  const auto is_reachable = [&](const Id& id) { return elector.is_recently_active(now_, id); };
-  if (auto next = raft::next_conf_change(members, is_reachable))
-    elector.propose_conf_change(now_, *std::move(next));
-}
-
-// Each hub broadcasts its latest quorum certificate.
-void ElectionSim::announce() {
-  for (std::size_t from = 0; from < hubs_.size(); ++from) {
-    if (!hubs_[from].elector) continue;
-    if (const QuorumCertificate* certificate = hubs_[from].elector->certificate(now_))
-      handle_announcement(from, from, *certificate);
-    const auto& latest = hubs_[from].leader_tracker.last();
-    for (std::size_t to = 0; latest && to < hubs_.size(); ++to) {
-      if (to == from || cut_[from][to]) continue;
-      schedule_on_hub(to, now_ + 1ms, [this, from, to, announced = *latest] {
-        handle_announcement(to, from, announced);
+void ElectionSim::tick() {
+  for (Hub& hub : hubs_) {
+    if (!is_running(hub)) continue;
+    if (is_master(hub)) change_members(hub);
+    if (hub.lies) lie(hub);
+    use_lock(hub);
+    pump(hub);
+    // MASTER announcements, which carry only committed configurations.
+    const QuorumCertificate& certificate = hub.announced;
+    for (Hub& to : hubs_) {
+      if (!to.process || to.process->raft.certificate().id() >= certificate.id()) continue;
+      transmit(hub, to, [this, &hub, &to, certificate] {
+        to.process->raft.handle_certificate(clock(to), hub.id, certificate);
       });
     }
   }
-  schedule(now_ + 500ms, [this] { announce(); });
+  if (master() || loss_ > 0 || !(has_healthy_majority(false) || has_healthy_majority(true)))
+    live_at_ = now_;
+  if (now_ > live_at_ + kLivenessLimit) fail("no Master despite a healthy majority");
+  schedule(250ms, [this] { tick(); });
 }
 
-void ElectionSim::handle_announcement(std::size_t index, std::size_t sender,
-                                      const QuorumCertificate& certificate) {
-  const auto is_reachable = [&](const Id& id) {
-    const std::size_t from = index_of(id);
-    return hubs_[from].elector && !cut_[from][index];
-  };
-  Hub& hub = hubs_[index];
-  const bool is_new = hub.leader_tracker.observe(certificate, hubs_[sender].id, is_reachable);
-  const bool follows =
-      hub.elector->term() == certificate.term && hub.elector->leader(now_) == certificate.master;
-  if (!is_new && follows) hub.leader_tracker.observe(certificate, hub.id, is_reachable);
-  hub.elector->adopt_config(now_, *hub.leader_tracker.last());
+void ElectionSim::use_lock(Hub& hub) {
+  Process& process = *hub.process;
+  process.client.set_leaders(clock(hub),
+                             {.master = process.raft.certificate().master,
+                              .is_present = process.raft.leader(clock(hub)).has_value()});
+  if (!rng_.chance(0.1)) return;
+  if (std::exchange(process.holds_until, std::nullopt)) {
+    process.client.release(1);
+    process.wants_lock = false;
+  } else if (!std::exchange(process.wants_lock, true)) {
+    process.client.acquire(clock(hub), 1, {.name = "lock"});
+  }
 }
 
-void ElectionSim::heal() {
-  is_healed_ = true;
-  loss_ = 0;
-  delay_max_ = 5ms;
-  for (auto& row : cut_) row.assign(row.size(), false);
-  Instant awake = now_;
-  for (std::size_t i = 0; i < hubs_.size(); ++i) {
-    hubs_[i].disk_fails = false;
-    if (hubs_[i].elector) hubs_[i].elector->set_election_timeout(options_.election_timeout);
-    awake = std::max(awake, hubs_[i].paused_until.value_or(now_));
-    start(i);
-  }
-  step_until(awake);
-  for (std::size_t i = 0; i < hubs_.size(); ++i) pump(i);  // including idle hubs
+// --- Checks
+
+void ElectionSim::check(const Hub& hub) {
+  const QuorumCertificate& certificate = hub.process->raft.certificate();
+  if (certificate.master != hub.id) return;
+  fail(checker_.check_leader(certificate));
+  if (!is_master(hub)) return;
+  const auto others = std::ranges::count_if(hubs_, [&](const Hub& other) {
+    return &other != &hub && is_master(other) &&
+           other.process->raft.certificate().generation == certificate.generation;
+  });
+  fail(checker_.check_master(now_, certificate, static_cast<std::size_t>(others)));
 }
 
-void ElectionSim::check(std::size_t index) {
-  const QuorumCertificate* certificate = hubs_[index].elector->certificate(now_);
-  if (!certificate) return;
-  for (std::size_t i = 0; i < hubs_.size(); ++i) {
-    if (i != index && hubs_[i].elector && hubs_[i].elector->is_master(now_)) fail("two Masters");
+// Uses the newest configuration on this side of the partition.
+bool ElectionSim::has_healthy_majority(bool side) const {
+  const QuorumCertificate* newest = nullptr;
+  std::set<Id> healthy;
+  for (const Hub& hub : hubs_) {
+    if (hub.side != side || !is_running(hub) || hub.disk_fails) continue;
+    const Raft& member = hub.process->raft;
+    if (!newest || member.certificate().id() > newest->id()) newest = &member.certificate();
+    if (member.can_vote() && !hub.lies) healthy.insert(hub.id);
   }
-  const auto known = masters_.find(certificate->term);
-  if (known != masters_.end()) {
-    if (known->second.master != certificate->master) fail("two Masters in one term");
-    return;
-  }
-  if (!certificate->verify(network_)) fail("a Master without a majority");
-  if (!masters_.empty()) {
-    const auto& [term, last] = *masters_.rbegin();
-    if (term > certificate->term) fail("fencing token decreased");
-    if (!is_safe_conf_change(last.config.members, certificate->config.members))
-      fail("invalid voter set transition");
-  }
-  masters_.emplace(certificate->term, *certificate);
+  return newest && newest->config.has_quorum([&](const Id& id) { return healthy.contains(id); });
 }
 
 void ElectionSim::check_healed() {
-  std::optional<Id> master;
-  for (const Hub& hub : hubs_) {
-    if (hub.elector->is_master(now_)) master = hub.id;
-  }
-  if (!master) return fail("no Master after the network healed");
-  for (const Hub& hub : hubs_) {
-    if (hub.elector->leader(now_) != master) fail("a hub does not follow the Master");
-  }
-}
-
-std::size_t ElectionSim::index_of(const Id& id) const {
-  return static_cast<std::size_t>(std::ranges::find(hubs_, id, &Hub::id) - hubs_.begin());
-}
-
-Wall ElectionSim::wall(const Hub& hub) const {
-  return kStart + (now_ - Instant{}) + hub.clock_skew;
-}
-
-void ElectionSim::fail(const std::string& reason) {
   if (!failure_.empty()) return;
+  if (!master()) return fail("no Master after the network healed");
+  for (const Hub& hub : hubs_) {
+    if (!hub.id.is_hub()) continue;
+    if (hub.process->raft.leader(clock(hub)) != master()->id)
+      fail("a hub does not follow the Master");
+    if (!hub.process->raft.can_vote()) fail("a hub was not admitted");
+  }
+}
+
+void ElectionSim::fail(const char* violation) {
+  if (!violation || !failure_.empty()) return;
   failure_ = "seed " + std::to_string(options_.seed) + ", " +
-             std::to_string((now_ - Instant{}) / 1ms) + " ms: " + reason;
+             std::to_string((now_ - Instant{}) / 1ms) + " ms: " + violation;
+  for (const Hub& hub : hubs_) {
+    if (!hub.process) continue;
+    const Raft& member = hub.process->raft;
+    failure_ += "\n  " + hub.id.text() + " side " + std::to_string(hub.side) + ", term " +
+                std::to_string(member.term()) + ", configuration " +
+                std::to_string(member.certificate().term) + "." +
+                std::to_string(member.config().version) + ", voters " +
+                std::to_string(raft::count_voters(member.config().members)) + ", outage " +
+                std::to_string(static_cast<int>(member.outage(clock(hub))));
+  }
+}
+
+ElectionSim::Hub& ElectionSim::find(const Id& id) {
+  return *std::ranges::find(hubs_, id, &Hub::id);
+}
+
+ElectionSim::Hub* ElectionSim::master() {
+  const auto found = std::ranges::find_if(hubs_, [&](const Hub& hub) { return is_master(hub); });
+  return found == hubs_.end() ? nullptr : &*found;
 }
 
 }  // namespace ginnel::sim

@@ -1,9 +1,10 @@
-// Simulates Master election under random disk, clock and network faults. Invariants:
+// Simulates the election and one contended lock under random faults: crashes, pauses, partitions,
+// loss, disk failures, corrupt and restored state, recoveries, clock steps and lying witnesses.
+// In addition to the invariants of ElectionChecker:
 //
-// - There is at most one Master per term and at any instant.
-// - Fencing tokens increase across Masters.
-// - Every Master has a quorum, and its voter set is a valid successor of the previous one.
-// - Within kRecoveryTimeout of the last fault, all hubs follow one Master.
+// - There is a Master once a healthy majority has been connected for kLivenessLimit.
+// - A recovery exceeds every term that a reachable node knows, and is needed only after state loss.
+// - After the last fault, all hubs can vote and follow one Master.
 //
 //   ElectionSim simulation({.seed = 7});
 //   const std::string failure = simulation.run();   // empty on success
@@ -13,77 +14,114 @@
 #include <memory>
 #include <string>
 
-#include "proto/raft/leader_tracker.h"
+#include "node/master/lock_client.h"
 #include "proto/raft/raft.h"
+#include "sim/election/election_checker.h"
 
 namespace ginnel::sim {
 
-inline constexpr Nanoseconds kRecoveryTimeout = 2s;
+inline constexpr Nanoseconds kLivenessLimit = 4s;
 
 struct ElectionSimOptions {
   std::uint64_t seed = 1;
   std::size_t hubs = 5;  // including witnesses
-  Nanoseconds duration = 30s;
-  Nanoseconds election_timeout = 150ms;
+  Nanoseconds duration = 60s;
+  Nanoseconds election_timeout = 300ms;
 };
 
 class ElectionSim {
  public:
   explicit ElectionSim(const ElectionSimOptions& options);
   std::string run();
-  // Number of terms in which a Master was elected.
-  std::size_t masters() const { return masters_.size(); }
+  // Instead of run(): crashes the Master on an otherwise healthy LAN, and returns the time until
+  // there is a new one.
+  Nanoseconds measure_failover();
+  const ElectionChecker& checker() const { return checker_; }
+  std::size_t recoveries() const { return recoveries_; }
 
  private:
-  struct Hub {
-    explicit Hub(const crypto::NetworkPublic& network) : leader_tracker(network) {}
+  // The state that a crash destroys.
+  struct Process {
+    raft::Raft raft;
+    node::LockTable table;
+    node::LockClient client;
+    std::optional<Instant> wake_at{};
+    Instant paused_until{};
+    bool wants_lock = false;
+    std::optional<Instant> holds_until{};  // local clock
+    raft::Generation granted_by{};
+    std::uint64_t requested = 0;  // numbers of the last persist requests
+    std::uint64_t written = 0;
 
+    bool is_durable() const { return written == requested; }
+  };
+  struct Hub {
     Id id;
     crypto::IdentitySecret key;
-    std::unique_ptr<raft::Raft> elector;  // null while down
-    raft::LeaderTracker leader_tracker;
+    crypto::IdentityPublic public_key;
+    std::unique_ptr<Process> process;  // null while down
+    std::uint64_t incarnation = 0;     // invalidates events scheduled before a crash
     ByteVector disk;
-    std::uint64_t incarnation = 0;  // invalidates events scheduled before a crash
-    std::optional<Instant> paused_until;
-    Nanoseconds clock_skew{0};
+    ByteVector backup;
+    raft::QuorumCertificate announced;
+    bool is_restored = false;
     bool disk_fails = false;
-    std::optional<Instant> wake_at;
+    bool lies = false;
+    bool side = false;  // of the partition
+    Nanoseconds clock_offset{0};
   };
 
-  void schedule(Instant when, std::function<void()> action);
+  void schedule(Nanoseconds delay, std::function<void()> action);
   // The action is dropped if the hub crashes first, and deferred while it is paused.
-  void schedule_on_hub(std::size_t hub, Instant when, std::function<void()> action);
-  void step_until(Instant end);
-  void pump(std::size_t hub);
-  void deliver(std::size_t from, raft::Raft::Outgoing message);
-  void write(std::size_t hub, const raft::Raft::PersistRequest& save);
-  void start(std::size_t hub);
-  void crash(std::size_t hub);
+  void schedule_on(Hub& hub, Nanoseconds delay, std::function<void()> action);
+  void run_for(Nanoseconds duration);
+  void form_cluster();
+  void start(Hub& hub);
+  void pump(Hub& hub);
+  void pump_locks(Hub& hub);
+  void transmit(const Hub& from, Hub& to, const std::function<void()>& receive);
+  void deliver(const Hub& from, const raft::Raft::Outgoing& message);
+  void write(Hub& hub, const raft::Raft::PersistRequest& save);
+  void change_members(Hub& hub);
+  void tick();
+  void use_lock(Hub& hub);
+
   void inject_fault();
+  void crash(Hub& hub);
+  void damage_state(Hub& hub);
+  void recover(Hub& hub);
   void repartition();
-  void change_members(std::size_t hub);
-  void announce();
-  void handle_announcement(std::size_t hub, std::size_t sender,
-                           const raft::QuorumCertificate& certificate);
+  void lie(Hub& witness);
   void heal();
-  void check(std::size_t hub);
+
+  void check(const Hub& hub);
+  bool has_healthy_majority(bool side) const;
   void check_healed();
-  std::size_t index_of(const Id& id) const;
-  Wall wall(const Hub& hub) const;
-  void fail(const std::string& reason);
+  void fail(const char* violation);
+
+  Hub& find(const Id& id);
+  Hub* master();
+  Instant clock(const Hub& hub) const { return now_ + hub.clock_offset; }
+  bool is_running(const Hub& hub) const { return hub.process && hub.process->paused_until <= now_; }
+  bool is_master(const Hub& hub) const {
+    return hub.process && hub.process->raft.is_master(clock(hub));
+  }
 
   ElectionSimOptions options_;
   Rng rng_;
+  crypto::NetworkSecret network_key_;
   crypto::NetworkPublic network_;
   std::vector<Hub> hubs_;
-  std::vector<std::vector<bool>> cut_;  // [from][to]
+  bool is_one_way_ = false;  // the partition passes packets from side 0 to side 1
   double loss_ = 0;
-  Nanoseconds delay_max_ = 5ms;
-  bool is_healed_ = false;
+  Nanoseconds delay_max_ = 1ms;
+  bool has_faults_ = false;
+  bool has_lost_state_ = false;
   Instant now_;
-  std::uint64_t next_ = 0;
-  std::map<std::pair<Instant, std::uint64_t>, std::function<void()>> events_;
-  std::map<raft::Term, raft::QuorumCertificate> masters_;
+  Instant live_at_;  // the last time with a Master, a new fault or no healthy majority
+  std::multimap<Instant, std::function<void()>> events_;
+  ElectionChecker checker_;
+  std::size_t recoveries_ = 0;
   std::string failure_;
 };
 

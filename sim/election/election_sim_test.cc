@@ -6,13 +6,17 @@ namespace ginnel::sim {
 namespace {
 
 TEST(ElectionSim, ElectsSingleMasterUnderRandomFaults) {
-  std::size_t masters = 0;
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+  std::size_t terms = 0, grants = 0, recoveries = 0;
+  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     ElectionSim simulation({.seed = seed, .hubs = 1 + seed % 7});
     ASSERT_EQ(simulation.run(), "");
-    masters += simulation.masters();
+    terms += simulation.checker().terms();
+    grants += simulation.checker().checked_grants();
+    recoveries += simulation.recoveries();
   }
-  EXPECT_GT(masters, 300u);
+  EXPECT_GT(terms, 300u);
+  EXPECT_GT(grants, 100u);
+  EXPECT_GT(recoveries, 10u);
 }
 
 }  // namespace

@@ -82,9 +82,10 @@ class ApiTest : public ::testing::Test {
     config.overlay_v4 = kRange;
     config.hub = node::HubConfig{.public_endpoint = std::nullopt, .probe_port = 0};
     config.gossip = gossip;
-    state_->core = std::make_unique<node::Node>(std::move(config), std::move(identity),
-                                                node::PersistentState(), 1, rng_.fork("node"),
-                                                state_->now, kEpoch);
+    node::PersistentState stored;
+    stored.election = node::bootstrap_election(identity);
+    state_->core = std::make_unique<node::Node>(std::move(config), std::move(identity), stored, 1,
+                                                rng_.fork("node"), state_->now, kEpoch);
     node_.emplace(std::make_unique<NodeImpl>(std::make_unique<ManualDriver>(state_)));
   }
   Subscription record_messages(std::vector<std::string>& out, std::string_view channel) {

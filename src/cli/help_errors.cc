@@ -85,8 +85,8 @@ constexpr std::array kParagraphs = {
               "A value in ginnel.toml or the environment has the wrong type or is out of range. "
               "The message shows what is expected."},
     Paragraph{Errc::kNoQuorum,
-              "There is no Master because a majority of the hubs is unreachable. Traffic is not "
-              "affected. Start the hubs that are down."},
+              "There is no Master, usually because a majority of the voters is unreachable or has "
+              "lost its state. Traffic is not affected. `ginnel status` shows the cause."},
     Paragraph{
         Errc::kNotMaster,
         "The Master changed, or a lock was lost because its lease was not renewed in time. Try "

@@ -215,7 +215,7 @@ TEST_F(DelegatedHubTest, VoteRequestsAreRateLimited) {
   mallory->on_frame = [&](const wire::Frame& frame) {
     responses += frame.type == wire::FrameType::kElection;
   };
-  const raft::Message request{wire::unix_seconds(wall()), 0, raft::RequestVote{1, true, false}};
+  const raft::Message request{1, {}, 0, raft::RequestVote{raft::Campaign::kPreVote}};
   std::array<std::byte, 64> bytes{};
   Writer w(bytes);
   raft::encode(request, w);

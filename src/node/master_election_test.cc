@@ -11,8 +11,9 @@ namespace {
 
 class MasterElectionTest : public NodeTest {
  protected:
-  std::shared_ptr<TestNode> add_hub(const std::string& name) {
+  std::shared_ptr<TestNode> add_hub(const std::string& name, bool has_network_key = true) {
     auto [config, identity] = enroll(name, Role::kHub);
+    if (has_network_key) identity.network_key = identity_.network_key->clone();
     const Endpoint at{Address::v4(203, 0, 113, static_cast<std::uint8_t>(20 + hubs_.size())), 7700};
     config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701};
     hubs_.push_back(start(std::move(config), std::move(identity), at, 5));
@@ -41,16 +42,16 @@ TEST_F(MasterElectionTest, SingleHubIsMaster) {
   EXPECT_EQ(voters(*alice), 1u);
 }
 
-// Anyone can generate a key and an Id, so voters must have certificates.
+// Anyone can generate a key and an Id, so the network key must have signed the generation.
 TEST_F(MasterElectionTest, RejectsMasterWithoutCertificate) {
   const auto secret = crypto::IdentitySecret::generate(rng_);
   const auto key = crypto::derive_public_key(secret);
   const Id fake_hub = wire::derive_id(identity_.network, Role::kHub, key);
-  const raft::Term term = wire::unix_seconds(wall()) + 1000;
-  raft::QuorumCertificate forged{term, fake_hub, {2 * term, {{fake_hub, key, true}}}, {}};
-  forged.votes.push_back({fake_hub, raft::sign_vote(secret, identity_.network, term, fake_hub,
-                                                    forged.config.members)});
-  ASSERT_TRUE(forged.verify(identity_.network));
+  raft::QuorumCertificate forged;
+  forged.config = {1, {{fake_hub, key, true}}};
+  forged = forged.for_election(1000, fake_hub);
+  forged.votes[fake_hub] = crypto::sign(secret, forged.ballot(identity_.network));
+  forged.sign(secret);
   auto [config, identity] = enroll("alice");
   PersistentState stored;
   stored.master = wire::to_bytes(forged);
@@ -226,6 +227,175 @@ TEST_F(MasterElectionTest, SurvivingHubRecoversManually) {
   ASSERT_TRUE(second->node->election_manager().recover(wire_.now()));
   EXPECT_TRUE(wire_.run(2s, [&] { return all_agree_on("hub-b", {second}); }));
   EXPECT_GT(second->node->election_manager().master(wire_.now())->fence, fence);
+}
+
+TEST_F(MasterElectionTest, HubWithoutNetworkKeyChangesOnlyItsOwnVote) {
+  const auto second = add_hub("hub-b");
+  const auto third = add_hub("hub-c", false);
+  ASSERT_TRUE(wire_.run(20s, [&] { return voters(*third) == 3; }));
+  ElectionManager& keyless = third->node->election_manager();
+  EXPECT_EQ(keyless.recover(wire_.now()).error().code, Errc::kNotAHub);
+  EXPECT_EQ(keyless.request_conf_change(wire_.now(), "hub-b", Role::kHub, false).error().code,
+            Errc::kNotAHub);
+  // This sends the same request without the local check.
+  keyless.handle_duplicate_identity(wire_.now(), second->node->self().id);
+  EXPECT_FALSE(wire_.run(5s, [&] { return voters(*hub_) != 3; }));
+  ASSERT_TRUE(keyless.request_conf_change(wire_.now(), "hub-c", Role::kHub, false));
+  EXPECT_TRUE(wire_.run(5s, [&] { return voters(*hub_) == 1; }));
+}
+
+// Lost state, wrong clocks and a lying witness.
+class ElectionFaultTest : public MasterElectionTest {
+ protected:
+  void wait(Nanoseconds time) {
+    wire_.run(time, [] { return false; });
+  }
+  bool leads(const TestNode& node) { return node.node->election_manager().is_master(wire_.now()); }
+  raft::Fence fence(const TestNode& node) {
+    return node.node->election_manager().master(wire_.now()).value().fence;
+  }
+  Result<void, Error> recover(TestNode& node) {
+    return node.node->election_manager().recover(wire_.now());
+  }
+  bool reports(const TestNode& node, std::string_view cause) {
+    const auto outage = node.node->election_manager().diagnose(wire_.now());
+    return outage && outage->text.find(cause) != std::string::npos;
+  }
+  void isolate_first_hub() {
+    wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
+      return from.address == kHubEndpoint.address || to.address == kHubEndpoint.address;
+    };
+  }
+  void restart_first_hub(RecordStatus status = RecordStatus::kIntact) {
+    hub_->host->down = true;
+    auto disk = hub_->disk;
+    PersistentState stored{disk["pins"], disk["revocations"], disk["tokens"], disk["peers"],
+                           disk["handshakes"]};
+    stored.registry = disk["issued"];
+    stored.hubs = disk["hubs"];
+    stored.election = disk["election"];
+    stored.master = disk["master"];
+    stored.election_status = status;
+    hub_ = start_hub(identity_, ++epoch_, stored);
+    hub_->disk = std::move(disk);
+  }
+  // NTP corrects the clock 5 s later.
+  void boot_with_clock_ahead(Nanoseconds ahead) {
+    wait(2s);
+    clock_error_ = ahead;
+    restart_first_hub();
+    wait(5s);
+    clock_error_ = {};
+    hub_->node->set_wall(wire_.now(), wall());
+    wait(60s);
+  }
+
+  std::uint64_t epoch_ = 10;
+};
+
+TEST_F(ElectionFaultTest, PartitionedFirstHubWithDamagedStateDoesNotLead) {
+  wait(1s);
+  const auto backup = hub_->disk;
+  const auto second = add_hub("hub-b");
+  const auto third = add_hub("hub-c");
+  ASSERT_TRUE(wire_.run(20s, [&] { return voters(*third) == 3; }));
+  wait(2s);
+  for (const std::string_view damage : {"corrupt", "missing", "restored"}) {
+    SCOPED_TRACE(damage);
+    isolate_first_hub();
+    if (damage == "corrupt") hub_->disk["election"][35] ^= std::byte{1};  // the term
+    if (damage == "missing") hub_->disk.erase("election");
+    if (damage == "restored") hub_->disk = backup;
+    restart_first_hub(damage == "restored" ? RecordStatus::kRestored : RecordStatus::kIntact);
+    EXPECT_FALSE(wire_.run(10s, [&] { return leads(*hub_); }));
+    EXPECT_TRUE(reports(*hub_, "missing, corrupt or restored"));
+    EXPECT_EQ(leads(*second) + leads(*third), 1);
+    wire_.drop = nullptr;
+    ASSERT_TRUE(wire_.run(30s, [&] { return master_of(*hub_) == master_of(*second); }));
+    EXPECT_EQ(recover(*hub_).error().code, Errc::kUsage);
+    wait(10s);
+  }
+  const auto survivor = leads(*second) ? third : second;
+  (leads(*second) ? second : third)->host->down = true;
+  EXPECT_TRUE(wire_.run(5s, [&] { return leads(*hub_) || leads(*survivor); })) << "it votes again";
+}
+
+TEST_F(ElectionFaultTest, RecoveryOutranksHubWhoseClockWasAhead) {
+  boot_with_clock_ahead(2h);
+  const auto second = add_hub("hub-b");
+  wait(10s);
+  hub_->host->down = true;
+  wait(10s);
+  ASSERT_TRUE(recover(*second));
+  isolate_first_hub();
+  restart_first_hub();
+  wait(5s);
+  const raft::Fence recovered = fence(*second);
+  EXPECT_GT(recovered, fence(*hub_));
+  wire_.drop = nullptr;
+  wait(30s);
+  EXPECT_EQ(leads(*hub_) + leads(*second), 1);
+  EXPECT_GE(fence(*hub_), recovered);
+}
+
+TEST_F(ElectionFaultTest, TokenIncreasesAcrossRestoresOfSameBackup) {
+  const auto alice = join_and_start("alice");
+  wait(10s);
+  const auto backup = hub_->disk;
+  boot_with_clock_ahead(2h);
+  // From the second restore on, only Alice remembers the last generation.
+  for (int i = 0; i < 3; ++i) {
+    const raft::Fence before = fence(*hub_);
+    hub_->host->down = true;
+    wait(300s);
+    hub_->disk = backup;
+    restart_first_hub(RecordStatus::kRestored);
+    EXPECT_FALSE(wire_.run(9s, [&] { return leads(*hub_) || recover(*hub_); }));
+    EXPECT_TRUE(reports(*alice, "hub cannot vote because its election state is missing"));
+    EXPECT_EQ(master_of(*alice), "");
+    ASSERT_TRUE(wire_.run(5s, [&] { return recover(*hub_).has_value(); }));
+    ASSERT_TRUE(wire_.run(2s, [&] { return all_agree_on("hub", {hub_, alice}); }));
+    EXPECT_GT(fence(*alice), before);
+    EXPECT_FALSE(reports(*alice, ""));
+  }
+}
+
+TEST_F(ElectionFaultTest, NewPeerFindsMasterAfterClockWasYearAhead) {
+  boot_with_clock_ahead(365 * 24h);
+  restart_first_hub();
+  wait(10s);
+  const auto alice = join_and_start("alice");
+  EXPECT_TRUE(wire_.run(10s, [&] { return master_of(*alice) == "hub"; }));
+}
+
+TEST_F(ElectionFaultTest, IgnoresConfigurationInventedByWitness) {
+  const auto second = add_hub("hub-b");
+  const auto alice = join_and_start("alice");
+  wait(5s);
+  ASSERT_TRUE(
+      hub_->node->election_manager().request_conf_change(wire_.now(), "alice", Role::kPeer, true));
+  ASSERT_TRUE(wire_.run(10s, [&] { return voters(*second) == 3; }));
+  alice->host->down = true;
+  wait(20s);
+  auto forged = raft::parse_quorum_certificate(second->disk["master"]).value();
+  forged.config.version = ~std::uint64_t{0};
+  for (raft::Member& member : forged.config.members) member.is_voter = member.is_witness();
+  forged.sign(alice->identity.identity);
+  const auto mallory = start_impostor(alice->identity, *second, next_endpoint());
+  mallory->send_hello(alice->identity.chain, 50);
+  wait(2s);
+  int responses = 0;
+  mallory->on_frame = [&](const wire::Frame& frame) {
+    responses += frame.type == wire::FrameType::kElection;
+  };
+  mallory->send(wire::FrameType::kElection,
+                wire::to_bytes(raft::Message{forged.generation.last_term(), forged.id(), 0,
+                                             raft::RequestVote{}, forged}));
+  wait(2s);
+  ASSERT_GT(responses, 0);
+  restart_first_hub();
+  wait(20s);
+  EXPECT_EQ(leads(*hub_) + leads(*second), 1);
 }
 
 }  // namespace

@@ -83,7 +83,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   }
   routes_.start(now, stored.advertisements);
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
-  locks_.start(stored);
+  locks_.start();
   certificate_.schedule_renewal(now);
 }
 
@@ -129,7 +129,6 @@ void Node::set_wall(Instant now, Wall wall) {
   state_.device.set_wall(now, wall);
   cluster_.set_clock(now, wall);
   hub_.set_wall(now, wall);
-  election_manager_.set_wall(now, wall);
   if (std::chrono::abs(change) < kClockStep) return;
   certificate_.handle_clock_step(now);
   retry_rejected_handshakes(now, state_.sessions, state_.device);

@@ -8,6 +8,9 @@
 
 namespace ginnel::node {
 
+// Whether a stored record can be trusted to be the last one that this node wrote.
+enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
+
 struct PersistentState {
   ByteVector pins;
   ByteVector revocations;
@@ -25,6 +28,7 @@ struct PersistentState {
   ByteVector rules{};           // NetworkRules
   ByteVector overrides{};       // AttributeOverrides
   ByteVector advertisements{};  // RouteTable
+  RecordStatus election_status = RecordStatus::kIntact;
 };
 
 // Returns the names of non-empty files that fail to parse. The node starts without them.

@@ -325,7 +325,8 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kKeyHolders: return hub_.handle_key_holders(now, session, body);
     case ControlType::kMaster: return election_manager_.handle_master(now, session, body);
     case ControlType::kConfChangeRequest:
-      return election_manager_.handle_conf_change(now, session, body);
+      return election_manager_.handle_conf_change(now, *session.id,
+                                                  hub_.has_held_network_key(*session.id), body);
     case ControlType::kExternalLeader:
       return election_manager_.handle_external_leader(now, session, body);
     case ControlType::kLockRequest: return locks_.handle_request(now, session, body);

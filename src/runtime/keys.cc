@@ -124,7 +124,9 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, const json
     const auto file = files.find(std::string(name));
     if (file == files.end()) continue;
     if (name == "election") {
-      file->second = raft::HardState::after_state_loss(file->second, io::wall()).write();
+      auto state = raft::HardState::read(file->second);
+      if (state) state->is_admitted = false;
+      file->second = state ? state->write() : ByteVector();
     }
     const auto put = store->put(name, file->second);
     crypto::wipe(file->second);

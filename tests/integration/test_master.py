@@ -3,9 +3,11 @@ import json
 import os
 import signal
 import subprocess
+import urllib.request
 
 from support.daemon import add_hub, join, start_hub
 from support.polling import wait_until
+from support.ports import free_port
 
 
 def master(node):
@@ -26,6 +28,32 @@ def voter_count(node):
     return sum(member["role"] == "voter" for member in master(node).get("members", []))
 
 
+def outage(node):
+    return (node.health("E_NO_QUORUM") or {}).get("text", "")
+
+
+def test_restored_sole_hub_needs_recovery(ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    before = wait_until(lambda: master(hub))
+    backup, web_ui = os.path.join(workdir, "backup"), f"127.0.0.1:{free_port()}"
+    hub.run("hub", "backup", backup)
+    hub.stop()
+    hub.run("hub", "restore", backup)
+    hub.run("config", "set", "http.listen", web_ui)
+    hub.up()
+    assert wait_until(lambda: "restored" in outage(hub))
+    assert hub.call("status", "--check").returncode != 0
+    checks = json.loads(hub.call("doctor", "--json").stdout)["checks"]
+    assert any(check["text"] == outage(hub) and check["severity"] == "error" for check in checks)
+    with urllib.request.urlopen(f"http://{web_ui}/metrics") as response:
+        metrics = response.read().decode()
+    assert 'ginnel_health_problems{code="E_NO_QUORUM",severity="error"} 1' in metrics
+    assert 'ginnel_master_outage{cause="lost_state"} 1' in metrics
+    hub.run("hub", "recover", "--yes")
+    assert wait_until(lambda: master(hub))["fence"] > before["fence"]
+    assert not outage(hub)
+
+
 def test_election_failover_and_recovery(ginnel, workdir):
     first = start_hub(ginnel, workdir)
     peer = join(first, "alice")
@@ -33,9 +61,10 @@ def test_election_failover_and_recovery(ginnel, workdir):
     assert wait_until(lambda: master(peer).get("name") == "hub-a"), "the only hub becomes Master"
     assert first.status()["master"]["name"] == "hub-a"
 
-    hubs = {"hub-a": first, "hub-b": add_hub(first, "hub-b"), "hub-c": add_hub(first, "hub-c")}
+    hubs = {"hub-a": first, **{name: add_hub(first, name, "--with-network-key") for name in ("hub-b", "hub-c")}}
     assert wait_until(lambda: all(voter_count(node) == 3 for node in [peer, *hubs.values()])), \
         "every node reports three voters"
+    assert "healthy majority" in first.call("hub", "recover", "--yes").stderr
     names = {*hubs, "alice"}
     mapped_names = lambda: {name for line in peer.run("map").splitlines()[1:] for name in line.split()[:2]}
     assert wait_until(lambda: mapped_names() == names), "a peer's map shows all hubs and their links"
@@ -67,6 +96,8 @@ def test_election_failover_and_recovery(ginnel, workdir):
     hubs.pop(after["name"]).stop(signal.SIGKILL)
     (last,) = hubs.values()
     assert wait_until(lambda: last.call("master").returncode == 9), "one hub of three has no quorum"
+    for node in (last, peer):
+        assert wait_until(lambda node=node: "cannot reach a majority" in outage(node))
     assert last.call("hub", "recover").returncode == 2, "`hub recover` requires --yes"
     last.run("hub", "recover", "--yes")
     assert wait_until(lambda: master(last).get("here")), "hub recover makes the last hub Master"

@@ -57,7 +57,7 @@ class Scenario:
         assert not master(hub2) and master_info(hub2)["here"] is False, "a provisional Master is hidden by default"
         assert hub2.status()["provisional"]["name"] == "hub-2"
         assert master(hub1) == "hub-1", "the first stays Master"
-        command = "once", "--", "sh", "-c", "exit ${#GINNEL_FENCE}"  # 16 digits, or none
+        command = "once", "--", "sh", "-c", "exit ${GINNEL_FENCE:+16}"  # 0 without a token
         assert exit_code(hub1, "lock", "--no-wait", *command) == 16, "the Master grants locks"
         assert exit_code(hub2, "lock", "--no-wait", *command) == 9, "a provisional Master does not by default"
         assert exit_code(hub2, "lock", "--no-wait", "--allow-provisional", *command) == 0, \

@@ -94,11 +94,11 @@ def start_hub(program, workdir, name="hub-a"):
     return hub
 
 
-def add_hub(first, name):
+def add_hub(first, name, *invite_flags):
     hub = Daemon(first.program, os.path.join(os.path.dirname(first.dir), name))
     address = f"127.0.0.1:{free_port()}"
     hub.run("join", "--token-file", "-", "--name", name, "--hub", "--listen", address, "--public", address,
-            "--no-tun", input=first.run("invite", "--hub"))
+            "--no-tun", input=first.run("invite", "--hub", *invite_flags))
     hub.up()
     return hub
 

@@ -171,7 +171,7 @@ class HubCluster:
             hub.run("config", "set", "tun.enable", "no")
         else:
             hub.run("join", "--token-file", "-", "--name", hub.name, "--no-tun", "--hub", *address_flags,
-                    text=first.run("invite", "--hub"))
+                    text=first.run("invite", "--hub", "--with-network-key"))
         if self.election_timeout:
             hub.run("config", "set", "hub.election_timeout", self.election_timeout)
         self.start(hub)

@@ -33,7 +33,8 @@ std::optional<Json> running_status(const Context& context, const Arguments& argu
 // Returns `code` with static lifetime, or an empty view if it is not a known health code.
 std::string_view intern_code(const std::string& code) {
   const auto known = local_api::errc_from_name(code);
-  if (known && find_hub_error(*known) != nullptr) return code_name(*known);
+  if (known && (known == Errc::kNoQuorum || find_hub_error(*known) != nullptr))
+    return code_name(*known);
   const auto checks = check_codes();
   const auto found = std::ranges::find(checks, code);
   return found == checks.end() ? std::string_view() : *found;

@@ -115,10 +115,13 @@ Outcome run_recover(Context& context, const Arguments& arguments) {
     return Fail(
         Error{Errc::kUsage,
               "hub recover: this makes this hub the only voter. If other voters are still running, "
-              "there will be two Masters until they reconnect, and one of them may then take over",
+              "there will be two Masters until they reconnect",
               "if they are permanently lost, run `ginnel hub recover --yes`, then revoke them"});
   }
-  const auto response = call_daemon(context, arguments, {"POST", "/v1/hub/recover", "{}"});
+  // The hub first waits for the other nodes to respond.
+  const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30), [&] {
+    return call_daemon(context, arguments, {"POST", "/v1/hub/recover", "{}"});
+  });
   if (!response) return Fail(response.error());
   if (arguments.json) context.out << *response << "\n";
   return 0;
@@ -224,7 +227,11 @@ std::vector<Command> master_commands() {
        {1, 3, 4},
        0,
        0,
-       run_recover},
+       run_recover,
+       {},
+       {},
+       "Requires the network key, and refuses while a healthy majority of the voters is "
+       "reachable."},
   };
   std::ranges::move(lock_commands(), std::back_inserter(out));
   return out;

@@ -43,6 +43,7 @@ bool MasterApi::handle_request(const local_api::Request& request, const json& bo
     request_change(body, Role::kHub, false, responder);
   } else if (request.target == "/v1/hub/recover" && request.method == "POST") {
     const auto done = daemon_.node().election_manager().recover(io::now());
+    daemon_.pump();
     done ? responder.ok(R"({"v":1})") : responder.fail(done.error());
   } else {
     return false;
@@ -129,6 +130,19 @@ nlohmann::json MasterApi::master_json() const {
 }
 
 void MasterApi::add_election_status(json& document) const {
+  const auto outage = daemon_.node().election_manager().diagnose(io::now());
+  // A peer that reaches no hub already reports why.
+  const bool has_hub =
+      daemon_.node().is_hub() || std::ranges::any_of(document["hubs"], [](const json& hub) {
+        return string_at(hub, "state") == "online";
+      });
+  if (outage && has_hub && document.contains("health")) {
+    document["health"].push_back({{"code", code_name(Errc::kNoQuorum)},
+                                  {"cause", outage->cause},
+                                  {"severity", "error"},
+                                  {"text", "no Master: " + outage->text},
+                                  {"fix", outage->hint}});
+  }
   const auto master = daemon_.node().election_manager().master(io::now());
   if (!master) return;
   const auto provisional = daemon_.node().election_manager().provisional(io::now());

@@ -63,10 +63,16 @@ void add_hubs(MetricsText& out, const json& hubs) {
     out.add(state_of(*hub) == "online", {{"hub", name}});
 }
 
-void add_master(MetricsText& out, const json& master) {
+void add_master(MetricsText& out, const json& status) {
+  const json& master = child(status, "master");
   out.family("master_present", "1 if a Master is known.").add(master.is_object());
   out.family("master_info", "The current Master; always 1.");
   if (master.is_object()) out.add(1, {{"hub", string_at(master, "name")}});
+  out.family("master_outage", "Why there is no Master; always 1.");
+  for (const json& entry : child(status, "health")) {
+    if (string_at(entry, "code") == "E_NO_QUORUM")
+      out.add(1, {{"cause", string_at(entry, "cause")}});
+  }
 }
 
 void add_peers(MetricsText& out, const json& peers) {
@@ -161,7 +167,7 @@ std::string metrics_text(std::string_view status_text, std::string_view members_
   MetricsText out("ginnel_");
   add_self(out, status);
   add_hubs(out, child(status, "hubs"));
-  if (counters.certificate_expiry) add_master(out, child(status, "master"));
+  if (counters.certificate_expiry) add_master(out, status);
   add_peers(out, child(status, "peers"));
   add_paths(out, peers);
   add_losses(out, peers);

@@ -1,5 +1,7 @@
 #include "node/identity/bootstrap.h"
 
+#include "proto/raft/hard_state.h"
+
 namespace ginnel::node {
 
 LocalIdentity make_identity(Role role, const crypto::NetworkPublic& network, Rng& rng) {
@@ -34,6 +36,12 @@ Result<LocalIdentity, IssueError> create_network(const CreateNetworkOptions& opt
   out.chain = *std::move(chain);
   out.network_key = std::move(network_key);
   return out;
+}
+
+ByteVector bootstrap_election(const crypto::NetworkSecret& network_key,
+                              const crypto::IdentitySecret& key) {
+  const auto first = raft::QuorumCertificate::bootstrap(network_key, key, {}, {});
+  return raft::HardState::bootstrap(first).write();
 }
 
 }  // namespace ginnel::node

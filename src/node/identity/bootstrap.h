@@ -14,6 +14,14 @@ struct CreateNetworkOptions {
 Result<LocalIdentity, IssueError> create_network(const CreateNetworkOptions& options, Rng& rng,
                                                  Wall wall);
 
+// Returns the `election` record that makes the first hub the only voter. Call it only when creating
+// the network: a second use can produce two Masters.
+ByteVector bootstrap_election(const crypto::NetworkSecret& network_key,
+                              const crypto::IdentitySecret& key);
+inline ByteVector bootstrap_election(const LocalIdentity& first_hub) {
+  return bootstrap_election(*first_hub.network_key, first_hub.identity);
+}
+
 // Builds a request for the holder's keys and `name`, with a signed key binding.
 CertificateRequest make_certificate_request(const LocalIdentity& holder, std::string name,
                                             Wall wall);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/timers.h"
-#include "proto/raft/message.h"
 #include "proto/raft/voters.h"
 #include "proto/wire/signing.h"
 
@@ -13,15 +12,28 @@ namespace {
 using wire::ControlType;
 using wire::FrameType;
 
-// A previously used hub without a configuration waits this long before bootstrapping, in case it
-// lost its state while the other hubs have a Master.
-constexpr Nanoseconds kBootstrapDelay = 5s;
+// After a start, the time that nodes get to reconnect and report their generation before a
+// recovery.
+constexpr Nanoseconds kRecoveryDelay = 10s;
+// A shorter absence of the Master is a normal failover or restart.
+constexpr Nanoseconds kOutageDelay = 3s;
 constexpr Nanoseconds kReachabilityTimeout = 10s;
 // How long the Master must be absent before a provisional Master takes over. Long enough for the
 // Master to restart.
 constexpr Nanoseconds kProvisionalDelay = 5s;
 constexpr Nanoseconds kMasterCheckInterval = 250ms;
 constexpr int kElectionTimeoutRtts = 10;
+
+// The name and description of each raft::Outage.
+constexpr std::pair<const char*, const char*> kOutages[] = {
+    {"unreachable", "cannot reach the elected hub"},
+    {"electing", "reaches a majority of the voters, but no election succeeds"},
+    {"no_quorum", "cannot reach a majority of the voters"},
+    {"voters_lost_state", "finds that too many voters have lost their election state"},
+    {"lost_state", "cannot vote because its election state is missing, corrupt or restored"},
+    {"superseded", "cannot vote because another node has newer, conflicting election state"},
+    {"disk_failure", "cannot write its election state to disk"},
+    {"terms_exhausted", "has run out of election terms"}};
 
 }  // namespace
 
@@ -34,34 +46,27 @@ ElectionManager::ElectionManager(const NodeContext& node, const LocalIdentity& o
       observer_(node.services.observer),
       own_(own),
       trust_(trust),
-      rng_(std::move(rng)),
-      leader_tracker_(own.network) {}
+      rng_(std::move(rng)) {}
 
 void ElectionManager::start(Instant now, const PersistentState& stored) {
-  auto last = raft::parse_quorum_certificate(stored.master);
-  if (last && verify_voter_chains(now, *last)) leader_tracker_.restore(*std::move(last));
-  if (!config_.hub && stored.election.empty()) return;
-  if (config_.hub && config_.hub->external_master) return;
-  const bool is_lost = stored.election.empty() && !stored.registry.empty();
-  if (is_lost || !start_raft(now, stored.election)) {
-    start_raft(now, raft::HardState::after_state_loss({}, wall(now)).write());
-    if (!is_lost) {
-      out_.notice(Notice::Level::kError, "E_FILE",
-                  "the `election` state file is corrupt; this hub will vote again once it receives "
-                  "the voter list from the Master");
-    }
-  }
-  const bool is_first = own_.network_key && config_.hubs.empty();
-  if (config_.hub && is_first && raft_->config().members.empty()) {
-    bootstrap_at_ = stored.registry.empty() ? now : now + kBootstrapDelay;
-  }
+  master_lost_at_ = started_at_ = now;
+  const auto last = raft::parse_quorum_certificate(stored.master);
+  if (last && last->verify(own_.network)) leader_tracker_.accept(*last);
+  const bool is_witness = !stored.election.empty() || (last && last->config.find(self_.id));
+  if (config_.hub ? config_.hub->external_master : !is_witness) return;
+  auto state = raft::HardState::read(stored.election).value_or(raft::HardState{});
+  if (!state.certificate.verify(own_.network)) state = {};  // left by another network
+  if (stored.election_status != RecordStatus::kIntact) state.is_admitted = false;
+  start_raft(now, std::move(state));
   pump(now);
 }
 
-bool ElectionManager::start_raft(Instant now, ConstBytes saved) {
+void ElectionManager::start_raft(Instant now, raft::HardState state) {
   raft_.emplace(self_.id, own_.network, own_.identity, rng_.fork("election"));
   raft_->set_election_timeout(election_timeout());
-  return raft_->start(now, wall(now), saved);
+  raft_->start(now, std::move(state));
+  if (const auto& last = leader_tracker_.last())
+    raft_->handle_certificate(now, last->master, *last);
 }
 
 // Ten times the highest member RTT, but at least the configured value. Uses min_rtt, since a
@@ -90,9 +95,8 @@ std::optional<MasterInfo> ElectionManager::master(Instant now) const {
   }
   // Ignore earlier Raft results while waiting for etcd.
   if (config_.hub && config_.hub->external_master) return std::nullopt;
-  const raft::QuorumCertificate* own = raft_ ? raft_->certificate(now) : nullptr;
-  if (!own && !leader_tracker_.last()) return std::nullopt;
-  const raft::QuorumCertificate& last = own ? *own : *leader_tracker_.last();
+  if (!leader_tracker_.last()) return std::nullopt;
+  const raft::QuorumCertificate& last = *leader_tracker_.last();
   const auto followed = raft_ ? raft_->leader(now) : std::nullopt;
   // A hub outside the configuration must not consider itself Master.
   const bool is_member = raft_ && (raft_->config().find(self_.id) || last.master == self_.id);
@@ -130,28 +134,61 @@ bool ElectionManager::start_new_term(Instant now) {
   return true;
 }
 
+bool ElectionManager::is_outage(Instant now) const {
+  return master_lost_at_ && now - *master_lost_at_ >= kOutageDelay;
+}
+
+std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
+  if (own_.uses_shared_secret() || is_revoked_ || !is_outage(now)) return std::nullopt;
+  if (external() || (config_.hub && config_.hub->external_master))
+    return MasterOutage{"etcd", "no hub holds the lease in etcd", "check hub.etcd"};
+  std::pair<std::string, raft::Outage> report{"this node", outage_};
+  for (const auto& [id, outage] : hubs_) {
+    const Peer* hub = directory_.find(id);
+    if (!config_.hub && hub && outage != raft::Outage::kNone && is_reachable(now, id))
+      report = {hub->record.name, outage};
+  }
+  const auto [cause, text] = kOutages[static_cast<std::size_t>(report.second)];
+  return MasterOutage{
+      cause, report.first + " " + text,
+      "repair the voters that `ginnel master` lists; if a majority or its state is "
+      "permanently lost, run `ginnel hub recover --yes` on a hub with the network key"};
+}
+
 Result<void, Error> ElectionManager::recover(Instant now) {
   if (config_.hub && config_.hub->external_master) return Fail(external_election_error());
-  if (!raft_ || !config_.hub) {
-    return Fail(Error{Errc::kNotAHub, "only a hub can be Master", "run this on a surviving hub"});
+  if (!raft_ || !config_.hub || !own_.network_key)
+    return Fail(network_key_error("recover the election"));
+  using enum raft::Raft::Recovery;
+  const bool must_wait = !raft_->leader(now) && now < started_at_ + kRecoveryDelay;
+  switch (must_wait ? kStillProbing : raft_->recover(now, *own_.network_key)) {
+    case kStarted: break;
+    case kStillProbing:
+      return Fail(Error{Errc::kWouldBlock, "still looking for other nodes", "try again"});
+    case kExhausted:
+      return Fail(Error{Errc::kUsage, "too many recoveries", "create a new network"});
+    case kHasQuorum:
+      return Fail(Error{Errc::kUsage,
+                        "cannot recover: a healthy majority of the voters is reachable",
+                        "to remove a voter, use `ginnel hub demote` or `ginnel revoke`"});
   }
-  raft_->force_new_cluster(now);
   pump(now);
   return {};
 }
 
 // --- Messages
 
-// A newly enrolled hub has no configuration and accepts the first one that a hub sends.
-void ElectionManager::handle_election(Instant now, const Session& session, ConstBytes body) {
-  // Vote requests are rate-limited because a stale one is answered with the full configuration.
+void ElectionManager::handle_election(Instant now, Session& session, ConstBytes body) {
   const auto message = raft::parse_message(body);
-  const bool is_vote_request =
-      message && std::holds_alternative<raft::RequestVote>(message->payload);
-  if (is_vote_request && !vote_requests_.try_consume(now, *session.id)) return;
-  if (!raft_) return;
-  if (!session.id->is_hub() && !raft_->config().find(*session.id)) return;  // not a witness
-  raft_->handle_message(now, *session.id, body);
+  if (!message || !raft_) return;
+  const bool is_member = raft_->config().find(*session.id);
+  if (!is_member && !session.id->is_hub() && !admission_->consume_signature_budget(now, session))
+    return;
+  // Other messages can make us verify or send a certificate.
+  const bool is_routine =
+      is_member && !message->certificate && message->config == raft_->certificate().id();
+  if (!is_routine && !costly_messages_.try_consume(now, *session.id)) return;
+  raft_->handle_message(now, *session.id, *message);
   pump(now);
 }
 
@@ -163,89 +200,51 @@ void ElectionManager::handle_revoked(Instant now, const Session& hub) {
 }
 
 void ElectionManager::handle_master(Instant now, Session& session, ConstBytes body) {
-  const auto certificate = raft::parse_quorum_certificate(body);
-  const bool is_stale =
-      certificate && leader_tracker_.last() && certificate->term <= leader_tracker_.last()->term;
-  if (!certificate || is_stale || !admission_->consume_signature_budget(now, session)) return;
-  if (verify_voter_chains(now, *certificate)) observe_certificate(now, *certificate, *session.id);
-}
-
-raft::QuorumCertificate ElectionManager::with_voter_chains(
-    raft::QuorumCertificate certificate) const {
-  for (raft::Vote& vote : certificate.votes) {
-    const Peer* voter = directory_.find(vote.voter);
-    if (vote.voter == self_.id)
-      vote.chain = to_vector(self_.chain);
-    else if (voter)
-      vote.chain = to_vector(voter->record.chain);
+  const auto announcement = raft::parse_announcement(body);
+  if (!announcement) return;
+  const Id& from = *session.id;
+  if (from.is_hub()) hubs_[from] = announcement->outage;
+  const auto& certificate = announcement->certificate;
+  if (certificate && leader_tracker_.is_newer(*certificate) &&
+      admission_->consume_signature_budget(now, session)) {
+    if (raft_) raft_->handle_certificate(now, from, *certificate);
+    const auto reachable = [&](const Id& id) { return is_reachable(now, id); };
+    if (from.is_hub() && certificate->verify(own_.network) &&
+        leader_tracker_.observe(*certificate, from, reachable))
+      handle_new_certificate(now);
   }
-  return certificate;
+  pump(now);
 }
 
-bool ElectionManager::verify_voter_chains(Instant now,
-                                          const raft::QuorumCertificate& certificate) const {
-  // A term can outlast certificates, so validate them as of the election.
-  const Wall elected_at{static_cast<std::int64_t>(certificate.term) * 1'000'000'000};
-  if (certificate.term > wire::unix_seconds(wall(now)) + raft::kTermsAheadOfClock) return false;
-  return std::ranges::all_of(certificate.votes, [&](const raft::Vote& vote) {
-    const auto voter = trust_.inspect(vote.chain, std::min(elected_at, wall(now)));
-    return voter && voter->id == vote.voter;
-  });
-}
-
-bool ElectionManager::observe_certificate(Instant now, const raft::QuorumCertificate& certificate,
-                                          const Id& from) {
-  const auto reachable = [&](const Id& id) { return is_reachable(now, id); };
-  bool is_new = leader_tracker_.observe(certificate, from, reachable);
-  // Count our own endorsement if we follow this leader.
-  const bool follows =
-      raft_ && raft_->term() == certificate.term && raft_->leader(now) == certificate.master;
-  if (!is_new && follows) is_new = leader_tracker_.observe(certificate, self_.id, reachable);
+void ElectionManager::handle_new_certificate(Instant now) {
+  const raft::QuorumCertificate& last = *leader_tracker_.last();
   // A peer listed in the configuration becomes a witness.
-  if (!raft_ && is_new && leader_tracker_.last()->config.find(self_.id)) (void)start_raft(now, {});
-  // Even a known certificate may be newer than the persisted Raft state.
-  if (raft_ && leader_tracker_.last()) raft_->adopt_config(now, *leader_tracker_.last());
-  if (is_new) persist_and_announce(now);
-  if (leader_tracker_.has_pending() && !recheck_at_) recheck_at_ = now + kReachabilityTimeout / 2;
-  return is_new;
+  if (!raft_ && !config_.hub && last.config.find(self_.id)) start_raft(now, {});
+  out_.store("master", wire::to_bytes(last));
+  if (raft_ && raft_->leader(now)) outage_ = raft::Outage::kNone;
+  for (const auto& [handle, session] : sessions_.all()) announce(*session);
 }
 
-void ElectionManager::persist_and_announce(Instant now) {
-  out_.store("master", wire::to_bytes(*leader_tracker_.last()));
-  if (config_.hub) broadcast_certificate(*leader_tracker_.last());
-  report_if_changed(now);
-}
-
-void ElectionManager::recheck_pending(Instant now) {
-  if (!recheck_at_ || *recheck_at_ > now) return;
-  recheck_at_.reset();
-  if (leader_tracker_.recheck_pending([&](const Id& id) { return is_reachable(now, id); }))
-    persist_and_announce(now);
-  if (leader_tracker_.has_pending()) recheck_at_ = now + kReachabilityTimeout / 2;
-}
-
-void ElectionManager::broadcast_certificate(const raft::QuorumCertificate& certificate) {
-  const ByteVector message = wire::to_bytes(certificate);
-  for (const auto& [handle, session] : sessions_.all()) send_certificate(*session, message);
-}
-
-void ElectionManager::send_certificate(Session& session, ConstBytes certificate) {
-  if (!session.is_ready() || !session.has_streams()) return;
-  sessions_.send_control(session, ControlType::kMaster, certificate);
+// Peers announce to hubs too, so that a hub that has lost its state learns the newest generation.
+void ElectionManager::announce(Session& session) {
+  if (!session.is_ready() || !session.has_streams() || own_.uses_shared_secret()) return;
+  if (!config_.hub && !(session.id->is_hub() && leader_tracker_.last())) return;
+  sessions_.send_control(session, ControlType::kMaster,
+                         wire::to_bytes(raft::Announcement{outage_, leader_tracker_.last()}));
 }
 
 void ElectionManager::handle_session_ready(Instant now, Session& session) {
   if (session.id->is_hub()) {
-    hubs_.insert(*session.id);
+    hubs_.try_emplace(*session.id);
     is_revoked_ = false;
   }
-  if (config_.hub && leader_tracker_.last())
-    send_certificate(session, wire::to_bytes(*leader_tracker_.last()));
+  announce(session);
   announce_external(session);
   pump(now);
 }
 
 bool ElectionManager::is_present(Instant now, const Id& id) const {
+  if (hubs_.contains(id) && hubs_.at(id) != raft::Outage::kNone) return false;
   const Session* session = find(id);
   return session && session->is_to_hub() ? session->is_to_online_hub() : is_reachable(now, id);
 }
@@ -287,33 +286,30 @@ std::optional<raft::Members> ElectionManager::next_membership(Instant now) {
     return desired;
   }
   if (auto requested = requested_membership(now)) return requested;
-  for (const Id& id : hubs_) {
+  for (const auto& [id, outage] : hubs_) {
     const Session* session = find(id);
     const Peer* hub = directory_.find(id);
-    const bool is_member = std::ranges::count(desired, id, &raft::Member::id) > 0;
-    if (!session || !session->is_ready() || !hub || is_member) continue;
-    if (desired.size() >= raft::kMembersMax) break;
-    desired.push_back({id, hub->record.identity_key, false});
+    if (session && session->is_ready() && hub)
+      raft::add_member(desired, id, hub->record.identity_key);
   }
   if (desired != current) return desired;
   return raft::next_conf_change(current,
                                 [&](const Id& id) { return raft_->is_recently_active(now, id); });
 }
 
-void ElectionManager::run_leader_duties(Instant now) {
-  if (!raft_->is_master(now)) return;
-  if (auto next = next_membership(now)) raft_->propose_conf_change(now, *std::move(next));
-  const raft::QuorumCertificate* certificate = raft_->certificate(now);
-  if (!certificate || certificate->term == announced_term_) return;
-  announced_term_ = certificate->term;
-  // Broadcast even if not yet accepted locally, since the previous voters may need to endorse it.
-  const raft::QuorumCertificate proof = with_voter_chains(*certificate);
-  if (!observe_certificate(now, proof, self_.id)) broadcast_certificate(proof);
-}
-
 void ElectionManager::pump(Instant now) {
   if (raft_) {
-    run_leader_duties(now);
+    const raft::QuorumCertificate& current = raft_->certificate();
+    const auto& last = leader_tracker_.last();
+    // An admission changes only the version, which does not concern other nodes.
+    if (raft_->is_committed() &&
+        (!last || last->term != current.term || last->config.members != current.config.members) &&
+        (leader_tracker_.is_newer(current) || raft_->is_master(now))) {
+      leader_tracker_.accept(current);
+      handle_new_certificate(now);
+    }
+    if (auto next = raft_->is_master(now) ? next_membership(now) : std::nullopt)
+      raft_->propose_conf_change(now, *std::move(next));
     forward_conf_changes(now);
     while (const auto save = raft_->poll_persist()) {
       pending_persists_[out_.store("election", save->bytes)] = save->number;
@@ -335,6 +331,10 @@ void ElectionManager::report_if_changed(Instant now) {
   const bool is_present = master && master->is_present;
   if (is_present) master_lost_at_.reset();
   if (!is_present && !master_lost_at_) master_lost_at_ = now;
+  const auto outage = raft_ && is_outage(now) ? raft_->outage(now) : raft::Outage::kNone;
+  if (std::exchange(outage_, outage) != outage) {
+    for (const auto& [handle, session] : sessions_.all()) announce(*session);
+  }
   const ReportedState state{master ? master->id : Id(), master ? master->fence : 0, is_present,
                             provisional(now)};
   if (state == std::exchange(reported_, state)) return;
@@ -344,39 +344,27 @@ void ElectionManager::report_if_changed(Instant now) {
 
 // --- Timers
 
-void ElectionManager::set_wall(Instant now, Wall wall) {
-  if (raft_) raft_->set_wall(now, wall);
-}
-
 void ElectionManager::handle_timeout(Instant now) {
-  recheck_pending(now);
   if (now >= next_check_at_) {
     next_check_at_ = now + kMasterCheckInterval;
     update_external(now);
+    if (leader_tracker_.recheck_pending([&](const Id& id) { return is_reachable(now, id); }))
+      handle_new_certificate(now);
     if (raft_) raft_->set_election_timeout(election_timeout());
     report_if_changed(now);
   }
-  if (const auto due = next_timeout(); raft_ && due && *due <= now) run(now);
-}
-
-void ElectionManager::run(Instant now) {
+  if (const auto due = next_timeout(); !due || *due > now) return;
   for (const auto& [number, done] : std::exchange(persist_results_, {})) {
     done ? raft_->handle_persisted(now, number) : raft_->handle_persist_failed(now);
   }
-  if (bootstrap_at_ && *bootstrap_at_ <= now) {
-    bootstrap_at_.reset();
-    if (raft_->config().members.empty()) raft_->bootstrap(now);
-  }
-  const auto due = raft_->next_timeout();
-  if (due && *due <= now) raft_->handle_timeout(now);
+  raft_->handle_timeout(now);
   pump(now);
 }
 
 std::optional<Instant> ElectionManager::next_timeout() const {
-  if (!raft_) return recheck_at_;
+  if (!raft_) return std::nullopt;
   if (!persist_results_.empty()) return Instant{};
-  return earlier(earlier(recheck_at_, bootstrap_at_),
-                 earlier(conf_changes_.next_retry(), raft_->next_timeout()));
+  return earlier(conf_changes_.next_retry(), raft_->next_timeout());
 }
 
 }  // namespace ginnel::node

@@ -1,8 +1,8 @@
 // Runs the Master election on a node. Hubs and witnesses exchange Raft messages in ELECTION frames;
 // all nodes learn the result from the quorum certificate in MASTER messages.
 //
-// The first hub bootstraps itself as Master. The Master adds enrolled hubs to the configuration,
-// removes revoked ones, and applies the operator's changes, which any hub forwards to it.
+// The Master adds enrolled hubs to the configuration, removes revoked ones, and applies the
+// operator's changes, which the other hubs forward to it.
 #pragma once
 #include "base/token_bucket.h"
 #include "node/component.h"
@@ -10,7 +10,6 @@
 #include "node/master/pending_conf_changes.h"
 #include "node/persistent_state.h"
 #include "proto/raft/external_leader.h"
-#include "proto/raft/leader_tracker.h"
 #include "proto/raft/raft.h"
 
 namespace ginnel::node {
@@ -23,9 +22,20 @@ struct MasterInfo {
   raft::Members members;
 };
 
+struct MasterOutage {
+  std::string cause;  // a metric label
+  std::string text;
+  std::string hint;
+};
+
 inline Error external_election_error() {
   return {Errc::kUsage, "the Master is elected through etcd (hub.etcd), so there are no voters",
           "ginnel master shows the current Master"};
+}
+
+inline Error network_key_error(const std::string& action) {
+  return {Errc::kNotAHub, "only a hub with the network key can " + action,
+          "run this on the first hub, or on one that was invited with --with-network-key"};
 }
 
 class ElectionManager : Component {
@@ -57,11 +67,17 @@ class ElectionManager : Component {
   std::optional<raft::Term> master_term(Instant now) const;
   // Obtains a fresh range of fencing tokens. Returns false unless Master.
   bool start_new_term(Instant now);
-  // Makes this hub the only voter after permanent quorum loss. Errors: kNotAHub.
+  // Returns true until the first election after `init`.
+  bool is_new_network() const { return raft_ && raft_->can_vote() && raft_->term() == 1; }
+  // Explains why there is no Master, once that has lasted longer than a normal failover.
+  std::optional<MasterOutage> diagnose(Instant now) const;
+  // Makes this hub the only voter after permanent quorum loss. Errors: kNotAHub (also without the
+  // network key), kUsage (a healthy majority is reachable), kWouldBlock (retry in a few seconds).
   Result<void, Error> recover(Instant now);
 
   // Asks the Master to add or remove a witness, or to promote or demote a hub. The request expires
-  // after kConfChangeTimeout; see is_conf_change_complete().
+  // after kConfChangeTimeout; see is_conf_change_complete(). Without the network key, a hub can
+  // change only its own vote.
   // Errors: kNotAHub, kNoQuorum, kUsage (wrong role or last hub), those of NameResolver::resolve.
   Result<raft::ConfChangeRequest, Error> request_conf_change(Instant now, const std::string& peer,
                                                              Role role, bool participates);
@@ -73,9 +89,9 @@ class ElectionManager : Component {
 
   // --- Node events
 
-  void handle_election(Instant now, const Session& session, ConstBytes body);
+  void handle_election(Instant now, Session& session, ConstBytes body);
   void handle_master(Instant now, Session& session, ConstBytes body);
-  void handle_conf_change(Instant now, const Session& session, ConstBytes body);
+  void handle_conf_change(Instant now, const Id& from, bool has_network_key, ConstBytes body);
   // `hub` reports that we are revoked. Until a hub accepts us again we neither have nor are a
   // Master, since the others may have elected a new one.
   void handle_revoked(Instant now, const Session& hub);
@@ -85,7 +101,6 @@ class ElectionManager : Component {
   void handle_external_leader(Instant now, Session& session, ConstBytes body);
   // Call once the peer is authenticated and its channels are open.
   void handle_session_ready(Instant now, Session& session);
-  void set_wall(Instant now, Wall wall);
   void handle_stored(std::uint64_t ticket) { record_persist_result(ticket, true); }
   void handle_store_failed(std::uint64_t ticket) { record_persist_result(ticket, false); }
   void handle_timeout(Instant now);
@@ -110,29 +125,19 @@ class ElectionManager : Component {
   bool is_external_master(Instant now) const;
   void update_external(Instant now);
   void announce_external(Session& session);
-  // Returns false if `saved` is corrupt.
-  bool start_raft(Instant now, ConstBytes saved);
+  void start_raft(Instant now, raft::HardState state);
   Nanoseconds election_timeout() const;
   // A Master is present until it times out or deregisters.
   bool is_present(Instant now, const Id& id) const;
-  void run(Instant now);
   void record_persist_result(std::uint64_t ticket, bool done);
   void pump(Instant now);
-  void run_leader_duties(Instant now);
   std::optional<raft::Members> next_membership(Instant now);
   std::optional<raft::Members> requested_membership(Instant now);
   void forward_conf_changes(Instant now);
   void send(Instant now, const raft::Raft::Outgoing& message);
-  // Attaches the voters' certificate chains so that other nodes can verify them.
-  raft::QuorumCertificate with_voter_chains(raft::QuorumCertificate certificate) const;
-  // Checks that each voter had a valid certificate at election time and is not revoked.
-  bool verify_voter_chains(Instant now, const raft::QuorumCertificate& certificate) const;
-  // Returns true if the certificate was new and has been announced.
-  bool observe_certificate(Instant now, const raft::QuorumCertificate& certificate, const Id& from);
-  void persist_and_announce(Instant now);
-  void recheck_pending(Instant now);
-  void broadcast_certificate(const raft::QuorumCertificate& certificate);
-  void send_certificate(Session& session, ConstBytes certificate);
+  void handle_new_certificate(Instant now);
+  void announce(Session& session);
+  bool is_outage(Instant now) const;
   bool is_reachable(Instant now, const Id& id) const;
   void report_if_changed(Instant now);
 
@@ -145,13 +150,12 @@ class ElectionManager : Component {
   Rng rng_;
   std::optional<raft::Raft> raft_;  // hubs and witnesses only
   raft::LeaderTracker leader_tracker_;
-  std::optional<Instant> recheck_at_;
-  raft::Term announced_term_ = 0;
+  raft::Outage outage_ = raft::Outage::kNone;  // as last announced
+  std::map<Id, raft::Outage> hubs_;            // authenticated hubs and their last announcements
   std::map<std::uint64_t, std::uint64_t> pending_persists_;  // store ticket to Raft sequence number
   std::vector<std::pair<std::uint64_t, bool>> persist_results_;  // processed on the next timeout
-  KeyedTokenBucket<Id> vote_requests_{{64, 50ms}};
-  std::optional<Instant> bootstrap_at_;
-  std::set<Id> hubs_;  // authenticated hubs
+  KeyedTokenBucket<Id> costly_messages_{{64, 50ms}};
+  Instant started_at_;
   PendingConfChanges conf_changes_;
   std::optional<ExternalState> external_;
   std::optional<raft::ExternalLeader> external_announced_;

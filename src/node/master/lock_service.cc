@@ -30,11 +30,10 @@ LockService::LockService(const NodeContext& node, const LocalIdentity& own,
       rng_(std::move(rng)),
       client_(rng_.fork("own")) {}
 
-void LockService::start(const PersistentState& stored) {
+void LockService::start() {
   if (!config_.hub) return;
   table_.emplace(self_.id, own_identity_.network, own_identity_.identity);
-  const bool is_first = own_identity_.network_key && config_.hubs.empty();
-  if (is_first && stored.registry.empty() && stored.election.empty()) table_->mark_new_network();
+  if (election_manager_.is_new_network()) table_->mark_new_network();
 }
 
 // --- Application interface

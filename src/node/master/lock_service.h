@@ -14,7 +14,7 @@ class LockService : Component {
  public:
   LockService(const NodeContext& node, const LocalIdentity& own, ElectionManager& election_manager,
               Rng rng);
-  void start(const PersistentState& stored);
+  void start();
 
   // --- Application interface
 

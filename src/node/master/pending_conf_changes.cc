@@ -43,6 +43,7 @@ Result<raft::ConfChangeRequest, Error> ElectionManager::request_conf_change(Inst
   const auto id = names_->resolve(peer);
   if (!id) return Fail(id.error());
   if (id->is_hub() != (role == Role::kHub)) return Fail(wrong_role_error(peer, *id));
+  if (*id != self_.id && !own_.network_key) return Fail(network_key_error("change other votes"));
   const raft::ConfChangeRequest request{*id, participates};
   if (!participates && !leaves_eligible_hub(request, master->members)) {
     return Fail(Error{Errc::kUsage, peer + " is the last hub that can be Master",
@@ -83,9 +84,11 @@ bool ElectionManager::is_conf_change_complete(Instant now,
          !raft::next_conf_change(master->members, all);
 }
 
-void ElectionManager::handle_conf_change(Instant now, const Session& session, ConstBytes body) {
+void ElectionManager::handle_conf_change(Instant now, const Id& from, bool has_network_key,
+                                         ConstBytes body) {
   const auto request = raft::parse_conf_change_request(body);
-  if (!request || !session.id->is_hub() || !is_master(now)) return;
+  if (!request || !from.is_hub() || !is_master(now)) return;
+  if (request->id != from && !has_network_key) return;
   if (!raft::is_applied(*request, raft_->config().members)) conf_changes_.add(now, *request);
   pump(now);
 }

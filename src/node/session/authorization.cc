@@ -72,7 +72,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kHubsRequest, From::kMember, To::kAnyNode, "HUBS_REQUEST"},
     {ControlType::kKcpStreamReset, From::kMember, To::kAnyNode, "KCP_STREAM_RESET"},
     {ControlType::kStreamReset, From::kMember, To::kAnyNode, "STREAM_RESET"},
-    {ControlType::kMaster, From::kHub, To::kAnyNode, "MASTER"},  // signed by the voters
+    {ControlType::kMaster, From::kMember, To::kAnyNode, "MASTER"},  // signed by the voters
     {ControlType::kLinksRequest, From::kRegistered, To::kHub, "LINKS_REQUEST"},
     {ControlType::kLinks, From::kOurHub, To::kAnyNode, "LINKS"},
     {ControlType::kResyncResponse, From::kMember, To::kHub, "RESYNC_RESPONSE"},

@@ -187,28 +187,29 @@ class MessageFuzzer {
     if (frame.kind != wire::Gossip::Kind::kEmpty) frame.data = data;
     to.send(frame);
   }
-  // A Raft configuration with the attacker as its only voter.
-  raft::Members own_members() const {
-    return {{params_.attacker.id(), crypto::derive_public_key(params_.attacker.identity), true}};
+  // A generation with the attacker as its only voter, but not signed by the network key.
+  raft::QuorumCertificate forged_generation() {
+    const auto key = crypto::NetworkSecret::generate(rng_);
+    const LocalIdentity& me = params_.attacker;
+    auto out = raft::QuorumCertificate::bootstrap(key, me.identity, {rng_.u32() % 64, 0}, {});
+    out.config.members[0].id = me.id();
+    out = out.for_election(out.term + rng_.below(1000), me.id());
+    out.votes[me.id()] = crypto::sign(me.identity, out.ballot(me.network));
+    out.sign(me.identity);
+    return out;
   }
   void election(Impostor& to) {
-    const raft::Term term = 1'700'000'000 + rng_.below(400'000'000);
-    const raft::Configuration configuration{raft::make_config_version(term, false), own_members()};
-    const decltype(raft::Message::payload) all[] = {
-        raft::RequestVote{term, rng_.below(2) == 0, rng_.below(2) == 0},
-        raft::HeartbeatAck{rng_.u64()}, raft::Heartbeat{rng_.u64(), 500, configuration},
-        configuration, raft::TimeoutNow{}};
-    const raft::Message message{term, configuration.version, all[rng_.below(std::size(all))]};
+    const raft::QuorumCertificate certificate = forged_generation();
+    const raft::Message::Payload all[] = {
+        raft::RequestVote{static_cast<raft::Campaign>(rng_.below(4))}, raft::HeartbeatAck{},
+        raft::Heartbeat{{}, 500, 1, rng_.u64()}, raft::TimeoutNow{}};
+    const raft::Message message{certificate.term, certificate.id(), 0,
+                                all[rng_.below(std::size(all))], certificate};
     to.send(wire::FrameType::kElection, wire::to_bytes(message));
   }
   void master(Impostor& to) {
-    const LocalIdentity& me = params_.attacker;
-    const raft::Term term = 1'700'000'000 + rng_.below(400'000'000);
-    raft::QuorumCertificate certificate{
-        term, me.id(), {raft::make_config_version(term, false), own_members()}, {}};
-    certificate.votes = {
-        {me.id(), raft::sign_vote(me.identity, me.network, term, me.id(), own_members())}};
-    to.send(wire::ControlType::kMaster, wire::to_bytes(certificate));
+    to.send(wire::ControlType::kMaster,
+            wire::to_bytes(raft::Announcement{{}, forged_generation()}));
   }
 
   // Skipped if the attacker is a hub, because hubs may request configuration changes.

@@ -136,7 +136,9 @@ class NodeTest : public ::testing::Test {
       : kHubEndpoint(hub_endpoint) {}
   void SetUp() override {
     identity_ = create_network({"hub", kOverlay}, rng_, wall()).value();
-    hub_ = start_hub(identity_, 1);
+    PersistentState stored;
+    stored.election = bootstrap_election(identity_);
+    hub_ = start_hub(identity_, 1, stored);
   }
   Wall wall() const { return kEpoch + (wire_.now() - Instant{}) + clock_error_; }
 

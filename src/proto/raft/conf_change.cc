@@ -16,8 +16,7 @@ Members apply_conf_change(const ConfChangeRequest& request, Members members,
                           const crypto::IdentityPublic& key) {
   const auto member = std::ranges::find(members, request.id, &Member::id);
   if (member == members.end()) {
-    const bool fits = members.size() < kMembersMax;
-    if (request.participates && fits) members.push_back({request.id, key, false});
+    if (request.participates) add_member(members, request.id, key);
   } else if (member->is_witness()) {
     if (!request.participates) members.erase(member);
   } else {

@@ -1,7 +1,6 @@
 #include "proto/raft/configuration.h"
 
 #include <algorithm>
-#include <set>
 
 #include "proto/wire/fields.h"
 
@@ -10,16 +9,7 @@ namespace {
 
 constexpr std::uint8_t kVoterFlag = 1;
 constexpr std::uint8_t kDemotedFlag = 2;
-
-void write_members(const Members& members, Writer& w) {
-  w.u8(static_cast<std::uint8_t>(members.size()));
-  for (const Member& member : members) {
-    w.u8(static_cast<std::uint8_t>((member.is_voter ? kVoterFlag : 0) |
-                                   (member.is_demoted ? kDemotedFlag : 0)));
-    wire::write_id(w, member.id);
-    w.put(member.key.bytes());
-  }
-}
+constexpr int kSlotShift = 2;
 
 }  // namespace
 
@@ -32,35 +22,38 @@ std::size_t count_voters(const Members& members) {
   return static_cast<std::size_t>(std::ranges::count_if(members, &Member::is_voter));
 }
 
-std::optional<Configuration> read_configuration(Reader& r) {
-  Configuration out;
-  out.version = r.u64le();
-  const std::size_t count = r.u8();
-  if (count > kMembersMax || out.version > make_config_version(kTermMax, true)) return std::nullopt;
-  std::set<Id> ids;
-  for (std::size_t i = 0; i < count; ++i) {
+// The preferred slot depends only on the key, so a hub that has lost its state usually finds it
+// again.
+void add_member(Members& members, const Id& id, const crypto::IdentityPublic& key) {
+  if (members.size() >= kMembersMax || std::ranges::count(members, id, &Member::id) > 0) return;
+  auto slot = std::to_integer<std::size_t>(key.bytes()[0]);
+  while (std::ranges::count(members, slot % kMembersMax, &Member::slot) > 0) ++slot;
+  members.push_back({.id = id, .key = key, .slot = static_cast<std::uint8_t>(slot % kMembersMax)});
+}
+
+Configuration read_configuration(Reader& r) {
+  Configuration out{r.u64le(), {}};
+  for (std::size_t count = r.u8(); count > 0 && r.ok(); --count) {
     const std::uint8_t flags = r.u8();
-    const auto id = wire::read_id(r);
-    const auto key = wire::read_key<crypto::IdentityPublic>(r);
-    if (!r.ok() || !id || flags > (kVoterFlag | kDemotedFlag) || !ids.insert(*id).second)
-      return std::nullopt;
-    out.members.push_back({*id, key, (flags & kVoterFlag) != 0, (flags & kDemotedFlag) != 0});
+    const auto slot = static_cast<std::uint8_t>(flags >> kSlotShift);
+    const Id id = wire::read_id(r).value_or(Id());
+    if (id.is_nil() || out.find(id) || slot >= kMembersMax) r.fail();
+    out.members.push_back({id, wire::read_key<crypto::IdentityPublic>(r), (flags & kVoterFlag) != 0,
+                           (flags & kDemotedFlag) != 0, slot});
   }
-  if (!r.ok() || count_voters(out.members) > kVotesMax) return std::nullopt;
+  if (out.members.size() > kMembersMax || count_voters(out.members) > kVotesMax) r.fail();
   return out;
 }
 
 void encode(const Configuration& config, Writer& w) {
-  w.u64le(config.version);
-  write_members(config.members, w);
-}
-
-ByteVector encode_members(const Members& members) {
-  ByteVector out(Configuration::kBytesMax);
-  Writer w(out);
-  write_members(members, w);
-  out.resize(w.size());
-  return out;
+  w.u64le(config.version).u8(static_cast<std::uint8_t>(config.members.size()));
+  for (const Member& member : config.members) {
+    w.u8(static_cast<std::uint8_t>((member.is_voter ? kVoterFlag : 0) |
+                                   (member.is_demoted ? kDemotedFlag : 0) |
+                                   member.slot << kSlotShift));
+    wire::write_id(w, member.id);
+    w.put(member.key.bytes());
+  }
 }
 
 }  // namespace ginnel::raft

@@ -3,10 +3,11 @@
 //
 //   0  version u64le
 //   8  count u8 (0..32), then per member:
-//      flags u8 (bit 0: voter, bit 1: demoted), id 17, identity key 32
+//      flags u8 (bit 0: voter, bit 1: demoted, bits 2-6: slot), id 17, identity key 32
 #pragma once
 #include <ginnel/id.h>
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -21,13 +22,6 @@ inline constexpr std::size_t kVotersMax = 7;
 // Allows one extra vote while a voter is being replaced.
 inline constexpr std::size_t kVotesMax = kVotersMax + 1;
 
-// Terms follow the wall clock where possible, so a hub restored from a backup does not reuse one.
-using Term = std::uint64_t;  // max(Unix seconds, previous + 1)
-inline constexpr Term kTermMax = (Term{1} << 33) - 1;
-// How far a term may be ahead of the local clock. A larger term must be forged, since a hub with
-// that much skew has no valid certificate.
-inline constexpr Term kTermsAheadOfClock = Term{100} * 24 * 3600;
-
 struct Member {
   static constexpr std::size_t kBytes = 1 + 17 + crypto::kKeyBytes;
 
@@ -36,6 +30,7 @@ struct Member {
   bool is_voter = false;
   // Set by `hub demote`. The hub is not made a voter until it is promoted again.
   bool is_demoted = false;
+  std::uint8_t slot = 0;  // unique among the members; see Generation
 
   bool is_witness() const { return !id.is_hub(); }
   bool promotable() const { return is_voter && id.is_hub(); }
@@ -46,24 +41,26 @@ using Members = std::vector<Member>;
 struct Configuration {
   static constexpr std::size_t kBytesMax = 9 + kMembersMax * Member::kBytes;
 
-  // The higher version wins. A leader may change the configuration once per term.
-  std::uint64_t version = 0;  // 2 * term, + 1 after the change
+  std::uint64_t version = 0;  // incremented by each reconfiguration
   Members members;
 
   const Member* find(const Id& id) const;
+  // Returns true if `holds` is true for the Ids of a majority of the voters.
+  bool has_quorum(const auto& holds) const {
+    const auto counts = [&](const Member& member) { return member.is_voter && holds(member.id); };
+    return 2 * std::ranges::count_if(members, counts) >
+           std::ranges::count_if(members, &Member::is_voter);
+  }
   friend bool operator==(const Configuration&, const Configuration&) = default;
 };
-constexpr std::uint64_t make_config_version(Term term, bool is_changed) {
-  return term * 2 + (is_changed ? 1 : 0);
-}
 
+// Appends a non-voter in a free slot, unless it is a member already or there are kMembersMax.
+void add_member(Members& members, const Id& id, const crypto::IdentityPublic& key);
 std::size_t count_voters(const Members& members);
 constexpr std::size_t quorum_size(std::size_t voters) { return voters / 2 + 1; }
 
-// Returns nullopt if it is malformed, has duplicate members or has too many voters.
-std::optional<Configuration> read_configuration(Reader& r);
+// Fails `r` if the configuration is malformed, has duplicate members or has too many voters.
+Configuration read_configuration(Reader& r);
 void encode(const Configuration& config, Writer& w);
-// Encodes the members without the version, as signed by a vote.
-ByteVector encode_members(const Members& members);
 
 }  // namespace ginnel::raft

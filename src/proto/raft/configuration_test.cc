@@ -8,7 +8,7 @@ namespace ginnel::raft {
 namespace {
 
 TEST(Configuration, RoundTrips) {
-  const Configuration config{make_config_version(7, true), TestNetwork(2, 1).config(3)};
+  const Configuration config{7, TestNetwork(2, 1).config(3)};
   ByteVector bytes(Configuration::kBytesMax);
   Writer w(bytes);
   encode(config, w);
@@ -24,7 +24,14 @@ TEST(Configuration, RejectsDuplicateMember) {
   Writer w(bytes);
   encode(config, w);
   Reader r(w.written());
-  EXPECT_EQ(read_configuration(r), std::nullopt);
+  read_configuration(r);
+  EXPECT_FALSE(r.ok());
+}
+
+TEST(Configuration, MembersHaveUniqueSlots) {
+  const Members members = TestNetwork(kMembersMax).config(1);
+  for (const Member& member : members)
+    EXPECT_EQ(std::ranges::count(members, member.slot, &Member::slot), 1);
 }
 
 }  // namespace

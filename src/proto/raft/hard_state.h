@@ -1,13 +1,7 @@
-// Raft state that must survive a restart: term, vote, promised election timeout and configuration.
-//
-//   0   version u8
-//   1   term u64le
-//   9   vote 17 (nil if none)
-//   26  election timeout u16le (ms)
-//   28  configuration
+// Raft state that must survive a restart. It is stored in field order, after a BLAKE2s checksum.
 #pragma once
 #include "base/instant.h"
-#include "proto/raft/configuration.h"
+#include "proto/raft/quorum_certificate.h"
 
 namespace ginnel::raft {
 
@@ -15,17 +9,20 @@ inline constexpr Nanoseconds kElectionTimeoutMin = 100ms;
 inline constexpr Nanoseconds kElectionTimeoutMax = 5s;
 
 struct HardState {
+  // False if this member may have forgotten a vote or a configuration, as is assumed by default.
+  bool is_admitted = false;
   Term term = 0;
-  Id vote;
+  Id vote{};
   Nanoseconds election_timeout = 500ms;  // no votes for this long after a heartbeat
-  Configuration config;
+  QuorumCertificate certificate{};
 
+  // The state of the only voter of a new generation.
+  static HardState bootstrap(const QuorumCertificate& first) {
+    return {.is_admitted = true, .term = first.term, .vote = first.master, .certificate = first};
+  }
   ByteVector write() const;
   // Returns nullopt if `saved` is corrupt.
   static std::optional<HardState> read(ConstBytes saved);
-  // For state that was lost, corrupted or restored from a backup. Skips past every term in which
-  // this hub could have voted, so that it cannot vote twice.
-  static HardState after_state_loss(ConstBytes saved, Wall wall);
 };
 
 }  // namespace ginnel::raft

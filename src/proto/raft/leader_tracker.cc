@@ -1,47 +1,40 @@
 #include "proto/raft/leader_tracker.h"
 
-#include <algorithm>
-
 namespace ginnel::raft {
 
-bool LeaderTracker::observe(const QuorumCertificate& certificate, const Id& from,
-                            const std::function<bool(const Id&)>& is_reachable) {
-  if ((last_ && certificate.term <= last_->term) || !certificate.verify(network_)) return false;
-  if (pending_.contains(from) || pending_.size() < kMembersMax)
-    pending_.insert_or_assign(from, certificate);
-  if (!is_acceptable(certificate, is_reachable)) return false;
-  accept(certificate);
-  return true;
+bool LeaderTracker::observe(const QuorumCertificate& verified, const Id& from,
+                            const IsReachable& is_reachable) {
+  if (!is_newer(verified)) return false;
+  if (pending_.contains(from) || pending_.size() < kMembersMax) pending_[from] = verified;
+  return try_accept(verified, is_reachable);
 }
 
-bool LeaderTracker::recheck_pending(const std::function<bool(const Id&)>& is_reachable) {
+bool LeaderTracker::recheck_pending(const IsReachable& is_reachable) {
   for (const auto& [from, certificate] : pending_) {
-    if (!is_acceptable(certificate, is_reachable)) continue;
-    accept(certificate);
-    return true;
+    if (try_accept(certificate, is_reachable)) return true;
   }
   return false;
 }
 
 void LeaderTracker::accept(QuorumCertificate certificate) {
   last_ = std::move(certificate);
-  std::erase_if(pending_, [&](const auto& claim) { return claim.second.term <= last_->term; });
+  std::erase_if(pending_, [&](const auto& claim) { return !is_newer(claim.second); });
 }
 
-bool LeaderTracker::is_acceptable(const QuorumCertificate& certificate,
-                                  const std::function<bool(const Id&)>& is_reachable) const {
-  if (!last_) return true;
-  std::size_t agree = 0;
-  std::size_t reachable = 0;
-  for (const Member& member : last_->config.members) {
-    if (!member.is_voter) continue;
-    const bool has_voted = std::ranges::count(certificate.votes, member.id, &Vote::voter) > 0;
-    const auto claim = pending_.find(member.id);
-    if (has_voted || (claim != pending_.end() && claim->second.term == certificate.term)) ++agree;
-    if (is_reachable(member.id)) ++reachable;
-  }
-  const std::size_t majority = quorum_size(count_voters(last_->config.members));
-  return agree >= majority || reachable < majority;
+bool LeaderTracker::try_accept(const QuorumCertificate& certificate,
+                               const IsReachable& is_reachable) {
+  const auto has_same_leader = [&](const QuorumCertificate& other) {
+    return other.term == certificate.term && other.master == certificate.master;
+  };
+  const auto dissents = [&](const Id& voter) {
+    const bool has_forwarded = pending_.contains(voter) && has_same_leader(pending_.at(voter));
+    return !has_forwarded && !certificate.votes.contains(voter) && is_reachable(voter);
+  };
+  const bool needs_consent =
+      last_ && last_->generation == certificate.generation && !has_same_leader(*last_);
+  if (needs_consent && last_->config.has_quorum(dissents)) return false;
+  accept(certificate);
+  return true;
 }
 
 }  // namespace ginnel::raft

@@ -1,11 +1,10 @@
-// Tracks the current leader from quorum certificates, without needing sessions with the voters.
+// Decides whether a verified quorum certificate succeeds the last known one.
 //
-// A certificate is accepted if a majority of the previously known voters signed or forwarded it, or
-// if no such majority is reachable. A hub therefore cannot elect itself with a forged
-// configuration, and a node that was offline for a long time still catches up.
+// A certificate is held back while a majority of the known voters is reachable but has neither
+// signed nor forwarded it. A hub therefore cannot replace a healthy majority by inventing an
+// electorate, and a node that has missed many reconfigurations still catches up.
 #pragma once
 #include <functional>
-#include <map>
 
 #include "proto/raft/quorum_certificate.h"
 
@@ -13,26 +12,20 @@ namespace ginnel::raft {
 
 class LeaderTracker {
  public:
-  explicit LeaderTracker(const crypto::NetworkPublic& network) : network_(network) {}
+  using IsReachable = std::function<bool(const Id&)>;
 
-  // Processes a certificate forwarded by `from`. Returns true if the leader or term changed. A
-  // valid certificate that is not yet acceptable is retained for recheck_pending().
-  bool observe(const QuorumCertificate& certificate, const Id& from,
-               const std::function<bool(const Id&)>& is_reachable);
-  // Call periodically while has_pending(), since old voters may have become unreachable. Returns
-  // true if the leader or term changed.
-  bool recheck_pending(const std::function<bool(const Id&)>& is_reachable);
-  bool has_pending() const { return !pending_.empty(); }
-  // Restores the certificate accepted before a restart.
-  void restore(QuorumCertificate certificate) { last_ = std::move(certificate); }
+  bool is_newer(const QuorumCertificate& other) const { return !last_ || other.id() > last_->id(); }
+  // Returns true if last() changed. Otherwise, a newer certificate is retained.
+  bool observe(const QuorumCertificate& verified, const Id& from, const IsReachable& is_reachable);
+  // Call periodically, since voters may have become unreachable. Returns true if last() changed.
+  bool recheck_pending(const IsReachable& is_reachable);
+  // Accepts a certificate that is known to be legitimate.
+  void accept(QuorumCertificate certificate);
   const std::optional<QuorumCertificate>& last() const { return last_; }
 
  private:
-  void accept(QuorumCertificate certificate);
-  bool is_acceptable(const QuorumCertificate& certificate,
-                     const std::function<bool(const Id&)>& is_reachable) const;
+  bool try_accept(const QuorumCertificate& certificate, const IsReachable& is_reachable);
 
-  crypto::NetworkPublic network_;
   std::optional<QuorumCertificate> last_;
   // The latest unaccepted certificate per sender; at most kMembersMax.
   std::map<Id, QuorumCertificate> pending_;

@@ -22,7 +22,7 @@ class LeaderTrackerTest : public ::testing::Test {
   }
 
   TestNetwork network{5};
-  LeaderTracker tracker{network.key};
+  LeaderTracker tracker;
 };
 
 TEST_F(LeaderTrackerTest, HigherTermWins) {
@@ -55,7 +55,7 @@ TEST_F(LeaderTrackerTest, AcceptsPendingCertificateOnRecheck) {
   EXPECT_FALSE(tracker.observe(self_elected(), network.members[3].id, all));
   EXPECT_FALSE(tracker.recheck_pending(all));
   EXPECT_TRUE(tracker.recheck_pending(none));
-  EXPECT_FALSE(tracker.has_pending());
+  EXPECT_FALSE(tracker.recheck_pending(none));
 }
 
 TEST_F(LeaderTrackerTest, AcceptsNewVotersIfOldQuorumIsUnreachable) {

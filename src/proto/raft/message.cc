@@ -5,94 +5,67 @@
 namespace ginnel::raft {
 namespace {
 
-constexpr std::uint8_t kPreVote = 1;
-constexpr std::uint8_t kLeaderTransfer = 2;
-constexpr std::uint8_t kGranted = 2;
-
-std::uint8_t flags(bool first, bool second) {
-  return static_cast<std::uint8_t>((first ? 1 : 0) | (second ? 2 : 0));
-}
-
-decltype(Message::payload) read_request_vote(Reader& r) {
-  const Term campaign_term = r.u64le();
-  const std::uint8_t bits = r.u8();
-  if (bits > (kPreVote | kLeaderTransfer) || campaign_term > kTermMax) r.fail();
-  return RequestVote{campaign_term, (bits & kPreVote) != 0, (bits & kLeaderTransfer) != 0};
-}
-
-decltype(Message::payload) read_vote_response(Reader& r) {
-  VoteResponse out;
-  out.campaign_term = r.u64le();
-  const std::uint8_t bits = r.u8();
-  if (bits > (kPreVote | kGranted) || out.campaign_term > kTermMax) r.fail();
-  out.pre_vote = (bits & kPreVote) != 0;
-  out.granted = (bits & kGranted) != 0;
-  if (out.granted && !out.pre_vote) out.vote = wire::read_key<crypto::Signature>(r);
+template <class Enum>
+Enum read_enum(Reader& r, Enum max) {
+  const Enum out{r.u8()};
+  if (out > max) r.fail();
   return out;
 }
 
-decltype(Message::payload) read_config_payload(Reader& r) {
-  auto config = read_configuration(r);
-  if (!config) r.fail();
-  return config ? *std::move(config) : Configuration{};
+Message::Payload read_payload(Reader& r) {
+  const auto instant = [&] { return Instant{static_cast<std::int64_t>(r.u64le())}; };
+  switch (r.u8()) {
+    case 0: return RequestVote{read_enum(r, Campaign::kTransfer)};
+    case 1: return VoteResponse{r.u64le(), wire::read_key<crypto::Signature>(r)};
+    case 2: return Heartbeat{instant(), r.u16le(), r.u64le(), r.u64le()};
+    case 3: return HeartbeatAck{instant()};
+    case 4: return TimeoutNow{};
+    default: r.fail(); return {};
+  }
 }
 
-decltype(Message::payload) read_heartbeat(Reader& r) {
-  Heartbeat out;
-  out.sent = r.u64le();
-  out.election_timeout = r.u16le();
-  if (r.remaining() == 0) return out;
-  out.config = read_configuration(r);
-  if (!out.config) r.fail();
-  return out;
-}
-
-struct WriteBody {
+struct WritePayload {
   Writer& w;
 
-  void operator()(const RequestVote& request) const {
-    w.u64le(request.campaign_term).u8(flags(request.pre_vote, request.leader_transfer));
+  void operator()(const RequestVote& m) const { w.u8(static_cast<std::uint8_t>(m.campaign)); }
+  void operator()(const VoteResponse& m) const { w.u64le(m.granted_term).put(m.vote.bytes()); }
+  void operator()(const Heartbeat& m) const {
+    w.u64le(static_cast<std::uint64_t>(m.lease_end.ns)).u16le(m.election_timeout);
+    w.u64le(m.committed_version).u64le(m.admitted_nonce);
   }
-  void operator()(const VoteResponse& response) const {
-    w.u64le(response.campaign_term).u8(flags(response.pre_vote, response.granted));
-    if (response.vote) w.put(response.vote->bytes());
-  }
-  void operator()(const Heartbeat& heartbeat) const {
-    w.u64le(heartbeat.sent).u16le(heartbeat.election_timeout);
-    if (heartbeat.config) encode(*heartbeat.config, w);
-  }
-  void operator()(const HeartbeatAck& ack) const { w.u64le(ack.sent); }
-  void operator()(const Configuration& config) const { encode(config, w); }
-  void operator()(const TimeoutNow&) const {}
+  void operator()(HeartbeatAck m) const { w.u64le(static_cast<std::uint64_t>(m.lease_end.ns)); }
+  void operator()(TimeoutNow) const {}
 };
 
 }  // namespace
 
 Result<Message, wire::Drop> parse_message(ConstBytes body) {
   Reader r(body);
-  const std::uint8_t kind = r.u8();
-  Message out;
-  out.term = r.u64le();
-  out.config_version = r.u64le();
-  if (out.term > kTermMax || out.config_version > make_config_version(kTermMax, true))
-    return wire::parse_error(r);
-  switch (kind) {
-    case 0: out.payload = read_request_vote(r); break;
-    case 1: out.payload = read_vote_response(r); break;
-    case 2: out.payload = read_heartbeat(r); break;
-    case 3: out.payload = HeartbeatAck{r.u64le()}; break;
-    case 4: out.payload = read_config_payload(r); break;
-    case 5: out.payload = TimeoutNow{}; break;
-    default: return wire::parse_error(r);
-  }
+  Message out{
+      r.u64le(), {{r.u32le(), r.u32le()}, r.u64le(), r.u64le()}, r.u64le(), read_payload(r)};
+  if (r.remaining() > 0) out.certificate = read_quorum_certificate(r);
+  if (!out.config.generation.contains(out.term)) return wire::parse_error(r);
   return wire::finish(r, std::move(out));
 }
 
 void encode(const Message& message, Writer& w) {
-  w.u8(static_cast<std::uint8_t>(message.payload.index()))
-      .u64le(message.term)
-      .u64le(message.config_version);
-  std::visit(WriteBody{w}, message.payload);
+  const auto& [generation, config_term, version] = message.config;
+  w.u64le(message.term).u32le(generation.number).u32le(generation.nonce).u64le(config_term);
+  w.u64le(version).u64le(message.nonce).u8(static_cast<std::uint8_t>(message.payload.index()));
+  std::visit(WritePayload{w}, message.payload);
+  if (message.certificate) encode(*message.certificate, w);
+}
+
+Result<Announcement, wire::Drop> parse_announcement(ConstBytes body) {
+  Reader r(body);
+  Announcement out{read_enum(r, Outage::kTermsExhausted), {}};
+  if (r.remaining() > 0) out.certificate = read_quorum_certificate(r);
+  return wire::finish(r, std::move(out));
+}
+
+void encode(const Announcement& announcement, Writer& w) {
+  w.u8(static_cast<std::uint8_t>(announcement.outage));
+  if (announcement.certificate) encode(*announcement.certificate, w);
 }
 
 }  // namespace ginnel::raft

@@ -1,7 +1,5 @@
 #include "proto/raft/quorum_certificate.h"
 
-#include <algorithm>
-
 #include "crypto/sign.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/identity.h"
@@ -10,80 +8,112 @@
 namespace ginnel::raft {
 namespace {
 
-ByteVector vote_payload(const crypto::NetworkPublic& network, Term term, const Id& master,
-                        const Members& members) {
-  std::array<std::byte, 8 + wire::kIdBytes> fixed{};
-  Writer w(fixed);
-  w.u64le(term);
-  wire::write_id(w, master);
-  return wire::make_signing_input("ginnel vote v1",
-                                  {network.bytes(), fixed, encode_members(members)});
+ByteVector signing_input(Generation generation) {
+  std::array<std::byte, 8> bytes{};
+  Writer(bytes).u32le(generation.number).u32le(generation.nonce);
+  return wire::make_signing_input("ginnel generation v1", {bytes});
+}
+
+ByteVector signing_input(const QuorumCertificate& certificate) {
+  return wire::make_signing_input("ginnel configuration v1", {wire::unsigned_bytes(certificate)});
+}
+
+void write_election(const QuorumCertificate& certificate, Writer& w) {
+  w.u32le(certificate.generation.number).u32le(certificate.generation.nonce);
+  w.put(certificate.network_signature.bytes()).u64le(certificate.term);
+  wire::write_id(w, certificate.master);
+  encode(certificate.electorate, w);
 }
 
 }  // namespace
 
-crypto::Signature sign_vote(const crypto::IdentitySecret& voter,
-                            const crypto::NetworkPublic& network, Term term, const Id& master,
-                            const Members& members) {
-  return crypto::sign(voter, vote_payload(network, term, master, members));
+QuorumCertificate QuorumCertificate::bootstrap(const crypto::NetworkSecret& network_key,
+                                               const crypto::IdentitySecret& key, Generation first,
+                                               Members members) {
+  const auto network = crypto::derive_public_key(network_key);
+  const Id self = wire::derive_id(network, Role::kHub, crypto::derive_public_key(key));
+  add_member(members, self, crypto::derive_public_key(key));
+  for (Member& member : members) member.is_voter = member.id == self;
+  std::ranges::find(members, self, &Member::id)->is_demoted = false;
+  QuorumCertificate out;
+  out.generation = first;
+  out.network_signature = crypto::sign(network_key, signing_input(first));
+  out.config = {1, std::move(members)};
+  out = out.for_election(first.first_term(), self);
+  out.votes[self] = crypto::sign(key, out.ballot(network));
+  out.sign(key);
+  return out;
 }
 
-bool verify_vote(const crypto::IdentityPublic& voter, const crypto::NetworkPublic& network,
-                 Term term, const Id& master, const Members& members,
-                 const crypto::Signature& signature) {
-  return crypto::verify(voter, vote_payload(network, term, master, members), signature);
+QuorumCertificate QuorumCertificate::for_election(Term next_term, const Id& candidate) const {
+  QuorumCertificate out{generation, network_signature, next_term, candidate, config, {}, config,
+                        {}};
+  std::erase_if(out.electorate.members, [](const Member& member) { return !member.is_voter; });
+  return out;
+}
+
+ByteVector QuorumCertificate::ballot(const crypto::NetworkPublic& network) const {
+  ByteVector bytes(kBytesMax);
+  Writer w(bytes);
+  write_election(*this, w);
+  return wire::make_signing_input("ginnel vote v1", {network.bytes(), w.written()});
+}
+
+void QuorumCertificate::sign(const crypto::IdentitySecret& master_key) {
+  master_signature = crypto::sign(master_key, signing_input(*this));
 }
 
 bool QuorumCertificate::verify(const crypto::NetworkPublic& network) const {
-  const Member* leader = config.find(master);
-  if (!leader || !leader->promotable() || votes.size() < quorum_size(count_voters(config.members)))
-    return false;
-  return std::ranges::all_of(votes, [&](const Vote& vote) {
-    const Member* voter = config.find(vote.voter);
-    return voter && voter->is_voter &&
-           wire::derive_id(network, voter->id.role(), voter->key) == voter->id &&
-           verify_vote(voter->key, network, term, master, config.members, vote.signature);
-  });
+  const auto is_signed = [&](const Id& signer, ConstBytes input,
+                             const crypto::Signature& signature) {
+    const Member* voter = electorate.find(signer);
+    return voter && wire::derive_id(network, signer.role(), voter->key) == signer &&
+           crypto::verify(voter->key, input, signature);
+  };
+  const ByteVector voted = ballot(network);
+  return master.is_hub() &&
+         electorate.has_quorum([&](const Id& voter) { return votes.contains(voter); }) &&
+         crypto::verify(network, signing_input(generation), network_signature) &&
+         is_signed(master, signing_input(*this), master_signature) &&
+         std::ranges::all_of(
+             votes, [&](const auto& vote) { return is_signed(vote.first, voted, vote.second); });
+}
+
+QuorumCertificate read_quorum_certificate(Reader& r) {
+  QuorumCertificate out;
+  out.generation = {r.u32le(), r.u32le()};
+  out.network_signature = wire::read_key<crypto::Signature>(r);
+  out.term = r.u64le();
+  out.master = wire::read_id(r).value_or(Id());
+  out.electorate = read_configuration(r);
+  for (const Member& voter : out.electorate.members) {
+    const std::uint8_t has_voted = r.u8();
+    if (has_voted > 1 || !voter.is_voter) r.fail();
+    if (has_voted == 1) out.votes[voter.id] = wire::read_key<crypto::Signature>(r);
+  }
+  out.config = read_configuration(r);
+  out.master_signature = wire::read_key<crypto::Signature>(r);
+  if (!out.config.find(out.master) || !out.generation.contains(out.term)) r.fail();
+  return out;
 }
 
 Result<QuorumCertificate, wire::Drop> parse_quorum_certificate(ConstBytes bytes) {
   Reader r(bytes);
-  QuorumCertificate out;
-  out.term = r.u64le();
-  const auto master = wire::read_id(r);
-  auto config = read_configuration(r);
-  const std::size_t count = r.u8();
-  if (!master || !config || out.term > kTermMax || count == 0 || count > kVotesMax) {
-    return wire::parse_error(r);
+  return wire::finish(r, read_quorum_certificate(r));
+}
+
+void encode_unsigned(const QuorumCertificate& certificate, Writer& w) {
+  write_election(certificate, w);
+  for (const Member& voter : certificate.electorate.members) {
+    w.u8(certificate.votes.contains(voter.id) ? 1 : 0);
+    if (certificate.votes.contains(voter.id)) w.put(certificate.votes.at(voter.id).bytes());
   }
-  out.master = *master;
-  out.config = *std::move(config);
-  std::size_t next = 0;  // ascending indices prevent duplicate votes
-  for (std::size_t i = 0; i < count; ++i) {
-    const std::size_t index = r.u8();
-    const auto signature = wire::read_key<crypto::Signature>(r);
-    const ConstBytes chain = wire::read_blob16(r);
-    if (!r.ok() || chain.size() > wire::Chain::kBytesMax || index < next ||
-        index >= out.config.members.size())
-      return wire::parse_error(r);
-    out.votes.push_back({out.config.members[index].id, signature, to_vector(chain)});
-    next = index + 1;
-  }
-  return wire::finish(r, std::move(out));
+  encode(certificate.config, w);
 }
 
 void encode(const QuorumCertificate& certificate, Writer& w) {
-  w.u64le(certificate.term);
-  wire::write_id(w, certificate.master);
-  encode(certificate.config, w);
-  w.u8(static_cast<std::uint8_t>(certificate.votes.size()));
-  const Members& members = certificate.config.members;
-  for (std::size_t index = 0; index < members.size(); ++index) {
-    const auto vote = std::ranges::find(certificate.votes, members[index].id, &Vote::voter);
-    if (vote == certificate.votes.end()) continue;
-    w.u8(static_cast<std::uint8_t>(index)).put(vote->signature.bytes());
-    wire::write_blob16(w, vote->chain);
-  }
+  encode_unsigned(certificate, w);
+  w.put(certificate.master_signature.bytes());
 }
 
 }  // namespace ginnel::raft

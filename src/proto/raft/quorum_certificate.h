@@ -1,18 +1,20 @@
-// Proof that a hub won an election: the signed votes of a quorum. Any node can verify it,
-// regardless of who forwarded it. LeaderTracker decides whether its voters are legitimate.
-//
-//   0    term u64le
-//   8    master id 17
-//   25   configuration
-//   ...  count u8 (1..8), then per vote: member index u8, signature 64, chain blob16
+// A configuration with proof of the leader that issued it: the network key signs the generation, a
+// quorum signs the election, and the leader signs the whole. Any node can verify it, regardless of
+// who forwarded it. LeaderTracker decides whether its voters are legitimate. The wire format is in
+// docs/protocol.md, section 12.1.
 #pragma once
 #include <ginnel/result.h>
 
+#include <map>
+
 #include "proto/raft/configuration.h"
-#include "proto/wire/chain.h"
 #include "proto/wire/drop.h"
 
 namespace ginnel::raft {
+
+using Term = std::uint64_t;
+inline constexpr Term kTermMax = (Term{1} << 33) - 1;
+inline constexpr Term kTermsPerGeneration = Term{1} << 20;
 
 // A fencing token. Increases with each election and lock grant, so a store that rejects lower
 // tokens is safe from former Masters. Exactly representable as a double.
@@ -22,37 +24,60 @@ constexpr Fence make_fence(Term term, std::uint64_t grant = 0) {
   return term * kGrantsPerTerm + grant;
 }
 
-struct Vote {
-  Id voter;
-  crypto::Signature signature;
-  ByteVector chain{};  // the voter's certificate; checked by the caller
-  friend bool operator==(const Vote&, const Vote&) = default;
+// One Raft cluster, created by `init` or `hub recover`, with its own range of terms.
+struct Generation {
+  std::uint32_t number = 0;  // recoveries * kMembersMax + the slot of the recovering hub
+  std::uint32_t nonce = 0;   // breaks the tie if a hub forgets a recovery and repeats the number
+
+  Term first_term() const { return number * kTermsPerGeneration + 1; }
+  Term last_term() const { return (number + Term{1}) * kTermsPerGeneration - 1; }
+  bool contains(Term term) const {
+    return term <= kTermMax && term / kTermsPerGeneration == number;
+  }
+  friend auto operator<=>(const Generation&, const Generation&) = default;
+};
+
+// Within a generation, configurations are ordered as in MongoRaftReconfig: by term, then version.
+struct ConfigId {
+  Generation generation;
+  Term term = 0;
+  std::uint64_t version = 0;
+  friend auto operator<=>(const ConfigId&, const ConfigId&) = default;
 };
 
 struct QuorumCertificate {
   static constexpr std::size_t kBytesMax =
-      25 + Configuration::kBytesMax + 1 +
-      kVotesMax * (1 + crypto::kSignatureBytes + 2 + wire::Chain::kBytesMax);
+      170 + kVotesMax * (Member::kBytes + 1 + crypto::kSignatureBytes) + Configuration::kBytesMax;
 
+  Generation generation;
+  crypto::Signature network_signature;
   Term term = 0;
   Id master;
+  Configuration electorate;  // the voters at the time of the election
+  std::map<Id, crypto::Signature> votes;
   Configuration config;
-  std::vector<Vote> votes;
+  crypto::Signature master_signature;
 
+  // Starts a generation in which the hub with `key` is the only voter among `members`.
+  static QuorumCertificate bootstrap(const crypto::NetworkSecret& network_key,
+                                     const crypto::IdentitySecret& key, Generation first,
+                                     Members members);
+  // Returns the unsigned certificate for an election under this configuration.
+  QuorumCertificate for_election(Term next_term, const Id& candidate) const;
+  // What a voter signs.
+  ByteVector ballot(const crypto::NetworkPublic& network) const;
+  void sign(const crypto::IdentitySecret& master_key);
   // Returns true if a majority voted and every signature is valid.
   bool verify(const crypto::NetworkPublic& network) const;
+  ConfigId id() const { return {generation, term, config.version}; }
 
   friend bool operator==(const QuorumCertificate&, const QuorumCertificate&) = default;
 };
 
-crypto::Signature sign_vote(const crypto::IdentitySecret& voter,
-                            const crypto::NetworkPublic& network, Term term, const Id& master,
-                            const Members& members);
-bool verify_vote(const crypto::IdentityPublic& voter, const crypto::NetworkPublic& network,
-                 Term term, const Id& master, const Members& members,
-                 const crypto::Signature& signature);
-
+// Fails `r` if the certificate is malformed.
+QuorumCertificate read_quorum_certificate(Reader& r);
 Result<QuorumCertificate, wire::Drop> parse_quorum_certificate(ConstBytes bytes);
+void encode_unsigned(const QuorumCertificate& certificate, Writer& w);
 void encode(const QuorumCertificate& certificate, Writer& w);
 
 }  // namespace ginnel::raft

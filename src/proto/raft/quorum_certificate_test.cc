@@ -20,24 +20,42 @@ TEST(QuorumCertificate, VoteBindsTermLeaderAndConfig) {
   const QuorumCertificate good = network.certificate(9, network.config(3), {0, 1});
   QuorumCertificate other = good;
   other.term = 10;
+  other.sign(network.members[0].key);
   EXPECT_FALSE(other.verify(network.key));
   other = good;
   other.master = network.members[1].id;
+  other.sign(network.members[1].key);
   EXPECT_FALSE(other.verify(network.key));
   other = good;
-  other.config.members.pop_back();
+  other.electorate.members.pop_back();
+  other.sign(network.members[0].key);
   EXPECT_FALSE(other.verify(network.key));
 }
 
-TEST(QuorumCertificate, RejectsKeyNotMatchingId) {
-  const TestNetwork network(1);
-  const TestNetwork other_network(2);
-  Members config = network.config(1);
-  config[0].key = crypto::derive_public_key(other_network.members[1].key);
-  QuorumCertificate certificate{9, config[0].id, {18, config}, {}};
-  certificate.votes.push_back({config[0].id, sign_vote(other_network.members[1].key, network.key, 9,
-                                                       config[0].id, config)});
+TEST(QuorumCertificate, OnlyLeaderCanChangeConfiguration) {
+  const TestNetwork network(3);
+  QuorumCertificate certificate = network.certificate(9, network.config(3), {0, 1});
+  ++certificate.config.version;
+  certificate.sign(network.members[1].key);
   EXPECT_FALSE(certificate.verify(network.key));
+  certificate.sign(network.members[0].key);
+  EXPECT_TRUE(certificate.verify(network.key));
+}
+
+TEST(QuorumCertificate, GenerationRequiresNetworkKey) {
+  const TestNetwork network(1);
+  const TestMember& hub = network.members[0];
+  QuorumCertificate certificate = network.certificate(9, network.config(1), {0});
+  ++certificate.generation.nonce;
+  certificate.votes[hub.id] = crypto::sign(hub.key, certificate.ballot(network.key));
+  certificate.sign(hub.key);
+  EXPECT_FALSE(certificate.verify(network.key));
+}
+
+TEST(QuorumCertificate, RejectsKeyNotMatchingId) {
+  TestNetwork network(1);
+  network.members[0].key = crypto::IdentitySecret::generate(network.rng);
+  EXPECT_FALSE(network.certificate(9, network.config(1), {0}).verify(network.key));
 }
 
 TEST(QuorumCertificate, RejectsWitnessAsLeader) {

@@ -1,7 +1,5 @@
 #include "proto/raft/raft.h"
 
-#include <algorithm>
-
 #include "base/timers.h"
 #include "crypto/sign.h"
 #include "proto/wire/signing.h"
@@ -9,15 +7,14 @@
 namespace ginnel::raft {
 namespace {
 
-// While there is no leader, a member that cannot lead broadcasts its configuration at this
-// interval.
-constexpr int kTimeoutsPerConfigBroadcast = 4;
 // Messages waiting for persistence. The oldest are dropped; peers retry.
 constexpr std::size_t kPendingMessagesMax = 64;
-// Lets a restarting sole voter learn whether another member ran force_new_cluster() in its absence.
+// Lets a restarting sole voter learn whether another hub ran recover() in its absence.
 constexpr Nanoseconds kSoleVoterStartupDelay = 1500ms;
-// Terms this close to ours are accepted regardless of the clock.
-constexpr Term kTermsAheadOfLast = 16;
+// Members persist each new election timeout, so it changes only in steps.
+constexpr Nanoseconds kTimeoutStep = 50ms;
+// How far a witness can raise our term per election timeout.
+constexpr Term kWitnessTermStep = 4;
 
 }  // namespace
 
@@ -25,327 +22,302 @@ Raft::Raft(const Id& self, const crypto::NetworkPublic& network, const crypto::I
            Rng rng)
     : self_(self), network_(network), key_(key.clone()), rng_(std::move(rng)) {}
 
-bool Raft::start(Instant now, Wall wall, ConstBytes saved) {
-  set_wall(now, wall);
-  auto restored = saved.empty() ? std::optional(HardState{}) : HardState::read(saved);
-  if (restored) hard_state_ = std::move(*restored);
+void Raft::start(Instant now, HardState state) {
+  state_ = std::move(state);
+  tracker_.accept(certificate());
+  newest_generation_ = certificate().generation;
+  is_contradicted_ = false;
+  nonce_ = rng_.u64() | 1;
   // Honor any lease granted before the restart.
-  last_heartbeat_at_ = now;
-  reset_election_timer(now);
-  if (promotable() && count_voters(hard_state_.config.members) == 1) {
-    election_deadline_ = hard_state_.config.members.size() > 1 ? now + kSoleVoterStartupDelay : now;
-  }
-  return restored.has_value();
-}
-
-void Raft::set_wall(Instant now, Wall wall) {
-  wall_since_ = now;
-  wall_ = wall;
+  probing_since_ = promised_until_ = now + state_.election_timeout;
+  become_follower(now);
+  if (is_sole_voter())
+    election_deadline_ = now + (config().members.size() > 1 ? kSoleVoterStartupDelay : 0s);
 }
 
 void Raft::set_election_timeout(Nanoseconds election_timeout) {
-  desired_timeout_ = std::clamp(election_timeout, kElectionTimeoutMin, kElectionTimeoutMax);
+  const Nanoseconds rounded = (election_timeout + kTimeoutStep - 1ns) / kTimeoutStep * kTimeoutStep;
+  desired_timeout_ = std::clamp(rounded, kElectionTimeoutMin, kElectionTimeoutMax);
 }
 
-void Raft::bootstrap(Instant now) {
-  hard_state_.config = {make_config_version(next_term(now), false),
-                        {{self_, crypto::derive_public_key(key_), true}}};
-  campaign(now, false);
+Raft::Recovery Raft::recover(Instant now, const crypto::NetworkSecret& network_key) {
+  if (leader(now)) return Recovery::kHasQuorum;
+  if (is_probing(now)) return Recovery::kStillProbing;
+  if (outage(now) == Outage::kElecting) return Recovery::kHasQuorum;
+  Configuration next = config();
+  if (!next.find(self_) && next.members.size() == kMembersMax) next.members.pop_back();
+  add_member(next.members, self_, crypto::derive_public_key(key_));
+  const std::size_t base = (newest_generation_.number / kMembersMax + 1) * kMembersMax;
+  const Generation generation{static_cast<std::uint32_t>(base + next.find(self_)->slot),
+                              rng_.u32()};
+  if (generation.last_term() > kTermMax) return Recovery::kExhausted;
+  start(now, HardState::bootstrap(
+                 QuorumCertificate::bootstrap(network_key, key_, generation, next.members)));
+  campaign(now, Campaign::kElection);
+  return Recovery::kStarted;
 }
 
-void Raft::force_new_cluster(Instant now) {
-  Members members = hard_state_.config.members;
-  if (!hard_state_.config.find(self_)) {  // enrolled but never added
-    if (members.size() == kMembersMax) members.pop_back();
-    members.push_back({self_, crypto::derive_public_key(key_), true});
+// --- configurations
+
+// SendConfig: a newer configuration may come from any node, because it carries its own proof.
+void Raft::handle_certificate(Instant now, const Id& from, const QuorumCertificate& received) {
+  if (!tracker_.is_newer(received) || !received.verify(network_)) return;
+  newest_generation_ = std::max(newest_generation_, received.generation);
+  // Anyone can generate a hub Id, so only a hub may introduce an unknown leader.
+  const bool is_known = from.is_hub() || received.master == self_ || config().find(received.master);
+  const auto is_reachable = [&](const Id& id) {
+    return state_.is_admitted && (is_probing(now) || responds(now, id));
+  };
+  if (!is_known || !tracker_.observe(received, from, is_reachable)) {
+    is_contradicted_ |= is_known && is_sole_voter();
+    if (!can_vote() && role_ != RaftRole::kFollower) become_follower(now);
+    return;
   }
-  for (Member& member : members) member.is_voter = member.id == self_;
-  hard_state_.config = {make_config_version(next_term(now), false), std::move(members)};
-  campaign(now, false);
+  // A signature of ours that we do not remember shows that the disk was rolled back.
+  const bool is_forgotten =
+      received.master == self_ || (received.term > term() && received.votes.contains(self_));
+  if (is_forgotten || received.generation != certificate().generation) {
+    state_.is_admitted = is_contradicted_ = false;
+    nonce_ = rng_.u64() | 1;
+  }
+  const bool has_same_leader =
+      received.term == certificate().term && received.generation == certificate().generation;
+  if (!has_same_leader || role_ != RaftRole::kFollower) become_follower(now);
+  update_term(now, received.term);
+  install(now, received);
 }
 
-void Raft::adopt_config(Instant now, const QuorumCertificate& verified) {
-  if (role_ != RaftRole::kLeader) apply_config(now, verified.config);
+void Raft::install(Instant now, QuorumCertificate next) {
+  state_.certificate = std::move(next);
+  tracker_.accept(certificate());
+  std::erase_if(contacts_, [&](const auto& entry) { return !config().find(entry.first); });
+  std::erase_if(progress_, [&](const auto& entry) { return !config().find(entry.first); });
+  probing_since_ = std::max(probing_since_, now);
+  persist();
 }
 
 // --- messages
 
-void Raft::handle_message(Instant now, const Id& from, ConstBytes body) {
-  const auto message = parse_message(body);
-  if (!message || from == self_ || !is_plausible_term(now, message->term)) return;
-  const bool is_known = hard_state_.config.members.empty() || hard_state_.config.find(from);
-  const bool is_vote_request = std::holds_alternative<RequestVote>(message->payload);
-  // Send our configuration to a candidate with an older one, so that removed and lagging hubs catch
-  // up.
-  if (is_vote_request && message->config_version < hard_state_.config.version)
-    send(from, hard_state_.config);
-  if (!is_known) return;
-  std::visit([&](const auto& payload) { handle(now, from, *message, payload); }, message->payload);
+void Raft::handle_message(Instant now, const Id& from, const Message& message) {
+  if (from == self_) return;
+  if (message.certificate) handle_certificate(now, from, *message.certificate);
+  const bool is_member = config().find(from);
+  if (is_member) contacts_[from] = {now, message.config, message.nonce == 0};
+  if (is_member && message.config.generation == certificate().generation) {
+    std::visit([&](const auto& payload) { handle(now, from, message, payload); }, message.payload);
+  } else if ((is_member || from.is_hub()) &&
+             !std::holds_alternative<VoteResponse>(message.payload)) {
+    send(from, VoteResponse{});  // lets whichever side is stale catch up
+  }
 }
 
+// §3.4, and §9.6 for PreVote. CanVoteFor requires a configuration at least as new as ours. A newer
+// one was attached and installed first, unless it lacks proof.
 void Raft::handle(Instant now, const Id& from, const Message& header, const RequestVote& request) {
-  const Member* sender = hard_state_.config.find(from);
-  const Member* me = hard_state_.config.find(self_);
-  const bool is_later =
-      request.campaign_term > hard_state_.term && is_plausible_term(now, request.campaign_term);
-  const bool is_repeat =
-      !request.pre_vote && request.campaign_term == hard_state_.term && hard_state_.vote == from;
-  VoteResponse response{.campaign_term = request.campaign_term,
-                        .pre_vote = request.pre_vote,
-                        .vote = {},
-                        .granted = false};
-  response.granted = me && me->is_voter && sender && sender->promotable() &&
-                     header.config_version == hard_state_.config.version &&
-                     (is_later || is_repeat) && (request.leader_transfer || !in_lease(now));
-  if (response.granted && !request.pre_vote) {
-    advance_term(now, request.campaign_term);
-    if (hard_state_.vote != from) {
-      hard_state_.vote = from;
-      persist();
-    }
-    reset_election_timer(now);
-    response.vote =
-        sign_vote(key_, network_, request.campaign_term, from, hard_state_.config.members);
+  // §4.2.3: a member that has a leader neither updates its term nor grants its vote.
+  const bool has_leader = role_ == RaftRole::kLeader || now < promised_until_;
+  if (request.campaign == Campaign::kProbe || header.config != certificate().id() ||
+      !config().find(from)->promotable() || !can_vote() || header.term < term() ||
+      (has_leader && request.campaign != Campaign::kTransfer)) {
+    return send(from, VoteResponse{});
   }
-  send(from, response);
+  if (request.campaign == Campaign::kPreVote) return send(from, VoteResponse{header.term + 1});
+  update_term(now, header.term);
+  if (!state_.vote.is_nil() && state_.vote != from) return send(from, VoteResponse{});
+  state_.vote = from;
+  persist();
+  become_follower(now);
+  const ByteVector ballot = certificate().for_election(term(), from).ballot(network_);
+  send(from, VoteResponse{term(), crypto::sign(key_, ballot)});
 }
 
 void Raft::handle(Instant now, const Id& from, const Message& header,
                   const VoteResponse& response) {
-  if (header.term > hard_state_.term && !response.granted) return advance_term(now, header.term);
-  if (role_ == RaftRole::kFollower || response.campaign_term != campaign_term_) return;
-  if (response.pre_vote != (role_ == RaftRole::kPreCandidate)) return;
-  if (!response.granted) return catch_up(from, header.config_version);
-  const Members& members =
-      role_ == RaftRole::kLeader ? certificate_.config.members : hard_state_.config.members;
-  const auto voter = std::ranges::find(members, from, &Member::id);
-  if (voter == members.end() || !voter->is_voter) return;
-  if (!response.pre_vote &&
-      !verify_vote(voter->key, network_, campaign_term_, self_, members, *response.vote)) {
-    return;
+  // Deviation: a witness's term is adopted gradually and only without a leader (handle_timeout), so
+  // that a witness can neither depose a leader nor use up the terms with one message.
+  if (!from.is_hub()) witness_term_ = header.term;
+  if (from.is_hub()) update_term(now, header.term);
+  const Member* voter = candidacy_.electorate.find(from);
+  if (!voter || response.granted_term != candidacy_.term) return;
+  if (role_ == RaftRole::kPreCandidate ||
+      (role_ == RaftRole::kCandidate &&
+       crypto::verify(voter->key, candidacy_.ballot(network_), response.vote))) {
+    candidacy_.votes[from] = response.vote;
+    tally_votes(now);
   }
-  const bool is_new = votes_.emplace(from, response.vote.value_or(crypto::Signature{})).second;
-  if (role_ != RaftRole::kLeader) return tally_votes(now);
-  if (is_new) certificate_.votes.push_back({from, *response.vote});
-}
-
-// Sends our configuration to a stale voter and repeats the vote request.
-void Raft::catch_up(const Id& voter, std::uint64_t config_version) {
-  if (config_version >= hard_state_.config.version || role_ == RaftRole::kLeader) return;
-  if (!caught_up_.insert(voter).second) return;
-  send(voter, hard_state_.config);
-  send(voter, RequestVote{campaign_term_, role_ == RaftRole::kPreCandidate, is_leader_transfer_});
 }
 
 void Raft::handle(Instant now, const Id& from, const Message& header, const Heartbeat& heartbeat) {
-  // The ACK informs the stale leader of our term.
-  if (header.term < hard_state_.term) return send(from, HeartbeatAck{heartbeat.sent});
-  const Configuration& latest =
-      heartbeat.config && heartbeat.config->version > hard_state_.config.version
-          ? *heartbeat.config
-          : hard_state_.config;
-  const Member* sender = latest.find(from);
-  const bool is_other_leader = header.term == hard_state_.term && role_ == RaftRole::kLeader;
-  if (!sender || !sender->id.is_hub() || is_other_leader) return;
-  // Ignore a reordered heartbeat, which could shorten the lease that we have since granted.
-  const bool is_same_leader = header.term == hard_state_.term && leader_ == from;
-  if (is_same_leader && heartbeat.sent < last_heartbeat_sent_) return;
-  advance_term(now, header.term);
-  if (role_ != RaftRole::kFollower) become_follower(now);
-  leader_ = from;
-  last_heartbeat_sent_ = heartbeat.sent;
-  last_heartbeat_at_ = now;
-  if (heartbeat.config) apply_config(now, *heartbeat.config);
-  const Nanoseconds election_timeout =
-      std::clamp<Nanoseconds>(std::chrono::milliseconds(heartbeat.election_timeout),
-                              kElectionTimeoutMin, kElectionTimeoutMax);
-  if (election_timeout != hard_state_.election_timeout) {
-    hard_state_.election_timeout = election_timeout;
+  // The denial carries our term and configuration to a stale leader.
+  if (header.term != term() || certificate().term != term() || certificate().master != from)
+    return send(from, VoteResponse{});
+  const Nanoseconds timeout = std::clamp<Nanoseconds>(heartbeat.election_timeout * 1ms,
+                                                      kElectionTimeoutMin, kElectionTimeoutMax);
+  if (now + timeout >= promised_until_) {  // never shorten a promise
+    probing_since_ = promised_until_ = now + timeout;
+    if (std::exchange(state_.election_timeout, timeout) != timeout) persist();
+  }
+  if (!state_.is_admitted && heartbeat.admitted_nonce == nonce_ &&
+      header.config == certificate().id()) {
+    state_.is_admitted = true;
     persist();
   }
+  role_ = RaftRole::kFollower;
+  committed_version_ = std::max(committed_version_, heartbeat.committed_version);
   reset_election_timer(now);
-  send(from, HeartbeatAck{heartbeat.sent});
+  send(from, HeartbeatAck{heartbeat.lease_end});
 }
 
-void Raft::handle(Instant now, const Id&, const Message&, const Configuration& config) {
-  if (role_ != RaftRole::kLeader) apply_config(now, config);
-}
-
+// §3.10.
 void Raft::handle(Instant now, const Id& from, const Message& header, const TimeoutNow&) {
-  if (from == leader_ && header.term == hard_state_.term && promotable()) campaign(now, true);
+  const bool is_from_leader = from == certificate().master && certificate().term == term();
+  if (is_from_leader && header.term == term() && promotable()) campaign(now, Campaign::kTransfer);
 }
 
-void Raft::apply_config(Instant now, const Configuration& config) {
-  if (config.version <= hard_state_.config.version) return;
-  hard_state_.config = config;
-  persist();
-  // A campaign is only valid for the configuration it started with.
-  if (role_ != RaftRole::kFollower && role_ != RaftRole::kLeader) become_follower(now);
-}
-
-// --- persistence
+// --- persistence (§3.8)
 
 void Raft::persist() {
-  if (!persist_pending_) ++requested_seq_;
-  persist_pending_ = true;
+  if (!std::exchange(persist_pending_, true)) ++requested_seq_;
 }
 
 std::optional<Raft::PersistRequest> Raft::poll_persist() {
   if (!std::exchange(persist_pending_, false)) return std::nullopt;
-  return PersistRequest{requested_seq_, hard_state_.write()};
+  return PersistRequest{requested_seq_, state_.write()};
 }
 
 void Raft::handle_persisted(Instant now, std::uint64_t number) {
   persisted_seq_ = std::max(persisted_seq_, number);
   if (!is_persisted()) return;
-  if (role_ == RaftRole::kCandidate) {
-    votes_[self_] = sign_vote(key_, network_, hard_state_.term, self_, hard_state_.config.members);
-    tally_votes(now);
-  }
-  if (role_ == RaftRole::kLeader) maybe_commit_config(now);
+  persist_retry_at_.reset();
+  if (role_ == RaftRole::kLeader) maybe_commit(now);
 }
 
 void Raft::handle_persist_failed(Instant now) {
   out_.clear();
   become_follower(now);
-  persist_retry_at_ = now + hard_state_.election_timeout;
+  persist_retry_at_ = now + state_.election_timeout;
 }
 
-void Raft::send(const Id& to, decltype(Message::payload) payload) {
+void Raft::send(const Id& to, Message::Payload payload) {
   if (out_.size() >= kPendingMessagesMax) out_.pop_front();
-  const Message message{hard_state_.term, hard_state_.config.version, std::move(payload)};
-  out_.push_back({{to, wire::to_bytes(message)}, requested_seq_});
+  Message message{term(), certificate().id(), can_vote() ? 0 : nonce_, std::move(payload)};
+  const ConfigId known = contacts_.contains(to) ? contacts_.at(to).config : ConfigId{};
+  if (known < message.config) message.certificate = certificate();
+  out_.emplace_back(requested_seq_, Outgoing{to, wire::to_bytes(message)});
 }
 
 std::optional<Raft::Outgoing> Raft::poll_message() {
-  if (out_.empty() || out_.front().persist_seq > persisted_seq_) return std::nullopt;
-  Outgoing next = std::move(out_.front().message);
+  if (out_.empty() || out_.front().first > persisted_seq_) return std::nullopt;
+  Outgoing next = std::move(out_.front().second);
   out_.pop_front();
   return next;
 }
 
-// --- time
+// --- elections
 
 void Raft::handle_timeout(Instant now) {
   if (persist_retry_at_ && *persist_retry_at_ <= now) {
-    persist_retry_at_.reset();
+    persist_retry_at_ = now + state_.election_timeout;
     persist();
   }
-  if (role_ == RaftRole::kLeader) {
-    if (now >= lease_expiry()) return become_follower(now);
-    if (now >= heartbeat_deadline_) broadcast_heartbeat(now);
-  } else if (now >= election_deadline_) {
-    if (!is_persisted()) return reset_election_timer(now);
-    promotable() ? become_pre_candidate(now) : broadcast_config(now);
-  }
+  if (role_ == RaftRole::kLeader) return tick_leader(now);
+  if (now < election_deadline_) return;
+  if (!is_persisted()) return reset_election_timer(now);
+  update_term(now, std::min(std::exchange(witness_term_, 0), term() + kWitnessTermStep));
+  campaign(now, promotable() ? Campaign::kPreVote : Campaign::kProbe);
 }
 
 std::optional<Instant> Raft::next_timeout() const {
-  const std::size_t members = hard_state_.config.members.size();
-  if (members > 0 && !hard_state_.config.find(self_)) return persist_retry_at_;  // removed
-  if (role_ == RaftRole::kLeader) {
-    return members > 1 ? earlier(persist_retry_at_, std::min(heartbeat_deadline_, lease_expiry()))
-                       : persist_retry_at_;
-  }
-  return members > 0 ? earlier(persist_retry_at_, election_deadline_) : persist_retry_at_;
-}
-
-// --- terms
-
-Term Raft::next_term(Instant now) const {
-  const std::int64_t seconds = (wall_ + (now - wall_since_)).ns / 1'000'000'000;
-  return std::max(hard_state_.term + 1, static_cast<Term>(std::max<std::int64_t>(seconds, 0)));
-}
-
-bool Raft::is_plausible_term(Instant now, Term term) const {
-  return term <= hard_state_.term + kTermsAheadOfLast || hard_state_.config.members.empty() ||
-         term <= next_term(now) + kTermsAheadOfClock;
-}
-
-bool Raft::promotable() const {
-  const Member* me = hard_state_.config.find(self_);
-  return me && me->promotable();
-}
-
-// No votes are granted during a lease.
-bool Raft::in_lease(Instant now) const {
-  return role_ == RaftRole::kLeader ? now < lease_expiry()
-                                    : now < last_heartbeat_at_ + hard_state_.election_timeout;
+  const bool is_leader = role_ == RaftRole::kLeader;
+  const bool is_idle =
+      is_leader ? config().members.size() == 1 : !self_.is_hub() && !config().find(self_);
+  if (is_idle) return persist_retry_at_;
+  return earlier(persist_retry_at_, is_leader ? heartbeat_deadline_ : election_deadline_);
 }
 
 void Raft::become_follower(Instant now) {
   role_ = RaftRole::kFollower;
-  leader_ = Id();
-  votes_.clear();
+  committed_version_ = 0;
   reset_election_timer(now);
 }
 
-void Raft::advance_term(Instant now, Term term) {
-  if (term <= hard_state_.term) return;
-  hard_state_.term = term;
-  hard_state_.vote = Id();
+// UpdateTerms (§3.3).
+void Raft::update_term(Instant now, Term next) {
+  if (next <= term()) return;
+  state_.term = next;
+  state_.vote = Id();
   persist();
-  if (role_ != RaftRole::kFollower) become_follower(now);
+  become_follower(now);
 }
 
-// Randomized to avoid split votes. Uses our own timeout if longer, since our links may be slower
-// than the leader's.
+// Randomized to avoid split votes (§3.4). Uses our own timeout if longer, since our links may be
+// slower than the leader's.
 void Raft::reset_election_timer(Instant now) {
-  const Nanoseconds election_timeout = std::max(hard_state_.election_timeout, desired_timeout_);
-  election_deadline_ = now + election_timeout + rng_.between(0ns, election_timeout);
+  const Nanoseconds timeout = std::max(state_.election_timeout, desired_timeout_);
+  election_deadline_ = now + timeout + rng_.between(0ns, timeout);
 }
 
-// --- elections
-
-void Raft::send_to_voters(const RequestVote& request) {
-  caught_up_.clear();
-  for (const Member& member : hard_state_.config.members) {
-    if (member.is_voter && member.id != self_) send(member.id, request);
+void Raft::campaign(Instant now, Campaign kind) {
+  become_follower(now);
+  candidacy_ = certificate().for_election(term() + 1, self_);
+  candidacy_.votes[self_] = {};  // signed once elected
+  if (kind == Campaign::kPreVote) role_ = RaftRole::kPreCandidate;
+  if (kind >= Campaign::kElection) {
+    update_term(now, candidacy_.term);
+    state_.vote = self_;
+    role_ = RaftRole::kCandidate;
   }
-}
-
-void Raft::become_pre_candidate(Instant now) {
-  role_ = RaftRole::kPreCandidate;
-  leader_ = Id();
-  is_leader_transfer_ = false;
-  campaign_term_ = next_term(now);
-  votes_.clear();
-  votes_.emplace(self_, crypto::Signature{});
-  reset_election_timer(now);
-  send_to_voters({campaign_term_, true, false});
+  // Includes non-voters, whose configuration may be newer than ours.
+  for (const Member& member : config().members) {
+    if (member.id != self_) send(member.id, RequestVote{kind});
+  }
   tally_votes(now);
 }
 
-// Broadcasts our configuration, because a hub that could lead may hold a stale one in which it is
-// not a voter.
-void Raft::broadcast_config(Instant now) {
-  for (const Member& member : hard_state_.config.members) {
-    if (member.id != self_) send(member.id, hard_state_.config);
-  }
-  election_deadline_ = now + hard_state_.election_timeout * kTimeoutsPerConfigBroadcast;
-}
-
-void Raft::campaign(Instant now, bool leader_transfer) {
-  role_ = RaftRole::kCandidate;
-  leader_ = Id();
-  is_leader_transfer_ = leader_transfer;
-  hard_state_.term = campaign_term_ = next_term(now);
-  hard_state_.vote = self_;
-  votes_.clear();
-  persist();
-  reset_election_timer(now);
-  send_to_voters({campaign_term_, false, leader_transfer});
-}
-
 void Raft::tally_votes(Instant now) {
-  if (votes_.size() < quorum_size(count_voters(hard_state_.config.members))) return;
-  if (role_ == RaftRole::kPreCandidate) return campaign(now, false);
-  if (role_ == RaftRole::kCandidate) become_leader(now);
+  const auto has_voted = [&](const Id& id) { return candidacy_.votes.contains(id); };
+  if (!promotable() || !config().has_quorum(has_voted)) return;
+  role_ == RaftRole::kPreCandidate ? campaign(now, Campaign::kElection) : become_leader(now);
+}
+
+// --- health
+
+Outage Raft::local_fault() const {
+  if (!state_.is_admitted) return Outage::kLostState;
+  if (is_contradicted_ || newest_generation_ > certificate().generation) return Outage::kSuperseded;
+  return term() == certificate().generation.last_term() ? Outage::kTermsExhausted : Outage::kNone;
+}
+
+bool Raft::promotable() const {
+  return can_vote() && config().find(self_) && config().find(self_)->promotable();
+}
+
+// Without a leader, every member contacts all others at least twice in this time.
+Nanoseconds Raft::probe_window() const {
+  return 4 * std::max(state_.election_timeout, desired_timeout_);
+}
+
+bool Raft::responds(Instant now, const Id& member) const {
+  return member == self_ ||
+         (contacts_.contains(member) && now < contacts_.at(member).received_at + probe_window());
 }
 
 std::optional<Id> Raft::leader(Instant now) const {
-  if (leader_.is_nil() || !in_lease(now)) return std::nullopt;
-  return leader_;
+  const bool follows =
+      role_ == RaftRole::kFollower && committed_version_ > 0 && now < promised_until_;
+  return follows || is_master(now) ? std::optional(certificate().master) : std::nullopt;
+}
+
+Outage Raft::outage(Instant now) const {
+  const auto is_up = [&](const Id& id) { return responds(now, id); };
+  const auto is_healthy = [&](const Id& id) {
+    return id == self_ ? can_vote() && !persist_retry_at_ : is_up(id) && contacts_.at(id).can_vote;
+  };
+  if (leader(now)) return Outage::kNone;
+  if (config().has_quorum(is_healthy)) return Outage::kElecting;
+  if (persist_retry_at_) return Outage::kDiskFailure;
+  if (!can_vote()) return local_fault();
+  return config().has_quorum(is_up) ? Outage::kVotersLostState : Outage::kNoQuorum;
 }
 
 }  // namespace ginnel::raft

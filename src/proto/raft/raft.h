@@ -1,37 +1,23 @@
-// Raft leader election with pre-vote and no log (Ongaro, "Consensus", 2014, chapters 3 and 9.6).
-// Membership changes follow "Logless dynamic reconfiguration" (Schultz, Dardik, Tripakis, OPODIS
-// 2021).
-//
-//   Raft raft(self, network, identity_key, rng);
-//   raft.start(now, wall, saved);               // then bootstrap(now) on the first hub
-//   raft.handle_message(now, from, body);
-//   raft.handle_timeout(now);                   // at next_timeout()
-//   while (auto p = raft.poll_persist()) ...    // write, then handle_persisted(now, p->number)
-//   while (auto out = raft.poll_message()) ...
+// Raft leader election with PreVote, CheckQuorum and leadership transfer. Section numbers refer to
+// Ongaro, "Consensus: Bridging Theory and Practice" (2014). There is no log: reconfiguration is
+// MongoRaftReconfig (Schultz et al., arXiv 2102.11960, section 3 and Algorithm 1), whose actions
+// are named where they are implemented. See docs/design/election.md and tests/model/election.pml.
 //
 //   follower --timeout--> pre-candidate --quorum--> candidate --quorum--> leader
 //      ^                       |                        |                   |
 //      +-----------------------+------ higher term -----+-- lease expired --+
 //
 // No message is released until the state it depends on is persisted. A hub whose disk fails stops
-// sending, and the others elect a new leader.
-//
-// A leader is Master once a quorum has confirmed its term and while it holds a lease: a follower
-// grants no votes for the election timeout carried in each heartbeat. Leases assume bounded clock
-// drift and no process pauses; fencing tokens (quorum_certificate.h) cover both.
+// sending, and the others elect a new leader. Sans-I/O, not thread-safe, and without a wall clock.
 #pragma once
 #include <deque>
-#include <map>
-#include <set>
 
 #include "base/rng.h"
 #include "proto/raft/hard_state.h"
+#include "proto/raft/leader_tracker.h"
 #include "proto/raft/message.h"
-#include "proto/raft/quorum_certificate.h"
 
 namespace ginnel::raft {
-
-inline constexpr int kHeartbeatsPerTimeout = 4;
 
 class Raft {
  public:
@@ -40,58 +26,53 @@ class Raft {
     ByteVector body;
   };
   struct PersistRequest {
-    std::uint64_t number = 0;
+    std::uint64_t number = 0;  // for handle_persisted()
     ByteVector bytes;
   };
+  enum class Recovery : std::uint8_t { kStarted, kHasQuorum, kStillProbing, kExhausted };
 
   Raft(const Id& self, const crypto::NetworkPublic& network, const crypto::IdentitySecret& key,
        Rng rng);
 
-  // `saved` is the last persisted state, or empty for a new hub. If it is corrupt, returns false
-  // and starts as a new hub.
-  bool start(Instant now, Wall wall, ConstBytes saved);
-  void set_wall(Instant now, Wall wall);
+  // `state.is_admitted` must be false unless `state` is the last state that was persisted.
+  void start(Instant now, HardState state);
   // Sets the timeout that this hub advertises as leader; ten RTTs is a good value. It is clamped
-  // and applied with hysteresis, so this may be called often.
+  // and rounded, so this may be called often.
   void set_election_timeout(Nanoseconds election_timeout);
+  // Makes this hub the only voter of a generation above all that it has seen. If an unreachable
+  // majority is in fact alive, there are two Masters until they reconnect.
+  Recovery recover(Instant now, const crypto::NetworkSecret& network_key);
 
-  // Creates a single-voter cluster.
-  void bootstrap(Instant now);
-  // Operator recovery from permanent quorum loss: makes this hub the only voter. If the other
-  // voters are in fact alive, there are two Masters until they reconnect.
-  void force_new_cluster(Instant now);
-  // Applies the configuration from a verified certificate, in case no member of our own is still
-  // reachable.
-  void adopt_config(Instant now, const QuorumCertificate& verified);
-
-  // Ignores non-members. A new hub has no configuration and trusts the first message, so the caller
-  // must then pass only messages from hubs.
-  void handle_message(Instant now, const Id& from, ConstBytes body);
+  // `from` may be any authenticated node.
+  void handle_message(Instant now, const Id& from, const Message& message);
+  void handle_certificate(Instant now, const Id& from, const QuorumCertificate& received);
   void handle_persisted(Instant now, std::uint64_t number);
   void handle_persist_failed(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
-
   std::optional<PersistRequest> poll_persist();
   std::optional<Outgoing> poll_message();
 
   // --- queries
 
+  // Returns true if a quorum has confirmed this leader's term and its lease (§6.4.1) is valid.
   bool is_master(Instant now) const;
-  // Returns null unless this hub is Master. Late votes are appended.
-  const QuorumCertificate* certificate(Instant now) const;
-  // Returns the current leader, possibly this hub, if there is one.
+  // Returns the current Master, possibly this hub, if there is one.
   std::optional<Id> leader(Instant now) const;
-  Term term() const { return hard_state_.term; }
-  const Configuration& config() const { return hard_state_.config; }
-  // Leader only. Returns true if `member` acknowledged a recent heartbeat.
+  Outage outage(Instant now) const;
+  bool can_vote() const { return local_fault() == Outage::kNone; }
+  Term term() const { return state_.term; }
+  const QuorumCertificate& certificate() const { return state_.certificate; }
+  const Configuration& config() const { return certificate().config; }
+  bool is_committed() const { return committed_version_ == config().version && term() > 0; }
+  // Leader only. Returns true if `member` can vote and acknowledged a recent heartbeat.
   bool is_recently_active(Instant now, const Id& member) const;
 
   // --- Master only
 
-  // Returns false if this hub is not Master, a change is in progress, the change is unsafe
-  // (is_safe_conf_change), or the new voters have no active quorum. A new term starts once the
-  // change commits.
+  // Returns false if a change is in progress, the change is unsafe (is_safe_conf_change), or the
+  // new voters have no active quorum. A leader that would lose its vote transfers leadership
+  // instead.
   bool propose_conf_change(Instant now, Members next);
   // Campaigns again to obtain a fresh range of fencing tokens. Returns false unless Master.
   bool start_new_term(Instant now);
@@ -100,79 +81,78 @@ class Raft {
 
  private:
   enum class RaftRole : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
-  struct Progress {
-    Instant acked_sent_at;  // send time of the last acknowledged heartbeat
-    std::uint64_t config_version = 0;
+  // A member's latest message.
+  struct Contact {
+    Instant received_at;
+    ConfigId config;
+    bool can_vote = false;
   };
-  struct PendingMessage {
-    Outgoing message;
-    std::uint64_t persist_seq = 0;  // must be persisted first
+  // A member's acknowledgments to this leader.
+  struct Progress {
+    Instant lease_end{};
+    std::uint64_t version = 0;
+    std::uint64_t nonce = 0;              // with which it requests admission
+    std::uint64_t admission_version = 0;  // must commit first
   };
 
-  // `header` provides the term and configuration version.
   void handle(Instant now, const Id& from, const Message& header, const RequestVote& request);
   void handle(Instant now, const Id& from, const Message& header, const VoteResponse& response);
   void handle(Instant now, const Id& from, const Message& header, const Heartbeat& heartbeat);
   void handle(Instant now, const Id& from, const Message& header, const HeartbeatAck& ack);
-  void handle(Instant now, const Id& from, const Message& header, const Configuration& config);
   void handle(Instant now, const Id& from, const Message& header, const TimeoutNow&);
-
+  void install(Instant now, QuorumCertificate next);
   void persist();
   bool is_persisted() const { return persisted_seq_ == requested_seq_; }
-  void send(const Id& to, decltype(Message::payload) payload);
-  void send_to_voters(const RequestVote& request);
-  void catch_up(const Id& voter, std::uint64_t config_version);
-  Term next_term(Instant now) const;
-  bool is_plausible_term(Instant now, Term term) const;
+  void send(const Id& to, Message::Payload payload);
+
+  Outage local_fault() const;
   bool promotable() const;
-  bool in_lease(Instant now) const;
+  bool is_sole_voter() const {
+    return config().has_quorum([&](const Id& id) { return id == self_; });
+  }
+  Nanoseconds probe_window() const;
+  bool is_probing(Instant now) const { return now < probing_since_ + probe_window(); }
+  bool responds(Instant now, const Id& member) const;
 
   void become_follower(Instant now);
-  void advance_term(Instant now, Term term);
+  void update_term(Instant now, Term next);
   void reset_election_timer(Instant now);
-  void apply_config(Instant now, const Configuration& config);
-  void become_pre_candidate(Instant now);
-  void broadcast_config(Instant now);
-  void campaign(Instant now, bool leader_transfer);
+  void campaign(Instant now, Campaign kind);
   void tally_votes(Instant now);
   void become_leader(Instant now);
+  void issue(Instant now, QuorumCertificate next);
+  void tick_leader(Instant now);
   void broadcast_heartbeat(Instant now);
-  void adjust_election_timeout(Instant now);
-  Nanoseconds lease_duration(Instant sent) const;
-  void maybe_commit_config(Instant now);
-  // No other leader can be elected before this time.
-  Instant lease_expiry() const;
+  void maybe_commit(Instant now);
 
   const Id self_;
   const crypto::NetworkPublic network_;
   const crypto::IdentitySecret key_;
   Rng rng_;
-  Instant wall_since_;
-  Wall wall_;
   Nanoseconds desired_timeout_ = 500ms;  // to advertise as leader
 
-  HardState hard_state_;  // durable once is_persisted()
+  HardState state_;  // durable once is_persisted()
   std::uint64_t requested_seq_ = 0;
   std::uint64_t persisted_seq_ = 0;
   bool persist_pending_ = false;
-  std::optional<Instant> persist_retry_at_;
+  std::optional<Instant> persist_retry_at_;             // set while the disk fails
+  std::deque<std::pair<std::uint64_t, Outgoing>> out_;  // with the write that each must wait for
+
+  LeaderTracker tracker_;
+  Generation newest_generation_;  // of any verified certificate
+  bool is_contradicted_ = false;  // another hub claims to have succeeded this sole voter
+  std::uint64_t nonce_ = 0;       // identifies the current request for admission
+  std::map<Id, Contact> contacts_;
+  Instant probing_since_;  // when the last leader timed out, or the configuration changed
+  Term witness_term_ = 0;  // the latest that a witness reported
 
   RaftRole role_ = RaftRole::kFollower;
-  Id leader_;                              // nil if none
-  Instant last_heartbeat_at_;              // initially the start time
-  std::uint64_t last_heartbeat_sent_ = 0;  // on the leader's clock
+  Instant promised_until_;  // no votes are granted before this time
   Instant election_deadline_;
-  Term campaign_term_ = 0;
-  bool is_leader_transfer_ = false;
-  std::set<Id> caught_up_;  // voters sent our configuration in this campaign
-  std::map<Id, crypto::Signature> votes_;
-  QuorumCertificate certificate_;  // leader only
-  bool is_confirmed_ = false;      // a quorum has acknowledged this term
+  QuorumCertificate candidacy_;          // collects votes and pre-votes
+  std::uint64_t committed_version_ = 0;  // by the current leader; 0 if none
   Instant heartbeat_deadline_;
-  std::optional<Instant> timeout_raised_at_;
-  Nanoseconds previous_timeout_{0};
   std::map<Id, Progress> progress_;
-  std::deque<PendingMessage> out_;
 };
 
 }  // namespace ginnel::raft

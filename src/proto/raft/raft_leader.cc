@@ -1,177 +1,117 @@
-// The leader role: heartbeats, leases and configuration changes.
-#include <algorithm>
-#include <limits>
-
+// The leader role: heartbeats, leases, reconfiguration and admission.
+#include "crypto/sign.h"
 #include "proto/raft/raft.h"
 #include "proto/raft/voters.h"
 
 namespace ginnel::raft {
-namespace {
 
-// Members persist each new timeout, so headroom avoids frequent updates.
-constexpr Nanoseconds with_headroom(Nanoseconds election_timeout) {
-  return std::min(election_timeout * 5 / 4, kElectionTimeoutMax);
-}
+constexpr int kHeartbeatsPerTimeout = 4;
 
-}  // namespace
-
+// BecomeLeader: reissues the configuration in the new term.
 void Raft::become_leader(Instant now) {
   role_ = RaftRole::kLeader;
-  leader_ = self_;
-  is_confirmed_ = false;
-  hard_state_.config.version = make_config_version(hard_state_.term, false);
-  hard_state_.election_timeout = desired_timeout_;
-  timeout_raised_at_.reset();
-  persist();
-  certificate_ = {hard_state_.term, self_, hard_state_.config, {}};
-  for (const auto& [voter, signature] : votes_) certificate_.votes.push_back({voter, signature});
   progress_.clear();
-  for (const Member& member : hard_state_.config.members) progress_[member.id] = {now, 0};
+  election_deadline_ = now + desired_timeout_;  // for the first commit
+  candidacy_.votes[self_] = crypto::sign(key_, candidacy_.ballot(network_));
+  issue(now, candidacy_);
+}
+
+void Raft::issue(Instant now, QuorumCertificate next) {
+  next.sign(key_);
+  install(now, std::move(next));
   broadcast_heartbeat(now);
 }
 
-// Tracks RTT changes during a term.
-void Raft::adjust_election_timeout(Instant now) {
-  if (desired_timeout_ < hard_state_.election_timeout / 2) {
-    hard_state_.election_timeout = desired_timeout_;
-    return persist();
-  }
-  // Wait until heartbeats from before the last increase have expired, so at most two values are
-  // live.
-  if (desired_timeout_ <= hard_state_.election_timeout ||
-      (timeout_raised_at_ && now - *timeout_raised_at_ < kElectionTimeoutMax))
-    return;
-  timeout_raised_at_ = now;
-  previous_timeout_ = std::exchange(hard_state_.election_timeout, with_headroom(desired_timeout_));
-  persist();
-}
-
-// The leader's lease is shorter than the timeout that followers promised, to allow for clock drift.
-Nanoseconds Raft::lease_duration(Instant sent) const {
-  const bool is_before = timeout_raised_at_ && sent < *timeout_raised_at_;
-  return (is_before ? std::min(previous_timeout_, hard_state_.election_timeout)
-                    : hard_state_.election_timeout) *
-         7 / 8;
+void Raft::tick_leader(Instant now) {
+  if (now < heartbeat_deadline_) return;
+  // CheckQuorum (§6.2).
+  if (now >= election_deadline_ && !is_master(now) && !is_sole_voter()) return become_follower(now);
+  const bool must_admit = std::ranges::any_of(progress_, [&](const auto& entry) {
+    return entry.second.admission_version > config().version;
+  });
+  if (!must_admit || !propose_conf_change(now, config().members)) broadcast_heartbeat(now);
 }
 
 void Raft::broadcast_heartbeat(Instant now) {
-  adjust_election_timeout(now);
-  for (const Member& member : hard_state_.config.members) {
+  for (const Member& member : config().members) {
     if (member.id == self_) continue;
-    Heartbeat next{
-        .sent = static_cast<std::uint64_t>(now.ns),
-        .election_timeout = static_cast<std::uint16_t>(hard_state_.election_timeout / 1ms),
-        .config = {}};
-    if (progress_[member.id].config_version != hard_state_.config.version)
-      next.config = hard_state_.config;
-    send(member.id, std::move(next));
+    const Progress& progress = progress_[member.id];
+    // The lease is shorter than the followers' promise, to allow for clock drift (§6.4.1).
+    send(member.id,
+         Heartbeat{now + desired_timeout_ * 7 / 8,
+                   static_cast<std::uint16_t>(desired_timeout_ / 1ms), committed_version_,
+                   committed_version_ >= progress.admission_version ? progress.nonce : 0});
   }
-  heartbeat_deadline_ = now + hard_state_.election_timeout / kHeartbeatsPerTimeout;
+  probing_since_ = heartbeat_deadline_ = now + desired_timeout_ / kHeartbeatsPerTimeout;
 }
 
-// A new term or configuration commits once a quorum has acknowledged it.
-void Raft::maybe_commit_config(Instant now) {
-  const auto has_config = [&](const Member& member) {
-    return member.is_voter &&
-           (member.id == self_ ? is_persisted()
-                               : progress_[member.id].config_version == hard_state_.config.version);
-  };
-  const auto count = std::ranges::count_if(hard_state_.config.members, has_config);
-  if (static_cast<std::size_t>(count) < quorum_size(count_voters(hard_state_.config.members)))
-    return;
-  if (hard_state_.config.version == make_config_version(hard_state_.term, false)) {
-    is_confirmed_ = true;
-    return;
-  }
-  if (promotable()) return campaign(now, true);
-  for (const Member& member : hard_state_.config.members) {
-    if (transfer_leadership(now, member.id)) return;
-  }
-}
-
-Instant Raft::lease_expiry() const {
-  std::vector<Instant> until;
-  for (const Member& member : hard_state_.config.members) {
-    if (!member.is_voter) continue;
-    const auto progress = progress_.find(member.id);
-    if (member.id == self_) {
-      until.push_back(Instant{std::numeric_limits<std::int64_t>::max() / 2});
-    } else if (progress == progress_.end()) {
-      until.push_back(Instant{});
-    } else {
-      until.push_back(progress->second.acked_sent_at +
-                      lease_duration(progress->second.acked_sent_at));
-    }
-  }
-  const std::size_t majority = quorum_size(until.size());
-  if (until.size() < majority) return Instant{};
-  std::ranges::sort(until, std::greater{});
-  return until[majority - 1];
-}
-
+// §3.8: a member that has lost its state must rejoin through a reconfiguration. It is admitted once
+// a quorum of the others commits a configuration issued after the loss, because no election that
+// includes a forgotten vote can succeed after that.
 void Raft::handle(Instant now, const Id& from, const Message& header, const HeartbeatAck& ack) {
-  if (header.term > hard_state_.term) return advance_term(now, header.term);
-  if (role_ != RaftRole::kLeader || header.term != hard_state_.term) return;
-  const auto progress = progress_.find(from);
-  if (progress == progress_.end()) return;
-  const Instant sent{static_cast<std::int64_t>(ack.sent)};
-  progress->second.acked_sent_at = std::max(progress->second.acked_sent_at, std::min(sent, now));
-  progress->second.config_version = header.config_version;
-  maybe_commit_config(now);
+  if (role_ != RaftRole::kLeader || header.term != term()) return;
+  Progress& progress = progress_[from];
+  if (header.nonce == 0) {
+    progress.lease_end =
+        std::max(progress.lease_end, std::min(ack.lease_end, now + desired_timeout_));
+    progress.version = std::max(progress.version, header.config.version);
+    maybe_commit(now);
+  } else if (header.nonce != progress.nonce) {
+    progress = {.nonce = header.nonce, .admission_version = config().version + 1};
+  }
+}
+
+// Config Quorum Check (Q1) and Term Quorum Check (Q2): progress_ counts only the current term.
+void Raft::maybe_commit(Instant now) {
+  const auto has_config = [&](const Id& id) {
+    return id == self_ || progress_[id].version == config().version;
+  };
+  if (is_committed() || !is_persisted() || !config().has_quorum(has_config)) return;
+  committed_version_ = config().version;
+  broadcast_heartbeat(now);
 }
 
 bool Raft::is_master(Instant now) const {
-  return role_ == RaftRole::kLeader && is_confirmed_ && now < lease_expiry();
-}
-
-const QuorumCertificate* Raft::certificate(Instant now) const {
-  return is_master(now) ? &certificate_ : nullptr;
+  return role_ == RaftRole::kLeader && committed_version_ > 0 &&
+         config().has_quorum([&](const Id& id) { return is_recently_active(now, id); });
 }
 
 bool Raft::is_recently_active(Instant now, const Id& member) const {
-  const auto progress = progress_.find(member);
-  return member == self_ || (role_ == RaftRole::kLeader && progress != progress_.end() &&
-                             progress->second.config_version != 0 &&
-                             now - progress->second.acked_sent_at < hard_state_.election_timeout);
+  return member == self_ || (progress_.contains(member) && now < progress_.at(member).lease_end);
 }
 
+// Reconfig.
 bool Raft::propose_conf_change(Instant now, Members next) {
-  const bool is_committed =
-      hard_state_.config.version == make_config_version(hard_state_.term, false) && is_persisted();
-  if (!is_master(now) || !is_committed || next.size() > kMembersMax ||
-      count_voters(next) > kVotesMax || !is_safe_conf_change(hard_state_.config.members, next)) {
+  QuorumCertificate changed = certificate();
+  changed.config = {config().version + 1, std::move(next)};
+  const Members& members = changed.config.members;
+  if (!is_master(now) || !is_committed() || members.size() > kMembersMax ||
+      count_voters(members) > kVotesMax || !is_safe_conf_change(config().members, members) ||
+      !changed.config.has_quorum([&](const Id& id) { return is_recently_active(now, id); })) {
     return false;
   }
-  const auto is_active_voter = [&](const Member& member) {
-    return member.is_voter && is_recently_active(now, member.id);
-  };
-  const auto active = static_cast<std::size_t>(std::ranges::count_if(next, is_active_voter));
-  if (active < quorum_size(count_voters(next))) return false;
-  hard_state_.config = {make_config_version(hard_state_.term, true), std::move(next)};
-  for (const Member& member : hard_state_.config.members)
-    progress_.try_emplace(member.id, Progress{now, 0});
-  persist();
-  broadcast_heartbeat(now);
+  // §4.2.2: the next leader removes this one.
+  if (const Member* me = changed.config.find(self_); !me || !me->is_voter) {
+    return std::ranges::any_of(members,
+                               [&](const Member& to) { return transfer_leadership(now, to.id); });
+  }
+  issue(now, std::move(changed));
   return true;
 }
 
 bool Raft::start_new_term(Instant now) {
   if (!is_master(now)) return false;
-  campaign(now, true);
+  campaign(now, Campaign::kTransfer);
   return true;
 }
 
+// §3.10. The leader gives up its lease first, because the transferee's voters will not honor it.
 bool Raft::transfer_leadership(Instant now, const Id& to) {
-  const Member* next = hard_state_.config.find(to);
-  const auto progress = progress_.find(to);
-  if (role_ != RaftRole::kLeader || to == self_ || !next || !next->promotable() ||
-      progress == progress_.end() ||
-      progress->second.config_version != hard_state_.config.version) {
+  if (!is_master(now) || to == self_ || !is_recently_active(now, to) ||
+      !config().find(to)->promotable())
     return false;
-  }
   send(to, TimeoutNow{});
   become_follower(now);
-  last_heartbeat_at_ = now;  // give the transferee time to campaign
   return true;
 }
 

@@ -9,17 +9,46 @@
 namespace ginnel::raft {
 namespace {
 
-constexpr Wall kWall{1'800'000'000'000'000'000};
-
 // A cluster with zero network and disk latency.
 class RaftTest : public ::testing::Test {
  protected:
+  explicit RaftTest(std::size_t hubs = 3, std::size_t witnesses = 0) : network(hubs, witnesses) {}
+
+  const Id& id_of(std::size_t member) const { return network.members[member].id; }
+  Raft& at(std::size_t member) { return nodes.at(id_of(member)); }
+  // Starts or restarts a member.
   Raft& add(std::size_t member) {
-    const auto& identity = network.members[member];
-    const auto at = nodes.try_emplace(identity.id, identity.id, network.key, identity.key,
-                                      Rng::from_seed(member));
-    at.first->second.start(now, kWall, disks[identity.id]);
-    return at.first->second;
+    const auto& [key, id] = network.members[member];
+    nodes.erase(id);
+    nodes.try_emplace(id, id, network.key, key, network.rng.fork("raft"));
+    at(member).start(now, HardState::read(disks[id]).value_or(HardState{}));
+    return at(member);
+  }
+  Raft& wipe(std::size_t member) {
+    disks.erase(id_of(member));
+    return add(member);
+  }
+  Raft& bootstrap() {
+    disks[id_of(0)] = HardState::bootstrap(QuorumCertificate::bootstrap(
+                                               network.network_key, network.members[0].key, {}, {}))
+                          .write();
+    add(0);
+    run(10ms);
+    return at(0);
+  }
+  Raft::Recovery recover(std::size_t member) {
+    const auto result = at(member).recover(now, network.network_key);
+    stabilize();
+    return result;
+  }
+  bool grants_vote(std::size_t voter, std::size_t candidate, Term term,
+                   const QuorumCertificate& config, Campaign kind = Campaign::kTransfer) {
+    at(voter).handle_message(now, id_of(candidate),
+                             {term, config.id(), 0, RequestVote{kind}, config});
+    while (const auto save = at(voter).poll_persist())
+      at(voter).handle_persisted(now, save->number);
+    const Message response = parse_message(at(voter).poll_message().value().body).value();
+    return std::get<VoteResponse>(response.payload).granted_term != 0;
   }
   void stabilize() {
     for (bool progressed = true; std::exchange(progressed, false);) {
@@ -34,7 +63,7 @@ class RaftTest : public ::testing::Test {
         while (const auto out = raft.poll_message()) {
           const auto to = nodes.find(out->to);
           if (to != nodes.end() && !isolated.contains(id) && !isolated.contains(out->to)) {
-            to->second.handle_message(now, id, out->body);
+            to->second.handle_message(now, id, parse_message(out->body).value());
           }
           progressed = true;
         }
@@ -51,17 +80,15 @@ class RaftTest : public ::testing::Test {
   }
   // Bootstraps the first hub, then adds the others and promotes them once they are active.
   Raft& start_three_voters() {
-    Raft& first = add(0);
-    first.bootstrap(now);
+    Raft& first = bootstrap();
     add(1);
     add(2);
-    stabilize();
-    EXPECT_FALSE(first.propose_conf_change(now, network.config(3)))
-        << "two of the three are not yet active";
-    EXPECT_TRUE(first.propose_conf_change(now, network.config(1)));
-    run(1s);
-    EXPECT_TRUE(first.propose_conf_change(now, network.config(3)));
-    run(1s);
+    EXPECT_FALSE(first.propose_conf_change(now, network.config(2)))
+        << "the second is not yet active";
+    for (std::size_t voters = 1; voters <= 3; ++voters) {
+      EXPECT_TRUE(first.propose_conf_change(now, network.config(voters)));
+      run(1s);
+    }
     return first;
   }
   std::vector<Id> masters() {
@@ -72,7 +99,7 @@ class RaftTest : public ::testing::Test {
     return out;
   }
 
-  TestNetwork network{3};
+  TestNetwork network;
   std::map<Id, Raft> nodes;
   std::map<Id, ByteVector> disks;
   std::set<Id> isolated;
@@ -81,31 +108,10 @@ class RaftTest : public ::testing::Test {
 };
 
 TEST_F(RaftTest, BootstrapBecomesMasterImmediately) {
-  Raft& hub = add(0);
-  hub.bootstrap(now);
-  stabilize();
+  Raft& hub = bootstrap();
   ASSERT_TRUE(hub.is_master(now));
-  EXPECT_TRUE(hub.certificate(now)->verify(network.key));
+  EXPECT_TRUE(hub.certificate().verify(network.key));
   EXPECT_EQ(hub.next_timeout(), std::nullopt) << "a single hub needs no timers";
-}
-
-TEST_F(RaftTest, RestartFromStaleStateUsesHigherTerm) {
-  Raft& hub = add(0);
-  hub.bootstrap(now);
-  stabilize();
-  const ByteVector old = disks.begin()->second;
-  const Term term = hub.term();
-  nodes.clear();
-  disks.begin()->second = old;
-  now = now + 10s;
-  const auto& identity = network.members[0];
-  Raft& restarted =
-      nodes.try_emplace(identity.id, identity.id, network.key, identity.key, Rng::from_seed(9))
-          .first->second;
-  restarted.start(now, kWall + 10s, old);
-  run(10ms);
-  EXPECT_TRUE(restarted.is_master(now));
-  EXPECT_GT(restarted.term(), term);
 }
 
 TEST_F(RaftTest, ElectsNewMasterAfterFailure) {
@@ -159,89 +165,141 @@ TEST_F(RaftTest, TransfersLeadership) {
   EXPECT_EQ(masters(), std::vector<Id>{network.members[2].id});
 }
 
-TEST_F(RaftTest, ForceNewClusterRecoversFromQuorumLoss) {
-  start_three_voters();
-  isolated = {network.members[1].id, network.members[2].id};
-  run(2s);
-  nodes.at(network.members[0].id).force_new_cluster(now);
-  stabilize();
-  EXPECT_EQ(masters(), std::vector<Id>{network.members[0].id});
+TEST_F(RaftTest, PreVoteKeepsReturningHubFromDeposingLeader) {
+  const Term term = start_three_voters().term();
+  isolated = {id_of(2)};
+  run(5s);
   isolated.clear();
   run(2s);
-  EXPECT_EQ(masters().size(), 1u) << "must converge after the partition heals";
+  EXPECT_EQ(at(2).term(), term);
 }
 
-TEST_F(RaftTest, ReturningSoleVoterFollowsForcedCluster) {
-  Raft& first = add(0);
-  first.bootstrap(now);
-  Raft& second = add(1);
-  stabilize();
-  ASSERT_TRUE(first.propose_conf_change(now, network.config(1)));
-  run(1s);
-  nodes.erase(network.members[0].id);
-  run(1s);
-  second.force_new_cluster(now);
-  run(1s);
-  ASSERT_TRUE(second.is_master(now));
-  add(0);
-  run(3s);
-  EXPECT_EQ(masters(), std::vector<Id>{network.members[1].id});
-}
-
-TEST_F(RaftTest, NonMemberCanForceNewCluster) {
-  add(0).bootstrap(now);
-  stabilize();
-  const QuorumCertificate certificate = *nodes.at(network.members[0].id).certificate(now);
-  isolated = {network.members[0].id};
-  Raft& invited = add(1);
-  invited.adopt_config(now, certificate);
-  invited.force_new_cluster(now);
-  stabilize();
-  EXPECT_TRUE(invited.is_master(now));
-}
-
-TEST_F(RaftTest, IgnoresCorruptHardState) {
-  const auto& identity = network.members[0];
-  Raft hub(identity.id, network.key, identity.key, Rng::from_seed(1));
-  EXPECT_FALSE(hub.start(now, kWall, ByteVector(20, std::byte{7})));
-  EXPECT_TRUE(hub.config().members.empty());
-}
-
-TEST_F(RaftTest, RestoredHubDoesNotVoteTwiceInTerm) {
-  const Raft& first = start_three_voters();
-  const Id voter = network.members[1].id;
-  const ByteVector backup = disks[voter];
-  const Term term = first.term() + 60;  // the candidates' clocks are ahead
-  const auto request_vote = [&](std::size_t candidate) {
-    const Message request{term, first.config().version, RequestVote{term, false, true}};
-    Raft& hub = nodes.at(voter);
-    hub.handle_message(now, network.members[candidate].id, wire::to_bytes(request));
-    while (const auto save = hub.poll_persist()) hub.handle_persisted(now, save->number);
-    bool granted = false;
-    while (const auto out = hub.poll_message()) {
-      const auto message = parse_message(out->body);
-      const VoteResponse* response =
-          message ? std::get_if<VoteResponse>(&message->payload) : nullptr;
-      granted |= response && response->granted;
-    }
-    return granted;
-  };
-  EXPECT_TRUE(request_vote(0));
-  nodes.erase(voter);
-  disks[voter] = HardState::after_state_loss(backup, kWall).write();
+TEST_F(RaftTest, GrantsOneVotePerTermAndHonorsLease) {
+  const QuorumCertificate config = start_three_voters().certificate();
+  EXPECT_FALSE(grants_vote(1, 2, 9, config, Campaign::kElection));
   add(1);
-  EXPECT_FALSE(request_vote(2));
+  EXPECT_FALSE(grants_vote(1, 2, 9, config, Campaign::kElection)) << "even after a restart";
+  EXPECT_TRUE(grants_vote(1, 0, 9, config));
+  EXPECT_FALSE(grants_vote(1, 2, 9, config));
+  wipe(1);
+  EXPECT_FALSE(grants_vote(1, 2, 9, config)) << "even after losing its state";
 }
 
-TEST_F(RaftTest, IgnoresTermFarAheadOfClock) {
-  Raft& hub = start_three_voters();
-  const Term term = hub.term();
-  const auto message = Message{kTermMax, hub.config().version, HeartbeatAck{1}};
-  ByteVector bytes(Message::kBytesMax);
-  Writer w(bytes);
-  encode(message, w);
-  hub.handle_message(now, network.members[1].id, w.written());
-  EXPECT_EQ(hub.term(), term);
+TEST_F(RaftTest, DeniesVoteToOlderConfiguration) {
+  const QuorumCertificate old = start_three_voters().certificate();
+  ASSERT_TRUE(at(0).propose_conf_change(now, network.config(3)));
+  EXPECT_FALSE(at(0).propose_conf_change(now, network.config(2))) << "the first change must commit";
+  stabilize();
+  EXPECT_FALSE(grants_vote(1, 2, 9, old));
+}
+
+TEST_F(RaftTest, AdmissionRequiresQuorumOfOtherVoters) {
+  start_three_voters();
+  isolated = {id_of(2)};
+  wipe(1);
+  run(5s);
+  EXPECT_EQ(at(1).outage(now), Outage::kLostState) << "the leader's remaining lease is not enough";
+  EXPECT_EQ(at(0).outage(now), Outage::kVotersLostState);
+  EXPECT_EQ(at(2).outage(now), Outage::kNoQuorum);
+  isolated.clear();
+  run(3s);
+  EXPECT_TRUE(add(1).can_vote());
+}
+
+TEST_F(RaftTest, DetectsEveryFlippedBit) {
+  bootstrap();
+  ASSERT_TRUE(HardState::read(disks[id_of(0)]));
+  for (std::size_t bit = 0; bit < disks[id_of(0)].size() * 8; ++bit) {
+    ByteVector damaged = disks[id_of(0)];
+    damaged[bit / 8] ^= std::byte{1} << bit % 8;
+    ASSERT_FALSE(HardState::read(damaged)) << bit;
+  }
+}
+
+TEST_F(RaftTest, SilentlyRolledBackHubStopsLeadingOnContact) {
+  bootstrap();
+  const ByteVector snapshot = disks[id_of(0)];
+  const QuorumCertificate own = network.certificate(9, network.config(3), {0, 1});
+  for (const auto& newer : {own, network.certificate(9, network.config(3), {1, 2})}) {
+    disks[id_of(0)] = snapshot;
+    add(0);
+    run(1s);
+    at(0).handle_certificate(now, id_of(1), newer);
+    EXPECT_FALSE(at(0).is_master(now));
+    EXPECT_FALSE(at(0).can_vote());
+  }
+}
+
+TEST_F(RaftTest, HubCannotReplaceHealthyMajority) {
+  start_three_voters();
+  const auto self_elected = network.certificate(9, {network.members[2].member(true)}, {2});
+  at(1).handle_message(now, id_of(2),
+                       {9, self_elected.id(), 0, Heartbeat{{}, 500, 1, 0}, self_elected});
+  EXPECT_EQ(at(1).leader(now), id_of(0));
+}
+
+TEST_F(RaftTest, RecoveryWaitsUntilMajorityIsKnownToBeGone) {
+  start_three_voters();
+  EXPECT_EQ(recover(0), Raft::Recovery::kHasQuorum);
+  EXPECT_EQ(recover(1), Raft::Recovery::kHasQuorum);
+  isolated = {id_of(0)};
+  for (int i = 0; i < 500; ++i) {
+    run(10ms);
+    ASSERT_NE(recover(1), Raft::Recovery::kStarted) << "during a failover";
+  }
+  EXPECT_EQ(recover(0), Raft::Recovery::kStarted);
+  EXPECT_TRUE(at(0).is_master(now));
+}
+
+TEST_F(RaftTest, ConcurrentRecoveriesUseDifferentTermsAndConverge) {
+  start_three_voters();
+  isolated = {id_of(0), id_of(1)};
+  run(5s);
+  ASSERT_EQ(recover(0), Raft::Recovery::kStarted);
+  ASSERT_EQ(recover(1), Raft::Recovery::kStarted);
+  EXPECT_NE(at(0).term() / kTermsPerGeneration, at(1).term() / kTermsPerGeneration);
+  const Id winner = id_of(at(0).term() > at(1).term() ? 0 : 1);
+  isolated.clear();
+  run(2s);
+  EXPECT_EQ(masters(), std::vector<Id>{winner});
+}
+
+TEST_F(RaftTest, NonMemberCanRecover) {
+  add(1).handle_certificate(now, id_of(0), bootstrap().certificate());
+  isolated = {id_of(0)};
+  run(5s);
+  EXPECT_EQ(recover(1), Raft::Recovery::kStarted);
+  EXPECT_TRUE(at(1).is_master(now));
+}
+
+TEST_F(RaftTest, RecoveryRepairsExhaustedTerms) {
+  Raft& first = start_three_voters();
+  first.handle_message(now, id_of(2),
+                       {Generation().last_term(), first.certificate().id(), 0, VoteResponse{}});
+  isolated = {id_of(2)};
+  run(5s);
+  EXPECT_EQ(first.outage(now), Outage::kTermsExhausted);
+  EXPECT_EQ(recover(0), Raft::Recovery::kStarted);
+  EXPECT_EQ(at(1).leader(now), id_of(0));
+}
+
+class RaftWitnessTest : public RaftTest {
+ protected:
+  RaftWitnessTest() : RaftTest(2, 1) {}
+};
+
+TEST_F(RaftWitnessTest, WitnessCannotDeposeLeader) {
+  Raft& first = start_three_voters();
+  first.handle_message(now, id_of(2),
+                       {Generation().last_term(), first.certificate().id(), 0, VoteResponse{}});
+  EXPECT_TRUE(first.is_master(now));
+}
+
+TEST_F(RaftWitnessTest, HubCatchesUpWithWitnessTerm) {
+  ASSERT_TRUE(grants_vote(2, 0, 12, start_three_voters().certificate()));
+  isolated = {id_of(0)};
+  run(6s);
+  EXPECT_EQ(masters(), std::vector<Id>{id_of(1)});
 }
 
 }  // namespace

@@ -40,7 +40,6 @@ bool is_safe_conf_change(const Members& from, const Members& to) {
   const std::set<Id> before = voters_of(from);
   const std::set<Id> after = voters_of(to);
   if (before.empty() || std::ranges::none_of(to, &Member::promotable)) return false;
-  if (before.size() == 1 && after.contains(*before.begin())) return true;
   std::set<Id> all = before;
   all.insert(after.begin(), after.end());
   return quorum_size(before.size()) + quorum_size(after.size()) > all.size();
@@ -56,10 +55,7 @@ std::optional<Members> next_conf_change(const Members& members,
     // Wait until all new voters are online, because stopping at an even number of voters would
     // reduce fault tolerance.
     if (!std::ranges::all_of(missing, is_online)) return std::nullopt;
-    Members next = members;
-    if (current.size() > 1) return with_vote(std::move(next), missing.front(), true);
-    for (const Id& id : missing) next = with_vote(std::move(next), id, true);
-    return next;
+    return with_vote(members, missing.front(), true);
   }
   // Remove offline voters first, since each step needs a quorum of the remainder.
   const auto is_surplus = [&](const Id& id) { return !target.contains(id); };

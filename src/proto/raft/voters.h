@@ -9,8 +9,8 @@
 
 namespace ginnel::raft {
 
-// Returns true if `to` has an eligible leader, and either all quorums of `from` and `to` intersect
-// or `from` has a single voter that remains.
+// Returns true if `to` has an eligible leader, and every quorum of `from` intersects every quorum
+// of `to` (QuorumsOverlap in MongoRaftReconfig).
 bool is_safe_conf_change(const Members& from, const Members& to);
 
 // Returns the next step toward the target voters: an odd number, oldest hubs first, with a witness

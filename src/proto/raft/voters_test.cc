@@ -67,7 +67,8 @@ TEST(Voters, WaitsUntilAllNewVotersAreOnline) {
 
 TEST(Voters, ConfChangeRequiresOverlappingQuorums) {
   const TestNetwork network(5);
-  EXPECT_TRUE(is_safe_conf_change(network.config(1), network.config(3)));
+  EXPECT_TRUE(is_safe_conf_change(network.config(1), network.config(2)));
+  EXPECT_FALSE(is_safe_conf_change(network.config(1), network.config(3)));
   EXPECT_TRUE(is_safe_conf_change(network.config(3), network.config(4)));
   EXPECT_FALSE(is_safe_conf_change(network.config(3), network.config(5)));
   EXPECT_FALSE(is_safe_conf_change(network.config(3), network.config(1)));

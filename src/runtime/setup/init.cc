@@ -2,6 +2,7 @@
 #include "crypto/dh.h"
 #include "crypto/sign.h"
 #include "io/clock.h"
+#include "node/identity/bootstrap.h"
 #include "proto/wire/chain.h"
 #include "proto/wire/network_defaults.h"
 #include "proto/wire/signing.h"
@@ -128,7 +129,10 @@ Result<NodeSummary, Error> init_node(const InitOptions& options) {
   const auto text = with_entries(existing->text, entries, options.paths);
   if (!text) return Fail(text.error());
   const bool hub = identity->enrollment.role == Role::kHub;
-  return write_node_directory(options.paths, *identity, with_hub_section(*text, hub));
+  const ByteVector election =
+      identity->network_key ? node::bootstrap_election(*identity->network_key, identity->identity)
+                            : ByteVector();
+  return write_node_directory(options.paths, *identity, with_hub_section(*text, hub), election);
 }
 
 }  // namespace ginnel::runtime

@@ -85,7 +85,8 @@ Result<std::string, Error> with_entries(std::string text, const std::vector<Conf
 }
 
 Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const Identity& identity,
-                                                const std::string& config_text) {
+                                                const std::string& config_text,
+                                                ConstBytes election) {
   const auto created = io::make_directory(paths.config_file.parent_path(), 0700);
   if (!created) return Fail(created.error());
   const auto store = store::StateStore::open(paths.state);
@@ -96,6 +97,9 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
   if (!current || *current != config_text) {
     if (auto written = write_config_text(paths.config_file, config_text); !written)
       return Fail(written.error());
+  }
+  if (!election.empty()) {
+    if (auto put = store->put("election", election); !put) return Fail(put.error());
   }
   if (auto saved = store::save_identity(*store, identity); !saved) return Fail(saved.error());
   NodeSummary summary = summarize_identity(identity);

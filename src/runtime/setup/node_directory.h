@@ -36,7 +36,8 @@ std::string with_hub_section(std::string text, bool hub);
 // Errors: kFile, kPermission.
 Result<NodeSummary, Error> write_node_directory(const store::StatePaths& paths,
                                                 const store::Identity& identity,
-                                                const std::string& config_text);
+                                                const std::string& config_text,
+                                                ConstBytes election = {});
 
 // Returns `name` if set, else node.name, else default_node_name().
 Result<std::string, Error> choose_node_name(std::string name, const config::Config& config);

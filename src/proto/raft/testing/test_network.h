@@ -15,7 +15,6 @@ struct TestMember {
 
 struct TestNetwork {
   explicit TestNetwork(std::size_t hubs, std::size_t witnesses = 0) {
-    key = crypto::derive_public_key(crypto::NetworkSecret::generate(rng));
     for (std::size_t i = 0; i < hubs + witnesses; ++i) {
       auto secret = crypto::IdentitySecret::generate(rng);
       const Role role = i < hubs ? Role::kHub : Role::kPeer;
@@ -26,23 +25,28 @@ struct TestNetwork {
   // The first `voters` members are voters.
   Members config(std::size_t voters) const {
     Members out;
-    for (const TestMember& entry : members) out.push_back(entry.member(out.size() < voters));
+    for (const TestMember& entry : members) {
+      add_member(out, entry.id, crypto::derive_public_key(entry.key));
+      out.back().is_voter = out.size() <= voters;
+    }
     return out;
   }
   // A certificate in which `voters` elect the first of them.
   QuorumCertificate certificate(Term term, const Members& config,
                                 const std::vector<std::size_t>& voters) const {
-    QuorumCertificate out{
-        term, members[voters.front()].id, {make_config_version(term, false), config}, {}};
-    for (const std::size_t voter : voters) {
-      out.votes.push_back(
-          {members[voter].id, sign_vote(members[voter].key, key, term, out.master, config)});
-    }
+    const TestMember& leader = members[voters.front()];
+    auto out = QuorumCertificate::bootstrap(network_key, leader.key, {}, {});
+    out.config.members = config;
+    out = out.for_election(term, leader.id);
+    for (const std::size_t voter : voters)
+      out.votes[members[voter].id] = crypto::sign(members[voter].key, out.ballot(key));
+    out.sign(leader.key);
     return out;
   }
 
   Rng rng = Rng::from_seed(1);
-  crypto::NetworkPublic key;
+  crypto::NetworkSecret network_key = crypto::NetworkSecret::generate(rng);
+  crypto::NetworkPublic key = crypto::derive_public_key(network_key);
   std::vector<TestMember> members;
 };
 
