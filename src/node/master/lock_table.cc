@@ -15,7 +15,7 @@ void LockTable::set_master(Instant now, std::optional<raft::Term> term) {
   if (became_master && term == kProvisional) {
     clear();
     grace_until_ = now;
-  } else if (became_master && last_master_at_ && now - *last_master_at_ < kLockLease) {
+  } else if (became_master && is_table_current(now, *term)) {
     extend_leases(now);
   } else if (became_master) {
     clear();
@@ -32,8 +32,16 @@ void LockTable::set_master(Instant now, std::optional<raft::Term> term) {
   is_new_network_ = false;
 }
 
-// Called when this hub is reelected within one lease. The table is still valid, because any interim
-// Master was in its grace period. Holders get extra time, since they could not renew meanwhile.
+// The table survives a reelection within one lease, because any interim Master was in its grace
+// period. That does not hold for another generation's Master, or if our own grace period was cut
+// short: the interim Master may then have renewed a lock that we never saw.
+bool LockTable::is_table_current(Instant now, raft::Term term) const {
+  return last_master_at_ && now - *last_master_at_ < kLockLease &&
+         term / raft::kTermsPerGeneration == grant_term_ / raft::kTermsPerGeneration &&
+         (term <= grant_term_ + 1 || !in_grace_period(*last_master_at_));
+}
+
+// Holders get extra time after a reelection, since they could not renew meanwhile.
 void LockTable::extend_leases(Instant now) {
   for (auto& [name, lock] : locks_) {
     if (lock.holder) lock.holder->expires_at = now + kLockLease;

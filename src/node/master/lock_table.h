@@ -93,6 +93,7 @@ class LockTable {
 
   bool is_provisional() const { return term_ == kProvisional; }
   bool in_grace_period(Instant now) const { return now < grace_until_; }
+  bool is_table_current(Instant now, raft::Term term) const;
   void extend_leases(Instant now);
   void clear();
   void reclaim(Instant now, const Id& from, const wire::LockAcquire& request, Lock& lock);

@@ -183,6 +183,23 @@ TEST_F(LockTableTest, RetainsTableIfReelectedWithinLease) {
   EXPECT_TRUE(std::get<LockQueued>(acquire(kBob)->body).holder.is_nil());
 }
 
+TEST_F(LockTableTest, RestartsGracePeriodThatAnotherMasterInterrupted) {
+  change_master();
+  become_master(7);
+  table_->set_master(now_, std::nullopt);
+  advance(kLockLease - 1s);  // the Master of term 8 renews a lock from term 6
+  become_master(9);
+  advance(2s);
+  EXPECT_FALSE(fence(acquire(kBob)));
+}
+
+TEST_F(LockTableTest, DiscardsTableFromAnotherGeneration) {
+  become_master(7);
+  table_->set_master(now_, std::nullopt);
+  become_master(raft::kTermsPerGeneration + 7);
+  EXPECT_FALSE(fence(acquire(kBob)));
+}
+
 TEST_F(LockTableTest, ProvisionalGrantsAreUnfencedAndOptIn) {
   change_master();
   become_master(LockTable::kProvisional);
