@@ -82,7 +82,9 @@ TEST_F(FarHubTest, NestedRelayHeadersDoNotLoop) {
   wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
     const bool is_between = (from == kHubEndpoint && to == kSecondHubEndpoint) ||
                             (from == kSecondHubEndpoint && to == kHubEndpoint);
-    if (is_between && bytes.size() > 64 && relay::is_nested(bytes.subspan(16))) ++between_hubs;
+    // Match the payload, since ciphertext can look like a relay header.
+    if (is_between && bytes.size() > 64 && equal(bytes.last(64), ConstBytes(packet).last(64)))
+      ++between_hubs;
   };
   wire_.send(alice_->host->endpoint, kHubEndpoint, packet);
   wire_.run(5s, [] { return false; });

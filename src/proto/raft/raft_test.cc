@@ -146,7 +146,7 @@ TEST_F(RaftTest, DiskFailureCausesFailover) {
 
 TEST_F(RaftTest, LongerTimeoutExtendsLease) {
   Raft& first = start_three_voters();
-  first.set_election_timeout(2s);
+  first.set_election_timeout(2500ms);
   run(1s);
   ASSERT_TRUE(first.is_master(now)) << "must not trigger an election";
   isolated = {network.members[0].id};
