@@ -34,6 +34,7 @@ ginnel_find_package(tomlplusplus::tomlplusplus libtomlplusplus-dev tomlplusplus 
 ginnel_find_pkg_config(GINNEL_SODIUM libsodium libsodium-dev)
 ginnel_find_pkg_config(GINNEL_ISAL libisal libisal-dev)
 ginnel_find_pkg_config(GINNEL_RE2 re2 libre2-dev)
+ginnel_find_pkg_config(GINNEL_SQLITE sqlite3 libsqlite3-dev)
 
 # Targets without 64-bit atomic instructions, such as ARMv6, need libatomic.
 include(CheckCXXSourceCompiles)

@@ -376,6 +376,7 @@ DaemonInfo Daemon::status_info() const {
   out.warnings = warnings_.active(io::now());
   if (const auto& disk = engine_.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
+  if (const auto closed = node().access().recovery().problem()) out.warnings.push_back(*closed);
   out.full_disks = DiskFullTag::problems(node());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
                                      routes_ ? routes_->reconcile_problem() : std::string(),

@@ -141,7 +141,8 @@ struct TunPacket {
   ByteVector bytes;
 };
 // The driver must persist `bytes` under `name`, then call Node::handle_stored() or
-// Node::handle_store_failed() with the ticket.
+// Node::handle_store_failed() with the ticket. Requests that are queued together belong in one
+// transaction.
 struct StoreRequest {
   std::string name;
   ByteVector bytes;

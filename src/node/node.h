@@ -63,6 +63,7 @@ class Node final : ChangeObserver,
   ElectionManager& election_manager() { return election_manager_; }
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
+  const AclEnforcer& access() const { return access_; }
   LockService& locks() { return locks_; }
   WgClientManager& wg_clients() { return wg_clients_; }
   RouteManager& routes() { return routes_; }

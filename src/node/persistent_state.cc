@@ -14,7 +14,7 @@
 namespace ginnel::node {
 namespace {
 
-bool is_valid_revocation_file(ConstBytes stored) {
+bool are_valid_revocations(ConstBytes stored) {
   Reader r(stored);
   while (r.ok() && r.remaining() > 0) {
     if (!wire::parse_revocations(r.take(r.u32le()))) return false;
@@ -24,29 +24,71 @@ bool is_valid_revocation_file(ConstBytes stored) {
 
 }  // namespace
 
-std::vector<std::string_view> find_corrupt_files(const PersistentState& stored,
-                                                 const crypto::NetworkPublic& network) {
-  std::vector<std::string_view> out;
-  const auto check = [&](std::string_view name, const ByteVector& bytes, auto is_valid) {
-    if (!bytes.empty() && !is_valid(bytes)) out.push_back(name);
+PersistentState PersistentState::from_records(StoredRecords records) {
+  const auto take = [&](const char* name) { return std::move(records[name]); };
+  return {
+      .pins = take("pins"),
+      .revocations = take("revocations"),
+      .tokens = take("tokens"),
+      .peers = take("peers"),
+      .handshakes = take("handshakes"),
+      .tags = take("tags"),
+      .registry = take("issued"),
+      .hubs = take("hubs"),
+      .election = take("election"),
+      .master = take("master"),
+      .invitations = take("invitations"),
+      .members = take("members"),
+      .holders = take("key-holders"),
+      .rules = take("rules"),
+      .overrides = take("overrides"),
+      .advertisements = take("advertisements"),
+      .wg_clients = take("wg-clients"),
+      .policy_loss = take(kPolicyLossRecord),
+      .election_status = static_cast<RecordStatus>(Reader(records[kElectionStatusRecord]).u8())};
+}
+
+bool withdraws_access(std::string_view name) {
+  return name == "revocations" || name == "issued" || name == "overrides" || name == "wg-clients" ||
+         name == kPolicyLossRecord;
+}
+
+void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
+  for (const auto& [name, value] : current) {
+    const auto [entry, is_new] = backup.try_emplace(name, value);
+    if (is_new) continue;
+    ByteVector& restored = entry->second;
+    if (name == "revocations" || name == "overrides") {
+      // These are sequences of signed entries, which are merged when they are loaded.
+      restored.insert(restored.end(), value.begin(), value.end());
+    } else if (name == "rules" || name == "wg-clients") {
+      // These start with their version.
+      if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
+    }
+  }
+}
+
+std::vector<std::string> remove_invalid_records(StoredRecords& records,
+                                                const crypto::NetworkPublic& network) {
+  std::vector<std::string> out;
+  const auto check = [&](const std::string& name, auto is_valid) {
+    const auto found = records.find(name);
+    if (found == records.end() || found->second.empty() || is_valid(found->second)) return;
+    records.erase(found);
+    out.push_back(name);
   };
-  check("pins", stored.pins, [](ConstBytes b) { return Pins::parse(b).has_value(); });
-  check("revocations", stored.revocations, is_valid_revocation_file);
-  check("tokens", stored.tokens, [](ConstBytes b) { return TokenStore::parse(b).has_value(); });
-  check("issued", stored.registry,
-        [](ConstBytes b) { return MemberRegistry::parse(b).has_value(); });
-  check("handshakes", stored.handshakes,
-        [](ConstBytes b) { return HandshakeHistory::parse(b).has_value(); });
-  check("election", stored.election,
-        [](ConstBytes b) { return raft::HardState::read(b).has_value(); });
-  check("master", stored.master,
-        [](ConstBytes b) { return raft::parse_quorum_certificate(b).has_value(); });
-  check("rules", stored.rules, [&](ConstBytes b) {
+  check("pins", [](ConstBytes b) { return Pins::parse(b).has_value(); });
+  check("revocations", are_valid_revocations);
+  check("tokens", [](ConstBytes b) { return TokenStore::parse(b).has_value(); });
+  check("issued", [](ConstBytes b) { return MemberRegistry::parse(b).has_value(); });
+  check("handshakes", [](ConstBytes b) { return HandshakeHistory::parse(b).has_value(); });
+  check("election", [](ConstBytes b) { return raft::HardState::read(b).has_value(); });
+  check("master", [](ConstBytes b) { return raft::parse_quorum_certificate(b).has_value(); });
+  check("rules", [&](ConstBytes b) {
     const auto rules = acl::parse_signed_rules(b);
     return rules && rules->is_signed_by(network);
   });
-  check("key-holders", stored.holders,
-        [&](ConstBytes b) { return KeyHolders::parse(b, network).has_value(); });
+  check("key-holders", [&](ConstBytes b) { return KeyHolders::parse(b, network).has_value(); });
   return out;
 }
 

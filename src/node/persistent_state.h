@@ -1,5 +1,7 @@
-// State files loaded at startup. A field is empty if its file has not been written yet.
+// The records that a node loads at startup. A field is empty if its record is missing or corrupt.
 #pragma once
+#include <map>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -8,7 +10,30 @@
 
 namespace ginnel::node {
 
+// The last value that was stored under each name (see StoreRequest).
+using StoredRecords = std::map<std::string, ByteVector>;
+
+// What corruption has destroyed of the rules, tag changes and revocations. See PolicyRecovery.
+enum class PolicyLoss : std::uint8_t {
+  kNone,
+  kUnknown,  // anything, although the network may have no rules
+  kRules,    // the network has rules, and this node lost them
+};
+inline constexpr const char* kPolicyLossRecord = "policy-loss";
+inline ByteVector write_policy_loss(PolicyLoss loss) { return {static_cast<std::byte>(loss)}; }
+inline PolicyLoss read_policy_loss(ConstBytes stored) {
+  return stored.empty() ? PolicyLoss::kNone : static_cast<PolicyLoss>(stored.front());
+}
+
+// Holds the RecordStatus of "election". The driver clears it when that record is stored again.
+inline constexpr const char* kElectionStatusRecord = "election-status";
+
+// Whether a stored record can be trusted to be the last one that this node wrote.
+enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
+
 struct PersistentState {
+  static PersistentState from_records(StoredRecords records);
+
   ByteVector pins;
   ByteVector revocations;
   ByteVector tokens;            // hubs only
@@ -25,10 +50,18 @@ struct PersistentState {
   ByteVector rules{};           // NetworkRules
   ByteVector overrides{};       // AttributeOverrides
   ByteVector advertisements{};  // RouteTable
+  ByteVector wg_clients{};      // WgClientRegistry
+  ByteVector policy_loss{};     // PolicyLoss
+  RecordStatus election_status = RecordStatus::kIntact;
 };
 
-// Returns the names of non-empty files that fail to parse. The node starts without them.
-std::vector<std::string_view> find_corrupt_files(const PersistentState& stored,
-                                                 const crypto::NetworkPublic& network);
+// Removes the non-empty records that fail to parse, and returns their names.
+std::vector<std::string> remove_invalid_records(StoredRecords& records,
+                                                const crypto::NetworkPublic& network);
+// Whether ignoring this record could give back access that an administrator took away.
+bool withdraws_access(std::string_view name);
+// Adds what survives of the `current` state to a backup that is about to replace it, so that a
+// restore does not undo later revocations, tag changes or rules.
+void merge_into_backup(const StoredRecords& current, StoredRecords& backup);
 
 }  // namespace ginnel::node

@@ -1,15 +1,15 @@
 # Runtime support shared by embedded nodes and the daemon.
 ginnel_module(runtime
   SOURCES config_file.cc host_name.cc hub_sources.cc keys.cc network_key.cc outbox.cc redeem.cc
-    startup_state.cc engine/engine.cc engine/engine_host.cc engine/engine_state.cc
+    startup_state.cc engine/engine.cc engine/engine_host.cc engine/state_loader.cc
     engine/engine_tcp.cc engine/forwarded_port.cc engine/forwarding_plane.cc engine/host_network.cc
     engine/hub_resolver.cc engine/network_watch.cc engine/state_writer.cc local_api/client.cc
     local_api/error_document.cc local_api/http_client.cc local_api/percent_encoding.cc
     portmap/lan.cc portmap/report.cc portmap/router_link.cc setup/init.cc setup/join.cc
     setup/join_attempt.cc setup/node_directory.cc store/enrollment.cc store/key_file.cc
-    store/state_paths.cc store/state_store.cc streams/packet.cc
+    store/database.cc store/state_paths.cc store/state_store.cc streams/packet.cc
   DEPS ginnel_http ginnel_io ginnel_node ginnel_portmap ginnel_runtime_config
-    ginnel_runtime_forwarding nlohmann_json::nlohmann_json
+    ginnel_runtime_forwarding nlohmann_json::nlohmann_json PkgConfig::GINNEL_SQLITE
   TESTS host_name_test.cc hub_sources_test.cc keys_test.cc outbox_test.cc setup_test.cc
     engine/host_network_test.cc engine/hub_resolver_test.cc engine/state_writer_test.cc
     local_api/error_document_test.cc local_api/http_client_test.cc local_api/json_util_test.cc

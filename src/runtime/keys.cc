@@ -12,12 +12,11 @@
 #include "base/writer.h"
 #include "crypto/hash.h"
 #include "crypto/sign.h"
-#include "io/clock.h"
 #include "io/entropy.h"
 #include "io/fd.h"
 #include "io/file.h"
 #include "io/system_error.h"
-#include "proto/raft/hard_state.h"
+#include "node/persistent_state.h"
 #include "proto/wire/chain.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"
@@ -30,17 +29,9 @@ using nlohmann::json;
 
 constexpr std::string_view kKind = "ginnel node";
 constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;  // a hub's tokens and pins
-// In write order: enrollment.json is last, so its presence implies the rest. The epoch is omitted
-// because the next one derives from the clock.
-constexpr std::array<std::string_view, 22> kExported = {
-    "identity.key",   "session.key", "session-next.key",
-    "network.key",    "pins",        "revocations",
-    "tokens",         "issued",      "peers",
-    "handshakes",     "hubs",        "tags",
-    "port",           "election",    "master",
-    "invitations",    "members",     "key-holders",
-    "rules",          "overrides",   "advertisements",
-    "enrollment.json"};
+// In write order: enrollment.json is last, so its presence implies the rest.
+constexpr std::array<std::string_view, 5> kExported = {
+    "identity.key", "session.key", "session-next.key", "network.key", "enrollment.json"};
 
 Error invalid_export_error(const std::string& reason) {
   return {Errc::kKeyUnreadable, "not a valid node backup or export: " + reason,
@@ -52,34 +43,46 @@ std::string fingerprint(const wire::KeyHash& hash) { return to_hex(bytes_of(hash
 Wall from_unix_seconds(std::uint64_t seconds) { return Wall{} + std::chrono::seconds(seconds); }
 
 // Throws json::exception on a missing or mistyped field.
-std::map<std::string, ByteVector> decode_files(const json& document) {
-  std::map<std::string, ByteVector> out;
-  for (const std::string_view name : kExported) {
-    const auto found = document.at("files").find(std::string(name));
-    if (found == document.at("files").end()) continue;
-    const auto bytes = crypto::from_base64(found->get_ref<const std::string&>());
-    if (bytes) out.emplace(name, *bytes);
+store::Records decode_values(const json& object) {
+  store::Records out;
+  for (const auto& item : object.items()) {
+    const auto bytes = crypto::from_base64(item.value().get_ref<const std::string&>());
+    if (bytes) out.emplace(item.key(), *bytes);
   }
   return out;
 }
 
-// A running node may be writing, so reread until two passes match. Any remaining inconsistency is
-// repaired by the hub's resync at startup.
-json read_files(const store::StateStore& store, Result<void, Error>& status) {
-  constexpr int kTries = 5;
-  json previous;
-  for (int i = 0; i < kTries; ++i) {
-    json files = json::object();
-    for (const std::string_view name : kExported) {
-      auto bytes = store.get(name);
-      if (!bytes) return status = Fail(bytes.error()), files;
-      if (*bytes) files[std::string(name)] = crypto::to_base64(**bytes);
-      if (*bytes) crypto::wipe(**bytes);
-    }
-    if (files == previous) break;
-    previous = std::move(files);
+Result<json, Error> export_files(const store::StateStore& store) {
+  json out = json::object();
+  for (const std::string_view name : kExported) {
+    auto bytes = store.read_file(name);
+    if (!bytes) return Fail(bytes.error());
+    if (!*bytes) continue;
+    out[std::string(name)] = crypto::to_base64(**bytes);
+    crypto::wipe(**bytes);
   }
-  return previous;
+  return out;
+}
+
+// Rejects corrupt state, which would otherwise replace a good backup.
+Result<json, Error> export_records(const store::Database& database) {
+  auto snapshot = database.snapshot();
+  if (!snapshot) return Fail(snapshot.error());
+  if (snapshot->is_malformed || !snapshot->corrupt.empty()) {
+    return Fail(Error{Errc::kFile, database.path().string() + " is corrupt",
+                      "restore an earlier backup, or restart the node to see what is damaged"});
+  }
+  snapshot->records.erase("epoch");  // the next one derives from the clock
+  json out = json::object();
+  for (const auto& [name, value] : snapshot->records) out[name] = crypto::to_base64(value);
+  return out;
+}
+
+Result<void, Error> restore_records(const store::Database& database, store::Records records) {
+  if (const auto current = database.snapshot()) node::merge_into_backup(current->records, records);
+  if (records.contains("election"))
+    records[node::kElectionStatusRecord] = {static_cast<std::byte>(node::RecordStatus::kRestored)};
+  return database.replace(records);
 }
 
 std::string export_checksum(json document) {
@@ -93,7 +96,8 @@ Result<json, Error> read_export(std::string_view text) {
   if (!document.is_object() || document.value("kind", "") != kKind) {
     return Fail(invalid_export_error("unrecognized format or truncated file"));
   }
-  if (document.value("v", 0) != 1) return Fail(invalid_export_error("created by a newer version"));
+  if (document.value("v", 0) != store::Database::kSchemaVersion)
+    return Fail(invalid_export_error("created by a newer version"));
   if (!document.contains("checksum") || document["checksum"] != export_checksum(document)) {
     return Fail(invalid_export_error("checksum mismatch"));
   }
@@ -101,14 +105,15 @@ Result<json, Error> read_export(std::string_view text) {
 }
 
 bool is_same_node(const store::StateStore& store, const json& document) {
-  const auto local_key = store.get("identity.key");
+  const auto local_key = store.read_file("identity.key");
   const json::json_pointer at("/files/identity.key");
   return local_key && *local_key && document.contains(at) &&
          document[at] == crypto::to_base64(**local_key);
 }
 
 Result<NodeSummary, Error> write_node(const store::StatePaths& paths, const json& document) {
-  auto files = decode_files(document);
+  auto files = decode_values(document.at("files"));
+  auto records = decode_values(document.at("records"));
   if (!files.contains("enrollment.json"))
     return Fail(invalid_export_error("enrollment.json is missing"));
   const auto created = io::make_directory(paths.config_file.parent_path(), 0700);
@@ -120,13 +125,12 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, const json
   }
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
+  if (auto restored = restore_records(store->database(), std::move(records)); !restored)
+    return Fail(restored.error());
   for (const std::string_view name : kExported) {
     const auto file = files.find(std::string(name));
     if (file == files.end()) continue;
-    if (name == "election") {
-      file->second = raft::HardState::after_state_loss(file->second, io::wall()).write();
-    }
-    const auto put = store->put(name, file->second);
+    const auto put = store->write_file(name, file->second);
     crypto::wipe(file->second);
     if (!put) return Fail(put.error());
   }
@@ -229,10 +233,18 @@ Result<std::string, Error> export_node(const store::StatePaths& paths) {
   if (!store) return Fail(store.error());
   const auto config = read_config_text(paths.config_file);
   if (!config) return Fail(config.error());
-  Result<void, Error> read;
-  json files = read_files(*store, read);
-  if (!read) return Fail(read.error());
-  json document{{"v", 1}, {"kind", kKind}, {"config", *config}, {"files", std::move(files)}};
+  const auto files = export_files(*store);
+  if (!files) return Fail(files.error());
+  const auto records = export_records(store->database());
+  if (!records) return Fail(records.error());
+  if (export_files(*store).value_or(json()) != *files)
+    return Fail(
+        Error{Errc::kFile, "the node's certificate changed during the export", "try again"});
+  json document{{"v", store::Database::kSchemaVersion},
+                {"kind", kKind},
+                {"config", *config},
+                {"files", *files},
+                {"records", *records}};
   document["checksum"] = export_checksum(document);
   return document.dump(1) + "\n";
 }
@@ -242,6 +254,11 @@ Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::str
     return Fail(Error{Errc::kExists, paths.state.string() + " already contains a node",
                       "choose another directory with --dir"});
   }
+  // A database without an identity may be another node's, so it must not be merged.
+  const auto document = read_export(text);
+  if (!document) return Fail(document.error());
+  std::error_code ignored;
+  std::filesystem::remove(paths.state / store::kDatabaseFile, ignored);
   return restore_export(paths, text);
 }
 

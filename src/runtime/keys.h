@@ -31,8 +31,8 @@ struct KeyInfo {
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths);
 bool has_identity(const store::StatePaths& paths);
 
-// Serializes the node: keys, certificate, ginnel.toml and known hubs, plus a hub's tokens,
-// revocations and node addresses. Excludes the shared secret file. Errors: see key_info.
+// Serializes the node, which may be running: keys, certificate, ginnel.toml and a snapshot of the
+// database. Excludes the shared secret file. Errors: kFile (corrupt state) and those of key_info.
 Result<std::string, Error> export_node(const store::StatePaths& paths);
 // Writes an export atomically. Overwrites only a previous export. Errors: kExists, kFile,
 // kPermission.

@@ -8,6 +8,7 @@
 #include <iterator>
 
 #include "crypto/dh.h"
+#include "node/persistent_state.h"
 #include "proto/wire/chain.h"
 #include "proto/wire/signing.h"
 #include "runtime/config_file.h"
@@ -39,6 +40,12 @@ class Keys : public testing::Test {
   std::string read(const std::string& name) const {
     std::ifstream in(root_ / name);
     return {std::istreambuf_iterator(in), {}};
+  }
+  store::StateStore state(const std::string& directory) const {
+    return store::StateStore::open(paths(directory).state).value();
+  }
+  std::string record(const std::string& directory, const std::string& name) const {
+    return std::string(as_string_view(state(directory).get(name).value().value()));
   }
   // Creates a directory whose ginnel.toml references `secret`.
   void make_node_dir(const std::string& name, std::string_view secret, mode_t mode = 0600) const {
@@ -172,22 +179,32 @@ TEST_F(Keys, ExportRestoresSameNodeWithoutOverwriting) {
 TEST_F(Keys, ExportIncludesPeerAndHubAddresses) {
   ASSERT_TRUE(init_node({paths("hub"), true, "", "hub", {}, {}, {}}));
   const std::vector<std::string> known = {"peers", "handshakes", "hubs", "tags", "port"};
-  for (const std::string& name : known) write("hub/state/" + name, "of " + name);
+  for (const std::string& name : known) ASSERT_TRUE(state("hub").put(name, bytes_of("of " + name)));
   ASSERT_TRUE(restore_node(paths("moved"), export_node(paths("hub")).value()));
-  for (const std::string& name : known) EXPECT_EQ(read("moved/state/" + name), "of " + name);
+  for (const std::string& name : known) EXPECT_EQ(record("moved", name), "of " + name);
 }
 
 TEST_F(Keys, ExportIncludesRouteAdvertisements) {
   ASSERT_TRUE(init_node({paths("hub"), true, "", "hub", {}, {}, {}}));
-  write("hub/state/advertisements", "route table");
+  ASSERT_TRUE(state("hub").put("advertisements", bytes_of("route table")));
   ASSERT_TRUE(restore_node(paths("moved"), export_node(paths("hub")).value()));
-  EXPECT_EQ(read("moved/state/advertisements"), "route table");
+  EXPECT_EQ(record("moved", "advertisements"), "route table");
+}
+
+TEST_F(Keys, RestoreMarksElectionState) {
+  ASSERT_TRUE(init_node({paths("hub"), true, "", "hub", {}, {}, {}}));
+  ASSERT_TRUE(state("hub").put("election", bytes_of("vote")));
+  ASSERT_TRUE(restore_node(paths("moved"), export_node(paths("hub")).value()));
+  const auto records = state("moved").database().snapshot().value().records;
+  EXPECT_EQ(node::PersistentState::from_records(records).election_status,
+            node::RecordStatus::kRestored);
 }
 
 TEST_F(Keys, ReplacingDifferentNodeRequiresForce) {
   const Id id = init_node({paths("hub"), true, "", "hub", {}, {}, {}})->id;
   const std::string text = export_node(paths("hub")).value();
-  write("hub/state/pins", "half");
+  write("hub/state/state.db", "half");
+  EXPECT_EQ(export_node(paths("hub")).error().code, Errc::kFile);
   EXPECT_EQ(replace_node(paths("hub"), text, false)->id, id);
 
   const Id other = init_node({paths("other"), true, "", "other", {}, {}, {}})->id;

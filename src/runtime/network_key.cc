@@ -12,7 +12,7 @@ namespace ginnel::runtime {
 namespace {
 
 constexpr std::string_view kKeyFile = "network.key";
-constexpr std::string_view kExportMarkerFile = "network-key-copied";
+constexpr std::string_view kExportMarker = "network-key-copied";
 
 struct LoadedState {
   store::StateStore store;
@@ -67,11 +67,11 @@ Result<std::string, Error> export_network_key(const store::StatePaths& paths) {
 Result<void, Error> mark_network_key_exported(const store::StatePaths& paths) {
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
-  return store->put(kExportMarkerFile, bytes_of(rfc3339(io::wall()) + "\n"));
+  return store->put(kExportMarker, bytes_of(rfc3339(io::wall()) + "\n"));
 }
 
 bool is_network_key_exported(const store::StateStore& store) {
-  const auto copied = store.get(kExportMarkerFile);
+  const auto copied = store.get(kExportMarker);
   return copied && *copied;
 }
 

@@ -21,6 +21,7 @@ from pathlib import Path
 
 import pytest
 
+from support import state_db
 from support.ports import free_port
 
 pytestmark = [pytest.mark.root, pytest.mark.requires("ip")]
@@ -258,7 +259,7 @@ def unknown_token(cli):
     cli.section("Token unknown to a hub that lost its state")
     with Daemon(cli, "hub"):
         lost = token(cli, "lost")
-    os.remove(os.path.join(cli.path("hub"), "state", "tokens"))
+    state_db.delete(cli.path("hub"), "tokens")
     with Daemon(cli, "hub"):
         cli.fails("--dir", cli.path("bob"), "join", "--name", "bob", "--timeout", "5",
                   "--token-file", lost, exit_code=4, code="E_TOKEN_INVALID")

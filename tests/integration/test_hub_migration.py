@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from support import state_db
 from support.mesh import PORT, Node
 from support.netns import Namespace, call, terminate_processes
 
@@ -97,8 +98,7 @@ def join(hub, *nodes):
 def restart_at(hub, address):
     """Also deletes the hub's peer cache, so that the nodes have to find the hub rather than the reverse."""
     hub.stop()
-    with contextlib.suppress(FileNotFoundError):
-        os.remove(os.path.join(hub.dir, "state", "peers"))
+    state_db.delete(hub.dir, "peers")
     set_address(hub, address)
     hub.up()
 
@@ -125,7 +125,7 @@ def test_nodes_learn_new_address_from_peers(ginnel, workdir):
         join(hub, alice, bob, carol)
         for node in (alice, carol):
             node.cli("ping", "bob", "-c", "50", "-i", "0.2", "--until-direct")
-            assert time_until(lambda node=node: os.path.exists(os.path.join(node.dir, "state", "peers"))), \
+            assert time_until(lambda node=node: state_db.read(node.dir, "peers")), \
                 f"{node.name} did not save its peer cache"
         carol.stop()
         alice.process.send_signal(signal.SIGSTOP)

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from support import state_db
 from support.daemon import Daemon
 from support.polling import wait_until
 
@@ -143,7 +144,7 @@ def test_join_is_idempotent(hub, workdir):
         "join", "--token-file", "-", "--name", "other", "--no-tun", input=used)
     check_rejoin(used, "a token that another node has used")
     hub.stop()
-    os.remove(os.path.join(hub.dir, "state", "tokens"))
+    state_db.delete(hub.dir, "tokens")
     hub.up()
     check_rejoin(token, "a token that the hub has forgotten")
     os.remove(file)

@@ -4,6 +4,7 @@ import os
 import shutil
 import signal
 
+from support import state_db
 from support.daemon import Daemon, join, start_hub
 from support.polling import wait_until
 from support.ports import free_port
@@ -86,19 +87,20 @@ def check_backup_and_restore(hub):
 
 def check_corrupted_state(hub):
     hub.stop()
-    tokens = os.path.join(hub.dir, "state", "tokens")
-    os.truncate(tokens, os.path.getsize(tokens) // 2)
+    database = state_db.path(hub.dir)
+    state_db.corrupt(hub.dir, "tokens")
+    assert "is corrupt" in hub.call("hub", "backup", hub.dir + ".second").stderr
     hub.up()
     problem = wait_until(lambda: hub.health("E_FILE"))
-    assert problem and tokens in problem["text"], f"the truncated file is reported: {problem}"
-    assert wait_until(lambda: os.path.exists(tokens + ".damaged")), "the truncated file is preserved"
+    assert problem and "corrupt records: tokens" in problem["text"], f"the record is reported: {problem}"
+    assert os.path.exists(database + ".damaged"), "the damaged database is preserved"
     hub.stop()
-    if os.path.exists(tokens):
-        os.remove(tokens)
-    os.mkdir(tokens)
+    os.rename(database, database + ".aside")
+    os.mkdir(database)
     result = hub.call("up", "--foreground")
-    assert result.returncode != 0 and tokens in result.stderr, f"an unreadable file prevents startup: {result.stderr}"
-    os.rmdir(tokens)
+    assert result.returncode != 0 and database in result.stderr, f"an unreadable file prevents startup: {result.stderr}"
+    os.rmdir(database)
+    os.rename(database + ".aside", database)
     hub.up()
 
 

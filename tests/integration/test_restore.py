@@ -9,7 +9,10 @@ import shutil
 import signal
 import time
 
-from support.daemon import Daemon, copy_state, join
+import pytest
+
+from support import state_db
+from support.daemon import Daemon, copy_state, join, start_hub
 from support.polling import wait_until
 from support.ports import free_port
 
@@ -65,6 +68,32 @@ def test_hub_recovers_with_stale_state(hub):
     knows_bob = lambda: any(p["state"] == "online" for p in hub.status()["peers"])
     assert wait_until(knows_bob) and wait_until(bob.is_registered), "the restored hub regains its peer"
     bob.stop()
+
+
+@pytest.mark.parametrize("damage", [lambda node: state_db.corrupt(node.dir, "rules"),
+                                    lambda node: os.truncate(state_db.path(node.dir), 100)], ids=["record", "file"])
+def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
+    def allows(port):
+        return json.loads(frank.call("acl", "test", "192.0.2.1", "frank", f"tcp/{port}", "--json").stdout)["allowed"]
+
+    hub = start_hub(ginnel, workdir)
+    hub.run("acl", "set", "-", "--confirm", input='[[allow]]\nfrom = ["192.0.2.0/24"]\nto = ["*"]\nwhat = ["tcp/22"]\n')
+    frank = join(hub, "frank")
+    frank.up()
+    assert wait_until(lambda: not allows(23))
+    frank.stop()
+    hub.stop()
+    damage(frank)
+    for _ in range(2):
+        frank.stop(signal.SIGKILL)
+        frank.up()
+        assert not allows(22) and not allows(23)
+        assert "all traffic is denied" in frank.run("status")
+    hub.up()
+    assert wait_until(lambda: allows(22)) and not allows(23)
+    assert "all traffic is denied" not in frank.run("status")
+    frank.stop()
+    hub.stop()
 
 
 def test_hub_moves(hub):

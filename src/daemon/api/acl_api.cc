@@ -92,6 +92,7 @@ json AclApi::show() const {
 
 json AclApi::warnings() const {
   json out = json::array();
+  if (const auto closed = node_.access().recovery().problem()) out.push_back(closed->text);
   const acl::Policy policy = node_.access().policy();
   const std::vector<acl::Principal> principals = node_.access().principals();
   std::set<std::string> terms = unmatched_selectors(policy.network, principals);

@@ -34,6 +34,7 @@ acl::Principal remote_client_principal(const KnownWgClient& client, const acl::P
 void AclEnforcer::start(Instant now, const PersistentState& stored) {
   network_.start(stored.rules);
   overrides_.start(now, stored.overrides);
+  if (!own_.uses_shared_secret()) recovery_.start(now, read_policy_loss(stored.policy_loss));
 }
 
 void AclEnforcer::set_local_rules(acl::Rules rules) {
@@ -246,6 +247,7 @@ bool AclEnforcer::handle_control(Instant now, const Session& session, wire::Cont
     case wire::ControlType::kAttributeOverride:
       overrides_.handle_override(now, session, body);
       return true;
+    case wire::ControlType::kPolicyCheck: recovery_.handle_check(session, body); return true;
     case wire::ControlType::kDenied: handle_denied(now, session, body); return true;
     default: return false;
   }
@@ -255,6 +257,7 @@ bool AclEnforcer::handle_control(Instant now, const Session& session, wire::Cont
 void AclEnforcer::handle_timeout(Instant now) {
   network_.handle_timeout(now);
   overrides_.handle_timeout(now);
+  recovery_.handle_timeout(now);
   if (!access_policy()) return;
   for (std::size_t n = 0; n < dataplane::DeniedFlowQueue::kCapacity; ++n) {
     const auto in = access_policy_->denied_in->poll();

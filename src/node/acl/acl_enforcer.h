@@ -5,6 +5,7 @@
 #include "node/acl/attribute_overrides.h"
 #include "node/acl/denial_log.h"
 #include "node/acl/network_rules.h"
+#include "node/acl/policy_recovery.h"
 #include "node/forwarding_table.h"
 
 namespace ginnel::node {
@@ -21,7 +22,8 @@ class AclEnforcer final : Component, public ChannelAcl {
         hub_(hub),
         tables_(tables),
         network_(context, own, hub),
-        overrides_(context, own, trust, hub, certificate) {}
+        overrides_(context, own, trust, hub, certificate),
+        recovery_(context, trust, network_, overrides_) {}
   void start(Instant now, const PersistentState& stored);
 
   // --- Application API
@@ -30,6 +32,7 @@ class AclEnforcer final : Component, public ChannelAcl {
   void set_local_rules(acl::Rules rules);
   NetworkRules& network() { return network_; }
   AttributeOverrides& overrides() { return overrides_; }
+  const PolicyRecovery& recovery() const { return recovery_; }
   acl::Policy policy() const { return {network_.active(), local_rules_}; }
   // Returns all named principals, starting with this node.
   std::vector<acl::Principal> principals() const;
@@ -60,7 +63,8 @@ class AclEnforcer final : Component, public ChannelAcl {
   bool pump(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return earlier(network_.next_timeout(), overrides_.next_timeout());
+    return earlier(network_.next_timeout(),
+                   earlier(overrides_.next_timeout(), recovery_.next_timeout()));
   }
 
  private:
@@ -88,6 +92,7 @@ class AclEnforcer final : Component, public ChannelAcl {
   const ForwardingTableBuilder& tables_;
   NetworkRules network_;
   AttributeOverrides overrides_;
+  PolicyRecovery recovery_;
   acl::Rules local_rules_;
 
   // Rebuilt lazily.

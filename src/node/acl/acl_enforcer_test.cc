@@ -96,6 +96,56 @@ class AclEnforcerTest : public NodeTest {
   NodePtr alice_, bob_;
 };
 
+TEST_F(AclEnforcerTest, PeerThatLostRulesIgnoresMembersAndWaitsForHub) {
+  set({});
+  const ByteVector old_rules = hub_->disk["rules"];
+  set({rule("alice", "bob", "udp/53")});
+  const LocalIdentity mallory = enroll("mallory").second;
+  hub_->host->down = true;
+  bob_ = restart(bob_, {.policy_loss = write_policy_loss(PolicyLoss::kRules)});
+  const auto attacker = connect_to_bob(mallory);
+  attacker->send(wire::ControlType::kRules, old_rules);
+  ByteVector summary(24);
+  Writer(summary).u64le(Reader(old_rules).u64le());
+  attacker->send(wire::ControlType::kPolicyCheck, summary);
+  run_for(3s);
+  const Address source = *wire::parse_chain(mallory.chain)->leaf.ipv4;
+  attacker->send_packet(acl::testing::ip(source, *bob_->node->self().ipv4(), acl::kUdp,
+                                         acl::testing::udp(9, 54, 10)));
+  run_for(1s);
+  EXPECT_TRUE(ports_reached().empty());
+  EXPECT_FALSE(bob_->node->access().denials().entries().empty());
+  hub_->host->down = false;
+  run_for(30s);
+  send_udp(53, 10);
+  run_for(5s);
+  EXPECT_EQ(ports_reached(), std::set<std::uint16_t>{53});
+  EXPECT_EQ(bob_->disk[kPolicyLossRecord], write_policy_loss(PolicyLoss::kNone));
+}
+
+TEST_F(AclEnforcerTest, HubWithoutRulesOpensOnlyPeersThatMayHaveHadNone) {
+  alice_ = restart(alice_, {.policy_loss = write_policy_loss(PolicyLoss::kUnknown)});
+  bob_ = restart(bob_, {.policy_loss = write_policy_loss(PolicyLoss::kRules)});
+  run_for(10s);
+  EXPECT_TRUE(rules_at(alice_).active().empty());
+  EXPECT_EQ(rules_at(bob_).active(), acl::Rules(1));
+}
+
+TEST_F(AclEnforcerTest, HubThatLostRulesStaysClosedUntilItRelearnsThem) {
+  const acl::Rules rules{rule("alice", "bob", "udp/53")};
+  set(rules);
+  alice_->host->down = true;
+  bob_->host->down = true;
+  hub_ = restart(hub_, {.policy_loss = write_policy_loss(PolicyLoss::kRules)});
+  bob_ = restart(bob_, {.policy_loss = write_policy_loss(PolicyLoss::kUnknown)});
+  run_for(10s);
+  for (const NodePtr& node : {hub_, bob_}) EXPECT_EQ(rules_at(node).active(), acl::Rules(1));
+  EXPECT_FALSE(rules_at(hub_).set(now(), rules, 60s)) << "it would roll back to no rules";
+  alice_->host->down = false;
+  run_for(30s);
+  for (const NodePtr& node : {hub_, bob_}) EXPECT_EQ(rules_at(node).active(), rules);
+}
+
 TEST_F(AclEnforcerTest, NoFilterWithoutRules) {
   EXPECT_FALSE(bob_->node->forwarding_table().gate);
   set(kOpsOnly);

@@ -19,11 +19,13 @@ Wall signed_at(const acl::AttributeOverride& attribute) {
 
 }  // namespace
 
-// File format: one blob16 per override.
+// Format: one blob16 per override.
 void AttributeOverrides::start(Instant now, ConstBytes stored) {
   for (Reader r(stored); r.remaining() > 0;) {
     const auto attribute = acl::parse_attribute_override(wire::read_blob16(r));
     if (!attribute) return;
+    const AttributeOverride* known = trust_.overrides().find(attribute->kind, attribute->id);
+    if (known && known->version >= attribute->version) continue;  // see merge_into_backup()
     const auto signer = verify_signer(*attribute, signed_at(*attribute));
     if (signer) apply(now, {*attribute, *signer}, nullptr);
   }

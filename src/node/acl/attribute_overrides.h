@@ -32,6 +32,10 @@ class AttributeOverrides : Component {
   Result<Id, Error> rename(Instant now, std::string_view peer, const std::string& name);
   // Returns the effective ACL tags. On a hub this also works for offline nodes.
   std::vector<wire::Tag> tags_of(const Id& id) const;
+  // Whether every override has been stored, and sent on this session.
+  bool is_flushed(const Session& session) const {
+    return !store_at_ && distributor_.has_sent_all_to(session);
+  }
 
   void handle_session_up(Instant now, const Session& session);
   void handle_override(Instant now, const Session& session, ConstBytes body);

@@ -19,6 +19,11 @@ void NetworkRules::start(ConstBytes stored) {
   distributor_.publish({}, nullptr);
 }
 
+void NetworkRules::set_deny_all(bool deny) {
+  deny_all_ = deny ? std::optional(acl::Rules(1)) : std::nullopt;
+  out_.forwarding_changed();
+}
+
 Result<void, Error> NetworkRules::check_can_sign(Instant now) const {
   const std::string prefix = "cannot change the network ACL: ";
   if (own_.uses_shared_secret()) {
@@ -45,6 +50,11 @@ Result<void, Error> NetworkRules::set(Instant now, acl::Rules rules,
   if (confirm_timeout < 0s || confirm_timeout.count() > acl::kRollbackSecondsMax) {
     return Fail(Error{Errc::kUsage, "the confirmation timeout must be at most 1h",
                       "ginnel acl set --help"});
+  }
+  // The rollback would install an empty rule set, which allows everything, on every node.
+  if (deny_all_ && confirm_timeout > 0s) {
+    return Fail(Error{Errc::kUsage, "the previous rules were lost, so there can be no rollback",
+                      "ginnel acl set FILE --confirm"});
   }
   acl::SignedRules next{.version = wire::next_key_binding_sequence(wall(now), current_.version),
                         .confirmed = current_.confirmed,
@@ -82,7 +92,8 @@ void NetworkRules::apply(Instant now, acl::SignedRules rules, const Session* fro
   out_.store("rules", wire::to_bytes(current_));
   out_.forwarding_changed();
   out_.notice(Notice::Level::kInfo, "",
-              "network ACL updated: " + format_rule_count(active()) +
+              "network ACL updated: " +
+                  format_rule_count(rollback_at_ ? current_.pending : current_.confirmed) +
                   (rollback_at_ ? ", pending confirmation" : ""));
   distributor_.publish({}, from);
   distribute(now);

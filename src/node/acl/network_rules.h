@@ -22,7 +22,13 @@ class NetworkRules : Component {
   // Fails like set(), or with kUsage if nothing is pending.
   Result<void, Error> confirm(Instant now);
 
-  const acl::Rules& active() const { return rollback_at_ ? current_.pending : current_.confirmed; }
+  // While set, active() is a single rule that matches nothing.
+  void set_deny_all(bool deny);
+
+  const acl::Rules& active() const {
+    if (deny_all_) return *deny_all_;
+    return rollback_at_ ? current_.pending : current_.confirmed;
+  }
   // Returns 0 if rules have never been set.
   std::uint64_t version() const { return current_.version; }
   std::optional<Instant> rollback_at() const { return rollback_at_; }
@@ -42,6 +48,7 @@ class NetworkRules : Component {
   const LocalIdentity& own_;
   const HubServer& hub_;
   acl::SignedRules current_;
+  std::optional<acl::Rules> deny_all_;
   std::optional<Instant> rollback_at_;
   RecordDistributor<std::monostate> distributor_;
   KeyedTokenBucket<Id> invalid_record_limiter_{kInvalidRecordLimit};

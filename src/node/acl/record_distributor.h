@@ -36,6 +36,7 @@ class RecordDistributor : Component {
     }
     retry_ = next_.empty() ? std::nullopt : std::optional(now + kRetryInterval);
   }
+  bool has_sent_all_to(const Session& session) const { return !next_.contains(session.handle); }
   // When to call pump() again.
   std::optional<Instant> next_timeout() const { return retry_; }
 

@@ -37,10 +37,7 @@ TokenTerms terms_of(const wire::TokenRecord& record) {
 void HubReplicator::start(Instant now, const PersistentState& stored) {
   if (!is_enabled()) return;
   shared_.read(stored.invitations, wall(now));
-  if (!read_members(stored.members)) {
-    out_.notice(Notice::Level::kError, "E_FILE",
-                "state file `members` is corrupt; recovering it from other hubs");
-  }
+  for (Reader r(stored.members); r.ok() && r.remaining() > 0;) load_member(wire::read_blob16(r));
   // A node enrolled just before shutdown may be missing from `members`.
   for (const ByteVector& chain : tokens_.chains()) load_member(chain);
   update_member(self_);

@@ -110,7 +110,6 @@ class HubReplicator : Component {
                                         const wire::RecordDigests& local) const;
   void store_members();
   void load_member(ConstBytes chain);
-  bool read_members(ConstBytes stored);
 
   Service<AdmissionPolicy> admission_;
   Service<RevocationSync> revocations_;

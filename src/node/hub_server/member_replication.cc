@@ -19,8 +19,7 @@ using wire::RecordItem;
 constexpr Nanoseconds kConflictGracePeriod = 1s;
 constexpr Nanoseconds kConflictRetention = 60s;
 constexpr std::size_t kConflictsMax = 1024;  // further conflicts wait
-constexpr std::uint8_t kMembersVersion = 1;
-// The store's limit is 16 MiB. Members beyond this are relearned from other hubs.
+// Members beyond this are relearned from other hubs.
 constexpr std::size_t kStoredBytesMax = std::size_t{15} << 20;
 
 }  // namespace
@@ -132,11 +131,11 @@ bool HubReplicator::lost_token_conflict(const Id& id) const {
   });
 }
 
-// Format: version u8, hash of the rest 32 | each: chain blob16
+// Format: one blob16 per chain.
 void HubReplicator::store_members() {
   members_due_.reset();
   std::erase_if(members_, [&](const auto& entry) { return registry_.is_revoked(entry.first); });
-  ByteVector out(1 + crypto::kDigestBytes);
+  ByteVector out;
   for (const auto& [id, member] : members_) {
     if (out.size() + member.chain.size() > kStoredBytesMax) break;
     std::array<std::byte, 2> size{};
@@ -144,24 +143,10 @@ void HubReplicator::store_members() {
     out.insert(out.end(), size.begin(), size.end());
     out.insert(out.end(), member.chain.begin(), member.chain.end());
   }
-  const auto hash = crypto::blake2s_256({ConstBytes(out).subspan(1 + crypto::kDigestBytes)});
-  Writer(out).u8(kMembersVersion).put(hash);
   out_.store("members", std::move(out));
 }
 
-// Signatures were verified before storing. Returns false if the file is corrupt.
-bool HubReplicator::read_members(ConstBytes stored) {
-  Reader file(stored);
-  if (stored.empty() || file.u8() != kMembersVersion) return true;
-  const ConstBytes hash = file.take(crypto::kDigestBytes);
-  Reader r(file.rest());
-  if (!equal(hash, crypto::blake2s_256({stored.last(r.remaining())}))) return false;
-  while (r.ok() && r.remaining() > 0) {
-    load_member(wire::read_blob16(r));
-  }
-  return true;
-}
-
+// Signatures were verified before storing.
 void HubReplicator::load_member(ConstBytes bytes) {
   const auto chain = wire::parse_chain(bytes);
   if (!chain) return;

@@ -60,6 +60,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kRules, From::kMember, To::kAnyNode, "RULES"},  // signed by the network key
     {ControlType::kAttributeOverride, From::kMember, To::kAnyNode,
      "ATTRIBUTE_OVERRIDE"},  // signed by the network key or a hub
+    {ControlType::kPolicyCheck, From::kMember, To::kAnyNode, "POLICY_CHECK"},
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},
     {ControlType::kRenew, From::kMember, To::kHub, "RENEW"},

@@ -251,6 +251,7 @@ class MessageFuzzer {
   void attribute_override(Impostor& to) {
     to.send(forged_name(params_.attacker, random_identity().id()));
   }
+  void policy_check(Impostor& to) { to.send(wire::ControlType::kPolicyCheck, ByteVector(24)); }
   void denied(Impostor& to) { to.send(acl::Denied{}); }
   void key_holders(Impostor& to) {
     to.send(wire::KeyHolders{{{random_identity().id(), 1'700'000'000 + rng_.below(99), {}}}});

@@ -34,6 +34,7 @@ enum class ControlType : std::uint8_t {
   kExternalLeader = 0x26,
   kHubsRequest = 0x23,
   kKeyHolders = 0x1f,
+  kPolicyCheck = 0x30,
   kRules = 0x34,
   kAttributeOverride = 0x35,
   kDenied = 0x36,

@@ -13,6 +13,7 @@
 #include "node/identity/epoch.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
+#include "runtime/engine/state_loader.h"
 #include "runtime/store/enrollment.h"
 
 namespace ginnel::runtime {
@@ -39,7 +40,7 @@ Result<void, Error> Engine::open() {
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
   loop_ = *std::move(loop);
-  write_alarm_ = loop_->add_alarm([this] { retry_writes(); });
+  write_alarm_ = loop_->add_alarm([this] { commit_state(); });
   if (auto result = open_main_socket(); !result) return result;
   if (auto result = open_probe_socket(); !result) return result;
   if (auto result = open_tcp_transport(); !result) return result;
@@ -179,6 +180,17 @@ node::LocalIdentity Engine::own_identity() const {
   return out;
 }
 
+Result<node::PersistentState, Error> Engine::load_stored() {
+  const store::Enrollment& enrollment = startup_state_.identity.enrollment;
+  auto loaded = load_records(startup_state_.store.database(), enrollment.role, enrollment.network);
+  if (!loaded) return Fail(loaded.error());
+  for (auto& [name, bytes] : loaded->repairs) store({name, std::move(bytes), kNoTicket});
+  if (!loaded->problem.empty())
+    post_notice(
+        {node::Notice::Level::kError, std::string(code_name(Errc::kFile)), loaded->problem});
+  return std::move(loaded->state);
+}
+
 Result<void, Error> Engine::open_core() {
   const auto key = io::entropy();
   if (!key) return Fail(key.error());
@@ -186,6 +198,7 @@ Result<void, Error> Engine::open_core() {
   if (!stored) return Fail(stored.error());
   node_ = std::make_unique<node::Node>(core_config(), own_identity(), *stored, next_epoch(),
                                        Rng(*key), io::now(), io::wall());
+  commit_state();  // the epoch must be durable before it is sent
   node_->access().set_local_rules(config().allow);
   alarm_ = loop_->add_alarm([this] { node_->handle_timeout(io::now()); });
   slept_ = io::suspended_time();
@@ -236,15 +249,11 @@ void Engine::pump() {
       handle(std::move(event));
       more = true;
     });
-    for (const std::uint64_t ticket : std::exchange(stored_tickets_, {})) {
-      node_->handle_stored(ticket);
-      more = true;
-    }
-    for (const std::uint64_t ticket : std::exchange(failed_tickets_, {})) {
-      node_->handle_store_failed(ticket);
-      more = true;
-    }
     if (loop_->is_forked()) return;
+    if (writer_.has_staged()) {
+      commit_state();
+      more = true;
+    }
     while (const auto command = node_->transports().poll_command()) {
       if (tcp_transport_) tcp_transport_->execute(*command);
       more = true;
@@ -262,7 +271,7 @@ void Engine::pump() {
 void Engine::handle(node::Event event) {
   if (loop_->is_forked()) return;  // a handler called fork(), and this is the child process
   if (plane_ && plane_->handle(event)) return;
-  if (const auto* request = std::get_if<node::StoreRequest>(&event)) return store(*request);
+  if (auto* request = std::get_if<node::StoreRequest>(&event)) return store(std::move(*request));
   if (std::holds_alternative<node::HubChanged>(event)) hubs_changed();
   const auto* gossiped = std::get_if<node::GossipEvent>(&event);
   if (leaving_ && gossiped && std::holds_alternative<swim::LeaveCompleted>(gossiped->event)) {
@@ -293,27 +302,36 @@ Result<void, Error> Engine::store_certificate(ConstBytes bytes) {
   return store::save_enrollment(startup_state_.store, own.enrollment);
 }
 
-Result<void, Error> Engine::write_state(std::string_view name, ConstBytes bytes) {
-  if (name == "rotation") return store_rotation(bytes);
-  if (name == "certificate") return store_certificate(bytes);
-  return startup_state_.store.put(name, bytes);
+// The key and the certificate belong to the identity, which is not in the database.
+Result<void, Error> Engine::write_state(store::Records records) {
+  const auto certificate = records.extract("certificate");
+  const auto rotation = records.extract("rotation");
+  auto written = startup_state_.store.database().commit(records);
+  if (written && certificate) written = store_certificate(certificate.mapped());
+  if (written && rotation) written = store_rotation(rotation.mapped());
+  return written;
+}
+
+void Engine::store(node::StoreRequest request) {
+  if (request.name == "certificate" && renewed_handler_) renewed_handler_();
+  writer_.stage(std::move(request));
 }
 
 // The node keeps running on a full disk, since the overlay may be the only way to reach this host.
 // Only operations that need durability wait.
-void Engine::store(const node::StoreRequest& request) {
-  if (request.name == "certificate" && renewed_handler_) renewed_handler_();
-  const bool is_first_failure = !writer_.last_error();
-  if (const auto durable = writer_.write(request)) return queue_durable_tickets(*durable);
-  failed_tickets_.push_back(request.ticket);
-  if (!is_first_failure) return;
-  loop_->set(write_alarm_, io::now() + kWriteRetryInterval);
-  post_disk_notice(node::Notice::Level::kError, "cannot " + writer_.last_error()->text);
-}
-
-void Engine::queue_durable_tickets(const StateWriter::Tickets& durable) {
-  std::ranges::copy_if(durable, std::back_inserter(stored_tickets_),
-                       [](std::uint64_t ticket) { return ticket != kNoTicket; });
+void Engine::commit_state() {
+  const bool was_failing = writer_.last_error().has_value();
+  const StateWriter::Outcome outcome = writer_.commit();
+  for (const std::uint64_t ticket : outcome.durable) {
+    if (ticket != kNoTicket) node_->handle_stored(ticket);
+  }
+  for (const std::uint64_t ticket : outcome.failed) node_->handle_store_failed(ticket);
+  if (const auto& error = writer_.last_error()) {
+    loop_->set(write_alarm_, io::now() + kWriteRetryInterval);
+    if (!was_failing) post_disk_notice(node::Notice::Level::kError, "cannot " + error->text);
+  } else if (was_failing) {
+    post_disk_notice(node::Notice::Level::kInfo, "the disk is writable again; all state is saved");
+  }
 }
 
 void Engine::post_disk_notice(node::Notice::Level level, std::string text) {
@@ -331,12 +349,6 @@ void Engine::store_u64(std::string_view name, std::uint64_t value) {
   ByteVector bytes(8);
   Writer(bytes).u64le(value);
   store({std::string(name), std::move(bytes), kNoTicket});
-}
-
-void Engine::retry_writes() {
-  queue_durable_tickets(writer_.retry());
-  if (writer_.last_error()) return loop_->set(write_alarm_, io::now() + kWriteRetryInterval);
-  post_disk_notice(node::Notice::Level::kInfo, "the disk is writable again; all state is saved");
 }
 
 Result<config::ReloadPlan, Error> Engine::reload() {

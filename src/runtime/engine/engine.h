@@ -113,19 +113,16 @@ class Engine {
   swim::Config gossip_config() const;
   void send_goodbye();
   Result<node::PersistentState, Error> load_stored();
-  Result<ByteVector, Error> load_state(std::string_view name) const;
-  void quarantine_file(std::string_view name);
   std::uint64_t next_epoch();
   void receive(io::UdpSocket& socket, PathId path);
   void deliver_to_core(PathId path, std::span<const io::Received> received);
   void handle(node::Event event);
-  void store(const node::StoreRequest& request);
+  void store(node::StoreRequest request);
   void store_u64(std::string_view name, std::uint64_t value);
-  Result<void, Error> write_state(std::string_view name, ConstBytes bytes);
+  Result<void, Error> write_state(store::Records records);
   Result<void, Error> store_rotation(ConstBytes bytes);
   Result<void, Error> store_certificate(ConstBytes bytes);
-  void queue_durable_tickets(const StateWriter::Tickets& durable);
-  void retry_writes();
+  void commit_state();
   void post_disk_notice(node::Notice::Level level, std::string text);
   void post_notice(node::Notice notice);
   // In engine_tcp.cc.
@@ -172,11 +169,8 @@ class Engine {
   std::unique_ptr<NetworkWatch> network_;
   std::optional<HubResolver> hub_resolver_;
   std::optional<ForwardedPort> port_;
-  StateWriter writer_{
-      [this](std::string_view name, ConstBytes bytes) { return write_state(name, bytes); }};
+  StateWriter writer_{[this](const store::Records& records) { return write_state(records); }};
   io::Alarm write_alarm_;
-  std::vector<std::uint64_t> stored_tickets_;  // reported to the core in pump()
-  std::vector<std::uint64_t> failed_tickets_;  // likewise
   std::int64_t wall_offset_ns_ = 0;  // wall minus monotonic time, as last given to the core
   Nanoseconds slept_{};              // total suspend time since boot
   bool leaving_ = false;

@@ -2,46 +2,30 @@
 
 #include <utility>
 
+#include "node/persistent_state.h"
+
 namespace ginnel::runtime {
 
-void StateWriter::mark_written(Tickets tickets) {
-  written_.insert(written_.end(), tickets.begin(), tickets.end());
-  if (written_.size() <= kTicketsMax) return;
-  written_.erase(written_.begin(), written_.end() - static_cast<std::ptrdiff_t>(kTicketsMax));
+void StateWriter::stage(node::StoreRequest request) {
+  if (request.name == "election" && !request.bytes.empty())
+    pending_[node::kElectionStatusRecord].clear();
+  pending_[request.name] = std::move(request.bytes);
+  staged_.push_back(request.ticket);
 }
 
-Result<StateWriter::Tickets, Error> StateWriter::write(const node::StoreRequest& request) {
-  const auto written = write_(request.name, request.bytes);
-  if (!written) {
-    PendingWrite& pending = pending_[request.name];
-    pending.bytes = request.bytes;
-    if (pending.tickets.size() == kTicketsMax) pending.tickets.erase(pending.tickets.begin());
-    pending.tickets.push_back(request.ticket);
+StateWriter::Outcome StateWriter::commit() {
+  if (pending_.empty()) return {};
+  Tickets staged = std::exchange(staged_, {});
+  waiting_.insert(waiting_.end(), staged.begin(), staged.end());
+  if (const auto written = commit_(pending_); !written) {
     last_error_ = written.error();
-    return Fail(written.error());
+    if (waiting_.size() > kTicketsMax)
+      waiting_.erase(waiting_.begin(), waiting_.end() - static_cast<std::ptrdiff_t>(kTicketsMax));
+    return {.failed = std::move(staged)};
   }
-  if (const auto it = pending_.find(request.name); it != pending_.end()) {
-    mark_written(std::move(it->second.tickets));
-    pending_.erase(it);
-  }
-  mark_written({request.ticket});
-  Tickets durable = retry();  // the disk may have recovered
-  return last_error_ ? Result<Tickets, Error>(Fail(*last_error_)) : std::move(durable);
-}
-
-StateWriter::Tickets StateWriter::retry() {
-  std::erase_if(pending_, [&](auto& entry) {
-    const auto written = write_(entry.first, entry.second.bytes);
-    if (!written) {
-      last_error_ = written.error();
-      return false;
-    }
-    mark_written(std::move(entry.second.tickets));
-    return true;
-  });
-  if (!pending_.empty()) return {};
+  pending_.clear();
   last_error_.reset();
-  return std::exchange(written_, {});
+  return {.durable = std::exchange(waiting_, {})};
 }
 
 }  // namespace ginnel::runtime

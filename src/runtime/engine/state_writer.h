@@ -1,48 +1,46 @@
-// Persists node state on a disk that may be temporarily full or read-only. Failed writes are
-// buffered until retry() succeeds.
+// Groups a node's store requests into transactions. While the disk is full or read-only, the newest
+// value of each record waits in memory and is part of the next attempt.
 //
 // Has no timers and performs I/O only through the given function.
 #pragma once
-#include <ginnel/error.h>
-
 #include <functional>
-#include <map>
 #include <optional>
-#include <string>
-#include <vector>
 
 #include "node/events.h"
+#include "runtime/store/database.h"
 
 namespace ginnel::runtime {
 
 class StateWriter {
  public:
-  using Write = std::function<Result<void, Error>(std::string_view name, ConstBytes bytes)>;
+  using Commit = std::function<Result<void, Error>(const store::Records&)>;
   using Tickets = std::vector<std::uint64_t>;
-  // Pending tickets per file. Beyond this the oldest is dropped, and its requester retries.
+  // Failed tickets that wait for a retry. Beyond this the oldest is dropped, and its requester
+  // retries.
   static constexpr std::size_t kTicketsMax = 1024;
 
-  explicit StateWriter(Write write) : write_(std::move(write)) {}
+  // A ticket fails at most once, and becomes durable when a later commit succeeds.
+  struct Outcome {
+    Tickets durable{};
+    Tickets failed{};
+  };
 
-  // Returns the tickets that are now durable. A write supersedes earlier ones to the same file. No
-  // ticket is released while any file is pending, since related state spans files, such as token
-  // use and the registry. On error the ticket stays pending.
-  Result<Tickets, Error> write(const node::StoreRequest& request);
-  // Retries all pending writes and returns the tickets that are now durable.
-  Tickets retry();
+  explicit StateWriter(Commit function) : commit_(std::move(function)) {}
 
-  // Set while any write is pending.
+  void stage(node::StoreRequest request);
+  // Whether stage() was called since the last commit().
+  bool has_staged() const { return !staged_.empty(); }
+  // Writes everything that is not yet durable in one transaction.
+  Outcome commit();
+
+  // Set from a failed commit until one succeeds.
   const std::optional<Error>& last_error() const { return last_error_; }
 
  private:
-  struct PendingWrite {
-    ByteVector bytes;
-    Tickets tickets;
-  };
-  Write write_;
-  void mark_written(Tickets tickets);
-  std::map<std::string, PendingWrite, std::less<>> pending_;
-  Tickets written_;  // released once nothing is pending
+  Commit commit_;
+  store::Records pending_;
+  Tickets staged_;
+  Tickets waiting_;
   std::optional<Error> last_error_;
 };
 

@@ -7,84 +7,51 @@ namespace {
 
 using Tickets = StateWriter::Tickets;
 
-class FakeDisk {
- public:
-  StateWriter::Write writer() {
-    return [this](std::string_view name, ConstBytes bytes) -> Result<void, Error> {
-      if (full || name == failing_file) return Fail(Error{Errc::kFile, "no space", ""});
-      files[std::string(name)] = std::string(as_string_view(bytes));
-      return {};
-    };
+struct StateWriterTest : ::testing::Test {
+  void stage(const char* name, std::string_view text, std::uint64_t ticket) {
+    writer.stage({name, to_vector(bytes_of(text)), ticket});
   }
-  bool full = false;
-  std::string failing_file;
-  std::map<std::string, std::string> files;
+
+  bool is_full = false;
+  std::vector<store::Records> transactions;
+  StateWriter writer{[this](const store::Records& records) -> Result<void, Error> {
+    if (is_full) return Fail(Error{Errc::kFile, "no space", ""});
+    transactions.push_back(records);
+    return {};
+  }};
 };
 
-node::StoreRequest request(const char* name, const char* text, std::uint64_t ticket) {
-  return {name, to_vector(bytes_of(std::string_view(text))), ticket};
+TEST_F(StateWriterTest, CommitsStagedRecordsTogether) {
+  stage("issued", "bob", 1);
+  stage("tokens", "used", 2);
+  EXPECT_EQ(writer.commit().durable, (Tickets{1, 2}));
+  EXPECT_EQ(writer.commit().durable, Tickets{});
+  ASSERT_EQ(transactions.size(), 1u);
+  EXPECT_EQ(transactions[0].size(), 2u);
 }
 
-TEST(StateWriter, RetriesAfterDiskFull) {
-  FakeDisk disk;
-  StateWriter writer(disk.writer());
-  disk.full = true;
-  EXPECT_FALSE(writer.write(request("pins", "one", 1)));
-  EXPECT_FALSE(writer.write(request("pins", "one two", 2)));
-  EXPECT_FALSE(writer.write(request("tokens", "used", 3)));
-  EXPECT_EQ(writer.retry(), Tickets{});
+TEST_F(StateWriterTest, RetriesNewestValuesAfterDiskFull) {
+  is_full = true;
+  stage("pins", "one", 1);
+  stage("tokens", "used", 2);
+  EXPECT_EQ(writer.commit().failed, (Tickets{1, 2}));
+  EXPECT_EQ(writer.commit().failed, Tickets{});
   ASSERT_TRUE(writer.last_error());
-  disk.full = false;
-  EXPECT_EQ(writer.retry(), (Tickets{1, 2, 3}));
-  EXPECT_EQ(disk.files["pins"], "one two");
-  EXPECT_FALSE(writer.last_error());
-  EXPECT_EQ(writer.retry(), Tickets{});
-}
-
-TEST(StateWriter, LaterWriteCompletesEarlierTickets) {
-  FakeDisk disk;
-  StateWriter writer(disk.writer());
-  disk.full = true;
-  EXPECT_FALSE(writer.write(request("tokens", "a", 1)));
-  disk.full = false;
-  EXPECT_EQ(writer.write(request("tokens", "a b", 2)).value(), (Tickets{1, 2}));
-  EXPECT_FALSE(writer.last_error());
-  EXPECT_EQ(disk.files["tokens"], "a b");
-}
-
-// Token use and the registry are in separate files.
-TEST(StateWriter, WithholdsTicketsWhileAnyFileIsPending) {
-  FakeDisk disk;
-  StateWriter writer(disk.writer());
-  disk.failing_file = "issued";
-  EXPECT_FALSE(writer.write(request("issued", "bob", 1)));
-  EXPECT_FALSE(writer.write(request("tokens", "used", 2)));
-  EXPECT_EQ(disk.files["tokens"], "used");
-  EXPECT_EQ(writer.retry(), Tickets{});
-  disk.failing_file = "";
-  EXPECT_EQ(writer.retry(), (Tickets{2, 1}));
-}
-
-TEST(StateWriter, SuccessfulWriteRetriesPendingOnes) {
-  FakeDisk disk;
-  StateWriter writer(disk.writer());
-  disk.full = true;
-  EXPECT_FALSE(writer.write(request("pins", "one", 1)));
-  disk.full = false;
-  EXPECT_EQ(writer.write(request("tokens", "used", 2)).value(), (Tickets{2, 1}));
-  EXPECT_EQ(disk.files["pins"], "one");
+  is_full = false;
+  stage("pins", "one two", 3);
+  EXPECT_EQ(writer.commit().durable, (Tickets{1, 2, 3}));
+  EXPECT_EQ(as_string_view(transactions.at(0).at("pins")), "one two");
+  EXPECT_EQ(as_string_view(transactions.at(0).at("tokens")), "used");
   EXPECT_FALSE(writer.last_error());
 }
 
-TEST(StateWriter, DropsOldestTicketsAtLimit) {
-  FakeDisk disk;
-  StateWriter writer(disk.writer());
-  disk.full = true;
-  for (std::uint64_t i = 0; i <= StateWriter::kTicketsMax; ++i)
-    EXPECT_FALSE(writer.write(request("tokens", "a", i)));
-  disk.full = false;
-  const Tickets durable = writer.retry();
-  EXPECT_EQ(durable.size(), StateWriter::kTicketsMax);
+TEST_F(StateWriterTest, DropsOldestTicketsAtLimit) {
+  is_full = true;
+  for (std::uint64_t i = 0; i <= StateWriter::kTicketsMax; ++i) stage("tokens", "a", i);
+  writer.commit();
+  is_full = false;
+  const Tickets durable = writer.commit().durable;
+  ASSERT_EQ(durable.size(), StateWriter::kTicketsMax);
   EXPECT_EQ(durable.front(), 1u);
 }
 

@@ -77,7 +77,7 @@ std::optional<Enrollment> parse_enrollment(std::string_view text) {
 
 // Conservatively returns true if the file is unreadable.
 bool is_enrolled(const StateStore& store) {
-  const auto enrollment = store.get(kEnrollmentFile);
+  const auto enrollment = store.read_file(kEnrollmentFile);
   return !enrollment || *enrollment;
 }
 
@@ -115,7 +115,7 @@ std::vector<std::string> Identity::addresses() const {
 }
 
 Result<std::optional<Identity>, Error> load_identity(const StateStore& store) {
-  const auto text = store.get(kEnrollmentFile);
+  const auto text = store.read_file(kEnrollmentFile);
   if (!text) return Fail(text.error());
   if (!*text) return std::optional<Identity>();
   auto identity = load_key<crypto::IdentitySecret>(store, kIdentityKey);
@@ -176,7 +176,7 @@ Result<void, Error> save_rotation(const StateStore& store, const Identity& ident
 }
 
 Result<void, Error> save_enrollment(const StateStore& store, const Enrollment& enrollment) {
-  return store.put(kEnrollmentFile, bytes_of(to_json(enrollment).dump(2) + "\n"));
+  return store.write_file(kEnrollmentFile, bytes_of(to_json(enrollment).dump(2) + "\n"));
 }
 
 }  // namespace ginnel::store

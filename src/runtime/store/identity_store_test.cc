@@ -28,41 +28,42 @@ class StoreTest : public testing::Test {
   std::filesystem::path dir_;
 };
 
-TEST_F(StoreTest, PutThenGet) {
+TEST_F(StoreTest, FilesRoundTrip) {
   const auto store = StateStore::open(dir_ / "state").value();
-  EXPECT_EQ(store.get("pins").value(), std::nullopt);
-  ASSERT_TRUE(store.put("pins", bytes_of("one")));
-  ASSERT_TRUE(store.put("pins", bytes_of("two")));
-  const auto reloaded = StateStore::open(dir_ / "state").value().get("pins").value();
+  EXPECT_EQ(store.read_file("enrollment.json").value(), std::nullopt);
+  ASSERT_TRUE(store.write_file("enrollment.json", bytes_of("one")));
+  ASSERT_TRUE(store.write_file("enrollment.json", bytes_of("two")));
+  const auto reloaded =
+      StateStore::open(dir_ / "state").value().read_file("enrollment.json").value();
   ASSERT_TRUE(reloaded);
   EXPECT_EQ(as_string_view(*reloaded), "two");
 }
 
 TEST_F(StoreTest, DistinguishesEmptyFromMissing) {
   const auto store = StateStore::open(dir_ / "state").value();
-  ASSERT_TRUE(store.put("pins", {}));
-  EXPECT_EQ(store.get("pins").value(), ByteVector{});
+  ASSERT_TRUE(store.write_file("enrollment.json", {}));
+  EXPECT_EQ(store.read_file("enrollment.json").value(), ByteVector{});
 }
 
 TEST_F(StoreTest, SetsPrivatePermissions) {
   const auto store = StateStore::open(dir_ / "state").value();
-  ASSERT_TRUE(store.put("identity.key", bytes_of("x")));
+  ASSERT_TRUE(store.write_file("identity.key", bytes_of("x")));
   EXPECT_EQ(mode_of(dir_ / "state"), 0700u);
   EXPECT_EQ(mode_of(dir_ / "state/identity.key"), 0600u);
 }
 
 TEST_F(StoreTest, RejectsGroupReadableFile) {
   const auto store = StateStore::open(dir_ / "state").value();
-  ASSERT_TRUE(store.put("identity.key", bytes_of("x")));
+  ASSERT_TRUE(store.write_file("identity.key", bytes_of("x")));
   chmod((dir_ / "state/identity.key").c_str(), 0640);
-  EXPECT_EQ(store.get("identity.key").error().code, Errc::kKeyFileMode);
+  EXPECT_EQ(store.read_file("identity.key").error().code, Errc::kKeyFileMode);
 }
 
 TEST_F(StoreTest, ReportsUnreadableKey) {
   const auto store = StateStore::open(dir_ / "state").value();
   std::filesystem::create_directory(dir_ / "state/identity.key");
   chmod((dir_ / "state/identity.key").c_str(), 0700);
-  EXPECT_EQ(store.get("identity.key").error().code, Errc::kKeyUnreadable);
+  EXPECT_EQ(store.read_file("identity.key").error().code, Errc::kKeyUnreadable);
 }
 
 TEST_F(StoreTest, OpenFailsIfDirectoryCannotBeCreated) {
@@ -71,18 +72,19 @@ TEST_F(StoreTest, OpenFailsIfDirectoryCannotBeCreated) {
 
 TEST_F(StoreTest, EraseRemovesFiles) {
   const auto store = StateStore::open(dir_ / "state").value();
-  ASSERT_TRUE(store.put("pins", bytes_of("x")));
-  EXPECT_TRUE(store.erase("pins"));
-  EXPECT_TRUE(store.erase("pins"));
-  EXPECT_EQ(store.get("pins").value(), std::nullopt);
-  ASSERT_TRUE(store.put("a", bytes_of("x")));
-  ASSERT_TRUE(store.put("b", bytes_of("x")));
+  ASSERT_TRUE(store.write_file("enrollment.json", bytes_of("x")));
+  EXPECT_TRUE(store.erase("enrollment.json"));
+  EXPECT_TRUE(store.erase("enrollment.json"));
+  EXPECT_EQ(store.read_file("enrollment.json").value(), std::nullopt);
+  ASSERT_TRUE(store.write_file("a", bytes_of("x")));
+  ASSERT_TRUE(store.write_file("b", bytes_of("x")));
   EXPECT_TRUE(store.erase_all());
   EXPECT_FALSE(std::filesystem::exists(dir_ / "state"));
 }
 
 TEST(StateName, RejectsPathTraversal) {
-  for (const char* name : {"pins", "identity.key", "table-a_1"}) EXPECT_TRUE(is_state_name(name));
+  for (const char* name : {"enrollment.json", "identity.key", "table-a_1"})
+    EXPECT_TRUE(is_state_name(name));
   for (const char* name : {"", ".", "..", "../x", "a/b", ".hidden", "A", "a b"})
     EXPECT_FALSE(is_state_name(name)) << name;
 }
@@ -98,7 +100,7 @@ TEST_F(StoreTest, KeysRoundTrip) {
 
 TEST_F(StoreTest, CorruptKeyErrorDoesNotLeakContent) {
   const auto store = StateStore::open(dir_ / "state").value();
-  ASSERT_TRUE(store.put("session.key", bytes_of("hunter2\n")));
+  ASSERT_TRUE(store.write_file("session.key", bytes_of("hunter2\n")));
   const auto key = load_key<crypto::SessionSecret>(store, "session.key");
   ASSERT_FALSE(key);
   EXPECT_EQ(key.error().code, Errc::kKeyUnreadable);

@@ -6,7 +6,7 @@ namespace ginnel::store {
 
 Result<std::optional<ByteVector>, Error> load_key_bytes(const StateStore& store,
                                                         std::string_view name) {
-  auto file = store.get(name);
+  auto file = store.read_file(name);
   if (!file || !*file) return file;
   std::string_view line = as_string_view(**file);
   if (line.ends_with('\n')) line.remove_suffix(1);
@@ -20,7 +20,7 @@ Result<std::optional<ByteVector>, Error> load_key_bytes(const StateStore& store,
 
 Result<void, Error> save_key_bytes(const StateStore& store, std::string_view name, ConstBytes key) {
   std::string line = crypto::to_base64(key) + "\n";
-  auto saved = store.put(name, bytes_of(line));
+  auto saved = store.write_file(name, bytes_of(line));
   crypto::wipe(std::as_writable_bytes(std::span(line)));
   return saved;
 }

@@ -17,6 +17,8 @@
 namespace ginnel::store {
 namespace {
 
+constexpr std::size_t kStateBytesMax = std::size_t{16} << 20;
+
 bool is_key(std::string_view name) { return name.ends_with(".key"); }
 
 Error directory_error(const std::filesystem::path& directory, int error_number) {
@@ -53,16 +55,28 @@ bool is_state_name(std::string_view name) {
          std::ranges::all_of(name, allowed);
 }
 
-Result<StateStore, Error> StateStore::open(const std::filesystem::path& directory,
-                                           const io::FileSyscalls& calls) {
+Result<StateStore, Error> StateStore::open(const std::filesystem::path& directory) {
   if (auto created = io::make_directory(directory, 0700); !created) return Fail(created.error());
   // Tolerate a read-only or failing disk.
   if (::chmod(directory.c_str(), 0700) != 0 && !io::is_disk_error(errno))
     return Fail(directory_error(directory, errno));
-  return StateStore(directory, calls);
+  return StateStore(directory);
 }
 
 Result<std::optional<ByteVector>, Error> StateStore::get(std::string_view name) const {
+  auto snapshot = database().snapshot();
+  if (!snapshot) return Fail(snapshot.error());
+  if (snapshot->is_malformed || std::ranges::count(snapshot->corrupt, name) > 0)
+    return Fail(Error{Errc::kFile, database().path().string() + " is corrupt", ""});
+  auto record = snapshot->records.extract(std::string(name));
+  return record ? std::optional(std::move(record.mapped())) : std::nullopt;
+}
+
+Result<void, Error> StateStore::put(std::string_view name, ConstBytes bytes) const {
+  return database().commit({{std::string(name), to_vector(bytes)}});
+}
+
+Result<std::optional<ByteVector>, Error> StateStore::read_file(std::string_view name) const {
   GINNEL_ASSERT(is_state_name(name));
   const auto path = directory_ / name;
   if (::access(path.c_str(), F_OK) != 0 && errno == ENOENT) return std::optional<ByteVector>();
@@ -74,9 +88,9 @@ Result<std::optional<ByteVector>, Error> StateStore::get(std::string_view name) 
   return Fail(error);
 }
 
-Result<void, Error> StateStore::put(std::string_view name, ConstBytes bytes) const {
+Result<void, Error> StateStore::write_file(std::string_view name, ConstBytes bytes) const {
   GINNEL_ASSERT(is_state_name(name));
-  return io::write_file(directory_ / name, bytes, {.mode = 0600, .calls = *calls_});
+  return io::write_file(directory_ / name, bytes, {.mode = 0600});
 }
 
 Result<void, Error> StateStore::erase(std::string_view name) const {

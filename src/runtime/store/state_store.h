@@ -1,7 +1,7 @@
-// A node's persistent state, as small named files that are replaced atomically.
+// A node's state directory. Keys and the enrollment are files, so that the identity survives the
+// loss of the database, which holds everything else.
 //
-// The directory has mode 0700 and the files 0600. Calls block on disk I/O. Concurrent access to the
-// same name is not allowed.
+// The directory has mode 0700 and the files 0600. Calls block on disk I/O.
 #pragma once
 #include <ginnel/error.h>
 
@@ -12,26 +12,31 @@
 
 #include "base/bytes.h"
 #include "io/file.h"
+#include "runtime/store/database.h"
 
 namespace ginnel::store {
 
-// Ten times the largest expected file, a full peer table.
-inline constexpr std::size_t kStateBytesMax = std::size_t{16} << 20;
+inline constexpr std::string_view kDatabaseFile = "state.db";
 
 // Accepts 1 to 64 characters from a-z, 0-9, ".", "_" and "-", starting with a letter.
 bool is_state_name(std::string_view name);
 
 class StateStore {
  public:
-  // Creates the directory if necessary. `calls` must outlive the store. Errors: kPermission, kFile.
-  static Result<StateStore, Error> open(const std::filesystem::path& directory,
-                                        const io::FileSyscalls& calls = io::default_syscalls());
+  // Creates the directory if necessary. Errors: kPermission, kFile.
+  static Result<StateStore, Error> open(const std::filesystem::path& directory);
+
+  Database database() const { return Database(directory_ / kDatabaseFile); }
+  // Reads one record, or nullopt if there is none. Errors: kFile (corrupt) and those of Database.
+  Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
+  // Commits one record.
+  Result<void, Error> put(std::string_view name, ConstBytes bytes) const;
 
   // Returns nullopt if the file does not exist. Requires is_state_name(name). Errors: kKeyFileMode
   // (readable by others), kFile, kPermission; for "*.key" the last two become kKeyUnreadable.
-  Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
+  Result<std::optional<ByteVector>, Error> read_file(std::string_view name) const;
   // On error (kFile, kPermission) the old content is preserved.
-  Result<void, Error> put(std::string_view name, ConstBytes bytes) const;
+  Result<void, Error> write_file(std::string_view name, ConstBytes bytes) const;
   // Zeroes and removes the file, if it exists. Errors: kFile, kPermission.
   Result<void, Error> erase(std::string_view name) const;
   // Erases all files and removes the directory.
@@ -41,10 +46,8 @@ class StateStore {
   const std::filesystem::path& directory() const { return directory_; }
 
  private:
-  StateStore(std::filesystem::path directory, const io::FileSyscalls& calls)
-      : directory_(std::move(directory)), calls_(&calls) {}
+  explicit StateStore(std::filesystem::path directory) : directory_(std::move(directory)) {}
   std::filesystem::path directory_;
-  const io::FileSyscalls* calls_;
 };
 
 }  // namespace ginnel::store

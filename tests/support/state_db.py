@@ -1,0 +1,30 @@
+"""Inspects and damages the records in a node's database. `state_dir` is the node's --dir."""
+import contextlib
+import os
+import sqlite3
+
+
+def path(state_dir):
+    return os.path.join(state_dir, "state", "state.db")
+
+
+def _execute(state_dir, statement, *parameters):
+    with contextlib.closing(sqlite3.connect(f"file:{path(state_dir)}?mode=rw", uri=True)) as db, db:
+        return db.execute(statement, parameters).fetchone()
+
+
+def read(state_dir, name):
+    """Returns the record's bytes, or None."""
+    row = _execute(state_dir, "SELECT value FROM records WHERE name = ?", name)
+    return row and row[0]
+
+
+def corrupt(state_dir, name):
+    """Flips one bit of the record."""
+    value = bytearray(read(state_dir, name))
+    value[len(value) // 2] ^= 1
+    _execute(state_dir, "UPDATE records SET value = ? WHERE name = ?", value, name)
+
+
+def delete(state_dir, name):
+    _execute(state_dir, "DELETE FROM records WHERE name = ?", name)
