@@ -175,7 +175,8 @@ constexpr std::array kChecks = {
                    "This hub could not enroll a node that had a valid token: the address range is "
                    "exhausted, the node limit is reached, or the hub's own certificate is not "
                    "valid. List nodes with `ginnel nodes`, and free an unused name and address "
-                   "with `ginnel revoke NAME`. The token remains valid."},
+                   "with `ginnel revoke NAME`. The name of a revoked node needs a token from "
+                   "`ginnel invite --name NAME`. The rejected token remains valid."},
     CheckParagraph{"E_RP_FILTER",
                    "Strict reverse path filtering (RFC 3704) drops packets that arrive on a "
                    "different interface than replies would use, which breaks paths on multihomed "

@@ -228,6 +228,8 @@ std::string enrolled_by(const Json& node) {
   if (bool_at(node, "kept")) return "the network key";
   const std::string hub = string_at(node, "let_in_by");
   const std::string token = string_at(node, "token");
+  if (const std::string creator = string_at(node, "creator"); !creator.empty())
+    return hub + ", created by " + creator;
   if (token.empty()) return or_dash(hub);
   return "token " + token + (hub.empty() ? "" : " by " + hub);
 }

@@ -1,7 +1,7 @@
 ginnel_module(daemon COLD
   SOURCES control_socket.cc counters.cc daemon.cc disk_tag.cc documents.cc heap_trim.cc
     node_cluster.cc node_events.cc node_web_ui.cc peers.cc recent_warnings.cc route_manager.cc
-    run_daemon.cc traffic_rates.cc undelivered_log.cc wait_reason.cc wg_client_config.cc
+    run_daemon.cc traffic_rates.cc undelivered_log.cc wait_reason.cc
     wg_client_names.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/message_api.cc api/ping_api.cc
     api/registry_api.cc api/request_api.cc api/route_api.cc api/stream_api.cc

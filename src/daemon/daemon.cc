@@ -10,7 +10,6 @@
 #include "daemon/node_web_ui.h"
 #include "daemon/peers.h"
 #include "daemon/version.h"
-#include "daemon/wg_client_config.h"
 #include "io/clock.h"
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
@@ -319,7 +318,8 @@ void Daemon::leave() {
 
 // Coalesces all changes in one loop iteration into a single update.
 void Daemon::names_changed() {
-  if ((!names_ && !wg_client_names_.is_needed()) || names_posted_) return;
+  if ((!names_ && !wg_client_names_.is_needed() && !wg_client_names_.server()) || names_posted_)
+    return;
   names_posted_ = loop().post([this] { publish_names(); });
 }
 
@@ -342,15 +342,16 @@ void Daemon::log(const node::Notice& notice) {
   }
 }
 
-Result<void, Error> Daemon::add_wg_client(const config::WireguardPeer& peer) {
-  auto done = add_wg_client_to_config(engine_, peer);
+Result<void, Error> Daemon::add_wg_client(wire::WgClient client) {
+  if (disk_error()) return Fail(*disk_error());
+  auto done = node().wg_registry().add(io::now(), std::move(client));
   if (done) publish_names();
   return done;
 }
 
-Result<bool, Error> Daemon::remove_wg_client(const std::string& name) {
-  auto done = remove_wg_client_from_config(engine_, name);
-  if (done && *done) publish_names();
+bool Daemon::revoke_wg_client(const std::string& name) {
+  const bool done = node().wg_registry().revoke(io::now(), name);
+  if (done) publish_names();
   return done;
 }
 

@@ -68,11 +68,10 @@ class Daemon {
   // Reloads ginnel.toml, leaving the configuration unchanged on failure. Errors: kConfig*, kFile,
   // kPermission.
   Result<config::ReloadPlan, Error> reload();
-  // Adds a WireGuard client to the running node and to ginnel.toml. See add_wg_client_to_config().
-  Result<void, Error> add_wg_client(const config::WireguardPeer& peer);
-  // Removes a WireGuard client from the node and from ginnel.toml. Returns false if there is none
-  // with that name.
-  Result<bool, Error> remove_wg_client(const std::string& name);
+  // Like the functions of WgClientRegistry, but also update DNS. Adding fails on a full disk.
+  Result<void, Error> add_wg_client(wire::WgClient client);
+  bool revoke_wg_client(const std::string& name);
+  const std::optional<Error>& disk_error() const { return engine_.disk_error(); }
   // Leaves the network gracefully and makes run() return.
   void leave();
   // Allocates the ID that matches an asynchronous node call with its completion event.

@@ -152,10 +152,9 @@ std::vector<Error> RouteManager::problems() const {
                    "the host firewall (table " + blocking_table_ + ") drops forwarded packets",
                    "in its forward chain, accept packets to and from " + tun_.device().name()});
   }
-  for (const config::WireguardPeer& peer : engine_.config().wireguard_peers) {
+  for (const wire::WgClient& peer : engine_.node().wg_clients().advertised_clients(io::now())) {
     const node::KnownWgClient* wg_client = engine_.node().clients().find(peer.name);
-    if (!peer.reaches_network || (wg_client && wg_client->via == engine_.node().self().id))
-      continue;
+    if (wg_client && wg_client->via == engine_.node().self().id) continue;
     out.push_back(
         {Errc::kNameTaken,
          "WireGuard client " + peer.name +

@@ -17,8 +17,7 @@ NameTable::Names collect_names(const node::Node& node) {
 }
 
 bool WgClientNames::is_needed() const {
-  return std::ranges::any_of(engine_.config().wireguard_peers,
-                             &config::WireguardPeer::reaches_network);
+  return !engine_.node().wg_clients().advertised_clients(io::now()).empty();
 }
 
 void WgClientNames::update(const std::vector<Address>& addresses) {

@@ -61,7 +61,7 @@ Result<std::string, Error> exported_endpoint(Daemon& daemon, const ExportRequest
 
 Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& request) {
   node::Node& node = daemon.node();
-  config::WireguardPeer peer;
+  wire::WgClient peer;
   peer.name = request.name;
   if (!config::is_node_name(request.name)) {
     return Fail(
@@ -71,13 +71,13 @@ Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& reques
   if (!tags)
     return Fail(export_usage_error(request, "tags must be KEY=VALUE", "example: --tag role=ops"));
   peer.tags = *tags;
-  peer.reaches_network = true;
+  peer.creator = request.creator;
   const auto key = crypto::SessionPublic::from_base64(request.public_key);
   if (!key) {
     return Fail(export_usage_error(
         request, "invalid WireGuard public key: expected 44 base64 characters", "wg pubkey"));
   }
-  peer.public_key = *key;
+  peer.key = *key;
   const auto endpoint = exported_endpoint(daemon, request);
   if (!endpoint) return Fail(endpoint.error());
   const auto ranges = exported_ranges(daemon, request);
@@ -86,7 +86,7 @@ Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& reques
   if (!addresses) return Fail(addresses.error());
   json texts = json::array();
   for (const Address& address : *addresses) {
-    peer.allowed_ips.push_back(Prefix::host(address));
+    peer.addresses.push_back(address);
     texts.push_back(address.text());
   }
   if (auto done = daemon.add_wg_client(peer); !done) return Fail(done.error());

@@ -31,6 +31,7 @@ ginnel_module(node
     session/revocation_distributor.cc session/session_manager.cc session/session_table.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc wg_clients/wg_client_manager.cc
+    wg_clients/wg_client_registry.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
   TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc connector_test.cc

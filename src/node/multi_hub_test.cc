@@ -66,15 +66,7 @@ class MultiHubTest : public NodeTest {
   // Restarts the hub with the given state files.
   void restart(Hub& hub, std::map<std::string, ByteVector> disk) {
     hub->host->down = true;
-    const PersistentState stored{.pins = disk["pins"],
-                                 .revocations = disk["revocations"],
-                                 .tokens = disk["tokens"],
-                                 .peers = disk["peers"],
-                                 .handshakes = disk["handshakes"],
-                                 .registry = disk["issued"],
-                                 .hubs = disk["hubs"],
-                                 .invitations = disk["invitations"],
-                                 .members = disk["members"]};
+    const PersistentState stored = PersistentState::from_records(disk);
     hub = start(hub->config, hub->identity.clone(), hub->host->endpoint, ++epoch_, stored);
     hub->disk = std::move(disk);
   }
@@ -86,6 +78,152 @@ class MultiHubTest : public NodeTest {
   int hubs_ = 20;
   std::uint64_t epoch_ = 100;
 };
+
+class RevocationTest : public MultiHubTest {
+ protected:
+  Result<void, Error> add_client(const Hub& gateway, const std::string& name, const Hub& creator,
+                                 NodeTags tags = {}) {
+    const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+    auto added = gateway->node->wg_registry().add(
+        wire_.now(), {.name = name,
+                      .addresses = gateway->node->wg_clients().free_addresses(key).value(),
+                      .tags = std::move(tags),
+                      .key = key,
+                      .creator = creator->node->self().id});
+    run_for(2s);
+    return added;
+  }
+  void revoke(const Hub& hub, std::string_view name) {
+    ASSERT_TRUE(hub->node->hub().revoke(wire_.now(), name));
+    run_for(5s);
+  }
+  Result<Id, Error> tag(const Hub& hub, std::string_view name, const std::string& role) {
+    auto id = hub->node->access().overrides().tag(wire_.now(), name, {{"role", role}}, {});
+    run_for(3s);
+    return id;
+  }
+  static bool serves(const Hub& gateway, std::string_view name) {
+    return gateway->node->wg_clients().has(name);
+  }
+  static NodeTags tags_at(const Hub& node, std::string_view name) {
+    return node->node->access().find_principal(name).value().tags;
+  }
+
+  const NodeTags kOps{{"role", "ops"}};
+};
+
+TEST_F(RevocationTest, NameNeedsBoundTokenEvenAtHubThatNeverSawTheNode) {
+  enroll("laptop");
+  revoke(hub_, "laptop");
+  start_three();
+  restart(b_, b_->disk);
+  run_for(10s);
+  for (const Hub& hub : {hub_, b_, c_})
+    EXPECT_EQ(rejection_at(hub, invite(hub), "laptop"), RejectCode::kNameTaken);
+  EXPECT_EQ(rejection_at(b_, invite(b_, {.name = "laptop"}), "laptop"), RejectCode{});
+}
+
+TEST_F(RevocationTest, RetiresNameOfNodeThatDeregisteredFirst) {
+  const auto laptop = join_and_start("laptop");
+  run_for(3s);
+  laptop->node->deregister(wire_.now());
+  run_for(10s);
+  ASSERT_TRUE(is_revoked(hub_, laptop->identity));
+  start_three();
+  EXPECT_FALSE(b_->node->hub().is_name_retired("laptop"));
+  revoke(hub_, "laptop");
+  EXPECT_TRUE(b_->node->hub().is_name_retired("laptop"));
+}
+
+TEST_F(RevocationTest, AnyHubTagsAndRevokesClientsOfOfflineGateway) {
+  start_three();
+  ASSERT_TRUE(add_client(hub_, "phone", hub_));
+  ASSERT_TRUE(add_client(hub_, "tablet", hub_));
+  hub_->host->down = true;
+  revoke(b_, "phone");
+  ASSERT_TRUE(tag(b_, "tablet", "ops"));
+  EXPECT_FALSE(c_->node->clients().find("phone"));
+  EXPECT_EQ(tags_at(c_, "tablet"), kOps);
+  restart(hub_, hub_->disk);
+  run_for(20s);
+  restart(hub_, {{"wg-clients", hub_->disk["wg-clients"]}});  // as if the hub's records had expired
+  EXPECT_FALSE(serves(hub_, "phone"));
+  EXPECT_EQ(tags_at(hub_, "tablet"), kOps);
+}
+
+TEST_F(RevocationTest, RestoredGatewayRecoversLaterChanges) {
+  Hub peer = join_and_start("peer");
+  run_for(3s);
+  for (Hub* gateway : {&hub_, &peer}) {
+    const std::string name = (*gateway)->node->self().name;
+    ASSERT_TRUE(add_client(*gateway, name + "-old", *gateway));
+    const StoredRecords backup = (*gateway)->disk;
+    ASSERT_TRUE((*gateway)->node->wg_registry().revoke(wire_.now(), name + "-old"));
+    ASSERT_TRUE(add_client(*gateway, name + "-new", *gateway));
+    restart(*gateway, backup);
+    run_for(15s);
+    EXPECT_FALSE(serves(*gateway, name + "-old")) << name;
+    EXPECT_TRUE(serves(*gateway, name + "-new")) << name;
+  }
+  EXPECT_EQ(tag(hub_, "peer-new", "ops").error().code, Errc::kDenied)
+      << "its gateway lacks the tag";
+}
+
+TEST_F(RevocationTest, GatewayIgnoresForgedRecords) {
+  const LocalIdentity mallory = enroll("mallory").second;
+  ASSERT_TRUE(add_client(hub_, "phone", hub_));
+  const auto attacker = start_impostor(mallory, *hub_, next_endpoint());
+  attacker->send_hello(mallory.chain, 7);
+  ASSERT_TRUE(wire_.run(3s, [&] { return attacker->has_streams(); }));
+  attacker->send(wire::RouteAdvertisement{.role = Role::kHub,
+                                          .identity = hub_->node->self().identity_key,
+                                          .wg_clients_version = UINT64_MAX});
+  run_for(3s);
+  EXPECT_TRUE(serves(hub_, "phone"));
+}
+
+TEST_F(RevocationTest, ConfiguredClientStaysRevoked) {
+  Hub peer = join_and_start("peer");
+  WgClientConfig& office = peer->config.wg_clients.emplace_back();
+  office.name = "office";
+  office.key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+  restart(peer, {});
+  ASSERT_TRUE(peer->node->wg_registry().revoke(wire_.now(), "office"));
+  run_for(1s);
+  restart(peer, peer->disk);
+  EXPECT_FALSE(serves(peer, "office"));
+}
+
+TEST_F(RevocationTest, ClientNeverExceedsOrOutlivesItsCreator) {
+  const auto admin = join_and_start("admin");
+  enroll("laptop");
+  revoke(hub_, "laptop");
+  EXPECT_EQ(add_client(hub_, "laptop", admin).error().code, Errc::kNameTaken);
+  EXPECT_EQ(add_client(hub_, "phone", admin, kOps).error().code, Errc::kDenied);
+  ASSERT_TRUE(tag(hub_, "admin", "ops"));
+  ASSERT_TRUE(add_client(hub_, "phone", admin, kOps));
+  EXPECT_TRUE(serves(hub_, "phone"));
+  revoke(hub_, "admin");
+  EXPECT_FALSE(serves(hub_, "phone"));
+  EXPECT_EQ(rejection_at(hub_, invite(hub_), "phone"), RejectCode::kNameTaken);
+}
+
+TEST_F(RevocationTest, CutOffNodeKeepsItsNameAndRegainsItsClientsWhenKept) {
+  start_three();
+  LocalIdentity identity = new_identity();
+  identity.chain = join_at(b_, invite(b_), identity, "admin").value().chain;
+  Config config = b_->config;
+  config.hub.reset();
+  const auto admin = start(config, identity.clone(), next_endpoint(), 5);
+  run_for(3s);
+  ASSERT_TRUE(add_client(hub_, "phone", admin));
+  revoke(hub_, "hub-b");
+  EXPECT_EQ(hub_->node->hub().dependents_of(b_->identity.id()), std::vector{identity.id()});
+  EXPECT_FALSE(serves(hub_, "phone"));
+  EXPECT_EQ(rejection_at(hub_, invite(hub_), "admin"), RejectCode::kNameTaken);
+  ASSERT_TRUE(hub_->node->hub().confirm(wire_.now(), "admin"));
+  EXPECT_TRUE(wire_.run(120s, [&] { return serves(hub_, "phone"); }));
+}
 
 TEST_F(MultiHubTest, TokenIsRedeemableOnceAtAnyHub) {
   start_three();
@@ -189,7 +327,7 @@ TEST_F(MultiHubTest, ReturningHubAppliesRevocationsBeforeResolvingConflicts) {
   run_for(10s);
   ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "bob"));
   LocalIdentity fresh = new_identity();
-  ASSERT_TRUE(join_at(c_, invite(c_), fresh, "bob"));
+  ASSERT_TRUE(join_at(c_, invite(c_, {.name = "bob"}), fresh, "bob"));
   b_->host->down = false;
   EXPECT_TRUE(wire_.run(30s, [&] { return b_->node->hub().members().find(fresh.id()); }));
   run_for(10s);

@@ -40,8 +40,9 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       deregistration_(state_.context(), state_.identity),
       cluster_(state_.context(), state_.identity, state_.trust),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
+      wg_registry_(state_.context(), state_.trust, hub_, wg_clients_),
       routes_(state_.context(), state_.identity, state_.trust, local_endpoints_, wg_clients_,
-              hub_.members()),
+              wg_registry_, hub_.members()),
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
       access_(state_.context(), state_.identity, state_.trust, hub_, certificate_, table_builder_),
@@ -75,12 +76,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   if (state_.config.hub) hub_.start(now, stored);
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
-  for (WgClientConfig& client : std::exchange(state_.config.wg_clients, {})) {
-    const auto added = wg_clients_.add(now, std::move(client));
-    if (added) continue;
-    state_.out.notice(Notice::Level::kError, std::string(code_name(added.error().code)),
-                      added.error().text);
-  }
+  wg_registry_.start(now, stored.wg_clients, std::exchange(state_.config.wg_clients, {}));
   routes_.start(now, stored.advertisements);
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
   locks_.start(stored);

@@ -66,6 +66,7 @@ class Node final : ChangeObserver,
   const AclEnforcer& access() const { return access_; }
   LockService& locks() { return locks_; }
   WgClientManager& wg_clients() { return wg_clients_; }
+  WgClientRegistry& wg_registry() { return wg_registry_; }
   RouteManager& routes() { return routes_; }
   const RouteManager& routes() const { return routes_; }
   const WgClientList& clients() const { return routes_.wg_clients(); }
@@ -209,6 +210,7 @@ class Node final : ChangeObserver,
   Deregistration deregistration_;
   GossipCluster cluster_;
   WgClientManager wg_clients_;
+  WgClientRegistry wg_registry_;
   RouteManager routes_;
   Connector connector_;
   ForwardingTableBuilder table_builder_;

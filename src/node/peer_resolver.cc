@@ -30,7 +30,7 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
     return Fail(Error{Errc::kUnknownPeer,
                       name + " is a WireGuard client: it has no Id and supports only IP traffic",
                       "use the system ping with the address from `ginnel peers`; to change its "
-                      "name or tags, revoke it and export it again"});
+                      "name, revoke it and export it again"});
   }
   if (directory_.is_ambiguous(peer)) {
     return Fail(Error{Errc::kUnknownPeer, "multiple peers are named " + name,

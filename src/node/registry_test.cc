@@ -21,7 +21,8 @@ class MemberLifecycleTest : public NodeTest {
     hub_->disk = std::move(disk);
   }
   void add_hub_b() {
-    const std::string token = hub_->node->hub().invite(wire_.now(), {.role = Role::kHub}).value();
+    const std::string token =
+        hub_->node->hub().invite(wire_.now(), {.role = Role::kHub, .name = "hub-b"}).value();
     LocalIdentity identity = make_identity(Role::kHub, identity_.network, rng_);
     const auto joined = join(token, identity, "hub-b");
     ASSERT_TRUE(joined) << joined.error().text;

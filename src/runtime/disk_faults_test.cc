@@ -245,8 +245,10 @@ TEST_F(DiskFaults, HubConfirmsEnrollmentOnlyOnceDurable) {
 }
 
 TEST_F(DiskFaults, MasterStepsDownIfVoteCannotBePersisted) {
+  ASSERT_TRUE(hub_->node->election_manager().is_master(wire_.now()));
   disk_.fault = Fault::kShortWrite;
-  restart_hub();  // forces a new vote
+  ASSERT_TRUE(hub_->node->election_manager().start_new_term(wire_.now()));
+  wire_.run(1s, [] { return false; });
   EXPECT_FALSE(hub_->node->election_manager().is_master(wire_.now()));
   disk_.fault = Fault::kNone;
   EXPECT_TRUE(

@@ -39,11 +39,12 @@ Error rejection_error(const node::Rejection& rejection) {
       return {Errc::kTokenRevoked, "join: the token was revoked", new_token_hint};
     case RejectCode::kNameTaken:
       return {Errc::kNameTaken, "join: " + rejection.text,
-              "choose another name with --name; if this machine had it before, free it with "
-              "`ginnel revoke NAME` on a hub"};
+              "choose another name with --name; if this machine had it before, run "
+              "`ginnel revoke NAME` and `ginnel invite --name NAME` on a hub"};
     case RejectCode::kRevoked:
       return {Errc::kRevoked, "join: " + rejection.text,
-              "ginnel join --new-identity, with the same token"};
+              "ginnel join --new-identity, with another --name or a token from `ginnel invite "
+              "--name NAME`"};
     case RejectCode::kBusy:
       return {Errc::kTimeout, "join: " + rejection.text, "try again, or increase --timeout"};
     case RejectCode::kWrongNetwork:

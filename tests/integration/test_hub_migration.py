@@ -1,5 +1,4 @@
 """Nodes recover when a hub changes its address or dies. All nodes share one Ethernet segment."""
-import contextlib
 import os
 import signal
 import subprocess

@@ -73,14 +73,23 @@ def test_tokens_and_offline_revocation(hub):
     alice.stop()
 
 
-def test_revoke_wg_client(hub):
-    with open(os.path.join(hub.dir, "ginnel.toml"), encoding="utf-8") as file:
-        before = file.read()
-    hub.run("wg", "export", "phone", "--public-key", KEY, "--endpoint", "vpn.example.org:7700")
+def test_restore_without_other_nodes_keeps_revocations(hub):
+    export = ("wg", "export", "phone", "--public-key", KEY, "--endpoint", "vpn.example.org:7700")
+    hub.run(*export)
+    try_join(hub, "laptop", hub.run("invite"))
+    hub.run("hub", "backup", hub.dir + ".backup")
     assert hub.run("revoke", "phone") == "revoked phone\n"
-    with open(os.path.join(hub.dir, "ginnel.toml"), encoding="utf-8") as file:
-        assert file.read().strip() == before.strip(), "the client is removed from ginnel.toml"
     assert "phone" not in hub.run("peers")
+    hub.run("revoke", "laptop")
+    for line in (r"enrolled laptop C\S+ with token \w+", r"revoked laptop C\S+, signed by the network key",
+                 "enrolled WireGuard client phone", "revoked WireGuard client phone"):
+        assert wait_until(lambda line=line: re.search(line, hub.run("log"))), line
+    hub.stop()
+    hub.run("hub", "restore", hub.dir + ".backup")
+    hub.up()
+    assert "phone" not in hub.run("peers")
+    assert state(hub, "phone") == state(hub, "laptop") == "revoked"
+    assert "its key was revoked" in hub.call(*export).stderr
 
 
 def test_leave_frees_the_name(hub):
@@ -97,7 +106,7 @@ def test_leave_frees_the_name(hub):
     assert result.returncode == 0 and "ginnel revoke eve" in result.stderr, \
         f"without a daemon, the name is not released: {result.stderr}"
     hub.run("revoke", "eve")
-    _, joined = try_join(hub, "eve", hub.run("invite"))
+    _, joined = try_join(hub, "eve", hub.run("invite", "--name", "eve"))
     assert joined.returncode == 0, f"the suggested command releases the name: {joined.stderr}"
 
 

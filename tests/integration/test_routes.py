@@ -209,7 +209,10 @@ class Scenario:
         assert "E_DENIED" in error_of(shop, *export), "exporting via another node requires permission"
         hub.cli("config", "set", "control.wg_admins", f'["{shop.name}"]')
         hub.cli("route", "accept", SHOP)
-        config = shop.cli(*export)
+        assert "cannot grant the tag" in error_of(shop, *export)
+        config = shop.cli(*export[:-2])
+        eventually(lambda: "phone" in hub.cli("nodes"), "the hub lists the phone")
+        hub.cli("nodes", "tag", "phone", "role=mobile")
         values = {k: v.split(", ") for k, v in re.findall(r"^(\w+) = (.*)", config, re.M)}
         self.phone.load(re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config))
         self.phone.up(values["Address"], values["AllowedIPs"], values["MTU"][0])
@@ -271,7 +274,7 @@ class Scenario:
         first.cli("wg", "export", "tablet", "--endpoint", "vpn.example.org:7700")
         eventually(lambda: "tablet" in self.hub.cli("nodes"), "a hub lists a peer's WireGuard client")
         self.hub.cli("revoke", "tablet")
-        assert "tablet" not in first.cli("peers")
+        eventually(lambda: "tablet" not in first.cli("peers"), "the gateway applies the revocation")
 
     def failover(self):
         used = route_states(self.shop, OFFICE)

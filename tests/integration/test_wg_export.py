@@ -67,12 +67,11 @@ def test_export(hub):
         assert line + "\n" in result.stdout, line
     assert "\nPrivateKey" not in result.stdout, "--public-key suppresses key generation"
     address = re.search(r"^Address = (\S+), (\S+)$", result.stdout, re.M)
-    section = (f'\n[[wireguard.peer]]\nname = "phone"\npublic_key = "{KEY}"\n'
-               f'allowed_ips = ["{address[1]}", "{address[2]}"]\nreach = "network"\n')
-    assert read_config(hub) == before + section
-    hub.run("config", "check")
-    plan = json.loads(hub.run("--json", "config", "reload"))
-    assert plan["changed"] == plan["restart"] == [], f"nothing is left to reload: {plan}"
+    assert read_config(hub) == before
+    hub.stop()
+    hub.up()
+    entry = next(r for r in json.loads(hub.run("--json", "nodes"))["nodes"] if r["name"] == "phone")
+    assert (entry["address"] + "/32", entry["creator"]) == (address[1], "hub")
 
 
 def test_peer_entry(hub, phone):
@@ -84,18 +83,7 @@ def test_peer_entry(hub, phone):
 
 
 def test_errors(hub, phone):
-    before = read_config(hub)
     for line, code, text in ERRORS:
         result = wg(hub, line)
         assert (result.returncode, result.stderr, result.stdout) == (code, text, ""), line
-    assert read_config(hub) == before
-
-
-def test_invalid_config_is_not_modified(hub, phone):
-    with open(os.path.join(hub.dir, "ginnel.toml"), "a", encoding="utf-8") as file:
-        file.write("\nbroken\n")
-    result = wg(hub, "export tablet")
-    path = os.path.join(hub.dir, "ginnel.toml")
-    assert (result.returncode == 2 and result.stdout == "" and result.stderr ==
-            f"ginnel: wg export: {path} is invalid or cannot be edited automatically [E_USAGE]\n"
-            f"  -> ginnel --dir {hub.dir} config check, or add the [[wireguard.peer]] entry manually\n"), result.stderr
+    assert "tablet" not in hub.run("peers")

@@ -20,6 +20,22 @@ std::string open_token_line(const Json& token) {
          " left): `ginnel invite --cancel " + string_at(token, "id") + "`\n";
 }
 
+// Lists what lost access together with the revoked node.
+std::string dependents_text(const Json& json) {
+  const auto line = [&](const char* key, const std::string& title) {
+    std::string names;
+    for (const std::string& name : strings_at(json, key))
+      names += (names.empty() ? "" : ", ") + name;
+    return names.empty() ? "" : title + names + "\n";
+  };
+  std::string out = line("cut_off", "these nodes depended on it and are cut off: ");
+  if (!out.empty()) {
+    out += "keep one with `ginnel nodes --keep NODE`, or all with `ginnel nodes --keep " +
+           string_at(json, "name") + "`\n";
+  }
+  return out + line("wg_clients", "these WireGuard clients lost access: ");
+}
+
 std::string revoked_text(const Json& json) {
   std::string out = "revoked";
   for (const char* key : {"name", "id"}) {
@@ -31,7 +47,9 @@ std::string revoked_text(const Json& json) {
         "it held the network key, and anyone with a copy can still enroll nodes. If it is "
         "compromised, create a new network";
   }
-  return out + "\n" + open_token_line(child(json, "open_token"));
+  if (const std::string error = string_at(json, "disk_error"); !error.empty())
+    out += "\nthe revocation is in effect, but not yet saved on this node: cannot " + error;
+  return out + "\n" + dependents_text(json) + open_token_line(child(json, "open_token"));
 }
 
 // Verifies that `via` has stopped advertising the client, instead of trusting its response.
@@ -115,7 +133,7 @@ std::vector<Command> admin_commands() {
   std::vector<Command> out = {
       {"revoke",
        "PEER",
-       "Permanently revoke a node (on a hub)",
+       "Permanently revoke a node or WireGuard client (on a hub)",
        {"ginnel revoke bob", "ginnel revoke C0190c3f2-6f3a-8c1d-9e2b-0011223344ff"},
        {{"Hub", {{"--lift", "", "when revoking a hub, also undo the revocations it issued"}}}},
        {1, 3, 4, 5, 6},
@@ -125,7 +143,9 @@ std::vector<Command> admin_commands() {
        {},
        {},
        "A revoked machine can rejoin under a new identity if it has a valid token. This command "
-       "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`."},
+       "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. Reusing "
+       "its name takes `ginnel invite --name NAME`. WireGuard clients that it created are revoked "
+       "too."},
       {"nodes",
        "",
        "List all nodes, including offline and revoked (on a hub)",

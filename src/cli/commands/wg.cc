@@ -157,7 +157,8 @@ std::vector<Command> wg_commands() {
        {},
        "the private key was lost; `ginnel revoke` this client and export it again",
        "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
-       "public address. A remote gateway must list this node in control.wg_admins."},
+       "public address. A remote gateway must list this node in control.wg_admins, and "
+       "grants only tags that this node has."},
   };
 }
 

@@ -155,8 +155,12 @@ AclApi::ApiResult AclApi::test(const json& body) const {
 AclApi::ApiResult AclApi::tag(const json& body) {
   const auto tags = body.value("set", std::map<std::string, std::string>());
   node::AttributeOverrides& overrides = node_.access().overrides();
-  return override_result(
-      overrides.tag(io::now(), string_at(body, "peer"), tags, strings_at(body, "del")));
+  const std::string peer = string_at(body, "peer");
+  const auto id = overrides.tag(io::now(), peer, tags, strings_at(body, "del"));
+  if (!id || !node_.clients().find(peer)) return override_result(id);
+  json out{{"v", 1}, {"id", nullptr}, {"name", peer}, {"tags", json::object()}};
+  for (const wire::Tag& entry : overrides.tags_of(*id)) out["tags"][entry.key] = entry.value;
+  return out;
 }
 
 AclApi::ApiResult AclApi::rename(const json& body) {

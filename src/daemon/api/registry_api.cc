@@ -5,6 +5,7 @@
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
 #include "daemon/documents.h"
+#include "daemon/peers.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/store/key_file.h"
@@ -33,17 +34,46 @@ const char* token_state(const node::TokenSummary& entry, Wall now) {
   return entry.redeemed >= entry.terms->uses ? "used" : "open";
 }
 
-json wg_client_json(const node::Node& node, const PeerInfo& wg_client) {
-  json out{{"name", wg_client.name},
-           {"address", wg_client.addresses.empty() ? json() : json(wg_client.addresses.front())},
-           {"state", wg_client.state == PeerState::kOnline ? "online" : "offline"},
+std::string member_name(const node::Node& node, const Id& id) {
+  const node::MemberEntry* entry = node.hub().members().find(id);
+  const std::string name = entry ? entry->name : lookup_peer(node, id).name;
+  return name.empty() ? id.text() : name;
+}
+
+json wg_client_json(node::Node& node, const node::KnownWgClient& client) {
+  const node::Session* tunnel = node.wg_clients().find_name(client.name);
+  const bool is_online = tunnel ? node::WgClientManager::is_online(io::now(), *tunnel)
+                                : client.is_online && node.hub().is_registered(client.via);
+  const char* state = node.hub().is_cut_off(client.creator) ? "cut-off"
+                      : is_online                           ? "online"
+                                                            : "offline";
+  json out{{"name", client.name},
+           {"address", client.addresses.front().text()},
+           {"state", state},
            {"role", "wg-client"},
-           {"let_in_by", wg_client.path.via.empty() ? node.self().name : wg_client.path.via},
+           {"tags", tags_json(node.access().overrides().tags_of(client))},
+           {"since", date_or_null(client.created_seconds)},
+           {"let_in_by", member_name(node, client.via)},
+           {"creator", client.is_exported() ? json(member_name(node, client.creator)) : json()},
            {"kept", false}};
-  for (const char* key : {"id", "since", "until", "serial", "token", "revoked", "revoked_by"}) {
+  for (const char* key : {"id", "until", "serial", "token", "revoked", "revoked_by"})
     out[key] = nullptr;
-  }
   return out;
+}
+
+// Adds the nodes and WireGuard clients that lose access together with `revoked`.
+void add_dependents(json& out, const node::Node& node, const Id& revoked,
+                    const node::WgClientList& clients) {
+  std::set<Id> lost{revoked};
+  out["cut_off"] = out["wg_clients"] = json::array();
+  for (const Id& id : node.hub().dependents_of(revoked)) {
+    lost.insert(id);
+    out["cut_off"].push_back(member_name(node, id));
+  }
+  for (const auto& [name, client] : clients.all()) {
+    if (lost.contains(client.via) || lost.contains(client.creator))
+      out["wg_clients"].push_back(name);
+  }
 }
 
 }  // namespace
@@ -86,23 +116,27 @@ json RegistryApi::node_json(const Id& id, const node::MemberEntry& entry) const 
   const bool is_online = is_self || (info && info->state == PeerState::kOnline);
   const bool has_expired = Wall{} + std::chrono::seconds(entry.until_seconds) <= io::wall();
   const bool has_left = entry.revoked_seconds != 0 && entry.revoked_by == wire::hub_tag(id);
-  const char* state = has_left                     ? "left"
-                      : entry.revoked_seconds != 0 ? "revoked"
-                      : is_online                  ? "online"
-                      : has_expired                ? "expired"
-                                                   : "offline";
+  const char* state = has_left                              ? "left"
+                      : entry.revoked_seconds != 0          ? "revoked"
+                      : daemon_.node().hub().is_cut_off(id) ? "cut-off"
+                      : is_online                           ? "online"
+                      : has_expired                         ? "expired"
+                                                            : "offline";
   return {
-      {"id", id.text()},
+      {"id", entry.is_wg_client ? json() : json(id.text())},
       {"name", text_or_null(entry.name)},
       {"address", entry.ipv4 ? json(entry.ipv4->text()) : json()},
       {"state", state},
-      {"role", id.is_hub() ? "hub" : "peer"},
+      {"role", entry.is_wg_client ? "wg-client"
+               : id.is_hub()      ? "hub"
+                                  : "peer"},
       {"tags", tags_json(daemon_.node().access().overrides().tags_of(id))},
       {"since", date_or_null(entry.since_seconds)},
       {"until", date_or_null(entry.until_seconds)},
       {"serial", entry.serial},
       {"token", entry.token == wire::InviteTag{} ? json() : json(tag_to_hex(entry.token))},
       {"let_in_by", hub_name(entry.enrolled_by)},
+      {"creator", nullptr},
       {"kept", entry.confirmed},
       {"revoked", date_or_null(entry.revoked_seconds)},
       {"revoked_by", entry.revoked_seconds == 0 || has_left ? json() : hub_name(entry.revoked_by)}};
@@ -117,10 +151,8 @@ RegistryApi::ApiResult RegistryApi::nodes() const {
   json rows = json::array();
   for (const auto& [id, entry] : node.hub().members().entries())
     rows.push_back(node_json(id, entry));
-  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) {
-    if (peer.id.is_nil() && node.clients().find(peer.name))
-      rows.push_back(wg_client_json(node, peer));
-  }
+  for (const auto& [name, client] : node.clients().all())
+    rows.push_back(wg_client_json(daemon_.node(), client));
   return json{{"v", 1}, {"nodes", std::move(rows)}};
 }
 
@@ -203,20 +235,29 @@ json RegistryApi::redeemable_token_json(const node::MemberEntry& entry) const {
   return {};
 }
 
+RegistryApi::ApiResult RegistryApi::revoke_at_hub(const std::string& peer, bool lift) {
+  node::HubServer& hub = daemon_.node().hub();
+  const node::WgClientList clients = daemon_.node().clients();
+  const auto id = hub.revoke(io::now(), peer, lift);
+  if (!id) return Fail(id.error());
+  const node::MemberEntry* entry = hub.members().find(*id);
+  json out{{"v", 1},
+           {"id", entry && entry->is_wg_client ? json() : json(id->text())},
+           {"name", entry ? entry->name : ""},
+           {"open_token", entry ? redeemable_token_json(*entry) : json()},
+           {"held_network_key", hub.has_held_network_key(*id)}};
+  add_dependents(out, daemon_.node(), *id, clients);
+  return out;
+}
+
 RegistryApi::ApiResult RegistryApi::revoke(const json& body) {
   const std::string peer = string_at(body, "peer");
-  // WireGuard clients are local to this node, so no revocation needs to be distributed.
-  const auto was_wg_client = daemon_.remove_wg_client(peer);
-  if (!was_wg_client) return Fail(was_wg_client.error());
-  if (*was_wg_client) return json{{"v", 1}, {"id", nullptr}, {"name", peer}};
-  const auto id = daemon_.node().hub().revoke(io::now(), peer, body.value("lift", false));
-  if (!id) return Fail(id.error());
-  const node::MemberEntry* entry = daemon_.node().hub().members().find(*id);
-  return json{{"v", 1},
-              {"id", id->text()},
-              {"name", entry ? entry->name : ""},
-              {"open_token", entry ? redeemable_token_json(*entry) : json()},
-              {"held_network_key", daemon_.node().hub().has_held_network_key(*id)}};
+  ApiResult out = json{{"v", 1}, {"id", nullptr}, {"name", peer}};
+  if (!daemon_.revoke_wg_client(peer)) out = revoke_at_hub(peer, body.value("lift", false));
+  if (!out) return out;
+  daemon_.pump();  // commits the revocation
+  (*out)["disk_error"] = daemon_.disk_error() ? json(daemon_.disk_error()->text) : json();
+  return out;
 }
 
 }  // namespace ginnel::daemon

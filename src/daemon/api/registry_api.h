@@ -30,6 +30,7 @@ class RegistryApi {
   ApiResult invites() const;
   ApiResult cancel(const json& body);
   ApiResult revoke(const json& body);
+  ApiResult revoke_at_hub(const std::string& peer, bool lift);
   ApiResult import_network_key();
   json node_json(const Id& id, const node::MemberEntry& entry) const;
   json redeemable_token_json(const node::MemberEntry& entry) const;

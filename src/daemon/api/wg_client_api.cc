@@ -29,12 +29,13 @@ json parse_remote_document(ConstBytes bytes) {
   return is_small ? json::parse(text, nullptr, false) : json();
 }
 
-ExportRequest export_request(const json& body) {
+ExportRequest export_request(const json& body, const Id& creator) {
   return {.name = string_at(body, "name"),
           .public_key = string_at(body, "public_key"),
           .endpoint = string_at(body, "endpoint"),
           .tags = strings_at(body, "tags"),
-          .as_exit = bool_at(body, "exit")};
+          .as_exit = bool_at(body, "exit"),
+          .creator = creator};
 }
 
 void respond_with(const local_api::Responder& responder, const Result<json, Error>& response) {
@@ -53,7 +54,8 @@ bool WgClientApi::handle_request(const local_api::Request& request, const json& 
   const node::Node& node = daemon_.node();
   if (request.target == "/v1/revoke") {
     const node::KnownWgClient* wg_client = node.clients().find(string_at(body, "peer"));
-    if (!wg_client || wg_client->via == node.self().id) return false;
+    if (!wg_client || wg_client->via == node.self().id || node.hub().check_can_revoke())
+      return false;
     return forward_to(wg_client->via, "revoke", {{"name", wg_client->name}}, responder), true;
   }
   if (request.target != "/v1/wg/export") return false;
@@ -61,7 +63,7 @@ bool WgClientApi::handle_request(const local_api::Request& request, const json& 
   if (!via) {
     responder.fail(via.error());
   } else if (*via == node.self().id) {
-    respond_with(responder, export_wg_client(daemon_, export_request(body)));
+    respond_with(responder, export_wg_client(daemon_, export_request(body, *via)));
   } else {
     forward_to(*via, "export", body, responder);
   }
@@ -126,16 +128,10 @@ WgClientApi::ApiResult WgClientApi::serve(const Id& from, ConstBytes request) {
               "run the command on " + node.self().name + ", or add " + requester +
                   " to control.wg_admins there"});
   }
-  if (command == "export") {
-    ApiResult exported = export_wg_client(daemon_, export_request(body));
-    if (exported) spdlog::info("{} added WireGuard client {}", requester, name);
-    return exported;
-  }
-  if (command != "revoke" || !node.clients().find(name))
+  if (command == "export") return export_wg_client(daemon_, export_request(body, from));
+  if (command != "revoke" || !node.clients().find(name) || !daemon_.revoke_wg_client(name))
     return Fail(local_api::malformed_request_error());
-  const auto removed = daemon_.remove_wg_client(name);
-  if (!removed) return Fail(removed.error());
-  if (*removed) spdlog::info("{} revoked WireGuard client {}", requester, name);
+  spdlog::info("{} revoked WireGuard client {}", requester, name);
   return json{{"v", 1}, {"id", nullptr}, {"name", name}};
 }
 

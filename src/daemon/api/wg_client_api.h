@@ -1,6 +1,6 @@
-// Handles `ginnel wg export`, and `ginnel revoke` for another node's WireGuard client. Only the
-// node that terminates the tunnel can do either, so the call is forwarded to it for authorization.
-// Event loop thread only.
+// Handles `ginnel wg export`, and `ginnel revoke` of another node's WireGuard client on a node that
+// cannot sign revocations. Both are forwarded to the client's gateway, which authorizes them. Event
+// loop thread only.
 #pragma once
 #include <nlohmann/json.hpp>
 

@@ -1,5 +1,6 @@
 #include "node/acl/attribute_overrides.h"
 
+#include "node/wg_clients/wg_client_registry.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/signing.h"
 
@@ -56,6 +57,10 @@ Result<Id, Error> AttributeOverrides::resolve_target(Instant now, std::string_vi
     return fail(Errc::kNotAHub, "this node is not a hub",
                 "run this command on a hub; see `ginnel hubs`");
   }
+  if (const KnownWgClient* client = names_->clients().find(peer); client && !is_name) {
+    if (client->is_exported()) return client->id(own_.network, client->via);
+    return fail(Errc::kUsage, "it is defined in its gateway's ginnel.toml", "change `tags` there");
+  }
   auto id = hub_.resolve_member(peer);
   if (!id) return id;
   if (hub_.members().is_revoked(*id))
@@ -76,12 +81,40 @@ std::vector<wire::Tag> AttributeOverrides::tags_of(const Id& id) const {
   return chain ? chain->leaf.tags : std::vector<wire::Tag>();
 }
 
+std::vector<wire::Tag> AttributeOverrides::tags_of(KnownWgClient client) const {
+  (void)apply_hub_decisions(client, client.via, trust_, hub_.members());
+  std::vector<wire::Tag> out;
+  for (const auto& [key, value] : client.tags) out.push_back({key, value});
+  return out;
+}
+
+// A gateway can impersonate its clients, so other nodes ignore tags that a peer gateway lacks.
+Result<void, Error> AttributeOverrides::check_client_tags(
+    KnownWgClient client, const std::vector<wire::Tag>& tags) const {
+  const std::vector<wire::Tag> current = tags_of(client), gateway = tags_of(client.via);
+  client.tags.clear();
+  for (const wire::Tag& tag : tags) {
+    client.tags.emplace_back(tag.key, tag.value);
+    if (client.via.is_hub() ||
+        std::ranges::count(current, tag) + std::ranges::count(gateway, tag) > 0)
+      continue;
+    return Fail(
+        Error{Errc::kDenied,
+              "cannot tag " + client.name + ": its gateway lacks " + tag.key + "=" + tag.value,
+              "tag the gateway first, or use a hub as the gateway"});
+  }
+  if (client.is_valid()) return {};
+  return Fail(Error{Errc::kUsage, "a WireGuard client has at most 4 tags of 64 characters",
+                    "remove tags with --del KEY"});
+}
+
 Result<Id, Error> AttributeOverrides::tag(Instant now, std::string_view peer,
                                           const std::map<std::string, std::string>& set,
                                           const std::vector<std::string>& del) {
   auto id = resolve_target(now, peer, AttributeOverride::Kind::kTags);
   if (!id) return id;
-  std::vector<wire::Tag> tags = tags_of(*id);
+  const KnownWgClient* client = names_->clients().find(peer);
+  std::vector<wire::Tag> tags = client ? tags_of(*client) : tags_of(*id);
   for (const std::string& key : del) {
     // Removing an unknown tag is an error, because ignoring a typo would silently leave the node's
     // privileges in place.
@@ -92,6 +125,9 @@ Result<Id, Error> AttributeOverrides::tag(Instant now, std::string_view peer,
   std::erase_if(tags, [&](const wire::Tag& tag) { return set.contains(tag.key); });
   for (const auto& [key, value] : set) tags.push_back({key, value});
   std::ranges::sort(tags);
+  if (client) {
+    if (auto allowed = check_client_tags(*client, tags); !allowed) return Fail(allowed.error());
+  }
   if (wire::are_valid_tags(tags)) return sign(now, {.id = *id, .tags = std::move(tags)});
   return Fail(Error{
       Errc::kUsage,

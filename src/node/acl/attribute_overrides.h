@@ -32,6 +32,7 @@ class AttributeOverrides : Component {
   Result<Id, Error> rename(Instant now, std::string_view peer, const std::string& name);
   // Returns the effective ACL tags. On a hub this also works for offline nodes.
   std::vector<wire::Tag> tags_of(const Id& id) const;
+  std::vector<wire::Tag> tags_of(KnownWgClient client) const;
   // Whether every override has been stored, and sent on this session.
   bool is_flushed(const Session& session) const {
     return !store_at_ && distributor_.has_sent_all_to(session);
@@ -51,6 +52,8 @@ class AttributeOverrides : Component {
 
   Result<Id, Error> resolve_target(Instant now, std::string_view peer,
                                    AttributeOverride::Kind kind) const;
+  Result<void, Error> check_client_tags(KnownWgClient client,
+                                        const std::vector<wire::Tag>& tags) const;
   bool is_name_taken(const std::string& name, const Id& except) const;
   Result<Id, Error> sign(Instant now, AttributeOverride attribute);
   std::optional<Id> verify_signer(const AttributeOverride& attribute, Wall at) const;

@@ -98,6 +98,10 @@ void HubServer::handle_join(Instant now, Session& session, ConstBytes body) {
   const ByteVector* previous_chain = tokens_.redeemed(join->secret, join->identity);
   if (previous_chain && handle_repeated_join(now, session, *previous_chain, name)) return;
   if (names_->clients().find(name)) return reject_join(RejectCode::kNameTaken);
+  if ((*terms)->name.empty() && is_name_retired(name)) {
+    return reject(session, FrameType::kJoin, RejectCode::kNameTaken,
+                  "the name belonged to a revoked node and needs a token that is bound to it");
+  }
   const MemberEntry* entry = members_.find(id);
   const auto chain = issuer_->issue(
       {.role = join->role,
@@ -148,6 +152,9 @@ void HubServer::handle_stored(std::uint64_t ticket) {
   if (it == pending_joins_.end()) return;
   const PendingJoin pending = std::move(it->second);
   pending_joins_.erase(it);
+  out_.notice(Notice::Level::kInfo, "",
+              "enrolled " + pending.record.name + " " + pending.record.id.text() + " with token " +
+                  to_hex(bytes_of(pending.record.token)));
   replicator_.handle_enrolled(pending.record);
   if (Session* session = find(pending.peer)) send_joined(*session, pending.record.chain);
 }

@@ -63,6 +63,11 @@ class HubReplicator : Component {
     const auto found = members_.find(id);
     return found == members_.end() ? ConstBytes() : ConstBytes(found->second.chain);
   }
+  // The hub that answers for the node's newest certificate. Zero for the network key or if unknown.
+  wire::HubTag origin_of(const Id& id) const {
+    const auto found = members_.find(id);
+    return found == members_.end() ? wire::HubTag{} : found->second.origin;
+  }
   bool lost_token_conflict(const Id& id) const;
 
   void handle_timeout(Instant now);

@@ -62,14 +62,18 @@ class HubServer final : Component, public RegisteredPeers {
   Result<std::string, Error> invite(Instant now, const InviteOptions& options);
   // `tag` is as shown by `ginnel invite --list`. Fails with kTokenInvalid if it is unknown.
   Result<void, Error> cancel_invite(Instant now, std::string_view tag);
-  // Revokes a node, online or not, and returns its Id. A revoked hub's own revocations are
-  // re-signed with the network key, or dropped if `lift` is set. Fails without side effects with
-  // kUnknownPeer, kDenied (revoking a hub requires the network key) or kInternal (quota exceeded).
+  // Revokes a node or WireGuard client, online or not, and returns its Id. A revoked hub's own
+  // revocations are re-signed with the network key, or dropped if `lift` is set. Fails without side
+  // effects with kUnknownPeer, kDenied (revoking a hub requires the network key) or kInternal
+  // (quota exceeded).
   Result<Id, Error> revoke(Instant now, std::string_view peer, bool lift = false);
+  // Fails like revoke(), and also if that would leave less than `reserve` of the quota.
+  Result<Id, Error> revoke_wg_client(Instant now, const KnownWgClient& client,
+                                     std::size_t reserve = 0);
   // Fails with kSharedSecret or kNotAHub.
   Result<void, Error> check_can_revoke() const;
   // Vouches for a node with the network key, so that it survives revocation of the hub that
-  // enrolled it. Given a hub, confirms all nodes that it enrolled. Errors: kUnknownPeer, kDenied
+  // enrolled it. Given a hub, confirms all of its dependents. Errors: kUnknownPeer, kDenied
   // (no network key).
   Result<std::vector<Id>, Error> confirm(Instant now, std::string_view peer);
 
@@ -87,6 +91,12 @@ class HubServer final : Component, public RegisteredPeers {
   }
   bool uses_shared_secret() const { return own_.uses_shared_secret(); }
   const MemberRegistry& members() const { return members_; }
+  // The nodes that lose access when `hub` is revoked, because it enrolled or last certified them.
+  std::vector<Id> dependents_of(const Id& hub) const;
+  // Whether the node depends on a revoked hub, without being revoked itself.
+  bool is_cut_off(const Id& id) const;
+  // Whether the name is unused and belonged to a node that was revoked or cut off.
+  bool is_name_retired(const std::string& name) const;
   // Like NameResolver::resolve, but also searches the member registry.
   Result<Id, Error> resolve_member(std::string_view peer) const;
   // Returns the node's newest certificate chain, or an empty span.
@@ -193,6 +203,10 @@ class HubServer final : Component, public RegisteredPeers {
   void store_peers_within(Instant now, Nanoseconds interval);
   void store_due_peers(Instant now);
 
+  Result<Id, Error> issue_revocations(Instant now, std::string_view peer,
+                                      std::vector<wire::Revocation> entries, std::size_t reserve);
+  void record_missed_revocations(Instant now);
+  void log_revocation(const wire::Revocation& entry, const std::string& signer);
   void finish_resync(Instant now);
   void revoke_conflict_losers(Instant now, const std::vector<Id>& losers);
   wire::HubTag own_tag() const;

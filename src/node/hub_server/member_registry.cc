@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint8_t kRegistryVersion = 2;
 constexpr std::size_t kRegistryEntryBytes =
-    wire::kIdBytes + 16 + crypto::kKeyBytes + 5 * 8 + 3 * 8 + 1 + 1;
+    wire::kIdBytes + 16 + crypto::kKeyBytes + 5 * 8 + 3 * 8 + 3 + 1;
 
 bool is_evictable(const MemberEntry& entry, Wall wall) {
   const auto retention = static_cast<std::uint64_t>(kRegistryRetention.count());
@@ -104,9 +104,22 @@ void MemberRegistry::revoke(const Id& id, const wire::HubTag& signer, Wall wall)
   entry.confirmed = false;
 }
 
+void MemberRegistry::retire_name(const wire::Revocation& revocation) {
+  MemberEntry& entry = entries_.at(revocation.id);
+  entry.is_wg_client = revocation.is_wg_client && entry.serial == 0;
+  if (revocation.retired_name.empty()) return;
+  // A delegated hub must not be able to rename a node by revoking it.
+  if (entry.name.empty() || entry.revoked_by == wire::HubTag{})
+    entry.name = revocation.retired_name;
+  entry.is_name_retired = true;
+}
+
 void MemberRegistry::readmit(const Id& id) {
   const auto it = entries_.find(id);
-  if (it != entries_.end()) it->second.revoked_seconds = 0;
+  if (it == entries_.end()) return;
+  it->second.revoked_seconds = 0;
+  it->second.is_name_retired = false;
+  if (it->second.is_wg_client) entries_.erase(it);
 }
 
 bool MemberRegistry::confirm(const Id& id) {
@@ -136,14 +149,6 @@ bool MemberRegistry::has_newer_key(const PeerRecord& record) const {
 bool MemberRegistry::is_confirmed(const Id& id) const {
   const MemberEntry* entry = find(id);
   return entry && entry->confirmed;
-}
-
-std::vector<Id> MemberRegistry::enrolled_by(const wire::HubTag& hub) const {
-  std::vector<Id> out;
-  for (const auto& [id, entry] : entries_) {
-    if (entry.enrolled_by == hub && entry.revoked_seconds == 0) out.push_back(id);
-  }
-  return out;
 }
 
 std::vector<Id> MemberRegistry::revoked_by(const wire::HubTag& hub) const {
@@ -200,7 +205,8 @@ std::optional<Id> MemberRegistry::find_name(std::string_view name) const {
 
 // Format: version u8, then for each entry: Id (17 bytes), address (16, zero if none), session key
 // (32); key binding number, serial, expiry, enrollment time and revocation time (u64le each);
-// revoking hub, enrolling hub and token (8 bytes each); confirmed u8, name length u8, name.
+// revoking hub, enrolling hub and token (8 bytes each); confirmed, retired and client (u8 each);
+// name text8.
 ByteVector MemberRegistry::write() const {
   std::size_t size = 1 + entries_.size() * kRegistryEntryBytes;
   for (const auto& [id, entry] : entries_) size += entry.name.size();
@@ -218,7 +224,7 @@ ByteVector MemberRegistry::write() const {
         .array(entry.revoked_by)
         .array(entry.enrolled_by)
         .array(entry.token);
-    w.u8(entry.confirmed ? 1 : 0);
+    w.u8(entry.confirmed ? 1 : 0).u8(entry.is_name_retired ? 1 : 0).u8(entry.is_wg_client ? 1 : 0);
     wire::write_text8(w, entry.name);
   }
   return out;
@@ -243,6 +249,8 @@ std::optional<MemberRegistry> MemberRegistry::parse(ConstBytes bytes) {
     entry.enrolled_by = r.array<8>();
     entry.token = r.array<8>();
     entry.confirmed = r.u8() == 1;
+    entry.is_name_retired = r.u8() == 1;
+    entry.is_wg_client = r.u8() == 1;
     entry.name = as_string_view(wire::read_text8(r));
     if (!id || !r.ok()) return std::nullopt;
     out.max_serial_ = std::max(out.max_serial_, entry.serial);

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "node/identity/peer_record.h"
+#include "proto/wire/revocation.h"
 
 namespace ginnel::node {
 
@@ -30,6 +31,8 @@ struct MemberEntry {
   wire::HubTag revoked_by{};          // zero for the network key; own tag if deregistered
   // Confirmed with the network key, so it survives revocation of the enrolling hub.
   bool confirmed = false;
+  bool is_name_retired = false;  // see wire::Revocation
+  bool is_wg_client = false;     // such entries exist only after a revocation
 
   friend bool operator==(const MemberEntry&, const MemberEntry&) = default;
 };
@@ -48,6 +51,8 @@ class MemberRegistry {
   bool remove(const Id& id);
   // Creates the entry if needed. A zero `signer` is the network key, which overrides a hub.
   void revoke(const Id& id, const wire::HubTag& signer, Wall wall);
+  // Records the name that a revocation retires. Call after revoke().
+  void retire_name(const wire::Revocation& revocation);
   // Lifts a revocation whose signer was itself revoked.
   void readmit(const Id& id);
   // Returns false if the node is unknown.
@@ -58,7 +63,6 @@ class MemberRegistry {
   // Returns true if the node has bound a different session key since `record`.
   bool has_newer_key(const PeerRecord& record) const;
   bool is_confirmed(const Id& id) const;
-  std::vector<Id> enrolled_by(const wire::HubTag& hub) const;
   std::vector<Id> revoked_by(const wire::HubTag& hub) const;
   // Addresses of revoked nodes with unexpired certificates. Firewalls and applications may still
   // trust them, so they are reused only as a last resort.

@@ -102,7 +102,7 @@ TEST(MemberRegistry, AttributesUnknownNodeToItsIssuer) {
   claimed.issuer = kTagB;
   claimed.enrolled_by = kTagA;
   registry.update(claimed, kFirstDay);
-  EXPECT_EQ(registry.enrolled_by(kTagB), std::vector{numbered_id(1)});
+  EXPECT_EQ(registry.find(numbered_id(1))->enrolled_by, kTagB);
 }
 
 TEST(MemberRegistry, NameLookupPrefersUnrevokedNode) {

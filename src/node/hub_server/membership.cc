@@ -31,6 +31,7 @@ void HubServer::load_registry(Instant now, const PersistentState& stored) {
   if (auto stored_members = MemberRegistry::parse(stored.registry))
     members_ = *std::move(stored_members);
   replicator_.start(now, stored);
+  record_missed_revocations(now);
   if (!stored.registry.empty()) return resync_.start(now);
   // Persist the registry now, so that any restore of the state directory triggers a resync.
   store_registry();
@@ -281,6 +282,9 @@ Result<Id, Error> HubServer::resolve_member(std::string_view peer) const {
 
 Result<Id, Error> HubServer::revoke(Instant now, std::string_view peer, bool lift) {
   if (auto allowed = check_can_revoke(); !allowed) return Fail(allowed.error());
+  const KnownWgClient* client =
+      names_->clients().find(PeerSpec::parse(peer, config_.network_name).name);
+  if (client && !lift) return revoke_wg_client(now, *client);
   auto id = resolve_member(peer);
   if (!id) return id;
   if (*id == self_.id) return Fail(Error{Errc::kUsage, "a hub cannot revoke itself", ""});
@@ -298,16 +302,87 @@ Result<Id, Error> HubServer::revoke(Instant now, std::string_view peer, bool lif
   std::vector<Id> ids;
   if (id->is_hub() && !lift) ids = members_.revoked_by(wire::hub_tag(*id));
   ids.push_back(*id);
+  std::vector<wire::Revocation> entries;
+  for (const Id& revoked : ids) {
+    wire::Revocation& entry = entries.emplace_back();
+    entry.id = revoked;
+    const MemberEntry* member = members_.find(revoked);
+    if (member && (revoked == *id || member->is_name_retired)) entry.retired_name = member->name;
+    entry.is_wg_client = member && member->is_wg_client;
+  }
+  return issue_revocations(now, peer, std::move(entries), 0);
+}
+
+Result<Id, Error> HubServer::revoke_wg_client(Instant now, const KnownWgClient& client,
+                                              std::size_t reserve) {
+  if (auto allowed = check_can_revoke(); !allowed) return Fail(allowed.error());
+  wire::Revocation entry;
+  entry.id = client.id(own_.network, client.via);
+  entry.retired_name = client.name;
+  entry.is_wg_client = true;
+  return issue_revocations(now, entry.retired_name, {entry}, reserve);
+}
+
+// Returns the Id in the last entry.
+Result<Id, Error> HubServer::issue_revocations(Instant now, std::string_view peer,
+                                               std::vector<wire::Revocation> entries,
+                                               std::size_t reserve) {
   const Id signer = issuer_->has_network_key() ? Id() : self_.id;
-  if (!trust_.revoked().has_quota(signer, ids.size())) {
+  if (!trust_.revoked().has_quota(signer, entries.size() + reserve)) {
     return Fail(
         Error{Errc::kInternal,
               "cannot revoke " + std::string(peer) + ": this hub's revocation limit is reached",
               "use another hub; revocations expire after six months"});
   }
-  for (const auto& batch : issuer_->revoke(ids, wall(now)))
+  const Id id = entries.back().id;
+  for (const auto& batch : issuer_->sign(std::move(entries), wall(now)))
     revocations_->apply_revocations(now, batch);
   return id;
+}
+
+std::vector<Id> HubServer::dependents_of(const Id& hub) const {
+  std::vector<Id> out;
+  const wire::HubTag tag = wire::hub_tag(hub);
+  for (const auto& [id, entry] : members_.entries()) {
+    const bool depends = entry.enrolled_by == tag || replicator_.origin_of(id) == tag;
+    if (depends && entry.revoked_seconds == 0 && !entry.confirmed) out.push_back(id);
+  }
+  return out;
+}
+
+bool HubServer::is_cut_off(const Id& id) const {
+  const MemberEntry* entry = members_.find(id);
+  if (!entry || entry->revoked_seconds != 0 || entry->confirmed) return false;
+  return trust_.revoked().contains_hub(entry->enrolled_by) ||
+         trust_.revoked().contains_hub(replicator_.origin_of(id));
+}
+
+// A confirmed node has no pin between its hub's revocation and its next connection.
+bool HubServer::is_name_retired(const std::string& name) const {
+  if (trust_.pins().holder_of_name(name)) return false;
+  return std::ranges::any_of(members_.entries(), [&](const auto& item) {
+    const auto& [id, entry] = item;
+    return entry.name == name && (entry.is_name_retired || entry.confirmed || is_cut_off(id));
+  });
+}
+
+// After a restore, the stored revocations can be newer than the registry.
+void HubServer::record_missed_revocations(Instant now) {
+  for (const ByteVector& message : trust_.revoked().messages()) {
+    wire::Revocations batch = *wire::parse_revocations(message);
+    std::erase_if(batch.entries, [&](const auto& entry) { return members_.is_revoked(entry.id); });
+    for (const wire::Revocation& entry : batch.entries) trust_.pins().release(entry.id);
+    if (!batch.entries.empty()) handle_revoked(now, batch);
+  }
+}
+
+void HubServer::log_revocation(const wire::Revocation& entry, const std::string& signer) {
+  const std::string& name = members_.find(entry.id)->name;
+  std::string text = entry.is_wg_client ? "revoked WireGuard client " : "revoked ";
+  text += (name.empty() ? "" : name + " ") + entry.id.text() + ", signed by " + signer;
+  if (entry.id.is_hub())
+    text += "; nodes cut off: " + std::to_string(dependents_of(entry.id).size());
+  out_.notice(Notice::Level::kInfo, "", std::move(text));
 }
 
 // The registry remembers a revocation even after the signed record expires.
@@ -319,6 +394,8 @@ void HubServer::handle_revoked(Instant now, const wire::Revocations& batch) {
   }
   for (const auto& entry : batch.entries) {
     members_.revoke(entry.id, signer, wall(now));
+    members_.retire_name(entry);
+    log_revocation(entry, batch.signer ? batch.signer->name : "the network key");
     if (!entry.id.is_hub()) continue;
     replicator_.handle_hub_revoked(entry.id);
     for (const Id& id : members_.revoked_by(wire::hub_tag(entry.id))) {
@@ -339,8 +416,7 @@ Result<std::vector<Id>, Error> HubServer::confirm(Instant now, std::string_view 
   }
   auto id = resolve_member(peer);
   if (!id) return Fail(id.error());
-  const std::vector<Id> ids =
-      id->is_hub() ? members_.enrolled_by(wire::hub_tag(*id)) : std::vector<Id>{*id};
+  const std::vector<Id> ids = id->is_hub() ? dependents_of(*id) : std::vector<Id>{*id};
   for (const Id& member : ids) {
     members_.confirm(member);
     if (Session* session = find(member)) certify_confirmed(now, *session);

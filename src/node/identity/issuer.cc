@@ -127,16 +127,21 @@ void Issuer::set_certificate(const wire::Certificate& certificate) {
 }
 
 std::vector<wire::Revocations> Issuer::revoke(const std::vector<Id>& ids, Wall wall) const {
+  std::vector<wire::Revocation> entries;
+  for (const Id& id : ids) entries.emplace_back().id = id;
+  return sign(std::move(entries), wall);
+}
+
+std::vector<wire::Revocations> Issuer::sign(std::vector<wire::Revocation> entries,
+                                            Wall wall) const {
   std::vector<wire::Revocations> out;
-  for (const Id& id : ids) {
+  for (wire::Revocation& entry : entries) {
     if (out.empty() || out.back().entries.size() >= wire::kRevocationsPerMessage) {
       out.push_back({certificate_, {}});
     }
-    wire::Revocation entry;
-    entry.id = id;
     entry.signed_seconds = wire::unix_seconds(wall);
-    entry.until_seconds =
-        entry.signed_seconds + static_cast<std::uint64_t>(wire::revocation_retention(id).count());
+    entry.until_seconds = entry.signed_seconds +
+                          static_cast<std::uint64_t>(wire::revocation_retention(entry.id).count());
     if (network_key_) {
       wire::sign_revocation(entry, *network_key_);
     } else {

@@ -53,6 +53,8 @@ class Issuer {
   void set_certificate(const wire::Certificate& certificate);
   // Returns signed records that revoke these nodes.
   std::vector<wire::Revocations> revoke(const std::vector<Id>& ids, Wall wall) const;
+  // Sets the dates and signatures of `entries`.
+  std::vector<wire::Revocations> sign(std::vector<wire::Revocation> entries, Wall wall) const;
 
  private:
   std::optional<Address> pick_address(const Id& id, const CertificateRequest& request,

@@ -14,6 +14,13 @@ namespace {
 
 constexpr std::uint64_t kSecondsMax = std::uint64_t{1} << 33;  // guards against corrupt files
 
+bool retires_name(const wire::Revocation& entry) { return !entry.retired_name.empty(); }
+
+// A thief who deregisters a node must not keep a later revocation from retiring its name.
+std::pair<bool, std::uint64_t> precedence(const wire::Revocation& entry) {
+  return {retires_name(entry), entry.until_seconds};
+}
+
 }  // namespace
 
 std::vector<wire::Revocation> RevocationSet::add(const wire::Revocations& batch, Wall wall) {
@@ -29,11 +36,13 @@ std::vector<wire::Revocation> RevocationSet::add(const wire::Revocations& batch,
   for (const wire::Revocation& entry : batch.entries) {
     const auto existing = entries_.find({entry.id, signer});
     const bool exists = existing != entries_.end();
-    if (exists && entry.until_seconds <= existing->second.revocation.until_seconds) continue;
+    if (exists && precedence(entry) <= precedence(existing->second.revocation)) continue;
+    const bool is_extension =
+        exists && retires_name(entry) == retires_name(existing->second.revocation);
     if (entry.until_seconds <= wire::unix_seconds(wall + kRevocationLifetimeMin)) continue;
     if (!wire::verify_revocation(entry, batch.signer, network_, wall)) break;
     if (!insert(signer, certificate, entry)) break;
-    if (exists) {
+    if (is_extension) {
       messages_.reset();
     } else {
       out.push_back(entry);
@@ -117,6 +126,7 @@ void RevocationSet::update_digest() {
     wire::write_id(w, key.id);
     if (!key.signer.is_nil()) wire::write_id(w, key.signer);
     hash.update(names);
+    if (retires_name(entry.revocation)) hash.update(bytes_of("r"));
   }
   digest_ = Reader(hash.finish()).array<16>();
 }

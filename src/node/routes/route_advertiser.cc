@@ -21,14 +21,17 @@ bool RouteAdvertiser::is_member(const Id& node) const {
 // The new serial always exceeds the one in the table. After this node's state and clock are rolled
 // back, it therefore supersedes the advertisement that a hub sends back to us.
 void RouteAdvertiser::publish(Instant now, std::vector<Prefix> routes,
-                              std::vector<wire::WgClient> clients) {
+                              std::uint64_t clients_version, std::vector<wire::WgClient> clients) {
   const wire::RouteAdvertisement none;
   const wire::RouteAdvertisement& last = table_.find(self_.id) ? *table_.find(self_.id) : none;
-  if (last.routes == routes && last.wg_clients == clients) return;
+  if (last.routes == routes && last.wg_clients == clients &&
+      last.wg_clients_version == clients_version)
+    return;
   const auto time = static_cast<std::uint64_t>(std::max<std::int64_t>(wall(now).ns, 0));
   wire::RouteAdvertisement advertisement{.role = identity_.role,
                                          .serial = std::max(time, last.serial + 1),
                                          .routes = std::move(routes),
+                                         .wg_clients_version = clients_version,
                                          .wg_clients = std::move(clients),
                                          .granted = config_.hub ? kAllClients : 0};
   wire::sign_route_advertisement(advertisement, identity_.identity, identity_.network);
@@ -36,25 +39,29 @@ void RouteAdvertiser::publish(Instant now, std::vector<Prefix> routes,
 }
 
 void RouteAdvertiser::handle_session_up(Session& session) {
+  // The other node may have been restored, and is about to replace our copy of its client records.
+  const wire::RouteAdvertisement* theirs = table_.find(*session.id);
+  if (theirs && theirs->wg_clients_version > 0 && (config_.hub || session.id->is_hub()))
+    sessions_.send_control(session, wire::ControlType::kRouteAdvertisement,
+                           wire::to_bytes(*theirs));
   sent_version_.erase(session.handle);
   if (!send_updates(session)) synced_version_ = 0;
 }
 
-void RouteAdvertiser::handle_advertisement(Instant now, Session& session, ConstBytes body) {
-  auto advertisement = wire::parse_route_advertisement(body);
-  if (!advertisement) return;
-  const Id node = wire::derive_id(identity_.network, advertisement->role, advertisement->identity);
+void RouteAdvertiser::handle_advertisement(Instant now, Session& session,
+                                           wire::RouteAdvertisement advertisement) {
+  const Id node = wire::derive_id(identity_.network, advertisement.role, advertisement.identity);
   if (!session.id->is_hub()) {
     if (!config_.hub || node != session.id || !admission_->consume_signature_budget(now, session))
       return;
-    advertisement->granted = kAllClients;  // RouteTable::grant() decides
+    advertisement.granted = kAllClients;  // RouteTable::grant() decides
   }
   const wire::RouteAdvertisement* existing = table_.find(node);
-  const bool is_newer = !existing || advertisement->serial > existing->serial;
-  if (is_newer && !wire::verify_route_advertisement(*advertisement, identity_.network)) return;
-  if (table_.put(node, *advertisement)) return;
+  const bool is_newer = !existing || advertisement.serial > existing->serial;
+  if (is_newer && !wire::verify_route_advertisement(advertisement, identity_.network)) return;
+  if (table_.put(node, advertisement)) return;
   table_.erase_if([&](const Id& other) { return !is_member(other); });
-  if (table_.put(node, *advertisement)) return;
+  if (table_.put(node, advertisement)) return;
   warn_rate_limited(now, session, "",
                     "route table full; ignoring routes and WireGuard clients of " + node.text());
 }

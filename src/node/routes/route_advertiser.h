@@ -18,10 +18,11 @@ class RouteAdvertiser : Component {
   bool is_member(const Id& node) const;
 
   // Signs a new advertisement if the content changed.
-  void publish(Instant now, std::vector<Prefix> routes, std::vector<wire::WgClient> clients);
+  void publish(Instant now, std::vector<Prefix> routes, std::uint64_t clients_version,
+               std::vector<wire::WgClient> clients);
   // Resends everything on a session's new KCP streams.
   void handle_session_up(Session& session);
-  void handle_advertisement(Instant now, Session& session, ConstBytes body);
+  void handle_advertisement(Instant now, Session& session, wire::RouteAdvertisement advertisement);
   // Sends and stores pending changes. Returns false if some remain.
   bool flush(Instant now);
 

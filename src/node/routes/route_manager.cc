@@ -15,7 +15,7 @@ class RevokedMembers {
  public:
   RevokedMembers(const MemberRegistry& registry, const crypto::NetworkPublic& network) {
     for (const auto& [id, entry] : registry.entries()) {
-      if (entry.revoked_seconds == 0) continue;
+      if (entry.revoked_seconds == 0 || entry.is_wg_client) continue;
       names_.insert(entry.name);
       addresses_.insert(wire::overlay_ipv6(network, id));
       if (entry.ipv4) addresses_.insert(*entry.ipv4);
@@ -86,13 +86,23 @@ bool RouteManager::is_allowed_source(const Id& node, const Address& source) cons
 // --- Node events
 
 void RouteManager::schedule_reconcile(Instant now) {
-  if (advertiser_.table().version() == 0 && sessions_.wg_clients().empty()) return;
+  if (advertiser_.table().version() == 0 && sessions_.wg_clients().empty() &&
+      !client_records_.has_records())
+    return;
   next_reconcile_ =
       earlier(next_reconcile_, std::max(now, kReconcileLimit.next_allowed(reconcile_bucket_)));
 }
 
 void RouteManager::handle_advertisement(Instant now, Session& session, ConstBytes body) {
-  advertiser_.handle_advertisement(now, session, body);
+  const auto advertisement = wire::parse_route_advertisement(body);
+  if (!advertisement) return;
+  const bool has_lost_records = advertisement->identity == self_.identity_key &&
+                                advertisement->wg_clients_version > client_records_.version();
+  if (has_lost_records && admission_->consume_signature_budget(now, session) &&
+      wire::verify_route_advertisement(*advertisement, trust_.network())) {
+    client_records_.recover(*advertisement);
+  }
+  advertiser_.handle_advertisement(now, session, *advertisement);
   schedule_reconcile(now);
 }
 
@@ -109,8 +119,9 @@ void RouteManager::handle_timeout(Instant now) {
 
 void RouteManager::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
-  const std::vector<wire::WgClient> own_clients = local_clients_.advertised_clients(now);
-  advertiser_.publish(now, policy_.advertised, own_clients);
+  client_records_.reconcile(now);
+  const std::vector<wire::WgClient> own_clients = client_records_.advertised(now);
+  advertiser_.publish(now, policy_.advertised, client_records_.version(), own_clients);
   const bool clients_changed = reconcile_clients(now);
   const bool is_done = advertiser_.flush(now) && own_clients.empty();
   next_reconcile_ = is_done ? std::nullopt : std::optional(now + kReconcileInterval);
@@ -143,8 +154,9 @@ bool RouteManager::is_eligible(const KnownWgClient& client,
 bool RouteManager::reconcile_clients(Instant now) {
   const std::vector<Prefix> overlay = local_endpoints_.overlay();
   const RevokedMembers revoked(registry_, trust_.network());
-  WgClientList wg_clients = advertiser_.table().grant([&](const KnownWgClient& client) {
-    return is_eligible(client, overlay) && !revoked.conflicts_with(client) &&
+  WgClientList wg_clients = advertiser_.table().grant([&](KnownWgClient& client) {
+    return apply_hub_decisions(client, client.via, trust_, registry_) &&
+           is_eligible(client, overlay) && !revoked.conflicts_with(client) &&
            !reservations_.conflicts_with(client);
   });
   if (config_.hub) reservations_.update(now, wg_clients_, wg_clients);

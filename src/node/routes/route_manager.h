@@ -7,7 +7,7 @@
 #include "node/routes/route_policy.h"
 #include "node/routes/router_monitor.h"
 #include "node/routes/wg_client_reservations.h"
-#include "node/wg_clients/wg_client_manager.h"
+#include "node/wg_clients/wg_client_registry.h"
 
 namespace ginnel::node {
 
@@ -31,13 +31,14 @@ class RouteManager : Component {
  public:
   RouteManager(const NodeContext& node, const LocalIdentity& identity, const TrustStore& trust,
                const LocalEndpoints& local_endpoints, const WgClientManager& local_clients,
-               const MemberRegistry& registry)
+               WgClientRegistry& client_records, const MemberRegistry& registry)
       : Component(node),
         admission_(node.services.admission),
         registered_(node.services.registered),
         trust_(trust),
         local_endpoints_(local_endpoints),
         local_clients_(local_clients),
+        client_records_(client_records),
         registry_(registry),
         advertiser_(node, identity, trust),
         monitor_(node) {}
@@ -88,6 +89,7 @@ class RouteManager : Component {
   const TrustStore& trust_;
   const LocalEndpoints& local_endpoints_;
   const WgClientManager& local_clients_;
+  WgClientRegistry& client_records_;
   const MemberRegistry& registry_;  // empty unless this node is a hub
   RouteAdvertiser advertiser_;
   RouterMonitor monitor_;

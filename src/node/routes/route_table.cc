@@ -49,14 +49,14 @@ void RouteTable::erase_if(const std::function<bool(const Id&)>& predicate) {
   });
 }
 
-WgClientList RouteTable::grant(const std::function<bool(const KnownWgClient&)>& is_eligible) {
+WgClientList RouteTable::grant(const std::function<bool(KnownWgClient&)>& is_eligible) {
   WgClientList out;
   std::map<Id, std::uint64_t> granted;
   const auto add = [&](const Id& node, const wire::RouteAdvertisement& advertisement,
                        std::uint64_t mask) {
     for (std::size_t i = 0; i < advertisement.wg_clients.size(); ++i) {
       if ((mask & client_bit(i)) == 0) continue;
-      const KnownWgClient client{advertisement.wg_clients[i], node};
+      KnownWgClient client{advertisement.wg_clients[i], node};
       if (is_eligible(client) && out.add(client)) granted[node] |= client_bit(i);
     }
   };

@@ -23,7 +23,8 @@ class RouteTable {
   // table is full.
   bool put(const Id& node, wire::RouteAdvertisement advertisement);
   void erase_if(const std::function<bool(const Id&)>& predicate);
-  WgClientList grant(const std::function<bool(const KnownWgClient&)>& is_eligible);
+  // `is_eligible` may also change the client's tags.
+  WgClientList grant(const std::function<bool(KnownWgClient&)>& is_eligible);
 
   const wire::RouteAdvertisement* find(const Id& node) const;
   const std::map<Id, Entry>& entries() const { return entries_; }

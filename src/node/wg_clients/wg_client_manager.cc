@@ -13,7 +13,7 @@ namespace {
 constexpr Nanoseconds kClientOnlineWindow = 180s;
 
 wire::WgClient to_advertised_client(const WgClientConfig& client) {
-  wire::WgClient out{.name = client.name, .tags = client.tags};
+  wire::WgClient out{.name = client.name, .tags = client.tags, .key = client.key};
   for (const Prefix& prefix : client.allowed) {
     if (prefix.is_host()) out.addresses.push_back(prefix.address);
   }

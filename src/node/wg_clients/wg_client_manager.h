@@ -1,4 +1,4 @@
-// Manages plain WireGuard clients. They are statically configured, have no certificate, and
+// Manages the tunnels of plain WireGuard clients, which have no certificate and
 // exchange only IP packets within their allowed prefixes.
 #pragma once
 #include "node/component.h"

@@ -14,11 +14,12 @@ constexpr std::uint64_t kGrace = static_cast<std::uint64_t>(kClockGrace.count())
 
 void encode_signed_part(const Revocation& entry, Writer& w) {
   write_id(w, entry.id);
-  w.u64le(entry.signed_seconds).u64le(entry.until_seconds);
+  w.u64le(entry.signed_seconds).u64le(entry.until_seconds).u8(entry.is_wg_client ? 1 : 0);
+  write_text8(w, entry.retired_name);
 }
 
 ByteVector signing_input(const Revocation& entry, const crypto::NetworkPublic& network) {
-  std::array<std::byte, Revocation::kBytes> bytes{};
+  std::array<std::byte, Revocation::kBytesMax> bytes{};
   Writer w(bytes);
   encode_signed_part(entry, w);
   return make_signing_input("ginnel revocation v1", {network.bytes(), w.written()});
@@ -53,6 +54,11 @@ Result<Revocations, Drop> parse_revocations(ConstBytes body) {
     const auto id = read_id(r);
     entry.signed_seconds = r.u64le();
     entry.until_seconds = r.u64le();
+    const std::uint8_t client = r.u8();
+    entry.is_wg_client = client == 1;
+    entry.retired_name = as_string_view(read_text8(r));
+    if (client > 1 || !(entry.retired_name.empty() || is_valid_name(entry.retired_name)))
+      return parse_error(r);
     entry.signature = read_key<crypto::Signature>(r);
     if (!id || !r.ok()) return parse_error(r);
     entry.id = *id;

@@ -2,11 +2,12 @@
 // verify_signer() and verify_revocation().
 //
 //   REVOCATIONS   0  signer blob16: a delegated hub's certificate, or empty for the network key
-//                 …  97-byte records:
-//                    id 17, signed u64le (s), retain until u64le (s), signature 64
+//                 …  records: id 17, signed u64le (s), retain until u64le (s),
+//                    WireGuard client u8, retired name text8, signature 64
 #pragma once
 #include "proto/wire/chain.h"
 #include "proto/wire/control_message.h"
+#include "proto/wire/fields.h"
 
 namespace ginnel::wire {
 
@@ -20,12 +21,16 @@ constexpr std::chrono::seconds revocation_retention(const Id& id) {
 }
 
 struct Revocation {
-  static constexpr std::size_t kBytes = 97;
+  static constexpr std::size_t kBytesMax = 99 + kNameBytesMax;
 
   Id id;
   std::uint64_t signed_seconds = 0;  // Unix time
   std::uint64_t until_seconds = 0;   // all affected certificates expire by then
   crypto::Signature signature;
+  // Access rules may still mention this name, so only a token bound to it may claim it again. Empty
+  // if the node left, or lost the name to another node.
+  std::string retired_name{};
+  bool is_wg_client = false;
 
   friend bool operator==(const Revocation&, const Revocation&) = default;
 };
@@ -34,7 +39,7 @@ struct Revocation {
 struct Revocations {
   static constexpr ControlType kControlType = ControlType::kRevocations;
   static constexpr std::size_t kBytesMax =
-      2 + Certificate::kBytesMax + kRevocationsPerMessage * Revocation::kBytes;
+      2 + Certificate::kBytesMax + kRevocationsPerMessage * Revocation::kBytesMax;
 
   std::optional<Certificate> signer;  // absent for the network key
   std::vector<Revocation> entries;    // 1..kRevocationsPerMessage

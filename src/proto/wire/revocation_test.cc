@@ -12,7 +12,7 @@ using namespace testing;
 constexpr std::uint64_t kSigned = kIssued + kDay;
 
 Revocation make_revocation(const Id& id, std::uint64_t signed_at = kSigned) {
-  return {id, signed_at, signed_at + 100 * kDay, {}};
+  return {id, signed_at, signed_at + 100 * kDay, {}, std::string(kNameBytesMax, 'a')};
 }
 
 Revocations by_network(const Id& id = node_id()) {
@@ -48,7 +48,7 @@ TEST(Revocations, EnforcesEntryLimit) {
   message.entries.resize(kRevocationsPerMessage, message.entries[0]);
   ByteVector bytes = to_bytes(message);
   EXPECT_TRUE(parse_revocations(bytes));
-  const ByteVector last(bytes.end() - Revocation::kBytes, bytes.end());
+  const ByteVector last(bytes.end() - Revocation::kBytesMax, bytes.end());
   bytes.insert(bytes.end(), last.begin(), last.end());
   EXPECT_EQ(parse_revocations(bytes).error(), Drop::kTooMany);
 }

@@ -1,11 +1,14 @@
 #include "proto/wire/route_advertisement.h"
 
+#include "crypto/hash.h"
+#include "proto/wire/identity.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::wire {
 namespace {
 
 constexpr std::size_t kRouteAddressBytes = 16;
+constexpr std::uint64_t kCreatedSecondsMax = std::uint64_t{1} << 33;  // fits in a Wall
 
 ByteVector advertisement_signing_input(const RouteAdvertisement& advertisement,
                                        const crypto::NetworkPublic& network) {
@@ -17,6 +20,8 @@ std::optional<Prefix> read_advertised_route(Reader& r) {
   const bool is_canonical = out.length <= 128 && Prefix::make(out.address, out.length) == out;
   return is_canonical && is_routable(out) ? std::optional(out) : std::nullopt;
 }
+
+}  // namespace
 
 std::optional<WgClient> read_wg_client(Reader& r) {
   WgClient out;
@@ -30,6 +35,11 @@ std::optional<WgClient> read_wg_client(Reader& r) {
     key = as_string_view(read_text8(r));
     value = as_string_view(read_text8(r));
   }
+  out.key = read_key<crypto::SessionPublic>(r);
+  out.created_seconds = r.u64le();
+  const auto creator = out.is_exported() ? read_id(r) : Id();
+  if (!creator || out.created_seconds > kCreatedSecondsMax) return std::nullopt;
+  out.creator = *creator;
   return online <= 1 && out.is_valid() ? std::optional(std::move(out)) : std::nullopt;
 }
 
@@ -42,9 +52,15 @@ void write_wg_client(Writer& w, const WgClient& client) {
     write_text8(w, key);
     write_text8(w, value);
   }
+  w.put(client.key.bytes()).u64le(client.created_seconds);
+  if (client.is_exported()) write_id(w, client.creator);
 }
 
-}  // namespace
+Id WgClient::id(const crypto::NetworkPublic& network, const Id& gateway) const {
+  const auto hash =
+      crypto::blake2s_256({bytes_of("ginnel wg client v1"), bytes_of(gateway.text()), key.bytes()});
+  return derive_id(network, Role::kPeer, *crypto::IdentityPublic::from(hash));
+}
 
 bool WgClient::is_valid() const {
   const auto is_valid_tag = [](const auto& tag) {
@@ -68,6 +84,7 @@ Result<RouteAdvertisement, Drop> parse_route_advertisement(ConstBytes body) {
     if (!route || std::ranges::count(out.routes, *route) > 0) return parse_error(r);
     out.routes.push_back(*route);
   }
+  out.wg_clients_version = r.u64le();
   const std::size_t wg_clients = r.u8();
   if (wg_clients > kWgClientsMax) return parse_error(r, Drop::kTooMany);
   while (out.wg_clients.size() < wg_clients) {
@@ -87,6 +104,7 @@ void encode_unsigned(const RouteAdvertisement& advertisement, Writer& w) {
   w.u8(static_cast<std::uint8_t>(advertisement.routes.size()));
   for (const Prefix& route : advertisement.routes)
     w.put(bytes_of(route.address.bytes)).u8(route.length);
+  w.u64le(advertisement.wg_clients_version);
   w.u8(static_cast<std::uint8_t>(advertisement.wg_clients.size()));
   for (const WgClient& client : advertisement.wg_clients) write_wg_client(w, client);
 }

@@ -3,7 +3,9 @@
 //
 //   role u8, identity key 32, serial u64le
 //   routes u8;   each: address 16, length u8
-//   clients u8;  each: name text8, online u8, addresses u8 and 16 each, tags u8 and two text8 each
+//   clients version u64le
+//   clients u8;  each: name text8, online u8, addresses u8 and 16 each, tags u8 and two text8 each,
+//                key 32, created u64le, creator's Id 17 (only if created is not zero)
 //   signature 64, granted u64le
 #pragma once
 #include "base/route_rule.h"
@@ -23,19 +25,29 @@ struct WgClient {
   std::vector<Address> addresses;
   NodeTags tags{};
   bool is_online = false;
+  crypto::SessionPublic key{};
+  std::uint64_t created_seconds = 0;  // Unix time; 0 if the client is defined in ginnel.toml
+  Id creator{};                       // the node that ran `ginnel wg export`
 
+  bool is_exported() const { return created_seconds != 0; }
+  // The Id by which revocations and overrides refer to the client. The gateway chooses the key, so
+  // the Id is derived such that it cannot equal that of a node or of another gateway's client.
+  Id id(const crypto::NetworkPublic& network, const Id& gateway) const;
   bool is_valid() const;
   friend bool operator==(const WgClient&, const WgClient&) = default;
 };
+std::optional<WgClient> read_wg_client(Reader& r);
+void write_wg_client(Writer& w, const WgClient& client);
 
 struct RouteAdvertisement {
   static constexpr ControlType kControlType = ControlType::kRouteAdvertisement;
-  static constexpr std::size_t kBytesMax = std::size_t{24} << 10;
+  static constexpr std::size_t kBytesMax = std::size_t{32} << 10;
 
   Role role = Role::kPeer;
   crypto::IdentityPublic identity{};
   std::uint64_t serial = 0;  // supersedes lower serials
   std::vector<Prefix> routes{};
+  std::uint64_t wg_clients_version = 0;  // increases when the exported clients change
   std::vector<WgClient> wg_clients{};
   crypto::Signature signature{};
   // Not signed. Bit n is set if client n was the first to claim its name and addresses at the

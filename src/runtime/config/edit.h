@@ -13,10 +13,4 @@ namespace ginnel::config {
 std::optional<std::string> set_key(std::string_view text, std::string_view path,
                                    std::string_view literal);
 
-// Appends a [[wireguard.peer]]. Returns nullopt if the result is invalid or the peers are an inline
-// array.
-std::optional<std::string> add_wireguard_peer(std::string_view text, const WireguardPeer& peer);
-// Returns nullopt if there is no such peer or the text cannot be edited.
-std::optional<std::string> remove_wireguard_peer(std::string_view text, std::string_view name);
-
 }  // namespace ginnel::config

@@ -58,10 +58,6 @@ std::vector<std::string> all_paths(const LoadedConfig& running, const LoadedConf
   return out;
 }
 
-std::string peer_path_prefix(std::size_t index) {
-  return "wireguard.peer[" + std::to_string(index) + "].";
-}
-
 // Replaces all rules. Returns true if they changed.
 bool apply_rules(LoadedConfig& running, const LoadedConfig& file) {
   const auto is_rule = [](const Setting& setting) { return setting.path.starts_with("allow["); };
@@ -89,35 +85,6 @@ ReloadPlan apply_reload(LoadedConfig& running, const LoadedConfig& file) {
     out.changed.push_back(path);
   }
   return out;
-}
-
-void apply_last_wireguard_peer(LoadedConfig& running, const LoadedConfig& file) {
-  const std::size_t last = file.config.wireguard_peers.size() - 1;
-  const std::string path = peer_path_prefix(last);
-  for (const Setting& setting : file.settings) {
-    const bool is_new = !find_setting(running.settings, setting.path);
-    if (is_new && setting.path.starts_with(path)) running.settings.push_back(setting);
-  }
-  running.config.wireguard_peers.push_back(file.config.wireguard_peers.back());
-}
-
-void drop_wireguard_peer(LoadedConfig& running, std::string_view name) {
-  auto& peers = running.config.wireguard_peers;
-  const auto peer = std::ranges::find(peers, name, &WireguardPeer::name);
-  if (peer == peers.end()) return;
-  const auto index = static_cast<std::size_t>(peer - peers.begin());
-  std::erase_if(running.settings, [&](const Setting& setting) {
-    return setting.path.starts_with(peer_path_prefix(index));
-  });
-  // Renumber the following peers to match the file.
-  for (std::size_t i = index + 1; i < peers.size(); ++i) {
-    for (Setting& setting : running.settings) {
-      const std::string before = peer_path_prefix(i);
-      if (!setting.path.starts_with(before)) continue;
-      setting.path = peer_path_prefix(i - 1) + setting.path.substr(before.size());
-    }
-  }
-  peers.erase(peer);
 }
 
 }  // namespace ginnel::config

@@ -17,10 +17,4 @@ struct ReloadPlan {
 // call reports them again.
 ReloadPlan apply_reload(LoadedConfig& running, const LoadedConfig& file);
 
-// Records that the file's last [[wireguard.peer]] is already active (`wg export`), so that
-// apply_reload() does not ask for a restart.
-void apply_last_wireguard_peer(LoadedConfig& running, const LoadedConfig& file);
-// Records that a WireGuard client was revoked.
-void drop_wireguard_peer(LoadedConfig& running, std::string_view name);
-
 }  // namespace ginnel::config

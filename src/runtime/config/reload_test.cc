@@ -54,7 +54,7 @@ TEST(Reload, AddedOrRemovedSectionRequiresRestart) {
   EXPECT_THAT(apply_reload(hub, load("")).restart, ::testing::Contains("hub.probe_port"));
 }
 
-TEST(Reload, PeerAddedAtRuntimeNeedsNoRestart) {
+TEST(Reload, AddedPeerNeedsRestart) {
   const auto peer = [](const std::string& name, const std::string& key, const std::string& range) {
     return "[[wireguard.peer]]\nname = \"" + name + "\"\npublic_key = \"" + key +
            "\"\nallowed_ips = [\"" + range + "\"]\n";
@@ -65,13 +65,6 @@ TEST(Reload, PeerAddedAtRuntimeNeedsNoRestart) {
       load(phone + peer("tablet", "WGmv9FBUlzLLqu1eXfm7MEptoTHg5Xaz1a1KGnaPGns=", "10.66.9.2"));
   LoadedConfig running = load(phone);
   EXPECT_EQ(apply_reload(running, file).restart.size(), 3u);
-  apply_last_wireguard_peer(running, file);
-  EXPECT_THAT(apply_reload(running, file).restart, IsEmpty());
-  EXPECT_EQ(running.config.wireguard_peers.size(), 2u);
-  drop_wireguard_peer(running, "phone");
-  EXPECT_EQ(running.config.wireguard_peers.at(0).name, "tablet");
-  const auto tablet = peer("tablet", "WGmv9FBUlzLLqu1eXfm7MEptoTHg5Xaz1a1KGnaPGns=", "10.66.9.2");
-  EXPECT_THAT(apply_reload(running, load(tablet)).restart, IsEmpty());
 }
 
 TEST(Reload, UnchangedFileIsNoOp) {

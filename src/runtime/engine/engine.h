@@ -73,14 +73,6 @@ class Engine {
   // Rereads ginnel.toml and applies the reloadable settings. On error (see load_valid_config),
   // nothing changes.
   Result<config::ReloadPlan, Error> reload();
-  // Records that the last [[wireguard.peer]] in `toml` is already active, so that reload() does not
-  // report it.
-  void record_wg_client_added(std::string_view toml) {
-    config::apply_last_wireguard_peer(startup_state_.config.loaded, config::load(toml));
-  }
-  void record_wg_client_removed(std::string_view name) {
-    config::drop_wireguard_peer(startup_state_.config.loaded, name);
-  }
   // Leaves the gossip cluster (up to 2 s), sends GOODBYE and stops run(). A second call stops it
   // immediately.
   void leave();
