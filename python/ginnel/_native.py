@@ -168,8 +168,8 @@ def _load_library():
     try:
         library = c.CDLL(_find_library())
     except OSError as error:
-        raise ImportError(f"cannot load libginnel: {error}. It requires OpenSSL 3, libsodium, ISA-L, RE2 and toml++; "
-                          "set GINNEL_LIBRARY to load it from another path") from error
+        raise ImportError(f"cannot load libginnel: {error}. It requires OpenSSL 3, libsodium, ISA-L, RE2, SQLite "
+                          "and toml++; set GINNEL_LIBRARY to load it from another path") from error
     for name, (result, arguments) in SIGNATURES.items():
         function = getattr(library, name)
         function.restype, function.argtypes = result, arguments
