@@ -194,7 +194,8 @@ void NodeHost::handle_datagram(const Clock& clock, const Arrival& arrival, Bytes
   if (dataplane_ && arrival.path == kSocket) {
     return dataplane_->handle_datagram(clock.now, arrival.from, arrival.local.address, bytes);
   }
-  if (node_) node_->handle_datagram(clock.now, arrival.path, arrival.from, bytes);
+  if (node_)
+    node_->handle_datagram(clock.now, arrival.path, arrival.from, bytes, arrival.local.address);
 }
 
 void NodeHost::send_packet(Instant now, ConstBytes packet) {

@@ -78,7 +78,8 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"gossip.preset",
                    "Failure detector timing, as in memberlist: lan, wan or local."},
     KeyDescription{"hub.public",
-                   "Public HOST:PORT of this hub. A DNS name is re-resolved when the hub stops "
+                   "Public HOST:PORT of this hub, or a list of up to 6 (IPv4, IPv6, LAN, names), "
+                   "which nodes try in order. A DNS name is re-resolved when the hub stops "
                    "responding, so the hub can move."},
     KeyDescription{
         "hub.probe_port",

@@ -44,8 +44,8 @@ Result<std::string, Error> exported_endpoint(Daemon& daemon, const ExportRequest
                                    "example: --endpoint vpn.example.org:7700"));
   }
   const auto& hub = daemon.config().hub;
-  if (hub && hub->public_address && !hub->public_address->endpoint())
-    return config::format_hub_address(*hub->public_address);
+  if (hub && !hub->public_addresses.empty() && !hub->public_addresses.front().endpoint())
+    return config::format_hub_address(hub->public_addresses.front());
   const auto own = daemon.node().local_endpoints().wg_client_endpoint();
   if (own && !own->address.is_private() && !own->address.is_loopback()) return own->text();
   const std::string reason = own ? ", only " + own->address.text() : "";

@@ -80,10 +80,11 @@ void Receiver::handle_relay(const RxContext& rx, Bytes bytes, ReceiveOutput& out
     out.control.push_back({.kind = RxEvent::Kind::kAdvice, .advice = *advice});
   }
   if (!transmit) return drops_.count(Drop::kRelay);  // RelayTable::dropped counts the reason
-  forward(*transmit, bytes, out);
+  forward(rx, *transmit, bytes, out);
 }
 
-void Receiver::forward(const Transmit& transmit, Bytes bytes, ReceiveOutput& out) {
+void Receiver::forward(const RxContext& rx, const Transmit& transmit, Bytes bytes,
+                       ReceiveOutput& out) {
   if (!is_underlay(transmit.path)) {
     out.control.push_back(
         {.kind = RxEvent::Kind::kRelayed, .from = {transmit.path, transmit.to}, .bytes = bytes});
@@ -102,7 +103,8 @@ void Receiver::forward(const Transmit& transmit, Bytes bytes, ReceiveOutput& out
       return;
     }
   }
-  out.relayed.push_back({transmit.to, bytes, bytes.size(), 1, transmit.path});
+  out.relayed.push_back(
+      {transmit.to, bytes, bytes.size(), 1, transmit.path, rx.table.source_for(transmit.to)});
 }
 
 // Several hubs may have assigned us the same index; the tag identifies the right one.
@@ -187,7 +189,8 @@ void Receiver::punt_to_control(const RxContext& rx, const Origin& origin, Bytes 
 void Receiver::report_session_update(const RxContext& rx, const Origin& origin,
                                      ReceiveOutput& out) {
   const bool confirmed = origin.key_pair->take_first_received();
-  bool is_new_source = rx.from != origin.expected;
+  bool is_new_source = rx.from != origin.expected ||
+                       (origin.expected_local != Address{} && rx.local != origin.expected_local);
   if (!is_new_source) {
     origin.traffic->expected_received_ns.store(rx.now.ns, std::memory_order_relaxed);
   } else {

@@ -47,7 +47,7 @@ struct RxEvent {
   Address local;
   wireguard::ReceiverIndex index;
   bool confirmed = false;      // first packet with the `next` key pair
-  bool is_new_source = false;  // authenticated, but from an unexpected address
+  bool is_new_source = false;  // authenticated, but from or to an unexpected address
   bool deferrable = false;     // a heartbeat; its ACK reports the delay
   Instant received_at;         // kFrames only
   relay::RateUpdate advice;
@@ -61,6 +61,7 @@ struct RelayedBatch {
   std::size_t segment_size = 0;  // of each datagram but the last
   std::size_t segments = 1;
   PathId path = kSocket;  // kSocket or kTcp
+  Address source{};
 };
 
 class ReceiveOutput {
@@ -148,7 +149,7 @@ class Receiver {
                   ReceiveOutput& out);
   void report_session_update(const RxContext& rx, const Origin& origin, ReceiveOutput& out);
   void count_peer_drop(const Origin& origin, Drop reason);
-  void forward(const Transmit& transmit, Bytes bytes, ReceiveOutput& out);
+  void forward(const RxContext& rx, const Transmit& transmit, Bytes bytes, ReceiveOutput& out);
 
   DropCounters drops_;
   std::optional<relay::RelayTable> relay_;

@@ -1,5 +1,6 @@
 #include "dataplane/table.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "base/assert.h"
@@ -30,9 +31,18 @@ ForwardingTable::ForwardingTable(TableContents contents) : contents_(std::move(c
     destination.mtu_bytes = std::min(destination.mtu_bytes, kMtuBytesMax);
     GINNEL_ASSERT(destination.traffic != nullptr);
     has_wg_clients_ = has_wg_clients_ || destination.is_wg_client;
+    destination.source = source_for(destination.to);
+  }
+  for (Origin& entry : contents_.origins) {
+    if (entry.expected.path == kSocket) entry.expected_local = source_for(entry.expected.endpoint);
   }
   build_routes();
   build_origins();
+}
+
+Address ForwardingTable::source_for(const Endpoint& to) const {
+  const auto found = std::ranges::lower_bound(contents_.sources, to, {}, &SourceAddress::remote);
+  return found != contents_.sources.end() && found->remote == to ? found->local : Address{};
 }
 
 void ForwardingTable::build_routes() {

@@ -36,7 +36,7 @@ struct Destination {
   wireguard::KeyPair* key_pair = nullptr;  // if null, the control thread starts a handshake
   Endpoint to;                             // the endpoint of the peer, or of the hub
   PathId path = kSocket;                   // kSocket or kTcp
-  Address source;                          // if unspecified, the kernel chooses
+  Address source;                          // set by ForwardingTable; see source_for()
   std::optional<RelayVia> relay;
   std::size_t mtu_bytes = 1392;  // largest inner packet that this path carries
   // False during path MTU discovery. Oversized packets are then fragmented rather than rejected
@@ -62,6 +62,8 @@ struct Origin {
   bool ip_allowed = false;    // mutually authenticated, or a WireGuard client
   bool supports_frames = true;
   std::shared_ptr<PeerCounters> traffic = std::make_shared<PeerCounters>();
+  // Set by ForwardingTable. If specified, arrivals at any other address are reported.
+  Address expected_local{};
 };
 
 // A hub that relays packets to this node.
@@ -76,6 +78,12 @@ struct ForwardingRoute {
   std::size_t destination = 0;  // index into destinations
 };
 
+// The local address at which a remote endpoint reaches this host.
+struct SourceAddress {
+  Endpoint remote;
+  Address local;
+};
+
 struct TableContents {
   std::vector<Destination> destinations{};
   std::vector<ForwardingRoute> routes{};  // for equal prefixes, the last wins
@@ -84,6 +92,7 @@ struct TableContents {
   std::vector<RelayRegistration> relay_registrations{};
   std::shared_ptr<const AclGate> gate{};  // null if there is no ACL
   std::vector<Prefix> local_ranges{};     // excluded from less specific routes
+  std::vector<SourceAddress> sources{};   // sorted by `remote`; empty with one local address
 };
 
 class ForwardingTable {
@@ -95,6 +104,8 @@ class ForwardingTable {
   // Longest-prefix match. Returns null if there is no route.
   const Destination* route(const Address& address) const;
   const Origin* origin(wireguard::ReceiverIndex index) const;
+  // Returns the UDP source address, or the unspecified address to let the kernel choose.
+  Address source_for(const Endpoint& to) const;
   const AclGate* gate() const { return contents_.gate.get(); }
   // Returns true if this node forwards the packet between a WireGuard client and another peer.
   bool is_transit(const Destination& from, const Address& destination) const {

@@ -3,7 +3,8 @@ ginnel_module(node
     forwarding_threads.cc node.cc node_state.cc packet_builder.cc peer_resolver.cc
     persistent_state.cc receive.cc route.cc timers.cc acl/acl_enforcer.cc
     acl/attribute_overrides.cc acl/network_rules.cc endpoints/local_endpoints.cc
-    endpoints/nat_discovery.cc gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
+    endpoints/nat_discovery.cc endpoints/source_selector.cc
+    gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
     gossip/gossip_join.cc gossip/gossip_link.cc gossip/gossip_streams.cc gossip/local_tags.cc
     gossip/ring.cc hub_client/hub_address_cache.cc hub_client/hub_announcer.cc
     hub_client/hub_certificate_fetcher.cc hub_client/hub_diagnosis.cc hub_client/hub_expiry.cc
@@ -41,6 +42,7 @@ ginnel_module(node
     registry_test.cc relay_rate_test.cc relay_selection_test.cc requests_test.cc
     secret_network_test.cc streams_test.cc to_master_test.cc undelivered_test.cc wg_client_test.cc
     acl/acl_enforcer_test.cc endpoints/local_endpoints_test.cc endpoints/nat_discovery_test.cc
+    endpoints/source_selector_test.cc
     gossip/cluster_test.cc gossip/gossip_link_test.cc gossip/gossip_test.cc
     gossip/hostile_gossip_test.cc gossip/local_tags_test.cc gossip/mesh_test.cc gossip/ring_test.cc
     hub_client/hub_address_cache_test.cc hub_client/hub_certificate_fetcher_test.cc

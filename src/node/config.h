@@ -37,7 +37,7 @@ struct WgClientConfig {
 };
 
 struct HubConfig {
-  std::optional<Endpoint> public_endpoint;  // see also Node::set_public_endpoint()
+  std::optional<Endpoint> public_endpoint;  // the primary one; see Node::set_public_endpoints()
   std::uint16_t probe_port = 0;             // second STUN port, or 0
   std::string public_text{};                // e.g. "hub.example.net:7700"
   // Returns an empty string if no public address is configured.
@@ -52,6 +52,15 @@ struct HubConfig {
   // Additional TCP endpoints: ports on the public address, and the "HOST:PORT" of a reverse proxy.
   std::vector<std::uint16_t> tcp_ports{};
   std::string tcp_front{};
+  // Further ways to reach this hub, such as IPv6 or its LAN: resolved, and as "HOST:PORT".
+  std::vector<Endpoint> alternate_endpoints{};
+  std::vector<std::string> alternate_texts{};
+  // Returns all UDP endpoints, starting with the primary one.
+  std::vector<Endpoint> endpoints() const {
+    std::vector<Endpoint> out = alternate_endpoints;
+    if (public_endpoint) out.insert(out.begin(), *public_endpoint);
+    return out;
+  }
 };
 
 // The subset of Config that can change at runtime. `punch` only affects new sessions.

@@ -6,7 +6,8 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
   using Kind = dataplane::RxEvent::Kind;
   switch (report.kind) {
     case Kind::kDatagram:
-      return node_.handle_datagram(now, report.from.path, report.from.endpoint, report.bytes);
+      return node_.handle_datagram(now, report.from.path, report.from.endpoint, report.bytes,
+                                   report.local);
     case Kind::kUnknownIndex:
       // Either the key pair is gone or the packet arrived before the table update. In the latter
       // case, reinject the packet after the next publish, so that one thread decrypts all packets
@@ -17,11 +18,12 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
       return;
     case Kind::kFrames:
       return node_.handle_decrypted(now, report.received_at, report.index, report.from,
-                                    report.bytes);
+                                    report.local, report.bytes);
     case Kind::kSessionUpdate:
       return node_.handle_receive_report(
           now, report.index,
-          {report.confirmed, report.is_new_source ? std::optional(report.from) : std::nullopt});
+          {report.confirmed, report.is_new_source ? std::optional(report.from) : std::nullopt},
+          report.local);
     case Kind::kRelayed:
       return node_.send_relayed({.path = report.from.path, .to = report.from.endpoint},
                                 report.bytes);

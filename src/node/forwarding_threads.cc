@@ -19,11 +19,12 @@ bool has_changed(const std::atomic<std::int64_t>& timestamp, std::int64_t& last_
 dataplane::TableContents Node::forwarding_table() const {
   dataplane::TableContents out = table_builder_.build();
   out.gate = access_.access_policy();
+  sources_.apply_to(out);
   return out;
 }
 
 void Node::handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverIndex index,
-                            const wireguard::Route& from, Bytes plaintext) {
+                            const wireguard::Route& from, const Address& local, Bytes plaintext) {
   Session* session = state_.sessions.find(index);
   if (!session) return;
   if (state_.device.is_quarantined(index))
@@ -32,12 +33,14 @@ void Node::handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverInd
   const auto pair = std::ranges::find(session->key_pairs, index, &wireguard::KeyPair::local_index);
   if (pair != session->key_pairs.end()) session->key_pair_created = (*pair)->created();
   record_activity(arrived, *session, from);
+  sources_.handle_authenticated(now, *session, from, local);
   session->rx_bytes += plaintext.size();
   handle_plaintext(now, *session, from, plaintext);
 }
 
 void Node::handle_receive_report(Instant now, wireguard::ReceiverIndex index,
-                                 const wireguard::Device::ReceiveReport& report) {
+                                 const wireguard::Device::ReceiveReport& report,
+                                 const Address& local) {
   state_.device.handle_receive_report(now, index, report);
   session_manager_.handle_device_events(now);
   Session* session = state_.sessions.find(index);
@@ -46,7 +49,9 @@ void Node::handle_receive_report(Instant now, wireguard::ReceiverIndex index,
       duplicates_.handle_quarantined(now, *session, *report.from, {});
     return;
   }
-  if (session && report.from) record_activity(now, *session, *report.from);
+  if (!session || !report.from) return;
+  record_activity(now, *session, *report.from);
+  sources_.handle_authenticated(now, *session, *report.from, local);
 }
 
 void Node::handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes) {

@@ -22,6 +22,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
            std::uint64_t epoch, Rng rng, Instant now, Wall wall)
     : state_(std::move(config), std::move(identity), stored, epoch, std::move(rng), now, wall),
       local_endpoints_(state_.context(), state_.identity, epoch, state_.rng.fork("nat")),
+      sources_(state_.context(), local_endpoints_),
       paths_(state_.context(), local_endpoints_, state_.rng),
       relay_shaper_(state_.context()),
       link_repair_(state_.context(), relay_shaper_),
@@ -148,8 +149,10 @@ void Node::handle_store_failed(std::uint64_t ticket) {
 
 void Node::set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<Address> addresses,
                           std::uint16_t port) {
-  if (local_endpoints_.set_interfaces(std::move(subnets), std::move(addresses), port))
-    reprobe_all_paths(now);
+  const std::vector<Address> before = local_endpoints_.addresses();
+  if (!local_endpoints_.set_interfaces(std::move(subnets), std::move(addresses), port)) return;
+  sources_.handle_addresses_changed(before);
+  reprobe_all_paths(now);
 }
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
@@ -171,9 +174,14 @@ void Node::set_hub_endpoints(Instant now, std::size_t hub, std::vector<Endpoint>
   hub_client_.set_endpoints(now, hub, std::move(endpoints));
 }
 
-void Node::set_public_endpoint(Instant now, const Endpoint& endpoint) {
-  if (!state_.config.hub || state_.config.hub->public_endpoint == endpoint) return;
-  state_.config.hub->public_endpoint = endpoint;
+void Node::set_public_endpoints(Instant now, const std::vector<Endpoint>& endpoints,
+                                std::vector<std::string> alternate_texts) {
+  if (!state_.config.hub || endpoints.empty()) return;
+  HubConfig& own = *state_.config.hub;
+  own.alternate_texts = std::move(alternate_texts);
+  if (own.endpoints() == endpoints) return;
+  own.public_endpoint = endpoints.front();
+  own.alternate_endpoints.assign(endpoints.begin() + 1, endpoints.end());
   hub_.handle_address_changed(now);
   hub_client_.announce(now);
 }

@@ -10,6 +10,7 @@
 #pragma once
 #include "node/acl/acl_enforcer.h"
 #include "node/connector.h"
+#include "node/endpoints/source_selector.h"
 #include "node/forwarding_table.h"
 #include "node/gossip/cluster.h"
 #include "node/hub_client/hub_announcer.h"
@@ -93,7 +94,9 @@ class Node final : ChangeObserver,
   void leave(Instant now);
 
   // --- Driver API
-  void handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes);
+  // `local` is the address at which the datagram arrived, if known.
+  void handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                       const Address& local = {});
   void handle_tun_packet(Instant now, ConstBytes packet);
   void handle_timeout(Instant now);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
@@ -121,8 +124,12 @@ class Node final : ChangeObserver,
   Result<void, Error> discover_hubs(Instant now, const std::vector<Endpoint>& endpoints) {
     return hub_client_.discover(now, endpoints);
   }
-  // Updates the resolved address of this hub's public hostname and announces any change.
-  void set_public_endpoint(Instant now, const Endpoint& endpoint);
+  // Updates this hub's resolved endpoints, primary first, and announces any change. An empty list
+  // is ignored. See HubConfig for `alternate_texts`.
+  void set_public_endpoints(Instant now, const std::vector<Endpoint>& endpoints,
+                            std::vector<std::string> alternate_texts);
+  // Sets the NAT64 prefixes through which hubs' IPv4 endpoints are dialed.
+  void set_nat64(Instant now, path::Nat64 nat64) { hub_client_.set_nat64(now, std::move(nat64)); }
   // Reprobes all paths after system suspend, since NAT mappings and peer addresses may be stale.
   void handle_resume(Instant now);
   const LocalEndpoints& local_endpoints() const { return local_endpoints_; }
@@ -137,9 +144,9 @@ class Node final : ChangeObserver,
   }
   // Handles frames decrypted with the key pair `index`.
   void handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverIndex index,
-                        const wireguard::Route& from, Bytes plaintext);
+                        const wireguard::Route& from, const Address& local, Bytes plaintext);
   void handle_receive_report(Instant now, wireguard::ReceiverIndex index,
-                             const wireguard::Device::ReceiveReport& report);
+                             const wireguard::Device::ReceiveReport& report, const Address& local);
   // Sends a packet that this hub relays. `to` may be behind another hub.
   void send_relayed(const Transmit& to, ConstBytes relayed) { packets_.send_relayed(to, relayed); }
   // Reports EMSGSIZE for a datagram sent to `to`.
@@ -166,8 +173,10 @@ class Node final : ChangeObserver,
 
   // receive.cc: dispatches incoming packets
   void handle_relayed(Instant now, std::size_t relays, Bytes bytes);
-  void handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes);
-  void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes);
+  void handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                        const Address& local);
+  void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
+                   const Address& local);
   void record_activity(Instant now, Session& session, const wireguard::Route& from) override;
   void handle_plaintext(Instant now, Session& session, const wireguard::Route& from,
                         Bytes plaintext) override;
@@ -183,6 +192,7 @@ class Node final : ChangeObserver,
   void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
 
   // timers.cc: schedules transmissions and timeouts
+  std::optional<Transmit> next_datagram(Instant now, Bytes slot);
   void resume_blocked_senders(Instant now);
   std::optional<Instant> next_deadline(const Session& session) const;
   void schedule_session(Instant now, Session& session);
@@ -192,6 +202,7 @@ class Node final : ChangeObserver,
   NodeState state_;
   std::optional<Instant> next_sweep_;  // next poll of the data plane's counters
   LocalEndpoints local_endpoints_;
+  SourceSelector sources_;
   PathManager paths_;
   RelayShaper relay_shaper_;
   LinkRepairManager link_repair_;

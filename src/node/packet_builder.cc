@@ -91,7 +91,9 @@ std::optional<Transmit> PacketBuilder::poll_probe(Instant now, Session& session,
     if (!relay_shaper_.may_probe(now, session, route)) continue;
     std::memmove(plaintext.data() + relay_overhead(route), plaintext.data(), probe->size);
     auto out = seal(now, session, route, probe->size, slot);
-    if (out) out->ttl = probe->ttl;
+    if (!out) return out;
+    out->ttl = probe->ttl;
+    out->source = probe->source;
     return out;
   }
   const std::size_t size = paths_.poll_mtu_probe(now, session, plaintext);

@@ -34,14 +34,15 @@ bool requires_own_packet(FrameType type) {
 
 }  // namespace
 
-void Node::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes) {
+void Node::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                           const Address& local) {
   if (bytes.size() < 4) return;
   const std::uint32_t first = Reader(bytes).u32le();
-  if (first >= 1 && first <= 4) return handle_wireguard(now, path, from, bytes);
+  if (first >= 1 && first <= 4) return handle_wireguard(now, path, from, bytes, local);
   if (relay::is_relay(bytes))
     return handle_relayed(now, is_relay_path(path) ? kRelaysMax : 0, bytes);
   const auto accept = state_.config.hub ? stun::Accept::kLegacyRequests : stun::Accept::kWithCookie;
-  if (stun::is_stun(bytes, accept)) handle_stun(now, path, from, bytes);
+  if (stun::is_stun(bytes, accept)) handle_stun(now, path, from, bytes, local);
 }
 
 // Relay headers are nested when the destination's hub is only reachable through another hub.
@@ -64,12 +65,15 @@ void Node::handle_relayed(Instant now, std::size_t relays, Bytes bytes) {
     const wireguard::Route route = to_route(RelayHop{handle, opened->source});
     if (relay::is_relay(opened->payload)) return handle_relayed(now, relays + 1, opened->payload);
     const std::uint32_t type = Reader(opened->payload).u32le();
-    if (type >= 1 && type <= 4) handle_wireguard(now, route.path, route.endpoint, opened->payload);
+    if (type >= 1 && type <= 4)
+      handle_wireguard(now, route.path, route.endpoint, opened->payload, {});
     return;
   }
 }
 
-void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes) {
+void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                            const Address& local) {
+  sources_.handle_unauthenticated({path, from}, local, bytes);
   const auto opened = state_.device.open(now, path, from, bytes);
   session_manager_.handle_device_events(now);
   if (!opened) return status_.counters().record_drop(opened.error());
@@ -80,6 +84,7 @@ void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Byte
   state_.sessions.wake(*session);
   if (opened->type == wireguard::MessageType::kCookieReply) return;
   record_activity(now, *session, {path, from});
+  sources_.handle_authenticated(now, *session, {path, from}, local);
   link_repair_.check_path(now, *session, paths_.rtt(*session));
   if (opened->key_pair) session->key_pair_created = opened->key_pair->created();
   if (!opened->plaintext.empty()) {
@@ -88,10 +93,11 @@ void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Byte
   }
 }
 
-void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes) {
+void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
+                       const Address& local) {
   if (is_relay_path(path)) return;
   if (Reader(bytes).u16be() != stun::kBindingResponse) {
-    return hub_.handle_stun(now, path, from, bytes);
+    return hub_.handle_stun(now, path, from, bytes, sources_.for_reply(local));
   }
   const bool handled = local_endpoints_.nat().handle_response(now, path, from, bytes) ||
                        (is_underlay(path) && hub_client_.handle_stun_response(now, from, bytes));
@@ -239,7 +245,8 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kRelayRate: return relay_shaper_.handle_frame(now, session, body);
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
-    case FrameType::kProbeResponse: return paths_.handle_frame(now, session, from, frame);
+    case FrameType::kProbeResponse:
+      return paths_.handle_frame(now, session, from, frame, sources_.select(now, from.endpoint));
     case FrameType::kKcp:
     case FrameType::kKcpAck:
       messaging_.handle_packet(now, session, frame.type, body);

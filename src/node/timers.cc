@@ -9,6 +9,13 @@
 namespace ginnel::node {
 
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
+  auto transmit = next_datagram(now, slot);
+  if (transmit && transmit->path == kSocket && transmit->source.is_unspecified())
+    transmit->source = sources_.select(now, transmit->to, slot.first(transmit->size));
+  return transmit;
+}
+
+std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
   if (messaging_.take_freed_budget()) resume_blocked_senders(now);
   certificate_.finish_rotation(now);
   if (access_.pump(now)) messaging_.enforce_acl();

@@ -10,6 +10,7 @@
 #include "io/event_loop.h"
 #include "node/identity/joiner.h"
 #include "runtime/config/values.h"
+#include "runtime/engine/host_network.h"
 #include "runtime/outbox.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 
@@ -66,10 +67,11 @@ struct ResolvedHubs {
 
 ResolvedHubs resolve_hubs(const wire::Token& token, tcp_transport::DialPlanner& planner) {
   ResolvedHubs out;
+  const path::Nat64 nat64 = discover_nat64();
   for (const wire::TokenHub& hub : token.hubs) {
     auto& endpoints = out.endpoints.emplace_back();
     for (const std::string& name : hub.endpoints) {
-      const auto found = planner.resolve(name);
+      const auto found = nat64.expand(planner.resolve(name));
       endpoints.insert(endpoints.end(), found.begin(), found.end());
       if (!out.text.empty()) out.text += ", ";
       out.text += name;

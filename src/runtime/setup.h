@@ -32,7 +32,7 @@ struct InitOptions {
   std::string network;  // default: derived from the network ID
   std::string name;     // default: node.name, then the host name
   std::optional<Endpoint> listen;
-  std::string public_address;  // "HOST:PORT"; optional
+  std::string public_address;  // comma-separated "HOST:PORT" list; optional
   std::optional<Prefix> cidr;
 };
 // Creates an identity and, if missing, ginnel.toml. Leaves an existing node unchanged. If
@@ -48,7 +48,7 @@ struct JoinOptions {
   Nanoseconds timeout = 15s;
   bool hub = false;
   std::optional<Endpoint> listen;
-  std::string public_address;  // "HOST:PORT"; optional
+  std::string public_address;  // comma-separated "HOST:PORT" list; optional
   bool new_identity = false;   // replace a duplicated or revoked identity
   bool running = false;        // this node's daemon is running
   std::function<void(const std::string&)> on_progress{};  // user-facing messages

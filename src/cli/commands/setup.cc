@@ -33,12 +33,19 @@ Result<std::optional<Endpoint>, Error> listen_flag(const Arguments& arguments,
 
 // Returns an empty string if the flag is absent.
 Result<std::string, Error> public_flag(const Arguments& arguments, const std::string& command) {
-  if (!arguments.has("--public")) return std::string();
-  const std::string text = arguments.get("--public");
-  const auto parsed = config::parse_public_address(text);
-  if (parsed) return config::format_hub_address(*parsed);
-  return Fail(
-      usage(command, "--public " + text + ": must be a publicly reachable ADDR:PORT or NAME:PORT"));
+  std::vector<config::HubAddress> addresses;
+  for (const std::string& text : arguments.all("--public")) {
+    const auto parsed = config::parse_public_address(text);
+    if (!parsed) {
+      return Fail(usage(
+          command, "--public " + text + ": must be a publicly reachable ADDR:PORT or NAME:PORT"));
+    }
+    addresses.push_back(*parsed);
+  }
+  if (addresses.size() <= config::kPublicAddressesMax)
+    return config::format_hub_addresses(addresses);
+  return Fail(usage(command, "--public can be given at most " +
+                                 std::to_string(config::kPublicAddressesMax) + " times"));
 }
 
 Result<std::string, Error> name_flag(const Arguments& arguments, std::string_view flag,
@@ -348,8 +355,8 @@ std::vector<Command> setup_commands() {
   const Flag name = {"--name", "N", "node name", "hostname"};
   const Flag listen = {"--listen", "[ADDR:]PORT", "address to listen on",
                        "on a hub, the port of --public"};
-  const Flag public_address = {"--public", "HOST:PORT",
-                               "public IP address or DNS name of this hub"};
+  const Flag public_address = {"--public", "HOST:PORT", "public IP address or DNS name of this hub",
+                               "",         "",          true};
   std::vector<Command> out{
       {"init",
        "",

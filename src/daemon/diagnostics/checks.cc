@@ -200,11 +200,10 @@ Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemo
 }
 
 // Returns true if the same hub responds to UDP on another endpoint.
-static bool is_tcp_only_port(const SurveyedHub& hub, const Survey& survey) {
-  return !hub.result.rtt && hub.is_reachable_by_tcp() &&
-         std::ranges::any_of(survey.hubs, [&](const SurveyedHub& other) {
-           return other.name == hub.name && other.result.rtt;
-         });
+static bool is_unused_alternative(const SurveyedHub& hub, const Survey& survey) {
+  return !hub.result.rtt && std::ranges::any_of(survey.hubs, [&](const SurveyedHub& other) {
+    return other.name == hub.name && other.result.rtt;
+  });
 }
 
 Check check_hubs(const NodeFacts& node, const Survey& survey) {
@@ -219,7 +218,7 @@ Check check_hubs(const NodeFacts& node, const Survey& survey) {
   bool blocked = false;
   for (const SurveyedHub& hub : survey.hubs) {
     by_tcp = by_tcp || hub.is_reachable_by_tcp();
-    if (is_tcp_only_port(hub, survey)) continue;
+    if (is_unused_alternative(hub, survey)) continue;
     const std::string label = hub_label(hub);
     (hub.result.rtt ? reachable : unreachable).push_back(label);
     blocked = blocked || hub.result.send_error == ProbeSendError::kBlocked;
@@ -234,7 +233,7 @@ Check check_hubs(const NodeFacts& node, const Survey& survey) {
                 connectivity_summary(survey),
             "for faster paths, allow UDP through all firewalls"};
   }
-  // A hub with several addresses needs only one that works, and a node needs only one hub.
+  // A node needs only one hub.
   const Severity severity = reachable.empty() && !by_tcp ? Severity::kError : Severity::kWarning;
   if (blocked) {
     return {kCode, severity, "the host firewall blocks UDP to " + join_with_commas(unreachable),
@@ -256,14 +255,14 @@ Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& d
                    const Survey& survey, bool hub_responds) {
   constexpr std::string_view kCode = "E_HUB_PUBLIC";
   if (!node.config.hub) return ok(kCode, "public address: not checked (not a hub)");
-  const auto& configured = node.config.hub->public_address;
+  const auto& configured = node.config.hub->public_addresses;
   if (config::is_missing_public_address(node.config)) {
     const Error warning = config::missing_public_address_error();
     return {kCode, Severity::kWarning, warning.text, warning.hint};
   }
-  if (!configured)
+  if (configured.empty())
     return ok(kCode, "hub.public is not set; peers use the address in their own configuration");
-  const std::string text = config::format_hub_address(*configured);
+  const std::string text = config::format_hub_address(configured.front());
   if (node.public_endpoints.empty()) {
     return {kCode, Severity::kWarning, "this hub is unreachable: " + text + " does not resolve",
             "point that DNS name at this host, or run `ginnel config set hub.public HOST:PORT`"};

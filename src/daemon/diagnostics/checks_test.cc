@@ -47,7 +47,7 @@ void add_address(HostFacts& host, const char* address, std::uint8_t length) {
 
 void set_public(NodeFacts& node, const char* text) {
   node.config.hub = config::Config::Hub{};
-  node.config.hub->public_address = config::parse_public_address(text);
+  node.config.hub->public_addresses = {*config::parse_public_address(text)};
   node.public_endpoints = {*Endpoint::parse(text)};
 }
 

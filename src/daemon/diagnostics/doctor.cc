@@ -68,7 +68,7 @@ Address bind_address(const NodeFacts& node) {
 // Probes the hub at its own public address, through any NAT in front of it.
 bool responds_at_public_address(const NodeFacts& node, const Daemon& daemon) {
   if (!daemon || node.public_endpoints.empty()) return false;
-  const std::string text = config::format_hub_address(*node.config.hub->public_address);
+  const std::string text = config::format_hub_address(node.config.hub->public_addresses.front());
   return survey_hubs({{"this hub", {text}, node.public_endpoints}}, {.bind = bind_address(node)})
       .any_response();
 }

@@ -43,8 +43,10 @@ void read_config(NodeFacts& facts, const store::StatePaths& paths,
   if (file) {
     facts.config = file->loaded.config;
     const auto& hub = facts.config.hub;
-    if (hub && hub->public_address)
-      facts.public_endpoints = io::resolve(hub->public_address->host, hub->public_address->port);
+    if (hub && !hub->public_addresses.empty()) {
+      const config::HubAddress& primary = hub->public_addresses.front();
+      facts.public_endpoints = io::resolve(primary.host, primary.port);
+    }
   } else {
     facts.config_error = file.error();
   }

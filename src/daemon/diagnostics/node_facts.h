@@ -29,7 +29,7 @@ struct InsecureFile {
 };
 
 struct NodeFacts {
-  std::vector<Endpoint> public_endpoints;  // hub.public, resolved
+  std::vector<Endpoint> public_endpoints;  // the first entry of hub.public, resolved
   config::Config config;                   // defaults if the file is invalid or missing
   std::optional<Error> config_error;       // unset if valid or missing
   std::optional<Error> identity_error;     // unset if readable or missing

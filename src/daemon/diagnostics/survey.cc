@@ -147,9 +147,10 @@ std::vector<ProbeTarget> probe_targets(const std::vector<KnownHub>& hubs,
                                        const std::optional<runtime::HostNetwork>& network,
                                        Survey& survey) {
   std::vector<ProbeTarget> out;
+  const path::Nat64 nat64 = runtime::discover_nat64();
   for (const KnownHub& hub : hubs) {
     if (hub.endpoints.empty()) survey.unresolved.push_back(hub.texts.front());
-    for (const Endpoint& endpoint : hub.endpoints) {
+    for (const Endpoint& endpoint : nat64.expand(hub.endpoints)) {
       if (out.size() == HubProbe::kTargetsMax) break;
       out.push_back({endpoint, interface_mtu_toward(network, endpoint)});
       survey.hubs.push_back({hub.name, {}});

@@ -82,11 +82,13 @@ std::vector<path::Candidate> LocalEndpoints::candidates() const {
     if (is_configured || !is_in_overlay(endpoint.address)) out.push_back({kind, endpoint});
   };
   if (config_.hub && config_.hub->public_endpoint) {
-    add(Kind::kPublic, *config_.hub->public_endpoint);
-    for (const std::uint16_t port : config_.hub->tcp_ports) {
-      add(Kind::kPublic, {config_.hub->public_endpoint->address, port});
-    }
+    const std::vector<Endpoint> advertised = config_.hub->endpoints();
+    for (const Endpoint& endpoint : advertised) add(Kind::kPublic, endpoint);
     add(Kind::kPublic, Endpoint::parse(config_.hub->tcp_front).value_or(Endpoint()));
+    for (const Endpoint& endpoint : advertised) {
+      for (const std::uint16_t port : config_.hub->tcp_ports)
+        add(Kind::kPublic, {endpoint.address, port});
+    }
   }
   if (forwarded_) add(forwarded_->kind, forwarded_->endpoint);
   for (const auto& [hub, endpoint] : observed_) add(Kind::kServerReflexive, endpoint);

@@ -1,6 +1,8 @@
 // This node's underlay addresses and NAT behavior, and the candidates it advertises. Combines
 // interface data from the driver, endpoints observed by hubs, and NatDiscovery.
 #pragma once
+#include <algorithm>
+
 #include "node/component.h"
 #include "node/endpoints/nat_discovery.h"
 #include "node/identity/local_identity.h"
@@ -36,6 +38,10 @@ class LocalEndpoints : Component {
 
   // --- Queries
   std::uint16_t port() const { return port_; }
+  const std::vector<Address>& addresses() const { return addresses_; }
+  bool has_address(const Address& address) const {
+    return std::ranges::count(addresses_, address) > 0;
+  }
   std::size_t interface_mtu() const { return interface_mtu_; }
   const path::TunnelRanges& tunnels() const { return tunnels_; }
   // The address ranges of this network's overlay.

@@ -11,6 +11,7 @@
 #include "node/hub_client/hub_diagnosis.h"
 #include "node/hub_client/learned_hubs.h"
 #include "node/paths/path_manager.h"
+#include "proto/path/nat64.h"
 
 namespace ginnel::node {
 
@@ -47,6 +48,7 @@ class HubClient : Component {
 
   // Updates the resolved endpoints of `Config::hubs[hub]`.
   void set_endpoints(Instant now, std::size_t hub, std::vector<Endpoint> endpoints);
+  void set_nat64(Instant now, path::Nat64 nat64);
   bool is_configured(const crypto::SessionPublic& key) const;
   // Records a session key rotation by a hub or by this node.
   void change_key(const crypto::SessionPublic& from, const crypto::SessionPublic& to);
@@ -173,6 +175,7 @@ class HubClient : Component {
   // Returns true if the stored records changed.
   bool verify_and_apply(Instant now, const wire::HubRecord& record, UnverifiedHub claim,
                         Wall as_of);
+  void connect_learned(Instant now, const crypto::SessionPublic& key);
   void expire_learned_hubs(Instant now);
   static void mark_revoked(ConfiguredHub& hub);
   void store_hubs();
@@ -218,6 +221,7 @@ class HubClient : Component {
   HubCertificateFetcher certificate_fetcher_;
   HubAddressCache address_cache_;
   LearnedHubs learned_;
+  path::Nat64 nat64_;
   HubDiagnosisTracker diagnosis_tracker_;
   std::optional<Instant> last_stun_probe_;  // for diagnosing offline hubs
 };

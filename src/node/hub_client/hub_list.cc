@@ -50,6 +50,19 @@ void HubClient::set_endpoints(Instant now, std::size_t index, std::vector<Endpoi
   update_endpoints(now, index, std::move(endpoints));
 }
 
+void HubClient::set_nat64(Instant now, path::Nat64 nat64) {
+  if (nat64 == nat64_) return;
+  nat64_ = std::move(nat64);
+  for (std::size_t i = 0; i < configured_.size(); ++i) {
+    const ConfiguredHub& hub = configured_[i];
+    if (hub.endpoints.empty()) continue;
+    hub.key ? connect(now, *hub.key) : certificate_fetcher_.start(now, i, candidate_endpoints(hub));
+  }
+  for (const auto& [id, key] : learned_.all()) {
+    if (!learned_.is_revoked(key)) connect_learned(now, key);
+  }
+}
+
 // If resolution fails, the previous addresses stay in use.
 void HubClient::update_endpoints(Instant now, std::size_t index, std::vector<Endpoint> endpoints) {
   if (index >= configured_.size() || endpoints.empty()) return;
@@ -68,12 +81,12 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
   };
   if (const auto cached = address_cache_.find(hub.text)) add(*cached);
   if (hub.key) std::ranges::for_each(learned_.endpoints_of(*hub.key), add);
-  return out;
+  return nat64_.expand(out);
 }
 
 // Caches the hub's current address if it differs from the configured ones.
 void HubClient::cache_address(const Session& hub) {
-  const Endpoint at = hub.route->endpoint;
+  const Endpoint at = nat64_.original(hub.route->endpoint);
   const bool is_configured_there = is_configured_at(hub.key, at);
   bool changed = false;
   for (const ConfiguredHub& entry : configured_) {
@@ -109,8 +122,12 @@ void HubClient::detect_move(Session& hub) {
   if (!dialer.last_endpoint) dialer.last_endpoint = last_known_endpoint(hub.key);
   const auto before = std::exchange(dialer.last_endpoint, at);
   if (!before || *before == at) return;
-  // Alternating between configured addresses is not a move.
-  if (is_configured_at(hub.key, *before) && is_configured_at(hub.key, at)) return;
+  // Alternating between a hub's configured or advertised addresses is not a move.
+  const Endpoint from = nat64_.original(*before);
+  const Endpoint to = nat64_.original(at);
+  if (is_configured_at(hub.key, from) && is_configured_at(hub.key, to)) return;
+  const std::vector<Endpoint> advertised = learned_.endpoints_of(hub.key);
+  if (std::ranges::count(advertised, from) > 0 && std::ranges::count(advertised, to) > 0) return;
   dialer.moved_from = before;
   const Peer* known = directory_.find(*hub.id);
   out_.notice(Notice::Level::kInfo, "",
@@ -199,10 +216,11 @@ bool HubClient::learn(Instant now, Session& from, const wire::HubRecord& record)
 }
 
 bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
+  const Endpoint original = nat64_.original(endpoint);
   const bool is_in_config = std::ranges::any_of(configured_, [&](const ConfiguredHub& hub) {
-    return std::ranges::count(hub.endpoints, endpoint) > 0;
+    return std::ranges::count(hub.endpoints, original) > 0;
   });
-  return !is_in_config && learned_.is_unvalidated(endpoint);
+  return !is_in_config && learned_.is_unvalidated(original);
 }
 
 // Stored records are verified too, since the hub may have been revoked.
@@ -213,25 +231,24 @@ bool HubClient::verify_and_apply(Instant now, const wire::HubRecord& record, Unv
   const crypto::SessionPublic& key = hub->record.session_key;
   Session* session = find_by_key(key);
   const bool is_linked = session && session->hub.link;
-  auto endpoints = learned_.update(claim.id, std::move(claim.info));
+  const bool has_new_endpoints = learned_.update(claim.id, std::move(claim.info)).has_value();
   const bool changed = learned_.set_record(claim.id, key, record.chain, record.network_info);
   if (is_linked && session->is_to_online_hub() && session->route) {
-    learned_.mark_validated(claim.id, session->route->endpoint);
+    learned_.mark_validated(claim.id, nat64_.original(session->route->endpoint));
   }
-  if (!endpoints) return changed;
-  if (is_configured(key)) {  // keep the configured addresses too
-    connect(now, key);
-    return changed;
-  }
-  std::erase_if(*endpoints,
-                [&](const Endpoint& at) { return local_endpoints_.is_in_overlay(at.address); });
-  if (endpoints->empty()) return changed;
-  if (is_linked) {
-    retarget(now, *session, *std::move(endpoints));
-  } else {
-    add(now, key, *std::move(endpoints));
-  }
+  if (has_new_endpoints) connect_learned(now, key);
   return changed;
+}
+
+void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
+  std::vector<Endpoint> endpoints = learned_.endpoints_of(key);
+  std::erase_if(endpoints,
+                [&](const Endpoint& at) { return local_endpoints_.is_in_overlay(at.address); });
+  if (endpoints.empty()) return;
+  if (is_configured(key)) return connect(now, key);  // keep the configured addresses too
+  Session* session = find_by_key(key);
+  if (!session || !session->hub.link) return add(now, key, nat64_.expand(endpoints));
+  retarget(now, *session, nat64_.expand(endpoints));
 }
 
 Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>& endpoints) {
@@ -301,7 +318,7 @@ void HubClient::refresh_stun_servers(Instant now) {
     // Unvalidated learned endpoints get handshakes but no STUN.
     const bool answered = session->has_key_pair && session->route && !is_relayed(*session);
     const Endpoint& first = session->hub.dialer->endpoints[0];
-    if (!online && !answered && learned_.is_unvalidated(first)) continue;
+    if (!online && !answered && learned_.is_unvalidated(nat64_.original(first))) continue;
     StunServer& server = servers.emplace_back();
     server.main =
         (online || answered) && session->uses_path(kSocket) ? session->route->endpoint : first;

@@ -126,9 +126,8 @@ void HubClient::switch_to_direct_path(Instant now, const HubCertificate& found) 
 // --- TCP fallback support
 
 std::vector<Endpoint> HubClient::endpoints_of(const Session& hub) {
-  constexpr std::size_t kEndpointsMax = 6;
   std::vector<Endpoint> out = hub.hub.dialer->endpoints;
-  out.resize(std::min(out.size(), kEndpointsMax));
+  out.resize(std::min(out.size(), wire::kHubEndpointsMax));
   const auto& last = hub.hub.dialer->last_endpoint;
   if (last && std::ranges::count(out, *last) == 0) out.push_back(*last);
   return out;
@@ -193,7 +192,7 @@ void HubClient::handle_registered(Instant now, Session& hub, const wire::Registe
   if (!hub.hub.link || !hub.id) return;
   const bool was_online = hub.is_to_online_hub();
   if (hub.route && !is_relayed(hub)) {
-    learned_.mark_validated(*hub.id, hub.route->endpoint);
+    learned_.mark_validated(*hub.id, nat64_.original(hub.route->endpoint));
   }
   // Reaching the hub on a different port over TCP does not mean that it has moved.
   const auto before =

@@ -122,7 +122,8 @@ class HubServer final : Component, public RegisteredPeers {
 
   // Returns the next hop, or nullopt to drop the datagram.
   std::optional<Transmit> relay(Instant now, Bytes datagram);
-  void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes);
+  void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
+                   const Address& reply_source);
 
   // --- Node events
 

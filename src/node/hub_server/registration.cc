@@ -249,7 +249,8 @@ void HubServer::move_relay(const Id& id, const wireguard::Route& route) {
                  .to = route.endpoint}});
 }
 
-void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes) {
+void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
+                            const Address& reply_source) {
   if (!stun_server_) return;
   const auto port = path == kProbeSocket ? stun::ServerPort::kProbe : stun::ServerPort::kMain;
   std::array<std::byte, 1500> out{};
@@ -257,7 +258,8 @@ void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
   if (!response) return;
   const PathId udp = response->from == stun::ServerPort::kProbe ? kProbeSocket : kSocket;
   const PathId via = path == kTcp ? kTcp : udp;
-  out_.send({.path = via, .to = from, .size = response->size}, Bytes(out).first(response->size));
+  out_.send({.path = via, .to = from, .source = reply_source, .size = response->size},
+            Bytes(out).first(response->size));
 }
 
 // --- Expiry and table updates

@@ -86,7 +86,7 @@ void PathManager::process_events(Instant now, Session& session) {
 }
 
 void PathManager::handle_frame(Instant now, Session& session, const wireguard::Route& from,
-                               const wire::Frame& frame) {
+                               const wire::Frame& frame, const Address& reply_source) {
   if (!session.path.agent || from.path == kTcp) return;
   switch (frame.type) {
     case wire::FrameType::kCallMeMaybe:
@@ -95,7 +95,8 @@ void PathManager::handle_frame(Instant now, Session& session, const wireguard::R
     case wire::FrameType::kProbe:
       (void)session.path.agent->handle_probe(
           now, from.path, from.endpoint, frame.body,
-          frame.body.size() + wire::kFrameHeaderBytes + wireguard::kDataOverheadBytes);
+          frame.body.size() + wire::kFrameHeaderBytes + wireguard::kDataOverheadBytes,
+          reply_source);
       break;
     case wire::FrameType::kProbeResponse:
       (void)session.path.agent->handle_probe_response(now, from.path, from.endpoint, frame.body);

@@ -33,7 +33,7 @@ class PathManager : Component {
   void refresh_all(Instant now);
   void process_events(Instant now, Session& session);
   void handle_frame(Instant now, Session& session, const wireguard::Route& from,
-                    const wire::Frame& frame);
+                    const wire::Frame& frame, const Address& reply_source);
   // Writes the next probe and returns where to send it.
   std::optional<Transmit> poll(Instant now, Session& session, Bytes plaintext);
   // Records outbound traffic, which triggers direct path discovery.

@@ -109,6 +109,17 @@ Result<void, Error> WgClientManager::add(Instant now, WgClientConfig client) {
   return {};
 }
 
+void WgClientManager::set_resolved(Instant now, std::string_view name,
+                                   const std::vector<Endpoint>& endpoints) {
+  Session* session = find_name(name);
+  if (!session || endpoints.empty()) return;
+  std::optional<Endpoint>& current = session->wg_client->endpoint;
+  if (current && std::ranges::count(endpoints, *current) > 0) return;
+  current = endpoints.front();
+  session_control_->set_route(now, *session, {kSocket, *current});
+  device_.start_handshake(now, session->handle);
+}
+
 void WgClientManager::remove(std::string_view name) {
   const Session* session = find_name(name);
   if (session)

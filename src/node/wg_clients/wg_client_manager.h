@@ -19,6 +19,8 @@ class WgClientManager : Component {
   // Fails without side effects with kNameTaken, kExists (duplicate key), kAddressInUse, kUsage
   // (weak or local key) or kInternal (too many peers).
   Result<void, Error> add(Instant now, WgClientConfig client);
+  // Applies the addresses of the client's DNS name. An unchanged result does not undo roaming.
+  void set_resolved(Instant now, std::string_view name, const std::vector<Endpoint>& endpoints);
   // Dry run of add(), excluding the device's own checks.
   Result<void, Error> check(const WgClientConfig& client) const;
   // Removes the client and closes its session.

@@ -138,7 +138,8 @@ void PathAgent::on_used(Instant now) {
 }
 
 Result<void, Drop> PathAgent::handle_probe(Instant now, PathId path, const Endpoint& from,
-                                           ConstBytes body, std::size_t size) {
+                                           ConstBytes body, std::size_t size,
+                                           const Address& reply_source) {
   const auto probe = Probe::parse(body);
   if (!probe) return Fail(probe.error());
   // An odd multiplier spreads the sequence number over all bits.
@@ -150,7 +151,10 @@ Result<void, Drop> PathAgent::handle_probe(Instant now, PathId path, const Endpo
   ProbeResponse response{.transaction = probe->transaction, .sequence = probe->sequence};
   response.received_bytes = static_cast<std::uint16_t>(std::min<std::size_t>(size, 0xffff));
   if (path == kSocket) response.observed = from;
-  outgoing_.push({.path = path, .to = from, .body = response});
+  outgoing_.push({.path = path,
+                  .to = from,
+                  .body = response,
+                  .source = path == kSocket ? reply_source : Address{}});
   if (path == kSocket) {
     on_peer_ready(now);
   } else if (probe->nominate) {

@@ -139,7 +139,7 @@ class PathAgent {
   Result<void, Drop> handle_call_me_maybe(Instant now, ConstBytes body);
   // `size` is the size of the enclosing datagram.
   Result<void, Drop> handle_probe(Instant now, PathId path, const Endpoint& from, ConstBytes body,
-                                  std::size_t size);
+                                  std::size_t size, const Address& reply_source = {});
   Result<void, Drop> handle_probe_response(Instant now, PathId path, const Endpoint& from,
                                            ConstBytes body);
 

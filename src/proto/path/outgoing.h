@@ -13,6 +13,7 @@ struct Outgoing {
   Endpoint to;
   std::uint8_t ttl = 0;  // 0 for the default
   std::variant<CallMeMaybe, Probe, ProbeResponse> body;
+  Address source{};  // set for a response, which must come from the probed address
 };
 
 class OutgoingQueue {
@@ -34,7 +35,11 @@ class OutgoingQueue {
       const auto write = [&](const auto& body) { return write_frame(body, slot); };
       const std::size_t size = std::visit(write, frame.body);
       if (size == 0) continue;
-      return Transmit{.path = frame.path, .to = frame.to, .size = size, .ttl = frame.ttl};
+      return Transmit{.path = frame.path,
+                      .to = frame.to,
+                      .source = frame.source,
+                      .size = size,
+                      .ttl = frame.ttl};
     }
     return std::nullopt;
   }

@@ -93,7 +93,7 @@ struct Config {
     GossipPreset preset = GossipPreset::kWan;
   } gossip;
   struct Hub {
-    std::optional<HubAddress> public_address;  // `key` is unused
+    std::vector<HubAddress> public_addresses;  // primary first; `key` is unused
     std::optional<std::uint16_t> probe_port;   // default: port + 1
     std::vector<Endpoint> tcp;                 // additional TCP listeners
     std::optional<HubAddress> tcp_front;       // a reverse proxy
@@ -122,5 +122,7 @@ struct Config {
 };
 
 inline constexpr std::uint16_t kDefaultHubPort = 7700;
+// Entries in hub.public. Leaves room in a token for the LAN address and a TCP port.
+inline constexpr std::size_t kPublicAddressesMax = 6;
 
 }  // namespace ginnel::config

@@ -95,7 +95,7 @@ level = "debug"
   EXPECT_EQ(c.network.heartbeat, Nanoseconds(5s));
   EXPECT_EQ(c.tun.enable, TunEnable::kNo);
   EXPECT_EQ(c.tun.mtu, 1280);
-  EXPECT_EQ(c.hub->public_address->endpoint()->text(), "203.0.113.9:7700");
+  EXPECT_EQ(c.hub->public_addresses.at(0).endpoint()->text(), "203.0.113.9:7700");
   EXPECT_EQ(c.hub->probe_port, 9000);
   EXPECT_EQ(c.log.level, LogLevel::kDebug);
 }
@@ -273,7 +273,7 @@ TEST(Config, ShowOutputRoundTrips) {
   const LoadedConfig reloaded = load(show(loaded.settings, {.origin = true}));
   EXPECT_THAT(reloaded.problems, IsEmpty());
   EXPECT_EQ(reloaded.config.node.name, "a");
-  EXPECT_EQ(reloaded.config.hub->public_address->endpoint()->text(), "203.0.113.9:7700");
+  EXPECT_EQ(reloaded.config.hub->public_addresses.at(0).endpoint()->text(), "203.0.113.9:7700");
 }
 
 TEST(Config, CommandLineValuesNeedNoTomlQuotes) {

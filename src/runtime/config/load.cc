@@ -277,6 +277,8 @@ Result<std::string, Problem> literal_for(std::string_view path, std::string_view
                            key->key_type == KeyType::kListen;
     if (list) literal = as_string_list(text);
     if (is_string) literal = as_string(text);
+    if (key->key_type == KeyType::kStringOrList)
+      literal = text.find(',') == text.npos ? as_string(text) : as_string_list(text);
     // Accept yes and no for consistency with tun.enable.
     if (key->key_type == KeyType::kBoolean && text == "yes") literal = as_literal("true");
     if (key->key_type == KeyType::kBoolean && text == "no") literal = as_literal("false");

@@ -6,14 +6,15 @@ namespace ginnel::config {
 
 std::optional<Endpoint> listen_address(const Config& config) {
   if (config.node.listen || (!config.hub && !config.node.public_address)) return config.node.listen;
-  const auto& advertised = config.hub ? config.hub->public_address : config.node.public_address;
-  return Endpoint{{}, advertised ? advertised->port : kDefaultHubPort};
+  if (!config.hub) return Endpoint{{}, config.node.public_address->port};
+  const auto& advertised = config.hub->public_addresses;
+  return Endpoint{{}, advertised.empty() ? kDefaultHubPort : advertised.front().port};
 }
 
 std::optional<std::string> port_forwarding_hint(const Config& config) {
   const auto listen = listen_address(config);
-  if (!config.hub || !config.hub->public_address || listen->port == 0) return std::nullopt;
-  const HubAddress& advertised = *config.hub->public_address;
+  if (!config.hub || config.hub->public_addresses.empty() || listen->port == 0) return std::nullopt;
+  const HubAddress& advertised = config.hub->public_addresses.front();
   if (advertised.port == listen->port) return std::nullopt;
   return "the public address is " + format_hub_address(advertised) +
          " but this hub listens on port " + std::to_string(listen->port) + ": UDP port " +
@@ -26,7 +27,7 @@ Error missing_public_address_error() {
 }
 
 bool is_missing_public_address(const Config& config) {
-  return config.hub && !config.hub->public_address && config.network.secret_file.empty();
+  return config.hub && config.hub->public_addresses.empty() && config.network.secret_file.empty();
 }
 
 std::optional<std::string> hub_setup_hint(const Config& config) {
@@ -36,7 +37,7 @@ std::optional<std::string> hub_setup_hint(const Config& config) {
 
 Error add_port_hint(Error error, const Config& config) {
   if (error.code != Errc::kPortBusy || !config.hub) return error;
-  const bool uses_public_port = !config.node.listen && config.hub->public_address;
+  const bool uses_public_port = !config.node.listen && !config.hub->public_addresses.empty();
   error.hint = "ginnel config set " +
                std::string(uses_public_port ? "hub.public ADDR:PORT" : "node.listen PORT") +
                ", or stop the other program; a hub also needs PORT+1";

@@ -209,12 +209,19 @@ AssignError set_gossip_preset(Config& c, const Value& v) {
 }
 
 AssignError set_hub_public(Config& c, const Value& v) {
-  auto address = parse_public_address(v.text);
-  if (!address) {
-    return "must be a reachable address or name, such as \"203.0.113.9:7700\" or "
-           "\"hub.example.net:7700\"";
+  const auto items = v.type == ValueType::kList ? std::span(v.items) : std::span(&v, 1);
+  if (items.empty() || items.size() > kPublicAddressesMax)
+    return "must contain 1 to " + std::to_string(kPublicAddressesMax) + " addresses";
+  std::vector<HubAddress> addresses;
+  for (const Value& item : items) {
+    auto address = parse_public_address(item.text);
+    if (!address) {
+      return "must be a reachable address or name, such as \"203.0.113.9:7700\" or "
+             "\"hub.example.net:7700\"";
+    }
+    addresses.push_back(*std::move(address));
   }
-  c.hub->public_address = std::move(address);
+  c.hub->public_addresses = std::move(addresses);
   return std::nullopt;
 }
 AssignError set_relay_rate(Config& c, const Value& v) {
@@ -302,7 +309,7 @@ constexpr std::array kKeys = {
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},
-    Key{"hub.public", KeyType::kString, "", set_hub_public},
+    Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
     Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},
     Key{"hub.tcp", KeyType::kListen, "", set_hub_tcp},
     Key{"hub.tcp_front", KeyType::kString, "", set_hub_tcp_front},
@@ -380,6 +387,10 @@ std::optional<std::string_view> type_mismatch(KeyType key_type, const Value& val
     case KeyType::kStringOrInteger:
       if (type == ValueType::kString || type == ValueType::kInteger) return std::nullopt;
       return "a string or an integer";
+    case KeyType::kStringOrList:
+      if (type == ValueType::kString || (type == ValueType::kList && all_strings(value)))
+        return std::nullopt;
+      return "a string or a list of strings";
     case KeyType::kListen:
       if (type == ValueType::kString || type == ValueType::kInteger) return std::nullopt;
       if (type == ValueType::kList && all_strings(value)) return std::nullopt;

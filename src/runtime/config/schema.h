@@ -17,6 +17,7 @@ enum class KeyType : std::uint8_t {
   kBoolean,
   kInteger,
   kStringOrInteger,
+  kStringOrList,
   kListen
 };
 

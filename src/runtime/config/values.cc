@@ -149,6 +149,12 @@ std::string format_hub_address(const HubAddress& hub) {
   return key + (v6 ? "[" + hub.host + "]" : hub.host) + ":" + std::to_string(hub.port);
 }
 
+std::string format_hub_addresses(const std::vector<HubAddress>& hubs) {
+  std::string out;
+  for (const HubAddress& hub : hubs) out += (out.empty() ? "" : ",") + format_hub_address(hub);
+  return out;
+}
+
 std::optional<HubAddress> parse_public_address(std::string_view text) {
   auto address = parse_hub_address(text);
   if (!address || address->key || address->port == 0) return std::nullopt;

@@ -19,6 +19,8 @@ std::string format_duration(Nanoseconds duration);
 // "HOST:PORT" or "KEY@HOST:PORT". HOST is a name, an IPv4 address, or an IPv6 address in brackets.
 std::optional<HubAddress> parse_hub_address(std::string_view text);
 std::string format_hub_address(const HubAddress& hub);
+// Separates the addresses with commas, as `ginnel config set` expects.
+std::string format_hub_addresses(const std::vector<HubAddress>& hubs);
 // "HOST:PORT", where HOST is not 0.0.0.0 or [::].
 std::optional<HubAddress> parse_public_address(std::string_view text);
 // Accepts DNS names of up to 253 characters and IPv4 addresses.

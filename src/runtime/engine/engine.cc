@@ -8,7 +8,6 @@
 #include "crypto/dh.h"
 #include "io/clock.h"
 #include "io/entropy.h"
-#include "io/resolve.h"
 #include "io/underlay.h"
 #include "node/identity/epoch.h"
 #include "runtime/config/ports.h"
@@ -132,7 +131,8 @@ node::Config Engine::core_config() const {
   out.hubs = hub_addresses();
   out.gossip = gossip_config();
   if (config.hub) {
-    const auto& advertised = config.hub->public_address;
+    const auto& addresses = config.hub->public_addresses;
+    const config::HubAddress* advertised = addresses.empty() ? nullptr : &addresses.front();
     out.hub =
         node::HubConfig{.public_endpoint = advertised ? advertised->endpoint() : std::nullopt,
                         .probe_port = probe_->local().port,
@@ -150,10 +150,7 @@ node::Config Engine::core_config() const {
     client.has_mesh_access = peer.reaches_network;
     client.tags = peer.tags;
     client.keepalive_seconds = peer.keepalive_seconds;
-    if (peer.endpoint) {
-      const auto found = io::resolve(peer.endpoint->host, peer.endpoint->port);
-      if (!found.empty()) client.endpoint = found.front();
-    }
+    if (peer.endpoint) client.endpoint = peer.endpoint->endpoint();
     if (peer.psk_file.empty()) continue;
     const auto key = read_preshared_key(resolve_config_path(startup_state_.config, peer.psk_file));
     if (!key) continue;
@@ -223,7 +220,7 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
   const Instant now = io::now();
   for (const io::Received& batch : received) {
     batch.for_each_datagram(
-        [&](Bytes bytes) { node_->handle_datagram(now, path, batch.from, bytes); });
+        [&](Bytes bytes) { node_->handle_datagram(now, path, batch.from, bytes, batch.local); });
   }
 }
 

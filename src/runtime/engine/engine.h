@@ -16,6 +16,7 @@
 #include "io/udp_socket.h"
 #include "node/node.h"
 #include "runtime/config/reload.h"
+#include "runtime/engine/advertised_endpoints.h"
 #include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_resolver.h"
@@ -143,7 +144,10 @@ class Engine {
   void watch_host();
   void watch_hub_names();
   void start_port_mapping();
-  void update_public_endpoint(const std::vector<Endpoint>& endpoints);
+  void watch_own_names();
+  void watch_wg_client_names();
+  void watch_nat64(const HostNetwork& network);
+  void publish_endpoints();
   std::optional<io::InterfaceIndex> uplink(const HostNetwork& network) const;
   void apply_host_network(const HostNetwork& network);
   void sync_wall_clock();
@@ -171,6 +175,10 @@ class Engine {
   io::Alarm wall_alarm_;
   std::unique_ptr<NetworkWatch> network_;
   std::optional<HubResolver> hub_resolver_;
+  std::optional<AdvertisedEndpoints> advertised_;  // hubs only
+  std::optional<HubResolver> own_resolver_;        // for hub.public
+  std::optional<HubResolver> wg_client_resolver_;
+  std::optional<HubResolver> nat64_resolver_;  // while the host is IPv6-only
   std::optional<ForwardedPort> port_;
   StateWriter writer_{
       [this](std::string_view name, ConstBytes bytes) { return write_state(name, bytes); }};

@@ -40,6 +40,8 @@ std::vector<node::HubAddress> Engine::hub_addresses() const {
 // If a sandbox blocks netlink, the node falls back to the addresses that hubs observe.
 void Engine::watch_host() {
   watch_hub_names();
+  watch_own_names();
+  watch_wg_client_names();
   start_port_mapping();
   wall_alarm_ = loop_->add_alarm([this] { sync_wall_clock(); });
   sync_wall_clock();
@@ -62,38 +64,73 @@ void Engine::watch_hub_names() {
   if (tcp_transport_ && tcp_transport_->planner().proxy())
     names[0] = {tcp_transport_->planner().proxy()->host_port};
   for (HubSource& hub : hub_sources()) names.push_back(std::move(hub.addresses));
-  const std::size_t self_index = names.size();
-  if (config().hub && config().hub->public_address) {
-    names.push_back({config::format_hub_address(*config().hub->public_address)});
-  }
-  const auto on_resolved = [this, self_index, names](std::size_t i,
-                                                     std::vector<Endpoint> resolved) {
+  const auto on_resolved = [this, names](std::size_t i, std::vector<Endpoint> resolved) {
     if (i == 0) return tcp_transport_->planner().set_proxy_endpoints(std::move(resolved));
-    if (i == self_index) return update_public_endpoint(resolved);
     node_->set_hub_endpoints(io::now(), i - 1, register_tcp_names(names[i], std::move(resolved)));
   };
-  for (std::size_t i = 1; i < self_index && !names[0].empty(); ++i) on_resolved(i, {});
+  for (std::size_t i = 1; i < names.size() && !names[0].empty(); ++i) on_resolved(i, {});
   hub_resolver_.emplace(*loop_, names, resolver_mode_, on_resolved);
 }
 
-// /etc/hosts often maps the host's own name to 127.0.1.1. In that case use a public local address,
-// if there is one.
-void Engine::update_public_endpoint(const std::vector<Endpoint>& endpoints) {
-  const bool is_on_loopback = main_->local().address.is_loopback();
-  const auto advertised = std::ranges::find_if(endpoints, [&](const Endpoint& endpoint) {
-    return endpoint.address.is_loopback() == is_on_loopback;
-  });
-  if (advertised != endpoints.end()) return node_->set_public_endpoint(io::now(), *advertised);
-  const auto own = node_->local_endpoints().wg_client_endpoint();
-  if (endpoints.empty() || !own || own->address.is_private()) return;
-  node_->set_public_endpoint(io::now(), {own->address, endpoints.front().port});
+void Engine::watch_own_names() {
+  if (!config().hub) return;
+  const auto& addresses = config().hub->public_addresses;
+  advertised_.emplace(addresses, local());
+  publish_endpoints();
+  std::vector<std::vector<std::string>> names;
+  for (const config::HubAddress& address : addresses)
+    names.push_back({config::format_hub_address(address)});
+  own_resolver_.emplace(*loop_, names, resolver_mode_,
+                        [this](std::size_t i, std::vector<Endpoint> resolved) {
+                          advertised_->set_resolved(i, std::move(resolved));
+                          publish_endpoints();
+                        });
+}
+
+void Engine::publish_endpoints() {
+  node_->set_public_endpoints(io::now(), advertised_->endpoints(), advertised_->alternate_texts());
+}
+
+void Engine::watch_wg_client_names() {
+  std::vector<std::string> clients;
+  std::vector<std::vector<std::string>> names;
+  for (const config::WireguardPeer& peer : config().wireguard_peers) {
+    if (!peer.endpoint) continue;
+    clients.push_back(peer.name);
+    names.push_back({config::format_hub_address(*peer.endpoint)});
+  }
+  const auto on_resolved = [this, clients](std::size_t i, const std::vector<Endpoint>& resolved) {
+    node::WgClientManager& manager = node_->wg_clients();
+    manager.set_resolved(io::now(), clients[i], resolved);
+    wg_client_resolver_->set_urgent(std::ranges::any_of(clients, [&](const std::string& name) {
+      const node::Session* session = manager.find_name(name);
+      return session && !node::WgClientManager::is_online(io::now(), *session);
+    }));
+  };
+  wg_client_resolver_.emplace(*loop_, names, resolver_mode_, on_resolved);
+}
+
+void Engine::watch_nat64(const HostNetwork& network) {
+  if (!is_ipv6_only(network)) {
+    nat64_resolver_.reset();
+    return node_->set_nat64(io::now(), {});
+  }
+  if (nat64_resolver_) return nat64_resolver_->resolve_now();
+  const auto on_resolved = [this](std::size_t, const std::vector<Endpoint>& resolved) {
+    if (!resolved.empty()) node_->set_nat64(io::now(), path::Nat64::discover(resolved));
+    nat64_resolver_->set_urgent(!node_->hub_client().has_all_hubs());
+  };
+  const std::vector<std::vector<std::string>> names{{std::string(path::Nat64::kDiscoveryHostPort)}};
+  nat64_resolver_.emplace(*loop_, names, resolver_mode_, on_resolved);
 }
 
 // The interface toward a hub or, on a hub, the one with its public address.
 std::optional<io::InterfaceIndex> Engine::uplink(const HostNetwork& network) const {
   Address toward = kDefaultRouteProbe;
-  const auto& advertised = config().hub ? config().hub->public_address : std::nullopt;
-  if (advertised && advertised->endpoint()) toward = advertised->endpoint()->address;
+  if (config().hub && !config().hub->public_addresses.empty()) {
+    if (const auto primary = config().hub->public_addresses.front().endpoint())
+      toward = primary->address;
+  }
   if (const auto hub = node_->hub_client().endpoint()) toward = hub->address;
   return uplink_toward(network, toward, node_->self().addresses);
 }
@@ -110,6 +147,10 @@ void Engine::apply_host_network(const HostNetwork& network) {
   if (const auto mtu = uplink_index ? interface_mtu(network, *uplink_index) : std::nullopt)
     node_->set_interface_mtu(*mtu);
   if (port_) port_->update(network);
+  watch_nat64(network);
+  if (!advertised_) return;
+  advertised_->set_network(network, uplink_index);
+  publish_endpoints();
 }
 
 // CLOCK_BOOTTIME advances during suspend, so an expired timer wakes the loop on resume. NAT
@@ -121,7 +162,9 @@ void Engine::detect_suspend() {
   sync_wall_clock();
   node_->handle_resume(io::now());
   if (network_) network_->schedule_scan();
-  if (hub_resolver_) hub_resolver_->resolve_now();
+  for (auto* resolver : {&hub_resolver_, &own_resolver_, &wg_client_resolver_}) {
+    if (*resolver) (*resolver)->resolve_now();
+  }
   if (resumed_handler_) resumed_handler_(suspended);
 }
 
@@ -130,6 +173,7 @@ void Engine::detect_suspend() {
 void Engine::hubs_changed() {
   if (network_) network_->schedule_scan();
   if (hub_resolver_) hub_resolver_->set_urgent(!node_->hub_client().has_all_hubs());
+  if (own_resolver_) own_resolver_->set_urgent(!node_->hub_client().has_all_hubs());
 }
 
 // Detects wall clock steps, so that a host without an RTC connects as soon as NTP sets its clock.

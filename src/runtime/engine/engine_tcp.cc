@@ -46,18 +46,18 @@ Result<void, Error> Engine::listen_for_tcp() {
 
 void Engine::add_tcp_addresses(node::HubConfig& out) const {
   const config::Config::Hub& hub = *config().hub;
-  if (!tcp_transport_ || !hub.public_address) return;
+  if (!tcp_transport_ || hub.public_addresses.empty()) return;
   std::set<std::uint16_t> ports;
   for (const Endpoint& endpoint : hub.tcp) {
     const bool is_hidden = endpoint.address.is_loopback() && !local().address.is_loopback();
     if (!is_hidden && endpoint.port != local().port) ports.insert(endpoint.port);
   }
-  if (hub.tcp_front && hub.tcp_front->host == hub.public_address->host) {
+  if (hub.tcp_front && hub.tcp_front->host == hub.public_addresses.front().host) {
     ports.insert(hub.tcp_front->port);
   } else if (hub.tcp_front) {
     out.tcp_front = config::format_hub_address(*hub.tcp_front);
   }
-  ports.erase(hub.public_address->port);
+  ports.erase(hub.public_addresses.front().port);
   out.tcp_ports.assign(ports.begin(), ports.end());
 }
 

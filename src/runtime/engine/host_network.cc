@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "io/netlink.h"
+#include "io/resolve.h"
 #include "io/underlay.h"
 
 namespace ginnel::runtime {
@@ -91,6 +92,22 @@ path::TunnelRanges tunnel_ranges(const HostNetwork& network,
     if (inside) out.push_back({range, false});
   }
   return path::TunnelRanges(std::move(out));
+}
+
+bool is_ipv6_only(const HostNetwork& network) {
+  bool has_ipv6 = false;
+  for (const io::Route& route : network.routes) {
+    if (!route.unicast || !route.is_default() || io::is_overlay_table(route.table)) continue;
+    if (route.target.address.is_v4()) return false;
+    has_ipv6 = true;
+  }
+  return has_ipv6;
+}
+
+path::Nat64 discover_nat64() {
+  const auto network = read_host_network();
+  if (!network || !is_ipv6_only(*network)) return {};
+  return path::Nat64::discover(io::resolve(path::Nat64::kDiscoveryHostPort));
 }
 
 std::optional<std::uint32_t> interface_mtu(const HostNetwork& network, io::InterfaceIndex index) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "io/network_state.h"
+#include "proto/path/nat64.h"
 #include "proto/path/tunnel_ranges.h"
 
 namespace ginnel::runtime {
@@ -40,6 +41,11 @@ LocalAddresses reachable_addresses(const HostNetwork& network,
 // Returns the ranges routed through tunnels other than `uplink`, with the exceptions inside them.
 path::TunnelRanges tunnel_ranges(const HostNetwork& network,
                                  std::optional<io::InterfaceIndex> uplink);
+
+// Returns true if the underlay has a default route for IPv6 but none for IPv4.
+bool is_ipv6_only(const HostNetwork& network);
+// Blocks on a DNS lookup if the host is IPv6-only. Otherwise the result translates nothing.
+path::Nat64 discover_nat64();
 
 // Returns nullopt if there is no such interface.
 std::optional<std::uint32_t> interface_mtu(const HostNetwork& network, io::InterfaceIndex index);

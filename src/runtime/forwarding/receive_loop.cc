@@ -85,6 +85,7 @@ void ReceiveLoop::flush(Instant now) {
   write_tun();
   for (const dataplane::RelayedBatch& relayed : out_.relayed) {
     sender_.add(relayed.path, {.to = relayed.to,
+                               .source = relayed.source,
                                .bytes = relayed.bytes,
                                .segment_size = relayed.segments > 1 ? relayed.segment_size : 0});
   }

@@ -94,9 +94,9 @@ Result<void, Error> check_flags_match(const InitOptions& options, const NodeDire
   if (existing.identity->enrollment.role == Role::kPeer &&
       (options.hub || !options.public_address.empty()))
     return Fail(not_a_hub_error("init"));
-  const auto public_address = config.hub ? config.hub->public_address : std::nullopt;
   const bool same_address =
-      public_address && options.public_address == config::format_hub_address(*public_address);
+      config.hub &&
+      options.public_address == config::format_hub_addresses(config.hub->public_addresses);
   if (!options.public_address.empty() && !same_address)
     return conflict("--public", "hub.public", options.public_address);
   if (options.listen && options.listen != config.node.listen)

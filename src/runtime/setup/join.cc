@@ -1,6 +1,7 @@
 // `ginnel join`: redeems a token for a certificate. Also implements forgetting a network.
 #include <algorithm>
 
+#include "base/host_port.h"
 #include "base/hub_errors.h"
 #include "crypto/sign.h"
 #include "io/file.h"
@@ -88,13 +89,6 @@ Result<Identity, Error> new_identity(const wire::Token& token, const StatePaths&
   return out;
 }
 
-std::string list_literal(const std::vector<std::string>& items) {
-  std::string out;
-  for (const std::string& text : items)
-    out += (out.empty() ? "" : ", ") + config::toml_string(text);
-  return "[" + out + "]";
-}
-
 // Errors: kConfigSyntax.
 Result<std::string, Error> updated_config(const NodeDirectory& existing,
                                           const store::Enrollment& enrollment,
@@ -114,7 +108,7 @@ Result<void, Error> redeem(const wire::Token& token, const JoinOptions& options,
   auto& enrollment = identity.enrollment;
   RedeemRequest request{token, identity.identity, identity.session,   enrollment.name,
                         {},    options.timeout,   options.on_progress};
-  if (!options.public_address.empty()) request.own_endpoints.push_back(options.public_address);
+  request.own_endpoints = split_commas(options.public_address);
   if (config.link.tcp) request.tcp.emplace(config.network.proxy, std::getenv);
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());

@@ -1,5 +1,6 @@
 #include "runtime/setup/node_directory.h"
 
+#include "base/host_port.h"
 #include "io/entropy.h"
 #include "io/file.h"
 #include "runtime/config/edit.h"
@@ -107,6 +108,13 @@ ConfigEntry string_entry(std::string path, const std::string& text) {
   return {std::move(path), config::toml_string(text)};
 }
 
+std::string list_literal(const std::vector<std::string>& items) {
+  std::string out;
+  for (const std::string& text : items)
+    out += (out.empty() ? "" : ", ") + config::toml_string(text);
+  return "[" + out + "]";
+}
+
 // Existing keys are preserved unless a flag overrides them.
 std::vector<ConfigEntry> common_entries(const NodeDirectory& existing, const std::string& name,
                                         const std::optional<Endpoint>& listen,
@@ -114,7 +122,9 @@ std::vector<ConfigEntry> common_entries(const NodeDirectory& existing, const std
   std::vector<ConfigEntry> out;
   if (existing.config.node.name != name) out.push_back(string_entry("node.name", name));
   if (listen) out.push_back({"node.listen", listen_literal(*listen)});
-  if (!public_address.empty()) out.push_back(string_entry("hub.public", public_address));
+  const std::vector<std::string> addresses = split_commas(public_address);
+  if (addresses.size() == 1) out.push_back(string_entry("hub.public", addresses.front()));
+  if (addresses.size() > 1) out.push_back({"hub.public", list_literal(addresses)});
   return out;
 }
 

@@ -24,6 +24,8 @@ struct ConfigEntry {
   std::string literal;
 };
 ConfigEntry string_entry(std::string path, const std::string& text);
+// Formats a TOML array.
+std::string list_literal(const std::vector<std::string>& items);
 // Returns the entries for the flags shared by init and join.
 std::vector<ConfigEntry> common_entries(const NodeDirectory& existing, const std::string& name,
                                         const std::optional<Endpoint>& listen,
