@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/testing/network.h"
+#include "proto/acl/testing/rules.h"
 
 namespace ginnel::node {
 namespace {
@@ -50,6 +51,32 @@ TEST_F(LocksTest, GrantsToOneHolderAtATime) {
   EXPECT_TRUE(wire_.run(1s, [&] { return fence(*bob) > first; }));
   bob->host->down = true;
   EXPECT_TRUE(wire_.run(kLockLease + 1s, [&] { return fence(*hub_) > first; }));
+}
+
+// Clients make no check of their own, so they behave like a hostile member here.
+TEST_F(LocksTest, MasterEnforcesAccessRules) {
+  const auto alice = join_and_start("alice");
+  const auto bob = join_and_start("bob");
+  const auto allow_only = [&](const std::string& name) {
+    const acl::Rules rules{acl::testing::rule(name, "*", "lock/back*"),
+                           acl::testing::rule("*", "hub", "*")};
+    ASSERT_TRUE(hub_->node->access().network().set(wire_.now(), rules, 0s));
+  };
+  const auto is_denied = [](const TestNode& node) {
+    return std::ranges::any_of(node.events, [](const Event& event) {
+      const auto* ended = std::get_if<LockEnded>(&event);
+      return ended && ended->reason.code == Errc::kDenied;
+    });
+  };
+  allow_only("alice");
+  acquire(*bob);
+  ASSERT_TRUE(wire_.run(5s, [&] { return is_denied(*bob); }));
+  acquire(*alice);
+  ASSERT_TRUE(wire_.run(5s, [&] { return fence(*alice) != 0; }));
+  allow_only("bob");
+  acquire(*bob);
+  EXPECT_TRUE(wire_.run(2 * kLockLease, [&] { return fence(*bob) != 0; }));
+  EXPECT_TRUE(is_denied(*alice));
 }
 
 TEST_F(LocksTest, SurvivesMasterFailover) {

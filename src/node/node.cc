@@ -68,6 +68,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .session_control = &session_manager_,
                      .admission = &admission_,
                      .acl = &access_,
+                     .shared_acl = &access_,
                      .revocations = &revocations_,
                      .registered = &hub_,
                      .observer = this};

@@ -4,6 +4,7 @@
 #include "node/identity/trust_store.h"
 #include "node/routes/wg_client_list.h"
 #include "node/session/session.h"
+#include "proto/acl/rule.h"
 
 namespace ginnel::node {
 
@@ -81,6 +82,16 @@ class ChannelAcl {
   ~ChannelAcl() = default;
 };
 
+/// Applies the access rules to key-value writes and locks.
+class SharedStateAcl {
+ public:
+  /// Logs a denial. `member` is nil if unauthenticated, and then matches only `from = ["*"]`.
+  virtual bool allows(Instant now, const Id& member, const acl::Service& service) = 0;
+
+ protected:
+  ~SharedStateAcl() = default;
+};
+
 /// Keeps revocations synchronized between nodes.
 class RevocationSync {
  public:
@@ -129,6 +140,7 @@ struct Services {
   SessionControl* session_control = nullptr;
   AdmissionPolicy* admission = nullptr;
   ChannelAcl* acl = nullptr;
+  SharedStateAcl* shared_acl = nullptr;
   RevocationSync* revocations = nullptr;
   RegisteredPeers* registered = nullptr;
   ChangeObserver* observer = nullptr;

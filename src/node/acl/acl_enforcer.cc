@@ -182,6 +182,17 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
                "ginnel acl show"};
 }
 
+bool AclEnforcer::allows(Instant now, const Id& member, const acl::Service& service) {
+  if (!access_policy()) return true;
+  const acl::Policy& rules = access_policy_->filter.policy();
+  // No selector can match a name with spaces.
+  const acl::Principal from =
+      member.is_nil() ? acl::Principal{.name = "an unverified member"} : principal_of(member);
+  const auto set = rules.denied_by(from, {}, service);
+  if (set) log_denial(now, from.text(), rules.explain(*set, from, {}, service));
+  return !set;
+}
+
 // --- Reporting
 
 void AclEnforcer::record_denial(Denial denial) {

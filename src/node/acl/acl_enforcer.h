@@ -9,7 +9,7 @@
 
 namespace ginnel::node {
 
-class AclEnforcer final : Component, public ChannelAcl {
+class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
  public:
   AclEnforcer(const NodeContext& context, const LocalIdentity& own, TrustStore& trust,
               const HubServer& hub, CertificateManager& certificate,
@@ -47,6 +47,7 @@ class AclEnforcer final : Component, public ChannelAcl {
   // Returns an error if the stream is denied. Either `from` or `to` is the local node.
   std::optional<Error> check_stream(const Id& from, const Id& to,
                                     const KcpStreamKey& stream_key) override;
+  bool allows(Instant now, const Id& member, const acl::Service& service) override;
 
   // --- Node events
 

@@ -48,7 +48,8 @@ void GossipCluster::start(Instant now, ByteVector stored_tags, Rng rng) {
                                                      .identity = identity_,
                                                      .config = *config_.gossip,
                                                      .stored_tags = std::move(stored_tags),
-                                                     .wall = wall(now)},
+                                                     .wall = wall(now),
+                                                     .acl = acl_},
                                      directory_, trust_.pins(), std::move(rng), now);
 }
 

@@ -28,6 +28,7 @@ class GossipCluster : Component {
         opener_(node.services.opener),
         session_control_(node.services.session_control),
         observer_(node.services.observer),
+        acl_(node.services.shared_acl),
         identity_(identity),
         trust_(trust) {}
   void start(Instant now, ByteVector stored_tags, Rng rng);
@@ -76,6 +77,7 @@ class GossipCluster : Component {
   Service<SessionOpener> opener_;
   Service<SessionControl> session_control_;
   Service<ChangeObserver> observer_;
+  Service<SharedStateAcl> acl_;
   const LocalIdentity& identity_;
   const TrustStore& trust_;
   std::unique_ptr<Gossip> gossip_;

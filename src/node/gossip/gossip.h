@@ -48,6 +48,7 @@ class Gossip final : private swim::Topology {
     swim::Config config;            // name, address and packet size are overridden
     ByteVector stored_tags{};
     Wall wall{};
+    SharedStateAcl* acl = nullptr;  // must outlive the Gossip; ignored by rename()
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.
   struct Targets {

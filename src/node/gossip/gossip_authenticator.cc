@@ -4,6 +4,7 @@
 #include <array>
 
 #include "crypto/sign.h"
+#include "node/services.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -62,6 +63,25 @@ bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim
       signature && crypto::verify(*key, signing_input(*rule, claim.content), *signature);
   if (!valid) (void)bad_signatures_.try_consume(now, claim.from.address);
   return valid;
+}
+
+// A hub applied the rules when it stored the entry. Checking again would hide the entry from new
+// nodes once its writer is offline or has lost the permission.
+bool GossipAuthenticator::allow_remote_write(Instant now, const swim::metadata::Key& key,
+                                             std::string_view writer, const Endpoint& from) {
+  const auto sender = pins_.holder_of(from.address);
+  if (sender && sender->is_hub()) return true;
+  return allow_write(now, pins_.holder_of_name(writer).value_or(Id()), key);
+}
+
+// A member's own keyspace needs no rule: it holds the member's tags, and nobody else can write it.
+bool GossipAuthenticator::allow_write(Instant now, const Id& writer,
+                                      const swim::metadata::Key& key) {
+  using Space = swim::metadata::Keyspace;
+  if (!acl_ || key.space == Space::kMember) return true;
+  const auto kind =
+      key.space == Space::kShared ? acl::Service::Kind::kKv : acl::Service::Kind::kMeta;
+  return acl_->allows(now, writer, {.kind = kind, .resource = key.name});
 }
 
 std::optional<crypto::IdentityPublic> GossipAuthenticator::identity_key(const Id& member) const {

@@ -11,6 +11,8 @@
 
 namespace ginnel::node {
 
+class SharedStateAcl;
+
 struct GossipAuthRule {
   swim::ClaimType type;
   bool relayable = false;  // authenticated by signature, not only by session
@@ -28,14 +30,24 @@ class GossipAuthenticator final : public swim::Authenticator {
   // unchecked, since verification takes about 60 us.
   static constexpr TokenBucket kBadSignatures{32, 100ms};
 
-  // The arguments must outlive this object.
-  GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity)
-      : directory_(directory), pins_(pins), identity_(identity), self_(identity.id()) {}
+  // The arguments must outlive this object. If `rules` is null, all writes are allowed.
+  GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity,
+                      SharedStateAcl* rules)
+      : directory_(directory),
+        pins_(pins),
+        identity_(identity),
+        acl_(rules),
+        self_(identity.id()) {}
 
   bool verify(Instant now, const swim::Claim& claim) override;
   bool allow_state_pull(Instant now, const Endpoint& from) override {
     return pulls_.try_consume(now, from.address);
   }
+  bool allow_local_write(Instant now, const swim::metadata::Key& key) override {
+    return allow_write(now, self_, key);
+  }
+  bool allow_remote_write(Instant now, const swim::metadata::Key& key, std::string_view writer,
+                          const Endpoint& from) override;
   ByteVector sign(swim::ClaimType type, ConstBytes content) const override;
   bool is_member(std::string_view name) const override {
     return pins_.holder_of_name(name).has_value();
@@ -44,6 +56,7 @@ class GossipAuthenticator final : public swim::Authenticator {
                             swim::serf::Tags& tags) const override;
 
  private:
+  bool allow_write(Instant now, const Id& writer, const swim::metadata::Key& key);
   bool is_vouched_by_hub(const swim::Claim& claim) const;
   bool is_authentic(Instant now, const Id& member, const swim::Claim& claim);
   std::optional<crypto::IdentityPublic> identity_key(const Id& member) const;
@@ -52,6 +65,7 @@ class GossipAuthenticator final : public swim::Authenticator {
   const Directory& directory_;
   const Pins& pins_;
   const LocalIdentity& identity_;
+  SharedStateAcl* acl_;
   Id self_;
   KeyedTokenBucket<Id> queries_{kQueries};
   KeyedTokenBucket<Address> pulls_{kPulls};

@@ -1,5 +1,6 @@
 // Attacks by a malicious member with a valid certificate.
 #include "node/testing/network.h"
+#include "proto/acl/testing/rules.h"
 #include "proto/swim/metadata/limits.h"
 #include "proto/swim/serf/wire.h"
 #include "proto/swim/unpacker.h"
@@ -263,6 +264,55 @@ TEST_F(HostileGossip, RejectsForgedMemberEntry) {
   // A new member receives Alice's value through gossip.
   const auto carol = join_and_start("carol");
   EXPECT_TRUE(wire_.run(60s, [&] { return value(*carol, genuine_key) == "1"; }));
+}
+
+TEST_F(HostileGossip, ReceiversEnforceRulesForWrites) {
+  start_cluster();
+  const acl::Rules rules{acl::testing::rule("alice", "*", "kv/db/*"),
+                         acl::testing::rule("mallory", "*", "kv/scratch"),
+                         acl::testing::rule("mallory", "bob hub", "*")};
+  ASSERT_TRUE(hub_->node->access().network().set(wire_.now(), rules, 0s));
+  run_for(3s);
+  const Key key{Keyspace::kShared, "", "db/leader"};
+  const Key scratch{Keyspace::kShared, "", "scratch"};
+  const Key published{Keyspace::kPublished, "", ""};
+  ASSERT_TRUE(agent(*alice_).put(wire_.now(), key, bytes_of("1"), {}));
+  EXPECT_EQ(agent(*bob_).put(wire_.now(), key, bytes_of("2"), {}).error(),
+            swim::metadata::WriteError::kDenied);
+  ASSERT_TRUE(wire_.run(20s, [&] { return value(*bob_, key) == "1" && value(*hub_, key) == "1"; }));
+
+  const Directory directory;
+  const Pins pins;
+  const GossipAuthenticator signer(directory, pins, mallory_, nullptr);
+  auto time = static_cast<std::uint64_t>(wall().ns);
+  for (const auto& target : {hub_, bob_}) {
+    const auto mallory = connect_mallory(*target);
+    const auto forge = [&](const Key& forged, std::string_view writer, bool deleted) {
+      const std::string name = forged.wire();
+      Change change{name, ++time, writer, deleted, deleted ? ConstBytes() : bytes_of("evil")};
+      send_user_message(
+          *mallory, swim::metadata::encode(swim::metadata::Entries{false, {change}, "mallory"}));
+      const ByteVector signature =
+          signer.sign(swim::ClaimType::kMetadataEntry, signed_content(change));
+      change.signature = signature;
+      send_user_message(*mallory, swim::metadata::encode(swim::metadata::Update{change}));
+    };
+    for (const char* writer : {"mallory", "alice", "hub", "nobody"}) {
+      forge(key, writer, false);
+      forge(key, writer, true);
+      forge(published, writer, false);
+    }
+    forge(scratch, "mallory", false);
+    run_for(2s);
+    EXPECT_EQ(value(*target, scratch), "evil");
+    EXPECT_EQ(value(*target, key), "1");
+    EXPECT_EQ(value(*target, published), "");
+  }
+
+  // An entry outlives the rule that allowed it, also for new members.
+  ASSERT_TRUE(hub_->node->access().network().set(wire_.now(), {rules.back()}, 0s));
+  const auto carol = join_and_start("carol");
+  EXPECT_TRUE(wire_.run(60s, [&] { return value(*carol, key) == "1"; }));
 }
 
 TEST_F(HostileGossip, CannotReflectEntriesAtThirdParty) {

@@ -143,6 +143,10 @@ void LockClient::handle(Instant, Locks::iterator it, const LockRejected& rejecte
     case LockRejected::Code::kBusy:
       events_.push_back(LockWaiting{it->second.call, rejected.holder});
       return fail(it, {Errc::kWouldBlock, "another program holds the lock " + name, ""});
+    case LockRejected::Code::kDenied:
+      return fail(
+          it, {Errc::kDenied, "no rule in the network ACL allows lock/" + name + " from this node",
+               "ginnel acl show"});
     case LockRejected::Code::kLost:
       return fail(it, lock_lost(name, "the Master has no record of this node holding it"));
     case LockRejected::Code::kFull:

@@ -25,6 +25,7 @@ LockService::LockService(const NodeContext& node, const LocalIdentity& own,
     : Component(node),
       opener_(node.services.opener),
       admission_(node.services.admission),
+      acl_(node.services.shared_acl),
       own_identity_(own),
       election_manager_(election_manager),
       rng_(std::move(rng)),
@@ -139,7 +140,7 @@ std::optional<raft::Term> LockService::term(Instant now) const {
 
 void LockService::process_request(Instant now, const Id& from, const wire::LockRequest& request,
                                   Session* session) {
-  if (!table_) return;
+  if (!table_ || !authorize(now, from, request)) return;
   table_->set_master(now, term(now));
   const auto* as_acquire = std::get_if<wire::LockAcquire>(&request.body);
   if (as_acquire && !table_->is_master() && election_manager_.is_master(now)) {
@@ -159,6 +160,17 @@ void LockService::process_request(Instant now, const Id& from, const wire::LockR
     table_->handle_list(from, std::get<wire::LockList>(request.body));
   }
   while (const auto out = table_->poll()) send_response(now, *out);
+}
+
+// Renewals are checked too, so removing a rule ends the leases that it allowed.
+bool LockService::authorize(Instant now, const Id& from, const wire::LockRequest& request) {
+  const auto* wanted = std::get_if<wire::LockAcquire>(&request.body);
+  if (!wanted ||
+      acl_->allows(now, from, {.kind = acl::Service::Kind::kLock, .resource = wanted->name}))
+    return true;
+  const wire::LockRejected denied{wire::LockRejected::Code::kDenied, Id()};
+  send_response(now, {from, {wanted->request_id, denied}});
+  return false;
 }
 
 // Trusts any eligible hub, since a malicious one could make itself Master anyway.

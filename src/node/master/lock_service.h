@@ -52,11 +52,13 @@ class LockService : Component {
                        Session* session);
   void send_response(Instant now, const LockTable::Outgoing& out);
   void process_response(Instant now, const Id& from, const wire::LockResponse& response);
+  bool authorize(Instant now, const Id& from, const wire::LockRequest& request);
   bool verify_proof(const Id& from, const wire::LockAcquire& request, Instant now) const;
   void run_pending_lists(Instant now);
 
   Service<SessionOpener> opener_;
   Service<AdmissionPolicy> admission_;
+  Service<SharedStateAcl> acl_;
   const LocalIdentity& own_identity_;
   ElectionManager& election_manager_;
   Rng rng_;

@@ -16,6 +16,7 @@ struct FakeServices final : NameResolver,
                             SessionControl,
                             AdmissionPolicy,
                             ChannelAcl,
+                            SharedStateAcl,
                             RevocationSync,
                             RegisteredPeers,
                             ChangeObserver {
@@ -43,6 +44,7 @@ struct FakeServices final : NameResolver,
   Result<PeerRecord, Rejection> admit(Instant, ConstBytes) override { return Fail(Rejection{}); }
   void report_rejection(Instant, Session&, const Rejection&) override {}
   bool is_allowed(const Id&) const override { return true; }
+  bool allows(Instant, const Id&, const acl::Service&) override { return true; }
   std::optional<Error> check_stream(const Id&, const Id&, const KcpStreamKey&) override {
     return {};
   }
@@ -115,7 +117,7 @@ class ComponentTest : public ::testing::Test {
   SessionTable sessions{1};
   Outputs out{false};
   FakeServices fake{sessions, directory};
-  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
+  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;
 };
 

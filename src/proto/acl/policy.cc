@@ -52,6 +52,7 @@ std::optional<std::size_t> find_allowing_rule(const Rules& rules, const Principa
 std::optional<RuleSource> Policy::denied_by(const Principal& from, const Principal& to,
                                             const Service& service) const {
   for (const RuleSource set : {RuleSource::kNetwork, RuleSource::kLocal}) {
+    if (set == RuleSource::kLocal && service.is_network_wide()) continue;
     if (!rules(set).empty() && !find_allowing_rule(rules(set), from, to, service)) return set;
   }
   return std::nullopt;
@@ -62,8 +63,10 @@ std::string Policy::explain(RuleSource set, const Principal& from, const Princip
   const std::string where =
       set == RuleSource::kNetwork ? "in the network ACL" : "in this node's ginnel.toml";
   // Channel names are untrusted.
-  return printable("no rule " + where + " allows " + service.text() + " from " + from.text() +
-                   " to " + to.text() + closest_rule(rules(set), from, to, service));
+  const std::string text =
+      "no rule " + where + " allows " + service.text() + " from " + from.text();
+  if (service.is_network_wide()) return printable(text + " to *");
+  return printable(text + " to " + to.text() + closest_rule(rules(set), from, to, service));
 }
 
 }  // namespace ginnel::acl

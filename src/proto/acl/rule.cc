@@ -5,6 +5,7 @@
 
 #include "proto/wire/fields.h"
 #include "proto/wire/kcp_stream.h"
+#include "proto/wire/lock.h"
 
 namespace ginnel::acl {
 namespace {
@@ -38,11 +39,12 @@ std::optional<Service> parse_protocol(std::string_view text) {
   return Service::ip(*number == kIcmp6 ? kIcmp : *number, 0);
 }
 
-std::optional<Service> parse_channel(std::string_view name) {
-  if (name.empty() || name.size() > wire::kChannelBytesMax) return std::nullopt;
-  if (!name.ends_with('*')) return Service::messages(name);
-  name.remove_suffix(1);
-  return Service{.kind = Service::Kind::kChannelPrefix, .channel = std::string(name)};
+std::optional<Service> parse_named(Service::Kind kind, std::string_view name,
+                                   std::size_t bytes_max) {
+  if (name.empty() || name.size() > bytes_max) return std::nullopt;
+  const bool is_prefix = name.ends_with('*');
+  if (is_prefix) name.remove_suffix(1);
+  return Service{.kind = kind, .resource = std::string(name), .is_prefix = is_prefix};
 }
 
 std::string format_ip_service(const Service& service) {
@@ -102,19 +104,24 @@ bool PrincipalSelector::matches(const Principal& principal) const {
 }
 
 std::optional<Service> Service::parse(std::string_view spec) {
+  if (spec.size() > kSelectorBytesMax) return std::nullopt;
   if (spec == "*") return Service{};
+  if (spec == "meta") return Service{Kind::kMeta};
   if (spec == "icmp") return ip(kIcmp, 0);
   if (spec == "files") return Service{Kind::kFiles};
   const std::string_view rest = spec.substr(spec.find('/') + 1);
   if (spec.starts_with("tcp/")) return parse_ports(kTcp, rest);
   if (spec.starts_with("udp/")) return parse_ports(kUdp, rest);
   if (spec.starts_with("ip/")) return parse_protocol(rest);
-  if (spec.starts_with("channel/")) return parse_channel(rest);
+  if (spec.starts_with("channel/"))
+    return parse_named(Kind::kChannel, rest, wire::kChannelBytesMax);
+  if (spec.starts_with("kv/")) return parse_named(Kind::kKv, rest, kSelectorBytesMax);
+  if (spec.starts_with("lock/")) return parse_named(Kind::kLock, rest, wire::kLockNameBytesMax);
   return std::nullopt;
 }
 
 Service Service::messages(std::string_view name) {
-  return {.kind = Kind::kChannel, .channel = std::string(name)};
+  return {.kind = Kind::kChannel, .resource = std::string(name)};
 }
 
 Service Service::stream(std::string_view name) {
@@ -125,23 +132,23 @@ Service Service::stream(std::string_view name) {
 }
 
 bool Service::is_concrete() const {
-  return kind != Kind::kAny && kind != Kind::kChannelPrefix && first_port == last_port;
+  return kind != Kind::kAny && !is_prefix && first_port == last_port;
 }
 
 bool Service::covers(const Service& service) const {
   if (kind == Kind::kAny) return true;
-  if (kind == Kind::kChannelPrefix) {
-    return service.kind == Kind::kChannel && service.channel.starts_with(channel);
-  }
+  if (is_prefix) return service.kind == kind && service.resource.starts_with(resource);
   return kind == service.kind && protocol == service.protocol && first_port <= service.first_port &&
-         service.last_port <= last_port && channel == service.channel;
+         service.last_port <= last_port && resource == service.resource;
 }
 
 std::string Service::text() const {
   if (kind == Kind::kAny) return "*";
   if (kind == Kind::kFiles) return "files";
   if (kind == Kind::kIp) return format_ip_service(*this);
-  return "channel/" + channel + (kind == Kind::kChannelPrefix ? "*" : "");
+  if (kind == Kind::kMeta) return "meta";
+  const char* const type = kind == Kind::kKv ? "kv/" : kind == Kind::kLock ? "lock/" : "channel/";
+  return type + resource + (is_prefix ? "*" : "");
 }
 
 bool any_matches(const std::vector<PrincipalSelector>& selectors, const Principal& principal) {

@@ -54,14 +54,16 @@ struct PrincipalSelector {
 };
 
 // An entry of `what`: "*", "tcp/5432", "udp/6000-6100", "tcp/*", "icmp", "ip/47", "channel/jobs",
-// "channel/jobs.*" or "files". Also describes a concrete access to one port or channel.
+// "channel/jobs.*", "files", "kv/KEY", "kv/PREFIX*", "meta", "lock/NAME" or "lock/PREFIX*". Also
+// describes a concrete access to one port, channel, key or lock.
 struct Service {
-  enum class Kind : std::uint8_t { kAny, kIp, kChannel, kChannelPrefix, kFiles };
+  enum class Kind : std::uint8_t { kAny, kIp, kChannel, kFiles, kKv, kMeta, kLock };
   Kind kind = Kind::kAny;
   std::uint8_t protocol = 0;
   std::uint16_t first_port = 0;  // both are 0 for a protocol without ports
   std::uint16_t last_port = 0;
-  std::string channel{};
+  std::string resource{};  // the name of a channel, key or lock
+  bool is_prefix = false;  // covers every name that starts with `resource`
 
   static std::optional<Service> parse(std::string_view spec);
   static Service ip(std::uint8_t number, std::uint16_t port) {
@@ -72,6 +74,12 @@ struct Service {
   // The streams of `ginnel send` are "files", and those of `ginnel forward` are "tcp/PORT".
   static Service stream(std::string_view name);
 
+  // Returns true for state that belongs to the whole network instead of one destination. Only
+  // network
+  // rules with `to = ["*"]` apply to it, so that all nodes reach the same decision.
+  bool is_network_wide() const {
+    return kind == Kind::kKv || kind == Kind::kMeta || kind == Kind::kLock;
+  }
   bool is_concrete() const;
   bool covers(const Service& service) const;
   std::string text() const;
@@ -96,7 +104,11 @@ struct Rule {
     return std::ranges::any_of(from, is_named) || std::ranges::any_of(to, is_named);
   }
   bool covers(const Service& service) const;
+  bool is_to_everyone() const {
+    return std::ranges::count(to, PrincipalSelector::Kind::kAny, &PrincipalSelector::kind) > 0;
+  }
   bool allows(const Principal& source, const Principal& destination, const Service& service) const {
+    if (service.is_network_wide() && !is_to_everyone()) return false;
     return covers(service) && connects(source, destination);
   }
   friend bool operator==(const Rule&, const Rule&) = default;

@@ -8,6 +8,7 @@
 
 #include "base/address.h"
 #include "base/instant.h"
+#include "proto/swim/metadata/key.h"
 #include "proto/swim/serf/tags.h"
 
 namespace ginnel::swim {
@@ -41,6 +42,11 @@ class Authenticator {
   virtual bool verify(Instant now, const Claim& claim) = 0;
   // Rate-limits full state transfers. Each call counts as a request.
   virtual bool allow_state_pull(Instant now, const Endpoint& from) = 0;
+  // Authorizes a write or deletion by the local member.
+  virtual bool allow_local_write(Instant now, const metadata::Key& key) = 0;
+  // Authorizes one received from `from`. `writer` is empty unless its signature was verified.
+  virtual bool allow_remote_write(Instant now, const metadata::Key& key, std::string_view writer,
+                                  const Endpoint& from) = 0;
   // Returns a signature of kSignatureBytes.
   virtual ByteVector sign(ClaimType type, ConstBytes content) const = 0;
   // False if the name is unknown or revoked.

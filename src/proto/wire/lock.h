@@ -94,6 +94,7 @@ struct LockRejected {
     kFull = 3,              // too many locks
     kProvisional = 4,       // the Master is provisional
     kExternalElection = 5,  // locks are unavailable with external election
+    kDenied = 6,            // by the access rules
   };
   Code code = Code::kBusy;
   Id holder;  // nil if none

@@ -116,7 +116,7 @@ class Loader {
   }
 
   void read_allow(const Field& allow) {
-    out_.config.allow = read_rules(allow, out_.problems);
+    out_.config.allow = read_rules(allow, acl::RuleSource::kLocal, out_.problems);
     for (std::size_t i = 0; i < out_.config.allow.size(); ++i) {
       for (const Field& field : allow.value.items[i].fields) {
         rule_settings_.push_back({"allow[" + std::to_string(i) + "]." + field.key,

@@ -50,7 +50,7 @@ acl::Rule read_rule(const Value& rule, std::vector<Problem>& problems) {
 
 }  // namespace
 
-acl::Rules read_rules(const Field& allow, std::vector<Problem>& problems) {
+acl::Rules read_rules(const Field& allow, acl::RuleSource source, std::vector<Problem>& problems) {
   const std::vector<Value>& items = allow.value.items;
   const auto is_table = [](const Value& item) { return item.type == ValueType::kTable; };
   if (items.empty() || items.size() > acl::kRulesMax || !std::ranges::all_of(items, is_table)) {
@@ -59,7 +59,14 @@ acl::Rules read_rules(const Field& allow, std::vector<Problem>& problems) {
     return {};
   }
   acl::Rules out;
-  for (const Value& item : items) out.push_back(read_rule(item, problems));
+  for (const Value& item : items) {
+    const acl::Rule& rule = out.emplace_back(read_rule(item, problems));
+    if (std::ranges::none_of(rule.what, &acl::Service::is_network_wide)) continue;
+    if (source == acl::RuleSource::kNetwork && rule.is_to_everyone()) continue;
+    problems.push_back(
+        {item.begin, Errc::kConfigValue,
+         "kv, meta and lock require a network rule (`ginnel acl set`) with to = [\"*\"]", ""});
+  }
   return out;
 }
 
@@ -70,7 +77,7 @@ Result<acl::Rules, std::vector<Problem>> load_rules(std::string_view text) {
   std::vector<Problem> problems;
   for (const Field& field : root->fields) {
     if (field.key == "allow") {
-      out = read_rules(field, problems);
+      out = read_rules(field, acl::RuleSource::kNetwork, problems);
     } else {
       problems.push_back(
           {field.at, Errc::kConfigKey,

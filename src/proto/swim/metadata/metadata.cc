@@ -88,6 +88,8 @@ Result<Version, WriteError> Metadata::write(Instant now, const Key& key, bool de
   if (key.name.size() > kKeyBytesMax) return Fail(WriteError::kTooLarge);
   const bool not_owner = key.space == Keyspace::kMember && key.owner != local_name();
   if (!key.is_valid() || not_owner) return Fail(WriteError::kMalformed);
+  if (authenticator() != nullptr && !authenticator()->allow_local_write(now, key))
+    return Fail(WriteError::kDenied);
   const std::string wire = key.wire();
   const Entry* entry = store_.find(wire);
   const bool exists = entry != nullptr && !entry->deleted;
@@ -152,7 +154,10 @@ MergeResult Metadata::verify_writer(Instant now, const Endpoint& from, Change& c
                                            .signature = change.signature});
   if (!verified) change.signature = {};
   change.verified = !change.signature.empty() && authenticator()->is_member(change.writer);
-  const bool is_member_key = Key::from_wire(change.key)->space == Keyspace::kMember;
+  const Key key = *Key::from_wire(change.key);
+  if (!authenticator()->allow_remote_write(now, key, change.verified ? change.writer : "", from))
+    return MergeResult::kDenied;
+  const bool is_member_key = key.space == Keyspace::kMember;
   return verified || !is_member_key || change.writer == local_name() ? MergeResult::kApplied
                                                                      : MergeResult::kNotOwner;
 }

@@ -42,6 +42,7 @@ struct Changed {
 
 enum class WriteError : std::uint8_t {
   kMalformed,   // invalid key, or owned by another member
+  kDenied,      // by the Authenticator
   kTooLarge,    // the key or the value
   kFull,        // kEntriesMax or kBytesMax reached
   kConflict,    // `expected_version` does not match
@@ -130,7 +131,7 @@ class Metadata {
   PerPeerQuota<std::string> response_bytes_quota_{
       {.total = SIZE_MAX, .per_owner = kMemberResponseBytesMax}};
   std::deque<Changed> events_;
-  std::array<std::uint64_t, 6> rejected_{};  // indexed by MergeResult
+  std::array<std::uint64_t, 7> rejected_{};  // indexed by MergeResult
   std::uint64_t malformed_ = 0;
   std::uint64_t root_mismatches_ = 0;
   std::uint64_t events_dropped_ = 0;

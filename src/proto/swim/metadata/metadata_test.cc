@@ -198,6 +198,10 @@ TEST(Metadata, RejectsAndCountsFutureVersion) {
 class TrustingAuthenticator final : public Authenticator {
  public:
   bool allow_state_pull(Instant, const Endpoint&) override { return true; }
+  bool allow_local_write(Instant, const Key&) override { return true; }
+  bool allow_remote_write(Instant, const Key&, std::string_view, const Endpoint&) override {
+    return true;
+  }
   bool verify(Instant, const Claim&) override { return true; }
   ByteVector sign(ClaimType, ConstBytes) const override { return ByteVector(kSignatureBytes); }
   bool is_member(std::string_view name) const override { return name == "n0" || name == "n1"; }

@@ -47,6 +47,7 @@ enum class MergeResult : std::uint8_t {
   kExpired,   // a tombstone or member entry past its TTL
   kNotOwner,  // a member entry written by another member
   kFull,
+  kDenied,  // the writer is not authorized
 };
 
 class Store {

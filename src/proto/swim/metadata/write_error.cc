@@ -18,6 +18,9 @@ Error to_error(WriteError error, const Key& key) {
               subject +
                   ": keys must be 1 to 512 bytes, and member keys are writable only by their owner",
               "ginnel kv put --help"};
+    case WriteError::kDenied:
+      return {Errc::kDenied, subject + ": no rule in the network ACL allows this node to write it",
+              "ginnel acl show"};
     case WriteError::kTooLarge:
       return {Errc::kTooLarge,
               subject + ": exceeds the limit of 512 bytes per key or 1 MiB per value",
