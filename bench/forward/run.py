@@ -127,11 +127,16 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=4)
     parser.add_argument("--print", action="store_true", help="do not update docs/benchmarks.md")
+    parser.add_argument("--two-addresses", action="store_true",
+                        help="give each host a second address, so that Ginnel sets the source of each packet")
     options = parser.parse_args()
     busy = cpu_utilization()
     with contextlib.ExitStack() as stack:
         workdir = stack.enter_context(tempfile.TemporaryDirectory(prefix=f"gl{os.getpid()}-"))
         link = stack.enter_context(Link(workdir))
+        if options.two_addresses:
+            link.near.ip(["address add 10.99.1.1/32 dev lo"])
+            link.far.ip(["address add 10.99.1.2/32 dev lo"])
         tunnels = [Plain(link), WireguardGo(link), Nebula(link)]
         if options.ginnel:
             tunnels.insert(1, Ginnel(link, os.path.abspath(options.ginnel)))

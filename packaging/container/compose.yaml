@@ -17,7 +17,8 @@ services:
     volumes:
       - state:/var/lib/ginnel
     cap_drop: [ALL]
-    cap_add: [NET_ADMIN]
+    # The daemon keeps only NET_ADMIN. The others let the entrypoint run it as its own user.
+    cap_add: [NET_ADMIN, CHOWN, DAC_OVERRIDE, FOWNER, KILL, SETGID, SETUID]
     devices:
       - /dev/net/tun:/dev/net/tun
     healthcheck: # without its TUN device, the node would be online but the site unreachable

@@ -103,9 +103,14 @@ constexpr std::array kKeyDescriptions = {
         "Total relay bandwidth, such as 200mbit, or unlimited. When saturated, it is divided "
         "equally among senders, which pace themselves to match. Each relayed packet counts once. "
         "Exit node, subnet router and WireGuard client traffic is not counted."},
+    KeyDescription{"control.read_group",
+                   "Unix group allowed to read the node's status, members and routes."},
     KeyDescription{
-        "control.group",
-        "Unix group allowed to control the node, in addition to the daemon's user and root."},
+        "control.app_group",
+        "Unix group also allowed to use messages, streams, events, the key-value store and locks."},
+    KeyDescription{
+        "control.admin_group",
+        "Unix group with full control of the node, in addition to the daemon's user and root."},
     KeyDescription{"control.wg_admins",
                    "Nodes, by name or tag, allowed to add (`ginnel wg export --via`) and revoke "
                    "WireGuard clients on this node."},
@@ -148,6 +153,7 @@ constexpr std::string_view kAllowHelp =
     "      * for all. 0.0.0.0/0 and ::/0 match all addresses except those of nodes.\n"
     "  what\n"
     "      tcp/22, udp/6000-6100, tcp/*, icmp, ip/47, channel/jobs, channel/jobs.*,\n"
+    "      kv/db/*, meta, lock/backup (these three only in network rules to *),\n"
     "      files, or * for all.\n";
 
 std::string key_lines(const config::Key& key) {

@@ -47,7 +47,7 @@ constexpr std::array kTopics = {
           "  DIR/ginnel.sock  control socket, while the daemon is running\n\n"
           "The defaults are /etc/ginnel, /var/lib/ginnel and /run/ginnel for root, and\n"
           "the XDG directories for other users. Users without their own node connect to\n"
-          "the one in /run/ginnel, which requires membership in control.group.\n"},
+          "the one in /run/ginnel, which requires a group named in [control].\n"},
     Topic{"paths",
           "Paths: how packets reach a peer\n\n"
           "  lan        over a local subnet\n"

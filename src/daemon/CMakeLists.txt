@@ -5,7 +5,7 @@ ginnel_module(daemon COLD
     wg_client_names.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/message_api.cc api/ping_api.cc
     api/registry_api.cc api/request_api.cc api/route_api.cc api/stream_api.cc
-    api/subscription_api.cc api/wait_api.cc api/watch_api.cc api/wg_client_api.cc
+    api/subscription_api.cc api/wait_api.cc api/watch_api.cc api/wg_client_api.cc api_access.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc

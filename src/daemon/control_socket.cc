@@ -1,17 +1,14 @@
 #include "daemon/control_socket.h"
 
-#include <grp.h>
 #include <spdlog/spdlog.h>
-
-#include <cerrno>
-#include <cstring>
+#include <unistd.h>
 
 #include "daemon/api/api_router.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/file.h"
-#include "io/system_error.h"
+#include "io/privileges.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -23,6 +20,7 @@ constexpr Nanoseconds kOpenRetryInterval = 5s;
 ControlSocket::ControlSocket(Daemon& daemon, std::filesystem::path path)
     : daemon_(daemon),
       path_(std::move(path)),
+      roles_(daemon.config().control),
       retry_alarm_(daemon.loop().add_alarm([this] { retry_open(); })) {}
 
 ControlSocket::~ControlSocket() { daemon_.loop().remove(retry_alarm_); }
@@ -53,31 +51,38 @@ Result<void, Error> ControlSocket::listen() {
   auto server = local_api::Server::listen(
       path_, [this, &loop = daemon_.loop()](const local_api::Request& request,
                                             const local_api::Responder& responder) {
-        loop.post([this, request, responder] { api_->handle_request(request, responder); });
+        loop.post([this, request, responder] {
+          api_->handle_request(roles_.role_of(request), request, responder);
+        });
       });
   if (!server) return Fail(server.error());
   server_ = *std::move(server);
-  grant_group_access();
+  // Failure is not fatal: the overlay may be the only way to reach this host.
+  if (const auto granted = grant_group_access(); !granted)
+    spdlog::error("the groups in [control] have no access: cannot {} [E_CONFIG_VALUE]",
+                  granted.error().text);
   return {};
 }
 
-// Failure is not fatal: the overlay may be the only way to reach this host.
-void ControlSocket::grant_group_access() const {
-  const std::string& name = daemon_.config().control.group;
-  if (name.empty()) return;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): only the control thread looks up groups
-  const group* entry = getgrnam(name.c_str());
-  bool done = entry != nullptr;
-  for (const auto& socket : {path_, runtime::stream_socket::socket_path_for(path_)})
-    done = done && local_api::grant_group_access(socket, entry->gr_gid);
-  if (done) return;
-  spdlog::error("control.group: cannot grant access to group {}: {} [E_CONFIG_VALUE]", name,
-                entry == nullptr ? "no such group" : io::errno_text(errno));
+// Users without a role cannot even connect, so they cannot occupy connections or buffers.
+Result<void, Error> ControlSocket::grant_group_access() const {
+  const std::set<gid_t> groups = roles_.groups_with(ApiRole::kReadOnly);
+  if (groups.empty()) return {};
+  const std::filesystem::path directory = path_.parent_path();
+  using std::filesystem::perms;
+  std::error_code ignored;
+  if ((std::filesystem::status(directory, ignored).permissions() & perms::others_exec) ==
+      perms::none) {
+    if (auto done = io::restrict_to_groups(directory, groups, X_OK); !done) return done;
+  }
+  if (auto done = io::restrict_to_groups(path_, groups, R_OK | W_OK); !done) return done;
+  return io::restrict_to_groups(runtime::stream_socket::socket_path_for(path_),
+                                roles_.groups_with(ApiRole::kApplication), R_OK | W_OK);
 }
 
 void ControlSocket::handle_request(const local_api::Request& request,
                                    const local_api::Responder& responder) {
-  if (api_) return api_->handle_request(request, responder);
+  if (api_) return api_->handle_request(ApiRole::kApplication, request, responder);
   responder.fail({Errc::kFile, "the node has no control socket", "ginnel help E_DISK"});
 }
 

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "daemon/api_access.h"
 #include "daemon/api_server/server.h"
 #include "io/event_loop.h"
 #include "node/events.h"
@@ -25,16 +26,17 @@ class ControlSocket {
   // up. Errors: kAlreadyRunning, kPermission, kFile.
   Result<void, Error> open();
   void handle(const node::Event& event);
-  // Handles an in-process request as if it had arrived on the socket.
+  // Handles an in-process request with the application role.
   void handle_request(const local_api::Request& request, const local_api::Responder& responder);
 
  private:
   Result<void, Error> listen();
   void retry_open();
-  void grant_group_access() const;
+  Result<void, Error> grant_group_access() const;
 
   Daemon& daemon_;
   const std::filesystem::path path_;
+  const ApiRoles roles_;
   io::Alarm retry_alarm_;
   std::unique_ptr<ApiRouter> api_;
   std::unique_ptr<local_api::Server> server_;  // destroyed first: its thread posts to the loop

@@ -12,6 +12,7 @@
 #include "daemon/version.h"
 #include "daemon/wg_client_config.h"
 #include "io/clock.h"
+#include "io/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
 
@@ -27,6 +28,24 @@ constexpr std::string_view kDeviceState = "device";
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
+
+// Keeps what the TUN device, routes, the firewall and ports 53 and 443 require. If root runs
+// another user's node, it must also be able to access that user's files and preserve their
+// ownership.
+Result<void, Error> drop_privileges(const runtime::StartupState& state,
+                                    const std::filesystem::path& socket) {
+  std::vector<std::filesystem::path> files{state.store.directory(), state.config.path,
+                                           state.config.path.parent_path(), socket.parent_path()};
+  for (const config::WireguardPeer& peer : state.config.loaded.config.wireguard_peers) {
+    if (!peer.psk_file.empty()) files.push_back(resolve_config_path(state.config, peer.psk_file));
+  }
+  std::vector<int> retained{CAP_NET_ADMIN, CAP_NET_BIND_SERVICE};
+  if (std::ranges::any_of(files, io::is_owned_by_other_user)) {
+    for (const int capability : {CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER})
+      retained.push_back(capability);
+  }
+  return io::restrict_privileges(retained);
+}
 
 }  // namespace
 
@@ -53,7 +72,9 @@ Result<void, Error> Daemon::open() {
   watch_host();
   if (const auto done = remove_stale_names(kHostsPath); !done)
     spdlog::warn("cannot remove stale hosts entries: {}", done.error().text);
-  if (auto done = engine_.open(); !done) return done;
+  // Bind first, because naming the process that occupies a port needs full privileges.
+  const auto on_bound = [this] { return drop_privileges(engine_.startup_state(), socket_path_); };
+  if (auto done = engine_.open(on_bound); !done) return done;
   if (auto done = open_tun(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : nullptr;
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();

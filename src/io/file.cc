@@ -165,7 +165,8 @@ Result<ByteVector, Error> read_file(const std::filesystem::path& path, const Rea
   return bytes;
 }
 
-// O_EXCL ensures that we chown only a file we created, never a symlink target.
+// O_EXCL ensures that we chown only a file we created, never a symlink target. O_NOFOLLOW keeps
+// the directory's owner from making root write to another file.
 Fd open_or_create(const std::filesystem::path& path, int flags, mode_t mode) {
   Fd created(::open(path.c_str(), flags | O_CREAT | O_EXCL | O_CLOEXEC, mode));
   if (created) {
@@ -173,7 +174,7 @@ Fd open_or_create(const std::filesystem::path& path, int flags, mode_t mode) {
     return created;
   }
   if (errno != EEXIST) return created;
-  return Fd(::open(path.c_str(), flags | O_CLOEXEC));
+  return Fd(::open(path.c_str(), flags | O_NOFOLLOW | O_CLOEXEC));
 }
 
 Result<LockFile, Error> LockFile::acquire(const std::filesystem::path& path) {

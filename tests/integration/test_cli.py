@@ -238,7 +238,7 @@ def test_control_group_grants_access_to_root_daemon(ginnel):
         node() { "$0" --dir /run/ginnel "$@"; }
         as() { setpriv --reuid=%d --regid="$1" --clear-groups "$0" status 2>&1; echo "exit $?"; }
         node init --hub --name hub --listen 127.0.0.1:0 --public 127.0.0.1:7700 >/dev/null
-        node config set tun.enable no; node config set control.group %s
+        node config set tun.enable no; node config set control.read_group %s
         node up; chmod o+x /run/ginnel
         echo "# outsider"; as %d; echo "# member"; as %d; node down
     """ % (USER, "ginneltest", USER, GROUP)
@@ -250,6 +250,6 @@ def test_control_group_grants_access_to_root_daemon(ginnel):
         result = subprocess.run(["unshare", "-m", "sh", "-c", f"mount --bind {groups.name} /etc/group; {script}",
                                  ginnel], text=True, capture_output=True, timeout=TIMEOUT, check=False)
     outsider, _, member = result.stdout.partition("# member")
-    assert ("ginnel.sock: permission denied" in outsider and "group ginneltest" in outsider
+    assert ("ginnel.sock: permission denied" in outsider and "control.read_group" in outsider
             and "exit 4" in outsider), result
     assert "exit 0" in member and "hub" in member, result

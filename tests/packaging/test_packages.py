@@ -53,6 +53,7 @@ bob$ . /usr/share/bash-completion/completions/ginnel && complete -p ginnel
 """
 SERVICES = """
 bob$ systemctl start ginnel && ginnel status && ip link show ginnel0
+bob$ grep "^Uid:.$(id -u ginnel)" /proc/$(systemctl show -P MainPID ginnel)/status && grep alice /etc/hosts   # after a moment
 hub$ ginnel invite --uses 3 > token
 bob$ ginnel --dir /var/lib/ginnel-nodes/lab join --token-file token --name lab --no-tun
 bob$ systemctl enable --now ginnel@lab

@@ -55,7 +55,7 @@ def test_unit_is_sandboxed(unit_file):
 def unit_command(units, key, node):
     """Returns the command under `key` in ginnel@.service, adapted to the state directory `node`."""
     line = next(line for line in units["ginnel@.service"].splitlines() if line.startswith(key + "="))
-    text = line.split("=", 1)[1].strip().lstrip("-")
+    text = line.split("=", 1)[1].strip().lstrip("-+")
     return shlex.split(text.replace("/var/lib/ginnel-nodes/%i", node))
 
 

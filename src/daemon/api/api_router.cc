@@ -32,22 +32,26 @@ ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
       locks_(daemon),
       bench_(daemon) {}
 
-void ApiRouter::handle_request(const local_api::Request& request, const Responder& responder) {
+void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
+                               const Responder& responder) {
   if (responder.cancelled()) return;
   try {
-    dispatch(request, responder);
+    dispatch(role, request, responder);
   } catch (const json::exception&) {
     responder.fail(local_api::malformed_request_error());  // a value has the wrong type
   }
   daemon_.pump();
 }
 
-void ApiRouter::dispatch(const local_api::Request& request, const Responder& responder) {
+void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
+                         const Responder& responder) {
   json body = json::object();
   if (!request.body.empty()) {
     body = json::parse(request.body, nullptr, false);
     if (!body.is_object()) return responder.fail(local_api::malformed_request_error());
   }
+  if (const auto allowed = authorize(role, request, body); !allowed)
+    return responder.fail(allowed.error());
   const auto handled_by = [&](auto& handler) {
     return handler.handle_request(request, body, responder);
   };

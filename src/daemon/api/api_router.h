@@ -18,6 +18,7 @@
 #include "daemon/api/wait_api.h"
 #include "daemon/api/watch_api.h"
 #include "daemon/api/wg_client_api.h"
+#include "daemon/api_access.h"
 #include "daemon/api_server/line_ring.h"
 #include "daemon/api_server/message.h"
 #include "daemon/node_cluster.h"
@@ -33,14 +34,15 @@ class ApiRouter {
   // `socket` is the control socket path. The stream socket is created next to it.
   ApiRouter(Daemon& daemon, const std::filesystem::path& socket);
 
-  void handle_request(const local_api::Request& request, const local_api::Responder& responder);
+  void handle_request(ApiRole role, const local_api::Request& request,
+                      const local_api::Responder& responder);
   void handle(const node::Event& event);
 
  private:
   using json = nlohmann::json;
   using Responder = local_api::Responder;
 
-  void dispatch(const local_api::Request& request, const Responder& responder);
+  void dispatch(ApiRole role, const local_api::Request& request, const Responder& responder);
   // Serves the endpoints that have no handler class. Returns false for other paths.
   bool handle_builtin(const local_api::Request& request, const json& body,
                       const Responder& responder);

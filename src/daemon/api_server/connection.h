@@ -86,6 +86,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   boost::asio::steady_timer deadline_;
   std::shared_ptr<Service> service_;
   ucred client_;
+  std::vector<gid_t> groups_;
   Phase phase_ = Phase::kReading;
   boost::beast::flat_buffer buffer_;  // received and not parsed yet
   std::unique_ptr<boost::beast::http::request_parser<boost::beast::http::string_body>> parser_;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "runtime/local_api/error_document.h"
 
@@ -24,7 +25,8 @@ struct Request {
   uid_t uid = 0;       // kUnknownUser for remote clients
   // Set for large requests. Released when the last copy is destroyed.
   std::shared_ptr<void> permit = {};
-  std::string host = {};  // Host header
+  std::string host = {};           // Host header
+  std::vector<gid_t> groups = {};  // primary and supplementary; empty over TCP
 };
 
 // The interface behind Responder. All methods are thread-safe.

@@ -209,18 +209,6 @@ class HttpServer : public AcceptingServer<asio::ip::tcp> {
 
 }  // namespace
 
-bool grant_group_access(const std::filesystem::path& socket, gid_t group) {
-  constexpr uid_t kSameOwner = static_cast<uid_t>(-1);
-  if (chown(socket.c_str(), kSameOwner, group) != 0) return false;
-  const std::filesystem::path directory = socket.parent_path();
-  struct stat info{};
-  if (stat(directory.c_str(), &info) != 0) return false;
-  if ((info.st_mode & S_IXOTH) != 0) return true;
-  // Grants search permission only. The files keep their own modes.
-  if (info.st_gid != group && chown(directory.c_str(), kSameOwner, group) != 0) return false;
-  return chmod(directory.c_str(), (info.st_mode & 0700) | S_IXGRP) == 0;
-}
-
 Result<void, Error> check_socket_path(const std::filesystem::path& path) {
   if (path.string().size() + sizeof ".new" <= sizeof(sockaddr_un::sun_path)) return {};
   return Fail(Error{Errc::kFile, "control socket " + path.string() + ": the path is too long",

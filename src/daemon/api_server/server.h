@@ -50,10 +50,6 @@ struct ServerOptions {
   std::vector<std::pair<std::string, std::string>> headers = {};
 };
 
-// Gives `group` access to a mode 0660 socket and its directory. Returns false and sets errno on
-// failure.
-bool grant_group_access(const std::filesystem::path& socket, gid_t group);
-
 // Checks that `path` fits in sun_path (about 100 bytes). Errors: kFile.
 Result<void, Error> check_socket_path(const std::filesystem::path& path);
 

@@ -25,8 +25,7 @@ class SourceSelectorTest : public ComponentTest {
   static std::array<std::byte, 4> message(Type type) { return {static_cast<std::byte>(type)}; }
 
   const Instant start_{};
-  LocalIdentity own_;
-  LocalEndpoints endpoints_{context(), own_, 1, Rng::from_seed(1)};
+  LocalEndpoints endpoints_{context(), own, 1, Rng::from_seed(1)};
   SourceSelector selector_{context(), endpoints_};
   Session& session_ = *fake.create_session(start_, {});
 };

@@ -61,5 +61,19 @@ TEST(Policy, ExplanationCitesClosestRuleAndEscapesInput) {
             "files, icmp");
 }
 
+TEST(SharedStatePolicy, IgnoresLocalRulesAndOtherDestinations) {
+  const Principal writer{.name = "alice"};
+  const Principal replica{.name = "bob"};
+  const Service key = Service::parse("kv/db/leader").value();
+  const auto denial = [&](const Rule& network) {
+    return Policy{{network}, {testing::rule("carol", "bob", "icmp")}}.denied_by(writer, replica,
+                                                                                key);
+  };
+  EXPECT_FALSE(denial(testing::rule("alice", "*", "kv/db/*")));
+  EXPECT_FALSE(denial(testing::rule("alice", "*", "*")));
+  EXPECT_TRUE(denial(testing::rule("alice", "bob", "*")));
+  EXPECT_TRUE(denial(testing::rule("alice", "*", "kv/db lock/db/* channel/*")));
+}
+
 }  // namespace
 }  // namespace ginnel::acl::testing

@@ -104,7 +104,10 @@ struct Config {
   };
   std::optional<Hub> hub;  // set on hubs
   struct Control {
-    std::string group;                   // Unix group allowed to use the daemon
+    // The Unix groups that have each role on the control socket.
+    std::string read_group;
+    std::string app_group;
+    std::string admin_group;
     std::vector<std::string> wg_admins;  // nodes that may add and revoke WireGuard clients
   } control;
   struct Http {

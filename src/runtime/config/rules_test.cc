@@ -38,5 +38,14 @@ TEST(Rules, ReloadWithoutRestart) {
   EXPECT_EQ(load(show(running.settings, {})).config.allow, running.config.allow);
 }
 
+TEST(SharedStateRules, MustBeAddressedToEveryone) {
+  for (const std::string what : {"kv/db/*", "meta", "lock/backup"}) {
+    const std::string head = "[[allow]]\nfrom = ['alice']\nwhat = ['" + what + "']\n";
+    EXPECT_EQ(load_rules(head + "to = ['*']").value().at(0).what.at(0).text(), what);
+    EXPECT_FALSE(load_rules(head + "to = ['bob']"));
+    EXPECT_FALSE(load(head + "to = ['*']").problems.empty());
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::config

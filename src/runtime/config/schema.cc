@@ -254,10 +254,11 @@ AssignError set_etcd(Config& c, const Value& v) {
 AssignError set_etcd_ttl(Config& c, const Value& v) {
   return assign_duration(c.hub->etcd_ttl, v.text, 2s, 60s);
 }
+template <std::string Config::Control::* Group>
 AssignError set_control_group(Config& c, const Value& v) {
   const bool has_invalid_char = v.text.find_first_of(" :/\n\t") != std::string::npos;
   if (v.text.empty() || has_invalid_char) return "must be the name of a local group";
-  c.control.group = v.text;
+  c.control.*Group = v.text;
   return std::nullopt;
 }
 
@@ -317,7 +318,11 @@ constexpr std::array kKeys = {
     Key{"hub.etcd", KeyType::kStringList, "", set_etcd},
     Key{"hub.etcd_ttl", KeyType::kString, "", set_etcd_ttl},
     Key{"hub.relay_rate", KeyType::kString, "\"unlimited\"", set_relay_rate},
-    Key{"control.group", KeyType::kString, "", set_control_group},
+    Key{"control.read_group", KeyType::kString, "",
+        set_control_group<&Config::Control::read_group>},
+    Key{"control.app_group", KeyType::kString, "", set_control_group<&Config::Control::app_group>},
+    Key{"control.admin_group", KeyType::kString, "",
+        set_control_group<&Config::Control::admin_group>},
     Key{"control.wg_admins", KeyType::kStringList, "[]", set_wg_admins},
     Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
     Key{"http.users", KeyType::kStringList, "[]", set_http_users},

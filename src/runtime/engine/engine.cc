@@ -34,7 +34,7 @@ std::optional<std::uint64_t> load_u64(const store::StateStore& store, std::strin
 
 }  // namespace
 
-Result<void, Error> Engine::open() {
+Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_bound) {
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
   loop_ = *std::move(loop);
@@ -43,6 +43,9 @@ Result<void, Error> Engine::open() {
   if (auto result = open_probe_socket(); !result) return result;
   if (auto result = open_tcp_transport(); !result) return result;
   if (auto result = watch_sockets(); !result) return result;
+  if (on_bound) {
+    if (auto result = on_bound(); !result) return result;
+  }
   return open_core();
 }
 

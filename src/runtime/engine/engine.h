@@ -48,8 +48,9 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
-  // Errors: kPortBusy, kPermission, kFile, kInternal.
-  Result<void, Error> open();
+  // Calls `on_bound` after binding the sockets, before any thread starts or any packet is read.
+  // Errors: kPortBusy, kPermission, kFile, kInternal, and those of `on_bound`.
+  Result<void, Error> open(const std::function<Result<void, Error>()>& on_bound = {});
   // `tun` must outlive the engine. If null, host traffic is not forwarded.
   Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families);
   // Returns null before start_forwarding().

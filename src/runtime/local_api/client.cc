@@ -1,6 +1,5 @@
 #include "runtime/local_api/client.h"
 
-#include <grp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -23,16 +22,6 @@ Error not_running(const std::string& socket_path) {
 Error connection_lost() {
   return {Errc::kNotRunning, "lost connection to the daemon", "ginnel up"};
 }
-// Returns an empty string if no group has been granted access.
-std::string group_of_socket(const std::filesystem::path& path) {
-  struct stat info{};
-  if (::stat(path.c_str(), &info) != 0 || info.st_gid == 0) return "";
-  group storage{};
-  group* entry = nullptr;
-  std::string buffer(64 * 1024, '\0');
-  ::getgrgid_r(info.st_gid, &storage, buffer.data(), buffer.size(), &entry);
-  return entry == nullptr ? "" : entry->gr_name;
-}
 
 Error connect_error(const std::filesystem::path& path, int error_number) {
   if (error_number != EACCES && error_number != EPERM) return not_running(path.string());
@@ -42,11 +31,8 @@ Error connect_error(const std::filesystem::path& path, int error_number) {
             path.string() + ": cannot access the directory to check whether a node is running",
             "sudo ginnel status"};
   }
-  const std::string group = group_of_socket(path);
   return {Errc::kPermission, path.string() + ": permission denied",
-          group.empty()
-              ? "use sudo, or grant a group access: sudo ginnel config set control.group GROUP"
-              : "use sudo, or join the group " + group};
+          "use sudo, or join the group named in control.read_group, app_group or admin_group"};
 }
 
 }  // namespace

@@ -1,0 +1,27 @@
+// Process capabilities and file access control lists.
+#pragma once
+#include <ginnel/error.h>
+#include <linux/capability.h>
+#include <sys/types.h>
+
+#include <filesystem>
+#include <set>
+#include <span>
+
+namespace ginnel::io {
+
+// Permanently drops all capabilities except `retained` (CAP_* numbers) and sets no_new_privs. Both
+// are per-thread attributes, so call this before starting any thread. Errors: kPermission,
+// kInternal.
+Result<void, Error> restrict_privileges(std::span<const int> retained);
+
+// Returns true if another user owns `path` or a private directory above it.
+bool is_owned_by_other_user(const std::filesystem::path& path);
+
+// Replaces the POSIX ACL of `path`, so that `groups` have `access` (R_OK, W_OK, X_OK) and nobody
+// else but the owner has any. Unlike chown(), this needs neither a capability nor membership.
+// Errors: kPermission, kFile (for example, if the file system has no ACLs).
+Result<void, Error> restrict_to_groups(const std::filesystem::path& path,
+                                       const std::set<gid_t>& groups, int access);
+
+}  // namespace ginnel::io

@@ -1,0 +1,200 @@
+"""Hosts with several addresses: floating IPs, endpoint lists, routers without hairpinning, NAT64 and changing names."""
+import ipaddress
+import os
+import select
+import socket
+import threading
+
+import pytest
+
+from support.lab import World
+from support.mesh import PORT, Node
+from support.polling import TIMEOUT, wait_until
+from support.wireguard_go import WireGuardGo
+
+pytestmark = pytest.mark.netns
+
+FLOATING_V6 = "2001:db8:ff00::3"
+NAT64_PREFIX = ipaddress.ip_address("2001:db8:64::")
+CLIENT = "10.99.0.7"
+
+
+class Network:
+    """Starts nodes without TCP fallback, which would hide a UDP failure."""
+
+    def __init__(self, ginnel, workdir, stack):
+        self.ginnel, self.workdir, self.stack = ginnel, workdir, stack
+
+    def world(self, *kinds, **options):
+        return self.stack.enter_context(World(list(kinds), **options))
+
+    def node(self, host, name, config="", hosts=""):
+        node = Node(self.ginnel, host.ns, self.workdir, name)
+        os.mkdir(node.dir, 0o700)
+        with open(node.dir + "/ginnel.toml", "w", encoding="ascii") as file:
+            file.write('[link]\ntcp = "off"\n' + config)
+        set_hosts(node, hosts)
+        self.stack.callback(lambda: print(node.tail()))
+        self.stack.callback(lambda: node.process and node.kill())
+        return node
+
+    def hub(self, host, *public, **options):
+        hub = self.node(host, "hub", **options)
+        hub.cli("init", "--hub", "--name", "hub", "--cidr", "10.66.0.0/16",
+                *(f"--public={address}:{PORT}" for address in public))
+        hub.up()
+        return hub
+
+    def peer(self, host, name, hub, **options):
+        peer = self.node(host, name, **options)
+        peer.cli("join", "--token-file", "-", "--name", name, text=hub.cli("invite"))
+        peer.up()
+        peer.cli("wait", "--timeout", "15")
+        return peer
+
+
+@pytest.fixture
+def network(ginnel, workdir, exit_stack):
+    return Network(ginnel, workdir, exit_stack)
+
+
+def set_hosts(node, lines):
+    with open(node.hosts, "w", encoding="ascii") as file:
+        file.write(f"127.0.0.1 localhost\n{lines}\n")
+
+
+def assert_pings(source, address):
+    """Needs several replies in a row, since only the first packets of a session bypass the data plane."""
+    assert wait_until(lambda: " 3 received" in source.ns.run("ping", "-c3", "-i0.1", "-W1", address, check=False))
+
+
+def online_endpoints(node):
+    return [hub["endpoint"] for hub in node.status()["hubs"] if hub["state"] == "online"]
+
+
+def wireguard_peer(client, extra=""):
+    return f'[[wireguard.peer]]\nname = "phone"\npublic_key = "{client.public}"\nallowed_ips = ["{CLIENT}/32"]\n{extra}\n'
+
+
+@pytest.mark.requires("wireguard-go", "wg")
+@pytest.mark.parametrize("family", [socket.AF_INET, socket.AF_INET6], ids=["ipv4", "ipv6"])
+def test_hub_replies_from_floating_address(network, family):
+    world = network.world(*["portrestricted+v6"] * 3)
+    host = world.hubs[0]
+    host.ns.ip([f"address add {FLOATING_V6}/128 dev wan nodad"])
+    world.core.ip([f"route add {FLOATING_V6}/128 via fe80::2 dev {host.up}"])
+    world.block(*world.sites[:2])
+    address = host.addresses[1] if family == socket.AF_INET else FLOATING_V6
+    public = address if family == socket.AF_INET else f"[{address}]"
+    phone = network.stack.enter_context(WireGuardGo(world.peers[2].ns, network.workdir, "phone"))
+    # The name resolves only for peers, so the hub has nothing to go by but the packets.
+    hub = network.hub(host, "hub.lab", config=wireguard_peer(phone))
+    alice, bob = (network.peer(peer, name, hub, hosts=f"{address} hub.lab")
+                  for peer, name in zip(world.peers, ("alice", "bob")))
+    assert_pings(alice, hub.addresses[0])
+    assert_pings(alice, bob.addresses[0])
+    assert alice.path_kind(bob) == "relay-udp"
+
+    phone.configure(hub.json("wg", "show")["public_key"], hub.addresses[:1], endpoint=f"{public}:{PORT}")
+    phone.up([CLIENT + "/32"], routes=hub.addresses[:1])
+    assert_pings(phone, hub.addresses[0])
+
+    for port in (PORT, PORT + 1):
+        with alice.ns.socket(family) as stun:
+            stun.settimeout(TIMEOUT)
+            stun.sendto(bytes.fromhex("000100002112a442") + os.urandom(12), (address, port))
+            assert stun.recvfrom(1500)[1][:2] == (address, port)
+
+
+def test_direct_path_to_second_address_of_peer(network):
+    world = network.world("symmetric", hubs=2)
+    first, second = world.hubs[1].addresses
+    world.core.run("nft", f"add element inet core blocked {{ {first} . {world.sites[0].external} }}")
+    hub = network.hub(world.hubs[0], world.hubs[0].addresses[0])
+    server = network.peer(world.hubs[1], "server", hub)
+    alice = network.peer(world.peers[0], "alice", hub)
+    alice.cli("ping", "server", "--until-direct")
+    assert_pings(alice, server.addresses[0])
+    assert alice.peer_status(server)["path"]["endpoint"].startswith(second + ":")
+
+
+def test_nodes_use_whichever_endpoint_works(network):
+    world = network.world("portrestricted", "firewall+v6")
+    host = world.hubs[0]
+    world.peers[1].ns.ip(["route del default"])
+    hub = network.hub(host, "198.51.100.200", f"[{host.address6}]", "hub.lab")
+    by_name = network.peer(world.peers[0], "alice", hub, hosts=f"{host.addresses[1]} hub.lab")
+    by_ipv6 = network.peer(world.peers[1], "bob", hub)
+    assert online_endpoints(by_name) == [f"{host.addresses[1]}:{PORT}"]
+    assert online_endpoints(by_ipv6) == [f"[{host.address6}]:{PORT}"]
+    assert_pings(by_name, by_ipv6.addresses[0])
+
+
+def test_home_hub_without_hairpinning(network):
+    world = network.world("samelan", "portrestricted")
+    home = world.sites[0]
+    home.edge.run("nft", "add chain inet lab forwarded { type nat hook prerouting priority dstnat; };"
+                  f"add rule inet lab forwarded iifname wan udp dport {PORT} dnat ip to {home.peers[0].address}")
+    hub = network.hub(home.peers[0], home.external)
+    inside = network.peer(home.peers[1], "inside", hub)
+    outside = network.peer(world.peers[2], "outside", hub)
+    assert online_endpoints(inside) == [f"{home.peers[0].address}:{PORT}"]
+    assert_pings(outside, inside.addresses[0])
+
+
+def synthesize(address):
+    return str(NAT64_PREFIX + int(ipaddress.ip_address(address)))
+
+
+def start_nat64(ns, address, stack):
+    """Translates UDP for one IPv4 endpoint, with a mapping per client."""
+    ns.ip([f"address add {synthesize(address)}/128 dev lo nodad"])
+    inside = stack.enter_context(ns.socket(socket.AF_INET6))
+    inside.bind((synthesize(address), PORT))
+    stopped, mappings = threading.Event(), {}
+
+    def translate():
+        while not stopped.is_set():
+            for ready in select.select([inside, *mappings.values()], [], [], 0.1)[0]:
+                data, source = ready.recvfrom(65535)
+                if ready is not inside:
+                    inside.sendto(data, next(client for client in mappings if mappings[client] is ready))
+                    continue
+                if source not in mappings:
+                    mappings[source] = ns.socket()
+                mappings[source].sendto(data, (address, PORT))
+        for outside in mappings.values():
+            outside.close()
+    thread = threading.Thread(target=translate)
+    thread.start()
+    stack.callback(thread.join)
+    stack.callback(stopped.set)
+
+
+def test_ipv6_only_host_reaches_ipv4_hubs_through_nat64(network):
+    world = network.world("firewall+v6", hubs=2)
+    world.peers[0].ns.ip(["route del default"])
+    first, second = (host.addresses[0] for host in world.hubs)
+    for address in (first, second):
+        start_nat64(world.core, address, network.stack)
+    hub = network.hub(world.hubs[0], first)
+    alice = network.peer(world.peers[0], "alice", hub, hosts=synthesize("192.0.0.170") + " ipv4only.arpa")
+    assert_pings(alice, hub.addresses[0])
+    later = network.node(world.hubs[1], "later")
+    later.cli("join", "--hub", "--token-file", "-", "--name", "later", "--public", f"{second}:{PORT}",
+              text=hub.cli("invite", "--hub"))
+    later.up()
+    assert wait_until(lambda: f"[{synthesize(second)}]:{PORT}" in online_endpoints(alice))
+    assert "all hubs are reachable" in alice.cli("doctor", "--json", check=False)
+
+
+@pytest.mark.requires("wireguard-go", "wg")
+def test_wireguard_peer_follows_its_name(network):
+    world = network.world("open")
+    site = network.stack.enter_context(WireGuardGo(world.peers[0].ns, network.workdir, "site"))
+    hub = network.hub(world.hubs[0], world.hubs[0].addresses[0], hosts="198.51.100.200 site.lab",
+                      config=wireguard_peer(site, 'endpoint = "site.lab:51820"'))
+    site.configure(hub.json("wg", "show")["public_key"], hub.addresses[:1], port=51820)
+    site.up([CLIENT + "/32"], routes=hub.addresses[:1])
+    set_hosts(hub, f"{world.peers[0].address} site.lab")
+    assert_pings(hub, CLIENT)

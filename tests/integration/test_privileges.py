@@ -1,0 +1,144 @@
+"""The daemon's capabilities and user, and the roles on its control socket."""
+import os
+import re
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support import SOURCE_DIR
+from support.polling import TIMEOUT, wait_until
+
+pytestmark = [pytest.mark.netns, pytest.mark.requires("setpriv")]
+
+SERVICE_UID, CLIENT_UID = 64100, 64101
+GROUPS = {"ginnel": SERVICE_UID, "readers": 64201, "apps": 64202, "admins": 64203, "others": 64204}
+NET_CAPABILITIES = 0x1400  # CAP_NET_ADMIN and CAP_NET_BIND_SERVICE
+
+
+class Machine:
+    """Private network and mount namespaces with their own /etc, /run and /var/lib."""
+
+    def __init__(self, ginnel, workdir, stack):
+        self.stack = stack
+        etc = Path(workdir, "etc")
+        etc.mkdir()
+        for name in ("ld.so.cache", "protocols"):
+            shutil.copy(f"/etc/{name}", etc)
+        (etc / "hosts").write_text("127.0.0.1 localhost\n")
+        (etc / "passwd").write_text(f"root:x:0:0::/:\nginnel:x:{SERVICE_UID}:{SERVICE_UID}::/:\n")
+        (etc / "group").write_text("".join(f"{name}:x:{gid}:\n" for name, gid in GROUPS.items()))
+        self.holder = stack.enter_context(subprocess.Popen(["unshare", "-mn", "sh", "-ec", f"""
+            for directory in /run /var/lib /dev/net; do mount -t tmpfs -o mode=755 none $directory; done
+            mknod -m 666 /dev/net/tun c 10 200; ip link set lo up
+            mkdir -m 755 /run/bin; touch /run/bin/ginnel; mount --bind {ginnel} /run/bin/ginnel
+            chmod -R a+rX {etc}; mount --bind {etc} /etc; echo ready; exec cat"""],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        assert self.holder.stdout.readline() == b"ready\n"
+        self.environment = ["PATH=/run/bin:/usr/sbin:/usr/bin"]
+
+    def command(self, line):
+        return ["nsenter", "-t", str(self.holder.pid), "-m", "-n", "env", "-i", *self.environment, "sh", "-ec", line]
+
+    def call(self, line):
+        return subprocess.run(self.command(line), text=True, capture_output=True, timeout=TIMEOUT, check=False)
+
+    def run(self, line):
+        result = self.call(line)
+        assert result.returncode == 0, result
+        return result.stdout
+
+    def init(self):
+        self.run("ginnel init --hub --name hub-a --public 127.0.0.1:7700")
+
+    def start(self, line):
+        daemon = self.stack.enter_context(subprocess.Popen(self.command("exec " + line)))
+        self.stack.callback(daemon.terminate)
+        assert wait_until(lambda: self.call("ginnel status").returncode == 0)
+        return daemon
+
+    def start_service(self):
+        """Applies the unit's commands, user, environment and capabilities as systemd would."""
+        unit = "".join((SOURCE_DIR / "packaging/systemd" / name).read_text()
+                       for name in ("ginnel.service.in", "hardening.conf"))
+        unit = unit.replace("@CMAKE_INSTALL_FULL_BINDIR@/", "")
+        settings = dict(re.findall(r"^(\w+)=(.*)", unit, re.M))
+        self.run("install -d -o {User} /run/{RuntimeDirectory}".format(**settings))
+        for line in re.findall(r"^ExecStartPre=-\+(.*)", unit, re.M):
+            self.call(line)
+        caps = settings["AmbientCapabilities"].lower().replace("cap_", "+").replace(" ", ",")
+        return self.start("env {Environment} setpriv --reuid {User} --regid {Group} --clear-groups "
+                          "--inh-caps {0} --ambient-caps {0} {ExecStart}".format(caps, **settings))
+
+    def assert_manages_network(self):
+        self.run("ip link add lan type veth peer name other; ip address add 192.168.7.1/24 dev lan; ip link set lan up;"
+                 "ip link set other up; ginnel route add 192.168.7.0/24")
+        assert wait_until(lambda: "masquerade" in self.run("nft list ruleset"))
+        assert wait_until(lambda: "hub-a" in self.run("cat /etc/hosts"))
+
+
+@pytest.fixture
+def machine(ginnel, workdir, exit_stack):
+    return Machine(os.path.abspath(ginnel), workdir, exit_stack)
+
+
+def assert_confined(daemon, uid):
+    threads = list(Path(f"/proc/{daemon.pid}/task").iterdir())
+    assert len(threads) > 1
+    for thread in threads:
+        status = dict(re.findall(r"^(\w+):\s+(\S+)", (thread / "status").read_text(), re.M))
+        assert (int(status["Uid"]), int(status["CapPrm"], 16), status["NoNewPrivs"]) == (uid, NET_CAPABILITIES, "1")
+
+
+def test_root_daemon_drops_capabilities(machine):
+    machine.init()
+    machine.run("ginnel config set hub.public localhost:7700")  # starts a resolver thread
+    daemon = machine.start("ginnel up --foreground")
+    machine.assert_manages_network()
+    assert_confined(daemon, 0)
+
+
+@pytest.mark.requires("setfacl")
+def test_service_runs_as_its_own_user(machine):
+    machine.init()
+    machine.run("chmod 600 /dev/net/tun")
+    daemon = machine.start_service()
+    machine.assert_manages_network()
+    assert_confined(daemon, SERVICE_UID)
+    machine.run("ginnel config set log.level debug; ginnel config reload; ginnel down")
+    daemon.wait(TIMEOUT)
+    machine.start("ginnel up --foreground")
+    machine.run("ginnel invite; ginnel route rm 192.168.7.0/24")
+    assert machine.run("find /etc/ginnel /var/lib/ginnel ! -user ginnel") == "", "root preserves the ownership"
+
+
+def test_container_entrypoint_switches_user(machine):
+    machine.environment.append("GINNEL_DIR=/var/lib/ginnel")
+    machine.init()
+    daemon = machine.start(shlex.quote(str(SOURCE_DIR / "packaging/container/entrypoint")))
+    machine.assert_manages_network()
+    assert_confined(daemon, SERVICE_UID)
+
+
+def test_control_socket_roles(machine):
+    machine.init()
+    for key, group in {"read": "readers", "app": "apps", "admin": "admins"}.items():
+        machine.run(f"ginnel config set control.{key}_group {group}")
+    machine.start_service()
+    roles = ["others", "readers", "apps", "admins"]
+    least_role = {"status": "readers", "members": "readers", "acl show": "readers",
+                  "kv put a b": "apps", "kv get a": "apps", "events": "apps", "lock backup -- true": "apps",
+                  "invite --name guest": "admins", "invite --list": "admins", "config reload": "admins"}
+
+    def call_as(group, command):
+        return machine.call(f"setpriv --reuid {CLIENT_UID} --regid {CLIENT_UID} --groups {group} ginnel {command}")
+    for command, least in least_role.items():
+        allowed, denied = call_as(least, command), call_as(roles[roles.index(least) - 1], command)
+        assert allowed.returncode == 0, allowed
+        assert "E_PERMISSION" in denied.stderr, denied
+    for command in ("down", "revoke hub-a", "route add 10.1.0.0/24", "req hub-a ginnel.wg {}"):
+        assert "control.admin_group" in call_as("apps", command).stderr, command
+    assert re.findall(r"admin action by (.*)", machine.run("ginnel log")) == [
+        f"uid {CLIENT_UID}: POST /v1/invite name=guest", f"uid {CLIENT_UID}: POST /v1/config/reload"]
