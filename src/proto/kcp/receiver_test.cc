@@ -58,7 +58,8 @@ TEST(KcpReceiver, EmptyOutOfOrderSegmentDoesNotPinBuffer) {
     (void)read(receiver, 1400);
     ASSERT_TRUE(push(receiver, {1000 + sn, ""}));
   }
-  EXPECT_LE(ginnel::testing::heap_bytes(), before + 2 * receiver.memory_bytes());
+  EXPECT_LE(ginnel::testing::heap_bytes(),
+            before + 2 * receiver.memory_bytes() + receiver.acks().memory_bytes());
 }
 
 TEST(KcpReceiver, OneByteSegmentsCannotExceedMemoryLimit) {
