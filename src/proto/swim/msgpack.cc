@@ -90,6 +90,11 @@ std::size_t MsgpackReader::length(int bytes) {
   return out;
 }
 
+std::uint64_t MsgpackReader::u64() {
+  const std::uint64_t high = length(4);
+  return high << 32 | length(4);
+}
+
 bool MsgpackReader::next_is_array() const {
   Reader peek = in_;
   const std::uint8_t tag = peek.u8();
@@ -153,7 +158,7 @@ double MsgpackReader::real() {
   const std::uint8_t t = tag();
   if (error_) return 0;
   if (t == 0xca) return std::bit_cast<float>(static_cast<std::uint32_t>(length(4)));
-  if (t == 0xcb) return std::bit_cast<double>(static_cast<std::uint64_t>(length(8)));
+  if (t == 0xcb) return std::bit_cast<double>(u64());
   in_ = before;
   return static_cast<double>(integer());
 }
@@ -172,18 +177,18 @@ std::uint64_t MsgpackReader::integer() {
     case 0xcc: return length(1);
     case 0xcd: return length(2);
     case 0xce: return length(4);
-    case 0xcf: return length(8);
+    case 0xcf: return u64();
     case 0xd0: return non_negative(static_cast<std::int8_t>(length(1)));
     case 0xd1: return non_negative(static_cast<std::int16_t>(length(2)));
     case 0xd2: return non_negative(static_cast<std::int32_t>(length(4)));
-    case 0xd3: return non_negative(static_cast<std::int64_t>(length(8)));
+    case 0xd3: return non_negative(static_cast<std::int64_t>(u64()));
     default: fail(Drop::kMalformed); return 0;
   }
 }
 
-void MsgpackReader::skip_many(std::size_t values, int depth) {
+void MsgpackReader::skip_many(std::uint64_t values, int depth) {
   // Each value takes a byte at least, so the input bounds the loop.
-  for (std::size_t i = 0; i < values && !error_; ++i) skip(depth);
+  for (std::uint64_t i = 0; i < values && !error_; ++i) skip(depth);
 }
 
 void MsgpackReader::skip(int depth) {
@@ -199,10 +204,13 @@ void MsgpackReader::skip(int depth) {
     case 0xdc: return skip_many(length(2), depth + 1);
     case 0xdd: return skip_many(length(4), depth + 1);
     case 0xde: return skip_many(2 * length(2), depth + 1);
-    case 0xdf: return skip_many(2 * length(4), depth + 1);
-    case 0xc7: size = length(1) + 1; break;  // ext8/16/32 add a type byte
-    case 0xc8: size = length(2) + 1; break;
-    case 0xc9: size = length(4) + 1; break;
+    case 0xdf: return skip_many(std::uint64_t{2} * length(4), depth + 1);
+    case 0xc7:  // ext8, ext16 and ext32
+    case 0xc8:
+    case 0xc9:
+      size = length(1 << (t - 0xc7));
+      tag();  // the extension type
+      break;
     case 0xcc:
     case 0xd0: size = 1; break;
     case 0xcd:

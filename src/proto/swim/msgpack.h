@@ -88,9 +88,10 @@ class MsgpackReader {
   std::uint64_t non_negative(std::int64_t value);
   bool next_is_array() const;
   void skip(int depth);
-  void skip_many(std::size_t values, int depth);
+  void skip_many(std::uint64_t values, int depth);
   std::uint8_t tag();
-  std::size_t length(int bytes);
+  std::size_t length(int bytes);  // at most 4 bytes, so that it fits on 32-bit targets
+  std::uint64_t u64();
   void fail(Drop drop);
 
   Reader in_;
