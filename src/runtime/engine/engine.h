@@ -16,6 +16,7 @@
 #include "io/udp_socket.h"
 #include "node/node.h"
 #include "runtime/config/reload.h"
+#include "runtime/engine/advertised_endpoints.h"
 #include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_resolver.h"
@@ -47,8 +48,9 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
-  // Errors: kPortBusy, kPermission, kFile, kInternal.
-  Result<void, Error> open();
+  // Calls `on_bound` after binding the sockets, before any thread starts or any packet is read.
+  // Errors: kPortBusy, kPermission, kFile, kInternal, and those of `on_bound`.
+  Result<void, Error> open(const std::function<Result<void, Error>()>& on_bound = {});
   // `tun` must outlive the engine. If null, host traffic is not forwarded.
   Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families);
   // Returns null before start_forwarding().
@@ -132,7 +134,10 @@ class Engine {
   void watch_host();
   void watch_hub_names();
   void start_port_mapping();
-  void update_public_endpoint(const std::vector<Endpoint>& endpoints);
+  void watch_own_names();
+  void watch_wg_client_names();
+  void watch_nat64(const HostNetwork& network);
+  void publish_endpoints();
   std::optional<io::InterfaceIndex> uplink(const HostNetwork& network) const;
   void apply_host_network(const HostNetwork& network);
   void sync_wall_clock();
@@ -160,6 +165,10 @@ class Engine {
   io::Alarm wall_alarm_;
   std::unique_ptr<NetworkWatch> network_;
   std::optional<HubResolver> hub_resolver_;
+  std::optional<AdvertisedEndpoints> advertised_;  // hubs only
+  std::optional<HubResolver> own_resolver_;        // for hub.public
+  std::optional<HubResolver> wg_client_resolver_;
+  std::optional<HubResolver> nat64_resolver_;  // while the host is IPv6-only
   std::optional<ForwardedPort> port_;
   StateWriter writer_{[this](const store::Records& records) { return write_state(records); }};
   io::Alarm write_alarm_;
