@@ -2,7 +2,7 @@ ginnel_module(daemon COLD
   SOURCES control_socket.cc counters.cc daemon.cc disk_tag.cc documents.cc heap_trim.cc
     node_cluster.cc node_events.cc node_web_ui.cc peers.cc recent_warnings.cc route_manager.cc
     run_daemon.cc traffic_rates.cc undelivered_log.cc wait_reason.cc wg_client_config.cc
-    wg_client_names.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
+    overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/message_api.cc api/ping_api.cc
     api/registry_api.cc api/request_api.cc api/route_api.cc api/stream_api.cc
     api/subscription_api.cc api/wait_api.cc api/watch_api.cc api/wg_client_api.cc
@@ -41,7 +41,7 @@ ginnel_module(api_server COLD
 ginnel_module(daemon_host COLD
   SOURCES dns/dns_message.cc dns/dns_server.cc dns/hosts_file.cc dns/hosts_text.cc
     dns/name_publisher.cc dns/name_table.cc dns/query_resolver.cc dns/short_names.cc
-    dns/wg_client_dns.cc host_network/device_drift.cc host_network/firewall.cc
+    dns/dns_forwarder.cc host_network/device_drift.cc host_network/firewall.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
     host_network/nftables.cc host_network/reconciler.cc
   DEPS ginnel_io spdlog::spdlog resolv

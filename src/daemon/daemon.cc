@@ -319,14 +319,14 @@ void Daemon::leave() {
 
 // Coalesces all changes in one loop iteration into a single update.
 void Daemon::names_changed() {
-  if ((!names_ && !wg_client_names_.is_needed()) || names_posted_) return;
+  if ((!names_ && !overlay_dns_.is_needed()) || names_posted_) return;
   names_posted_ = loop().post([this] { publish_names(); });
 }
 
 // Publishes peer names on this host, so that `ssh bob` works right after `join`.
 void Daemon::publish_names() {
   names_posted_ = false;
-  wg_client_names_.update(tun_addresses());
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   NameTable::Names names = collect_names(node());
   for (auto& [name, addresses] : names) addresses = tun_->reachable(std::move(addresses));
@@ -371,8 +371,7 @@ DaemonInfo Daemon::status_info() const {
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (routes_) out.route_problems = routes_->problems();
-  if (out.tun && wg_client_names_.failure())
-    out.route_problems.push_back(*wg_client_names_.failure());
+  if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   out.warnings = warnings_.active(io::now());
   if (const auto& disk = engine_.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});

@@ -14,12 +14,12 @@
 #include "daemon/dns/name_publisher.h"
 #include "daemon/documents.h"
 #include "daemon/node_events.h"
+#include "daemon/overlay_dns.h"
 #include "daemon/recent_warnings.h"
 #include "daemon/route_manager.h"
 #include "daemon/traffic_rates.h"
 #include "daemon/tun/tun_link.h"
 #include "daemon/tun/tun_reconciler.h"
-#include "daemon/wg_client_names.h"
 #include "io/signals.h"
 #include "runtime/engine/engine.h"
 #include "runtime/etcd/client.h"
@@ -57,7 +57,7 @@ class Daemon {
   }
   // Null without a TUN device.
   const RouteManager* routes() const { return routes_.get(); }
-  const WgClientNames& wg_client_names() const { return wg_client_names_; }
+  const OverlayDns& overlay_dns() const { return overlay_dns_; }
   const std::filesystem::path& config_path() const { return engine_.startup_state().config.path; }
   const TrafficRates& rates() const { return rates_; }
   std::uint16_t port() const { return engine_.local().port; }
@@ -122,7 +122,7 @@ class Daemon {
   std::optional<Error> tun_error_;
   std::optional<TunReconciler> tun_reconciler_;  // set while a TUN device is up
   std::unique_ptr<RouteManager> routes_;         // set while a TUN device is up
-  WgClientNames wg_client_names_{engine_};
+  OverlayDns overlay_dns_{engine_};
   std::unique_ptr<NamePublisher> names_;  // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;             // publish_names() is pending
   std::uint64_t last_call_id_ = 0;

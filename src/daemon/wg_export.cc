@@ -91,8 +91,8 @@ Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& reques
   }
   if (auto done = daemon.add_wg_client(peer); !done) return Fail(done.error());
   const node::StatusSnapshot status = node.status().snapshot(io::now());
-  WgClientDns* dns = daemon.wg_client_names().server();
-  const auto& dns_error = daemon.wg_client_names().failure();
+  DnsForwarder* dns = daemon.overlay_dns().server();
+  const auto& dns_error = daemon.overlay_dns().failure();
   return json{{"v", 1},
               {"name", peer.name},
               {"public_key", request.public_key},

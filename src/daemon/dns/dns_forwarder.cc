@@ -1,4 +1,4 @@
-#include "daemon/dns/wg_client_dns.h"
+#include "daemon/dns/dns_forwarder.h"
 
 #include <algorithm>
 #include <fstream>
@@ -56,23 +56,23 @@ std::size_t missing_bytes(ConstBytes message) {
 
 }  // namespace
 
-WgClientDns::WgClientDns(io::EventLoop& loop, std::string_view network, ClientFilter is_wg_client)
+DnsForwarder::DnsForwarder(io::EventLoop& loop, std::string_view network, ClientFilter is_client)
     : loop_(loop),
       names_(network),
-      is_wg_client_(std::move(is_wg_client)),
+      is_client_(std::move(is_client)),
       alarm_(loop.add_alarm([this] { expire_exchanges(); })) {}
 
-Result<std::unique_ptr<WgClientDns>, Error> WgClientDns::open(io::EventLoop& loop,
-                                                              const Address& address,
-                                                              std::string_view network,
-                                                              ClientFilter is_wg_client) {
+Result<std::unique_ptr<DnsForwarder>, Error> DnsForwarder::open(io::EventLoop& loop,
+                                                                const Address& address,
+                                                                std::string_view network,
+                                                                ClientFilter is_client) {
   auto socket = io::UdpSocket::open(
       {.bind = {address, kDnsPort}, .buffer_bytes = 256 << 10, .gro = false, .fragment = true});
   if (!socket) return Fail(socket.error());
   auto listener = io::TcpListener::open({address, kDnsPort});
   if (!listener) return Fail(listener.error());
-  std::unique_ptr<WgClientDns> out(new WgClientDns(loop, network, std::move(is_wg_client)));
-  WgClientDns& dns = *out;
+  std::unique_ptr<DnsForwarder> out(new DnsForwarder(loop, network, std::move(is_client)));
+  DnsForwarder& dns = *out;
   dns.socket_ = *std::move(socket);
   dns.listener_ = *std::move(listener);
   auto watched = loop.watch(dns.socket_->fd(), {.read = true}, [&dns](io::Ready) {
@@ -85,7 +85,7 @@ Result<std::unique_ptr<WgClientDns>, Error> WgClientDns::open(io::EventLoop& loo
   return out;
 }
 
-WgClientDns::~WgClientDns() {
+DnsForwarder::~DnsForwarder() {
   while (!exchanges_.empty()) close_exchange(exchanges_.front());
   loop_.unwatch(socket_->fd());
   loop_.unwatch(listener_->fd());
@@ -93,7 +93,7 @@ WgClientDns::~WgClientDns() {
 }
 
 // Returns nullopt if the query must be forwarded, or an empty vector if it must be dropped.
-std::optional<ByteVector> WgClientDns::local_response(ConstBytes request) const {
+std::optional<ByteVector> DnsForwarder::local_response(ConstBytes request) const {
   const auto query = dns::parse_query(request);
   if (!query) return ByteVector();
   dns::Response response = names_.lookup(*query);
@@ -102,13 +102,13 @@ std::optional<ByteVector> WgClientDns::local_response(ConstBytes request) const 
   return encode_response(*query, std::move(response));
 }
 
-void WgClientDns::send(const Endpoint& to, ConstBytes response) {
+void DnsForwarder::send(const Endpoint& to, ConstBytes response) {
   out_.clear();
   if (!response.empty() && out_.add({.to = to, .bytes = response})) (void)socket_->send(out_);
 }
 
-void WgClientDns::handle_datagram(const io::Received& received) {
-  if (!is_wg_client_(received.from.address)) return;
+void DnsForwarder::handle_datagram(const io::Received& received) {
+  if (!is_client_(received.from.address)) return;
   if (const auto response = local_response(received.bytes)) return send(received.from, *response);
   Exchange* exchange = start_exchange(received.from);
   if (!exchange) return;
@@ -116,21 +116,21 @@ void WgClientDns::handle_datagram(const io::Received& received) {
   forward_upstream(*exchange);
 }
 
-void WgClientDns::accept() {
+void DnsForwarder::accept() {
   auto stream = listener_->accept();
   if (!stream && stream.error() == io::TcpListener::AcceptError::kExhausted) {
     loop_.set_interest(listener_->fd(), {});  // until expire_exchanges()
     return loop_.set(alarm_, io::now() + kExchangeTimeout);
   }
   Exchange* exchange =
-      stream && is_wg_client_(stream->peer().address) ? start_exchange(stream->peer()) : nullptr;
+      stream && is_client_(stream->peer().address) ? start_exchange(stream->peer()) : nullptr;
   if (!exchange) return;
   exchange->stream = *std::move(stream);
   (void)loop_.watch(exchange->stream->fd(), {.read = true},
                     [this, exchange](io::Ready) { read_request(*exchange); });
 }
 
-void WgClientDns::read_request(Exchange& exchange) {
+void DnsForwarder::read_request(Exchange& exchange) {
   ByteVector& request = exchange.request;
   ByteVector bytes(std::min(missing_bytes(request), kReadBytes));
   const auto got = exchange.stream->read(bytes);
@@ -148,7 +148,7 @@ void WgClientDns::read_request(Exchange& exchange) {
 }
 
 // Stops reading from the client until this query has been sent.
-void WgClientDns::forward_upstream(Exchange& exchange) {
+void DnsForwarder::forward_upstream(Exchange& exchange) {
   if (exchange.stream) loop_.set_interest(exchange.stream->fd(), {});
   if (exchange.resolver) return send_upstream(exchange);
   const std::vector<Address> resolvers = host_resolvers();
@@ -159,7 +159,7 @@ void WgClientDns::forward_upstream(Exchange& exchange) {
   });
 }
 
-void WgClientDns::send_upstream(Exchange& exchange) {
+void DnsForwarder::send_upstream(Exchange& exchange) {
   const ByteVector& request = exchange.request;
   const int resolver = exchange.resolver.get();
   if (::send(resolver, request.data(), request.size(), MSG_NOSIGNAL) != std::ssize(request)) {
@@ -171,7 +171,7 @@ void WgClientDns::send_upstream(Exchange& exchange) {
   loop_.set_interest(exchange.stream->fd(), {.read = true});
 }
 
-void WgClientDns::relay_response(Exchange& exchange) {
+void DnsForwarder::relay_response(Exchange& exchange) {
   std::array<std::byte, kReadBytes> bytes;
   const ssize_t got = ::recv(exchange.resolver.get(), bytes.data(), bytes.size(), 0);
   if (got < 0) return fail(exchange);
@@ -183,7 +183,7 @@ void WgClientDns::relay_response(Exchange& exchange) {
     close_exchange(exchange);
 }
 
-WgClientDns::Exchange* WgClientDns::start_exchange(const Endpoint& client) {
+DnsForwarder::Exchange* DnsForwarder::start_exchange(const Endpoint& client) {
   const auto client_count = std::ranges::count(exchanges_, client.address,
                                                [](const Exchange& e) { return e.client.address; });
   if (exchanges_.size() >= kExchangesMax || client_count >= kExchangesPerClientMax) return nullptr;
@@ -193,7 +193,7 @@ WgClientDns::Exchange* WgClientDns::start_exchange(const Endpoint& client) {
 }
 
 // Responds with SERVFAIL instead of letting the client time out, and rotates to the next resolver.
-void WgClientDns::fail(Exchange& exchange) {
+void DnsForwarder::fail(Exchange& exchange) {
   ++resolver_;
   if (const auto query = dns::parse_query(exchange.request); query && !exchange.stream) {
     send(exchange.client, encode_response(*query, {.rcode = dns::Rcode::kServerFailure}));
@@ -201,14 +201,14 @@ void WgClientDns::fail(Exchange& exchange) {
   close_exchange(exchange);
 }
 
-void WgClientDns::close_exchange(Exchange& exchange) {
+void DnsForwarder::close_exchange(Exchange& exchange) {
   if (exchange.stream) loop_.unwatch(exchange.stream->fd());
   if (exchange.resolver) loop_.unwatch(exchange.resolver.get());
   exchanges_.remove_if([&](const Exchange& other) { return &other == &exchange; });
 }
 
 // Rotates to the next resolver if the current one was silent for a whole exchange.
-void WgClientDns::expire_exchanges() {
+void DnsForwarder::expire_exchanges() {
   const Instant now = io::now();
   while (!exchanges_.empty() && exchanges_.front().deadline <= now) {
     if (exchanges_.front().resolver &&

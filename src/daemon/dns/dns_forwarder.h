@@ -13,17 +13,17 @@
 
 namespace ginnel::daemon {
 
-class WgClientDns {
+class DnsForwarder {
  public:
   using ClientFilter = std::function<bool(const Address&)>;
 
   // Errors: kPortBusy, kPermission, kConfigValue (not a local address), kInternal.
-  static Result<std::unique_ptr<WgClientDns>, Error> open(io::EventLoop& loop,
-                                                          const Address& address,
-                                                          std::string_view network,
-                                                          ClientFilter is_wg_client);
-  ~WgClientDns();
-  WgClientDns(const WgClientDns&) = delete;
+  static Result<std::unique_ptr<DnsForwarder>, Error> open(io::EventLoop& loop,
+                                                           const Address& address,
+                                                           std::string_view network,
+                                                           ClientFilter is_client);
+  ~DnsForwarder();
+  DnsForwarder(const DnsForwarder&) = delete;
 
   NameTable& names() { return names_; }
   const Address& address() const { return socket_->local().address; }
@@ -38,7 +38,7 @@ class WgClientDns {
     io::Fd resolver{};
   };
 
-  WgClientDns(io::EventLoop& loop, std::string_view network, ClientFilter is_wg_client);
+  DnsForwarder(io::EventLoop& loop, std::string_view network, ClientFilter is_client);
   std::optional<ByteVector> local_response(ConstBytes request) const;
   void send(const Endpoint& to, ConstBytes response);
   void handle_datagram(const io::Received& received);
@@ -54,7 +54,7 @@ class WgClientDns {
 
   io::EventLoop& loop_;
   NameTable names_;
-  ClientFilter is_wg_client_;
+  ClientFilter is_client_;
   io::Alarm alarm_;
   std::unique_ptr<io::UdpSocket> socket_;
   std::unique_ptr<io::TcpListener> listener_;

@@ -1,6 +1,6 @@
 // Runs the DNS server for WireGuard clients while this node has any. Event loop thread only.
 #pragma once
-#include "daemon/dns/wg_client_dns.h"
+#include "daemon/dns/dns_forwarder.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
@@ -8,22 +8,22 @@ namespace ginnel::daemon {
 // Maps all known nodes and WireGuard clients to their overlay addresses.
 NameTable::Names collect_names(const node::Node& node);
 
-class WgClientNames {
+class OverlayDns {
  public:
-  explicit WgClientNames(runtime::Engine& engine) : engine_(engine) {}
+  explicit OverlayDns(runtime::Engine& engine) : engine_(engine) {}
 
   bool is_needed() const;
   // Call when names or clients change. `addresses` are the TUN device's addresses.
   void update(const std::vector<Address>& addresses);
   // Null if there are no clients or the server failed to start (see failure()).
-  WgClientDns* server() const { return server_.get(); }
+  DnsForwarder* server() const { return server_.get(); }
   const std::optional<Error>& failure() const { return failure_; }
 
  private:
-  Result<std::unique_ptr<WgClientDns>, Error> open(const std::vector<Address>& addresses);
+  Result<std::unique_ptr<DnsForwarder>, Error> open(const std::vector<Address>& addresses);
 
   runtime::Engine& engine_;
-  std::unique_ptr<WgClientDns> server_;
+  std::unique_ptr<DnsForwarder> server_;
   std::optional<Error> failure_;
 };
 

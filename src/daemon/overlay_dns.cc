@@ -1,4 +1,4 @@
-#include "daemon/wg_client_names.h"
+#include "daemon/overlay_dns.h"
 
 #include "io/clock.h"
 
@@ -16,12 +16,12 @@ NameTable::Names collect_names(const node::Node& node) {
   return out;
 }
 
-bool WgClientNames::is_needed() const {
+bool OverlayDns::is_needed() const {
   return std::ranges::any_of(engine_.config().wireguard_peers,
                              &config::WireguardPeer::reaches_network);
 }
 
-void WgClientNames::update(const std::vector<Address>& addresses) {
+void OverlayDns::update(const std::vector<Address>& addresses) {
   failure_.reset();
   if (!is_needed()) return server_.reset();
   if (server_ && std::ranges::count(addresses, server_->address()) == 0) server_.reset();
@@ -38,15 +38,15 @@ void WgClientNames::update(const std::vector<Address>& addresses) {
   server_->names().set(collect_names(engine_.node()), {});
 }
 
-Result<std::unique_ptr<WgClientDns>, Error> WgClientNames::open(
+Result<std::unique_ptr<DnsForwarder>, Error> OverlayDns::open(
     const std::vector<Address>& addresses) {
   if (addresses.empty()) return Fail(Error{Errc::kNoTun, "no TUN device", ""});
-  const auto is_wg_client = [this](const Address& address) {
+  const auto is_client = [this](const Address& address) {
     const node::Session* peer = engine_.node().wg_clients().find_by_address(address);
     return peer && peer->has_mesh_access();
   };
-  return WgClientDns::open(engine_.loop(), addresses.front(),
-                           engine_.startup_state().identity.enrollment.network_name, is_wg_client);
+  return DnsForwarder::open(engine_.loop(), addresses.front(),
+                            engine_.startup_state().identity.enrollment.network_name, is_client);
 }
 
 }  // namespace ginnel::daemon
