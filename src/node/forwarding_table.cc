@@ -16,6 +16,17 @@ bool ForwardingTableBuilder::is_allowed_source(const Session& session,
 acl::HostRanges ForwardingTableBuilder::host_ranges() const {
   acl::HostRanges out{{config_.overlay_v4}, routes_.policy().advertised};
   for (const LocalRange& local : routes_.policy().local) out.local.push_back(local.range);
+  out.subnets = sessions_.wg_client_prefixes();
+  out.subnets.push_back(config_.overlay_v4);
+  const auto add_route = [&](const Prefix& range, const PeerRecord& router) {
+    if (!is_exit(range)) return out.subnets.push_back(range);
+    out.exit_nodes.insert(out.exit_nodes.end(), router.addresses.begin(), router.addresses.end());
+  };
+  for (const Prefix& range : out.advertised) add_route(range, self_);
+  for (const RouteEntry& entry : routes_.entries()) {
+    const Peer* router = entry.is_accepted ? directory_.find(entry.router) : nullptr;
+    if (router) add_route(entry.range, router->record);
+  }
   return out;
 }
 

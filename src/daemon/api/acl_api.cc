@@ -39,7 +39,8 @@ std::set<std::string> unmatched_selectors(const acl::Rules& rules,
     const auto matches = [&](const acl::Principal& principal) {
       return selector.matches(principal);
     };
-    const bool is_range = selector.kind == acl::PrincipalSelector::Kind::kRange;
+    const bool is_range = selector.kind == acl::PrincipalSelector::Kind::kRange ||
+                          selector.kind == acl::PrincipalSelector::Kind::kInternet;
     if (!is_range && std::ranges::none_of(principals, matches)) out.insert(selector.text);
   };
   for (const acl::Rule& rule : rules) {

@@ -84,7 +84,7 @@ Result<acl::Principal, Error> AclEnforcer::find_principal(std::string_view text)
   }
   if (const auto* client = names_->clients().find(text))
     return remote_client_principal(*client, principal_of(client->via));
-  if (address) return acl::Principal::host(*address);
+  if (address) return tables_.host_ranges().principal_at(*address);
   const auto id = hub_.resolve_member(text);
   if (!id) return Fail(id.error());
   const MemberEntry& entry = *hub_.members().find(*id);

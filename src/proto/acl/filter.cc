@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "base/assert.h"
+#include "base/internet.h"
 
 namespace ginnel::acl {
 namespace {
@@ -34,7 +35,21 @@ bool HostRanges::is_protected(const Address& address) const {
     return range.length > (range.address.is_v4() ? 96 : 0) && range.contains(address);
   };
   const bool is_local = address.is_link_local() || std::ranges::any_of(local, matches);
-  return is_local && std::ranges::none_of(advertised, matches);
+  if (!is_local || std::ranges::any_of(advertised, matches)) return false;
+  const Prefix own = Prefix::host(address);
+  return !(is_internet(address) && any_covers(advertised, own) &&
+           std::ranges::count(local, own) > 0);
+}
+
+bool HostRanges::is_internet(const Address& address) const {
+  return is_public(address) && !any_covers(subnets, Prefix::host(address));
+}
+
+void Filter::RuleMasks::merge(const RuleMasks& other) {
+  for (std::size_t i = 0; i < from.size(); ++i) {
+    from[i] |= other.from[i];
+    to[i] |= other.to[i];
+  }
 }
 
 Filter::Filter(Policy policy, std::vector<Principal> principals, std::shared_ptr<FlowTables> flows,
@@ -54,6 +69,14 @@ Filter::Filter(Policy policy, std::vector<Principal> principals, std::shared_ptr
     add_ranges(rule.from, bit, &RuleMasks::from);
     add_ranges(rule.to, bit, &RuleMasks::to);
   });
+  exit_ = internet_ = compute_masks({.is_internet = true});
+  for (const Range& range : ranges_) {
+    if (is_exit(range.prefix)) exit_.merge(range.masks);
+  }
+  for (const Address& address : host_.exit_nodes) {
+    if (const auto found = named_.find(address); found != named_.end())
+      found->second.is_exit_node = true;
+  }
 }
 
 Filter::RuleMasks Filter::compute_masks(const Principal& principal) const {
@@ -77,28 +100,29 @@ void Filter::add_ranges(const std::vector<PrincipalSelector>& selectors, std::si
 
 Filter::RuleMasks Filter::masks_at(const Address& address) const {
   if (const auto found = named_.find(address); found != named_.end()) return found->second;
-  RuleMasks out = wildcard_;
+  RuleMasks out = host_.is_internet(address) ? internet_ : wildcard_;
   for (const auto& [prefix, masks] : ranges_) {
-    if (prefix.address.is_v4() != address.is_v4() || !prefix.contains(address)) continue;
-    for (std::size_t i = 0; i < out.from.size(); ++i) {
-      out.from[i] |= masks.from[i];
-      out.to[i] |= masks.to[i];
-    }
+    if (prefix.address.is_v4() == address.is_v4() && prefix.contains(address)) out.merge(masks);
   }
   return out;
 }
 
 Principal Filter::principal_at(const Address& address) const {
   const auto found = named_.find(address);
-  return found == named_.end() ? Principal::host(address) : principals_[found->second.principal];
+  return found == named_.end() ? host_.principal_at(address) : principals_[found->second.principal];
+}
+
+// WireGuard clients and the users of an exit node have no other way to resolve names.
+bool Filter::allows_dns(const RuleMasks& from, const RuleMasks& to, std::uint16_t port) const {
+  if (port == kOverlayDnsPort && to.is_exit_node)
+    return allows(from, exit_, kTcp, {}) || allows(from, exit_, kUdp, {});
+  return port == kDnsPort && to.principal == 0 && from.principal != kNoPrincipal &&
+         principals_[from.principal].uses_our_dns;
 }
 
 bool Filter::allows(const RuleMasks& from, const RuleMasks& to, std::uint8_t protocol,
                     std::optional<std::uint16_t> port) const {
-  // Always allow DNS from our WireGuard clients, which have no other way to resolve peer names.
-  const bool is_our_dns = port == kDnsPort && to.principal == 0;
-  if (is_our_dns && from.principal != kNoPrincipal && principals_[from.principal].uses_our_dns)
-    return true;
+  if (port && allows_dns(from, to, *port)) return true;
   const auto set_allows = [&](const Rules& rules, std::size_t first_bit) {
     for (std::size_t base = 0; base < rules.size(); base += 64) {
       const std::size_t word = (first_bit + base) / 64;

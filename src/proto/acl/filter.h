@@ -31,12 +31,22 @@ struct Verdict {
   std::optional<Address> icmp_error_target{};
 };
 
-// The kernel accepts tunnel packets for any local address, so a rule for the internet would also
-// expose this host's other addresses. Those are blocked unless covered by an advertised route.
+// Classifies the addresses that belong to no node.
 struct HostRanges {
-  std::vector<Prefix> local;       // the host's addresses and subnets
-  std::vector<Prefix> advertised;  // default routes do not count
+  std::vector<Prefix> local{};       // the host's addresses and subnets
+  std::vector<Prefix> advertised{};  // by this node
+  std::vector<Prefix> subnets{};  // the overlay, and subnets that this node advertises or accepts
+  std::vector<Address> exit_nodes{};  // this node if it is one, or those that it accepts
+
+  // The kernel accepts tunnel packets for any local address, so a rule for the internet would also
+  // expose this host's other addresses. Those are blocked, except for addresses in an advertised
+  // subnet and the public addresses of an exit node.
   bool is_protected(const Address& address) const;
+  // Returns true for a public address outside `subnets`.
+  bool is_internet(const Address& address) const;
+  Principal principal_at(const Address& address) const {
+    return {.addresses = {address}, .is_internet = is_internet(address)};
+  }
   friend bool operator==(const HostRanges&, const HostRanges&) = default;
 };
 
@@ -62,6 +72,8 @@ class Filter {
     Mask from{};
     Mask to{};
     std::size_t principal = kNoPrincipal;
+    bool is_exit_node = false;
+    void merge(const RuleMasks& other);
   };
   // A CIDR selector, for matching unnamed hosts.
   struct Range {
@@ -75,6 +87,7 @@ class Filter {
   RuleMasks masks_at(const Address& address) const;
   bool allows(const RuleMasks& from, const RuleMasks& to, std::uint8_t protocol,
               std::optional<std::uint16_t> port) const;
+  bool allows_dns(const RuleMasks& from, const RuleMasks& to, std::uint16_t port) const;
   bool allows_packet(Instant now, Direction direction, const Packet& packet) const;
   Verdict evaluate_icmp_error(const Packet& error) const;
 
@@ -84,6 +97,8 @@ class Filter {
   HostRanges host_;
   std::unordered_map<Address, RuleMasks> named_;
   RuleMasks wildcard_;
+  RuleMasks internet_;
+  RuleMasks exit_;  // internet_ plus the rules for 0.0.0.0/0 and ::/0
   std::vector<Range> ranges_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/internet.h"
 #include "base/rng.h"
 #include "proto/acl/testing/rules.h"
 
@@ -92,6 +93,37 @@ TEST_F(FilterTest, InternetRuleDoesNotExposeLocalAddresses) {
   EXPECT_FALSE(reaches("255.255.255.255"));
 }
 
+TEST_F(FilterTest, InternetSelectorExcludesNodesAndSubnets) {
+  const Prefix lan = *Prefix::parse("198.51.100.0/24"), lan6 = *Prefix::parse("2001:db8:1::/64");
+  host = {.local = {*Prefix::parse("203.0.113.0/24"), *Prefix::parse("203.0.113.2")},
+          .advertised = {lan, lan6, kAllIpv4, kAllIpv6},
+          .subnets = {lan, lan6}};
+  set({rule("them", "internet", "*")});
+  const auto reaches = [&](const char* text) {
+    const Address to = *Address::parse(text);
+    return in(ip(to.is_v4() ? kPeer : kPeer6, to, kUdp, udp(1, 2)));
+  };
+  for (const char* to : {"192.0.2.1", "172.32.0.1", "2001:db8::1", "203.0.113.2"})
+    EXPECT_TRUE(reaches(to)) << to;
+  for (const char* to : {"10.66.0.1", "172.31.0.1", "100.64.0.1", "169.254.169.254", "fd00::1",
+                         "64:ff9b::a00:1", "198.51.100.1", "2001:db8:1::1", "203.0.113.3"})
+    EXPECT_FALSE(reaches(to)) << to;
+}
+
+TEST_F(FilterTest, InternetAccessIncludesTheResolverOfAnExitNode) {
+  const ByteVector lookup = ip(kPeer, kLocal, kUdp, udp(9, kOverlayDnsPort));
+  set({rule("them", "internet", "tcp/443")});
+  EXPECT_FALSE(in(lookup));
+  host.exit_nodes = {kLocal};
+  for (const char* to : {"internet", "0.0.0.0/0"}) {
+    set({rule("them", to, "tcp/443")});
+    EXPECT_TRUE(in(lookup));
+    EXPECT_TRUE(out(ip(kLocal, kPeer, kUdp, udp(kOverlayDnsPort, 9))));
+  }
+  set({rule("them", "192.168.7.0/24", "*")});
+  EXPECT_FALSE(in(lookup));
+}
+
 TEST_F(FilterTest, RangeMustAlsoMatchWgClientGateway) {
   const Principal client{.name = "phone via them",
                          .addresses = {Address::v4(10, 66, 5, 1)},
@@ -140,13 +172,13 @@ TEST_F(FilterTest, ImplicitlyAllowsDnsOnlyFromOwnWgClients) {
 TEST_F(FilterTest, AgreesWithPolicy) {
   Rng rng = Rng::from_seed(3);
   const auto choices = parse_selectors<PrincipalSelector>(
-      "* us them role=db 10.66.0.0/16 192.168.7.0/24 0.0.0.0/0 ::/0");
+      "* us them role=db 10.66.0.0/16 192.168.7.0/24 0.0.0.0/0 ::/0 internet");
   const std::array hosts{kLocal, kPeer, Address::v4(192, 168, 7, 1), Address::v4(198, 51, 100, 1)};
   const auto port = [&] { return static_cast<std::uint16_t>(rng.below(20)); };
   const auto rules = [&] {
     Rules all(rng.below(5) * 64);
     for (Rule& entry : all)
-      entry = {{choices[rng.below(8)]}, {choices[rng.below(8)]}, {Service::ip(kTcp, port())}};
+      entry = {{choices[rng.below(9)]}, {choices[rng.below(9)]}, {Service::ip(kTcp, port())}};
     return all;
   };
   for (int i = 0; i < 5000; ++i) {

@@ -30,7 +30,7 @@ TEST(Rule, MatchesByTagNameIdOrAddress) {
 }
 
 TEST(Rule, DefaultRouteDoesNotMatchNodes) {
-  const Principal host = Principal::host(Address::v4(198, 51, 100, 1));
+  const Principal host{.addresses = {Address::v4(198, 51, 100, 1)}};
   EXPECT_TRUE(PrincipalSelector::parse("0.0.0.0/0")->matches(host));
   EXPECT_FALSE(PrincipalSelector::parse("::/0")->matches(host));
   EXPECT_FALSE(PrincipalSelector::parse("0.0.0.0/0")->matches(kAlice));

@@ -86,6 +86,7 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
   if (spec.size() > kSelectorBytesMax || spec.starts_with('=')) return std::nullopt;
   const std::string original(spec);
   if (spec == "*") return PrincipalSelector{Kind::kAny, original};
+  if (spec == "internet") return PrincipalSelector{Kind::kInternet, original};
   if (spec.find('=') != spec.npos) return PrincipalSelector{Kind::kTag, original};
   if (const auto node = Id::parse(spec)) return PrincipalSelector{Kind::kId, original, *node};
   if (const auto prefix = Prefix::parse(spec))
@@ -95,6 +96,7 @@ std::optional<PrincipalSelector> PrincipalSelector::parse(std::string_view spec)
 }
 
 bool PrincipalSelector::matches(const Principal& principal) const {
+  if (kind == Kind::kInternet) return principal.is_internet;
   if (kind == Kind::kTag) return has_tag(principal, text);
   if (kind == Kind::kName) return principal.name == text;
   if (kind == Kind::kId) return !principal.id.is_nil() && principal.id == id;

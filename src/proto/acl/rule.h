@@ -33,16 +33,16 @@ struct Principal {
   // A WireGuard client's gateway chooses its addresses, so a CIDR selector must match the gateway
   // as well.
   std::vector<Address> gateway_addresses{};
+  bool is_internet = false;  // see HostRanges::is_internet()
 
-  static Principal host(const Address& address) { return {.addresses = {address}}; }
   // Returns the name, or the address if there is none.
   std::string text() const;
   friend bool operator==(const Principal&, const Principal&) = default;
 };
 
-// An entry of `from` or `to`: "*", "role=db", "alice", an Id, or "192.168.7.0/24".
+// An entry of `from` or `to`: "*", "role=db", "alice", an Id, "192.168.7.0/24" or "internet".
 struct PrincipalSelector {
-  enum class Kind : std::uint8_t { kAny, kTag, kName, kId, kRange };
+  enum class Kind : std::uint8_t { kAny, kTag, kName, kId, kRange, kInternet };
   Kind kind = Kind::kAny;
   std::string text;  // original spelling
   Id id{};
