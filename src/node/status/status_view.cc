@@ -203,7 +203,16 @@ PeerInfo StatusView::local_client_info(Instant now, const Session& session) cons
 
 // If all hubs are silent, blocked UDP is indistinguishable from a hub outage.
 std::string_view StatusView::udp_state(Instant now) const {
+  // A rejection is also a response. Without any, earlier traffic from the hubs proves nothing.
+  bool hub_responds = false, hub_is_silent = false;
+  for (const HubStatus& hub : hub_client_.statuses()) {
+    const bool is_silent = hub.diagnosis && hub.diagnosis->code == Errc::kHubUnreachable;
+    const bool rejects = hub.diagnosis && !is_silent && hub.diagnosis->code != Errc::kHubName;
+    hub_responds |= hub.state == PeerState::kOnline || rejects;
+    hub_is_silent |= is_silent;
+  }
   for (const auto& [handle, session] : sessions_.all()) {
+    if (session->is_to_hub() && !hub_responds) continue;
     const auto last_received = session->last_activity();
     if (last_received && now - *last_received < kActivityWindow && session->uses_path(kSocket))
       return "ok";
@@ -213,6 +222,7 @@ std::string_view StatusView::udp_state(Instant now) const {
     if (reason) return reason == path::Reason::kUdpSlow ? "slow" : "blocked";
   }
   if (local_endpoints_.nat().udp_blocked()) return "silent";
+  if (!hub_responds) return hub_is_silent ? "silent" : "unknown";
   return local_endpoints_.nat().mapped().empty() ? "unknown" : "ok";
 }
 
