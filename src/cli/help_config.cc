@@ -62,6 +62,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"routes.accept",
                    "Routes to accept, each as RANGE via NODE. RANGE may be any. NODE is a name, an "
                    "Id or a tag such as role=router. Written by `ginnel route accept`."},
+    KeyDescription{"routes.kill_switch",
+                   "With an exit node, keep blocking internet traffic after the daemon stops or "
+                   "crashes. `ginnel down --unblock` lifts the block."},
     KeyDescription{"link.repair",
                    "Whether to retransmit lost packets on lossy paths: auto or off."},
     KeyDescription{"network.proxy",
@@ -143,8 +146,8 @@ constexpr std::string_view kAllowHelp =
     "its replies may pass to or from this node. Network-wide rules (`ginnel acl set`)\n"
     "use the same format, and traffic must be allowed by both. Each key is a list:\n"
     "  from, to\n"
-    "      A tag such as role=db, a name, an Id, a range such as 192.168.7.0/24, or\n"
-    "      * for all. 0.0.0.0/0 and ::/0 match all addresses except those of nodes.\n"
+    "      A tag such as role=db, a name, an Id, a range such as 192.168.7.0/24,\n"
+    "      internet for public addresses outside the routed subnets, or * for all.\n"
     "  what\n"
     "      tcp/22, udp/6000-6100, tcp/*, icmp, ip/47, channel/jobs, channel/jobs.*,\n"
     "      files, or * for all.\n";

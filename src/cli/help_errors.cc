@@ -170,7 +170,8 @@ constexpr std::array kChecks = {
                    "Another program changed host settings that the node manages: the TUN device's "
                    "addresses, routes or MTU, or names in /etc/hosts or systemd-resolved. The node "
                    "restores them and reports it in `ginnel events`. After repeated changes, it "
-                   "retries only every ten minutes."},
+                   "retries only every ten minutes, except that it always restores routing rules "
+                   "and firewall tables."},
     CheckParagraph{"E_NO_NEWCOMERS",
                    "This hub could not enroll a node that had a valid token: the address range is "
                    "exhausted, the node limit is reached, or the hub's own certificate is not "
@@ -182,8 +183,9 @@ constexpr std::array kChecks = {
                    "hosts. `ginnel doctor --fix` sets net.ipv4.conf.all.rp_filter to 2 (loose) "
                    "until reboot. Use /etc/sysctl.d to make it permanent."},
     CheckParagraph{"E_FORWARDING",
-                   "Reports whether IP forwarding (net.ipv4.ip_forward) is enabled. This is "
-                   "informational only."},
+                   "The kernel does not handle packets as the routes require: a firewall drops "
+                   "forwarded packets, another program's routing rule takes precedence, or "
+                   "nftables is unavailable. `ginnel status` shows the cause and how to fix it."},
     CheckParagraph{"E_UDP_BUFFERS",
                    "The system limit on socket receive buffers is low, so packet bursts may be "
                    "dropped. `ginnel doctor --fix` raises net.core.rmem_max and wmem_max until "

@@ -118,6 +118,24 @@ std::string self_line(const Json& self) {
   return out + "\n";
 }
 
+std::string exit_line(const Json& exit) {
+  if (!exit.is_object()) return "";
+  return "exit " + or_dash(string_at(exit, "via")) + "  " + string_at(exit, "state") +
+         (bool_at(exit, "kill_switch") ? "  kill switch on\n" : "\n");
+}
+
+// Where the kernel sends packets for an address, and the advertised route that covers it.
+std::string route_lines(const Json& route) {
+  if (!route.is_object()) return "";
+  const std::string interface = string_at(route, "interface"), note = string_at(route, "note");
+  std::string out = string_at(route, "address") +
+                    (interface.empty() ? " has no route" : " is routed to " + interface);
+  if (!interface.empty() && !bool_at(route, "tunneled")) out += ", outside the tunnel";
+  if (string_at(route, "range").empty()) return out + "\nno node advertises a route to it\n";
+  return out + "\nroute " + string_at(route, "range") + " via " + string_at(route, "via") + ": " +
+         string_at(route, "state") + (note.empty() ? "" : " (" + note + ")") + "\n";
+}
+
 // Empty unless the hub has moved.
 std::string move_line(const Json& hub) {
   const std::string before = string_at(hub, "moved_from");
@@ -165,7 +183,8 @@ std::string render_health(const Json& health, const Style& style) {
 }
 
 std::string render_status(const Json& status, const Style& style) {
-  std::string out = network_line(status) + self_line(child(status, "self"));
+  std::string out =
+      network_line(status) + self_line(child(status, "self")) + exit_line(child(status, "exit"));
   for (const Json& hub : child(status, "hubs")) out += move_line(hub);
   Table table = peer_table();
   for (const Json& peer : child(status, "peers")) add_peer(table, peer, style);
@@ -347,9 +366,11 @@ std::string ping_loss_line(const Json& report) {
 
 std::string render_why(const Json& report, const Style& style) {
   const Json& peer = child(report, "peer");
-  std::string out = string_at(peer, "name") + "  " + or_dash(string_at(peer, "address")) + "  " +
-                    path_text(child(report, "path")) + "\n" + move_line(child(report, "hub")) +
-                    ping_loss_line(report) + repair_line(child(report, "repair"));
+  std::string out = route_lines(child(report, "route"));
+  if (!out.empty() && !peer.is_object()) return out;
+  out += string_at(peer, "name") + "  " + or_dash(string_at(peer, "address")) + "  " +
+         path_text(child(report, "path")) + "\n" + move_line(child(report, "hub")) +
+         ping_loss_line(report) + repair_line(child(report, "repair"));
   if (const auto rate = number_at(report, "relay_rate")) {
     out += "limit: the hub limits this node to " + rate_text(*rate) +
            "bit/s across all relayed peers (hub.relay_rate)\n";

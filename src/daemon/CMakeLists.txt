@@ -15,6 +15,7 @@ ginnel_module(daemon COLD
     gossip_agent/metrics.cc link_bench/bench_server.cc link_bench/control_stream.cc
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
+    blocked_routes_tag.cc forwarding_monitor.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/rate_history.cc web_ui/tap.cc
     web_ui/web_server.cc
@@ -42,6 +43,7 @@ ginnel_module(daemon_host COLD
   SOURCES dns/dns_message.cc dns/dns_server.cc dns/hosts_file.cc dns/hosts_text.cc
     dns/name_publisher.cc dns/name_table.cc dns/query_resolver.cc dns/short_names.cc
     dns/dns_forwarder.cc host_network/device_drift.cc host_network/firewall.cc
+    host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
     host_network/nftables.cc host_network/reconciler.cc
   DEPS ginnel_io spdlog::spdlog resolv

@@ -124,6 +124,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   set_log_level(config().log.level);
   web_ui_->configure();
   if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
   return plan;
@@ -184,7 +185,8 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
-  HostJournal::undo_leftovers(store().directory());
+  HostJournal::undo_leftovers(store().directory(),
+                              uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
@@ -211,6 +213,8 @@ void Daemon::update_tun_addresses() {
     spdlog::error("cannot update the TUN device address: {} [{}]", moved.error().text,
                   code_name(moved.error().code));
   }
+  if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   names_.reset();
   open_names();
@@ -249,7 +253,6 @@ void Daemon::handle(const node::Event& event) {
         emit_peer_events(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
-      if (routes_) routes_->update();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
@@ -371,13 +374,13 @@ DaemonInfo Daemon::status_info() const {
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (routes_) out.route_problems = routes_->problems();
+  if (routes_) out.forwarding_problems = routes_->forwarding_problems();
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   out.warnings = warnings_.active(io::now());
   if (const auto& disk = engine_.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
   out.full_disks = DiskFullTag::problems(node());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
-                                     routes_ ? routes_->reconcile_problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
     if (!problem.empty())
       out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});

@@ -51,6 +51,12 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
                    {"text", problem.text},
                    {"fix", problem.hint}});
   }
+  for (const Error& problem : info.forwarding_problems) {
+    out.push_back({{"code", "E_FORWARDING"},
+                   {"severity", "warning"},
+                   {"text", problem.text},
+                   {"fix", problem.hint}});
+  }
   for (const Error& full : info.full_disks) {
     out.push_back(
         {{"code", "E_DISK"}, {"severity", "warning"}, {"text", full.text}, {"fix", full.hint}});

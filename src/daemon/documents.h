@@ -22,7 +22,8 @@ struct DaemonInfo {
   // Address ranges, short names and ports that are already in use on this host.
   std::vector<Error> conflicts;
   std::vector<Error> route_problems;  // includes WireGuard client problems
-  std::vector<Error> full_disks;      // on other hubs
+  std::vector<Error> forwarding_problems;
+  std::vector<Error> full_disks;  // on other hubs
   std::size_t mtu = 0;
   bool hub = false;
   bool lacks_public_address = false;   // hub with no address to put in tokens

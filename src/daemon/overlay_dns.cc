@@ -1,5 +1,6 @@
 #include "daemon/overlay_dns.h"
 
+#include "base/internet.h"
 #include "io/clock.h"
 
 namespace ginnel::daemon {
@@ -16,36 +17,47 @@ NameTable::Names collect_names(const node::Node& node) {
   return out;
 }
 
+bool OverlayDns::is_exit_node() const {
+  return std::ranges::any_of(engine_.config().routes.advertise, is_exit, &AdvertisedRoute::range);
+}
+
 bool OverlayDns::is_needed() const {
-  return std::ranges::any_of(engine_.config().wireguard_peers,
-                             &config::WireguardPeer::reaches_network);
+  return is_exit_node() || std::ranges::any_of(engine_.config().wireguard_peers,
+                                               &config::WireguardPeer::reaches_network);
 }
 
 void OverlayDns::update(const std::vector<Address>& addresses) {
   failure_.reset();
-  if (!is_needed()) return server_.reset();
-  if (server_ && std::ranges::count(addresses, server_->address()) == 0) server_.reset();
-  if (!server_) {
-    auto opened = open(addresses);
-    if (!opened) {
-      failure_ = {opened.error().code,
-                  "DNS for WireGuard clients is unavailable: " + opened.error().text,
-                  "it requires a TUN device and a free port 53 on the overlay address"};
-      return;
+  if (!is_needed()) return servers_.clear();
+  if (server() && std::ranges::count(addresses, server()->address()) == 0) servers_.clear();
+  std::optional<Error> error;
+  if (addresses.empty()) error = Error{Errc::kNoTun, "no TUN device", ""};
+  while (!error && servers_.size() < addresses.size()) {
+    if (auto opened = open(addresses[servers_.size()])) {
+      servers_.push_back(*std::move(opened));
+    } else {
+      error = opened.error();
     }
-    server_ = *std::move(opened);
   }
-  server_->names().set(collect_names(engine_.node()), {});
+  // The second address is missing if the host has no IPv6.
+  if (error && servers_.empty()) {
+    failure_ = {error->code,
+                "DNS for WireGuard clients and exit node users is unavailable: " + error->text,
+                "it requires a TUN device and a free port " + std::to_string(kOverlayDnsPort) +
+                    " on the overlay address"};
+  }
+  const NameTable::Names names = collect_names(engine_.node());
+  for (const auto& forwarder : servers_) forwarder->names().set(names, {});
 }
 
-Result<std::unique_ptr<DnsForwarder>, Error> OverlayDns::open(
-    const std::vector<Address>& addresses) {
-  if (addresses.empty()) return Fail(Error{Errc::kNoTun, "no TUN device", ""});
-  const auto is_client = [this](const Address& address) {
-    const node::Session* peer = engine_.node().wg_clients().find_by_address(address);
+// On an exit node, the firewall and the access rules decide which packets reach the socket.
+Result<std::unique_ptr<DnsForwarder>, Error> OverlayDns::open(const Address& address) {
+  const auto is_client = [this](const Address& source) {
+    if (std::ranges::any_of(engine_.node().routes().policy().advertised, is_exit)) return true;
+    const node::Session* peer = engine_.node().wg_clients().find_by_address(source);
     return peer && peer->has_mesh_access();
   };
-  return DnsForwarder::open(engine_.loop(), addresses.front(),
+  return DnsForwarder::open(engine_.loop(), address,
                             engine_.startup_state().identity.enrollment.network_name, is_client);
 }
 

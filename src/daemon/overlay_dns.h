@@ -1,4 +1,5 @@
-// Runs the DNS server for WireGuard clients while this node has any. Event loop thread only.
+// Runs the DNS forwarder while this node has WireGuard clients or is an exit node. Event loop
+// thread only.
 #pragma once
 #include "daemon/dns/dns_forwarder.h"
 #include "runtime/engine/engine.h"
@@ -16,14 +17,15 @@ class OverlayDns {
   // Call when names or clients change. `addresses` are the TUN device's addresses.
   void update(const std::vector<Address>& addresses);
   // Null if there are no clients or the server failed to start (see failure()).
-  DnsForwarder* server() const { return server_.get(); }
+  DnsForwarder* server() const { return servers_.empty() ? nullptr : servers_.front().get(); }
   const std::optional<Error>& failure() const { return failure_; }
 
  private:
-  Result<std::unique_ptr<DnsForwarder>, Error> open(const std::vector<Address>& addresses);
+  Result<std::unique_ptr<DnsForwarder>, Error> open(const Address& address);
+  bool is_exit_node() const;
 
   runtime::Engine& engine_;
-  std::unique_ptr<DnsForwarder> server_;
+  std::vector<std::unique_ptr<DnsForwarder>> servers_;  // one per address
   std::optional<Error> failure_;
 };
 

@@ -1,24 +1,42 @@
 #include "daemon/route_manager.h"
 
-#include "daemon/host_network/nftables.h"
+#include "base/host_port.h"
 #include "daemon/peers.h"
 #include "io/clock.h"
+#include "runtime/hub_sources.h"
 
 namespace ginnel::daemon {
 namespace {
 
-// How often to check whether another program removed our rules or nftables table.
+// How often to check that the kernel still has our rules and forwards our routes.
 constexpr Nanoseconds kRouteCheckInterval = 2s;
-// The firewall is checked less often, because dumping its ruleset is expensive.
-constexpr Nanoseconds kFirewallCheckInterval = 60s;
+constexpr Nanoseconds kDriftReportInterval = 600s;
 
-std::optional<Error> error_with_context(const Result<void, Error>& done,
+std::optional<Error> error_with_context(const std::optional<Error>& error,
                                         const std::string& context) {
-  if (done) return std::nullopt;
-  return Error{done.error().code, context + ": " + done.error().text, done.error().hint};
+  if (!error) return std::nullopt;
+  return Error{error->code, context + ": " + error->text, error->hint};
+}
+
+// The DNS names that the node needs in order to connect.
+std::set<std::string> underlay_names(const runtime::Engine& engine) {
+  std::set<std::string> out{"ipv4only.arpa"};  // RFC 7050
+  const auto add = [&](const std::string& text) {
+    const auto parsed = HostPort::parse(text);
+    if (parsed && !parsed->address()) out.insert(parsed->host);
+  };
+  for (const auto& hub :
+       runtime::hub_sources(engine.config(), engine.startup_state().identity.enrollment))
+    std::ranges::for_each(hub.addresses, add);
+  if (const auto proxy = engine.proxy()) add(proxy->host_port);
+  return out;
 }
 
 }  // namespace
+
+bool uses_exit(const config::Config& config) {
+  return std::ranges::any_of(config.routes.accept, &AcceptRule::is_for_exit);
+}
 
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry) {
   const auto used = node.routes().ranges().find(entry.range);
@@ -37,80 +55,91 @@ RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, Callback
     : engine_(engine),
       tun_(tun),
       callbacks_(std::move(callbacks)),
-      journal_(engine.startup_state().store.directory(), tun.device().index()),
-      router_(journal_, tun.device().name(), engine.node().local_endpoints().overlay()),
-      routes_(tun.device().index()),
+      host_(engine.startup_state().store.directory(), engine.node().self().addresses.back()),
+      monitor_(tun.device()),
       alarm_(engine.loop().add_alarm([this] { reconcile(); })) {
-  if (const auto network = runtime::read_host_network()) set_network(*network);
+  set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
 
 void RouteManager::set_network(const runtime::HostNetwork& network) {
-  interfaces_ = network.interfaces;
-  router_.update_lans(network.routes);
-  local_.clear();
-  addresses_.clear();
-  const auto add = [&](const Prefix& range, io::InterfaceIndex index) {
-    const auto link = std::ranges::find(interfaces_, index, &io::Interface::index);
-    if (index == tun_.device().index() || !is_routable(range)) return false;
-    local_.push_back({range, link == interfaces_.end() ? "as a route" : "on " + link->name});
-    return true;
-  };
-  for (const io::Route& route : network.routes) {
-    if (route.table == io::kMainTable && !route.is_default()) add(route.target, route.index);
-  }
-  for (const io::InterfaceAddress& own : network.addresses) {
-    if (add(Prefix::host(own.address), own.index)) addresses_.insert(own.address);
-  }
+  network_ = network;
   update();
 }
 
 void RouteManager::update() {
-  const config::Config::Routes& config = engine_.config().routes;
-  update_router();
-  node::RoutePolicy policy{.accept = config.accept, .local = local_};
-  for (const AdvertisedRoute& route : config.advertise) {
-    if (!router_failure_) policy.advertised.push_back(route.range);
-  }
-  engine_.node().routes().set_policy(io::now(), std::move(policy));
-  if (!config.accept.empty()) journal_.begin();
-  routes_failure_ =
-      error_with_context(routes_.set(desired_routes()), "cannot install accepted routes");
+  update_policy();
   report_router_changes();
-  if (config.advertise.empty() && config.accept.empty()) return;
-  if (!std::exchange(is_checking_, true))
-    engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);
+  firewall_ = desired_firewall();
+  reconcile();
 }
 
-void RouteManager::update_router() {
-  const std::vector<AdvertisedRoute>& own = engine_.config().routes.advertise;
-  router_failure_ = error_with_context(router_.set(own, interfaces_), "cannot advertise routes");
-  if (own.empty()) {
-    blocking_table_.clear();
-    next_firewall_check_ = {};
-  } else if (io::now() >= next_firewall_check_) {
-    blocking_table_ = find_blocking_table(tun_.device().name());
-    next_firewall_check_ = io::now() + kFirewallCheckInterval;
+void RouteManager::reconcile() {
+  const bool had_failed = router_failure().has_value();
+  outcome_ = host_.apply(
+      io::now(), firewall_, network_.interfaces,
+      {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_.config())});
+  if (router_failure().has_value() != had_failed) update_policy();
+  if (!router_failure()) monitor_.check(firewall_, host_.main_table_name());
+  blocked_tag_.update(engine_.node(), blocked());
+  report_drift(outcome_.drift);
+  engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);
+}
+
+void RouteManager::update_policy() {
+  node::RoutePolicy policy{.accept = engine_.config().routes.accept};
+  for (const AdvertisedRoute& route : engine_.config().routes.advertise) {
+    if (!router_failure()) policy.advertised.push_back(route.range);
   }
+  const HostLayout layout = HostLayout::analyze(network_view(), tunnel_scope());
+  for (const auto& [range, interface] : layout.local)
+    policy.local.push_back({range, interface.empty() ? "as a route" : "on " + interface});
+  engine_.node().routes().set_policy(io::now(), std::move(policy));
 }
 
 // With an exit rule, both address families are routed into the tunnel even when no exit node is
-// available, so that traffic cannot leak. DNS is exempt while no hub is reachable, since it may be
-// needed to find one.
-HostRoutes::Desired RouteManager::desired_routes() const {
-  const node::Node& node = engine_.node();
-  HostRoutes::Desired out;
-  for (const node::RouteEntry& entry : node.routes().entries()) {
-    if (is_in_use(node, entry)) out.ranges.insert(entry.range);
+// available, so that traffic cannot leak.
+TunnelScope RouteManager::tunnel_scope() const {
+  TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_.config())};
+  const io::TunSetup setup = tun_.setup();
+  for (const auto& own : setup.addresses) out.overlay.insert(Prefix::make(own.address, own.length));
+  for (const io::Route& route : setup.routes) out.subnets.insert(route.target);
+  for (const auto& [range, router] : reported_routers_) {
+    if (!is_exit(range)) out.subnets.insert(range);
   }
-  if (std::ranges::any_of(engine_.config().routes.accept, &AcceptRule::is_for_exit)) {
-    out.ranges.insert({kAllIpv4, kAllIpv6});
-    out.bypass_sources = addresses_;
-    out.bypass_dns = !node.is_hub() && !node.hub_client().has_online_hub();
-  }
-  if (!out.ranges.empty() && !tun_.families().v6) {
-    std::erase_if(out.ranges, [](const Prefix& range) { return !range.address.is_v4(); });
+  for (const AdvertisedRoute& own : engine_.config().routes.advertise) {
+    if (!is_exit(own.range)) out.advertised.insert(own.range);
   }
   return out;
+}
+
+Firewall RouteManager::desired_firewall() const {
+  node::Node& node = engine_.node();
+  Firewall out;
+  out.scope = tunnel_scope();
+  out.host = HostLayout::analyze(network_view(), out.scope);
+  for (const Address& own : tun_.reachable(node.self().addresses))
+    out.own.insert(Prefix::host(own));
+  out.advertised = engine_.config().routes.advertise;
+  std::ranges::stable_sort(out.advertised, std::greater(),
+                           [](const auto& r) { return r.range.length; });
+  for (const auto& client : node.wg_clients().advertised_clients(io::now())) {
+    for (const Address& address : client.addresses) out.wg_clients.insert(Prefix::host(address));
+  }
+  if (out.scope.uses_exit) out.underlay_names = underlay_names(engine_);
+  const PeerInfo exit = exit_node() ? lookup_peer(node, *exit_node()) : PeerInfo();
+  for (const std::string& text : exit.addresses) {
+    const auto address = Address::parse(text);
+    if (address && is_covered(Prefix::host(*address), out.scope.overlay))
+      out.exit_resolvers.push_back(*address);
+  }
+  return out;
+}
+
+std::optional<Id> RouteManager::exit_node() const {
+  for (const Prefix& all : {kAllIpv4, kAllIpv6}) {
+    if (reported_routers_.contains(all)) return reported_routers_.at(all);
+  }
+  return std::nullopt;
 }
 
 void RouteManager::report_router_changes() {
@@ -128,29 +157,82 @@ void RouteManager::report_router_changes() {
   }
 }
 
-void RouteManager::reconcile() {
-  is_checking_ = false;
-  update();
-  const std::string table_drift = router_.drift();
-  const std::string drift = table_drift.empty() ? routes_.drift() : table_drift;
-  // Always restore the table: without it the host would forward everything.
-  if (!table_drift.empty()) (void)router_.restore();
-  if (drift.empty()) {
-    reconciler_.handle_intact(io::now());
-  } else if (reconciler_.handle_drift(io::now(), drift)) {
-    (void)routes_.apply();
+// Unlike the settings that Reconciler manages, these are restored however often they are removed.
+void RouteManager::report_drift(const std::string& drift) {
+  if (drift.empty() || io::now() < next_drift_report_) return;
+  next_drift_report_ = io::now() + kDriftReportInterval;
+  callbacks_.on_drift({false, "the overlay routes: " + drift + "; restored"});
+}
+
+std::optional<Error> RouteManager::router_failure() const {
+  if (engine_.config().routes.advertise.empty()) return std::nullopt;
+  return error_with_context(outcome_.firewall ? outcome_.firewall : outcome_.forwarding,
+                            "cannot advertise routes");
+}
+
+std::optional<Error> RouteManager::routes_failure() const {
+  const bool could_leak = firewall_.scope.uses_exit && outcome_.firewall;
+  return error_with_context(could_leak ? outcome_.firewall : outcome_.routes,
+                            "cannot install accepted routes");
+}
+
+std::string RouteManager::egress_interface(const Address& destination) const {
+  const auto netlink = io::Netlink::open();
+  const auto index = netlink ? (*netlink)->egress_interface(destination, 0) : std::nullopt;
+  const auto link = std::ranges::find(network_.interfaces, index.value_or(io::InterfaceIndex()),
+                                      &io::Interface::index);
+  return link == network_.interfaces.end() ? "" : link->name;
+}
+
+std::map<Prefix, Error> RouteManager::broken() const {
+  std::map<Prefix, Error> out;
+  const auto look_up = [&](const Prefix& range, const Ranges& excluded) {
+    const auto address = sample_address(range, excluded);
+    const std::string interface = address ? egress_interface(*address) : device();
+    if (interface == device() || interface == "lo") return;
+    const std::string fate = interface.empty() ? "has no route to " + range.text()
+                                               : "routes " + range.text() + " to " + interface +
+                                                     " instead of " + device();
+    out.emplace(range, Error{Errc::kUnreachable, "the kernel " + fate,
+                             "remove the route or rule responsible; see `ip route get " +
+                                 address->text() + "` and `ip rule`"});
+  };
+  for (const Prefix& range : firewall_.scope.overlay) {
+    if (range.address.is_v4() || tun_.families().v6) look_up(range, firewall_.own);
   }
-  while (const auto notice = reconciler_.poll_notice()) callbacks_.on_drift(*notice);
+  if (reported_routers_.empty()) return out;
+  const auto blocked_at_router = BlockedRoutesTag::read(engine_.node());
+  for (const auto& [range, router] : reported_routers_) {
+    look_up(range,
+            is_exit(range) ? firewall_.host.exit_exceptions : firewall_.host.subnet_exceptions);
+    if (!blocked_at_router.contains({router, range})) continue;
+    const std::string name = lookup_peer(engine_.node(), router).name;
+    out.emplace(range, Error{Errc::kUnreachable, name + " cannot forward " + range.text(),
+                             "on " + name + ": ginnel status"});
+  }
+  return out;
+}
+
+std::vector<Error> RouteManager::forwarding_problems() const {
+  std::vector<Error> out;
+  for (const auto& failure :
+       {router_failure(), routes_failure(),
+        error_with_context(outcome_.firewall, "the overlay is not protected from the LAN")}) {
+    if (failure) out.push_back(*failure);
+  }
+  for (const auto& [range, error] : blocked()) out.push_back(error);
+  for (const auto& [range, error] : broken()) out.push_back(error);
+  return out;
 }
 
 std::vector<Error> RouteManager::problems() const {
   std::vector<Error> out;
-  if (router_failure_) out.push_back(*router_failure_);
-  if (routes_failure_) out.push_back(*routes_failure_);
-  if (!blocking_table_.empty()) {
-    out.push_back({Errc::kDenied,
-                   "the host firewall (table " + blocking_table_ + ") drops forwarded packets",
-                   "in its forward chain, accept packets to and from " + tun_.device().name()});
+  for (const Address& address : firewall_.host.addresses) {
+    if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
+    out.push_back(
+        {Errc::kAddressInUse,
+         "the subnet of " + address.text() + " is unreachable, because it overlaps the overlay",
+         "renumber it, or restart the node to make the overlay IPv6-only"});
   }
   for (const config::WireguardPeer& peer : engine_.config().wireguard_peers) {
     const node::KnownWgClient* wg_client = engine_.node().clients().find(peer.name);
@@ -162,9 +244,7 @@ std::vector<Error> RouteManager::problems() const {
              " can only reach this node: no hub has granted its name and addresses",
          "if an up-to-date hub is online, revoke the client and export it under another name"});
   }
-  const bool has_exit =
-      reported_routers_.contains(kAllIpv4) || reported_routers_.contains(kAllIpv6);
-  if (!has_exit && std::ranges::any_of(engine_.config().routes.accept, &AcceptRule::is_for_exit)) {
+  if (!exit_node() && uses_exit(engine_.config())) {
     out.push_back({Errc::kUnreachable,
                    "no accepted exit node is available, so this host has no internet access",
                    "ginnel route rm 0.0.0.0/0"});

@@ -1,10 +1,12 @@
 // Keeps the [routes] configuration, the node and the kernel in sync. A route is advertised only
 // while the host can forward it, and installed only while the node uses it.
 //
-// Exists while a TUN device is up; destruction reverts all host changes. Event loop thread only.
+// Exists while a TUN device is up; destruction reverts all host changes but a kill switch. Event
+// loop thread only.
 #pragma once
-#include "daemon/host_network/host_router.h"
-#include "daemon/host_network/host_routes.h"
+#include "daemon/blocked_routes_tag.h"
+#include "daemon/forwarding_monitor.h"
+#include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/reconciler.h"
 #include "daemon/tun/tun_link.h"
 #include "runtime/engine/engine.h"
@@ -22,39 +24,52 @@ class RouteManager {
   ~RouteManager() { engine_.loop().remove(alarm_); }
 
   void set_network(const runtime::HostNetwork& network);
-  // Call when the configuration, the node's routes or the hubs change.
+  // Call when the configuration or the node's addresses, routes or WireGuard clients change.
   void update();
   // Errors from enabling forwarding and from installing accepted routes, respectively.
-  const std::optional<Error>& router_failure() const { return router_failure_; }
-  const std::optional<Error>& routes_failure() const { return routes_failure_; }
-  // Problems to show in `ginnel status`.
+  std::optional<Error> router_failure() const;
+  std::optional<Error> routes_failure() const;
+  // Advertised ranges that this host does not forward.
+  const std::map<Prefix, Error>& blocked() const { return monitor_.blocked(); }
+  // Ranges that the kernel does not route into the tunnel, or that their router does not forward.
+  std::map<Prefix, Error> broken() const;
+  // Asks the kernel which interface it would use. Empty if there is no route.
+  std::string egress_interface(const Address& destination) const;
+  const std::string& device() const { return tun_.device().name(); }
+  std::optional<Id> exit_node() const;
+  // Problems to show in `ginnel status`. Those with the kernel have the code E_FORWARDING.
+  std::vector<Error> forwarding_problems() const;
   std::vector<Error> problems() const;
-  const std::string& reconcile_problem() const { return reconciler_.problem(); }
 
  private:
-  void update_router();
-  HostRoutes::Desired desired_routes() const;
-  void report_router_changes();
+  NetworkView network_view() const {
+    return {network_.interfaces, network_.addresses, network_.routes};
+  }
+  TunnelScope tunnel_scope() const;
+  Firewall desired_firewall() const;
+  void update_policy();
   void reconcile();
+  void report_router_changes();
+  void report_drift(const std::string& drift);
 
   runtime::Engine& engine_;
   const TunLink& tun_;
   Callbacks callbacks_;
-  HostJournal journal_;
-  HostRouter router_;
-  HostRoutes routes_;
-  Reconciler reconciler_{"the overlay routes"};
+  HostConfigurator host_;
+  ForwardingMonitor monitor_;
+  BlockedRoutesTag blocked_tag_;
   io::Alarm alarm_;
-  bool is_checking_ = false;
-  std::vector<io::Interface> interfaces_;
-  std::vector<node::LocalRange> local_;
-  std::set<Address> addresses_;  // on the host's other interfaces
-  std::optional<Error> router_failure_, routes_failure_;
-  std::string blocking_table_;
-  Instant next_firewall_check_;
+  runtime::HostNetwork network_;
+  Firewall firewall_;
+  HostConfigurator::Outcome outcome_;
+  Instant next_drift_report_;
   std::map<Prefix, Id> reported_routers_;  // as of the last event
 };
 
+bool uses_exit(const config::Config& config);
+inline bool uses_kill_switch(const config::Config& config) {
+  return config.routes.kill_switch && uses_exit(config);
+}
 // Returns true if traffic for the entry's range currently goes to its router.
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry);
 Error route_conflict_error(const Prefix& range, const node::LocalRange& local);

@@ -184,6 +184,29 @@ std::optional<std::string> ChildProcess::communicate(std::string_view input,
   return output;
 }
 
+std::optional<std::string> ChildProcess::exchange(std::string_view input,
+                                                  std::string_view terminator, int timeout_ms) {
+  ::fcntl(input_.get(), F_SETFL, O_NONBLOCK);
+  std::string output;
+  std::array<char, 4096> buffer;
+  while (output.find(terminator) == output.npos) {
+    std::array<pollfd, 2> fds = {
+        {{input.empty() ? -1 : input_.get(), POLLOUT, 0}, {output_.get(), POLLIN, 0}}};
+    if (retry_on_eintr([&] { return ::poll(fds.data(), fds.size(), timeout_ms); }) <= 0)
+      return std::nullopt;
+    const bool is_readable = fds[1].revents != 0;
+    const ssize_t size = is_readable ? ::read(output_.get(), buffer.data(), buffer.size())
+                                     : ::write(input_.get(), input.data(), input.size());
+    if (size <= 0) return std::nullopt;
+    if (is_readable) {
+      output.append(buffer.data(), static_cast<std::size_t>(size));
+    } else {
+      input.remove_prefix(static_cast<std::size_t>(size));
+    }
+  }
+  return output;
+}
+
 void ChildProcess::signal(int number) const { ::kill(has_group_ ? -pid_ : pid_, number); }
 
 void ChildProcess::await_exit() const {

@@ -6,11 +6,9 @@
 #include <cerrno>
 #include <fstream>
 
-#include "base/assert.h"
 #include "io/netlink_message.h"
 #include "io/network_parse.h"
 #include "io/system_error.h"
-#include "io/underlay.h"
 
 namespace ginnel::io {
 namespace {
@@ -39,22 +37,23 @@ NetlinkRequest address_request(std::uint16_t type, std::uint16_t flags,
 }
 
 NetlinkRequest route_request(std::uint16_t type, std::uint16_t flags, const Route& route) {
-  GINNEL_ASSERT(route.unicast);
   const Address& target = route.target.address;
   const bool on_link = route.gateway.is_unspecified();
   rtmsg header{};
   header.rtm_family = static_cast<std::uint8_t>(family_of(target));
   header.rtm_dst_len = wire_length(target, route.target.length);
   header.rtm_table = RT_TABLE_UNSPEC;  // the 32-bit id goes in RTA_TABLE
-  header.rtm_type = RTN_UNICAST;
-  // On removal, RT_SCOPE_NOWHERE matches any scope.
-  const unsigned char scope = on_link ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
+  header.rtm_type = static_cast<std::uint8_t>(route.type);
+  // A throw route needs link scope, or the kernel skips it when it resolves a gateway. On removal,
+  // RT_SCOPE_NOWHERE matches any scope.
+  const unsigned char scope =
+      on_link && route.type != RouteType::kUnreachable ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
   header.rtm_scope = type == RTM_DELROUTE ? static_cast<unsigned char>(RT_SCOPE_NOWHERE) : scope;
   header.rtm_protocol = type == RTM_DELROUTE ? RTPROT_UNSPEC : RTPROT_STATIC;
   NetlinkRequest request(type, flags, header);
   request.attribute_u32(RTA_TABLE, route.table);
   request.attribute(RTA_DST, target.wire());
-  request.attribute_u32(RTA_OIF, route.index.value());
+  if (route.is_unicast()) request.attribute_u32(RTA_OIF, route.index.value());
   if (!on_link) request.attribute(RTA_GATEWAY, route.gateway.wire());
   if (!route.source.is_unspecified()) request.attribute(RTA_PREFSRC, route.source.wire());
   if (route.metric != 0) request.attribute_u32(RTA_PRIORITY, route.metric);
@@ -154,13 +153,14 @@ Result<std::vector<Route>, Error> Netlink::routes() {
   });
 }
 
-std::optional<InterfaceIndex> Netlink::egress_interface(const Address& destination) {
+std::optional<InterfaceIndex> Netlink::egress_interface(const Address& destination,
+                                                        std::uint32_t mark) {
   rtmsg header{};
   header.rtm_family = static_cast<std::uint8_t>(family_of(destination));
   header.rtm_dst_len = wire_length(destination, 128);
   NetlinkRequest request(RTM_GETROUTE, NLM_F_ACK, header);
   request.attribute(RTA_DST, destination.wire());
-  request.attribute_u32(RTA_MARK, kUnderlayMark);
+  request.attribute_u32(RTA_MARK, mark);
   std::optional<InterfaceIndex> out;
   const Reply reply = exchange(request, [&](std::uint16_t, ConstBytes payload) {
     if (payload.size() < sizeof(rtmsg)) return;

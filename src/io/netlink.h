@@ -9,6 +9,7 @@
 #include "io/fd.h"
 #include "io/network_state.h"
 #include "io/routing_rule.h"
+#include "io/underlay.h"
 
 namespace ginnel::io {
 
@@ -30,9 +31,10 @@ class Netlink {
   Result<std::vector<InterfaceAddress>, Error> addresses();  // both families
   // Both families, all tables but the kernel's local one.
   Result<std::vector<Route>, Error> routes();
-  // Returns the interface that underlay packets to `destination` would use, or nullopt if there is
+  // Returns the interface that a packet with this fwmark would use, or nullopt if there is
   // no route.
-  std::optional<InterfaceIndex> egress_interface(const Address& destination);
+  std::optional<InterfaceIndex> egress_interface(const Address& destination,
+                                                 std::uint32_t mark = kUnderlayMark);
 
   Result<void, Error> set_link(InterfaceIndex index, const LinkChange& change);
   // Suppresses the fe80:: address and router solicitations, which are useless on a TUN device. Call
@@ -48,7 +50,6 @@ class Netlink {
   // Idempotent.
   Result<void, Error> remove_route(const Route& route);
 
-  // Lists only rules created by add_rule(), in any process.
   Result<std::vector<RoutingRule>, Error> rules();
   Result<void, Error> add_rule(const RoutingRule& rule);
   // Idempotent.

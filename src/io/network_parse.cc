@@ -84,6 +84,7 @@ std::optional<InterfaceAddress> parse_interface_address(ConstBytes payload) {
   if (out.address == Address{}) return std::nullopt;
   // For IPv4 the same bit means "secondary", and no address is temporary.
   out.temporary = header->ifa_family == AF_INET6 && (flags & IFA_F_TEMPORARY) != 0;
+  out.dynamic = (flags & IFA_F_PERMANENT) == 0;
   out.usable = (flags & (IFA_F_TENTATIVE | IFA_F_DADFAILED | IFA_F_DEPRECATED)) == 0 ||
                (flags & IFA_F_OPTIMISTIC) != 0;
   return out;
@@ -95,7 +96,9 @@ std::optional<Route> parse_route(ConstBytes payload) {
   // Skip route cache entries.
   if ((header->rtm_flags & RTM_F_CLONED) != 0) return std::nullopt;
   Route out;
-  out.unicast = header->rtm_type == RTN_UNICAST;
+  out.type = static_cast<RouteType>(header->rtm_type);
+  out.dynamic = header->rtm_protocol < RTPROT_STATIC || header->rtm_protocol == RTPROT_RA ||
+                header->rtm_protocol == RTPROT_DHCP;
   out.table = header->rtm_table;
   Address target = unspecified_address(header->rtm_family);
   for_each_attribute(payload.subspan(sizeof *header), [&](unsigned type, ConstBytes value) {

@@ -30,7 +30,9 @@ std::optional<RangeConflict> find_range_conflict(const Prefix& overlay,
     }
   }
   for (const Route& r : routes) {
-    if (!r.unicast || r.index == except || r.target.length < overlay.length) continue;
+    if (!r.is_unicast() || r.index == except || r.target.length < overlay.length) continue;
+    const auto link = std::ranges::find(interfaces, r.index, &Interface::index);
+    if (r.dynamic && (link == interfaces.end() || !link->tunnel)) continue;
     if (overlay.contains(r.target.address))
       return RangeConflict{r.target, interface_name(r.index, interfaces)};
   }

@@ -18,6 +18,9 @@ inline constexpr std::uint8_t kV4Offset = 96;
 inline constexpr std::uint8_t kDefaultBitsMax = 3;
 inline constexpr std::uint32_t kMainTable = 254;  // RT_TABLE_MAIN
 
+// The RTN_* values of rtnetlink(7) that add_route() supports.
+enum class RouteType : std::uint8_t { kUnicast = 1, kUnreachable = 7, kThrow = 9 };
+
 struct Interface {
   InterfaceIndex index{};
   std::string name{};
@@ -36,6 +39,7 @@ struct InterfaceAddress {
   std::uint8_t length = 128;  // on-link prefix length in 128-bit form (IPv4 /24 is 120)
   bool temporary = false;     // RFC 8981 privacy address
   bool usable = true;         // neither tentative, duplicate (RFC 4862) nor deprecated
+  bool dynamic = false;       // has a lifetime, as addresses from DHCP and SLAAC do
   friend bool operator==(const InterfaceAddress&, const InterfaceAddress&) = default;
 };
 
@@ -46,7 +50,11 @@ struct Route {
   Address source{};        // preferred source, if specified
   std::uint32_t metric = 0;
   std::uint32_t table = kMainTable;
-  bool unicast = true;      // false for blackhole, unreachable, local, ...
+  RouteType type = RouteType::kUnicast;
+  // DHCP or a router advertisement may have supplied it. That includes routes without an explicit
+  // protocol, because DHCP client scripts add theirs with a plain `ip route add`.
+  bool dynamic = false;
+  bool is_unicast() const { return type == RouteType::kUnicast; }
   bool is_default() const;  // includes split default routes
   friend bool operator==(const Route&, const Route&) = default;
 };
@@ -57,7 +65,8 @@ struct RangeConflict {
   std::string interface;
 };
 // Finds a local address inside `overlay`, or an equally or more specific unicast route. Less
-// specific routes do not conflict. Ignores the interface `except` (our TUN device).
+// specific routes do not conflict, nor do routes that the LAN may have supplied. Ignores the
+// interface `except` (our TUN device).
 std::optional<RangeConflict> find_range_conflict(const Prefix& overlay,
                                                  std::span<const Interface> interfaces,
                                                  std::span<const InterfaceAddress> addresses,

@@ -47,7 +47,7 @@ TEST(RangeConflict, IgnoresDefaultAndNonUnicastRoutes) {
   for (const char* text : {"0.0.0.0/0", "0.0.0.0/1", "128.0.0.0/1", "::/0", "2000::/3"}) {
     routes.push_back({.target = range(text), .index = InterfaceIndex(7)});
   }
-  routes.push_back({.target = range("10.0.0.0/8"), .unicast = false});
+  routes.push_back({.target = range("10.0.0.0/8"), .type = RouteType::kUnreachable});
   EXPECT_FALSE(find_range_conflict(range("10.66.0.0/16"), kInterfaces, {}, routes));
   EXPECT_FALSE(find_range_conflict(range("2001:db8::/32"), kInterfaces, {}, routes));
 }

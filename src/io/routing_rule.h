@@ -7,18 +7,20 @@ namespace ginnel::io {
 class NetlinkRequest;
 
 struct RoutingRule {
+  enum class Mark : std::uint8_t { kAny, kUnderlay, kNotUnderlay };
+
   std::uint32_t priority = 0;  // lowest value first
   bool is_v4 = true;
   std::uint32_t table = kMainTable;
-  std::optional<std::uint32_t> suppress_prefix_length{};  // ignore routes this short
-  std::optional<std::uint32_t> not_fwmark{};              // incompatible with `from` and `to_port`
-  std::optional<Address> from{};
-  std::optional<std::uint16_t> to_port{};
+  Mark mark = Mark::kAny;
+  std::optional<Address> from{};  // incompatible with kNotUnderlay
+  // The first routing table of the node that created the rule, or 0 for another program's rule.
+  std::uint32_t owner = 0;
   friend auto operator<=>(const RoutingRule&, const RoutingRule&) = default;
 };
 
 NetlinkRequest rule_request(std::uint16_t type, std::uint16_t flags, const RoutingRule& rule);
-// Returns nullopt for rules created by other programs.
+// For another program's rule, only the priority, family and table are meaningful.
 std::optional<RoutingRule> parse_rule(ConstBytes payload);
 
 }  // namespace ginnel::io

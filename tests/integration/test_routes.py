@@ -12,7 +12,6 @@ import contextlib
 import os
 import re
 import socket
-import struct
 import subprocess
 import threading
 import time
@@ -21,6 +20,7 @@ import pytest
 
 from support.lab import World
 from support.mesh import Mesh, NodeFailed
+from support.probes import can_ping, observed_source, query_dns, route_states
 from support.wireguard_go import WireGuardGo
 
 pytestmark = [pytest.mark.netns, pytest.mark.requires("wg", "wireguard-go")]
@@ -29,7 +29,7 @@ TIMEOUT = 40  # seconds
 OFFICE, SHOP, OFFICE6 = "192.168.10.0/24", "192.168.11.0/24", "2001:db8:a:1::/64"
 PRINTER, TILL, PRINTER6 = "192.168.10.1", "192.168.11.1", "2001:db8:a:1::1"
 HOST_STATE = """nft list ruleset; ip rule; ip -6 rule; ip route show table all; ip -6 route
-cd /proc/sys/net; grep . ipv4/ip_forward ipv?/conf/*/forwarding ipv?/conf/*/accept_r[ae]*"""
+cd /proc/sys/net; grep . ipv4/ip_forward ipv?/conf/*/forwarding ipv?/conf/*/accept_r[ae]* ipv4/conf/*/src_valid_mark"""
 
 
 def eventually(condition, text, start=None):
@@ -40,52 +40,12 @@ def eventually(condition, text, start=None):
     print(f"{text} ({time.monotonic() - start:.1f} s)")
 
 
-def can_ping(ns, address, *options):
-    return " 1 received" in ns.run("ping", "-nc1", "-W0.3", *options, address, check=False)
-
-
-def observed_source(client, server, address, size=0):
-    """Downloads `size` bytes over TCP, and returns the source address that the server saw."""
-    family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    with server.socket(family, socket.SOCK_STREAM) as listener, \
-            client.socket(family, socket.SOCK_STREAM) as outgoing:
-        listener.bind((address, 0))
-        listener.listen()
-        listener.settimeout(TIMEOUT)
-        outgoing.settimeout(TIMEOUT)
-        outgoing.connect(listener.getsockname())
-        accepted, source = listener.accept()
-        with accepted:
-            sender = threading.Thread(target=accepted.sendall, args=(bytes(size),), daemon=True)
-            sender.start()
-            outgoing.makefile("rb").read(size)
-            sender.join()
-        return source[0]
-
-
 def error_of(node, *args):
     try:
         node.cli(*args)
     except NodeFailed as error:
         return str(error)
     return ""
-
-
-def route_states(node, subnet):
-    return {r["via"]: r["state"] for r in node.json("route", "ls")["routes"] if r["range"] == subnet}
-
-
-def query_dns(ns, server, name, tcp=False):
-    """Returns the last four bytes of the response as an address, or None on failure."""
-    query = struct.pack(">6H", 7, 0x100, 1, 0, 0, 0) + b"".join(
-        bytes([len(label)]) + label.encode() for label in name.split(".")) + b"\0\0\1\0\1"
-    with ns.socket(kind=socket.SOCK_STREAM if tcp else socket.SOCK_DGRAM) as client, \
-            contextlib.suppress(OSError):
-        client.settimeout(0.5)
-        client.connect((server, 53))
-        client.send((struct.pack(">H", len(query)) if tcp else b"") + query)
-        return socket.inet_ntoa(client.recv(512)[-4:])
-    return None
 
 
 def start_resolver(ns, answer):
@@ -121,7 +81,7 @@ class Scenario:
             router.cli("route", "add", OFFICE)
         shop.ns.run("nft", "add table ip filter; add chain ip filter FORWARD "
                     "{ type filter hook forward priority 0; policy drop; }")
-        assert "(table ip filter) drops" in shop.cli("route", "add", SHOP, "--no-masquerade"), \
+        assert "firewall drops packets forwarded" in shop.cli("route", "add", SHOP, "--no-masquerade"), \
             "a Docker-style firewall causes a warning"
         shop.ns.run("nft", "delete table ip filter")
         eventually(lambda: list(route_states(shop, OFFICE).values()) == ["offered"] * 2, "the advertisements arrive")
@@ -147,8 +107,8 @@ class Scenario:
                    and can_ping(shop.ns, PRINTER6), "the IPv6 route works")
 
     def reconciliation(self):
-        self.shop.ns.run("sh", "-c", "nft flush ruleset; ip rule del not fwmark 0x67")
-        eventually(lambda: "ginnel" in self.shop.ns.run("nft", "list", "tables") and can_ping(self.till, PRINTER),
+        self.shop.ns.run("sh", "-c", "nft flush ruleset; ip rule del not fwmark 0x67/0xff")
+        eventually(lambda: "_forwarding" in self.shop.ns.run("nft", "list", "tables") and can_ping(self.till, PRINTER),
                    "deleted firewall and routing rules are restored")
 
     def spoofing_neighbor(self):
@@ -185,7 +145,7 @@ class Scenario:
         eventually(lambda: can_ping(hub.ns, "10.9.9.9"), "the exit node reaches a private address")
         assert not can_ping(shop.ns, "10.9.9.9"), "clients cannot reach that private address"
         assert not can_ping(shop.ns, "203.0.113.1"), "clients cannot reach the exit node's public LAN"
-        assert not can_ping(shop.ns, "203.0.113.3"), "clients cannot reach the exit node's public address"
+        eventually(lambda: can_ping(shop.ns, "203.0.113.3"), "clients reach the exit node's public address")
         self.spoofing_neighbor()
         self.till.run("nft", "add table inet tcp_only; add chain inet tcp_only forward "
                       "{ type filter hook forward priority -1; }; "
@@ -246,7 +206,8 @@ class Scenario:
         for name, address in ((fqdn, self.shop.addresses[0]), ("example.org", "192.0.2.7")):
             eventually(lambda: all(query_dns(self.phone.ns, self.dns, name, tcp) == address for tcp in (0, 1)),
                        f"{name} resolves over UDP and TCP")
-        assert not query_dns(self.shop.ns, self.dns, "example.org"), "only WireGuard clients may use the resolver"
+        assert not any(query_dns(self.shop.ns, self.dns, "example.org", port=port) for port in (53, 7653)), \
+            "only WireGuard clients may use the resolver"
 
     def acl(self):
         """The shop's local ACL applies to the phone, which it knows only from the hub's advertisement."""

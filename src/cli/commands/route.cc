@@ -55,7 +55,8 @@ std::vector<Command> route_commands() {
        .run = run_route_ls,
        .notes = "States: own (advertised by this node), offered (advertised but not accepted), "
                 "active (in use), standby (used if the active router fails), clash (conflicts with "
-                "a local range), waiting (accepted but not advertised)."},
+                "a local range), waiting (accepted but not advertised), blocked (packets do not "
+                "get through)."},
       {.name = "route add",
        .synopsis = "RANGE",
        .summary = "Advertise a subnet, or act as an exit node",

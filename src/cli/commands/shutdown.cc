@@ -8,6 +8,7 @@
 #include "cli/daemon.h"
 #include "cli/run.h"
 #include "daemon/diagnostics/leftovers.h"
+#include "daemon/host_network/host_journal.h"
 #include "io/file.h"
 #include "runtime/setup.h"
 #include "runtime/store/state_store.h"
@@ -59,7 +60,17 @@ Outcome stop_and_clean_up(Context& context, const Arguments& arguments, const ch
 }
 
 Outcome run_down(Context& context, const Arguments& arguments) {
-  return stop_and_clean_up(context, arguments, "/v1/down");
+  const auto stopped = stop_and_clean_up(context, arguments, "/v1/down");
+  const auto state = state_paths(context, arguments).state;
+  if (!daemon::HostJournal::is_blocking(state)) return stopped;
+  if (arguments.has("--unblock")) {
+    daemon::HostJournal::undo_leftovers(state, daemon::KillSwitch::kLift);
+    if (!daemon::HostJournal::is_blocking(state)) return 0;
+    return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
+  }
+  if (!arguments.json)
+    context.err << "the kill switch blocks internet access; `ginnel down --unblock` lifts it\n";
+  return stopped;
 }
 
 // Asks a hub to release this node's name while it still has its keys. Returns the error on failure.
@@ -83,6 +94,7 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   if (!left && !(forget && stopped)) return left;  // erasing keys needs no daemon
   if (!forget) return 0;
   const auto paths = state_paths(context, arguments);
+  daemon::HostJournal::undo_leftovers(paths.state, daemon::KillSwitch::kLift);
   std::error_code ignored;
   if (!std::filesystem::exists(paths.state, ignored)) return left;
   if (const auto forgotten = runtime::forget_network(paths); !forgotten)
@@ -102,7 +114,8 @@ std::vector<Command> shutdown_commands() {
        "",
        "Stop the node",
        {"ginnel down", "ginnel down --dir /tmp/a"},
-       {},
+       {{"Kill switch",
+         {{"--unblock", "", "restore direct internet access (see routes.kill_switch)"}}}},
        {1, 3, 4, 6},
        0,
        0,

@@ -114,6 +114,7 @@ void ApiRouter::handle(const node::Event& event) {
 void ApiRouter::status(const Responder& responder) {
   json out = status_json(daemon_.node().status().snapshot(io::now()), daemon_.status_info());
   out["routes"] = routes_.routes_json();
+  out["exit"] = routes_.exit_json();
   master_.add_election_status(out);
   responder.ok(dump(out));
 }
@@ -138,7 +139,9 @@ void ApiRouter::hubs(const Responder& responder) {
 }
 
 void ApiRouter::explain_path(const std::string& peer, const Responder& responder) {
-  const auto id = resolve_remote_peer(daemon_.node(), peer);
+  const auto routed = routes_.explain(peer);
+  if (routed && !routed->router) return responder.ok(dump({{"v", 1}, {"route", routed->route}}));
+  const auto id = resolve_remote_peer(daemon_.node(), routed ? routed->router->text() : peer);
   if (!id) return responder.fail(id.error());
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
   json attempts = json::array();
@@ -155,6 +158,11 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
   const std::vector<node::HubStatus> hubs = daemon_.node().status().snapshot(io::now()).hubs;
   if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) {
     out["relay_rate"] = *rate * 8;
+  }
+  if (routed) {
+    out["route"] = routed->route;
+    for (const json& denial : acl_.recent_denials(string_at(routed->route, "address")))
+      out["refused"].push_back(denial);
   }
   if (info.state == PeerState::kDown) out["away"] = offline_json(info, hubs);
   const auto hub = std::ranges::find(hubs, *id, &node::HubStatus::id);

@@ -40,13 +40,26 @@ json route_json(const std::string& range, const std::string& via, const char* st
   return {{"range", range}, {"via", via}, {"state", state}, {"note", text_or_null(note)}};
 }
 
-json advertised_route_json(const node::Node& node, const node::RouteEntry& entry) {
+// Without a hub, idle peers are assumed to be online. Hubs have heartbeats of their own.
+bool is_router_down(const node::Node& node, const PeerInfo& router) {
+  for (const node::HubStatus& hub : node.hub_client().statuses()) {
+    if (hub.id == router.id) return hub.state != PeerState::kOnline;
+  }
+  return router.state == PeerState::kDown;
+}
+
+json advertised_route_json(const node::Node& node, const node::RouteEntry& entry,
+                           const std::map<Prefix, Error>& broken) {
   const PeerInfo router = lookup_peer(node, entry.router);
+  if (is_in_use(node, entry) && broken.contains(entry.range))
+    return route_json(entry.range.text(), router.name, "blocked", broken.at(entry.range).text);
+  if (is_in_use(node, entry) && is_router_down(node, router))
+    return route_json(entry.range.text(), router.name, "blocked", "the router is down");
   const char* state = entry.conflict           ? "clash"
                       : !entry.is_accepted     ? "offered"
                       : is_in_use(node, entry) ? "active"
                                                : "standby";
-  std::string note = router.state == PeerState::kDown ? "the router is down" : "";
+  std::string note = is_router_down(node, router) ? "the router is down" : "";
   if (entry.conflict)
     note = "this host has " + entry.conflict->range.text() + " " + entry.conflict->description;
   return route_json(entry.range.text(), router.name, state, note);
@@ -66,8 +79,9 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
   }
   json warnings = json::array();
   if (const RouteManager* manager = daemon_.routes()) {
-    for (const Error& e : manager->problems())
-      warnings.push_back({{"text", e.text}, {"fix", e.hint}});
+    for (const auto& problems : {manager->forwarding_problems(), manager->problems()}) {
+      for (const Error& e : problems) warnings.push_back({{"text", e.text}, {"fix", e.hint}});
+    }
   }
   responder.ok(dump({{"v", 1}, {"routes", routes_json()}, {"warnings", std::move(warnings)}}));
   return true;
@@ -75,14 +89,19 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
 
 json RouteApi::routes_json() const {
   const node::Node& node = daemon_.node();
-  const bool forwards = daemon_.routes() && !daemon_.routes()->router_failure();
+  const RouteManager* manager = daemon_.routes();
+  const bool forwards = manager && !manager->router_failure();
+  const auto broken = manager ? manager->broken() : std::map<Prefix, Error>();
   json out = json::array();
   for (const AdvertisedRoute& own : daemon_.config().routes.advertise) {
-    out.push_back(route_json(own.range.text(), node.self().name, forwards ? "own" : "failed",
+    const char* state = !forwards                                ? "failed"
+                        : manager->blocked().contains(own.range) ? "blocked"
+                                                                 : "own";
+    out.push_back(route_json(own.range.text(), node.self().name, state,
                              own.masquerade ? "" : "no masquerading"));
   }
   for (const node::RouteEntry& entry : node.routes().entries())
-    out.push_back(advertised_route_json(node, entry));
+    out.push_back(advertised_route_json(node, entry, broken));
   for (const AcceptRule& rule : daemon_.config().routes.accept) {
     const bool is_matched =
         std::ranges::any_of(node.routes().entries(), [&](const node::RouteEntry& entry) {
@@ -97,6 +116,47 @@ json RouteApi::routes_json() const {
         rule.range ? rule.range->text() : "any", name.empty() ? rule.via : name, "waiting",
         id || is_tag ? "accepted, but not advertised" : "accepted, but no node has this name"));
   }
+  return out;
+}
+
+json RouteApi::exit_json() const {
+  if (!uses_exit(daemon_.config())) return nullptr;
+  const RouteManager* manager = daemon_.routes();
+  json out{{"via", nullptr},
+           {"state", manager ? "waiting" : "failed"},
+           {"kill_switch", daemon_.config().routes.kill_switch}};
+  for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
+    if (!manager || !is_exit(entry.range) || entry.router != manager->exit_node()) continue;
+    const json route = advertised_route_json(daemon_.node(), entry, manager->broken());
+    out["via"] = route["via"];
+    if (out["state"] != "active") out["state"] = route["state"];
+  }
+  return out;
+}
+
+std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target) const {
+  const node::Node& node = daemon_.node();
+  const RouteManager* manager = daemon_.routes();
+  const auto address = Address::parse(target);
+  if (!address || !manager || any_covers(node.local_endpoints().overlay(), Prefix::host(*address)))
+    return std::nullopt;
+  const std::string interface = manager->egress_interface(*address);
+  const bool is_tunneled = interface == manager->device();
+  const auto rank = [&](const node::RouteEntry& entry) {
+    return std::tuple(is_tunneled && is_in_use(node, entry), entry.range.length,
+                      is_in_use(node, entry));
+  };
+  const node::RouteEntry* best = nullptr;
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    if (covers(entry.range, Prefix::host(*address)) && (!best || rank(entry) > rank(*best)))
+      best = &entry;
+  }
+  Explanation out;
+  if (best) out.route = advertised_route_json(node, *best, manager->broken());
+  if (best && is_tunneled && is_in_use(node, *best)) out.router = best->router;
+  out.route["address"] = address->text();
+  out.route["interface"] = text_or_null(interface);
+  out.route["tunneled"] = is_tunneled;
   return out;
 }
 

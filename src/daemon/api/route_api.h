@@ -1,6 +1,8 @@
 // Handles `ginnel route ls|add|accept|rm`. Changes are written to ginnel.toml and applied by
 // reloading. Event loop thread only.
 #pragma once
+#include <ginnel/id.h>
+
 #include <nlohmann/json.hpp>
 
 #include "daemon/api_server/message.h"
@@ -19,6 +21,16 @@ class RouteApi {
                       const local_api::Responder& responder);
   // [{"range","via","state","note"}]
   nlohmann::json routes_json() const;
+  // {"via","state","kill_switch"}, or null if no exit node is configured.
+  nlohmann::json exit_json() const;
+
+  struct Explanation {
+    nlohmann::json route;  // {"address","interface","tunneled","range","via","state","note"}
+    std::optional<Id> router;
+  };
+  // Describes where packets for an address go. Returns nullopt if `target` is not an address
+  // outside the overlay, or if there is no TUN device.
+  std::optional<Explanation> explain(const std::string& target) const;
 
  private:
   using Routes = config::Config::Routes;

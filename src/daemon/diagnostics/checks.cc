@@ -157,11 +157,20 @@ Check check_reverse_path(const HostFacts& host) {
           "ginnel doctor --fix, or sysctl -w net.ipv4.conf.all.rp_filter=2"};
 }
 
-Check check_forwarding(const HostFacts& host) {
+// The daemon probes the kernel, and add_daemon_problems() reports what it finds.
+Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
   constexpr std::string_view kCode = "E_FORWARDING";
-  if (!host.ip_forward) return ok(kCode, "net.ipv4.ip_forward: not checked (unreadable)");
-  return ok(kCode, "net.ipv4.ip_forward is " + std::to_string(*host.ip_forward) +
-                       "; only needed to route for other hosts");
+  if (node.kill_switch_blocks) {
+    return {kCode, Severity::kWarning,
+            "the kill switch blocks internet access while the tunnel is down",
+            "ginnel up, or ginnel down --unblock"};
+  }
+  if (!daemon) return ok(kCode, "forwarding: not checked (the daemon is not running)");
+  if (daemon->tun) return ok(kCode, "the kernel routes and forwards packets as configured");
+  if (node.config.routes.advertise.empty() && node.config.routes.accept.empty())
+    return ok(kCode, "no routes are configured");
+  return {kCode, Severity::kError, "the configured routes have no effect without a TUN device",
+          "ginnel help E_NO_TUN"};
 }
 
 Check check_buffers(const HostFacts& host) {

@@ -31,7 +31,7 @@ Check check_capability(const HostFacts& host, const NodeFacts& node, const Daemo
 Check check_host_changes(const Daemon& daemon);
 Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& daemon);
 Check check_reverse_path(const HostFacts& host);
-Check check_forwarding(const HostFacts& host);
+Check check_forwarding(const NodeFacts& node, const Daemon& daemon);
 Check check_buffers(const HostFacts& host);
 // `bind_error` is the result of test-binding the node's port; nullopt if it is free or held by the
 // daemon.

@@ -24,7 +24,6 @@ HostFacts healthy_host() {
   HostFacts out;
   out.net_admin = true;
   out.rmem_max = 8 << 20;
-  out.ip_forward = 0;
   out.filters = {{"all", 0}, {"eth0", 2}};
   out.network.emplace();
   out.network->interfaces = {
@@ -109,8 +108,8 @@ TEST(CheckState, HealthyHostPassesAll) {
   for (const Check& check :
        {check_config(node), check_identity(node, kNoDaemon), check_files(node),
         check_tun(host, node, kNoDaemon), check_capability(host, node, kNoDaemon),
-        check_range(host, node, kNoDaemon), check_reverse_path(host), check_forwarding(host),
-        check_buffers(host), check_port(node, kNoDaemon, {}),
+        check_range(host, node, kNoDaemon), check_reverse_path(host),
+        check_forwarding(node, kNoDaemon), check_buffers(host), check_port(node, kNoDaemon, {}),
         check_hosts_file(host, node, kNoDaemon), check_hubs(node, survey), check_clock(survey),
         check_path_mtu(survey)}) {
     EXPECT_EQ(check.severity, Severity::kOk) << check.code << ": " << check.text;

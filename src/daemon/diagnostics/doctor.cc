@@ -7,6 +7,7 @@
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/diagnostics/network_key_check.h"
 #include "daemon/diagnostics/tcp_survey.h"
+#include "daemon/host_network/host_journal.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
@@ -91,6 +92,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
       host = read_host_facts(read_options);
     }
   }
+  node.kill_switch_blocks = ginnel::daemon::HostJournal::is_blocking(options.paths.state);
   const auto bind_error = try_bind(node, daemon);
   Survey survey = survey_hubs(node.hubs, {.bind = bind_address(node)});
   const auto is_unreachable = [](const SurveyedHub& hub) { return !hub.result.rtt; };
@@ -109,7 +111,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
                 check_host_changes(daemon),
                 check_range(host, node, daemon),
                 check_reverse_path(host),
-                check_forwarding(host),
+                check_forwarding(node, daemon),
                 check_buffers(host),
                 check_port(node, daemon, bind_error),
                 check_hosts_file(host, node, daemon),

@@ -74,9 +74,6 @@ HostFacts read_host_facts(const HostFactsOptions& options) {
     if (!tun) out.tun_error = tun.error();
   }
   out.rmem_max = read_rmem_max();
-  if (const auto value = read_sysctl("/proc/sys/net/ipv4/ip_forward")) {
-    out.ip_forward = static_cast<int>(*value);
-  }
   if (auto network = runtime::read_host_network()) out.network = *std::move(network);
   read_filters(out);
   out.hosts_error = hosts_error();

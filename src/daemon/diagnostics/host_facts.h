@@ -18,10 +18,9 @@ struct ReversePathFilter {
 };
 
 struct HostFacts {
-  bool net_admin = false;                // CAP_NET_ADMIN is effective
-  std::optional<Error> tun_error;        // from creating a test device
-  std::optional<std::int64_t> rmem_max;  // bytes
-  std::optional<int> ip_forward;
+  bool net_admin = false;                  // CAP_NET_ADMIN is effective
+  std::optional<Error> tun_error;          // from creating a test device
+  std::optional<std::int64_t> rmem_max;    // bytes
   std::vector<ReversePathFilter> filters;  // "all" and interfaces that are up
   std::string hosts_error;                 // empty if /etc/hosts is writable
   std::optional<runtime::HostNetwork> network;

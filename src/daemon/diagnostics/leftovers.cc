@@ -44,7 +44,7 @@ std::vector<std::string> remove_leftovers(const store::StatePaths& paths) {
     const auto done = daemon::remove_stale_names(daemon::kHostsPath);
     out.push_back(done ? "removed stale entries from /etc/hosts" : "failed: " + done.error().text);
   }
-  if (daemon::HostJournal::undo_leftovers(paths.state))
+  if (daemon::HostJournal::undo_leftovers(paths.state, daemon::KillSwitch::kKeep))
     out.push_back("reverted the forwarding settings and routing rules of a killed node");
   const auto streams = runtime::stream_socket::socket_path_for(paths.socket);
   for (const auto& [path, type] :

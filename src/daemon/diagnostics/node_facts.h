@@ -35,6 +35,7 @@ struct NodeFacts {
   std::optional<Error> identity_error;     // unset if readable or missing
   bool joined = false;
   bool hub = false;
+  bool kill_switch_blocks = false;
   std::optional<Prefix> cidr;               // overlay range; unset before joining
   std::vector<std::string> addresses;       // overlay addresses
   std::optional<std::uint16_t> saved_port;  // the port a peer last used

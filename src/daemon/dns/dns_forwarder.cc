@@ -4,6 +4,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/internet.h"
 #include "base/reader.h"
 #include "base/writer.h"
 #include "io/clock.h"
@@ -66,10 +67,12 @@ Result<std::unique_ptr<DnsForwarder>, Error> DnsForwarder::open(io::EventLoop& l
                                                                 const Address& address,
                                                                 std::string_view network,
                                                                 ClientFilter is_client) {
-  auto socket = io::UdpSocket::open(
-      {.bind = {address, kDnsPort}, .buffer_bytes = 256 << 10, .gro = false, .fragment = true});
+  auto socket = io::UdpSocket::open({.bind = {address, kOverlayDnsPort},
+                                     .buffer_bytes = 256 << 10,
+                                     .gro = false,
+                                     .fragment = true});
   if (!socket) return Fail(socket.error());
-  auto listener = io::TcpListener::open({address, kDnsPort});
+  auto listener = io::TcpListener::open({address, kOverlayDnsPort});
   if (!listener) return Fail(listener.error());
   std::unique_ptr<DnsForwarder> out(new DnsForwarder(loop, network, std::move(is_client)));
   DnsForwarder& dns = *out;

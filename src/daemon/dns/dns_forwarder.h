@@ -1,6 +1,5 @@
-// DNS server for this node's WireGuard clients. Their apps send every query to port 53, so it
-// serves the network's names and forwards the rest to the host's resolver. Other sources are
-// ignored.
+// DNS server for this node's WireGuard clients and for the users of an exit node. Listens on
+// kOverlayDnsPort, serves the network's names and forwards the rest to the host's resolver.
 //
 // Event loop thread only. The loop must outlive this object.
 #pragma once

@@ -13,7 +13,7 @@ bool has_address(const NetworkView& actual, io::InterfaceIndex index, const Addr
 
 bool has_route(const NetworkView& actual, io::InterfaceIndex index, const Prefix& target) {
   return std::ranges::any_of(actual.routes, [&](const io::Route& route) {
-    return route.index == index && route.unicast && route.target == target;
+    return route.index == index && route.is_unicast() && route.target == target;
   });
 }
 

@@ -1,104 +1,384 @@
 #include "daemon/host_network/firewall.h"
 
-#include "daemon/host_network/nftables.h"
+#include <spdlog/fmt/fmt.h>
+
+#include <sstream>
+
+#include "base/internet.h"
+#include "io/underlay.h"
 
 namespace ginnel::daemon {
 namespace {
 
-// `field` is "saddr" or "daddr". A default route matches only the internet, excluding the router's
-// LAN and cloud metadata services.
-std::string match(const std::string& field, const Prefix& range) {
-  const std::string start = (range.address.is_v4() ? "ip " : "ip6 ") + field + " ";
-  if (range == kAllIpv6) return start + "2000::/3";
-  if (range != kAllIpv4) return start + range.text();
-  return start + "!= { 10.0.0.0/8, 100.64.0.0/10, 169.254.0.0/16, 172.16.0.0/12, 192.168.0.0/16 }";
+// Chain priorities, relative to those of netfilter and of the usual firewalls.
+constexpr int kBeforeConntrack = -310;
+constexpr int kAfterMangle = -140;
+constexpr int kAfterDnat = -90;
+constexpr int kFilter = 0;
+constexpr int kSnat = 100;
+constexpr int kFirst = -1000;
+constexpr int kLast = 1000;
+
+// A bit of the connection mark: the connection did not originate in the tunnel.
+constexpr std::uint32_t kOutsideBit = 0x0800'0000;
+
+constexpr const char* kToPort = "meta l4proto { tcp, udp } th dport";
+
+const char* ip_keyword(const Address& address) { return address.is_v4() ? "ip" : "ip6"; }
+
+std::string is_underlay_packet() {
+  return fmt::format("meta mark & {} == {}", io::kUnderlayMarkMask, io::kUnderlayMark);
 }
 
-std::vector<Prefix> subnets_of(const Firewall& firewall) {
-  std::vector<Prefix> out;
-  for (const AdvertisedRoute& route : firewall.routes) {
-    if (!is_exit(route.range)) out.push_back(route.range);
-  }
-  return out;
+std::string bypass_tunnel() {
+  return fmt::format("meta mark set meta mark & {} | {}", ~io::kUnderlayMarkMask,
+                     io::kUnderlayMark);
 }
 
-std::string chain(const std::string& type, const std::string& hook, const std::string& rules) {
-  return "chain " + hook + " {\ntype " + type + " hook " + hook + " priority " +
-         (type == "nat" ? "srcnat" : "filter") + ";\n" + rules + "}\n";
-}
-
-// Stops neighbors on other interfaces from spoofing an advertised subnet.
-std::string source_rules(const Firewall& firewall) {
+// Lists the ranges of one family as a set. Old versions of nft reject overlapping elements.
+std::string set_of(const Ranges& ranges, bool is_v4) {
   std::string out;
-  for (const Prefix& subnet : subnets_of(firewall)) {
-    out += match("saddr", subnet) + " fib daddr oifname \"" + firewall.device +
-           "\" fib saddr . iif oif missing drop\n";
+  const Prefix* last = nullptr;
+  for (const Prefix& range : ranges) {
+    if (range.address.is_v4() != is_v4 || (last && covers(*last, range))) continue;
+    out += (last ? ", " : "{ ") + range.text();
+    last = &range;
+  }
+  return last ? out + " }" : out;
+}
+
+// Matches a destination in an advertised range. A default route covers only public addresses, which
+// excludes the router's LAN and cloud metadata services.
+std::string to_route(const Prefix& range) {
+  if (range == kAllIpv4)
+    return "ip daddr != " + set_of(Ranges(kNonPublicIpv4.begin(), kNonPublicIpv4.end()), true);
+  return fmt::format("{} daddr {}", ip_keyword(range.address),
+                     (range == kAllIpv6 ? kPublicIpv6 : range).text());
+}
+
+// Matches a UDP query for `name`, ignoring case (RFC 1035 section 4.1.2).
+std::string query_for(const std::string& name) {
+  constexpr std::size_t kQuestionOffset = 8 + 12;  // the UDP and DNS headers
+  constexpr std::size_t kRegisterBytes = 16;
+  constexpr std::byte kCaseBit{0x20};
+  ByteVector question, mask;
+  std::istringstream labels(name);
+  for (std::string label; std::getline(labels, label, '.');) {
+    question.push_back(static_cast<std::byte>(label.size()));
+    mask.push_back({});
+    for (const char c : label) question.push_back(static_cast<std::byte>(c) | kCaseBit);
+    mask.resize(question.size(), kCaseBit);
+  }
+  question.push_back({});
+  mask.push_back({});
+  std::string out = "udp dport 53";
+  for (std::size_t at = 0; at < question.size(); at += kRegisterBytes) {
+    const std::size_t size = std::min(kRegisterBytes, question.size() - at);
+    out += fmt::format(" @th,{},{} | 0x{} == 0x{}", 8 * (kQuestionOffset + at), 8 * size,
+                       to_hex(ConstBytes(mask).subspan(at, size)),
+                       to_hex(ConstBytes(question).subspan(at, size)));
   }
   return out;
 }
 
-// ACLs classify this host's other addresses as internet, so they must not be reachable through an
-// exit node.
-std::string input_rules(const Firewall& firewall) {
-  std::string out = "iifname != \"" + firewall.device + "\" accept\nct direction reply accept\n";
-  for (const Prefix& range : firewall.overlay) out += match("daddr", range) + " accept\n";
-  for (const Prefix& subnet : subnets_of(firewall)) out += match("daddr", subnet) + " accept\n";
-  return out + "drop\n";
+// Interfaces are matched by index, which is faster than by name and needs no quoting.
+class TableWriter {
+ public:
+  explicit TableWriter(const Firewall& firewall)
+      : firewall_(firewall),
+        scope_(firewall.scope),
+        host_(firewall.host),
+        tun_(scope_.device.value()) {}
+
+  void ingress();
+  void egress();
+  void wg_client_dns();
+  void router();
+  void forwarding_guard();
+  void counters();
+  void exit_marks();
+  void exit_dns();
+  std::string finish() const { return text_.empty() ? "" : declarations_ + text_ + "}\n"; }
+
+ private:
+  void from_tunnel();
+  void egress_with_exit();
+  void count(const std::string& side, int priority);
+  void redirect_dns(const char* egress_interface);
+
+  void chain(const std::string& name) {
+    text_ += (text_.empty() ? "chain " : "}\nchain ") + name + " {\n";
+  }
+  void chain(const std::string& name, const char* type, const char* hook, int priority) {
+    chain(name);
+    rule("type {} hook {} priority {}", type, hook, priority);
+  }
+  template <class... Args>
+  void rule(fmt::format_string<Args...> format, Args&&... args) {
+    text_ += fmt::format(format, std::forward<Args>(args)...) + "\n";
+  }
+  // Adds one rule for each family that occurs in `ranges`.
+  void match(const std::string& before, const char* field, const Ranges& ranges,
+             const std::string& after) {
+    for (const bool v4 : {true, false}) {
+      const std::string set = set_of(ranges, v4);
+      if (!set.empty()) rule("{} {} {} {} {}", before, v4 ? "ip" : "ip6", field, set, after);
+    }
+  }
+  void from(const Ranges& ranges, const std::string& rest) { match("", "saddr", ranges, rest); }
+  void to(const Ranges& ranges, const std::string& rest) { match("", "daddr", ranges, rest); }
+  std::string counter(const std::string& name) {
+    declarations_ += "counter " + name + " {}\n";
+    return "counter name " + name;
+  }
+
+  const Firewall& firewall_;
+  const TunnelScope& scope_;
+  const HostLayout& host_;
+  std::uint32_t tun_;
+  std::string declarations_, text_;
+};
+
+// Runs before NAT, so it sees the addresses that the access rules saw. A packet for our own address
+// may then be translated to anything, such as a container.
+void TableWriter::from_tunnel() {
+  chain("from_tunnel");
+  to(firewall_.own, "accept");
+  to(scope_.overlay, "drop");
+  to(scope_.advertised, "accept");
+  for (const AdvertisedRoute& route : firewall_.advertised) {
+    if (!is_exit(route.range)) continue;
+    to(host_.public_lans, "fib daddr type != local drop");
+    rule("{} accept", to_route(route.range));
+  }
+  rule("drop");
 }
 
-std::string tunnel_rules(const Firewall& firewall) {
-  const std::string from = "iifname \"" + firewall.device + "\" ";
-  const std::string to = "oifname \"" + firewall.device + "\" ";
-  std::string out;
-  // Stops LAN hosts from spoofing this node's WireGuard clients.
-  for (const Prefix& range : firewall.overlay) out += to + match("saddr", range) + " drop\n";
-  for (const std::string& direction : {from, to}) {
-    out += direction + "tcp flags syn tcp option maxseg size set rt mtu\n";
-    out += direction + "ct direction reply accept\n";
-  }
-  for (const Prefix& subnet : subnets_of(firewall)) {
-    out += from + match("daddr", subnet) + " accept\n" + to + match("saddr", subnet) + " accept\n";
-  }
-  for (const Prefix& lan : firewall.public_lans) out += from + match("daddr", lan) + " drop\n";
-  for (const AdvertisedRoute& route : firewall.routes) {
-    if (is_exit(route.range)) out += from + match("daddr", route.range) + " accept\n";
-  }
-  // Accept the traffic of other Ginnel networks on this host, since their own tables filter it.
-  return out + from + "drop\n" + to +
-         "drop\niifname \"ginnel*\" accept\noifname \"ginnel*\" accept\n";
+void TableWriter::ingress() {
+  from_tunnel();
+  chain("to_tunnel");
+  to(firewall_.own, "drop");
+  // Stops a neighbor from posing as a container or as a host in an advertised subnet. The temporary
+  // mark skips our tables, because on some kernels `fib` does not follow IPv6 throw routes.
+  rule("fib daddr oif != {} accept", tun_);
+  rule("meta mark set meta mark ^ {} fib saddr . mark . iif oif missing drop", io::kUnderlayMark);
+  rule("meta mark set meta mark ^ {}", io::kUnderlayMark);
+
+  chain("inbound", "filter", "prerouting", kBeforeConntrack);
+  rule("iif {} goto from_tunnel", tun_);
+  // A host may run several nodes of one network.
+  from(scope_.overlay, "iif != lo iifname != \"ginnel*\" drop");
+  if (scope_.uses_exit) return rule("iif != lo goto to_tunnel");
+  to(scope_.overlay, "iif != lo goto to_tunnel");
+  to(scope_.subnets, "iif != lo goto to_tunnel");
 }
 
-std::string guard_rules(const Firewall& firewall) {
-  std::string out = firewall.enabled_ipv6 ? "meta nfproto ipv6 drop\n" : "";
-  for (const std::string& name : firewall.enabled_ipv4) {
-    // Exempt packets that leave on the interface they arrived on. With br_netfilter, packets
-    // between the ports of one bridge also pass through this chain.
-    out += "meta nfproto ipv4 iifname \"" + name + "\" oifname != \"" + name + "\" drop\n";
+// Drops whatever the routing rules should have sent into the tunnel.
+void TableWriter::egress() {
+  chain("outbound", "filter", "postrouting", kFilter);
+  rule("oif {} accept", tun_);
+  to(scope_.overlay, "oif != lo oifname != \"ginnel*\" drop");
+  if (scope_.subnets.empty() && !scope_.uses_exit) return;
+  rule("{} accept", is_underlay_packet());
+  rule("oif lo accept");
+  rule("icmpv6 type {{ nd-neighbor-solicit, nd-neighbor-advert }} accept");
+  rule("udp sport . udp dport {{ 68 . 67, 546 . 547 }} accept");  // DHCP
+  if (!firewall_.advertised.empty()) rule("iif {} accept", tun_);
+  if (scope_.uses_exit) {
+    for (const auto uplink : host_.uplinks)
+      rule("oif {} {} {{ 53, 853 }} drop", uplink.value(), kToPort);
   }
-  return out;
+  to(host_.subnet_exceptions, "accept");
+  to(scope_.subnets, "drop");
+  if (scope_.uses_exit) egress_with_exit();
 }
 
-std::string masquerade_rules(const Firewall& firewall) {
-  std::vector<AdvertisedRoute> routes = firewall.routes;
-  std::ranges::stable_sort(routes, std::greater(), [](const auto& r) { return r.range.length; });
-  std::string out = "iifname != \"" + firewall.device + "\" accept\n";
-  // Drop packets routed back into the overlay. Otherwise a member could reach another router using
-  // this node's address.
-  out += "oifname \"" + firewall.device + "\" drop\n";
-  for (const AdvertisedRoute& route : routes) {
-    out += match("daddr", route.range) + (route.masquerade ? " masquerade\n" : " accept\n");
+void TableWriter::egress_with_exit() {
+  to(host_.exit_exceptions, "accept");
+  rule("ip daddr 224.0.0.0/3 accept");
+  rule("ip6 daddr ff00::/8 accept");
+  from(firewall_.own, "drop");
+  rule("ct direction reply accept");
+  // Connection tracking cannot tell the direction of a connection that predates it, such as the SSH
+  // session in which the exit node was selected.
+  rule("tcp flags & (syn | ack) == ack fib saddr type local accept");
+  rule("drop");
+}
+
+// Rewrites the port statelessly, so that a hub does not have to track the packets that it relays.
+void TableWriter::wg_client_dns() {
+  const auto rewrite = [&](char own_side, char client_side, unsigned before, unsigned after) {
+    for (const Prefix& own : firewall_.own) {
+      const std::string clients = set_of(firewall_.wg_clients, own.address.is_v4());
+      if (clients.empty()) continue;
+      for (const char* protocol : {"udp", "tcp"}) {
+        rule("{0} {1}port {2} {3} {1}addr {4} {3} {5}addr {6} {0} {1}port set {7}", protocol,
+             own_side, before, ip_keyword(own.address), own.text(), client_side, clients, after);
+      }
+    }
+  };
+  chain("dns_queries", "filter", "prerouting", kBeforeConntrack + 1);
+  rule("iif != {} accept", tun_);
+  rewrite('d', 's', kDnsPort, kOverlayDnsPort);
+  chain("dns_responses", "filter", "postrouting", kLast);
+  rule("oif != {} accept", tun_);
+  rewrite('s', 'd', kOverlayDnsPort, kDnsPort);
+}
+
+void TableWriter::router() {
+  chain("transit", "filter", "forward", kFirst - 1);
+  for (const char* side : {"iif", "oif"})
+    rule("{} {} tcp flags syn tcp option maxseg size set rt mtu", side, tun_);
+  rule("ct status dnat accept");
+  // Otherwise a member could reach another router using this node's address.
+  rule("iif {0} oif {0} drop", tun_);
+
+  chain("source_nat", "nat", "postrouting", kSnat);
+  rule("iif != {} accept", tun_);
+  match("ct original", "daddr", firewall_.own, "accept");
+  for (const AdvertisedRoute& route : firewall_.advertised)
+    rule("ct original {} {}", to_route(route.range), route.masquerade ? "masquerade" : "accept");
+
+  // The users of an exit node accept any source address from it.
+  chain("sources", "filter", "postrouting", kLast);
+  rule("oif != {} accept", tun_);
+  rule("ct direction reply accept");
+  rule("ct status snat accept");
+  from(scope_.advertised, "accept");
+  rule("fib saddr type != local drop");
+}
+
+void TableWriter::forwarding_guard() {
+  const auto& [ipv4, ipv6] = firewall_.guarded;
+  if (ipv4.empty() && ipv6.empty()) return;
+  chain("forwarding_guard", "filter", "forward", kFilter);
+  rule("ct state established,related accept");
+  rule("ct status dnat accept");
+  // Every Ginnel network on this host filters its own traffic.
+  rule("iifname \"ginnel*\" accept");
+  rule("oifname \"ginnel*\" accept");
+  // With br_netfilter, packets between the ports of one bridge also pass through this chain.
+  for (const auto index : ipv4) rule("meta nfproto ipv4 iif {0} oif != {0} drop", index.value());
+  for (const auto index : ipv6) rule("meta nfproto ipv6 iif {0} oif != {0} drop", index.value());
+}
+
+void TableWriter::count(const std::string& side, int priority) {
+  const auto per_route = [&](const std::string& name, const std::string& suffix,
+                             const char* verdict) {
+    chain(name + suffix);
+    for (std::size_t i = 0; i < firewall_.advertised.size(); ++i) {
+      rule("ct original {} {} {}", to_route(firewall_.advertised[i].range),
+           counter(name + std::to_string(i) + suffix), verdict);
+    }
+  };
+  per_route("route", side, "accept");
+  per_route("replies", side, "accept");
+  if (priority == kLast) per_route("probe", "", "drop");
+  chain("count" + side, "filter", "forward", priority);
+  rule("ct status assured accept");  // only the first packets of a connection are of interest
+  rule("iif {0} udp sport {1} udp dport {1} {2}", tun_, kProbePort,
+       priority == kLast ? "goto probe" : "accept");
+  rule("iif {} ct state new goto route{}", tun_, side);
+  rule("oif {} ct direction reply goto replies{}", tun_, side);
+  if (std::ranges::none_of(firewall_.advertised, is_exit, &AdvertisedRoute::range)) return;
+  chain("count_dns" + side, "filter", "input", priority);
+  for (const char* version : {"4", "6"}) {
+    rule("iif {} meta nfproto ipv{} udp dport {} {}", tun_, version, kOverlayDnsPort,
+         counter("dns" + (version + side)));
   }
-  return out;
+}
+
+void TableWriter::counters() {
+  count("_before", kFirst);
+  count("_after", kLast);
+}
+
+// Replies leave the way their connection arrived, even if they come from a container.
+void TableWriter::exit_marks() {
+  const std::string set_outside = fmt::format("ct mark set ct mark | {}", kOutsideBit);
+  chain("inbound_marks", "filter", "prerouting", kAfterDnat);
+  rule("iif {} accept", tun_);
+  rule("ct direction original {}", set_outside);
+  rule("ct direction reply ct mark & {} != 0 {}", kOutsideBit, bypass_tunnel());
+  // Strict reverse path filtering must find the route that the reply will take.
+  for (const auto uplink : host_.uplinks)
+    rule("iif {} ct status dnat fib daddr oif != {{ {}, {} }} {}", uplink.value(), tun_,
+         uplink.value(), bypass_tunnel());
+
+  chain("underlay_names", "route", "output", kAfterMangle);
+  match(fmt::format("oif {}", tun_), "daddr", scope_.subnets, "accept");
+  for (const std::string& name : firewall_.underlay_names)
+    rule("oif != lo {} {} {}", query_for(name), set_outside, bypass_tunnel());
+}
+
+// Queries for public servers that are routed into the tunnel need no redirection.
+void TableWriter::redirect_dns(const char* egress_interface) {
+  const auto redirect = [&](const std::string& condition, bool includes_ipv4 = true) {
+    for (const Address& resolver : firewall_.exit_resolvers) {
+      if (resolver.is_v4() && !includes_ipv4) continue;
+      rule("{} 53 {} dnat {} to {}", kToPort, condition, ip_keyword(resolver),
+           Endpoint{resolver, kOverlayDnsPort}.text());
+    }
+  };
+  rule("{} accept", is_underlay_packet());
+  rule("fib daddr type local accept");
+  for (const auto uplink : host_.uplinks)
+    redirect(fmt::format("{} {}", egress_interface, uplink.value()));
+  // These are throw routes; see ingress().
+  if (const std::string set = set_of(host_.uplink_subnets, false); !set.empty())
+    redirect("ip6 daddr " + set, false);
+  to(scope_.overlay, "accept");
+  to(scope_.subnets, "accept");
+  for (const Prefix& all : {kAllIpv4, kAllIpv6}) rule("{} accept", to_route(all));
+  redirect(fmt::format("{} {}", egress_interface, tun_));
+}
+
+void TableWriter::exit_dns() {
+  chain("host_dns", "nat", "output", kAfterDnat);
+  redirect_dns("oif");
+  chain("container_dns", "nat", "prerouting", kAfterDnat);
+  rule("iif {} accept", tun_);
+  redirect_dns("fib daddr oif");
+
+  // The source address was selected for the route that the query would have taken.
+  chain("dns_source", "nat", "postrouting", kSnat);
+  from(firewall_.own,
+       fmt::format("oif != {} udp dport 53 {} masquerade", tun_, is_underlay_packet()));
+  for (const Prefix& own : firewall_.own) {
+    rule("oif {} {} {} fib saddr type local snat {} to {}", tun_, kToPort, kOverlayDnsPort,
+         ip_keyword(own.address), own.address.text());
+  }
 }
 
 }  // namespace
 
-std::string Firewall::commands() const {
-  return delete_table_commands(table) + "table inet " + table + " {\n" +
-         chain("filter", "prerouting", source_rules(*this)) +
-         chain("filter", "input", input_rules(*this)) +
-         chain("filter", "forward", tunnel_rules(*this) + guard_rules(*this)) +
-         chain("nat", "postrouting", masquerade_rules(*this)) + "}\n";
+std::string Firewall::main_table() const {
+  TableWriter table(*this);
+  table.ingress();
+  table.egress();
+  if (!wg_clients.empty()) table.wg_client_dns();
+  if (!advertised.empty()) {
+    table.router();
+    table.forwarding_guard();
+    table.counters();
+  }
+  if (scope.uses_exit) {
+    table.exit_marks();
+    table.exit_dns();
+  }
+  return table.finish();
+}
+
+std::string Firewall::forwarding_table() const {
+  TableWriter table(*this);
+  table.forwarding_guard();
+  return table.finish();
+}
+
+std::string Firewall::kill_switch_table() const {
+  TableWriter table(*this);
+  table.egress();
+  return table.finish();
 }
 
 }  // namespace ginnel::daemon

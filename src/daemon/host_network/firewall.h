@@ -1,23 +1,38 @@
-// Generates a subnet router's nftables table. It limits the overlay to the advertised ranges, and
-// blocks any other forwarding that the host did not already allow.
+// Generates the bodies of a node's nftables tables; see docs/design/host-network.md. Only routers
+// and the users of an exit node get rules that need connection tracking. Sans-I/O.
 #pragma once
-#include <set>
-
 #include "base/route_rule.h"
+#include "daemon/host_network/host_layout.h"
 
 namespace ginnel::daemon {
 
-struct Firewall {
-  std::string table;
-  std::string device;  // the TUN device
-  std::vector<Prefix> overlay;
-  std::vector<AdvertisedRoute> routes{};
-  std::set<Prefix> public_lans{};        // local subnets with public addresses
-  std::set<std::string> enabled_ipv4{};  // interfaces on which we enabled forwarding
-  bool enabled_ipv6 = false;             // we enabled it host-wide
+// The source and destination port of forwarding probes (discard, RFC 863).
+inline constexpr std::uint16_t kProbePort = 9;
 
-  // nft commands that replace the table.
-  std::string commands() const;
+// The interfaces from which the host forwards only because this node enabled it.
+struct GuardedInterfaces {
+  std::set<io::InterfaceIndex> ipv4, ipv6;
+};
+
+struct Firewall {
+  TunnelScope scope;
+  HostLayout host;
+  Ranges own;                               // this node's overlay addresses
+  std::vector<AdvertisedRoute> advertised;  // most specific first
+  GuardedInterfaces guarded;
+  Ranges wg_clients;                     // their port 53 maps to the DNS forwarder
+  std::vector<Address> exit_resolvers;   // the overlay addresses of the exit node in use
+  std::set<std::string> underlay_names;  // needed to reach the exit node, so resolved without it
+
+  // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
+  // count packets on either side of the host's own firewall. NAME is routeN for new connections to
+  // advertised[N], repliesN for the replies to them, or dns4 and dns6 for queries to an exit node.
+  // The counter probeN counts the probes that passed.
+  std::string main_table() const;
+  // Blocks the forwarding that the host did not already allow. Empty if there is none.
+  std::string forwarding_table() const;
+  // Blocks the traffic that belongs in the tunnel on all other interfaces.
+  std::string kill_switch_table() const;
 };
 
 }  // namespace ginnel::daemon

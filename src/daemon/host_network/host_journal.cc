@@ -6,12 +6,12 @@
 #include "daemon/host_network/host_routes.h"
 #include "daemon/host_network/nftables.h"
 #include "io/file.h"
-#include "io/process_identity.h"
 
 namespace ginnel::daemon {
 namespace {
 
 constexpr const char* kJournalName = "host-changes";
+constexpr const char* kNoProcess = "-";
 constexpr const char* kNetSysctlDirectory = "/proc/sys/net/";
 
 // Identifies the current boot and network namespace. A journal written in another is ignored.
@@ -31,7 +31,28 @@ bool write_net_sysctl(const std::string& key, int value) {
 // the directory while root replays it.
 bool is_forwarding_setting(const std::string& key) {
   return key.find("..") == key.npos &&
-         (key.ends_with("/forwarding") || key.ends_with("/accept_ra"));
+         (key.ends_with("/forwarding") || key.ends_with("/accept_ra") ||
+          key.ends_with("/src_valid_mark"));
+}
+
+struct Leftovers {
+  std::uint32_t routing_table = 0;
+  bool has_kill_switch = false;
+  std::vector<std::pair<std::string, int>> sysctls;
+};
+
+std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_directory) {
+  std::ifstream file(state_directory / kJournalName);
+  std::string host, process, key;
+  Leftovers out;
+  file >> host >> process >> out.routing_table >> out.has_kill_switch;
+  if (!file || host != boot_and_netns_id() || !io::is_overlay_table(out.routing_table))
+    return std::nullopt;
+  if (process != kNoProcess && io::is_process_running(process)) return std::nullopt;
+  for (int value = 0; file >> key >> value;) {
+    if (is_forwarding_setting(key)) out.sysctls.emplace_back(key, value);
+  }
+  return out;
 }
 
 }  // namespace
@@ -41,29 +62,41 @@ std::optional<int> read_net_sysctl(const std::string& key) {
   return std::ifstream(kNetSysctlDirectory + key) >> value ? std::optional(value) : std::nullopt;
 }
 
-HostJournal::HostJournal(const std::filesystem::path& state_directory, io::InterfaceIndex device)
-    : file_(state_directory / kJournalName), device_(device) {}
+HostJournal::HostJournal(const std::filesystem::path& state_directory, std::uint32_t routing_table)
+    : file_(state_directory / kJournalName), routing_table_(routing_table) {}
 
 HostJournal::~HostJournal() {
   if (!is_active_) return;
-  undo_forwarding();
-  (void)HostRoutes(device_).apply();  // an empty configuration removes all rules
+  restore_sysctls();
+  (void)PersistentTable(forwarding_table()).load("");
+  (void)PersistentTable(main_table()).load("");
+  if (has_kill_switch_) {
+    save(kNoProcess);
+    return;
+  }
+  // An empty plan removes all routes and rules. On failure, the journal stays for another attempt.
+  if (!PersistentTable(kill_switch_table()).load("") || !HostRoutes(routing_table_).apply()) return;
   std::error_code ignored;
   std::filesystem::remove(file_, ignored);
 }
 
-bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory) {
-  std::ifstream file(state_directory / kJournalName);
-  std::string host, process, key;
-  std::uint32_t device = 0;
-  file >> host >> process >> device;
-  if (!file || host != boot_and_netns_id() || io::is_process_running(process)) return false;
-  HostJournal stale(state_directory, io::InterfaceIndex(device));
+bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory, KillSwitch action) {
+  const auto leftovers = read_leftovers(state_directory);
+  if (!leftovers) return false;
+  HostJournal stale(state_directory, leftovers->routing_table);
   stale.is_active_ = true;
-  for (int value = 0; file >> key >> value;) {
-    if (is_forwarding_setting(key)) stale.original_values_.emplace_back(key, value);
-  }
-  return true;
+  stale.has_kill_switch_ = leftovers->has_kill_switch && action == KillSwitch::kKeep;
+  stale.original_values_ = leftovers->sysctls;
+  return !stale.has_kill_switch_;
+}
+
+bool HostJournal::is_blocking(const std::filesystem::path& state_directory) {
+  const auto leftovers = read_leftovers(state_directory);
+  return leftovers && leftovers->has_kill_switch;
+}
+
+void HostJournal::set_kill_switch(bool is_on) {
+  if (std::exchange(has_kill_switch_, is_on) != is_on) save();
 }
 
 void HostJournal::begin() {
@@ -91,21 +124,26 @@ Result<void, Error> HostJournal::set(const std::string& key, int value) {
                     "routing requires root; in a container, enable forwarding from the host"});
 }
 
-void HostJournal::undo_forwarding() {
+void HostJournal::undo_sysctls() {
+  restore_sysctls();
+  save();
+}
+
+void HostJournal::restore_sysctls() {
   // We never set ip_forward, so if it is on, another program now depends on forwarding.
   const bool others_forward = read_net_sysctl("ipv4/ip_forward") == 1;
   for (; !original_values_.empty(); original_values_.pop_back()) {
     const auto& [key, value] = original_values_.back();
-    if (!(others_forward && key.starts_with("ipv4/"))) write_net_sysctl(key, value);
+    const bool is_needed =
+        others_forward && key.starts_with("ipv4/") && key.ends_with("/forwarding");
+    if (!is_needed) write_net_sysctl(key, value);
   }
-  if (!is_table_missing(table())) (void)run_nft(delete_table_commands(table()));
-  save();
 }
 
 // Best effort: on a full disk, changes leak only if the node also crashes.
-void HostJournal::save() {
-  std::string text = boot_and_netns_id() + " " + io::current_process_identity() + " " +
-                     std::to_string(device_.value()) + "\n";
+void HostJournal::save(const std::string& process) {
+  std::string text = boot_and_netns_id() + " " + process + " " + std::to_string(routing_table_) +
+                     (has_kill_switch_ ? " 1\n" : " 0\n");
   for (const auto& [key, value] : original_values_)
     text += key + " " + std::to_string(value) + "\n";
   (void)io::write_file(file_, bytes_of(text), {.mode = 0600});

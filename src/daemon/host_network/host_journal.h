@@ -1,44 +1,55 @@
-// A write-ahead journal of host changes that would survive a crash: sysctls, the nftables table and
+// A write-ahead journal of host changes that would survive a crash: sysctls, nftables tables and
 // routing rules. The next `up`, `down` or `doctor --fix` uses it to revert them.
 #pragma once
 #include <ginnel/error.h>
 
 #include <filesystem>
+#include <optional>
 #include <vector>
 
-#include "io/network_state.h"
+#include "io/process_identity.h"
 
 namespace ginnel::daemon {
 
 // `key` is relative to /proc/sys/net. Returns nullopt if it does not exist.
 std::optional<int> read_net_sysctl(const std::string& key);
 
+enum class KillSwitch : std::uint8_t { kKeep, kLift };
+
 class HostJournal {
  public:
-  HostJournal(const std::filesystem::path& state_directory, io::InterfaceIndex device);
-  // Reverts all changes.
+  HostJournal(const std::filesystem::path& state_directory, std::uint32_t routing_table);
+  // Reverts all changes, except for the table and routes of a kill switch.
   ~HostJournal();
   HostJournal(const HostJournal&) = delete;
 
-  // Reverts the changes of a killed node. Returns false if there were none.
-  static bool undo_leftovers(const std::filesystem::path& state_directory);
+  // Reverts the changes of a killed node. Returns false if there were none, or if a kill switch
+  // remains.
+  static bool undo_leftovers(const std::filesystem::path& state_directory, KillSwitch action);
+  // Returns true if the kill switch of a stopped node is blocking traffic.
+  static bool is_blocking(const std::filesystem::path& state_directory);
 
-  std::string table() const { return "ginnel_" + std::to_string(device_.value()); }
-  // Call before creating a rule or the table.
+  std::uint32_t routing_table() const { return routing_table_; }
+  std::string main_table() const { return "ginnel_" + std::to_string(routing_table_); }
+  std::string forwarding_table() const { return main_table() + "_forwarding"; }
+  std::string kill_switch_table() const { return main_table() + "_kill_switch"; }
+  void set_kill_switch(bool is_on);
+  // Call before creating a rule or a persistent table.
   void begin();
   // Saves a sysctl's current value, unless one is already saved.
   void record(const std::string& key);
   bool has_recorded(const std::string& key) const;
   // Errors: kPermission.
   Result<void, Error> set(const std::string& key, int value);
-  // Restores the sysctls in reverse order, then removes the table.
-  void undo_forwarding();
+  void undo_sysctls();
 
  private:
-  void save();
+  void restore_sysctls();
+  void save(const std::string& process = io::current_process_identity());
 
   std::filesystem::path file_;
-  io::InterfaceIndex device_;
+  std::uint32_t routing_table_;
+  bool has_kill_switch_ = false;
   bool is_active_ = false;
   std::vector<std::pair<std::string, int>> original_values_;
 };

@@ -1,4 +1,4 @@
-// Enables forwarding between the TUN device and the advertised ranges. HostJournal reverts the
+// Enables forwarding for the address families of the advertised ranges. HostJournal reverts the
 // changes.
 #pragma once
 #include "daemon/host_network/firewall.h"
@@ -8,27 +8,22 @@ namespace ginnel::daemon {
 
 class HostRouter {
  public:
-  HostRouter(HostJournal& journal, std::string device, std::vector<Prefix> overlay)
-      : journal_(journal), firewall_{journal.table(), std::move(device), std::move(overlay)} {}
+  explicit HostRouter(HostJournal& journal) : journal_(journal) {}
 
-  // Records on-link subnets, which the next set() excludes from exit traffic.
-  void update_lans(std::span<const io::Route> routes);
-  // Also call when interfaces change. An empty list restores the host. Errors: kPermission.
-  Result<void, Error> set(const std::vector<AdvertisedRoute>& routes,
-                          std::span<const io::Interface> interfaces);
-  // Describes what another program removed. Empty if intact.
-  std::string drift() const;
-  Result<void, Error> restore() const;
+  // Reverts the forwarding that `firewall` no longer needs. Returns the interfaces that must be
+  // guarded before calling enable().
+  GuardedInterfaces prepare(const Firewall& firewall, std::span<const io::Interface> interfaces);
+  // Errors: kPermission.
+  Result<void, Error> enable(const Firewall& firewall, std::span<const io::Interface> interfaces);
 
  private:
-  bool routes_family(bool v4) const;
   bool is_managed(const std::string& key) const;
-  std::set<std::string> managed_ipv4_interfaces(std::span<const io::Interface> interfaces) const;
-  Result<void, Error> enable_ipv6(std::span<const io::Interface> interfaces);
+  Result<void, Error> enable_ipv6(io::InterfaceIndex device,
+                                  std::span<const io::Interface> interfaces);
 
   HostJournal& journal_;
-  Firewall firewall_;
-  std::string loaded_;  // commands for the current table
+  bool routes_ipv4_ = false, routes_ipv6_ = false;
+  std::set<io::InterfaceIndex> preexisting_;  // when IPv6 forwarding was last off
 };
 
 }  // namespace ginnel::daemon

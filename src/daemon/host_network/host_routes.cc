@@ -1,16 +1,20 @@
 #include "daemon/host_network/host_routes.h"
 
 #include "base/route_rule.h"
-#include "io/underlay.h"
 
 namespace ginnel::daemon {
 namespace {
 
-// Our rules come after those of other programs, and before the kernel's rule 32766 for the main
-// table.
-constexpr std::uint32_t kPriorityBase = 27'000;
-// Each policy rule has one priority per device, since a host may be in several networks.
-constexpr std::uint32_t kPrioritiesPerStep = 1000;
+// Step 1 precedes the rules of Tailscale, which start at 5210.
+constexpr std::uint32_t kEarlyPriority = 5200;
+// A rule without a priority, such as wg-quick's, is inserted just before the first rule. We stay
+// ahead of such rules, so that the start order does not matter. Lower values are deliberate.
+constexpr std::uint32_t kEarlyPriorityMin = 5001;
+// Steps 2 and 3 stand in for the main table (32766), so other programs' rules come first.
+constexpr std::uint32_t kLatePriority = 31'000;
+constexpr std::uint32_t kSteps = 3;
+// Ranks the kill switch's routes behind those that disappear with the device.
+constexpr std::uint32_t kKillSwitchMetric = 65'535;
 
 template <class T>
 std::vector<T> set_minus(const std::set<T>& all, const std::set<T>& excluded) {
@@ -21,91 +25,110 @@ std::vector<T> set_minus(const std::set<T>& all, const std::set<T>& excluded) {
 
 }  // namespace
 
-std::uint32_t HostRoutes::table() const { return io::kFirstOverlayTable + device_.value(); }
-
-std::uint32_t HostRoutes::priority(std::uint32_t step) const {
-  return kPriorityBase + step * kPrioritiesPerStep + device_.value() % kPrioritiesPerStep;
-}
-
-std::set<io::RoutingRule> HostRoutes::desired_rules() const {
-  std::set<io::RoutingRule> out;
-  for (const Prefix& range : desired_.ranges) {
-    const bool v4 = range.address.is_v4();
-    out.insert(
-        {.priority = priority(1), .is_v4 = v4, .suppress_prefix_length = io::kDefaultBitsMax});
-    out.insert({.priority = priority(2),
-                .is_v4 = v4,
-                .table = table(),
-                .suppress_prefix_length = 0,
-                .not_fwmark = io::kUnderlayMark});
-    if (!is_exit(range)) continue;
-    for (const Address& address : desired_.bypass_sources) {
-      if (address.is_v4() == v4)
-        out.insert({.priority = priority(3), .is_v4 = v4, .from = address});
+void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options options) {
+  device_ = scope.device;
+  host_addresses_ = host.addresses;
+  overrides_full_tunnel_ = host.has_full_tunnel;
+  routes_.clear();
+  // Policy rules slow down every route lookup, so a host that needs none gets none.
+  if (scope.subnets.empty() && !scope.uses_exit && !host.contests_overlay) return;
+  const auto add = [&](std::uint32_t table, const Ranges& ranges, io::RouteType type) {
+    for (const Prefix& range : ranges) {
+      if (options.has_ipv6 || range.address.is_v4()) routes_.insert({table, range, type});
     }
-    if (desired_.bypass_dns)
-      out.insert({.priority = priority(3), .is_v4 = v4, .to_port = kDnsPort});
-    out.insert(
-        {.priority = priority(4), .is_v4 = v4, .table = table(), .not_fwmark = io::kUnderlayMark});
-  }
-  return out;
-}
-
-std::set<io::RoutingRule> HostRoutes::installed_rules(io::Netlink& netlink) const {
-  std::set<io::RoutingRule> out;
-  for (const io::RoutingRule& rule : netlink.rules().value_or(std::vector<io::RoutingRule>())) {
-    if (rule.priority % kPrioritiesPerStep == priority(1) % kPrioritiesPerStep) out.insert(rule);
-  }
-  return out;
-}
-
-std::set<Prefix> HostRoutes::installed_ranges(io::Netlink& netlink) const {
-  std::set<Prefix> out;
-  for (const io::Route& route : netlink.routes().value_or(std::vector<io::Route>())) {
-    if (route.table == table()) out.insert(route.target);
-  }
-  return out;
-}
-
-Result<void, Error> HostRoutes::set(Desired desired) {
-  if (is_applied_ && desired == desired_) return {};
-  desired_ = std::move(desired);
-  return apply();
-}
-
-// Adds rules in step order and before their routes, so that no packet is misrouted in between.
-Result<void, Error> HostRoutes::apply() {
-  is_applied_ = false;
-  const auto opened = io::Netlink::open();
-  if (!opened) return Fail(opened.error());
-  io::Netlink& netlink = **opened;
-  const auto route = [&](const Prefix& to) {
-    return io::Route{.target = to, .index = device_, .table = table()};
   };
-  const auto ranges = installed_ranges(netlink);
-  const auto rules = installed_rules(netlink);
-  for (const Prefix& range : set_minus(ranges, desired_.ranges))
-    (void)netlink.remove_route(route(range));
-  for (const auto& rule : set_minus(rules, desired_rules())) (void)netlink.remove_rule(rule);
-  for (const auto& rule : set_minus(desired_rules(), rules)) {
-    if (auto done = netlink.add_rule(rule); !done) return done;
+  add(table_, scope.overlay, io::RouteType::kUnicast);
+  add(table_, scope.subnets, io::RouteType::kUnicast);
+  add(table_, host.subnet_exceptions, io::RouteType::kThrow);
+  if (!scope.uses_exit) return;
+  add(table_ + 1, {kAllIpv4, kAllIpv6}, io::RouteType::kUnicast);
+  add(table_ + 1, host.exit_exceptions, io::RouteType::kThrow);
+  // This would not stop IPv6, which retries a failed lookup with a source address (step 2).
+  if (options.kill_switch) add(table_ + 1, {kAllIpv4}, io::RouteType::kUnreachable);
+}
+
+io::Route HostRoutes::to_route(const Entry& entry) const {
+  return {.target = entry.target,
+          .index = device_,
+          .metric = entry.type == io::RouteType::kUnreachable ? kKillSwitchMetric : 0,
+          .table = entry.table,
+          .type = entry.type};
+}
+
+// Two full tunnels would each carry the other's encrypted packets, in a loop. In that case, all
+// steps come first and our own packets use the main table.
+std::set<io::RoutingRule> HostRoutes::desired_rules(std::uint32_t first_priority) const {
+  using Mark = io::RoutingRule::Mark;
+  const std::uint32_t bypass = overrides_full_tunnel_ ? first_priority + 1 : kLatePriority;
+  std::set<io::RoutingRule> out;
+  for (const Entry& entry : routes_) {
+    if (entry.type != io::RouteType::kUnicast) continue;
+    const bool v4 = entry.target.address.is_v4();
+    const std::uint32_t priority = is_exit(entry.target) ? bypass + 1 : first_priority;
+    out.insert({priority, v4, entry.table, Mark::kNotUnderlay, {}, table_});
+    if (!is_exit(entry.target)) continue;
+    if (overrides_full_tunnel_)
+      out.insert({bypass, v4, io::kMainTable, Mark::kUnderlay, {}, table_});
+    for (const Address& address : host_addresses_) {
+      if (address.is_v4() == v4)
+        out.insert({bypass, v4, io::kMainTable, Mark::kAny, address, table_});
+    }
   }
-  for (const Prefix& range : set_minus(desired_.ranges, ranges)) {
-    if (auto done = netlink.add_route(route(range)); !done) return done;
+  return out;
+}
+
+Result<std::string, Error> HostRoutes::apply() {
+  std::string drift;
+  if (is_clean_ && routes_.empty()) return drift;
+  is_clean_ = false;
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return Fail(netlink.error());
+  if (auto done = apply_routes(**netlink, drift); !done) return Fail(done.error());
+  if (auto done = apply_rules(**netlink, drift); !done) return Fail(done.error());
+  is_clean_ = routes_.empty();
+  return drift;
+}
+
+Result<void, Error> HostRoutes::apply_routes(io::Netlink& netlink, std::string& drift) {
+  const auto all = netlink.routes();
+  if (!all) return Fail(all.error());
+  std::set<Entry> installed;
+  for (const io::Route& route : *all) {
+    if (route.table != table_ && route.table != table_ + 1) continue;
+    const Entry entry{route.table, route.target, route.type};
+    installed.insert(entry);
+    if (!routes_.contains(entry)) (void)netlink.remove_route(route);
   }
-  is_applied_ = true;
+  for (const Entry& entry : set_minus(routes_, installed)) {
+    if (applied_routes_.contains(entry)) drift = "route " + entry.target.text() + " was removed";
+    if (auto done = netlink.add_route(to_route(entry)); !done) return done;
+  }
+  applied_routes_ = routes_;
   return {};
 }
 
-std::string HostRoutes::drift() const {
-  if (desired_.ranges.empty() || !is_applied_) return "";
-  const auto netlink = io::Netlink::open();
-  if (!netlink) return "";
-  const auto ranges = set_minus(desired_.ranges, installed_ranges(**netlink));
-  if (!ranges.empty()) return "route " + ranges.front().text() + " was removed";
-  const auto rules = set_minus(desired_rules(), installed_rules(**netlink));
-  return rules.empty() ? ""
-                       : "routing rule " + std::to_string(rules.front().priority) + " was removed";
+// Adds rules in step order and before removing old ones, so that no packet is misrouted in between.
+Result<void, Error> HostRoutes::apply_rules(io::Netlink& netlink, std::string& drift) {
+  const auto all = netlink.rules();
+  if (!all) return Fail(all.error());
+  std::set<io::RoutingRule> installed;
+  std::uint32_t first_priority = kEarlyPriority;
+  for (const io::RoutingRule& rule : *all) {
+    if (rule.owner == table_) installed.insert(rule);
+    if (rule.owner == 0 && rule.priority >= kEarlyPriorityMin)
+      first_priority = std::min(first_priority, rule.priority - kSteps);
+  }
+  const auto desired = desired_rules(first_priority);
+  for (const io::RoutingRule& rule : set_minus(desired, installed)) {
+    if (applied_rules_.contains(rule))
+      drift = "routing rule " + std::to_string(rule.priority) + " was removed";
+    if (auto done = netlink.add_rule(rule); !done) return done;
+  }
+  for (const io::RoutingRule& rule : set_minus(installed, desired)) {
+    if (auto done = netlink.remove_rule(rule); !done) return done;
+  }
+  applied_rules_ = desired;
+  return {};
 }
 
 }  // namespace ginnel::daemon

@@ -1,44 +1,54 @@
-// Routes accepted ranges into the TUN device. Uses a dedicated table, so the host's own routes are
-// never modified. Policy rules select, in order:
+// Routes the overlay and the accepted ranges into the TUN device. Uses two dedicated tables, so the
+// host's own routes are never modified. Policy rules select, in order:
 //
-//   1. the main table, ignoring default routes
-//   2. our subnet routes, for packets without the underlay fwmark
-//   3. with an exit node: the main table, for packets from a host address (such as replies)
-//   4. with an exit node: our default routes, for packets without the fwmark
+//   1. the table of the overlay and the subnets, for packets without the underlay fwmark
+//   2. with an exit node: the main table, for packets from a host address (such as replies)
+//   3. with an exit node: the table of default routes, for packets without the fwmark
+//
+// Ranges that stay local are `throw` routes in these tables.
 #pragma once
-#include <set>
-
+#include "daemon/host_network/host_layout.h"
 #include "io/netlink.h"
 
 namespace ginnel::daemon {
 
 class HostRoutes {
  public:
-  struct Desired {
-    std::set<Prefix> ranges;
-    std::set<Address> bypass_sources;  // for policy rule 3
-    bool bypass_dns = false;           // policy rule 3 also applies to DNS
-    friend bool operator==(const Desired&, const Desired&) = default;
+  struct Options {
+    bool has_ipv6 = true;
+    bool kill_switch = false;
   };
 
-  explicit HostRoutes(io::InterfaceIndex device) : device_(device) {}
+  // Owns the routing tables `table` and `table` + 1.
+  explicit HostRoutes(std::uint32_t table) : table_(table) {}
 
-  // Errors: as io::Netlink.
-  Result<void, Error> set(Desired desired);
-  Result<void, Error> apply();
-  // Describes what another program removed. Empty if intact.
-  std::string drift() const;
+  // Sets the desired state, for apply() to install.
+  void plan(const TunnelScope& scope, const HostLayout& host, Options options);
+  bool is_empty() const { return routes_.empty(); }
+  // Makes the kernel match the plan. Returns a description of something that another program
+  // removed since the previous call, or an empty string. Errors: as io::Netlink.
+  Result<std::string, Error> apply();
 
  private:
-  std::uint32_t table() const;
-  std::uint32_t priority(std::uint32_t step) const;
-  std::set<io::RoutingRule> desired_rules() const;
-  std::set<io::RoutingRule> installed_rules(io::Netlink& netlink) const;
-  std::set<Prefix> installed_ranges(io::Netlink& netlink) const;
+  struct Entry {
+    std::uint32_t table;
+    Prefix target;
+    io::RouteType type;
+    friend auto operator<=>(const Entry&, const Entry&) = default;
+  };
 
+  io::Route to_route(const Entry& entry) const;
+  std::set<io::RoutingRule> desired_rules(std::uint32_t first_priority) const;
+  Result<void, Error> apply_routes(io::Netlink& netlink, std::string& drift);
+  Result<void, Error> apply_rules(io::Netlink& netlink, std::string& drift);
+
+  std::uint32_t table_;
   io::InterfaceIndex device_;
-  Desired desired_;
-  bool is_applied_ = true;
+  std::set<Entry> routes_, applied_routes_;
+  std::set<io::RoutingRule> applied_rules_;
+  std::set<Address> host_addresses_;
+  bool overrides_full_tunnel_ = false;
+  bool is_clean_ = false;  // nothing is installed
 };
 
 }  // namespace ginnel::daemon

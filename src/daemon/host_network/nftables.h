@@ -1,20 +1,65 @@
-// Manages the host firewall by running nft(8).
+// Loads tables of the inet family by running nft(8), and queries the kernel over netlink. All calls
+// block. Not thread-safe.
 #pragma once
 #include <ginnel/error.h>
 
+#include <map>
 #include <string>
+
+#include "io/child_process.h"
 
 namespace ginnel::daemon {
 
-// Runs the commands as one transaction and returns the output. Blocks. Errors: kPermission (nft is
-// missing or failed).
-Result<std::string, Error> run_nft(const std::string& commands);
-// Commands that delete an inet table if it exists.
-std::string delete_table_commands(const std::string& table);
-// Queries netlink directly, so it is cheap enough to poll.
-bool is_table_missing(const std::string& table);
-// Returns a table (such as "ip filter") that has a forward policy of drop and does not mention
-// `device`, or an empty string. Docker and ufw create such tables.
-std::string find_blocking_table(const std::string& device);
+// A table that remains until it is deleted.
+class PersistentTable {
+ public:
+  explicit PersistentTable(std::string name) : name_(std::move(name)) {}
+
+  // Replaces the contents atomically, unless they are already in place. An empty body deletes the
+  // table. Errors: kPermission (nft is missing or failed).
+  Result<void, Error> load(const std::string& body);
+  // Returns true if another program deleted the table, or added or deleted rules.
+  bool is_damaged() const;
+  const std::string& name() const { return name_; }
+
+ private:
+  std::string name_;
+  std::optional<std::string> body_;  // unknown at first
+  std::size_t rules_ = 0;
+};
+
+// A table with `flags owner`, held by an idle nft process. No other program can change it, not even
+// with `nft flush ruleset`, and it disappears with this object or with the thread that loaded it.
+class OwnedTable {
+ public:
+  explicit OwnedTable(std::string prefix) : prefix_(std::move(prefix)) {}
+  ~OwnedTable();
+  OwnedTable(const OwnedTable&) = delete;
+
+  // Keeps the previous contents until the new ones are in place. Errors: kPermission (nft is
+  // missing or failed, or the kernel is older than 5.12).
+  Result<void, Error> load(const std::string& body);
+  bool was_loaded() const { return owner_.has_value(); }
+  // Returns true if the nft process was killed.
+  bool is_damaged() const;
+  // Changes with the contents.
+  std::string name() const { return prefix_ + "_" + std::to_string(generation_); }
+
+ private:
+  std::string prefix_;
+  std::uint64_t generation_ = 0;
+  std::string body_;
+  std::optional<io::ChildProcess> owner_;
+};
+
+// Returns the packet counts of a table's named counters.
+std::map<std::string, std::uint64_t> read_counters(const std::string& table);
+
+struct NftChain {
+  std::string family, table, name;
+};
+enum class NftHook : std::uint8_t { kInput = 1, kForward = 2 };
+// Lists the base chains of all ip, ip6 and inet tables.
+std::vector<NftChain> chains_at(NftHook hook);
 
 }  // namespace ginnel::daemon

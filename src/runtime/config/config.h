@@ -75,6 +75,7 @@ struct Config {
   struct Routes {
     std::vector<AdvertisedRoute> advertise;
     std::vector<AcceptRule> accept;
+    bool kill_switch = false;
   } routes;
   struct Punch {
     bool enable = true;

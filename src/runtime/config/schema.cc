@@ -75,6 +75,10 @@ AssignError set_node_public(Config& c, const Value& v) {
   if (!c.node.public_address) return "must be the router's public \"HOST:PORT\"";
   return std::nullopt;
 }
+AssignError set_kill_switch(Config& c, const Value& v) {
+  c.routes.kill_switch = v.boolean;
+  return std::nullopt;
+}
 AssignError set_portmap_enable(Config& c, const Value& v) {
   c.portmap.enable = v.boolean;
   return std::nullopt;
@@ -294,6 +298,7 @@ constexpr std::array kKeys = {
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
+    Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
     Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
     Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},

@@ -93,6 +93,9 @@ class Engine {
   // Returns the last write error while any state is not persisted.
   const std::optional<Error>& disk_error() const { return writer_.last_error(); }
   portmap::Report port_mapping() const { return port_ ? port_->report() : portmap::Report(); }
+  std::optional<tcp_fallback::Proxy> proxy() const {
+    return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;
+  }
   bool is_open() const { return node_ != nullptr; }
   io::EventLoop& loop() { return *loop_; }
   const io::EventLoop& loop() const { return *loop_; }

@@ -82,7 +82,7 @@ path::TunnelRanges tunnel_ranges(const HostNetwork& network,
   }
   for (const io::Route& route : network.routes) {
     if (io::is_overlay_table(route.table)) continue;  // not used by underlay packets
-    if (route.unicast && !route.is_default()) add(route.target, route.index);
+    if (route.is_unicast() && !route.is_default()) add(route.target, route.index);
   }
   const std::size_t tunnels = out.size();
   for (const Prefix& range : untunneled) {

@@ -45,7 +45,7 @@ Result<Address, Error> choose_address(const Addresses& addresses,
   const Addresses on_default_route =
       filter_addresses(found, [&](const io::InterfaceAddress& entry) {
         return std::ranges::any_of(routes, [&](const io::Route& route) {
-          return route.unicast && route.is_default() && route.index == entry.index;
+          return route.is_unicast() && route.is_default() && route.index == entry.index;
         });
       });
   if (found.size() > 1 && !on_default_route.empty()) found = on_default_route;

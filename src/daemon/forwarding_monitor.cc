@@ -1,0 +1,144 @@
+#include "daemon/forwarding_monitor.h"
+
+#include "base/writer.h"
+#include "daemon/host_network/firewall_fix.h"
+#include "dataplane/checksum.h"
+
+namespace ginnel::daemon {
+namespace {
+
+// Documentation ranges (RFC 5737, RFC 3849) stand in for the internet.
+constexpr Prefix kExampleIpv4{Address::v4(192, 0, 2, 0), io::kV4Offset + 24};
+constexpr Prefix kExampleIpv6{Address{{0x20, 0x01, 0x0d, 0xb8}}, 32};
+
+// An empty UDP datagram, preceded by a virtio header. Firewalls often exempt ICMP.
+ByteVector forwarding_probe(const Address& source, const Address& destination) {
+  constexpr std::uint8_t kUdp = 17, kTtl = 64;
+  constexpr std::uint16_t kUdpBytes = 8;
+  const std::size_t header_bytes = source.is_v4() ? 20 : 40;
+  ByteVector out(io::kVnetHeaderBytes + header_bytes + kUdpBytes);
+  const Bytes packet = Bytes(out).subspan(io::kVnetHeaderBytes);
+  Writer writer(packet);
+  if (source.is_v4()) {
+    writer.u16be(0x4500).u16be(20 + kUdpBytes).u32be(0).u8(kTtl).u8(kUdp).u16be(0);
+  } else {
+    writer.u32be(0x6000'0000).u16be(kUdpBytes).u8(kUdp).u8(kTtl);
+  }
+  writer.put(source.wire()).put(destination.wire());
+  writer.u16be(kProbePort).u16be(kProbePort).u16be(kUdpBytes);
+  const Bytes header = packet.first(header_bytes), udp = packet.last(kUdpBytes);
+  auto sum = dataplane::pseudo_header(header.last(2 * source.wire().size()), kUdp, kUdpBytes);
+  sum.add(udp);
+  dataplane::store_checksum(udp, 6, sum.complement());
+  if (source.is_v4()) {
+    dataplane::ChecksumSum header_sum;
+    header_sum.add(header);
+    dataplane::store_checksum(header, 10, header_sum.complement());
+  }
+  return out;
+}
+
+}  // namespace
+
+// Tries the first host address in the upper half of the range, then in ever smaller parts.
+std::optional<Address> sample_address(const Prefix& range, const Ranges& excluded) {
+  if (is_exit(range))
+    return sample_address(range == kAllIpv4 ? kExampleIpv4 : kExampleIpv6, excluded);
+  for (std::size_t bit = range.length; bit < 128; ++bit) {
+    Address candidate = range.address;
+    candidate.bytes[bit / 8] |= static_cast<std::uint8_t>(0x80 >> bit % 8);
+    if (bit < 126) candidate.bytes.back() |= 1;
+    if (!is_covered(Prefix::host(candidate), excluded)) return candidate;
+  }
+  return range.is_host() && !is_covered(range, excluded) ? std::optional(range.address)
+                                                         : std::nullopt;
+}
+
+void ForwardingMonitor::check(const Firewall& firewall, const std::string& table) {
+  const std::vector<AdvertisedRoute>& routes = firewall.advertised;
+  blocked_.clear();
+  std::erase_if(states_, [&](const auto& entry) {
+    return std::ranges::count(routes, entry.first, &AdvertisedRoute::range) == 0;
+  });
+  if (routes.empty()) return;
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return;
+  if (std::exchange(table_, table) != table) counters_.clear();
+  std::vector<Probe> probes;
+  for (const AdvertisedRoute& route : routes) {
+    // Probing a selective firewall would only fill its log.
+    probes.push_back(states_[route.range].is_selective
+                         ? Probe::kSkipped
+                         : send_probe(**netlink, firewall, route.range));
+  }
+  previous_ = std::exchange(counters_, read_counters(table));
+  for (std::size_t i = 0; i < routes.size(); ++i) {
+    if (auto error = evaluate(routes[i].range, std::to_string(i), probes[i]))
+      blocked_.emplace(routes[i].range, *std::move(error));
+  }
+}
+
+// The kernel forwards the packet during the write.
+ForwardingMonitor::Probe ForwardingMonitor::send_probe(io::Netlink& netlink,
+                                                       const Firewall& firewall,
+                                                       const Prefix& range) const {
+  Ranges excluded = firewall.scope.overlay;
+  for (const Address& own : firewall.host.addresses) excluded.insert(Prefix::host(own));
+  for (const AdvertisedRoute& other : firewall.advertised) {
+    if (other.range.length > range.length) excluded.insert(other.range);
+  }
+  std::optional<Address> source;
+  for (const Prefix& overlay : firewall.scope.overlay) {
+    if (overlay.address.is_v4() == range.address.is_v4())
+      source = sample_address(overlay, firewall.own);
+  }
+  const auto destination = sample_address(range, excluded);
+  if (!source || !destination) return Probe::kSkipped;
+  if (netlink.egress_interface(*destination, 0).value_or(tun_.index()) == tun_.index())
+    return Probe::kNoRoute;
+  const ByteVector probe = forwarding_probe(*source, *destination);
+  const std::array parts{ConstBytes(probe)};
+  return tun_.write(parts).status == io::TunStatus::kOk ? Probe::kSent : Probe::kSkipped;
+}
+
+// A lower value means that the table was reloaded.
+bool ForwardingMonitor::has_increased(const std::string& counter) {
+  return counters_[counter] != 0 && counters_[counter] != previous_[counter];
+}
+
+std::optional<bool> ForwardingMonitor::passes(const std::string& traffic) {
+  if (has_increased(traffic + "_after")) return true;
+  return has_increased(traffic + "_before") ? std::optional(false) : std::nullopt;
+}
+
+std::optional<Error> ForwardingMonitor::evaluate(const Prefix& range, const std::string& number,
+                                                 Probe probe) {
+  const bool v4 = range.address.is_v4();
+  RouteState& state = states_[range];
+  const bool failed_before = state.probe_failed;
+  if (!state.is_selective)
+    state.probe_failed = probe != Probe::kSkipped && !has_increased("probe" + number);
+  if (const auto passed = passes("route" + number))
+    state.is_selective = *passed && failed_before && state.probe_failed;
+  if (const auto passed = passes("replies" + number)) state.drops_replies = !*passed;
+  if (const auto passed = passes(v4 ? "dns4" : "dns6"))
+    state.drops_dns = is_exit(range) && !*passed;
+
+  const auto firewall_error = [&](const std::string& traffic, NftHook hook) {
+    return Error{Errc::kDenied, "the host firewall drops " + traffic,
+                 firewall_fix(hook, tun_.name(), v4)};
+  };
+  if (state.probe_failed && !state.is_selective) {
+    if (probe != Probe::kNoRoute)
+      return firewall_error("packets forwarded to " + range.text(), NftHook::kForward);
+    return Error{Errc::kUnreachable,
+                 "this host advertises " + range.text() + " but has no route to it",
+                 "connect that network, or run `ginnel route rm " + range.text() + "`"};
+  }
+  if (state.drops_replies) return firewall_error("replies from " + range.text(), NftHook::kForward);
+  if (state.drops_dns)
+    return firewall_error("DNS queries from the users of this exit node", NftHook::kInput);
+  return std::nullopt;
+}
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,46 @@
+// Finds out whether the host really forwards its advertised routes, whichever firewall it runs.
+// Writes a probe into the TUN device, and compares the counters of Firewall::main_table(). That
+// table drops the probe before it can leave the host. Event loop thread only.
+#pragma once
+#include "daemon/host_network/firewall.h"
+#include "io/netlink.h"
+#include "io/tun.h"
+
+namespace ginnel::daemon {
+
+// Returns an address in `range` that is not in `excluded`, if one of a few candidates qualifies.
+std::optional<Address> sample_address(const Prefix& range, const Ranges& excluded);
+
+class ForwardingMonitor {
+ public:
+  explicit ForwardingMonitor(const io::Tun& tun) : tun_(tun) {}
+
+  // `table` must currently contain firewall.main_table().
+  void check(const Firewall& firewall, const std::string& table);
+  // The advertised ranges that do not work, as of the last check.
+  const std::map<Prefix, Error>& blocked() const { return blocked_; }
+
+ private:
+  struct RouteState {
+    bool probe_failed = false;
+    // Real connections pass although probes do not, so the firewall allows selected traffic.
+    bool is_selective = false;
+    bool drops_replies = false;
+    bool drops_dns = false;
+  };
+  enum class Probe : std::uint8_t { kSkipped, kNoRoute, kSent };
+
+  Probe send_probe(io::Netlink& netlink, const Firewall& firewall, const Prefix& range) const;
+  std::optional<Error> evaluate(const Prefix& range, const std::string& number, Probe probe);
+  bool has_increased(const std::string& counter);
+  // Returns nullopt if there was no such traffic since the previous check.
+  std::optional<bool> passes(const std::string& traffic);
+
+  const io::Tun& tun_;
+  std::string table_;
+  std::map<std::string, std::uint64_t> counters_, previous_;
+  std::map<Prefix, RouteState> states_;
+  std::map<Prefix, Error> blocked_;
+};
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,74 @@
+#include "daemon/host_network/host_configurator.h"
+
+#include "base/reader.h"
+
+namespace ginnel::daemon {
+namespace {
+
+// Avoids running nft all the time on a host that does not support it.
+constexpr Nanoseconds kNftRetryInterval = 10s;
+
+std::uint32_t routing_table_for(const Address& overlay_ipv6) {
+  const std::uint32_t hash = Reader(overlay_ipv6.wire().last(4)).u32be();
+  return io::kFirstOverlayTable + hash % (io::kOverlayTables / 2) * 2;
+}
+
+}  // namespace
+
+HostConfigurator::HostConfigurator(const std::filesystem::path& state_directory,
+                                   const Address& overlay_ipv6)
+    : journal_(state_directory, routing_table_for(overlay_ipv6)) {}
+
+HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewall,
+                                                  std::span<const io::Interface> interfaces,
+                                                  HostRoutes::Options options) {
+  Outcome out;
+  if (main_.is_damaged() || fallback_.is_damaged() || forwarding_.is_damaged() ||
+      kill_switch_.is_damaged())
+    out.drift = "an nftables table was removed";
+  firewall.guarded = router_.prepare(firewall, interfaces);
+  routes_.plan(firewall.scope, firewall.host, options);
+  if (!routes_.is_empty() || !firewall.advertised.empty()) journal_.begin();
+  journal_.set_kill_switch(options.kill_switch);
+
+  for (const auto& loaded :
+       {load_main_table(now, firewall.main_table()), forwarding_.load(firewall.forwarding_table()),
+        kill_switch_.load(options.kill_switch ? firewall.kill_switch_table() : "")}) {
+    if (!loaded) out.firewall = loaded.error();
+  }
+  if (!out.firewall) {
+    if (const auto done = router_.enable(firewall, interfaces); !done)
+      out.forwarding = done.error();
+  }
+  if (firewall.scope.uses_exit) use_marks_for_reverse_paths(firewall.host, interfaces);
+  if (const auto drift = routes_.apply(); !drift) {
+    out.routes = drift.error();
+  } else if (!drift->empty()) {
+    out.drift = *drift;
+  }
+  return out;
+}
+
+Result<void, Error> HostConfigurator::load_main_table(Instant now, const std::string& body) {
+  if (failure_ && failure_->body == body && now < failure_->retry_at) return Fail(failure_->error);
+  failure_.reset();
+  auto done = uses_fallback_ ? fallback_.load(body) : main_.load(body);
+  if (!done && !uses_fallback_ && !main_.was_loaded()) {
+    journal_.begin();
+    done = fallback_.load(body);
+    uses_fallback_ = static_cast<bool>(done);
+  }
+  if (!done) failure_ = Failure{body, now + kNftRetryInterval, done.error()};
+  return done;
+}
+
+// Best effort: it matters only with strict rp_filter, and a container cannot change it.
+void HostConfigurator::use_marks_for_reverse_paths(const HostLayout& host,
+                                                   std::span<const io::Interface> interfaces) {
+  for (const io::Interface& link : interfaces) {
+    if (host.uplinks.contains(link.index))
+      (void)journal_.set("ipv4/conf/" + link.name + "/src_valid_mark", 1);
+  }
+}
+
+}  // namespace ginnel::daemon

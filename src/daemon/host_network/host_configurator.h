@@ -1,0 +1,50 @@
+// Applies a node's firewall tables, forwarding settings and routes to the kernel, in an order that
+// leaks nothing. Destruction reverts everything but a kill switch. Not thread-safe.
+#pragma once
+#include "base/instant.h"
+#include "daemon/host_network/host_router.h"
+#include "daemon/host_network/host_routes.h"
+#include "daemon/host_network/nftables.h"
+
+namespace ginnel::daemon {
+
+class HostConfigurator {
+ public:
+  struct Outcome {
+    std::optional<Error> firewall, forwarding, routes;
+    std::string drift;  // describes what had to be restored, if anything
+  };
+
+  // `overlay_ipv6` identifies the node among those on this host, also across restarts.
+  HostConfigurator(const std::filesystem::path& state_directory, const Address& overlay_ipv6);
+
+  // Idempotent, and cheap if nothing has changed. Fills in `firewall.guarded`.
+  Outcome apply(Instant now, Firewall& firewall, std::span<const io::Interface> interfaces,
+                HostRoutes::Options options);
+  std::string main_table_name() const {
+    return main_.was_loaded() ? main_.name() : fallback_.name();
+  }
+
+ private:
+  struct Failure {
+    std::string body;
+    Instant retry_at;
+    Error error;
+  };
+
+  Result<void, Error> load_main_table(Instant now, const std::string& body);
+  void use_marks_for_reverse_paths(const HostLayout& host,
+                                   std::span<const io::Interface> interfaces);
+
+  HostJournal journal_;
+  HostRouter router_{journal_};
+  HostRoutes routes_{journal_.routing_table()};
+  OwnedTable main_{journal_.main_table()};
+  PersistentTable fallback_{journal_.main_table()};  // where tables cannot be owned
+  PersistentTable forwarding_{journal_.forwarding_table()};
+  PersistentTable kill_switch_{journal_.kill_switch_table()};
+  bool uses_fallback_ = false;
+  std::optional<Failure> failure_;
+};
+
+}  // namespace ginnel::daemon

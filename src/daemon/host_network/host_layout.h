@@ -1,0 +1,43 @@
+// Decides which of the host's subnets and routes take precedence over the tunnel. Sans-I/O.
+//
+// The LAN controls whatever DHCP and router advertisements supply, so its routes must not draw
+// traffic out of the tunnel (CVE-2024-3661), nor may a subnet that claims public addresses
+// (CVE-2023-36672).
+#pragma once
+#include <map>
+#include <set>
+
+#include "daemon/host_network/device_drift.h"
+
+namespace ginnel::daemon {
+
+using Ranges = std::set<Prefix>;
+
+bool is_covered(const Prefix& range, const Ranges& by);
+
+// Determines the destinations that are routed into the TUN device.
+struct TunnelScope {
+  io::InterfaceIndex device{};
+  Ranges overlay{};
+  Ranges subnets{};
+  bool uses_exit = false;
+  Ranges advertised{};  // subnets behind this node, which stay outside
+};
+
+struct HostLayout {
+  // Subnets, addresses and trusted routes of the main table, with the names of their interfaces.
+  // An accepted route within one of them is a conflict.
+  std::map<Prefix, std::string> local;
+  Ranges subnet_exceptions;  // parts of the tunnel's subnets that stay outside it
+  Ranges exit_exceptions;    // destinations that bypass the exit node
+  Ranges public_lans;        // on-link ranges with public addresses
+  Ranges uplink_subnets;
+  std::set<Address> addresses;
+  std::set<io::InterfaceIndex> uplinks;  // as opposed to container bridges and other VPNs
+  bool contests_overlay = false;         // another route could capture overlay addresses
+  bool has_full_tunnel = false;          // another VPN has a default route in its own table
+
+  static HostLayout analyze(const NetworkView& network, const TunnelScope& scope);
+};
+
+}  // namespace ginnel::daemon

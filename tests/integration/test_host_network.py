@@ -1,0 +1,458 @@
+"""Coexistence with containers, firewalls, VPNs and DNS servers, and defenses against a hostile LAN.
+
+    laptop   a node whose default gateway, `cafe`, is hostile
+    hub      a node that serves as subnet router and exit node
+    printer  a host in the office subnet behind the hub
+    web      a public host without Ginnel
+"""
+import contextlib
+import json
+import re
+import shutil
+import socket
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support import SOURCE_DIR
+from support.isolation import mount_namespace
+from support.lab import World
+from support.mesh import Mesh
+from support.netns import Namespace, call
+from support.polling import wait_for
+from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns, route_states
+from support.wireguard_go import WireGuardGo
+
+pytestmark = pytest.mark.netns
+
+# Each pair is (IPv4, IPv6).
+EVERYTHING = ("0.0.0.0/0", "::/0")
+OFFICE, PRINTER = ("10.1.0.0/24", "fd01::/64"), ("10.1.0.2", "fd01::2")
+CAFE, LAPTOP = ("192.168.10.1", "2001:db8:a:1::1"), ("192.168.10.2", "2001:db8:a:1::2")
+HUB, WEB = ("203.0.113.2", "2001:db8:ff00::2"), ("203.0.113.4", "2001:db8:ff01::2")
+CONTAINER = ("10.17.0.2", "fd17::2")
+FORWARDING = {"net/ipv4/ip_forward": 1, "net/ipv6/conf/all/forwarding": 1}
+EXIT_ANSWER = "192.0.2.7"
+DOCKER_NAT = """table inet docker {
+  chain published {
+    type nat hook prerouting priority -100
+    fib daddr type local tcp dport 8080 dnat ip to 10.17.0.2
+    fib daddr type local tcp dport 8080 dnat ip6 to fd17::2
+  }
+  chain outbound { type nat hook postrouting priority 100; iifname net17 masquerade; }
+}"""
+LEAK_COUNTER = """table inet leaks {
+  chain count { type filter hook prerouting priority -400; udp dport 4444 counter; }
+}"""
+
+
+class Lab:
+    def __init__(self, ginnel, stack):
+        self.stack = stack
+        self.world = stack.enter_context(World(["portrestricted+v6"], hubs=2))
+        for host in self.world.peers + self.world.hubs:
+            host.ns.sysctl({"net/ipv4/ip_forward": 0})
+        mesh = stack.enter_context(Mesh(ginnel, self.world))
+        self.dir = Path(mesh.workdir)
+        self.hub, self.laptop = mesh.hubs[0], mesh.peers[0]
+        self.cafe, self.web = self.world.sites[0].edge, self.world.hubs[1].ns
+        self.printer = self.attach(self.hub, 1)
+        self.cafe.run("nft", "-f", "-", text=LEAK_COUNTER)
+        assert_reaches(self.laptop.ns, *self.hub.addresses)
+
+    def attach(self, node, number):
+        """Returns a new host at 10.N.0.2 and fdNN::2, whose gateway is the node."""
+        ns, v4, v6 = Namespace(f"{self.world.prefix}net{number}"), f"10.{number}.0.", f"fd{number:02}::"
+        call("ip", "netns", "add", ns.name)
+        self.stack.callback(call, "ip", "netns", "del", ns.name)
+        node.ns.ip([f"link add net{number} up type veth peer name eth0 netns {ns.name}",
+                    f"address add {v4}1/24 dev net{number}", f"address add {v6}1/64 dev net{number} nodad"])
+        ns.ip(["link set eth0 up", f"address add {v4}2/24 dev eth0", f"address add {v6}2/64 dev eth0 nodad",
+               f"route add default via {v4}1", f"route add ::/0 via {v6}1"])
+        return ns
+
+    def start_container(self, node):
+        """Does what Docker does for a container that publishes port 8080."""
+        node.ns.sysctl(FORWARDING)
+        node.ns.run("nft", "-f", "-", text=DOCKER_NAT)
+        container = self.attach(node, 17)
+        listener = self.stack.enter_context(container.socket(socket.AF_INET6, socket.SOCK_STREAM))
+        listener.bind(("::", 8080))
+        listener.listen()
+        return container
+
+    def route(self, *ranges):
+        for subnet in ranges:
+            self.hub.cli("route", "add", subnet)
+            self.laptop.cli("route", "accept", subnet, "--via", "hub")
+        for subnet in ranges:
+            self.wait_for_state(subnet, "active")
+
+    def wait_for_state(self, subnet, state):
+        wait_for(f"{subnet} is {state}", lambda: route_states(self.laptop, subnet) == {"hub": state})
+
+    def leaks(self, *addresses):
+        """Returns the addresses for which the laptop's gateway sees a packet in the clear."""
+        def leaks_to(address):
+            before = self.cafe.run("nft", "list table inet leaks")
+            with self.laptop.ns.socket(family_of(address)) as sender, contextlib.suppress(OSError):
+                sender.sendto(b"secret", (address, 4444))
+            return self.cafe.run("nft", "list table inet leaks") != before
+        return tuple(filter(leaks_to, addresses))
+
+    def spawn(self, ns, *command):
+        process = self.stack.enter_context(subprocess.Popen(ns.command(*command)))
+        self.stack.callback(process.kill)
+        return process
+
+    def start_dnsmasq(self, ns, answer):
+        """Starts a server on the wildcard address, and returns the path of its query log."""
+        log = self.dir / f"{ns.name}.dns"
+        self.spawn(ns, "dnsmasq", "-k", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts",
+                   f"--address=/#/{answer}", "--log-queries", f"--log-facility={log}")
+        wait_for("dnsmasq starts", lambda: query_dns(ns, "127.0.0.1", "ready.example") == answer)
+        return log
+
+    def start_hub_resolver(self):
+        in_mounts_of(self.hub.process, "mount --bind /dev/null /etc/resolv.conf")  # selects 127.0.0.1
+        self.start_dnsmasq(self.hub.ns, EXIT_ANSWER)
+
+
+@pytest.fixture
+def lab(ginnel, exit_stack):
+    return Lab(ginnel, exit_stack)
+
+
+def in_mounts_of(process, script, check=True):
+    return call("nsenter", "-m", "-n", "-t", str(process.pid), "sh", "-ec", script, check=check)
+
+
+def assert_reaches(ns, *addresses):
+    for address in addresses:
+        wait_for(f"{ns.name} reaches {address}", lambda: can_ping(ns, address))
+
+
+def can_connect(ns, address, port):
+    with ns.socket(family_of(address), socket.SOCK_STREAM) as client:
+        client.settimeout(0.3)
+        return client.connect_ex((address, port)) == 0
+
+
+def problems(node):
+    return [entry for entry in node.status()["health"] if entry["code"] == "E_FORWARDING"]
+
+
+def doctor_severity(node):
+    checks = json.loads(node.cli("--json", "doctor", check=False))["checks"]
+    return next(check["severity"] for check in checks if check["code"] == "E_FORWARDING")
+
+
+def delete_rules(ns):
+    for family in ("-4", "-6"):
+        for priority in re.findall(r"(?m)^(\d+):.* 77\d{7}", ns.run("ip", family, "rule")):
+            ns.run("ip", family, "rule", "del", "priority", priority, check=False)
+
+
+@pytest.mark.parametrize("docker_first", [True, False])
+def test_containers_on_a_router(lab, docker_first):
+    if not docker_first:
+        lab.route(*OFFICE)
+    container = lab.start_container(lab.hub)
+    if docker_first:
+        lab.route(*OFFICE)
+    for client, addresses in ((lab.laptop.ns, lab.hub.addresses), (lab.web, HUB)):
+        for address in addresses:
+            wait_for(f"the port is published at {address}", lambda: can_connect(client, address, 8080))
+    assert_reaches(container, *lab.laptop.addresses, *WEB)
+    assert_reaches(lab.laptop.ns, *PRINTER)
+
+
+def test_containers_on_the_user_of_an_exit_node(lab):
+    lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 1})
+    lab.route(*EVERYTHING)
+    container = lab.start_container(lab.laptop)
+    assert_reaches(container, *WEB)
+    assert tuple(observed_source(container, lab.web, address) for address in WEB) == HUB
+    assert_reaches(lab.laptop.ns, *CONTAINER, *HUB)
+    lab.cafe.run("nft", "flush ruleset")
+    lab.world.core.ip(["route add 192.168.10.0/24 via 203.0.113.10"])
+    for address in LAPTOP:
+        wait_for(f"replies from {address} bypass the exit node", lambda: can_connect(lab.web, address, 8080))
+    assert_reaches(lab.web, *LAPTOP)
+
+
+@pytest.mark.parametrize("vpn_first", [True, False])
+def test_another_full_tunnel(lab, vpn_first):
+    if not vpn_first:
+        lab.route(OFFICE[0], EVERYTHING[0])
+    # The routes and rules of wg-quick and Tailscale.
+    lab.laptop.ns.ip(["tuntap add wg0 mode tun", "link set wg0 up", "route add default dev wg0 table 51820",
+                      "rule add not fwmark 51820 table 51820", "rule add table main suppress_prefixlength 0",
+                      "route add 100.100.1.1 dev wg0 table 52", "rule add priority 5270 table 52"])
+    if vpn_first:
+        lab.route(OFFICE[0], EVERYTHING[0])
+    assert_reaches(lab.laptop.ns, PRINTER[0], WEB[0])
+    assert "dev wg0" in lab.laptop.ns.run("ip", "route", "get", "100.100.1.1")
+    lab.laptop.ns.ip([f"rule add priority 100 to {OFFICE[0]} table 51820"])
+    assert route_states(lab.laptop, OFFICE[0]) == {"hub": "blocked"}
+    assert "to wg0 instead of ginnel0" in problems(lab.laptop)[0]["text"]
+    assert "routed to wg0, outside the tunnel" in lab.laptop.cli("why", PRINTER[0])
+
+
+@pytest.mark.requires("dnsmasq", "wg", "wireguard-go")
+def test_wg_client_gateway(lab):
+    """A gateway shares port 53 with dnsmasq and, although its host forwards, exposes no subnet."""
+    config = lab.hub.cli("wg", "export", "phone")
+    values = {k: v.split(", ") for k, v in re.findall(r"^(\w+) = (.*)", config, re.M)}
+    server, domain = values["DNS"]
+    phone = lab.stack.enter_context(WireGuardGo(lab.web, lab.dir, "phone"))
+    routes = [*values["AllowedIPs"], *OFFICE]
+    config = re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config)
+    phone.load(re.sub(r"AllowedIPs = .*", f"AllowedIPs = {', '.join(routes)}", config))
+    phone.up(values["Address"], routes)
+    lab.start_hub_resolver()
+    lab.hub.ns.sysctl(FORWARDING)
+    for tcp in (False, True):
+        wait_for("the gateway responds", lambda: query_dns(lab.web, server, f"hub.{domain}", tcp) == server)
+    wait_for("members reach dnsmasq", lambda: query_dns(lab.laptop.ns, server, f"hub.{domain}") == EXIT_ANSWER)
+    assert not [address for address in (*PRINTER, "10.1.0.1") if can_ping(lab.web, address)]
+    assert lab.hub.ns.run("conntrack", "-C").strip() == "0" and "lookup 77" not in lab.hub.ns.run("ip", "rule")
+    lab.hub.cli("route", "add", OFFICE[0])
+    assert_reaches(lab.web, PRINTER[0])
+    lab.hub.stop()
+    lab.hub.up()
+    assert lab.hub.status()["health"] == [], "the node also starts after dnsmasq"
+
+
+def assert_fix_works(lab, text, program):
+    lab.hub.cli("config", "reload")  # checks at once
+    problem, = wait_for("the firewall is reported", lambda: problems(lab.hub))
+    assert text in problem["text"] and problem["fix"].startswith(program), problem
+    in_mounts_of(lab.hub.process, problem["fix"])
+
+
+@pytest.mark.requires("ufw", "iptables-legacy")
+@pytest.mark.parametrize("program, family, script", [
+    ("ufw", 0, "ufw allow 7700; ufw allow in on ginnel0; ufw --force enable"),
+    ("iptables-legacy", 0, "iptables-legacy -P FORWARD DROP"),
+    ("ip6tables-nft", 1, "ip6tables-nft -A FORWARD -j REJECT"),
+], ids=["ufw", "legacy", "reject"])
+def test_blocking_firewall_is_reported_with_a_fix(lab, program, family, script):
+    shutil.copytree("/etc/ufw", lab.dir / "ufw")
+    (lab.dir / "ufw/ufw.conf").write_text("ENABLED=no\nLOGLEVEL=off\n")
+    in_mounts_of(lab.hub.process, f"mount --bind {lab.dir}/ufw /etc/ufw")
+    lab.route(OFFICE[family])
+    assert not problems(lab.hub)
+    in_mounts_of(lab.hub.process, script)
+    lab.hub.cli("config", "reload")
+    lab.wait_for_state(OFFICE[family], "blocked")
+    assert doctor_severity(lab.hub) == "warning"
+    assert_fix_works(lab, f"packets forwarded to {OFFICE[family]}", program)
+    assert observed_source(lab.laptop.ns, lab.printer, PRINTER[family])
+    lab.hub.cli("config", "reload")
+    lab.wait_for_state(OFFICE[family], "active")
+
+
+def test_partial_firewalls(lab):
+    def set_firewall(hook, rules):
+        lab.hub.ns.run("nft", f"add table inet own; delete table inet own; table inet own {{ chain rules {{ "
+                              f"type filter hook {hook} priority 0; {rules}; }}; }}")
+
+    def problems_after(traffic, *arguments):
+        traffic(lab.laptop.ns, *arguments)
+        lab.hub.cli("config", "reload")
+        return problems(lab.hub)
+
+    in_mounts_of(lab.hub.process, "[ ! -d /etc/ufw ] || mount -t tmpfs none /etc/ufw")
+    lab.route(EVERYTHING[0])
+    set_firewall("forward", "iifname != ginnel0 drop")
+    wait_for("dropped replies are reported", lambda: problems_after(can_ping, WEB[0]))
+    assert_fix_works(lab, "replies from", "nft insert")
+    wait_for("replies pass", lambda: not problems_after(can_ping, WEB[0]))
+    set_firewall("forward", "meta l4proto != icmp drop")
+    wait_for("the probe fails", lambda: problems_after(can_connect, WEB[0], 80))
+    wait_for("a selective firewall is accepted", lambda: not problems_after(can_ping, WEB[0]))
+    set_firewall("input", "iifname ginnel0 drop")
+    name = "hub.lab.ginnel.internal"
+    wait_for("dropped queries are reported", lambda: problems_after(query_dns, CAFE[0], name))
+    assert_fix_works(lab, "DNS queries", "nft insert")
+    wait_for("queries pass", lambda: not problems_after(query_dns, CAFE[0], name))
+
+
+def test_status_and_why(lab):
+    lab.hub.cli("route", "add", OFFICE[0])
+    lab.wait_for_state(OFFICE[0], "offered")
+    assert f"eth0, outside the tunnel\nroute {OFFICE[0]} via hub: offered" in lab.laptop.cli("why", PRINTER[0])
+    lab.route(OFFICE[0], EVERYTHING[0])
+    for address, subnet in ((PRINTER[0], OFFICE[0]), (WEB[0], EVERYTHING[0])):
+        assert f"routed to ginnel0\nroute {subnet} via hub: active\nhub " in lab.laptop.cli("why", address)
+    assert "\nexit hub  active\n" in lab.laptop.cli("status")
+    lab.hub.stop()
+    wait_for("the hub is down", lambda: lab.laptop.status()["hubs"][0]["state"] == "down")
+    assert "UDP ok" not in lab.laptop.cli("status")
+    wait_for("the exit node is not active", lambda: lab.laptop.status()["exit"]["state"] != "active")
+
+
+def test_overlay_addresses_are_invalid_on_the_lan(lab):
+    lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 2})
+    lab.laptop.ns.run("nft", "flush ruleset")
+    for own, member, lan, attacker in zip(lab.laptop.addresses, lab.hub.addresses, LAPTOP, CAFE):
+        lab.cafe.ip([f"route add {own} via {lan}", f"address add {member} dev lo nodad"])
+        assert_reaches(lab.cafe, lan)
+        with lab.laptop.ns.socket(socket.AF_INET6) as service:
+            service.bind(("::", 5000))
+            service.settimeout(TIMEOUT)
+            for source, destination in ((attacker, own), (member, own), (member, lan), (attacker, lan)):
+                with lab.cafe.socket(family_of(own)) as sender:
+                    sender.bind((source, 0))
+                    sender.sendto(f"{source} {destination}".encode(), (destination, 5000))
+            assert service.recv(100).decode() == f"{attacker} {lan}"
+        assert_reaches(lab.laptop.ns, own, member)
+
+
+def test_a_neighbor_cannot_pose_as_a_container(lab):
+    container = lab.start_container(lab.laptop)
+    lab.laptop.ns.run("nft", "add rule inet docker outbound oifname ginnel0 masquerade")
+    for member, lan, source in zip(lab.hub.addresses, LAPTOP, CONTAINER):
+        assert_reaches(lab.cafe, lan)
+        assert_reaches(container, member)
+        lab.cafe.ip([f"route add {member} via {lan}", f"address add {source} dev lo nodad"])
+        with lab.hub.ns.socket(family_of(member)) as service:
+            service.bind((member, 5000))
+            service.settimeout(TIMEOUT)
+            for ns in (lab.cafe, container):
+                with ns.socket(family_of(member)) as sender:
+                    sender.bind((source, 0))
+                    sender.sendto(ns.name.encode(), (member, 5000))
+            assert service.recv(100).decode() == container.name
+
+
+@pytest.mark.parametrize("has_nft", [True, False])
+def test_limited_nftables(lab, has_nft):
+    """An ordinary table replaces one that cannot be owned. A missing firewall is reported."""
+    real, fake = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "fake-nft"
+    fake.write_text(f'#!/bin/sh\n[ "$1" != --interactive ] && exec {real if has_nft else "false"} "$@"\n')
+    fake.chmod(0o755)
+    lab.hub.stop()
+    with mount_namespace():
+        call("mount", "--bind", str(fake), "/usr/sbin/nft")
+        lab.hub.up()
+    if not has_nft:
+        assert "not protected from the LAN" in problems(lab.hub)[0]["text"]
+        return
+    lab.hub.ns.run("nft", "flush ruleset")
+    wait_for("the table is restored", lambda: "from_tunnel" in lab.hub.ns.run("nft", "list ruleset"))
+    lab.hub.stop()
+    assert not lab.hub.ns.run("nft", "list ruleset")
+
+
+def test_routes_from_the_lan_do_not_divert_traffic(lab):
+    def inject(ranges, protocols=("dhcp", "ra")):
+        lab.laptop.ns.ip([f"route add {to} via {via} proto {by}" for to, via, by in zip(ranges, CAFE, protocols)])
+
+    wait_for("leaks are detected", lambda: lab.leaks(*WEB) == WEB)
+    inject(lab.hub.addresses)
+    assert not lab.leaks(*lab.hub.addresses)
+    assert_reaches(lab.laptop.ns, *lab.hub.addresses)
+    lab.laptop.stop()
+    lab.laptop.up()
+    inject(OFFICE, ("boot", "boot"))
+    lab.route(*OFFICE, *EVERYTHING)
+    inject(PRINTER)
+    inject(("192.0.0.0/4", "2000::/4"))
+    lab.laptop.ns.ip([f"address add {address} dev eth0 valid_lft 600 preferred_lft 0"
+                      for address in ("203.0.113.5/30", "2001:db8:ff01::5/64")])
+    lab.laptop.stop()
+    lab.laptop.up()
+    assert_reaches(lab.laptop.ns, *lab.hub.addresses, *PRINTER, *WEB, *CAFE)
+    assert not lab.leaks(*lab.hub.addresses, *PRINTER, *WEB)
+    inject(WEB, ("static", "static"))
+    wait_for("the administrator's routes apply", lambda: lab.leaks(*WEB) == WEB)
+
+
+def test_removed_rules_never_leak(lab):
+    lab.route(*OFFICE, *EVERYTHING)
+    for _ in range(7):  # more than Reconciler::kAttemptsMax
+        lab.laptop.ns.run("nft", "flush ruleset")
+        delete_rules(lab.laptop.ns)
+        assert not lab.leaks(*WEB, *PRINTER)
+        lab.laptop.cli("config", "reload")
+        assert "ginnel0" in lab.laptop.ns.run("ip", "route", "get", WEB[0])
+    lab.laptop.kill()
+    wait_for("without a kill switch, a crash restores direct access", lambda: lab.leaks(*WEB) == WEB)
+
+
+def test_kill_switch(lab):
+    laptop = lab.laptop
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    laptop.kill()
+    assert not lab.leaks(*WEB)
+    laptop.cli("down", check=False)  # as the systemd unit does before each start
+    assert not lab.leaks(*WEB)
+    laptop.ns.run("nft", "flush ruleset")
+    assert not lab.leaks(WEB[0]), "the route suffices for IPv4"
+    assert_reaches(laptop.ns, *CAFE)
+    laptop.up()
+    assert_reaches(laptop.ns, *WEB)
+    laptop.stop()
+    delete_rules(laptop.ns)
+    assert not lab.leaks(*WEB), "the firewall suffices"
+    assert doctor_severity(laptop) == "warning"
+    laptop.cli("down", "--unblock")
+    assert lab.leaks(*WEB) == WEB
+    assert not laptop.ns.run("nft", "list", "ruleset")
+    assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
+
+
+@pytest.mark.requires("dnsmasq")
+def test_dns_goes_through_the_exit_node(lab):
+    """The access rules allow only the internet, which includes the resolver but not the office."""
+    private, private6 = "10.53.0.1", "fd53::1"
+    lab.cafe.ip([f"address add {address} dev lo" for address in (private, private6)])
+    log = lab.start_dnsmasq(lab.cafe, HUB[0])
+    lab.start_hub_resolver()
+    container = lab.start_container(lab.laptop)
+    lab.laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 1})
+    lab.laptop.stop()
+    lab.laptop.cli("config", "set", "network.hubs", f'["{HUB[0]}:7700", "hub.vpn.example.org:7700"]')
+    lab.laptop.up()
+    for node in (lab.hub, lab.laptop):
+        with open(Path(node.dir, "ginnel.toml"), "a", encoding="ascii") as file:
+            file.write('[[allow]]\nfrom = ["*"]\nto = ["internet"]\nwhat = ["tcp/443", "icmp"]\n')
+    lab.route(OFFICE[0], EVERYTHING[0])
+    assert_reaches(lab.laptop.ns, WEB[0], HUB[0])
+    assert not can_ping(lab.laptop.ns, PRINTER[0])
+    for server in (*CAFE, private, private6):
+        for ns, tcp in ((lab.laptop.ns, False), (lab.laptop.ns, True), (container, False)):
+            wait_for(f"{ns.name} queries {server}", lambda: query_dns(ns, server, "secret.example", tcp) == EXIT_ANSWER)
+    lab.hub.stop()
+    assert not query_dns(lab.laptop.ns, CAFE[0], "secret.example")
+    for server in (*CAFE, private):
+        wait_for(f"{server} resolves the hub", lambda: query_dns(lab.laptop.ns, server, "Hub.vpn.example.org") == HUB[0])
+    assert "secret" not in log.read_text() and "vpn.example.org" in log.read_text()
+
+
+@pytest.mark.requires("dnsmasq")
+def test_systemd_resolved_does_not_leak(lab):
+    unpacked = SOURCE_DIR / "build/resolved/root"
+    programs = [*unpacked.glob("**/lib/systemd/systemd-resolved"), *Path("/lib/systemd").glob("systemd-resolved")]
+    if not programs:
+        pytest.skip("needs systemd-resolved; run ./dev deps interop")
+    log = lab.start_dnsmasq(lab.cafe, HUB[0])
+    lab.start_hub_resolver()
+    index = json.loads(lab.laptop.ns.run("ip", "-json", "link", "show", "eth0"))[0]["ifindex"]
+    (lab.dir / "passwd").write_text("systemd-resolve:x:65534:65534::/:/bin/false\n")
+    libraries = ":".join(map(str, unpacked.glob("usr/lib/*/systemd")))
+    # A server that belongs to a link, as one from DHCP does, makes resolved bypass the routing rules.
+    lab.spawn(lab.laptop.ns, "sh", "-ec", f"""
+        mount --bind /dev/null /etc/resolv.conf; mount --bind {lab.dir}/passwd /etc/passwd
+        mount -t tmpfs none /run; mkdir -p /run/systemd/resolve/netif
+        echo SERVERS={CAFE[0]} > /run/systemd/resolve/netif/{index}
+        chown -R 65534:65534 /run/systemd/resolve
+        LD_LIBRARY_PATH={libraries} exec {programs[0]}""")
+    wait_for("resolved uses the LAN", lambda: query_dns(lab.laptop.ns, "127.0.0.53", "before.example") == HUB[0])
+    lab.route(EVERYTHING[0])
+    wait_for("resolved uses the exit", lambda: query_dns(lab.laptop.ns, "127.0.0.53", "secret.example") == EXIT_ANSWER)
+    assert "before" in log.read_text() and "secret" not in log.read_text()
