@@ -81,7 +81,8 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"gossip.preset",
                    "Failure detector timing, as in memberlist: lan, wan or local."},
     KeyDescription{"hub.public",
-                   "Public HOST:PORT of this hub. A DNS name is re-resolved when the hub stops "
+                   "Public HOST:PORT of this hub, or a list of up to 6 (IPv4, IPv6, LAN, names), "
+                   "which nodes try in order. A DNS name is re-resolved when the hub stops "
                    "responding, so the hub can move."},
     KeyDescription{
         "hub.probe_port",
@@ -105,9 +106,14 @@ constexpr std::array kKeyDescriptions = {
         "Total relay bandwidth, such as 200mbit, or unlimited. When saturated, it is divided "
         "equally among senders, which pace themselves to match. Each relayed packet counts once. "
         "Exit node, subnet router and WireGuard client traffic is not counted."},
+    KeyDescription{"control.read_group",
+                   "Unix group allowed to read the node's status, members and routes."},
     KeyDescription{
-        "control.group",
-        "Unix group allowed to control the node, in addition to the daemon's user and root."},
+        "control.app_group",
+        "Unix group also allowed to use messages, streams, events, the key-value store and locks."},
+    KeyDescription{
+        "control.admin_group",
+        "Unix group with full control of the node, in addition to the daemon's user and root."},
     KeyDescription{"control.wg_admins",
                    "Nodes, by name or tag, allowed to add (`ginnel wg export --via`) and revoke "
                    "WireGuard clients on this node."},
@@ -150,6 +156,7 @@ constexpr std::string_view kAllowHelp =
     "      internet for public addresses outside the routed subnets, or * for all.\n"
     "  what\n"
     "      tcp/22, udp/6000-6100, tcp/*, icmp, ip/47, channel/jobs, channel/jobs.*,\n"
+    "      kv/db/*, meta, lock/backup (these three only in network rules to *),\n"
     "      files, or * for all.\n";
 
 std::string key_lines(const config::Key& key) {

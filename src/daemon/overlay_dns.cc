@@ -22,8 +22,7 @@ bool OverlayDns::is_exit_node() const {
 }
 
 bool OverlayDns::is_needed() const {
-  return is_exit_node() || std::ranges::any_of(engine_.config().wireguard_peers,
-                                               &config::WireguardPeer::reaches_network);
+  return is_exit_node() || !engine_.node().wg_clients().advertised_clients(io::now()).empty();
 }
 
 void OverlayDns::update(const std::vector<Address>& addresses) {

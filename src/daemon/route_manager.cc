@@ -234,10 +234,9 @@ std::vector<Error> RouteManager::problems() const {
          "the subnet of " + address.text() + " is unreachable, because it overlaps the overlay",
          "renumber it, or restart the node to make the overlay IPv6-only"});
   }
-  for (const config::WireguardPeer& peer : engine_.config().wireguard_peers) {
+  for (const wire::WgClient& peer : engine_.node().wg_clients().advertised_clients(io::now())) {
     const node::KnownWgClient* wg_client = engine_.node().clients().find(peer.name);
-    if (!peer.reaches_network || (wg_client && wg_client->via == engine_.node().self().id))
-      continue;
+    if (wg_client && wg_client->via == engine_.node().self().id) continue;
     out.push_back(
         {Errc::kNameTaken,
          "WireGuard client " + peer.name +

@@ -94,7 +94,7 @@ struct Config {
     GossipPreset preset = GossipPreset::kWan;
   } gossip;
   struct Hub {
-    std::optional<HubAddress> public_address;  // `key` is unused
+    std::vector<HubAddress> public_addresses;  // primary first; `key` is unused
     std::optional<std::uint16_t> probe_port;   // default: port + 1
     std::vector<Endpoint> tcp;                 // additional TCP listeners
     std::optional<HubAddress> tcp_front;       // a reverse proxy
@@ -105,7 +105,10 @@ struct Config {
   };
   std::optional<Hub> hub;  // set on hubs
   struct Control {
-    std::string group;                   // Unix group allowed to use the daemon
+    // The Unix groups that have each role on the control socket.
+    std::string read_group;
+    std::string app_group;
+    std::string admin_group;
     std::vector<std::string> wg_admins;  // nodes that may add and revoke WireGuard clients
   } control;
   struct Http {
@@ -123,5 +126,7 @@ struct Config {
 };
 
 inline constexpr std::uint16_t kDefaultHubPort = 7700;
+// Entries in hub.public. Leaves room in a token for the LAN address and a TCP port.
+inline constexpr std::size_t kPublicAddressesMax = 6;
 
 }  // namespace ginnel::config

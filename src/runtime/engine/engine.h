@@ -16,6 +16,7 @@
 #include "io/udp_socket.h"
 #include "node/node.h"
 #include "runtime/config/reload.h"
+#include "runtime/engine/advertised_endpoints.h"
 #include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_resolver.h"
@@ -47,8 +48,9 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
-  // Errors: kPortBusy, kPermission, kFile, kInternal.
-  Result<void, Error> open();
+  // Calls `on_bound` after binding the sockets, before any thread starts or any packet is read.
+  // Errors: kPortBusy, kPermission, kFile, kInternal, and those of `on_bound`.
+  Result<void, Error> open(const std::function<Result<void, Error>()>& on_bound = {});
   // `tun` must outlive the engine. If null, host traffic is not forwarded.
   Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families);
   // Returns null before start_forwarding().
@@ -73,14 +75,6 @@ class Engine {
   // Rereads ginnel.toml and applies the reloadable settings. On error (see load_valid_config),
   // nothing changes.
   Result<config::ReloadPlan, Error> reload();
-  // Records that the last [[wireguard.peer]] in `toml` is already active, so that reload() does not
-  // report it.
-  void record_wg_client_added(std::string_view toml) {
-    config::apply_last_wireguard_peer(startup_state_.config.loaded, config::load(toml));
-  }
-  void record_wg_client_removed(std::string_view name) {
-    config::drop_wireguard_peer(startup_state_.config.loaded, name);
-  }
   // Leaves the gossip cluster (up to 2 s), sends GOODBYE and stops run(). A second call stops it
   // immediately.
   void leave();
@@ -116,19 +110,16 @@ class Engine {
   swim::Config gossip_config() const;
   void send_goodbye();
   Result<node::PersistentState, Error> load_stored();
-  Result<ByteVector, Error> load_state(std::string_view name) const;
-  void quarantine_file(std::string_view name);
   std::uint64_t next_epoch();
   void receive(io::UdpSocket& socket, PathId path);
   void deliver_to_core(PathId path, std::span<const io::Received> received);
   void handle(node::Event event);
-  void store(const node::StoreRequest& request);
+  void store(node::StoreRequest request);
   void store_u64(std::string_view name, std::uint64_t value);
-  Result<void, Error> write_state(std::string_view name, ConstBytes bytes);
+  Result<void, Error> write_state(store::Records records);
   Result<void, Error> store_rotation(ConstBytes bytes);
   Result<void, Error> store_certificate(ConstBytes bytes);
-  void queue_durable_tickets(const StateWriter::Tickets& durable);
-  void retry_writes();
+  void commit_state();
   void post_disk_notice(node::Notice::Level level, std::string text);
   void post_notice(node::Notice notice);
   // In engine_tcp.cc.
@@ -146,7 +137,10 @@ class Engine {
   void watch_host();
   void watch_hub_names();
   void start_port_mapping();
-  void update_public_endpoint(const std::vector<Endpoint>& endpoints);
+  void watch_own_names();
+  void watch_wg_client_names();
+  void watch_nat64(const HostNetwork& network);
+  void publish_endpoints();
   std::optional<io::InterfaceIndex> uplink(const HostNetwork& network) const;
   void apply_host_network(const HostNetwork& network);
   void sync_wall_clock();
@@ -174,12 +168,13 @@ class Engine {
   io::Alarm wall_alarm_;
   std::unique_ptr<NetworkWatch> network_;
   std::optional<HubResolver> hub_resolver_;
+  std::optional<AdvertisedEndpoints> advertised_;  // hubs only
+  std::optional<HubResolver> own_resolver_;        // for hub.public
+  std::optional<HubResolver> wg_client_resolver_;
+  std::optional<HubResolver> nat64_resolver_;  // while the host is IPv6-only
   std::optional<ForwardedPort> port_;
-  StateWriter writer_{
-      [this](std::string_view name, ConstBytes bytes) { return write_state(name, bytes); }};
+  StateWriter writer_{[this](const store::Records& records) { return write_state(records); }};
   io::Alarm write_alarm_;
-  std::vector<std::uint64_t> stored_tickets_;  // reported to the core in pump()
-  std::vector<std::uint64_t> failed_tickets_;  // likewise
   std::int64_t wall_offset_ns_ = 0;  // wall minus monotonic time, as last given to the core
   Nanoseconds slept_{};              // total suspend time since boot
   bool leaving_ = false;
