@@ -28,7 +28,7 @@ NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
 
-// Keeps what the TUN device, routes, the firewall and ports 53 and 443 require. If root runs
+// Keeps what the TUN device, routes, the firewall and port 443 require. If root runs
 // another user's node, it must also be able to access that user's files and preserve their
 // ownership.
 Result<void, Error> drop_privileges(const runtime::StartupState& state,
@@ -144,6 +144,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   set_log_level(config().log.level);
   web_ui_->configure();
   if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
   return plan;
@@ -204,7 +205,8 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
-  HostJournal::undo_leftovers(store().directory());
+  HostJournal::undo_leftovers(store().directory(),
+                              uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
@@ -231,6 +233,8 @@ void Daemon::update_tun_addresses() {
     spdlog::error("cannot update the TUN device address: {} [{}]", moved.error().text,
                   code_name(moved.error().code));
   }
+  if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   names_.reset();
   open_names();
@@ -269,7 +273,6 @@ void Daemon::handle(const node::Event& event) {
         emit_peer_events(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
-      if (routes_) routes_->update();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
@@ -339,15 +342,14 @@ void Daemon::leave() {
 
 // Coalesces all changes in one loop iteration into a single update.
 void Daemon::names_changed() {
-  if ((!names_ && !wg_client_names_.is_needed() && !wg_client_names_.server()) || names_posted_)
-    return;
+  if ((!names_ && !overlay_dns_.is_needed() && !overlay_dns_.server()) || names_posted_) return;
   names_posted_ = loop().post([this] { publish_names(); });
 }
 
 // Publishes peer names on this host, so that `ssh bob` works right after `join`.
 void Daemon::publish_names() {
   names_posted_ = false;
-  wg_client_names_.update(tun_addresses());
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   NameTable::Names names = collect_names(node());
   for (auto& [name, addresses] : names) addresses = tun_->reachable(std::move(addresses));
@@ -393,15 +395,14 @@ DaemonInfo Daemon::status_info() const {
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (routes_) out.route_problems = routes_->problems();
-  if (out.tun && wg_client_names_.failure())
-    out.route_problems.push_back(*wg_client_names_.failure());
+  if (routes_) out.forwarding_problems = routes_->forwarding_problems();
+  if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   out.warnings = warnings_.active(io::now());
   if (const auto& disk = engine_.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
   if (const auto closed = node().access().recovery().problem()) out.warnings.push_back(*closed);
   out.full_disks = DiskFullTag::problems(node());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
-                                     routes_ ? routes_->reconcile_problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
     if (!problem.empty())
       out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});

@@ -83,7 +83,7 @@ path::TunnelRanges tunnel_ranges(const HostNetwork& network,
   }
   for (const io::Route& route : network.routes) {
     if (io::is_overlay_table(route.table)) continue;  // not used by underlay packets
-    if (route.unicast && !route.is_default()) add(route.target, route.index);
+    if (route.is_unicast() && !route.is_default()) add(route.target, route.index);
   }
   const std::size_t tunnels = out.size();
   for (const Prefix& range : untunneled) {
@@ -97,7 +97,7 @@ path::TunnelRanges tunnel_ranges(const HostNetwork& network,
 bool is_ipv6_only(const HostNetwork& network) {
   bool has_ipv6 = false;
   for (const io::Route& route : network.routes) {
-    if (!route.unicast || !route.is_default() || io::is_overlay_table(route.table)) continue;
+    if (!route.is_unicast() || !route.is_default() || io::is_overlay_table(route.table)) continue;
     if (route.target.address.is_v4()) return false;
     has_ipv6 = true;
   }
