@@ -62,6 +62,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"routes.accept",
                    "Routes to accept, each as RANGE via NODE. RANGE may be any. NODE is a name, an "
                    "Id or a tag such as role=router. Written by `ginnel route accept`."},
+    KeyDescription{"routes.kill_switch",
+                   "With an exit node, keep blocking internet traffic after the daemon stops or "
+                   "crashes. `ginnel down --unblock` lifts the block."},
     KeyDescription{"link.repair",
                    "Whether to retransmit lost packets on lossy paths: auto or off."},
     KeyDescription{"network.proxy",
@@ -78,7 +81,8 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"gossip.preset",
                    "Failure detector timing, as in memberlist: lan, wan or local."},
     KeyDescription{"hub.public",
-                   "Public HOST:PORT of this hub. A DNS name is re-resolved when the hub stops "
+                   "Public HOST:PORT of this hub, or a list of up to 6 (IPv4, IPv6, LAN, names), "
+                   "which nodes try in order. A DNS name is re-resolved when the hub stops "
                    "responding, so the hub can move."},
     KeyDescription{
         "hub.probe_port",
@@ -102,9 +106,14 @@ constexpr std::array kKeyDescriptions = {
         "Total relay bandwidth, such as 200mbit, or unlimited. When saturated, it is divided "
         "equally among senders, which pace themselves to match. Each relayed packet counts once. "
         "Exit node, subnet router and WireGuard client traffic is not counted."},
+    KeyDescription{"control.read_group",
+                   "Unix group allowed to read the node's status, members and routes."},
     KeyDescription{
-        "control.group",
-        "Unix group allowed to control the node, in addition to the daemon's user and root."},
+        "control.app_group",
+        "Unix group also allowed to use messages, streams, events, the key-value store and locks."},
+    KeyDescription{
+        "control.admin_group",
+        "Unix group with full control of the node, in addition to the daemon's user and root."},
     KeyDescription{"control.wg_admins",
                    "Nodes, by name or tag, allowed to add (`ginnel wg export --via`) and revoke "
                    "WireGuard clients on this node."},
@@ -143,10 +152,11 @@ constexpr std::string_view kAllowHelp =
     "its replies may pass to or from this node. Network-wide rules (`ginnel acl set`)\n"
     "use the same format, and traffic must be allowed by both. Each key is a list:\n"
     "  from, to\n"
-    "      A tag such as role=db, a name, an Id, a range such as 192.168.7.0/24, or\n"
-    "      * for all. 0.0.0.0/0 and ::/0 match all addresses except those of nodes.\n"
+    "      A tag such as role=db, a name, an Id, a range such as 192.168.7.0/24,\n"
+    "      internet for public addresses outside the routed subnets, or * for all.\n"
     "  what\n"
     "      tcp/22, udp/6000-6100, tcp/*, icmp, ip/47, channel/jobs, channel/jobs.*,\n"
+    "      kv/db/*, meta, lock/backup (these three only in network rules to *),\n"
     "      files, or * for all.\n";
 
 std::string key_lines(const config::Key& key) {

@@ -85,8 +85,8 @@ constexpr std::array kParagraphs = {
               "A value in ginnel.toml or the environment has the wrong type or is out of range. "
               "The message shows what is expected."},
     Paragraph{Errc::kNoQuorum,
-              "There is no Master because a majority of the hubs is unreachable. Traffic is not "
-              "affected. Start the hubs that are down."},
+              "There is no Master, usually because a majority of the voters is unreachable or has "
+              "lost its state. Traffic is not affected. `ginnel status` shows the cause."},
     Paragraph{
         Errc::kNotMaster,
         "The Master changed, or a lock was lost because its lease was not renewed in time. Try "
@@ -173,20 +173,23 @@ constexpr std::array kChecks = {
                    "Another program changed host settings that the node manages: the TUN device's "
                    "addresses, routes or MTU, or names in /etc/hosts or systemd-resolved. The node "
                    "restores them and reports it in `ginnel events`. After repeated changes, it "
-                   "retries only every ten minutes."},
+                   "retries only every ten minutes, except that it always restores routing rules "
+                   "and firewall tables."},
     CheckParagraph{"E_NO_NEWCOMERS",
                    "This hub could not enroll a node that had a valid token: the address range is "
                    "exhausted, the node limit is reached, or the hub's own certificate is not "
                    "valid. List nodes with `ginnel nodes`, and free an unused name and address "
-                   "with `ginnel revoke NAME`. The token remains valid."},
+                   "with `ginnel revoke NAME`. The name of a revoked node needs a token from "
+                   "`ginnel invite --name NAME`. The rejected token remains valid."},
     CheckParagraph{"E_RP_FILTER",
                    "Strict reverse path filtering (RFC 3704) drops packets that arrive on a "
                    "different interface than replies would use, which breaks paths on multihomed "
                    "hosts. `ginnel doctor --fix` sets net.ipv4.conf.all.rp_filter to 2 (loose) "
                    "until reboot. Use /etc/sysctl.d to make it permanent."},
     CheckParagraph{"E_FORWARDING",
-                   "Reports whether IP forwarding (net.ipv4.ip_forward) is enabled. This is "
-                   "informational only."},
+                   "The kernel does not handle packets as the routes require: a firewall drops "
+                   "forwarded packets, another program's routing rule takes precedence, or "
+                   "nftables is unavailable. `ginnel status` shows the cause and how to fix it."},
     CheckParagraph{"E_UDP_BUFFERS",
                    "The system limit on socket receive buffers is low, so packet bursts may be "
                    "dropped. `ginnel doctor --fix` raises net.core.rmem_max and wmem_max until "

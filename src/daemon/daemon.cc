@@ -10,8 +10,8 @@
 #include "daemon/node_web_ui.h"
 #include "daemon/peers.h"
 #include "daemon/version.h"
-#include "daemon/wg_client_config.h"
 #include "io/clock.h"
+#include "io/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
 
@@ -27,6 +27,24 @@ constexpr std::string_view kDeviceState = "device";
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
+
+// Keeps what the TUN device, routes, the firewall and port 443 require. If root runs
+// another user's node, it must also be able to access that user's files and preserve their
+// ownership.
+Result<void, Error> drop_privileges(const runtime::StartupState& state,
+                                    const std::filesystem::path& socket) {
+  std::vector<std::filesystem::path> files{state.store.directory(), state.config.path,
+                                           state.config.path.parent_path(), socket.parent_path()};
+  for (const config::WireguardPeer& peer : state.config.loaded.config.wireguard_peers) {
+    if (!peer.psk_file.empty()) files.push_back(resolve_config_path(state.config, peer.psk_file));
+  }
+  std::vector<int> retained{CAP_NET_ADMIN, CAP_NET_BIND_SERVICE};
+  if (std::ranges::any_of(files, io::is_owned_by_other_user)) {
+    for (const int capability : {CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER})
+      retained.push_back(capability);
+  }
+  return io::restrict_privileges(retained);
+}
 
 }  // namespace
 
@@ -53,7 +71,9 @@ Result<void, Error> Daemon::open() {
   watch_host();
   if (const auto done = remove_stale_names(kHostsPath); !done)
     spdlog::warn("cannot remove stale hosts entries: {}", done.error().text);
-  if (auto done = engine_.open(); !done) return done;
+  // Bind first, because naming the process that occupies a port needs full privileges.
+  const auto on_bound = [this] { return drop_privileges(engine_.startup_state(), socket_path_); };
+  if (auto done = engine_.open(on_bound); !done) return done;
   if (auto done = open_tun(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : nullptr;
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
@@ -124,6 +144,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   set_log_level(config().log.level);
   web_ui_->configure();
   if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
   return plan;
@@ -184,7 +205,8 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
-  HostJournal::undo_leftovers(store().directory());
+  HostJournal::undo_leftovers(store().directory(),
+                              uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
@@ -211,6 +233,8 @@ void Daemon::update_tun_addresses() {
     spdlog::error("cannot update the TUN device address: {} [{}]", moved.error().text,
                   code_name(moved.error().code));
   }
+  if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   names_.reset();
   open_names();
@@ -249,7 +273,6 @@ void Daemon::handle(const node::Event& event) {
         emit_peer_events(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
-      if (routes_) routes_->update();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
@@ -319,14 +342,14 @@ void Daemon::leave() {
 
 // Coalesces all changes in one loop iteration into a single update.
 void Daemon::names_changed() {
-  if ((!names_ && !wg_client_names_.is_needed()) || names_posted_) return;
+  if ((!names_ && !overlay_dns_.is_needed() && !overlay_dns_.server()) || names_posted_) return;
   names_posted_ = loop().post([this] { publish_names(); });
 }
 
 // Publishes peer names on this host, so that `ssh bob` works right after `join`.
 void Daemon::publish_names() {
   names_posted_ = false;
-  wg_client_names_.update(tun_addresses());
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   NameTable::Names names = collect_names(node());
   for (auto& [name, addresses] : names) addresses = tun_->reachable(std::move(addresses));
@@ -342,15 +365,16 @@ void Daemon::log(const node::Notice& notice) {
   }
 }
 
-Result<void, Error> Daemon::add_wg_client(const config::WireguardPeer& peer) {
-  auto done = add_wg_client_to_config(engine_, peer);
+Result<void, Error> Daemon::add_wg_client(wire::WgClient client) {
+  if (disk_error()) return Fail(*disk_error());
+  auto done = node().wg_registry().add(io::now(), std::move(client));
   if (done) publish_names();
   return done;
 }
 
-Result<bool, Error> Daemon::remove_wg_client(const std::string& name) {
-  auto done = remove_wg_client_from_config(engine_, name);
-  if (done && *done) publish_names();
+bool Daemon::revoke_wg_client(const std::string& name) {
+  const bool done = node().wg_registry().revoke(io::now(), name);
+  if (done) publish_names();
   return done;
 }
 
@@ -371,14 +395,14 @@ DaemonInfo Daemon::status_info() const {
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (routes_) out.route_problems = routes_->problems();
-  if (out.tun && wg_client_names_.failure())
-    out.route_problems.push_back(*wg_client_names_.failure());
+  if (routes_) out.forwarding_problems = routes_->forwarding_problems();
+  if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   out.warnings = warnings_.active(io::now());
   if (const auto& disk = engine_.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
+  if (const auto closed = node().access().recovery().problem()) out.warnings.push_back(*closed);
   out.full_disks = DiskFullTag::problems(node());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
-                                     routes_ ? routes_->reconcile_problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
     if (!problem.empty())
       out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});

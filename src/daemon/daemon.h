@@ -14,12 +14,12 @@
 #include "daemon/dns/name_publisher.h"
 #include "daemon/documents.h"
 #include "daemon/node_events.h"
+#include "daemon/overlay_dns.h"
 #include "daemon/recent_warnings.h"
 #include "daemon/route_manager.h"
 #include "daemon/traffic_rates.h"
 #include "daemon/tun/tun_link.h"
 #include "daemon/tun/tun_reconciler.h"
-#include "daemon/wg_client_names.h"
 #include "io/signals.h"
 #include "runtime/engine/engine.h"
 #include "runtime/etcd/client.h"
@@ -57,7 +57,7 @@ class Daemon {
   }
   // Null without a TUN device.
   const RouteManager* routes() const { return routes_.get(); }
-  const WgClientNames& wg_client_names() const { return wg_client_names_; }
+  const OverlayDns& overlay_dns() const { return overlay_dns_; }
   const std::filesystem::path& config_path() const { return engine_.startup_state().config.path; }
   const TrafficRates& rates() const { return rates_; }
   std::uint16_t port() const { return engine_.local().port; }
@@ -68,11 +68,10 @@ class Daemon {
   // Reloads ginnel.toml, leaving the configuration unchanged on failure. Errors: kConfig*, kFile,
   // kPermission.
   Result<config::ReloadPlan, Error> reload();
-  // Adds a WireGuard client to the running node and to ginnel.toml. See add_wg_client_to_config().
-  Result<void, Error> add_wg_client(const config::WireguardPeer& peer);
-  // Removes a WireGuard client from the node and from ginnel.toml. Returns false if there is none
-  // with that name.
-  Result<bool, Error> remove_wg_client(const std::string& name);
+  // Like the functions of WgClientRegistry, but also update DNS. Adding fails on a full disk.
+  Result<void, Error> add_wg_client(wire::WgClient client);
+  bool revoke_wg_client(const std::string& name);
+  const std::optional<Error>& disk_error() const { return engine_.disk_error(); }
   // Leaves the network gracefully and makes run() return.
   void leave();
   // Allocates the ID that matches an asynchronous node call with its completion event.
@@ -122,7 +121,7 @@ class Daemon {
   std::optional<Error> tun_error_;
   std::optional<TunReconciler> tun_reconciler_;  // set while a TUN device is up
   std::unique_ptr<RouteManager> routes_;         // set while a TUN device is up
-  WgClientNames wg_client_names_{engine_};
+  OverlayDns overlay_dns_{engine_};
   std::unique_ptr<NamePublisher> names_;  // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;             // publish_names() is pending
   std::uint64_t last_call_id_ = 0;

@@ -2,8 +2,9 @@ ginnel_module(node
   SOURCES connector.cc directory.cc events.cc forwarding_control.cc forwarding_table.cc
     forwarding_threads.cc node.cc node_state.cc packet_builder.cc peer_resolver.cc
     persistent_state.cc receive.cc route.cc timers.cc acl/acl_enforcer.cc
-    acl/attribute_overrides.cc acl/network_rules.cc endpoints/local_endpoints.cc
-    endpoints/nat_discovery.cc gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
+    acl/attribute_overrides.cc acl/network_rules.cc acl/policy_recovery.cc
+    endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
+    gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
     gossip/gossip_join.cc gossip/gossip_link.cc gossip/gossip_streams.cc gossip/local_tags.cc
     gossip/ring.cc hub_client/hub_address_cache.cc hub_client/hub_announcer.cc
     hub_client/hub_certificate_fetcher.cc hub_client/hub_diagnosis.cc hub_client/hub_expiry.cc
@@ -31,6 +32,7 @@ ginnel_module(node
     session/revocation_distributor.cc session/session_manager.cc session/session_table.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc wg_clients/wg_client_manager.cc
+    wg_clients/wg_client_registry.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
   TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc connector_test.cc
@@ -42,6 +44,7 @@ ginnel_module(node
     registry_test.cc relay_rate_test.cc relay_selection_test.cc requests_test.cc
     secret_network_test.cc streams_test.cc to_master_test.cc undelivered_test.cc wg_client_test.cc
     acl/acl_enforcer_test.cc endpoints/local_endpoints_test.cc endpoints/nat_discovery_test.cc
+    endpoints/source_selector_test.cc
     gossip/cluster_test.cc gossip/gossip_link_test.cc gossip/gossip_test.cc
     gossip/hostile_gossip_test.cc gossip/local_tags_test.cc gossip/mesh_test.cc gossip/ring_test.cc
     hub_client/hub_address_cache_test.cc hub_client/hub_certificate_fetcher_test.cc

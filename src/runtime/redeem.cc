@@ -10,6 +10,7 @@
 #include "io/event_loop.h"
 #include "node/identity/joiner.h"
 #include "runtime/config/values.h"
+#include "runtime/engine/host_network.h"
 #include "runtime/outbox.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 
@@ -39,11 +40,12 @@ Error rejection_error(const node::Rejection& rejection) {
       return {Errc::kTokenRevoked, "join: the token was revoked", new_token_hint};
     case RejectCode::kNameTaken:
       return {Errc::kNameTaken, "join: " + rejection.text,
-              "choose another name with --name; if this machine had it before, free it with "
-              "`ginnel revoke NAME` on a hub"};
+              "choose another name with --name; if this machine had it before, run "
+              "`ginnel revoke NAME` and `ginnel invite --name NAME` on a hub"};
     case RejectCode::kRevoked:
       return {Errc::kRevoked, "join: " + rejection.text,
-              "ginnel join --new-identity, with the same token"};
+              "ginnel join --new-identity, with another --name or a token from `ginnel invite "
+              "--name NAME`"};
     case RejectCode::kBusy:
       return {Errc::kTimeout, "join: " + rejection.text, "try again, or increase --timeout"};
     case RejectCode::kWrongNetwork:
@@ -66,10 +68,11 @@ struct ResolvedHubs {
 
 ResolvedHubs resolve_hubs(const wire::Token& token, tcp_transport::DialPlanner& planner) {
   ResolvedHubs out;
+  const path::Nat64 nat64 = discover_nat64();
   for (const wire::TokenHub& hub : token.hubs) {
     auto& endpoints = out.endpoints.emplace_back();
     for (const std::string& name : hub.endpoints) {
-      const auto found = planner.resolve(name);
+      const auto found = nat64.expand(planner.resolve(name));
       endpoints.insert(endpoints.end(), found.begin(), found.end());
       if (!out.text.empty()) out.text += ", ";
       out.text += name;

@@ -34,22 +34,26 @@ ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
       locks_(daemon),
       bench_(daemon) {}
 
-void ApiRouter::handle_request(const local_api::Request& request, const Responder& responder) {
+void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
+                               const Responder& responder) {
   if (responder.cancelled()) return;
   try {
-    dispatch(request, responder);
+    dispatch(role, request, responder);
   } catch (const json::exception&) {
     responder.fail(local_api::malformed_request_error());  // a value has the wrong type
   }
   daemon_.pump();
 }
 
-void ApiRouter::dispatch(const local_api::Request& request, const Responder& responder) {
+void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
+                         const Responder& responder) {
   json body = json::object();
   if (!request.body.empty()) {
     body = json::parse(request.body, nullptr, false);
     if (!body.is_object()) return responder.fail(local_api::malformed_request_error());
   }
+  if (const auto allowed = authorize(role, request, body); !allowed)
+    return responder.fail(allowed.error());
   const auto handled_by = [&](auto& handler) {
     return handler.handle_request(request, body, responder);
   };
@@ -116,6 +120,7 @@ void ApiRouter::handle(const node::Event& event) {
 void ApiRouter::status(const Responder& responder) {
   json out = status_json(daemon_.node().status().snapshot(io::now()), daemon_.status_info());
   out["routes"] = routes_.routes_json();
+  out["exit"] = routes_.exit_json();
   master_.add_election_status(out);
   responder.ok(dump(out));
 }
@@ -140,7 +145,9 @@ void ApiRouter::hubs(const Responder& responder) {
 }
 
 void ApiRouter::explain_path(const std::string& peer, const Responder& responder) {
-  const auto id = resolve_remote_peer(daemon_.node(), peer);
+  const auto routed = routes_.explain(peer);
+  if (routed && !routed->router) return responder.ok(dump({{"v", 1}, {"route", routed->route}}));
+  const auto id = resolve_remote_peer(daemon_.node(), routed ? routed->router->text() : peer);
   if (!id) return responder.fail(id.error());
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
   json attempts = json::array();
@@ -157,6 +164,11 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
   const std::vector<node::HubStatus> hubs = daemon_.node().status().snapshot(io::now()).hubs;
   if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) {
     out["relay_rate"] = *rate * 8;
+  }
+  if (routed) {
+    out["route"] = routed->route;
+    for (const json& denial : acl_.recent_denials(string_at(routed->route, "address")))
+      out["refused"].push_back(denial);
   }
   if (info.state == PeerState::kDown) out["away"] = offline_json(info, hubs);
   const auto hub = std::ranges::find(hubs, *id, &node::HubStatus::id);

@@ -7,6 +7,7 @@
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/diagnostics/network_key_check.h"
 #include "daemon/diagnostics/tcp_survey.h"
+#include "daemon/host_network/host_journal.h"
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
@@ -68,7 +69,7 @@ Address bind_address(const NodeFacts& node) {
 // Probes the hub at its own public address, through any NAT in front of it.
 bool responds_at_public_address(const NodeFacts& node, const Daemon& daemon) {
   if (!daemon || node.public_endpoints.empty()) return false;
-  const std::string text = config::format_hub_address(*node.config.hub->public_address);
+  const std::string text = config::format_hub_address(node.config.hub->public_addresses.front());
   return survey_hubs({{"this hub", {text}, node.public_endpoints}}, {.bind = bind_address(node)})
       .any_response();
 }
@@ -91,6 +92,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
       host = read_host_facts(read_options);
     }
   }
+  node.kill_switch_blocks = ginnel::daemon::HostJournal::is_blocking(options.paths.state);
   const auto bind_error = try_bind(node, daemon);
   Survey survey = survey_hubs(node.hubs, {.bind = bind_address(node)});
   const auto is_unreachable = [](const SurveyedHub& hub) { return !hub.result.rtt; };
@@ -109,7 +111,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
                 check_host_changes(daemon),
                 check_range(host, node, daemon),
                 check_reverse_path(host),
-                check_forwarding(host),
+                check_forwarding(node, daemon),
                 check_buffers(host),
                 check_port(node, daemon, bind_error),
                 check_hosts_file(host, node, daemon),

@@ -29,12 +29,13 @@ struct InsecureFile {
 };
 
 struct NodeFacts {
-  std::vector<Endpoint> public_endpoints;  // hub.public, resolved
+  std::vector<Endpoint> public_endpoints;  // the first entry of hub.public, resolved
   config::Config config;                   // defaults if the file is invalid or missing
   std::optional<Error> config_error;       // unset if valid or missing
   std::optional<Error> identity_error;     // unset if readable or missing
   bool joined = false;
   bool hub = false;
+  bool kill_switch_blocks = false;
   std::optional<Prefix> cidr;               // overlay range; unset before joining
   std::vector<std::string> addresses;       // overlay addresses
   std::optional<std::uint16_t> saved_port;  // the port a peer last used

@@ -30,7 +30,7 @@ TEST(Rule, MatchesByTagNameIdOrAddress) {
 }
 
 TEST(Rule, DefaultRouteDoesNotMatchNodes) {
-  const Principal host = Principal::host(Address::v4(198, 51, 100, 1));
+  const Principal host{.addresses = {Address::v4(198, 51, 100, 1)}};
   EXPECT_TRUE(PrincipalSelector::parse("0.0.0.0/0")->matches(host));
   EXPECT_FALSE(PrincipalSelector::parse("::/0")->matches(host));
   EXPECT_FALSE(PrincipalSelector::parse("0.0.0.0/0")->matches(kAlice));
@@ -59,6 +59,20 @@ TEST(Policy, ExplanationCitesClosestRuleAndEscapesInput) {
   EXPECT_EQ(policy.explain(RuleSource::kNetwork, kAlice, kBob, Service::messages("a\nb")),
             "no rule in the network ACL allows channel/a\\nb from alice to bob: rule 2 allows only "
             "files, icmp");
+}
+
+TEST(SharedStatePolicy, IgnoresLocalRulesAndOtherDestinations) {
+  const Principal writer{.name = "alice"};
+  const Principal replica{.name = "bob"};
+  const Service key = Service::parse("kv/db/leader").value();
+  const auto denial = [&](const Rule& network) {
+    return Policy{{network}, {testing::rule("carol", "bob", "icmp")}}.denied_by(writer, replica,
+                                                                                key);
+  };
+  EXPECT_FALSE(denial(testing::rule("alice", "*", "kv/db/*")));
+  EXPECT_FALSE(denial(testing::rule("alice", "*", "*")));
+  EXPECT_TRUE(denial(testing::rule("alice", "bob", "*")));
+  EXPECT_TRUE(denial(testing::rule("alice", "*", "kv/db lock/db/* channel/*")));
 }
 
 }  // namespace

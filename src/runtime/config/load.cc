@@ -116,7 +116,7 @@ class Loader {
   }
 
   void read_allow(const Field& allow) {
-    out_.config.allow = read_rules(allow, out_.problems);
+    out_.config.allow = read_rules(allow, acl::RuleSource::kLocal, out_.problems);
     for (std::size_t i = 0; i < out_.config.allow.size(); ++i) {
       for (const Field& field : allow.value.items[i].fields) {
         rule_settings_.push_back({"allow[" + std::to_string(i) + "]." + field.key,
@@ -277,6 +277,8 @@ Result<std::string, Problem> literal_for(std::string_view path, std::string_view
                            key->key_type == KeyType::kListen;
     if (list) literal = as_string_list(text);
     if (is_string) literal = as_string(text);
+    if (key->key_type == KeyType::kStringOrList)
+      literal = text.find(',') == text.npos ? as_string(text) : as_string_list(text);
     // Accept yes and no for consistency with tun.enable.
     if (key->key_type == KeyType::kBoolean && text == "yes") literal = as_literal("true");
     if (key->key_type == KeyType::kBoolean && text == "no") literal = as_literal("false");

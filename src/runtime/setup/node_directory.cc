@@ -1,5 +1,6 @@
 #include "runtime/setup/node_directory.h"
 
+#include "base/host_port.h"
 #include "io/entropy.h"
 #include "io/file.h"
 #include "runtime/config/edit.h"
@@ -85,7 +86,8 @@ Result<std::string, Error> with_entries(std::string text, const std::vector<Conf
 }
 
 Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const Identity& identity,
-                                                const std::string& config_text) {
+                                                const std::string& config_text,
+                                                ConstBytes election) {
   const auto created = io::make_directory(paths.config_file.parent_path(), 0700);
   if (!created) return Fail(created.error());
   const auto store = store::StateStore::open(paths.state);
@@ -97,6 +99,9 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
     if (auto written = write_config_text(paths.config_file, config_text); !written)
       return Fail(written.error());
   }
+  if (!election.empty()) {
+    if (auto put = store->put("election", election); !put) return Fail(put.error());
+  }
   if (auto saved = store::save_identity(*store, identity); !saved) return Fail(saved.error());
   NodeSummary summary = summarize_identity(identity);
   summary.setup_hint = config::hub_setup_hint(config::load(config_text).config);
@@ -107,6 +112,13 @@ ConfigEntry string_entry(std::string path, const std::string& text) {
   return {std::move(path), config::toml_string(text)};
 }
 
+std::string list_literal(const std::vector<std::string>& items) {
+  std::string out;
+  for (const std::string& text : items)
+    out += (out.empty() ? "" : ", ") + config::toml_string(text);
+  return "[" + out + "]";
+}
+
 // Existing keys are preserved unless a flag overrides them.
 std::vector<ConfigEntry> common_entries(const NodeDirectory& existing, const std::string& name,
                                         const std::optional<Endpoint>& listen,
@@ -114,7 +126,9 @@ std::vector<ConfigEntry> common_entries(const NodeDirectory& existing, const std
   std::vector<ConfigEntry> out;
   if (existing.config.node.name != name) out.push_back(string_entry("node.name", name));
   if (listen) out.push_back({"node.listen", listen_literal(*listen)});
-  if (!public_address.empty()) out.push_back(string_entry("hub.public", public_address));
+  const std::vector<std::string> addresses = split_commas(public_address);
+  if (addresses.size() == 1) out.push_back(string_entry("hub.public", addresses.front()));
+  if (addresses.size() > 1) out.push_back({"hub.public", list_literal(addresses)});
   return out;
 }
 

@@ -24,6 +24,8 @@ struct ConfigEntry {
   std::string literal;
 };
 ConfigEntry string_entry(std::string path, const std::string& text);
+// Formats a TOML array.
+std::string list_literal(const std::vector<std::string>& items);
 // Returns the entries for the flags shared by init and join.
 std::vector<ConfigEntry> common_entries(const NodeDirectory& existing, const std::string& name,
                                         const std::optional<Endpoint>& listen,
@@ -36,7 +38,8 @@ std::string with_hub_section(std::string text, bool hub);
 // Errors: kFile, kPermission.
 Result<NodeSummary, Error> write_node_directory(const store::StatePaths& paths,
                                                 const store::Identity& identity,
-                                                const std::string& config_text);
+                                                const std::string& config_text,
+                                                ConstBytes election = {});
 
 // Returns `name` if set, else node.name, else default_node_name().
 Result<std::string, Error> choose_node_name(std::string name, const config::Config& config);
