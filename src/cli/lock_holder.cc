@@ -1,7 +1,6 @@
 #include "cli/lock_holder.h"
 
 #include <poll.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -9,25 +8,11 @@
 
 #include "cli/document.h"
 #include "io/clock.h"
+#include "io/system_error.h"
 #include "runtime/local_api/client.h"
 
 namespace ginnel::cli {
 namespace {
-
-// Blocks the signals and returns a signalfd for them.
-io::Fd catch_signals() {
-  sigset_t set;
-  sigemptyset(&set);
-  for (const int signo : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&set, signo);
-  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
-  return io::Fd(::signalfd(-1, &set, SFD_CLOEXEC));
-}
-
-int milliseconds_until(std::optional<Instant> at) {
-  if (!at) return -1;
-  const auto remaining = std::chrono::ceil<std::chrono::milliseconds>(*at - io::now());
-  return static_cast<int>(std::max<std::int64_t>(remaining.count(), 0));
-}
 
 Error lease_lost_error() {
   return {Errc::kNotMaster, "lock lost: the daemon stopped renewing it", "ginnel status"};
@@ -35,110 +20,133 @@ Error lease_lost_error() {
 
 }  // namespace
 
-Outcome LockHolder::run(const std::string& body, const std::vector<std::string>& args) {
-  args_ = args;
-  auto socket = local_api::connect_to_daemon(socket_, SOCK_STREAM);
-  if (!socket) return Fail(socket.error());
-  daemon_ = *std::move(socket);
-  signals_ = catch_signals();
-  const std::string request = local_api::format_request({"POST", "/v1/lock", body}, true);
-  (void)::send(daemon_.get(), request.data(), request.size(), MSG_NOSIGNAL);
-  for (;;) {
-    Result<void, Error> status;
-    switch (wait()) {
-      case Ready::kChildExited: return release();
-      case Ready::kDaemon: status = receive(); break;
-      case Ready::kSignal: status = forward_signal(); break;
-      case Ready::kLeaseExpired: status = Fail(lease_lost_error()); break;
-    }
-    if (status) continue;
-    if (command_) terminate_command();
-    return Fail(status.error());
-  }
+Outcome LockHolder::run(const LockJob& job, Descriptors fds) {
+  const auto reaper = io::Subreaper::become();
+  if (!reaper) return Fail(reaper.error());
+  auto signals = io::Signals::block({SIGINT, SIGTERM, SIGHUP, SIGCHLD, SIGCONT});
+  if (!signals) return Fail(signals.error());
+  // This timer sends SIGCONT, so stopping this process does not suspend supervision.
+  sigevent event{};
+  event.sigev_notify = SIGEV_SIGNAL;
+  event.sigev_signo = SIGCONT;
+  timer_t wakeup{};
+  if (::timer_create(CLOCK_BOOTTIME, &event, &wakeup) != 0)
+    return Fail(io::system_error(errno, Errc::kInternal, "create a timer"));
+
+  LockHolder holder(job, fds, *reaper, *std::move(signals), wakeup);
+  if (auto acquired = holder.acquire(); !acquired) return Fail(acquired.error());
+  const Outcome outcome = holder.supervise();
+  if (holder.error_) return Fail(*holder.error_);
+  holder.release();
+  return outcome;
 }
 
-LockHolder::Ready LockHolder::wait() const {
-  for (;;) {
-    std::array<pollfd, 3> fds = {{{command_ ? command_->fd() : -1, POLLIN, 0},
-                                  {daemon_.get(), POLLIN, 0},
-                                  {signals_.get(), POLLIN, 0}}};
-    const int ready = ::poll(fds.data(), fds.size(), milliseconds_until(valid_until_));
-    if (ready < 0) continue;  // interrupted
-    if (fds[0].revents != 0) return Ready::kChildExited;
-    if (fds[2].revents != 0) return Ready::kSignal;
-    // Read pending renewals before checking expiry, in case this process was suspended.
-    if (fds[1].revents != 0) return Ready::kDaemon;
-    if (valid_until_ && *valid_until_ <= io::now()) return Ready::kLeaseExpired;
+// A grant that expired while this process was stopped does not count.
+Result<void, Error> LockHolder::acquire() {
+  const std::string request = local_api::format_request({"POST", "/v1/lock", job_.request}, true);
+  (void)::send(fds_.daemon, request.data(), request.size(), MSG_NOSIGNAL);
+  while (valid_until_ <= io::now()) {
+    wait();
+    if (fds_.guard < 0) handle_signal(SIGHUP);
+    if (error_) return Fail(*error_);
   }
-}
-
-Result<void, Error> LockHolder::receive() {
-  std::array<char, 4096> bytes;
-  const ssize_t size = ::recv(daemon_.get(), bytes.data(), bytes.size(), 0);
-  if (size < 0 && errno == EINTR) return {};
-  if (size <= 0) {
-    if (command_) return Fail(lease_lost_error());
-    return Fail(Error{Errc::kNotRunning, "the daemon exited", "ginnel up"});
-  }
-  reader_.feed({bytes.data(), static_cast<std::size_t>(size)});
-  const auto next_line = [&] {
-    auto next = reader_.next();
-    for (const std::string& note : reader_.take_notes()) on_note_(note);
-    return next;
-  };
-  while (const auto line = next_line()) {
-    if (auto handled = handle_line(*line); !handled) return handled;
-  }
-  if (reader_.error()) return Fail(*reader_.error());
   return {};
 }
 
-Result<void, Error> LockHolder::handle_line(std::string_view line) {
+// The command stays in the caller's process group, so the terminal and job control work as usual.
+// The supervisor leaves it, so that a signal to the group cannot kill both it and the guard.
+Outcome LockHolder::supervise() {
+  arm_wakeup();
+  const auto command =
+      io::ChildProcess::spawn(job_.command, {.mode = io::ChildProcess::Mode::kForeground,
+                                             .environment = environment_,
+                                             .before_exec = [] { ::setsid(); }});
+  if (!command) return Fail(command.error());
+  has_started_ = true;
+  std::optional<int> code;
+  const auto on_exit = [&](pid_t pid, io::ExitStatus status) {
+    if (pid == command->pid() && !code) code = status.code;
+  };
+  while (reaper_.reap(on_exit)) {
+    if (code || error_ || fds_.guard < 0) end_descendants();
+    arm_wakeup();
+    wait();
+    if (!error_ && valid_until_ <= io::now()) error_ = lease_lost_error();
+  }
+  return code.value_or(1);
+}
+
+// If the daemon is gone, the lease expires on its own.
+void LockHolder::release() const {
+  auto client = local_api::Client::connect(job_.socket);
+  if (client) (void)client->call({"POST", "/v1/unlock", R"({"lock":)" + lock_id_ + "}"});
+}
+
+// Postpones the timer, so that it fires only if this process is stopped or starved: a SIGSTOP would
+// discard a SIGCONT that is already pending.
+void LockHolder::arm_wakeup() const {
+  const timespec period{0, static_cast<long>(5 * kSupervisorTick.count())};
+  const itimerspec setting{period, period};
+  ::timer_settime(wakeup_, 0, &setting, nullptr);
+}
+
+void LockHolder::wait() {
+  std::array<pollfd, 3> fds = {
+      {{fds_.guard, 0, 0}, {error_ ? -1 : fds_.daemon, POLLIN, 0}, {signals_.fd(), POLLIN, 0}}};
+  ::poll(fds.data(), fds.size(), has_started_ ? static_cast<int>(kSupervisorTick / 1ms) : -1);
+  if (fds[0].revents != 0) fds_.guard = -1;
+  receive();
+  while (const auto number = signals_.next()) handle_signal(*number);
+}
+
+// Reads all pending renewals, so that the lease is checked against the latest one.
+void LockHolder::receive() {
+  std::array<char, 4096> bytes;
+  while (!error_) {
+    const ssize_t size = ::recv(fds_.daemon, bytes.data(), bytes.size(), MSG_DONTWAIT);
+    if (size < 0 && errno == EAGAIN) return;
+    if (size <= 0) {
+      error_ = has_started_ ? lease_lost_error()
+                            : Error{Errc::kNotRunning, "the daemon exited", "ginnel up"};
+      return;
+    }
+    reader_.feed({bytes.data(), static_cast<std::size_t>(size)});
+    while (const auto line = reader_.next()) handle_line(*line);
+    for (const std::string& note : reader_.take_notes()) job_.on_note(note);
+    if (reader_.error()) error_ = *reader_.error();
+  }
+}
+
+void LockHolder::handle_line(std::string_view line) {
   const Json document = parse_document(line);
   if (string_at(document, "state") != "held") {
     const Json& error = child(document, "error");
-    return Fail(Error{Errc::kNotMaster, string_at(error, "text"), string_at(error, "hint")});
+    error_ = Error{Errc::kNotMaster, string_at(error, "text"), string_at(error, "hint")};
+    return;
   }
   valid_until_ = Instant{document.value("until", std::int64_t{0})};
-  if (command_) return {};
-  lock_id_ = document["lock"].dump();
+  lock_id_ = child(document, "lock").dump();
   const Json& fence = child(document, "fence");
-  const io::Environment environment = {{"GINNEL_LOCK", string_at(document, "name")},
-                                       {"GINNEL_FENCE", fence.is_null() ? "" : fence.dump()}};
-  auto started = io::ChildProcess::spawn(args_, {.environment = environment});
-  if (started) {
-    command_ = *std::move(started);
-    return {};
+  environment_ = {{"GINNEL_LOCK", string_at(document, "name")},
+                  {"GINNEL_FENCE", fence.is_null() ? "" : fence.dump()}};
+}
+
+void LockHolder::handle_signal(int number) {
+  if (number == SIGCHLD || number == SIGCONT) return;
+  if (has_started_) return reaper_.signal_descendants(number);
+  error_ = Error{Errc::kCancelled, "interrupted", ""};
+}
+
+// If the lease expired a while ago, as after a suspend, less or none of the grace period remains.
+void LockHolder::end_descendants() {
+  const Instant now = io::now();
+  const bool is_first = !kill_at_;
+  if (is_first) kill_at_ = std::min(now, valid_until_) + kKillGracePeriod;
+  if (*kill_at_ <= now) {
+    reaper_.signal_descendants(SIGKILL);
+  } else if (is_first) {
+    reaper_.signal_descendants(SIGTERM);
   }
-  (void)release();
-  return Fail(started.error());
-}
-
-// Skips terminal-generated signals, which the command receives directly.
-Result<void, Error> LockHolder::forward_signal() {
-  signalfd_siginfo info{};
-  if (::read(signals_.get(), &info, sizeof info) != sizeof info) return {};
-  if (!command_) return Fail(Error{Errc::kCancelled, "interrupted", ""});
-  if (info.ssi_code != SI_KERNEL) command_->signal(static_cast<int>(info.ssi_signo));
-  return {};
-}
-
-Outcome LockHolder::release() {
-  const int exit = command_ ? command_->wait().code : 0;
-  auto client = local_api::Client::connect(socket_);
-  // If the daemon is gone, the lease expires on its own.
-  if (client) (void)client->call({"POST", "/v1/unlock", R"({"lock":)" + lock_id_ + "}"});
-  return exit;
-}
-
-void LockHolder::terminate_command() {
-  command_->signal(SIGTERM);
-  pollfd exited{command_->fd(), POLLIN, 0};
-  const Instant deadline = io::now() + kKillGracePeriod;
-  while (::poll(&exited, 1, milliseconds_until(deadline)) <= 0 && io::now() < deadline) {
-  }
-  command_->signal(SIGKILL);
-  (void)command_->wait();
 }
 
 }  // namespace ginnel::cli

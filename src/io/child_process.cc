@@ -59,6 +59,12 @@ void die_with_parent(pid_t parent) {
   if (::getppid() != parent) ::_exit(1);  // the parent died before prctl() took effect
 }
 
+void await_close(ChildPipe& pipe) {
+  pipe.writer.close();
+  char byte = 0;
+  retry_on_eintr([&] { return ::read(pipe.reader.get(), &byte, 1); });
+}
+
 void redirect_stream(int stream, const Fd& target) {
   ::dup2(target.get(), stream);
   ::fcntl(stream, F_SETFD, 0);  // dup2() leaves FD_CLOEXEC set if both descriptors are equal
@@ -77,6 +83,11 @@ void redirect_stream(int stream, const Fd& target) {
 
 }  // namespace
 
+ExitStatus ExitStatus::from_wait_status(int status) {
+  if (WIFEXITED(status)) return {.code = WEXITSTATUS(status)};
+  return {.code = 128 + WTERMSIG(status), .signal = WTERMSIG(status)};
+}
+
 // Uses fork() because posix_spawn() cannot set PR_SET_PDEATHSIG.
 Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& arguments,
                                                 const Options& options) {
@@ -84,8 +95,10 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
     return Fail(Error{Errc::kFile, arguments[0] + ": " + errno_text(error), ""});
   };
   const bool supervised = options.mode == Mode::kSupervised;
-  ChildPipe exec_error, input, output;
-  if (!supervised && (!input.open() || !output.open())) return failure(errno);
+  const bool has_pipes = !supervised && options.mode != Mode::kForeground;
+  ChildPipe exec_error, input, output, barrier;
+  if (options.before_exec && !barrier.open()) return failure(errno);
+  if (has_pipes && (!input.open() || !output.open())) return failure(errno);
   if (!exec_error.open()) return failure(errno);
   const auto environment = child_environment(options);
   const auto argv = to_c_strings(arguments);
@@ -93,14 +106,15 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
   const pid_t parent = ::getpid();
 
   ChildProcess child;
-  child.has_group_ = !supervised || ::isatty(STDIN_FILENO) == 0;
+  child.has_group_ = has_pipes || (supervised && ::isatty(STDIN_FILENO) == 0);
   child.pid_ = ::fork();
   if (child.pid_ < 0) return failure(errno);
   if (child.pid_ == 0) {
     // The parent may have other threads, so this branch must not allocate or lock.
     if (child.has_group_) ::setpgid(0, 0);
     die_with_parent(parent);
-    if (!supervised) {
+    if (barrier.reader) await_close(barrier);
+    if (has_pipes) {
       redirect_stream(STDIN_FILENO, input.reader);
       redirect_stream(STDOUT_FILENO, output.writer);
       if (options.mode == Mode::kCapture) redirect_stream(STDERR_FILENO, output.writer);
@@ -108,6 +122,8 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
     exec_or_report(argv.data(), envp.data(), exec_error.writer);
   }
 
+  if (options.before_exec) options.before_exec();
+  barrier.writer.close();
   exec_error.writer.close();
   int error = 0;
   if (retry_on_eintr([&] { return ::read(exec_error.reader.get(), &error, sizeof error); }) > 0) {
@@ -200,8 +216,7 @@ ExitStatus ChildProcess::wait() {
     retry_on_eintr([&] { return ::waitpid(watchdog, nullptr, 0); });
   }
   if (!reaped) return {.code = 1};  // the status is lost if SIGCHLD is ignored
-  if (WIFEXITED(status)) return {.code = WEXITSTATUS(status)};
-  return {.code = 128 + WTERMSIG(status), .signal = WTERMSIG(status)};
+  return ExitStatus::from_wait_status(status);
 }
 
 }  // namespace ginnel::io

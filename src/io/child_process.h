@@ -26,6 +26,8 @@ using Environment = std::map<std::string, std::string>;
 struct ExitStatus {
   int code = 0;    ///< As a shell reports it: 128 + N after signal N.
   int signal = 0;  ///< 0 after a normal exit.
+
+  static ExitStatus from_wait_status(int status);
 };
 
 /// The destructor does not reap the child; call wait() unless it is meant to outlive this process.
@@ -35,6 +37,8 @@ class ChildProcess {
     /// The child inherits the standard streams and is killed when the spawning thread dies. Unless
     /// stdin is a terminal, it gets its own process group, which is signaled and killed as a whole.
     kSupervised,
+    /// Like kSupervised, but the child always stays in the caller's process group.
+    kForeground,
     /// stdin and stdout are connected to communicate(); stderr is inherited. The child leads
     /// its own process group, and is killed when the spawning thread dies.
     kFilter,
@@ -45,6 +49,8 @@ class ChildProcess {
     Mode mode = Mode::kSupervised;
     Environment environment;  ///< Overrides inherited variables.
     bool inherit_environment = true;
+    /// Runs in the parent after fork(). The child waits for it.
+    std::function<void()> before_exec{};
   };
 
   /// Executes `arguments[0]`, searching PATH, with no signals blocked and SIGPIPE at its default.

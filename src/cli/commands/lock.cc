@@ -3,7 +3,7 @@
 
 #include "base/printable.h"
 #include "cli/daemon.h"
-#include "cli/lock_holder.h"
+#include "cli/lock_guard.h"
 #include "cli/table.h"
 
 namespace ginnel::cli {
@@ -18,11 +18,14 @@ Outcome run_lock(Context& context, const Arguments& arguments) {
   if (arguments.has("--allow-provisional")) request["provisional"] = true;
   if (*timeout) request["timeout"] = **timeout;
   ::umask(context.file_mask);  // inherited by the command
-  LockHolder holder(control_socket_path(context, arguments), [&](std::string_view note) {
+  const auto print_note = [&](std::string_view note) {
     if (arguments.json) return;
     context.err << "ginnel: lock: " << ginnel::printable(note) << "\n" << std::flush;
-  });
-  return holder.run(dump(request), {arguments.positional.begin() + 1, arguments.positional.end()});
+  };
+  return run_under_lock({.socket = control_socket_path(context, arguments),
+                         .request = dump(request),
+                         .command = {arguments.positional.begin() + 1, arguments.positional.end()},
+                         .on_note = print_note});
 }
 
 std::string render_locks(const Json& document) {
@@ -62,7 +65,8 @@ std::vector<Command> lock_commands() {
        {},
        "Exits with CMD's status. CMD receives the lock name in GINNEL_LOCK and an increasing "
        "fencing token in GINNEL_FENCE. Storage that rejects older tokens is safe from a stalled "
-       "CMD. If the lock is lost, CMD is terminated and the exit status is 9."},
+       "CMD. If the lock is lost, CMD and all its descendants are terminated and the exit status "
+       "is 9. Descendants that remain when CMD exits are terminated too."},
       {"locks",
        "",
        "List locks and their holders",
