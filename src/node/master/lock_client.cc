@@ -64,7 +64,9 @@ void LockClient::abandon(std::uint64_t call) {
 void LockClient::fail(Locks::iterator it, Error reason) {
   const Lock& lock = it->second;
   events_.push_back(LockEnded{lock.call, std::move(reason)});
-  requests_.push_back({lock.server, {wire::LockRelease{it->first, lock.options.name}}});
+  // The holder's work may still be running, and has the rest of the lease to stop.
+  if (!lock.is_held)
+    requests_.push_back({lock.server, {wire::LockRelease{it->first, lock.options.name}}});
   locks_.erase(it);
 }
 
@@ -126,6 +128,7 @@ void LockClient::handle(Instant now, Locks::iterator it, const wire::LockHeld& h
   if (sent + kLockClientLease <= now) return send_request(now, it);  // already expired
   lock.valid_until = std::max(lock.valid_until, sent + kLockClientLease);
   lock.is_held = true;
+  lock.next_send_at = lock.valid_until - kLockClientLease + kLockRenewInterval;
   if (held.fence != 0) lock.proof = {held.fence, lock.server, held.signature};
   events_.push_back(LockGranted{lock.call, held.fence, lock.valid_until});
 }

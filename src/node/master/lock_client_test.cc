@@ -63,6 +63,22 @@ TEST_F(LockClientTest, ReportsLossWhenClientLeaseExpires) {
   EXPECT_EQ(event<LockEnded>()->reason.code, Errc::kNotMaster);
 }
 
+TEST_F(LockClientTest, ExpiryDoesNotReleaseTheLockWhileItsWorkIsStopping) {
+  locks_.acquire(now_, 5, {.name = "backup"});
+  grant(last_request());
+  advance(kLockClientLease);
+  EXPECT_TRUE(event<LockEnded>());
+  EXPECT_FALSE(locks_.poll_request());
+}
+
+TEST_F(LockClientTest, DelayedGrantDoesNotDelayRenewal) {
+  locks_.acquire(now_, 5, {.name = "backup"});
+  const Instant sent = now_;
+  now_ = now_ + 1s;
+  grant(last_request());
+  EXPECT_EQ(locks_.next_timeout(), sent + kLockRenewInterval);
+}
+
 TEST_F(LockClientTest, SendsProofToNewMasterImmediately) {
   locks_.acquire(now_, 5, {.name = "backup"});
   grant(last_request());
