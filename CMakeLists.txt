@@ -19,6 +19,8 @@ option(GINNEL_BUILD_DAEMON "Build the ginnel program (daemon and CLI)" ${PROJECT
 cmake_dependent_option(GINNEL_WITH_WEB_UI "Embed the web UI" ON GINNEL_BUILD_DAEMON OFF)
 cmake_dependent_option(GINNEL_WITH_SYSTEMD
   "Support systemd: units, journal and systemd-resolved" ON GINNEL_BUILD_DAEMON OFF)
+cmake_dependent_option(GINNEL_WITH_ETCD
+  "Support etcd for the election and locks" ON GINNEL_BUILD_DAEMON OFF)
 option(GINNEL_BUILD_TESTS "Build the tests" OFF)
 option(GINNEL_BUILD_EXAMPLES "Build the examples" OFF)
 option(GINNEL_BUILD_BENCHMARKS "Build the benchmarks" OFF)

@@ -20,6 +20,7 @@ nav:
       - guides/administration.md
       - guides/access-rules.md
       - guides/several-hubs.md
+      - guides/etcd.md
       - guides/no-root.md
       - guides/no-udp.md
       - guides/bad-link.md

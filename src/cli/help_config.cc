@@ -87,10 +87,19 @@ constexpr std::array kKeyDescriptions = {
         "hub.election_timeout",
         "Minimum election timeout, from 100ms to 5s. Raised to ten round trips on slow links."},
     KeyDescription{"hub.etcd",
-                   "Endpoints of an etcd v3 cluster (without TLS), such as 10.0.0.5:2379. If set, "
-                   "etcd elects the Master. Must be the same on all hubs."},
+                   "Client URLs of an etcd cluster, such as https://10.0.0.5:2379. If set, "
+                   "etcd elects the Master and confirms locks. Must be the same on all hubs."},
     KeyDescription{"hub.etcd_ttl",
-                   "TTL of the Master's etcd lease, from 2s to 60s. Defaults to 5s."},
+                   "TTL of the Master's etcd lease, from 2s to 60s. Defaults to 3s. With a longer "
+                   "one, holders can lose their locks when the Master fails."},
+    KeyDescription{
+        "hub.etcd_ca_file",
+        "PEM file with the CA certificates for etcd. Defaults to the system's trust store."},
+    KeyDescription{"hub.etcd_cert_file", "PEM file with the client certificate for etcd."},
+    KeyDescription{"hub.etcd_key_file", "PEM file with the private key of hub.etcd_cert_file."},
+    KeyDescription{"hub.etcd_user", "User name for etcd's password authentication."},
+    KeyDescription{"hub.etcd_password_file",
+                   "File whose first line is the password of hub.etcd_user."},
     KeyDescription{"hub.tcp",
                    "Additional TCP ports for nodes without UDP: 443 or [\"ADDR:PORT\", ...]. The "
                    "hub's main port always accepts TCP. Included in new tokens."},

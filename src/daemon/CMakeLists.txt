@@ -17,7 +17,7 @@ ginnel_module(daemon COLD
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/rate_history.cc web_ui/tap.cc
-    web_ui/web_server.cc
+    web_ui/web_server.cc etcd_backend.cc
   DEPS ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
     ginnel_runtime_gossip
   TEST_DEPS ginnel_backends

@@ -18,9 +18,6 @@
 namespace ginnel::daemon {
 namespace {
 
-// Added to the clock-based term for etcd, because hubs that previously used the built-in election
-// may be several terms ahead of the clock.
-constexpr std::uint64_t kTermsAhead = 60;
 // State key that keeps the TUN device name stable across restarts.
 constexpr std::string_view kDeviceState = "device";
 
@@ -65,7 +62,7 @@ Result<void, Error> Daemon::open() {
   names_changed();
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
-  open_etcd();
+  if (auto done = etcd_.open(); !done) return done;
   memory_alarm_ = loop().add_alarm([this] { trim_memory(); });
   trim_memory();
   log_start();
@@ -89,26 +86,6 @@ void Daemon::on_disconnect(const local_api::Responder& caller, std::function<voi
       pump();
     });
   });
-}
-
-void Daemon::open_etcd() {
-  if (!config().hub || config().hub->etcd.empty()) return;
-  const auto now = std::chrono::duration_cast<std::chrono::seconds>(io::wall() - Wall{}).count();
-  const auto last = node().election_manager().master(io::now());
-  const std::uint64_t min_term = last ? (last->fence >> etcd::kRevisionBits) + 1 : 0;
-  const node::PeerRecord& self = node().self();
-  etcd::Campaign campaign(self.id.text(),
-                          "ginnel/" + engine_.startup_state().identity.enrollment.network_name,
-                          config().hub->etcd_ttl,
-                          {.now = static_cast<std::uint64_t>(now) + kTermsAhead, .min = min_term});
-  etcd_.emplace(loop(), std::move(campaign), config().hub->etcd,
-                [this](const etcd::Leader& holder) {
-                  const auto id = Id::parse(holder.id);
-                  if (!id) return;
-                  node().election_manager().set_external_leader(io::now(), {*id, holder.fence},
-                                                                holder.valid_until);
-                  pump();
-                });
 }
 
 void Daemon::log_start() const {
@@ -255,6 +232,8 @@ void Daemon::handle(const node::Event& event) {
       if (routes_) routes_->update();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();
+    } else if (const auto* needed = std::get_if<node::ConfirmationNeeded>(&event)) {
+      etcd_.handle(*needed);
     }
     if (control_) control_->handle(event);
   }

@@ -13,6 +13,7 @@
 #include "daemon/disk_tag.h"
 #include "daemon/dns/name_publisher.h"
 #include "daemon/documents.h"
+#include "daemon/etcd_backend.h"
 #include "daemon/node_events.h"
 #include "daemon/recent_warnings.h"
 #include "daemon/route_manager.h"
@@ -22,7 +23,6 @@
 #include "daemon/wg_client_names.h"
 #include "io/signals.h"
 #include "runtime/engine/engine.h"
-#include "runtime/etcd/client.h"
 
 namespace ginnel::daemon {
 
@@ -98,7 +98,6 @@ class Daemon {
   void watch_host();
   void log_start() const;
   void report_drift(const DriftNotice& notice);
-  void open_etcd();
   void open_names();
   void open_routes();
   void names_changed();
@@ -118,7 +117,7 @@ class Daemon {
   runtime::Engine engine_;
   io::Alarm traffic_alarm_;
   io::Alarm memory_alarm_;
-  std::optional<etcd::Client> etcd_;  // set if etcd elects the Master
+  EtcdBackend etcd_{engine_};
   std::optional<Error> tun_error_;
   std::optional<TunReconciler> tun_reconciler_;  // set while a TUN device is up
   std::unique_ptr<RouteManager> routes_;         // set while a TUN device is up

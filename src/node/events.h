@@ -173,6 +173,10 @@ struct KeyPairReleased {
 struct GossipEvent {
   swim::AgentEvent event;
 };
+// With an external election, lock responses are waiting for LockService::handle_confirmation().
+struct ConfirmationNeeded {
+  bool with_token = false;
+};
 // A human-readable log message.
 struct Notice {
   enum class Level : std::uint8_t { kInfo, kWarning, kError };
@@ -188,7 +192,8 @@ using EventVariant =
                  TunPacket, StoreRequest, ForwardingChanged, RelayChanged, KeyPairReleased,
                  GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,
                  StreamIncoming, StreamReadable, StreamWritable, AwaitingListener, Deregistered,
-                 MasterChanged, LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed>;
+                 MasterChanged, LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
+                 ConfirmationNeeded>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

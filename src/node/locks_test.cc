@@ -108,5 +108,68 @@ TEST_F(LocksTest, AllNodesListSameLocks) {
   }
 }
 
+// The fixture plays the role of etcd.
+class ExternalLocksTest : public LocksTest {
+ protected:
+  void SetUp() override {
+    LocksTest::SetUp();
+    auto [config, identity] = enroll("hub-b", Role::kHub);
+    const Endpoint at{Address::v4(203, 0, 113, 21), 7700};
+    config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701, .external_master = true};
+    hub_->host->down = true;
+    master_ = start(std::move(config), std::move(identity), at, 5);
+    lead(100);
+    pass(kLockLease);
+    acquire(*master_);
+    pass(10ms);
+  }
+  void pass(Nanoseconds time) {
+    wire_.run(time, [] { return false; });
+  }
+  void lead(raft::Fence master_fence) {
+    master_->node->election_manager().set_external_leader(
+        wire_.now(), {master_->node->self().id, master_fence}, wire_.now() + 60s);
+    confirm();
+  }
+  void confirm(raft::Fence token = 0, Nanoseconds age = 0s) {
+    master_->node->locks().handle_confirmation(wire_.now(), {wire_.now() - age, token});
+    pass(10ms);
+  }
+
+  std::shared_ptr<TestNode> master_;
+};
+
+TEST_F(ExternalLocksTest, GrantNeedsAFreshTokenAndALaterConfirmation) {
+  confirm(100);
+  confirm();
+  EXPECT_EQ(fence(*master_), 0u);
+  confirm(105);
+  confirm(0, 15ms);
+  EXPECT_EQ(fence(*master_), 0u);
+  confirm();
+  EXPECT_EQ(fence(*master_), 105u);
+}
+
+TEST_F(ExternalLocksTest, MasterLeaseAloneDoesNotRenewALock) {
+  confirm(105);
+  confirm();
+  ASSERT_EQ(fence(*master_), 105u);
+  pass(kLockClientLease);
+  EXPECT_EQ(fence(*master_), 0u);
+}
+
+TEST_F(ExternalLocksTest, ReelectionDropsUnconfirmedGrantsAndStartsAGracePeriod) {
+  confirm(105);
+  lead(200);
+  pass(kLockLease - 1s);
+  confirm(205);
+  confirm();
+  EXPECT_EQ(fence(*master_), 0u);
+  pass(1s);
+  confirm(206);
+  confirm();
+  EXPECT_EQ(fence(*master_), 206u);
+}
+
 }  // namespace
 }  // namespace ginnel::node

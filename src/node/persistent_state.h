@@ -22,6 +22,7 @@ struct PersistentState {
   ByteVector hubs{};            // HubAddressCache
   ByteVector election{};        // hubs and witnesses
   ByteVector master{};          // quorum certificate of the last Master
+  ByteVector reserved_term{};   // hubs: upper bound on etcd's fencing tokens
   ByteVector invitations{};     // hubs: SharedTokens
   ByteVector members{};         // hubs: replicated certificates
   ByteVector holders{};         // hubs: KeyHolders

@@ -2,6 +2,7 @@
 
 #include "crypto/base64.h"
 #include "io/file.h"
+#include "runtime/config/etcd_keys.h"
 
 namespace ginnel::runtime {
 
@@ -114,6 +115,22 @@ Result<ByteVector, Error> read_shared_secret(const std::filesystem::path& path) 
   return Fail(strong.error());
 }
 
+Result<void, Error> check_etcd_files(const ConfigFile& file) {
+  const auto& hub = file.loaded.config.hub;
+  if (!hub || hub->etcd.urls.empty()) return {};
+  const config::Config::Etcd& etcd = hub->etcd;
+  if (const auto problem = config::check_etcd_keys(etcd))
+    return Fail(Error{Errc::kConfigValue, file.path.string() + ": " + *problem, ""});
+  for (const auto* name : {&etcd.ca_file, &etcd.cert_file, &etcd.key_file, &etcd.password_file}) {
+    if (name->empty()) continue;
+    const bool is_secret = name == &etcd.key_file || name == &etcd.password_file;
+    auto bytes = io::read_file(resolve_config_path(file, *name), {.secret = is_secret});
+    if (!bytes) return Fail(bytes.error());
+    crypto::wipe(*bytes);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::optional<wire::SharedSecretKeys>, Error> read_secret_network(const ConfigFile& file) {
@@ -139,7 +156,7 @@ Result<void, Error> check_secret_files(const ConfigFile& file) {
     if (const auto key = read_preshared_key(resolve_config_path(file, peer.psk_file)); !key)
       return Fail(key.error());
   }
-  return {};
+  return check_etcd_files(file);
 }
 
 }  // namespace ginnel::runtime

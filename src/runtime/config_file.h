@@ -32,8 +32,8 @@ Result<ConfigFile, Error> load_valid_config(const std::filesystem::path& path,
 // Resolves `name` relative to the directory of ginnel.toml.
 std::filesystem::path resolve_config_path(const ConfigFile& file, std::string_view name);
 
-// Checks that each psk_file and network.secret_file is readable, private and valid. Errors: kFile,
-// kPermission, kKeyFileMode, kKeyUnreadable, kSecretWeak.
+// Checks that each file that the configuration names is readable, private and valid.
+// Errors: kConfigValue, kFile, kPermission, kKeyFileMode, kKeyUnreadable, kSecretWeak.
 Result<void, Error> check_secret_files(const ConfigFile& file);
 // Reads a one-line base64 key. Errors: see check_secret_files.
 Result<crypto::PresharedKey, Error> read_preshared_key(const std::filesystem::path& path);

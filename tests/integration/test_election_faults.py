@@ -126,5 +126,5 @@ def test_three_hubs(ginnel, workdir, exit_stack, seed):
 @pytest.mark.soak
 def test_five_hubs(ginnel, workdir, exit_stack, soak_seconds, seed):
     cluster = exit_stack.enter_context(HubCluster(ginnel, workdir, 5, peers=20))
-    cluster.election_timeout = "150ms"
+    cluster.settings["hub.election_timeout"] = "150ms"
     run_with_faults(cluster, exit_stack, soak_seconds, seed)

@@ -3,7 +3,10 @@ add_executable(wireguard_go_peer wireguard_go_peer.cc)
 target_link_libraries(wireguard_go_peer PRIVATE ginnel::wireguard)
 ginnel_script_test(wireguard_go REQUIRES root tun ip ping wg wireguard-go
   COMMAND wireguard_go.sh $<TARGET_FILE:wireguard_go_peer>)
-foreach(name etcd kcptun stun_client)
+if(GINNEL_WITH_ETCD)
+  ginnel_pytest(etcd test_etcd.py TIMEOUT 420 PROPERTIES COST 5000)
+endif()
+foreach(name kcptun stun_client)
   ginnel_pytest(${name} test_${name}.py)
 endforeach()
 

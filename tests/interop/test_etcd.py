@@ -1,120 +1,177 @@
-"""Master election through an etcd cluster on loopback.
+"""Two hubs and a peer use a three-member etcd cluster with TLS, client certificates and a password.
 
-Covers hub failover, an etcd restart and the loss of etcd's quorum. The fencing token must never
-decrease.
+The tests share the network. No fencing token may be lower than one from an earlier test.
 """
+import base64
 import json
-import os
-import signal
 import subprocess
+from pathlib import Path
 
 import pytest
 
-from support.daemon import Daemon, join, start_hub
-from support.polling import wait_until
-from support.ports import free_port
+from support.etcd import ADDRESSES, PASSWORD, EtcdCluster, make_certificate
+from support.hub_cluster import HubCluster
+from support.lock_history import LockHistory
+from support.polling import TIMEOUT, wait_for
 
-pytestmark = pytest.mark.requires("etcd")
-
-MEMBERS = 3
-
-
-class Etcd:
-    def __init__(self, workdir):
-        ports = [(free_port(), free_port()) for _ in range(MEMBERS)]
-        self.clients = [f"127.0.0.1:{client}" for client, _ in ports]
-        cluster = ",".join(f"e{i}=http://127.0.0.1:{peer}" for i, (_, peer) in enumerate(ports))
-        self.commands = [
-            ["etcd", "--name", f"e{i}", "--data-dir", os.path.join(workdir, f"etcd-{i}"),
-             "--listen-client-urls", f"http://127.0.0.1:{client}",
-             "--advertise-client-urls", f"http://127.0.0.1:{client}",
-             "--listen-peer-urls", f"http://127.0.0.1:{peer}",
-             "--initial-advertise-peer-urls", f"http://127.0.0.1:{peer}", "--initial-cluster", cluster]
-            for i, (client, peer) in enumerate(ports)]
-        self.processes = []
-
-    def start(self):
-        self.processes = [subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-                          for command in self.commands]
-
-    def signal(self, signum, count=MEMBERS):
-        for process in self.processes[:count]:
-            process.send_signal(signum)
-
-    def stop(self):
-        self.signal(signal.SIGCONT)
-        self.signal(signal.SIGKILL)
-        for process in self.processes:
-            process.wait()
+pytestmark = [pytest.mark.netns, pytest.mark.requires("etcd", "openssl")]
 
 
-def master(node):
+def view(node):
     """Returns the output of `master --json`, or {} if there is no Master."""
-    result = node.call("master", "--json")
-    return json.loads(result.stdout) if result.returncode == 0 else {}
+    lines = node.cli("master", "--json", check=False).splitlines()
+    document = json.loads(lines[0]) if lines else {}
+    return document if document.get("state") == "online" else {}
 
 
-def use_etcd(hub, etcd):
-    hub.stop()
-    with open(os.path.join(hub.dir, "ginnel.toml"), "r+", encoding="utf-8") as file:
-        text = file.read()
-        addresses = json.dumps(etcd.clients)
-        file.seek(0)
-        file.write(text.replace("[hub]\n", f'[hub]\netcd = {addresses}\netcd_ttl = "2s"\n', 1))
-    hub.up()
+def health(hub):
+    return hub.cli("status", "--json", check=False)
 
 
-@pytest.fixture
-def etcd(workdir):
-    cluster = Etcd(workdir)
-    cluster.start()
-    yield cluster
-    cluster.stop()
+class Network:
+    def __init__(self, cluster, workdir):
+        self.etcd = EtcdCluster(cluster, workdir, secure=True)
+        self.hubs, (self.peer,), self.highest = cluster.hubs, cluster.peers, 0
+        cluster.bootstrap()
+        self.lock()
+        # The hubs start with etcd's leader, so that its failure forces them to change endpoints.
+        leader = self.etcd.leader()
+        urls = [leader.url] + [member.url for member in self.etcd.members if member is not leader]
+        self.settings = self.etcd.settings | {"hub.etcd": json.dumps(urls)}
+        self.restart(self.hubs, self.settings)
+        self.new_master()
+
+    @staticmethod
+    def restart(hubs, settings):
+        for hub in hubs:
+            hub.process.terminate()
+            hub.process.wait(TIMEOUT)
+        for hub in hubs:
+            path = Path(hub.dir, "ginnel.toml")
+            lines = path.read_text().splitlines(keepends=True)
+            path.write_text("".join(line for line in lines if not line.startswith("etcd")))
+            for key, value in settings.items():
+                if value:
+                    hub.run("config", "set", key, value)
+            HubCluster.start(hub)
+
+    def master(self):
+        return wait_for("a hub is Master", lambda: next((hub for hub in self.hubs if view(hub).get("here")), None))
+
+    def new_master(self):
+        fence = wait_for("a hub is Master", lambda: view(self.master()))["fence"]
+        assert fence > self.highest
+        self.highest = fence
+        wait_for("the peer agrees", lambda: view(self.peer).get("fence", 0) >= fence)
+
+    def lock(self):
+        fence = int(wait_for("the peer gets a lock", lambda: self.peer.cli(
+            "lock", "probe", "--", "printenv", "GINNEL_FENCE", check=False, timeout=TIMEOUT)))
+        assert fence > self.highest
+        self.highest = fence
+        return fence
 
 
-def test_etcd_elects_the_master(etcd, ginnel, workdir):
-    first = start_hub(ginnel, workdir)
-    second = Daemon(ginnel, os.path.join(workdir, "hub-b"))
-    address = f"127.0.0.1:{free_port()}"
-    second.run("join", "--token-file", "-", "--name", "hub-b", "--hub", "--listen", address, "--public", address,
-               "--no-tun", input=first.run("invite", "--hub"))
-    alice = join(first, "alice")
-    built_in = wait_until(lambda: master(first))
-    for hub in (first, second):
-        use_etcd(hub, etcd)
-    alice.up()
-    hubs = {"hub-a": first, "hub-b": second}
+@pytest.fixture(scope="module")
+def network(ginnel, module_workdir):
+    with HubCluster(ginnel, module_workdir, 2, peers=1) as cluster:
+        yield Network(cluster, module_workdir)
 
-    def agreed_master(nodes):
-        views = [master(node) for node in nodes]
-        return views[0] if all(view and view["fence"] == views[0]["fence"] for view in views) else None
 
-    initial = wait_until(lambda: agreed_master([first, second, alice]))
-    assert initial and initial["name"] in hubs, "the nodes did not agree on a Master"
-    assert initial and initial["fence"] > built_in["fence"], "switching to etcd must increase the fencing token"
+def test_tokens_are_revisions(network):
+    fence, keys = network.lock(), network.etcd.keys()
+    offset = int(base64.b64decode(keys["offset"]["value"]))
+    assert fence == offset + int(keys["token"]["mod_revision"])
+    assert view(network.peer)["fence"] == offset + int(keys["master"]["mod_revision"])
 
-    for node in (first, second, alice):
-        result = node.call("lock", "--timeout", "60", "backup", "--", "false")
-        assert result.returncode == 2 and "etcdctl lock backup" in result.stderr, \
-            f"`lock` must refer to etcdctl: exit {result.returncode}: {result.stderr.strip()}"
 
-    dead = hubs.pop(initial["name"])
-    dead.stop(signal.SIGKILL)
-    (survivor,) = hubs.values()
-    after_failover = wait_until(lambda: master(survivor).get("here") and master(survivor))
-    assert after_failover and after_failover["fence"] > initial["fence"], \
-        "failover must increase the fencing token"
-    dead.up()
+def test_etcd_leader_is_partitioned(network):
+    leader = network.etcd.leader()
+    leader.cut([address for address in ADDRESSES if address != leader.address])
+    network.lock()
+    leader.cut([])
 
-    etcd.stop()
-    etcd.start()
-    after_restart = wait_until(lambda: agreed_master([first, second, alice]))
-    assert after_restart and after_restart["fence"] >= after_failover["fence"], \
-        "no Master, or a lower fencing token"
 
-    etcd.signal(signal.SIGSTOP, MEMBERS - 1)
-    assert wait_until(lambda: not any(master(hub).get("here") for hub in (first, second))), \
-        "a hub is still Master although etcd has no quorum"
-    etcd.signal(signal.SIGCONT, MEMBERS - 1)
-    after_outage = wait_until(lambda: agreed_master([first, second, alice]))
-    assert after_outage and after_outage["fence"] >= after_restart["fence"], "no Master, or a lower fencing token"
+def test_etcd_leader_is_killed(network):
+    leader = network.etcd.leader()
+    leader.kill()
+    network.lock()
+    leader.start()
+
+
+def test_invalidated_auth_token_is_renewed(network):
+    network.etcd.call("auth/user/changepw", name="ginnel", password=PASSWORD)
+    network.lock()
+
+
+def test_holder_keeps_its_lock_when_the_master_is_killed(network, workdir, exit_stack):
+    history = LockHistory(workdir, "kept")
+    holder = network.peer.start(*history.job("peer", 600), stdin=subprocess.DEVNULL)
+    exit_stack.callback(holder.terminate)
+    fence = network.highest = wait_for("the job starts", history.events)[0].fence
+    dead = network.master()
+    dead.kill()
+    exit_stack.callback(HubCluster.start, dead)
+    network.new_master()
+    wait_for("the new Master lists the lock", lambda: str(fence) in network.peer.cli("locks", check=False))
+    assert network.master().start("lock", "--no-wait", "kept", "--", "true").wait(TIMEOUT) == 1
+    assert holder.poll() is None
+
+
+@pytest.mark.parametrize("changes, reason", [
+    ({"hub.etcd_ca_file": "../other.crt"}, "SSL certificate problem"),
+    ({"hub.etcd_ca_file": None}, "SSL certificate problem"),
+    ({"hub.etcd": '["https://wrong-name:2379"]'}, "subject name"),
+    ({"hub.etcd_cert_file": None, "hub.etcd_key_file": None}, "etcd at https://"),
+    ({"hub.etcd_password_file": "../other.key"}, "authentication failed"),
+    ({"hub.etcd_user": None, "hub.etcd_password_file": None}, "(HTTP 4"),
+], ids=["wrong-ca", "system-ca", "wrong-name", "no-certificate", "wrong-password", "no-user"])
+def test_bad_credentials_are_reported(network, module_workdir, exit_stack, changes, reason):
+    make_certificate(f"{module_workdir}/other")
+    (hub,) = set(network.hubs) - {network.master()}
+    Path(hub.hosts).write_text(f"{ADDRESSES[0]} wrong-name\n")
+    exit_stack.callback(network.restart, [hub], network.settings)
+    network.restart([hub], network.settings | changes)
+    wait_for(reason, lambda: reason in health(hub))
+    assert not view(hub)
+
+
+def test_master_resigns_when_it_stops(network):
+    master, lease = network.master(), network.etcd.keys()["master"]["lease"]
+    master.process.terminate()
+    master.process.wait(TIMEOUT)
+    assert network.etcd.keys().get("master", {}).get("lease") != lease
+    HubCluster.start(master)
+    network.new_master()
+
+
+def test_loss_of_quorum_and_then_of_all_data(network):
+    for member in network.etcd.members[1:]:
+        member.kill()
+    wait_for("there is no Master", lambda: not any(map(view, [*network.hubs, network.peer])))
+    assert network.peer.start("lock", "--no-wait", "probe", "--", "true").wait(TIMEOUT) == 9
+    assert all("etcd at https://" in health(hub) for hub in network.hubs)
+    network.etcd.destroy()
+    network.restart(network.hubs, network.settings)
+    network.etcd.start()
+    network.new_master()
+
+
+def test_return_to_the_embedded_election(network):
+    network.restart(network.hubs, {})
+    network.new_master()
+
+
+@pytest.mark.parametrize("settings, problem", [
+    ('etcd = ["10.0.0.5:2379"]', "must contain URLs"),
+    ('etcd = ["https://user:secret@a:2379"]', "must contain URLs"),
+    ('etcd = ["https://a:2379", "http://b:2379"]', "must not mix"),
+    ('etcd = ["http://a:2379"]\netcd_ca_file = "/etc/passwd"', "require https"),
+    ('etcd = ["https://[::1]:2379/"]\netcd_cert_file = "/etc/passwd"', "set together"),
+    ('etcd = ["https://a:2379"]\netcd_user = "u"', "set together"),
+    ('etcd = ["https://a:2379"]\netcd_user = "u"\netcd_password_file = "/etc/passwd"', "E_KEY_FILE_MODE"),
+])
+def test_unsafe_settings_are_rejected(ginnel, workdir, settings, problem):
+    Path(workdir, "ginnel.toml").write_text(f'[hub]\npublic = "192.0.2.1:7700"\n{settings}\n')
+    result = subprocess.run([ginnel, "--dir", workdir, "config", "check"], capture_output=True, text=True)
+    assert result.returncode != 0 and problem in result.stderr

@@ -6,7 +6,7 @@ arch=$1 qemu=$2
 shift 2
 
 # The libraries of every group up to [interop]. CLI11 is architecture-independent.
-mapfile -t libraries < <(sed '/^\[interop\]/q' packaging/deps.txt | grep -oP '(^| )\Klib(?!cli11)\w+-dev')
+mapfile -t libraries < <(sed '/^\[interop\]/q' packaging/deps.txt | grep -oP '(^| )\Klib(?!cli11)[\w-]+-dev')
 dpkg --add-architecture "$arch"
 ./dev deps "crossbuild-essential-$arch" ccache cmake ninja-build python3-pytest qemu-user iproute2 \
   esbuild node-d3-force libcli11-dev nlohmann-json3-dev "pkgconf:$arch" "${libraries[@]/%/:$arch}"

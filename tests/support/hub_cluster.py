@@ -117,26 +117,34 @@ class HubCluster:
     def __init__(self, program, workdir, count, peers=0):
         self.prefix = f"gm{os.getpid()}-"
         self.switch = Namespace(self.prefix + "switch")
-        self.election_timeout = None  # value for hub.election_timeout
+        self.settings = {}  # for `config set` on each hub
+        self.namespaces = []
         self.hubs = [Hub(program, workdir, self.prefix, number + 1) for number in range(count)]
         self.peers = [Peer(program, workdir, self.prefix, number + 1) for number in range(peers)]
 
     def __enter__(self):
         call("ip", "netns", "add", self.switch.name)
         self.switch.ip(["link add name bridge type bridge", "link set bridge up"])
-        for number, hub in enumerate(self.hubs + self.peers):
-            call("ip", "netns", "add", hub.ns.name)
-            call("ip", "link", "add", f"port{number}", "netns", self.switch.name, "type", "veth",
-                 "peer", "name", "eth0", "netns", hub.ns.name)
-            self.switch.ip([f"link set port{number} master bridge", f"link set port{number} up"])
-            hub.ns.ip(["link set lo up", f"address add {hub.address}/16 dev eth0", "link set eth0 up"])
+        for node in self.hubs + self.peers:
+            self.add_host(node.name, node.address)
         return self
+
+    def add_host(self, name, address):
+        """Creates a namespace on the segment."""
+        ns, port = Namespace(self.prefix + name), f"port{len(self.namespaces)}"
+        call("ip", "netns", "add", ns.name)
+        self.namespaces.append(ns)
+        call("ip", "link", "add", port, "netns", self.switch.name, "type", "veth",
+             "peer", "name", "eth0", "netns", ns.name)
+        self.switch.ip([f"link set {port} master bridge", f"link set {port} up"])
+        ns.ip(["link set lo up", f"address add {address}/16 dev eth0", "link set eth0 up"])
+        return ns
 
     def __exit__(self, *_):
         for hub in self.hubs:
             if hub.process and hub.process.poll() is None:
                 hub.process.send_signal(signal.SIGCONT)
-        namespaces = [node.ns for node in self.hubs + self.peers] + [self.switch]
+        namespaces = self.namespaces + [self.switch]
         terminate_processes(namespaces)
         for ns in namespaces:
             call("ip", "netns", "del", ns.name, check=False)
@@ -172,8 +180,8 @@ class HubCluster:
         else:
             hub.run("join", "--token-file", "-", "--name", hub.name, "--no-tun", "--hub", *address_flags,
                     text=first.run("invite", "--hub", "--with-network-key"))
-        if self.election_timeout:
-            hub.run("config", "set", "hub.election_timeout", self.election_timeout)
+        for key, value in self.settings.items():
+            hub.run("config", "set", key, value)
         self.start(hub)
 
     @staticmethod
@@ -213,8 +221,8 @@ class FaultInjector:
     def pause(self, low=0.5, high=4.0):
         time.sleep(self.rng.uniform(low, high))
 
-    def kill(self):
-        hub = self.rng.choice(self.cluster.hubs)
+    def kill(self, hub=None):
+        hub = hub or self.rng.choice(self.cluster.hubs)
         hub.is_up = False
         self.last = f"{hub.name} was killed"
         hub.kill()

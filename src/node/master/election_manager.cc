@@ -50,6 +50,7 @@ ElectionManager::ElectionManager(const NodeContext& node, const LocalIdentity& o
 
 void ElectionManager::start(Instant now, const PersistentState& stored) {
   master_lost_at_ = started_at_ = now;
+  reserved_term_ = Reader(stored.reserved_term).u64le();
   const auto last = raft::parse_quorum_certificate(stored.master);
   if (last && last->verify(own_.network)) leader_tracker_.accept(*last);
   const bool is_witness = !stored.election.empty() || (last && last->config.find(self_.id));
@@ -57,6 +58,7 @@ void ElectionManager::start(Instant now, const PersistentState& stored) {
   auto state = raft::HardState::read(stored.election).value_or(raft::HardState{});
   if (!state.certificate.verify(own_.network)) state = {};  // left by another network
   if (stored.election_status != RecordStatus::kIntact) state.is_admitted = false;
+  skip_reserved_terms(state);
   start_raft(now, std::move(state));
   pump(now);
 }
@@ -140,6 +142,7 @@ bool ElectionManager::is_outage(Instant now) const {
 
 std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
   if (own_.uses_shared_secret() || is_revoked_ || !is_outage(now)) return std::nullopt;
+  if (external_error_) return MasterOutage{"etcd", external_error_->text, external_error_->hint};
   if (external() || (config_.hub && config_.hub->external_master))
     return MasterOutage{"etcd", "no hub holds the lease in etcd", "check hub.etcd"};
   std::pair<std::string, raft::Outage> report{"this node", outage_};

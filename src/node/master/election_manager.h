@@ -86,6 +86,15 @@ class ElectionManager : Component {
 
   // Reports the result of an external election, valid up to `until`.
   void set_external_leader(Instant now, const raft::ExternalLeader& leader, Instant until);
+  // Reports why the external election could not be queried.
+  void set_external_error(Instant now, Error error);
+  bool may_lead_externally(const Id& id) const;
+  // The highest token of the last known Raft Master, or 0.
+  raft::Fence last_raft_fence() const;
+  // A persistent upper bound on the tokens that this hub has seen in etcd.
+  raft::Fence reserved_fence() const { return raft::make_fence(reserved_term_); }
+  // Keeps reserved_fence() well above `fence`, which comes from the external election.
+  void reserve_fence(raft::Fence fence);
 
   // --- Node events
 
@@ -123,6 +132,7 @@ class ElectionManager : Component {
   const ExternalState* external() const;
   bool is_external_leader_alive(Instant now) const;
   bool is_external_master(Instant now) const;
+  void skip_reserved_terms(raft::HardState& state) const;
   void update_external(Instant now);
   void announce_external(Session& session);
   void start_raft(Instant now, raft::HardState state);
@@ -159,7 +169,10 @@ class ElectionManager : Component {
   PendingConfChanges conf_changes_;
   std::optional<ExternalState> external_;
   std::optional<raft::ExternalLeader> external_announced_;
-  bool is_revoked_ = false;  // as reported by a hub
+  std::optional<Error> external_error_;  // of the latest query
+  Instant next_external_warning_;
+  raft::Term reserved_term_ = 0;  // etcd's tokens are below this term's
+  bool is_revoked_ = false;       // as reported by a hub
   std::optional<Instant> master_lost_at_;
   ReportedState reported_;  // as of the last MasterChanged
   Instant next_check_at_;

@@ -9,8 +9,43 @@ namespace ginnel::node {
 void ElectionManager::set_external_leader(Instant now, const raft::ExternalLeader& leader,
                                           Instant until) {
   external_ = ExternalState{leader, until};
+  external_error_.reset();
   update_external(now);
   report_if_changed(now);
+}
+
+// A failure of one etcd member is harmless as long as another one responds in time.
+void ElectionManager::set_external_error(Instant now, Error error) {
+  if (!external_ || external_->until <= now)
+    out_.warn_rate_limited(now, next_external_warning_, "E_NO_QUORUM", error.text);
+  external_error_ = std::move(error);
+}
+
+bool ElectionManager::may_lead_externally(const Id& id) const {
+  return id.is_hub() && !trust_.revoked().contains(id) && !(id == self_.id && is_revoked_);
+}
+
+raft::Fence ElectionManager::last_raft_fence() const {
+  return leader_tracker_.last() ? raft::make_fence(leader_tracker_.last()->term + 1) - 1 : 0;
+}
+
+// The bound stays a whole term ahead, so it is rarely written and nothing waits for the write.
+void ElectionManager::reserve_fence(raft::Fence fence) {
+  const raft::Term term = fence / raft::kGrantsPerTerm + 2;
+  if (term <= reserved_term_) return;
+  reserved_term_ = term;
+  ByteVector record(sizeof term);
+  Writer(record).u64le(term);
+  out_.store("reserved-term", std::move(record));
+}
+
+// Keeps tokens increasing when a network returns to Raft. If that exhausts the generation's terms,
+// there is no Master until `hub recover`.
+void ElectionManager::skip_reserved_terms(raft::HardState& state) const {
+  const raft::Term term = std::min(reserved_term_, state.certificate.generation.last_term());
+  if (state.certificate.config.members.empty() || term <= state.term) return;
+  state.term = term;
+  state.vote = Id();
 }
 
 // The higher fencing token wins, since a network may switch between Raft and etcd.

@@ -152,10 +152,6 @@ void LockClient::handle(Instant, Locks::iterator it, const LockRejected& rejecte
       return fail(it, {Errc::kWouldBlock, "the Master has reached its lock limit", "ginnel locks"});
     case LockRejected::Code::kProvisional:
       return fail(it, {Errc::kNoQuorum, "only a provisional Master is available", ""});
-    case LockRejected::Code::kExternalElection:
-      return fail(it,
-                  {Errc::kUsage, "locks are unavailable because the Master is elected through etcd",
-                   "etcdctl lock " + name});
   }
 }
 

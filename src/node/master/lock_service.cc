@@ -136,17 +136,46 @@ std::optional<raft::Term> LockService::term(Instant now) const {
              : std::nullopt;
 }
 
+// With an external election, each leadership gets a new table and so a full grace period: this hub
+// cannot tell how long another one was Master in between.
+void LockService::update_leadership(Instant now) {
+  if (!is_external()) return table_->set_master(now, term(now));
+  const auto master = election_manager_.master(now);
+  if (!master || !election_manager_.is_master(now)) return table_->set_master(now, std::nullopt);
+  if (std::exchange(table_fence_, master->fence) != master->fence) {
+    table_.emplace(self_.id, own_identity_.network, own_identity_.identity);
+    table_->use_external_tokens(master->fence);
+    unconfirmed_.clear();
+  }
+  table_->set_master(now, raft::Term{1});
+}
+
+void LockService::flush_table(Instant now) {
+  while (auto out = table_->poll()) {
+    if (is_external() && std::holds_alternative<wire::LockHeld>(out->response.body)) {
+      unconfirmed_.push(now, *std::move(out));
+    } else {
+      send_response(now, *out);
+    }
+  }
+  if (!table_->is_master() || (unconfirmed_.empty() && !table_->needs_token())) return;
+  if (!std::exchange(awaits_confirmation_, true)) emit(ConfirmationNeeded{table_->needs_token()});
+}
+
+void LockService::handle_confirmation(Instant now, const Confirmation& confirmation) {
+  awaits_confirmation_ = false;
+  update_leadership(now);
+  if (!table_->is_master()) return;
+  while (const auto out = unconfirmed_.pop(confirmation.sent_at)) send_response(now, *out);
+  table_->handle_token(now, confirmation.token);
+  flush_table(now);
+  pump(now);
+}
+
 void LockService::process_request(Instant now, const Id& from, const wire::LockRequest& request,
                                   Session* session) {
   if (!table_) return;
-  table_->set_master(now, term(now));
-  const auto* as_acquire = std::get_if<wire::LockAcquire>(&request.body);
-  if (as_acquire && !table_->is_master() && election_manager_.is_master(now)) {
-    using wire::LockRejected;
-    return send_response(
-        now, {from,
-              {as_acquire->request_id, LockRejected{LockRejected::Code::kExternalElection, Id()}}});
-  }
+  update_leadership(now);
   if (const auto* acquire_request = std::get_if<wire::LockAcquire>(&request.body)) {
     const bool must_check = table_->needs_proof(now, from, *acquire_request);
     if (must_check && session && !admission_->consume_signature_budget(now, *session)) return;
@@ -157,18 +186,29 @@ void LockService::process_request(Instant now, const Id& from, const wire::LockR
   } else if (!session || SessionTable::control_outstanding(*session) < kControlBacklogMax) {
     table_->handle_list(from, std::get<wire::LockList>(request.body));
   }
-  while (const auto out = table_->poll()) send_response(now, *out);
+  flush_table(now);
 }
 
 // Trusts any eligible hub, since a malicious one could make itself Master anyway.
+const crypto::IdentityPublic* LockService::grantor_key(const MasterInfo& master,
+                                                       const Id& hub) const {
+  if (!hub.is_hub()) return nullptr;
+  if (!is_external()) {
+    const auto member = std::ranges::find(master.members, hub, &raft::Member::id);
+    return member != master.members.end() ? &member->key : nullptr;
+  }
+  if (hub == self_.id) return &self_.identity_key;
+  const Peer* peer = directory_.find(hub);
+  return peer && election_manager_.may_lead_externally(hub) ? &peer->record.identity_key : nullptr;
+}
+
 bool LockService::verify_proof(const Id& from, const wire::LockAcquire& request,
                                Instant now) const {
   const auto master = election_manager_.master(now);
-  if (!master) return false;
-  const auto hub = std::ranges::find(master->members, request.proof->hub, &raft::Member::id);
-  return hub != master->members.end() && hub->id.is_hub() &&
-         wire::verify_grant(hub->key, own_identity_.network,
-                            {request.name, from, request.proof->fence}, request.proof->signature);
+  const auto* key = master ? grantor_key(*master, request.proof->hub) : nullptr;
+  return key &&
+         wire::verify_grant(*key, own_identity_.network, {request.name, from, request.proof->fence},
+                            request.proof->signature);
 }
 
 // --- Client side
@@ -200,10 +240,10 @@ void LockService::master_changed(Instant now) {
 
 void LockService::handle_timeout(Instant now) {
   if (table_) {
-    table_->set_master(now, term(now));
+    update_leadership(now);
     if (table_->needs_new_term()) election_manager_.start_new_term(now);
     table_->handle_timeout(now);
-    while (const auto out = table_->poll()) send_response(now, *out);
+    flush_table(now);
   }
   if (is_busy()) {
     if (next_refresh_at_ <= now) refresh_master(now);

@@ -4,6 +4,7 @@
 //   locks.acquire(now, call, {.name = "backup"});  // emits LockGranted, later LockEnded
 //   locks.release(now, call);
 #pragma once
+#include "node/master/confirmation_queue.h"
 #include "node/master/election_manager.h"
 #include "node/master/lock_client.h"
 #include "node/master/lock_table.h"
@@ -28,6 +29,15 @@ class LockService : Component {
   // Emits LocksListed.
   void list(Instant now, std::uint64_t call);
 
+  // --- External election
+
+  struct Confirmation {
+    Instant sent_at;        // when the query was sent
+    raft::Fence token = 0;  // a new fencing token, or 0
+  };
+  // Call after passing the result of a linearizable query to set_external_leader().
+  void handle_confirmation(Instant now, const Confirmation& confirmation);
+
   // --- Node events
 
   void handle_request(Instant now, Session& session, ConstBytes body);
@@ -47,6 +57,10 @@ class LockService : Component {
   void refresh_master(Instant now);
   void pump(Instant now);
   std::optional<raft::Term> term(Instant now) const;
+  bool is_external() const { return config_.hub && config_.hub->external_master; }
+  void update_leadership(Instant now);
+  void flush_table(Instant now);
+  const crypto::IdentityPublic* grantor_key(const MasterInfo& master, const Id& hub) const;
   void send_request(Instant now, const Id& hub, const wire::LockRequest& request);
   void process_request(Instant now, const Id& from, const wire::LockRequest& request,
                        Session* session);
@@ -61,6 +75,9 @@ class LockService : Component {
   ElectionManager& election_manager_;
   Rng rng_;
   std::optional<LockTable> table_;  // hubs only
+  raft::Fence table_fence_ = 0;     // of the external leadership that `table_` belongs to
+  ConfirmationQueue unconfirmed_;
+  bool awaits_confirmation_ = false;
   LockClient client_;
   Id master_;
   Instant next_refresh_at_;

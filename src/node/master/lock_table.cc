@@ -81,8 +81,7 @@ void LockTable::handle_acquire(Instant now, const Id& from, const wire::LockAcqu
             wire::LockHeld{request.timestamp, lock.holder->fence, lock.holder->signature});
   } else if (!request.proof) {
     enqueue(now, from, request, lock);
-  } else if (is_verified && in_grace_period(now) &&
-             request.proof->fence <= raft::make_fence(grant_term_, grants_) &&
+  } else if (is_verified && in_grace_period(now) && request.proof->fence <= last_fence() &&
              (!lock.holder || lock.holder->fence < request.proof->fence)) {
     reclaim(now, from, request, lock);
   } else {
@@ -119,8 +118,8 @@ void LockTable::enqueue(Instant now, const Id& from, const wire::LockAcquire& re
   }
   waiter->timestamp = request.timestamp;
   waiter->last_seen = now;
-  if (!lock.holder && !in_grace_period(now) && waiter == lock.waiters.begin())
-    return;  // granted by update_lock()
+  if (is_grantable(now, lock) && (waiter == lock.waiters.begin() || external_fence_))
+    return;  // a grant is imminent
   respond(requester,
           wire::LockQueued{request.timestamp, lock.holder ? lock.holder->requester.id : Id()});
 }
@@ -156,7 +155,9 @@ void LockTable::update_lock(Instant now, Locks::iterator it) {
   const auto& name = it->first;
   auto& lock = it->second;
   expire_waiters(now, lock);
-  if (!lock.holder && !in_grace_period(now)) grant(name, lock);
+  if (is_grantable(now, lock)) {
+    if (const auto fence = next_fence()) grant(name, lock, *fence);
+  }
   if (lock.holder) {
     std::erase_if(lock.waiters, [&](const Waiter& waiter) {
       if (!waiter.try_only) return false;
@@ -169,12 +170,31 @@ void LockTable::update_lock(Instant now, Locks::iterator it) {
   if (!lock.holder && lock.waiters.empty()) locks_.erase(it);
 }
 
+raft::Fence LockTable::last_fence() const {
+  return external_fence_.value_or(raft::make_fence(grant_term_, grants_));
+}
+
+std::optional<raft::Fence> LockTable::next_fence() {
+  needs_token_ = external_fence_.has_value();
+  if (needs_token_ || grants_ + 1 >= raft::kGrantsPerTerm) return std::nullopt;
+  return is_provisional() ? 0 : raft::make_fence(grant_term_, ++grants_);
+}
+
+void LockTable::handle_token(Instant now, raft::Fence token) {
+  if (!term_ || !external_fence_ || token <= *external_fence_) return;
+  external_fence_ = token;
+  needs_token_ = false;
+  for (auto it = locks_.begin(); it != locks_.end();) {
+    expire_waiters(now, it->second);
+    if (is_grantable(now, it->second)) grant(it->first, it->second, token);
+    update_lock(now, it++);
+  }
+}
+
 // The lease starts at the waiter's last request, matching the client's calculation.
-void LockTable::grant(const std::string& name, Lock& lock) {
-  if (lock.waiters.empty() || grants_ + 1 >= raft::kGrantsPerTerm) return;
+void LockTable::grant(const std::string& name, Lock& lock, raft::Fence fence) {
   const Waiter next = lock.waiters.front();
   lock.waiters.pop_front();
-  const raft::Fence fence = is_provisional() ? 0 : raft::make_fence(grant_term_, ++grants_);
   lock.holder = Holder{next.requester, fence, sign(name, next.requester.id, fence),
                        next.last_seen + kLockLease};
   respond(next.requester, wire::LockHeld{next.timestamp, fence, lock.holder->signature});

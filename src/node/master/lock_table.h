@@ -54,6 +54,12 @@ class LockTable {
   // Returns true when this term's fencing tokens are nearly exhausted.
   bool needs_new_term() const { return grants_ >= raft::kGrantsPerTerm / 4 * 3; }
 
+  // Makes new grants wait for handle_token(). `master_fence` exceeds the tokens of earlier Masters.
+  void use_external_tokens(raft::Fence master_fence) { external_fence_ = master_fence; }
+  bool needs_token() const { return term_ && needs_token_; }
+  // Grants each free lock to its first waiter, all with this token.
+  void handle_token(Instant now, raft::Fence token);
+
   // Returns true if the outcome depends on the grant in `request`, whose signature must then be
   // verified.
   bool needs_proof(Instant now, const Id& from, const wire::LockAcquire& request) const;
@@ -94,12 +100,17 @@ class LockTable {
   bool is_provisional() const { return term_ == kProvisional; }
   bool in_grace_period(Instant now) const { return now < grace_until_; }
   bool is_table_current(Instant now, raft::Term term) const;
+  bool is_grantable(Instant now, const Lock& lock) const {
+    return !lock.holder && !lock.waiters.empty() && !in_grace_period(now);
+  }
   void extend_leases(Instant now);
   void clear();
   void reclaim(Instant now, const Id& from, const wire::LockAcquire& request, Lock& lock);
   void enqueue(Instant now, const Id& from, const wire::LockAcquire& request, Lock& lock);
   void update_lock(Instant now, Locks::iterator it);
-  void grant(const std::string& name, Lock& lock);
+  raft::Fence last_fence() const;
+  std::optional<raft::Fence> next_fence();
+  void grant(const std::string& name, Lock& lock, raft::Fence fence);
   void drop_holder(Lock& lock);
   void expire_waiters(Instant now, Lock& lock);
   void schedule_check(Instant now, const Lock& lock);
@@ -116,7 +127,9 @@ class LockTable {
   bool is_new_network_ = false;
   Instant grace_until_;  // a former Master's leases may still be valid
   raft::Term grant_term_ = 0;
-  std::uint64_t grants_ = 0;  // in grant_term_
+  std::uint64_t grants_ = 0;                   // in grant_term_
+  std::optional<raft::Fence> external_fence_;  // the latest token, if they are external
+  bool needs_token_ = false;
   Locks locks_;
   std::optional<Instant> next_check_at_;  // no lease expires earlier
   PerPeerQuota<Id> quota_{{.total = kLockRequestsMax, .per_owner = kLockRequestsPerNodeMax}};

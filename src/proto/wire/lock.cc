@@ -49,7 +49,7 @@ LockAcquire read_lock_acquire(Reader& r) {
 
 LockRejected read_lock_rejected(Reader& r) {
   const std::uint8_t code = r.u8();
-  if (code < 1 || code > 5) r.fail();
+  if (code < 1 || code > 4) r.fail();
   return {static_cast<LockRejected::Code>(code), read_id_or_fail(r)};
 }
 

@@ -89,11 +89,10 @@ struct LockQueued {
 };
 struct LockRejected {
   enum class Code : std::uint8_t {
-    kBusy = 1,              // already held and no_wait was set
-    kLost = 2,              // the requester no longer holds the lock
-    kFull = 3,              // too many locks
-    kProvisional = 4,       // the Master is provisional
-    kExternalElection = 5,  // locks are unavailable with external election
+    kBusy = 1,         // already held and no_wait was set
+    kLost = 2,         // the requester no longer holds the lock
+    kFull = 3,         // too many locks
+    kProvisional = 4,  // the Master is provisional
   };
   Code code = Code::kBusy;
   Id holder;  // nil if none

@@ -1,5 +1,5 @@
 ginnel_module(runtime_config COLD
-  SOURCES edit.cc load.cc ports.cc problem.cc reload.cc route_keys.cc rules.cc schema.cc show.cc
+  SOURCES edit.cc etcd_keys.cc load.cc ports.cc problem.cc reload.cc route_keys.cc rules.cc schema.cc show.cc
     suggest.cc toml_file.cc values.cc
   DEPS ginnel_acl ginnel_tcp_fallback
   TESTS config_test.cc edit_test.cc ports_test.cc reload_test.cc rules_test.cc suggest_test.cc

@@ -92,14 +92,22 @@ struct Config {
   struct Gossip {
     GossipPreset preset = GossipPreset::kWan;
   } gossip;
+  struct Etcd {
+    std::vector<std::string> urls;  // if empty, the hubs use Raft
+    Nanoseconds ttl = 3s;           // short enough for locks to survive a failover
+    std::string ca_file;
+    std::string cert_file;
+    std::string key_file;
+    std::string user;
+    std::string password_file;
+  };
   struct Hub {
     std::optional<HubAddress> public_address;  // `key` is unused
     std::optional<std::uint16_t> probe_port;   // default: port + 1
     std::vector<Endpoint> tcp;                 // additional TCP listeners
     std::optional<HubAddress> tcp_front;       // a reverse proxy
     Nanoseconds election_timeout = 500ms;
-    std::vector<Endpoint> etcd;  // if empty, the hubs use Raft
-    Nanoseconds etcd_ttl = 5s;
+    Etcd etcd;
     std::uint64_t relay_rate = 0;  // bits per second; 0 is unlimited
   };
   std::optional<Hub> hub;  // set on hubs

@@ -4,6 +4,7 @@
 #include <array>
 #include <vector>
 
+#include "runtime/config/etcd_keys.h"
 #include "runtime/config/http_keys.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/tcp_keys.h"
@@ -234,18 +235,8 @@ AssignError set_probe_port(Config& c, const Value& v) {
 AssignError set_election_timeout(Config& c, const Value& v) {
   return assign_duration(c.hub->election_timeout, v.text, 100ms, 5s);
 }
-AssignError set_etcd(Config& c, const Value& v) {
-  constexpr std::size_t kMembersMax = 9;
-  if (v.items.empty() || v.items.size() > kMembersMax) return "must contain 1 to 9 addresses";
-  for (const Value& item : v.items) {
-    const auto member = Endpoint::parse(item.text);
-    if (!member || member->port == 0) return "must contain addresses such as \"10.0.0.5:2379\"";
-    c.hub->etcd.push_back(*member);
-  }
-  return std::nullopt;
-}
 AssignError set_etcd_ttl(Config& c, const Value& v) {
-  return assign_duration(c.hub->etcd_ttl, v.text, 2s, 60s);
+  return assign_duration(c.hub->etcd.ttl, v.text, 2s, 60s);
 }
 AssignError set_control_group(Config& c, const Value& v) {
   const bool has_invalid_char = v.text.find_first_of(" :/\n\t") != std::string::npos;
@@ -307,8 +298,14 @@ constexpr std::array kKeys = {
     Key{"hub.tcp", KeyType::kListen, "", set_hub_tcp},
     Key{"hub.tcp_front", KeyType::kString, "", set_hub_tcp_front},
     Key{"hub.election_timeout", KeyType::kString, "", set_election_timeout},
-    Key{"hub.etcd", KeyType::kStringList, "", set_etcd},
+    Key{"hub.etcd", KeyType::kStringList, "", set_etcd_urls},
     Key{"hub.etcd_ttl", KeyType::kString, "", set_etcd_ttl},
+    Key{"hub.etcd_ca_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::ca_file>},
+    Key{"hub.etcd_cert_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::cert_file>},
+    Key{"hub.etcd_key_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::key_file>},
+    Key{"hub.etcd_user", KeyType::kString, "", set_etcd_text<&Config::Etcd::user>},
+    Key{"hub.etcd_password_file", KeyType::kString, "",
+        set_etcd_text<&Config::Etcd::password_file>},
     Key{"hub.relay_rate", KeyType::kString, "\"unlimited\"", set_relay_rate},
     Key{"control.group", KeyType::kString, "", set_control_group},
     Key{"control.wg_admins", KeyType::kStringList, "[]", set_wg_admins},

@@ -139,7 +139,7 @@ node::Config Engine::core_config() const {
                         .public_text = advertised ? config::format_hub_address(*advertised) : "",
                         .relay_rate = config.hub->relay_rate / 8,
                         .election_timeout = config.hub->election_timeout,
-                        .external_master = !config.hub->etcd.empty()};
+                        .external_master = !config.hub->etcd.urls.empty()};
     add_tcp_addresses(*out.hub);
   }
   for (const config::WireguardPeer& peer : config.wireguard_peers) {

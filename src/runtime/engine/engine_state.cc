@@ -29,6 +29,7 @@ Result<node::PersistentState, Error> Engine::load_stored() {
                                                             {"hubs", &out.hubs},
                                                             {"election", &out.election},
                                                             {"master", &out.master},
+                                                            {"reserved-term", &out.reserved_term},
                                                             {"invitations", &out.invitations},
                                                             {"members", &out.members},
                                                             {"key-holders", &out.holders}};

@@ -1,165 +1,106 @@
 #include "runtime/etcd/campaign.h"
 
 #include <algorithm>
-#include <charconv>
-
-#include "runtime/local_api/json_util.h"
 
 namespace ginnel::etcd {
 namespace {
 
-using nlohmann::json;
-
-constexpr Nanoseconds kRetryDelay = 200ms;
-constexpr int kKeepAlivesPerTtl = 5;
-constexpr std::uint64_t kSecondsMax = (std::uint64_t{1} << 33) - 1;
-constexpr std::uint64_t kFenceMax = (std::uint64_t{1} << 53) - 1;
-
-std::string encoded(std::string_view text) {
-  return crypto::to_base64(std::as_bytes(std::span(text)));
-}
-
-std::string decoded(const json& kv, std::string_view key) {
-  const auto bytes = crypto::from_base64(string_at(kv, key));
-  return bytes ? std::string(as_string_view(*bytes)) : std::string();
-}
-
-// The gateway encodes 64-bit integers as strings and omits zeros.
-std::uint64_t parse_uint64(std::string_view text) {
-  std::uint64_t out = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return error == std::errc() && end == text.data() + text.size() ? out : 0;
-}
-
-// The outcome of a put-or-get transaction.
-struct TxnResult {
-  bool was_put = false;
-  std::string value;
-  std::string lease;
-  std::uint64_t revision = 0;
-};
-std::optional<TxnResult> parse_txn_result(const json& response) {
-  if (bool_at(response, "succeeded")) {
-    return TxnResult{true, {}, {}, parse_uint64(string_at(child(response, "header"), "revision"))};
-  }
-  const json& responses = child(response, "responses");
-  if (!responses.is_array() || responses.empty()) return std::nullopt;
-  const json& kvs = child(child(responses[0], "response_range"), "kvs");
-  if (!kvs.is_array() || kvs.empty()) return std::nullopt;
-  return TxnResult{false, decoded(kvs[0], "value"), string_at(kvs[0], "lease"),
-                   parse_uint64(string_at(kvs[0], "create_revision"))};
-}
-
-json is_absent(const std::string& key) {
-  return {{"key", key}, {"target", "CREATE"}, {"create_revision", "0"}};
-}
-json has_value(const std::string& key, std::string_view value) {
-  return {{"key", key}, {"target", "VALUE"}, {"value", encoded(value)}};
-}
-local_api::HttpRequest put_if(json conditions, json put) {
-  const json read = {{"key", put["key"]}};
-  const json body = {{"compare", std::move(conditions)},
-                     {"success", json::array({{{"request_put", std::move(put)}}})},
-                     {"failure", json::array({{{"request_range", read}}})}};
-  return {"POST", "/v3/kv/txn", body.dump()};
-}
+constexpr Nanoseconds kRetryDelay = 100ms;
+constexpr Nanoseconds kFollowerPollInterval = 250ms;
+constexpr int kKeepAlivesPerTtl = 6;
+// Covers the tokens that were issued between our last read and the loss of etcd's data.
+constexpr std::uint64_t kUnseenTokensMax = std::uint64_t{1} << 20;
 
 }  // namespace
 
-Campaign::Campaign(std::string self, std::string prefix, Nanoseconds ttl, EpochBounds epoch)
-    : self_(std::move(self)), prefix_(std::move(prefix)), ttl_(ttl), epoch_bounds_(epoch) {}
+Campaign::Campaign(Options options)
+    : options_(std::move(options)),
+      transactions_(options_.prefix),
+      high_water_(options_.high_water),
+      floor_(options_.floor) {}
 
-std::string Campaign::encoded_key(std::string_view name) const {
-  return encoded(prefix_ + "/" + std::string(name));
-}
-
-// Writes the epoch if it is missing, or too low because Raft elections have happened since.
-local_api::HttpRequest Campaign::epoch_request() const {
-  const std::string key = encoded_key("since");
-  const json condition = epoch_.empty() ? is_absent(key) : has_value(key, epoch_);
-  const std::uint64_t value = std::max(epoch_bounds_.now, epoch_bounds_.min);
-  return put_if(json::array({condition}),
-                {{"key", key}, {"value", encoded(std::to_string(value))}});
-}
-
-// The value includes the epoch so that all hubs compute the same fencing token.
-local_api::HttpRequest Campaign::leader_request() const {
-  const std::string key = encoded_key("master");
-  return put_if(json::array({is_absent(key), has_value(encoded_key("since"), epoch_)}),
-                {{"key", key}, {"value", encoded(self_ + " " + epoch_)}, {"lease", lease_}});
-}
-
-local_api::HttpRequest Campaign::next_request(Instant now) {
+Request Campaign::next_request(Instant now) {
   sent_at_ = now;
-  due_ = now + ttl_;  // fallback; the caller normally reports a failure sooner
-  switch (step_) {
-    case Step::kEpoch: return epoch_request();
-    case Step::kLease: {
-      const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(ttl_).count();
-      return {"POST", "/v3/lease/grant", json{{"TTL", std::to_string(seconds)}}.dump()};
-    }
-    case Step::kKeepAlive: return {"POST", "/v3/lease/keepalive", json{{"ID", lease_}}.dump()};
-    case Step::kKey: break;
+  if (step_ == Step::kGrant) return grant_lease(options_.ttl);
+  if (step_ == Step::kClaim) {
+    const std::uint64_t offset = std::max(seen_.high_water(), floor_) - seen_.revision;
+    return transactions_.claim(seen_, options_.self, lease_, offset);
   }
-  return leader_request();
+  if (is_leader() && renew_at_ <= now) {
+    step_ = Step::kKeepAlive;
+    return keep_alive(lease_);
+  }
+  step_ = is_leader() && wants_token_ ? Step::kToken : Step::kRead;
+  wants_read_ = wants_token_ = false;
+  return step_ == Step::kToken ? transactions_.next_token(seen_) : transactions_.read();
 }
 
-void Campaign::schedule(Step step, Instant due) {
-  step_ = step;
-  due_ = due;
-}
-
-void Campaign::handle_epoch(Instant now, std::string_view value) {
-  const std::uint64_t epoch = parse_uint64(value);
-  if (epoch == 0 || epoch > kSecondsMax) return handle_failure(now);
-  epoch_ = value;
-  schedule(epoch < epoch_bounds_.min ? Step::kEpoch : Step::kLease, now);
-}
-
-void Campaign::handle_leader_key(Instant now, std::string_view value, std::string_view lease,
-                                 std::uint64_t revision) {
-  const std::size_t space = value.find(' ');
-  const std::string id(value.substr(0, space));
-  const std::uint64_t epoch = space == value.npos ? 0 : parse_uint64(value.substr(space + 1));
-  const std::uint64_t fence = (epoch << kRevisionBits) + revision;
-  if (epoch == 0 || epoch > kSecondsMax || fence > kFenceMax) return handle_failure(now);
-  if (id != self_) {
-    leader_ = Leader{id, fence, sent_at_ + ttl_};
-  } else if (lease == lease_) {
-    leader_ = Leader{id, fence, lease_until_};
+bool Campaign::handle_response(Instant now, std::string_view body) {
+  is_retrying_ = false;
+  if (step_ == Step::kGrant || step_ == Step::kKeepAlive) {
+    const auto lease = parse_lease(body);
+    lease ? handle_lease(now, *lease) : handle_failure(now);
   } else {
-    leader_.reset();  // our own key from before a restart; let it expire
+    auto snapshot = parse_snapshot(body);
+    snapshot ? handle_snapshot(now, *std::move(snapshot)) : handle_failure(now);
   }
-  schedule(Step::kKeepAlive, now + ttl_ / kKeepAlivesPerTtl);
+  return !is_retrying_;
 }
 
-void Campaign::handle_response(Instant now, std::string_view document) {
-  const json response = json::parse(document, nullptr, false);
-  if (!response.is_object()) return handle_failure(now);
-  if (step_ == Step::kEpoch || step_ == Step::kKey) {
-    const auto kv = parse_txn_result(response);
-    if (step_ == Step::kEpoch) {
-      const std::string proposed = std::to_string(std::max(epoch_bounds_.now, epoch_bounds_.min));
-      return kv ? handle_epoch(now, kv->was_put ? proposed : kv->value) : handle_failure(now);
-    }
-    if (kv && kv->was_put)
-      return handle_leader_key(now, self_ + " " + epoch_, lease_, kv->revision);
-    if (kv) return handle_leader_key(now, kv->value, kv->lease, kv->revision);
-    epoch_.clear();  // the key is absent, so the epoch comparison failed
-    return schedule(Step::kEpoch, now + kRetryDelay);
-  }
-  const json& granted = step_ == Step::kKeepAlive ? child(response, "result") : response;
-  const std::uint64_t seconds = parse_uint64(string_at(granted, "TTL"));
-  if (seconds == 0) {  // expired
+// The read reveals whether a claim without a response took effect.
+void Campaign::handle_failure(Instant now) {
+  is_retrying_ = true;
+  schedule(Step::kRead, now + kRetryDelay);
+}
+
+void Campaign::schedule(Step step, Instant at) {
+  step_ = step;
+  due_ = at;
+}
+
+// etcd renews leases without consulting a quorum, so only the next transaction reports the result.
+void Campaign::handle_lease(Instant now, const Lease& lease) {
+  if (lease.ttl == 0ns) {
     lease_.clear();
-    return schedule(Step::kLease, now + kRetryDelay);
+    return schedule(Step::kRead, now);
   }
-  lease_ = string_at(granted, "ID");
-  // Leave a margin for clock drift.
-  lease_until_ = sent_at_ + std::min<Nanoseconds>(std::chrono::seconds(seconds), ttl_) * 7 / 8;
-  schedule(Step::kKey, now);
+  lease_ = lease.id;
+  lease_until_ = sent_at_ + std::min(lease.ttl, options_.ttl) * 7 / 8;  // allows for clock drift
+  renew_at_ = now + options_.ttl / kKeepAlivesPerTtl;
+  schedule(step_ == Step::kGrant ? Step::kClaim : Step::kRead, now);
 }
 
-void Campaign::handle_failure(Instant now) { due_ = now + kRetryDelay; }
+void Campaign::handle_snapshot(Instant now, Snapshot snapshot) {
+  seen_ = std::move(snapshot);
+  if (seen_.high_water() < high_water_) {  // a new or restored cluster
+    floor_ = std::max(floor_, high_water_ + kUnseenTokensMax);
+    return handle_vacancy(now);
+  }
+  high_water_ = seen_.high_water();
+  if (seen_.master_revision == 0 || !options_.is_eligible(seen_.master)) return handle_vacancy(now);
+
+  // A key with our Id and another lease is from before a restart, or from a clone. Let it expire.
+  const Instant valid_until = is_leader()                     ? lease_until_
+                              : seen_.master == options_.self ? sent_at_
+                                                              : sent_at_ + options_.ttl;
+  master_ = Observation{seen_.master, seen_.offset + seen_.master_revision, sent_at_, valid_until,
+                        high_water_};
+  observation_ = master_;
+  if (step_ == Step::kToken && seen_.succeeded) observation_->token = high_water_;
+  schedule(Step::kRead, is_leader() ? renew_at_ : now + kFollowerPollInterval);
+}
+
+void Campaign::handle_vacancy(Instant now) {
+  lease_.clear();
+  observation_ = std::exchange(master_, {});
+  if (observation_) observation_->valid_until = sent_at_;
+  if (options_.is_eligible(options_.self) && step_ != Step::kClaim)
+    return schedule(Step::kGrant, now);
+  schedule(Step::kRead, now + kFollowerPollInterval);
+}
+
+std::optional<Request> Campaign::resignation() const {
+  return is_leader() ? std::optional(revoke_lease(lease_)) : std::nullopt;
+}
 
 }  // namespace ginnel::etcd

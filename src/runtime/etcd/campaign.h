@@ -1,78 +1,89 @@
-// Sans-I/O leader election on etcd v3, through its JSON gateway. The hub that creates the leader
-// key is Master for the life of its lease.
+// Sans-I/O leader election on etcd v3. The hub that writes the key `master` is Master for the life
+// of its lease. See docs/design/election.md.
 //
-//   Campaign campaign("S5f1c...", "ginnel/home", 5s, {.now = 1800000000});
 //   if (campaign.due() <= now) send(campaign.next_request(now));  // one at a time
 //   campaign.handle_response(now, body);                          // or handle_failure(now)
+//   if (auto observation = campaign.poll_observation()) ...
 //
-//   kEpoch --> kLease --> kKey <--> kKeepAlive   (back to kLease if the lease expires)
+//   follower:  kRead, repeated; if there is no valid Master: kGrant --> kClaim
+//   Master:    kKeepAlive --> kRead, repeated; kRead or kToken in between, on request
 //
-// The fencing token is the key's revision, prefixed with an epoch: the Unix time at which the first
-// hub used the cluster, stored in the key `since`. The epoch is needed because a new cluster
-// restarts its revisions at 1.
+// A fencing token is an etcd revision plus an offset that is stored in etcd. A candidate raises the
+// offset if tokens would otherwise decrease, as they would in a new or restored cluster.
 #pragma once
-#include <cstdint>
-#include <optional>
-#include <string>
-#include <string_view>
+#include <functional>
+#include <utility>
 
-#include "base/instant.h"
-#include "runtime/local_api/http_client.h"
+#include "runtime/etcd/messages.h"
 
 namespace ginnel::etcd {
 
-// Matches the layout of Raft fencing tokens, so that tokens keep increasing when switching between
-// the two.
-inline constexpr int kRevisionBits = 20;
-
-struct Leader {
-  std::string id;
+/// The result of one linearizable transaction.
+struct Observation {
+  std::string master;
   std::uint64_t fence = 0;
-  Instant valid_until;  // on the local clock
-  friend bool operator==(const Leader&, const Leader&) = default;
-};
-
-// Unix seconds or Raft terms.
-struct EpochBounds {
-  std::uint64_t now = 0;  // used if etcd has no epoch yet
-  std::uint64_t min = 0;  // exceeds every term this hub has seen
+  Instant sent_at;               ///< etcd executed the transaction after this time.
+  Instant valid_until;           ///< Not in the future if `master` has lost its key.
+  std::uint64_t high_water = 0;  ///< An upper bound on the tokens issued so far.
+  std::uint64_t token = 0;       ///< A new token for this hub to grant locks with, or 0.
 };
 
 class Campaign {
  public:
-  // `prefix` is the key prefix shared by the hubs of a network.
-  Campaign(std::string self, std::string prefix, Nanoseconds ttl, EpochBounds epoch);
+  struct Options {
+    std::string self;
+    std::string prefix;  ///< Of the keys; shared by the hubs of a network.
+    Nanoseconds ttl{0};
+    /// Tokens up to this one are known to be used. A Master that could repeat them is replaced.
+    std::uint64_t high_water = 0;
+    /// Tokens up to this one may have been used. This hub starts above it if it is elected.
+    std::uint64_t floor = 0;
+    /// An ineligible hub does not campaign, and is replaced if it is Master.
+    std::function<bool(const std::string& id)> is_eligible;
+  };
 
-  Instant due() const { return due_; }
-  local_api::HttpRequest next_request(Instant now);
-  void handle_response(Instant now, std::string_view document);
-  // Call after a timeout or error. The next request may go to another etcd member.
+  explicit Campaign(Options options);
+
+  Instant due() const { return is_leader() && wants_read_ && !is_retrying_ ? Instant{} : due_; }
+  Request next_request(Instant now);
+  /// Returns false if `body` is malformed, which counts as a failure.
+  bool handle_response(Instant now, std::string_view body);
+  /// Call after a timeout or error. The request may still have been executed.
   void handle_failure(Instant now);
-  const std::optional<Leader>& leader() const { return leader_; }
+  std::optional<Observation> poll_observation() { return std::exchange(observation_, {}); }
+
+  /// Make the Master's next observation happen early. They are not repeated after a failure.
+  void request_confirmation() { wants_read_ = true; }
+  void request_token() { wants_read_ = wants_token_ = true; }
+  /// If this hub is Master, returns the request that lets another one take over at once.
+  std::optional<Request> resignation() const;
 
  private:
-  enum class Step : std::uint8_t { kEpoch, kLease, kKey, kKeepAlive };
+  enum class Step : std::uint8_t { kRead, kGrant, kClaim, kKeepAlive, kToken };
 
-  std::string encoded_key(std::string_view name) const;
-  local_api::HttpRequest epoch_request() const;
-  local_api::HttpRequest leader_request() const;
-  void schedule(Step step, Instant due);
-  void handle_epoch(Instant now, std::string_view value);
-  void handle_leader_key(Instant now, std::string_view value, std::string_view lease,
-                         std::uint64_t revision);
+  bool is_leader() const { return !lease_.empty() && seen_.master_lease == lease_; }
+  void schedule(Step step, Instant at);
+  void handle_lease(Instant now, const Lease& lease);
+  void handle_snapshot(Instant now, Snapshot snapshot);
+  void handle_vacancy(Instant now);
 
-  const std::string self_;
-  const std::string prefix_;
-  const Nanoseconds ttl_;
-  const EpochBounds epoch_bounds_;
+  const Options options_;
+  const Transactions transactions_;
+  std::uint64_t high_water_;
+  std::uint64_t floor_;
 
-  Step step_ = Step::kEpoch;
+  Step step_ = Step::kRead;
   Instant due_;
-  Instant sent_at_;    // of the request in flight
-  std::string epoch_;  // as stored in etcd; empty if unknown
+  Instant sent_at_;  // of the request in flight
+  bool is_retrying_ = false;
+  bool wants_read_ = false;
+  bool wants_token_ = false;
   std::string lease_;  // empty if none
   Instant lease_until_;
-  std::optional<Leader> leader_;
+  Instant renew_at_;
+  Snapshot seen_;
+  std::optional<Observation> master_;  // the latest one with a valid Master
+  std::optional<Observation> observation_;
 };
 
 }  // namespace ginnel::etcd

@@ -2,9 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <map>
-#include <set>
 
 #include "runtime/local_api/json_util.h"
 
@@ -13,141 +11,190 @@ namespace {
 
 using nlohmann::json;
 
-// A minimal etcd with keys, leases and revisions.
+// Leases expire only on demand. A copy is a snapshot.
 class FakeEtcd {
  public:
-  std::string handle(const local_api::HttpRequest& request) {
+  std::string call(const Request& request) {
     const json body = json::parse(request.body);
-    if (request.target == "/v3/lease/grant") {
-      leases_.insert(++last_lease_);
-      return json{{"ID", std::to_string(last_lease_)}, {"TTL", string_at(body, "TTL")}}.dump();
-    }
-    if (request.target == "/v3/lease/keepalive") {
-      json result = {{"ID", string_at(body, "ID")}};
-      if (leases_.contains(std::stoi(string_at(body, "ID")))) result["TTL"] = "5";
-      return json{{"result", std::move(result)}}.dump();
-    }
-    const json& put = body["success"][0]["request_put"];
-    const std::string key = string_at(put, "key");
-    const json& conditions = body["compare"];
-    if (!std::ranges::all_of(conditions,
-                             [&](const json& condition) { return matches(condition); })) {
-      json kvs = json::array();
-      if (kvs_.contains(key)) kvs.push_back(kvs_[key]);
-      json range = {{"response_range", {{"kvs", std::move(kvs)}}}};
-      return json{{"responses", json::array({std::move(range)})}}.dump();
-    }
-    ++revision_;
-    kvs_[key] = {{"value", string_at(put, "value")},
-                 {"lease", string_at(put, "lease")},
-                 {"create_revision", std::to_string(revision_)}};
-    return json{{"succeeded", true}, {"header", {{"revision", std::to_string(revision_)}}}}.dump();
+    if (request.path == "/v3/kv/txn") return transact(body).dump();
+    if (request.path == "/v3/lease/grant")
+      return dump({{"ID", std::to_string(++leases_)}, {"TTL", "3"}});
+    const bool is_alive = std::stoi(string_at(body, "ID")) > expired_;
+    return dump({{"result", {{"ID", body["ID"]}, {"TTL", is_alive ? "3" : "0"}}}});
   }
   void expire_leases() {
-    leases_.clear();
-    std::erase_if(kvs_, [](const auto& kv) { return !string_at(kv.second, "lease").empty(); });
+    expired_ = leases_;
+    revision += std::erase_if(keys_, [](auto& key) { return key.second["lease"] != "0"; });
   }
+
+  std::uint64_t revision = 1;
 
  private:
-  bool matches(const json& condition) const {
-    const auto kv = kvs_.find(string_at(condition, "key"));
-    if (string_at(condition, "target") == "CREATE") return kv == kvs_.end();
-    return kv != kvs_.end() && string_at(kv->second, "value") == string_at(condition, "value");
+  json transact(const json& body) {
+    bool succeeded = true;
+    for (const json& condition : body["compare"]) {
+      const auto key = keys_.find(string_at(condition, "key"));
+      succeeded &= string_at(condition, "mod_revision") ==
+                   (key == keys_.end() ? "0" : string_at(key->second, "mod_revision"));
+    }
+    const std::uint64_t next = revision + 1;
+    json responses;
+    for (const json& operation : body[succeeded ? "success" : "failure"]) {
+      if (json written = child(operation, "request_put"); written.is_object()) {
+        written["mod_revision"] = std::to_string(revision = next);
+        keys_[string_at(written, "key")] = written;
+        continue;
+      }
+      json& range = responses.emplace_back()["response_range"] = json::object();
+      const auto key = keys_.find(string_at(operation["request_range"], "key"));
+      if (key != keys_.end()) range["kvs"].push_back(key->second);
+    }
+    return {{"header", {{"revision", std::to_string(revision)}}},
+            {"succeeded", succeeded},
+            {"responses", responses}};
   }
 
-  int last_lease_ = 0;
-  int revision_ = 0;
-  std::set<int> leases_;
-  std::map<std::string, json> kvs_;
+  std::map<std::string, json> keys_;
+  int leases_ = 0;
+  int expired_ = 0;
 };
 
 class CampaignTest : public ::testing::Test {
  protected:
-  void run(Campaign& campaign, Nanoseconds time) {
-    for (const Instant end = now_ + time; campaign.due() < end;) {
-      now_ = std::max(now_, campaign.due());
-      campaign.handle_response(now_, etcd_.handle(campaign.next_request(now_)));
-    }
+  Campaign hub(std::string id, std::uint64_t high_water = 0, std::uint64_t floor = 0) {
+    return Campaign({std::move(id), "net/", 3s, high_water, floor,
+                     [this](const std::string& other) { return other != revoked_; }});
   }
-  Campaign hub(const std::string& name, std::uint64_t min_epoch = 0) {
-    return Campaign(name, "ginnel/home", 5s, {.now = 1'800'000'000, .min = min_epoch});
+  // Makes `count` calls, and returns what the last one observed.
+  std::optional<Observation> step(Campaign& campaign, int count = 1) {
+    std::optional<Observation> last;
+    while (count-- > 0) {
+      now_ = std::max(now_, campaign.due());
+      const std::string response = etcd_.call(campaign.next_request(now_));
+      now_ = now_ + 10ms;
+      EXPECT_TRUE(campaign.handle_response(now_, response));
+      last = campaign.poll_observation();
+    }
+    return last;
+  }
+  Observation elect(Campaign& campaign) { return step(campaign, 3).value(); }
+  Observation token(Campaign& campaign) {
+    campaign.request_token();
+    return step(campaign).value();
   }
 
-  FakeEtcd etcd_;
   Instant now_{1'000'000'000};
+  FakeEtcd etcd_;
+  std::string revoked_;
+  Campaign a_ = hub("a");
+  Campaign b_ = hub("b");
 };
 
-TEST_F(CampaignTest, FirstHubBecomesLeader) {
-  Campaign a = hub("a");
-  Campaign b = hub("b");
-  run(a, 100ms);
-  run(b, 100ms);
-  ASSERT_TRUE(a.leader() && b.leader());
-  EXPECT_EQ(a.leader()->id, "a");
-  EXPECT_EQ(b.leader()->id, "a");
-  EXPECT_EQ(a.leader()->fence, b.leader()->fence);
+TEST_F(CampaignTest, OneOfTwoConcurrentCandidatesWins) {
+  step(b_, 2);
+  const Observation won = elect(a_);
+  const Observation lost = step(b_).value();
+  EXPECT_EQ(lost.master, "a");
+  EXPECT_EQ(lost.fence, won.fence);
+  EXPECT_TRUE(a_.resignation());
+  EXPECT_FALSE(b_.resignation());
 }
 
-TEST_F(CampaignTest, FailsOverWithHigherFenceOnLeaseExpiry) {
-  Campaign a = hub("a");
-  Campaign b = hub("b");
-  run(a, 100ms);
-  run(b, 100ms);
-  const auto before = a.leader()->fence;
+TEST_F(CampaignTest, TokensAreRevisions) {
+  etcd_.revision = 40;
+  EXPECT_EQ(elect(a_).fence, 41u);
+  etcd_.revision = 50;
+  EXPECT_EQ(token(a_).token, 51u);
+  a_.request_confirmation();
+  EXPECT_LE(a_.due(), now_);
+  EXPECT_EQ(step(a_).value().token, 0u);
+  EXPECT_EQ(etcd_.revision, 51u);
+}
+
+TEST_F(CampaignTest, KeepAliveCountsFromItsSendTimeAndOnlyAfterARead) {
+  elect(a_);
+  const Instant sent = a_.due();
+  EXPECT_FALSE(step(a_));
+  EXPECT_EQ(step(a_).value().valid_until, sent + 2625ms);
+}
+
+TEST_F(CampaignTest, DeposedMasterGetsNoToken) {
+  const auto first = elect(a_).fence;
   etcd_.expire_leases();
-  run(b, 3s);
-  EXPECT_EQ(b.leader()->id, "b");
-  EXPECT_GT(b.leader()->fence, before);
-  run(a, 3s);
-  EXPECT_EQ(a.leader()->id, "b");
+  EXPECT_GT(elect(b_).fence, first);
+  const Observation seen = token(a_);
+  EXPECT_EQ(seen.master, "b");
+  EXPECT_EQ(seen.token, 0u);
 }
 
-TEST_F(CampaignTest, IsolatedLeaderStepsDownBeforeLeaseExpires) {
-  Campaign a = hub("a");
-  run(a, 100ms);
-  const Instant renewed_at = now_;
-  for (int i = 0; i < 50; ++i) {
-    now_ = std::max(now_, a.due());
-    (void)a.next_request(now_);
-    a.handle_failure(now_);
+TEST_F(CampaignTest, StepsDownAndCampaignsAgainWhenTheLeaseExpires) {
+  const auto first = elect(a_).fence;
+  etcd_.expire_leases();
+  const Observation lost = step(a_, 2).value();
+  EXPECT_LT(lost.valid_until, now_);
+  EXPECT_GT(step(a_, 2).value().fence, first);
+}
+
+TEST_F(CampaignTest, LeadsAfterAClaimWhoseResponseWasLost) {
+  step(a_, 2);
+  etcd_.call(a_.next_request(now_));
+  a_.handle_failure(now_);
+  EXPECT_GT(step(a_).value().valid_until, now_ + 1s);
+}
+
+TEST_F(CampaignTest, DoesNotLeadWithTheKeyOfAnEarlierIncarnation) {
+  elect(a_);
+  Campaign restarted = hub("a");
+  const Observation seen = elect(restarted);
+  EXPECT_LT(seen.valid_until, now_);
+}
+
+TEST_F(CampaignTest, TokensIncreaseAfterEtcdIsRestoredOrReplaced) {
+  elect(a_);
+  for (const FakeEtcd& older : {etcd_, FakeEtcd()}) {
+    token(a_);
+    const auto last = token(a_).token;
+    etcd_ = older;
+    EXPECT_EQ(token(a_).token, 0u);
+    EXPECT_GT(step(a_, 2).value().fence, last);
   }
-  EXPECT_LT(a.leader()->valid_until, renewed_at + 5s);
 }
 
-TEST_F(CampaignTest, FenceExceedsInterveningRaftTerms) {
-  Campaign before = hub("a");
-  run(before, 100ms);
-  Campaign other = hub("b");
-  run(other, 100ms);
+TEST_F(CampaignTest, FloorAppliesOnlyWhenElected) {
+  elect(a_);
+  Campaign restarted = hub("c", 0, 1000);
+  EXPECT_EQ(elect(restarted).master, "a");
   etcd_.expire_leases();
-  const std::uint64_t min_epoch = 1'900'000'000;
-  Campaign after = hub("c", min_epoch);
-  run(after, 2s);
-  ASSERT_TRUE(after.leader());
-  EXPECT_GT(after.leader()->fence, min_epoch << kRevisionBits);
-  const auto fence = after.leader()->fence;
+  EXPECT_EQ(elect(restarted).fence, 1001u);
   etcd_.expire_leases();
-  run(other, 5s);
-  ASSERT_EQ(other.leader()->id, "b") << "must reread the epoch first";
-  EXPECT_GT(other.leader()->fence, fence);
+  EXPECT_GT(elect(b_).fence, 1001u);
 }
 
-TEST_F(CampaignTest, DoesNotReuseLeaseAfterRestart) {
-  Campaign before = hub("a");
-  run(before, 100ms);
-  Campaign after = hub("a");
-  run(after, 100ms);
-  EXPECT_FALSE(after.leader());
+TEST_F(CampaignTest, ReplacesAMasterWhoseTokensAreTooLow) {
+  elect(a_);
+  Campaign former_voter = hub("c", 1000);
+  EXPECT_GT(elect(former_voter).fence, 1000u);
 }
 
-TEST_F(CampaignTest, MalformedResponseIsFailure) {
-  Campaign a = hub("a");
-  for (const char* response :
-       {"", "[]", "{", R"({"responses":[]})", R"({"responses":7})", R"({"succeeded":1})"}) {
-    (void)a.next_request(now_);
-    a.handle_response(now_, response);
-    EXPECT_GT(a.due(), now_) << response;
-    EXPECT_FALSE(a.leader());
+TEST_F(CampaignTest, RevokedHubIsReplacedAndDoesNotCampaign) {
+  elect(a_);
+  revoked_ = "a";
+  EXPECT_EQ(elect(b_).master, "b");
+  etcd_.expire_leases();
+  const auto revision = etcd_.revision;
+  step(a_, 10);
+  EXPECT_EQ(etcd_.revision, revision);
+}
+
+TEST_F(CampaignTest, MalformedResponseIsRetriedAfterADelay) {
+  elect(a_);
+  for (const char* body : {"", "[]", "{}", R"({"responses":[1,2]})", R"({"error":{}})"}) {
+    a_.next_request(now_ = now_ + 200ms);
+    EXPECT_FALSE(a_.handle_response(now_, body));
+    a_.request_confirmation();
+    EXPECT_GT(a_.due(), now_);
+    EXPECT_FALSE(a_.poll_observation());
+    EXPECT_TRUE(a_.resignation());
   }
 }
 

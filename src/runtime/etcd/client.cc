@@ -1,86 +1,87 @@
 #include "runtime/etcd/client.h"
 
-#include <array>
+#include <algorithm>
 
 #include "io/clock.h"
+#include "io/signals_blocked.h"
 
 namespace ginnel::etcd {
 namespace {
 
-// The timeout is short because an etcd member without quorum responds late or never.
-constexpr Nanoseconds kRequestTimeout = 700ms;
+// Each attempt with a wrong password costs etcd a bcrypt computation.
+constexpr Nanoseconds kRejectionBackoff = 1s;
 
 }  // namespace
 
-Client::Client(io::EventLoop& loop, Campaign campaign, std::vector<Endpoint> members,
-               std::function<void(const Leader&)> on_leader)
+Client::Client(io::EventLoop& loop, Campaign campaign, std::unique_ptr<Gateway> gateway,
+               Handler handler)
     : loop_(loop),
-      alarm_(loop.add_alarm([this] { step(); })),
+      alarm_(loop.add_alarm([this] { start_call(); })),
       campaign_(std::move(campaign)),
-      members_(std::move(members)),
-      on_leader_(std::move(on_leader)) {
-  loop_.set(alarm_, io::now());
+      gateway_(std::move(gateway)),
+      handler_(std::move(handler)),
+      worker_(io::thread_without_signals([this] { run_worker(); })) {
+  schedule();
 }
 
 Client::~Client() {
-  if (stream_) loop_.unwatch(stream_->fd());
   loop_.remove(alarm_);
-}
-
-void Client::step() {
-  const Instant now = io::now();
-  if (stream_ && deadline_ <= now) return finish_request(std::nullopt);
-  if (!stream_ && campaign_.due() <= now) return start_request();
-  loop_.set(alarm_, stream_ ? deadline_ : campaign_.due());
-}
-
-void Client::start_request() {
-  const Instant now = io::now();
-  unsent_ = local_api::format_request(campaign_.next_request(now));
-  response_ = {};
-  deadline_ = now + kRequestTimeout;
-  stream_ = io::TcpStream::dial(members_[member_]);
-  if (!stream_) return finish_request(std::nullopt);
-  const auto watched = loop_.watch(stream_->fd(), {.read = true, .write = true},
-                                   [this](io::Ready ready) { handle(ready); });
-  if (!watched) return finish_request(std::nullopt);
-  loop_.set(alarm_, deadline_);
-}
-
-void Client::handle(io::Ready ready) {
-  if (ready.write && !unsent_.empty()) {
-    if (!stream_->is_connected()) return finish_request(std::nullopt);
-    const auto sent = stream_->write(std::as_bytes(std::span(unsent_)));
-    if (sent.status == io::TcpStream::Status::kFailed) return finish_request(std::nullopt);
-    unsent_.erase(0, sent.size);
-    if (unsent_.empty()) loop_.set_interest(stream_->fd(), {.read = true});
+  {
+    const std::lock_guard lock(mutex_);
+    request_ = campaign_.resignation();
+    is_stopping_ = true;
   }
-  if (ready.read) read();
+  changed_.notify_one();
+  worker_.join();
 }
 
-void Client::read() {
-  std::array<std::byte, 4096> bytes;
-  const auto result = stream_->read(bytes);
-  if (result.status == io::TcpStream::Status::kWouldBlock) return;
-  if (result.status != io::TcpStream::Status::kOk) return finish_request(std::nullopt);
-  response_.feed(as_string_view(ConstBytes(bytes).first(result.size)));
-  if (auto text = response_.next()) return finish_request(std::move(text));
-  if (response_.error() || response_.is_complete()) finish_request(std::nullopt);
+void Client::request_confirmation() {
+  campaign_.request_confirmation();
+  schedule();
 }
 
-// `response` is nullopt after a timeout or error.
-void Client::finish_request(std::optional<std::string> response) {
+void Client::request_token() {
+  campaign_.request_token();
+  schedule();
+}
+
+void Client::schedule() {
+  if (!is_calling_) loop_.set(alarm_, std::max({campaign_.due(), paused_until_, io::now()}));
+}
+
+void Client::start_call() {
+  is_calling_ = true;
+  const std::lock_guard lock(mutex_);
+  request_ = campaign_.next_request(io::now());
+  changed_.notify_one();
+}
+
+void Client::run_worker() {
+  for (;;) {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return request_ || is_stopping_; });
+    const auto request = std::exchange(request_, {});
+    lock.unlock();
+    if (!request) return;
+    loop_.post_unbounded([this, response = gateway_->call(*request)] { finish_call(response); });
+  }
+}
+
+void Client::finish_call(const Result<std::string, Error>& response) {
   const Instant now = io::now();
-  if (stream_) loop_.unwatch(stream_->fd());
-  stream_.reset();
-  if (response) {
-    campaign_.handle_response(now, *response);
-    if (campaign_.leader()) on_leader_(*campaign_.leader());
-  } else {
+  if (!response) {
     campaign_.handle_failure(now);
-    member_ = (member_ + 1) % members_.size();
+    if (response.error().code == Errc::kDenied) paused_until_ = now + kRejectionBackoff;
+    handler_(Fail(response.error()));
+  } else if (!campaign_.handle_response(now, *response)) {
+    handler_(
+        Fail(Error{Errc::kNoQuorum, "unexpected response from etcd: " + parse_error_text(*response),
+                   "check that hub.etcd lists the client URLs of an etcd v3 cluster"}));
+  } else if (const auto observation = campaign_.poll_observation()) {
+    handler_(*observation);
   }
-  loop_.set(alarm_, campaign_.due());
+  is_calling_ = false;
+  schedule();
 }
 
 }  // namespace ginnel::etcd

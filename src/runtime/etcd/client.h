@@ -1,45 +1,50 @@
-// Drives a Campaign against an etcd cluster, with one connection per request and failover to the
-// next member. Runs on the loop thread.
+// Drives a Campaign. A worker thread makes the calls, so that DNS and TLS never block the event
+// loop. The campaign itself runs on the loop, so that a stalled hub stops renewing its lease.
 #pragma once
-#include <functional>
-#include <optional>
-#include <string>
-#include <vector>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
 
 #include "io/event_loop.h"
-#include "io/tcp.h"
 #include "runtime/etcd/campaign.h"
+#include "runtime/etcd/gateway.h"
 
 namespace ginnel::etcd {
 
+/// Loop thread only. Must not be destroyed until the loop has stopped.
 class Client {
  public:
-  // `on_leader` is called after each response while the leader is known. `members` must not be
-  // empty.
-  Client(io::EventLoop& loop, Campaign campaign, std::vector<Endpoint> members,
-         std::function<void(const Leader&)> on_leader);
+  using Handler = std::function<void(const Result<Observation, Error>&)>;
+
+  Client(io::EventLoop& loop, Campaign campaign, std::unique_ptr<Gateway> gateway, Handler handler);
+  /// Waits for the call in progress, and resigns if this hub is Master.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
+  /// See Campaign.
+  void request_confirmation();
+  void request_token();
+
  private:
-  void step();
-  void start_request();
-  void handle(io::Ready ready);
-  void read();
-  void finish_request(std::optional<std::string> response);
+  void schedule();
+  void start_call();
+  void run_worker();
+  void finish_call(const Result<std::string, Error>& response);
 
   io::EventLoop& loop_;
-  io::Alarm alarm_;
+  const io::Alarm alarm_;
   Campaign campaign_;
-  const std::vector<Endpoint> members_;
-  std::size_t member_ = 0;  // index of the current member
-  std::function<void(const Leader&)> on_leader_;
+  const std::unique_ptr<Gateway> gateway_;  // used by the worker
+  const Handler handler_;
+  bool is_calling_ = false;
+  Instant paused_until_;
 
-  std::optional<io::TcpStream> stream_;  // set while a request is in flight
-  Instant deadline_;
-  std::string unsent_;
-  local_api::ResponseReader response_;
+  std::mutex mutex_;  // guards request_ and is_stopping_
+  std::condition_variable changed_;
+  std::optional<Request> request_;
+  bool is_stopping_ = false;
+  std::thread worker_;
 };
 
 }  // namespace ginnel::etcd
