@@ -1,98 +1,150 @@
-"""Locks provide mutual exclusion while hubs are killed, paused and partitioned.
+"""With either backend, locks are exclusive and their tokens increase while processes and links fail.
 
-Each hub repeatedly runs a writer under `ginnel lock`. The writer increments a counter in a store that rejects
-stale fencing tokens. Occasionally a whole host freezes between the read and the write, for longer than its lease.
+All hubs compete for two locks. One changes hands constantly. The other is held until a fault takes it away, by
+a job that ignores SIGTERM.
 """
-import collections
+import contextlib
 import os
 import random
 import signal
 import subprocess
-import sys
 import threading
 import time
 
 import pytest
 
-from support import TESTS_DIR
-from support.fenced_store import FencedStore
+from support.etcd import ADDRESSES, EtcdCluster
 from support.hub_cluster import FaultInjector, HubCluster
-from support.polling import wait_until
-
-pytestmark = pytest.mark.netns
+from support.lock_history import Event, LockHistory, violations
+from support.polling import TIMEOUT, wait_for
 
 HUBS = 3
-FAULT_SECONDS = 25
-FREEZE_SECONDS = 12  # longer than the 10 s lease
+LONGER_THAN_LEASE = 12  # seconds
 
 
-class FreezeInjector(FaultInjector):
-    """Also freezes whole hosts: the daemon, `ginnel lock` and its command."""
-
-    def __init__(self, cluster, rng, store):
+class LockFaults(FaultInjector):
+    def __init__(self, cluster, rng, etcd, history):
         super().__init__(cluster, rng)
-        self.store = store
+        self.etcd, self.history = etcd, history
 
-    def inject(self):
-        if self.rng.random() > 0.3:
-            return super().inject()
-        self.counts["freeze"] = self.counts.get("freeze", 0) + 1
-        lines = self.store.lines()
-        hub = next(hub for hub in self.cluster.hubs if not lines or hub.name == lines[-1][1])
-        pids = hub.ns.pids()
-        for signum in (signal.SIGSTOP, signal.SIGCONT):
+    def essential(self):
+        etcd_faults = [self.kill_etcd_leader, self.partition_etcd_leader] if self.etcd else [self.inject]
+        return [*etcd_faults, self.kill_master, self.freeze_holder]
+
+    def all(self):
+        etcd_faults = [self.stop_etcd_leader, self.etcd.revoke_master_lease] if self.etcd else []
+        return [*self.essential(), *etcd_faults, self.isolate_holder, self.inject, self.inject]
+
+    def holder(self):
+        name = self.history.events()[-1].host
+        return next(hub for hub in self.cluster.hubs if hub.name == name)
+
+    def kill_master(self):
+        self.kill(next((hub for hub in self.cluster.hubs if hub.is_master()), None))
+
+    def isolate_holder(self):
+        hub = self.holder()
+        hub.cut(self.cluster.hubs + (self.etcd.members if self.etcd else []))
+        time.sleep(LONGER_THAN_LEASE)
+        hub.cut([])
+
+    def freeze_holder(self):
+        self.freeze(self.holder().ns.pids())
+
+    def stop_etcd_leader(self):
+        self.freeze([self.etcd.leader().process.pid])
+
+    @staticmethod
+    def freeze(pids):
+        for signum, seconds in ((signal.SIGSTOP, LONGER_THAN_LEASE), (signal.SIGCONT, 0)):
             for pid in pids:
-                try:
+                with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signum)
-                except ProcessLookupError:
-                    pass
-            if signum == signal.SIGSTOP:
-                time.sleep(FREEZE_SECONDS)
-        return None
+            time.sleep(seconds)
+
+    def kill_etcd_leader(self):
+        leader = self.etcd.leader()
+        leader.kill()
+        self.pause(2, 4)
+        leader.start()
+
+    def partition_etcd_leader(self):
+        leader = self.etcd.leader()
+        leader.cut([address for address in ADDRESSES if address != leader.address])
+        self.pause(3, 5)
+        leader.cut([])
 
 
-def run_writers(hub, store, stop, exit_codes):
-    while not stop.is_set():
-        command = [sys.executable, TESTS_DIR / "support/fenced_store.py", store.path, hub.name]
-        process = hub.start("lock", "count", "--timeout", "20", "--", *command, stdin=subprocess.DEVNULL,
-                            stderr=subprocess.DEVNULL)
-        exit_codes[process.wait()] += 1
-        stop.wait(0.1)
+def repeat_job(hub, arguments, stop):
+    while not stop.wait(0.2):
+        process = hub.start(*arguments, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        while process.poll() is None:
+            if stop.wait(0.1):
+                process.kill()
 
 
-@pytest.fixture
-def cluster(ginnel, workdir):
+class Workload:
+    def __init__(self, cluster, workdir, etcd, seed):
+        self.cluster, self.stop = cluster, threading.Event()
+        self.short, self.long = LockHistory(workdir, "short"), LockHistory(workdir, "long")
+        self.faults = LockFaults(cluster, random.Random(seed), etcd, self.long)
+
+    def start(self):
+        for hub in self.cluster.hubs:
+            threading.Thread(target=hub.listen, args=(self.stop,), daemon=True).start()
+            for job in (self.short.job(hub.name, 0.5), self.long.job(hub.name, 86400, ignore_sigterm=True)):
+                threading.Thread(target=repeat_job, args=(hub, job, self.stop), daemon=True).start()
+        if not self.faults.etcd:
+            first = self.cluster.hubs[0]
+            wait_for("all hubs vote", lambda: first.cli("master", "--json", check=False).count('"voter"') == HUBS)
+        wait_for("the locks are granted", lambda: self.short.events() and self.long.events())
+
+    def check(self):
+        seen = len(self.short.events())
+        wait_for("each host gets the lock again",
+                 lambda: len({event.host for event in self.short.events()[seen:]}) == HUBS, TIMEOUT)
+        for history in (self.short, self.long):
+            assert not violations(history.events())
+
+
+@pytest.fixture(params=["raft", pytest.param("etcd", marks=pytest.mark.requires("etcd"))])
+def workload(request, ginnel, workdir, seed):
     with HubCluster(ginnel, workdir, HUBS) as cluster:
-        yield cluster
+        etcd = EtcdCluster(cluster, workdir) if request.param == "etcd" else None
+        cluster.settings = etcd.settings if etcd else {}
+        cluster.bootstrap()
+        workload = Workload(cluster, workdir, etcd, seed)
+        try:
+            workload.start()
+            yield workload
+        finally:
+            workload.stop.set()
 
 
-def test_mutual_exclusion_under_faults(cluster, workdir, seed, exit_stack):
-    cluster.bootstrap()
-    store, stop, exit_codes = FencedStore(os.path.join(workdir, "store")), threading.Event(), collections.Counter()
-    exit_stack.callback(stop.set)
-    threads = [threading.Thread(target=hub.listen, args=(stop,), daemon=True) for hub in cluster.hubs]
-    threads += [threading.Thread(target=run_writers, args=(hub, store, stop, exit_codes)) for hub in cluster.hubs]
-    for thread in threads:
-        thread.start()
-    wait_until(lambda: len(cluster.voters()) == HUBS - (HUBS + 1) % 2)
-    wait_until(lambda: os.path.exists(store.path) and store.lines())
-    injector, end = FreezeInjector(cluster, random.Random(seed), store), time.monotonic() + FAULT_SECONDS
+def test_checker_detects_violations():
+    first, second = Event(1, "a", "1"), Event(2, "b", "2")
+    assert not violations([first, first, second, second])
+    assert "overlap" in violations([first, second, first])[0]
+    assert "token" in violations([second, first])[0]
+    assert "token" in violations([first, first._replace(job="3")])[0]
+
+
+@pytest.mark.netns
+def test_history(workload):
+    for fault in workload.faults.essential():
+        fault()
+    wait_for("the faults move the lock", lambda: len(set(workload.long.events())) > 1)
+    workload.check()
+
+
+@pytest.mark.netns
+@pytest.mark.soak
+def test_long_history(workload, soak_seconds):
+    faults, end = workload.faults, time.monotonic() + soak_seconds / 2
     while time.monotonic() < end:
-        injector.inject()
-        injector.pause(0, 2)
-    lines_before = len(store.lines())
-    assert wait_until(lambda: {line[1] for line in store.lines()[lines_before:]}
-                      == {hub.name for hub in cluster.hubs}), \
-        "each host gets the lock again"
-    stop.set()
-    for thread in threads[HUBS:]:
-        thread.join()
-    lines = store.lines()
-    holders = {}
-    for fence, holder, _, _ in lines:
-        holders.setdefault(fence, set()).add(holder)
-    print(f"        faults: {injector.counts}; seed {seed}")
-    print(f"        {len(holders)} grants, {lines[-1][3]} writes, "
-          f"{store.rejected()} stale accesses rejected; exit codes: {dict(exit_codes)}")
-    assert all(len(names) == 1 for names in holders.values()), "each fencing token has a single holder"
-    assert store.is_consistent(), "no write is lost"
+        for fault in faults.rng.sample(faults.all(), 3):
+            print(fault.__name__)
+            fault()
+            faults.pause(0, 2)
+        workload.check()
+    print(len(set(workload.short.events())), "short and", len(set(workload.long.events())), "long grants")
