@@ -34,6 +34,7 @@ acl::Principal remote_client_principal(const KnownWgClient& client, const acl::P
 void AclEnforcer::start(Instant now, const PersistentState& stored) {
   network_.start(stored.rules);
   overrides_.start(now, stored.overrides);
+  if (!own_.uses_shared_secret()) recovery_.start(now, read_policy_loss(stored.policy_loss));
 }
 
 void AclEnforcer::set_local_rules(acl::Rules rules) {
@@ -84,7 +85,7 @@ Result<acl::Principal, Error> AclEnforcer::find_principal(std::string_view text)
   }
   if (const auto* client = names_->clients().find(text))
     return remote_client_principal(*client, principal_of(client->via));
-  if (address) return acl::Principal::host(*address);
+  if (address) return tables_.host_ranges().principal_at(*address);
   const auto id = hub_.resolve_member(text);
   if (!id) return Fail(id.error());
   const MemberEntry& entry = *hub_.members().find(*id);
@@ -182,6 +183,17 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
                "ginnel acl show"};
 }
 
+bool AclEnforcer::allows(Instant now, const Id& member, const acl::Service& service) {
+  if (!access_policy()) return true;
+  const acl::Policy& rules = access_policy_->filter.policy();
+  // No selector can match a name with spaces.
+  const acl::Principal from =
+      member.is_nil() ? acl::Principal{.name = "an unverified member"} : principal_of(member);
+  const auto set = rules.denied_by(from, {}, service);
+  if (set) log_denial(now, from.text(), rules.explain(*set, from, {}, service));
+  return !set;
+}
+
 // --- Reporting
 
 void AclEnforcer::record_denial(Denial denial) {
@@ -246,6 +258,7 @@ bool AclEnforcer::handle_control(Instant now, const Session& session, wire::Cont
     case wire::ControlType::kAttributeOverride:
       overrides_.handle_override(now, session, body);
       return true;
+    case wire::ControlType::kPolicyCheck: recovery_.handle_check(session, body); return true;
     case wire::ControlType::kDenied: handle_denied(now, session, body); return true;
     default: return false;
   }
@@ -255,6 +268,7 @@ bool AclEnforcer::handle_control(Instant now, const Session& session, wire::Cont
 void AclEnforcer::handle_timeout(Instant now) {
   network_.handle_timeout(now);
   overrides_.handle_timeout(now);
+  recovery_.handle_timeout(now);
   if (!access_policy()) return;
   for (std::size_t n = 0; n < dataplane::DeniedFlowQueue::kCapacity; ++n) {
     const auto in = access_policy_->denied_in->poll();

@@ -25,6 +25,7 @@ LockService::LockService(const NodeContext& node, const LocalIdentity& own,
     : Component(node),
       opener_(node.services.opener),
       admission_(node.services.admission),
+      acl_(node.services.shared_acl),
       own_identity_(own),
       election_manager_(election_manager),
       rng_(std::move(rng)),
@@ -174,7 +175,7 @@ void LockService::handle_confirmation(Instant now, const Confirmation& confirmat
 
 void LockService::process_request(Instant now, const Id& from, const wire::LockRequest& request,
                                   Session* session) {
-  if (!table_) return;
+  if (!table_ || !authorize(now, from, request)) return;
   update_leadership(now);
   if (const auto* acquire_request = std::get_if<wire::LockAcquire>(&request.body)) {
     const bool must_check = table_->needs_proof(now, from, *acquire_request);
@@ -187,6 +188,17 @@ void LockService::process_request(Instant now, const Id& from, const wire::LockR
     table_->handle_list(from, std::get<wire::LockList>(request.body));
   }
   flush_table(now);
+}
+
+// Renewals are checked too, so removing a rule ends the leases that it allowed.
+bool LockService::authorize(Instant now, const Id& from, const wire::LockRequest& request) {
+  const auto* wanted = std::get_if<wire::LockAcquire>(&request.body);
+  if (!wanted ||
+      acl_->allows(now, from, {.kind = acl::Service::Kind::kLock, .resource = wanted->name}))
+    return true;
+  const wire::LockRejected denied{wire::LockRejected::Code::kDenied, Id()};
+  send_response(now, {from, {wanted->request_id, denied}});
+  return false;
 }
 
 // Trusts any eligible hub, since a malicious one could make itself Master anyway.

@@ -93,6 +93,7 @@ struct LockRejected {
     kLost = 2,         // the requester no longer holds the lock
     kFull = 3,         // too many locks
     kProvisional = 4,  // the Master is provisional
+    kDenied = 5,       // by the access rules
   };
   Code code = Code::kBusy;
   Id holder;  // nil if none

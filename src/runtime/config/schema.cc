@@ -76,6 +76,10 @@ AssignError set_node_public(Config& c, const Value& v) {
   if (!c.node.public_address) return "must be the router's public \"HOST:PORT\"";
   return std::nullopt;
 }
+AssignError set_kill_switch(Config& c, const Value& v) {
+  c.routes.kill_switch = v.boolean;
+  return std::nullopt;
+}
 AssignError set_portmap_enable(Config& c, const Value& v) {
   c.portmap.enable = v.boolean;
   return std::nullopt;
@@ -210,12 +214,19 @@ AssignError set_gossip_preset(Config& c, const Value& v) {
 }
 
 AssignError set_hub_public(Config& c, const Value& v) {
-  auto address = parse_public_address(v.text);
-  if (!address) {
-    return "must be a reachable address or name, such as \"203.0.113.9:7700\" or "
-           "\"hub.example.net:7700\"";
+  const auto items = v.type == ValueType::kList ? std::span(v.items) : std::span(&v, 1);
+  if (items.empty() || items.size() > kPublicAddressesMax)
+    return "must contain 1 to " + std::to_string(kPublicAddressesMax) + " addresses";
+  std::vector<HubAddress> addresses;
+  for (const Value& item : items) {
+    auto address = parse_public_address(item.text);
+    if (!address) {
+      return "must be a reachable address or name, such as \"203.0.113.9:7700\" or "
+             "\"hub.example.net:7700\"";
+    }
+    addresses.push_back(*std::move(address));
   }
-  c.hub->public_address = std::move(address);
+  c.hub->public_addresses = std::move(addresses);
   return std::nullopt;
 }
 AssignError set_relay_rate(Config& c, const Value& v) {
@@ -238,10 +249,11 @@ AssignError set_election_timeout(Config& c, const Value& v) {
 AssignError set_etcd_ttl(Config& c, const Value& v) {
   return assign_duration(c.hub->etcd.ttl, v.text, 2s, 60s);
 }
+template <std::string Config::Control::* Group>
 AssignError set_control_group(Config& c, const Value& v) {
   const bool has_invalid_char = v.text.find_first_of(" :/\n\t") != std::string::npos;
   if (v.text.empty() || has_invalid_char) return "must be the name of a local group";
-  c.control.group = v.text;
+  c.control.*Group = v.text;
   return std::nullopt;
 }
 
@@ -285,6 +297,7 @@ constexpr std::array kKeys = {
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
+    Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
     Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
     Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},
@@ -293,7 +306,7 @@ constexpr std::array kKeys = {
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},
-    Key{"hub.public", KeyType::kString, "", set_hub_public},
+    Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
     Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},
     Key{"hub.tcp", KeyType::kListen, "", set_hub_tcp},
     Key{"hub.tcp_front", KeyType::kString, "", set_hub_tcp_front},
@@ -307,7 +320,11 @@ constexpr std::array kKeys = {
     Key{"hub.etcd_password_file", KeyType::kString, "",
         set_etcd_text<&Config::Etcd::password_file>},
     Key{"hub.relay_rate", KeyType::kString, "\"unlimited\"", set_relay_rate},
-    Key{"control.group", KeyType::kString, "", set_control_group},
+    Key{"control.read_group", KeyType::kString, "",
+        set_control_group<&Config::Control::read_group>},
+    Key{"control.app_group", KeyType::kString, "", set_control_group<&Config::Control::app_group>},
+    Key{"control.admin_group", KeyType::kString, "",
+        set_control_group<&Config::Control::admin_group>},
     Key{"control.wg_admins", KeyType::kStringList, "[]", set_wg_admins},
     Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
     Key{"http.users", KeyType::kStringList, "[]", set_http_users},
@@ -377,6 +394,10 @@ std::optional<std::string_view> type_mismatch(KeyType key_type, const Value& val
     case KeyType::kStringOrInteger:
       if (type == ValueType::kString || type == ValueType::kInteger) return std::nullopt;
       return "a string or an integer";
+    case KeyType::kStringOrList:
+      if (type == ValueType::kString || (type == ValueType::kList && all_strings(value)))
+        return std::nullopt;
+      return "a string or a list of strings";
     case KeyType::kListen:
       if (type == ValueType::kString || type == ValueType::kInteger) return std::nullopt;
       if (type == ValueType::kList && all_strings(value)) return std::nullopt;
