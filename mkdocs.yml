@@ -21,6 +21,7 @@ nav:
       - guides/runbooks.md
       - guides/access-rules.md
       - guides/several-hubs.md
+      - guides/etcd.md
       - guides/no-root.md
       - guides/no-udp.md
       - guides/bad-link.md

@@ -19,7 +19,7 @@ ginnel_module(daemon COLD
     blocked_routes_tag.cc forwarding_monitor.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/rate_history.cc web_ui/tap.cc
-    web_ui/web_server.cc
+    web_ui/web_server.cc etcd_backend.cc
   DEPS ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
     ginnel_runtime_gossip ginnel_broker
   TEST_DEPS ginnel_backends

@@ -37,6 +37,7 @@ PersistentState PersistentState::from_records(StoredRecords records) {
       .hubs = take("hubs"),
       .election = take("election"),
       .master = take("master"),
+      .reserved_term = take("reserved-term"),
       .invitations = take("invitations"),
       .members = take("members"),
       .holders = take("key-holders"),
@@ -61,7 +62,7 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     if (name == "revocations" || name == "overrides") {
       // These are sequences of signed entries, which are merged when they are loaded.
       restored.insert(restored.end(), value.begin(), value.end());
-    } else if (name == "rules" || name == "wg-clients") {
+    } else if (name == "rules" || name == "wg-clients" || name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
     }
