@@ -18,8 +18,10 @@ nav:
       - guides/site-behind-a-router.md
       - guides/wireguard-clients.md
       - guides/administration.md
+      - guides/runbooks.md
       - guides/access-rules.md
       - guides/several-hubs.md
+      - guides/etcd.md
       - guides/no-root.md
       - guides/no-udp.md
       - guides/bad-link.md

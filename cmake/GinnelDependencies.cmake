@@ -34,6 +34,7 @@ ginnel_find_package(tomlplusplus::tomlplusplus libtomlplusplus-dev tomlplusplus 
 ginnel_find_pkg_config(GINNEL_SODIUM libsodium libsodium-dev)
 ginnel_find_pkg_config(GINNEL_ISAL libisal libisal-dev)
 ginnel_find_pkg_config(GINNEL_RE2 re2 libre2-dev)
+ginnel_find_pkg_config(GINNEL_SQLITE sqlite3 libsqlite3-dev)
 
 # Targets without 64-bit atomic instructions, such as ARMv6, need libatomic.
 include(CheckCXXSourceCompiles)
@@ -57,6 +58,10 @@ endif()
 if(GINNEL_WITH_SYSTEMD)
   set(ginnel_hint ", or set -DGINNEL_WITH_SYSTEMD=OFF")
   ginnel_find_pkg_config(GINNEL_SYSTEMD libsystemd libsystemd-dev)
+endif()
+if(GINNEL_WITH_ETCD)
+  set(ginnel_hint ", or set -DGINNEL_WITH_ETCD=OFF")
+  ginnel_find_pkg_config(GINNEL_CURL libcurl>=7.87 libcurl4-openssl-dev)
 endif()
 if(GINNEL_WITH_WEB_UI)
   set(ginnel_hint ", or set -DGINNEL_WITH_WEB_UI=OFF")

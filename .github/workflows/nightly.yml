@@ -14,8 +14,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [clang-tidy, coverage, mutants, debian-12, debian-13, clang, library, arm64, armhf,
-              packages, container, kernel-wireguard, soaks]
+        job: [clang-tidy, coverage, mutants, model, debian-12, debian-13, clang, library, arm64, armhf,
+              packages, container, kernel-wireguard, etcd, soaks, tsan]
     container:
       image: debian:12
       options: --privileged --init  # the jobs create namespaces and containers

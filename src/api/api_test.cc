@@ -89,9 +89,10 @@ class ApiTest : public ::testing::Test {
     config.overlay_v4 = kRange;
     config.hub = node::HubConfig{.public_endpoint = std::nullopt, .probe_port = 0};
     config.gossip = gossip;
-    state_->core = std::make_unique<node::Node>(std::move(config), std::move(identity),
-                                                node::PersistentState(), 1, rng_.fork("node"),
-                                                state_->time, kEpoch);
+    node::PersistentState stored;
+    stored.election = node::bootstrap_election(identity);
+    state_->core = std::make_unique<node::Node>(std::move(config), std::move(identity), stored, 1,
+                                                rng_.fork("node"), state_->time, kEpoch);
     node_.emplace(std::make_unique<NodeImpl>(std::make_unique<ManualDriver>(state_)));
   }
   bool send(std::string_view peer, std::string_view channel, std::string_view text) {

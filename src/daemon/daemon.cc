@@ -9,8 +9,8 @@
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/version.h"
-#include "daemon/wg_client_config.h"
 #include "io/clock.h"
+#include "io/privileges.h"
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
@@ -19,15 +19,35 @@
 namespace ginnel::daemon {
 namespace {
 
-// Added to the clock-based term for etcd, because hubs that previously used the built-in election
-// may be several terms ahead of the clock.
-constexpr std::uint64_t kTermsAhead = 60;
 // State key that keeps the TUN device name stable across restarts.
 constexpr std::string_view kDeviceState = "device";
 
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
 constexpr const char* kHostChanged = "E_HOST_CHANGED";
+
+// Keeps what the TUN device, routes, the firewall and port 443 require. If root runs
+// another user's node, it must also be able to access that user's files and preserve their
+// ownership.
+Result<void, Error> drop_privileges(const runtime::StartupState& state,
+                                    const std::filesystem::path& socket) {
+  std::vector<std::filesystem::path> files{state.store.directory(), state.config.path,
+                                           state.config.path.parent_path(), socket.parent_path()};
+  for (const config::WireguardPeer& peer : state.config.loaded.config.wireguard_peers) {
+    if (!peer.psk_file.empty()) files.push_back(resolve_config_path(state.config, peer.psk_file));
+  }
+  if (const auto& hub = state.config.loaded.config.hub) {
+    for (const auto* name : {&hub->etcd.key_file, &hub->etcd.password_file}) {
+      if (!name->empty()) files.push_back(resolve_config_path(state.config, *name));
+    }
+  }
+  std::vector<int> retained{CAP_NET_ADMIN, CAP_NET_BIND_SERVICE};
+  if (std::ranges::any_of(files, io::is_owned_by_other_user)) {
+    for (const int capability : {CAP_CHOWN, CAP_DAC_OVERRIDE, CAP_FOWNER})
+      retained.push_back(capability);
+  }
+  return io::restrict_privileges(retained);
+}
 
 }  // namespace
 
@@ -54,7 +74,9 @@ Result<void, Error> Daemon::open() {
   watch_host();
   if (const auto done = remove_stale_names(kHostsPath); !done)
     spdlog::warn("cannot remove stale hosts entries: {}", done.error().text);
-  if (auto done = engine_.open(); !done) return done;
+  // Bind first, because naming the process that occupies a port needs full privileges.
+  const auto on_bound = [this] { return drop_privileges(engine_.startup_state(), socket_path_); };
+  if (auto done = engine_.open(on_bound); !done) return done;
   if (auto done = open_tun(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : nullptr;
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
@@ -66,7 +88,7 @@ Result<void, Error> Daemon::open() {
   names_changed();
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
-  open_etcd();
+  if (auto done = etcd_.open(); !done) return done;
   memory_alarm_ = loop().add_alarm([this] { trim_memory(); });
   trim_memory();
   log_start();
@@ -92,26 +114,6 @@ void Daemon::on_disconnect(const local_api::Responder& caller, std::function<voi
   });
 }
 
-void Daemon::open_etcd() {
-  if (!config().hub || config().hub->etcd.empty()) return;
-  const auto now = std::chrono::duration_cast<std::chrono::seconds>(io::wall() - Wall{}).count();
-  const auto last = node().election_manager().master(io::now());
-  const std::uint64_t min_term = last ? (last->fence >> etcd::kRevisionBits) + 1 : 0;
-  const node::PeerRecord& self = node().self();
-  etcd::Campaign campaign(self.id.text(),
-                          "ginnel/" + engine_.startup_state().identity.enrollment.network_name,
-                          config().hub->etcd_ttl,
-                          {.now = static_cast<std::uint64_t>(now) + kTermsAhead, .min = min_term});
-  etcd_.emplace(loop(), std::move(campaign), config().hub->etcd,
-                [this](const etcd::Leader& holder) {
-                  const auto id = Id::parse(holder.id);
-                  if (!id) return;
-                  node().election_manager().set_external_leader(io::now(), {*id, holder.fence},
-                                                                holder.valid_until);
-                  pump();
-                });
-}
-
 void Daemon::log_start() const {
   const node::PeerRecord& self = node().self();
   spdlog::info("ginnel {} started as {} {} {} in network {}, listening on udp://{}", kVersion,
@@ -125,6 +127,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   set_log_level(config().log.level);
   web_ui_->configure();
   if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
   return plan;
@@ -185,7 +188,8 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
-  HostJournal::undo_leftovers(store().directory());
+  HostJournal::undo_leftovers(store().directory(),
+                              uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
     spdlog::info("{}", text);
@@ -212,6 +216,8 @@ void Daemon::update_tun_addresses() {
     spdlog::error("cannot update the TUN device address: {} [{}]", moved.error().text,
                   code_name(moved.error().code));
   }
+  if (routes_) routes_->update();
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   names_.reset();
   open_names();
@@ -248,12 +254,13 @@ void Daemon::handle(const node::Event& event) {
         emit_peer_events(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
-      if (routes_) routes_->update();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();
+    } else if (const auto* needed = std::get_if<node::ConfirmationNeeded>(&event)) {
+      etcd_.handle(*needed);
     }
     if (control_) control_->handle(event);
   }
@@ -318,14 +325,14 @@ void Daemon::leave() {
 
 // Coalesces all changes in one loop iteration into a single update.
 void Daemon::names_changed() {
-  if ((!names_ && !wg_client_names_.is_needed()) || names_posted_) return;
+  if ((!names_ && !overlay_dns_.is_needed() && !overlay_dns_.server()) || names_posted_) return;
   names_posted_ = loop().post([this] { publish_names(); });
 }
 
 // Publishes peer names on this host, so that `ssh bob` works right after `join`.
 void Daemon::publish_names() {
   names_posted_ = false;
-  wg_client_names_.update(tun_addresses());
+  overlay_dns_.update(tun_addresses());
   if (!names_) return;
   NameTable::Names names = collect_names(node());
   for (auto& [name, addresses] : names) addresses = tun_->reachable(std::move(addresses));
@@ -341,15 +348,16 @@ void Daemon::log(const node::Notice& notice) {
   }
 }
 
-Result<void, Error> Daemon::add_wg_client(const config::WireguardPeer& peer) {
-  auto done = add_wg_client_to_config(engine_, peer);
+Result<void, Error> Daemon::add_wg_client(wire::WgClient client) {
+  if (disk_error()) return Fail(*disk_error());
+  auto done = node().wg_registry().add(io::now(), std::move(client));
   if (done) publish_names();
   return done;
 }
 
-Result<bool, Error> Daemon::remove_wg_client(const std::string& name) {
-  auto done = remove_wg_client_from_config(engine_, name);
-  if (done && *done) publish_names();
+bool Daemon::revoke_wg_client(const std::string& name) {
+  const bool done = node().wg_registry().revoke(io::now(), name);
+  if (done) publish_names();
   return done;
 }
 
@@ -366,10 +374,9 @@ DaemonInfo Daemon::status_info() const {
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (routes_) out.route_problems = routes_->problems();
-  if (out.tun && wg_client_names_.failure())
-    out.route_problems.push_back(*wg_client_names_.failure());
+  if (routes_) out.forwarding_problems = routes_->forwarding_problems();
+  if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
-                                     routes_ ? routes_->reconcile_problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
     if (!problem.empty())
       out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});

@@ -26,6 +26,8 @@ using Environment = std::map<std::string, std::string>;
 struct ExitStatus {
   int code = 0;    ///< As a shell reports it: 128 + N after signal N.
   int signal = 0;  ///< 0 after a normal exit.
+
+  static ExitStatus from_wait_status(int status);
 };
 
 /// The destructor does not reap the child; call wait() unless it is meant to outlive this process.
@@ -35,6 +37,8 @@ class ChildProcess {
     /// The child inherits the standard streams and is killed when the spawning thread dies. Unless
     /// stdin is a terminal, it gets its own process group, which is signaled and killed as a whole.
     kSupervised,
+    /// Like kSupervised, but the child always stays in the caller's process group.
+    kForeground,
     /// stdin and stdout are connected to communicate(); stderr is inherited. The child leads
     /// its own process group, and is killed when the spawning thread dies.
     kFilter,
@@ -45,6 +49,8 @@ class ChildProcess {
     Mode mode = Mode::kSupervised;
     Environment environment;  ///< Overrides inherited variables.
     bool inherit_environment = true;
+    /// Runs in the parent after fork(). The child waits for it.
+    std::function<void()> before_exec{};
   };
 
   /// Executes `arguments[0]`, searching PATH, with no signals blocked and SIGPIPE at its default.
@@ -59,6 +65,10 @@ class ChildProcess {
   /// nullopt if the output exceeds the limit. A caller that passes input must ignore SIGPIPE.
   std::optional<std::string> communicate(std::string_view input = {},
                                          std::size_t output_bytes_max = SIZE_MAX);
+  /// Like communicate(), but leaves the pipes open and returns once the output contains
+  /// `terminator`. Returns nullopt if the child exits first or is silent for `timeout_ms`.
+  std::optional<std::string> exchange(std::string_view input, std::string_view terminator,
+                                      int timeout_ms);
   /// Must not be called after wait().
   void signal(int number) const;
   /// Blocks until the child exits, without reaping it, so that pid() cannot be reused yet.

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/testing/network.h"
+#include "proto/acl/testing/rules.h"
 
 namespace ginnel::node {
 namespace {
@@ -50,6 +51,32 @@ TEST_F(LocksTest, GrantsToOneHolderAtATime) {
   EXPECT_TRUE(wire_.run(1s, [&] { return fence(*bob) > first; }));
   bob->host->down = true;
   EXPECT_TRUE(wire_.run(kLockLease + 1s, [&] { return fence(*hub_) > first; }));
+}
+
+// Clients make no check of their own, so they behave like a hostile member here.
+TEST_F(LocksTest, MasterEnforcesAccessRules) {
+  const auto alice = join_and_start("alice");
+  const auto bob = join_and_start("bob");
+  const auto allow_only = [&](const std::string& name) {
+    const acl::Rules rules{acl::testing::rule(name, "*", "lock/back*"),
+                           acl::testing::rule("*", "hub", "*")};
+    ASSERT_TRUE(hub_->node->access().network().set(wire_.now(), rules, 0s));
+  };
+  const auto is_denied = [](const TestNode& node) {
+    return std::ranges::any_of(node.events, [](const Event& event) {
+      const auto* ended = std::get_if<LockEnded>(&event);
+      return ended && ended->reason.code == Errc::kDenied;
+    });
+  };
+  allow_only("alice");
+  acquire(*bob);
+  ASSERT_TRUE(wire_.run(5s, [&] { return is_denied(*bob); }));
+  acquire(*alice);
+  ASSERT_TRUE(wire_.run(5s, [&] { return fence(*alice) != 0; }));
+  allow_only("bob");
+  acquire(*bob);
+  EXPECT_TRUE(wire_.run(2 * kLockLease, [&] { return fence(*bob) != 0; }));
+  EXPECT_TRUE(is_denied(*alice));
 }
 
 TEST_F(LocksTest, SurvivesMasterFailover) {
@@ -106,6 +133,69 @@ TEST_F(LocksTest, AllNodesListSameLocks) {
     ASSERT_EQ(listed->locks->size(), 1u);
     EXPECT_EQ(listed->locks->front().holder, alice->node->self().id);
   }
+}
+
+// The fixture plays the role of etcd.
+class ExternalLocksTest : public LocksTest {
+ protected:
+  void SetUp() override {
+    LocksTest::SetUp();
+    auto [config, identity] = enroll("hub-b", Role::kHub);
+    const Endpoint at{Address::v4(203, 0, 113, 21), 7700};
+    config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701, .external_master = true};
+    hub_->host->down = true;
+    master_ = start(std::move(config), std::move(identity), at, 5);
+    lead(100);
+    pass(kLockLease);
+    acquire(*master_);
+    pass(10ms);
+  }
+  void pass(Nanoseconds time) {
+    wire_.run(time, [] { return false; });
+  }
+  void lead(raft::Fence master_fence) {
+    master_->node->election_manager().set_external_leader(
+        wire_.now(), {master_->node->self().id, master_fence}, wire_.now() + 60s);
+    confirm();
+  }
+  void confirm(raft::Fence token = 0, Nanoseconds age = 0s) {
+    master_->node->locks().handle_confirmation(wire_.now(), {wire_.now() - age, token});
+    pass(10ms);
+  }
+
+  std::shared_ptr<TestNode> master_;
+};
+
+TEST_F(ExternalLocksTest, GrantNeedsAFreshTokenAndALaterConfirmation) {
+  confirm(100);
+  confirm();
+  EXPECT_EQ(fence(*master_), 0u);
+  confirm(105);
+  confirm(0, 15ms);
+  EXPECT_EQ(fence(*master_), 0u);
+  confirm();
+  EXPECT_EQ(fence(*master_), 105u);
+}
+
+TEST_F(ExternalLocksTest, MasterLeaseAloneDoesNotRenewALock) {
+  confirm(105);
+  confirm();
+  ASSERT_EQ(fence(*master_), 105u);
+  pass(kLockClientLease);
+  EXPECT_EQ(fence(*master_), 0u);
+}
+
+TEST_F(ExternalLocksTest, ReelectionDropsUnconfirmedGrantsAndStartsAGracePeriod) {
+  confirm(105);
+  lead(200);
+  pass(kLockLease - 1s);
+  confirm(205);
+  confirm();
+  EXPECT_EQ(fence(*master_), 0u);
+  pass(1s);
+  confirm(206);
+  confirm();
+  EXPECT_EQ(fence(*master_), 206u);
 }
 
 }  // namespace

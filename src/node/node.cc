@@ -22,6 +22,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
            std::uint64_t epoch, Rng rng, Instant now, Wall wall)
     : state_(std::move(config), std::move(identity), stored, epoch, std::move(rng), now, wall),
       local_endpoints_(state_.context(), state_.identity, epoch, state_.rng.fork("nat")),
+      sources_(state_.context(), local_endpoints_),
       paths_(state_.context(), local_endpoints_, state_.rng),
       relay_shaper_(state_.context()),
       link_repair_(state_.context(), relay_shaper_),
@@ -40,8 +41,9 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       deregistration_(state_.context(), state_.identity),
       cluster_(state_.context(), state_.identity, state_.trust),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
+      wg_registry_(state_.context(), state_.trust, hub_, wg_clients_),
       routes_(state_.context(), state_.identity, state_.trust, local_endpoints_, wg_clients_,
-              hub_.members()),
+              wg_registry_, hub_.members()),
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
       access_(state_.context(), state_.identity, state_.trust, hub_, certificate_, table_builder_),
@@ -68,6 +70,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .admission = &admission_,
                      .acl = &access_,
                      .channels = &cluster_,
+                     .shared_acl = &access_,
                      .revocations = &revocations_,
                      .registered = &hub_,
                      .observer = this};
@@ -79,15 +82,10 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
                             (!state_.config.hub || hub_.members().entries().size() <= 1);
   cluster_.await_sync(now, is_only_node);
-  for (WgClientConfig& client : std::exchange(state_.config.wg_clients, {})) {
-    const auto added = wg_clients_.add(now, std::move(client));
-    if (added) continue;
-    state_.out.notice(Notice::Level::kError, std::string(code_name(added.error().code)),
-                      added.error().text);
-  }
+  wg_registry_.start(now, stored.wg_clients, std::exchange(state_.config.wg_clients, {}));
   routes_.start(now, stored.advertisements);
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
-  locks_.start(stored);
+  locks_.start();
   certificate_.schedule_renewal(now);
 }
 
@@ -133,7 +131,6 @@ void Node::set_wall(Instant now, Wall wall) {
   state_.device.set_wall(now, wall);
   cluster_.set_clock(now, wall);
   hub_.set_wall(now, wall);
-  election_manager_.set_wall(now, wall);
   if (std::chrono::abs(change) < kClockStep) return;
   certificate_.handle_clock_step(now);
   retry_rejected_handshakes(now, state_.sessions, state_.device);
@@ -152,8 +149,10 @@ void Node::handle_store_failed(std::uint64_t ticket) {
 
 void Node::set_interfaces(Instant now, std::vector<Prefix> subnets, std::vector<Address> addresses,
                           std::uint16_t port) {
-  if (local_endpoints_.set_interfaces(std::move(subnets), std::move(addresses), port))
-    reprobe_all_paths(now);
+  const std::vector<Address> before = local_endpoints_.addresses();
+  if (!local_endpoints_.set_interfaces(std::move(subnets), std::move(addresses), port)) return;
+  sources_.handle_addresses_changed(before);
+  reprobe_all_paths(now);
 }
 
 void Node::set_tunnels(Instant now, path::TunnelRanges tunnels) {
@@ -175,9 +174,14 @@ void Node::set_hub_endpoints(Instant now, std::size_t hub, std::vector<Endpoint>
   hub_client_.set_endpoints(now, hub, std::move(endpoints));
 }
 
-void Node::set_public_endpoint(Instant now, const Endpoint& endpoint) {
-  if (!state_.config.hub || state_.config.hub->public_endpoint == endpoint) return;
-  state_.config.hub->public_endpoint = endpoint;
+void Node::set_public_endpoints(Instant now, const std::vector<Endpoint>& endpoints,
+                                std::vector<std::string> alternate_texts) {
+  if (!state_.config.hub || endpoints.empty()) return;
+  HubConfig& own = *state_.config.hub;
+  own.alternate_texts = std::move(alternate_texts);
+  if (own.endpoints() == endpoints) return;
+  own.public_endpoint = endpoints.front();
+  own.alternate_endpoints.assign(endpoints.begin() + 1, endpoints.end());
   hub_.handle_address_changed(now);
   hub_client_.announce(now);
 }

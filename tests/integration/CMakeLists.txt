@@ -2,6 +2,10 @@
 add_executable(checker programs/checker.cc)
 target_link_libraries(checker PRIVATE ginnel::ginnel)
 
+add_executable(conformance programs/conformance.cc)
+target_link_libraries(conformance PRIVATE ginnel::ginnel GTest::gtest)
+ginnel_disable_optimization(conformance)
+
 add_library(skewed_clock MODULE programs/skewed_clock.c)
 
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc
@@ -25,6 +29,9 @@ list(REMOVE_ITEM modules faults lab mtu prometheus web_ui_browser)
 if(NOT GINNEL_WITH_WEB_UI)
   list(REMOVE_ITEM modules web_ui)
   set(options_guides -k "not monitoring")
+endif()
+if(NOT GINNEL_WITH_ETCD)
+  set(options_lock_faults -k "not etcd")
 endif()
 # Sanitized code cannot be combined with LD_PRELOAD or loaded into Python.
 if(GINNEL_SANITIZE)

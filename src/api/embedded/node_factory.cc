@@ -113,9 +113,7 @@ Result<void, Error> check_role(const Options& options, const StartupState& state
   const auto& hub = state.config.loaded.config.hub;
   if (options.hub && !hub) return Fail(runtime::not_a_hub_error("Options.hub"));
   if (!hub || options.public_address.empty()) return {};
-  if (hub->public_address &&
-      config::format_hub_address(*hub->public_address) == options.public_address)
-    return {};
+  if (config::format_hub_addresses(hub->public_addresses) == options.public_address) return {};
   return Fail(Error{Errc::kExists, "this hub already exists with a different public address",
                     "change hub.public in " + state.config.path.string()});
 }

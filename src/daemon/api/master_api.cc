@@ -37,6 +37,7 @@ bool MasterApi::handle_request(const local_api::Request& request, const json& bo
     request_change(body, Role::kHub, false, responder);
   } else if (request.target == "/v1/hub/recover" && request.method == "POST") {
     const auto done = daemon_.node().election_manager().recover(io::now());
+    daemon_.pump();
     done ? responder.ok(R"({"v":1})") : responder.fail(done.error());
   } else {
     return false;

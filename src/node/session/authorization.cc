@@ -60,6 +60,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kRules, From::kMember, To::kAnyNode, "RULES"},  // signed by the network key
     {ControlType::kAttributeOverride, From::kMember, To::kAnyNode,
      "ATTRIBUTE_OVERRIDE"},  // signed by the network key or a hub
+    {ControlType::kPolicyCheck, From::kMember, To::kAnyNode, "POLICY_CHECK"},
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},
     {ControlType::kRenew, From::kMember, To::kHub, "RENEW"},
@@ -72,7 +73,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kHubsRequest, From::kMember, To::kAnyNode, "HUBS_REQUEST"},
     {ControlType::kKcpStreamReset, From::kMember, To::kAnyNode, "KCP_STREAM_RESET"},
     {ControlType::kStreamReset, From::kMember, To::kAnyNode, "STREAM_RESET"},
-    {ControlType::kMaster, From::kHub, To::kAnyNode, "MASTER"},  // signed by the voters
+    {ControlType::kMaster, From::kMember, To::kAnyNode, "MASTER"},  // signed by the voters
     {ControlType::kLinksRequest, From::kRegistered, To::kHub, "LINKS_REQUEST"},
     {ControlType::kLinks, From::kOurHub, To::kAnyNode, "LINKS"},
     {ControlType::kResyncResponse, From::kMember, To::kHub, "RESYNC_RESPONSE"},

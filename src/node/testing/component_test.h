@@ -16,8 +16,10 @@ struct FakeServices final : NameResolver,
                             SessionControl,
                             AdmissionPolicy,
                             ChannelAcl,
+                            SharedStateAcl,
                             RevocationSync,
                             RegisteredPeers,
+                            ChannelDirectory,
                             ChangeObserver {
   explicit FakeServices(SessionTable& all, const Directory& names)
       : sessions(all), directory(names) {}
@@ -43,6 +45,7 @@ struct FakeServices final : NameResolver,
   Result<PeerRecord, Rejection> admit(Instant, ConstBytes) override { return Fail(Rejection{}); }
   void report_rejection(Instant, Session&, const Rejection&) override {}
   bool is_allowed(const Id&) const override { return true; }
+  bool allows(Instant, const Id&, const acl::Service&) override { return true; }
   std::optional<Error> check_stream(const Id&, const Id&, const KcpStreamKey&) override {
     return {};
   }
@@ -53,6 +56,8 @@ struct FakeServices final : NameResolver,
   bool is_registered(const Id&) const override { return false; }
   const WgClientList& clients() const override { return no_clients; }
   WgClientList no_clients;
+  bool advertise(Instant, const std::vector<KcpStreamKey>&) override { return true; }
+  std::vector<Listener> listeners(const KcpStreamKey&) const override { return {}; }
   void nodes_changed(Instant) override {}
   void hubs_changed(Instant) override {}
   void cluster_left(Instant) override {}
@@ -115,7 +120,7 @@ class ComponentTest : public ::testing::Test {
   SessionTable sessions{1};
   Outputs out{false};
   FakeServices fake{sessions, directory};
-  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
+  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;
 };
 

@@ -13,7 +13,7 @@ namespace {
 constexpr Nanoseconds kClientOnlineWindow = 180s;
 
 wire::WgClient to_advertised_client(const WgClientConfig& client) {
-  wire::WgClient out{.name = client.name, .tags = client.tags};
+  wire::WgClient out{.name = client.name, .tags = client.tags, .key = client.key};
   for (const Prefix& prefix : client.allowed) {
     if (prefix.is_host()) out.addresses.push_back(prefix.address);
   }
@@ -107,6 +107,17 @@ Result<void, Error> WgClientManager::add(Instant now, WgClientConfig client) {
     session_control_->set_route(now, session, {kSocket, *session.wg_client->endpoint});
   out_.forwarding_changed();
   return {};
+}
+
+void WgClientManager::set_resolved(Instant now, std::string_view name,
+                                   const std::vector<Endpoint>& endpoints) {
+  Session* session = find_name(name);
+  if (!session || endpoints.empty()) return;
+  std::optional<Endpoint>& current = session->wg_client->endpoint;
+  if (current && std::ranges::count(endpoints, *current) > 0) return;
+  current = endpoints.front();
+  session_control_->set_route(now, *session, {kSocket, *current});
+  device_.start_handshake(now, session->handle);
 }
 
 void WgClientManager::remove(std::string_view name) {

@@ -75,6 +75,7 @@ struct Config {
   struct Routes {
     std::vector<AdvertisedRoute> advertise;
     std::vector<AcceptRule> accept;
+    bool kill_switch = false;
   } routes;
   struct Punch {
     bool enable = true;
@@ -92,19 +93,30 @@ struct Config {
   struct Gossip {
     GossipPreset preset = GossipPreset::kWan;
   } gossip;
+  struct Etcd {
+    std::vector<std::string> urls;  // if empty, the hubs use Raft
+    Nanoseconds ttl = 3s;           // short enough for locks to survive a failover
+    std::string ca_file;
+    std::string cert_file;
+    std::string key_file;
+    std::string user;
+    std::string password_file;
+  };
   struct Hub {
-    std::optional<HubAddress> public_address;  // `key` is unused
+    std::vector<HubAddress> public_addresses;  // primary first; `key` is unused
     std::optional<std::uint16_t> probe_port;   // default: port + 1
     std::vector<Endpoint> tcp;                 // additional TCP listeners
     std::optional<HubAddress> tcp_front;       // a reverse proxy
     Nanoseconds election_timeout = 500ms;
-    std::vector<Endpoint> etcd;  // if empty, the hubs use Raft
-    Nanoseconds etcd_ttl = 5s;
+    Etcd etcd;
     std::uint64_t relay_rate = 0;  // bits per second; 0 is unlimited
   };
   std::optional<Hub> hub;  // set on hubs
   struct Control {
-    std::string group;                   // Unix group allowed to use the daemon
+    // The Unix groups that have each role on the control socket.
+    std::string read_group;
+    std::string app_group;
+    std::string admin_group;
     std::vector<std::string> wg_admins;  // nodes that may add and revoke WireGuard clients
   } control;
   struct Http {
@@ -122,5 +134,7 @@ struct Config {
 };
 
 inline constexpr std::uint16_t kDefaultHubPort = 7700;
+// Entries in hub.public. Leaves room in a token for the LAN address and a TCP port.
+inline constexpr std::size_t kPublicAddressesMax = 6;
 
 }  // namespace ginnel::config

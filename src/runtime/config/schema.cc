@@ -4,6 +4,7 @@
 #include <array>
 #include <vector>
 
+#include "runtime/config/etcd_keys.h"
 #include "runtime/config/http_keys.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/tcp_keys.h"
@@ -73,6 +74,10 @@ AssignError set_listen(Config& c, const Value& v) {
 AssignError set_node_public(Config& c, const Value& v) {
   c.node.public_address = parse_public_address(v.text);
   if (!c.node.public_address) return "must be the router's public \"HOST:PORT\"";
+  return std::nullopt;
+}
+AssignError set_kill_switch(Config& c, const Value& v) {
+  c.routes.kill_switch = v.boolean;
   return std::nullopt;
 }
 AssignError set_portmap_enable(Config& c, const Value& v) {
@@ -209,12 +214,19 @@ AssignError set_gossip_preset(Config& c, const Value& v) {
 }
 
 AssignError set_hub_public(Config& c, const Value& v) {
-  auto address = parse_public_address(v.text);
-  if (!address) {
-    return "must be a reachable address or name, such as \"203.0.113.9:7700\" or "
-           "\"hub.example.net:7700\"";
+  const auto items = v.type == ValueType::kList ? std::span(v.items) : std::span(&v, 1);
+  if (items.empty() || items.size() > kPublicAddressesMax)
+    return "must contain 1 to " + std::to_string(kPublicAddressesMax) + " addresses";
+  std::vector<HubAddress> addresses;
+  for (const Value& item : items) {
+    auto address = parse_public_address(item.text);
+    if (!address) {
+      return "must be a reachable address or name, such as \"203.0.113.9:7700\" or "
+             "\"hub.example.net:7700\"";
+    }
+    addresses.push_back(*std::move(address));
   }
-  c.hub->public_address = std::move(address);
+  c.hub->public_addresses = std::move(addresses);
   return std::nullopt;
 }
 AssignError set_relay_rate(Config& c, const Value& v) {
@@ -234,23 +246,14 @@ AssignError set_probe_port(Config& c, const Value& v) {
 AssignError set_election_timeout(Config& c, const Value& v) {
   return assign_duration(c.hub->election_timeout, v.text, 100ms, 5s);
 }
-AssignError set_etcd(Config& c, const Value& v) {
-  constexpr std::size_t kMembersMax = 9;
-  if (v.items.empty() || v.items.size() > kMembersMax) return "must contain 1 to 9 addresses";
-  for (const Value& item : v.items) {
-    const auto member = Endpoint::parse(item.text);
-    if (!member || member->port == 0) return "must contain addresses such as \"10.0.0.5:2379\"";
-    c.hub->etcd.push_back(*member);
-  }
-  return std::nullopt;
-}
 AssignError set_etcd_ttl(Config& c, const Value& v) {
-  return assign_duration(c.hub->etcd_ttl, v.text, 2s, 60s);
+  return assign_duration(c.hub->etcd.ttl, v.text, 2s, 60s);
 }
+template <std::string Config::Control::* Group>
 AssignError set_control_group(Config& c, const Value& v) {
   const bool has_invalid_char = v.text.find_first_of(" :/\n\t") != std::string::npos;
   if (v.text.empty() || has_invalid_char) return "must be the name of a local group";
-  c.control.group = v.text;
+  c.control.*Group = v.text;
   return std::nullopt;
 }
 
@@ -294,6 +297,7 @@ constexpr std::array kKeys = {
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
+    Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
     Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
     Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},
@@ -302,15 +306,25 @@ constexpr std::array kKeys = {
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},
-    Key{"hub.public", KeyType::kString, "", set_hub_public},
+    Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
     Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},
     Key{"hub.tcp", KeyType::kListen, "", set_hub_tcp},
     Key{"hub.tcp_front", KeyType::kString, "", set_hub_tcp_front},
     Key{"hub.election_timeout", KeyType::kString, "", set_election_timeout},
-    Key{"hub.etcd", KeyType::kStringList, "", set_etcd},
+    Key{"hub.etcd", KeyType::kStringList, "", set_etcd_urls},
     Key{"hub.etcd_ttl", KeyType::kString, "", set_etcd_ttl},
+    Key{"hub.etcd_ca_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::ca_file>},
+    Key{"hub.etcd_cert_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::cert_file>},
+    Key{"hub.etcd_key_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::key_file>},
+    Key{"hub.etcd_user", KeyType::kString, "", set_etcd_text<&Config::Etcd::user>},
+    Key{"hub.etcd_password_file", KeyType::kString, "",
+        set_etcd_text<&Config::Etcd::password_file>},
     Key{"hub.relay_rate", KeyType::kString, "\"unlimited\"", set_relay_rate},
-    Key{"control.group", KeyType::kString, "", set_control_group},
+    Key{"control.read_group", KeyType::kString, "",
+        set_control_group<&Config::Control::read_group>},
+    Key{"control.app_group", KeyType::kString, "", set_control_group<&Config::Control::app_group>},
+    Key{"control.admin_group", KeyType::kString, "",
+        set_control_group<&Config::Control::admin_group>},
     Key{"control.wg_admins", KeyType::kStringList, "[]", set_wg_admins},
     Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
     Key{"http.users", KeyType::kStringList, "[]", set_http_users},
@@ -380,6 +394,10 @@ std::optional<std::string_view> type_mismatch(KeyType key_type, const Value& val
     case KeyType::kStringOrInteger:
       if (type == ValueType::kString || type == ValueType::kInteger) return std::nullopt;
       return "a string or an integer";
+    case KeyType::kStringOrList:
+      if (type == ValueType::kString || (type == ValueType::kList && all_strings(value)))
+        return std::nullopt;
+      return "a string or a list of strings";
     case KeyType::kListen:
       if (type == ValueType::kString || type == ValueType::kInteger) return std::nullopt;
       if (type == ValueType::kList && all_strings(value)) return std::nullopt;

@@ -2,6 +2,7 @@
 #include "crypto/dh.h"
 #include "crypto/sign.h"
 #include "io/clock.h"
+#include "node/identity/bootstrap.h"
 #include "proto/wire/chain.h"
 #include "proto/wire/network_defaults.h"
 #include "proto/wire/signing.h"
@@ -94,9 +95,9 @@ Result<void, Error> check_flags_match(const InitOptions& options, const NodeDire
   if (existing.identity->enrollment.role == Role::kPeer &&
       (options.hub || !options.public_address.empty()))
     return Fail(not_a_hub_error("init"));
-  const auto public_address = config.hub ? config.hub->public_address : std::nullopt;
   const bool same_address =
-      public_address && options.public_address == config::format_hub_address(*public_address);
+      config.hub &&
+      options.public_address == config::format_hub_addresses(config.hub->public_addresses);
   if (!options.public_address.empty() && !same_address)
     return conflict("--public", "hub.public", options.public_address);
   if (options.listen && options.listen != config.node.listen)
@@ -128,7 +129,10 @@ Result<NodeSummary, Error> init_node(const InitOptions& options) {
   const auto text = with_entries(existing->text, entries, options.paths);
   if (!text) return Fail(text.error());
   const bool hub = identity->enrollment.role == Role::kHub;
-  return write_node_directory(options.paths, *identity, with_hub_section(*text, hub));
+  const ByteVector election =
+      identity->network_key ? node::bootstrap_election(*identity->network_key, identity->identity)
+                            : ByteVector();
+  return write_node_directory(options.paths, *identity, with_hub_section(*text, hub), election);
 }
 
 }  // namespace ginnel::runtime

@@ -6,6 +6,7 @@
 #include "base/hub_errors.h"
 #include "io/clock.h"
 #include "proto/raft/voters.h"
+#include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel {
@@ -19,6 +20,18 @@ std::string_view election_role_name(const raft::Member& member) {
 }
 
 void add_election_status(const node::Node& node, json& document) {
+  const auto outage = node.election_manager().diagnose(io::now());
+  // A peer that reaches no hub already reports why.
+  const bool has_hub = node.is_hub() || std::ranges::any_of(document["hubs"], [](const json& hub) {
+                         return string_at(hub, "state") == "online";
+                       });
+  if (outage && has_hub && document.contains("health")) {
+    document["health"].push_back({{"code", code_name(Errc::kNoQuorum)},
+                                  {"cause", outage->cause},
+                                  {"severity", "error"},
+                                  {"text", "no Master: " + outage->text},
+                                  {"fix", outage->hint}});
+  }
   const auto master = node.election_manager().master(io::now());
   if (!master) return;
   const auto provisional = node.election_manager().provisional(io::now());

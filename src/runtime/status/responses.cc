@@ -21,6 +21,8 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   out.warnings = warnings.active(io::now());
   if (const auto& disk = engine.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
+  if (const auto closed = engine.node().access().recovery().problem())
+    out.warnings.push_back(*closed);
   out.full_disks = DiskFullTag::problems(engine.node());
   out.lacks_public_address = config::is_missing_public_address(engine.config());
   out.rates = &rates;
@@ -31,6 +33,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
 json status_response(const node::Node& node, const DaemonInfo& info) {
   json out = status_json(node.status().snapshot(io::now()), info);
   out["routes"] = json::array();
+  out["exit"] = nullptr;
   add_election_status(node, out);
   return out;
 }
