@@ -121,7 +121,7 @@ TEST_F(SimulatedMessaging, TenThousandChannelsInTurnUseBoundedMemory) {
   EXPECT_LT(testing::heap_bytes(), warm + (256 << 10));
 }
 
-TEST_F(SimulatedMessaging, BusyChannelsDoNotStarveANewOne) {
+TEST_F(SimulatedMessaging, BusyChannelsDoNotStarveNewChannel) {
   for (int round = 0; round < 30; ++round) {
     for (int i = 0; i < 64; ++i) a_.send("b", std::to_string(i), "x").value();
     if (round == 5) a_.send("b", "count", "x").value();

@@ -176,6 +176,7 @@ def test_daemon_client(examples):
             check_missed_count(ginnel, ann, ben, daemon)
             check_external_loop(examples, ben, daemon)
             check_reconnect(ginnel, ann, ben, daemon)
+            assert ann.close() == 1, "the message to nobody"
     finally:
         if daemon.process.poll() is None:
             daemon.stop()
@@ -342,20 +343,22 @@ def test_python_api(examples):
                 check_streams(ginnel, node, carl)
                 check_shared_data(ginnel, node, carl)
                 check_status(node, carl)
-                check_locks(ginnel, node, carl)
+                check_locks(ginnel, node, carl, needs_poll=node is polled)
                 check_master(examples, ginnel, node)
     finally:
         daemon.stop()
 
 
-def check_locks(ginnel, local, remote):
+def check_locks(ginnel, local, remote, needs_poll):
     with local.lock("one", timeout=30) as lock:
         assert lock.held and lock.fence > 0
         assert repr(lock) == f"<Lock name='one' fence={lock.fence} held=True>"
         assert_raises_code(ginnel.Code.WOULD_BLOCK, lambda: remote.try_lock("one"))
         if local.fileno() < 0:
             assert_raises_code(ginnel.Code.TIMEOUT, lambda: remote.lock("one", timeout=0.5))
-    # If `local` is not polled, the lock is released only when its 10 s lease expires.
+    if needs_poll:
+        local.poll()  # sends the release; until then, the daemon renews the lease
+    # If an embedded node is not polled, the lock is released only when its 10 s lease expires.
     with remote.lock("one", timeout=30) as next_lock:
         assert next_lock.fence > lock.fence and not lock.held
 

@@ -145,7 +145,7 @@ def main(workdir, token, hub, stuck, stuck_token):
                 [returns_or_raises(ginnel, name, call, ginnel.Code.CLOSED) for name, call in calls.items()]))
             assert in_handler(node, lambda: True)  # the parent's node still works
         for node in (alone, polled, attached, attached_polled):
-            assert in_handler(node, lambda node=node: node.close() is None)
+            assert in_handler(node, lambda node=node: node.close() == 0)
 
 
 if __name__ == "__main__":
