@@ -28,6 +28,9 @@ class HostileGossip : public NodeTest {
     mallory_ = enroll("mallory").second;
     ASSERT_TRUE(wire_.run(
         60s, [&] { return alive(*hub_) == 3 && alive(*alice_) == 3 && alive(*bob_) == 3; }));
+    ASSERT_TRUE(wire_.run(60s, [&] {
+      return agent(*alice_).shared().is_synced() && agent(*bob_).shared().is_synced();
+    }));
   }
   static swim::Agent& agent(const TestNode& node) { return *node.node->cluster().agent(); }
   static std::size_t alive(const TestNode& node) { return agent(node).swim().alive_count(); }
