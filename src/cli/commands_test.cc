@@ -689,14 +689,14 @@ TEST_F(CommandTest, UpRequiresIdentity) {
 }
 
 TEST_F(CommandTest, ConfigCheckListsAllProblems) {
-  write("ginnel.toml", "[node]\nnmae = \"x\"\n[hub]\netcd_ca = true\n");
+  write("ginnel.toml", "[node]\nnmae = \"x\"\n[hub]\nflavor = true\n");
   const std::string path = (dir_ / "ginnel.toml").string();
   const RunResult result = ginnel({"config", "check"});
   EXPECT_EQ(result.exit, 7);
   EXPECT_EQ(result.out, "");
   EXPECT_EQ(result.err,
             path + ":2:1: unknown key \"nmae\" in [node] [E_CONFIG_KEY] did you mean \"name\"?\n" +
-                path + ":4:1: unknown key \"etcd_ca\" in [hub] [E_CONFIG_KEY]\n" +
+                path + ":4:1: unknown key \"flavor\" in [hub] [E_CONFIG_KEY]\n" +
                 "ginnel: config check: " + path +
                 ": 2 problems [E_CONFIG_KEY]\n  -> fix the file, then run ginnel config check\n");
   const Json error = child(parse_document(ginnel({"config", "check", "--json"}).err), "error");
