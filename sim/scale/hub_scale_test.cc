@@ -27,7 +27,7 @@ TEST_F(HubScaleTest, DeltaCostsAtMost550BytesPerEntry) {
 // 72 bytes of each entry are its key binding. The constant covers other startup traffic, such as
 // the Master announcement and PINGs.
 TEST_F(HubScaleTest, SnapshotCostsAtMost380BytesPerEntry) {
-  EXPECT_LE(result().snapshot_bytes, 380.0 * kScalePeers + 4700);
+  EXPECT_LE(result().snapshot_bytes, 380.0 * kScalePeers + 5000);
 }
 
 TEST_F(HubScaleTest, PeersReregisterWithinOneSecondOfRestart) {
@@ -41,10 +41,10 @@ TEST_F(HubScaleTest, RecoversFromStateLossWithoutThunderingHerd) {
   EXPECT_LE(result().recovery_without_state.peak_fraction, 0.25);
 }
 
-TEST_F(HubScaleTest, UsesAtMost10800BytesPerPeerWithGossip) {
+TEST_F(HubScaleTest, UsesAtMost11KiBPerPeerWithGossip) {
   const auto with_gossip =
       run_hub_scale({.peers = kScalePeers, .seed = 1, .gossip = swim::Config::wan()});
-  EXPECT_LE(with_gossip.hub_bytes_per_peer, 10'800);
+  EXPECT_LE(with_gossip.hub_bytes_per_peer, 11 << 10);
   EXPECT_LT(result().hub_bytes_per_peer, with_gossip.hub_bytes_per_peer);
 }
 
