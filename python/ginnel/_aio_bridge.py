@@ -80,7 +80,13 @@ async def resolve(result: T | Awaitable[T]) -> T:
     return await value if inspect.isawaitable(value) else value
 
 
-def report(error: Exception) -> None:
+def is_own_cancellation(error: BaseException) -> bool:
+    """Distinguishes cancellation of the current task from that of something that it awaited."""
+    task = asyncio.current_task()
+    return isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling() > 0
+
+
+def report(error: BaseException) -> None:
     asyncio.get_running_loop().call_exception_handler({"message": "a Ginnel handler failed", "exception": error})
 
 
@@ -219,7 +225,9 @@ class MessageReceiver(Receiver[Message]):
                 try:
                     if (result := handler(message)) is not None:
                         await resolve(result)
-                except Exception as error:
+                except (Exception, asyncio.CancelledError) as error:
+                    if is_own_cancellation(error):
+                        raise
                     self._inbox.failed = True
                     report(error)
         except BaseException:

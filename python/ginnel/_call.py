@@ -97,6 +97,10 @@ class GinnelError(Exception):
         super().__init__(f"{text} [{name}]" + (f"\n  {hint}" if hint else ""))
         self.code, self.name, self.text, self.hint = code, name, text, hint
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Lets the error cross process boundaries, as in `multiprocessing`."""
+        return type(self), (self.code, self.name, self.text, self.hint), self.__dict__
+
     @classmethod
     def _from_c(cls, error: _native.Error) -> GinnelError:
         number = error.code
@@ -260,7 +264,12 @@ def create_handle(function: CFunction, *arguments: Any) -> int:
 
 
 def c_string(value: StrPath | None) -> bytes | None:
-    return None if value is None else os.fsencode(value)
+    if value is None:
+        return None
+    raw = os.fsencode(value)
+    if 0 in raw:  # C would use only the prefix, which may name something else
+        raise ValueError(f"embedded null byte in {value!r}")
+    return raw
 
 
 def to_bytes(data: Data) -> bytes:
@@ -286,4 +295,5 @@ def copy_data(view: Any) -> bytes:
 
 
 def milliseconds(seconds: float | None) -> int:
-    return -1 if seconds is None else max(0, math.ceil(seconds * 1000))
+    # ctypes silently truncates integers that do not fit.
+    return -1 if seconds is None else math.ceil(min(max(seconds * 1000, 0), (1 << 63) - 1))

@@ -1,6 +1,7 @@
 """Received messages and the subscriptions that deliver them."""
 from __future__ import annotations
 
+import contextlib
 import threading
 import time
 import traceback
@@ -8,8 +9,8 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from . import _native
-from ._call import (Code, Data, Handler, c_callback, c_string, check, copy_data, create_handle, decode, reject_async,
-                    retired_callbacks, to_bytes)
+from ._call import (Code, Data, GinnelError, Handler, c_callback, c_string, check, copy_data, create_handle, decode,
+                    reject_async, retired_callbacks, to_bytes)
 from ._native import lib
 
 if TYPE_CHECKING:
@@ -79,6 +80,43 @@ class Request(Message):
     def __del__(self) -> None:
         if lib is not None:
             lib.ginnel_request_free(self._handle)
+
+
+class ReplyQueue:
+    """Holds returned replies until the send window has space. Used on the handler thread only.
+
+    Blocking instead would let one slow requester stall all handlers. The limit on unanswered requests bounds
+    the queue.
+    """
+
+    def __init__(self) -> None:
+        self._waiting: list[tuple[Request, bytes]] = []
+        self._writable: Subscription | None = None
+
+    def send(self, node: Node, request: Request, data: bytes) -> None:
+        if self._try_reply(request, data):
+            return
+        self._waiting.append((request, data))
+        if not self._writable:
+            self._writable = node.on_writable(self._retry)
+            self._retry()  # the window may have opened before the subscription
+
+    def _retry(self, *_: str) -> None:
+        waiting, self._waiting = self._waiting, []
+        for request, data in waiting:
+            with contextlib.suppress(GinnelError):  # the node or daemon is gone, which fails the request
+                if not self._try_reply(request, data):
+                    self._waiting.append((request, data))
+
+    @staticmethod
+    def _try_reply(request: Request, data: bytes) -> bool:
+        try:
+            request.reply(data)
+        except GinnelError as error:
+            if error.code != Code.WOULD_BLOCK:
+                raise
+            return False
+        return True
 
 
 class Subscription:

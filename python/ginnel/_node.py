@@ -18,7 +18,7 @@ from ._call import (SLICE_SECONDS, CFunction, Data, GinnelError, Handler, LogHan
                     milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_string_array,
                     wait_in_slices)
 from ._lock import Lock, lost_callback
-from ._message import Message, MessageSubscription, Request, Subscription, message_fields
+from ._message import Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
 from ._native import lib
 from ._shared import Kv, Metadata
 from ._stream import Stream
@@ -61,6 +61,7 @@ class Node:
         self._stopped = threading.Event()
         self._subscriptions: set[Subscription] = set()
         self._pending_calls: dict[object, object] = {}  # keeps C callbacks alive until their calls complete
+        self._replies = ReplyQueue()
         _open_nodes.add(self)
 
     @classmethod
@@ -214,15 +215,16 @@ class Node:
         """
         raw = data if type(data) is bytes else to_bytes(data)
         # A failed call has no effect, so the first attempt saves the cost of an error structure.
-        if lib.ginnel_send(self._handle, peer.encode(), channel.encode(), raw, len(raw), None):
-            check_in_slices(timeout, lib.ginnel_send_wait, self._checked_handle(), peer.encode(), channel.encode(),
+        if ("\0" in peer or "\0" in channel
+                or lib.ginnel_send(self._handle, peer.encode(), channel.encode(), raw, len(raw), None)):
+            check_in_slices(timeout, lib.ginnel_send_wait, self._checked_handle(), c_string(peer), c_string(channel),
                             raw, len(raw))
 
     def publish(self, channel: str, data: Data, timeout: float | None = 0) -> None:
         """Like `send()`, to each node in `subscribers()`. It is not an error if there are none."""
         raw = data if type(data) is bytes else to_bytes(data)
-        if lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), 0, None):
-            check_in_slices(timeout, lib.ginnel_publish, self._checked_handle(), channel.encode(), raw, len(raw))
+        if "\0" in channel or lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), 0, None):
+            check_in_slices(timeout, lib.ginnel_publish, self._checked_handle(), c_string(channel), raw, len(raw))
 
     def flush(self, timeout: float | None = None) -> None:
         """Waits until the destination nodes have received everything queued so far.
@@ -300,7 +302,8 @@ class Node:
         """Calls `handler(Request)` for each request on `channel`.
 
         The handler either returns the reply data, or returns None and uses `Request.reply()` or
-        `Request.fail()`. If it raises an exception, the request fails.
+        `Request.fail()`. If it raises an exception, the request fails. A returned reply is queued while the
+        send window is full.
         """
         reject_async(handler)
 
@@ -309,7 +312,7 @@ class Node:
             try:
                 if (result := handler(request)) is not None:
                     reject_async(result)
-                    request.reply(result)
+                    self._replies.send(self, request, to_bytes(result))
             except BaseException:
                 with contextlib.suppress(GinnelError):  # the handler may have replied already
                     request.fail()
@@ -538,9 +541,9 @@ def _peer_array(peers: str | Iterable[str]) -> tuple[Any, int]:
     return array, len(array) - 1
 
 
-def _call_arguments(channel: str, data: Data, timeout: float | None) -> tuple[bytes, bytes, int, int]:
+def _call_arguments(channel: str, data: Data, timeout: float | None) -> tuple[bytes | None, bytes, int, int]:
     raw = to_bytes(data)
-    return channel.encode(), raw, len(raw), milliseconds(timeout)
+    return c_string(channel), raw, len(raw), milliseconds(timeout)
 
 
 def _succeeded(result: _native.Result) -> _native.Result:

@@ -34,6 +34,7 @@ __all__ = ["Node", "Receiver", "Stream", "Kv", "Metadata"]
 
 _P = ParamSpec("_P")
 _CHUNK_BYTES = 1 << 16
+_SENDS_PER_TURN = 64
 
 
 class _Factory(Generic[_P]):
@@ -65,6 +66,7 @@ class Node:
         self._receivers: set[Receiver[Any]] = set()
         self._streams: weakref.WeakSet[Stream] = weakref.WeakSet()
         self._writable = asyncio.Event()
+        self._sends = 0
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
         self.id, self.name = node.id, node.name
         self.kv, self.metadata = Kv(node, self._receivers), Metadata(node, self._receivers)
@@ -90,12 +92,12 @@ class Node:
         _node._warn_undelivered(await self.close())
 
     async def send(self, peer: str, channel: str, data: Data) -> None:
-        """Queues a message, waiting while the send window is full."""
-        await when_ready(self._writable, lambda: self._node.send(peer, channel, data))
+        """Queues a message, waiting while the send window is full. A canceled call may have queued it."""
+        await self._enqueue(lambda: self._node.send(peer, channel, data))
 
     async def publish(self, channel: str, data: Data) -> None:
         """Like `send()`, to all current subscribers."""
-        await when_ready(self._writable, lambda: self._node.publish(channel, data))
+        await self._enqueue(lambda: self._node.publish(channel, data))
 
     def send_datagram(self, peer: str, channel: str, data: Data) -> None:
         """See `ginnel.Node.send_datagram()`."""
@@ -249,6 +251,16 @@ class Node:
     async def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> None:
         """See `ginnel.Node.change_tags()`."""
         await in_thread(lambda: self._node.change_tags(set, remove))
+
+    async def _enqueue(self, attempt: Callable[[], None]) -> None:
+        """Yields periodically, so that a send loop that never fills the window cannot starve other tasks.
+
+        That happens after queuing, so that concurrent sends keep their order.
+        """
+        await when_ready(self._writable, attempt)
+        self._sends += 1
+        if self._sends % _SENDS_PER_TURN == 0:
+            await asyncio.sleep(0)
 
     def _adopt(self, raw: _stream.Stream) -> Stream:
         stream = Stream(raw)

@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import logging
 import os
+import pickle
 import queue
 import signal
 import socket
@@ -240,6 +241,58 @@ def test_async_iteration_applies_backpressure(run_async):
         assert [message async for message in messages] == []
 
     assert run_async(test) == []
+
+
+def test_async_handler_survives_awaiting_a_canceled_future(run_async):
+    async def consume(message):
+        if message.data:
+            future = asyncio.Future()
+            future.cancel()
+            await future
+
+    async def test(node):
+        with node.on_message("fragile", consume):
+            assert [failed.error.name for failed in await node.send_acked("async", "fragile", "x")] == ["E_REPLY_FAILED"]
+            assert await node.send_acked("async", "fragile", "") == []
+
+    assert run_async(test) == [asyncio.CancelledError]
+
+
+def test_async_send_loop_yields(run_async):
+    async def test(node):
+        other = asyncio.create_task(asyncio.sleep(0))
+        for _ in range(500):
+            await node.publish("unheard", "")
+        assert other.done()
+
+    assert run_async(test) == []
+
+
+def test_returned_replies_wait_for_the_send_window(origin, peer):
+    payload, replies = bytes(6 << 20), queue.Queue()
+    with peer.on_request("large", lambda _: payload):
+        for _ in range(4):
+            origin.start_request("peer", "large", "", TIMEOUT, done=replies.put)
+        assert [len(replies.get(timeout=TIMEOUT).data) for _ in range(4)] == [len(payload)] * 4
+
+
+def test_names_are_not_truncated_at_a_null_byte(peer):
+    for call, *names in ((peer.send, "peer\0x", "c"), (peer.send, "peer", "c\0x"), (peer.request, "peer", "c\0x"),
+                         (peer.publish, "c\0x"), (peer.kv.put, "key\0x")):
+        with pytest.raises(ValueError, match="null byte"):
+            call(*names, "data")
+
+
+def test_very_long_timeouts(origin, peer):
+    with peer.on_request("patient", lambda _: "ok"):
+        for timeout in (float("inf"), 2.0 ** 64):
+            assert origin.request("peer", "patient", "", timeout).text == "ok"
+
+
+def test_errors_can_be_pickled(api):
+    error = api.GinnelError(api.Code.TIMEOUT, "E_TIMEOUT", "text", "hint")
+    copy = pickle.loads(pickle.dumps(error))
+    assert (copy.code, str(copy)) == (error.code, str(error))
 
 
 def test_async_streams(run_async, peer):
