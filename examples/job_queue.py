@@ -6,17 +6,33 @@ usage: job_queue.py hub ADDR:PORT | job_queue.py worker NAME
 import asyncio
 import contextlib
 import sys
+import threading
+from collections.abc import AsyncIterator
 
 import ginnel
 from ginnel import aio
+
+
+async def input_lines() -> AsyncIterator[str]:
+    """Reads standard input on a daemon thread. With asyncio.to_thread(), Ctrl-C would wait for the next line."""
+    loop = asyncio.get_running_loop()
+    lines: asyncio.Queue[bytes] = asyncio.Queue()
+
+    def read() -> None:
+        for line in open(sys.stdin.fileno(), "rb", buffering=0, closefd=False):
+            loop.call_soon_threadsafe(lines.put_nowait, line)
+        loop.call_soon_threadsafe(lines.put_nowait, b"")
+
+    threading.Thread(target=read, daemon=True).start()
+    while line := await lines.get():
+        yield line.decode().rstrip("\n")
 
 
 async def run_hub(address: str) -> None:
     async with await aio.Node.create("hub", listen=address, control_socket=True) as hub:
         hub.on_message("results", lambda result: print(result.text, flush=True))
         print(await hub.invite(uses=10), flush=True)
-        while line := await asyncio.to_thread(sys.stdin.readline):
-            line = line.rstrip("\n")
+        async for line in input_lines():
             if line.startswith("="):
                 await hub.kv.put("config/greeting", line[1:])
             else:

@@ -327,7 +327,11 @@ GINNEL_EXPORT ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
 GINNEL_EXPORT void ginnel_batch_free(ginnel_batch* batch, int failed);
 /** Like ginnel_missed, for an inbox. */
 GINNEL_EXPORT uint64_t ginnel_inbox_missed(const ginnel_inbox* inbox);
-/** Like ginnel_unsubscribe. Batches that were not taken fail. */
+/** Schedules a call of `ready`, even if there are no new messages. */
+GINNEL_EXPORT void ginnel_inbox_wake(ginnel_inbox* inbox);
+/** Like ginnel_unsubscribe, but the remaining batches can still be taken. */
+GINNEL_EXPORT void ginnel_inbox_stop(ginnel_inbox* inbox);
+/** Stops and frees an inbox. Batches that were not taken fail. */
 GINNEL_EXPORT void ginnel_inbox_free(ginnel_inbox* inbox);
 
 /** How far delivery of a message progressed. */
@@ -392,8 +396,8 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_request(ginnel_node* node, const ch
  * pending. */
 GINNEL_EXPORT int ginnel_reply(ginnel_request* request, const void* data, size_t size,
                                ginnel_error* error);
-/** Fails a request. The requester receives GINNEL_E_DENIED if that is `code`, and
- * GINNEL_E_REPLY_FAILED otherwise. */
+/** Fails a request. The requester receives `code` if it is GINNEL_E_DENIED or GINNEL_E_NOT_SERVED,
+ * and GINNEL_E_REPLY_FAILED otherwise. */
 GINNEL_EXPORT int ginnel_reject(ginnel_request* request, int code, ginnel_error* error);
 /** Frees a request. If it is still pending, it fails with GINNEL_E_REPLY_FAILED. */
 GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
@@ -713,7 +717,7 @@ GINNEL_EXPORT int ginnel_change_tags(ginnel_node* node, const char* const* set,
 
 /** Blocks until ginnel_stop. Returns immediately inside a callback or if already stopped. */
 GINNEL_EXPORT void ginnel_run(ginnel_node* node);
-/** Makes ginnel_run() return. */
+/** Makes ginnel_run() return. Not async-signal-safe. */
 GINNEL_EXPORT void ginnel_stop(ginnel_node* node);
 /** Returns 1 if called from a callback of this node. */
 GINNEL_EXPORT int ginnel_in_callback(const ginnel_node* node);

@@ -7,11 +7,11 @@ import contextlib
 import inspect
 import itertools
 import threading
-from collections.abc import Awaitable, Callable, Coroutine, Hashable
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Hashable
 from typing import Any, Generic
 
 from ._call import Code, GinnelError, Handler, T
-from ._message import Inbox, Message, Subscription
+from ._message import Inbox, Message, Request, Subscription
 from ._node import Node
 
 # Events that a Receiver holds, which covers a full key-value store twice. Further ones count as missed.
@@ -87,7 +87,8 @@ def report(error: Exception) -> None:
 class Receiver(Generic[T]):
     """A subscription that one task reads with `async for`.
 
-    Iteration ends when it is canceled, its `with` block ends or the node closes.
+    Iteration ends when it is canceled, its `with` block ends or the node closes. Without a `with` block,
+    leaving the `async for` loop cancels it.
     """
 
     _subscription: Subscription
@@ -96,6 +97,7 @@ class Receiver(Generic[T]):
         self._registry = registry
         self._changed = asyncio.Event()
         self._canceled = False
+        self._in_with_block = False
         self._dropped = 0
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -106,21 +108,28 @@ class Receiver(Generic[T]):
 
     def cancel(self) -> None:
         """Unsubscribes, and cancels running handlers other than the calling one."""
+        for task in self._stop():
+            task.cancel()
+        self._registry.discard(self)
+
+    def _stop(self) -> set[asyncio.Task[None]]:
+        """Unsubscribes, and returns the running handlers other than the calling one."""
         self._canceled = True
         self._subscription.cancel()
-        self._registry.discard(self)
         self._changed.set()
-        for task in self._tasks - {asyncio.current_task()}:
-            task.cancel()
+        return self._tasks - {asyncio.current_task()}
 
     def __enter__(self) -> Receiver[T]:
+        self._in_with_block = True
         return self
 
     def __exit__(self, exc_type: object, *_: object) -> None:
         self.cancel()
 
-    def __aiter__(self) -> Receiver[T]:
-        return self
+    def __aiter__(self) -> AsyncIterator[T]:
+        if self._in_with_block:
+            return self
+        return _Iteration(self)
 
     async def __anext__(self) -> T:
         raise NotImplementedError
@@ -144,6 +153,24 @@ class Receiver(Generic[T]):
 
         self._spawn(accept())
         return self
+
+
+class _Iteration(AsyncIterator[T]):
+    """Cancels a receiver when its `async for` loop is left, since an unread subscription would block its senders.
+
+    An asynchronous generator would be finalized only later, possibly after the next subscription has started.
+    """
+
+    def __init__(self, receiver: Receiver[T]) -> None:
+        self._receiver, self._loop = receiver, asyncio.get_running_loop()
+
+    def __anext__(self) -> Awaitable[T]:
+        return self._receiver.__anext__()
+
+    def __del__(self) -> None:
+        with contextlib.suppress(RuntimeError):  # no loop is running
+            if not self._receiver._canceled and asyncio.get_running_loop() is self._loop:
+                self._receiver.cancel()
 
 
 class EventReceiver(Receiver[T]):
@@ -176,6 +203,27 @@ class EventReceiver(Receiver[T]):
                 raise StopAsyncIteration
             await self._wait()
         return self._events.popitem(last=False)[1]
+
+
+class RequestReceiver(EventReceiver[Request]):
+    """Declines the requests that the application never saw, so that requesters can try another responder."""
+
+    def _add(self, event: Request) -> None:
+        if self._canceled:
+            self._decline(event)
+        else:
+            super()._add(event)
+
+    def _stop(self) -> set[asyncio.Task[None]]:
+        running = super()._stop()
+        while self._events:
+            self._decline(self._events.popitem()[1])
+        return running
+
+    @staticmethod
+    def _decline(request: Request) -> None:
+        with contextlib.suppress(GinnelError):  # the node has been closed
+            request.fail(Code.NOT_SERVED)
 
 
 class MessageReceiver(Receiver[Message]):

@@ -1,11 +1,13 @@
 """Received messages and the subscriptions that deliver them."""
 from __future__ import annotations
 
+import collections
 import threading
 import time
 import traceback
+import warnings
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _native
 from ._call import (Code, Data, Handler, c_callback, c_string, check, copy_data, create_handle, decode, reject_async,
@@ -17,6 +19,8 @@ if TYPE_CHECKING:
 
 # A message handler yields to the node's other handlers after this time.
 TURN_SECONDS = 0.002
+# Unread messages occupy the program's 64 MiB receive window, and the library may keep another 32 MiB.
+BACKLOG_BYTES_MAX = 16 << 20
 
 
 def message_fields(view: Any) -> tuple[str, str, str, bytes]:
@@ -71,7 +75,7 @@ class Request(Message):
     def fail(self, code: Code | None = None) -> None:
         """Rejects the request.
 
-        The requester receives `Code.DENIED` if that is `code`, and `Code.REPLY_FAILED` otherwise.
+        The requester receives `code` if it is `Code.DENIED` or `Code.NOT_SERVED`, and `Code.REPLY_FAILED` otherwise.
         """
         number = Code.REPLY_FAILED if code is None else code
         check(lib.ginnel_reject, self._handle, int(number))
@@ -87,7 +91,7 @@ class Subscription:
     The node holds a reference to it, so you only need to store it in order to cancel it.
     """
 
-    _free, _count_missed = lib.ginnel_unsubscribe, lib.ginnel_missed
+    _count_missed = lib.ginnel_missed
 
     def __init__(self, node: Node, handle: int, function: object) -> None:
         self._node, self._callback = node, function
@@ -108,6 +112,9 @@ class Subscription:
         retired_callbacks.append(self._callback)
         self._node._subscriptions.discard(self)
 
+    def _free(self, handle: int) -> None:
+        lib.ginnel_unsubscribe(handle)
+
     def __enter__(self) -> Subscription:
         return self
 
@@ -115,10 +122,64 @@ class Subscription:
         self.cancel()
 
 
+class Batch(NamedTuple):
+    """Unread messages, with the C batch that acknowledges them, if any."""
+
+    handle: Any
+    messages: Iterator[Message]
+    length: int
+    data_bytes: int
+
+
+def _window_cost(batches: list[Batch]) -> int:
+    """The library charges up to 512 extra bytes per message, until the channel's 1 MiB window is full."""
+    return sum(batch.data_bytes for batch in batches) + min(512 * sum(batch.length for batch in batches), 1 << 20)
+
+
+class Backlog:
+    """Keeps the messages that canceled subscriptions left unread, for the next subscription to each channel."""
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()
+        self._channels: dict[str, list[Batch]] = {}
+        self._size = 0
+        self._closed = False
+
+    def put(self, channel: str, batches: list[Batch]) -> None:
+        with self._lock:
+            batches = self.take(channel) + batches
+            size = _window_cost(batches)
+            if not self._closed and self._size + size <= BACKLOG_BYTES_MAX:
+                self._channels[channel] = batches
+                self._size += size
+                return
+        _fail(batches)
+        if not self._closed:
+            warnings.warn("E_LIMIT: canceled subscriptions have left 16 MiB of messages unread; dropping those on "
+                          f"channel {channel}", RuntimeWarning)
+
+    def take(self, channel: str) -> list[Batch]:
+        with self._lock:
+            batches = self._channels.pop(channel, [])
+            self._size -= _window_cost(batches)
+            return batches
+
+    def close(self) -> None:
+        with self._lock:
+            self._closed = True
+            for channel in list(self._channels):
+                _fail(self.take(channel))
+
+
+def _fail(batches: list[Batch]) -> None:
+    for batch in batches:
+        lib.ginnel_batch_free(batch.handle, True)
+
+
 class Inbox(Subscription):
     """Takes a channel's messages from the library in batches, since a C callback costs microseconds."""
 
-    _free, _count_missed = lib.ginnel_inbox_free, lib.ginnel_inbox_missed
+    _count_missed = lib.ginnel_inbox_missed
 
     def __init__(self, node: Node, channel: str, ready: Callable[[], bool]) -> None:
         self._channel = channel
@@ -129,6 +190,9 @@ class Inbox(Subscription):
         callback = c_callback(_native.InboxFn, lambda: (self._opened.is_set() or self._opened.wait()) and ready())
         try:
             handle = create_handle(lib.ginnel_inbox_open, node._checked_handle(), c_string(channel), callback, None)
+            self._inherited = collections.deque(node._backlog.take(channel))
+            if self._inherited:
+                lib.ginnel_inbox_wake(handle)
             super().__init__(node, handle, callback)
         finally:
             self._opened.set()
@@ -142,14 +206,38 @@ class Inbox(Subscription):
     def advance(self) -> bool:
         """Settles the current batch and loads the next one. Returns False if there is none."""
         self.settle()
-        self._batch, self.failed = lib.ginnel_inbox_take(self._handle), False
-        if not self._batch:
+        self.failed = False
+        if not (batch := self._take(self._handle)):
             return False
-        batch = self._batch[0]
+        self._batch, self.messages = batch.handle, batch.messages
+        return True
+
+    def _take(self, inbox: int | None) -> Batch | None:
+        if self._inherited:
+            return self._inherited.popleft()
+        if not (handle := lib.ginnel_inbox_take(inbox)):
+            return None
+        batch = handle[0]
         sender, name, channel = decode(batch.from_), decode(batch.from_name), self._channel
         data, ends = copy_data(batch), batch.ends[:batch.count]
-        self.messages = (Message(sender, name, channel, data[start:end]) for start, end in zip([0] + ends, ends))
-        return True
+        messages = (Message(sender, name, channel, data[start:end]) for start, end in zip([0] + ends, ends))
+        return Batch(handle, messages, len(ends), len(data))
+
+    def _free(self, handle: int) -> None:
+        lib.ginnel_inbox_stop(handle)
+        unread = []
+        if rest := list(self.messages):
+            unread.append(Batch(None, iter(rest), len(rest), sum(len(message.data) for message in rest)))
+        while batch := self._take(handle):
+            unread.append(batch)
+        lib.ginnel_inbox_free(handle)
+        if not unread:
+            return
+        if any(isinstance(other, Inbox) and other._handle and other._channel == self._channel
+               for other in list(self._node._subscriptions)):
+            _fail(unread)  # delivering them later would duplicate or reorder messages
+        else:
+            self._node._backlog.put(self._channel, unread)
 
 
 class MessageSubscription(Inbox):
@@ -164,7 +252,9 @@ class MessageSubscription(Inbox):
         """Returns True if messages may remain."""
         handler, clock = self._handler, time.monotonic
         deadline = clock() + TURN_SECONDS
-        while self._handle:
+        if not self._handle:
+            return False
+        while True:
             for message in self.messages:
                 try:
                     if (result := handler(message)) is not None:
@@ -178,6 +268,3 @@ class MessageSubscription(Inbox):
                     return True
             if not self.advance():
                 return False
-        self.failed = True  # canceled before the handler saw this batch
-        self.settle()
-        return False

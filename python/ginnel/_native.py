@@ -226,6 +226,8 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_responders": (c.c_int, [P, T, TextFn, P, E]),
     "ginnel_inbox_open": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take": (c.POINTER(Batch), [P]),
+    "ginnel_inbox_wake": (None, [P]),
+    "ginnel_inbox_stop": (None, [P]),
     "ginnel_inbox_missed": (c.c_uint64, [P]),
     "ginnel_inbox_free": (None, [P]),
     "ginnel_batch_free": (None, [P, c.c_int]),

@@ -18,7 +18,7 @@ from ._call import (SLICE_SECONDS, CFunction, Data, GinnelError, Handler, LogHan
                     milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_string_array,
                     wait_in_slices)
 from ._lock import Lock, lost_callback
-from ._message import Message, MessageSubscription, Request, Subscription, message_fields
+from ._message import Backlog, Message, MessageSubscription, Request, Subscription, message_fields
 from ._native import lib
 from ._shared import Kv, Metadata
 from ._stream import Stream
@@ -60,6 +60,7 @@ class Node:
         self._external, self._linger, self._log = external, linger, log
         self._stopped = threading.Event()
         self._subscriptions: set[Subscription] = set()
+        self._backlog = Backlog()
         self._pending_calls: dict[object, object] = {}  # keeps C callbacks alive until their calls complete
         _open_nodes.add(self)
 
@@ -147,6 +148,7 @@ class Node:
         return 0
 
     def _shut_down(self, handle: int | None, linger: float | None) -> int:
+        self._backlog.close()
         for subscription in list(self._subscriptions):
             if isinstance(subscription, MessageSubscription):
                 subscription.cancel()  # waits for a running handler, so that its message is acknowledged
@@ -158,6 +160,7 @@ class Node:
 
     def _mark_closed(self) -> None:
         self._handle = None
+        self._backlog.close()
         for subscription in list(self._subscriptions):
             subscription.cancel()
         self._stopped.set()

@@ -17,13 +17,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 import weakref
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Generic, ParamSpec
 
 from . import _node, _stream
-from ._aio_bridge import (EventReceiver, MessageReceiver, Receiver, completion, in_thread, report, resolve, threadsafe,
-                          when_ready)
+from ._aio_bridge import (EventReceiver, MessageReceiver, Receiver, RequestReceiver, completion, in_thread, report,
+                          resolve, threadsafe, when_ready)
 from ._call import Code, Data, GinnelError, Handler, reject_async, to_bytes
 from ._lock import Lock
 from ._message import Message, Request
@@ -70,10 +71,31 @@ class Node:
         self.kv, self.metadata = Kv(node, self._receivers), Metadata(node, self._receivers)
 
     async def close(self, linger: float | None = None) -> int:
-        """Closes the node, cancels its handlers, and returns the number of undelivered messages."""
-        for receiver in list(self._receivers):
-            if isinstance(receiver, MessageReceiver):
-                receiver.cancel()  # this thread reads the inbox, so the closing one must not free it
+        """Closes the node, and returns the number of undelivered messages.
+
+        Waits up to `linger` in total for running message and request handlers and for queued messages. Cancels
+        the remaining handlers.
+        """
+        linger = self._node._linger if linger is None else linger
+        deadline = time.monotonic() + linger
+        try:
+            await self._finish_handlers(linger)
+        finally:
+            undelivered = await self._shut_down(max(0, deadline - time.monotonic()))
+        return undelivered
+
+    async def _finish_handlers(self, timeout: float) -> None:
+        def receivers() -> list[Receiver[Any]]:
+            return [receiver for receiver in self._receivers if isinstance(receiver, (MessageReceiver, RequestReceiver))]
+
+        try:
+            if running := [task for receiver in receivers() for task in receiver._stop()]:
+                await asyncio.wait(running, timeout=timeout)
+        finally:
+            for receiver in receivers():
+                receiver.cancel()  # this thread reads the inboxes, so the closing one must not free them
+
+    async def _shut_down(self, linger: float) -> int:
         try:
             return await in_thread(lambda: self._node.close(linger))
         finally:
@@ -131,14 +153,14 @@ class Node:
         """Subscribes to messages.
 
         A message is acknowledged when the next one is requested, or when the receiver's `with` block ends
-        without an exception.
+        without an exception. Without that block, `break` fails the current message.
         """
         return MessageReceiver(self._receivers, self._node, channel)
 
     def requests(self, channel: str) -> Receiver[Request]:
         """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
         subscribe: Any = self._node.on_request
-        return EventReceiver(self._receivers, lambda add: subscribe(channel, add))
+        return RequestReceiver(self._receivers, lambda add: subscribe(channel, add))
 
     def streams(self, channel: str) -> Receiver[Stream]:
         """Accepts incoming streams."""

@@ -59,6 +59,9 @@ def test_job_queue(artifact, ginnel, workdir, exit_stack, hub_language):
     ann.wait_for("greeting: bye")
     assert run_job("bye") == "ann"
 
+    hub.process.send_signal(signal.SIGINT)
+    wait_for("the hub exits while its input is open", lambda: hub.process.poll() is not None)
+
 
 def test_network_in_one_process(artifact, workdir):
     no_privileges = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteuid() == 0 else []

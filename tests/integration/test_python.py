@@ -242,6 +242,68 @@ def test_async_iteration_applies_backpressure(run_async):
     assert run_async(test) == []
 
 
+def test_next_subscription_gets_the_unread_messages(origin, peer):
+    received, queued, canceled = [], threading.Event(), threading.Event()
+
+    def first(message):
+        queued.wait(TIMEOUT)
+        received.append(int(message.text))
+        if len(received) == 50:
+            subscription.cancel()
+            canceled.set()
+
+    subscription = peer.on_message("handover", first)
+    for number in range(1000):
+        origin.send("peer", "handover", str(number))
+    origin.flush(TIMEOUT)
+    queued.set()
+    assert canceled.wait(TIMEOUT)
+    with peer.on_message("handover", lambda message: received.append(int(message.text))):
+        wait_for("the rest", lambda: received == list(range(1000)))
+
+
+def test_leaving_async_for_unsubscribes_and_keeps_the_rest(run_async):
+    async def test(node):
+        async def take(receiver):
+            async for item in receiver:
+                return item.text
+
+        for text in "abc":
+            await node.send("async", "turns", text)
+        for text in "abc":
+            assert await take(node.messages("turns")) == text
+            assert await node.subscribers("turns") == []
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(take(node.requests("turns")), 0.01)
+        assert await node.responders("turns") == []
+
+    assert run_async(test) == []
+
+
+def test_async_close_finishes_running_handlers(api, run_async, origin, workdir):
+    async def test(node):
+        started = asyncio.Barrier(3)
+
+        async def work(_):
+            await started.wait()
+            await asyncio.sleep(0.3)
+            return "done"
+
+        async with await api.aio.Node.join(origin.invite(), "leaving", f"{workdir}/leaving") as worker:
+            worker.on_request("work", work)
+            worker.on_message("work", work)
+            worker.requests("unread")
+            unread = asyncio.create_task(node.request("leaving", "unread", "", TIMEOUT))
+            calls = asyncio.gather(*(call("leaving", "work", "", TIMEOUT) for call in (node.request, node.send_acked)))
+            await started.wait()
+        reply, failed = await calls
+        assert (reply.text, failed) == ("done", [])
+        with fails_with("E_NOT_SERVED"):
+            await unread
+
+    assert run_async(test) == []
+
+
 def test_async_streams(run_async, peer):
     payload, incoming = os.urandom(5 << 20), queue.Queue()  # exceeds the window
 

@@ -72,6 +72,9 @@ class BatchQueue : public std::enable_shared_from_this<BatchQueue> {
     batches_.pop_front();
     return out;
   }
+  void wake() {
+    if (!*node_closed_) node_.post([self = shared_from_this()] { self->schedule(); });
+  }
   // Waits for the callback to return, unless called from it.
   void close() {
     const std::lock_guard lock(callback_mutex_);
@@ -139,8 +142,18 @@ uint64_t ginnel_inbox_missed(const ginnel_inbox* inbox) {
   return inbox ? inbox->subscription.missed() : 0;
 }
 
+void ginnel_inbox_wake(ginnel_inbox* inbox) {
+  if (inbox) inbox->queue->wake();
+}
+
+void ginnel_inbox_stop(ginnel_inbox* inbox) {
+  if (!inbox) return;
+  inbox->queue->close();
+  inbox->subscription.cancel();
+}
+
 void ginnel_inbox_free(ginnel_inbox* inbox) {
-  if (inbox) inbox->queue->close();
+  ginnel_inbox_stop(inbox);
   delete inbox;
 }
 
