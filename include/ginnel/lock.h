@@ -58,7 +58,8 @@ class GINNEL_EXPORT Lock {
   /// Returns false once the lock is lost or released, or its lease has expired. Reads the
   /// clock, so the result is correct even if the node has been stalled.
   bool is_held() const;
-  /// Releases the lock. The next waiter acquires it immediately.
+  /// Releases the lock. The next waiter acquires it immediately. With Loop::kExternal, a release
+  /// from any thread but the polling one is sent by the next Node::poll().
   void release();
 
  private:

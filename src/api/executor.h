@@ -46,6 +46,8 @@ class Executor : public std::enable_shared_from_this<Executor> {
   virtual void post(Task task) = 0;
   // Runs `task` and waits for it. Returns false after shutdown().
   virtual bool call(const Task& task) = 0;
+  // Runs posted tasks now if they would otherwise wait for this thread to poll. Runs no handlers.
+  virtual void run_posted() {}
 
   // --- Handler thread
 

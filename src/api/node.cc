@@ -339,9 +339,10 @@ Subscription Node::on_stream(std::string_view channel, std::function<void(Stream
 Subscription Node::on_undelivered(std::function<void(const Undelivered&)> handler) {
   if (!impl_ || !handler) return rejected_subscription(impl_.get());
   return impl_->client().outgoing()->undelivered().add(
-      impl_->executor(), [handler = std::move(handler)](const broker::Undelivered& lost) {
+      impl_->executor(),
+      [handler = std::move(handler)](const broker::Undelivered& lost, ConstBytes data) {
         handler({lost.sent ? Undelivered::Outcome::kUnknown : Undelivered::Outcome::kNotSent,
-                 lost.peer, lost.peer_text, lost.channel, *lost.data, lost.error});
+                 lost.peer, lost.peer_text, lost.channel, data, lost.error});
       });
 }
 

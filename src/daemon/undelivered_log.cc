@@ -14,7 +14,7 @@ std::optional<std::string> UndeliveredLog::line(Instant now, const std::string& 
   const std::string& peer = name.empty() ? message.peer_text : name;
   if (entries_.size() >= kPeersMax && !entries_.contains(peer)) entries_.clear();
   Entry& entry = entries_[peer];
-  ++entry.suppressed;
+  entry.suppressed += message.count;
   if (entry.next_log_at > now) return std::nullopt;
   const std::size_t count = std::exchange(entry.suppressed, 0);
   entry.next_log_at = now + kLogInterval;

@@ -49,7 +49,10 @@ struct Undelivered {
   ByteVector data;
   bool sent = false;  // at least partially transmitted
   Error error;
-  std::uint64_t call = 0;  // of its batch, if any
+  // Nonzero for send_batch(). `data` is then a batch too, because an event for each small message
+  // would take many times the memory of the send window.
+  std::uint64_t call = 0;
+  std::size_t count = 1;  // messages in `data`
 };
 // Each message of a batch has reached its destination node or was reported as Undelivered.
 struct BatchSettled {

@@ -73,6 +73,18 @@ TEST_F(RequestsTest, MatchesRepliesToRequests) {
   EXPECT_EQ(completed(1)->peer, bob_->node->self().id);
 }
 
+TEST_F(RequestsTest, RepeatedIdDoesNotBypassTheOpenRequestLimit) {
+  start_peers();
+  bob_->node->requests().subscribe("sum");
+  const auto bytes = std::make_shared<ByteVector>();
+  for (std::size_t i = 0; i <= kOpenRequestsPerPeerMax; ++i) wire::append_message(*bytes, 0, {});
+  Messages& messages = alice_->node->messages();
+  messages.send_batch(wire_.now(), "bob", {KcpStreamKind::kRequests, "sum"},
+                      messages.make_batch(1, bytes));
+  run(2s);
+  EXPECT_EQ(take_requests().size(), 1u);
+}
+
 TEST_F(RequestsTest, PropagatesResponderErrors) {
   start_peers();
   bob_->node->requests().subscribe("sum");

@@ -343,22 +343,20 @@ def test_python_api(examples):
                 check_streams(ginnel, node, carl)
                 check_shared_data(ginnel, node, carl)
                 check_status(node, carl)
-                check_locks(ginnel, node, carl, needs_poll=node is polled)
+                check_locks(ginnel, node, carl)
                 check_master(examples, ginnel, node)
     finally:
         daemon.stop()
 
 
-def check_locks(ginnel, local, remote, needs_poll):
+def check_locks(ginnel, local, remote):
     with local.lock("one", timeout=30) as lock:
         assert lock.held and lock.fence > 0
         assert repr(lock) == f"<Lock name='one' fence={lock.fence} held=True>"
         assert_raises_code(ginnel.Code.WOULD_BLOCK, lambda: remote.try_lock("one"))
         if local.fileno() < 0:
             assert_raises_code(ginnel.Code.TIMEOUT, lambda: remote.lock("one", timeout=0.5))
-    if needs_poll:
-        local.poll()  # sends the release; until then, the daemon renews the lease
-    # If an embedded node is not polled, the lock is released only when its 10 s lease expires.
+    # The release must not wait until `local` is polled.
     with remote.lock("one", timeout=30) as next_lock:
         assert next_lock.fence > lock.fence and not lock.held
 

@@ -2,6 +2,7 @@
 import concurrent.futures
 import json
 import os
+import pathlib
 import signal
 import socket
 import struct
@@ -10,11 +11,12 @@ import subprocess
 import pytest
 
 from support.daemon import join
-from support.polling import TIMEOUT
+from support.polling import TIMEOUT, wait_for
 
 MODES = ["embedded", "external", "attached", "attached-external"]
 # "n*" covers the numbered channels and those that are named after a node.
 CHANNELS = ["order", "slow", "jobs", "inner", "outer", "mutex", "bulk", "other", "throw", "defer", "close", "n*"]
+SETTLED, UNDELIVERED, COMPLETED = range(3)  # frame types
 
 
 @pytest.fixture(scope="module")
@@ -92,6 +94,52 @@ def test_calls_are_pipelined(shared_hub, exit_stack):
     expected = b"".join(sized(struct.pack("<BQB", 2, number, 0) + b"C" + bytes(24)) for number in range(100))
     with client.makefile("rb") as frames:
         assert frames.read(len(expected)) == expected
+
+
+def send(peer, batch):
+    return sized(bytes(10) + sized(peer.encode()) + sized(b"bulk") + sized(batch))
+
+
+def read_until(client, last_type):
+    """Returns the frames that precede the first one of `last_type`."""
+    frames = []
+    with client.makefile("rb") as file:
+        while (frame := file.read(*struct.unpack("<I", file.read(4))))[0] != last_type:
+            frames.append(frame)
+    return frames
+
+
+def test_failed_batch_is_reported_in_one_frame(shared_hub, exit_stack):
+    client, _ = attach(shared_hub, exit_stack)
+    batch = struct.pack("<IQ", 0, 0) * 2000
+    client.sendall(send("nobody", batch))
+    reports = read_until(client, SETTLED)
+    assert len(reports) == 1 and reports[0].endswith(sized(batch))
+
+
+def test_exited_programs_do_not_exhaust_the_send_queue(shared_hub, exit_stack):
+    node = join(shared_hub, "unread")
+    node.up()
+    exit_stack.callback(node.stop)
+    size = 15 << 20
+    commands = send("unread", struct.pack("<IQ", size, 0) + bytes(size)) + call(1)
+    for _ in range(20):
+        with attach(node, exit_stack)[0] as client:
+            client.sendall(commands)
+            assert UNDELIVERED not in [frame[0] for frame in read_until(client, COMPLETED)]
+
+
+def test_half_closed_client_does_not_make_the_daemon_spin(shared_hub, exit_stack):
+    def is_asleep():
+        tasks = pathlib.Path(f"/proc/{shared_hub.process.pid}/task").glob("*/stat")
+        return all(task.read_text().rpartition(") ")[2][0] != "R" for task in tasks)
+
+    client, _ = attach(shared_hub, exit_stack)
+    client.sendall(call(1) * 30_000)  # the responses fill the socket
+    client.shutdown(socket.SHUT_RD)
+    while client.recv(1 << 20):
+        pass
+    wait_for("the daemon to become idle", is_asleep)
 
 
 VIOLATIONS = {

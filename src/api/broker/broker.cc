@@ -8,6 +8,8 @@ constexpr std::size_t kUnconsumedBytesMax = std::size_t{64} << 20;
 // How far a client may fall behind a faster subscriber before it misses messages.
 constexpr std::size_t kLagBytesMax = std::size_t{32} << 20;
 constexpr std::size_t kDatagramWindowBytes = std::size_t{4} << 20;
+// Unsettled bytes of disconnected clients.
+constexpr std::size_t kOrphanedBytesMax = std::size_t{96} << 20;
 
 }  // namespace
 
@@ -53,6 +55,23 @@ void Broker::disconnect(Instant now, ClientId id) {
     return entry.second.client == id;
   });
   sessions_.erase(id);
+  trim_orphaned_batches();
+}
+
+// A receiver that never reads would otherwise let successive runs of one program use up
+// kUnsettledBytesMax permanently. Keeps the newest batches.
+void Broker::trim_orphaned_batches() {
+  std::set<std::uint64_t> excess;
+  std::size_t bytes = 0;
+  for (auto it = batches_.rbegin(); it != batches_.rend(); ++it) {
+    if (sessions_.contains(it->second.origin.client)) continue;
+    bytes += it->second.cost;
+    if (bytes > kOrphanedBytesMax) excess.insert(it->first);
+  }
+  if (excess.empty()) return;
+  core_.messages().cancel_batches(
+      excess, {Errc::kLimit, "programs that have exited left 96 MiB of messages queued",
+               "check for receivers that have stopped reading"});
 }
 
 // --- Commands
@@ -91,11 +110,7 @@ bool Broker::apply(Instant now, Session& session, const Send& send) {
 void Broker::reject_batch(Session& session, const Send& send) {
   const Error error{Errc::kLimit, "the programs on this node have queued 256 MiB of messages",
                     "check for receivers that have stopped reading"};
-  ConstBytes rest = *send.batch;
-  while (const auto message = wire::pop_message(rest)) {
-    session.sink(Undelivered{
-        {}, send.peer, send.channel, false, error, make_payload(to_vector(message->data))});
-  }
+  session.sink(Undelivered{{}, send.peer, send.channel, false, error, send.batch});
   session.sink(Settled{send.call, {}});
 }
 

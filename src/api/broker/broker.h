@@ -61,6 +61,7 @@ class Broker {
   static void reject_batch(Session& session, const Send& send);
   std::uint64_t track(const Session& session, const Call& call);
   Completed list_listeners(const Call& call) const;
+  void trim_orphaned_batches();
   void settle(std::uint64_t call);
   void complete(Completed result);
   void notify(ClientId id, Notification notification);

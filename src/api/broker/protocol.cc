@@ -23,7 +23,7 @@ auto fields(Is<Acknowledge> auto& v) { return std::tie(v.from, v.message, v.fail
 auto fields(Is<Unlock> auto& v) { return std::tie(v.call, v.let_expire); }
 auto fields(Is<Settled> auto& v) { return std::tie(v.call, v.peer); }
 auto fields(Is<Undelivered> auto& v) {
-  return std::tie(v.peer, v.peer_text, v.channel, v.sent, v.error, v.data);
+  return std::tie(v.peer, v.peer_text, v.channel, v.sent, v.error, v.batch);
 }
 auto fields(Is<Completed> auto& v) {
   return std::tie(v.call, v.error, v.peer, v.peer_name, v.data);

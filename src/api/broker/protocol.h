@@ -107,7 +107,7 @@ struct Undelivered {
   std::string channel;
   bool sent = false;
   Error error;
-  Payload data;
+  Payload batch;  // all or part of one Send
 };
 struct Completed {
   std::uint64_t call = 0;

@@ -121,6 +121,7 @@ void CallTable::release(std::uint64_t call) {
   if (executor_->is_forked()) return;
   out_->push(broker::Unlock{call});
   (void)take(call);
+  executor_->run_posted();  // or a daemon would renew the lease until the next poll()
 }
 
 }  // namespace ginnel::api

@@ -179,12 +179,18 @@ void SendQueue::unblock(Guard& lock) {
   if (!writable.empty()) executor_->notify();
 }
 
-void SendQueue::handle(const broker::Undelivered& message) {
-  const bool is_reported = undelivered_.post(1 + message.data->size() / 1024, message);
+void SendQueue::handle(const broker::Undelivered& report) {
+  Failures added;
+  ConstBytes rest = *report.batch;
+  while (const auto message = wire::pop_message(rest)) {
+    ++added.count;
+    if (!undelivered_.post(1 + message->data.size() / 1024, report, message->data))
+      ++added.unreported;
+  }
   const Guard lock(mutex_);
-  ++failed_;
-  if (!is_reported) ++unreported_;
-  last_failure_ = message.error;
+  failed_ += added.count;
+  unreported_ += added.unreported;
+  last_failure_ = report.error;
 }
 
 void SendQueue::abort(const Error& reason) {
@@ -199,11 +205,8 @@ void SendQueue::abort(const Error& reason) {
   for (const auto& [id, batch] : batches) {
     const auto& [kind, peer_text, channel] = batch.window->first;
     const Id peer = batch.window->second.peer;
-    ConstBytes rest = kind == Kind::kReply ? ConstBytes() : *batch.bytes;
-    while (const auto message = wire::pop_message(rest)) {
-      handle(
-          {peer, peer_text, channel, true, reason, broker::make_payload(to_vector(message->data))});
-    }
+    if (kind != Kind::kReply)
+      handle(broker::Undelivered{peer, peer_text, channel, true, reason, batch.bytes});
     handle(broker::Settled{id, peer});
   }
 }

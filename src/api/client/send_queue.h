@@ -52,14 +52,15 @@ class SendQueue {
   };
   // Returns those since the last flush().
   Failures failures() const;
-  ListenerList<broker::Undelivered>& undelivered() { return undelivered_; }
+  // Each event is a report and one message of its batch.
+  ListenerList<broker::Undelivered, ConstBytes>& undelivered() { return undelivered_; }
   ListenerList<Id, std::string>& writable() { return writable_; }
 
   // --- I/O thread
 
   std::vector<broker::Command> take();
   void handle(const broker::Settled& settled);
-  void handle(const broker::Undelivered& message);
+  void handle(const broker::Undelivered& report);
   // Reports all unsettled messages, and rejects commands until reopen(). kClosed is permanent.
   void abort(const Error& reason);
   void reopen();
@@ -95,7 +96,7 @@ class SendQueue {
 
   const std::shared_ptr<Executor> executor_;
   const Executor::Task transmit_;
-  ListenerList<broker::Undelivered> undelivered_;
+  ListenerList<broker::Undelivered, ConstBytes> undelivered_;
   ListenerList<Id, std::string> writable_;
 
   mutable std::mutex mutex_;  // guards the members below

@@ -164,6 +164,7 @@ class PolledExecutor final : public InlineExecutor {
   explicit PolledExecutor(io::EventLoop& events) : events_(events), handle_(events) {}
 
   void shutdown() override {
+    poller_ = std::thread::id();
     events_.run();
     handle_.detach();
     InlineExecutor::shutdown();
@@ -176,11 +177,18 @@ class PolledExecutor final : public InlineExecutor {
   }
   bool call(const Task& task) override {
     if (!is_open()) return false;
+    const std::thread::id poller = poller_.exchange(std::thread::id());
     task();
+    poller_ = poller;
     if (is_waiting_) return true;
     has_work_ = true;  // the next step transmits the task's output
     handle_.wake();
     return true;
+  }
+  void run_posted() override {
+    if (poller_.load() != std::this_thread::get_id() || !is_open()) return;
+    step(0ns);
+    if (!is_idle()) wake_handlers();  // the step may have consumed the wakeup
   }
   bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) override {
     // A condition that inspects the core must not wake the loop, or the wait would spin.
@@ -220,14 +228,18 @@ class PolledExecutor final : public InlineExecutor {
   // Re-arms the timer afterwards, so that the descriptor becomes readable at the next deadline.
   bool step(Nanoseconds max_wait) override {
     has_work_ = false;
+    poller_ = std::thread::id();
     events_.run_once(max_wait);
     events_.arm_timer();
+    poller_ = std::this_thread::get_id();
     return true;
   }
 
   io::EventLoop& events_;
   LoopHandle handle_;
   std::atomic<bool> has_work_{true};
+  // The thread that made the last step. Unset while I/O code runs, which is not reentrant.
+  std::atomic<std::thread::id> poller_{};
   bool is_waiting_ = false;
 };
 

@@ -64,8 +64,8 @@ bool AttachApi::receive(Attached& client) {
 
 // A failure is left to receive(), which first executes the commands that the client has left.
 void AttachApi::send(Attached& client) {
-  if (!client.socket.send()) return;
-  client.is_blocked = client.socket.unsent() > 0;
+  // After a failure, the socket may stay writable, so waiting for that would spin.
+  client.is_blocked = client.socket.send() && client.socket.unsent() > 0;
   loop_.set_interest(client.socket.fd(), {.read = true, .write = client.is_blocked});
 }
 

@@ -59,6 +59,8 @@ class Messages : Component {
   // Like send(), but waits for window space, and reports all failures as Undelivered.
   void send_batch(Instant now, std::string_view peer, const KcpStreamKey& kcp_stream,
                   BatchPtr batch);
+  // Reports these batches as Undelivered wherever they are still waiting for window space.
+  void cancel_batches(const std::set<std::uint64_t>& calls, const Error& reason);
   // See Subscriptions::listeners().
   std::vector<Id> listeners(const KcpStreamKey& kcp_stream) const;
   // Emits one AckCompleted per peer, tagged with `call`.

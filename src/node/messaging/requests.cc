@@ -35,9 +35,11 @@ bool Requests::has_capacity(const Id& from) const {
 
 std::optional<ReceivedMessage> Requests::take(const Id& from, std::string_view channel) {
   if (!has_capacity(from)) return std::nullopt;
-  auto out = messages_.take(from, {KcpStreamKind::kRequests, std::string(channel)});
-  if (out) open_.emplace(RequestKey{from, out->id}, std::string(channel));
-  return out;
+  while (auto request = messages_.take(from, {KcpStreamKind::kRequests, std::string(channel)})) {
+    // A request that repeats an open ID is dropped, since it would not count against the limits.
+    if (open_.emplace(RequestKey{from, request->id}, std::string(channel)).second) return request;
+  }
+  return std::nullopt;
 }
 
 Result<void, Error> Requests::reply(Instant now, const Id& from, std::uint64_t request,

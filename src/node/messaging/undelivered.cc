@@ -23,17 +23,15 @@ bool streams_hold_only_early(const Session& session) {
 
 void Messages::emit_undelivered(Undelivered message) {
   Losses& losses = sessions_.losses_of(message.peer);
-  ++(message.sent ? losses.messages_unknown : losses.messages_not_sent);
+  if (message.call != 0) message.count = wire::count_messages(message.data);
+  (message.sent ? losses.messages_unknown : losses.messages_not_sent) += message.count;
   emit(std::move(message));
 }
 
 void Messages::emit_undelivered(Undelivered report, const OutgoingBatch& batch) {
   report.call = batch.call;
-  ConstBytes rest = *batch.bytes;
-  while (const auto message = wire::pop_message(rest)) {
-    report.data = to_vector(message->data);
-    emit_undelivered(report);
-  }
+  report.data = *batch.bytes;
+  emit_undelivered(std::move(report));
 }
 
 void Messages::fail_pending(std::uint64_t sequence, const PendingMessage& message,
@@ -48,6 +46,16 @@ void Messages::fail_pending(std::uint64_t sequence, const PendingMessage& messag
                      reason};
   if (message.batch) return emit_undelivered(std::move(report), *message.batch);
   emit_undelivered(std::move(report));
+}
+
+void Messages::cancel_batches(const std::set<std::uint64_t>& calls, const Error& reason) {
+  std::vector<std::uint64_t> sequences;
+  for (const auto& [sequence, message] : pending_.messages()) {
+    if (message.batch && calls.contains(message.batch->call)) sequences.push_back(sequence);
+  }
+  for (const std::uint64_t sequence : sequences)
+    fail_pending(sequence, *pending_.take(sequence), reason);
+  should_resume_ = true;  // the next message may fit
 }
 
 // Otherwise a backlog would fail one window at a time, each after another Config::retain.

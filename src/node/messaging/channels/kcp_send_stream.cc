@@ -134,8 +134,13 @@ std::vector<UnackedMessage> KcpSendStream::take_unacked() {
       const bool was_sent = begin < sent;
       begin = entry.end() - rest.size();
       if (begin <= acked) continue;
-      out.push_back({entry.batch ? 0 : message->id, to_vector(message->data), was_sent,
-                     entry.batch ? entry.batch->call : 0});
+      if (!entry.batch) {
+        out.push_back({message->id, to_vector(message->data), was_sent, 0});
+        continue;
+      }
+      if (out.empty() || out.back().call != entry.batch->call || out.back().sent != was_sent)
+        out.push_back({0, {}, was_sent, entry.batch->call});
+      wire::append_message(out.back().data, 0, message->data);
     }
   }
   queued_.clear();

@@ -38,7 +38,7 @@ struct UnackedMessage {
   std::uint64_t id = 0;
   ByteVector data;
   bool sent = false;       // sent at least in part, so it may have arrived
-  std::uint64_t call = 0;  // of its batch, if any
+  std::uint64_t call = 0;  // of its batch, if any; `data` is then a part of that batch
 };
 
 class KcpSendStream {
