@@ -18,6 +18,13 @@ Error lease_lost_error() {
   return {Errc::kNotMaster, "lock lost: the daemon stopped renewing it", "ginnel status"};
 }
 
+// A blocked signal is delivered to a signalfd even if nohup(1) has set it to be ignored.
+bool is_ignored_hangup(int number) {
+  struct sigaction action{};
+  return number == SIGHUP && ::sigaction(SIGHUP, nullptr, &action) == 0 &&
+         action.sa_handler == SIG_IGN;
+}
+
 }  // namespace
 
 Outcome LockHolder::run(const LockJob& job, Descriptors fds) {
@@ -47,7 +54,7 @@ Result<void, Error> LockHolder::acquire() {
   (void)::send(fds_.daemon, request.data(), request.size(), MSG_NOSIGNAL);
   while (valid_until_ <= io::now()) {
     wait();
-    if (fds_.guard < 0) handle_signal(SIGHUP);
+    if (fds_.guard < 0) handle_signal(SIGTERM);
     if (error_) return Fail(*error_);
   }
   return {};
@@ -134,7 +141,7 @@ void LockHolder::handle_line(std::string_view line) {
 void LockHolder::handle_signal(int number) {
   if (number == SIGCHLD || number == SIGCONT) return;
   if (has_started_) return reaper_.signal_descendants(number);
-  error_ = Error{Errc::kCancelled, "interrupted", ""};
+  if (!is_ignored_hangup(number)) error_ = Error{Errc::kCancelled, "interrupted", ""};
 }
 
 // If the lease expired a while ago, as after a suspend, less or none of the grace period remains.

@@ -7,14 +7,16 @@ import itertools
 import os
 import pty
 import shutil
+import sqlite3
 import subprocess
 import threading
 from pathlib import Path
-from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
+from signal import SIGCONT, SIGHUP, SIGKILL, SIGSTOP, SIGTERM
 
 import pytest
 
-from support.daemon import Daemon
+from support import state_db
+from support.daemon import Daemon, join
 from support.polling import TIMEOUT, wait_for
 
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
@@ -116,6 +118,33 @@ def test_sigterm_is_forwarded(shared_hub):
     job.supervisor()
     job.process.terminate()
     assert job.process.wait(TIMEOUT) == 5
+
+
+def test_nohup_protects_a_waiting_command(shared_hub):
+    job = Job(shared_hub, "nohup")
+    job.supervisor()
+    waiter = subprocess.Popen(["nohup", *shared_hub.command("lock", "nohup", "--", "true")],
+                              stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+    assert b"waiting" in waiter.stderr.readline()
+    waiter.send_signal(SIGHUP)
+    job.input.write(b"\n")
+    assert waiter.wait(TIMEOUT) == 0
+
+
+def test_job_survives_a_locked_database(hub, exit_stack):
+    peer = join(hub, "peer")
+    peer.up(wait_online=True)
+    job = Job(peer, "busy", script="echo $PPID > $0; read line")
+    job.supervisor()
+    reader = sqlite3.connect(state_db.path(hub.dir))
+    exit_stack.callback(reader.close)
+    reader.executescript("BEGIN; SELECT * FROM records")
+    for _ in range(5):
+        hub.call("invite")
+    assert "locked" in hub.health("E_DISK")["text"]
+    assert job.process.poll() is None
+    job.input.write(b"\n")
+    assert job.process.wait(TIMEOUT) == 0
 
 
 def test_descendant_that_keeps_forking_is_ended(shared_hub):

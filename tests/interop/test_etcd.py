@@ -85,6 +85,14 @@ def test_tokens_are_revisions(network):
     assert view(network.peer)["fence"] == offset + int(keys["master"]["mod_revision"])
 
 
+def test_exceeded_quota_is_reported(network, exit_stack):
+    alarm = {"memberID": "1", "alarm": "NOSPACE"}
+    network.etcd.call("maintenance/alarm", action="ACTIVATE", **alarm)
+    exit_stack.callback(network.etcd.call, "maintenance/alarm", action="DEACTIVATE", **alarm)
+    exit_stack.callback(network.peer.start("lock", "quota", "--", "true", stdin=subprocess.DEVNULL).terminate)
+    wait_for("a hub warns", lambda: any("space exceeded" in health(hub) for hub in network.hubs))
+
+
 def test_etcd_leader_is_partitioned(network):
     leader = network.etcd.leader()
     leader.cut([address for address in ADDRESSES if address != leader.address])
@@ -102,6 +110,12 @@ def test_etcd_leader_is_killed(network):
 def test_invalidated_auth_token_is_renewed(network):
     network.etcd.call("auth/user/changepw", name="ginnel", password=PASSWORD)
     network.lock()
+
+
+def test_authentication_is_disabled_and_enabled(network):
+    for path in ("auth/disable", "auth/enable"):
+        network.etcd.call(path)
+        network.lock()
 
 
 def test_holder_keeps_its_lock_when_the_master_is_killed(network, workdir, exit_stack):

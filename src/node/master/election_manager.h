@@ -171,6 +171,7 @@ class ElectionManager : Component {
   std::optional<raft::ExternalLeader> external_announced_;
   std::optional<Error> external_error_;  // of the latest query
   Instant next_external_warning_;
+  Instant next_rejection_warning_;
   raft::Term reserved_term_ = 0;  // etcd's tokens are below this term's
   bool is_revoked_ = false;       // as reported by a hub
   std::optional<Instant> master_lost_at_;

@@ -14,10 +14,14 @@ void ElectionManager::set_external_leader(Instant now, const raft::ExternalLeade
   report_if_changed(now);
 }
 
-// A failure of one etcd member is harmless as long as another one responds in time.
+// A failure of one etcd member is harmless as long as another one responds in time. A rejection is
+// not: a cluster that is out of space still renews the lease, but issues no tokens.
 void ElectionManager::set_external_error(Instant now, Error error) {
-  if (!external_ || external_->until <= now)
+  if (error.code == Errc::kDenied) {
+    out_.warn_rate_limited(now, next_rejection_warning_, "E_NO_QUORUM", error.text);
+  } else if (!external_ || external_->until <= now) {
     out_.warn_rate_limited(now, next_external_warning_, "E_NO_QUORUM", error.text);
+  }
   external_error_ = std::move(error);
 }
 

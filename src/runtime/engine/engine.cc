@@ -24,6 +24,9 @@ constexpr Nanoseconds kGoodbyeLinger = 60ms;
 constexpr std::string_view kPortState = "port";
 constexpr std::string_view kEpochState = "epoch";
 constexpr Nanoseconds kWriteRetryInterval = 10s;
+// Waiting for a locked database blocks the event loop, so it must be much shorter than a lock
+// lease.
+constexpr int kCommitBusyTimeoutMs = 1000;
 
 std::optional<std::uint64_t> load_u64(const store::StateStore& store, std::string_view name) {
   const auto bytes = store.get(name);
@@ -307,7 +310,8 @@ Result<void, Error> Engine::store_certificate(ConstBytes bytes) {
 Result<void, Error> Engine::write_state(store::Records records) {
   const auto certificate = records.extract("certificate");
   const auto rotation = records.extract("rotation");
-  auto written = startup_state_.store.database().commit(records);
+  const int busy_timeout_ms = writer_.last_error() ? 0 : kCommitBusyTimeoutMs;
+  auto written = startup_state_.store.database().commit(records, busy_timeout_ms);
   if (written && certificate) written = store_certificate(certificate.mapped());
   if (written && rotation) written = store_rotation(rotation.mapped());
   return written;

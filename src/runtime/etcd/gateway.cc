@@ -48,7 +48,8 @@ class CurlGateway final : public Gateway {
 
   const Options options_;
   std::size_t endpoint_ = 0;
-  std::string auth_token_;  // valid on all members
+  bool needs_login_ = true;
+  std::string auth_token_;  // valid on all members; empty if authentication is disabled
   std::array<char, CURL_ERROR_SIZE> curl_error_{};
   const std::unique_ptr<CURL, void (*)(CURL*)> curl_{curl_easy_init(), curl_easy_cleanup};
 };
@@ -78,11 +79,13 @@ Result<std::string, Error> CurlGateway::call(const Request& request) {
 // depends on etcd's version, so any rejection renews the token. All requests are safe to repeat.
 Result<std::string, Error> CurlGateway::post_authenticated(const Request& request) {
   if (options_.user.empty()) return post(request, options_.timeout);
-  if (!auth_token_.empty()) {
+  if (!needs_login_) {
     auto response = post(request, options_.timeout);
     if (response || response.error().code != Errc::kDenied) return response;
   }
-  if (auto done = log_in(); !done) return Fail(done.error());
+  const auto done = log_in();
+  needs_login_ = !done;
+  if (!done) return Fail(done.error());
   return post(request, options_.timeout);
 }
 
@@ -94,6 +97,9 @@ Result<void, Error> CurlGateway::log_in() {
   const auto response =
       post(authenticate(options_.user, text.substr(0, text.find_first_of("\r\n"))),
            options_.timeout * kAuthTimeoutFactor);
+  // As with etcd's own client, credentials can be deployed before authentication is enabled.
+  if (!response && response.error().text.find("authentication is not enabled") != std::string::npos)
+    return {};
   if (!response) return Fail(response.error());
   auto token = parse_auth_token(*response);
   if (!token) return Fail(failure(Errc::kDenied, "malformed authentication token"));

@@ -13,9 +13,6 @@
 namespace ginnel::store {
 namespace {
 
-// How long to wait for another process's transaction, such as the read of a backup.
-constexpr int kBusyTimeoutMs = 5000;
-
 // The primary key's index holds a second copy of each name, which lets `PRAGMA integrity_check`
 // detect a row that has vanished or changed its name.
 constexpr const char* kCreateTables =
@@ -25,9 +22,9 @@ constexpr const char* kCreateTables =
 // rolls back an open transaction.
 class SqliteConnection {
  public:
-  explicit SqliteConnection(const char* file) {
+  explicit SqliteConnection(const char* file, int busy_timeout_ms = Database::kBusyTimeoutMs) {
     check(sqlite3_open_v2(file, &db_, SQLITE_OPEN_READWRITE, nullptr));
-    if (ok()) check(sqlite3_busy_timeout(db_, kBusyTimeoutMs));
+    if (ok()) check(sqlite3_busy_timeout(db_, busy_timeout_ms));
   }
   SqliteConnection(const SqliteConnection&) = delete;
   SqliteConnection& operator=(const SqliteConnection&) = delete;
@@ -144,9 +141,9 @@ Result<Snapshot, Error> Database::snapshot() const {
 
 // Uses the default rollback journal. A write-ahead log needs an index on disk even for reading,
 // which would keep a node from starting on a full disk.
-Result<void, Error> Database::commit(const Records& records) const {
+Result<void, Error> Database::commit(const Records& records, int busy_timeout_ms) const {
   if (!exists()) return replace(records);
-  SqliteConnection db(path_.c_str());
+  SqliteConnection db(path_.c_str(), busy_timeout_ms);
   db.execute("PRAGMA synchronous = EXTRA");  // with FULL, a power loss can undo the last commit
   db.execute("BEGIN IMMEDIATE");
   if (auto checked = check_schema(db, path_); !checked) return checked;

@@ -27,6 +27,8 @@ class Database {
  public:
   // Stored as `PRAGMA user_version`. Increment it when a table or a record's encoding changes.
   static constexpr int kSchemaVersion = 1;
+  // How long to wait for another process's transaction, such as the read of a backup.
+  static constexpr int kBusyTimeoutMs = 5000;
 
   explicit Database(std::filesystem::path file) : path_(std::move(file)) {}
 
@@ -34,7 +36,7 @@ class Database {
   // schema), kFile, kPermission.
   Result<Snapshot, Error> snapshot() const;
   // Durably writes all of `records` or none, creating the file if necessary. Errors: as above.
-  Result<void, Error> commit(const Records& records) const;
+  Result<void, Error> commit(const Records& records, int busy_timeout_ms = kBusyTimeoutMs) const;
   // Atomically replaces the file, even if it is malformed. Nothing else may be writing to it.
   // Errors: kFile, kPermission.
   Result<void, Error> replace(const Records& records) const;
