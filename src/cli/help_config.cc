@@ -64,7 +64,9 @@ constexpr std::array kKeyDescriptions = {
                    "Id or a tag such as role=router. Written by `ginnel route accept`."},
     KeyDescription{"routes.kill_switch",
                    "With an exit node, keep blocking internet traffic after the daemon stops or "
-                   "crashes. `ginnel down --unblock` lifts the block."},
+                   "crashes. `ginnel down --unblock` lifts the block. While the daemon runs, "
+                   "also never send traffic for the overlay or an accepted subnet to a subnet "
+                   "that DHCP assigned."},
     KeyDescription{"link.repair",
                    "Whether to retransmit lost packets on lossy paths: auto or off."},
     KeyDescription{"network.proxy",

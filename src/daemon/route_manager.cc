@@ -32,6 +32,40 @@ std::set<std::string> underlay_names(const runtime::Engine& engine) {
   return out;
 }
 
+// The advertised subnets that the node accepts, including those in conflict with a local range.
+Ranges accepted_subnets(const node::Node& node) {
+  Ranges out;
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    if (entry.is_accepted && !is_exit(entry.range)) out.insert(entry.range);
+  }
+  return out;
+}
+
+// With the kill switch, accepted subnets enter the tunnel even if they have no router.
+Ranges pinned_subnets(const config::Config& config, const node::Node& node) {
+  if (!config.routes.kill_switch) return {};
+  Ranges out = accepted_subnets(node);
+  for (const AcceptRule& rule : config.routes.accept) {
+    if (rule.range && !rule.is_for_exit()) out.insert(*rule.range);
+  }
+  return out;
+}
+
+// A laptop in the office is indistinguishable from one on a LAN that imitates the office.
+std::vector<Error> diverted_routes(const Ranges& accepted, const Firewall& firewall) {
+  std::vector<Error> out;
+  for (const Prefix& subnet : firewall.host.assigned_subnets) {
+    for (const Prefix& range : accepted) {
+      if (!intersects(range, subnet) || is_covered(range, firewall.scope.advertised)) continue;
+      out.push_back({Errc::kAddressInUse,
+                     "the LAN assigned the subnet " + subnet.text() + ", which takes traffic for " +
+                         range.text() + " out of the tunnel",
+                     "if you do not trust this LAN: ginnel config set routes.kill_switch true"});
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 bool uses_exit(const config::Config& config) {
@@ -100,6 +134,8 @@ void RouteManager::update_policy() {
 // available, so that traffic cannot leak.
 TunnelScope RouteManager::tunnel_scope() const {
   TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_.config())};
+  // Otherwise a LAN could capture their traffic by blocking the hubs.
+  out.subnets = engine_.node().routes().pending_subnets();
   const io::TunSetup setup = tun_.setup();
   for (const auto& own : setup.addresses) out.overlay.insert(Prefix::make(own.address, own.length));
   for (const io::Route& route : setup.routes) out.subnets.insert(route.target);
@@ -108,6 +144,10 @@ TunnelScope RouteManager::tunnel_scope() const {
   }
   for (const AdvertisedRoute& own : engine_.config().routes.advertise) {
     if (!is_exit(own.range)) out.advertised.insert(own.range);
+  }
+  out.pinned = pinned_subnets(engine_.config(), engine_.node());
+  for (const Prefix& range : out.pinned) {
+    if (!engine_.node().routes().find_conflict(range)) out.subnets.insert(range);
   }
   return out;
 }
@@ -226,13 +266,13 @@ std::vector<Error> RouteManager::forwarding_problems() const {
 }
 
 std::vector<Error> RouteManager::problems() const {
-  std::vector<Error> out;
+  std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
   for (const Address& address : firewall_.host.addresses) {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
     out.push_back(
         {Errc::kAddressInUse,
          "the subnet of " + address.text() + " is unreachable, because it overlaps the overlay",
-         "renumber it, or restart the node to make the overlay IPv6-only"});
+         "renumber it, or restart without routes.kill_switch to make the overlay IPv6-only"});
   }
   for (const wire::WgClient& peer : engine_.node().wg_clients().advertised_clients(io::now())) {
     const node::KnownWgClient* wg_client = engine_.node().clients().find(peer.name);

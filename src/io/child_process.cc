@@ -10,6 +10,7 @@
 #include <array>
 #include <cerrno>
 
+#include "io/privileges.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {
@@ -119,6 +120,7 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
       redirect_stream(STDOUT_FILENO, output.writer);
       if (options.mode == Mode::kCapture) redirect_stream(STDERR_FILENO, output.writer);
     }
+    if (options.capability) raise_ambient_capability(*options.capability);
     exec_or_report(argv.data(), envp.data(), exec_error.writer);
   }
 

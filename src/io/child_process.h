@@ -51,6 +51,8 @@ class ChildProcess {
     bool inherit_environment = true;
     /// Runs in the parent after fork(). The child waits for it.
     std::function<void()> before_exec{};
+    /// A CAP_* number that the child inherits if the caller has it, even as a file capability.
+    std::optional<int> capability{};
   };
 
   /// Executes `arguments[0]`, searching PATH, with no signals blocked and SIGPIPE at its default.

@@ -35,6 +35,16 @@ Result<void, Error> restrict_privileges(std::span<const int> retained) {
   return {};
 }
 
+void raise_ambient_capability(int capability) {
+  const auto number = static_cast<unsigned long>(capability);
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+  if (::syscall(SYS_capget, &header, sets.data()) != 0) return;
+  sets[number / 32].inheritable |= 1U << number % 32;
+  if (::syscall(SYS_capset, &header, sets.data()) != 0) return;
+  (void)::prctl(PR_CAP_AMBIENT, static_cast<unsigned long>(PR_CAP_AMBIENT_RAISE), number, 0UL, 0UL);
+}
+
 bool is_owned_by_other_user(const std::filesystem::path& path) {
   std::error_code ignored;
   bool is_ancestor = false;

@@ -15,6 +15,10 @@ namespace ginnel::io {
 // kInternal.
 Result<void, Error> restrict_privileges(std::span<const int> retained);
 
+// Makes a permitted capability survive exec. Does nothing if the thread lacks it.
+// Async-signal-safe.
+void raise_ambient_capability(int capability);
+
 // Returns true if another user owns `path` or a private directory above it.
 bool is_owned_by_other_user(const std::filesystem::path& path);
 

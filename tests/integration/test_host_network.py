@@ -61,13 +61,14 @@ class Lab:
         self.cafe.run("nft", "-f", "-", text=LEAK_COUNTER)
         assert_reaches(self.laptop.ns, *self.hub.addresses)
 
-    def attach(self, node, number):
+    def attach(self, node, number, name=None):
         """Returns a new host at 10.N.0.2 and fdNN::2, whose gateway is the node."""
         ns, v4, v6 = Namespace(f"{self.world.prefix}net{number}"), f"10.{number}.0.", f"fd{number:02}::"
         call("ip", "netns", "add", ns.name)
         self.stack.callback(call, "ip", "netns", "del", ns.name)
-        node.ns.ip([f"link add net{number} up type veth peer name eth0 netns {ns.name}",
-                    f"address add {v4}1/24 dev net{number}", f"address add {v6}1/64 dev net{number} nodad"])
+        name = name or f"net{number}"
+        node.ns.ip([f"link add {name} up type veth peer name eth0 netns {ns.name}",
+                    f"address add {v4}1/24 dev {name}", f"address add {v6}1/64 dev {name} nodad"])
         ns.ip(["link set eth0 up", f"address add {v4}2/24 dev eth0", f"address add {v6}2/64 dev eth0 nodad",
                f"route add default via {v4}1", f"route add ::/0 via {v6}1"])
         return ns
@@ -166,6 +167,15 @@ def test_containers_on_a_router(lab, docker_first):
             wait_for(f"the port is published at {address}", lambda: can_connect(client, address, 8080))
     assert_reaches(container, *lab.laptop.addresses, *WEB)
     assert_reaches(lab.laptop.ns, *PRINTER)
+
+
+def test_only_containers_reach_the_overlay_address_of_their_host(lab):
+    for number, name in enumerate(("docker0", "br-0123456789ab"), 17):
+        assert_reaches(lab.attach(lab.hub, number, name), *lab.hub.addresses)
+    neighbor = lab.attach(lab.hub, 19, "br-lan")
+    assert_reaches(neighbor, "10.19.0.1", "fd19::1")
+    lab.hub.cli("config", "reload")
+    assert not any(can_ping(neighbor, address) for address in lab.hub.addresses)
 
 
 def test_containers_on_the_user_of_an_exit_node(lab):
@@ -369,6 +379,34 @@ def test_routes_from_the_lan_do_not_divert_traffic(lab):
     assert not lab.leaks(*lab.hub.addresses, *PRINTER, *WEB)
     inject(WEB, ("static", "static"))
     wait_for("the administrator's routes apply", lambda: lab.leaks(*WEB) == WEB)
+
+
+def test_subnets_from_the_lan(lab):
+    """They are reported, and with the kill switch they divert nothing."""
+    laptop, member = lab.laptop, lab.hub.addresses[0]
+    lab.route(*OFFICE)
+    neighbor = member.rsplit(".", 1)[0] + ".251/24"
+    laptop.ns.ip([f"address add {address} dev eth0 valid_lft 600 preferred_lft 0"
+                  for address in ("10.1.0.5/29", "fd01::5/64", neighbor)])
+    for subnet in OFFICE:
+        wait_for(f"{subnet} is reported", lambda: f"{subnet} out of the tunnel" in str(laptop.status()["health"]))
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.stop()
+    laptop.up()
+    assert_reaches(laptop.ns, member, *PRINTER)
+    assert "out of the tunnel" not in str(laptop.status()["health"])
+    lab.hub.cli("route", "rm", OFFICE[0])
+    lab.wait_for_state(OFFICE[0], "waiting")
+    assert "ginnel0" in laptop.ns.run("ip", "route", "get", PRINTER[0])
+
+
+def test_restart_without_a_hub_does_not_leak(lab):
+    lab.route(*OFFICE)
+    lab.laptop.stop()
+    lab.hub.stop()
+    lab.laptop.up()
+    assert_reaches(lab.laptop.ns, *CAFE)
+    assert not lab.leaks(*PRINTER)
 
 
 def test_removed_rules_never_leak(lab):

@@ -114,6 +114,15 @@ def test_service_runs_as_its_own_user(machine):
     assert machine.run("find /etc/ginnel /var/lib/ginnel ! -user ginnel") == "", "root preserves the ownership"
 
 
+def test_file_capability_extends_to_nft(machine):
+    machine.environment.append("GINNEL_DIR=/var/lib/ginnel")
+    machine.init()
+    machine.run("cp /run/bin/ginnel /run/capable; chown -R ginnel /var/lib/ginnel /etc/hosts;"
+                "chmod 755 /run/capable; setcap cap_net_admin+ep /run/capable")
+    machine.start("setpriv --reuid ginnel --regid ginnel --clear-groups /run/capable up --foreground")
+    machine.assert_manages_network()
+
+
 def test_container_entrypoint_switches_user(machine):
     machine.environment.append("GINNEL_DIR=/var/lib/ginnel")
     machine.init()

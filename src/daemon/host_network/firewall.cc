@@ -157,6 +157,8 @@ void TableWriter::from_tunnel() {
 void TableWriter::ingress() {
   from_tunnel();
   chain("to_tunnel");
+  for (const auto bridge : host_.container_bridges)
+    match(fmt::format("iif {}", bridge.value()), "daddr", firewall_.own, "accept");
   to(firewall_.own, "drop");
   // Stops a neighbor from posing as a container or as a host in an advertised subnet. The temporary
   // mark skips our tables, because on some kernels `fib` does not follow IPv6 throw routes.

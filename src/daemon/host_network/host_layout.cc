@@ -9,6 +9,16 @@ namespace {
 constexpr Prefix kLinkLocalIpv4{Address::v4(169, 254, 0, 0), io::kV4Offset + 16};
 constexpr Prefix kLinkLocalIpv6{Address{{0xfe, 0x80}}, 10};
 
+// Matches the names that Docker and Podman generate. Any other bridge may lead to a LAN.
+bool is_container_bridge(std::string_view name) {
+  const auto is_numbered = [name](std::string_view prefix, std::size_t digits_min) {
+    return name.starts_with(prefix) && name.size() >= prefix.size() + digits_min &&
+           name.find_first_not_of("0123456789abcdef", prefix.size()) == std::string_view::npos;
+  };
+  return is_numbered("docker", 1) || is_numbered("br-", 12) || is_numbered("podman", 1) ||
+         is_numbered("cni-podman", 1);
+}
+
 class LayoutBuilder {
  public:
   LayoutBuilder(const NetworkView& network, const TunnelScope& scope) : scope_(scope) {
@@ -20,6 +30,10 @@ class LayoutBuilder {
     }
     for (const io::InterfaceAddress& own : network.addresses) {
       if (own.index != scope.device && is_routable(Prefix::host(own.address))) add_address(own);
+    }
+    for (const io::Interface& link : network.interfaces) {
+      if (is_container_bridge(link.name) && !out_.uplinks.contains(link.index))
+        out_.container_bridges.insert(link.index);
     }
   }
   HostLayout take() { return std::move(out_); }
@@ -63,8 +77,22 @@ class LayoutBuilder {
     const Prefix subnet = Prefix::make(own.address, own.length);
     const bool is_suspect = scope_.uses_exit && own.dynamic && is_public(subnet);
     if (!link.up || !is_routable(subnet) || is_exit(subnet) || is_suspect) return;
-    add_local(subnet, own.index);
+    if (own.dynamic && !link.tunnel) {
+      add_assigned(subnet, own.index);
+    } else {
+      add_local(subnet, own.index);
+    }
     if (out_.uplinks.contains(own.index)) out_.uplink_subnets.insert(subnet);
+  }
+
+  void add_assigned(const Prefix& subnet, io::InterfaceIndex index) {
+    const auto is_contested = [&](const Prefix& range) { return intersects(range, subnet); };
+    if (std::ranges::any_of(scope_.pinned, is_contested)) {
+      out_.exit_exceptions.insert(subnet);  // applies only to what the pinned ranges leave
+    } else {
+      out_.assigned_subnets.insert(subnet);
+      add_local(subnet, index);
+    }
   }
 
   void add_local(const Prefix& range, io::InterfaceIndex index) {

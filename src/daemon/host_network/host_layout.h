@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "base/route_rule.h"
 #include "daemon/host_network/device_drift.h"
 
 namespace ginnel::daemon {
@@ -14,6 +15,8 @@ namespace ginnel::daemon {
 using Ranges = std::set<Prefix>;
 
 bool is_covered(const Prefix& range, const Ranges& by);
+// Unlike Prefix::overlaps(), never matches across address families.
+inline bool intersects(const Prefix& a, const Prefix& b) { return covers(a, b) || covers(b, a); }
 
 // Determines the destinations that are routed into the TUN device.
 struct TunnelScope {
@@ -22,6 +25,7 @@ struct TunnelScope {
   Ranges subnets{};
   bool uses_exit = false;
   Ranges advertised{};  // subnets behind this node, which stay outside
+  Ranges pinned{};      // accepted ranges that no subnet from DHCP or SLAAC may override
 };
 
 struct HostLayout {
@@ -32,6 +36,8 @@ struct HostLayout {
   Ranges exit_exceptions;    // destinations that bypass the exit node
   Ranges public_lans;        // on-link ranges with public addresses
   Ranges uplink_subnets;
+  Ranges assigned_subnets;  // the part of `local` that came from DHCP or SLAAC
+  std::set<io::InterfaceIndex> container_bridges;
   std::set<Address> addresses;
   std::set<io::InterfaceIndex> uplinks;  // as opposed to container bridges and other VPNs
   bool contests_overlay = false;         // another route could capture overlay addresses

@@ -11,6 +11,7 @@
 
 #include "base/reader.h"
 #include "io/netlink_message.h"
+#include "io/privileges.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -22,7 +23,8 @@ Result<io::ChildProcess, Error> spawn_nft(const std::string& option) {
     auto child = io::ChildProcess::spawn(
         {program, option}, {.mode = io::ChildProcess::Mode::kCapture,
                             .environment = {{"HOME", "/dev/null"}},  // no history file
-                            .inherit_environment = false});
+                            .inherit_environment = false,
+                            .capability = CAP_NET_ADMIN});
     if (child) return child;
   }
   return Fail(Error{Errc::kPermission, "cannot run nft", "apt install nftables"});

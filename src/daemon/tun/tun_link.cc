@@ -53,8 +53,11 @@ std::vector<Address> TunLink::reachable(std::vector<Address> addresses) const {
 void TunLink::skip_conflicting_ranges(const std::vector<io::Interface>& interfaces,
                                       const std::vector<io::InterfaceAddress>& addresses,
                                       const std::vector<io::Route>& routes) {
+  std::vector<io::InterfaceAddress> trusted = addresses;
+  if (!options_.yields_to_lan)
+    std::erase_if(trusted, [](const io::InterfaceAddress& own) { return own.dynamic; });
   const auto conflict_for = [&](const Prefix& range) {
-    return io::find_range_conflict(range, interfaces, addresses, routes);
+    return io::find_range_conflict(range, interfaces, trusted, routes);
   };
   if (const auto conflict = conflict_for(options_.overlay_v4)) {
     has_ipv4_ = false;

@@ -19,7 +19,8 @@ struct TunLinkOptions {
   Prefix overlay_v4;
   std::vector<Prefix> routes{};  // extra ranges for WireGuard clients
   std::uint32_t mtu_bytes = 1392;
-  std::string name{};  // previous name, reused if available
+  std::string name{};         // previous name, reused if available
+  bool yields_to_lan = true;  // whether addresses from DHCP or SLAAC count as conflicts
 };
 
 class TunLink {

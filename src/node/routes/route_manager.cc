@@ -128,7 +128,10 @@ void RouteManager::reconcile(Instant now) {
   const RoutePolicy policy = effective_policy();
   const auto entries_before = std::exchange(entries_, evaluate_routes(policy));
   const auto ranges_before = std::exchange(ranges_, build_ranges(policy));
-  if (!clients_changed && entries_before == entries_ && ranges_before == ranges_) return;
+  const auto pending_before = std::exchange(pending_subnets_, find_pending_subnets(policy));
+  if (!clients_changed && entries_before == entries_ && ranges_before == ranges_ &&
+      pending_before == pending_subnets_)
+    return;
   lengths_.clear();
   for (const auto& [range, routers] : ranges_) lengths_.insert(range.length);
   if (!next_health_check_) next_health_check_ = now;
@@ -189,6 +192,22 @@ std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy)
       out.push_back({range, id,
                      policy.accepts(range, peer->record.name, trust_.tags_of(peer->record)),
                      conflict ? std::optional(*conflict) : std::nullopt});
+    }
+  }
+  return out;
+}
+
+// The router's name and tags are unknown, so a rule that selects by them needs an explicit range.
+std::set<Prefix> RouteManager::find_pending_subnets(const RoutePolicy& policy) const {
+  std::set<Prefix> out;
+  for (const auto& [id, entry] : advertiser_.table().entries()) {
+    if (id == self_.id || directory_.find(id)) continue;
+    for (const AcceptRule& rule : policy_.accept) {
+      const auto via = Id::parse(rule.via);
+      if (rule.is_for_exit() || (via ? *via != id : !rule.range)) continue;
+      for (const Prefix& range : entry.advertisement.routes) {
+        if (rule.applies_to(range) && !policy.find_conflict(range)) out.insert(range);
+      }
     }
   }
   return out;

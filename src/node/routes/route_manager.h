@@ -48,6 +48,8 @@ class RouteManager : Component {
   void set_policy(Instant now, RoutePolicy policy);
   const RoutePolicy& policy() const { return policy_; }
   const std::vector<RouteEntry>& entries() const { return entries_; }
+  // Accepted subnets whose router is not in the directory, as after a restart without a hub.
+  const std::set<Prefix>& pending_subnets() const { return pending_subnets_; }
   // Like RoutePolicy::find_conflict(), but also covers the overlay, WireGuard clients and
   // advertised routes.
   std::optional<LocalRange> find_conflict(const Prefix& range) const;
@@ -79,6 +81,7 @@ class RouteManager : Component {
   bool reconcile_clients(Instant now);
   RoutePolicy effective_policy() const;
   std::vector<RouteEntry> evaluate_routes(const RoutePolicy& policy) const;
+  std::set<Prefix> find_pending_subnets(const RoutePolicy& policy) const;
   std::map<Prefix, Routers> build_ranges(const RoutePolicy& policy) const;
   Id select_router(const Prefix& range, const std::vector<Id>& routers) const;
   void check_routers(Instant now);
@@ -97,6 +100,7 @@ class RouteManager : Component {
   WgClientList wg_clients_;
   WgClientReservations reservations_;
   std::vector<RouteEntry> entries_;
+  std::set<Prefix> pending_subnets_;
   std::map<Prefix, Routers> ranges_;
   std::set<std::uint8_t, std::greater<>> lengths_;  // prefix lengths in ranges_
   std::optional<Instant> next_reconcile_, next_health_check_;
