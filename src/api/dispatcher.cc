@@ -24,8 +24,8 @@ void Dispatcher::handle(node::Node& core, Instant now, const node::Event& event)
     remove_if_closed(core, stream_writable->id);
   } else if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
     report_path(core, now, changed->id);
-  } else if (std::holds_alternative<node::MasterChanged>(event)) {
-    if (!masters_.empty()) masters_.call(master_info(core, now));
+  } else if (const auto* election = std::get_if<node::MasterChanged>(&event)) {
+    if (!election->members_only && !masters_.empty()) masters_.call(master_info(core, now));
   } else if (const auto* gossiped = std::get_if<node::GossipEvent>(&event)) {
     if (const auto* change = std::get_if<swim::metadata::Changed>(&gossiped->event)) {
       return shared_.call(core.cluster().agent()->shared().store(), &change->key);

@@ -114,7 +114,9 @@ struct HubChanged {
   std::optional<Error> rejection{};  // set if the hub rejected this node
 };
 // The Master changed or was lost.
-struct MasterChanged {};
+struct MasterChanged {
+  bool members_only = false;  // only the members of the election or their roles changed
+};
 // The response to LinkMap::request().
 struct LinksReceived {
   wire::Links links;

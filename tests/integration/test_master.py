@@ -32,6 +32,23 @@ def outage(node):
     return (node.health("E_NO_QUORUM") or {}).get("text", "")
 
 
+def test_watch_reports_new_members(ginnel, workdir, exit_stack):
+    def watch(name, *flags):
+        path = os.path.join(workdir, name)
+        with open(path, "wb") as output:
+            process = exit_stack.enter_context(subprocess.Popen(hub.command("master", "--watch", *flags), stdout=output))
+        exit_stack.callback(process.terminate)
+        assert wait_until(lambda: read_lines(path))
+        return path
+
+    hub = start_hub(ginnel, workdir)
+    assert wait_until(lambda: master(hub))
+    documents, hook = watch("documents", "--json"), watch("hook", "--exec", "echo ran")
+    add_hub(hub, "hub-b")
+    assert wait_until(lambda: "standby" in read_lines(documents)[-1])
+    assert read_lines(hook) == ["ran"], "the Master did not change"
+
+
 def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     hub = start_hub(ginnel, workdir)
     before = wait_until(lambda: master(hub))

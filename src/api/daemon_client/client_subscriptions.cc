@@ -96,7 +96,7 @@ Subscription DaemonClient::on_path(api::PathHandler handler) {
 // The first line reports the current Master, including after a daemon restart.
 Subscription DaemonClient::on_master(api::MasterHandler handler) {
   return subscribe(
-      {"POST", "/v1/master/watch", "{}"},
+      {"POST", "/v1/master/watch", R"({"members":false})"},
       [handler = std::move(handler)](const json& line) { handler(parse_master_info(line)); });
 }
 

@@ -66,7 +66,9 @@ Outcome watch(Context& context, const Arguments& arguments) {
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   client->set_output_fd(context.output_fd);
-  const auto done = follow(*client, {"POST", "/v1/master/watch", "{}"}, [&](std::string_view line) {
+  // Only the JSON output includes the members.
+  const char* body = arguments.json && command.empty() ? "{}" : R"({"members":false})";
+  const auto done = follow(*client, {"POST", "/v1/master/watch", body}, [&](std::string_view line) {
     const Json status = with_provisional(arguments, parse_document(line));
     if (!command.empty()) {
       result = run_exec_hook(command, status);

@@ -13,7 +13,7 @@
 namespace ginnel::daemon {
 namespace {
 
-// The node emits no events for the steps of a membership change, so poll.
+// How often to check whether a membership change has completed or timed out.
 constexpr Nanoseconds kChangePollInterval = 50ms;
 
 }  // namespace
@@ -28,7 +28,7 @@ bool MasterApi::handle_request(const local_api::Request& request, const json& bo
   if (request.target == "/v1/master" && request.method == "GET") {
     responder.ok(dump(master_json()));
   } else if (request.target == "/v1/master/watch" && request.method == "POST") {
-    watch(responder);
+    watch(body, responder);
   } else if (request.target == "/v1/hub/witness" && request.method == "POST") {
     request_change(body, Role::kPeer, !body.value("remove", false), responder);
   } else if (request.target == "/v1/hub/promote" && request.method == "POST") {
@@ -87,18 +87,21 @@ bool MasterApi::try_complete(const PendingChange& request_change, Instant now) c
 }
 
 // The first line reports the current Master.
-void MasterApi::watch(const local_api::Responder& responder) {
+void MasterApi::watch(const json& body, const local_api::Responder& responder) {
   const std::uint64_t watcher_id = next_id_++;
-  watchers_.emplace(watcher_id, responder);
+  watchers_.emplace(watcher_id, Watcher{responder, bool_at(body, "members", true)});
   daemon_.on_disconnect(responder, [this, watcher_id] { watchers_.erase(watcher_id); });
   responder.begin();
   (void)responder.write_line(dump(master_json()));
 }
 
 void MasterApi::handle(const node::Event& event) {
-  if (watchers_.empty() || !std::holds_alternative<node::MasterChanged>(event)) return;
+  const auto* changed = std::get_if<node::MasterChanged>(&event);
+  if (watchers_.empty() || !changed) return;
   const std::string line = dump(master_json());
-  for (auto& [watcher_id, responder] : watchers_) (void)responder.write_line(line);
+  for (auto& [watcher_id, watcher] : watchers_) {
+    if (watcher.wants_members || !changed->members_only) (void)watcher.responder.write_line(line);
+  }
 }
 
 nlohmann::json MasterApi::master_json() const {

@@ -33,18 +33,23 @@ class MasterApi {
     Instant deadline;
   };
 
+  struct Watcher {
+    local_api::Responder responder;
+    bool wants_members;
+  };
+
   json master_json() const;
   void request_change(const nlohmann::json& body, Role role, bool participates,
                       const local_api::Responder& responder);
   void check_changes();
   bool try_complete(const PendingChange& request_change, Instant now) const;
-  void watch(const local_api::Responder& responder);
+  void watch(const json& body, const local_api::Responder& responder);
 
   Daemon& daemon_;
   io::Alarm alarm_;
   std::vector<PendingChange> changes_;
   std::uint64_t next_id_ = 1;
-  std::map<std::uint64_t, local_api::Responder> watchers_;
+  std::map<std::uint64_t, Watcher> watchers_;
 };
 
 }  // namespace ginnel::daemon

@@ -340,9 +340,14 @@ void ElectionManager::report_if_changed(Instant now) {
   }
   const ReportedState state{master ? master->id : Id(), master ? master->fence : 0, is_present,
                             provisional(now)};
-  if (state == std::exchange(reported_, state)) return;
-  emit(MasterChanged{});
-  observer_->master_changed(now);
+  const bool has_new_members = master && master->members != reported_members_;
+  if (has_new_members) reported_members_ = master->members;
+  if (state != std::exchange(reported_, state)) {
+    emit(MasterChanged{});
+    observer_->master_changed(now);
+  } else if (has_new_members) {
+    emit(MasterChanged{.members_only = true});
+  }
 }
 
 // --- Timers

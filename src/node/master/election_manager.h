@@ -175,6 +175,7 @@ class ElectionManager : Component {
   bool is_revoked_ = false;       // as reported by a hub
   std::optional<Instant> master_lost_at_;
   ReportedState reported_;  // as of the last MasterChanged
+  raft::Members reported_members_;
   Instant next_check_at_;
 };
 
