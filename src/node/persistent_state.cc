@@ -65,6 +65,9 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     } else if (name == "rules" || name == "wg-clients" || name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
+    } else if (name == kPolicyLossRecord) {
+      // The backup may predate the rules that were lost.
+      if (read_policy_loss(value) == PolicyLoss::kRules) restored = value;
     }
   }
 }

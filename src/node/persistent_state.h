@@ -19,6 +19,8 @@ enum class PolicyLoss : std::uint8_t {
   kUnknown,  // anything, although the network may have no rules
   kRules,    // the network has rules, and this node lost them
 };
+// Written at enrollment, so its absence shows that the database was deleted, even if a running node
+// has since created another.
 inline constexpr const char* kPolicyLossRecord = "policy-loss";
 inline ByteVector write_policy_loss(PolicyLoss loss) { return {static_cast<std::byte>(loss)}; }
 inline PolicyLoss read_policy_loss(ConstBytes stored) {

@@ -120,6 +120,8 @@ class DiskFaults : public node::NodeTest {
     ASSERT_NE(::mkdtemp(name.data()), nullptr);
     directory_ = name;
     store_.emplace(store::StateStore::open(directory_).value());
+    ASSERT_TRUE(
+        store_->put(node::kPolicyLossRecord, node::write_policy_loss(node::PolicyLoss::kNone)));
     NodeTest::SetUp();
     connect_state_writer();
     node::LocalIdentity first = node::make_identity(Role::kPeer, identity_.network, rng_);

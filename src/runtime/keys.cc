@@ -72,6 +72,10 @@ Result<json, Error> export_records(const store::Database& database) {
     return Fail(Error{Errc::kFile, database.path().string() + " is corrupt",
                       "restore an earlier backup, or restart the node to see what is damaged"});
   }
+  if (!snapshot->records.contains(node::kPolicyLossRecord)) {
+    return Fail(Error{Errc::kFile, database.path().string() + " was deleted",
+                      "restore an earlier backup, or restart the node"});
+  }
   snapshot->records.erase("epoch");  // the next one derives from the clock
   json out = json::object();
   for (const auto& [name, value] : snapshot->records) out[name] = crypto::to_base64(value);

@@ -47,7 +47,7 @@ def test_peer_rejoins_with_stale_state(hub):
             os.remove(os.path.join(alice.dir, "state", name))
     elapsed = time_to_register(alice)
     assert elapsed, "the node registers with only its keys and enrollment"
-    assert not alice.status()["health"], alice.status()["health"]
+    assert wait_until(lambda: not alice.status()["health"]), alice.status()["health"]
     alice.stop()
 
 
@@ -71,7 +71,8 @@ def test_hub_recovers_with_stale_state(hub):
 
 
 @pytest.mark.parametrize("damage", [lambda node: state_db.corrupt(node.dir, "rules"),
-                                    lambda node: os.truncate(state_db.path(node.dir), 100)], ids=["record", "file"])
+                                    lambda node: os.truncate(state_db.path(node.dir), 100),
+                                    lambda node: os.remove(state_db.path(node.dir))], ids=["record", "file", "deleted"])
 def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
     def allows(port):
         return json.loads(frank.call("acl", "test", "192.0.2.1", "frank", f"tcp/{port}", "--json").stdout)["allowed"]
@@ -93,6 +94,20 @@ def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
     assert wait_until(lambda: allows(22)) and not allows(23)
     assert "all traffic is denied" not in frank.run("status")
     frank.stop()
+    hub.stop()
+
+
+def test_database_deleted_under_running_hub(ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    os.remove(state_db.path(hub.dir))
+    hub.run("invite")
+    assert wait_until(lambda: os.path.exists(state_db.path(hub.dir)))
+    assert "was deleted" in hub.call("hub", "backup", hub.dir + ".backup").stderr
+    hub.stop()
+    hub.up()
+    assert "all traffic is denied" in hub.run("status")
+    hub.run("acl", "set", "-", "--confirm", input="")
+    assert wait_until(lambda: "all traffic is denied" not in hub.run("status"))
     hub.stop()
 
 

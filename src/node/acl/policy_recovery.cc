@@ -18,7 +18,7 @@ void PolicyRecovery::start(Instant now, PolicyLoss loss) {
 std::optional<Notice> PolicyRecovery::problem() const {
   if (loss_ == PolicyLoss::kNone) return std::nullopt;
   Notice out{Notice::Level::kError, std::string(code_name(Errc::kFile)),
-             "the stored access rules or revocations were corrupt; all traffic is denied until "};
+             "the stored access rules or revocations were lost; all traffic is denied until "};
   out.text +=
       config_.hub ? "another node or `ginnel acl set` replaces them" : "a hub replaces them";
   out.in_status = true;

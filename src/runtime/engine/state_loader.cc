@@ -60,6 +60,8 @@ Result<LoadedRecords, Error> load_records(const store::Database& database, Role 
     snapshot->corrupt.push_back(std::move(name));
   LoadedRecords out{.state = node::PersistentState::from_records(std::move(snapshot->records))};
   const std::string path = database.path().string();
+  const bool was_deleted = out.state.policy_loss.empty();  // see kPolicyLossRecord
+  if (was_deleted) record_loss(out, PolicyLoss::kUnknown);
   for (const std::string& name : snapshot->corrupt) {
     if (role == Role::kHub && node::withdraws_access(name)) {
       return Fail(hub_state_error(
@@ -73,6 +75,8 @@ Result<LoadedRecords, Error> load_records(const store::Database& database, Role 
     out.problem += (out.problem.empty() ? path + ": ignoring corrupt records: " : ", ") + name;
   }
   if (!out.problem.empty()) out.problem += preserve_damaged(database);
+  if (was_deleted && role == Role::kHub && out.problem.empty())
+    out.problem = path + " was deleted; revocations are lost unless another node remembers them";
   return out;
 }
 

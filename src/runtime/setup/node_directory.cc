@@ -3,12 +3,14 @@
 #include "base/host_port.h"
 #include "io/entropy.h"
 #include "io/file.h"
+#include "node/persistent_state.h"
 #include "runtime/config/edit.h"
 #include "runtime/config/load.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
 #include "runtime/config_file.h"
 #include "runtime/host_name.h"
+#include "runtime/keys.h"
 
 namespace ginnel::runtime {
 
@@ -98,6 +100,10 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
   if (!current || *current != config_text) {
     if (auto written = write_config_text(paths.config_file, config_text); !written)
       return Fail(written.error());
+  }
+  if (!has_identity(paths)) {
+    const ByteVector no_loss = node::write_policy_loss(node::PolicyLoss::kNone);
+    if (auto put = store->put(node::kPolicyLossRecord, no_loss); !put) return Fail(put.error());
   }
   if (!election.empty()) {
     if (auto put = store->put("election", election); !put) return Fail(put.error());
