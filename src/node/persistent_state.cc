@@ -65,6 +65,10 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     } else if (name == "rules" || name == "wg-clients" || name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
+    } else if (name == "master") {
+      const auto ours = raft::parse_quorum_certificate(value);
+      const auto theirs = raft::parse_quorum_certificate(restored);
+      if (ours && (!theirs || theirs->id() < ours->id())) restored = value;
     } else if (name == kPolicyLossRecord) {
       // The backup may predate the rules that were lost.
       if (read_policy_loss(value) == PolicyLoss::kRules) restored = value;

@@ -64,7 +64,7 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
 // Whether ignoring this record could give back access that an administrator took away.
 bool withdraws_access(std::string_view name);
 // Adds what survives of the `current` state to a backup that is about to replace it, so that a
-// restore does not undo later revocations, tag changes or rules.
+// restore does not undo later revocations, tag changes, rules or recoveries.
 void merge_into_backup(const StoredRecords& current, StoredRecords& backup);
 
 }  // namespace ginnel::node

@@ -70,6 +70,13 @@ def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     assert wait_until(lambda: master(hub))["fence"] > before["fence"]
     assert not outage(hub)
 
+    recovered = master(hub)
+    hub.stop()
+    hub.run("hub", "restore", backup)
+    hub.up()
+    hub.run("hub", "recover", "--yes")
+    assert wait_until(lambda: master(hub))["fence"] > recovered["fence"], "the backup predates the first recovery"
+
 
 def test_election_failover_and_recovery(ginnel, workdir):
     first = start_hub(ginnel, workdir)
