@@ -143,7 +143,8 @@ class Node:
         """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
 
         With a timeout of 0, fails with `Code.WOULD_BLOCK` if the lock is held. If the wait is canceled, the
-        lock is released as soon as it is granted.
+        lock is released as soon as it is granted, and counts against the limit of 256 per node until then.
+        Prefer `timeout` to repeated cancellation.
         """
         reject_async(on_lost)
         lost = threadsafe(on_lost) if on_lost else None
