@@ -19,6 +19,8 @@ enum class PolicyLoss : std::uint8_t {
   kUnknown,  // anything, although the network may have no rules
   kRules,    // the network has rules, and this node lost them
 };
+// Written at enrollment, so its absence shows that the database was deleted, even if a running node
+// has since created another.
 inline constexpr const char* kPolicyLossRecord = "policy-loss";
 inline ByteVector write_policy_loss(PolicyLoss loss) { return {static_cast<std::byte>(loss)}; }
 inline PolicyLoss read_policy_loss(ConstBytes stored) {
@@ -62,7 +64,7 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
 // Whether ignoring this record could give back access that an administrator took away.
 bool withdraws_access(std::string_view name);
 // Adds what survives of the `current` state to a backup that is about to replace it, so that a
-// restore does not undo later revocations, tag changes or rules.
+// restore does not undo later revocations, tag changes, rules or recoveries.
 void merge_into_backup(const StoredRecords& current, StoredRecords& backup);
 
 }  // namespace ginnel::node
