@@ -69,7 +69,7 @@ std::vector<Command> backup_commands() {
        {},
        "The hub must not be running, here or on any other machine. After a restore, it "
        "resynchronizes from its nodes, and votes again once a majority of the voters has updated "
-       "it. If it was the only voter, run `ginnel hub recover --yes`."},
+       "it. If no such majority is left, run `ginnel hub recover --yes`."},
   };
 }
 
