@@ -299,7 +299,8 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
                       "use --replace to overwrite it, or choose another directory with --dir"});
   }
   if (auto erased = store->erase("enrollment.json"); !erased) return Fail(erased.error());
-  if (auto erased = store->erase_except({"lock"}); !erased) return Fail(erased.error());
+  if (auto erased = store->erase_except({"lock", store::kHostJournalFile}); !erased)
+    return Fail(erased.error());
   std::error_code ignored;
   std::filesystem::remove(paths.config_file, ignored);
   return restore_export(paths, text);

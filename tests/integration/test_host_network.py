@@ -444,6 +444,19 @@ def test_kill_switch(lab):
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
 
 
+def test_kill_switch_can_be_lifted_after_a_change_of_identity(lab):
+    laptop = lab.laptop
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    laptop.cli("join", "--new-identity", "--name", "found", "--token-file", "-", text=lab.hub.cli("invite"))
+    assert not lab.leaks(*WEB)
+    laptop.up()
+    laptop.stop()
+    laptop.cli("down", "--unblock")
+    assert lab.leaks(*WEB) == WEB
+
+
 @pytest.mark.requires("dnsmasq")
 def test_dns_goes_through_the_exit_node(lab):
     """The access rules allow only the internet, which includes the resolver but not the office."""

@@ -59,15 +59,17 @@ Outcome stop_and_clean_up(Context& context, const Arguments& arguments, const ch
   return stopped;
 }
 
+Outcome lift_kill_switch(const std::filesystem::path& state) {
+  daemon::HostJournal::undo_leftovers(state, daemon::KillSwitch::kLift);
+  if (!daemon::HostJournal::is_blocking(state)) return 0;
+  return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
+}
+
 Outcome run_down(Context& context, const Arguments& arguments) {
   const auto stopped = stop_and_clean_up(context, arguments, "/v1/down");
   const auto state = state_paths(context, arguments).state;
   if (!daemon::HostJournal::is_blocking(state)) return stopped;
-  if (arguments.has("--unblock")) {
-    daemon::HostJournal::undo_leftovers(state, daemon::KillSwitch::kLift);
-    if (!daemon::HostJournal::is_blocking(state)) return 0;
-    return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
-  }
+  if (arguments.has("--unblock")) return lift_kill_switch(state);
   if (!arguments.json)
     context.err << "the kill switch blocks internet access; `ginnel down --unblock` lifts it\n";
   return stopped;
@@ -94,7 +96,7 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   if (!left && !(forget && stopped)) return left;  // erasing keys needs no daemon
   if (!forget) return 0;
   const auto paths = state_paths(context, arguments);
-  daemon::HostJournal::undo_leftovers(paths.state, daemon::KillSwitch::kLift);
+  if (auto lifted = lift_kill_switch(paths.state); !lifted) return lifted;
   std::error_code ignored;
   if (!std::filesystem::exists(paths.state, ignored)) return left;
   if (const auto forgotten = runtime::forget_network(paths); !forgotten)

@@ -10,7 +10,7 @@
 namespace ginnel::daemon {
 namespace {
 
-constexpr const char* kJournalName = "host-changes";
+constexpr const char* kJournalName = "host-changes";  // must match store::kHostJournalFile
 constexpr const char* kNoProcess = "-";
 constexpr const char* kNetSysctlDirectory = "/proc/sys/net/";
 
@@ -63,7 +63,11 @@ std::optional<int> read_net_sysctl(const std::string& key) {
 }
 
 HostJournal::HostJournal(const std::filesystem::path& state_directory, std::uint32_t routing_table)
-    : file_(state_directory / kJournalName), routing_table_(routing_table) {}
+    : file_(state_directory / kJournalName), routing_table_(routing_table) {
+  // Take over an active kill switch, whose table differs if the node's identity has changed.
+  const auto leftovers = read_leftovers(state_directory);
+  if (leftovers && leftovers->has_kill_switch) routing_table_ = leftovers->routing_table;
+}
 
 HostJournal::~HostJournal() {
   if (!is_active_) return;

@@ -17,6 +17,8 @@
 namespace ginnel::store {
 
 inline constexpr std::string_view kDatabaseFile = "state.db";
+// Written by daemon::HostJournal. It describes the host, so it must survive a change of identity.
+inline constexpr std::string_view kHostJournalFile = "host-changes";
 
 // Accepts 1 to 64 characters from a-z, 0-9, ".", "_" and "-", starting with a letter.
 bool is_state_name(std::string_view name);
