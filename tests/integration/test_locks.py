@@ -52,6 +52,7 @@ def test_lock_lifecycle(hub, workdir):
     fence = first.fence()
     rejected = bob.call("lock", "--no-wait", "backup", "--", "true")
     assert rejected.returncode == 1 and "E_WOULD_BLOCK" in rejected.stderr, rejected.stderr
+    assert "cannot acquire lock backup: alice holds it" in rejected.stderr
     timed_out = bob.call("lock", "--timeout", "1", "backup", "--", "true")
     assert timed_out.returncode == 6 and "alice holds it" in timed_out.stderr, timed_out.stderr
     second = Holder(bob, workdir, "second")

@@ -162,6 +162,19 @@ def test_return_to_the_embedded_election(network):
     network.new_master()
 
 
+def test_failed_switch_to_etcd_is_an_error_on_every_node(network):
+    def has_error(node):
+        checks = json.loads(node.cli("doctor", "--json", check=False))["checks"]
+        return any((check["code"], check["severity"]) == ("E_NO_QUORUM", "error") and "etcd" in check["text"]
+                   for check in checks)
+
+    network.restart(network.hubs, {"hub.etcd": '["http://127.0.0.1:1"]'})
+    wait_for("the peer reconnects", lambda: "hubs 2/2" in network.peer.cli("status"))
+    for node in network.hubs + [network.peer]:
+        wait_for(f"{node.name} reports the outage", lambda node=node: has_error(node))
+        assert not view(node)
+
+
 @pytest.mark.parametrize("settings, problem", [
     ('etcd = ["10.0.0.5:2379"]', "must contain URLs"),
     ('etcd = ["https://user:secret@a:2379"]', "must contain URLs"),

@@ -32,7 +32,7 @@ void LockApi::lock(const json& body, const Responder& responder) {
                             .try_only = !body.value("wait", true),
                             .allow_provisional = body.value("provisional", false)};
   if (body.contains("timeout")) request.timeout = seconds_at(body, "timeout", {});
-  holders_.emplace(call, Holder{responder, request.name});
+  holders_.emplace(call, Holder{responder, request.name, request.try_only});
   daemon_.on_disconnect(responder, [this, call] {
     if (holders_.erase(call) != 0) daemon_.node().locks().abandon(io::now(), call);
   });
@@ -70,7 +70,9 @@ void LockApi::handle(const node::LockWaiting& waiting) {
                              : waiting.holder.is_nil()
                                  ? "the new Master is still in its grace period"
                                  : lookup_peer(daemon_.node(), waiting.holder).name + " holds it";
-  holder->second.responder.note("waiting for lock " + holder->second.name + ": " + reason);
+  const bool is_rejected = holder->second.try_only && !waiting.holder.is_nil();
+  const std::string prefix = is_rejected ? "cannot acquire lock " : "waiting for lock ";
+  holder->second.responder.note(prefix + holder->second.name + ": " + reason);
 }
 
 void LockApi::handle(const node::LockEnded& ended) {

@@ -25,6 +25,7 @@ class LockApi {
   struct Holder {
     Responder responder;
     std::string name;
+    bool try_only = false;
     bool acquired = false;  // the client was notified
   };
 

@@ -350,7 +350,7 @@ void add_daemon_problems(const Daemon& daemon, std::vector<Check>& checks) {
     const auto known = std::ranges::find(checks, problem.code, &Check::code);
     if (known == checks.end()) {
       checks.push_back(problem);
-    } else if (known->severity == Severity::kOk) {
+    } else if (known->severity < problem.severity) {
       *known = problem;
     }
   }

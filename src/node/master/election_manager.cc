@@ -33,7 +33,8 @@ constexpr std::pair<const char*, const char*> kOutages[] = {
     {"lost_state", "cannot vote because its election state is missing, corrupt or restored"},
     {"superseded", "cannot vote because another node has newer, conflicting election state"},
     {"disk_failure", "cannot write its election state to disk"},
-    {"terms_exhausted", "has run out of election terms"}};
+    {"terms_exhausted", "has run out of election terms"},
+    {"etcd", "finds no Master in etcd"}};
 
 }  // namespace
 
@@ -143,14 +144,16 @@ bool ElectionManager::is_outage(Instant now) const {
 std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
   if (own_.uses_shared_secret() || is_revoked_ || !is_outage(now)) return std::nullopt;
   if (external_error_) return MasterOutage{"etcd", external_error_->text, external_error_->hint};
-  if (external() || (config_.hub && config_.hub->external_master))
-    return MasterOutage{"etcd", "no hub holds the lease in etcd", "check hub.etcd"};
   std::pair<std::string, raft::Outage> report{"this node", outage_};
   for (const auto& [id, outage] : hubs_) {
     const Peer* hub = directory_.find(id);
     if (!config_.hub && hub && outage != raft::Outage::kNone && is_reachable(now, id))
       report = {hub->record.name, outage};
   }
+  const bool uses_etcd = external() || (config_.hub && config_.hub->external_master);
+  if (uses_etcd || report.second == raft::Outage::kExternal)
+    return MasterOutage{"etcd", "no hub holds the lease in etcd",
+                        "check hub.etcd and `ginnel status` on the hubs"};
   const auto [cause, text] = kOutages[static_cast<std::size_t>(report.second)];
   return MasterOutage{
       cause, report.first + " " + text,
@@ -246,8 +249,12 @@ void ElectionManager::handle_session_ready(Instant now, Session& session) {
   pump(now);
 }
 
+bool ElectionManager::reports_outage(const Id& hub) const {
+  return hubs_.contains(hub) && hubs_.at(hub) != raft::Outage::kNone;
+}
+
 bool ElectionManager::is_present(Instant now, const Id& id) const {
-  if (hubs_.contains(id) && hubs_.at(id) != raft::Outage::kNone) return false;
+  if (reports_outage(id)) return false;
   const Session* session = find(id);
   return session && session->is_to_hub() ? session->is_to_online_hub() : is_reachable(now, id);
 }
@@ -334,7 +341,9 @@ void ElectionManager::report_if_changed(Instant now) {
   const bool is_present = master && master->is_present;
   if (is_present) master_lost_at_.reset();
   if (!is_present && !master_lost_at_) master_lost_at_ = now;
-  const auto outage = raft_ && is_outage(now) ? raft_->outage(now) : raft::Outage::kNone;
+  auto outage = raft_ && is_outage(now) ? raft_->outage(now) : raft::Outage::kNone;
+  if (config_.hub && config_.hub->external_master && is_outage(now))
+    outage = raft::Outage::kExternal;
   if (std::exchange(outage_, outage) != outage) {
     for (const auto& [handle, session] : sessions_.all()) announce(*session);
   }

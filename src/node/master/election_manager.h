@@ -35,7 +35,8 @@ inline Error external_election_error() {
 
 inline Error network_key_error(const std::string& action) {
   return {Errc::kNotAHub, "only a hub with the network key can " + action,
-          "run this on the first hub, or on one that was invited with --with-network-key"};
+          "run this on the first hub, or on one that was invited with --with-network-key; "
+          "if none is left, use `ginnel hub restore` or `ginnel key import --network`"};
 }
 
 class ElectionManager : Component {
@@ -148,6 +149,7 @@ class ElectionManager : Component {
   void handle_new_certificate(Instant now);
   void announce(Session& session);
   bool is_outage(Instant now) const;
+  bool reports_outage(const Id& hub) const;
   bool is_reachable(Instant now, const Id& id) const;
   void report_if_changed(Instant now);
 

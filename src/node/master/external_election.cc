@@ -58,6 +58,8 @@ const ElectionManager::ExternalState* ElectionManager::external() const {
 
 bool ElectionManager::is_external_leader_alive(Instant now) const {
   if (config_.hub) return now < external_->until;
+  // A Master that restarted while etcd was down cannot announce the loss of its lease.
+  if (reports_outage(external_->leader.id)) return false;
   return external_->leader.has_lease && is_reachable(now, external_->leader.id);
 }
 

@@ -58,7 +58,7 @@ void encode(const Message& message, Writer& w) {
 
 Result<Announcement, wire::Drop> parse_announcement(ConstBytes body) {
   Reader r(body);
-  Announcement out{read_enum(r, Outage::kTermsExhausted), {}};
+  Announcement out{read_enum(r, Outage::kExternal), {}};
   if (r.remaining() > 0) out.certificate = read_quorum_certificate(r);
   return wire::finish(r, std::move(out));
 }

@@ -58,6 +58,7 @@ enum class Outage : std::uint8_t {
   kSuperseded,  // a newer certificate exists that this member cannot accept
   kDiskFailure,
   kTermsExhausted,
+  kExternal,  // the hub uses etcd instead of Raft
 };
 
 struct Announcement {
