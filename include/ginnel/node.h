@@ -181,11 +181,12 @@ class GINNEL_EXPORT Node {
   /// Returns a token for join(), with which this hub introduces a node to the network.
   ///
   /// Errors: kNotAHub (also when inviting a hub without the network key), kSharedSecret, kUsage,
-  /// kConfigValue (no public address), kPermission (daemon client), kClosed.
+  /// kConfigValue (no public address), kFile (not saved), kPermission (daemon client), kClosed.
   Result<std::string, Error> invite(const Invitation& invitation = {});
   /// Permanently revokes the node with this name or Id.
   ///
-  /// Errors: kNotAHub, kUnknownPeer, kUsage, kPermission (daemon client), kClosed.
+  /// Errors: kNotAHub, kUnknownPeer, kUsage, kFile (in effect, but not yet saved), kPermission
+  /// (daemon client), kClosed.
   Result<void, Error> revoke(std::string_view peer);
 
   /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.

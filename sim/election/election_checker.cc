@@ -18,6 +18,12 @@ const char* ElectionChecker::check_leader(const raft::QuorumCertificate& certifi
 
 const char* ElectionChecker::check_master(Instant now, const raft::QuorumCertificate& certificate,
                                           std::size_t others) {
+  if (served_.insert(certificate.generation).second) {
+    const auto is_remembered = [&](const raft::Generation& other) {
+      return other.number == certificate.generation.number && !forgotten_.contains(other);
+    };
+    if (std::ranges::count_if(served_, is_remembered) > 1) return "a hub repeated a generation";
+  }
   raft::Term& last = last_term_[certificate.generation];
   // Locks are not exclusive if a generation outlives the recovery that was meant to replace it.
   if (std::exchange(active_, certificate.generation) != certificate.generation && last != 0)
@@ -36,6 +42,13 @@ const char* ElectionChecker::check_grant(Instant now, raft::Generation generatio
   ++checked_grants_;
   if (others > 0) return "two lock holders";
   return fence <= last ? "a lock's fencing token did not increase" : nullptr;
+}
+
+void ElectionChecker::note_state_loss(const Id& hub) {
+  for (const auto& [generation, term] : last_term_) {
+    const auto starter = recovered_by_.find(generation.number);
+    if (starter != recovered_by_.end() && starter->second == hub) forgotten_.insert(generation);
+  }
 }
 
 void ElectionChecker::note_clock_step(Instant now) {

@@ -1,6 +1,7 @@
 // The safety invariants of the election simulation. Each method returns a violation, or null.
 #pragma once
 #include <map>
+#include <set>
 
 #include "base/instant.h"
 #include "proto/raft/quorum_certificate.h"
@@ -20,6 +21,8 @@ class ElectionChecker {
                           std::size_t others);
   // A step of a monotonic clock breaks the assumption behind leases until they have expired.
   void note_clock_step(Instant now);
+  // A hub may repeat the number of a generation only if it has lost its state since starting it.
+  void note_state_loss(const Id& hub);
 
   std::size_t terms() const { return leaders_.size(); }
   std::size_t checked_grants() const { return checked_grants_; }
@@ -30,6 +33,8 @@ class ElectionChecker {
   std::map<raft::Generation, raft::Fence> last_fence_;
   std::map<std::uint32_t, Id> recovered_by_;  // by generation number
   raft::Generation active_;                   // of the last Master
+  std::set<raft::Generation> served_;         // those that have had a Master
+  std::set<raft::Generation> forgotten_;      // by the hub that started them
   Instant leases_valid_from_;
   Instant locks_valid_from_;
   std::size_t checked_grants_ = 0;

@@ -58,6 +58,7 @@ void ElectionSim::crash(Hub& hub) {
 void ElectionSim::damage_state(Hub& hub) {
   crash(hub);
   hub.announced = {};
+  checker_.note_state_loss(hub.id);
   has_lost_state_ = true;
   if (rng_.chance(0.5)) {
     hub.disk = hub.backup;
@@ -69,7 +70,7 @@ void ElectionSim::damage_state(Hub& hub) {
   }
 }
 
-// The operator does not check whether the other voters are really gone.
+// The operator does not check whether the other voters are really gone, but knows each hub's slot.
 void ElectionSim::recover(Hub& hub) {
   if (!hub.id.is_hub() || !is_running(hub)) return;
   raft::Raft& member = hub.process->raft;
@@ -79,7 +80,9 @@ void ElectionSim::recover(Hub& hub) {
     member.handle_certificate(clock(hub), other.id, other.process->raft.certificate());
     highest = std::max(highest, other.process->raft.term());
   }
-  if (member.recover(clock(hub), network_key_) == raft::Raft::Recovery::kStarted) {
+  const auto slot = static_cast<std::uint8_t>(
+      std::to_integer<std::size_t>(hub.public_key.bytes()[0]) % raft::kMembersMax);
+  if (member.recover(clock(hub), network_key_, slot) == raft::Raft::Recovery::kStarted) {
     ++recoveries_;
     has_lost_state_ = true;
     if (member.term() <= highest) fail("a recovery reused a term");

@@ -15,7 +15,7 @@ using raft::QuorumCertificate;
 using raft::Raft;
 
 // All seeds use the same keys, so that signature checks can be memoized. The preferred slots
-// differ, since a hub without any state cannot otherwise choose a unique generation.
+// differ, so each hub has the same slot in every configuration.
 ElectionSim::ElectionSim(const ElectionSimOptions& options)
     : options_(options), rng_(Rng::from_seed(options.seed)), hubs_(options.hubs) {
   Rng keys = Rng::from_seed(0);

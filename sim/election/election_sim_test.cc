@@ -19,5 +19,20 @@ TEST(ElectionSim, ElectsSingleMasterUnderRandomFaults) {
   EXPECT_GT(recoveries, 10u);
 }
 
+TEST(ElectionChecker, DetectsRepeatedGeneration) {
+  ElectionChecker checker;
+  const auto lead = [&](std::uint32_t nonce) {
+    raft::QuorumCertificate certificate;
+    certificate.generation = {32, nonce};
+    certificate.term = certificate.generation.first_term();
+    EXPECT_STREQ(checker.check_leader(certificate), nullptr);
+    return checker.check_master(Instant{}, certificate, 0);
+  };
+  EXPECT_STREQ(lead(1), nullptr);
+  checker.note_state_loss(Id());
+  EXPECT_STREQ(lead(2), nullptr);
+  EXPECT_STREQ(lead(3), "a hub repeated a generation");
+}
+
 }  // namespace
 }  // namespace ginnel::sim

@@ -128,7 +128,11 @@ Result<std::string, Error> NodeImpl::invite(const Invitation& invitation) {
                               .with_network_key = invitation.network_key};
   for (const auto& [key, value] : invitation.tags) options.tags.push_back({key, value});
   Result<std::string, Error> out = Fail(node_closed_error());
-  driver().with_core([&](node::Node& core, Instant now) { out = core.hub().invite(now, options); });
+  driver().with_core([&](node::Node& core, Instant now) {
+    out = core.hub().invite(now, options);
+    if (!out) return;
+    if (auto saved = driver().flush_state(); !saved) out = Fail(saved.error());
+  });
   return out;
 }
 
@@ -136,7 +140,7 @@ Result<void, Error> NodeImpl::revoke(std::string_view peer) {
   Result<void, Error> out = Fail(node_closed_error());
   driver().with_core([&](node::Node& core, Instant now) {
     const auto revoked = core.hub().revoke(now, peer, /*lift=*/false);
-    out = revoked ? Result<void, Error>() : Fail(revoked.error());
+    out = revoked ? driver().flush_state() : Fail(revoked.error());
   });
   return out;
 }

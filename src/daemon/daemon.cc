@@ -352,8 +352,9 @@ void Daemon::log(const node::Notice& notice) {
 Result<void, Error> Daemon::add_wg_client(wire::WgClient client) {
   if (disk_error()) return Fail(*disk_error());
   auto done = node().wg_registry().add(io::now(), std::move(client));
-  if (done) publish_names();
-  return done;
+  if (!done) return done;
+  publish_names();
+  return flush_state();
 }
 
 bool Daemon::revoke_wg_client(const std::string& name) {

@@ -81,6 +81,7 @@ class Daemon {
   // Flushes the node's pending datagrams and events. Required after calling the node from outside
   // an event handler.
   void pump() { engine_.pump(); }
+  Result<void, Error> flush_state() { return engine_.flush_state(); }
 
  private:
   Result<void, Error> open_tun();

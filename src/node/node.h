@@ -104,6 +104,7 @@ class Node final : ChangeObserver,
   void handle_timeout(Instant now);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
   std::optional<Event> poll_event() { return state_.out.poll_event(); }
+  std::optional<StoreRequest> poll_store_request() { return state_.out.poll_store_request(); }
   std::optional<Instant> next_timeout() const;
   void set_wall(Instant now, Wall wall);
   // Reports that a StoreRequest is durable.

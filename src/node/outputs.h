@@ -57,6 +57,15 @@ class Outputs {
     events_.pop_front();
     return out;
   }
+  // Returns the oldest StoreRequest, ahead of any other events.
+  std::optional<StoreRequest> poll_store_request() {
+    const auto found = std::ranges::find_if(
+        events_, [](const Event& event) { return std::holds_alternative<StoreRequest>(event); });
+    if (found == events_.end()) return std::nullopt;
+    StoreRequest out = std::get<StoreRequest>(std::move(*found));
+    events_.erase(found);
+    return out;
+  }
   // A datagram that is larger than the slot is dropped.
   std::optional<Transmit> poll_datagram(Bytes slot) {
     while (!datagrams_.empty()) {

@@ -67,11 +67,11 @@ def device_is_up():
     return "inet 10.66." in result.stdout
 
 
-def join(machine, hub, name):
+def join(machine, hub, name, invitation=None):
     """Returns the error output, or "" on success."""
     token = os.path.join(machine.workdir, "token")
     with open(token, "w", encoding="utf-8") as file:
-        file.write(hub.call("invite"))
+        file.write(invitation or hub.call("invite"))
     result = subprocess.run([machine.program, "--dir", os.path.join(machine.workdir, name), "join",
                              "--no-tun", "--name", name, "--token-file", token], check=False,
                             text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=60)
@@ -102,6 +102,7 @@ def check_full_disk(machine, hub):
     hub.up()
     machine.eventually(hub.responds, "the node starts")
     assert join(machine, hub, "watcher") == ""
+    invitation = hub.call("invite")
     hub.down()
     watcher = Watcher(machine)
     watcher.up()
@@ -113,7 +114,9 @@ def check_full_disk(machine, hub):
     check = hub.doctor()
     assert check["severity"] == "error" and STATE in check["text"], f"doctor: {check['text']}"
     machine.eventually(lambda: all(watcher.reports_hub_disk_error()), "the peer reports the hub's disk error")
-    error = join(machine, hub, "alice")
+    with pytest.raises(RuntimeError, match="not saved"):
+        hub.call("invite")
+    error = join(machine, hub, "alice", invitation)
     assert "cannot write its state to disk" in error, error.strip()
     os.remove(os.path.join(STATE, "filler"))
     machine.eventually(lambda: "E_DISK" not in hub.health_codes(), "E_DISK clears once space is available")

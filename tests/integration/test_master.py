@@ -5,6 +5,7 @@ import signal
 import subprocess
 import urllib.request
 
+from support import state_db
 from support.daemon import add_hub, join, start_hub
 from support.polling import wait_until
 from support.ports import free_port
@@ -76,6 +77,18 @@ def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     hub.up()
     hub.run("hub", "recover", "--yes")
     assert wait_until(lambda: master(hub))["fence"] > recovered["fence"], "the backup predates the first recovery"
+
+
+def test_hub_without_election_state_needs_its_slot(ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    slot = (wait_until(lambda: master(hub))["members"][0]["slot"] + 1) % 32
+    hub.stop()
+    for record in ("election", "master"):
+        state_db.delete(hub.dir, record)
+    hub.up()
+    assert "--slot" in hub.call("hub", "recover", "--yes").stderr
+    hub.run("hub", "recover", "--yes", "--slot", str(slot))
+    assert wait_until(lambda: master(hub))["members"][0]["slot"] == slot
 
 
 def test_election_failover_and_recovery(ginnel, workdir):

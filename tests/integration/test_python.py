@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support import state_db
 from support.daemon import Daemon, start_peer
 from support.polling import TIMEOUT, wait_for
 
@@ -448,3 +449,12 @@ def test_memberlist(api):
         c.join(mallory.local().address)
     with fails_with("E_USAGE"):
         api.Memberlist("d", ANY_PORT, tuning={"no_such_setting": 1})
+
+
+def test_unsaved_changes_fail(api, workdir):
+    with api.Node.create("hub", f"{workdir}/hub", ANY_PORT, network="lab") as node:
+        api.Node.join(node.invite(), "lost", f"{workdir}/lost").close()
+        for change in (node.invite, lambda: node.revoke("lost")):
+            with state_db.locked(f"{workdir}/hub"), fails_with("E_FILE"):
+                change()
+            assert node.invite()

@@ -5,6 +5,7 @@ duplicate identity until the clone runs `join --new-identity`.
 """
 import json
 import os
+import pathlib
 import shutil
 import signal
 import time
@@ -104,10 +105,26 @@ def test_database_deleted_under_running_hub(ginnel, workdir):
     assert wait_until(lambda: os.path.exists(state_db.path(hub.dir)))
     assert "was deleted" in hub.call("hub", "backup", hub.dir + ".backup").stderr
     hub.stop()
+    marker = pathlib.Path(state_db.path(hub.dir) + ".lost")
+    refused = hub.call("up", "--foreground")
+    assert refused.returncode != 0 and marker.name in refused.stderr
+    marker.touch()
     hub.up()
+    assert not marker.exists()
     assert "all traffic is denied" in hub.run("status")
     hub.run("acl", "set", "-", "--confirm", input="")
     assert wait_until(lambda: "all traffic is denied" not in hub.run("status"))
+    hub.stop()
+
+
+def test_unsaved_changes_fail(ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    join(hub, "lost")
+    for command in ("invite", "acl set - --confirm", "revoke lost"):
+        with state_db.locked(hub.dir):
+            result = hub.call(*command.split(), input="")
+        assert result.returncode != 0 and "not saved" in result.stderr, command
+        hub.run("invite")
     hub.stop()
 
 

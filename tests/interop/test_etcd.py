@@ -85,6 +85,11 @@ def test_tokens_are_revisions(network):
     assert view(network.peer)["fence"] == offset + int(keys["master"]["mod_revision"])
 
 
+def test_master_lists_no_voters(network):
+    assert view(network.peer)["backend"] == "etcd"
+    assert "MEMBER" not in network.peer.cli("master")
+
+
 def test_exceeded_quota_is_reported(network, exit_stack):
     alarm = {"memberID": "1", "alarm": "NOSPACE"}
     network.etcd.call("maintenance/alarm", action="ACTIVATE", **alarm)

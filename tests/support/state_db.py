@@ -28,3 +28,11 @@ def corrupt(state_dir, name):
 
 def delete(state_dir, name):
     _execute(state_dir, "DELETE FROM records WHERE name = ?", name)
+
+
+@contextlib.contextmanager
+def locked(state_dir):
+    """Makes the node's writes fail."""
+    with contextlib.closing(sqlite3.connect(path(state_dir))) as connection:
+        connection.execute("BEGIN IMMEDIATE")
+        yield

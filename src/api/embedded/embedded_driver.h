@@ -22,6 +22,7 @@ class EmbeddedDriver final : public api::Driver {
 
   void start(EventHandler handler) override;
   bool with_core(const Work& work) override;
+  Result<void, Error> flush_state() override { return engine_->flush_state(); }
   void close() override;
   std::shared_ptr<Executor> executor() override { return executor_; }
 

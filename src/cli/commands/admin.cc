@@ -47,8 +47,6 @@ std::string revoked_text(const Json& json) {
         "it held the network key, and anyone with a copy can still enroll nodes. If it is "
         "compromised, create a new network";
   }
-  if (const std::string error = string_at(json, "disk_error"); !error.empty())
-    out += "\nthe revocation is in effect, but not yet saved on this node: cannot " + error;
   return out + "\n" + dependents_text(json) + open_token_line(child(json, "open_token"));
 }
 

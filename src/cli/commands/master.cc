@@ -36,6 +36,7 @@ std::string master_line(const Json& master) {
 }
 
 std::string render_master(const Json& master) {
+  if (child(master, "members").empty()) return master_line(master);
   Table table({"MEMBER", "ID", "ROLE"});
   for (const Json& member : child(master, "members")) {
     const bool is_master = has_master(master) && string_at(member, "id") == string_at(master, "id");
@@ -97,6 +98,10 @@ Outcome run_master(Context& context, const Arguments& arguments) {
   context.out << (arguments.json ? sanitize_text(context, dump(status)) + "\n"
                                  : render_master(master));
   if (has_master(master)) return 0;
+  if (string_at(master, "backend") == "etcd") {
+    return Fail(Error{Errc::kNoQuorum, "master: no Master is elected",
+                      "check the etcd cluster, and run `ginnel status` on the hubs"});
+  }
   if (const Json& other = child(master, "provisional"); other.is_object()) {
     return Fail(Error{
         Errc::kNoQuorum,
@@ -120,9 +125,13 @@ Outcome run_recover(Context& context, const Arguments& arguments) {
               "there will be two Masters until they reconnect",
               "if they are permanently lost, run `ginnel hub recover --yes`, then revoke them"});
   }
+  const auto slot = integer_flag(arguments, "--slot", {0, 31});
+  if (!slot) return Fail(slot.error());
+  Json body = Json::object();
+  if (*slot) body["slot"] = **slot;
   // The hub first waits for the other nodes to respond.
   const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30), [&] {
-    return call_daemon(context, arguments, {"POST", "/v1/hub/recover", "{}"});
+    return call_daemon(context, arguments, {"POST", "/v1/hub/recover", dump(body)});
   });
   if (!response) return Fail(response.error());
   if (arguments.json) context.out << *response << "\n";
@@ -225,7 +234,9 @@ std::vector<Command> master_commands() {
        "",
        "Make this hub the only voter after permanent quorum loss",
        {"ginnel hub recover --yes"},
-       {{"Confirmation", {{"--yes", "", "confirm that the other voters are permanently lost"}}}},
+       {{"Confirmation", {{"--yes", "", "confirm that the other voters are permanently lost"}}},
+        {"Lost state",
+         {{"--slot", "N", "slot (0 to 31) to use if this hub does not know its own"}}}},
        {1, 3, 4},
        0,
        0,

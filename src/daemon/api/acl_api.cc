@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "base/rfc3339.h"
+#include "daemon/daemon.h"
 #include "io/clock.h"
 #include "runtime/config/rules.h"
 #include "runtime/local_api/json_util.h"
@@ -52,6 +53,8 @@ std::set<std::string> unmatched_selectors(const acl::Rules& rules,
 
 }  // namespace
 
+AclApi::AclApi(Daemon& daemon) : daemon_(daemon), node_(daemon.node()) {}
+
 bool AclApi::handle_request(const local_api::Request& request, const json& body,
                             const local_api::Responder& responder) {
   const std::string call = request.method + " " + request.target;
@@ -59,12 +62,17 @@ bool AclApi::handle_request(const local_api::Request& request, const json& body,
     result ? responder.ok(dump(*result)) : responder.fail(result.error());
     return true;
   };
+  const auto commit = [&](const ApiResult& result) {
+    if (!result) return respond(result);
+    const auto saved = daemon_.flush_state();
+    return saved ? respond(result) : respond(Fail(saved.error()));
+  };
   if (call == "GET /v1/acl") return respond(show());
-  if (call == "POST /v1/acl/set") return respond(set(body));
-  if (call == "POST /v1/acl/confirm") return respond(confirm());
+  if (call == "POST /v1/acl/set") return commit(set(body));
+  if (call == "POST /v1/acl/confirm") return commit(confirm());
   if (call == "POST /v1/acl/test") return respond(test(body));
-  if (call == "POST /v1/nodes/tag") return respond(tag(body));
-  if (call == "POST /v1/nodes/rename") return respond(rename(body));
+  if (call == "POST /v1/nodes/tag") return commit(tag(body));
+  if (call == "POST /v1/nodes/rename") return commit(rename(body));
   return false;
 }
 

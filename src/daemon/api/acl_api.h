@@ -7,9 +7,11 @@
 
 namespace ginnel::daemon {
 
+class Daemon;
+
 class AclApi {
  public:
-  explicit AclApi(node::Node& node) : node_(node) {}
+  explicit AclApi(Daemon& daemon);
 
   // Returns false if the path is not handled here.
   bool handle_request(const local_api::Request& request, const nlohmann::json& body,
@@ -30,6 +32,7 @@ class AclApi {
   ApiResult rename(const nlohmann::json& body);
   ApiResult override_result(const Result<Id, Error>& id) const;
 
+  Daemon& daemon_;
   node::Node& node_;
 };
 

@@ -29,7 +29,7 @@ ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
       routes_(daemon),
       wg_clients_(daemon),
       registry_(daemon),
-      acl_(daemon.node()),
+      acl_(daemon),
       master_(daemon),
       map_(daemon),
       locks_(daemon),

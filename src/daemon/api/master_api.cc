@@ -36,13 +36,24 @@ bool MasterApi::handle_request(const local_api::Request& request, const json& bo
   } else if (request.target == "/v1/hub/demote" && request.method == "POST") {
     request_change(body, Role::kHub, false, responder);
   } else if (request.target == "/v1/hub/recover" && request.method == "POST") {
-    const auto done = daemon_.node().election_manager().recover(io::now());
-    daemon_.pump();
-    done ? responder.ok(R"({"v":1})") : responder.fail(done.error());
+    recover(body, responder);
   } else {
     return false;
   }
   return true;
+}
+
+void MasterApi::recover(const json& body, const local_api::Responder& responder) {
+  std::optional<std::uint8_t> slot;
+  if (const json& given = child(body, "slot"); !given.is_null()) {
+    if (!given.is_number_unsigned() || given.get<std::uint64_t>() >= raft::kMembersMax)
+      return responder.fail(local_api::malformed_request_error());
+    slot = given.get<std::uint8_t>();
+  }
+  auto done = daemon_.node().election_manager().recover(io::now(), slot);
+  if (done) done = daemon_.flush_state();
+  daemon_.pump();
+  done ? responder.ok(R"({"v":1})") : responder.fail(done.error());
 }
 
 void MasterApi::request_change(const json& body, Role role, bool participates,
@@ -58,31 +69,28 @@ void MasterApi::request_change(const json& body, Role role, bool participates,
 
 void MasterApi::check_changes() {
   const Instant now = io::now();
-  std::erase_if(changes_, [&](const PendingChange& request_change) {
-    return try_complete(request_change, now);
-  });
+  std::erase_if(changes_, [&](const PendingChange& change) { return try_complete(change, now); });
   if (!changes_.empty()) daemon_.loop().set(alarm_, now + kChangePollInterval);
 }
 
-bool MasterApi::try_complete(const PendingChange& request_change, Instant now) const {
+bool MasterApi::try_complete(const PendingChange& change, Instant now) const {
   const node::ElectionManager& mastership = daemon_.node().election_manager();
-  const bool timed_out = request_change.deadline <= now;
-  if (!timed_out && !mastership.is_conf_change_complete(now, request_change.conf_change))
-    return request_change.responder.cancelled();
+  const bool timed_out = change.deadline <= now;
+  if (!timed_out && !mastership.is_conf_change_complete(now, change.conf_change))
+    return change.responder.cancelled();
   const auto master = mastership.master(now);
-  json out = sender_json(daemon_.node(), request_change.conf_change.id);
-  if (!master || !raft::is_applied(request_change.conf_change, master->members)) {
-    request_change.responder.fail(
+  json out = sender_json(daemon_.node(), change.conf_change.id);
+  if (!master || !raft::is_applied(change.conf_change, master->members)) {
+    change.responder.fail(
         Error{Errc::kNoQuorum, "cannot change the voters: no quorum",
               "start the hubs that `ginnel hubs` shows as down; if one is permanently lost, run "
               "`ginnel hub recover --yes`, then revoke it"});
     return true;
   }
-  const auto member =
-      std::ranges::find(master->members, request_change.conf_change.id, &raft::Member::id);
+  const auto member = std::ranges::find(master->members, change.conf_change.id, &raft::Member::id);
   out["v"] = 1;
   out["role"] = member == master->members.end() ? json() : json(election_role_name(*member));
-  request_change.responder.ok(dump(out));
+  change.responder.ok(dump(out));
   return true;
 }
 
@@ -107,14 +115,18 @@ void MasterApi::handle(const node::Event& event) {
 nlohmann::json MasterApi::master_json() const {
   const node::Node& node = daemon_.node();
   const auto master = node.election_manager().master(io::now());
-  if (!master) return {{"v", 1}, {"state", "unknown"}, {"members", json::array()}};
+  const char* backend = node.election_manager().uses_etcd() ? "etcd" : "raft";
+  if (!master)
+    return {{"v", 1}, {"backend", backend}, {"state", "unknown"}, {"members", json::array()}};
   json members = json::array();
   for (const raft::Member& member : master->members) {
     members.push_back(sender_json(node, member.id));
     members.back()["role"] = election_role_name(member);
+    members.back()["slot"] = member.slot;
   }
   json out = sender_json(node, master->id);
   out["v"] = 1;
+  out["backend"] = backend;
   out["state"] = master->is_present ? "online" : "down";
   out["here"] = node.election_manager().is_master(io::now());
   out["fence"] = master->fence;

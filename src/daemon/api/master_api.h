@@ -39,10 +39,11 @@ class MasterApi {
   };
 
   json master_json() const;
+  void recover(const nlohmann::json& body, const local_api::Responder& responder);
   void request_change(const nlohmann::json& body, Role role, bool participates,
                       const local_api::Responder& responder);
   void check_changes();
-  bool try_complete(const PendingChange& request_change, Instant now) const;
+  bool try_complete(const PendingChange& change, Instant now) const;
   void watch(const json& body, const local_api::Responder& responder);
 
   Daemon& daemon_;

@@ -89,12 +89,17 @@ bool RegistryApi::handle_request(const local_api::Request& request, const json& 
     }
     return true;
   };
+  const auto commit = [&](const ApiResult& result) {
+    if (!result) return respond(result);
+    const auto saved = daemon_.flush_state();
+    return saved ? respond(result) : respond(Fail(saved.error()));
+  };
   if (call == "GET /v1/nodes") return respond(nodes());
-  if (call == "POST /v1/nodes/keep") return respond(keep(body));
-  if (call == "POST /v1/invite") return respond(invite(body));
+  if (call == "POST /v1/nodes/keep") return commit(keep(body));
+  if (call == "POST /v1/invite") return commit(invite(body));
   if (call == "GET /v1/invites") return respond(invites());
-  if (call == "POST /v1/invite/cancel") return respond(cancel(body));
-  if (call == "POST /v1/revoke") return respond(revoke(body));
+  if (call == "POST /v1/invite/cancel") return commit(cancel(body));
+  if (call == "POST /v1/revoke") return commit(revoke(body));
   if (call == "POST /v1/key/network") return respond(import_network_key());
   return false;
 }
@@ -254,9 +259,6 @@ RegistryApi::ApiResult RegistryApi::revoke(const json& body) {
   const std::string peer = string_at(body, "peer");
   ApiResult out = json{{"v", 1}, {"id", nullptr}, {"name", peer}};
   if (!daemon_.revoke_wg_client(peer)) out = revoke_at_hub(peer, body.value("lift", false));
-  if (!out) return out;
-  daemon_.pump();  // commits the revocation
-  (*out)["disk_error"] = daemon_.disk_error() ? json(daemon_.disk_error()->text) : json();
   return out;
 }
 

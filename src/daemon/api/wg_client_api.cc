@@ -132,6 +132,7 @@ WgClientApi::ApiResult WgClientApi::serve(const Id& from, ConstBytes request) {
   if (command != "revoke" || !node.clients().find(name) || !daemon_.revoke_wg_client(name))
     return Fail(local_api::malformed_request_error());
   spdlog::info("{} revoked WireGuard client {}", requester, name);
+  if (auto saved = daemon_.flush_state(); !saved) return Fail(saved.error());
   return json{{"v", 1}, {"id", nullptr}, {"name", name}};
 }
 

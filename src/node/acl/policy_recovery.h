@@ -3,8 +3,8 @@
 //
 //   - A peer sends a summary of its state to its hubs (POLICY_CHECK), and opens when a hub with the
 //     same state echoes it. A member therefore cannot open it by replaying old rules.
-//   - A hub starts only if it lost nothing but the rules, or if its database was deleted. It opens
-//     when it has signed rules again.
+//   - A hub starts only if it lost nothing but the rules, or if the operator accepts the loss. It
+//     opens when it has signed rules again.
 #pragma once
 #include "node/acl/attribute_overrides.h"
 #include "node/acl/network_rules.h"

@@ -150,8 +150,7 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
     if (!config_.hub && hub && outage != raft::Outage::kNone && is_reachable(now, id))
       report = {hub->record.name, outage};
   }
-  const bool uses_etcd = external() || (config_.hub && config_.hub->external_master);
-  if (uses_etcd || report.second == raft::Outage::kExternal)
+  if (uses_etcd() || report.second == raft::Outage::kExternal)
     return MasterOutage{"etcd", "no hub holds the lease in etcd",
                         "check hub.etcd and `ginnel status` on the hubs"};
   const auto [cause, text] = kOutages[static_cast<std::size_t>(report.second)];
@@ -161,18 +160,25 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
       "permanently lost, run `ginnel hub recover --yes` on a hub with the network key"};
 }
 
-Result<void, Error> ElectionManager::recover(Instant now) {
+Result<void, Error> ElectionManager::recover(Instant now, std::optional<std::uint8_t> slot) {
   if (config_.hub && config_.hub->external_master) return Fail(external_election_error());
   if (!raft_ || !config_.hub || !own_.network_key)
     return Fail(network_key_error("recover the election"));
   using enum raft::Raft::Recovery;
   const bool must_wait = !raft_->leader(now) && now < started_at_ + kRecoveryDelay;
-  switch (must_wait ? kStillProbing : raft_->recover(now, *own_.network_key)) {
+  switch (must_wait ? kStillProbing : raft_->recover(now, *own_.network_key, slot)) {
     case kStarted: break;
     case kStillProbing:
       return Fail(Error{Errc::kWouldBlock, "still looking for other nodes", "try again"});
     case kExhausted:
       return Fail(Error{Errc::kUsage, "too many recoveries", "create a new network"});
+    case kNeedsSlot:
+      return Fail(Error{Errc::kUsage,
+                        slot ? "cannot recover: that slot is not available"
+                             : "cannot recover: this hub does not know its slot, which keeps its "
+                               "fencing tokens distinct from those of other hubs",
+                        "recover on another hub, or restore a backup, or pass --slot with this "
+                        "hub's slot (see `ginnel master --json` on any node) or an unused one"});
     case kHasQuorum:
       return Fail(Error{Errc::kUsage,
                         "cannot recover: a healthy majority of the voters is reachable",

@@ -73,8 +73,10 @@ class ElectionManager : Component {
   // Explains why there is no Master, once that has lasted longer than a normal failover.
   std::optional<MasterOutage> diagnose(Instant now) const;
   // Makes this hub the only voter after permanent quorum loss. Errors: kNotAHub (also without the
-  // network key), kUsage (a healthy majority is reachable), kWouldBlock (retry in a few seconds).
-  Result<void, Error> recover(Instant now);
+  // network key), kUsage (a healthy majority is reachable, or Raft::recover() needs a `slot`),
+  // kWouldBlock (retry in a few seconds).
+  Result<void, Error> recover(Instant now, std::optional<std::uint8_t> slot = std::nullopt);
+  bool uses_etcd() const { return external() || (config_.hub && config_.hub->external_master); }
 
   // Asks the Master to add or remove a witness, or to promote or demote a hub. The request expires
   // after kConfChangeTimeout; see is_conf_change_complete(). Without the network key, a hub can

@@ -22,8 +22,7 @@ std::size_t count_voters(const Members& members) {
   return static_cast<std::size_t>(std::ranges::count_if(members, &Member::is_voter));
 }
 
-// The preferred slot depends only on the key, so a hub that has lost its state usually finds it
-// again.
+// The preferred slot depends only on the key, so a hub that is added again usually keeps its slot.
 void add_member(Members& members, const Id& id, const crypto::IdentityPublic& key) {
   if (members.size() >= kMembersMax || std::ranges::count(members, id, &Member::id) > 0) return;
   auto slot = std::to_integer<std::size_t>(key.bytes()[0]);

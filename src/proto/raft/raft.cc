@@ -40,13 +40,18 @@ void Raft::set_election_timeout(Nanoseconds election_timeout) {
   desired_timeout_ = std::clamp(rounded, kElectionTimeoutMin, kElectionTimeoutMax);
 }
 
-Raft::Recovery Raft::recover(Instant now, const crypto::NetworkSecret& network_key) {
+Raft::Recovery Raft::recover(Instant now, const crypto::NetworkSecret& network_key,
+                             std::optional<std::uint8_t> slot) {
   if (leader(now)) return Recovery::kHasQuorum;
   if (is_probing(now)) return Recovery::kStillProbing;
   if (outage(now) == Outage::kElecting) return Recovery::kHasQuorum;
   Configuration next = config();
-  if (!next.find(self_) && next.members.size() == kMembersMax) next.members.pop_back();
-  add_member(next.members, self_, crypto::derive_public_key(key_));
+  if (!next.find(self_)) {
+    if (next.members.size() == kMembersMax) next.members.pop_back();
+    if (!slot || *slot >= kMembersMax || std::ranges::count(next.members, *slot, &Member::slot) > 0)
+      return Recovery::kNeedsSlot;
+    next.members.push_back({.id = self_, .key = crypto::derive_public_key(key_), .slot = *slot});
+  }
   const std::size_t base = (newest_generation_.number / kMembersMax + 1) * kMembersMax;
   const Generation generation{static_cast<std::uint32_t>(base + next.find(self_)->slot),
                               rng_.u32()};

@@ -29,7 +29,13 @@ class Raft {
     std::uint64_t number = 0;  // for handle_persisted()
     ByteVector bytes;
   };
-  enum class Recovery : std::uint8_t { kStarted, kHasQuorum, kStillProbing, kExhausted };
+  enum class Recovery : std::uint8_t {
+    kStarted,
+    kHasQuorum,
+    kStillProbing,
+    kExhausted,
+    kNeedsSlot
+  };
 
   Raft(const Id& self, const crypto::NetworkPublic& network, const crypto::IdentitySecret& key,
        Rng rng);
@@ -41,7 +47,11 @@ class Raft {
   void set_election_timeout(Nanoseconds election_timeout);
   // Makes this hub the only voter of a generation above all that it has seen. If an unreachable
   // majority is in fact alive, there are two Masters until they reconnect.
-  Recovery recover(Instant now, const crypto::NetworkSecret& network_key);
+  //
+  // The hub's slot makes the generation unique. If its configuration does not list it, the operator
+  // must supply a free `slot`, which is otherwise ignored.
+  Recovery recover(Instant now, const crypto::NetworkSecret& network_key,
+                   std::optional<std::uint8_t> slot = std::nullopt);
 
   // `from` may be any authenticated node.
   void handle_message(Instant now, const Id& from, const Message& message);

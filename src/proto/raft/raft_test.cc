@@ -36,8 +36,8 @@ class RaftTest : public ::testing::Test {
     run(10ms);
     return at(0);
   }
-  Raft::Recovery recover(std::size_t member) {
-    const auto result = at(member).recover(now, network.network_key);
+  Raft::Recovery recover(std::size_t member, std::optional<std::uint8_t> slot = std::nullopt) {
+    const auto result = at(member).recover(now, network.network_key, slot);
     stabilize();
     return result;
   }
@@ -264,12 +264,26 @@ TEST_F(RaftTest, ConcurrentRecoveriesUseDifferentTermsAndConverge) {
   EXPECT_EQ(masters(), std::vector<Id>{winner});
 }
 
-TEST_F(RaftTest, NonMemberCanRecover) {
+TEST_F(RaftTest, NonMemberNeedsFreeSlotToRecover) {
   add(1).handle_certificate(now, id_of(0), bootstrap().certificate());
   isolated = {id_of(0)};
   run(5s);
-  EXPECT_EQ(recover(1), Raft::Recovery::kStarted);
+  const std::uint8_t taken = at(0).config().members[0].slot;
+  EXPECT_EQ(recover(1), Raft::Recovery::kNeedsSlot);
+  EXPECT_EQ(recover(1, taken), Raft::Recovery::kNeedsSlot);
+  EXPECT_EQ(recover(1, std::uint8_t{kMembersMax}), Raft::Recovery::kNeedsSlot);
+  EXPECT_EQ(recover(1, static_cast<std::uint8_t>(taken ^ 1)), Raft::Recovery::kStarted);
   EXPECT_TRUE(at(1).is_master(now));
+}
+
+TEST_F(RaftTest, HubWithoutStateDoesNotGuessItsSlot) {
+  start_three_voters();
+  isolated = {id_of(0)};
+  wipe(0);
+  run(5s);
+  EXPECT_EQ(recover(0), Raft::Recovery::kNeedsSlot);
+  EXPECT_EQ(recover(0, std::uint8_t{7}), Raft::Recovery::kStarted);
+  EXPECT_EQ(at(0).certificate().generation.number, kMembersMax + 7);
 }
 
 TEST_F(RaftTest, RecoveryRepairsExhaustedTerms) {

@@ -339,6 +339,15 @@ void Engine::commit_state() {
   }
 }
 
+Result<void, Error> Engine::flush_state() {
+  while (auto request = node_->poll_store_request()) store(std::move(*request));
+  commit_state();
+  if (!disk_error()) return {};
+  return Fail(Error{Errc::kFile, "the change is not saved: cannot " + disk_error()->text,
+                    "fix the problem without restarting the node, which has applied the change in "
+                    "memory and keeps trying to save it"});
+}
+
 void Engine::post_disk_notice(node::Notice::Level level, std::string text) {
   post_notice({level, level == node::Notice::Level::kInfo ? "" : "E_DISK", std::move(text)});
 }

@@ -81,6 +81,9 @@ class Engine {
   // Flushes the core's datagrams and events. Required after calling the core outside an event
   // handler.
   void pump();
+  // Commits the core's pending writes, so that a command can report a failure. Failed writes are
+  // retried later. Delivers no events, so an event handler may call it. Errors: kFile.
+  Result<void, Error> flush_state();
 
   node::Node& node() { return *node_; }
   const node::Node& node() const { return *node_; }

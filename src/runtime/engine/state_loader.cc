@@ -32,6 +32,14 @@ void discard_election(LoadedRecords& out) {
   out.repairs[node::kElectionStatusRecord] = {static_cast<std::byte>(out.state.election_status)};
 }
 
+// The operator creates the marker file to let a hub start once without its database.
+Result<void, Error> consume_loss_marker(const std::string& database) {
+  const std::string marker = database + ".lost";
+  std::error_code ignored;
+  if (std::filesystem::remove(marker, ignored)) return {};
+  return Fail(hub_state_error({Errc::kFile, database + " was deleted", ""}, "touch " + marker));
+}
+
 Result<LoadedRecords, Error> start_without_database(const Error& error, Role role) {
   if (error.code == Errc::kVersion) return Fail(error);
   if (role == Role::kHub) return Fail(hub_state_error(error, "remove the file"));
@@ -75,7 +83,9 @@ Result<LoadedRecords, Error> load_records(const store::Database& database, Role 
     out.problem += (out.problem.empty() ? path + ": ignoring corrupt records: " : ", ") + name;
   }
   if (!out.problem.empty()) out.problem += preserve_damaged(database);
-  if (was_deleted && role == Role::kHub && out.problem.empty())
+  if (!was_deleted || role != Role::kHub) return out;
+  if (auto accepted = consume_loss_marker(path); !accepted) return Fail(accepted.error());
+  if (out.problem.empty())
     out.problem = path + " was deleted; revocations are lost unless another node remembers them";
   return out;
 }
