@@ -192,6 +192,10 @@ GINNEL_EXPORT ginnel_node* ginnel_open(const ginnel_options* options, ginnel_err
 GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, ginnel_error* error);
 /** Like ginnel_attach, with a choice of ginnel_loop. */
 GINNEL_EXPORT ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error);
+/** Waits until the callbacks have processed all received messages. Returns 0 on timeout or inside a
+ * callback. Closing does this too and logs the number of unhandled messages, but it does not notify
+ * inboxes, whose remaining batches can still be taken. */
+GINNEL_EXPORT int ginnel_drain(ginnel_node* node, int64_t timeout_ms);
 /** Closes the node without freeing it, so other threads may still be using it. Waits up to
  * `linger_ms` for queued messages, and stores the number of undelivered ones in `*undelivered`
  * unless that is NULL. Fails with GINNEL_E_USAGE inside a callback. */
@@ -503,7 +507,7 @@ typedef void (*ginnel_value_fn)(void* user, const ginnel_value* value);
 
 /** Waits until this node has the network's data. Until then, reads may miss existing keys. */
 GINNEL_EXPORT int ginnel_kv_wait_synced(ginnel_node* node, int64_t timeout_ms, ginnel_error* error);
-/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). All writes wait up to 15 s for the first
+/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). All writes wait up to 18 s for the first
  * sync and then fail with GINNEL_E_UNREACHABLE. They fail with GINNEL_E_CLOCK if the clock is
  * wrong. */
 GINNEL_EXPORT int ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
@@ -569,15 +573,19 @@ GINNEL_EXPORT ginnel_lock* ginnel_lock_acquire(ginnel_node* node, const char* na
                                                ginnel_error* error);
 /** Exactly one of `lock` and `error` is NULL. The callback owns `lock` and must free it. */
 typedef void (*ginnel_locked_fn)(void* user, ginnel_lock* lock, const ginnel_error* error);
-/** Non-blocking version of ginnel_lock_acquire. `done` is called once. */
+/** Non-blocking version of ginnel_lock_acquire. `done` is called once. Unless `wait` is NULL, it
+ * receives a handle to free with ginnel_unsubscribe, which fails a pending wait with
+ * GINNEL_E_CLOSED. */
 GINNEL_EXPORT int ginnel_lock_acquire_async(ginnel_node* node, const char* name, int64_t timeout_ms,
-                                            ginnel_lost_fn lost, ginnel_locked_fn done, void* user,
-                                            ginnel_error* error);
+                                            ginnel_lost_fn lost, ginnel_subscription** wait,
+                                            ginnel_locked_fn done, void* user, ginnel_error* error);
 /** Returns the fencing token, which increases with each grant. A store that rejects tokens below
  * the highest it has seen is safe from a stalled process that has unknowingly lost the lock. */
 GINNEL_EXPORT uint64_t ginnel_lock_fence(const ginnel_lock* lock);
 /** Returns 0 if the lock was lost. */
 GINNEL_EXPORT int ginnel_lock_is_held(const ginnel_lock* lock);
+/** Releases the lock. Unlike ginnel_lock_free, does not wait for a running `lost` callback. */
+GINNEL_EXPORT void ginnel_lock_release(ginnel_lock* lock);
 /** Releases and frees the lock; the next waiter acquires it immediately. Call before ginnel_close.
  */
 GINNEL_EXPORT void ginnel_lock_free(ginnel_lock* lock);

@@ -33,6 +33,9 @@ struct MasterInfo {
   bool here = false;        ///< True if this node is the Master.
 };
 
+/// Fails a pending Node::lock() with kClosed. Has no effect once the lock is granted. Thread-safe.
+using CancelWait = std::function<void()>;
+
 namespace api {
 class HeldLock;
 }
@@ -51,6 +54,7 @@ class GINNEL_EXPORT Lock {
   Lock(Lock&&) noexcept;
   /// Move assignment.
   Lock& operator=(Lock&&) noexcept;
+  /// Releases the lock, and waits for an OnLost that is running on another thread.
   ~Lock();
 
   /// Returns the fencing token of this grant.
@@ -60,6 +64,7 @@ class GINNEL_EXPORT Lock {
   bool is_held() const;
   /// Releases the lock. The next waiter acquires it immediately. With Loop::kExternal, a release
   /// from any thread but the polling one is sent by the next Node::poll().
+  /// Does not wait for a running OnLost.
   void release();
 
  private:

@@ -263,7 +263,7 @@ class GINNEL_EXPORT Memberlist {
   /// Sets a key in the shared key-value store (`ginnel kv`) and returns the new version.
   /// If `expected_version` is given ("0" for absent) and the local replica differs, fails with
   /// kConflict. The check is local, so another member may still write concurrently.
-  /// Outside a handler, it first waits up to 15 s as in wait_synced().
+  /// Outside a handler, it first waits up to 18 s as in wait_synced().
   ///
   /// Errors: kWrongApp, kTooLarge, kUsage, kConflict, kUnknownKey, kUnreachable (not synced),
   /// kClock (over 5 minutes from the other members' clocks), kClosed.

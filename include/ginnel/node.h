@@ -78,6 +78,8 @@ inline constexpr std::chrono::seconds kDefaultLinger{10};
 struct CloseReport {
   /// Messages that failed or remained unconfirmed, except failures that flush() has reported.
   std::size_t undelivered = 0;
+  /// Received messages that no handler saw, except those from send_acked(). Also logged.
+  std::size_t unhandled = 0;
 };
 
 /// Options for Node::create(), Node::join() and Node::open().
@@ -170,8 +172,13 @@ class GINNEL_EXPORT Node {
   /// the remaining messages to on_undelivered(). Then fails pending calls with kClosed, waits for
   /// the running handler and leaves the network, which takes up to 3 s.
   ///
+  /// Up to half of `linger` is spent in drain().
+  ///
   /// Errors: kUsage (called from a handler), kClosed (already closed).
   Result<CloseReport, Error> close(std::optional<std::chrono::nanoseconds> linger = std::nullopt);
+  /// Waits until the handlers have processed all received messages. Returns false on timeout or
+  /// inside a handler.
+  bool drain(std::chrono::nanoseconds timeout);
 
   /// Returns this node's Id.
   Id id() const;
@@ -209,6 +216,9 @@ class GINNEL_EXPORT Node {
 
   /// Like send(), to each node in subscribers(). The slowest one sets the rate. The message is not
   /// retained for later subscribers, and it is not an error if there are none.
+  ///
+  /// A subscriber that stalls the others for 3 s is skipped until it catches up, and its messages
+  /// are reported to on_undelivered() with kLimit.
   Result<void, Error> publish(std::string_view channel, std::span<const std::byte> data,
                               std::chrono::nanoseconds timeout = {});
   /// Overload for text.
@@ -302,8 +312,8 @@ class GINNEL_EXPORT Node {
   /// Master change.
   Future<Result<Lock, Error>> try_lock(std::string_view name, Lock::OnLost on_lost = {});
   /// Callback version of lock(). `done` runs on the handler thread.
-  void lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
-            std::function<void(Result<Lock, Error>)> done);
+  CancelWait lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
+                  std::function<void(Result<Lock, Error>)> done);
   /// Callback version of try_lock(). `done` runs on the handler thread.
   void try_lock(std::string_view name, Lock::OnLost on_lost,
                 std::function<void(Result<Lock, Error>)> done);

@@ -14,7 +14,7 @@
 /// Metadata and Kv are handles with the lifetime and thread safety of their Node.
 ///
 /// A replica starts empty. Reads may miss keys until the first sync (see Kv::wait_synced()), and
-/// writes wait up to 15 s for it.
+/// writes wait up to 18 s for it.
 ///
 /// Read errors: kUsage (gossip disabled), kClosed and, for a daemon client, those of
 /// Node::attach().

@@ -237,9 +237,14 @@ class MessageReceiver(Receiver[Message]):
 
     def __init__(self, registry: set[Receiver[Any]], node: Node, channel: str) -> None:
         super().__init__(registry)
+        self._is_waiting = False
         self._wake = threadsafe(self._changed.set)
         self._subscription = self._inbox = Inbox(node, channel, self._on_ready)
         registry.add(self)
+
+    def _is_busy(self) -> bool:
+        """Whether a handler other than the calling one has messages to process."""
+        return bool(self._tasks - {asyncio.current_task()}) and (not self._is_waiting or self._changed.is_set())
 
     def _on_ready(self) -> bool:
         self._wake()
@@ -263,7 +268,9 @@ class MessageReceiver(Receiver[Message]):
             self._inbox.settle()
             await asyncio.sleep(0)  # a busy channel must not starve other tasks
             while not self._canceled and not self._inbox.advance():
+                self._is_waiting = True
                 await self._wait()
+                self._is_waiting = False
         raise StopAsyncIteration
 
     async def run(self, handler: Handler[Message]) -> None:

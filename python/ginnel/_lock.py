@@ -1,6 +1,8 @@
 """Distributed locks."""
 from __future__ import annotations
 
+import ctypes
+import threading
 from typing import Any
 
 from ._call import GinnelError, Handler, c_callback, retired_callbacks
@@ -9,6 +11,22 @@ from ._native import LostFn, lib
 
 def lost_callback(on_lost: Handler[GinnelError] | None) -> Any:
     return c_callback(LostFn, on_lost, lambda error: GinnelError._from_c(error[0])) if on_lost else LostFn(0)
+
+
+class LockWait:
+    """Owns the C handle that cancels a pending lock request."""
+
+    def __init__(self) -> None:
+        self._mutex = threading.Lock()
+        self.handle = ctypes.c_void_p()
+
+    def cancel(self) -> None:
+        with self._mutex:
+            if self.handle and lib is not None:
+                lib.ginnel_unsubscribe(self.handle)
+                self.handle.value = None
+
+    __del__ = cancel
 
 
 class Lock:
@@ -35,10 +53,7 @@ class Lock:
 
     def release(self) -> None:
         """Releases the lock. Further calls have no effect."""
-        handle, self._handle = self._handle, None
-        if handle:
-            lib.ginnel_lock_free(handle)
-            retired_callbacks.append(self._callback)
+        lib.ginnel_lock_release(self._handle)
 
     def __enter__(self) -> Lock:
         return self
@@ -48,4 +63,6 @@ class Lock:
 
     def __del__(self) -> None:
         if lib is not None and getattr(self, "_handle", None):
-            self.release()
+            handle, self._handle = self._handle, None
+            lib.ginnel_lock_free(handle)
+            retired_callbacks.append(self._callback)

@@ -181,6 +181,7 @@ class Backlog:
         self._lock = threading.RLock()
         self._channels: dict[str, list[Batch]] = {}
         self._size = 0
+        self._unhandled = 0  # dropped by closing
         self._closed = False
 
     def put(self, channel: str, batches: list[Batch]) -> None:
@@ -191,6 +192,8 @@ class Backlog:
                 self._channels[channel] = batches
                 self._size += size
                 return
+            if self._closed:
+                self._unhandled += sum(batch.length for batch in batches)
         _fail(batches)
         if not self._closed:
             warnings.warn("E_LIMIT: canceled subscriptions have left 16 MiB of messages unread; dropping those on "
@@ -206,7 +209,13 @@ class Backlog:
         with self._lock:
             self._closed = True
             for channel in list(self._channels):
-                _fail(self.take(channel))
+                self.put(channel, [])  # now drops and counts them
+
+    def warn_unhandled(self) -> None:
+        with self._lock:
+            count, self._unhandled = self._unhandled, 0
+        if count:
+            warnings.warn(f"the node was closed with {count} unhandled messages", RuntimeWarning)
 
 
 def _fail(batches: list[Batch]) -> None:

@@ -7,6 +7,7 @@ import ctypes as c
 import itertools
 import os
 import threading
+import time
 import warnings
 import weakref
 from collections.abc import Callable, Iterable, Mapping
@@ -17,7 +18,7 @@ from ._call import (SLICE_SECONDS, CFunction, Data, GinnelError, Handler, LogHan
                     check, check_in_slices, closed_error, collect, create_handle, decode, get_string, log_callback,
                     milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_string_array,
                     wait_in_slices)
-from ._lock import Lock, lost_callback
+from ._lock import Lock, LockWait, lost_callback
 from ._message import Backlog, Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
 from ._native import lib
 from ._shared import Kv, Metadata
@@ -135,18 +136,28 @@ class Node:
         `on_undelivered()`, and takes up to 3 seconds to notify the other nodes. Inside a handler, returns 0
         immediately and closes in the background. If the count cannot be returned, as at the end of a `with`
         block, a nonzero count causes a `RuntimeWarning`.
+
+        Handlers get up to half of `linger` for the messages already received. Any remainder causes a warning.
         """
         handle = self._handle
         if not handle:
             return 0
         if not lib.ginnel_in_callback(handle):
-            return self._blocking(lambda: self._shut_down(handle, linger))
+            return self._blocking(lambda: self._shut_down(handle, self._drain(handle, linger)))
         self._mark_closed()
         if self._external:
             self._free()  # deferred by poll() until the handler returns
+            self._backlog.warn_unhandled()
         else:
             threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger))).start()
         return 0
+
+    def _drain(self, handle: int | None, linger: float | None) -> float:
+        """Lets handlers process the received messages, and returns the remaining linger time."""
+        linger, start = self._linger if linger is None else linger, time.monotonic()
+        if any(isinstance(subscription, MessageSubscription) for subscription in list(self._subscriptions)):
+            lib.ginnel_drain(handle, milliseconds(linger / 2))
+        return max(0, linger - (time.monotonic() - start))
 
     def _shut_down(self, handle: int | None, linger: float | None) -> int:
         self._backlog.close()
@@ -157,6 +168,7 @@ class Node:
         # This fails only if another thread has closed the node.
         lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger), undelivered, None)
         self._mark_closed()
+        self._backlog.warn_unhandled()
         return undelivered.value
 
     def _mark_closed(self) -> None:
@@ -378,11 +390,17 @@ class Node:
         return self._blocking(lambda: Lock(create_handle(lib.ginnel_lock_acquire, *arguments), name, lost), Lock.release)
 
     def start_lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None, *,
-                   done: Handler[Lock | GinnelError]) -> None:
-        """Like `lock()`, but returns immediately and later calls `done` as a handler."""
-        lost = lost_callback(on_lost)
-        self._start_call(_native.LockedFn, done, _or_error(lambda handle: Lock(handle, name, lost)),
-                         lib.ginnel_lock_acquire_async, c_string(name), milliseconds(timeout), lost)
+                   done: Handler[Lock | GinnelError]) -> Callable[[], None]:
+        """Like `lock()`, but later calls `done` as a handler. Returns a function that cancels the wait."""
+        lost, wait = lost_callback(on_lost), LockWait()
+
+        def granted(handle: int) -> Lock:
+            wait.cancel()  # only frees the handle; this reference keeps the wait alive until now
+            return Lock(handle, name, lost)
+
+        self._start_call(_native.LockedFn, done, _or_error(granted),
+                         lib.ginnel_lock_acquire_async, c_string(name), milliseconds(timeout), lost, c.byref(wait.handle))
+        return wait.cancel
 
     def try_lock(self, name: str, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Like `lock()`, but fails with `Code.WOULD_BLOCK` if the lock is already held."""

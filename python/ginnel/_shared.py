@@ -43,7 +43,7 @@ class Kv:
     A write with `expected_version` fails with `Code.CONFLICT` unless the local replica has that version
     (`"0"` if the key must be absent). The check is local, so another node may still write concurrently.
 
-    Writes wait up to 15 seconds for the first sync, and then fail with `Code.UNREACHABLE`. They fail with
+    Writes wait up to 18 seconds for the first sync, and then fail with `Code.UNREACHABLE`. They fail with
     `Code.CLOCK` if this host's clock is more than five minutes from the other nodes'.
     """
 

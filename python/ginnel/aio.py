@@ -91,6 +91,12 @@ class Node:
             return [receiver for receiver in self._receivers if isinstance(receiver, (MessageReceiver, RequestReceiver))]
 
         try:
+            start = time.monotonic()
+            while time.monotonic() - start < timeout / 2:
+                await asyncio.sleep(0.01)
+                if not any(isinstance(receiver, MessageReceiver) and receiver._is_busy() for receiver in self._receivers):
+                    break
+            timeout = max(0, timeout - (time.monotonic() - start))
             if running := [task for receiver in receivers() for task in receiver._stop()]:
                 await asyncio.wait(running, timeout=timeout)
         finally:
@@ -144,13 +150,13 @@ class Node:
     async def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
 
-        With a timeout of 0, fails with `Code.WOULD_BLOCK` if the lock is held. If the wait is canceled, the
-        lock is released as soon as it is granted, and counts against the limit of 256 per node until then.
-        Prefer `timeout` to repeated cancellation.
+        With a timeout of 0, fails with `Code.WOULD_BLOCK` if the lock is held. Cancellation withdraws the request.
         """
         reject_async(on_lost)
         lost = threadsafe(on_lost) if on_lost else None
-        return await completion(lambda done: self._node.start_lock(name, timeout, lost, done=done), Lock.release)
+        with contextlib.ExitStack() as cleanup:
+            return await completion(lambda done: cleanup.callback(self._node.start_lock(name, timeout, lost, done=done)),
+                                    Lock.release)
 
     def messages(self, channel: str) -> Receiver[Message]:
         """Subscribes to messages.

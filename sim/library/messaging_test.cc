@@ -154,6 +154,37 @@ TEST_F(SimulatedMessaging, PublishReachesOnlyCurrentSubscribers) {
   EXPECT_EQ(at_c, 1u);
 }
 
+TEST_F(SimulatedMessaging, StalledSubscriberIsCutOffUntilItCatchesUp) {
+  std::vector<Delivery> unread;
+  bool is_reading = false;
+  std::size_t at_c = 0, reported = 0;
+  const auto stalled = net_["c"].on_message("count", [&](const Message& message) {
+    ++at_c;
+    if (!is_reading) unread.push_back(message.defer());
+  });
+  const auto losses = a_.on_undelivered([&](const Undelivered&) { ++reported; });
+  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 2; }));
+  for (int i = 0; i < 300; ++i) a_.publish("count", std::string(50'000, 'x'), 8s).value();
+  EXPECT_EQ(a_.flush(10s).error().code, Errc::kLimit);
+  EXPECT_EQ(received_, 300u);
+  is_reading = true;
+  unread.clear();
+  net_.run_for(20s);
+  EXPECT_GE(at_c + reported, 300u);
+  at_c = 0;
+  a_.publish("count", "x").value();
+  a_.flush(10s).value();
+  EXPECT_EQ(at_c, 1u);
+}
+
+TEST_F(SimulatedMessaging, CloseCountsUnhandledMessages) {
+  count_ = b_.on_message("count", [this](const Message&) { count_.cancel(); });
+  for (const char* channel : {"count", "count", "count", "unread"})
+    a_.send("b", channel, "x").value();
+  a_.flush(10s).value();
+  EXPECT_EQ(b_.close().value().unhandled, 3u);
+}
+
 TEST_F(SimulatedMessaging, AnyResponderBalancesAndSkipsDeadPeers) {
   EXPECT_EQ(ask_any(1).count("E_NOT_SERVED"), 1u);
   const auto at_b = serve(b_);

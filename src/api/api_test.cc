@@ -473,6 +473,20 @@ TEST_F(ClientTest, LockExpiresByTheClockAlone) {
   EXPECT_FALSE(lock.is_held());
 }
 
+TEST_F(ClientTest, ReleaseDoesNotWaitForTheLossHandler) {
+  std::promise<void> started, released;
+  Lock lock = acquire([&](const Error&) {
+    started.set_value();
+    EXPECT_EQ(released.get_future().wait_for(20s), std::future_status::ready);
+  });
+  client_.calls().expire(executor_->time + 6s);
+  auto handler = std::async(std::launch::async, [&] { executor_->run_handler(); });
+  started.get_future().wait();
+  lock.release();
+  released.set_value();
+  handler.get();
+}
+
 TEST_F(ClientTest, LockLossOvertakesQueuedHandlers) {
   std::string order;
   const Lock lock = acquire([&](const Error&) { order += "lost "; });

@@ -1,15 +1,16 @@
 // The shared state behind a public Lock. Thread-safe.
 #pragma once
-#include "api/executor.h"
+#include "api/listener.h"
 
 namespace ginnel::api {
 
 class HeldLock {
  public:
   HeldLock(std::shared_ptr<Executor> executor, std::uint64_t fence, Instant until,
-           std::function<void()> release)
+           std::shared_ptr<Listener<Error>> on_lost, std::function<void()> release)
       : executor_(std::move(executor)),
         fence_(fence),
+        on_lost_(std::move(on_lost)),
         release_(std::move(release)),
         until_(until.ns) {}
 
@@ -27,12 +28,19 @@ class HeldLock {
   void mark_lost() { held_ = false; }
   void release() {
     held_ = false;
+    on_lost_->close_without_waiting();
     if (!released_.exchange(true)) release_();
+  }
+  // Afterward, whatever the loss handler refers to may be destroyed.
+  void close() {
+    release();
+    on_lost_->close();
   }
 
  private:
   const std::shared_ptr<Executor> executor_;
   const std::uint64_t fence_;
+  const std::shared_ptr<Listener<Error>> on_lost_;
   const std::function<void()> release_;
   std::atomic<std::int64_t> until_;
   std::atomic<bool> held_{true};

@@ -58,6 +58,13 @@ class Listener : public std::enable_shared_from_this<Listener<Args...>> {
     const std::lock_guard lock(mutex_);
     if (!is_running_) canceled.swap(handler_);
   }
+  void close_without_waiting() {
+    closed_ = true;
+    if (executor_->is_forked()) return;
+    Handler canceled;
+    const std::unique_lock lock(mutex_, std::try_to_lock);
+    if (lock && !is_running_) canceled.swap(handler_);
+  }
 
   bool is_open() const { return !closed_ && !executor_->is_muted(); }
   bool has_queued() const { return queued_ > 0; }

@@ -90,13 +90,17 @@ void start_stream(api::Backend* backend, std::string_view peer, std::string_view
 }
 
 // `timeout` is nullopt for try_lock().
-void start_lock(api::Backend* backend, std::string_view name, std::optional<Nanoseconds> timeout,
-                Lock::OnLost on_lost, Callback<Result<Lock, Error>> done) {
-  if (!backend) return done(Fail(moved_from_error()));
-  backend->client().lock({.kind = timeout ? CallKind::kLock : CallKind::kTryLock,
-                          .channel = std::string(name),
-                          .timeout = timeout.value_or(kTryLockTimeout)},
-                         std::move(done), std::move(on_lost));
+CancelWait start_lock(api::Backend* backend, std::string_view name,
+                      std::optional<Nanoseconds> timeout, Lock::OnLost on_lost,
+                      Callback<Result<Lock, Error>> done) {
+  if (!backend) {
+    done(Fail(moved_from_error()));
+    return [] {};
+  }
+  return backend->client().lock({.kind = timeout ? CallKind::kLock : CallKind::kTryLock,
+                                 .channel = std::string(name),
+                                 .timeout = timeout.value_or(kTryLockTimeout)},
+                                std::move(done), std::move(on_lost));
 }
 
 Result<std::vector<Id>, Error> list_nodes(api::Backend* backend, CallKind kind,
@@ -151,7 +155,12 @@ Result<CloseReport, Error> Node::close(std::optional<std::chrono::nanoseconds> l
   }
   const auto failures = impl_->executor()->is_forked() ? std::nullopt : impl_->close(linger);
   if (!failures) return Fail(api::node_closed_error());
-  return CloseReport{failures->count};
+  return CloseReport{failures->count, impl_->unhandled()};
+}
+
+bool Node::drain(std::chrono::nanoseconds timeout) {
+  return impl_ && !impl_->executor()->is_forked() && !in_handler() &&
+         impl_->client().drain(timeout);
 }
 
 Id Node::id() const { return impl_ ? impl_->id() : Id(); }
@@ -315,10 +324,10 @@ Future<Result<Lock, Error>> Node::try_lock(std::string_view name, Lock::OnLost o
   });
 }
 
-void Node::lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
-                std::function<void(Result<Lock, Error>)> done) {
-  start_lock(impl_.get(), name, timeout, std::move(on_lost),
-             on_handler_thread(impl_.get(), std::move(done)));
+CancelWait Node::lock(std::string_view name, std::chrono::nanoseconds timeout, Lock::OnLost on_lost,
+                      std::function<void(Result<Lock, Error>)> done) {
+  return start_lock(impl_.get(), name, timeout, std::move(on_lost),
+                    on_handler_thread(impl_.get(), std::move(done)));
 }
 
 void Node::try_lock(std::string_view name, Lock::OnLost on_lost,

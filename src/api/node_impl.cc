@@ -55,6 +55,8 @@ void NodeImpl::disconnect(Nanoseconds linger) {
   driver().wait_until(
       [](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
       std::min(linger, kControlLinger));
+  driver().with_core(
+      [this](node::Node& core, Instant) { add_unhandled(core.messages().discard_unread()); });
   driver().close();
   shared_->dispatcher.fail_all();  // those that other threads started meanwhile
 }

@@ -8,6 +8,7 @@ import queue
 import signal
 import socket
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -395,6 +396,31 @@ def test_canceled_lock_wait_does_not_keep_the_lock(run_async, peer):
             assert second.held and second.fence > first.fence
 
     assert run_async(test) == []
+
+
+def test_canceled_lock_waits_do_not_count_against_the_limit(run_async, peer):
+    async def test(node):
+        with await asyncio.to_thread(peer.lock, "busy", TIMEOUT):
+            for _ in range(300):
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(node.lock("busy"), 0.005)
+
+    assert run_async(test) == []
+
+
+@pytest.mark.parametrize("linger", [0, 60])
+def test_close_handles_or_reports_received_messages(api, workdir, recwarn, linger):
+    handled = []
+    with api.Node.create("solo", workdir, ANY_PORT, linger=linger) as node:
+        node.on_message("chat", lambda message: (time.sleep(0.02), handled.append(message)))
+        for _ in range(50):
+            node.send("solo", "chat", "x")
+        node.flush(TIMEOUT)
+        while len(handled) < 5:
+            time.sleep(0.01)
+    reports = [str(warning.message) for warning in recwarn if "unhandled" in str(warning.message)]
+    assert len(handled) == 50 or linger == 0
+    assert bool(reports) == (len(handled) < 50)
 
 
 def test_memberlist(api):

@@ -100,7 +100,7 @@ bool Broker::apply(Instant now, Session& session, const Send& send) {
     if (session.requests.erase({to, wire::pop_message(bytes)->id}) != 0)
       core_.requests().reply(now, to, batch);
   } else if (send.kind == Send::Kind::kPublish) {
-    for (const Id& to : messages.listeners(key)) messages.send_batch(now, to.text(), key, batch);
+    messages.publish(now, key, batch);
   } else {
     messages.send_batch(now, send.peer, key, batch);
   }

@@ -67,8 +67,8 @@ ginnel_lock* ginnel_lock_acquire(ginnel_node* node, const char* name, int64_t ti
 }
 
 int ginnel_lock_acquire_async(ginnel_node* node, const char* name, int64_t timeout_ms,
-                              ginnel_lost_fn lost, ginnel_locked_fn done, void* user,
-                              ginnel_error* error) {
+                              ginnel_lost_fn lost, ginnel_subscription** wait,
+                              ginnel_locked_fn done, void* user, ginnel_error* error) {
   return catch_exceptions(error, [&]() -> int {
     if (!node || !name || !done) return usage_error(error, "node, name and done are required");
     const auto report = [done, user](ginnel::Result<ginnel::Lock, ginnel::Error> lock) {
@@ -76,17 +76,22 @@ int ginnel_lock_acquire_async(ginnel_node* node, const char* name, int64_t timeo
       const ginnel_error failed = to_c_error(lock.error());
       done(user, nullptr, &failed);
     };
+    ginnel::CancelWait cancel;
     if (timeout_ms == 0) {
       node->node.try_lock(name, wrap_on_lost(lost, user), report);
     } else {
-      node->node.lock(name, to_timeout(timeout_ms), wrap_on_lost(lost, user), report);
+      cancel = node->node.lock(name, to_timeout(timeout_ms), wrap_on_lost(lost, user), report);
     }
+    if (wait) *wait = new ginnel_subscription{ginnel::Subscription(std::move(cancel))};
     return GINNEL_OK;
   });
 }
 
 uint64_t ginnel_lock_fence(const ginnel_lock* lock) { return lock ? lock->lock.fence() : 0; }
 int ginnel_lock_is_held(const ginnel_lock* lock) { return lock && lock->lock.is_held() ? 1 : 0; }
+void ginnel_lock_release(ginnel_lock* lock) {
+  if (lock) lock->lock.release();
+}
 void ginnel_lock_free(ginnel_lock* lock) { delete lock; }
 
 }  // extern "C"

@@ -147,6 +147,15 @@ int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
       });
 }
 
+int ginnel_drain(ginnel_node* node, int64_t timeout_ms) {
+  bool drained = false;
+  catch_exceptions(nullptr, [&]() -> int {
+    drained = node && node->node.drain(to_timeout(timeout_ms));
+    return GINNEL_OK;
+  });
+  return drained ? 1 : 0;
+}
+
 void ginnel_close(ginnel_node* node) {
   if (node) *node->closed = true;
   delete node;

@@ -18,8 +18,11 @@ struct CallTable::LockState {
   std::shared_ptr<HeldLock> held;  // set once granted
 };
 
-void CallTable::add(broker::Call call, Entry entry) {
-  if (executor_->is_forked()) return entry.done({0, node_closed_error()});
+std::uint64_t CallTable::add(broker::Call call, Entry entry) {
+  if (executor_->is_forked()) {
+    entry.done({0, node_closed_error()});
+    return 0;
+  }
   call.timeout = std::clamp(call.timeout, 0ns, broker::kTimeoutMax);
   entry.deadline = executor_->now() + call.timeout + kTimeoutGrace;
   std::unique_lock guard(mutex_);
@@ -28,6 +31,7 @@ void CallTable::add(broker::Call call, Entry entry) {
   guard.unlock();
   if (const auto queued = out_->call(std::move(call)); !queued)
     handle(broker::Completed{id, queued.error()});
+  return id;
 }
 
 std::optional<CallTable::Entry> CallTable::take(std::uint64_t call) {
@@ -76,7 +80,7 @@ bool CallTable::empty() const {
 
 // --- Locks
 
-void CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_lost) {
+CancelWait CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_lost) {
   if (!on_lost) on_lost = [](const Error&) {};
   const auto state = std::make_shared<LockState>(
       LockState{std::move(done), Listener<Error>::make(executor_, std::move(on_lost)), {}});
@@ -93,7 +97,22 @@ void CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_lost) {
                          listener->close();
                        });
   };
-  add(std::move(call), {std::move(ended), state});
+  const std::uint64_t id = add(std::move(call), {std::move(ended), state});
+  return [weak = weak_from_this(), executor = executor_, id] {
+    if (executor->is_forked()) return;
+    executor->post([weak, id] {
+      if (const auto self = weak.lock()) self->cancel_wait(id);
+    });
+  };
+}
+
+void CallTable::cancel_wait(std::uint64_t call) {
+  std::unique_lock guard(mutex_);
+  const auto it = entries_.find(call);
+  if (it == entries_.end() || it->second.lock->held) return;
+  guard.unlock();
+  out_->push(broker::Unlock{call});
+  handle(broker::Completed{call, Error{Errc::kClosed, "the wait for the lock was canceled", ""}});
 }
 
 // Granted is repeated on each renewal.
@@ -108,12 +127,10 @@ void CallTable::handle(const broker::Granted& granted) {
     if (!state->held->renew(granted.until)) give_up(granted.call, lease_expired_error());
     return;
   }
-  state->held = std::make_shared<HeldLock>(
-      executor_, granted.fence, granted.until,
-      [weak = weak_from_this(), call = granted.call, listener = state->on_lost] {
-        listener->close();
-        if (const auto self = weak.lock()) self->release(call);
-      });
+  state->held = std::make_shared<HeldLock>(executor_, granted.fence, granted.until, state->on_lost,
+                                           [weak = weak_from_this(), call = granted.call] {
+                                             if (const auto self = weak.lock()) self->release(call);
+                                           });
   std::exchange(state->done, nullptr)(Lock(state->held));
 }
 

@@ -20,7 +20,7 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
 
   // Both assign `call.call`.
   void start(broker::Call call, Done done) { add(std::move(call), {.done = std::move(done)}); }
-  void lock(broker::Call call, LockDone done, Lock::OnLost on_lost);
+  CancelWait lock(broker::Call call, LockDone done, Lock::OnLost on_lost);
 
   // --- I/O thread
 
@@ -37,9 +37,10 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
     std::shared_ptr<LockState> lock = {};
     Instant deadline = {};
   };
-  void add(broker::Call call, Entry entry);
+  std::uint64_t add(broker::Call call, Entry entry);
   std::optional<Entry> take(std::uint64_t call);
   void give_up(std::uint64_t call, const Error& reason);
+  void cancel_wait(std::uint64_t call);
   void release(std::uint64_t call);
 
   const std::shared_ptr<Executor> executor_;

@@ -103,9 +103,12 @@ Result<ByteVector, Error> Client::query(broker::Call call) {
   return std::move(response->result.data);
 }
 
-void Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost) {
-  if (auto error = check_arguments({}, call.channel, 0)) return done(Fail(*std::move(error)));
-  calls_->lock(std::move(call), std::move(done), std::move(on_lost));
+CancelWait Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost) {
+  if (auto error = check_arguments({}, call.channel, 0)) {
+    done(Fail(*std::move(error)));
+    return [] {};
+  }
+  return calls_->lock(std::move(call), std::move(done), std::move(on_lost));
 }
 
 Subscription Client::subscribe(const broker::Topic& topic, Listener<Message>::Handler handler) {
@@ -123,10 +126,24 @@ void Client::silence() {
   }
 }
 
+bool Client::drain(Nanoseconds timeout) {
+  const Instant deadline = executor_->now() + std::clamp(timeout, 0ns, kWaitMax);
+  const auto is_idle = [&] { return executor_->is_idle(); };
+  while (!is_idle()) {
+    const Nanoseconds remaining = deadline - executor_->now();
+    if (remaining <= 0ns || !executor_->wait_until(is_idle, remaining, Executor::Handlers::kRun))
+      return false;
+    (void)query({});  // fetches the messages that did not fit the receive window
+  }
+  return true;
+}
+
 SendQueue::Failures Client::close(Instant deadline) {
   const auto remaining = [&] { return deadline - executor_->now(); };
   // Keep receiving at first, or two nodes that close at once could wait for each other.
   out_->wait_settled(remaining());
+  in_->decline_requests();
+  drain(remaining() / 2);  // leaves time for what the handlers send
   in_->close();
   // The running handler may still reply or acknowledge.
   executor_->wait_until([&] { return executor_->is_idle(); }, remaining(),

@@ -24,7 +24,7 @@ class Client {
   void start(broker::Call call, CallTable::Done done);
   // Blocks, so it is only for calls that the Broker answers immediately.
   Result<ByteVector, Error> query(broker::Call call);
-  void lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost);
+  CancelWait lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost);
   // Returns once the node has the subscription.
   Subscription subscribe(const broker::Topic& topic, Listener<Message>::Handler handler);
   const std::shared_ptr<SendQueue>& outgoing() const { return out_; }
@@ -32,6 +32,9 @@ class Client {
   // Stops all handlers and fails the pending calls, before returning to the running handler.
   void silence();
   SendQueue::Failures close(Instant deadline);
+  // See Node::drain().
+  bool drain(Nanoseconds timeout);
+  std::size_t count_unhandled() { return in_->count_unhandled(); }
 
   // --- I/O thread
 

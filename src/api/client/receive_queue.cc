@@ -100,6 +100,20 @@ void ReceiveQueue::handle(const broker::Missed& missed) {
   for (const auto& listener : channel->second.listeners) *listener->missed() += missed.count;
 }
 
+std::size_t ReceiveQueue::count_unhandled() {
+  const Guard lock(mutex_);
+  std::size_t count = 0;
+  for (const auto& [topic, channel] : channels_) {
+    for (const auto& batch : channel.batches) {
+      if (batch->delivery.topic.kind != TopicKind::kMessages) continue;
+      for (ConstBytes rest = batch->rest; const auto message = wire::pop_message(rest);) {
+        if (message->id == 0) ++count;
+      }
+    }
+  }
+  return count;
+}
+
 // Gives the channel a turn if it has batches, or erases it if it is unused. May unlock.
 void ReceiveQueue::schedule(Guard& lock, Channels::iterator channel) {
   Channel& state = channel->second;
@@ -119,7 +133,8 @@ void ReceiveQueue::run(Channels::iterator channel) {
   Channel& state = channel->second;
   const bool is_request = channel->first.kind == TopicKind::kRequests;
   Guard lock(mutex_);
-  const Listeners listeners = closed_ ? Listeners() : state.listeners;
+  const Listeners listeners =
+      closed_ || (is_request && declines_requests_) ? Listeners() : state.listeners;
   if (listeners.empty() && !is_request) return park(lock, channel);
   const auto batch = state.batches.front();
   lock.unlock();

@@ -25,6 +25,10 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   void handle(const broker::Missed& missed);
   // Starts no more handlers. Queued requests are returned to their senders as not served.
   void close() { closed_ = true; }
+  // Like close(), for requests only.
+  void decline_requests() { declines_requests_ = true; }
+  // Counts the queued messages whose senders assume delivery. No handler may be running.
+  std::size_t count_unhandled();
 
  private:
   struct Batch;
@@ -49,6 +53,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   const std::shared_ptr<Executor> executor_;
   const std::shared_ptr<SendQueue> out_;
   std::atomic<bool> closed_{false};
+  std::atomic<bool> declines_requests_{false};
   std::mutex mutex_;  // guards the members below; may be held while calling out_
   Channels channels_;
   std::size_t subscribed_ = 0;  // channels with listeners

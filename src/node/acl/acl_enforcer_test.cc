@@ -236,6 +236,21 @@ TEST_F(AclEnforcerTest, NewRuleDropsQueuedMessage) {
   EXPECT_EQ(alice_->acks[0].error.value().code, Errc::kDenied);
 }
 
+TEST_F(AclEnforcerTest, SenderLearnsOfDenialByLocalRules) {
+  const auto send = [&] {
+    ASSERT_TRUE(alice_->node->messages().send(now(), "bob", "chat", bytes_of("x")));
+    run_for(2s);
+  };
+  bob_->node->access().set_local_rules(kPingOnly);
+  send();
+  send();
+  EXPECT_EQ(count<Undelivered>(alice_), 2);
+  bob_->node->access().set_local_rules({});
+  send();
+  EXPECT_EQ(count<Undelivered>(alice_), 2);
+  EXPECT_EQ(bob_->messages.size(), 1u);
+}
+
 TEST_F(AclEnforcerTest, PortScanDoesNotFloodLog) {
   bob_->node->access().set_local_rules(kPingOnly);
   for (std::uint16_t port = 0; port < 1000; ++port) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/gossip/ring.h"
+#include "proto/swim/metadata/limits.h"
 
 namespace ginnel::node {
 namespace {
@@ -17,6 +18,7 @@ constexpr Nanoseconds kRefreshInterval = 2s;
 constexpr std::size_t kSmallNetworkPeers = 32;
 // Shared data is not persisted. A restarted hub waits this long for a node that still has it.
 constexpr Nanoseconds kHubSyncGrace = 15s;
+static_assert(kHubSyncGrace + 3s <= swim::metadata::kWriteSyncTimeout);
 
 MemberState to_public_state(swim::State state) {
   switch (state) {

@@ -5,6 +5,8 @@
 #pragma once
 #include <ginnel/id.h>
 
+#include <set>
+
 #include "base/per_peer_quota.h"
 #include "base/timers.h"
 #include "node/messaging/channels/kcp_send_stream.h"
@@ -37,6 +39,7 @@ class AckedSends {
   void add(std::uint64_t id, AckedSend send) {
     quota_.add(send.peer_text);
     deadlines_.set(id, send.deadline);
+    by_call_.emplace(send.call, id);
     sends_.emplace(id, std::move(send));
   }
   AckedSend* find(std::uint64_t id) {
@@ -46,9 +49,16 @@ class AckedSends {
   std::optional<AckedSend> take(std::uint64_t id) {
     auto entry = sends_.extract(id);
     if (entry.empty()) return std::nullopt;
+    by_call_.erase({entry.mapped().call, id});
     deadlines_.stop(id);
     quota_.remove(entry.mapped().peer_text);
     return std::move(entry.mapped());
+  }
+  std::vector<std::uint64_t> ids_of(std::uint64_t call) const {
+    std::vector<std::uint64_t> out;
+    for (auto it = by_call_.lower_bound({call, 0}); it != by_call_.end() && it->first == call; ++it)
+      out.push_back(it->second);
+    return out;
   }
   std::vector<std::uint64_t> ids_where(const auto& predicate) const {
     std::vector<std::uint64_t> out;
@@ -63,6 +73,7 @@ class AckedSends {
 
  private:
   std::map<std::uint64_t, AckedSend> sends_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> by_call_;  // call, message ID
   DeadlineQueue<std::uint64_t> deadlines_;
   PerPeerQuota<std::string> quota_{{.total = kAckedSendsMax, .per_owner = kAckedSendsPerPeerMax}};
 };

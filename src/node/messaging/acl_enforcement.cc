@@ -7,13 +7,27 @@ namespace ginnel::node {
 
 bool Messages::drop_if_denied(Session& session, const KcpStreamKey& kcp_stream) {
   if (!acl_->check_stream(*session.id, self_.id, kcp_stream)) return false;
+  bool dropped_plain = false;
   while (const auto message = session.messages.channels->take(kcp_stream)) {
+    dropped_plain |= message->id == 0;
     if (message->id == 0) continue;
     const wire::MessageNack nack{message->id, wire::MessageNack::Code::kRejected};
     sessions_.send_control(session, nack.kControlType, wire::to_bytes(nack));
   }
+  if (dropped_plain) session.messages.channels->deny(kcp_stream);
   wake(session);
   return true;
+}
+
+void Messages::handle_denied(const Id& from, std::uint64_t kcp_stream) {
+  Session* session = find(from);
+  if (!session || !session->has_streams()) return;
+  for (AbandonedMessage& lost : session->messages.channels->abandon_unacked(kcp_stream)) {
+    handle_nack(from, {lost.message.id, wire::MessageNack::Code::kRejected});
+    const Error reason = denied_error(from.text(), lost.kcp_stream.channel);
+    report_undelivered(*session, std::move(lost), reason);
+  }
+  wake(*session);
 }
 
 std::optional<Error> Streams::reset_if_denied(const StreamId& id, const std::string& channel) {

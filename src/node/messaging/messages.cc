@@ -24,6 +24,11 @@ Result<void, Channels::SendError> send_early(Channels& channels, const EarlyMess
 
 }  // namespace
 
+Error denied_error(const std::string& peer, const std::string& channel) {
+  return {Errc::kDenied, "the access rules on " + peer + " deny channel/" + channel,
+          "ginnel why " + peer};
+}
+
 Error not_served_error(const std::string& peer, const std::string& channel) {
   return {Errc::kNotServed, "no program on " + peer + " handles requests on channel " + channel,
           "on that node, run: ginnel reply " + channel};
@@ -87,6 +92,17 @@ void Messages::send_batch(Instant now, std::string_view peer, const KcpStreamKey
   PendingMessage message{std::string(peer), kcp_stream, {}, now + config_.resolve_timeout, 0,
                          std::move(batch)};
   if (!try_dispatch(now, sequence, message)) enqueue(sequence, std::move(message));
+}
+
+void Messages::publish(Instant now, const KcpStreamKey& kcp_stream, const BatchPtr& batch) {
+  for (const Id& to : listeners(kcp_stream)) {
+    if (!backlog_check_at_) backlog_check_at_ = now + SubscriberBacklog::kCheckInterval;
+    if (BatchPtr share = backlogs_[{to, kcp_stream}].add(now, batch)) {
+      send_batch(now, to.text(), kcp_stream, std::move(share));
+    } else {
+      report_cut_off(to, kcp_stream.channel, *batch, false);
+    }
+  }
 }
 
 std::vector<Id> Messages::listeners(const KcpStreamKey& kcp_stream) const {
@@ -285,6 +301,24 @@ ByteVector Messages::take_batch(const Id& from, std::string_view channel, std::s
     wire::append_message(batch, message->id, message->data);
   }
   return batch;
+}
+
+std::size_t Messages::discard_unread() {
+  std::size_t count = 0;
+  const auto discard = [&](const Id& from, const auto& kcp_streams) {
+    for (const KcpStreamKey& kcp_stream : kcp_streams) {
+      if (kcp_stream.kind != KcpStreamKind::kMessages) continue;
+      while (const auto message = take(from, kcp_stream)) {
+        if (message->id == 0) ++count;
+      }
+    }
+  };
+  discard(self_.id, loopback_.readable());
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (session->id && session->has_streams())
+      discard(*session->id, session->messages.channels->readable_streams());
+  }
+  return count;
 }
 
 void Messages::reject(const Id& from, std::uint64_t message_id, MessageNack::Code code) {

@@ -11,6 +11,7 @@
 #include "node/messaging/acked_sends.h"
 #include "node/messaging/message_ids.h"
 #include "node/messaging/pending_queue.h"
+#include "node/messaging/subscriber_backlog.h"
 #include "node/messaging/subscriptions.h"
 #include "proto/wire/acknowledgement.h"
 
@@ -59,6 +60,8 @@ class Messages : Component {
   // Like send(), but waits for window space, and reports all failures as Undelivered.
   void send_batch(Instant now, std::string_view peer, const KcpStreamKey& kcp_stream,
                   BatchPtr batch);
+  // Calls send_batch() for each listener that has not been cut off; see SubscriberBacklog.
+  void publish(Instant now, const KcpStreamKey& kcp_stream, const BatchPtr& batch);
   // Reports these batches as Undelivered wherever they are still waiting for window space.
   void cancel_batches(const std::set<std::uint64_t>& calls, const Error& reason);
   // See Subscriptions::listeners().
@@ -81,6 +84,8 @@ class Messages : Component {
   std::optional<ReceivedMessage> take(const Id& from, const KcpStreamKey& kcp_stream);
   // Dequeues messages as a batch, until it has at least `limit` bytes.
   ByteVector take_batch(const Id& from, std::string_view channel, std::size_t limit);
+  // Drops all unread messages on shutdown. Returns how many of them requested no acknowledgment.
+  std::size_t discard_unread();
   // The negative counterpart of acknowledge().
   void reject(const Id& from, std::uint64_t message_id, wire::MessageNack::Code code);
   // Returns the bytes queued or unacknowledged, including control messages. Used to linger on
@@ -172,6 +177,11 @@ class Messages : Component {
                        bool was_rejected = false);
   Error timeout_error(const AckedSend& send) const;
   void expire_pending(Instant now);
+  void check_subscribers(Instant now);
+  void cut_off(const Id& peer, const KcpStreamKey& kcp_stream, SubscriberBacklog& backlog);
+  void report_cut_off(const Id& peer, const std::string& channel, const OutgoingBatch& batch,
+                      bool may_arrive);
+  void handle_denied(const Id& from, std::uint64_t kcp_stream);
 
   void emit_undelivered(Undelivered message);
   // Reports each message of `batch`, with the other fields taken from `report`.
@@ -195,10 +205,13 @@ class Messages : Component {
   AckedSends acked_;      // includes requests
   PendingQueue pending_;  // the sequence of an acknowledged send is its message ID
   std::set<std::pair<Id, std::string>> blocked_;  // channels awaiting a ChannelWritable event
+  std::map<std::pair<Id, KcpStreamKey>, SubscriberBacklog> backlogs_;
+  std::optional<Instant> backlog_check_at_;
   bool should_resume_ = false;
 };
 
 Error to_error(Channels::SendError error);
+Error denied_error(const std::string& peer, const std::string& channel);
 Error not_served_error(const std::string& peer, const std::string& channel);
 
 }  // namespace ginnel::node

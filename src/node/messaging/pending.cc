@@ -226,6 +226,8 @@ void Messages::handle_ack(const Id& from, std::uint64_t message_id) {
 }
 
 void Messages::handle_nack(const Id& from, const wire::MessageNack& message) {
+  if (message.code == wire::MessageNack::Code::kKcpStreamDenied)
+    return handle_denied(from, message.message_id);
   AckedSend* send = find_send_to(from, message.message_id);
   if (!send) return;
   if (message.code == wire::MessageNack::Code::kHandlerFailed) {
@@ -242,10 +244,8 @@ void Messages::handle_nack(const Id& from, const wire::MessageNack& message) {
     return emit(AwaitingListener{send->call, send->peer_text, send->kcp_stream.channel});
   }
   if (message.code == wire::MessageNack::Code::kRejected) {
-    const std::string& name = send->peer_text;
-    const std::string text =
-        "the access rules on " + name + " deny channel/" + send->kcp_stream.channel;
-    return complete(message.message_id, Error{Errc::kDenied, text, "ginnel why " + name}, true);
+    return complete(message.message_id, denied_error(send->peer_text, send->kcp_stream.channel),
+                    true);
   }
   complete(message.message_id, Error{Errc::kDenied, "the receiver rejected the message", ""});
 }
@@ -273,8 +273,7 @@ void Messages::cancel_delivery(std::uint64_t message_id) {
 }
 
 void Messages::cancel(std::uint64_t call) {
-  const auto matches_call = [&](std::uint64_t, const AckedSend& send) { return send.call == call; };
-  for (const std::uint64_t message_id : acked_.ids_where(matches_call)) {
+  for (const std::uint64_t message_id : acked_.ids_of(call)) {
     cancel_delivery(message_id);
     acked_.take(message_id);
   }
@@ -303,11 +302,12 @@ void Messages::handle_timeout(Instant now) {
     complete(*message_id, timeout_error(*acked_.find(*message_id)));
   }
   expire_pending(now);
+  if (backlog_check_at_ && *backlog_check_at_ <= now) check_subscribers(now);
   notify_writable();
 }
 
 std::optional<Instant> Messages::next_timeout() const {
-  return earlier(acked_.next_timeout(), pending_.next_timeout());
+  return earlier(backlog_check_at_, earlier(acked_.next_timeout(), pending_.next_timeout()));
 }
 
 void Messages::expire_pending(Instant now) {

@@ -29,6 +29,7 @@ void Messages::emit_undelivered(Undelivered message) {
 }
 
 void Messages::emit_undelivered(Undelivered report, const OutgoingBatch& batch) {
+  if (batch.is_reported) return;
   report.call = batch.call;
   report.data = *batch.bytes;
   emit_undelivered(std::move(report));
@@ -130,6 +131,45 @@ void Messages::handle_peer_timeout(Session& session, const Error& reason) {
   }
   session.messages.early_bytes = 0;
   fail_pending_batches(session, reason);
+}
+
+// --- Stalled subscribers
+
+void Messages::check_subscribers(Instant now) {
+  for (auto& [key, backlog] : backlogs_) {
+    const auto& [peer, kcp_stream] = key;
+    const Session* session = find(peer);
+    const Channels* channels = session ? session->messages.channels.get() : nullptr;
+    backlog.update(now, channels ? channels->outstanding_data(kcp_stream) : 0);
+    // A sole subscriber delays no other, so ordinary flow control applies.
+    if (backlog.should_cut_off(now) && listeners(kcp_stream) != std::vector<Id>{peer})
+      cut_off(peer, kcp_stream, backlog);
+  }
+  std::erase_if(backlogs_, [](const auto& entry) { return entry.second.empty(); });
+  backlog_check_at_.reset();
+  if (!backlogs_.empty()) backlog_check_at_ = now + SubscriberBacklog::kCheckInterval;
+}
+
+// At least the oldest batch stays queued, because its delivery shows that the peer has recovered.
+void Messages::cut_off(const Id& peer, const KcpStreamKey& kcp_stream, SubscriberBacklog& backlog) {
+  for (const std::uint64_t sequence : pending_.sequences_of(peer.text())) {
+    const PendingMessage& message = pending_.messages().at(sequence);
+    const bool is_published = message.batch && message.batch->published;
+    if (!is_published || message.kcp_stream != kcp_stream || message.batch == backlog.oldest())
+      continue;
+    report_cut_off(peer, kcp_stream.channel, *message.batch, false);
+    pending_.take(sequence);
+  }
+  backlog.cut_off(
+      [&](const OutgoingBatch& batch) { report_cut_off(peer, kcp_stream.channel, batch, true); });
+  should_resume_ = true;  // the next message may fit
+}
+
+void Messages::report_cut_off(const Id& peer, const std::string& channel,
+                              const OutgoingBatch& batch, bool may_arrive) {
+  const Error reason{Errc::kLimit, "a subscriber has stopped receiving on channel " + channel,
+                     "it is skipped until it catches up"};
+  emit_undelivered({peer, peer.text(), channel, {}, may_arrive, reason}, batch);
 }
 
 }  // namespace ginnel::node

@@ -17,7 +17,7 @@ Result<MessageNack, Drop> parse_message_nack(ConstBytes body) {
   Reader r(body);
   const std::uint64_t id = r.u64le();
   const std::uint8_t code = r.u8();
-  if (id == 0 || code < 1 || code > 5) return parse_error(r);
+  if (id == 0 || code < 1 || code > 6) return parse_error(r);
   return finish(r, MessageNack{id, static_cast<MessageNack::Code>(code)});
 }
 

@@ -32,6 +32,7 @@ struct MessageNack {
     kTooLarge = 3,  // too large for the receiver
     kStopping = 4,  // the receiver is shutting down
     kHandlerFailed = 5,
+    kKcpStreamDenied = 6,  // `message_id` is the number of a KCP stream
   };
 
   std::uint64_t message_id = 0;

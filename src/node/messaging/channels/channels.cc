@@ -172,11 +172,12 @@ Result<void, Channels::Drop> Channels::handle_ack_packet(Instant now,
   return handled ? Result<void, Drop>{} : Fail(Drop::kRejected);
 }
 
-std::vector<AbandonedMessage> Channels::abandon_unacked() {
+std::vector<AbandonedMessage> Channels::abandon_unacked(std::optional<std::uint64_t> only) {
   invalidate_caches();
   std::vector<AbandonedMessage> out;
   for (auto& [number, kcp_stream] : out_) {
-    if (kcp_stream->outstanding() == 0 || kcp_stream->key().is_stream()) continue;
+    if (only ? number != *only : kcp_stream->outstanding() == 0) continue;
+    if (kcp_stream->key().is_stream()) continue;
     for (UnackedMessage& message : kcp_stream->take_unacked())
       out.push_back({kcp_stream->key(), std::move(message)});
     (void)send_control(wire::ControlType::kKcpStreamReset,

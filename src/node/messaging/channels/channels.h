@@ -205,7 +205,11 @@ class Channels {
 
   // Resets the streams with unacknowledged messages and returns those messages. If the peer
   // recovers, it delivers only the ones it had already received.
-  std::vector<AbandonedMessage> abandon_unacked();
+  // If `only` is set, affects only the stream with that number.
+  std::vector<AbandonedMessage> abandon_unacked(std::optional<std::uint64_t> only = {});
+  // Discards a channel's incoming streams along with their pending ACKs, and tells the sender,
+  // which therefore still has the messages to report.
+  void deny(const KcpStreamKey& key);
   // Handles the reset of an incoming stream.
   void handle_reset(std::uint32_t number);
 

@@ -136,6 +136,13 @@ void Channels::discard_stream(const KcpStreamKey& key) {
   std::erase_if(in_, [&](const auto& entry) { return entry.second->key == key; });
 }
 
+void Channels::deny(const KcpStreamKey& key) {
+  std::erase_if(in_, [&](const auto& entry) {
+    const wire::MessageNack nack{entry.first, wire::MessageNack::Code::kKcpStreamDenied};
+    return entry.second->key == key && send_control(nack.kControlType, wire::to_bytes(nack));
+  });
+}
+
 std::set<KcpStreamKey> Channels::readable_streams() const {
   std::set<KcpStreamKey> out;
   for (const auto& [number, kcp_stream] : in_) {

@@ -128,6 +128,7 @@ std::vector<UnackedMessage> KcpSendStream::take_unacked() {
   std::vector<UnackedMessage> out;
   const std::uint64_t acked = write_offset_ - outstanding_;
   for (const QueuedMessage& entry : queued_) {
+    if (entry.batch && entry.batch->is_reported) continue;
     ConstBytes rest = entry.view();
     std::uint64_t begin = entry.begin;
     while (const auto message = wire::pop_message(rest)) {

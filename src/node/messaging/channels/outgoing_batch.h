@@ -9,6 +9,9 @@ namespace ginnel::node {
 struct OutgoingBatch {
   std::uint64_t call = 0;                   // reported in Undelivered and BatchSettled
   std::shared_ptr<const ByteVector> bytes;  // shared with the application's thread
+  // In one subscriber's reference to a published batch, keeps that batch from settling.
+  std::shared_ptr<const OutgoingBatch> published = {};
+  bool is_reported = false;  // as undelivered, although it is still queued
 };
 // Each queue on the way holds a reference. The batch is settled when the last one is released.
 using BatchPtr = std::shared_ptr<const OutgoingBatch>;

@@ -21,7 +21,7 @@ inline constexpr std::size_t kUnverifiedQuotaDivisor = 2;
 // Versions further in the future are rejected, since they would win over every later write.
 inline constexpr Nanoseconds kSkewMax = std::chrono::minutes(5);
 // How long the APIs hold a write while the first sync is pending. It then fails with kNotSynced.
-inline constexpr Nanoseconds kWriteSyncTimeout = 15s;
+inline constexpr Nanoseconds kWriteSyncTimeout = 18s;
 // Lifetime of tombstones and member-owned entries. A member that was offline for longer resurrects
 // deleted keys, so this exceeds the reconnect period for dead members.
 inline constexpr Nanoseconds kEntryTtl = std::chrono::hours(48);
