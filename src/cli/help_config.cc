@@ -55,6 +55,9 @@ constexpr std::array kKeyDescriptions = {
         "Whether to carry IP traffic: yes, no, or auto (if a TUN device can be created)."},
     KeyDescription{"tun.address", "Overlay address. With auto, the hub assigns one at enrollment."},
     KeyDescription{"tun.mtu", "MTU of the TUN device, from 1280 to 1420 bytes, or auto."},
+    KeyDescription{"tun.require_firewall",
+                   "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
+                   "the LAN can reach the overlay address and bypass access rules."},
     KeyDescription{"dns.names", "Whether peer names resolve on this host: auto or off."},
     KeyDescription{"routes.advertise",
                    "Subnets to advertise, each as RANGE or RANGE no-masquerade. 0.0.0.0/0 and ::/0 "

@@ -85,6 +85,7 @@ Result<void, Error> Daemon::open() {
   control_ = std::make_unique<ControlSocket>(*this, socket_path_);
   if (auto done = control_->open(); !done) return done;
   open_routes();
+  if (auto done = activate_tun(); !done) return done;
   names_changed();
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
@@ -158,21 +159,44 @@ Result<void, Error> Daemon::open_tun() {
   if (const auto name = store.get(kDeviceState); name && *name)
     options.name = as_string_view(**name);
   auto tun = TunLink::open(options);
-  if (!tun) {
-    if (config.tun.enable == config::TunEnable::kYes) return Fail(tun.error());
-    tun_error_ = tun.error();
-    spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", tun_error_->text);
-    return {};
-  }
+  if (!tun) return on_tun_unavailable(tun.error());
   tun_ = *std::move(tun);
-  tun_reconciler_.emplace(loop(), *tun_,
-                          [this](const DriftNotice& notice) { report_drift(notice); });
   for (const Error& range : tun_->skipped_ranges()) {
     spdlog::warn("{} [{}]", range.text, code_name(range.code));
   }
   const std::string& name = tun_->device().name();
   if (name != options.name) (void)store.put(kDeviceState, bytes_of(name));  // best effort
-  if (config.dns.names) open_names();
+  return {};
+}
+
+Result<void, Error> Daemon::on_tun_unavailable(Error error) {
+  if (uses_kill_switch(config())) {
+    if (const auto done = engage_kill_switch(store().directory(), node().self().addresses.back());
+        !done) {
+      error.text += "; cannot apply routes.kill_switch: " + done.error().text;
+      return Fail(std::move(error));
+    }
+    error.text += "; the kill switch blocks internet access until `ginnel down --unblock`";
+  }
+  if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
+  tun_error_ = std::move(error);
+  spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", tun_error_->text);
+  return {};
+}
+
+// Linux accepts packets for an address on any interface, so the firewall must come first.
+Result<void, Error> Daemon::activate_tun() {
+  if (!routes_) return {};
+  if (const auto failure = routes_->firewall_failure(); failure && config().tun.require_firewall) {
+    return Fail(Error{
+        failure->code, "cannot protect the overlay from the LAN: " + failure->text,
+        failure->hint + "; to run unprotected: ginnel config set tun.require_firewall false"});
+  }
+  if (auto done = tun_->activate(); !done) return done;
+  tun_reconciler_.emplace(loop(), *tun_,
+                          [this](const DriftNotice& notice) { report_drift(notice); });
+  routes_->update();
+  if (config().dns.names) open_names();
   return {};
 }
 
@@ -213,6 +237,7 @@ void Daemon::on_tun_deleted() {
 // Called when the node's overlay address changes.
 void Daemon::update_tun_addresses() {
   if (!tun_ || tun_error_) return;
+  if (routes_) routes_->update();  // protects the new address before it exists
   if (const auto moved = tun_->change_addresses(node().self().addresses); !moved) {
     spdlog::error("cannot update the TUN device address: {} [{}]", moved.error().text,
                   code_name(moved.error().code));

@@ -84,6 +84,7 @@ class Daemon {
 
  private:
   Result<void, Error> open_tun();
+  Result<void, Error> on_tun_unavailable(Error error);
   void on_tun_deleted();
   void update_tun_addresses();
   void sample_traffic();
@@ -99,6 +100,7 @@ class Daemon {
   void report_drift(const DriftNotice& notice);
   void open_names();
   void open_routes();
+  Result<void, Error> activate_tun();
   void names_changed();
   void publish_names();
   void reload_on_signal();

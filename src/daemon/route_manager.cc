@@ -113,7 +113,7 @@ void RouteManager::reconcile() {
       io::now(), firewall_, network_.interfaces,
       {.has_ipv6 = tun_.families().v6, .kill_switch = uses_kill_switch(engine_.config())});
   if (router_failure().has_value() != had_failed) update_policy();
-  if (!router_failure()) monitor_.check(firewall_, host_.main_table_name());
+  if (tun_.is_active() && !router_failure()) monitor_.check(firewall_, host_.main_table_name());
   blocked_tag_.update(engine_.node(), blocked());
   report_drift(outcome_.drift);
   engine_.loop().set(alarm_, io::now() + kRouteCheckInterval);

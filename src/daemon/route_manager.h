@@ -26,6 +26,7 @@ class RouteManager {
   void set_network(const runtime::HostNetwork& network);
   // Call when the configuration or the node's addresses, routes or WireGuard clients change.
   void update();
+  std::optional<Error> firewall_failure() const { return outcome_.firewall; }
   // Errors from enabling forwarding and from installing accepted routes, respectively.
   std::optional<Error> router_failure() const;
   std::optional<Error> routes_failure() const;

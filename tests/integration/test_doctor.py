@@ -257,5 +257,8 @@ def test_with_daemon(host):
         code, document = host.run_json("netcheck")
         assert code == 0 and document["nat"]["of"] == "daemon", f"exit {code}: {document}"
         check_events_and_bugreport(host.node)
+        with address_conflict(host):
+            text = host.checks()[0]["E_ADDRESS_IN_USE"]["text"]
+        assert "clash0" in text and "IPv6-only" not in text, "the daemon keeps its IPv4 address"
     finally:
         host.node.stop()

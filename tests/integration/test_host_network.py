@@ -18,7 +18,7 @@ import pytest
 from support import SOURCE_DIR
 from support.isolation import mount_namespace
 from support.lab import World
-from support.mesh import Mesh
+from support.mesh import Mesh, NodeFailed
 from support.netns import Namespace, call
 from support.polling import wait_for
 from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns, route_states
@@ -340,13 +340,17 @@ def test_a_neighbor_cannot_pose_as_a_container(lab):
 
 @pytest.mark.parametrize("has_nft", [True, False])
 def test_limited_nftables(lab, has_nft):
-    """An ordinary table replaces one that cannot be owned. A missing firewall is reported."""
+    """An ordinary table replaces one that cannot be owned. Running without a firewall needs an opt-out."""
     real, fake = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "fake-nft"
     fake.write_text(f'#!/bin/sh\n[ "$1" != --interactive ] && exec {real if has_nft else "false"} "$@"\n')
     fake.chmod(0o755)
     lab.hub.stop()
     with mount_namespace():
         call("mount", "--bind", str(fake), "/usr/sbin/nft")
+        if not has_nft:
+            with pytest.raises(NodeFailed, match="exited"):
+                lab.hub.up()
+            lab.hub.cli("config", "set", "tun.require_firewall", "false")
         lab.hub.up()
     if not has_nft:
         assert "not protected from the LAN" in problems(lab.hub)[0]["text"]
@@ -355,6 +359,28 @@ def test_limited_nftables(lab, has_nft):
     wait_for("the table is restored", lambda: "from_tunnel" in lab.hub.ns.run("nft", "list ruleset"))
     lab.hub.stop()
     assert not lab.hub.ns.run("nft", "list ruleset")
+
+
+def test_firewall_precedes_the_addresses(lab):
+    real, spy, seen = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "spy-nft", lab.dir / "addresses"
+    spy.write_text(f'#!/bin/sh\n[ -e {seen} ] || {shutil.which("ip")} address > {seen}\nexec {real} "$@"\n')
+    spy.chmod(0o755)
+    lab.hub.stop()
+    with mount_namespace():
+        call("mount", "--bind", str(spy), "/usr/sbin/nft")
+        lab.hub.up()
+    assert "ginnel0" in seen.read_text()
+    assert not [address for address in lab.hub.addresses if address in seen.read_text()]
+
+
+def test_acl_test_accepts_selectors(lab):
+    def allows(to, what):
+        return json.loads(lab.hub.cli("acl", "test", "hub", to, what, "--json", check=False))["allowed"]
+
+    lab.hub.cli("acl", "set", "-", "--confirm", text="""allow = [
+        {from = ["hub"], to = ["internet"], what = ["tcp/80"]}, {from = ["hub"], to = ["*"], what = ["lock/x"]}]""")
+    assert allows("internet", "tcp/80") and not allows("internet", "tcp/81")
+    assert allows("*", "lock/x") and not allows("*", "lock/y")
 
 
 def test_routes_from_the_lan_do_not_divert_traffic(lab):
@@ -442,6 +468,22 @@ def test_kill_switch(lab):
     assert lab.leaks(*WEB) == WEB
     assert not laptop.ns.run("nft", "list", "ruleset")
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
+
+
+def test_kill_switch_without_a_tun_device(lab):
+    laptop = lab.laptop
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.cli("config", "set", "tun.enable", "auto")
+    with mount_namespace():
+        call("mount", "--bind", "/dev/null", "/dev/net/tun")
+        laptop.up()
+    assert not lab.leaks(*WEB)
+    assert_reaches(laptop.ns, *CAFE)
+    laptop.stop()
+    laptop.cli("down", "--unblock")
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
 
 
 def test_kill_switch_can_be_lifted_after_a_change_of_identity(lab):

@@ -50,6 +50,19 @@ std::set<std::string> unmatched_selectors(const acl::Rules& rules,
   return out;
 }
 
+// Also accepts the selectors that stand for a single destination.
+Result<acl::Principal, Error> find_destination(node::Node& node, const std::string& text,
+                                               const acl::Service& service) {
+  // The sample address (RFC 5737) lets a rule for 0.0.0.0/0 match too.
+  if (text == "internet")
+    return acl::Principal{
+        .name = text, .addresses = {Address::v4(192, 0, 2, 1)}, .is_internet = true};
+  if (text != "*") return node.access().find_principal(text);
+  if (service.is_network_wide()) return acl::Principal{};
+  return Fail(Error{Errc::kUsage, "acl test: TO can be * only for keys and locks",
+                    "specify a node, an address or internet"});
+}
+
 }  // namespace
 
 bool AclApi::handle_request(const local_api::Request& request, const json& body,
@@ -134,7 +147,7 @@ AclApi::ApiResult AclApi::test(const json& body) const {
                       "ginnel acl test --help"});
   }
   const auto from = node_.access().find_principal(string_at(body, "from"));
-  const auto to = node_.access().find_principal(string_at(body, "to"));
+  const auto to = find_destination(node_, string_at(body, "to"), *service);
   if (!from || !to) return Fail(from ? to.error() : from.error());
   acl::Policy policy = node_.access().policy();
   // Local rules do not apply to traffic between two other nodes.

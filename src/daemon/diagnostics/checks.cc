@@ -124,16 +124,20 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
   if (!node.cidr) return ok(kCode, "overlay range: not checked (not joined)");
   if (!host.network) return ok(kCode, "overlay range: not checked (cannot read host routes)");
   io::InterfaceIndex own{};  // the daemon's device
+  bool has_ipv4 = false;
   for (const io::InterfaceAddress& entry : host.network->addresses) {
     const bool ours = std::ranges::count(node.addresses, entry.address.text()) > 0;
     if (daemon && ours) own = entry.index;
+    if (daemon && ours && entry.address.is_v4()) has_ipv4 = true;
   }
   const auto conflict = io::find_range_conflict(*node.cidr, host.network->interfaces,
                                                 host.network->addresses, host.network->routes, own);
   if (!conflict) return ok(kCode, "the overlay range " + node.cidr->text() + " is free");
+  const char* const effect =
+      has_ipv4 ? "the overlay hides local addresses: " : "the overlay is IPv6-only on this host: ";
   return {kCode, Severity::kWarning,
-          "the overlay is IPv6-only on this host: " + node.cidr->text() + " overlaps " +
-              conflict->range.text() + " on " + conflict->interface,
+          effect + node.cidr->text() + " overlaps " + conflict->range.text() + " on " +
+              conflict->interface,
           "remove that range from " + conflict->interface +
               ", or create the network with a different --cidr"};
 }

@@ -1,6 +1,7 @@
 #include "daemon/host_network/host_configurator.h"
 
 #include "base/reader.h"
+#include "runtime/engine/host_network.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -69,6 +70,25 @@ void HostConfigurator::use_marks_for_reverse_paths(const HostLayout& host,
     if (host.uplinks.contains(link.index))
       (void)journal_.set("ipv4/conf/" + link.name + "/src_valid_mark", 1);
   }
+}
+
+Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
+                                       const Address& overlay_ipv6) {
+  HostJournal::undo_leftovers(state_directory, KillSwitch::kKeep);
+  if (HostJournal::is_blocking(state_directory)) return {};
+  const auto network = runtime::read_host_network();
+  if (!network) return Fail(network.error());
+  Firewall firewall;
+  firewall.scope.device = io::InterfaceIndex(1);  // loopback stands in for the tunnel
+  firewall.scope.uses_exit = true;
+  firewall.host = HostLayout::analyze({network->interfaces, network->addresses, network->routes},
+                                      firewall.scope);
+  HostJournal journal(state_directory, routing_table_for(overlay_ipv6));
+  journal.set_kill_switch(true);
+  journal.begin();
+  auto done = PersistentTable(journal.kill_switch_table()).load(firewall.kill_switch_table());
+  if (!done) journal.set_kill_switch(false);
+  return done;
 }
 
 }  // namespace ginnel::daemon

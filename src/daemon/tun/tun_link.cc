@@ -101,8 +101,17 @@ Result<std::unique_ptr<TunLink>, Error> TunLink::open(const TunLinkOptions& opti
   out->tun_ = *std::move(tun);
   if (!out->has_ipv4_ && !io::has_ipv6(out->tun_->name()))
     return Fail(out->skipped_ranges_.front());
-  if (auto done = out->tun_->configure(**netlink, out->setup()); !done) return Fail(done.error());
+  io::TunSetup link_only;
+  link_only.mtu_bytes = options.mtu_bytes;
+  if (auto done = out->tun_->configure(**netlink, link_only); !done) return Fail(done.error());
   return out;
+}
+
+Result<void, Error> TunLink::activate() {
+  auto netlink = io::Netlink::open();
+  if (!netlink) return Fail(netlink.error());
+  is_active_ = true;
+  return tun_->configure(**netlink, setup());
 }
 
 // New addresses are added before the old ones are removed, so that the range always has a route.

@@ -25,8 +25,13 @@ struct TunLinkOptions {
 
 class TunLink {
  public:
+  // The device is up, but has no addresses until activate().
   // Errors: kPermission, kNoTun, kAddressInUse (the IPv4 range conflicts and the host has no IPv6).
   static Result<std::unique_ptr<TunLink>, Error> open(const TunLinkOptions& options);
+
+  // Applies setup(). Call once the firewall protects the addresses. Errors: as Netlink.
+  Result<void, Error> activate();
+  bool is_active() const { return is_active_; }
 
   const io::Tun& device() const { return *tun_; }
   // The desired configuration. IPv6 settings apply only if the host has IPv6.
@@ -49,6 +54,7 @@ class TunLink {
   std::unique_ptr<io::Tun> tun_;
   std::vector<Error> skipped_ranges_;
   bool has_ipv4_ = true;
+  bool is_active_ = false;
 };
 
 }  // namespace ginnel::daemon

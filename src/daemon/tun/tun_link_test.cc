@@ -25,6 +25,7 @@ TEST(TunLink, SkipsConflictingRangeAfterAddressChange) {
                                      .overlay_v4 = kOverlay,
                                      .routes = {kWgClient}});
     ASSERT_TRUE(link) << link.error().text;
+    ASSERT_TRUE((*link)->activate());
     ASSERT_FALSE((*link)->families().v4);
     for (const std::uint8_t host : {std::uint8_t{2}, std::uint8_t{3}}) {
       ASSERT_TRUE((*link)->change_addresses({Address::v4(10, 66, 0, host), kV6}));

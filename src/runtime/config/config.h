@@ -68,6 +68,7 @@ struct Config {
   struct Tun {
     TunEnable enable = TunEnable::kAuto;
     std::optional<std::uint16_t> mtu;  // bytes
+    bool require_firewall = true;
   } tun;
   struct Dns {
     bool names = true;

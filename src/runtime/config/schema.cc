@@ -76,6 +76,10 @@ AssignError set_node_public(Config& c, const Value& v) {
   if (!c.node.public_address) return "must be the router's public \"HOST:PORT\"";
   return std::nullopt;
 }
+AssignError set_require_firewall(Config& c, const Value& v) {
+  c.tun.require_firewall = v.boolean;
+  return std::nullopt;
+}
 AssignError set_kill_switch(Config& c, const Value& v) {
   c.routes.kill_switch = v.boolean;
   return std::nullopt;
@@ -294,6 +298,7 @@ constexpr std::array kKeys = {
     Key{"tun.enable", KeyType::kString, "\"auto\"", set_tun_enable},
     Key{"tun.address", KeyType::kString, "\"auto\"", only_auto},
     Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},
+    Key{"tun.require_firewall", KeyType::kBoolean, "true", set_require_firewall},
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
