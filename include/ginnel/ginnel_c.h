@@ -192,6 +192,10 @@ GINNEL_EXPORT ginnel_node* ginnel_open(const ginnel_options* options, ginnel_err
 GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, ginnel_error* error);
 /** Like ginnel_attach, with a choice of ginnel_loop. */
 GINNEL_EXPORT ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error);
+/** Waits until the callbacks have processed all received messages. Returns 0 on timeout or inside a
+ * callback. Closing does this too and logs the number of unhandled messages, but it does not notify
+ * inboxes, whose remaining batches can still be taken. */
+GINNEL_EXPORT int ginnel_drain(ginnel_node* node, int64_t timeout_ms);
 /** Closes the node without freeing it, so other threads may still be using it. Waits up to
  * `linger_ms` for queued messages, and stores the number of undelivered ones in `*undelivered`
  * unless that is NULL. Fails with GINNEL_E_USAGE inside a callback. */
@@ -327,7 +331,11 @@ GINNEL_EXPORT ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
 GINNEL_EXPORT void ginnel_batch_free(ginnel_batch* batch, int failed);
 /** Like ginnel_missed, for an inbox. */
 GINNEL_EXPORT uint64_t ginnel_inbox_missed(const ginnel_inbox* inbox);
-/** Like ginnel_unsubscribe. Batches that were not taken fail. */
+/** Schedules a call of `ready`, even if there are no new messages. */
+GINNEL_EXPORT void ginnel_inbox_wake(ginnel_inbox* inbox);
+/** Like ginnel_unsubscribe, but the remaining batches can still be taken. */
+GINNEL_EXPORT void ginnel_inbox_stop(ginnel_inbox* inbox);
+/** Stops and frees an inbox. Batches that were not taken fail. */
 GINNEL_EXPORT void ginnel_inbox_free(ginnel_inbox* inbox);
 
 /** How far delivery of a message progressed. */
@@ -392,8 +400,8 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_request(ginnel_node* node, const ch
  * pending. */
 GINNEL_EXPORT int ginnel_reply(ginnel_request* request, const void* data, size_t size,
                                ginnel_error* error);
-/** Fails a request. The requester receives GINNEL_E_DENIED if that is `code`, and
- * GINNEL_E_REPLY_FAILED otherwise. */
+/** Fails a request. The requester receives `code` if it is GINNEL_E_DENIED or GINNEL_E_NOT_SERVED,
+ * and GINNEL_E_REPLY_FAILED otherwise. */
 GINNEL_EXPORT int ginnel_reject(ginnel_request* request, int code, ginnel_error* error);
 /** Frees a request. If it is still pending, it fails with GINNEL_E_REPLY_FAILED. */
 GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
@@ -499,7 +507,7 @@ typedef void (*ginnel_value_fn)(void* user, const ginnel_value* value);
 
 /** Waits until this node has the network's data. Until then, reads may miss existing keys. */
 GINNEL_EXPORT int ginnel_kv_wait_synced(ginnel_node* node, int64_t timeout_ms, ginnel_error* error);
-/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). All writes wait up to 15 s for the first
+/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). All writes wait up to 18 s for the first
  * sync and then fail with GINNEL_E_UNREACHABLE. They fail with GINNEL_E_CLOCK if the clock is
  * wrong. */
 GINNEL_EXPORT int ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
@@ -565,15 +573,19 @@ GINNEL_EXPORT ginnel_lock* ginnel_lock_acquire(ginnel_node* node, const char* na
                                                ginnel_error* error);
 /** Exactly one of `lock` and `error` is NULL. The callback owns `lock` and must free it. */
 typedef void (*ginnel_locked_fn)(void* user, ginnel_lock* lock, const ginnel_error* error);
-/** Non-blocking version of ginnel_lock_acquire. `done` is called once. */
+/** Non-blocking version of ginnel_lock_acquire. `done` is called once. Unless `wait` is NULL, it
+ * receives a handle to free with ginnel_unsubscribe, which fails a pending wait with
+ * GINNEL_E_CLOSED. */
 GINNEL_EXPORT int ginnel_lock_acquire_async(ginnel_node* node, const char* name, int64_t timeout_ms,
-                                            ginnel_lost_fn lost, ginnel_locked_fn done, void* user,
-                                            ginnel_error* error);
+                                            ginnel_lost_fn lost, ginnel_subscription** wait,
+                                            ginnel_locked_fn done, void* user, ginnel_error* error);
 /** Returns the fencing token, which increases with each grant. A store that rejects tokens below
  * the highest it has seen is safe from a stalled process that has unknowingly lost the lock. */
 GINNEL_EXPORT uint64_t ginnel_lock_fence(const ginnel_lock* lock);
 /** Returns 0 if the lock was lost. */
 GINNEL_EXPORT int ginnel_lock_is_held(const ginnel_lock* lock);
+/** Releases the lock. Unlike ginnel_lock_free, does not wait for a running `lost` callback. */
+GINNEL_EXPORT void ginnel_lock_release(ginnel_lock* lock);
 /** Releases and frees the lock; the next waiter acquires it immediately. Call before ginnel_close.
  */
 GINNEL_EXPORT void ginnel_lock_free(ginnel_lock* lock);
@@ -713,7 +725,7 @@ GINNEL_EXPORT int ginnel_change_tags(ginnel_node* node, const char* const* set,
 
 /** Blocks until ginnel_stop. Returns immediately inside a callback or if already stopped. */
 GINNEL_EXPORT void ginnel_run(ginnel_node* node);
-/** Makes ginnel_run() return. */
+/** Makes ginnel_run() return. Not async-signal-safe. */
 GINNEL_EXPORT void ginnel_stop(ginnel_node* node);
 /** Returns 1 if called from a callback of this node. */
 GINNEL_EXPORT int ginnel_in_callback(const ginnel_node* node);

@@ -17,13 +17,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 import weakref
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Generic, ParamSpec
 
 from . import _node, _stream
-from ._aio_bridge import (EventReceiver, MessageReceiver, Receiver, completion, in_thread, report, resolve, threadsafe,
-                          when_ready)
+from ._aio_bridge import (EventReceiver, MessageReceiver, Receiver, RequestReceiver, completion, in_thread, report,
+                          resolve, threadsafe, when_ready)
 from ._call import Code, Data, GinnelError, Handler, reject_async, to_bytes
 from ._lock import Lock
 from ._message import Message, Request
@@ -34,6 +35,7 @@ __all__ = ["Node", "Receiver", "Stream", "Kv", "Metadata"]
 
 _P = ParamSpec("_P")
 _CHUNK_BYTES = 1 << 16
+_SENDS_PER_TURN = 64
 
 
 class _Factory(Generic[_P]):
@@ -65,15 +67,43 @@ class Node:
         self._receivers: set[Receiver[Any]] = set()
         self._streams: weakref.WeakSet[Stream] = weakref.WeakSet()
         self._writable = asyncio.Event()
+        self._sends = 0
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
         self.id, self.name = node.id, node.name
         self.kv, self.metadata = Kv(node, self._receivers), Metadata(node, self._receivers)
 
     async def close(self, linger: float | None = None) -> int:
-        """Closes the node, cancels its handlers, and returns the number of undelivered messages."""
-        for receiver in list(self._receivers):
-            if isinstance(receiver, MessageReceiver):
-                receiver.cancel()  # this thread reads the inbox, so the closing one must not free it
+        """Closes the node, and returns the number of undelivered messages.
+
+        Waits up to `linger` in total for running message and request handlers and for queued messages. Cancels
+        the remaining handlers.
+        """
+        linger = self._node._linger if linger is None else linger
+        deadline = time.monotonic() + linger
+        try:
+            await self._finish_handlers(linger)
+        finally:
+            undelivered = await self._shut_down(max(0, deadline - time.monotonic()))
+        return undelivered
+
+    async def _finish_handlers(self, timeout: float) -> None:
+        def receivers() -> list[Receiver[Any]]:
+            return [receiver for receiver in self._receivers if isinstance(receiver, (MessageReceiver, RequestReceiver))]
+
+        try:
+            start = time.monotonic()
+            while time.monotonic() - start < timeout / 2:
+                await asyncio.sleep(0.01)
+                if not any(isinstance(receiver, MessageReceiver) and receiver._is_busy() for receiver in self._receivers):
+                    break
+            timeout = max(0, timeout - (time.monotonic() - start))
+            if running := [task for receiver in receivers() for task in receiver._stop()]:
+                await asyncio.wait(running, timeout=timeout)
+        finally:
+            for receiver in receivers():
+                receiver.cancel()  # this thread reads the inboxes, so the closing one must not free them
+
+    async def _shut_down(self, linger: float) -> int:
         try:
             return await in_thread(lambda: self._node.close(linger))
         finally:
@@ -90,12 +120,12 @@ class Node:
         _node._warn_undelivered(await self.close())
 
     async def send(self, peer: str, channel: str, data: Data) -> None:
-        """Queues a message, waiting while the send window is full."""
-        await when_ready(self._writable, lambda: self._node.send(peer, channel, data))
+        """Queues a message, waiting while the send window is full. A canceled call may have queued it."""
+        await self._enqueue(lambda: self._node.send(peer, channel, data))
 
     async def publish(self, channel: str, data: Data) -> None:
         """Like `send()`, to all current subscribers."""
-        await when_ready(self._writable, lambda: self._node.publish(channel, data))
+        await self._enqueue(lambda: self._node.publish(channel, data))
 
     def send_datagram(self, peer: str, channel: str, data: Data) -> None:
         """See `ginnel.Node.send_datagram()`."""
@@ -120,25 +150,26 @@ class Node:
     async def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
 
-        With a timeout of 0, fails with `Code.WOULD_BLOCK` if the lock is held. If the wait is canceled, the
-        lock is released as soon as it is granted.
+        With a timeout of 0, fails with `Code.WOULD_BLOCK` if the lock is held. Cancellation withdraws the request.
         """
         reject_async(on_lost)
         lost = threadsafe(on_lost) if on_lost else None
-        return await completion(lambda done: self._node.start_lock(name, timeout, lost, done=done), Lock.release)
+        with contextlib.ExitStack() as cleanup:
+            return await completion(lambda done: cleanup.callback(self._node.start_lock(name, timeout, lost, done=done)),
+                                    Lock.release)
 
     def messages(self, channel: str) -> Receiver[Message]:
         """Subscribes to messages.
 
         A message is acknowledged when the next one is requested, or when the receiver's `with` block ends
-        without an exception.
+        without an exception. Without that block, `break` fails the current message.
         """
         return MessageReceiver(self._receivers, self._node, channel)
 
     def requests(self, channel: str) -> Receiver[Request]:
         """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
         subscribe: Any = self._node.on_request
-        return EventReceiver(self._receivers, lambda add: subscribe(channel, add))
+        return RequestReceiver(self._receivers, lambda add: subscribe(channel, add))
 
     def streams(self, channel: str) -> Receiver[Stream]:
         """Accepts incoming streams."""
@@ -249,6 +280,16 @@ class Node:
     async def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> None:
         """See `ginnel.Node.change_tags()`."""
         await in_thread(lambda: self._node.change_tags(set, remove))
+
+    async def _enqueue(self, attempt: Callable[[], None]) -> None:
+        """Yields periodically, so that a send loop that never fills the window cannot starve other tasks.
+
+        That happens after queuing, so that concurrent sends keep their order.
+        """
+        await when_ready(self._writable, attempt)
+        self._sends += 1
+        if self._sends % _SENDS_PER_TURN == 0:
+            await asyncio.sleep(0)
 
     def _adopt(self, raw: _stream.Stream) -> Stream:
         stream = Stream(raw)

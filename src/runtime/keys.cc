@@ -72,6 +72,10 @@ Result<json, Error> export_records(const store::Database& database) {
     return Fail(Error{Errc::kFile, database.path().string() + " is corrupt",
                       "restore an earlier backup, or restart the node to see what is damaged"});
   }
+  if (!snapshot->records.contains(node::kPolicyLossRecord)) {
+    return Fail(Error{Errc::kFile, database.path().string() + " was deleted",
+                      "restore an earlier backup, or restart the node"});
+  }
   snapshot->records.erase("epoch");  // the next one derives from the clock
   json out = json::object();
   for (const auto& [name, value] : snapshot->records) out[name] = crypto::to_base64(value);
@@ -295,7 +299,8 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
                       "use --replace to overwrite it, or choose another directory with --dir"});
   }
   if (auto erased = store->erase("enrollment.json"); !erased) return Fail(erased.error());
-  if (auto erased = store->erase_except({"lock"}); !erased) return Fail(erased.error());
+  if (auto erased = store->erase_except({"lock", store::kHostJournalFile}); !erased)
+    return Fail(erased.error());
   std::error_code ignored;
   std::filesystem::remove(paths.config_file, ignored);
   return restore_export(paths, text);

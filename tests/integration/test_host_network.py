@@ -18,7 +18,7 @@ import pytest
 from support import SOURCE_DIR
 from support.isolation import mount_namespace
 from support.lab import World
-from support.mesh import Mesh
+from support.mesh import Mesh, NodeFailed
 from support.netns import Namespace, call
 from support.polling import wait_for
 from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns, route_states
@@ -61,13 +61,14 @@ class Lab:
         self.cafe.run("nft", "-f", "-", text=LEAK_COUNTER)
         assert_reaches(self.laptop.ns, *self.hub.addresses)
 
-    def attach(self, node, number):
+    def attach(self, node, number, name=None):
         """Returns a new host at 10.N.0.2 and fdNN::2, whose gateway is the node."""
         ns, v4, v6 = Namespace(f"{self.world.prefix}net{number}"), f"10.{number}.0.", f"fd{number:02}::"
         call("ip", "netns", "add", ns.name)
         self.stack.callback(call, "ip", "netns", "del", ns.name)
-        node.ns.ip([f"link add net{number} up type veth peer name eth0 netns {ns.name}",
-                    f"address add {v4}1/24 dev net{number}", f"address add {v6}1/64 dev net{number} nodad"])
+        name = name or f"net{number}"
+        node.ns.ip([f"link add {name} up type veth peer name eth0 netns {ns.name}",
+                    f"address add {v4}1/24 dev {name}", f"address add {v6}1/64 dev {name} nodad"])
         ns.ip(["link set eth0 up", f"address add {v4}2/24 dev eth0", f"address add {v6}2/64 dev eth0 nodad",
                f"route add default via {v4}1", f"route add ::/0 via {v6}1"])
         return ns
@@ -166,6 +167,15 @@ def test_containers_on_a_router(lab, docker_first):
             wait_for(f"the port is published at {address}", lambda: can_connect(client, address, 8080))
     assert_reaches(container, *lab.laptop.addresses, *WEB)
     assert_reaches(lab.laptop.ns, *PRINTER)
+
+
+def test_only_containers_reach_the_overlay_address_of_their_host(lab):
+    for number, name in enumerate(("docker0", "br-0123456789ab"), 17):
+        assert_reaches(lab.attach(lab.hub, number, name), *lab.hub.addresses)
+    neighbor = lab.attach(lab.hub, 19, "br-lan")
+    assert_reaches(neighbor, "10.19.0.1", "fd19::1")
+    lab.hub.cli("config", "reload")
+    assert not any(can_ping(neighbor, address) for address in lab.hub.addresses)
 
 
 def test_containers_on_the_user_of_an_exit_node(lab):
@@ -330,13 +340,17 @@ def test_a_neighbor_cannot_pose_as_a_container(lab):
 
 @pytest.mark.parametrize("has_nft", [True, False])
 def test_limited_nftables(lab, has_nft):
-    """An ordinary table replaces one that cannot be owned. A missing firewall is reported."""
+    """An ordinary table replaces one that cannot be owned. Running without a firewall needs an opt-out."""
     real, fake = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "fake-nft"
     fake.write_text(f'#!/bin/sh\n[ "$1" != --interactive ] && exec {real if has_nft else "false"} "$@"\n')
     fake.chmod(0o755)
     lab.hub.stop()
     with mount_namespace():
         call("mount", "--bind", str(fake), "/usr/sbin/nft")
+        if not has_nft:
+            with pytest.raises(NodeFailed, match="exited"):
+                lab.hub.up()
+            lab.hub.cli("config", "set", "tun.require_firewall", "false")
         lab.hub.up()
     if not has_nft:
         assert "not protected from the LAN" in problems(lab.hub)[0]["text"]
@@ -345,6 +359,28 @@ def test_limited_nftables(lab, has_nft):
     wait_for("the table is restored", lambda: "from_tunnel" in lab.hub.ns.run("nft", "list ruleset"))
     lab.hub.stop()
     assert not lab.hub.ns.run("nft", "list ruleset")
+
+
+def test_firewall_precedes_the_addresses(lab):
+    real, spy, seen = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "spy-nft", lab.dir / "addresses"
+    spy.write_text(f'#!/bin/sh\n[ -e {seen} ] || {shutil.which("ip")} address > {seen}\nexec {real} "$@"\n')
+    spy.chmod(0o755)
+    lab.hub.stop()
+    with mount_namespace():
+        call("mount", "--bind", str(spy), "/usr/sbin/nft")
+        lab.hub.up()
+    assert "ginnel0" in seen.read_text()
+    assert not [address for address in lab.hub.addresses if address in seen.read_text()]
+
+
+def test_acl_test_accepts_selectors(lab):
+    def allows(to, what):
+        return json.loads(lab.hub.cli("acl", "test", "hub", to, what, "--json", check=False))["allowed"]
+
+    lab.hub.cli("acl", "set", "-", "--confirm", text="""allow = [
+        {from = ["hub"], to = ["internet"], what = ["tcp/80"]}, {from = ["hub"], to = ["*"], what = ["lock/x"]}]""")
+    assert allows("internet", "tcp/80") and not allows("internet", "tcp/81")
+    assert allows("*", "lock/x") and not allows("*", "lock/y")
 
 
 def test_routes_from_the_lan_do_not_divert_traffic(lab):
@@ -369,6 +405,34 @@ def test_routes_from_the_lan_do_not_divert_traffic(lab):
     assert not lab.leaks(*lab.hub.addresses, *PRINTER, *WEB)
     inject(WEB, ("static", "static"))
     wait_for("the administrator's routes apply", lambda: lab.leaks(*WEB) == WEB)
+
+
+def test_subnets_from_the_lan(lab):
+    """They are reported, and with the kill switch they divert nothing."""
+    laptop, member = lab.laptop, lab.hub.addresses[0]
+    lab.route(*OFFICE)
+    neighbor = member.rsplit(".", 1)[0] + ".251/24"
+    laptop.ns.ip([f"address add {address} dev eth0 valid_lft 600 preferred_lft 0"
+                  for address in ("10.1.0.5/29", "fd01::5/64", neighbor)])
+    for subnet in OFFICE:
+        wait_for(f"{subnet} is reported", lambda: f"{subnet} out of the tunnel" in str(laptop.status()["health"]))
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.stop()
+    laptop.up()
+    assert_reaches(laptop.ns, member, *PRINTER)
+    assert "out of the tunnel" not in str(laptop.status()["health"])
+    lab.hub.cli("route", "rm", OFFICE[0])
+    lab.wait_for_state(OFFICE[0], "waiting")
+    assert "ginnel0" in laptop.ns.run("ip", "route", "get", PRINTER[0])
+
+
+def test_restart_without_a_hub_does_not_leak(lab):
+    lab.route(*OFFICE)
+    lab.laptop.stop()
+    lab.hub.stop()
+    lab.laptop.up()
+    assert_reaches(lab.laptop.ns, *CAFE)
+    assert not lab.leaks(*PRINTER)
 
 
 def test_removed_rules_never_leak(lab):
@@ -404,6 +468,35 @@ def test_kill_switch(lab):
     assert lab.leaks(*WEB) == WEB
     assert not laptop.ns.run("nft", "list", "ruleset")
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
+
+
+def test_kill_switch_without_a_tun_device(lab):
+    laptop = lab.laptop
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.cli("config", "set", "tun.enable", "auto")
+    with mount_namespace():
+        call("mount", "--bind", "/dev/null", "/dev/net/tun")
+        laptop.up()
+    assert not lab.leaks(*WEB)
+    assert_reaches(laptop.ns, *CAFE)
+    laptop.stop()
+    laptop.cli("down", "--unblock")
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
+
+
+def test_kill_switch_can_be_lifted_after_a_change_of_identity(lab):
+    laptop = lab.laptop
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    laptop.cli("join", "--new-identity", "--name", "found", "--token-file", "-", text=lab.hub.cli("invite"))
+    assert not lab.leaks(*WEB)
+    laptop.up()
+    laptop.stop()
+    laptop.cli("down", "--unblock")
+    assert lab.leaks(*WEB) == WEB
 
 
 @pytest.mark.requires("dnsmasq")

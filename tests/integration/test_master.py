@@ -5,6 +5,7 @@ import signal
 import subprocess
 import urllib.request
 
+from support import state_db
 from support.daemon import add_hub, join, start_hub
 from support.polling import wait_until
 from support.ports import free_port
@@ -32,6 +33,23 @@ def outage(node):
     return (node.health("E_NO_QUORUM") or {}).get("text", "")
 
 
+def test_watch_reports_new_members(ginnel, workdir, exit_stack):
+    def watch(name, *flags):
+        path = os.path.join(workdir, name)
+        with open(path, "wb") as output:
+            process = exit_stack.enter_context(subprocess.Popen(hub.command("master", "--watch", *flags), stdout=output))
+        exit_stack.callback(process.terminate)
+        assert wait_until(lambda: read_lines(path))
+        return path
+
+    hub = start_hub(ginnel, workdir)
+    assert wait_until(lambda: master(hub))
+    documents, hook = watch("documents", "--json"), watch("hook", "--exec", "echo ran")
+    add_hub(hub, "hub-b")
+    assert wait_until(lambda: "standby" in read_lines(documents)[-1])
+    assert read_lines(hook) == ["ran"], "the Master did not change"
+
+
 def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     hub = start_hub(ginnel, workdir)
     before = wait_until(lambda: master(hub))
@@ -52,6 +70,25 @@ def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     hub.run("hub", "recover", "--yes")
     assert wait_until(lambda: master(hub))["fence"] > before["fence"]
     assert not outage(hub)
+
+    recovered = master(hub)
+    hub.stop()
+    hub.run("hub", "restore", backup)
+    hub.up()
+    hub.run("hub", "recover", "--yes")
+    assert wait_until(lambda: master(hub))["fence"] > recovered["fence"], "the backup predates the first recovery"
+
+
+def test_hub_without_election_state_needs_its_slot(ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    slot = (wait_until(lambda: master(hub))["members"][0]["slot"] + 1) % 32
+    hub.stop()
+    for record in ("election", "master"):
+        state_db.delete(hub.dir, record)
+    hub.up()
+    assert "--slot" in hub.call("hub", "recover", "--yes").stderr
+    hub.run("hub", "recover", "--yes", "--slot", str(slot))
+    assert wait_until(lambda: master(hub))["members"][0]["slot"] == slot
 
 
 def test_election_failover_and_recovery(ginnel, workdir):

@@ -3,14 +3,17 @@ import asyncio
 import contextlib
 import logging
 import os
+import pickle
 import queue
 import signal
 import socket
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support import state_db
 from support.daemon import Daemon, start_peer
 from support.polling import TIMEOUT, wait_for
 
@@ -242,6 +245,120 @@ def test_async_iteration_applies_backpressure(run_async):
     assert run_async(test) == []
 
 
+def test_next_subscription_gets_the_unread_messages(origin, peer):
+    received, queued, canceled = [], threading.Event(), threading.Event()
+
+    def first(message):
+        queued.wait(TIMEOUT)
+        received.append(int(message.text))
+        if len(received) == 50:
+            subscription.cancel()
+            canceled.set()
+
+    subscription = peer.on_message("handover", first)
+    for number in range(1000):
+        origin.send("peer", "handover", str(number))
+    origin.flush(TIMEOUT)
+    queued.set()
+    assert canceled.wait(TIMEOUT)
+    with peer.on_message("handover", lambda message: received.append(int(message.text))):
+        wait_for("the rest", lambda: received == list(range(1000)))
+
+
+def test_leaving_async_for_unsubscribes_and_keeps_the_rest(run_async):
+    async def test(node):
+        async def take(receiver):
+            async for item in receiver:
+                return item.text
+
+        for text in "abc":
+            await node.send("async", "turns", text)
+        for text in "abc":
+            assert await take(node.messages("turns")) == text
+            assert await node.subscribers("turns") == []
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(take(node.requests("turns")), 0.01)
+        assert await node.responders("turns") == []
+
+    assert run_async(test) == []
+
+
+def test_async_close_finishes_running_handlers(api, run_async, origin, workdir):
+    async def test(node):
+        started = asyncio.Barrier(3)
+
+        async def work(_):
+            await started.wait()
+            await asyncio.sleep(0.3)
+            return "done"
+
+        async with await api.aio.Node.join(origin.invite(), "leaving", f"{workdir}/leaving") as worker:
+            worker.on_request("work", work)
+            worker.on_message("work", work)
+            worker.requests("unread")
+            unread = asyncio.create_task(node.request("leaving", "unread", "", TIMEOUT))
+            calls = asyncio.gather(*(call("leaving", "work", "", TIMEOUT) for call in (node.request, node.send_acked)))
+            await started.wait()
+        reply, failed = await calls
+        assert (reply.text, failed) == ("done", [])
+        with fails_with("E_NOT_SERVED"):
+            await unread
+
+    assert run_async(test) == []
+
+
+def test_async_handler_survives_awaiting_a_canceled_future(run_async):
+    async def consume(message):
+        if message.data:
+            future = asyncio.Future()
+            future.cancel()
+            await future
+
+    async def test(node):
+        with node.on_message("fragile", consume):
+            assert [failed.error.name for failed in await node.send_acked("async", "fragile", "x")] == ["E_REPLY_FAILED"]
+            assert await node.send_acked("async", "fragile", "") == []
+
+    assert run_async(test) == [asyncio.CancelledError]
+
+
+def test_async_send_loop_yields(run_async):
+    async def test(node):
+        other = asyncio.create_task(asyncio.sleep(0))
+        for _ in range(500):
+            await node.publish("unheard", "")
+        assert other.done()
+
+    assert run_async(test) == []
+
+
+def test_returned_replies_wait_for_the_send_window(origin, peer):
+    payload, replies = bytes(6 << 20), queue.Queue()
+    with peer.on_request("large", lambda _: payload):
+        for _ in range(4):
+            origin.start_request("peer", "large", "", TIMEOUT, done=replies.put)
+        assert [len(replies.get(timeout=TIMEOUT).data) for _ in range(4)] == [len(payload)] * 4
+
+
+def test_names_are_not_truncated_at_a_null_byte(peer):
+    for call, *names in ((peer.send, "peer\0x", "c"), (peer.send, "peer", "c\0x"), (peer.request, "peer", "c\0x"),
+                         (peer.publish, "c\0x"), (peer.kv.put, "key\0x")):
+        with pytest.raises(ValueError, match="null byte"):
+            call(*names, "data")
+
+
+def test_very_long_timeouts(origin, peer):
+    with peer.on_request("patient", lambda _: "ok"):
+        for timeout in (float("inf"), 2.0 ** 64):
+            assert origin.request("peer", "patient", "", timeout).text == "ok"
+
+
+def test_errors_can_be_pickled(api):
+    error = api.GinnelError(api.Code.TIMEOUT, "E_TIMEOUT", "text", "hint")
+    copy = pickle.loads(pickle.dumps(error))
+    assert (copy.code, str(copy)) == (error.code, str(error))
+
+
 def test_async_streams(run_async, peer):
     payload, incoming = os.urandom(5 << 20), queue.Queue()  # exceeds the window
 
@@ -280,6 +397,31 @@ def test_canceled_lock_wait_does_not_keep_the_lock(run_async, peer):
             assert second.held and second.fence > first.fence
 
     assert run_async(test) == []
+
+
+def test_canceled_lock_waits_do_not_count_against_the_limit(run_async, peer):
+    async def test(node):
+        with await asyncio.to_thread(peer.lock, "busy", TIMEOUT):
+            for _ in range(300):
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(node.lock("busy"), 0.005)
+
+    assert run_async(test) == []
+
+
+@pytest.mark.parametrize("linger", [0, 60])
+def test_close_handles_or_reports_received_messages(api, workdir, recwarn, linger):
+    handled = []
+    with api.Node.create("solo", workdir, ANY_PORT, linger=linger) as node:
+        node.on_message("chat", lambda message: (time.sleep(0.02), handled.append(message)))
+        for _ in range(50):
+            node.send("solo", "chat", "x")
+        node.flush(TIMEOUT)
+        while len(handled) < 5:
+            time.sleep(0.01)
+    reports = [str(warning.message) for warning in recwarn if "unhandled" in str(warning.message)]
+    assert len(handled) == 50 or linger == 0
+    assert bool(reports) == (len(handled) < 50)
 
 
 def test_memberlist(api):
@@ -333,3 +475,12 @@ def test_memberlist(api):
         c.join(mallory.local().address)
     with fails_with("E_USAGE"):
         api.Memberlist("d", ANY_PORT, tuning={"no_such_setting": 1})
+
+
+def test_unsaved_changes_fail(api, workdir):
+    with api.Node.create("hub", f"{workdir}/hub", ANY_PORT, network="lab") as node:
+        api.Node.join(node.invite(), "lost", f"{workdir}/lost").close()
+        for change in (node.invite, lambda: node.revoke("lost")):
+            with state_db.locked(f"{workdir}/hub"), fails_with("E_FILE"):
+                change()
+            assert node.invite()

@@ -85,6 +85,19 @@ def test_tokens_are_revisions(network):
     assert view(network.peer)["fence"] == offset + int(keys["master"]["mod_revision"])
 
 
+def test_master_lists_no_voters(network):
+    assert view(network.peer)["backend"] == "etcd"
+    assert "MEMBER" not in network.peer.cli("master")
+
+
+def test_exceeded_quota_is_reported(network, exit_stack):
+    alarm = {"memberID": "1", "alarm": "NOSPACE"}
+    network.etcd.call("maintenance/alarm", action="ACTIVATE", **alarm)
+    exit_stack.callback(network.etcd.call, "maintenance/alarm", action="DEACTIVATE", **alarm)
+    exit_stack.callback(network.peer.start("lock", "quota", "--", "true", stdin=subprocess.DEVNULL).terminate)
+    wait_for("a hub warns", lambda: any("space exceeded" in health(hub) for hub in network.hubs))
+
+
 def test_etcd_leader_is_partitioned(network):
     leader = network.etcd.leader()
     leader.cut([address for address in ADDRESSES if address != leader.address])
@@ -102,6 +115,12 @@ def test_etcd_leader_is_killed(network):
 def test_invalidated_auth_token_is_renewed(network):
     network.etcd.call("auth/user/changepw", name="ginnel", password=PASSWORD)
     network.lock()
+
+
+def test_authentication_is_disabled_and_enabled(network):
+    for path in ("auth/disable", "auth/enable"):
+        network.etcd.call(path)
+        network.lock()
 
 
 def test_holder_keeps_its_lock_when_the_master_is_killed(network, workdir, exit_stack):
@@ -160,6 +179,19 @@ def test_loss_of_quorum_and_then_of_all_data(network):
 def test_return_to_the_embedded_election(network):
     network.restart(network.hubs, {})
     network.new_master()
+
+
+def test_failed_switch_to_etcd_is_an_error_on_every_node(network):
+    def has_error(node):
+        checks = json.loads(node.cli("doctor", "--json", check=False))["checks"]
+        return any((check["code"], check["severity"]) == ("E_NO_QUORUM", "error") and "etcd" in check["text"]
+                   for check in checks)
+
+    network.restart(network.hubs, {"hub.etcd": '["http://127.0.0.1:1"]'})
+    wait_for("the peer reconnects", lambda: "hubs 2/2" in network.peer.cli("status"))
+    for node in network.hubs + [network.peer]:
+        wait_for(f"{node.name} reports the outage", lambda node=node: has_error(node))
+        assert not view(node)
 
 
 @pytest.mark.parametrize("settings, problem", [

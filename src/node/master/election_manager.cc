@@ -33,7 +33,8 @@ constexpr std::pair<const char*, const char*> kOutages[] = {
     {"lost_state", "cannot vote because its election state is missing, corrupt or restored"},
     {"superseded", "cannot vote because another node has newer, conflicting election state"},
     {"disk_failure", "cannot write its election state to disk"},
-    {"terms_exhausted", "has run out of election terms"}};
+    {"terms_exhausted", "has run out of election terms"},
+    {"etcd", "finds no Master in etcd"}};
 
 }  // namespace
 
@@ -143,14 +144,15 @@ bool ElectionManager::is_outage(Instant now) const {
 std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
   if (own_.uses_shared_secret() || is_revoked_ || !is_outage(now)) return std::nullopt;
   if (external_error_) return MasterOutage{"etcd", external_error_->text, external_error_->hint};
-  if (external() || (config_.hub && config_.hub->external_master))
-    return MasterOutage{"etcd", "no hub holds the lease in etcd", "check hub.etcd"};
   std::pair<std::string, raft::Outage> report{"this node", outage_};
   for (const auto& [id, outage] : hubs_) {
     const Peer* hub = directory_.find(id);
     if (!config_.hub && hub && outage != raft::Outage::kNone && is_reachable(now, id))
       report = {hub->record.name, outage};
   }
+  if (uses_etcd() || report.second == raft::Outage::kExternal)
+    return MasterOutage{"etcd", "no hub holds the lease in etcd",
+                        "check hub.etcd and `ginnel status` on the hubs"};
   const auto [cause, text] = kOutages[static_cast<std::size_t>(report.second)];
   return MasterOutage{
       cause, report.first + " " + text,
@@ -158,18 +160,25 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
       "permanently lost, run `ginnel hub recover --yes` on a hub with the network key"};
 }
 
-Result<void, Error> ElectionManager::recover(Instant now) {
+Result<void, Error> ElectionManager::recover(Instant now, std::optional<std::uint8_t> slot) {
   if (config_.hub && config_.hub->external_master) return Fail(external_election_error());
   if (!raft_ || !config_.hub || !own_.network_key)
     return Fail(network_key_error("recover the election"));
   using enum raft::Raft::Recovery;
   const bool must_wait = !raft_->leader(now) && now < started_at_ + kRecoveryDelay;
-  switch (must_wait ? kStillProbing : raft_->recover(now, *own_.network_key)) {
+  switch (must_wait ? kStillProbing : raft_->recover(now, *own_.network_key, slot)) {
     case kStarted: break;
     case kStillProbing:
       return Fail(Error{Errc::kWouldBlock, "still looking for other nodes", "try again"});
     case kExhausted:
       return Fail(Error{Errc::kUsage, "too many recoveries", "create a new network"});
+    case kNeedsSlot:
+      return Fail(Error{Errc::kUsage,
+                        slot ? "cannot recover: that slot is not available"
+                             : "cannot recover: this hub does not know its slot, which keeps its "
+                               "fencing tokens distinct from those of other hubs",
+                        "recover on another hub, or restore a backup, or pass --slot with this "
+                        "hub's slot (see `ginnel master --json` on any node) or an unused one"});
     case kHasQuorum:
       return Fail(Error{Errc::kUsage,
                         "cannot recover: a healthy majority of the voters is reachable",
@@ -246,8 +255,12 @@ void ElectionManager::handle_session_ready(Instant now, Session& session) {
   pump(now);
 }
 
+bool ElectionManager::reports_outage(const Id& hub) const {
+  return hubs_.contains(hub) && hubs_.at(hub) != raft::Outage::kNone;
+}
+
 bool ElectionManager::is_present(Instant now, const Id& id) const {
-  if (hubs_.contains(id) && hubs_.at(id) != raft::Outage::kNone) return false;
+  if (reports_outage(id)) return false;
   const Session* session = find(id);
   return session && session->is_to_hub() ? session->is_to_online_hub() : is_reachable(now, id);
 }
@@ -334,15 +347,22 @@ void ElectionManager::report_if_changed(Instant now) {
   const bool is_present = master && master->is_present;
   if (is_present) master_lost_at_.reset();
   if (!is_present && !master_lost_at_) master_lost_at_ = now;
-  const auto outage = raft_ && is_outage(now) ? raft_->outage(now) : raft::Outage::kNone;
+  auto outage = raft_ && is_outage(now) ? raft_->outage(now) : raft::Outage::kNone;
+  if (config_.hub && config_.hub->external_master && is_outage(now))
+    outage = raft::Outage::kExternal;
   if (std::exchange(outage_, outage) != outage) {
     for (const auto& [handle, session] : sessions_.all()) announce(*session);
   }
   const ReportedState state{master ? master->id : Id(), master ? master->fence : 0, is_present,
                             provisional(now)};
-  if (state == std::exchange(reported_, state)) return;
-  emit(MasterChanged{});
-  observer_->master_changed(now);
+  const bool has_new_members = master && master->members != reported_members_;
+  if (has_new_members) reported_members_ = master->members;
+  if (state != std::exchange(reported_, state)) {
+    emit(MasterChanged{});
+    observer_->master_changed(now);
+  } else if (has_new_members) {
+    emit(MasterChanged{.members_only = true});
+  }
 }
 
 // --- Timers

@@ -35,7 +35,8 @@ inline Error external_election_error() {
 
 inline Error network_key_error(const std::string& action) {
   return {Errc::kNotAHub, "only a hub with the network key can " + action,
-          "run this on the first hub, or on one that was invited with --with-network-key"};
+          "run this on the first hub, or on one that was invited with --with-network-key; "
+          "if none is left, use `ginnel hub restore` or `ginnel key import --network`"};
 }
 
 class ElectionManager : Component {
@@ -72,8 +73,10 @@ class ElectionManager : Component {
   // Explains why there is no Master, once that has lasted longer than a normal failover.
   std::optional<MasterOutage> diagnose(Instant now) const;
   // Makes this hub the only voter after permanent quorum loss. Errors: kNotAHub (also without the
-  // network key), kUsage (a healthy majority is reachable), kWouldBlock (retry in a few seconds).
-  Result<void, Error> recover(Instant now);
+  // network key), kUsage (a healthy majority is reachable, or Raft::recover() needs a `slot`),
+  // kWouldBlock (retry in a few seconds).
+  Result<void, Error> recover(Instant now, std::optional<std::uint8_t> slot = std::nullopt);
+  bool uses_etcd() const { return external() || (config_.hub && config_.hub->external_master); }
 
   // Asks the Master to add or remove a witness, or to promote or demote a hub. The request expires
   // after kConfChangeTimeout; see is_conf_change_complete(). Without the network key, a hub can
@@ -148,6 +151,7 @@ class ElectionManager : Component {
   void handle_new_certificate(Instant now);
   void announce(Session& session);
   bool is_outage(Instant now) const;
+  bool reports_outage(const Id& hub) const;
   bool is_reachable(Instant now, const Id& id) const;
   void report_if_changed(Instant now);
 
@@ -171,10 +175,12 @@ class ElectionManager : Component {
   std::optional<raft::ExternalLeader> external_announced_;
   std::optional<Error> external_error_;  // of the latest query
   Instant next_external_warning_;
+  Instant next_rejection_warning_;
   raft::Term reserved_term_ = 0;  // etcd's tokens are below this term's
   bool is_revoked_ = false;       // as reported by a hub
   std::optional<Instant> master_lost_at_;
   ReportedState reported_;  // as of the last MasterChanged
+  raft::Members reported_members_;
   Instant next_check_at_;
 };
 

@@ -24,6 +24,9 @@ constexpr Nanoseconds kGoodbyeLinger = 60ms;
 constexpr std::string_view kPortState = "port";
 constexpr std::string_view kEpochState = "epoch";
 constexpr Nanoseconds kWriteRetryInterval = 10s;
+// Waiting for a locked database blocks the event loop, so it must be much shorter than a lock
+// lease.
+constexpr int kCommitBusyTimeoutMs = 1000;
 
 std::optional<std::uint64_t> load_u64(const store::StateStore& store, std::string_view name) {
   const auto bytes = store.get(name);
@@ -307,7 +310,8 @@ Result<void, Error> Engine::store_certificate(ConstBytes bytes) {
 Result<void, Error> Engine::write_state(store::Records records) {
   const auto certificate = records.extract("certificate");
   const auto rotation = records.extract("rotation");
-  auto written = startup_state_.store.database().commit(records);
+  const int busy_timeout_ms = writer_.last_error() ? 0 : kCommitBusyTimeoutMs;
+  auto written = startup_state_.store.database().commit(records, busy_timeout_ms);
   if (written && certificate) written = store_certificate(certificate.mapped());
   if (written && rotation) written = store_rotation(rotation.mapped());
   return written;
@@ -333,6 +337,15 @@ void Engine::commit_state() {
   } else if (was_failing) {
     post_disk_notice(node::Notice::Level::kInfo, "the disk is writable again; all state is saved");
   }
+}
+
+Result<void, Error> Engine::flush_state() {
+  while (auto request = node_->poll_store_request()) store(std::move(*request));
+  commit_state();
+  if (!disk_error()) return {};
+  return Fail(Error{Errc::kFile, "the change is not saved: cannot " + disk_error()->text,
+                    "fix the problem without restarting the node, which has applied the change in "
+                    "memory and keeps trying to save it"});
 }
 
 void Engine::post_disk_notice(node::Notice::Level level, std::string text) {
