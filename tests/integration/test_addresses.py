@@ -158,7 +158,8 @@ def start_nat64(ns, address, stack):
             for ready in select.select([inside, *mappings.values()], [], [], 0.1)[0]:
                 data, source = ready.recvfrom(65535)
                 if ready is not inside:
-                    inside.sendto(data, next(client for client in mappings if mappings[client] is ready))
+                    if source == (address, PORT):  # a packet from elsewhere would get the wrong source
+                        inside.sendto(data, next(client for client in mappings if mappings[client] is ready))
                     continue
                 if source not in mappings:
                     mappings[source] = ns.socket()
