@@ -57,6 +57,12 @@ void MessageApi::handle(const node::Event& event) {
 }
 
 void MessageApi::send_acked(const json& body, const Message& message, const Responder& responder) {
+  for (const std::string& peer : message.peers) {
+    if (peer == kMasterAlias || !daemon_.node().resolve(peer)) continue;
+    // As in try_peer(), this node is not a valid destination.
+    const auto id = resolve_remote_peer(daemon_.node(), peer);
+    if (!id) return responder.fail(id.error());
+  }
   const std::uint64_t call = daemon_.next_call_id();
   acked_.emplace(call, AckedCall{responder, message.peers.size()});
   daemon_.on_disconnect(responder, [this, call] {
