@@ -12,6 +12,7 @@
 #include "io/clock.h"
 #include "io/privileges.h"
 #include "runtime/config/ports.h"
+#include "runtime/engine/host_network.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
@@ -171,8 +172,12 @@ Result<void, Error> Daemon::open_tun() {
 
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (uses_kill_switch(config())) {
-    if (const auto done = engage_kill_switch(store().directory(), node().self().addresses.back());
-        !done) {
+    const auto network = runtime::read_host_network();
+    if (!network) return Fail(network.error());
+    const auto done =
+        engage_kill_switch(store().directory(), node().self().addresses.back(),
+                           {network->interfaces, network->addresses, network->routes});
+    if (!done) {
       error.text += "; cannot apply routes.kill_switch: " + done.error().text;
       return Fail(std::move(error));
     }

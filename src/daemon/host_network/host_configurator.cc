@@ -1,7 +1,6 @@
 #include "daemon/host_network/host_configurator.h"
 
 #include "base/reader.h"
-#include "runtime/engine/host_network.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -73,16 +72,13 @@ void HostConfigurator::use_marks_for_reverse_paths(const HostLayout& host,
 }
 
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
-                                       const Address& overlay_ipv6) {
+                                       const Address& overlay_ipv6, const NetworkView& network) {
   HostJournal::undo_leftovers(state_directory, KillSwitch::kKeep);
   if (HostJournal::is_blocking(state_directory)) return {};
-  const auto network = runtime::read_host_network();
-  if (!network) return Fail(network.error());
   Firewall firewall;
   firewall.scope.device = io::InterfaceIndex(1);  // loopback stands in for the tunnel
   firewall.scope.uses_exit = true;
-  firewall.host = HostLayout::analyze({network->interfaces, network->addresses, network->routes},
-                                      firewall.scope);
+  firewall.host = HostLayout::analyze(network, firewall.scope);
   HostJournal journal(state_directory, routing_table_for(overlay_ipv6));
   journal.set_kill_switch(true);
   journal.begin();

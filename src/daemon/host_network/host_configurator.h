@@ -50,6 +50,6 @@ class HostConfigurator {
 // Blocks internet traffic for a node that has no TUN device, as if it had stopped with the kill
 // switch on. Errors: as Netlink and PersistentTable.
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
-                                       const Address& overlay_ipv6);
+                                       const Address& overlay_ipv6, const NetworkView& network);
 
 }  // namespace ginnel::daemon
