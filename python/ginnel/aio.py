@@ -155,8 +155,9 @@ class Node:
         reject_async(on_lost)
         lost = threadsafe(on_lost) if on_lost else None
         with contextlib.ExitStack() as cleanup:
-            return await completion(lambda done: cleanup.callback(self._node.start_lock(name, timeout, lost, done=done)),
-                                    Lock.release)
+            lock: Lock = await completion(
+                lambda done: cleanup.callback(self._node.start_lock(name, timeout, lost, done=done)), Lock.release)
+        return lock
 
     def messages(self, channel: str) -> Receiver[Message]:
         """Subscribes to messages.
