@@ -149,8 +149,6 @@ enum class FrameError : std::uint8_t { kIncomplete, kMalformed };
 Result<Command, FrameError> pop_command(ConstBytes& input);
 Result<Notification, FrameError> pop_notification(ConstBytes& input);
 
-inline bool is_valid_channel(std::string_view name) {
-  return !name.empty() && name.size() <= wire::kChannelBytesMax;
-}
+using wire::is_valid_channel;
 
 }  // namespace ginnel::broker

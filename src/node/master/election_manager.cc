@@ -97,7 +97,7 @@ std::optional<MasterInfo> ElectionManager::master(Instant now) const {
                       .members = {}};
   }
   // Ignore earlier Raft results while waiting for etcd.
-  if (config_.hub && config_.hub->external_master) return std::nullopt;
+  if (is_etcd_hub()) return std::nullopt;
   if (!leader_tracker_.last()) return std::nullopt;
   const raft::QuorumCertificate& last = *leader_tracker_.last();
   const auto followed = raft_ ? raft_->leader(now) : std::nullopt;
@@ -161,7 +161,7 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
 }
 
 Result<void, Error> ElectionManager::recover(Instant now, std::optional<std::uint8_t> slot) {
-  if (config_.hub && config_.hub->external_master) return Fail(external_election_error());
+  if (is_etcd_hub()) return Fail(external_election_error());
   if (!raft_ || !config_.hub || !own_.network_key)
     return Fail(network_key_error("recover the election"));
   using enum raft::Raft::Recovery;
@@ -234,15 +234,23 @@ void ElectionManager::handle_new_certificate(Instant now) {
   if (!raft_ && !config_.hub && last.config.find(self_.id)) start_raft(now, {});
   out_.store("master", wire::to_bytes(last));
   if (raft_ && raft_->leader(now)) outage_ = raft::Outage::kNone;
-  for (const auto& [handle, session] : sessions_.all()) announce(*session);
+  announce_to_all();
+}
+
+ByteVector ElectionManager::encode_announcement() const {
+  return wire::to_bytes(raft::Announcement{outage_, leader_tracker_.last()});
+}
+
+void ElectionManager::announce_to_all() {
+  const ByteVector announcement = encode_announcement();
+  for (const auto& [handle, session] : sessions_.all()) announce(*session, announcement);
 }
 
 // Peers announce to hubs too, so that a hub that has lost its state learns the newest generation.
-void ElectionManager::announce(Session& session) {
+void ElectionManager::announce(Session& session, ConstBytes announcement) {
   if (!session.is_ready() || !session.has_streams() || own_.uses_shared_secret()) return;
   if (!config_.hub && !(session.id->is_hub() && leader_tracker_.last())) return;
-  sessions_.send_control(session, ControlType::kMaster,
-                         wire::to_bytes(raft::Announcement{outage_, leader_tracker_.last()}));
+  sessions_.send_control(session, ControlType::kMaster, announcement);
 }
 
 void ElectionManager::handle_session_ready(Instant now, Session& session) {
@@ -250,7 +258,7 @@ void ElectionManager::handle_session_ready(Instant now, Session& session) {
     hubs_.try_emplace(*session.id);
     is_revoked_ = false;
   }
-  announce(session);
+  announce(session, encode_announcement());
   announce_external(session);
   pump(now);
 }
@@ -348,11 +356,8 @@ void ElectionManager::report_if_changed(Instant now) {
   if (is_present) master_lost_at_.reset();
   if (!is_present && !master_lost_at_) master_lost_at_ = now;
   auto outage = raft_ && is_outage(now) ? raft_->outage(now) : raft::Outage::kNone;
-  if (config_.hub && config_.hub->external_master && is_outage(now))
-    outage = raft::Outage::kExternal;
-  if (std::exchange(outage_, outage) != outage) {
-    for (const auto& [handle, session] : sessions_.all()) announce(*session);
-  }
+  if (is_etcd_hub() && is_outage(now)) outage = raft::Outage::kExternal;
+  if (std::exchange(outage_, outage) != outage) announce_to_all();
   const ReportedState state{master ? master->id : Id(), master ? master->fence : 0, is_present,
                             provisional(now)};
   const bool has_new_members = master && master->members != reported_members_;

@@ -76,7 +76,8 @@ class ElectionManager : Component {
   // network key), kUsage (a healthy majority is reachable, or Raft::recover() needs a `slot`),
   // kWouldBlock (retry in a few seconds).
   Result<void, Error> recover(Instant now, std::optional<std::uint8_t> slot = std::nullopt);
-  bool uses_etcd() const { return external() || (config_.hub && config_.hub->external_master); }
+  bool is_etcd_hub() const { return config_.hub && config_.hub->external_master; }
+  bool uses_etcd() const { return external() || is_etcd_hub(); }
 
   // Asks the Master to add or remove a witness, or to promote or demote a hub. The request expires
   // after kConfChangeTimeout; see is_conf_change_complete(). Without the network key, a hub can
@@ -149,7 +150,9 @@ class ElectionManager : Component {
   void forward_conf_changes(Instant now);
   void send(Instant now, const raft::Raft::Outgoing& message);
   void handle_new_certificate(Instant now);
-  void announce(Session& session);
+  ByteVector encode_announcement() const;
+  void announce_to_all();
+  void announce(Session& session, ConstBytes announcement);
   bool is_outage(Instant now) const;
   bool reports_outage(const Id& hub) const;
   bool is_reachable(Instant now, const Id& id) const;

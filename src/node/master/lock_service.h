@@ -57,7 +57,7 @@ class LockService : Component {
   void refresh_master(Instant now);
   void pump(Instant now);
   std::optional<raft::Term> term(Instant now) const;
-  bool is_external() const { return config_.hub && config_.hub->external_master; }
+  bool is_external() const { return election_manager_.is_etcd_hub(); }
   void update_leadership(Instant now);
   void flush_table(Instant now);
   const crypto::IdentityPublic* grantor_key(const MasterInfo& master, const Id& hub) const;

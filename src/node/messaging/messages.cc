@@ -51,7 +51,7 @@ Error to_error(Channels::SendError error) {
 
 Result<void, Error> Messages::send(Instant now, std::string_view peer, std::string_view channel,
                                    ConstBytes data) {
-  if (channel.empty() || channel.size() > wire::kChannelBytesMax) {
+  if (!wire::is_valid_channel(channel)) {
     return Fail(to_error(Channels::SendError::kBadChannel));
   }
   if (data.size() > wire::kMessageBytesMax) return Fail(to_error(Channels::SendError::kTooLarge));
@@ -180,7 +180,7 @@ void Messages::flush_early(Session& session) {
 
 Result<void, Error> Messages::send_datagram(Instant now, std::string_view peer,
                                             std::string_view channel, ConstBytes data) {
-  if (channel.empty() || channel.size() > wire::kChannelBytesMax) {
+  if (!wire::is_valid_channel(channel)) {
     return Fail(to_error(Channels::SendError::kBadChannel));
   }
   if (data.size() > kDatagramBytesMax) {

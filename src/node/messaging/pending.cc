@@ -104,7 +104,7 @@ void Messages::send_acked(Instant now, std::uint64_t call, const std::vector<std
 
 void Messages::start_send(Instant now, AckedSend send, ConstBytes data) {
   const std::string& peer = send.peer_text;
-  if (send.kcp_stream.channel.empty() || send.kcp_stream.channel.size() > wire::kChannelBytesMax) {
+  if (!wire::is_valid_channel(send.kcp_stream.channel)) {
     return emit_completion(send, to_error(Channels::SendError::kBadChannel));
   }
   if (data.size() > wire::kMessageBytesMax) {

@@ -48,7 +48,7 @@ Error stream_closed_error() { return {Errc::kClosed, "the stream was reset", ""}
 
 void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
                    Nanoseconds timeout) {
-  if (channel.empty() || channel.size() > wire::kChannelBytesMax) {
+  if (!wire::is_valid_channel(channel)) {
     return emit(
         StreamOpened{call, Fail(Error{Errc::kUsage, "channel name must be 1 to 64 bytes", ""})});
   }

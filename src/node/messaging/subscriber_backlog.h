@@ -17,9 +17,10 @@ class SubscriberBacklog {
     prune(now);
     if (is_cut_off()) return nullptr;
     if (empty()) progress_at_ = now;
-    auto share = std::make_shared<OutgoingBatch>(OutgoingBatch{batch->call, batch->bytes, batch});
-    shares_.push_back(share);
-    return share;
+    auto reference =
+        std::make_shared<OutgoingBatch>(OutgoingBatch{batch->call, batch->bytes, batch});
+    references_.push_back(reference);
+    return reference;
   }
   // `in_flight` is in bytes, and reveals progress within a large batch.
   void update(Instant now, std::size_t in_flight) {
@@ -30,23 +31,23 @@ class SubscriberBacklog {
   bool should_cut_off(Instant now) const {
     if (empty() || is_cut_off() || now - progress_at_ < kLargeTimeout) return false;
     std::size_t bytes = 0;
-    for (const auto& weak : shares_) {
-      if (const auto share = weak.lock()) bytes += share->bytes->size() + kOverheadBytes;
+    for (const auto& weak : references_) {
+      if (const auto reference = weak.lock()) bytes += reference->bytes->size() + kOverheadBytes;
     }
     return bytes >= kLargeBytes || now - progress_at_ >= kSmallTimeout;
   }
   // Lets the batches settle. The subscriber stays cut off until they have left its queues.
   void cut_off(const auto& report) {
-    for (const auto& weak : shares_) {
-      const auto share = weak.lock();
-      if (!share) continue;
-      report(*share);
-      share->is_reported = true;
-      share->published.reset();
+    for (const auto& weak : references_) {
+      const auto reference = weak.lock();
+      if (!reference) continue;
+      report(*reference);
+      reference->is_reported = true;
+      reference->published.reset();
     }
   }
-  bool empty() const { return shares_.empty(); }
-  BatchPtr oldest() const { return empty() ? nullptr : shares_.front().lock(); }
+  bool empty() const { return references_.empty(); }
+  BatchPtr oldest() const { return empty() ? nullptr : references_.front().lock(); }
 
  private:
   // A small backlog rarely blocks the publisher, so it may outlast a brief outage.
@@ -56,10 +57,10 @@ class SubscriberBacklog {
 
   bool is_cut_off() const { return !empty() && oldest()->is_reported; }
   void prune(Instant now) {
-    for (; !empty() && shares_.front().expired(); shares_.pop_front()) progress_at_ = now;
+    for (; !empty() && references_.front().expired(); references_.pop_front()) progress_at_ = now;
   }
 
-  std::list<std::weak_ptr<OutgoingBatch>> shares_;
+  std::list<std::weak_ptr<OutgoingBatch>> references_;
   std::size_t in_flight_ = 0;
   Instant progress_at_;
 };

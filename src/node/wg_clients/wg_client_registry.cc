@@ -204,8 +204,8 @@ void WgClientRegistry::update_tunnel(Instant now, const wire::WgClient& client) 
   if (!is_creator_member(client)) {
     if (tunnel) tunnels_.remove(client.name);
   } else if (!tunnel) {
-    (void)tunnels_.add(now,
-                       to_tunnel_config(client));  // retried while its name or address is taken
+    // Retried while its name or address is taken.
+    (void)tunnels_.add(now, to_tunnel_config(client));
   } else if (std::exchange(tunnel->wg_client->tags, client.tags) != client.tags) {
     out_.forwarding_changed();
   }

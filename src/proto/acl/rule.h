@@ -75,8 +75,7 @@ struct Service {
   static Service stream(std::string_view name);
 
   // Returns true for state that belongs to the whole network instead of one destination. Only
-  // network
-  // rules with `to = ["*"]` apply to it, so that all nodes reach the same decision.
+  // network rules with `to = ["*"]` apply to it, so that all nodes reach the same decision.
   bool is_network_wide() const {
     return kind == Kind::kKv || kind == Kind::kMeta || kind == Kind::kLock;
   }

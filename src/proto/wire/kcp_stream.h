@@ -20,6 +20,10 @@ inline constexpr std::uint32_t kControlKcpStream = 0;
 // Marks a published message, which is neither acknowledged nor kept for a later subscriber.
 inline constexpr std::uint64_t kPublishedMessageId = ~std::uint64_t{0};
 
+constexpr bool is_valid_channel(std::string_view name) {
+  return !name.empty() && name.size() <= kChannelBytesMax;
+}
+
 struct KcpStreamOpen {
   enum class Kind : std::uint8_t {
     kMessages = 0,

@@ -60,7 +60,7 @@ void Channels::emit_writable(const KcpSendStream& kcp_stream) {
 
 Result<void, Channels::SendError> Channels::push(const KcpStreamKey& key, std::size_t size,
                                                  const auto&... message) {
-  if (key.channel.empty() || key.channel.size() > wire::kChannelBytesMax) {
+  if (!wire::is_valid_channel(key.channel)) {
     return Fail(SendError::kBadChannel);
   }
   if (size > kLargestMessageBytes) return Fail(SendError::kTooLarge);
