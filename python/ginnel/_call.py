@@ -105,8 +105,7 @@ class GinnelError(Exception):
     def _from_c(cls, error: _native.Error) -> GinnelError:
         number = error.code
         code = Code(number) if number in Code._value2member_map_ else Code.INTERNAL
-        return cls(code, error.name.decode(), error.text.decode("utf-8", "replace"),
-                   error.hint.decode("utf-8", "replace"))
+        return cls(code, error.name.decode(), decode(error.text), decode(error.hint))
 
 
 # Python handles signals only between C calls, so blocking calls are split into slices of this length.

@@ -353,8 +353,7 @@ class Node:
     def on_writable(self, handler: Callable[[str, str], object]) -> Subscription:
         """Calls `handler(peer_id, channel)` when a channel becomes writable after `Code.WOULD_BLOCK`."""
         reject_async(handler)
-        function = c_callback(_native.WritableFn, lambda peer, channel: handler(
-            peer.decode(), channel.decode("utf-8", "replace")))
+        function = c_callback(_native.WritableFn, lambda peer, channel: handler(peer.decode(), decode(channel)))
         return self._subscribe(lib.ginnel_on_writable, function)
 
     def master(self) -> Master | None:

@@ -143,9 +143,7 @@ int ginnel_change_tags(ginnel_node* node, const char* const* set, const char* co
       if (!set[1]) return usage_error(error, "tag has no value");
       tags[set[0]] = set[1];
     }
-    std::vector<std::string> removed;
-    for (; del && *del; ++del) removed.emplace_back(*del);
-    return set_result(error, node->node.change_tags(tags, removed));
+    return set_result(error, node->node.change_tags(tags, to_strings(del)));
   });
 }
 

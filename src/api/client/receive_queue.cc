@@ -26,10 +26,10 @@ struct ReceiveQueue::Batch {
 };
 
 // Acknowledges a message once all handlers and their Delivery objects are done with it.
-struct ReceiveQueue::Receipt {
-  Receipt(std::shared_ptr<Batch> owner, std::uint64_t message)
+struct ReceiveQueue::PendingAck {
+  PendingAck(std::shared_ptr<Batch> owner, std::uint64_t message)
       : batch(std::move(owner)), id(message) {}
-  ~Receipt() {
+  ~PendingAck() {
     if (id != 0) batch->out->push(broker::Acknowledge{batch->delivery.from, id, failed});
   }
 
@@ -172,10 +172,10 @@ void ReceiveQueue::deliver_messages(const std::shared_ptr<Batch>& batch,
                                     const Listeners& listeners) {
   const broker::Deliver& delivery = batch->delivery;
   std::optional<wire::MessageView> view;
-  std::shared_ptr<Receipt> receipt;  // created only if needed
+  std::shared_ptr<PendingAck> pending_ack;  // created only if needed
   const std::function<Delivery()> defer = [&] {
-    if (!receipt) receipt = std::make_shared<Receipt>(batch, view->id);
-    return Delivery(std::shared_ptr<std::atomic<bool>>(receipt, &receipt->failed));
+    if (!pending_ack) pending_ack = std::make_shared<PendingAck>(batch, view->id);
+    return Delivery(std::shared_ptr<std::atomic<bool>>(pending_ack, &pending_ack->failed));
   };
   const Instant end = executor_->now() + kHandlerSlice;
   for (ConstBytes rest = batch->rest; (view = wire::pop_message(rest));) {
@@ -187,7 +187,7 @@ void ReceiveQueue::deliver_messages(const std::shared_ptr<Batch>& batch,
     batch->rest = rest;
     if (result == HandlerResult::kThrew) defer().fail();
     if (message.wants_ack()) defer().complete();
-    receipt.reset();
+    pending_ack.reset();
     if (closed_ || executor_->now() >= end) return;
   }
   batch->rest = {};

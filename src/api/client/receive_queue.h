@@ -32,7 +32,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
 
  private:
   struct Batch;
-  struct Receipt;
+  struct PendingAck;
   using Listeners = std::vector<std::shared_ptr<Listener<Message>>>;
   struct Channel {
     Listeners listeners;

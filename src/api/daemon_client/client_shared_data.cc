@@ -112,8 +112,8 @@ Result<std::vector<std::string>, Error> DaemonClient::keys(std::string_view pref
 Result<void, Error> DaemonClient::wait_synced(Nanoseconds timeout) {
   timeout = std::clamp(timeout, 0ns, kWaitMax);
   const json body{{"timeout", to_seconds(timeout)}};
-  const auto response =
-      shared_->link->call_unordered({"POST", "/v1/kv/sync", body.dump()}, timeout + kTimeoutGrace);
+  const auto response = shared_->link->call_unordered({"POST", "/v1/kv/sync", body.dump()},
+                                                      timeout + CallTable::kTimeoutGrace);
   if (!response) return Fail(response.error());
   return {};
 }

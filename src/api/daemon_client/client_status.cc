@@ -76,7 +76,6 @@ std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
       parse_attempt);
 }
 
-// This call may block for a long time, so it is not serialized with other calls.
 Result<std::string, Error> DaemonClient::invite(const Invitation& invitation) {
   auto text = serialize_body(json{{"hub", invitation.hub},
                                   {"uses", invitation.uses},
@@ -98,11 +97,12 @@ Result<void, Error> DaemonClient::revoke(std::string_view peer) {
   return {};
 }
 
+// This call may block for a long time, so it is not serialized with other calls.
 bool DaemonClient::wait_online(Nanoseconds timeout) {
-  timeout = std::min<Nanoseconds>(timeout, std::chrono::hours(24 * 365));
+  timeout = std::min(timeout, kWaitMax);
   const json body{{"for", "online"}, {"timeout", to_seconds(timeout)}};
   const local_api::HttpRequest query{"POST", "/v1/wait", body.dump()};
-  return shared_->link->call_unordered(query, timeout + kTimeoutGrace).has_value();
+  return shared_->link->call_unordered(query, timeout + CallTable::kTimeoutGrace).has_value();
 }
 
 }  // namespace ginnel::api

@@ -2,7 +2,6 @@
 // lines from the daemon.
 #include "api/daemon_client/daemon_client.h"
 #include "api/daemon_client/json_codec.h"
-#include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
 
 namespace ginnel::api {
@@ -60,7 +59,7 @@ Result<Stream, Error> DaemonClient::claim_stream(Shared& shared, const json& doc
 
 void DaemonClient::open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
                                api::StreamDone done) {
-  timeout = std::min<Nanoseconds>(timeout, std::chrono::hours(24 * 365));
+  timeout = std::min(timeout, kWaitMax);
   auto text =
       serialize_body(json{{"peer", peer}, {"channel", channel}, {"timeout", to_seconds(timeout)}});
   if (!text) return done(Fail(invalid_utf8_error()));

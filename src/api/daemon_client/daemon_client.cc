@@ -72,7 +72,7 @@ void DaemonClient::call_async(const local_api::HttpRequest& query, Nanoseconds t
           done(std::move(response));
         });
     shared_->calls.emplace(call_id, call);
-    call->start(std::move(sent), timeout + kTimeoutGrace);
+    call->start(std::move(sent), timeout + CallTable::kTimeoutGrace);
   });
   if (!started) done(Fail(RpcClient::closed()));
 }

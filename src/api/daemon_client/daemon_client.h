@@ -21,9 +21,6 @@ class DaemonClient final : public api::Backend {
   // Limits on HTTP connections. Further calls fail with kWouldBlock, and further feeds with kLimit.
   static constexpr std::size_t kCallsMax = 64;
   static constexpr std::size_t kFeedsMax = 64;
-  // The daemon enforces call timeouts. The client gives up this much later, in case the daemon
-  // hangs.
-  static constexpr Nanoseconds kTimeoutGrace = 5s;
 
   // Errors: kNotRunning, kPermission, kTimeout.
   static Result<std::unique_ptr<DaemonClient>, Error> attach(const std::filesystem::path& socket,
