@@ -14,6 +14,12 @@ namespace {
 
 constexpr Nanoseconds kDefaultAckTimeout = 10s;
 
+// Rejects this node itself: the library allows it, but on the command line it means that the user
+// is on the wrong host. The Master alias is exempt, since the same command may run on every node.
+Result<Id, Error> resolve_destination(const node::Node& node, const std::string& peer) {
+  return peer == kMasterAlias ? node.resolve(peer) : resolve_remote_peer(node, peer);
+}
+
 }  // namespace
 
 MessageApi::MessageApi(Daemon& daemon)
@@ -58,9 +64,8 @@ void MessageApi::handle(const node::Event& event) {
 
 void MessageApi::send_acked(const json& body, const Message& message, const Responder& responder) {
   for (const std::string& peer : message.peers) {
-    if (peer == kMasterAlias || !daemon_.node().resolve(peer)) continue;
-    // As in try_peer(), this node is not a valid destination.
-    const auto id = resolve_remote_peer(daemon_.node(), peer);
+    if (!daemon_.node().resolve(peer)) continue;  // it may still appear
+    const auto id = resolve_destination(daemon_.node(), peer);
     if (!id) return responder.fail(id.error());
   }
   const std::uint64_t call = daemon_.next_call_id();
@@ -152,11 +157,7 @@ std::optional<Error> MessageApi::try_peer(const BlockedSend& waiting, const std:
   const bool may_appear = !daemon_.node().resolve(peer) && io::now() < waiting.resolve_deadline &&
                           !daemon_.node().is_unresolvable(peer);
   if (may_appear) return Error{Errc::kWouldBlock, "", ""};
-  // Reject sending to this node itself: the library allows it, but on the command line it means
-  // that the user is on the wrong host. The Master alias is exempt, since the same command may run
-  // on every node.
-  const auto id = peer == kMasterAlias ? daemon_.node().resolve(peer)
-                                       : resolve_remote_peer(daemon_.node(), peer);
+  const auto id = resolve_destination(daemon_.node(), peer);
   if (!id) return id.error();
   const Message& message = waiting.message;
   const auto sent = daemon_.node().messages().send(io::now(), peer, message.channel, message.data);

@@ -257,9 +257,8 @@ RegistryApi::ApiResult RegistryApi::revoke_at_hub(const std::string& peer, bool 
 
 RegistryApi::ApiResult RegistryApi::revoke(const json& body) {
   const std::string peer = string_at(body, "peer");
-  ApiResult out = json{{"v", 1}, {"id", nullptr}, {"name", peer}};
-  if (!daemon_.revoke_wg_client(peer)) out = revoke_at_hub(peer, body.value("lift", false));
-  return out;
+  if (daemon_.revoke_wg_client(peer)) return json{{"v", 1}, {"id", nullptr}, {"name", peer}};
+  return revoke_at_hub(peer, body.value("lift", false));
 }
 
 }  // namespace ginnel::daemon

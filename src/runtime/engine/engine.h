@@ -93,7 +93,6 @@ class Engine {
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;
   }
-  bool is_open() const { return node_ != nullptr; }
   io::EventLoop& loop() { return *loop_; }
   const io::EventLoop& loop() const { return *loop_; }
   Endpoint local() const { return main_->local(); }

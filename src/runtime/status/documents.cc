@@ -29,13 +29,11 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
                    {"text", hub.diagnosis->text},
                    {"fix", hub.diagnosis->hint}});
   }
-  if (info.lacks_public_address) {
-    const Error no_public = config::missing_public_address_error();
-    out.push_back({{"code", "E_HUB_PUBLIC"},
-                   {"severity", "warning"},
-                   {"text", no_public.text},
-                   {"fix", no_public.hint}});
-  }
+  const auto warn = [&](std::string_view code, const Error& problem) {
+    out.push_back(
+        {{"code", code}, {"severity", "warning"}, {"text", problem.text}, {"fix", problem.hint}});
+  };
+  if (info.lacks_public_address) warn("E_HUB_PUBLIC", config::missing_public_address_error());
   if (info.tun_error) {
     out.push_back(
         {{"code", "E_NO_TUN"},
@@ -43,24 +41,10 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
          {"text", "no TUN device, messages only: " + info.tun_error->text},
          {"fix", info.tun_error->hint.empty() ? hint_for("E_NO_TUN") : info.tun_error->hint}});
   }
-  std::vector<Error> problems = info.conflicts;
-  problems.insert(problems.end(), info.route_problems.begin(), info.route_problems.end());
-  for (const Error& problem : problems) {
-    out.push_back({{"code", code_name(problem.code)},
-                   {"severity", "warning"},
-                   {"text", problem.text},
-                   {"fix", problem.hint}});
-  }
-  for (const Error& problem : info.forwarding_problems) {
-    out.push_back({{"code", "E_FORWARDING"},
-                   {"severity", "warning"},
-                   {"text", problem.text},
-                   {"fix", problem.hint}});
-  }
-  for (const Error& full : info.full_disks) {
-    out.push_back(
-        {{"code", "E_DISK"}, {"severity", "warning"}, {"text", full.text}, {"fix", full.hint}});
-  }
+  for (const Error& problem : info.conflicts) warn(code_name(problem.code), problem);
+  for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
+  for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
+  for (const Error& problem : info.full_disks) warn("E_DISK", problem);
   for (const node::Notice& notice : info.warnings) {
     const bool error = notice.level == node::Notice::Level::kError;
     out.push_back({{"code", notice.code},
