@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support import state_db
-from support.daemon import Daemon, start_peer
+from support.daemon import Daemon, join, start_peer
 from support.polling import TIMEOUT, wait_for
 
 ANY_PORT = "127.0.0.1:0"
@@ -137,8 +137,7 @@ def test_kv_across_a_daemon_restart(api, ginnel, origin, workdir, exit_stack):
 
 def test_daemon_holds_writes_until_synced_and_checks_its_clock(api, hub, skew_library, workdir):
     hub.run("kv", "put", "key", "configured")
-    daemon = Daemon(hub.program, f"{workdir}/late")
-    daemon.run("join", "--token-file", "-", "--name", "late", "--no-tun", input=hub.invite(1))
+    daemon = join(hub, "late")
     daemon.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": f"{workdir}/skew"}
     hub.stop(signal.SIGSTOP)
     daemon.up()
@@ -417,8 +416,7 @@ def test_close_handles_or_reports_received_messages(api, workdir, recwarn, linge
         for _ in range(50):
             node.send("solo", "chat", "x")
         node.flush(TIMEOUT)
-        while len(handled) < 5:
-            time.sleep(0.01)
+        wait_for("the first messages", lambda: len(handled) >= 5)
     reports = [str(warning.message) for warning in recwarn if "unhandled" in str(warning.message)]
     assert len(handled) == 50 or linger == 0
     assert bool(reports) == (len(handled) < 50)
