@@ -58,6 +58,7 @@ void check_records(ConstBytes body) {
   for (const RecordItem& item : records->items) {
     check(parse_token_record(item.body), item.body);
     check(parse_token_cancellation(item.body), item.body);
+    check(parse_token_use_count(item.body), item.body);
     if (const auto member = parse_member_record(item.body)) {
       GINNEL_ASSERT(
           equal(encode_member_record(member->enrolled_seconds, member->chain), item.body));

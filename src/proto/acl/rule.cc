@@ -101,7 +101,10 @@ bool PrincipalSelector::matches(const Principal& principal) const {
   if (kind == Kind::kInternet) return principal.is_internet;
   if (kind == Kind::kTag) return has_tag(principal, text);
   if (kind == Kind::kName) return principal.name == text;
-  if (kind == Kind::kId) return !principal.id.is_nil() && principal.id == id;
+  if (kind == Kind::kId) {
+    return (!principal.id.is_nil() && principal.id == id) ||
+           std::ranges::count(principal.former_ids, id) > 0;
+  }
   return kind == Kind::kAny || is_in_range(principal, range);
 }
 

@@ -33,7 +33,8 @@ struct Principal {
   // A WireGuard client's gateway chooses its addresses, so a CIDR selector must match the gateway
   // as well.
   std::vector<Address> gateway_addresses{};
-  bool is_internet = false;  // see HostRanges::is_internet()
+  bool is_internet = false;      // see HostRanges::is_internet()
+  std::vector<Id> former_ids{};  // of the nodes that it replaced
 
   // Returns the name, or the address if there is none.
   std::string text() const;

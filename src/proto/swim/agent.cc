@@ -141,6 +141,12 @@ void Agent::evict_unadmitted(Instant now) {
   process_events(now);
 }
 
+void Agent::forget(Instant now, std::string_view name) {
+  swim_.forget(now, name);
+  metadata_.remove_transient(name);
+  process_events(now);
+}
+
 void Agent::set_heartbeats(Instant now, bool on) {
   swim_.set_heartbeats(now, on);
   process_events(now);

@@ -76,6 +76,8 @@ class Agent {
   // join().
   void leave(Instant now);
 
+  // Drops a member that the Topology no longer admits, and its own metadata if it was ephemeral.
+  void forget(Instant now, std::string_view name);
   // These forward to Swim.
   void evict_unadmitted(Instant now);
   void set_heartbeats(Instant now, bool on);

@@ -50,6 +50,7 @@ struct Config {
   Nanoseconds reconnect_interval = 15s;     // for dead or left members; 0 disables
   Nanoseconds reconnect_backoff_max = 60s;  // per member; doubles from reconnect_interval
   Nanoseconds tombstone_timeout = 24h;      // until dead or left members are reaped
+  bool is_ephemeral = false;                // see Agent::forget()
   std::size_t members_max = 100'000;
   bool buddy_system = true;          // notify suspects directly (Lifeguard section IV-C)
   bool scale_probe_timeout = false;  // as in the Lifeguard paper, unlike memberlist

@@ -187,6 +187,13 @@ std::optional<MemberInfo> Swim::member(std::string_view name) const {
   return member == nullptr ? std::nullopt : std::optional(member->info());
 }
 
+void Swim::forget(Instant now, std::string_view name) {
+  const Member* known = members_.table().find(name);
+  if (known == nullptr || members_.is_self(*known)) return;
+  if (!known->is_dead_or_left()) members_.apply(now, Dead{known->incarnation, name, name});
+  members_.reap(name);
+}
+
 void Swim::evict_unadmitted(Instant now) {
   std::vector<std::pair<std::string, Incarnation>> evicted;
   for (const auto& [name, member] : members_.table().all()) {

@@ -58,6 +58,8 @@ class Swim {
   void set_heartbeats(Instant now, bool on);
   // Marks members that the Topology no longer admits as left.
   void evict_unadmitted(Instant now);
+  // Marks another member as left if necessary, and reaps it.
+  void forget(Instant now, std::string_view name);
 
   // Each of these increments our incarnation. set_meta() fails with kTooLarge.
   Result<void, Drop> set_meta(Instant now, ConstBytes meta);

@@ -4,6 +4,7 @@
 
 #include "crypto/sign.h"
 #include "proto/wire/fields.h"
+#include "proto/wire/identity.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::wire {
@@ -13,7 +14,10 @@ constexpr std::string_view kCertificateLabel = "ginnel cert v1";
 constexpr std::uint8_t kHasIpv4 = 1;
 constexpr std::uint8_t kHasDelegation = 2;
 constexpr std::uint8_t kHasEnrollment = 4;
-constexpr std::uint8_t kCertificateFlags = kHasIpv4 | kHasDelegation | kHasEnrollment;
+constexpr std::uint8_t kIsEphemeral = 8;
+constexpr std::uint8_t kHasSuccession = 16;
+constexpr std::uint8_t kCertificateFlags =
+    kHasIpv4 | kHasDelegation | kHasEnrollment | kIsEphemeral | kHasSuccession;
 
 KeyHash hash_key_bytes(ConstBytes key) {
   const auto hash = crypto::blake2s_256({bytes_of("ginnel key v1"), key});
@@ -22,7 +26,9 @@ KeyHash hash_key_bytes(ConstBytes key) {
 
 std::uint8_t encode_flags(const Certificate& c) {
   return static_cast<std::uint8_t>((c.ipv4 ? kHasIpv4 : 0) | (c.delegation ? kHasDelegation : 0) |
-                                   (c.enrollment ? kHasEnrollment : 0));
+                                   (c.enrollment ? kHasEnrollment : 0) |
+                                   (c.is_ephemeral ? kIsEphemeral : 0) |
+                                   (c.succession ? kHasSuccession : 0));
 }
 
 std::optional<Delegation> read_delegation(Reader& r) {
@@ -126,6 +132,12 @@ Result<Certificate, Drop> parse_certificate(ConstBytes bytes) {
     const auto hub = r.array<8>();
     c.enrollment = Enrollment{hub, r.array<8>()};
   }
+  c.is_ephemeral = (flags & kIsEphemeral) != 0;
+  if (flags & kHasSuccession) {
+    c.succession = read_succession(r);
+    if (!c.succession || c.is_ephemeral) return parse_error(r);
+  }
+  if (c.role == Role::kHub && (c.is_ephemeral || c.succession)) return parse_error(r);
   c.key_binding = read_key_binding(r);
   c.signature = read_key<crypto::Signature>(r);
   return finish(r, std::move(c));
@@ -141,6 +153,7 @@ void encode_unsigned(const Certificate& c, Writer& w) {
   write_tags(w, c.tags);
   if (c.delegation) write_delegation(w, *c.delegation);
   if (c.enrollment) w.array(c.enrollment->hub).array(c.enrollment->token);
+  if (c.succession) write_succession(w, *c.succession);
   write_key_binding(w, c.key_binding);
 }
 
@@ -177,6 +190,11 @@ bool signed_by(const Certificate& c, const crypto::NetworkPublic& network_key) {
 bool signed_by(const Certificate& c, const crypto::NetworkPublic& network,
                const crypto::IdentityPublic& hub) {
   return crypto::verify(hub, signing_input(c, network), c.signature);
+}
+
+Address certified_ipv6(const Certificate& c, const crypto::NetworkPublic& network) {
+  return overlay_ipv6(network, c.succession ? c.succession->predecessors.front()
+                                            : derive_id(network, c.role, c.identity));
 }
 
 crypto::Digest certificate_hash(ConstBytes certificate_bytes) {

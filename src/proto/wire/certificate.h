@@ -8,9 +8,11 @@
 //     …  tag count u8, per tag: key text8, value text8
 //     …  delegation (flag bit 1): permissions u8, range 4 + 1, lifetime u32le (s)
 //     …  enrollment (flag bit 2): hub 8, token 8
+//     …  succession (flag bit 4)
 //     …  key binding: sequence u64le, signature 64
 //     …  signature 64
 //
+// Flag bit 3 marks an ephemeral node.
 // The encoding is canonical, so signatures are verified over the re-encoded bytes.
 #pragma once
 #include <ginnel/id.h>
@@ -30,6 +32,7 @@
 #include "crypto/keys.h"
 #include "proto/wire/drop.h"
 #include "proto/wire/key_binding.h"
+#include "proto/wire/succession.h"
 
 namespace ginnel::wire {
 
@@ -91,7 +94,7 @@ struct Enrollment {
 };
 
 struct Certificate {
-  static constexpr std::size_t kBytesMax = 584;
+  static constexpr std::size_t kBytesMax = 584 + Succession::kBytesMax;
 
   Role role = Role::kPeer;
   crypto::IdentityPublic identity;
@@ -105,7 +108,9 @@ struct Certificate {
   std::vector<Tag> tags;
   std::optional<Delegation> delegation;
   std::optional<Enrollment> enrollment;
-  KeyBinding key_binding;  // signed by the holder
+  bool is_ephemeral = false;             // peers only
+  std::optional<Succession> succession;  // permanent peers only
+  KeyBinding key_binding;                // signed by the holder
   crypto::Signature signature;
 
   friend bool operator==(const Certificate&, const Certificate&) = default;
@@ -132,6 +137,9 @@ void sign_certificate(Certificate& certificate, const crypto::NetworkPublic& net
 
 [[nodiscard]] bool has_valid_key_binding(const Certificate& certificate,
                                          const crypto::NetworkPublic& network);
+
+// The holder's overlay IPv6 address, which a replacement inherits from its first predecessor.
+Address certified_ipv6(const Certificate& certificate, const crypto::NetworkPublic& network);
 
 // Sent in place of the certificate in HELLO and table entries when the receiver already has it.
 crypto::Digest certificate_hash(ConstBytes certificate_bytes);

@@ -63,7 +63,7 @@ TEST(Certificate, RejectsUnknownVersionRoleAndFlags) {
   bad[kRoleOffset] = std::byte{'X'};
   EXPECT_EQ(parse_certificate(bad).error(), Drop::kBadField);
   bad = good;
-  bad[kFlagsOffset] |= std::byte{8};
+  bad[kFlagsOffset] |= std::byte{32};
   EXPECT_EQ(parse_certificate(bad).error(), Drop::kBadField);
 }
 

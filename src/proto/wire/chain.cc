@@ -89,10 +89,13 @@ Result<VerifiedChain, CertError> verify_chain(const Chain& chain,
                                    : check_issued_by_network(chain.leaf, network);
   if (!issued) return Fail(issued.error());
   if (!has_valid_key_binding(chain.leaf, network)) return Fail(CertError::kBadKeyBinding);
+  const auto& succession = chain.leaf.succession;
+  if (succession && !verify_succession(*succession, chain.leaf.identity, network))
+    return Fail(CertError::kBadSignature);
   if (const auto ok = check_dates(chain.leaf, wall); !ok) return Fail(ok.error());
   VerifiedChain out;
   out.id = derive_id(network, chain.leaf.role, chain.leaf.identity);
-  out.overlay_ipv6 = overlay_ipv6(network, out.id);
+  out.overlay_ipv6 = certified_ipv6(chain.leaf, network);
   if (!chain.issuer) return out;
   if (const auto ok = check_dates(*chain.issuer, wall); !ok) return Fail(ok.error());
   out.issuer = derive_id(network, chain.issuer->role, chain.issuer->identity);

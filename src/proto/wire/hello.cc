@@ -57,6 +57,9 @@ Result<Hello, Drop> parse_hello(ConstBytes body) {
   if (!set_chain(hello, flags, chain)) return Fail(Drop::kBadField);
   hello.certificate_accepted = (flags & kCertificateAccepted) != 0;
   hello.reply_requested = (flags & kReplyRequested) != 0;
+  const std::string_view software = as_string_view(read_text8(r));
+  if (r.ok() && software.size() <= kSoftwareVersionBytesMax && is_printable(software))
+    hello.software_version = software;
   return hello;  // ignore extension bytes
 }
 
@@ -64,6 +67,7 @@ void encode(const Hello& hello, Writer& w) {
   w.u8(hello.version_min).u8(hello.version_max).u16le(encode_flags(hello));
   w.u64le(hello.features).u64le(hello.epoch);
   write_blob16(w, hello.leaf_hash ? ConstBytes(*hello.leaf_hash) : hello.chain);
+  if (!hello.software_version.empty()) write_text8(w, hello.software_version);
 }
 
 std::optional<Negotiated> negotiate(const Hello& local, const Hello& remote) {

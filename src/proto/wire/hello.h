@@ -5,6 +5,7 @@
 //
 //     0  version min u8     1  version max u8     2  flags u16le
 //     4  features u64le    12  epoch u64le       20  chain blob16
+//     …  software version text8 (optional)
 #pragma once
 #include <ginnel/result.h>
 
@@ -18,6 +19,7 @@
 namespace ginnel::wire {
 
 inline constexpr std::uint8_t kWireVersion = 1;
+inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 // Borrows from the frame it was parsed from.
 struct Hello {
@@ -33,6 +35,7 @@ struct Hello {
   // neither.
   ConstBytes chain;
   std::optional<crypto::Digest> leaf_hash;
+  std::string_view software_version;  // informational, printable ASCII; may be empty
 
   bool has_certificate() const { return !chain.empty() || leaf_hash.has_value(); }
 };

@@ -176,6 +176,16 @@ bool verify_cancellation(const TokenCancellation& cancellation, const Certificat
          crypto::verify(hub.identity, signing_input(cancellation, network), cancellation.signature);
 }
 
+Result<TokenUseCount, Drop> parse_token_use_count(ConstBytes body) {
+  Reader r(body);
+  const TokenUseCount out{.token = r.array<8>(), .hub = r.array<8>(), .count = r.u32le()};
+  return finish(r, out);
+}
+
+void encode(const TokenUseCount& uses, Writer& w) {
+  w.array(uses.token).array(uses.hub).u32le(uses.count);
+}
+
 // --- members
 
 Result<MemberRecord, Drop> parse_member_record(ConstBytes body) {

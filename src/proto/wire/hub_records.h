@@ -8,6 +8,7 @@
 //     2 token         a token's parameters, without its secret
 //     3 cancellation  the token can no longer be redeemed
 //     4 member        enrollment time u64le (s), certificate chain
+//     5 use count     token tag 8, hub tag 8, count u32le
 #pragma once
 #include <span>
 #include <vector>
@@ -33,7 +34,13 @@ Result<RecordDigests, Drop> parse_record_digests(ConstBytes body);
 void encode(const RecordDigests& digests, Writer& w);
 
 struct RecordItem {
-  enum class Kind : std::uint8_t { kHub = 1, kToken = 2, kCancellation = 3, kMember = 4 };
+  enum class Kind : std::uint8_t {
+    kHub = 1,
+    kToken = 2,
+    kCancellation = 3,
+    kMember = 4,
+    kUseCount = 5
+  };
 
   Kind kind{};  // may be unknown
   ConstBytes body;
@@ -55,11 +62,15 @@ void encode(const Records& records, Writer& w);
 struct TokenRecord {
   // The redeemer receives the network key.
   static constexpr std::uint8_t kGrantsNetworkKey = 1;
+  // The redeemer replaces another node.
+  static constexpr std::uint8_t kReplacesNode = 2;
+  // Redeemers are ephemeral. A token with any other bit is redeemable only at its issuer.
+  static constexpr std::uint8_t kEphemeral = 4;
   static constexpr std::size_t kBytesMax = 32 + 2 + 8 + 8 + 4 + 64 + 1 + kTagsBytesMax + 64;
 
   crypto::Digest secret_hash{};
   Role role = Role::kPeer;
-  std::uint8_t permissions = 0;       // if nonzero, redeemable only at the issuer
+  std::uint8_t permissions = 0;
   std::uint64_t created_seconds = 0;  // Unix time
   std::uint64_t expiry_seconds = 0;
   std::uint32_t uses = 1;
@@ -84,6 +95,20 @@ struct TokenCancellation {
 };
 Result<TokenCancellation, Drop> parse_token_cancellation(ConstBytes body);
 void encode(const TokenCancellation& cancellation, Writer& w);
+
+// How many nodes one hub has enrolled with an ephemeral token. It is unsigned, because overstating
+// it is no worse than canceling the token, which any hub may do.
+struct TokenUseCount {
+  static constexpr std::size_t kBytesMax = 8 + 8 + 4;
+
+  InviteTag token{};
+  HubTag hub{};
+  std::uint32_t count = 0;
+
+  friend bool operator==(const TokenUseCount&, const TokenUseCount&) = default;
+};
+Result<TokenUseCount, Drop> parse_token_use_count(ConstBytes body);
+void encode(const TokenUseCount& uses, Writer& w);
 
 // The chain is borrowed and unparsed.
 struct MemberRecord {
@@ -113,7 +138,7 @@ class RecordsWriter {
  public:
   explicit RecordsWriter(const RevocationsDigest& revocations) : revocations_(revocations) {}
 
-  // `hub` is the signer's certificate, or empty for a member record.
+  // `hub` is the signer's certificate, or empty for an item without a signer.
   void add(RecordItem::Kind kind, ConstBytes body, ConstBytes hub = {});
   std::vector<ByteVector> take();
 

@@ -11,10 +11,14 @@ namespace ginnel::wire {
 namespace {
 
 constexpr std::uint64_t kGrace = static_cast<std::uint64_t>(kClockGrace.count());
+constexpr std::uint8_t kRevokesWgClient = 1;
+constexpr std::uint8_t kRemovesNode = 2;
 
 void encode_signed_part(const Revocation& entry, Writer& w) {
   write_id(w, entry.id);
-  w.u64le(entry.signed_seconds).u64le(entry.until_seconds).u8(entry.is_wg_client ? 1 : 0);
+  w.u64le(entry.signed_seconds).u64le(entry.until_seconds);
+  w.u8(static_cast<std::uint8_t>((entry.is_wg_client ? kRevokesWgClient : 0) |
+                                 (entry.is_removed ? kRemovesNode : 0)));
   write_text8(w, entry.retired_name);
 }
 
@@ -54,10 +58,12 @@ Result<Revocations, Drop> parse_revocations(ConstBytes body) {
     const auto id = read_id(r);
     entry.signed_seconds = r.u64le();
     entry.until_seconds = r.u64le();
-    const std::uint8_t client = r.u8();
-    entry.is_wg_client = client == 1;
+    const std::uint8_t flags = r.u8();
+    entry.is_wg_client = (flags & kRevokesWgClient) != 0;
+    entry.is_removed = (flags & kRemovesNode) != 0;
     entry.retired_name = as_string_view(read_text8(r));
-    if (client > 1 || !(entry.retired_name.empty() || is_valid_name(entry.retired_name)))
+    if (flags > (kRevokesWgClient | kRemovesNode) ||
+        !(entry.retired_name.empty() || is_valid_name(entry.retired_name)))
       return parse_error(r);
     entry.signature = read_key<crypto::Signature>(r);
     if (!id || !r.ok()) return parse_error(r);

@@ -3,7 +3,7 @@
 //
 //   REVOCATIONS   0  signer blob16: a delegated hub's certificate, or empty for the network key
 //                 …  records: id 17, signed u64le (s), retain until u64le (s),
-//                    WireGuard client u8, retired name text8, signature 64
+//                    flags u8 (1 WireGuard client, 2 removed), retired name text8, signature 64
 #pragma once
 #include "proto/wire/chain.h"
 #include "proto/wire/control_message.h"
@@ -31,6 +31,7 @@ struct Revocation {
   // if the node left, or lost the name to another node.
   std::string retired_name{};
   bool is_wg_client = false;
+  bool is_removed = false;  // hubs no longer list the node
 
   friend bool operator==(const Revocation&, const Revocation&) = default;
 };

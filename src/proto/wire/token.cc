@@ -7,6 +7,7 @@ namespace ginnel::wire {
 namespace {
 
 constexpr std::uint8_t kTokenVersion = 1;
+constexpr std::uint8_t kEphemeralKind = 'E';
 constexpr std::size_t kChecksumBytes = 4;
 constexpr std::size_t kBinaryBytesMax = kTokenTextBytesMax / 4 * 3;
 
@@ -49,7 +50,10 @@ Result<Token, TokenError> parse_body(ConstBytes body) {
   Reader r(body);
   r.u8();  // version, already checked
   Token token;
-  const auto role = read_role(r);
+  const ConstBytes kind = r.take(1);
+  token.is_ephemeral = Reader(kind).u8() == kEphemeralKind;
+  Reader role_reader(kind);
+  const auto role = token.is_ephemeral ? Role::kPeer : read_role(role_reader);
   token.network = read_key<crypto::NetworkPublic>(r);
   token.secret = read_key<TokenSecret>(r);
   token.expiry_seconds = r.u64le();
@@ -72,7 +76,9 @@ bool within_limits(const Token& token) {
 }
 
 void encode_body(const Token& token, Writer& w) {
-  w.u8(kTokenVersion).u8(static_cast<std::uint8_t>(token.role)).put(token.network.bytes());
+  w.u8(kTokenVersion)
+      .u8(token.is_ephemeral ? kEphemeralKind : static_cast<std::uint8_t>(token.role));
+  w.put(token.network.bytes());
   w.put(token.secret.bytes()).u64le(token.expiry_seconds);
   w.u8(static_cast<std::uint8_t>(token.hubs.size()));
   for (const TokenHub& hub : token.hubs) {

@@ -1,10 +1,12 @@
 // A join token holds everything a new node needs to reach a hub and enroll. Its text form is
 // "ginnel1-" followed by these bytes in URL-safe Base64:
 //
-//     0  version u8 = 1     1  role u8 'C' | 'S'     2  network id 32
+//     0  version u8 = 1     1  kind u8               2  network id 32
 //    34  secret 32         66  expiry u64le (s)
 //    74  hub count u8, per hub: session key 32, endpoint count u8, per endpoint text8 "host:port"
 //     …  checksum 4
+//
+// The kind is 'C' for a peer, 'S' for a hub, or 'E' for an ephemeral peer.
 #pragma once
 #include <ginnel/id.h>
 #include <ginnel/result.h>
@@ -38,6 +40,7 @@ struct Token {
   TokenSecret secret;
   std::uint64_t expiry_seconds = 0;  // Unix time
   std::vector<TokenHub> hubs;        // 1..kTokenHubsMax
+  bool is_ephemeral = false;         // tells the node to store nothing; the hub decides
 
   friend bool operator==(const Token&, const Token&) = default;
 };

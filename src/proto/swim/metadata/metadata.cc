@@ -108,6 +108,7 @@ Result<Version, WriteError> Metadata::write(Instant now, const Key& key, bool de
   if (expected_version && *expected_version != (exists ? entry->version : Version{}))
     return Fail(WriteError::kConflict);
   Change change{wire, store_.clock().tick(now), local_name(), deleted, value};
+  change.transient = swim_.config().is_ephemeral && key.space == Keyspace::kMember;
   ByteVector signature;
   if (authenticator() != nullptr)
     signature = authenticator()->sign(ClaimType::kMetadataEntry, signed_content(change));
@@ -166,6 +167,8 @@ MergeResult Metadata::verify_writer(Instant now, const Endpoint& from, Change& c
                                            .signature = change.signature});
   if (!verified) change.signature = {};
   change.verified = !change.signature.empty() && authenticator()->is_member(change.writer);
+  // Otherwise members would keep restoring these entries for each other.
+  if (change.transient && !change.verified) return MergeResult::kNotOwner;
   const Key key = *Key::from_wire(change.key);
   if (!authenticator()->allow_remote_write(now, key, change.verified ? change.writer : "", from))
     return MergeResult::kDenied;

@@ -73,6 +73,7 @@ class Metadata {
   Result<void, WriteError> check_writable(Instant now, const Key& key) const;
   // Imports the store that this member had under `former_name`, and rewrites its owned entries.
   void inherit(Instant now, Store entries, const std::string& former_name);
+  void remove_transient(std::string_view member) { store_.remove_transient(member); }
   // Returns true if the event was consumed.
   bool handle(Instant now, const swim::Event& event);
 

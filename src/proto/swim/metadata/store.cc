@@ -143,6 +143,7 @@ void Store::replace(std::uint64_t hash, const Change& change) {
   entry.key = change.key;
   entry.version = {change.time, std::string(change.writer)};
   entry.deleted = change.deleted;
+  entry.transient = change.transient;
   if (!change.deleted) entry.value = to_vector(change.value);
   entry.hash = entry_hash(entry);
   entry.signature = to_vector(change.signature);
@@ -170,6 +171,14 @@ void Store::expire(Instant now) {
   while (!expiring_.empty() && clock_.is_older(now, expiring_.begin()->first, kEntryTtl)) {
     remove(expiring_.begin()->second);
   }
+}
+
+void Store::remove_transient(std::string_view writer) {
+  std::vector<std::uint64_t> hashes;
+  for (const auto& [hash, entry] : entries_) {
+    if (entry.transient && entry.version.writer == writer) hashes.push_back(hash);
+  }
+  for (const std::uint64_t hash : hashes) remove(hash);
 }
 
 void Store::for_each_in_branch(

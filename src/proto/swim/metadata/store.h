@@ -27,6 +27,7 @@ struct Entry {
   std::uint64_t hash = 0;   // of the fields above
   ByteVector signature;     // the writer's; empty if unsigned
   std::string quota_owner;  // empty for the shared quota of unverified writers
+  bool transient = false;   // see Change
 };
 
 // A non-owning view of a write or deletion.
@@ -38,6 +39,8 @@ struct Change {
   ConstBytes value;
   ConstBytes signature{};  // the writer's; empty if unsigned
   bool verified = false;   // the writer is authenticated
+  // Set on the member entries of an ephemeral member. Only those who know the member store them.
+  bool transient = false;
 };
 
 enum class MergeResult : std::uint8_t {
@@ -71,6 +74,8 @@ class Store {
   void release_quotas(const std::function<bool(std::string_view)>& is_member);
   // Removes tombstones and member entries older than kEntryTtl.
   void expire(Instant now);
+  // Removes the transient entries of `writer`, without leaving tombstones.
+  void remove_transient(std::string_view writer);
 
   // Visits entries in key hash order.
   void for_each_in_branch(std::size_t branch,

@@ -8,7 +8,9 @@
 namespace ginnel::swim::metadata {
 namespace {
 
-constexpr std::uint8_t kDeleted = 1;  // the only defined change flag
+// The flags of a change.
+constexpr std::uint8_t kDeleted = 1;
+constexpr std::uint8_t kTransient = 2;
 // The states of an Entries message, other than 0.
 constexpr std::uint8_t kEntriesTruncated = 1;
 constexpr std::uint8_t kEntriesComplete = 2;
@@ -46,7 +48,7 @@ class MessageBuilder {
     return number(static_cast<std::uint8_t>(c.signature.size())).put(c.signature);
   }
   MessageBuilder& change(const Change& c) {
-    number<std::uint8_t>(c.deleted ? kDeleted : 0);
+    number(static_cast<std::uint8_t>((c.deleted ? kDeleted : 0) | (c.transient ? kTransient : 0)));
     number(static_cast<std::uint16_t>(c.key.size()));
     number(static_cast<std::uint16_t>(c.writer.size()));
     number(c.time);
@@ -84,15 +86,17 @@ Change read_change(Reader& in) {
   const std::size_t key = in.u16le();
   const std::size_t writer = in.u16le();
   Change out;
-  out.deleted = flags == kDeleted;
+  out.deleted = (flags & kDeleted) != 0;
+  out.transient = (flags & kTransient) != 0;
   out.time = in.u64le();
   const std::size_t value = in.u32le();
   out.key = as_string_view(in.take(key));
   out.writer = as_string_view(in.take(writer));
   out.value = in.take(value);
-  const bool valid = flags <= kDeleted && out.time != 0 && value <= kValueBytesMax &&
+  const bool valid = flags <= (kDeleted | kTransient) && out.time != 0 && value <= kValueBytesMax &&
                      (!out.deleted || value == 0) && writer > 0 && writer <= kNameBytesMax &&
-                     Key::from_wire(out.key).has_value();
+                     Key::from_wire(out.key).has_value() &&
+                     (!out.transient || out.key[0] == static_cast<char>(Keyspace::kMember));
   if (!valid) in.fail();
   return out;
 }
@@ -285,8 +289,10 @@ ByteVector signed_content(const Change& change) {
 }
 
 Change to_change(const Entry& entry) {
-  return {entry.key,     entry.version.time, entry.version.writer,
-          entry.deleted, entry.value,        entry.signature};
+  Change out{entry.key,     entry.version.time, entry.version.writer,
+             entry.deleted, entry.value,        entry.signature};
+  out.transient = entry.transient;
+  return out;
 }
 
 std::size_t wire_bytes(const Change& change) {
