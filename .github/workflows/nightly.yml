@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [clang-tidy, coverage, mutants, model, debian-12, debian-13, clang, library, arm64, armhf,
+        job: [clang-tidy, coverage, mutants, model, churn, debian-12, debian-13, clang, library, arm64, armhf,
               packages, container, kernel-wireguard, etcd, soaks, tsan]
     container:
       image: debian:12

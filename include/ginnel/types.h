@@ -90,6 +90,7 @@ struct PeerInfo {
   std::uint64_t tx_bytes = 0;          ///< Bytes sent to the peer.
   std::optional<std::chrono::system_clock::time_point> last_seen;  ///< Empty if never seen.
   Losses losses;                                                   ///< Loss counters.
+  std::vector<Id> former_ids = {};  ///< The nodes that it replaced; see Invitation::replace.
 };
 
 /// The status of a hub.

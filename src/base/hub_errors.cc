@@ -24,11 +24,10 @@ constexpr std::array kHubErrors = {
     HubErrorInfo{Errc::kHandshake, "the hub is reachable but does not respond to handshakes",
                  "it may be overloaded, so retry in a minute; if its key changed or it lost its "
                  "state: ginnel down, then ginnel join --token-file FILE with a new token"},
-    HubErrorInfo{Errc::kCertificate,
-                 "the hub rejected this node's certificate as expired or superseded",
-                 "ginnel down, then ginnel join --token-file FILE with a new token, then ginnel "
-                 "up: the node "
-                 "keeps its name and address"},
+    HubErrorInfo{
+        Errc::kCertificate, "the hub rejected this node's certificate as expired or superseded",
+        "on a hub: ginnel nodes readmit NAME; or here: ginnel down, then ginnel join --token-file "
+        "FILE with a new token, then ginnel up. The node keeps its name, address and tags"},
     HubErrorInfo{Errc::kRevoked, "the hub rejected this node because it has been revoked",
                  "ask the network administrator for a new token, then enroll as a new node: ginnel "
                  "down, then ginnel join --new-identity --name N --token-file FILE"},

@@ -50,7 +50,7 @@ PeerSpec PeerSpec::parse(std::string_view text, std::string_view network) {
 }
 
 bool PeerSpec::matches(const PeerInfo& peer) const {
-  if (id) return peer.id == *id;
+  if (id) return peer.id == *id || std::ranges::count(peer.former_ids, *id) > 0;
   if (!address) return !name.empty() && peer.name == name;
   return std::ranges::any_of(
       peer.addresses, [&](const std::string& text) { return Address::parse(text) == address; });

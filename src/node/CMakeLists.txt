@@ -32,7 +32,7 @@ ginnel_module(node
     session/revocation_distributor.cc session/session_manager.cc session/session_table.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc wg_clients/wg_client_manager.cc
-    wg_clients/wg_client_registry.cc
+    wg_clients/wg_client_registry.cc hub_server/lifecycle.cc session/node_reaper.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
   TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc connector_test.cc
@@ -58,6 +58,7 @@ ginnel_module(node
     paths/path_manager_test.cc routes/route_manager_test.cc session/authorization_test.cc
     session/hello_exchange_test.cc session/peer_timeout_test.cc status/link_map_test.cc
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc)
+ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)
 set_source_files_properties(session/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 # Excluded from the unity build because many mutants (tests/mutants) replace this file.

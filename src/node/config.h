@@ -100,6 +100,7 @@ struct Config {
   std::optional<swim::Config> gossip;
   // The driver encrypts and decrypts data on its own threads, using Node::forwarding_table().
   bool forwarding_threads = false;
+  std::string software_version{};  // reported to hubs
 };
 
 }  // namespace ginnel::node

@@ -48,16 +48,21 @@ void Directory::remove_hub(const Id& hub) {
 }
 
 void Directory::remove(const Id& peer) {
+  release_key(peer);
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
   unindex(it->second.record);
-  release_key(peer);
   peers_.erase(it);
 }
 
 const Peer* Directory::find(const Id& id) const {
   const auto it = peers_.find(id);
   return it == peers_.end() ? nullptr : &it->second;
+}
+
+const Peer* Directory::find_successor(const Id& id) const {
+  const auto it = successors_.find(id);
+  return it == successors_.end() ? nullptr : find(it->second);
 }
 
 const Peer* Directory::find_session_key(const crypto::SessionPublic& key) const {
@@ -119,7 +124,8 @@ bool Directory::is_ambiguous(std::string_view name) const {
 
 void Directory::index(const PeerRecord& record) {
   by_session_key_.emplace(record.session_key, record.id);
-  for (const Address& address : record.addresses) by_address_.emplace(address, record.id);
+  for (const Address& address : record.addresses) by_address_[address] = record.id;
+  for (const Id& former : record.former_ids) successors_[former] = record.id;
   if (!record.name.empty()) by_name_.emplace(record.name, record.id);
 }
 
@@ -130,6 +136,7 @@ void Directory::unindex(const PeerRecord& record) {
   };
   by_session_key_.erase({record.session_key, record.id});
   for (const Address& address : record.addresses) erase_if_owned(by_address_, address);
+  for (const Id& former : record.former_ids) erase_if_owned(successors_, former);
   const auto [first, last] = by_name_.equal_range(record.name);
   const auto name =
       std::find_if(first, last, [&](const auto& entry) { return entry.second == record.id; });

@@ -50,6 +50,8 @@ class Directory {
   void remove(const Id& peer);
 
   const Peer* find(const Id& id) const;
+  // Returns the node that replaced `id`, or null.
+  const Peer* find_successor(const Id& id) const;
   // Returns the key's proven owner, or else its sole claimant.
   const Peer* find_session_key(const crypto::SessionPublic& key) const;
   // Returns true if any certificate contains `key`.
@@ -81,6 +83,7 @@ class Directory {
   std::map<crypto::SessionPublic, Id> owner_by_key_;  // proved by handshake
   std::map<Id, crypto::SessionPublic> key_by_owner_;  // reverse index
   std::map<Address, Id> by_address_;
+  std::map<Id, Id> successors_;  // by former Id
   std::multimap<std::string, Id, std::less<>> by_name_;
   std::size_t rejected_ = 0;
 };

@@ -62,18 +62,22 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
              certificate_, deregistration_),
       evictor_(state_.context(), state_.trust, admission_, session_manager_, hub_, hub_client_,
                messaging_, packets_),
+      reaper_(state_.context(), state_.trust.pins(), state_.directory, state_.handshakes, hub_,
+              hub_client_, cluster_, routes_),
       revocations_(state_.context(), state_.identity, state_.trust, state_.directory, admission_,
                    evictor_, hub_, hub_client_, routes_, access_.overrides()) {
   state_.services = {.names = &resolver_,
                      .opener = &session_manager_,
                      .session_control = &session_manager_,
                      .admission = &admission_,
+                     .reclaimer = &reaper_,
                      .acl = &access_,
                      .channels = &cluster_,
                      .shared_acl = &access_,
                      .revocations = &revocations_,
                      .registered = &hub_,
                      .observer = this};
+  hub_.load_certificates(stored);  // they determine which overrides are still needed
   access_.start(now, stored);
   if (state_.config.gossip) cluster_.start(now, stored.tags, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
@@ -119,6 +123,7 @@ void Node::leave(Instant now) {
   for (const auto& [handle, session] : state_.sessions.all()) {
     if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
   }
+  if (is_hub()) hub_.store_last_seen(now);
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
   if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
 }

@@ -29,6 +29,7 @@
 #include "node/session/duplicate_detector.h"
 #include "node/session/evictor.h"
 #include "node/session/hello_handler.h"
+#include "node/session/node_reaper.h"
 #include "node/session/revocation_distributor.h"
 #include "node/session/session_manager.h"
 #include "node/status/link_map.h"
@@ -236,6 +237,7 @@ class Node final : ChangeObserver,
   DuplicateDetector duplicates_;
   HelloHandler hello_;
   Evictor evictor_;
+  NodeReaper reaper_;
   RevocationDistributor revocations_;
 };
 static_assert(ProtocolCore<Node>);

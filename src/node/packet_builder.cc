@@ -197,7 +197,8 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
                                                Bytes out) {
   const Bytes plaintext = out.first(kFramesMax);
   std::size_t size = 0;
-  if (session.hello.is_due(now)) size += write_hello(now, session, plaintext);
+  if (session.hello.is_due(now)) size += write_hello(now, session, out);
+  if (size > kFramesMax) return {.size = size};  // a long chain; fragmented if necessary
   const std::size_t hello_size = size;
   if (session.is_to_hub() && session.is_ready()) {
     if (hub_client_.is_register_due(now, session)) {
@@ -253,6 +254,8 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   // A session is bound to an Id only if the directory has the peer's certificate.
   if (session.id) hello.certificate_accepted = true;
   hello.chain = self_.chain;
+  if (session.is_to_hub() || (session.id && session.id->is_hub()))
+    hello.software_version = config_.software_version;
   return wire::write_frame(hello, out);
 }
 

@@ -71,6 +71,17 @@ class AdmissionPolicy {
   ~AdmissionPolicy() = default;
 };
 
+/// Frees the names and addresses of nodes that are gone.
+class PinReclaimer {
+ public:
+  /// Releases the pins that the verified `claimant` supersedes. Closes no session before it
+  /// returns.
+  virtual void reclaim_for(Instant now, const PeerRecord& claimant) = 0;
+
+ protected:
+  ~PinReclaimer() = default;
+};
+
 /// Applies the access rules to messages, requests and streams.
 class ChannelAcl {
  public:
@@ -155,6 +166,7 @@ struct Services {
   SessionOpener* opener = nullptr;
   SessionControl* session_control = nullptr;
   AdmissionPolicy* admission = nullptr;
+  PinReclaimer* reclaimer = nullptr;
   ChannelAcl* acl = nullptr;
   ChannelDirectory* channels = nullptr;
   SharedStateAcl* shared_acl = nullptr;

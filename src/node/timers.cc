@@ -80,6 +80,7 @@ void Node::handle_timeout(Instant now) {
   connector_.handle_timeout(now);
   deregistration_.handle_timeout(now);
   certificate_.handle_timeout(now);
+  reaper_.handle_timeout(now);
   admission_.handle_timeout(now);
   if (admission_.is_revalidation_due(now)) evictor_.revalidate_sessions(now);
 }
@@ -99,7 +100,7 @@ std::optional<Instant> Node::next_timeout() const {
         deregistration_.next_timeout(), routes_.next_timeout(), relay_shaper_.next_timeout()}) {
     out = earlier(out, next);
   }
-  return out;
+  return earlier(out, reaper_.next_timeout());
 }
 
 // While peer traffic is suspended, timers are deferred until a hub returns.

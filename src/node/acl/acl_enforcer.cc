@@ -60,7 +60,11 @@ acl::Principal AclEnforcer::principal_of(const Id& id) const {
   const Peer* peer = directory_.find(id);
   if (!peer && id != self_.id) return {.id = id};
   const PeerRecord& record = id == self_.id ? self_ : peer->record;
-  return {id, record.name, trust_.tags_of(record), record.addresses};
+  return {.id = id,
+          .name = record.name,
+          .tags = trust_.tags_of(record),
+          .addresses = record.addresses,
+          .former_ids = record.former_ids};
 }
 
 std::vector<acl::Principal> AclEnforcer::principals() const {
@@ -90,6 +94,10 @@ Result<acl::Principal, Error> AclEnforcer::find_principal(std::string_view text)
   if (!id) return Fail(id.error());
   const MemberEntry& entry = *hub_.members().find(*id);
   acl::Principal out{*id, entry.name, {}, {wire::overlay_ipv6(own_.network, *id)}};
+  if (const auto last = hub_.last_certificate(*id); last && last->succession) {
+    out.addresses = {wire::certified_ipv6(*last, own_.network)};
+    out.former_ids = last->succession->predecessors;
+  }
   if (entry.ipv4) out.addresses.push_back(*entry.ipv4);
   for (const auto& [key, value] : overrides_.tags_of(*id)) out.tags.emplace_back(key, value);
   return out;

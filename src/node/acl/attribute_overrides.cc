@@ -18,6 +18,10 @@ Wall signed_at(const acl::AttributeOverride& attribute) {
   return Wall{} + std::chrono::microseconds(std::min(attribute.version, kVersionMax));
 }
 
+bool has_expired(const acl::AttributeOverride& attribute, Wall wall) {
+  return signed_at(attribute) + kOverrideRetention < wall;
+}
+
 }  // namespace
 
 // Format: one blob16 per override.
@@ -217,8 +221,16 @@ void AttributeOverrides::handle_override(Instant now, const Session& session, Co
   if (!store_at_) store_at_ = now + kOverrideStoreDelay;
 }
 
+// A hub retains such an override, or readmitting the node would restore tags that it has lost.
+bool AttributeOverrides::is_uncertified(const AttributeOverride& attribute) const {
+  if (attribute.kind != AttributeOverride::Kind::kTags) return false;
+  const auto last = hub_.last_certificate(attribute.id);
+  return last && last->tags != attribute.tags &&
+         last->not_before_seconds <= wire::unix_seconds(signed_at(attribute) + kOverrideRetention);
+}
+
 bool AttributeOverrides::is_obsolete(Instant now, const OverrideTable::Entry& entry) const {
-  return signed_at(entry.attribute) + kOverrideRetention < wall(now) ||
+  return (has_expired(entry.attribute, wall(now)) && !is_uncertified(entry.attribute)) ||
          trust_.revoked().contains(entry.signer) || trust_.revoked().contains(entry.attribute.id);
 }
 
@@ -252,7 +264,8 @@ void AttributeOverrides::handle_session_up(Instant now, const Session& session) 
 void AttributeOverrides::distribute(Instant now) {
   distributor_.pump(now, wire::ControlType::kAttributeOverride, [&](const OverrideTable::Key& key) {
     const AttributeOverride* attribute = trust_.overrides().find(key.first, key.second);
-    return attribute ? wire::to_bytes(*attribute) : ByteVector();
+    return attribute && !has_expired(*attribute, wall(now)) ? wire::to_bytes(*attribute)
+                                                            : ByteVector();
   });
 }
 

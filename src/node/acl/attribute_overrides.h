@@ -57,6 +57,7 @@ class AttributeOverrides : Component {
   bool is_name_taken(const std::string& name, const Id& except) const;
   Result<Id, Error> sign(Instant now, AttributeOverride attribute);
   std::optional<Id> verify_signer(const AttributeOverride& attribute, Wall at) const;
+  bool is_uncertified(const AttributeOverride& attribute) const;
   bool is_obsolete(Instant now, const OverrideTable::Entry& entry) const;
   bool apply(Instant now, OverrideTable::Entry entry, const Session* from);
   void distribute(Instant now);

@@ -110,6 +110,11 @@ void GossipCluster::session_down(const Id& id) {
   if (gossip_) gossip_->session_down(id);
 }
 
+void GossipCluster::forget(Instant now, const std::string& name) {
+  if (gossip_) gossip_->agent().forget(now, name);
+  advertisers_.erase(name);
+}
+
 void GossipCluster::resume(Instant now, const Id& id) {
   if (gossip_) gossip_->resume(now, id);
 }

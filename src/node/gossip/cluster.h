@@ -60,6 +60,8 @@ class GossipCluster final : Component, public ChannelDirectory {
 
   void session_up(Instant now, const Session& session);
   void session_down(const Id& id);
+  // Drops an ephemeral member whose name is no longer pinned.
+  void forget(Instant now, const std::string& name);
   void resume(Instant now, const Id& id);
   void handle_path_change(Instant now, const Id& id);
   void set_certified(Instant now, const PeerRecord& self);

@@ -41,6 +41,7 @@ swim::AgentConfig agent_config(const Gossip::Options& options, const LocalTags& 
   out.swim.advertise = {overlay_address(options.self), swim::kDefaultPort};
   out.swim.udp_buffer_bytes = kGossipDatagramBytes;
   out.swim.incarnations_wrap = true;
+  out.swim.is_ephemeral = options.self.is_ephemeral;
   out.swim.authenticator = &authenticator;
   out.app = swim::AppProtocol::kGinnel;
   out.tags = tags.all();

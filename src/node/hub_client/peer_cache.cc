@@ -56,7 +56,7 @@ std::optional<Instant> PeerCache::next_timeout() const { return earlier(refresh_
 std::vector<StoredPeer> PeerCache::select_peers() const {
   std::vector<StoredPeer> out, others;
   for (const auto& [id, peer] : directory_.peers()) {
-    if (id.is_hub() || out.size() >= kPeersMax) continue;
+    if (id.is_hub() || peer.record.is_ephemeral || out.size() >= kPeersMax) continue;
     const Session* session = find(id);
     const bool is_direct =
         session && session->has_key_pair && session->route && session->route->path == kSocket;

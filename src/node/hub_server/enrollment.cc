@@ -53,6 +53,12 @@ std::string describe_failure(const Rejection& rejection) {
   return "the hub cannot issue certificates: " + rejection.text;
 }
 
+// The suffix depends only on the Id, so a repeated JOIN gets the same name from every hub.
+std::string with_id_suffix(const std::string& name, const Id& id) {
+  const std::string suffix = "-" + to_hex(bytes_of(id.uuid()).first(3));
+  return name.substr(0, wire::kNameBytesMax - suffix.size()) + suffix;
+}
+
 }  // namespace
 
 // Rejects a valid JOIN for a hub-side reason, and warns the operator, who alone can fix it.
@@ -68,6 +74,43 @@ bool HubServer::knows_other_hubs() const {
   });
 }
 
+bool HubServer::is_name_available(const std::string& name, const Id& id,
+                                  const TokenTerms& terms) const {
+  return trust_.pins().holder_of_name(name).value_or(id) == id && !names_->clients().find(name) &&
+         !(terms.name.empty() && is_name_retired(name));
+}
+
+std::string HubServer::required_name(const wire::Join& join, const Id& id,
+                                     const TokenTerms& terms) const {
+  const std::string& name = terms.name.empty() ? join.name : terms.name;
+  if (!terms.is_ephemeral) return name;
+  const std::string suffixed = with_id_suffix(name, id);
+  return join.name != suffixed && is_name_available(name, id, terms) ? name : suffixed;
+}
+
+CertificateRequest HubServer::make_request(Instant now, const wire::Join& join, const Id& id,
+                                           const TokenTerms& terms) const {
+  const MemberEntry* entry = members_.find(id);
+  CertificateRequest out{
+      .role = join.role,
+      .identity = join.identity,
+      .session = join.session,
+      .name = join.name,
+      .key_binding = join.key_binding,
+      .tags = terms.tags,
+      .after_serial = entry ? entry->serial : 0,
+      .preferred = entry ? entry->ipv4 : std::nullopt,
+      .reserved = sessions_.wg_client_prefixes(),
+      .quarantined = names_->clients().append_addresses(members_.quarantined_addresses(wall(now))),
+      .admission = admission_for_token(join.secret),
+      .is_ephemeral = terms.is_ephemeral};
+  if (const auto last = entry ? last_certificate(id) : std::nullopt) {
+    out.succession = last->succession;
+    if (terms.tags.empty() && !is_cut_off(id)) out.tags = effective_tags(id, *last);
+  }
+  return out;
+}
+
 void HubServer::handle_join(Instant now, Session& session, ConstBytes body) {
   const auto reject_join = [&](RejectCode code) {
     reject(session, FrameType::kJoin, code, std::string(rejection_text(code)));
@@ -81,14 +124,14 @@ void HubServer::handle_join(Instant now, Session& session, ConstBytes body) {
   const bool may_be_unsynced = !terms && terms.error() == RejectCode::kTokenInvalid &&
                                resync_.is_active() && knows_other_hubs();
   if (!terms) return reject_join(may_be_unsynced ? RejectCode::kBusy : terms.error());
-  const std::string& name = (*terms)->name.empty() ? join->name : (*terms)->name;
+  const Id id = wire::derive_id(own_.network, join->role, join->identity);
+  const std::string name = required_name(*join, id, **terms);
   if (name != join->name) return reject(session, FrameType::kJoin, RejectCode::kNameMismatch, name);
   if (!admission_->consume_signature_budget(now, session)) return;
   if (!wire::verify_join(*join, own_.network, self_.session_key)) {
     return reject_join(RejectCode::kMalformed);
   }
   if (resync_.is_active()) return reject_join(RejectCode::kBusy);
-  const Id id = wire::derive_id(own_.network, join->role, join->identity);
   if (members_.is_revoked(id)) return reject_join(RejectCode::kRevoked);
   const auto holder = directory_.key_owner(join->session);
   if (holder && *holder != id) {
@@ -103,26 +146,26 @@ void HubServer::handle_join(Instant now, Session& session, ConstBytes body) {
                   "the name belonged to a revoked node and needs a token that is bound to it");
   }
   const MemberEntry* entry = members_.find(id);
-  const auto chain = issuer_->issue(
-      {.role = join->role,
-       .identity = join->identity,
-       .session = join->session,
-       .name = name,
-       .key_binding = join->key_binding,
-       .tags = (*terms)->tags,
-       .after_serial = entry ? entry->serial : 0,
-       .preferred = entry ? entry->ipv4 : std::nullopt,
-       .reserved = sessions_.wg_client_prefixes(),
-       .quarantined = names_->clients().append_addresses(members_.quarantined_addresses(wall(now))),
-       .admission = admission_for_token(join->secret)},
-      trust_, wall(now));
+  const bool is_replacement = !(*terms)->predecessors.empty() && !previous_chain;
+  if (entry && (is_replacement || entry->is_ephemeral != (*terms)->is_ephemeral)) {
+    return reject(session, FrameType::kJoin, RejectCode::kNotAllowed,
+                  "this token requires a new identity");
+  }
+  if (!entry && !members_.has_capacity(wall(now))) {
+    return fail_join(now, session, "the hub's registry is full; use a token from another hub");
+  }
+  CertificateRequest request = make_request(now, *join, id, **terms);
+  if (is_replacement) {
+    // The revocation may close any session that has an Id.
+    if (session.id) return reject_join(RejectCode::kMalformed);
+    if (auto done = replace_predecessor(now, **terms, request); !done)
+      return fail_join(now, session, done.error().text);
+  }
+  const auto chain = issuer_->issue(request, trust_, wall(now));
   if (!chain && chain.error() == IssueError::kNameTaken) {
     return reject_join(RejectCode::kNameTaken);
   }
   if (!chain) return fail_join(now, session, describe_failure(chain.error(), config_.overlay_v4));
-  if (!entry && !members_.has_capacity(wall(now))) {
-    return fail_join(now, session, "the hub's registry is full; use a token from another hub");
-  }
   const auto record = trust_.admit(*chain, wall(now));
   if (!record) {
     const Rejection& reason = record.error();
@@ -130,7 +173,16 @@ void HubServer::handle_join(Instant now, Session& session, ConstBytes body) {
     if (!is_client_error) return fail_join(now, session, describe_failure(reason));
     return reject(session, FrameType::kJoin, reason.code, reason.text);
   }
-  PendingJoin pending{session.handle, *record, previous_chain == nullptr, entry == nullptr};
+  commit_join(now, session, *join, *record);
+}
+
+void HubServer::commit_join(Instant now, const Session& session, const wire::Join& join,
+                            const PeerRecord& record) {
+  const Id& id = record.id;
+  PendingJoin pending{session.handle, record, !tokens_.redeemed(join.secret, join.identity),
+                      !members_.find(id)};
+  if (record.is_ephemeral && pending.is_redemption)
+    tokens_.count_use(record.token, wire::hub_tag(self_.id));
   // Supersede any pending JOIN from the same node.
   std::erase_if(pending_joins_, [&](const auto& earlier) {
     if (earlier.second.record.id != id) return false;
@@ -139,10 +191,10 @@ void HubServer::handle_join(Instant now, Session& session, ConstBytes body) {
     pending.is_new |= earlier.second.is_new;
     return true;
   });
-  tokens_.redeem(join->secret, join->identity, *chain);
+  tokens_.redeem(join.secret, join.identity, to_vector(record.chain));
   // Persist the redemption before responding.
-  (void)members_.update(*record, wall(now));
-  mutable_directory_.set_key_owner(join->session, id);  // proved by the handshake
+  (void)members_.update(record, wall(now));
+  mutable_directory_.set_key_owner(join.session, id);  // proved by the handshake
   store_registry();
   pending_joins_.emplace(out_.store("tokens", tokens_.write()), std::move(pending));
 }
@@ -166,7 +218,10 @@ void HubServer::handle_store_failed(std::uint64_t ticket) {
   const PendingJoin pending = std::move(it->second);
   pending_joins_.erase(it);
   const PeerRecord& record = pending.record;
-  if (pending.is_redemption) tokens_.undo_redemption(record.token, record.identity_key);
+  if (pending.is_redemption) {
+    tokens_.undo_redemption(record.token, record.identity_key);
+    tokens_.uncount_use(record.token, wire::hub_tag(self_.id));
+  }
   if (pending.is_new && members_.remove(record.id)) trust_.pins().release(record.id);
   store_registry();  // overwrite partial or retried writes
   out_.store("tokens", tokens_.write());

@@ -29,15 +29,21 @@ constexpr Nanoseconds kMembersStoreDelay = 10s;
 constexpr std::size_t kReplicationBacklogBytes = std::size_t{256} << 10;
 
 TokenTerms terms_of(const wire::TokenRecord& record) {
-  return {record.role, record.expiry_seconds, record.uses, record.tags, record.name};
+  TokenTerms out{record.role, record.expiry_seconds, record.uses, record.tags, record.name};
+  out.is_ephemeral = record.permissions == wire::TokenRecord::kEphemeral;
+  return out;
 }
 
 }  // namespace
 
+void HubReplicator::load_members(ConstBytes stored) {
+  if (!is_enabled()) return;
+  for (Reader r(stored); r.ok() && r.remaining() > 0;) load_member(wire::read_blob16(r));
+}
+
 void HubReplicator::start(Instant now, const PersistentState& stored) {
   if (!is_enabled()) return;
   shared_.read(stored.invitations, wall(now));
-  for (Reader r(stored.members); r.ok() && r.remaining() > 0;) load_member(wire::read_blob16(r));
   // A node enrolled just before shutdown may be missing from `members`.
   for (const ByteVector& chain : tokens_.chains()) load_member(chain);
   update_member(self_);
@@ -71,12 +77,17 @@ bool HubReplicator::is_replicated(const Id& id, const Member& member,
   return !is_revoked && !registry_.is_revoked(id) && member.until_seconds > now_seconds;
 }
 
+bool HubReplicator::is_online(const Id& id) const {
+  const Peer* peer = directory_.find(id);
+  return registered_->is_registered(id) || (peer && peer->is_online());
+}
+
 const RecordDigests& HubReplicator::digests(Instant now) {
   if (digests_ && now - digests_at_ < kDigestCacheTtl) return *digests_;
   shared_.remove_expired(wall(now));
   RecordDigests out;
   out.revocations = trust_.revoked().digest();
-  out.tokens = shared_.digest();
+  out.tokens = tokens_digest(now);
   std::map<std::size_t, crypto::Blake2s> buckets;
   for (const auto& [id, member] : members_) {
     if (!is_replicated(id, member, wire::unix_seconds(wall(now)))) continue;
@@ -129,11 +140,17 @@ std::vector<Id> HubReplicator::handle_digests(Instant now, Session& hub, ConstBy
   revocations_->sync_revocations(now, hub, remote->revocations);
   if (!digest_limiter_.try_consume(now, *hub.id)) return {};
   wire::RecordsWriter writer(local.revocations);
-  if (remote->tokens != local.tokens) shared_.append_to(writer);
+  if (remote->tokens != local.tokens) {
+    shared_.append_to(writer);
+    for (const auto& uses : tokens_.use_counts(wall(now)))
+      writer.add(RecordItem::Kind::kUseCount, wire::to_bytes(uses));
+  }
   for (const auto& [id, member] : members_) {
     const std::size_t bucket = bucket_of(id);
     if (remote->members[bucket] == local.members[bucket]) continue;
     if (!is_replicated(id, member, wire::unix_seconds(wall(now)))) continue;
+    // Otherwise hubs would keep restoring the nodes that the others have just forgotten.
+    if (member.is_ephemeral && !is_online(id)) continue;
     writer.add(RecordItem::Kind::kMember, item_of(id, member));
   }
   send(hub, writer);
@@ -164,6 +181,7 @@ std::vector<Id> HubReplicator::handle_records(Instant now, Session& hub, ConstBy
   const auto records = wire::parse_records(body);
   if (!records) return {};
   merge_tokens(now, *records);
+  merge_use_counts(*records);
   std::vector<Id> out;
   const bool can_resolve = records->revocations == trust_.revoked().digest();
   for (const RecordItem& item : records->items) {
@@ -211,6 +229,8 @@ bool HubReplicator::sign_token(Instant now, const crypto::Digest& secret_hash,
   record.secret_hash = secret_hash;
   record.role = terms.role;
   if (terms.grants_network_key) record.permissions = wire::TokenRecord::kGrantsNetworkKey;
+  if (!terms.predecessors.empty()) record.permissions = wire::TokenRecord::kReplacesNode;
+  if (terms.is_ephemeral) record.permissions = wire::TokenRecord::kEphemeral;
   record.created_seconds = wire::unix_seconds(wall(now));
   record.expiry_seconds = terms.expiry_seconds;
   record.uses = terms.uses;
@@ -248,14 +268,36 @@ void HubReplicator::merge_tokens(Instant now, const wire::Records& records) {
   if (added.empty()) return;
   for (const auto& record : added.tokens) {
     // Only the issuing hub may redeem a token with permissions. Otherwise, partitioned hubs could
-    // hand out the network key twice.
-    if (record.permissions != 0) continue;
+    // hand out the network key or replace a node twice.
+    if ((record.permissions & ~wire::TokenRecord::kEphemeral) != 0) continue;
     (void)tokens_.add(record.secret_hash, terms_of(record), wall(now));
   }
   for (const auto& secret_hash : added.canceled) {
     (void)tokens_.cancel(wire::token_tag(secret_hash));
   }
   store_tokens();
+  mark_dirty();
+}
+
+TokensDigest HubReplicator::tokens_digest(Instant now) const {
+  const TokensDigest records = shared_.digest();
+  const auto counts = tokens_.use_counts(wall(now));
+  if (counts.empty()) return records;
+  crypto::Blake2s hash;
+  hash.update(bytes_of(records));
+  for (const wire::TokenUseCount& uses : counts) hash.update(wire::to_bytes(uses));
+  return Reader(hash.finish()).array<16>();
+}
+
+void HubReplicator::merge_use_counts(const wire::Records& records) {
+  bool changed = false;
+  for (const RecordItem& item : records.items) {
+    if (item.kind != RecordItem::Kind::kUseCount) continue;
+    const auto uses = wire::parse_token_use_count(item.body);
+    if (uses && tokens_.merge_use_count(*uses)) changed = true;
+  }
+  if (!changed) return;
+  out_.store("tokens", tokens_.write());
   mark_dirty();
 }
 

@@ -25,12 +25,14 @@ class HubReplicator : Component {
         admission_(context.services.admission),
         revocations_(context.services.revocations),
         observer_(context.services.observer),
+        registered_(context.services.registered),
         own_(own),
         trust_(trust),
         tokens_(tokens),
         registry_(registry),
         shared_(own.network) {}
 
+  void load_members(ConstBytes stored);
   void start(Instant now, const PersistentState& stored);
 
   // --- Local changes
@@ -44,6 +46,9 @@ class HubReplicator : Component {
   void cancel_token(Instant now, const crypto::Digest& secret_hash);
   // Call once the enrollment is persisted.
   void handle_enrolled(const PeerRecord& record);
+  void forget_member(const Id& id);
+  // Persists the certificates without the usual delay.
+  void store_members();
 
   // --- Remote changes
 
@@ -81,6 +86,7 @@ class HubReplicator : Component {
     std::uint64_t serial = 0;
     std::uint64_t until_seconds = 0;
     wire::HubTag origin{};  // responsible hub; zero for the network key
+    bool is_ephemeral = false;
   };
   static std::size_t bucket_of(const Id& id) { return id.uuid()[0]; }
   // Same ordering as PeerRecord::is_newer_than().
@@ -97,6 +103,7 @@ class HubReplicator : Component {
   bool is_enabled() const { return config_.hub && !own_.uses_shared_secret(); }
   const wire::RecordDigests& digests(Instant now);
   bool is_replicated(const Id& id, const Member& member, std::uint64_t now_seconds) const;
+  bool is_online(const Id& id) const;
   void compare(Instant now, const Id& hub, RemoteHub& state);
   void send(Session& hub, wire::RecordsWriter& writer);
   void broadcast(wire::RecordsWriter& writer);
@@ -105,6 +112,8 @@ class HubReplicator : Component {
   bool sign_token(Instant now, const crypto::Digest& secret_hash, const TokenTerms& terms);
   void broadcast_token(const crypto::Digest& secret_hash);
   void merge_tokens(Instant now, const wire::Records& records);
+  TokensDigest tokens_digest(Instant now) const;
+  void merge_use_counts(const wire::Records& records);
   void store_tokens();
 
   std::optional<Id> merge_member(Instant now, const wire::MemberRecord& member, bool can_resolve);
@@ -113,12 +122,12 @@ class HubReplicator : Component {
   std::vector<Id> excess_redeemers(TokenStore::Overused token) const;
   std::vector<Id> token_conflict_losers(const wire::RecordDigests& remote,
                                         const wire::RecordDigests& local) const;
-  void store_members();
   void load_member(ConstBytes chain);
 
   Service<AdmissionPolicy> admission_;
   Service<RevocationSync> revocations_;
   Service<ChangeObserver> observer_;
+  Service<RegisteredPeers> registered_;
   const LocalIdentity& own_;
   const TrustStore& trust_;
   TokenStore& tokens_;

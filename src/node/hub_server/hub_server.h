@@ -3,6 +3,7 @@
 //   enrollment.cc     JOIN and deregistration
 //   registration.cc   REGISTER, HEARTBEAT, peer table distribution, relaying
 //   membership.cc     tokens, certificate renewal, revocation
+//   lifecycle.cc      ephemeral nodes, replacement, removal, readmission, last seen
 //   token_hubs.cc     the hubs listed in a token
 //   network_key.cc    network key transfer and holder tracking
 #pragma once
@@ -33,6 +34,8 @@ struct InviteOptions {
   std::vector<wire::Tag> tags;
   std::string name{};             // required node name; empty allows any
   bool with_network_key = false;  // hubs only; see kKeyTokenTtlMax
+  bool is_ephemeral = false;      // peers only
+  std::string replace{};          // the peer that the new node replaces
 };
 
 class HubServer final : Component, public RegisteredPeers {
@@ -54,6 +57,10 @@ class HubServer final : Component, public RegisteredPeers {
         epoch_(epoch),
         replicator_(context, own, trust, tokens_, members_),
         peer_table_(epoch) {}
+  // Call before start().
+  void load_certificates(const PersistentState& stored) {
+    replicator_.load_members(stored.members);
+  }
   // Requires Config::hub. Reconnects to the previously registered nodes.
   void start(Instant now, const PersistentState& stored);
 
@@ -76,6 +83,13 @@ class HubServer final : Component, public RegisteredPeers {
   // enrolled it. Given a hub, confirms all of its dependents. Errors: kUnknownPeer, kDenied
   // (no network key).
   Result<std::vector<Id>, Error> confirm(Instant now, std::string_view peer);
+  // Revokes a node if necessary and removes it from every hub's list. Its name becomes free unless
+  // it is retired already or `retire_name` is set. Fails like revoke(), or with kUsage for an
+  // unrevoked hub.
+  Result<Id, Error> remove(Instant now, std::string_view peer, bool retire_name);
+  // Renews the certificate of an offline node, even if it has expired. The node then needs no
+  // token. Errors: kSharedSecret, kNotAHub, kUnknownPeer, kRevoked, kNameTaken, kDenied.
+  Result<Id, Error> readmit(Instant now, std::string_view peer);
 
   // --- Queries
 
@@ -101,6 +115,10 @@ class HubServer final : Component, public RegisteredPeers {
   Result<Id, Error> resolve_member(std::string_view peer) const;
   // Returns the node's newest certificate chain, or an empty span.
   ConstBytes chain_of_member(const Id& id) const { return replicator_.chain_of_member(id); }
+  // The leaf of that chain, which may have expired.
+  std::optional<wire::Certificate> last_certificate(const Id& id) const;
+  // The sorted names of the permanent members whose certificates expire within `period`.
+  std::vector<std::string> expiring_members(Instant now, Nanoseconds period) const;
   // Returns the explanation to send to a revoked node.
   std::string revocation_reason(const Id& id) const;
   const TokenStore& tokens() const { return tokens_; }
@@ -148,6 +166,13 @@ class HubServer final : Component, public RegisteredPeers {
   void record_certificate(Instant now, const PeerRecord& record);
   // Accepts a certificate issued by a revoked hub if its node has been confirmed.
   std::optional<PeerRecord> confirmed_record(Instant now, ConstBytes chain) const;
+  // Returns a valid certificate that supersedes the expired `chain`, if there is one.
+  std::optional<PeerRecord> readmitted_record(Instant now, ConstBytes chain) const;
+  void record_version(Instant now, const Id& id, std::string_view software_version);
+  // Unregisters the node and, if it is ephemeral, erases its records.
+  void forget(Instant now, const Id& id);
+  // Persists when the registered nodes were last seen. Call at shutdown.
+  void store_last_seen(Instant now);
   void handle_revoked(Instant now, const wire::Revocations& batch);
   void record_activity(Instant now, const Id& id) { peer_table_.touch(now, id); }
   // Updates the node's route in the relay table.
@@ -187,6 +212,12 @@ class HubServer final : Component, public RegisteredPeers {
   void fail_join(Instant now, Session& session, const std::string& reason);
   bool handle_repeated_join(Instant now, Session& session, ConstBytes previous_chain,
                             std::string_view name);
+  bool is_name_available(const std::string& name, const Id& id, const TokenTerms& terms) const;
+  std::string required_name(const wire::Join& join, const Id& id, const TokenTerms& terms) const;
+  CertificateRequest make_request(Instant now, const wire::Join& join, const Id& id,
+                                  const TokenTerms& terms) const;
+  void commit_join(Instant now, const Session& session, const wire::Join& join,
+                   const PeerRecord& record);
   void send_joined(Session& session, ConstBytes chain);
   void make_issuer();
   Result<void, Error> validate_key_invite(const InviteOptions& options) const;
@@ -203,6 +234,14 @@ class HubServer final : Component, public RegisteredPeers {
   void publish_changes(Instant now);
   void store_peers_within(Instant now, Nanoseconds interval);
   void store_due_peers(Instant now);
+
+  Result<TokenTerms, Error> make_terms(Instant now, const InviteOptions& options) const;
+  Result<wire::Certificate, Error> find_unrevoked(std::string_view peer) const;
+  std::vector<wire::Tag> effective_tags(const Id& id, const wire::Certificate& last) const;
+  Result<void, Error> add_predecessor(Instant now, std::string_view peer, TokenTerms& terms) const;
+  Result<void, Error> replace_predecessor(Instant now, const TokenTerms& terms,
+                                          CertificateRequest& request);
+  void record_seen(Instant now, const Id& id, Instant seen);
 
   Result<Id, Error> issue_revocations(Instant now, std::string_view peer,
                                       std::vector<wire::Revocation> entries, std::size_t reserve);
@@ -247,6 +286,8 @@ class HubServer final : Component, public RegisteredPeers {
   std::optional<Instant> peers_due_;     // next peer list write
   std::optional<Instant> peers_stored_;  // last peer list write
   Instant last_expiry_sweep_;
+  Instant last_seen_stored_;
+  bool tokens_dirty_ = false;  // written with the registry
   Instant next_rate_notice_;
   Instant next_join_warning_;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 #include "base/reader.h"
 #include "base/writer.h"
@@ -12,9 +13,9 @@
 namespace ginnel::node {
 namespace {
 
-constexpr std::uint8_t kRegistryVersion = 2;
+constexpr std::uint8_t kRegistryVersion = 3;
 constexpr std::size_t kRegistryEntryBytes =
-    wire::kIdBytes + 16 + crypto::kKeyBytes + 5 * 8 + 3 * 8 + 3 + 1;
+    wire::kIdBytes + 16 + crypto::kKeyBytes + 6 * 8 + 3 * 8 + 5 + 2;
 
 bool is_evictable(const MemberEntry& entry, Wall wall) {
   const auto retention = static_cast<std::uint64_t>(kRegistryRetention.count());
@@ -54,12 +55,14 @@ bool MemberRegistry::update(const PeerRecord& record, Wall wall) {
     added.since_seconds = record.id.is_hub() ? now : std::min(now, record.serial);
     added.enrolled_by = record.origin();
     added.token = record.token;
+    added.is_ephemeral = record.is_ephemeral;
     it = entries_.emplace(record.id, std::move(added)).first;
   } else if (!is_newer(record, it->second, wall)) {
     return false;
   }
   MemberEntry& entry = it->second;
   entry.name = record.name;
+  entry.is_ephemeral = entry.is_ephemeral && record.is_ephemeral;
   entry.ipv4 = record.ipv4();
   entry.session = record.session_key;
   entry.key_binding = record.key_binding.sequence;
@@ -107,6 +110,7 @@ void MemberRegistry::revoke(const Id& id, const wire::HubTag& signer, Wall wall)
 void MemberRegistry::retire_name(const wire::Revocation& revocation) {
   MemberEntry& entry = entries_.at(revocation.id);
   entry.is_wg_client = revocation.is_wg_client && entry.serial == 0;
+  entry.is_removed = entry.is_removed || revocation.is_removed;
   if (revocation.retired_name.empty()) return;
   // A delegated hub must not be able to rename a node by revoking it.
   if (entry.name.empty() || entry.revoked_by == wire::HubTag{})
@@ -119,6 +123,7 @@ void MemberRegistry::readmit(const Id& id) {
   if (it == entries_.end()) return;
   it->second.revoked_seconds = 0;
   it->second.is_name_retired = false;
+  it->second.is_removed = false;
   if (it->second.is_wg_client) entries_.erase(it);
 }
 
@@ -128,6 +133,17 @@ bool MemberRegistry::confirm(const Id& id) {
   it->second.confirmed = true;
   it->second.enrolled_by = {};
   return true;
+}
+
+bool MemberRegistry::set_last_seen(const Id& id, Wall wall) {
+  const auto it = entries_.find(id);
+  const std::uint64_t seconds = wire::unix_seconds(wall);
+  return it != entries_.end() && std::exchange(it->second.last_seen_seconds, seconds) != seconds;
+}
+
+bool MemberRegistry::set_software_version(const Id& id, std::string_view version) {
+  const auto it = entries_.find(id);
+  return it != entries_.end() && std::exchange(it->second.software_version, version) != version;
 }
 
 const MemberEntry* MemberRegistry::find(const Id& id) const {
@@ -193,7 +209,7 @@ MemberRegistry::DeregistrationCounts MemberRegistry::count_deregistrations(
 std::optional<Id> MemberRegistry::find_name(std::string_view name) const {
   if (const auto id = Id::parse(name)) return find(*id) ? id : std::nullopt;
   const auto rank = [](const MemberEntry& entry) {
-    return std::pair(entry.revoked_seconds == 0, entry.serial);
+    return std::tuple(entry.revoked_seconds == 0, !entry.is_removed, entry.serial);
   };
   const std::pair<const Id, MemberEntry>* best = nullptr;
   for (const auto& entry : entries_) {
@@ -206,10 +222,11 @@ std::optional<Id> MemberRegistry::find_name(std::string_view name) const {
 // Format: version u8, then for each entry: Id (17 bytes), address (16, zero if none), session key
 // (32); key binding number, serial, expiry, enrollment time and revocation time (u64le each);
 // revoking hub, enrolling hub and token (8 bytes each); confirmed, retired and client (u8 each);
-// name text8.
+// name text8; removed and ephemeral (u8 each); last seen u64le; software version text8.
 ByteVector MemberRegistry::write() const {
   std::size_t size = 1 + entries_.size() * kRegistryEntryBytes;
-  for (const auto& [id, entry] : entries_) size += entry.name.size();
+  for (const auto& [id, entry] : entries_)
+    size += entry.name.size() + entry.software_version.size();
   ByteVector out(size);
   Writer w(out);
   w.u8(kRegistryVersion);
@@ -226,6 +243,8 @@ ByteVector MemberRegistry::write() const {
         .array(entry.token);
     w.u8(entry.confirmed ? 1 : 0).u8(entry.is_name_retired ? 1 : 0).u8(entry.is_wg_client ? 1 : 0);
     wire::write_text8(w, entry.name);
+    w.u8(entry.is_removed ? 1 : 0).u8(entry.is_ephemeral ? 1 : 0).u64le(entry.last_seen_seconds);
+    wire::write_text8(w, entry.software_version);
   }
   return out;
 }
@@ -252,6 +271,10 @@ std::optional<MemberRegistry> MemberRegistry::parse(ConstBytes bytes) {
     entry.is_name_retired = r.u8() == 1;
     entry.is_wg_client = r.u8() == 1;
     entry.name = as_string_view(wire::read_text8(r));
+    entry.is_removed = r.u8() == 1;
+    entry.is_ephemeral = r.u8() == 1;
+    entry.last_seen_seconds = r.u64le();
+    entry.software_version = as_string_view(wire::read_text8(r));
     if (!id || !r.ok()) return std::nullopt;
     out.max_serial_ = std::max(out.max_serial_, entry.serial);
     out.entries_.emplace(*id, std::move(entry));

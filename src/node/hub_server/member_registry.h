@@ -33,6 +33,10 @@ struct MemberEntry {
   bool confirmed = false;
   bool is_name_retired = false;  // see wire::Revocation
   bool is_wg_client = false;     // such entries exist only after a revocation
+  bool is_removed = false;       // revoked and no longer listed
+  bool is_ephemeral = false;
+  std::uint64_t last_seen_seconds = 0;  // at this hub; 0 if never
+  std::string software_version{};       // as reported by the node
 
   friend bool operator==(const MemberEntry&, const MemberEntry&) = default;
 };
@@ -47,16 +51,20 @@ class MemberRegistry {
                           std::uint64_t since_seconds);
   // Keeps the earlier enrollment time. Returns true if it changed.
   bool merge_enrollment_time(const Id& id, std::uint64_t since_seconds);
-  // Rolls back a failed enrollment. Returns false if the node is unknown or revoked.
+  // Erases an ephemeral node or a failed enrollment. Returns false if the node is unknown or
+  // revoked.
   bool remove(const Id& id);
   // Creates the entry if needed. A zero `signer` is the network key, which overrides a hub.
   void revoke(const Id& id, const wire::HubTag& signer, Wall wall);
-  // Records the name that a revocation retires. Call after revoke().
+  // Records whether a revocation retires the name or removes the node. Call after revoke().
   void retire_name(const wire::Revocation& revocation);
   // Lifts a revocation whose signer was itself revoked.
   void readmit(const Id& id);
   // Returns false if the node is unknown.
   bool confirm(const Id& id);
+  // Both return true if the entry changed.
+  bool set_last_seen(const Id& id, Wall wall);
+  bool set_software_version(const Id& id, std::string_view version);
 
   const MemberEntry* find(const Id& id) const;
   bool is_revoked(const Id& id) const;

@@ -7,6 +7,7 @@
 #include "node/hub_server/hub_replicator.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/identity.h"
+#include "proto/wire/signing.h"
 
 namespace ginnel::node {
 namespace {
@@ -26,8 +27,9 @@ constexpr std::size_t kStoredBytesMax = std::size_t{15} << 20;
 
 void HubReplicator::update_member(const PeerRecord& record) {
   if (!is_enabled()) return;
-  const Member member{record.chain, record.key_binding.sequence, record.serial,
-                      wire::unix_seconds(record.not_after), record.origin()};
+  const Member member{record.chain,    record.key_binding.sequence,
+                      record.serial,   wire::unix_seconds(record.not_after),
+                      record.origin(), record.is_ephemeral};
   const auto [known, is_new] = members_.try_emplace(record.id, member);
   if (!is_new && version_of(member) <= version_of(known->second)) return;
   known->second = member;
@@ -39,7 +41,14 @@ void HubReplicator::handle_enrolled(const PeerRecord& record) {
   update_member(record);
   wire::RecordsWriter writer(trust_.revoked().digest());
   writer.add(RecordItem::Kind::kMember, item_of(record.id, members_.at(record.id)));
+  for (const auto& uses : tokens_.use_counts(clock_.wall)) {
+    if (uses.token == record.token) writer.add(RecordItem::Kind::kUseCount, wire::to_bytes(uses));
+  }
   broadcast(writer);
+}
+
+void HubReplicator::forget_member(const Id& id) {
+  if (members_.erase(id) > 0) mark_dirty();
 }
 
 ByteVector HubReplicator::item_of(const Id& id, const Member& member) const {
@@ -137,6 +146,7 @@ void HubReplicator::store_members() {
   std::erase_if(members_, [&](const auto& entry) { return registry_.is_revoked(entry.first); });
   ByteVector out;
   for (const auto& [id, member] : members_) {
+    if (member.is_ephemeral) continue;  // relearned if still online
     if (out.size() + member.chain.size() > kStoredBytesMax) break;
     std::array<std::byte, 2> size{};
     Writer(size).u16le(static_cast<std::uint16_t>(member.chain.size()));
@@ -155,7 +165,8 @@ void HubReplicator::load_member(ConstBytes bytes) {
                 .key_binding = leaf.key_binding.sequence,
                 .serial = leaf.serial,
                 .until_seconds = leaf.not_before_seconds + leaf.lifetime_seconds,
-                .origin = leaf.enrollment ? leaf.enrollment->hub : wire::HubTag{}};
+                .origin = leaf.enrollment ? leaf.enrollment->hub : wire::HubTag{},
+                .is_ephemeral = leaf.is_ephemeral};
   if (chain->issuer) {
     const auto issuer = wire::derive_id(own_.network, Role::kHub, chain->issuer->identity);
     member.origin = wire::hub_tag(issuer);

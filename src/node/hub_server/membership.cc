@@ -41,6 +41,7 @@ void HubServer::store_registry() {
   out_.store("pins", trust_.pins().write());
   if (!config_.hub || own_.uses_shared_secret()) return;
   out_.store("issued", members_.write());
+  if (std::exchange(tokens_dirty_, false)) out_.store("tokens", tokens_.write());
 }
 
 void HubServer::record_certificate(Instant now, const PeerRecord& record) {
@@ -80,7 +81,8 @@ void HubServer::revoke_conflict_losers(Instant now, const std::vector<Id>& loser
 // Infers a lost conflict from an earlier node with the same token, name or address.
 std::string HubServer::revocation_reason(const Id& id) const {
   const MemberEntry* loser = members_.find(id);
-  if (!loser || loser->revoked_seconds == 0) return std::string(kNodeWasRevoked);
+  if (!loser || loser->revoked_seconds == 0 || loser->is_removed)
+    return std::string(kNodeWasRevoked);
   if (replicator_.lost_token_conflict(id)) return "another node used the token first";
   for (const auto& [other, entry] : members_.entries()) {
     const bool was_first =
@@ -128,6 +130,37 @@ void HubServer::handle_resync_response(Instant now, const Session& session, Cons
 
 // --- Tokens
 
+Result<TokenTerms, Error> HubServer::make_terms(Instant now, const InviteOptions& options) const {
+  std::vector<wire::Tag> tags = options.tags;
+  std::ranges::sort(tags);
+  if (!wire::are_valid_tags(tags)) {
+    return Fail(Error{
+        Errc::kUsage,
+        "cannot invite: at most 16 tags and 256 bytes in total, with unique keys of 1 to 64 bytes",
+        "ginnel invite --help"});
+  }
+  const bool would_clash = options.uses != 1 && !options.is_ephemeral;
+  if (!options.name.empty() && (!wire::is_valid_name(options.name) || would_clash)) {
+    return Fail(Error{Errc::kUsage,
+                      "cannot invite: --name takes 1 to 63 characters from a-z, 0-9 and -, and "
+                      "requires a single-use token",
+                      "ginnel invite --help"});
+  }
+  if (options.is_ephemeral && options.role == Role::kHub)
+    return Fail(
+        Error{Errc::kUsage, "cannot invite: a hub cannot be ephemeral", "ginnel invite --help"});
+  TokenTerms out{.role = options.role,
+                 .expiry_seconds = wire::unix_seconds(wall(now) + options.ttl),
+                 .uses = options.uses,
+                 .tags = std::move(tags),
+                 .name = options.name,
+                 .grants_network_key = options.with_network_key,
+                 .is_ephemeral = options.is_ephemeral};
+  if (options.replace.empty()) return out;
+  if (auto added = add_predecessor(now, options.replace, out); !added) return Fail(added.error());
+  return out;
+}
+
 Result<std::string, Error> HubServer::invite(Instant now, const InviteOptions& options) {
   if (!config_.hub || !issuer_) {
     return Fail(Error{Errc::kNotAHub, "cannot invite: this node is not a hub",
@@ -144,38 +177,25 @@ Result<std::string, Error> HubServer::invite(Instant now, const InviteOptions& o
                       key_holder_hint(now)});
   }
   if (auto allowed = validate_key_invite(options); !allowed) return Fail(allowed.error());
-  std::vector<wire::Tag> tags = options.tags;
-  std::ranges::sort(tags);
-  if (!wire::are_valid_tags(tags)) {
-    return Fail(Error{
-        Errc::kUsage,
-        "cannot invite: at most 16 tags and 256 bytes in total, with unique keys of 1 to 64 bytes",
-        "ginnel invite --help"});
-  }
-  if (!options.name.empty() && (!wire::is_valid_name(options.name) || options.uses != 1)) {
-    return Fail(Error{Errc::kUsage,
-                      "cannot invite: --name takes 1 to 63 characters from a-z, 0-9 and -, and "
-                      "requires a single-use token",
-                      "ginnel invite --help"});
-  }
+  const auto terms = make_terms(now, options);
+  if (!terms) return Fail(terms.error());
   wire::Token token;
   token.role = options.role;
   token.network = own_.network;
   token.secret = wire::TokenSecret::generate(rng_);
-  token.expiry_seconds = static_cast<std::uint64_t>((wall(now) + options.ttl).ns / 1'000'000'000);
+  token.expiry_seconds = terms->expiry_seconds;
+  token.is_ephemeral = terms->is_ephemeral;
   token.hubs = token_hubs();
   if (token.hubs.empty()) {
     return Fail(Error{Errc::kConfigValue, "cannot invite: this hub has no public address",
                       "set `public` in [hub] of ginnel.toml to HOST:PORT"});
   }
-  const TokenTerms terms{options.role,    token.expiry_seconds, options.uses,
-                         std::move(tags), options.name,         options.with_network_key};
   const crypto::Digest secret_hash = wire::token_secret_hash(token.secret);
-  if (!replicator_.has_token_quota() || !tokens_.add(secret_hash, terms, wall(now))) {
+  if (!replicator_.has_token_quota() || !tokens_.add(secret_hash, *terms, wall(now))) {
     return Fail(Error{Errc::kInternal, "too many active tokens", "wait until some expire"});
   }
   out_.store("tokens", tokens_.write());
-  replicator_.add_token(now, secret_hash, terms);
+  replicator_.add_token(now, secret_hash, *terms);
   return wire::encode_token(token);
 }
 
@@ -226,6 +246,9 @@ Result<ByteVector, IssueError> HubServer::certify(Instant now, const PeerRecord&
                              .admission = admission_of(record)};
   for (const auto& [tag, value] : trust_.tags_of(record)) request.tags.push_back({tag, value});
   request.ipv4 = record.ipv4();
+  request.is_ephemeral = entry ? entry->is_ephemeral : record.is_ephemeral;
+  if (const auto chain = wire::parse_chain(record.chain))
+    request.succession = chain->leaf.succession;
   return issuer_->issue(request, trust_, wall(now));
 }
 
@@ -309,6 +332,7 @@ Result<Id, Error> HubServer::revoke(Instant now, std::string_view peer, bool lif
     const MemberEntry* member = members_.find(revoked);
     if (member && (revoked == *id || member->is_name_retired)) entry.retired_name = member->name;
     entry.is_wg_client = member && member->is_wg_client;
+    entry.is_removed = member && member->is_removed;
   }
   return issue_revocations(now, peer, std::move(entries), 0);
 }

@@ -30,6 +30,8 @@ constexpr Nanoseconds kExpirySweepInterval = 250ms;
 constexpr std::size_t kFollowerBacklogBytes = std::size_t{32} << 10;
 // Minimum interval between hub.relay_rate log messages.
 constexpr Nanoseconds kRateNoticeInterval = 10min;
+// Bounds the error of the last seen times after a crash.
+constexpr Nanoseconds kLastSeenStoreInterval = 1h;
 
 }  // namespace
 
@@ -48,6 +50,7 @@ void HubServer::start(Instant now, const PersistentState& stored) {
   if (!config_.forwarding_threads) relay_.emplace(kPeersPerHub, config_.hub->relay_rate);
   start_stun();
   load_registry(now, stored);
+  last_seen_stored_ = now;
   start_key_holders(now, stored.holders);
   dial_stored_peers(now, stored.peers);
 }
@@ -153,6 +156,7 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
   send_relay_rate(*session.id);
   if (has_moved) store_peers_within(now, kEndpointStoreInterval);  // used to reconnect on restart
   if (is_new) {
+    record_seen(now, *session.id, now);
     store_peers_within(now, kPeersStoreInterval);
     send_hubs(session);
     if (session.id->is_hub()) send_hubs_to_all();
@@ -266,6 +270,7 @@ void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
 
 void HubServer::unregister(Instant now, const Id& id) {
   if (!peer_table_.find(id)) return;
+  record_seen(now, id, peer_table_.find(id)->last_seen);
   peer_table_.remove(now, id);
   const auto slot = relay_slots_.find(id);
   if (slot != relay_slots_.end()) {
@@ -309,6 +314,7 @@ void HubServer::handle_timeout(Instant now) {
   }
   store_due_peers(now);
   finish_resync(now);
+  if (now - last_seen_stored_ >= kLastSeenStoreInterval) store_last_seen(now);
   replicator_.handle_timeout(now);
   if (announce_key_at_ && *announce_key_at_ <= now) announce_key_holder(now);
 }

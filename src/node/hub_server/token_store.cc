@@ -10,7 +10,7 @@ namespace {
 
 using wire::RejectCode;
 
-constexpr std::uint8_t kTokenStoreVersion = 2;
+constexpr std::uint8_t kTokenStoreVersion = 3;
 // Expired tokens are kept for a while so that they are reported as expired rather than unknown.
 constexpr std::chrono::seconds kExpiredTokenRetention = std::chrono::hours(24);
 
@@ -37,6 +37,12 @@ constexpr std::uint8_t kActiveKeyToken = 2;  // grants the network key
 std::string read_text(Reader& r) { return std::string(as_string_view(r.take(r.u32le()))); }
 
 }  // namespace
+
+std::size_t TokenStore::Entry::used() const {
+  std::size_t counted = 0;
+  for (const auto& [hub, count] : use_counts) counted += count;
+  return std::max(counted, redeemed.size());
+}
 
 const TokenStore::Entry* TokenStore::find(const wire::TokenSecret& secret) const {
   const auto it = entries_.find(wire::token_secret_hash(secret));
@@ -102,8 +108,7 @@ const TokenTerms* TokenStore::terms(const wire::InviteTag& tag) const {
 std::vector<TokenSummary> TokenStore::list() const {
   std::vector<TokenSummary> out;
   for (const auto& [hash, entry] : entries_) {
-    out.push_back(
-        {wire::token_tag(hash), &entry.terms, entry.redeemed.size(), entry.canceled, hash});
+    out.push_back({wire::token_tag(hash), &entry.terms, entry.used(), entry.canceled, hash});
   }
   return out;
 }
@@ -125,8 +130,7 @@ Result<const TokenTerms*, RejectCode> TokenStore::check(const wire::TokenSecret&
     return Fail(RejectCode::kTokenExpired);
   if (entry->terms.role != role) return Fail(RejectCode::kNotAllowed);
   const bool is_repeat = entry->redeemed.contains(identity);
-  if (!is_repeat && entry->redeemed.size() >= entry->terms.uses)
-    return Fail(RejectCode::kTokenUsed);
+  if (!is_repeat && entry->used() >= entry->terms.uses) return Fail(RejectCode::kTokenUsed);
   return &entry->terms;
 }
 
@@ -151,9 +155,42 @@ void TokenStore::undo_redemption(const wire::InviteTag& tag,
   if (entry != entries_.end()) entry->second.redeemed.erase(identity);
 }
 
+void TokenStore::count_use(const wire::InviteTag& tag, const wire::HubTag& hub) {
+  ++find(tag)->second.use_counts[hub];
+}
+
+void TokenStore::uncount_use(const wire::InviteTag& tag, const wire::HubTag& hub) {
+  const auto entry = find(tag);
+  if (entry == entries_.end()) return;
+  auto& counts = entry->second.use_counts;
+  if (const auto own = counts.find(hub); own != counts.end() && --own->second == 0)
+    counts.erase(own);
+}
+
+bool TokenStore::merge_use_count(const wire::TokenUseCount& uses) {
+  const auto entry = find(uses.token);
+  if (entry == entries_.end() || !entry->second.terms.is_ephemeral || uses.count == 0) return false;
+  auto& counts = entry->second.use_counts;
+  const bool has_room = counts.size() < kCountingHubsMax || counts.contains(uses.hub);
+  std::uint32_t& known = counts[has_room ? uses.hub : wire::HubTag{}];
+  const std::uint32_t count = std::min(uses.count, entry->second.terms.uses);
+  return std::exchange(known, std::max(known, count)) < count;
+}
+
+std::vector<wire::TokenUseCount> TokenStore::use_counts(Wall wall) const {
+  std::vector<wire::TokenUseCount> out;
+  for (const auto& [hash, entry] : entries_) {
+    if (entry.canceled || entry.terms.expiry_seconds <= wire::unix_seconds(wall)) continue;
+    for (const auto& [hub, count] : entry.use_counts)
+      out.push_back({wire::token_tag(hash), hub, count});
+  }
+  return out;
+}
+
 // Format: version u8 | entries u32 | each: hash 32, role u8, state u8, expiry u64, uses u32,
 // name, tags u32, each: key, value as u32 length and bytes | redemptions u32, each: identity 32,
-// chain u32 + bytes
+// chain u32 + bytes | ephemeral u8 | predecessors u32, each: Id as text | use counts u32, each: hub
+// 8, count u32
 ByteVector TokenStore::write() const {
   ByteVector out{std::byte{kTokenStoreVersion}};
   append_u32(out, entries_.size());
@@ -178,6 +215,14 @@ ByteVector TokenStore::write() const {
     for (const auto& [identity, chain] : entry.redeemed) {
       append(out, identity.bytes());
       append_text(out, as_string_view(chain));
+    }
+    out.push_back(static_cast<std::byte>(entry.terms.is_ephemeral));
+    append_u32(out, entry.terms.predecessors.size());
+    for (const Id& id : entry.terms.predecessors) append_text(out, id.text());
+    append_u32(out, entry.use_counts.size());
+    for (const auto& [hub, count] : entry.use_counts) {
+      append(out, bytes_of(hub));
+      append_u32(out, count);
     }
   }
   return out;
@@ -208,6 +253,16 @@ std::optional<TokenStore> TokenStore::parse(ConstBytes bytes) {
       const auto identity = crypto::IdentityPublic::from(r.take(crypto::kKeyBytes));
       ByteVector chain = to_vector(r.take(r.u32le()));
       if (identity) entry.redeemed.emplace(*identity, std::move(chain));
+    }
+    entry.terms.is_ephemeral = r.u8() == 1;
+    for (std::uint32_t n = r.u32le(); n > 0 && r.ok(); --n) {
+      const auto id = Id::parse(read_text(r));
+      if (!id) return std::nullopt;
+      entry.terms.predecessors.push_back(*id);
+    }
+    for (std::uint32_t n = r.u32le(); n > 0 && r.ok(); --n) {
+      const wire::HubTag hub = r.array<8>();
+      entry.use_counts[hub] = r.u32le();
     }
     out.entries_.emplace(hash, std::move(entry));
   }

@@ -11,12 +11,15 @@
 #include "crypto/hash.h"
 #include "proto/wire/certificate.h"
 #include "proto/wire/hello.h"
+#include "proto/wire/hub_records.h"
 #include "proto/wire/token.h"
 
 namespace ginnel::node {
 
 // Maximum number of tokens across all hubs. `ginnel invite` fails at the limit.
 inline constexpr std::size_t kTokensMax = 40'000;
+// Hubs whose use counts are kept per ephemeral token. Further ones share a count.
+inline constexpr std::size_t kCountingHubsMax = 64;
 
 struct TokenTerms {
   Role role = Role::kPeer;
@@ -25,6 +28,8 @@ struct TokenTerms {
   std::vector<wire::Tag> tags;       // copied into the certificates of joining nodes
   std::string name;                  // required node name; empty allows any
   bool grants_network_key = false;
+  bool is_ephemeral = false;
+  std::vector<Id> predecessors{};  // the last one is the node to replace
 };
 
 // One line of `ginnel invite --list`.
@@ -59,13 +64,26 @@ class TokenStore {
   void redeem(const wire::TokenSecret& secret, const crypto::IdentityPublic& identity,
               ByteVector chain);
 
-  // Removes a redemption that could not be stored.
+  // Removes a redemption that could not be stored, or that of a forgotten ephemeral node.
   void undo_redemption(const wire::InviteTag& tag, const crypto::IdentityPublic& identity);
 
   // Records a redemption evidenced by a certificate, which prevents reuse after a restore from
   // backup. Returns true if it was new.
   bool merge_redemption(const wire::InviteTag& tag, const crypto::IdentityPublic& identity,
                         ConstBytes chain);
+
+  // --- Ephemeral tokens
+  // Their redeemers are forgotten, so uses are tracked with a grow-only counter (Shapiro et al.,
+  // "Conflict-free Replicated Data Types", 2011).
+
+  // Requires a known token.
+  void count_use(const wire::InviteTag& tag, const wire::HubTag& hub);
+  // Reverts a count_use() that could not be stored.
+  void uncount_use(const wire::InviteTag& tag, const wire::HubTag& hub);
+  // Returns true if the count increased.
+  bool merge_use_count(const wire::TokenUseCount& uses);
+  // Covers the tokens that are neither expired nor canceled.
+  std::vector<wire::TokenUseCount> use_counts(Wall wall) const;
 
   // Returns the certificate chains of all redeemers.
   std::vector<ByteVector> chains() const;
@@ -85,6 +103,9 @@ class TokenStore {
     TokenTerms terms;
     bool canceled = false;
     std::map<crypto::IdentityPublic, ByteVector> redeemed;
+    std::map<wire::HubTag, std::uint32_t> use_counts{};  // ephemeral tokens only
+
+    std::size_t used() const;
   };
   using Entries = std::map<crypto::Digest, Entry>;
   const Entry* find(const wire::TokenSecret& secret) const;

@@ -27,13 +27,15 @@ PeerRecord make_local_record(const LocalIdentity& identity, const TrustStore& tr
   out.id = identity.id();
   out.identity_key = crypto::derive_public_key(identity.identity);
   out.session_key = crypto::derive_public_key(identity.session);
-  if (const auto chain = wire::parse_chain(identity.chain)) {
+  const auto chain = wire::parse_chain(identity.chain);
+  if (chain) {
     out.name = chain->leaf.name;
     if (chain->leaf.ipv4) out.addresses.push_back(*chain->leaf.ipv4);
     out.serial = chain->leaf.serial;
     out.key_binding = chain->leaf.key_binding;
   }
-  out.addresses.push_back(wire::overlay_ipv6(identity.network, out.id));
+  out.addresses.push_back(chain ? wire::certified_ipv6(chain->leaf, identity.network)
+                                : wire::overlay_ipv6(identity.network, out.id));
   out.chain = SharedBytes(identity.chain);
   return out;
 }

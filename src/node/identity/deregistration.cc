@@ -6,7 +6,9 @@ using wire::RejectCode;
 
 bool Deregistration::request() {
   // Nothing to do for a network's only hub, or in a shared-secret network, which has no revocation.
-  if (own_.uses_shared_secret() || (own_.network_key && sessions_.hubs().empty())) {
+  // Ephemeral nodes are forgotten without one.
+  if (self_.is_ephemeral || own_.uses_shared_secret() ||
+      (own_.network_key && sessions_.hubs().empty())) {
     emit(Deregistered{});
     return false;
   }

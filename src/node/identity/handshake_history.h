@@ -32,6 +32,10 @@ class HandshakeHistory {
   void record_accepted(Instant now, const crypto::SessionPublic& key,
                        const wireguard::Timestamp& timestamp);
 
+  void forget(Instant now, const crypto::SessionPublic& key) {
+    if (max_accepted_.erase(key) > 0) mark_dirty(now);
+  }
+
   // Returns true once when a write is due.
   bool take_due(Instant now);
   // Returns true once if there are unsaved changes. Call at shutdown.

@@ -99,12 +99,15 @@ Result<ByteVector, IssueError> Issuer::issue(const CertificateRequest& request,
   leaf.session = request.session;
   leaf.serial = next_serial(request.after_serial, wall);
   leaf.not_before_seconds = wire::unix_seconds(wall);
-  leaf.lifetime_seconds = static_cast<std::uint32_t>(kCertificateLifetime.count());
+  const auto lifetime = request.is_ephemeral ? kEphemeralLifetime : kCertificateLifetime;
+  leaf.lifetime_seconds = static_cast<std::uint32_t>(lifetime.count());
   leaf.name = request.name;
   leaf.key_binding = request.key_binding;
   leaf.ipv4 = address;
   leaf.tags = request.tags;
   leaf.enrollment = request.admission;
+  leaf.is_ephemeral = request.is_ephemeral;
+  leaf.succession = request.succession;
   std::ranges::sort(leaf.tags);
   if (network_key_) {
     if (request.role == Role::kHub) leaf.delegation = hub_delegation(overlay_v4_);

@@ -7,6 +7,8 @@
 namespace ginnel::node {
 
 inline constexpr std::chrono::seconds kCertificateLifetime = std::chrono::hours(24 * 90);
+// Bounds the time in which an ephemeral node can return after the hubs have forgotten it.
+inline constexpr std::chrono::seconds kEphemeralLifetime = std::chrono::hours(24);
 // The number of addresses that are tried before the range counts as full.
 inline constexpr std::uint32_t kAddressCandidatesMax = 4096;
 
@@ -23,6 +25,8 @@ struct CertificateRequest {
   std::vector<Prefix> reserved;               // in use by WireGuard clients
   std::vector<Prefix> quarantined;            // used only as a last resort
   std::optional<wire::Enrollment> admission;  // unset for self-issued certificates
+  bool is_ephemeral = false;
+  std::optional<wire::Succession> succession{};
 };
 
 enum class IssueError : std::uint8_t {

@@ -184,6 +184,8 @@ void Joiner::handle_joined(Instant now, wireguard::PeerHandle peer, const wire::
 }
 
 void Joiner::handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected) {
+  // A retransmitted JOIN with the previous name gets a response of its own.
+  if (rejected.code == RejectCode::kNameMismatch && rejected.text == options_.name) return;
   attempt.join.stop();
   const bool is_other_name = rejected.code == RejectCode::kNameMismatch && !attempt.is_renamed;
   if (is_other_name && wire::is_valid_name(rejected.text)) {

@@ -2,6 +2,7 @@
 #pragma once
 #include <ginnel/id.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +29,13 @@ struct PeerRecord {
   wire::HubTag enrolled_by{};    // zero if that hub held the network key
   wire::InviteTag token{};       // zero if none
   SharedBytes chain;             // encoded chain, as received
+  bool is_ephemeral = false;
+  std::vector<Id> former_ids;  // of the nodes that it replaced
+
+  // Whether configuration that refers to `configured` applies to this node.
+  bool has_id(const Id& configured) const {
+    return configured == id || std::ranges::count(former_ids, configured) > 0;
+  }
 
   std::optional<Address> ipv4() const {
     if (addresses.empty() || !addresses.front().is_v4()) return std::nullopt;

@@ -9,7 +9,7 @@
 namespace ginnel::node {
 namespace {
 
-constexpr std::uint8_t kPinsVersion = 2;
+constexpr std::uint8_t kPinsVersion = 3;
 
 }  // namespace
 
@@ -37,11 +37,12 @@ Result<bool, PinDrop> Pins::claim(const PeerRecord& record) {
   // does.
   const bool is_new = it == entries_.end();
   if (is_new || record.origin() == wire::HubTag{}) after.enrolled_by = record.origin();
+  after.is_ephemeral = record.is_ephemeral && (is_new || before.is_ephemeral);
   const auto is_pinned = [&](const Address& address) {
     return std::ranges::count(before.addresses, address) > 0;
   };
-  const bool changed =
-      before.name != record.name || !std::ranges::all_of(record.addresses, is_pinned);
+  const bool changed = before.name != record.name || before.is_ephemeral != after.is_ephemeral ||
+                       !std::ranges::all_of(record.addresses, is_pinned);
   if (!changed && after.enrolled_by == before.enrolled_by) return false;
   const bool is_by_network = record.issuer == wire::HubTag{};
   for (const Address& former : before.addresses) {
@@ -65,6 +66,7 @@ void Pins::put(const Id& id, Entry entry) {
   if (!entry.name.empty()) names_.emplace(entry.name, id);
   for (const Address& address : entry.addresses) addresses_.emplace(address, id);
   quota_.add(entry.enrolled_by, entry.size());
+  if (entry.is_ephemeral) ephemeral_.insert(id);
   entries_.emplace(id, std::move(entry));
 }
 
@@ -75,6 +77,7 @@ void Pins::release(const Id& id) {
   names_.erase(entry.name);
   for (const Address& address : entry.addresses) addresses_.erase(address);
   quota_.remove(entry.enrolled_by, entry.size());
+  ephemeral_.erase(id);
   entries_.erase(it);
 }
 
@@ -105,18 +108,23 @@ std::optional<Id> Pins::holder_of(const Address& address) const {
   return it == addresses_.end() ? std::nullopt : std::optional(it->second);
 }
 
+std::string Pins::name_of(const Id& id) const {
+  const auto it = entries_.find(id);
+  return it == entries_.end() ? std::string() : it->second.name;
+}
+
 // Format: version u8, count u32le, then per entry: id 17, enrolled by 8, key binding number u64le,
-// name text8, address count u8, addresses 16 each.
+// ephemeral u8, name text8, address count u8, addresses 16 each.
 ByteVector Pins::write() const {
   std::size_t size =
-      1 + 4 + entries_.size() * (wire::kIdBytes + 8 + 8 + 1 + 1) + addresses_.size() * 16;
+      1 + 4 + entries_.size() * (wire::kIdBytes + 8 + 8 + 3) + addresses_.size() * 16;
   for (const auto& [name, id] : names_) size += name.size();
   ByteVector out(size);
   Writer w(out);
   w.u8(kPinsVersion).u32le(static_cast<std::uint32_t>(entries_.size()));
   for (const auto& [id, entry] : entries_) {
     wire::write_id(w, id);
-    w.array(entry.enrolled_by).u64le(entry.key_binding);
+    w.array(entry.enrolled_by).u64le(entry.key_binding).u8(entry.is_ephemeral ? 1 : 0);
     wire::write_text8(w, entry.name);
     w.u8(static_cast<std::uint8_t>(entry.addresses.size()));
     for (const Address& address : entry.addresses) w.array(address.bytes);
@@ -133,6 +141,7 @@ std::optional<Pins> Pins::parse(ConstBytes bytes) {
     PeerRecord record;
     record.enrolled_by = r.array<8>();
     record.key_binding.sequence = r.u64le();
+    record.is_ephemeral = r.u8() == 1;
     record.name = as_string_view(wire::read_text8(r));
     for (std::size_t count = r.u8(); count > 0 && r.ok(); --count) {
       record.addresses.push_back(Address{r.array<16>()});

@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,11 @@ class Pins {
 
   std::optional<Id> holder_of_name(std::string_view name) const;
   std::optional<Id> holder_of(const Address& address) const;
+  bool contains(const Id& id) const { return entries_.contains(id); }
+  // Empty if the Id holds no name.
+  std::string name_of(const Id& id) const;
+  // The Ids whose certificates have all been ephemeral.
+  const std::set<Id>& ephemeral() const { return ephemeral_; }
   std::size_t size() const { return names_.size() + addresses_.size(); }
 
   // parse() returns nullopt for corrupt data.
@@ -67,6 +73,7 @@ class Pins {
     std::uint64_t key_binding = 0;  // older bindings are ignored
     std::string name;               // may be empty
     std::vector<Address> addresses;
+    bool is_ephemeral = false;
 
     std::size_t size() const { return (name.empty() ? 0 : 1) + addresses.size(); }
   };
@@ -76,6 +83,7 @@ class Pins {
   std::map<Id, Entry> entries_;
   std::map<std::string, Id, std::less<>> names_;
   std::map<Address, Id> addresses_;
+  std::set<Id> ephemeral_;
   PerPeerQuota<wire::HubTag> quota_{
       {.total = kPinsMax, .per_owner = kPinsPerHub}};  // by enrolling hub
 };

@@ -17,8 +17,12 @@ constexpr std::uint64_t kSecondsMax = std::uint64_t{1} << 33;  // guards against
 bool retires_name(const wire::Revocation& entry) { return !entry.retired_name.empty(); }
 
 // A thief who deregisters a node must not keep a later revocation from retiring its name.
-std::pair<bool, std::uint64_t> precedence(const wire::Revocation& entry) {
-  return {retires_name(entry), entry.until_seconds};
+std::pair<bool, bool> effects_of(const wire::Revocation& entry) {
+  return {retires_name(entry), entry.is_removed};
+}
+
+auto precedence(const wire::Revocation& entry) {
+  return std::pair(effects_of(entry), entry.until_seconds);
 }
 
 }  // namespace
@@ -38,7 +42,7 @@ std::vector<wire::Revocation> RevocationSet::add(const wire::Revocations& batch,
     const bool exists = existing != entries_.end();
     if (exists && precedence(entry) <= precedence(existing->second.revocation)) continue;
     const bool is_extension =
-        exists && retires_name(entry) == retires_name(existing->second.revocation);
+        exists && effects_of(entry) == effects_of(existing->second.revocation);
     if (entry.until_seconds <= wire::unix_seconds(wall + kRevocationLifetimeMin)) continue;
     if (!wire::verify_revocation(entry, batch.signer, network_, wall)) break;
     if (!insert(signer, certificate, entry)) break;
@@ -127,6 +131,7 @@ void RevocationSet::update_digest() {
     if (!key.signer.is_nil()) wire::write_id(w, key.signer);
     hash.update(names);
     if (retires_name(entry.revocation)) hash.update(bytes_of("r"));
+    if (entry.revocation.is_removed) hash.update(bytes_of("x"));
   }
   digest_ = Reader(hash.finish()).array<16>();
 }

@@ -53,6 +53,8 @@ PeerRecord record_of(const wire::Chain& chain, const wire::VerifiedChain& verifi
   if (verified.issuer) out.issuer = wire::hub_tag(*verified.issuer);
   if (leaf.enrollment) out.enrolled_by = leaf.enrollment->hub;
   if (leaf.enrollment) out.token = leaf.enrollment->token;
+  out.is_ephemeral = leaf.is_ephemeral;
+  if (leaf.succession) out.former_ids = leaf.succession->predecessors;
   out.chain = SharedBytes(bytes);
   return out;
 }

@@ -14,8 +14,7 @@ constexpr std::uint64_t kAllClients = ~std::uint64_t{0};
 }  // namespace
 
 bool RouteAdvertiser::is_member(const Id& node) const {
-  return node == self_.id || directory_.find(node) ||
-         trust_.pins().holder_of(wire::overlay_ipv6(identity_.network, node)) == node;
+  return node == self_.id || directory_.find(node) || trust_.pins().contains(node);
 }
 
 // The new serial always exceeds the one in the table. After this node's state and clock are rolled

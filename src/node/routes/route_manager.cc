@@ -55,8 +55,9 @@ std::optional<LocalRange> RouteManager::find_conflict(const Prefix& range) const
 
 bool RouteManager::matches_selector(std::string_view selector, const Id& node) const {
   const Peer* peer = directory_.find(node);
+  const auto id = Id::parse(selector);
   return peer &&
-         (Id::parse(selector) == node ||
+         ((id && peer->record.has_id(*id)) ||
           ginnel::matches_selector(selector, peer->record.name, trust_.tags_of(peer->record)));
 }
 
@@ -171,7 +172,10 @@ RoutePolicy RouteManager::effective_policy() const {
   RoutePolicy out = policy_;
   for (AcceptRule& rule : out.accept) {  // resolve Ids to current names
     const auto id = Id::parse(rule.via);
-    if (const Peer* router = id ? directory_.find(*id) : nullptr) rule.via = router->record.name;
+    if (!id) continue;
+    const Peer* router = directory_.find_successor(*id);
+    if (!router) router = directory_.find(*id);
+    if (router) rule.via = router->record.name;
   }
   for (const Prefix& range : local_endpoints_.overlay())
     out.local.push_back({range, "for the overlay"});

@@ -17,6 +17,9 @@ constexpr Nanoseconds kPinsStoreDelay = 5s;
 Result<PeerRecord, Rejection> AdmissionControl::admit(Instant now, ConstBytes chain,
                                                       const Session* sender) {
   auto record = trust_.inspect(chain, wall(now));
+  if (!record && record.error().code == RejectCode::kCertificateExpired) {
+    if (auto readmitted = hub_.readmitted_record(now, chain)) record = *std::move(readmitted);
+  }
   if (!record) {
     auto confirmed = hub_.confirmed_record(now, chain);
     if (!confirmed) return Fail(with_revocation_reason(record.error(), chain));
@@ -40,6 +43,7 @@ Result<PeerRecord, Rejection> AdmissionControl::admit(Instant now, ConstBytes ch
   // Prefer the newer certificate unless it has expired or its hub is revoked.
   if (is_old && is_still_valid(now, known->record)) return known->record;
   if (const auto conflict = check_wg_client_conflict(*record)) return Fail(*conflict);
+  reclaimer_->reclaim_for(now, *record);
   const auto pinned = trust_.pin(*record);
   if (!pinned) return Fail(pinned.error());
   if (*pinned) schedule_store(now);
@@ -108,18 +112,24 @@ void AdmissionControl::track_expiry(Wall not_after) {
 
 // --- Allowlist
 
+bool AdmissionControl::is_on_allowlist(const PeerRecord& record) const {
+  return std::ranges::any_of(*config_.allow, [&](const Id& id) { return record.has_id(id); });
+}
+
 // Configured hubs are implicitly allowed.
 bool AdmissionControl::is_allowed(const Id& id) const {
   if (!config_.allow || id == self_.id) return true;
   if (std::ranges::count(*config_.allow, id) > 0) return true;
+  if (const Peer* peer = directory_.find(id); peer && is_on_allowlist(peer->record)) return true;
   const Session* session = find(id);
   return session && hub_client_.is_configured(session->key);
 }
 
 std::optional<Rejection> AdmissionControl::check_allowlist(const Session& session,
-                                                           const Id& id) const {
-  if (hub_client_.is_configured(session.key) || is_allowed(id)) return std::nullopt;
-  return Rejection{RejectCode::kNotAllowed, id.text() + " is not on the allowlist", {}};
+                                                           const PeerRecord& record) const {
+  if (hub_client_.is_configured(session.key) || is_allowed(record.id) || is_on_allowlist(record))
+    return std::nullopt;
+  return Rejection{RejectCode::kNotAllowed, record.id.text() + " is not on the allowlist", {}};
 }
 
 void AdmissionControl::report_rejection(Instant now, Session& session, const Rejection& reason) {

@@ -13,7 +13,11 @@ class AdmissionControl final : Component, public AdmissionPolicy {
  public:
   AdmissionControl(const NodeContext& context, TrustStore& trust, HubServer& hub,
                    const HubClient& hub_client)
-      : Component(context), trust_(trust), hub_(hub), hub_client_(hub_client) {}
+      : Component(context),
+        reclaimer_(context.services.reclaimer),
+        trust_(trust),
+        hub_(hub),
+        hub_client_(hub_client) {}
 
   // `sender` is the session that delivered the chain, if its peer has proved possession of the
   // session key.
@@ -25,7 +29,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   bool is_still_valid(Instant now, const PeerRecord& record) const override;
 
   bool is_allowed(const Id& id) const override;
-  std::optional<Rejection> check_allowlist(const Session& session, const Id& id) const;
+  std::optional<Rejection> check_allowlist(const Session& session, const PeerRecord& record) const;
 
   bool consume_signature_budget(Instant now, Session& session) override {
     return signatures_.allow(now, session.signature_bucket, !session.id);
@@ -46,9 +50,11 @@ class AdmissionControl final : Component, public AdmissionPolicy {
 
  private:
   Rejection with_revocation_reason(Rejection rejection, ConstBytes chain) const;
+  bool is_on_allowlist(const PeerRecord& record) const;
   bool is_foreign_key(const PeerRecord& record, const Session* sender) const;
   std::optional<Rejection> check_wg_client_conflict(const PeerRecord& record) const;
 
+  Service<PinReclaimer> reclaimer_;
   TrustStore& trust_;
   HubServer& hub_;
   const HubClient& hub_client_;

@@ -40,7 +40,7 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
         Fail(Rejection{RejectCode::kCertificateInvalid, "certificate belongs to another node", {}});
   }
   if (record) {
-    if (const auto rejection = admission_.check_allowlist(session, record->id))
+    if (const auto rejection = admission_.check_allowlist(session, *record))
       record = Fail(*rejection);
   }
   if (!record) {
@@ -81,6 +81,7 @@ void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello
   sessions_.bind(session, record.id);
   session_manager_.record_handshake(now, session);
   admission_.track_expiry(record.not_after);
+  hub_.record_version(now, record.id, hello.software_version);
   delegate_.handle_peer_accepted(
       now, session, {.epoch = hello.epoch, .was_ready = was_ready, .has_restarted = is_newer});
   sessions_.wake(session);

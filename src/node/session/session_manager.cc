@@ -51,8 +51,8 @@ bool SessionManager::is_key_unproven(const Session& session) const {
 
 Session& SessionManager::add_session(wireguard::PeerHandle handle,
                                      const crypto::SessionPublic& key) {
-  Session& out = sessions_.add(handle, key);
   const Peer* peer = directory_.find_session_key(key);
+  Session& out = sessions_.add(handle, key, !peer || peer->record.is_ephemeral);
   if (peer && !find(peer->record.id)) sessions_.bind(out, peer->record.id);
   return out;
 }

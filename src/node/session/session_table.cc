@@ -27,8 +27,15 @@ std::size_t SessionTable::live_count() const {
       std::ranges::count_if(all_, [](const auto& entry) { return entry.second->has_key_pair; }));
 }
 
-Session& SessionTable::add(wireguard::PeerHandle handle, const crypto::SessionPublic& key) {
-  return *all_.emplace(handle, std::make_unique<Session>(handle, key, own_epoch_)).first->second;
+Session& SessionTable::add(wireguard::PeerHandle handle, const crypto::SessionPublic& key,
+                           bool may_be_forgotten) {
+  const std::uint64_t epoch = own_epoch_ + (may_be_forgotten ? forgotten_ : 0);
+  return *all_.emplace(handle, std::make_unique<Session>(handle, key, epoch)).first->second;
+}
+
+void SessionTable::forget(const Id& id) {
+  losses_.erase(id);
+  ++forgotten_;
 }
 
 void SessionTable::remove(wireguard::PeerHandle handle) {

@@ -39,7 +39,12 @@ class SessionTable {
   const Index& hubs() const { return hubs_; }
   const Index& wg_clients() const { return wg_clients_; }
 
-  Session& add(wireguard::PeerHandle handle, const crypto::SessionPublic& key);
+  // `may_be_forgotten` is set unless the key is known to belong to a permanent node.
+  Session& add(wireguard::PeerHandle handle, const crypto::SessionPublic& key,
+               bool may_be_forgotten = false);
+  // Drops what outlives the peer's sessions. If the peer returns, it sees a new epoch and discards
+  // its half of the KCP streams as well.
+  void forget(const Id& id);
   void remove(wireguard::PeerHandle handle);
   void bind(Session& session, const Id& id);
   // Removes the Id from the index but keeps the session.
@@ -101,6 +106,7 @@ class SessionTable {
 
  private:
   std::uint64_t own_epoch_;
+  std::uint64_t forgotten_ = 0;  // calls of forget()
   OwnedMap all_;
   mutable Session* last_found_ = nullptr;  // one-entry lookup cache
   Index hubs_;

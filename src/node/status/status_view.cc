@@ -110,6 +110,7 @@ std::optional<PeerInfo> StatusView::peer_info(Instant now, const Id& id) const {
   out.name = peer->record.name;
   out.addresses = to_strings(peer->record.addresses);
   out.losses = sessions_.losses(id);
+  out.former_ids = peer->record.former_ids;
   const Session* session = find(id);
   if (session) fill_traffic(now, *session, out);
   out.state = state_of(now, *peer, session);

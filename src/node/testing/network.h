@@ -52,6 +52,10 @@ class Wire {
   };
 
   void add(std::shared_ptr<TestHost> host) { hosts_.push_back(std::move(host)); }
+  // Destroys the hosts with this address, so that they no longer cost time or memory.
+  void remove(const Address& address) {
+    std::erase_if(hosts_, [&](const auto& host) { return host->endpoint.address == address; });
+  }
   void send(const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
     ++sent_;
     if (tap) tap(from, to, bytes);

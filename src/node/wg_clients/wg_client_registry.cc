@@ -190,8 +190,7 @@ void WgClientRegistry::reconcile(Instant now) {
 // A node loses its pins when it is cut off, and regains them after `ginnel nodes --keep`.
 bool WgClientRegistry::is_creator_member(const wire::WgClient& client) const {
   if (client.creator == self_.id || hub_.uses_shared_secret()) return true;
-  return !hub_.is_cut_off(client.creator) &&
-         trust_.pins().holder_of(wire::overlay_ipv6(trust_.network(), client.creator));
+  return !hub_.is_cut_off(client.creator) && trust_.pins().contains(client.creator);
 }
 
 Session* WgClientRegistry::tunnel_of(const wire::WgClient& client) const {

@@ -1,0 +1,368 @@
+// Ephemeral nodes, replacement, removal and readmission, on two hubs in virtual time.
+#include "base/testing/heap.h"
+#include "node/testing/network.h"
+#include "proto/wire/signing.h"
+
+namespace ginnel::node {
+namespace {
+
+using wire::RejectCode;
+using Host = std::shared_ptr<TestNode>;
+
+constexpr Nanoseconds kUntilForgotten = kEphemeralTimeout + 30s;
+
+class LifecycleTest : public NodeTest {
+ protected:
+  void SetUp() override {
+    gossip_ = swim::Config::wan();
+    NodeTest::SetUp();
+    auto [config, identity] = enroll("hub-b", Role::kHub);
+    const Endpoint at{Address::v4(203, 0, 113, 20), 7700};
+    config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701};
+    hub_b_ = start(std::move(config), std::move(identity), at, 5);
+    alice_ = launch(invite({}), "alice");
+    run_for(5s);
+  }
+  std::vector<Host> residents() const { return {hub_, hub_b_, alice_}; }
+  void run_for(Nanoseconds time) {
+    wire_.run(time, [] { return false; });
+  }
+  HubServer& hub() { return hub_->node->hub(); }
+  std::string invite(const InviteOptions& options) {
+    return hub().invite(wire_.now(), options).value();
+  }
+  std::string ephemeral_token(std::uint32_t uses = 100) {
+    return invite({.ttl = 24h, .uses = uses, .is_ephemeral = true});
+  }
+  Joiner::Outcome try_join(const std::string& text, const std::string& name, const Host& at) {
+    LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+    auto token = wire::parse_token(text);
+    token->hubs = {{at->node->self().session_key, {at->host->endpoint.text()}}};
+    return join(wire::encode_token(*token), identity, name, at->host->endpoint);
+  }
+  Host launch(const std::string& token, const std::string& name) {
+    LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+    identity.chain = join(token, identity, name).value().chain;
+    wire_.remove(Address::v4(198, 51, 100, 99));  // the Joiner
+    Config config;
+    config.network_name = "home";
+    config.overlay_v4 = kOverlay;
+    config.hubs = {{hub_->node->self().session_key, {kHubEndpoint}}};
+    config.software_version = "1.2.3";
+    return start(std::move(config), std::move(identity),
+                 {Address::v4(0x0b000000u + ++launched_), 4000}, 5);
+  }
+  void kill(const Host& host) { wire_.remove(host->host->endpoint.address); }
+  void restart(Host& host) {
+    kill(host);
+    LocalIdentity identity = host->identity.clone();
+    identity.chain = to_vector(host->node->self().chain);
+    const auto disk = host->disk;
+    host = start(host->config, std::move(identity), host->host->endpoint, epoch_ += 1000,
+                 PersistentState::from_records(disk));
+    host->disk = disk;
+  }
+  void isolate(const Host& host) {
+    wire_.drop = [address = host->host->endpoint.address](const Endpoint& from,
+                                                          const Endpoint& to) {
+      return from.address == address || to.address == address;
+    };
+  }
+  // Advances the wall clock in steps that let the residents renew.
+  void pass_days(int days) {
+    for (int day = 0; day < days; day += 20) {
+      clock_error_ += 20 * 24h;
+      for (const Host& host : residents()) host->node->set_wall(wire_.now(), wall());
+      run_for(12s);
+    }
+  }
+  bool delivers(const Host& from, const Host& to) {
+    to->messages.clear();
+    to->node->messages().subscribe("chat");
+    return from->node->messages().send(wire_.now(), to->node->self().name, "chat",
+                                       bytes_of("hi")) &&
+           wire_.run(10s, [&] { return !to->messages.empty(); });
+  }
+  static bool knows(const Host& host, const Host& other) {
+    const PeerRecord& record = other->node->self();
+    return host->node->directory().find(record.id) || host->node->hub().members().find(record.id) ||
+           host->node->cluster().agent()->member(record.name);
+  }
+  void set_role(std::string_view name, const std::string& role) {
+    ASSERT_TRUE(hub_->node->access().overrides().tag(wire_.now(), name, {{"role", role}}, {}));
+  }
+  static NodeTags role(const std::string& value) { return {{"role", value}}; }
+
+  Host hub_b_, alice_;
+  std::uint32_t launched_ = 0;
+  std::uint64_t epoch_ = 0;
+};
+
+TEST_F(LifecycleTest, EphemeralNodesGetASuffixOnlyIfTheNameIsTaken) {
+  const std::string token = ephemeral_token();
+  EXPECT_EQ(try_join(token, "ci", hub_)->self.name, "ci");
+  EXPECT_TRUE(try_join(token, "ci", hub_b_).value().self.name.starts_with("ci-"));
+  const std::string longest(63, 'a');
+  EXPECT_EQ(try_join(token, longest, hub_).value().self.name, longest);
+  EXPECT_NE(try_join(token, longest, hub_).value().self.name, longest);
+  // The delay makes the hub respond to several copies of the first JOIN.
+  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 200ms; };
+  const std::string bound = invite({.uses = 2, .name = "alice", .is_ephemeral = true});
+  EXPECT_TRUE(try_join(bound, "other", hub_).value().self.name.starts_with("alice-"));
+}
+
+TEST_F(LifecycleTest, OnlyOfflineEphemeralNodesVanish) {
+  const Host gone = launch(ephemeral_token(), "gone"), idle = launch(ephemeral_token(), "idle");
+  const Host bob = launch(invite({}), "bob");
+  const Id never_started = try_join(ephemeral_token(), "never", hub_).value().self.id;
+  run_for(15s);
+  kill(gone);
+  kill(bob);
+  restart(hub_b_);
+  run_for(kEphemeralTimeout / 2);
+  for (const Host& host : residents()) EXPECT_TRUE(knows(host, gone));
+  run_for(kEphemeralTimeout);
+  for (const Host& host : residents()) {
+    EXPECT_FALSE(knows(host, gone));
+    EXPECT_FALSE(host->node->hub().members().find(never_started));
+    EXPECT_TRUE(knows(host, bob));
+    EXPECT_TRUE(sees_online(*host, "idle"));
+  }
+}
+
+TEST_F(LifecycleTest, ForgottenNodeReturnsAfterAnOutage) {
+  const Host job = launch(ephemeral_token(1), "job");
+  ASSERT_TRUE(delivers(job, alice_) && delivers(job, hub_) && delivers(alice_, job));
+  isolate(job);
+  run_for(kUntilForgotten);
+  ASSERT_FALSE(knows(hub_, job) || knows(alice_, job));
+  wire_.drop = nullptr;
+  run_for(90s);
+  EXPECT_TRUE(delivers(job, hub_));
+  EXPECT_TRUE(delivers(job, alice_));
+  EXPECT_TRUE(delivers(alice_, job));
+  EXPECT_TRUE(knows(hub_, job));
+}
+
+TEST_F(LifecycleTest, PeerThatMissedADepartureAcceptsTheNextHolderOfTheName) {
+  const Host first = launch(ephemeral_token(), "ci");
+  ASSERT_TRUE(delivers(first, alice_));
+  kill(first);
+  isolate(alice_);
+  run_for(kUntilForgotten);
+  ASSERT_TRUE(knows(alice_, first));
+  const Host second = launch(ephemeral_token(), "ci");
+  wire_.drop = nullptr;
+  ASSERT_TRUE(wire_.run(60s, [&] { return sees_online(*alice_, "ci"); }));
+  EXPECT_EQ(alice_->node->resolve("ci").value(), second->node->self().id);
+  EXPECT_TRUE(delivers(alice_, second));
+}
+
+TEST_F(LifecycleTest, ForgottenNodesStillCountAgainstTheirTokenAtEveryHub) {
+  const std::string token = ephemeral_token(2);
+  run_for(1s);
+  ASSERT_TRUE(try_join(token, "ci", hub_b_));
+  kill(hub_b_);
+  ASSERT_TRUE(try_join(token, "ci", hub_));
+  run_for(kUntilForgotten);
+  restart(hub_);
+  restart(hub_b_);
+  run_for(15s);
+  for (const Host& at : {hub_, hub_b_})
+    EXPECT_EQ(try_join(token, "ci", at).error().code, RejectCode::kTokenUsed);
+}
+
+TEST_F(LifecycleTest, RenewalKeepsANodeEphemeral) {
+  const Host job = launch(ephemeral_token(), "job");
+  set_role("job", "ci");
+  ASSERT_TRUE(wire_.run(10s, [&] { return job->node->self().tags == role("ci"); }));
+  EXPECT_TRUE(job->node->self().is_ephemeral);
+  EXPECT_LE(job->node->self().not_after, wall() + kEphemeralLifetime);
+  kill(job);
+  run_for(10s);
+  EXPECT_EQ(join(invite({}), job->identity, "job").error().code, RejectCode::kNotAllowed);
+}
+
+class ChurnTest : public LifecycleTest {
+ protected:
+  struct Footprint {
+    std::size_t entries = 0, stored_bytes = 0, heap_bytes = 0, idle_bytes = 0;
+  };
+
+  // Each job publishes a member entry, reaches a peer, and is killed.
+  void churn(const std::string& token, int jobs) {
+    for (int i = 0; i < jobs; ++i) {
+      const Host job = launch(token, "ci");
+      swim::Agent& agent = *job->node->cluster().agent();
+      ASSERT_TRUE(agent.put(wire_.now(), agent.local_key("job"), bytes_of("build")));
+      ASSERT_TRUE(delivers(job, alice_)) << i;
+      run_for(1s);
+      kill(job);
+      for (const Host& host : residents()) host->events.clear();
+    }
+    run_for(2 * kUntilForgotten);
+  }
+  Footprint measure() {
+    Footprint out;
+    wire_.tap = [&](const Endpoint&, const Endpoint&, ConstBytes bytes) {
+      out.idle_bytes += bytes.size();
+    };
+    run_for(240s);
+    wire_.tap = nullptr;
+    for (const Host& host : residents()) {
+      Node& node = *host->node;
+      out.entries += node.directory().peers().size() + node.sessions().all().size() +
+                     node.hub().members().entries().size() + node.cluster().members().size() +
+                     node.cluster().agent()->shared().store().size();
+      for (auto& [name, bytes] : host->disk) {
+        out.stored_bytes += bytes.size();
+        bytes.shrink_to_fit();
+      }
+      host->events = std::vector<Event>();
+    }
+    out.heap_bytes = ginnel::testing::heap_bytes();
+    std::printf("%zu entries, %zu bytes stored, %zu on the heap, %zu sent while idle\n",
+                out.entries, out.stored_bytes, out.heap_bytes, out.idle_bytes);
+    return out;
+  }
+  void expect_baseline_after(int jobs) {
+    const std::string token = ephemeral_token(100'000);
+    churn(token, 3);
+    const Footprint before = measure();
+    churn(token, jobs);
+    const Footprint after = measure();
+    EXPECT_EQ(after.entries, before.entries);
+    // Each pair of residents adds a handshake timestamp once the other side has initiated.
+    EXPECT_LE(after.stored_bytes, before.stored_bytes + 3 * 44);
+    EXPECT_LE(after.idle_bytes, before.idle_bytes * 11 / 10);
+    EXPECT_LE(after.heap_bytes, before.heap_bytes * 11 / 10);
+  }
+};
+
+TEST_F(ChurnTest, ReturnsToBaseline) { expect_baseline_after(60); }
+// Run by tools/nightly.
+TEST_F(ChurnTest, DISABLED_ReturnsToBaselineAfter1000Jobs) { expect_baseline_after(1000); }
+
+TEST_F(LifecycleTest, ReplacementInheritsNameAddressesTagsAndReferences) {
+  Host db = launch(invite({.tags = {{"role", "old"}}}), "db");
+  const PeerRecord original = db->node->self();
+  const Prefix subnet = *Prefix::parse("192.168.7.0/24");
+  alice_->node->set_allowed(wire_.now(), std::vector{original.id, hub_b_->node->self().id});
+  alice_->node->routes().set_policy(
+      wire_.now(), {.accept = {*AcceptRule::parse("any via " + original.id.text())}});
+  alice_->node->access().set_local_rules({{{*acl::PrincipalSelector::parse(original.id.text())},
+                                           {*acl::PrincipalSelector::parse("*")},
+                                           {*acl::Service::parse("*")}}});
+  for (std::size_t i = 0; i <= wire::Succession::kPredecessorsMax; ++i) {
+    const std::string token = invite({.replace = "db"});
+    set_role("db", "v" + std::to_string(i));
+    ASSERT_TRUE(delivers(db, alice_)) << "the token alone changes nothing";
+    EXPECT_FALSE(try_join(token, "db", hub_b_));
+    const Host old = std::exchange(db, launch(token, "localhost"));
+    db->node->routes().set_policy(wire_.now(), {.advertised = {subnet}});
+    run_for(5s);
+    kill(old);
+    EXPECT_EQ(db->node->self().name, "db");
+    EXPECT_EQ(db->node->self().addresses, original.addresses);
+    EXPECT_EQ(db->node->self().tags, role("v" + std::to_string(i)));
+    EXPECT_EQ(alice_->node->routes().next_hop(wire_.now(), Address::v4(192, 168, 7, 1)),
+              db->node->self().id);
+    EXPECT_TRUE(hub_b_->node->hub().members().is_revoked(old->node->self().id));
+  }
+  EXPECT_TRUE(delivers(db, alice_));
+  EXPECT_TRUE(wire_.run(90s, [&] {
+    const auto members = alice_->node->cluster().members();
+    const auto member = std::ranges::find(members, "db", &MemberInfo::name);
+    return member != members.end() && member->state == MemberState::kAlive &&
+           member->tags.contains("role");
+  }));
+}
+
+TEST_F(LifecycleTest, ReplacementReachesOfflinePeersAndSurvivesDelegatedRenewal) {
+  const Host old = launch(invite({}), "db");
+  run_for(10s);
+  kill(old);
+  kill(alice_);
+  const std::string token = invite({.replace = "db"});
+  restart(hub_);
+  const Host db = launch(token, "db");
+  run_for(5s);
+  restart(alice_);
+  EXPECT_TRUE(delivers(alice_, db));
+  kill(hub_);
+  run_for(60s);
+  ASSERT_TRUE(db->node->certificate().rotate_session_key(wire_.now(),
+                                                         crypto::SessionSecret::generate(rng_)));
+  run_for(2s);
+  EXPECT_EQ(db->node->self().issuer, wire::hub_tag(hub_b_->node->self().id));
+  EXPECT_EQ(db->node->self().addresses, old->node->self().addresses);
+}
+
+TEST_F(LifecycleTest, OnlyTheNetworkKeyCanNameASuccessor) {
+  EXPECT_EQ(hub_b_->node->hub().invite(wire_.now(), {.replace = "alice"}).error().code,
+            Errc::kDenied);
+  EXPECT_FALSE(hub().invite(wire_.now(), {.replace = "hub-b"}));
+  EXPECT_FALSE(hub().invite(wire_.now(), {.uses = 2, .replace = "alice"}));
+  const auto genuine =
+      wire::parse_chain(try_join(invite({.replace = "alice"}), "alice", hub_).value().chain);
+  auto forged = wire::parse_chain(try_join(invite({}), "eve", hub_b_).value().chain).value();
+  forged.leaf.succession = genuine->leaf.succession;
+  wire::sign_certificate(forged.leaf, identity_.network, hub_b_->identity.identity);
+  EXPECT_EQ(wire::verify_chain(forged, identity_.network, wall()).error(),
+            wire::CertError::kBadSignature);
+}
+
+TEST_F(LifecycleTest, RemovalReachesEveryHubAndFreesOnlyUnretiredNames) {
+  const Id bob = try_join(invite({}), "bob", hub_).value().self.id;
+  ASSERT_TRUE(hub().revoke(wire_.now(), "bob"));
+  run_for(1s);
+  kill(hub_b_);
+  EXPECT_FALSE(hub().remove(wire_.now(), "hub-b", false));
+  ASSERT_TRUE(hub().remove(wire_.now(), "bob", false));
+  restart(hub_b_);
+  EXPECT_TRUE(wire_.run(30s, [&] { return hub_b_->node->hub().members().find(bob)->is_removed; }));
+  ASSERT_TRUE(hub().remove(wire_.now(), "alice", false));
+  EXPECT_FALSE(delivers(alice_, hub_));
+  EXPECT_TRUE(try_join(invite({}), "alice", hub_));
+  EXPECT_EQ(try_join(invite({}), "bob", hub_).error().code, RejectCode::kNameTaken);
+  EXPECT_EQ(hub().readmit(wire_.now(), "bob").error().code, Errc::kRevoked);
+}
+
+TEST_F(LifecycleTest, ReadmitsAnExpiredNodeWithItsCurrentTags) {
+  Host laptop = launch(invite({.tags = {{"role", "admin"}}}), "laptop");
+  const PeerRecord before = laptop->node->self();
+  run_for(5s);
+  kill(laptop);
+  const auto last_seen = static_cast<double>(wire::unix_seconds(wall()));
+  set_role("laptop", "staff");
+  run_for(60s);
+  pass_days(60);
+  EXPECT_TRUE(hub().expiring_members(wire_.now(), 14 * 24h).empty());
+  pass_days(20);
+  EXPECT_EQ(hub().expiring_members(wire_.now(), 14 * 24h), std::vector<std::string>{"laptop"});
+  pass_days(60);  // beyond the usual retention of the tag change
+  restart(hub_b_);
+  const MemberEntry& entry = *hub_b_->node->hub().members().find(before.id);
+  EXPECT_NEAR(static_cast<double>(entry.last_seen_seconds), last_seen, 5);
+  EXPECT_EQ(entry.software_version, "1.2.3");
+  restart(laptop);
+  EXPECT_FALSE(wire_.run(30s, [&] { return hub().is_registered(before.id); }));
+  ASSERT_TRUE(hub_b_->node->hub().readmit(wire_.now(), "laptop"));
+  ASSERT_TRUE(wire_.run(90s, [&] { return laptop->node->self().not_after > wall(); }));
+  EXPECT_EQ(laptop->node->self().tags, role("staff"));
+  EXPECT_EQ(laptop->node->self().addresses, before.addresses);
+  EXPECT_TRUE(delivers(laptop, alice_));
+}
+
+TEST_F(LifecycleTest, JoiningAgainKeepsTagsUnlessTheTokenHasSome) {
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  ASSERT_TRUE(join(invite({.tags = {{"role", "a"}}}), identity, "laptop"));
+  pass_days(100);
+  EXPECT_EQ(join(invite({}), identity, "laptop").value().self.tags, role("a"));
+  run_for(6s);
+  EXPECT_EQ(join(invite({.tags = {{"role", "b"}}}), identity, "laptop").value().self.tags,
+            role("b"));
+}
+
+}  // namespace
+}  // namespace ginnel::node

@@ -1,0 +1,69 @@
+// Forgets ephemeral nodes that have gone offline, and nodes that have been replaced.
+//
+// Each node decides for itself, so a departure costs no message and leaves no record. See
+// docs/design/identity.md.
+#pragma once
+#include <map>
+#include <set>
+
+#include "node/gossip/cluster.h"
+#include "node/hub_client/hub_client.h"
+#include "node/hub_server/hub_server.h"
+#include "node/identity/handshake_history.h"
+#include "node/routes/route_manager.h"
+
+namespace ginnel::node {
+
+/// How long an ephemeral node can be offline before it is forgotten.
+inline constexpr Nanoseconds kEphemeralTimeout = 60s;
+
+class NodeReaper final : Component, public PinReclaimer {
+ public:
+  NodeReaper(const NodeContext& context, Pins& pins, Directory& nodes, HandshakeHistory& handshakes,
+             HubServer& hub, const HubClient& hub_client, GossipCluster& cluster,
+             RouteManager& routes)
+      : Component(context),
+        session_control_(context.services.session_control),
+        observer_(context.services.observer),
+        pins_(pins),
+        nodes_(nodes),
+        handshakes_(handshakes),
+        hub_(hub),
+        hub_client_(hub_client),
+        cluster_(cluster),
+        routes_(routes) {}
+
+  void reclaim_for(Instant now, const PeerRecord& claimant) override;
+  void handle_timeout(Instant now);
+  std::optional<Instant> next_timeout() const;
+
+ private:
+  static constexpr Nanoseconds kSweepInterval = 5s;
+
+  struct Tracked {
+    std::string name;
+    Instant last_present;
+  };
+
+  bool is_listed(const Id& id) const;
+  bool is_present(Instant now, const Id& id) const;
+  bool yields_to(const Id& holder, const PeerRecord& claimant) const;
+  void sweep(Instant now);
+  void release_ephemeral(Instant now, const Id& id, const std::string& name);
+  void forget(Instant now, const Id& id);
+
+  Service<SessionControl> session_control_;
+  Service<ChangeObserver> observer_;
+  Pins& pins_;
+  Directory& nodes_;
+  HandshakeHistory& handshakes_;
+  HubServer& hub_;
+  const HubClient& hub_client_;
+  GossipCluster& cluster_;
+  RouteManager& routes_;
+  std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently
+  std::set<Id> released_;          // unpinned; forgotten at the next timeout
+  Instant next_sweep_;
+};
+
+}  // namespace ginnel::node
