@@ -15,7 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         job: [clang-tidy, coverage, mutants, model, debian-12, debian-13, clang, library, arm64, armhf,
-              packages, container, kernel-wireguard, etcd, soaks, tsan]
+              packages, container, kernel-wireguard, etcd, soaks, tsan, headers]
     container:
       image: debian:12
       options: --privileged --init  # the jobs create namespaces and containers

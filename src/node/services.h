@@ -1,6 +1,8 @@
 // The interfaces through which components call each other without depending on each other's
 // headers. Each is implemented by the component that owns the underlying state.
 #pragma once
+#include <ginnel/error.h>
+
 #include "node/identity/trust_store.h"
 #include "node/routes/wg_client_list.h"
 #include "node/session/session.h"
