@@ -429,9 +429,13 @@ def check_nonblocking_io_and_reset(ginnel, local, remote):
         client.on_readable(readable.set)
         server.write(b"x")
         assert readable.wait(20) and client.read(1) == b"x"
-        written = client.write(bytes(8_000_000))  # the server is not reading
-        assert 0 < written < 8_000_000, written
         client.on_writable(writable.set)
+        written = 0
+        with pytest.raises(ginnel.GinnelError) as blocked:  # the server is not reading
+            while written < 64_000_000:  # more than the largest windows of both ends
+                writable.clear()
+                written += client.write(bytes(4_000_000))
+        assert blocked.value.code == ginnel.Code.WOULD_BLOCK and written > 0
         while written > 0:
             written -= len(server.read(65536))
         assert writable.wait(20) and client.write(b"y") == 1 and server.read(2) == b"y"
