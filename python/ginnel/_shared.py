@@ -114,7 +114,7 @@ def _value_callback(handler: Handler[Value]) -> Any:
 
 
 def _write(function: CFunction, expected_version: str, *arguments: Any) -> str:
-    version = c.create_string_buffer(os.fsencode(expected_version), _native.VERSION_SIZE)
+    version = c.create_string_buffer(c_string(expected_version) or b"", _native.VERSION_SIZE)
     check(function, *arguments, version)
     return os.fsdecode(version.value)
 
