@@ -139,8 +139,10 @@ void Raft::handle(Instant now, const Id& from, const Message& header, const Requ
 void Raft::handle(Instant now, const Id& from, const Message& header,
                   const VoteResponse& response) {
   // Deviation: a witness's term is adopted gradually and only without a leader (handle_timeout), so
-  // that a witness can neither depose a leader nor use up the terms with one message.
-  if (!from.is_hub()) witness_term_ = header.term;
+  // that a witness can neither depose a leader nor use up the terms with one message. Hubs are
+  // therefore slow to catch up, so a witness advances only through votes and certificates.
+  if (!self_.is_hub()) return;
+  if (!from.is_hub()) witness_term_ = std::max(witness_term_, header.term);
   if (from.is_hub()) update_term(now, header.term);
   const Member* voter = candidacy_.electorate.find(from);
   if (!voter || response.granted_term != candidacy_.term) return;

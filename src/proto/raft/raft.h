@@ -154,7 +154,7 @@ class Raft {
   std::uint64_t nonce_ = 0;       // identifies the current request for admission
   std::map<Id, Contact> contacts_;
   Instant probing_since_;  // when the last leader timed out, or the configuration changed
-  Term witness_term_ = 0;  // the latest that a witness reported
+  Term witness_term_ = 0;  // the highest that a witness reported since the last timeout
 
   RaftRole role_ = RaftRole::kFollower;
   Instant promised_until_;  // no votes are granted before this time

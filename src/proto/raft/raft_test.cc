@@ -309,6 +309,12 @@ TEST_F(RaftWitnessTest, WitnessCannotDeposeLeader) {
   EXPECT_TRUE(first.is_master(now));
 }
 
+TEST_F(RaftWitnessTest, WitnessIgnoresTermsOfProbeResponses) {
+  const Raft& first = start_three_voters();
+  at(2).handle_message(now, id_of(1), {100, first.certificate().id(), 0, VoteResponse{}});
+  EXPECT_EQ(at(2).term(), first.term());
+}
+
 TEST_F(RaftWitnessTest, HubCatchesUpWithWitnessTerm) {
   ASSERT_TRUE(grants_vote(2, 0, 12, start_three_voters().certificate()));
   isolated = {id_of(0)};
