@@ -69,7 +69,7 @@ constexpr std::array kTopics = {
           "  off     too little loss or traffic, or link.repair is \"off\"\n\n"
           "While repair is on, the LOSS column covers roughly the last 1000 packets sent,\n"
           "so it is imprecise on a node that mostly receives. While repair is off, LOSS\n"
-          "is measured by the node's background pings.\n\n"
+          "is measured by the node's background pings. Losses expire after two minutes.\n\n"
           "Once about 15000 packets have arrived without loss, repair waits a minute and\n"
           "then turns off. `ginnel bench` also turns it off briefly.\n\n"
           "  ginnel why PEER    show loss, recovered packets and why repair is on\n"

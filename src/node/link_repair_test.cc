@@ -372,6 +372,22 @@ TEST_F(NodeLinkRepairTest, RemembersLossyPathWhileIdle) {
   EXPECT_EQ(arrived_from(first).size(), 300u);
 }
 
+TEST_F(NodeLinkRepairTest, ReportedLossExpiresAfterLeavingLossyNetwork) {
+  const auto bob = [&] {
+    return *alice_->node->status().peer_info(wire_.now(), bob_->node->self().id);
+  };
+  set_loss(0.1);
+  send(1000);
+  send(1500, 100ms);
+  EXPECT_GT(bob().repair.loss, 0.05);
+  EXPECT_GT(bob().path.loss.value_or(0), 0);
+  set_loss(0);
+  wire_.run(path::LossWindow::kLifetime + 30s, [] { return false; });
+  EXPECT_TRUE(bob().repair.is_on);
+  EXPECT_EQ(bob().repair.loss, 0);
+  EXPECT_EQ(bob().path.loss.value_or(0), 0);
+}
+
 TEST_F(NodeLinkRepairTest, BriefOutageDoesNotEnableRepair) {
   send(300);
   set_loss(1);

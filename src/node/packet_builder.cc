@@ -201,7 +201,7 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   const std::size_t hello_size = size;
   if (session.is_to_hub() && session.is_ready()) {
     if (hub_client_.is_register_due(now, session)) {
-      hub_client_.send_register(now, session, status_.links());
+      hub_client_.send_register(now, session, status_.links(now));
     }
     hub_client_.send_due_heartbeat(now, session);
   }

@@ -85,7 +85,7 @@ class HubLink {
   // Minimum over recent heartbeats and the registration.
   std::optional<Nanoseconds> min_rtt() const { return min_rtt_.min(); }
   // Recent heartbeat loss in [0, 1], or nullopt with too few samples.
-  std::optional<double> loss() const { return heartbeats_.loss(); }
+  std::optional<double> loss(Instant now) const { return heartbeats_.loss(now); }
   // If `can_send` is false, REGISTER and heartbeat deadlines are excluded.
   std::optional<Instant> next_timeout(bool can_send = true) const;
 

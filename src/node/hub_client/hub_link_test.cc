@@ -220,7 +220,7 @@ TEST_F(HubLinkTest, EstimatesLossFromHeartbeats) {
     }
   }
   (void)link_.next_heartbeat(at(now));
-  EXPECT_DOUBLE_EQ(*link_.loss(), 5.0 / 20);
+  EXPECT_DOUBLE_EQ(*link_.loss(at(now)), 5.0 / 20);
 }
 
 TEST_F(HubLinkTest, RefreshesRegistrationEvery30Seconds) {

@@ -135,6 +135,7 @@ void LinkRepairManager::start_repair(Instant now, Session& session, double loss,
   if (link.is_sending() && session.repair->pacing == Pacing::kNone) return;
   link.start_sending(now, rtt, loss, session.path_estimate());
   link.reset_stats();
+  session.repair->last_loss = now;
   session.repair->sent_before = link.path_stats().packets_sent;
   session.repair->pacing = Pacing::kNone;
   session.repair->info = {.is_on = true, .loss = loss};
@@ -213,6 +214,8 @@ void LinkRepairManager::handle_timeout(Instant now, Session& session,
   }
   if (session.repair->pacing != Pacing::kNone) return review_pacing(now, session);
   const congestion::PathStats path = link.path_stats();
+  if (std::exchange(session.repair->lost_total, path.packets_lost) < path.packets_lost)
+    session.repair->last_loss = now;
   if (loss_limits_tcp(path.loss, path.min_rtt)) session.repair->last_needed = now;
   const Nanoseconds idle = now - link.last_push();
   if (idle >= LinkRepair::kIdleTimeout) {

@@ -9,7 +9,7 @@ std::string PathManager::relay_name(PathId path) const {
   return via ? via->record.name : "";
 }
 
-PathInfo PathManager::info(const Session& session) const {
+PathInfo PathManager::info(Instant now, const Session& session) const {
   PathInfo out;
   if (!session.has_key_pair || !session.route) return out;
   out.rtt = rtt(session);
@@ -17,9 +17,9 @@ PathInfo PathManager::info(const Session& session) const {
   if (session.path.agent) {
     out.reason = std::string(path::reason_code(session.path.agent->reason()));
     if (session.path.agent->reason() == path::Reason::kOk) out.reason.clear();
-    out.loss = session.path.agent->loss();
+    out.loss = session.path.agent->loss(now);
   }
-  if (session.is_to_hub()) out.loss = session.loss();
+  if (session.is_to_hub()) out.loss = session.loss(now);
   if (is_relay_path(session.route->path)) {
     out.kind = sessions_.egresses_over_tcp(session) ? PathKind::kRelayTcp : PathKind::kRelayUdp;
     out.via = relay_name(session.route->path);
@@ -42,7 +42,7 @@ PathInfo PathManager::info(const Session& session) const {
 
 std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) const {
   if (!session.path.agent) {  // there is only one path
-    const PathInfo path = info(session);
+    const PathInfo path = info(now, session);
     if (path.kind == PathKind::kNone) return {};
     return {{.local = "",
              .remote = path.endpoint,

@@ -85,7 +85,7 @@ class PathManager : Component {
   void handle_rtt_probe_reply(Instant now, Session& session, const wire::Ping& echo);
 
   // --- Status (describe.cc)
-  PathInfo info(const Session& session) const;
+  PathInfo info(Instant now, const Session& session) const;
   // Returns the relaying hub's name, or an empty string.
   std::string relay_name(PathId path) const;
   // Each path that was tried, and the result.

@@ -94,6 +94,8 @@ struct SessionRepair {
   Instant paced_until;            // pace until then, even without loss
   std::uint64_t sent_before = 0;  // packets, at the start of the episode
   RepairInfo info;                // at the start or end of the last repair
+  Instant last_loss;              // when repair started or lost_total last changed
+  std::uint64_t lost_total = 0;   // packets
   LossMeter meter;
   ThroughputMeter demand;
 };
@@ -145,7 +147,9 @@ struct Session {
   std::optional<Nanoseconds> min_rtt() const {
     return hub.link ? hub.link->min_rtt() : std::nullopt;
   }
-  std::optional<double> loss() const { return hub.link ? hub.link->loss() : std::nullopt; }
+  std::optional<double> loss(Instant now) const {
+    return hub.link ? hub.link->loss(now) : std::nullopt;
+  }
   // Returns true if the current packet's key pair was negotiated with `key`, which proves
   // possession.
   bool has_proven_key() const { return key_pair_created > key_changed; }

@@ -28,8 +28,8 @@ std::chrono::system_clock::time_point to_time_point(Wall wall) {
       std::chrono::duration_cast<std::chrono::system_clock::duration>(Nanoseconds(wall.ns)));
 }
 
-PathInfo StatusView::path_of(const Session& session) const {
-  PathInfo out = paths_.info(session);
+PathInfo StatusView::path_of(Instant now, const Session& session) const {
+  PathInfo out = paths_.info(now, session);
   transports_.describe(session, out);
   const bool is_measured = PathManager::has_agent(session) || session.is_to_hub();
   if (out.kind != PathKind::kNone && !is_measured) fill_from_link_report(session, out);
@@ -47,8 +47,11 @@ void StatusView::fill_from_link_report(const Session& session, PathInfo& out) co
 }
 
 void StatusView::fill_traffic(Instant now, const Session& session, PeerInfo& out) const {
-  out.path = path_of(session);
+  out.path = path_of(now, session);
   out.repair = LinkRepairManager::info(now, session);
+  // Link repair averages over packets, so its estimate does not decay on a quiet path.
+  if (out.repair.is_on && now - session.repair->last_loss > path::LossWindow::kLifetime)
+    out.repair.loss = std::min(out.repair.loss, out.path.loss.value_or(0));
   out.rx_bytes = session.rx_total();
   out.tx_bytes = session.tx_total();
   out.losses.ip_packets += session.traffic->tx_dropped.load() + session.traffic->rx_dropped.load();
@@ -93,7 +96,7 @@ PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* ses
   // Without a hub there is no liveness information, so assume that an idle direct peer is online. A
   // dead direct path is dropped on the next send; a relay is lost with its hub.
   const bool has_path = session && session->has_key_pair && !rejected;
-  const PathKind kind = has_path ? path_of(*session).kind : PathKind::kNone;
+  const PathKind kind = has_path ? path_of(now, *session).kind : PathKind::kNone;
   const bool idle = kind != PathKind::kNone && !is_relay_path(session->route->path);
   // If a hub is available, its view takes precedence.
   const bool has_hub = config_.hub || hub_client_.has_online_hub();
@@ -226,7 +229,7 @@ std::string_view StatusView::udp_state(Instant now) const {
   return local_endpoints_.nat().mapped().empty() ? "unknown" : "ok";
 }
 
-std::vector<wire::LinkReport> StatusView::links() const {
+std::vector<wire::LinkReport> StatusView::links(Instant now) const {
   std::vector<const Session*> live;
   for (const auto& [handle, session] : sessions_.all()) {
     if (session->has_key_pair && session->is_ready() && session->route)
@@ -239,7 +242,7 @@ std::vector<wire::LinkReport> StatusView::links() const {
   if (live.size() > wire::kLinksMax) live.resize(wire::kLinksMax);
   std::vector<wire::LinkReport> out;
   for (const Session* session : live) {
-    const PathInfo path = path_of(*session);
+    const PathInfo path = path_of(now, *session);
     const auto rtt = std::chrono::duration_cast<std::chrono::microseconds>(path.rtt.value_or(0ns));
     const auto rtt_us = std::clamp<std::int64_t>(rtt.count(), 0, 0xffff'ffff);
     const double loss = std::min(path.loss.value_or(0) * 65536, 65535.0);

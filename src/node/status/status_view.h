@@ -31,12 +31,12 @@ class StatusView : Component {
   // Each path to the peer that was tried, and the result.
   std::vector<Attempt> path_attempts(Instant now, const Id& id) const;
   // Returns the link report for REGISTER: hubs first, then peers by most recent activity.
-  std::vector<wire::LinkReport> links() const;
+  std::vector<wire::LinkReport> links(Instant now) const;
   NodeCounters& counters() { return counters_; }
   const NodeCounters& counters() const { return counters_; }
 
  private:
-  PathInfo path_of(const Session& session) const;
+  PathInfo path_of(Instant now, const Session& session) const;
   void fill_from_link_report(const Session& session, PathInfo& out) const;
   void fill_traffic(Instant now, const Session& session, PeerInfo& out) const;
   PeerInfo local_client_info(Instant now, const Session& session) const;

@@ -155,7 +155,7 @@ class PathAgent {
   // Smoothed RTT of the selected path.
   std::optional<Nanoseconds> rtt() const;
   // Recent probe loss rate of the selected path, or nullopt with too few samples.
-  std::optional<double> loss() const;
+  std::optional<double> loss(Instant now) const;
   // The largest IP packet that the selected path is known to carry.
   std::size_t mtu_bytes() const;
   // The largest inner packet that needs no fragmentation.

@@ -132,9 +132,9 @@ std::optional<Nanoseconds> PathAgent::rtt() const {
   return prober ? prober->rtt() : std::nullopt;
 }
 
-std::optional<double> PathAgent::loss() const {
+std::optional<double> PathAgent::loss(Instant now) const {
   const Prober* const prober = selected_prober();
-  return prober ? prober->loss() : std::nullopt;
+  return prober ? prober->loss(now) : std::nullopt;
 }
 
 const Prober* PathAgent::selected_prober() const {

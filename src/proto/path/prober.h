@@ -52,8 +52,8 @@ class Prober {
   // Smoothed RTT with gain 1/8 (RFC 6298 section 2). Samples are capped at the loss timeout so that
   // a stall does not inflate the estimate.
   std::optional<Nanoseconds> rtt() const { return rtt_; }
-  // Loss rate since reset_loss(), excluding MTU probes. Returns nullopt with too few samples.
-  std::optional<double> loss() const { return loss_.loss(); }
+  // Recent loss rate, excluding MTU probes. Returns nullopt with too few samples.
+  std::optional<double> loss(Instant now) const { return loss_.loss(now); }
   // Excludes earlier probes, which were sent before the path was open.
   void reset_loss() {
     loss_.clear();
@@ -76,7 +76,7 @@ class Prober {
     }
   }
   void update_loss(Outstanding& probe, bool acked) {
-    if (!probe.counted && probe.mtu_bytes == 0) loss_.record(acked);
+    if (!probe.counted && probe.mtu_bytes == 0) loss_.record(probe.sent, acked);
     probe.counted = true;
   }
   void update_rtt(Nanoseconds sample) { rtt_ = rtt_ ? *rtt_ + (sample - *rtt_) / 8 : sample; }

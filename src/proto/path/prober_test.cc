@@ -25,22 +25,38 @@ class ProberTest : public ::testing::Test {
 
 TEST_F(ProberTest, LossRequiresMinimumSamples) {
   for (int i = 0; i < 7; ++i) probe(true);
-  EXPECT_EQ(prober_.loss(), std::nullopt);
+  EXPECT_EQ(prober_.loss(now_), std::nullopt);
   probe(true);
-  EXPECT_EQ(prober_.loss(), 0.0);
+  EXPECT_EQ(prober_.loss(now_), 0.0);
 }
 
 TEST_F(ProberTest, DeclaresLossAfterOneSecond) {
   for (int i = 0; i < 15; ++i) probe(true);
   probe(false);
   probe(true);
-  EXPECT_DOUBLE_EQ(*prober_.loss(), 1.0 / 17);
+  EXPECT_DOUBLE_EQ(*prober_.loss(now_), 1.0 / 17);
 }
 
 TEST_F(ProberTest, LossCoversLast64Probes) {
   for (int i = 0; i < 64; ++i) probe(false);
   for (int i = 0; i < 64; ++i) probe(true);
-  EXPECT_EQ(prober_.loss(), 0.0);
+  EXPECT_EQ(prober_.loss(now_), 0.0);
+}
+
+TEST_F(ProberTest, LossExpiresOnIdlePath) {
+  for (int i = 0; i < 16; ++i) probe(i % 2 == 1);
+  EXPECT_EQ(prober_.loss(now_ + 60s), 0.5);
+  probe(false);  // still outstanding when probing resumes
+  now_ = now_ + LossWindow::kLifetime;
+  EXPECT_EQ(prober_.loss(now_), std::nullopt);
+  probe(true);
+  EXPECT_EQ(prober_.loss(now_), 0.0);
+}
+
+TEST_F(ProberTest, LossExpiresBetweenInfrequentProbes) {
+  for (int i = 0; i < 16; ++i) probe(false);
+  for (int i = 0; i < 5; ++i, now_ = now_ + 24s) probe(true);
+  EXPECT_EQ(prober_.loss(now_), 0.0);
 }
 
 TEST_F(ProberTest, LateResponseStillCountsAsLost) {
@@ -49,7 +65,7 @@ TEST_F(ProberTest, LateResponseStillCountsAsLost) {
   now_ = now_ + 1s;
   probe(true);
   EXPECT_TRUE(prober_.handle_response(now_ + 900ms, kTransaction, late));
-  EXPECT_DOUBLE_EQ(*prober_.loss(), 1.0 / 9);
+  EXPECT_DOUBLE_EQ(*prober_.loss(now_), 1.0 / 9);
 }
 
 // An inflated RTT would delay failure detection.
@@ -77,7 +93,7 @@ TEST_F(ProberTest, SubtractsAckDelay) {
 TEST_F(ProberTest, ExcludesMtuProbesFromLoss) {
   for (int i = 0; i < 8; ++i) probe(true);
   for (int i = 0; i < 20; ++i) probe(false, 1500);
-  EXPECT_EQ(prober_.loss(), 0.0);
+  EXPECT_EQ(prober_.loss(now_), 0.0);
 }
 
 TEST_F(ProberTest, CountsEvictedProbesAsLost) {
@@ -85,7 +101,7 @@ TEST_F(ProberTest, CountsEvictedProbesAsLost) {
   for (int i = 0; i < 16; ++i) (void)prober_.on_probe_sent(now_, 0);
   now_ = now_ + 2s;
   (void)prober_.on_probe_sent(now_, 0);
-  EXPECT_DOUBLE_EQ(*prober_.loss(), 16.0 / 24);
+  EXPECT_DOUBLE_EQ(*prober_.loss(now_), 16.0 / 24);
 }
 
 TEST_F(ProberTest, ResetLossExcludesEarlierProbes) {
@@ -93,9 +109,9 @@ TEST_F(ProberTest, ResetLossExcludesEarlierProbes) {
   (void)prober_.on_probe_sent(now_, 0);
   prober_.reset_loss();
   now_ = now_ + 1s;
-  EXPECT_EQ(prober_.loss(), std::nullopt);
+  EXPECT_EQ(prober_.loss(now_), std::nullopt);
   for (int i = 0; i < 8; ++i) probe(true);
-  EXPECT_EQ(prober_.loss(), 0.0);
+  EXPECT_EQ(prober_.loss(now_), 0.0);
 }
 
 }  // namespace
