@@ -6,6 +6,18 @@ const CHART_RATE_MIN = 50e3; // minimum y-axis range in bit/s, so that backgroun
 
 export const stateBadge = (state) => h("span", { class: `state ${state}` }, state);
 
+export const small = (text) => text && h("small", {}, text);
+export const tag = (text) => text && h("span", { class: "tag" }, text);
+export const colored = (color, text) => h("span", { class: `colored ${color}` }, text);
+
+// Only peers have a path, and thus details to open.
+export const nameCell = ({ name, role, addresses, path, ephemeral }) => [
+  h(path ? "button" : "b", {}, name),
+  role !== "peer" && tag(role === "hub" ? "hub" : "WireGuard"),
+  ephemeral && tag("ephemeral"),
+  small(addresses[0]),
+];
+
 export const stat = (name, ...value) => h("div", {}, h("dt", {}, name), h("dd", {}, value));
 
 // Plots the last five minutes of throughput: received as an area, sent as a line.

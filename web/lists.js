@@ -1,7 +1,7 @@
 // The hub, route, member and event lists.
 import { byId, h, patch } from "./dom.js";
 import { byName } from "./network.js";
-import { stateBadge } from "./components.js";
+import { stateBadge, tag } from "./components.js";
 
 const MEMBERS_MAX = 100; // the rest are reachable through the search filter
 const MEMBER_EVENT_TEXT = {
@@ -11,7 +11,6 @@ const MEMBER_EVENT_TEXT = {
 const timeFormat = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
 const dateFormat = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric" });
 
-const tag = (text) => text && h("span", { class: "tag" }, text);
 const item = (name, details, state) => h("li", {}, h("b", {}, name), h("p", {}, details), stateBadge(state));
 const card = (title, note, ...items) => [
   h("header", {}, h("h2", {}, title), h("p", {}, note)),

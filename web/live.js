@@ -1,6 +1,6 @@
 // Subscribes to the node's server-sent events. Hidden tabs disconnect to avoid loading the node.
 
-const TOPICS = ["status", "silent", "members", "map", "rates"];
+const TOPICS = ["status", "silent", "members", "map", "rates", "nodes"];
 const EVENTS_MAX = 200; // older events are discarded
 const RETRY_MS = 1500;
 const IDLE_TIMEOUT_MS = 15000;

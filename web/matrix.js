@@ -104,7 +104,8 @@ export function matrixView({ openDetails }) {
   }
 
   return (network) => {
-    const nodes = network.nodes.filter((node) => node.role !== "wg-client"); // clients report no link stats
+    // WireGuard clients report no link stats.
+    const nodes = network.nodes.filter((node) => node.role !== "wg-client" && node.state !== "down");
     const size = clamp(Math.floor((container.clientWidth - NAME_PX) / CELL_PX), 1, nodes.length);
     if (size !== scene?.size) origin = [0, 0];
     scene = { nodes, links: network.links, size };

@@ -16,6 +16,8 @@ export function grade({ rtt, loss }) {
   return rtt >= 0.02 ? "fair" : "fast";
 }
 
+const secondsSince = (time, clockOffset) => (time ? (Date.now() + clockOffset - Date.parse(time)) / 1000 : null);
+
 function buildPeer(entry, { silent, rates, clockOffset }) {
   const key = entry.id ?? entry.name;
   return {
@@ -27,7 +29,7 @@ function buildPeer(entry, { silent, rates, clockOffset }) {
     loss: entry.repair.mode === "on" ? entry.repair.loss : entry.loss,
     // Exclude idle peers, which have not tried a direct path, and WireGuard clients, which cannot.
     relayed: Boolean(entry.id) && isRelay(entry.path.kind) && entry.path.reason !== "R_IDLE",
-    age: entry.last_seen && (Date.now() + clockOffset - Date.parse(entry.last_seen)) / 1000,
+    age: secondsSince(entry.last_seen, clockOffset),
     history: rates?.peers[key],
   };
 }
@@ -53,6 +55,37 @@ function buildLinks(self, nodes, reported) {
   return links;
 }
 
+function advertisedRoutes(name, { routes = [] }) {
+  const advertised = routes.filter(({ via, state }) => via === name && state !== "waiting");
+  return [...new Set(advertised.map(({ range }) => (range.endsWith("/0") ? "exit node" : range)))];
+}
+
+// Joins the nodes in `status` with the entries in `nodes`. On a hub, those come from the registry and
+// include machines that `status` lacks. Elsewhere, they have only tags and expiry.
+function buildMachines(known, { status, nodes, clockOffset }) {
+  const entries = new Map((nodes?.nodes ?? []).filter(({ revoked }) => !revoked)
+    .map((entry) => [entry.id ?? entry.name, entry]));
+  const all = new Map(known.map((node) => [node.key, node]));
+  for (const [key, { name, role, address }] of entries) {
+    if (name && !all.has(key)) all.set(key, { key, name, role, addresses: address ? [address] : [], state: "down" });
+  }
+  return [...all.values()].map((node) => {
+    const { state, tags = {}, version, until, ephemeral, last_seen } = entries.get(node.key) ?? {};
+    const offlineState = state && state !== "online" ? state : "offline";
+    return {
+      ...node,
+      state: node.state === "down" ? offlineState : node.state,
+      age: secondsSince(last_seen, clockOffset) ?? node.age,
+      tags: Object.entries(tags).map((pair) => pair.join("=")),
+      routes: advertisedRoutes(node.name, status),
+      version: node.version ?? version,
+      until,
+      remaining: -secondsSince(until, clockOffset),
+      ephemeral,
+    };
+  }).sort((a, b) => byName(a.name, b.name));
+}
+
 export function buildNetwork(state, filter) {
   const { status, map } = state;
   const terms = filter.toLowerCase().split(/\s+/).filter(Boolean);
@@ -61,8 +94,11 @@ export function buildNetwork(state, filter) {
   const compare = (a, b) => (b.role === "hub") - (a.role === "hub") || byName(a.name, b.name);
   const self = { ...status.self, key: status.self.id, state: "online" };
   const peers = status.peers.map((entry) => buildPeer(entry, state)).sort(compare);
-  const matchesFilter = (peer) => matches(peer.name, ...peer.addresses, peer.state, peer.path.kind);
-  const nodes = [self, ...peers.filter((peer) => peer.role === "hub" || matchesFilter(peer))];
+  const machines = buildMachines([self, ...peers], state).filter((machine) => matches(machine.name, ...machine.addresses,
+    machine.state, machine.path?.kind, ...machine.tags, ...machine.routes, machine.version));
+  const matching = new Set(machines.map(({ key }) => key));
+  const isShown = (peer) => peer.state !== "down" && matching.has(peer.key);
+  const nodes = [self, ...peers.filter((peer) => peer.role === "hub" || isShown(peer))];
   const links = buildLinks(self, nodes, map?.links ?? []);
-  return { status, self, peers, filtered: peers.filter(matchesFilter), nodes, links, matches };
+  return { status, self, peers, filtered: peers.filter(isShown), machines, nodes, links, matches };
 }

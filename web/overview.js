@@ -3,20 +3,19 @@ import { byId, h, patch } from "./dom.js";
 import { chart, stat, ratePair } from "./components.js";
 import { pluralize, duration } from "./format.js";
 
-// [class, text] for each part of "14 peers reachable, 2 relayed, 1 down for 2 h".
-function headlineParts(peers) {
+// [class, text] for each part of "14 peers reachable, 2 relayed, 1 offline". Machines are often
+// switched off, so red is reserved for problems that the health section explains.
+function headlineParts(peers, health) {
   if (!peers.length) return [["unknown", "No peers yet"]];
   const [online, unresponsive, connecting, down] = ["online", "unresponsive", "connecting", "down"].map(
     (state) => peers.filter((peer) => peer.state === state));
   const relayed = online.filter((peer) => peer.relayed);
-  const minAge = Math.min(...down.map((peer) => peer.age ?? Infinity));
-  const since = minAge >= 60 && minAge < Infinity ? ` for ${duration(minAge)}${down.length > 1 ? " or more" : ""}` : "";
   return [
-    [online.length ? "plain" : "bad", `${pluralize(online.length, "peer")} reachable`],
+    [online.length || !health.length ? "plain" : "bad", `${pluralize(online.length, "peer")} reachable`],
     relayed.length && ["slow", `${relayed.length} relayed`],
     connecting.length && ["slow", `${connecting.length} connecting`],
-    unresponsive.length && ["bad", `${unresponsive.length} unresponsive`],
-    down.length && ["bad", `${down.length} down${since}`],
+    unresponsive.length && ["slow", `${unresponsive.length} unresponsive`],
+    down.length && ["unknown", `${down.length} offline`],
   ].filter(Boolean);
 }
 
@@ -46,7 +45,7 @@ const problem = ({ severity, code, text, fix }) =>
     fix && h("p", { class: "fix" }, fix));
 
 export function renderOverview({ status, self, peers }) {
-  const parts = headlineParts(peers);
+  const parts = headlineParts(peers, status.health);
   const headline = parts.map(([color, text], i) => [i > 0 && ", ", h("span", { class: color }, text)]);
   document.title = `${self.name}: ${parts.map(([, text]) => text).join(", ")} · Ginnel`;
   patch(byId("node-name"), h("b", {}, self.name), ` in ${status.network}`);

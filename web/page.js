@@ -3,6 +3,7 @@
 import { byId, patch } from "./dom.js";
 import { renderLists } from "./lists.js";
 import { subscribe } from "./live.js";
+import { machinesView } from "./machines.js";
 import { mapView } from "./map.js";
 import { matrixView } from "./matrix.js";
 import { buildNetwork } from "./network.js";
@@ -13,7 +14,8 @@ import { peerDetailsView } from "./peer_details.js";
 const state = { events: [], clockOffset: 0, disconnectedAt: null };
 const filter = byId("filter");
 const peerDetails = peerDetailsView();
-const views = [mapView, matrixView, peersView].map((view) => view({ redraw, openDetails: peerDetails.open }));
+const views = [mapView, matrixView, peersView, machinesView]
+  .map((view) => view({ redraw, openDetails: peerDetails.open }));
 let frame = 0;
 
 // Coalesces updates into one render per animation frame.

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/rfc3339.h"
 #include "daemon/counters.h"
 #include "daemon/web_ui/tap.h"
 #include "io/clock.h"
@@ -36,6 +37,26 @@ std::optional<uid_t> lookup_user(const std::string& name) {
 
 // Shows 0.0.0.0 as is, so that an exposed web UI does not look private.
 std::string web_ui_url(const Endpoint& endpoint) { return "http://" + endpoint.text(); }
+
+bool has_registry(const node::Node& node) {
+  return node.is_hub() && !node.hub().uses_shared_secret();
+}
+
+// The fields of a hub's /v1/nodes that any node can read from certificates.
+std::string known_nodes_document(node::Node& node) {
+  auto rows = nlohmann::json::array();
+  const auto add = [&](const node::PeerRecord& record) {
+    auto tags = nlohmann::json::object();
+    for (const wire::Tag& tag : node.access().overrides().tags_of(record.id))
+      tags[tag.key] = tag.value;
+    rows.push_back({{"id", record.id.text()},
+                    {"tags", std::move(tags)},
+                    {"until", rfc3339(record.not_after)}});
+  };
+  add(node.self());
+  for (const auto& [id, peer] : node.directory().peers()) add(peer.record);
+  return dump({{"v", 1}, {"nodes", std::move(rows)}});
+}
 
 }  // namespace
 
@@ -119,6 +140,8 @@ void NodeWebUi::handle_request(const local_api::Request& request,
                                const local_api::Responder& responder) {
   if (request.target == "/v1/rates") return responder.ok(rates_.history().document(io::now()));
   if (request.target == "/v1/silent") return responder.ok(probe_liveness());
+  if (request.target == "/v1/nodes" && !has_registry(engine_.node()))
+    return responder.ok(known_nodes_document(engine_.node()));
   if (request.target != "/metrics") return control_.handle_request(request, responder);
   responder.metrics(web_ui::metrics_text(fetch_document("/v1/status"),
                                          fetch_document("/v1/members"), collect_counters(engine_)));

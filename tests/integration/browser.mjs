@@ -74,12 +74,15 @@ async function replay(frames) {
 await page.goto(url);
 
 await check("the headline summarizes the peers", () => eventually(async () => {
-  deepEqual(await texts("h1"), ["8 peers reachable, 1 relayed, 1 down"]);
-  deepEqual(query("status").peers.map((peer) => peer.state).sort(), ["down", ...Array(8).fill("online")]);
+  deepEqual(await texts("h1"), ["8 peers reachable, 1 relayed, 2 offline"]);
+  deepEqual(await texts("h1 .bad"), []);
+  deepEqual(query("status").peers.map((peer) => peer.state).sort(), ["down", "down", ...Array(8).fill("online")]);
 }));
 
 await check("table, map and matrix agree with status --json", async () => {
-  const { self, peers } = query("status");
+  const { self } = query("status");
+  const peers = query("status").peers.filter(({ state }) => state !== "down");
+  equal((await texts("#matrix tbody tr")).length, peers.length + 1);
   equal((await texts("#peers tbody tr")).length, peers.length);
   for (const { name } of peers) await eventually(async () => {
     const { id, state, path, rtt, loss, repair, addresses } = query("status").peers.find((peer) => peer.name === name);
@@ -88,7 +91,6 @@ await check("table, map and matrix agree with status --json", async () => {
     assertDisplays(cells[3], rtt, 1000);
     assertDisplays(cells[4], repair.mode === "on" ? repair.loss : loss, 100);
     equal((await texts(`.base .node.${state}[data-key="${id ?? name}"]`)).length, 1);
-    if (!id) return;
     ok(cells[2].startsWith(path.kind));
     equal((await texts(`.base .link.${path.kind}[data-key="${[id, self.id].sort().join(" ")}"]`)).length, 1);
     assertDisplays((await values(`#matrix [title^="alice ↔ ${name}: ${path.kind},"]`, "title"))[0].split(", ")[1], rtt, 1000);
@@ -110,9 +112,16 @@ await check("links between other nodes agree with map --json", () => eventually(
 
 await check("Master, members, events and rate history", () => eventually(async () => {
   ok((await texts("#hubs header"))[0].includes(`${query("status").master.name} is Master`));
-  match((await texts("#members"))[0], /9 of 9 alive.*app=postgres/);
+  match((await texts("#members"))[0], /9 of \d+ alive.*app=postgres/);
   match((await texts("#events"))[0], /bob is online/);
   match((await texts("#peers tr:has-text('nas') .chart"))[0], /up to .*bit/);
+}));
+
+const machineRow = (name) => texts(`#machines tr:has(:text-is("${name}")) td`).then((cells) => cells.join("|"));
+
+await check("a peer lists machines with tags, routes and expiry", () => eventually(async () => {
+  match(await machineRow("db"), /\|online\|role=db\|172\.30\.0\.0\/24\|–\|in 8\d\sd/);
+  match(await machineRow("laptop"), /\|offline\d+\s\w+ ago\|/);
 }));
 
 await check("light and dark themes, and no overflow at 360 px", async () => {
@@ -168,7 +177,7 @@ await check("keyboard navigation works, and updates preserve the focus", async (
   await press("/", "n", "a", "s");
   await eventually(async () => deepEqual(await texts("#peers td button"), ["nas"]));
   await press("Escape");
-  await eventually(async () => equal((await texts(".base .node")).length, 10));
+  await eventually(async () => equal((await texts(".base .node")).length, 9));
   await press("Tab", ...Array(4).fill("ArrowRight"));
   await assertOpens("bob");
   await screenshot("focus", false);
@@ -179,7 +188,7 @@ await check("keyboard navigation works, and updates preserve the focus", async (
   await press("Tab", "Tab", "Tab");
   await assertOpens("ship");
   const stops = [];
-  while (stops.length < 30 && stops.at(-1) !== "Metrics") stops.push(await press("Tab").then(focused));
+  while (stops.length < 50 && stops.at(-1) !== "Metrics") stops.push(await press("Tab").then(focused));
   deepEqual(stops.slice(-5), ["Events", "Hubs", "Members", "JSON", "Metrics"]);
 });
 
@@ -192,12 +201,15 @@ await check("HTML in tags and events is escaped", async () => {
 
 for (const [name, what] of [["carol", "an idle peer"], ["nas", "a busy peer"], ["hub-c", "a hub"]]) {
   await check(`${what} is killed`, async () => {
+    const { id } = query("status", name).peer;
     const shown = (state) => page.waitForFunction((selector) => document.querySelector(selector) && Date.now(),
-      `.base ${state}[aria-label^="${name},"]`, { polling: 20 }).then((time) => time.jsonValue());
+      `#machines [data-key="${id}"] ${state}`, { polling: 20 }).then((time) => time.jsonValue());
     await shown(".online");
     const killed = Date.now();
     process.kill(lab.nodes[name].pid, "SIGKILL");
-    return `unresponsive after ${(await shown(".unresponsive")) - killed} ms, down after ${(await shown(".down")) - killed} ms`;
+    const times = [(await shown(".unresponsive")) - killed, (await shown(".offline")) - killed];
+    deepEqual(await texts(`#matrix th[title="${name}"], h1 .bad`), []);
+    return `unresponsive after ${times[0]} ms, offline after ${times[1]} ms`;
   });
 }
 
@@ -228,6 +240,22 @@ await check("a hidden tab receives no updates", async () => {
   await page.evaluate(() => Object.defineProperty(document, "hidden", { value: true })
     .dispatchEvent(new Event("visibilitychange")));
   await eventually(async () => deepEqual(sent(), await sleep(3000).then(sent)));
+});
+
+await check("a hub lists its whole registry, and 270 offline machines raise no alarm", async () => {
+  const [status, nodes] = ["status", "nodes"].map((command) => JSON.parse(ginnel("hub-a", "--json", command)));
+  const [peer, entry] = [status.peers, nodes.nodes].map((all) => all.find(({ name }) => name === "laptop"));
+  const jobs = Array.from({ length: 270 }, (_, i) => ({ id: `C${i}`, name: `runner-${i}` }));
+  status.peers.push(...jobs.map((job) => ({ ...peer, ...job })));
+  nodes.nodes.push(...jobs.map((job) => ({ ...entry, ...job })),
+    { ...entry, id: "Cold", name: "attic", state: "expired", until: "2020-01-01T00:00:00Z", tags: { note: HOSTILE } });
+  await replay([{ status: { ...status, health: [] }, nodes }]);
+  await eventually(async () => match(await machineRow("attic"), /\|note=<img.*\|expired2020-01-01$/));
+  await screenshot("machines");
+  deepEqual(await texts("h1 .bad, #matrix [title^=runner], .base [aria-label^=runner]"), []);
+  await page.fill("#filter", "role=db");
+  await eventually(async () => deepEqual(await texts("#machines td button"), ["db"]));
+  deepEqual(await texts("#machines td.col-version"), [status.self.version]);
 });
 
 // Certificates cannot contain such names, so inject them into captured responses.

@@ -133,6 +133,14 @@ def test_files_and_documents(alice):
         assert request(address, path).status == 404, f"{path} is not served"
 
 
+def test_feed_describes_machines_on_hubs_and_peers(hub, alice):
+    bob_id = json.loads(hub.run("nodes", "tag", "bob", "role=db", "--json"))["id"]
+    for node in (hub, alice):
+        with request(http_address(node), "/v1/live") as stream:
+            assert wait_for_event(stream, "nodes", lambda document: any(
+                row["id"] == bob_id and row["tags"] == {"role": "db"} and row["until"] for row in document["nodes"]))
+
+
 def test_access_control(alice):
     address = http_address(alice)
     assert request(address, "/v1/status", Host="page.example").status == 421, "an unknown Host is rejected"

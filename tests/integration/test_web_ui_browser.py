@@ -1,4 +1,4 @@
-"""Builds a lab of three hubs and six peers behind NATs, and runs browser.mjs on alice's host.
+"""Builds a lab of three hubs and seven peers behind NATs, and runs browser.mjs on alice's host.
 
 OUTPUT_DIR must contain node_modules/playwright-core. Screenshots are saved there.
 """
@@ -20,15 +20,15 @@ pytestmark = [pytest.mark.netns, pytest.mark.soak, pytest.mark.requires("node")]
 
 OUTPUT_DIR = str(SOURCE_DIR / "build/page")
 WARMUP_SECONDS = 300  # of traffic before the web UI is opened
-KINDS = ["samelan", "portrestricted", "open", "symmetric", "fullcone"]
-NAMES = ["hub-a", "hub-b", "hub-c", "alice", "nas", "bob", "db", "ship", "carol"]
+KINDS = ["samelan", "portrestricted", "open", "symmetric", "fullcone", "open"]
+NAMES = ["hub-a", "hub-b", "hub-c", "alice", "nas", "bob", "db", "ship", "carol", "laptop"]
 FLOWS = [("nas", "alice", 20), ("alice", "db", 7), ("bob", "alice", 3), ("nas", "db", 2), ("bob", "db", 2),
          ("carol", "db", 2), ("bob", "ship", 2), ("bob", "carol", 2)]
 
 
 def shape_links(world):
     """Adds different delays and some loss, and forces one pair of sites onto the relay."""
-    home, bob, _, ship, carol = world.sites
+    home, bob, _, ship, carol, _ = world.sites
     world.block(home, ship)
     for site, seconds in ((home, 0.008), (bob, 0.024), (ship, 0.13), (carol, 0.045)):
         world.delay(site, seconds)
@@ -56,6 +56,9 @@ def generate_activity(mesh):
     for a, b, mean in FLOWS:
         start_traffic(mesh.node(a), mesh.node(b), mean)
     mesh.node("db").cli("tags", "set", "app=postgres", "zone=eu-1")
+    mesh.node("db").cli("route", "add", "172.30.0.0/24")
+    mesh.node("hub-a").cli("nodes", "tag", "db", "role=db")
+    mesh.node("laptop").cli("down")
     mesh.node("alice").cli("wg", "export", "phone", "--endpoint", "203.0.113.10:7700")
 
 

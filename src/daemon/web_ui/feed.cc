@@ -26,8 +26,8 @@ std::string without_payload(const std::string& line) {
 }  // namespace
 
 Feed::Feed(local_api::Handler fetch)
-    : fetch_(std::move(fetch)),
-      topics_{{"status", 4}, {"silent", 1}, {"members", 8}, {"map", 20}, {"rates", 20}} {}
+    : fetch_(std::move(fetch)), topics_{{"status", 4}, {"silent", 1}, {"members", 8},
+                                        {"map", 20},   {"rates", 20}, {"nodes", 20}} {}
 
 bool Feed::add(const local_api::Responder& viewer) {
   std::erase_if(viewers_, std::mem_fn(&local_api::Responder::cancelled));
