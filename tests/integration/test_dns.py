@@ -68,11 +68,17 @@ def check_wait_covers_name_resolution(machine, dns):
     machine.ginnel("hub", "config", "set", "tun.enable", "no")
     machine.ginnel("alice", "config", "set", "tun.enable", "yes")
     running = [machine.up("hub"), join(machine, "bob")]
-    dns.delay = 0.1
-    machine.ginnel("alice", "up")
+    dns.delay = 0.4  # checking bob's short name takes longer than 2 s
+    running.append(machine.up("alice"))
     machine.ginnel("alice", "wait", "--peer", "bob")
     assert resolve("bob") == sorted(addresses_of(machine, "bob")), "bob must resolve once `wait` returns"
     machine.ginnel("alice", "down")
+    dns.delay = 0
+    subprocess.run(["mount", "-o", "remount,bind,ro", os.path.realpath("/etc/hosts")], check=True)
+    running.append(machine.up("alice"))
+    wait = [machine.program, "--dir", os.path.join(machine.workdir, "alice"), "wait", "--peer", "bob", "--timeout", "1"]
+    machine.eventually(lambda: b"is online, but does not resolve" in subprocess.run(
+        wait, capture_output=True, check=False).stderr, "`wait` fails if the name cannot be published")
     for node in running:
         node.send_signal(signal.SIGTERM)
         node.wait(20)

@@ -15,8 +15,6 @@ namespace {
 
 // Some conditions have no node event, so poll.
 constexpr Nanoseconds kWaitPollInterval = 50ms;
-// Checking short names against the host's resolver can be slow. Stop waiting for names after this.
-constexpr Nanoseconds kNamesTimeout = 2s;
 constexpr Nanoseconds kWaitPingInterval = 1s;  // a ping triggers 30 s of path discovery
 
 // WireGuard clients have no Id, and their path is always direct.
@@ -65,7 +63,8 @@ bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& sta
     condition.responder.ok(dump({{"v", 1}, {"hub", hub_json(*hub)}}));
     return true;
   }
-  if (is_satisfied(condition, status) && are_names_ready(condition, now)) {
+  condition.awaits_name = is_satisfied(condition, status);
+  if (condition.awaits_name && are_names_ready(condition)) {
     condition.responder.ok(R"({"v":1})");
     return true;
   }
@@ -90,14 +89,12 @@ bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& sta
   return condition.responder.cancelled();
 }
 
-// Returns true once the peer's name is published or kNamesTimeout has passed. A script that waits
-// for a peer is likely to resolve its name next.
-bool WaitApi::are_names_ready(Condition& condition, Instant now) const {
+// A script that waits for a peer is likely to resolve its name next.
+bool WaitApi::are_names_ready(const Condition& condition) const {
   if (condition.peer.empty() && condition.kind != "names") return true;
-  if (!condition.satisfied_since) condition.satisfied_since = now;
   const auto id = daemon_.node().resolve(condition.peer);
   const std::string name = id ? lookup_peer(daemon_.node(), *id).name : condition.peer;
-  return daemon_.is_name_published(name) || now - *condition.satisfied_since >= kNamesTimeout;
+  return daemon_.is_name_published(name);
 }
 
 const node::HubStatus* WaitApi::find_matching_hub(const Condition& condition,
@@ -121,6 +118,7 @@ bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapsho
   }
   const auto id = daemon_.node().resolve(condition.peer);
   if (!id) return is_online_wg_client(status, condition.peer);
+  if (*id == status.id) return true;
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
   if (condition.kind == "direct") return is_direct(info.path.kind);
   return info.state == PeerState::kOnline;
@@ -128,6 +126,7 @@ bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapsho
 
 std::string WaitApi::pending_reason(const Condition& condition) const {
   if (condition.peer.empty()) return "no hub has responded yet";
+  if (condition.awaits_name) return condition.peer + " does not resolve on this host yet";
   const auto reason = wait_reason(daemon_.node(), io::now(), condition.peer);
   return reason.value_or(condition.peer + " is not " + condition.kind + " yet");
 }
@@ -138,6 +137,10 @@ Error WaitApi::timeout_error(const Condition& condition) const {
       if (hub.diagnosis) return *hub.diagnosis;
     }
     return {Errc::kTimeout, "timed out waiting for a hub", "ginnel status"};
+  }
+  if (condition.awaits_name) {
+    return {Errc::kTimeout, condition.peer + " is online, but does not resolve on this host",
+            "run `ginnel doctor`, or set dns.names to \"off\" if you do not need names"};
   }
   const auto id = daemon_.node().resolve(condition.peer);
   const bool is_wg_client = daemon_.node().is_unresolvable(condition.peer) &&

@@ -33,7 +33,7 @@ class WaitApi {
     std::optional<Instant> deadline;
     std::optional<Instant> notify_at;  // when to explain the delay; unset once done
     Instant ping_at{};                 // for "direct"
-    std::optional<Instant> satisfied_since{};
+    bool awaits_name = false;          // everything else is satisfied
   };
 
   void check_all();
@@ -42,7 +42,7 @@ class WaitApi {
   static const node::HubStatus* find_matching_hub(const Condition& condition,
                                                   const node::StatusSnapshot& status);
   bool is_satisfied(const Condition& condition, const node::StatusSnapshot& status) const;
-  bool are_names_ready(Condition& condition, Instant now) const;
+  bool are_names_ready(const Condition& condition) const;
   std::string pending_reason(const Condition& condition) const;
   Error timeout_error(const Condition& condition) const;
 

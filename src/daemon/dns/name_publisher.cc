@@ -85,7 +85,9 @@ void NamePublisher::set(const NameTable::Names& names) {
 bool NamePublisher::is_published(std::string_view name) {
   if (!short_names_.is_checked(name)) return false;
   publish();  // apply any lookups that just completed
-  return true;
+  if (name.empty()) return true;
+  const bool is_written = !hosts_ || (written_ && write_error_.empty());
+  return names_.contains(name) && is_written && is_intact();
 }
 
 void NamePublisher::publish() {

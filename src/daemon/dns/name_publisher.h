@@ -32,7 +32,8 @@ class NamePublisher {
   NamePublisher(const NamePublisher&) = delete;
 
   void set(const NameTable::Names& names);
-  // Returns true once `name` (or every name, if empty) is published, including its short form.
+  // Returns true once `name` resolves, also in its short form unless that is taken. If `name` is
+  // empty, returns true once all short forms have been checked.
   bool is_published(std::string_view name);
   // Reports short names that are claimed by another network on this host.
   std::optional<Error> conflict_error() const;
