@@ -23,7 +23,7 @@ BODY_MAX = 23 << 20
 KEYS = ("peer", "peers", "channel", "data", "data_b64", "timeout", "ttl", "uses", "tags", "hub", "name",
         "count", "size", "interval", "until_direct", "follow", "last", "for", "event", "jobs",
         "request", "failed", "denied", "ack", "wait", "datagram", "set", "del", "via", "public_key",
-        "endpoint", "key", "own", "node", "expected_version", "prefix", "markers", "nodes", "kept", "coalesce")
+        "endpoint", "key", "own", "node", "expected_version", "prefix", "markers", "nodes", "coalesce")
 
 
 class ApiSockets:

@@ -134,7 +134,7 @@ nlohmann::json MasterApi::master_json() const {
     out["provisional"] = sender_json(node, *provisional);
     out["provisional"]["here"] = *provisional == node.self().id;
   }
-  out["members"] = std::move(members);
+  out["members"] = sorted_by(std::move(members), "name");
   return out;
 }
 

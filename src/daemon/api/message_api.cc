@@ -63,23 +63,29 @@ void MessageApi::handle(const node::Event& event) {
 }
 
 void MessageApi::send_acked(const json& body, const Message& message, const Responder& responder) {
+  std::vector<std::string> peers;
+  json failed = json::array();
   for (const std::string& peer : message.peers) {
-    if (!daemon_.node().resolve(peer)) continue;  // it may still appear
     const auto id = resolve_destination(daemon_.node(), peer);
-    if (!id) return responder.fail(id.error());
+    if (id || !daemon_.node().resolve(peer)) {  // an unknown peer may still appear
+      peers.push_back(peer);
+    } else {
+      failed.push_back(local_api::failed_json(peer, id.error()));
+    }
   }
+  if (peers.empty()) return responder.ok(dump({{"v", 1}, {"failed", std::move(failed)}}));
   const std::uint64_t call = daemon_.next_call_id();
-  acked_.emplace(call, AckedCall{responder, message.peers.size()});
+  acked_.emplace(call, AckedCall{responder, peers.size(), std::move(failed)});
   daemon_.on_disconnect(responder, [this, call] {
     if (acked_.erase(call) != 0) daemon_.node().cancel(call);
   });
   const Nanoseconds timeout = seconds_at(body, "timeout", kDefaultAckTimeout);
-  for (const std::string& peer : message.peers) {
+  for (const std::string& peer : peers) {
     const auto reason = wait_reason(daemon_.node(), io::now(), peer);
     if (reason) responder.note(waiting_text(*reason, timeout));
   }
-  daemon_.node().messages().send_acked(io::now(), call, message.peers, message.channel,
-                                       message.data, timeout);
+  daemon_.node().messages().send_acked(io::now(), call, peers, message.channel, message.data,
+                                       timeout);
 }
 
 void MessageApi::handle_ack_result(const node::AckCompleted& result) {

@@ -206,7 +206,7 @@ RegistryApi::ApiResult RegistryApi::invites() const {
                     {"expires", date_or_null(entry.terms->expiry_seconds)},
                     {"tags", tags_json(entry.terms->tags)}});
   }
-  return json{{"v", 1}, {"invites", std::move(rows)}};
+  return json{{"v", 1}, {"invites", sorted_by(std::move(rows), "expires")}};
 }
 
 // Loads the key that `ginnel key import` wrote to the state directory.

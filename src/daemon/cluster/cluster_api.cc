@@ -59,7 +59,10 @@ bool ClusterApi::handle_request(const local_api::Request& request, const json& b
   } else if (target == "/v1/wait") {
     wait(body, responder);
   } else if (target == "/v1/events") {
-    host_.events().stream(responder, bool_at(body, "follow"), bool_at(body, "kept", true));
+    const json& last = child(body, "last");
+    host_.events().stream(
+        responder, bool_at(body, "follow"),
+        last.is_number_unsigned() ? last.get<std::size_t>() : local_api::LineRing::kLinesMax);
   } else {
     return false;
   }
@@ -170,6 +173,10 @@ void ClusterApi::handle_serf(const swim::serf::SerfEvent& event) {
 
 void ClusterApi::wait(const json& body, const Responder& responder) {
   const std::string kind = string_at(body, "for", "online");
+  if (!string_at(body, "peer").empty()) {
+    return responder.fail(
+        {Errc::kUsage, "wait: --peer does not apply to gossip members", "ginnel wait --help"});
+  }
   Condition condition{responder, 0, {}};
   if (kind.starts_with("members=")) {
     condition.members = static_cast<std::size_t>(std::strtoul(kind.c_str() + 8, nullptr, 10));

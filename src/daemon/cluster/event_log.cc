@@ -13,9 +13,8 @@ void EventLog::add(const nlohmann::json& event) {
   lines_.add(std::move(line), source_);
 }
 
-void EventLog::stream(const local_api::Responder& responder, bool follow, bool with_history) {
-  lines_.stream(responder,
-                {.follow = follow, .last = with_history ? local_api::LineRing::kLinesMax : 0});
+void EventLog::stream(const local_api::Responder& responder, bool follow, std::size_t last) {
+  lines_.stream(responder, {.follow = follow, .last = last});
 }
 
 }  // namespace ginnel::gossip

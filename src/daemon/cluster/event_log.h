@@ -17,8 +17,8 @@ class EventLog {
       : json_(true), lines_(std::move(lines)), source_(local_api::LineRing::Source::kRemote) {}
 
   void add(const nlohmann::json& event);
-  // Sends buffered events (oldest first) if `with_history`, then new ones if `follow`.
-  void stream(const local_api::Responder& responder, bool follow, bool with_history);
+  // Sends the `last` buffered events (oldest first), then new ones if `follow`.
+  void stream(const local_api::Responder& responder, bool follow, std::size_t last);
   // The errno of the first failed write to stdout, or 0.
   int output_error() const { return out_ ? out_->error() : 0; }
   // Ends all streams cleanly, so that readers know they missed nothing.

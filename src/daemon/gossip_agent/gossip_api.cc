@@ -58,7 +58,7 @@ void GossipApi::handle_http_request(const local_api::Request& request, const Res
   if (target == "/members") return cluster_.members(responder);
   if (target == "/meta") return metadata(responder);
   if (target == "/metrics") return metrics(responder);
-  if (target == "/events") return member_.events().stream(responder, true, false);
+  if (target == "/events") return member_.events().stream(responder, true, 0);
   responder.respond(404,
                     local_api::error_document(
                         {Errc::kUsage, "not found; try /members, /meta, /metrics or /events", ""}));

@@ -4,6 +4,7 @@
 // or ordered_json where key order is visible to users.
 // These helpers are in namespace ginnel because their callers are in four different namespaces.
 #pragma once
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -52,6 +53,14 @@ std::vector<std::string> strings_at(const Json& object, std::string_view key) {
     if (entry.is_string()) out.push_back(entry.template get<std::string>());
   }
   return out;
+}
+
+// Sorts an array of objects by a field.
+template <class Json>
+Json sorted_by(Json rows, std::string_view key) {
+  std::stable_sort(rows.begin(), rows.end(),
+                   [key](const Json& a, const Json& b) { return child(a, key) < child(b, key); });
+  return rows;
 }
 
 // Returns `fallback` for negative or implausibly large values.

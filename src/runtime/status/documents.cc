@@ -6,6 +6,7 @@
 #include "base/hub_errors.h"
 #include "base/rfc3339.h"
 #include "runtime/config/ports.h"
+#include "runtime/local_api/json_util.h"
 
 namespace ginnel {
 namespace {
@@ -157,9 +158,9 @@ json status_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
             {"mtu", info.tun ? json(info.mtu) : json()},
             {"role", info.hub ? "hub" : "peer"},
             {"udp", status.udp}}},
-          {"hubs", std::move(hubs)},
+          {"hubs", sorted_by(std::move(hubs), "name")},
           {"master", nullptr},
-          {"peers", std::move(peers)},
+          {"peers", sorted_by(std::move(peers), "name")},
           {"health", health_json(status, info)}};
 }
 

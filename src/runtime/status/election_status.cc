@@ -58,7 +58,7 @@ void add_election_status(const node::Node& node, json& document) {
     witness["state"] = peer_state_name(state);
     witness["role"] = election_role_name(member);
   }
-  document["witnesses"] = std::move(witnesses);
+  document["witnesses"] = sorted_by(std::move(witnesses), "name");
   for (json& hub : document["hubs"]) {
     if (master->is_present && hub["id"] == master->id.text()) hub["role"] = "master";
     const auto matches = [&](const auto& member) { return hub["id"] == member.id.text(); };

@@ -4,6 +4,7 @@
 
 #include "io/clock.h"
 #include "runtime/config/ports.h"
+#include "runtime/local_api/json_util.h"
 #include "runtime/status/disk_tag.h"
 #include "runtime/status/election_status.h"
 
@@ -42,13 +43,13 @@ json peers_response(const node::Node& node, const TrafficRates& rates) {
   json rows = json::array();
   for (const PeerInfo& peer : node.status().snapshot(io::now()).peers)
     rows.push_back(peer_json(peer, rates.rate_for(peer)));
-  return {{"v", 1}, {"peers", std::move(rows)}};
+  return {{"v", 1}, {"peers", sorted_by(std::move(rows), "name")}};
 }
 
 json hubs_response(const node::Node& node) {
   json rows = json::array();
   for (const auto& hub : node.status().snapshot(io::now()).hubs) rows.push_back(hub_json(hub));
-  json out{{"v", 1}, {"hubs", std::move(rows)}, {"full_disks", json::array()}};
+  json out{{"v", 1}, {"hubs", sorted_by(std::move(rows), "name")}, {"full_disks", json::array()}};
   for (const Error& full : DiskFullTag::problems(node)) out["full_disks"].push_back(full.text);
   add_election_status(node, out);
   return out;
