@@ -26,7 +26,7 @@ ginnel_module(version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 
 ginnel_module(cli COLD
   SOURCES allow_list.cc background.cc bugreport.cc command.cc completion.cc daemon.cc document.cc
-    filter.cc help.cc help_config.cc help_errors.cc help_topics.cc humanize.cc known_peers.cc
+    filter.cc help.cc help_config.cc help_errors.cc help_topics.cc humanize.cc input.cc known_peers.cc
     lock_guard.cc lock_holder.cc no_daemon.cc other_networks.cc parse.cc progress.cc qr_code.cc render.cc
     render_bench.cc render_host.cc run.cc standard_streams.cc table.cc tag_args.cc tar.cc
     commands/acl.cc commands/admin.cc commands/backup.cc commands/bench.cc commands/cluster.cc
@@ -35,7 +35,7 @@ ginnel_module(cli COLD
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
     commands/node_attributes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
-    top/top_view.cc
+    top/top_view.cc commands/ip.cc
   DEPS ginnel_apps ginnel_daemon ginnel_version
   TESTS bugreport_test.cc commands_test.cc completion_test.cc document_test.cc filter_test.cc
     help_test.cc parse_test.cc progress_test.cc render_bench_test.cc render_test.cc

@@ -41,6 +41,29 @@ Error usage(std::string_view command, std::string text) {
           "ginnel " + std::string(command) + " --help"};
 }
 
+Result<void, Error> check_combination(const Command& command, const Arguments& arguments) {
+  const auto has = [&](std::string_view flag) {
+    return flag == "--json" ? arguments.json : arguments.has(flag);
+  };
+  const auto conflict = [&](std::string_view a, std::string_view b) {
+    return Fail(usage(command.name, std::string(a) + " cannot be combined with " + std::string(b)));
+  };
+  for (const auto& [a, b] : command.conflicts) {
+    if (has(a) && has(b)) return conflict(a, b);
+  }
+  for (const std::string_view flag : command.standalone) {
+    if (!has(flag)) continue;
+    if (!arguments.positional.empty()) return conflict(flag, arguments.positional.front());
+    for (const auto& other : arguments.flags) {
+      if (other.first != flag) return conflict(flag, other.first);
+    }
+  }
+  // Without the separator, CMD would lose the flags that ginnel also has, such as --json.
+  if (command.synopsis.ends_with("-- CMD…") && arguments.positional_before_dashes > 1)
+    return Fail(usage(command.name, "expected " + std::string(command.synopsis)));
+  return {};
+}
+
 namespace {
 
 store::StatePathsOptions path_options(const Context& context, const Arguments& arguments) {

@@ -34,7 +34,8 @@ class Arguments {
  public:
   std::map<std::string, std::vector<std::string>, std::less<>> flags;  // by name, "--listen"
   std::vector<std::string> positional;
-  std::string command;  // "config check"
+  std::size_t positional_before_dashes = 0;  // all of them if there is no "--"
+  std::string command;                       // "config check"
   std::string dir;
   bool json = false;
 
@@ -62,6 +63,10 @@ struct Command {
   std::string_view lost_output_hint = {};
   // Additional help text, in full sentences.
   std::string_view notes = {};
+  // Pairs of mutually exclusive flags, which may include --json.
+  std::vector<std::pair<std::string_view, std::string_view>> conflicts = {};
+  // Flags that select another action, to which no other flag or argument of the command applies.
+  std::vector<std::string_view> standalone = {};
 };
 
 std::span<const Command> all_commands();
@@ -69,6 +74,9 @@ const Command* find_command(std::string_view name);
 
 // Builds an E_USAGE error whose hint points to the command's help.
 Error usage(std::string_view command, std::string text);
+
+// Rejects a command line of which a part would have no effect. Errors: kUsage.
+Result<void, Error> check_combination(const Command& command, const Arguments& arguments);
 
 store::StatePaths state_paths(const Context& context, const Arguments& arguments);
 // The user's own daemon, or the system daemon if the user has no node.
@@ -81,6 +89,7 @@ std::vector<Command> hub_moved_commands();  // in setup_commands()
 std::vector<Command> status_commands();
 Command map_command();  // in status_commands()
 Command top_command();  // in status_commands()
+Command ip_command();   // in status_commands()
 std::vector<Command> master_commands();
 std::vector<Command> lock_commands();  // in master_commands()
 std::vector<Command> connectivity_commands();

@@ -133,14 +133,94 @@ TEST_F(CommandTest, ErrorHasMessageAndHint) {
 TEST_F(CommandTest, NotRunningHintDependsOnHostState) {
   EXPECT_THAT(ginnel({"status"}).err, HasSubstr("no node is set up yet"));
   EXPECT_THAT(ginnel({"status"}).err, HasSubstr(" join --token-file FILE"));
-  EXPECT_THAT(ginnel({"down"}).err, HasSubstr("  -> nothing to do\n"));
   write("gossip.lock", "");
   EXPECT_THAT(ginnel({"members"}).err, HasSubstr(" gossip, with the same flags as before"));
   write_enrollment();
   EXPECT_THAT(ginnel({"status"}).err, HasSubstr(" up\n"));
+}
+TEST_F(CommandTest, StoppingSucceedsWithoutDaemon) {
   for (const char* command : {"down", "leave"}) {
-    EXPECT_THAT(ginnel({command}).err, HasSubstr("the node is already stopped"));
+    EXPECT_EQ(ginnel({command}).exit, 0);
+    EXPECT_THAT(ginnel({command}).err, HasSubstr("nothing to do"));
+    EXPECT_EQ(ginnel({command, "--json"}).out, "{\"v\":1,\"changed\":false}\n");
   }
+}
+TEST_F(CommandTest, RejectsInputThatWouldBeIgnored) {
+  const std::map<std::string, std::vector<std::vector<std::string>>> cases = {
+      {"more than once",
+       {{"nodes", "tag", "x", "role=a", "role=b"},
+        {"tags", "set", "a=1", "a=2"},
+        {"invite", "--tag", "a=1", "--tag", "a=2"},
+        {"query", "q", "--tag", "a=1", "--tag", "a=2"},
+        {"wg", "export", "p", "--tag", "a=1", "--tag", "a=2"},
+        {"status", "--dir", "other"}}},
+      {"cannot be",
+       {{"nodes", "tag", "x", "a=1", "--del", "a"},
+        {"invite", "--list", "--uses", "2"},
+        {"invite", "--cancel", "1", "--list"},
+        {"map", "--dot", "--json"},
+        {"ip", "-4", "-6"},
+        {"status", "--check", "--watch"},
+        {"wg", "export", "p", "--qr", "--json"}}},
+      {"requires",
+       {{"invite", "--cancel", ""},
+        {"wait", "--peer", ""},
+        {"msg", "--channel=", "a", "b", "hi"},
+        {"gossip", "--join-once"}}},
+      {"must be at least", {{"ping", "b", "-i", "1ms"}, {"invite", "--ttl", "0.5"}}},
+      {"-- CMD", {{"lock", "a", "job", "--timeout", "5"}, {"reply", "a", "b", "--", "cat"}}},
+      {"output file is required", {{"key", "export", "-o", "-"}, {"hub", "backup", "-"}}},
+      {"longer than",
+       {{"join", "--token-file", "/dev/zero"}, {"key", "use", "--token-file", "/dev/zero"}}},
+      {"Is a directory", {{"join", "--token-file", "/"}, {"acl", "set", "/"}}}};
+  for (const auto& [message, command_lines] : cases) {
+    for (const auto& args : command_lines) {
+      const RunResult result = ginnel(args);
+      EXPECT_EQ(result.exit, 2) << testing::PrintToString(args);
+      EXPECT_THAT(result.err, HasSubstr(message));
+    }
+  }
+  EXPECT_THAT(run_without_dir({"--dir", "", "version"}).err, HasSubstr("--dir requires a value"));
+  EXPECT_THAT(run_without_dir({}).err, StartsWith("Usage:"));
+}
+TEST_F(CommandTest, InitRejectsAnotherNetwork) {
+  ASSERT_EQ(ginnel({"init", "--hub", "--network", "a", "--cidr", "10.1.0.0/16"}).exit, 0);
+  EXPECT_THAT(ginnel({"init", "--network", "a", "--cidr", "10.1.0.0/16", "--json"}).out,
+              HasSubstr("\"changed\":false"));
+  EXPECT_THAT(ginnel({"init", "--network", "b"}).err, HasSubstr("[E_EXISTS]"));
+  EXPECT_THAT(ginnel({"init", "--cidr", "10.2.0.0/16"}).err, HasSubstr("[E_EXISTS]"));
+}
+TEST_F(CommandTest, IpPrintsOneAddress) {
+  respond_with(R"({"network":"home","self":{"name":"al","addresses":["10.0.0.1","fd00::1"]},)"
+               R"("peers":[{"name":"bob","addresses":["fd00::2"]}]})");
+  EXPECT_EQ(ginnel({"ip"}).out, "10.0.0.1\n");
+  EXPECT_EQ(ginnel({"ip", "-6", "al"}).out, "fd00::1\n");
+  EXPECT_EQ(ginnel({"ip", "bob.home.ginnel.internal"}).out, "fd00::2\n");
+  EXPECT_EQ(ginnel({"ip", "--json"}).out, "{\"v\":1,\"addresses\":[\"10.0.0.1\",\"fd00::1\"]}\n");
+  EXPECT_EQ(ginnel({"ip", "bob", "-4"}).exit, 5);
+  EXPECT_EQ(ginnel({"ip", "eve"}).exit, 5);
+}
+TEST_F(CommandTest, ConfigUnsetRestoresDefault) {
+  write("ginnel.toml", "[tun]\nmtu = 1300\ntypo = 1\n");
+  EXPECT_EQ(ginnel({"config", "unset", "tun.typo"}).exit, 0);
+  EXPECT_EQ(ginnel({"config", "unset", "tun.typo"}).exit, 7);
+  for (const char* expected : {"\"changed\":true", "\"changed\":false"})
+    EXPECT_THAT(ginnel({"config", "unset", "tun.mtu", "--json"}).out, HasSubstr(expected));
+  EXPECT_EQ(ginnel({"config", "get", "tun.mtu"}).out, "auto\n");
+}
+TEST_F(CommandTest, ConfigSetAcceptsAnySpellingOfASwitch) {
+  write("ginnel.toml", "");
+  const auto stored = [&](const char* key, const char* value) {
+    const bool is_set = ginnel({"config", "set", key, value}).exit == 0;
+    return is_set ? ginnel({"config", "get", key}).out : "rejected";
+  };
+  EXPECT_EQ(stored("tun.enable", "false"), "no\n");
+  EXPECT_EQ(stored("tun.enable", "on"), "yes\n");
+  EXPECT_EQ(stored("punch.enable", "off"), "false\n");
+  EXPECT_EQ(stored("link.repair", "no"), "off\n");
+  EXPECT_EQ(stored("link.repair", "true"), "auto\n");
+  EXPECT_EQ(stored("node.name", "off"), "off\n");
+  EXPECT_EQ(stored("tun.mtu", "true"), "rejected");
 }
 TEST_F(CommandTest, JsonErrorIsSingleDocument) {
   for (const auto& args :
@@ -156,8 +236,7 @@ TEST_F(CommandTest, JsonErrorIsSingleDocument) {
 }
 TEST_F(CommandTest, ExitsWith3WithoutDaemon) {
   const std::vector<std::vector<std::string>> lines = {{"invite"},
-                                                       {"down"},
-                                                       {"leave"},
+                                                       {"ip"},
                                                        {"status"},
                                                        {"peers"},
                                                        {"hubs"},
@@ -615,7 +694,7 @@ TEST_F(CommandTest, InitPrintsOnlyId) {
 }
 TEST_F(CommandTest, LeaveForgetErasesKeysWithoutDaemon) {
   ASSERT_EQ(ginnel({"init", "--hub"}).exit, 0);
-  EXPECT_EQ(ginnel({"leave"}).exit, 3);
+  EXPECT_EQ(ginnel({"leave"}).exit, 0);
   EXPECT_TRUE(std::filesystem::exists(dir_ / "state"));
   EXPECT_EQ(ginnel({"leave", "--forget"}).exit, 0);
   EXPECT_FALSE(std::filesystem::exists(dir_ / "state"));
@@ -706,6 +785,7 @@ TEST_F(CommandTest, ConfigCheckListsAllProblems) {
 TEST_F(CommandTest, ConfigErrorsExitWith7) {
   const std::map<std::string, std::string> texts = {{"[node\n", "E_CONFIG_SYNTAX"},
                                                     {"[nod]\n", "E_CONFIG_KEY"},
+                                                    {"[[wireguard]]\nname = 1\n", "E_CONFIG_VALUE"},
                                                     {"[tun]\nmtu = 1\n", "E_CONFIG_VALUE"}};
   for (const auto& [text, code] : texts) {
     write("ginnel.toml", text);

@@ -11,7 +11,7 @@ struct Context {
   std::ostream& out;      // results
   std::ostream& err;      // errors and progress notes
   bool terminal = false;  // stdout is a terminal
-  bool color = false;     // terminal, and NO_COLOR is unset
+  bool color = false;     // terminal, unless NO_COLOR is set or TERM is "dumb"
   bool root = false;
   std::function<const char*(const char*)> get_environment;
   int interrupt_fd = -1;  // readable after Ctrl-C, or -1

@@ -129,6 +129,10 @@ Outcome show(Context& context, const Arguments& arguments, const local_api::Http
   return 0;
 }
 
+void print_changed(Context& context, const Arguments& arguments, bool changed) {
+  if (arguments.json) context.out << dump({{"v", 1}, {"changed", changed}}) << "\n" << std::flush;
+}
+
 Style style_of(const Context& context) { return {context.terminal, context.color, io::wall()}; }
 
 Result<std::optional<double>, Error> seconds_flag(const Arguments& arguments, std::string_view flag,

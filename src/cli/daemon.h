@@ -75,6 +75,9 @@ bool print_line(Context& context, const Arguments& arguments, std::string_view d
 Outcome show(Context& context, const Arguments& arguments, const local_api::HttpRequest& query,
              const std::function<std::string(const Json&)>& render);
 
+// With --json, prints the result of an idempotent command.
+void print_changed(Context& context, const Arguments& arguments, bool changed);
+
 Style style_of(const Context& context);
 
 // Parses a duration flag ("15", "2m") into seconds. Errors: kUsage.

@@ -1,7 +1,5 @@
 #include "cli/known_peers.h"
 
-#include <algorithm>
-
 #include "base/peer_spec.h"
 
 namespace ginnel::cli {
@@ -18,12 +16,18 @@ PeerInfo peer_identity(const Json& entry) {
 
 }  // namespace
 
-const Json* find_peer(const Json& document, std::string_view name) {
-  const Json& peers = child(document, "peers");
+std::vector<const Json*> find_peers(const Json& document, std::string_view name) {
   const PeerSpec selector = PeerSpec::parse(name, string_at(document, "network"));
-  const auto found = std::ranges::find_if(
-      peers, [&](const Json& peer) { return selector.matches(peer_identity(peer)); });
-  return found == peers.end() ? nullptr : &*found;
+  std::vector<const Json*> out;
+  for (const Json& peer : child(document, "peers")) {
+    if (selector.matches(peer_identity(peer))) out.push_back(&peer);
+  }
+  return out;
+}
+
+const Json* find_peer(const Json& document, std::string_view name) {
+  const std::vector<const Json*> matches = find_peers(document, name);
+  return matches.empty() ? nullptr : matches.front();
 }
 
 bool is_known_peer(local_api::Client& client, std::string_view name) {

@@ -32,6 +32,11 @@ bool needs_no_handler(const std::vector<std::string>& args) {
   return command == "up" || command == "gossip" || command == "join";
 }
 
+std::string_view variable(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -49,7 +54,7 @@ int main(int argc, char** argv) {
   context.file_mask = umask(077);
   context.output_fd = STDOUT_FILENO;
   context.terminal = isatty(STDOUT_FILENO) == 1;
-  context.color = context.terminal && std::getenv("NO_COLOR") == nullptr;
+  context.color = context.terminal && variable("NO_COLOR").empty() && variable("TERM") != "dumb";
   context.root = geteuid() == 0;
   context.get_environment = [](const char* name) -> const char* { return std::getenv(name); };
   if (!needs_no_handler(args) && pipe2(interrupt_pipe, O_CLOEXEC) == 0) {

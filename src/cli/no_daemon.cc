@@ -33,18 +33,13 @@ bool targets_system_node(const Context& context, const Arguments& arguments) {
 
 Error explain_no_daemon(Error error, const Context& context, const Arguments& arguments) {
   if (error.code != Errc::kNotRunning || error.hint != "ginnel up") return error;
-  const bool is_stopping = arguments.command == "down" || arguments.command == "leave";
   const store::StatePaths paths = state_paths(context, arguments);
   const bool joined = has_joined(paths);
   const bool gossip = !joined && is_gossip_directory(paths);
   const bool host = !joined && !gossip && targets_system_node(context, arguments);
   if (!joined && !gossip && !host) {
     error.text += ", and no node is set up yet";
-    error.hint = is_stopping
-                     ? "nothing to do"
-                     : "ginnel join --token-file FILE, or ginnel init --hub for a new network";
-  } else if (is_stopping) {
-    error.hint = "nothing to do: the node is already stopped";
+    error.hint = "ginnel join --token-file FILE, or ginnel init --hub for a new network";
   } else if (gossip) {
     error.hint = "ginnel gossip, with the same flags as before";
   } else if (host) {

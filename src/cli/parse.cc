@@ -77,6 +77,8 @@ Result<CommandMatch, Error> match_command(const std::vector<std::string>& args) 
   return out;
 }
 
+constexpr Flag kDirFlag{"--dir", "DIR"};
+
 struct Slot {
   const Flag* flag;
   CLI::Option* option;
@@ -105,10 +107,10 @@ class CommandParser {
     app_.set_help_flag();
     app_.add_flag("-h,--help", help_)->disable_flag_override();
     app_.add_flag("--json", json_)->disable_flag_override();
-    app_.add_option("--dir", dir_);
-    std::size_t count = 0;
+    std::size_t count = 1;
     for (const FlagGroup& group : command.groups) count += group.flags.size();
     slots_.reserve(count);  // CLI11 keeps references to its elements
+    add(kDirFlag);
     for (const FlagGroup& group : command.groups) {
       for (const Flag& flag : group.flags) add(flag);
     }
@@ -116,6 +118,11 @@ class CommandParser {
 
   Result<Parsed, Error> run(std::vector<std::string> args) {
     std::vector<std::string> tail = split_at_dashes(args);
+    // CLI11 would take the value of "--name=" from the next argument.
+    for (const Slot& slot : slots_) {
+      if (std::ranges::count(args, std::string(slot.flag->name) + "=") > 0)
+        return Fail(flag_value_error(slot.flag->name));
+    }
     std::ranges::reverse(args);  // CLI11 expects reverse order
     try {
       app_.parse(args);
@@ -143,7 +150,7 @@ class CommandParser {
   Error flag_value_error(std::string_view message) const {
     message.remove_prefix(message.find_first_not_of('-'));
     const std::string name = "--" + std::string(message.substr(0, message.find_first_of(": ")));
-    std::string value = name == "--dir" ? "DIR" : "";
+    std::string value;
     for (const Slot& slot : slots_) {
       if (slot.flag->name == name) value = slot.flag->value;
     }
@@ -165,12 +172,12 @@ class CommandParser {
   Result<Parsed, Error> collect(std::vector<std::string> tail) {
     Parsed out{&command_, help_, {}};
     out.arguments.command = command_.name;
-    out.arguments.dir = dir_;
     out.arguments.json = json_;
     for (const std::string& arg : app_.remaining()) {
       if (arg.starts_with('-') && arg.size() > 1) return Fail(unknown_flag(command_, arg));
       out.arguments.positional.push_back(arg);
     }
+    out.arguments.positional_before_dashes = out.arguments.positional.size();
     std::ranges::move(tail, std::back_inserter(out.arguments.positional));
     for (const Slot& slot : slots_) {
       if (slot.option->count() == 0) continue;
@@ -179,7 +186,15 @@ class CommandParser {
                                     " was specified more than once",
                                 hint()));
       }
-      out.arguments.flags[std::string(slot.flag->name)] = slot.values;
+      // An empty value is usually an unset shell variable, and must not select the default.
+      if (std::ranges::count(slot.option->results(), std::string()) > 0 &&
+          !slot.flag->value.empty())
+        return Fail(flag_value_error(slot.flag->name));
+      if (slot.flag == &kDirFlag) {
+        out.arguments.dir = slot.option->results().front();
+      } else {
+        out.arguments.flags[std::string(slot.flag->name)] = slot.values;
+      }
     }
     if (!help_) {
       if (auto counted = check_count(out.arguments); !counted) return Fail(counted.error());
@@ -215,7 +230,6 @@ class CommandParser {
   CLI::App app_;
   bool help_ = false;
   bool json_ = false;
-  std::string dir_;
   std::vector<Slot> slots_;
 };
 

@@ -104,6 +104,8 @@ bool has_no_reader(const Context& context) {
 }
 
 Outcome invoke_command(Context& context, const Parsed& parsed) {
+  if (auto valid = check_combination(*parsed.command, parsed.arguments); !valid)
+    return Fail(valid.error());
   try {
     return parsed.command->run(context, parsed.arguments);
   } catch (const InputError& error) {
@@ -117,14 +119,18 @@ Outcome invoke_command(Context& context, const Parsed& parsed) {
 }  // namespace
 
 int run(Context& context, const std::vector<std::string>& args) {
+  if (args.empty()) {
+    context.err << overview();
+    return exit_code(Errc::kUsage);
+  }
   const auto parsed = parse(args);
   if (!parsed) return fail(context, parsed.error(), wants_json(args));
   if (parsed->help || parsed->command == nullptr) {
-    if (parsed->command == nullptr && !parsed->help && !args.empty())
+    if (parsed->command == nullptr && !parsed->help)
       return fail(context, {Errc::kUsage, "no command given", "ginnel help"},
                   parsed->arguments.json);
     context.out << (parsed->command == nullptr ? overview() : command_help(*parsed->command));
-    return finish_command(context, nullptr, *parsed, args.empty() ? exit_code(Errc::kUsage) : 0);
+    return finish_command(context, nullptr, *parsed, 0);
   }
   const auto outcome = invoke_command(context, *parsed);
   if (!outcome && outcome.error().code == Errc::kCancelled && has_no_reader(context))

@@ -12,7 +12,9 @@ Result<swim::serf::Tags, Error> parse_tag_args(std::span<const std::string> args
     if (equals == std::string::npos || equals == 0) {
       return Fail(usage(command, "\"" + arg + "\": tags must be KEY=VALUE"));
     }
-    out.insert_or_assign(arg.substr(0, equals), arg.substr(equals + 1));
+    const std::string key = arg.substr(0, equals);
+    if (!out.emplace(key, arg.substr(equals + 1)).second)
+      return Fail(usage(command, "the tag " + key + " was specified more than once"));
   }
   return out;
 }

@@ -10,7 +10,7 @@
 
 namespace ginnel::cli {
 
-// Errors: kUsage, with a hint pointing to the help for `command`.
+// Errors: kUsage (also for a repeated key), with a hint pointing to the help for `command`.
 Result<swim::serf::Tags, Error> parse_tag_args(std::span<const std::string> args,
                                                std::string_view command);
 

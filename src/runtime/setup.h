@@ -20,7 +20,8 @@ struct NodeSummary {
   std::string name;
   std::string network;
   std::vector<std::string> addresses;       // overlay addresses, IPv4 first, no prefix length
-  std::optional<std::string> setup_hint{};  // remaining hub setup; see config/ports.h
+  std::optional<std::string> setup_hint{};  // what the user still has to do
+  bool changed = true;                      // false if the node already existed as requested
 };
 
 // The error for trying to turn a peer into a hub, prefixed with `context`.
@@ -52,10 +53,12 @@ struct JoinOptions {
   bool new_identity = false;   // replace a duplicated or revoked identity
   bool running = false;        // this node's daemon is running
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
+  bool only_if_needed = false;  // contact no hub while the certificate is valid
 };
 // Redeems the token and writes the state directory. New keys are persisted before contacting a hub,
 // and retained if none responds, since the token may already be bound to them. Other errors roll
-// back. An enrolled node stays enrolled regardless of the token, unless it was revoked.
+// back. An enrolled node stays enrolled regardless of the token, unless it was revoked, and its
+// ginnel.toml is updated to match the options.
 //
 // Errors: kToken*, kHubUnreachable, kNameTaken, kPermission, kFile, kUsage (joining as a peer with
 // [hub] configured), kSharedSecret (secret_file is configured).

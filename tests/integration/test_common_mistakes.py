@@ -51,7 +51,7 @@ def test_background_daemon_releases_inherited_file_lock(hub, workdir):
 
 def test_query_rejects_repeated_tag_filter(alice):
     result = alice.call("query", "q", "--tag", "role=a", "--tag", "role=b")
-    assert result.returncode == 2 and "only once" in result.stderr, result.stderr
+    assert result.returncode == 2 and "more than once" in result.stderr, result.stderr
 
 
 def test_name_in_another_network_is_rejected(alice, hub):

@@ -217,7 +217,6 @@ def no_daemon(cli):
         cli.failures.append("a failed command created the state directory")
     cli.section("Stopped hub")
     cli.fails("--dir", cli.path("hub"), "invite", exit_code=3, code="E_NOT_RUNNING")
-    cli.fails("--dir", cli.path("hub"), "down", exit_code=3, code="E_NOT_RUNNING")
 
 
 def invalid_tokens(cli):
@@ -303,7 +302,7 @@ def unknown_peer(cli):
         cli.fails(*alice, "revoke", "hub", exit_code=1, code="E_NOT_A_HUB")
         malformed_requests(cli)
         cli.section("Second daemon in the same state directory")
-        cli.fails(*alice, "up", exit_code=1, code="E_ALREADY_RUNNING")
+        cli.fails(*alice, "up", "--foreground", exit_code=1, code="E_ALREADY_RUNNING")
 
 
 def malformed_requests(cli):

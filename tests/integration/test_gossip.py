@@ -114,7 +114,9 @@ def test_events_and_commands(start_member, ginnel):
     assert b.events[-1]["event"] == "left", b.events[-1]
     a.wait_event("leave")
     code, _, err = b.cli("leave")
-    assert code == 3 and "nothing to do" in err, err
+    assert code == 0 and "nothing to do" in err, err
+    assert len(a.cli("events", "-n", "1")[1].splitlines()) == 1
+    assert a.cli("wait", "--peer", "b")[0] == 2
 
     follower = subprocess.Popen([ginnel, "events", "-f", "--json", "--dir", a.dir],
                                 stdout=subprocess.PIPE, text=True)

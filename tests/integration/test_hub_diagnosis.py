@@ -112,6 +112,15 @@ def test_expired_certificate(hub, node, skew_library):
     assert node.status()["self"]["id"] == before and node.status()["self"]["name"] == "alice", "the identity changed"
 
 
+def test_up_redeems_token_if_certificate_has_expired(hub, node, skew_library):
+    hub.stop()
+    hub.environment = node.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(100 * 86400)}
+    hub.up()
+    started = node.call("up", "--token-file", "-", input=hub.run("invite"))
+    node.run("down")
+    assert started.returncode == 0 and "certificate was renewed" in started.stderr, started.stderr
+
+
 def test_unresolvable_hub_name(node):
     node.run("config", "set", "network.hubs", '["hub.invalid:7700"]')
     node.up()

@@ -2,7 +2,7 @@
 #include <cmath>
 
 #include "cli/daemon.h"
-#include "io/file.h"
+#include "cli/input.h"
 #include "runtime/config/toml_file.h"
 
 namespace ginnel::cli {
@@ -56,20 +56,12 @@ Outcome run_acl_show(Context& context, const Arguments& arguments) {
   return show(context, arguments, {"GET", "/v1/acl"}, render_acl);
 }
 
-Result<std::string, Error> rules_text(Context& context, const std::string& file) {
-  if (file == "-") return std::string(std::istreambuf_iterator<char>(context.in), {});
-  const auto bytes = io::read_file(file);
-  if (!bytes) return Fail(bytes.error());
-  return std::string(ginnel::as_string_view(*bytes));
-}
+constexpr std::size_t kRulesFileBytesMax = std::size_t{1} << 20;
 
 Outcome run_acl_set(Context& context, const Arguments& arguments) {
   const auto rollback = seconds_flag(arguments, "--trial", "acl set");
   if (!rollback) return Fail(rollback.error());
-  if (*rollback && arguments.has("--confirm")) {
-    return Fail(usage("acl set", "--trial and --confirm are mutually exclusive"));
-  }
-  const auto text = rules_text(context, arguments.positional[0]);
+  const auto text = read_input(context, arguments.positional[0], kRulesFileBytesMax);
   if (!text) return Fail(text.error());
   Json body = {{"file", arguments.positional[0]}, {"toml", *text}};
   if (*rollback || arguments.has("--confirm")) body["trial"] = rollback->value_or(0);
@@ -119,7 +111,8 @@ std::vector<Command> acl_commands() {
        .run = run_acl_set,
        .notes = "FILE (- for stdin) contains [[allow]] sections with from, to and what lists; see "
                 "`ginnel help config`. Once any rule exists, all other traffic is denied. An empty "
-                "file allows everything. The hub must hold the network key."},
+                "file allows everything. The hub must hold the network key.",
+       .conflicts = {{"--trial", "--confirm"}}},
       {.name = "acl confirm",
        .summary = "Confirm a pending ACL change (on a hub)",
        .examples = {"ginnel acl confirm", "ginnel acl confirm --json"},

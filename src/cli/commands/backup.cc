@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kBackupBytesMax = std::size_t{64} << 20;
 
 Outcome run_backup(Context& context, const Arguments& arguments) {
+  if (arguments.positional[0] == "-")
+    return Fail(usage("hub backup", "an output file is required for private keys"));
   auto text = runtime::export_node(state_paths(context, arguments));
   if (!text) return Fail(text.error());
   const auto written = runtime::write_backup(arguments.positional[0], *text);

@@ -89,8 +89,6 @@ Outcome run_query(Context& context, const Arguments& arguments) {
   const std::vector<std::string> args = arguments.all("--tag");
   const auto tags = parse_tag_args(args, "query");
   if (!tags) return Fail(tags.error());
-  if (tags->size() != args.size())
-    return Fail(usage("query", "a tag can be filtered only once; for alternatives, use 'KEY=a|b'"));
   Json body = named_data(context, arguments);
   body["ack"] = !arguments.has("--no-ack");
   body["nodes"] = arguments.all("--node");

@@ -1,9 +1,7 @@
 // key ls, install, use, rm: keyring management for encrypted gossip clusters.
-#include <fstream>
-#include <iterator>
-
 #include "cli/commands/key.h"
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "cli/table.h"
 
 namespace ginnel::cli {
@@ -50,21 +48,9 @@ Outcome key_outcome(Context& context, const Arguments& arguments, const std::str
 Result<std::string, Error> key_text(const Context& context, const Arguments& arguments,
                                     const std::string& command) {
   const std::string file = arguments.get("--token-file");
-  std::string text;
   if (file.empty())
     return Fail(usage(command, "missing key: use --token-file FILE, or - for standard input"));
-  if (file == "-") {
-    text.assign(std::istreambuf_iterator(context.in), {});
-  } else {
-    std::ifstream in(file);
-    if (!in) {
-      return Fail(Error{Errc::kFile, command + ": file " + file + " cannot be read",
-                        "the file must contain one base64 key"});
-    }
-    text.assign(std::istreambuf_iterator(in), {});
-  }
-  text.resize(std::min(text.size(), kKeyFileMax));
-  return text;
+  return read_input(context, file, kKeyFileMax);
 }
 
 Outcome change_key(Context& context, const Arguments& arguments, const std::string& op) {

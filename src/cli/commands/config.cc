@@ -173,31 +173,51 @@ Result<void, Error> check_certified(const store::StatePaths& paths, const std::s
                     "to rename it, run `ginnel nodes rename` on a hub"});
 }
 
+// Saves the result of editing `text`, or explains why there is none.
+Outcome save_edit(Context& context, const Arguments& arguments, const std::string& text,
+                  const std::optional<std::string>& edited) {
+  const std::string& key = arguments.positional[0];
+  const std::string path = state_paths(context, arguments).config_file.string();
+  if (!edited) {
+    const auto problems = config::load(text).problems;
+    if (!problems.empty()) return report_invalid(context, arguments, path, problems);
+    return Fail(
+        Error{Errc::kUsage,
+              arguments.command + " " + key + ": " + path + " cannot be edited automatically",
+              "edit the file manually"});
+  }
+  const bool changed = *edited != text;
+  if (changed) {
+    if (auto written = runtime::write_config_text(path, *edited); !written)
+      return Fail(written.error());
+  }
+  if (arguments.json)
+    context.out << dump({{"v", 1}, {"changed", changed}, {"key", key}, {"path", path}}) << "\n";
+  if (connect(context, arguments)) context.err << apply_hint(text, *edited) << std::flush;
+  return 0;
+}
+
 Outcome run_set(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
   const auto literal = config::literal_for(key, arguments.positional[1]);
   if (!literal) return Fail(key_error("config set", literal.error()));
-  const auto allowed =
-      check_certified(state_paths(context, arguments), key, arguments.positional[1]);
+  const auto paths = state_paths(context, arguments);
+  const auto allowed = check_certified(paths, key, arguments.positional[1]);
   if (!allowed) return Fail(allowed.error());
-  const auto path = state_paths(context, arguments).config_file;
-  const auto text = runtime::read_config_text(path);
+  const auto text = runtime::read_config_text(paths.config_file);
   if (!text) return Fail(text.error());
-  const auto edited = config::set_key(*text, key, *literal);
-  if (!edited) {
-    const auto problems = config::load(*text).problems;
-    if (!problems.empty()) return report_invalid(context, arguments, path.string(), problems);
-    return Fail(
-        Error{Errc::kUsage,
-              "config set " + key + ": " + path.string() + " cannot be edited automatically",
-              "edit the file manually"});
-  }
-  if (const auto written = runtime::write_config_text(path, *edited); !written)
-    return Fail(written.error());
-  if (arguments.json)
-    context.out << dump({{"v", 1}, {"key", key}, {"path", path.string()}}) << "\n";
-  if (connect(context, arguments)) context.err << apply_hint(*text, *edited) << std::flush;
-  return 0;
+  return save_edit(context, arguments, *text, config::set_key(*text, key, *literal));
+}
+
+Outcome run_unset(Context& context, const Arguments& arguments) {
+  const std::string& key = arguments.positional[0];
+  const auto text = runtime::read_config_text(state_paths(context, arguments).config_file);
+  if (!text) return Fail(text.error());
+  const auto edited = config::unset_key(*text, key);
+  // An unknown key that is in the file can be removed, since that repairs the file.
+  if (edited == *text && config::find_key(key) == nullptr)
+    return Fail(key_error("config unset", config::unknown_key(key, {})));
+  return save_edit(context, arguments, *text, edited);
 }
 
 Outcome run_reload(Context& context, const Arguments& arguments) {
@@ -251,6 +271,14 @@ std::vector<Command> config_commands() {
        2,
        2,
        run_set},
+      {.name = "config unset",
+       .synopsis = "KEY",
+       .summary = "Restore the default of a configuration value",
+       .examples = {"ginnel config unset tun.mtu"},
+       .exits = {4, 7},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_unset},
       {"config reload",
        "",
        "Reload the running node's configuration",

@@ -14,6 +14,7 @@ using namespace std::chrono_literals;
 constexpr int kUnreachableExit = 6;
 // Protocol limit on PING padding.
 constexpr std::int64_t kPingBytesMax = 1440;
+constexpr double kPingSecondsMin = 0.01;  // the daemon's limit
 
 bool is_direct(const Json& line) {
   const std::string kind = string_at(child(line, "path"), "kind");
@@ -31,6 +32,8 @@ Result<Json, Error> ping_body(const Context& context, const Arguments& arguments
   if (!count) return Fail(count.error());
   if (!interval) return Fail(interval.error());
   if (!size) return Fail(size.error());
+  if (interval->value_or(1) < kPingSecondsMin)
+    return Fail(usage("ping", "--interval must be at least 10ms"));
   const bool until_direct = arguments.has("--until-direct");
   Json body = {{"peer", arguments.positional[0]},
                {"interval", interval->value_or(1.0)},
@@ -181,7 +184,11 @@ std::vector<Command> connectivity_commands() {
        {1, 3, 4, 5, 6, 130},
        0,
        0,
-       run_wait},
+       run_wait,
+       {},
+       {},
+       "With --peer, also waits until the peer's name resolves on this host, unless the node has "
+       "no TUN device or dns.names is \"off\"."},
       bench_command(),
   };
 }

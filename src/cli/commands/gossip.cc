@@ -53,9 +53,6 @@ Result<void, Error> read_member_flags(const Arguments& arguments, gossip::Option
   if (options.label.size() > swim::kLabelBytesMax) {
     return Fail(usage("gossip", "--label must be at most 255 bytes"));
   }
-  if (arguments.has("--tag") && arguments.has("--meta")) {
-    return Fail(usage("gossip", "--tag and --meta are mutually exclusive"));
-  }
   const std::vector<std::string> args = arguments.all("--tag");
   auto tags = parse_tag_args(args, "gossip");
   if (!tags) return Fail(tags.error());
@@ -118,6 +115,8 @@ Result<void, Error> read_addresses(const Arguments& arguments, gossip::Options& 
   if (!join) return Fail(join.error());
   options.join = *std::move(join);
   options.join_once = arguments.has("--join-once");
+  if (options.join_once && options.join.empty())
+    return Fail(usage("gossip", "--join-once requires --join"));
   return {};
 }
 
@@ -168,7 +167,11 @@ std::vector<Command> gossip_commands() {
        {1, 4, 6, 130},
        0,
        0,
-       run_gossip}};
+       run_gossip,
+       {},
+       {},
+       {},
+       {{"--tag", "--meta"}}}};
   std::ranges::move(cluster_commands(), std::back_inserter(out));
   std::ranges::move(cluster_key_commands(), std::back_inserter(out));
   return out;

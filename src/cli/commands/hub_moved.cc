@@ -30,7 +30,8 @@ Outcome run_hub_moved(Context& context, const Arguments& arguments) {
   const Json request = {{"for", "hub"}, {"at", endpoints}, {"timeout", kHubWaitSeconds}};
   const auto response = call_daemon(context, arguments, {"POST", "/v1/wait", request.dump()});
   if (response) {
-    const Json hub = child(parse_document(*response), "hub");
+    Json hub = child(parse_document(*response), "hub");
+    hub["v"] = 1;
     context.out << (arguments.json ? hub.dump()
                                    : printable(string_at(hub, "name")) + " is at " +
                                          string_at(hub, "endpoint") + " now")

@@ -21,7 +21,7 @@ int report_written(Context& context, const Arguments& arguments, const std::stri
 Outcome run_key_new(Context& context, const Arguments& arguments) {
   const auto secret = runtime::new_shared_secret();
   if (!secret) return Fail(secret.error());
-  if (const std::string path = arguments.get("--output"); !path.empty()) {
+  if (const std::string path = arguments.get("--output"); !path.empty() && path != "-") {
     if (auto done = runtime::write_private_file(path, *secret + "\n"); !done)
       return Fail(done.error());
     return report_written(context, arguments, path);
@@ -35,8 +35,6 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
 }
 
 Outcome export_network(Context& context, const Arguments& arguments) {
-  if (arguments.has("--output"))
-    return Fail(usage("key export", "--network and --output are mutually exclusive"));
   const std::string path = arguments.get("--network");
   const auto paths = state_paths(context, arguments);
   auto text = runtime::export_network_key(paths);
@@ -77,12 +75,12 @@ Outcome run_key_import(Context& context, const Arguments& arguments) {
 
 // Private keys are written only to a file, never to stdout.
 Outcome run_key_export(Context& context, const Arguments& arguments) {
-  if (arguments.has("--network")) return export_network(context, arguments);
-  const std::string path = arguments.get("--output");
-  if (path.empty()) {
+  const std::string path = arguments.get(arguments.has("--network") ? "--network" : "--output");
+  if (path.empty() || path == "-") {
     return Fail(Error{Errc::kUsage, "key export: an output file is required for private keys",
                       "ginnel key export -o FILE"});
   }
+  if (arguments.has("--network")) return export_network(context, arguments);
   const auto text = runtime::export_node(state_paths(context, arguments));
   if (!text) return Fail(text.error());
   if (auto done = runtime::write_private_file(path, *text); !done) return Fail(done.error());
@@ -168,7 +166,11 @@ std::vector<Command> node_key_commands() {
        {1, 4},
        0,
        0,
-       run_key_export},
+       run_key_export,
+       {},
+       {},
+       {},
+       {{"--network", "--output"}}},
       {"key import",
        "",
        "Import the network key on this hub",

@@ -1,6 +1,7 @@
 // The `map` command.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "cli/daemon.h"
 #include "cli/humanize.h"
@@ -35,7 +36,9 @@ std::string render_map(const Json& map) {
   Table table({"NODE", "NODE", "PATH", "RTT", "LOSS"});
   for (auto& row : rows) table.add(std::move(row));
   std::string out = table.text();
-  for (const auto& [id, name] : isolated) out += name + " has no links\n";
+  std::multiset<std::string> sorted;
+  for (const auto& [id, name] : isolated) sorted.insert(name);
+  for (const std::string& name : sorted) out += name + " has no links\n";
   if (bool_at(map, "has_more")) out += "… list truncated by the hub\n";
   return out;
 }
@@ -86,7 +89,8 @@ Command map_command() {
           run_map,
           {},
           {},
-          "The data comes from a hub. Nodes report their links every 30 s and on each change."};
+          "The data comes from a hub. Nodes report their links every 30 s and on each change.",
+          {{"--dot", "--json"}}};
 }
 
 }  // namespace ginnel::cli

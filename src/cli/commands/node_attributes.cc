@@ -15,6 +15,10 @@ Outcome run_nodes_tag(Context& context, const Arguments& arguments) {
     return Fail(usage("nodes tag",
                       "specify KEY=VALUE or --del KEY; `ginnel nodes` shows the current tags"));
   }
+  for (const std::string& key : arguments.all("--del")) {
+    if (tags->contains(key))
+      return Fail(usage("nodes tag", "the tag " + key + " cannot be both set and removed"));
+  }
   const Json body = {
       {"peer", arguments.positional[0]}, {"set", *tags}, {"del", arguments.all("--del")}};
   return show(context, arguments, {"POST", "/v1/nodes/tag", dump(body)}, [](const Json& node) {

@@ -1,5 +1,6 @@
 // req, reply.
 #include <ginnel/error.h>
+#include <sys/stat.h>
 
 #include <array>
 #include <chrono>
@@ -151,6 +152,7 @@ Outcome run_reply(Context& context, const Arguments& arguments) {
   auto allow = allowed_peers(context, arguments);
   if (!allow) return Fail(allow.error());
   const Json body = {{"channel", arguments.positional[0]}, {"jobs", jobs->value_or(kJobsDefault)}};
+  ::umask(context.file_mask);  // inherited by the commands
   Jobs running(context, arguments, *std::move(allow));
   const auto done =
       follow(*client, {"POST", "/v1/replier", dump(body)}, [&](std::string_view line) {

@@ -1,20 +1,17 @@
 // init, invite, join, up.
-#include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 
 #include "base/hub_errors.h"
 #include "base/printable.h"
 #include "cli/background.h"
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "cli/render.h"
+#include "cli/tag_args.h"
 #include "crypto/keys.h"
 #include "daemon/run_daemon.h"
 #include "io/file.h"
-#include "io/system_error.h"
 #include "runtime/api_server/server.h"
 #include "runtime/config/values.h"
 #include "runtime/keys.h"
@@ -73,6 +70,7 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
                   std::string_view action, std::string_view next_command) {
   if (arguments.json) {
     context.out << dump({{"v", 1},
+                         {"changed", summary.changed},
                          {"id", summary.id.text()},
                          {"name", summary.name},
                          {"network", summary.network},
@@ -93,11 +91,6 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
 constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;
 
 Outcome restore(Context& context, const Arguments& arguments) {
-  for (const std::string_view flag :
-       {"--hub", "--network", "--name", "--listen", "--public", "--cidr"}) {
-    if (!arguments.has(flag)) continue;
-    return Fail(usage("init", "--from cannot be combined with " + std::string(flag)));
-  }
   const io::ReadOptions options{.bytes_max = kExportBytesMax, .secret = true};
   auto bytes = io::read_file(arguments.get("--from"), options);
   if (!bytes) return Fail(bytes.error());
@@ -156,18 +149,13 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   const auto uses = integer_flag(arguments, "--uses", {1, 100'000});
   if (!ttl) return Fail(ttl.error());
   if (!uses) return Fail(uses.error());
-  Json tags = Json::object();
-  for (const std::string& tag : arguments.all("--tag")) {
-    const auto equals = tag.find('=');
-    if (equals == std::string::npos || equals == 0)
-      return Fail(usage("invite", "--tag " + tag + ": must be KEY=VALUE"));
-    tags[tag.substr(0, equals)] = tag.substr(equals + 1);
-  }
-  if (*ttl && **ttl <= 0) return Fail(usage("invite", "--ttl must be positive"));
+  const auto tags = parse_tag_args(arguments.all("--tag"), "invite");
+  if (!tags) return Fail(tags.error());
+  if (ttl->value_or(1) < 1) return Fail(usage("invite", "--ttl must be at least 1s"));
   Json body = {{"hub", arguments.has("--hub")},
                {"ttl", ttl->value_or(3600)},
                {"uses", uses->value_or(1)},
-               {"tags", tags}};
+               {"tags", *tags}};
   if (arguments.has("--name")) body["name"] = arguments.get("--name");
   if (arguments.has("--with-network-key")) {
     if (!arguments.has("--hub")) return Fail(usage("invite", "--with-network-key requires --hub"));
@@ -191,53 +179,54 @@ Error empty_token_error(const std::string& file) {
           "`ginnel invite` probably failed; run it again on a hub and check its output"};
 }
 
+std::string token_variable(const Context& context) {
+  const char* value = context.get_environment("GINNEL_TOKEN");
+  return value == nullptr ? "" : value;
+}
+
 Result<std::string, Error> read_token(const Context& context, const Arguments& arguments) {
   const std::string file = arguments.get("--token-file");
-  std::string text;
-  if (file.empty()) {
-    const char* variable = context.get_environment("GINNEL_TOKEN");
-    if (variable == nullptr || *variable == '\0')
-      return Fail(
-          usage("join", "missing token: use --token-file FILE (- for stdin) or set GINNEL_TOKEN"));
-    text = variable;
-  } else if (file == "-") {
-    text.assign(std::istreambuf_iterator(context.in), {});
-  } else {
-    std::ifstream in(file);
-    if (!in) {
-      return Fail(Error{Errc::kFile, "join: token file " + file + ": " + io::errno_text(errno),
-                        "create one on a hub: ginnel invite > " + file});
-    }
-    text.assign(std::istreambuf_iterator(in), {});
+  Result<std::string, Error> text = token_variable(context);
+  if (file.empty() && text->empty()) {
+    return Fail(usage(arguments.command,
+                      "missing token: use --token-file FILE (- for stdin) or set GINNEL_TOKEN"));
   }
-  text.resize(std::min(text.size(), kTokenFileMax));
-  if (text.find_first_not_of(" \r\n\t") == std::string::npos) return Fail(empty_token_error(file));
+  if (!file.empty()) text = read_input(context, file, kTokenFileMax);
+  if (!text && file != "-") {
+    return Fail(Error{text.error().code, "join: token file " + text.error().text,
+                      "create one on a hub: ginnel invite > " + file});
+  }
+  if (text && text->find_first_not_of(" \r\n\t") == std::string::npos)
+    return Fail(empty_token_error(file));
   return text;
 }
 
-Result<std::string, Error> wait_online(local_api::Client& daemon, double seconds) {
-  const Json body = {{"peer", nullptr}, {"for", "online"}, {"timeout", seconds}};
-  return daemon.call({"POST", "/v1/wait", dump(body)});
+// Unlike connect(), never falls back to the system daemon, which is a different node.
+Result<local_api::Client, Error> connect_to_own_node(const store::StatePaths& paths) {
+  auto client = local_api::Client::connect(paths.socket);
+  if (!client || daemon_kind(*client) == DaemonKind::kNode) return client;
+  return Fail(Error{Errc::kAlreadyRunning, "a gossip agent is using this directory", ""});
 }
 
-// `join` on a running member succeeds unless its hubs permanently reject it or are unreachable. A
-// daemon that has just started needs this long to find out.
-constexpr double kMembershipCheckSeconds = 3;
-std::optional<Error> check_membership(local_api::Client& daemon, double seconds, bool hub) {
-  auto online = wait_online(daemon, std::min(seconds, kMembershipCheckSeconds));
-  if (online) return std::nullopt;
+// `join` on a running member succeeds unless its hubs permanently reject it. A daemon that has just
+// started needs this long to find out.
+constexpr Nanoseconds kMembershipCheckTimeout = 3s;
+Result<void, Error> check_membership(const runtime::JoinOptions& options) {
+  auto daemon = connect_to_own_node(options.paths);
+  if (!daemon) return Fail(daemon.error());
+  const std::chrono::duration<double> timeout = std::min(options.timeout, kMembershipCheckTimeout);
+  const auto online =
+      daemon->call({"POST", "/v1/wait", dump({{"for", "online"}, {"timeout", timeout.count()}})});
+  if (online) return {};
   const Errc code = online.error().code;
   if (code == Errc::kRevoked || code == Errc::kCertificate || code == Errc::kDuplicateIdentity) {
     const std::string_view hint = find_hub_error(code)->hint;
-    return Error{code, "join: " + online.error().text,
-                 hub ? adapt_hint_for_hub(hint) : std::string(hint)};
+    return Fail(Error{code, "join: " + online.error().text,
+                      options.hub ? adapt_hint_for_hub(hint) : std::string(hint)});
   }
-  if (seconds > kMembershipCheckSeconds)
-    online = wait_online(daemon, seconds - kMembershipCheckSeconds);
-  if (online) return std::nullopt;
-  return Error{
-      online.error().code, "join: this node is a member, but " + online.error().text,
-      "if the hub has moved: ginnel down, then ginnel join --token-file FILE with a new token"};
+  options.on_progress("this node is a member, but " + online.error().text +
+                      "; if the hub has moved, run `ginnel hub moved HOST`");
+  return {};
 }
 
 // Other tools accept `join TOKEN` or `join FILE`, so give a specific hint.
@@ -252,57 +241,68 @@ Error positional_token_error(const std::string& arg) {
           "save it to a file: ginnel join --token-file FILE"};
 }
 
-Outcome run_join(Context& context, const Arguments& arguments) {
-  if (!arguments.positional.empty()) return Fail(positional_token_error(arguments.positional[0]));
+// Parses the flags that `join` and `up` share.
+Result<runtime::JoinOptions, Error> join_options(Context& context, const Arguments& arguments) {
+  const std::string& command = arguments.command;
   if (auto fits = check_socket_path(context, arguments); !fits) return Fail(fits.error());
-  const auto token = read_token(context, arguments);
-  const auto name = name_flag(arguments, "--name", "join");
-  const auto listen = listen_flag(arguments, "join");
-  const auto public_address = public_flag(arguments, "join");
-  const auto timeout = seconds_flag(arguments, "--timeout", "join");
+  const auto name = name_flag(arguments, "--name", command);
+  const auto listen = listen_flag(arguments, command);
+  const auto public_address = public_flag(arguments, command);
+  const auto timeout = seconds_flag(arguments, "--timeout", command);
   if (!name) return Fail(name.error());
   if (!timeout) return Fail(timeout.error());
   if (arguments.has("--public") && !arguments.has("--hub"))
-    return Fail(usage("join", "--public requires --hub"));
+    return Fail(usage(command, "--public requires --hub"));
   if (!listen) return Fail(listen.error());
   if (!public_address) return Fail(public_address.error());
-  const bool new_identity = arguments.has("--new-identity");
-  auto daemon = connect(context, arguments);
-  const bool running = daemon && daemon_kind(*daemon) == DaemonKind::kNode;
-  if (new_identity && running) {
+  const auto paths = state_paths(context, arguments);
+  const auto wait = std::chrono::duration<double>(timeout->value_or(15));
+  const auto on_note = [&context, &arguments](const std::string& text) {
+    if (arguments.json) return;
+    context.err << "ginnel: " << arguments.command << ": " << printable(text) << "\n" << std::flush;
+  };
+  return runtime::JoinOptions{.paths = paths,
+                              .token = read_token(context, arguments),
+                              .name = *name,
+                              .no_tun = arguments.has("--no-tun"),
+                              .timeout = std::chrono::duration_cast<Nanoseconds>(wait),
+                              .hub = arguments.has("--hub"),
+                              .listen = *listen,
+                              .public_address = *public_address,
+                              .new_identity = arguments.has("--new-identity"),
+                              .running = connect_to_own_node(paths).has_value(),
+                              .on_progress = on_note};
+}
+
+void warn_if_named_differently(Context& context, const Arguments& arguments,
+                               const std::string& name) {
+  if (!arguments.has("--name") || arguments.get("--name") == name) return;
+  context.err << "ginnel: " << arguments.command << ": this node is named " << name << ", not "
+              << arguments.get("--name")
+              << ": the name was set by the token or an earlier enrollment\n";
+}
+
+Outcome run_join(Context& context, const Arguments& arguments) {
+  if (!arguments.positional.empty()) return Fail(positional_token_error(arguments.positional[0]));
+  const auto options = join_options(context, arguments);
+  if (!options) return Fail(options.error());
+  if (options->new_identity && options->running) {
     return Fail(Error{Errc::kAlreadyRunning,
                       "join --new-identity: the node is still running with its old identity",
                       "ginnel down, then retry"});
   }
-  const auto wait = std::chrono::duration<double>(timeout->value_or(15));
-  const auto on_note = [&](const std::string& text) {
-    if (!arguments.json) context.err << "ginnel: join: " << printable(text) << "\n" << std::flush;
-  };
-  const auto joined = runtime::join_node({.paths = state_paths(context, arguments),
-                                          .token = token,
-                                          .name = *name,
-                                          .no_tun = arguments.has("--no-tun"),
-                                          .timeout = std::chrono::duration_cast<Nanoseconds>(wait),
-                                          .hub = arguments.has("--hub"),
-                                          .listen = *listen,
-                                          .public_address = *public_address,
-                                          .new_identity = new_identity,
-                                          .running = running,
-                                          .on_progress = on_note});
+  const auto joined = runtime::join_node(*options);
   if (!joined) return Fail(joined.error());
-  if (running) {
-    if (auto error = check_membership(*daemon, wait.count(), arguments.has("--hub")))
-      return Fail(*std::move(error));
+  if (options->running) {
+    if (auto accepted = check_membership(*options); !accepted) return Fail(accepted.error());
   }
-  if (!name->empty() && *name != joined->name) {
-    context.err << "ginnel: join: this node is named " << joined->name << ", not " << *name
-                << ": the name was set by the token or an earlier enrollment\n";
-  }
-  return print_summary(context, arguments, *joined, "Joined as", running ? "status" : "up");
+  warn_if_named_differently(context, arguments, joined->name);
+  return print_summary(context, arguments, *joined, "Joined as",
+                       options->running ? "status" : "up");
 }
 
 // Includes the health warnings, because the user may never run `status`.
-void print_started(Context& context, const Arguments& arguments) {
+void print_running(Context& context, const Arguments& arguments, bool started) {
   if (arguments.json) return;
   const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
   if (!response) return;
@@ -320,7 +320,8 @@ void print_started(Context& context, const Arguments& arguments) {
   context.err << "Node " << string_at(self, "name");
   if (!addresses.empty() && addresses.front().is_string())
     context.err << " (" << addresses.front().get<std::string>() << ")";
-  context.err << " is running in network " << string_at(status, "network") << ".\n"
+  context.err << (started ? " is" : " is already") << " running in network "
+              << string_at(status, "network") << ".\n"
               << render_health(problems, {});
   const bool is_lone_hub = child(status, "peers").empty() &&
                            std::ranges::any_of(child(status, "hubs"), [&](const Json& hub) {
@@ -338,14 +339,51 @@ void wait_for_names(const Context& context, const Arguments& arguments) {
   (void)client->call({"POST", "/v1/wait", dump({{"for", "names"}, {"timeout", kSeconds}})});
 }
 
+// GINNEL_TOKEN may be meant for another program, so only a node without an identity uses it.
+bool wants_join(const Context& context, const Arguments& arguments) {
+  const bool has_join_flag = arguments.flags.size() > arguments.flags.count("--foreground");
+  return has_join_flag || (!token_variable(context).empty() &&
+                           !runtime::has_identity(state_paths(context, arguments)));
+}
+
+// Returns true if the enrollment or the configuration changed.
+Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments) {
+  if (!wants_join(context, arguments)) return false;
+  auto options = join_options(context, arguments);
+  if (!options) return Fail(options.error());
+  options->only_if_needed = true;
+  const auto joined = runtime::join_node(*options);
+  if (!joined) return Fail(joined.error());
+  warn_if_named_differently(context, arguments, joined->name);
+  if (joined->setup_hint) context.err << "ginnel: up: " << *joined->setup_hint << "\n";
+  return joined->changed;
+}
+
+// Returns false if the node was already running.
+Result<bool, Error> start_daemon(const store::StatePaths& paths) {
+  // Another daemon holds the lock without serving the socket while it starts or stops.
+  constexpr auto kTransitionTimeout = 10s;
+  return retry_while(Errc::kAlreadyRunning, kTransitionTimeout, [&]() -> Result<bool, Error> {
+    if (connect_to_own_node(paths)) return false;
+    if (auto started = run_in_background(paths); !started) return Fail(started.error());
+    return true;
+  });
+}
+
 Outcome run_up(Context& context, const Arguments& arguments) {
+  const auto joined = join_if_needed(context, arguments);
+  if (!joined) return Fail(joined.error());
   const auto paths = state_paths(context, arguments);
-  const bool foreground = arguments.has("--foreground");
-  const auto result = foreground ? daemon::run_daemon({paths, [] {}}) : run_in_background(paths);
-  if (!result) return Fail(result.error());
-  if (foreground) return 0;
+  if (arguments.has("--foreground")) {
+    const auto done = daemon::run_daemon({paths, [&] { print_changed(context, arguments, true); }});
+    if (!done) return Fail(done.error());
+    return 0;
+  }
+  const auto started = start_daemon(paths);
+  if (!started) return Fail(started.error());
   wait_for_names(context, arguments);
-  print_started(context, arguments);
+  print_running(context, arguments, *started);
+  print_changed(context, arguments, *joined || *started);
   return 0;
 }
 
@@ -357,6 +395,12 @@ std::vector<Command> setup_commands() {
                        "on a hub, the port of --public"};
   const Flag public_address = {"--public", "HOST:PORT", "public IP address or DNS name of this hub",
                                "",         "",          true};
+  const Flag no_tun = {"--no-tun", "", "messaging only; sets tun.enable = \"no\""};
+  const FlagGroup token = {
+      "Token",
+      {{"--token-file", "FILE", "file containing the token, or - for stdin", "", "GINNEL_TOKEN"},
+       {"--timeout", "S", "give up joining after S seconds", "15"}}};
+  const FlagGroup hub = {"Hub", {{"--hub", "", "join as a hub"}, listen, public_address}};
   std::vector<Command> out{
       {"init",
        "",
@@ -374,7 +418,12 @@ std::vector<Command> setup_commands() {
        {1, 4, 7},
        0,
        0,
-       run_init},
+       run_init,
+       {},
+       {},
+       {},
+       {},
+       {"--from"}},
       {"invite",
        "",
        "Create a join token (on a hub)",
@@ -395,33 +444,41 @@ std::vector<Command> setup_commands() {
        0,
        run_invite,
        {},
-       "the token was not delivered and is void; run `ginnel invite` again"},
+       "the token was not delivered and is void; run `ginnel invite` again",
+       {},
+       {},
+       {"--list", "--cancel"}},
       {"join",
        "",
        "Join a network with a token",
        {"ginnel join --token-file token --name alice",
         "ssh hub ginnel invite | ginnel join --token-file -"},
-       {{"Token",
-         {{"--token-file", "FILE", "file containing the token, or - for stdin", "", "GINNEL_TOKEN"},
-          {"--timeout", "S", "give up after S seconds", "15"}}},
+       {token,
         {"Identity",
          {name,
           {"--new-identity", "", "join with a new Id, after cloning a disk or being revoked"},
-          {"--no-tun", "", "messaging only; sets tun.enable = \"no\""}}},
-        {"Hub", {{"--hub", "", "join as a hub"}, listen, public_address}}},
+          no_tun}},
+        hub},
        {1, 4, 6, 7},
        0,
        1,
        run_join},
       {"up",
        "",
-       "Start the node",
-       {"ginnel up", "ginnel up --foreground"},
-       {{"Run", {{"--foreground", "", "run in the foreground and log to stderr"}}}},
-       {1, 4, 7},
+       "Start the node, joining first if necessary",
+       {"ginnel up", "ginnel up --token-file token", "ginnel up --foreground"},
+       {{"Run", {{"--foreground", "", "run in the foreground and log to stderr"}}},
+        token,
+        {"Identity", {name, no_tun}},
+        hub},
+       {1, 4, 6, 7},
        0,
        0,
-       run_up},
+       run_up,
+       {},
+       {},
+       "Succeeds if the node is already running, except with --foreground. The token is redeemed "
+       "only if the node has no identity or its certificate has expired."},
   };
   for (Command& command : hub_moved_commands()) out.push_back(std::move(command));
   for (Command& command : shutdown_commands()) out.push_back(std::move(command));

@@ -51,12 +51,37 @@ Outcome stop_daemon(Context& context, const Arguments& arguments, const char* ta
   return Fail(Error{Errc::kTimeout, "timed out waiting for the daemon to exit", "ginnel status"});
 }
 
-// Stops the daemon. If none is running, removes any state that a killed daemon left behind.
-Outcome stop_and_clean_up(Context& context, const Arguments& arguments, const char* target) {
-  const auto stopped = stop_daemon(context, arguments, target);
-  if (!stopped && stopped.error().code == Errc::kNotRunning)
-    (void)diagnostics::remove_leftovers(state_paths(context, arguments));
-  return stopped;
+// A daemon holds its lock without serving the socket while it starts or stops.
+Result<void, Error> check_unlocked(const store::StatePaths& paths) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(paths.state / "lock", ignored)) return {};
+  const auto lock = io::LockFile::acquire(paths.state / "lock");
+  if (lock || lock.error().code != Errc::kAlreadyRunning) return {};
+  return Fail(Error{Errc::kAlreadyRunning, lock.error().text + ", but has no control socket",
+                    "stop that process"});
+}
+
+// Returns false if no daemon was running, after removing what a killed one left behind.
+Result<bool, Error> stop_and_clean_up(Context& context, const Arguments& arguments,
+                                      const char* target) {
+  const auto paths = state_paths(context, arguments);
+  return retry_while(Errc::kAlreadyRunning, kShutdownTimeout, [&]() -> Result<bool, Error> {
+    const auto stopped = stop_daemon(context, arguments, target);
+    if (stopped) return true;
+    if (stopped.error().code != Errc::kNotRunning) return Fail(stopped.error());
+    if (auto unlocked = check_unlocked(paths); !unlocked) return Fail(unlocked.error());
+    (void)diagnostics::remove_leftovers(paths);
+    return false;
+  });
+}
+
+int report_stopped(Context& context, const Arguments& arguments, bool changed) {
+  print_changed(context, arguments, changed);
+  if (!changed && !arguments.json) {
+    context.err << "ginnel: " << arguments.command << ": nothing to do: no daemon is running at "
+                << control_socket_path(context, arguments).string() << "\n";
+  }
+  return 0;
 }
 
 Outcome lift_kill_switch(const std::filesystem::path& state) {
@@ -68,11 +93,15 @@ Outcome lift_kill_switch(const std::filesystem::path& state) {
 Outcome run_down(Context& context, const Arguments& arguments) {
   const auto stopped = stop_and_clean_up(context, arguments, "/v1/down");
   const auto state = state_paths(context, arguments).state;
-  if (!daemon::HostJournal::is_blocking(state)) return stopped;
-  if (arguments.has("--unblock")) return lift_kill_switch(state);
-  if (!arguments.json)
+  const bool is_blocking = daemon::HostJournal::is_blocking(state);
+  const bool unblock = is_blocking && arguments.has("--unblock");
+  if (unblock) {
+    if (auto lifted = lift_kill_switch(state); !lifted) return lifted;
+  } else if (is_blocking && !arguments.json) {
     context.err << "the kill switch blocks internet access; `ginnel down --unblock` lifts it\n";
-  return stopped;
+  }
+  if (!stopped) return Fail(stopped.error());
+  return report_stopped(context, arguments, *stopped || unblock);
 }
 
 // Asks a hub to release this node's name while it still has its keys. Returns the error on failure.
@@ -91,21 +120,21 @@ std::optional<Error> release_name(const Context& context, const Arguments& argum
 Outcome run_leave(Context& context, const Arguments& arguments) {
   const bool forget = arguments.has("--forget");
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
-  auto left = stop_and_clean_up(context, arguments, "/v1/leave");
-  const bool stopped = !left && left.error().code == Errc::kNotRunning;
-  if (!left && !(forget && stopped)) return left;  // erasing keys needs no daemon
-  if (!forget) return 0;
+  const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
+  if (!left) return Fail(left.error());
+  if (!forget) return report_stopped(context, arguments, *left);
   const auto paths = state_paths(context, arguments);
   if (auto lifted = lift_kill_switch(paths.state); !lifted) return lifted;
   std::error_code ignored;
-  if (!std::filesystem::exists(paths.state, ignored)) return left;
+  if (!std::filesystem::exists(paths.state, ignored))
+    return report_stopped(context, arguments, *left);
   if (const auto forgotten = runtime::forget_network(paths); !forgotten)
     return Fail(forgotten.error());
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
   if (const auto erased = store->erase_all(); !erased) return Fail(erased.error());
   if (release_error) context.err << error_text(*release_error, arguments.json) << std::flush;
-  return 0;
+  return report_stopped(context, arguments, true);
 }
 
 }  // namespace
@@ -118,7 +147,7 @@ std::vector<Command> shutdown_commands() {
        {"ginnel down", "ginnel down --dir /tmp/a"},
        {{"Kill switch",
          {{"--unblock", "", "restore direct internet access (see routes.kill_switch)"}}}},
-       {1, 3, 4, 6},
+       {1, 4, 6},
        0,
        0,
        run_down},
@@ -127,7 +156,7 @@ std::vector<Command> shutdown_commands() {
        "Leave the network gracefully and stop",
        {"ginnel leave", "ginnel leave --forget"},
        {{"Keys", {{"--forget", "", "leave permanently: release the name, erase keys and state"}}}},
-       {1, 3, 4, 6},
+       {1, 4, 6},
        0,
        0,
        run_leave},

@@ -7,6 +7,7 @@
 #include "base/printable.h"
 #include "cli/daemon.h"
 #include "cli/qr_code.h"
+#include "cli/tag_args.h"
 #include "crypto/dh.h"
 #include "io/entropy.h"
 
@@ -105,10 +106,8 @@ Result<EncodedKeyPair, Error> client_keys(const Arguments& arguments) {
 }
 
 Outcome run_wg_export(Context& context, const Arguments& arguments) {
-  if (arguments.has("--qr") && arguments.has("--public-key")) {
-    return Fail(
-        usage("wg export", "--qr needs the private key and cannot be combined with --public-key"));
-  }
+  if (const auto tags = parse_tag_args(arguments.all("--tag"), "wg export"); !tags)
+    return Fail(tags.error());
   const auto keys = client_keys(arguments);
   if (!keys) return Fail(keys.error());
   auto client = connect(context, arguments);
@@ -158,7 +157,8 @@ std::vector<Command> wg_commands() {
        "the private key was lost; `ginnel revoke` this client and export it again",
        "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
        "public address. A remote gateway must list this node in control.wg_admins, and "
-       "grants only tags that this node has."},
+       "grants only tags that this node has.",
+       {{"--qr", "--public-key"}, {"--qr", "--json"}}},
   };
 }
 

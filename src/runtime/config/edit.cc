@@ -1,4 +1,4 @@
-// There are three cases:
+// set_key() has three cases:
 //
 //  1. The key exists: the bytes of its value are replaced.
 //  2. Only its section exists: the key is added after the section's last key.
@@ -87,6 +87,14 @@ bool round_trips(std::string_view text, const KeyPath& path, std::string_view li
   return value != nullptr && to_toml(*value) == literal;
 }
 
+std::size_t count_keys(const Value& root) {
+  std::size_t count = 0;
+  for (const Field& section : root.fields) {
+    count += section.value.type == ValueType::kTable ? section.value.fields.size() : 1;
+  }
+  return count;
+}
+
 }  // namespace
 
 std::optional<std::string> set_key(std::string_view text, std::string_view path,
@@ -108,6 +116,22 @@ std::optional<std::string> set_key(std::string_view text, std::string_view path,
   }
   if (!round_trips(out, names, literal)) return std::nullopt;
   return out;
+}
+
+std::optional<std::string> unset_key(std::string_view text, std::string_view path) {
+  const auto before = parse_toml(text);
+  if (!before) return std::nullopt;
+  const KeyPath names = split(path);
+  std::string out(text);
+  const Value* value = find_value(*before, names);
+  if (value == nullptr) return out;
+  const std::size_t begin = offset_of(text, {value->begin.line, 1});
+  out.erase(begin, offset_of(text, {value->end.line + 1, 1}) - begin);
+  const auto after = parse_toml(out);
+  if (!after || count_keys(*after) + 1 != count_keys(*before)) return std::nullopt;
+  if (after->find(names.section) != nullptr) return out;
+  // A dotted key implied the section, and even an empty [hub] is significant.
+  return insert_line(out, out.size(), "[" + std::string(names.section) + "]");
 }
 
 }  // namespace ginnel::config

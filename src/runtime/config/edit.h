@@ -13,4 +13,8 @@ namespace ginnel::config {
 std::optional<std::string> set_key(std::string_view text, std::string_view path,
                                    std::string_view literal);
 
+// Removes the lines of `path`, if any, but never its section. Returns nullopt if the text is
+// invalid or those lines also hold other keys.
+std::optional<std::string> unset_key(std::string_view text, std::string_view path);
+
 }  // namespace ginnel::config

@@ -41,5 +41,20 @@ TEST(SetKey, FailsOnInvalidTomlOrInlineTable) {
   EXPECT_EQ(set_key("tun = { mtu = 1300 }\n", "tun.enable", "\"no\""), std::nullopt);
 }
 
+TEST(UnsetKey, RemovesOnlyItsLines) {
+  EXPECT_EQ(unset_key("# mine\n[tun]\nmtu = 1300 # why\nenable = 'no'\n", "tun.mtu"),
+            "# mine\n[tun]\nenable = 'no'\n");
+  EXPECT_EQ(unset_key("[network]\nhubs = [\n 'a:1',\n]", "network.hubs"), "[network]\n");
+  EXPECT_EQ(unset_key("[log]\n", "tun.mtu"), "[log]\n");
+}
+TEST(UnsetKey, KeepsImpliedSection) {
+  EXPECT_EQ(unset_key("hub.probe_port = 1\ntun.mtu = 1300\n", "hub.probe_port"),
+            "tun.mtu = 1300\n[hub]\n");
+}
+TEST(UnsetKey, NeverAffectsOtherKeys) {
+  EXPECT_EQ(unset_key("tun = { mtu = 1300, enable = 'no' }\n", "tun.mtu"), std::nullopt);
+  EXPECT_EQ(unset_key("[[wireguard.peer]]\nname = 'a'\n", "wireguard.peer"), std::nullopt);
+}
+
 }  // namespace
 }  // namespace ginnel::config

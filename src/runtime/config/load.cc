@@ -1,6 +1,7 @@
 #include "runtime/config/load.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 
 #include "runtime/config/rules.h"
@@ -126,6 +127,10 @@ class Loader {
   }
 
   void read_wireguard(const Field& section) {
+    if (section.value.type != ValueType::kTable) {
+      return report(section.at, Errc::kConfigValue,
+                    "wireguard must be written as [[wireguard.peer]] sections");
+    }
     for (const Field& field : section.value.fields) {
       const bool tables = field.value.type == ValueType::kList &&
                           std::ranges::all_of(field.value.items, [](const Value& v) {
@@ -237,6 +242,28 @@ Value as_string_list(std::string_view text) {
   return out;
 }
 
+// Returns the first of the TOML `literals` that is valid for `key`.
+std::optional<std::string> first_valid(const Key& key,
+                                       std::initializer_list<const char*> literals) {
+  for (const char* literal : literals) {
+    const Value value = *as_literal(literal);
+    Config scratch;
+    scratch.hub = Config::Hub{};
+    if (!type_mismatch(key.key_type, value) && !key.assign(scratch, value)) return literal;
+  }
+  return std::nullopt;
+}
+
+// Translates any common spelling of "on" or "off" to the one that `key` uses, if it is a switch.
+std::optional<std::string> switch_literal(const Key& key, std::string_view text) {
+  const bool is_free_text = first_valid(key, {R"("false")"}).has_value();
+  auto off = first_valid(key, {"false", R"("no")", R"("off")"});
+  if (is_free_text || !off) return std::nullopt;
+  if (text == "false" || text == "no" || text == "off") return off;
+  if (text != "true" && text != "yes" && text != "on") return std::nullopt;
+  return first_valid(key, {"true", R"("yes")", R"("on")", R"("auto")"});
+}
+
 }  // namespace
 
 LoadedConfig load(std::string_view text) {
@@ -270,6 +297,7 @@ Result<std::string, Problem> literal_for(std::string_view path, std::string_view
   const Key* key = find_key(path);
   auto literal = as_literal(text);
   if (key == nullptr) return Fail(unknown_key(path, {}));
+  if (auto translated = switch_literal(*key, text)) return *std::move(translated);
   if (!literal || type_mismatch(key->key_type, *literal)) {
     const bool list = key->key_type == KeyType::kStringList;
     const bool is_string = key->key_type == KeyType::kString ||
@@ -279,9 +307,6 @@ Result<std::string, Problem> literal_for(std::string_view path, std::string_view
     if (is_string) literal = as_string(text);
     if (key->key_type == KeyType::kStringOrList)
       literal = text.find(',') == text.npos ? as_string(text) : as_string_list(text);
-    // Accept yes and no for consistency with tun.enable.
-    if (key->key_type == KeyType::kBoolean && text == "yes") literal = as_literal("true");
-    if (key->key_type == KeyType::kBoolean && text == "no") literal = as_literal("false");
   }
   if (!literal || type_mismatch(key->key_type, *literal)) {
     return Fail(

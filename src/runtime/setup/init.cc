@@ -95,6 +95,14 @@ Result<void, Error> check_flags_match(const InitOptions& options, const NodeDire
   if (existing.identity->enrollment.role == Role::kPeer &&
       (options.hub || !options.public_address.empty()))
     return Fail(not_a_hub_error("init"));
+  const store::Enrollment& enrollment = existing.identity->enrollment;
+  if ((!options.network.empty() && options.network != enrollment.network_name) ||
+      (options.cidr && *options.cidr != enrollment.cidr)) {
+    return Fail(Error{Errc::kExists,
+                      "init: this node already belongs to the network " + enrollment.network_name +
+                          " (" + enrollment.cidr.text() + ")",
+                      "omit --network and --cidr, or choose another directory with --dir"});
+  }
   const bool same_address =
       config.hub &&
       options.public_address == config::format_hub_addresses(config.hub->public_addresses);
@@ -114,6 +122,7 @@ Result<NodeSummary, Error> init_node(const InitOptions& options) {
     if (auto same = check_flags_match(options, *existing); !same) return Fail(same.error());
     NodeSummary summary = summarize_identity(*existing->identity);
     summary.setup_hint = config::hub_setup_hint(existing->config);
+    summary.changed = false;
     return summary;
   }
   if (!options.hub && !existing->config.hub && !existing->secret_network) {

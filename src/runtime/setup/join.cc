@@ -4,6 +4,7 @@
 #include "base/host_port.h"
 #include "base/hub_errors.h"
 #include "crypto/sign.h"
+#include "io/clock.h"
 #include "io/file.h"
 #include "proto/wire/chain.h"
 #include "runtime/config/edit.h"
@@ -183,9 +184,38 @@ std::string reason_suffix(const Error& error) {
   return ": " + std::string(text.substr(text.starts_with(kPrefix) ? kPrefix.size() : 0));
 }
 
-void report_unchanged(const JoinOptions& options, const std::string& reason) {
+// Leaves the enrollment as it is, but applies the options that only affect ginnel.toml.
+Result<NodeSummary, Error> keep_enrollment(const NodeDirectory& existing,
+                                           const JoinOptions& options, const std::string& reason) {
+  const config::Config& config = existing.config;
+  if (options.hub && !existing.identity->id().is_hub()) return Fail(not_a_hub_error("join"));
+  const auto listen = options.listen == config.node.listen ? std::nullopt : options.listen;
+  auto entries = common_entries(existing, config.node.name, listen, options.public_address);
+  if (options.no_tun && config.tun.enable != config::TunEnable::kNo)
+    entries.push_back(string_entry("tun.enable", "no"));
+  const auto text = with_entries(existing.text, entries, options.paths);
+  if (!text) return Fail(text.error());
+  NodeSummary summary = summarize_identity(*existing.identity);
+  summary.changed = *text != existing.text;
+  if (summary.changed) {
+    if (auto written = write_config_text(options.paths.config_file, *text); !written)
+      return Fail(written.error());
+    if (options.running) summary.setup_hint = "restart the node to apply the new settings";
+  }
+  const std::string outcome =
+      summary.changed ? "only its settings were changed" : "no changes made";
   if (options.on_progress)
-    options.on_progress("this node is already enrolled; no changes made" + reason);
+    options.on_progress("this node is already enrolled; " + outcome + reason);
+  return summary;
+}
+
+bool has_expired_certificate(const store::Enrollment& enrollment) {
+  const auto has_expired = [](const wire::Certificate& certificate) {
+    const std::chrono::seconds end(certificate.not_before_seconds + certificate.lifetime_seconds);
+    return Wall{} + end <= io::wall();
+  };
+  const auto chain = wire::parse_chain(enrollment.chain);
+  return !chain || has_expired(chain->leaf) || (chain->issuer && has_expired(*chain->issuer));
 }
 
 // Startup scripts repeat the join with a long-expired token, so token errors are not fatal. A valid
@@ -199,24 +229,26 @@ Result<NodeSummary, Error> rejoin(NodeDirectory& existing, const wire::Token& to
               "join: " + options.paths.state.string() + " holds the identity of another network",
               "choose another directory with --dir, or run ginnel leave --forget"});
   }
-  NodeSummary unchanged = summarize_identity(identity);
-  if (options.running) {
-    report_unchanged(options, "");
-    return unchanged;
-  }
+  if (options.running || (options.only_if_needed && !has_expired_certificate(identity.enrollment)))
+    return keep_enrollment(existing, options, "");
+  const store::Enrollment before = identity.enrollment;
+  const bool had_network_key = identity.network_key.has_value();
   if (const auto redeemed = redeem(token, options, existing.config, identity); !redeemed) {
     const Errc code = redeemed.error().code;
     if (code == Errc::kRevoked || code == Errc::kNameTaken) return Fail(redeemed.error());
-    report_unchanged(options, reason_suffix(redeemed.error()));
-    return unchanged;
+    return keep_enrollment(existing, options, reason_suffix(redeemed.error()));
   }
   auto text = updated_config(existing, identity.enrollment, options);
   if (!text) return Fail(text.error());
+  if (*text == existing.text && identity.enrollment.chain == before.chain &&
+      identity.enrollment.hubs == before.hubs &&
+      identity.network_key.has_value() == had_network_key)
+    return keep_enrollment(existing, options, "");
   auto written = write_node_directory(options.paths, identity, *text);
   if (*text != existing.text) return written;
   if (!written) {
-    report_unchanged(options, reason_suffix(written.error()));
-    return unchanged;
+    identity.enrollment = before;
+    return keep_enrollment(existing, options, reason_suffix(written.error()));
   }
   if (options.on_progress)
     options.on_progress("this node is already enrolled; its certificate was renewed");
@@ -231,10 +263,8 @@ Result<NodeSummary, Error> join_node(const JoinOptions& options) {
   if (auto checked = check_config(*existing, options); !checked) return Fail(checked.error());
   const bool is_enrolled = existing->identity && !options.new_identity;
   const auto token = read_token(options);
-  if (!token && is_enrolled) {
-    report_unchanged(options, reason_suffix(token.error()));
-    return summarize_identity(*existing->identity);
-  }
+  if (!token && is_enrolled)
+    return keep_enrollment(*existing, options, reason_suffix(token.error()));
   if (!token) return Fail(token.error());
   if (auto checked = check_role(*token, options); !checked) return Fail(checked.error());
   auto joined =

@@ -1,0 +1,57 @@
+// The `ip` command.
+#include <algorithm>
+
+#include "cli/daemon.h"
+#include "cli/known_peers.h"
+
+namespace ginnel::cli {
+namespace {
+
+// Returns the addresses of the requested node, IPv4 first.
+Result<std::vector<std::string>, Error> overlay_addresses(const Context& context,
+                                                          const Arguments& arguments) {
+  const auto response = call_daemon(context, arguments, {"GET", "/v1/status"});
+  if (!response) return Fail(response.error());
+  Json status = parse_document(*response);
+  const Json self = child(status, "self");
+  if (arguments.positional.empty()) return strings_at(self, "addresses");
+  const std::string& name = arguments.positional[0];
+  status["peers"].push_back(self);
+  const std::vector<const Json*> matches = find_peers(status, name);
+  if (matches.size() == 1) return strings_at(*matches.front(), "addresses");
+  const char* problem = matches.empty() ? "no peer named " : "several peers are named ";
+  return Fail(Error{Errc::kUnknownPeer, problem + name, "ginnel peers"});
+}
+
+Outcome run_ip(Context& context, const Arguments& arguments) {
+  auto addresses = retry_if_unknown_peer(context, arguments,
+                                         [&] { return overlay_addresses(context, arguments); });
+  if (!addresses) return Fail(addresses.error());
+  std::erase_if(*addresses, [&](const std::string& address) {
+    return arguments.has(address.find(':') == std::string::npos ? "--ipv6" : "--ipv4");
+  });
+  if (addresses->empty())
+    return Fail(Error{Errc::kUnknownPeer, "the node has no such address", "ginnel peers"});
+  context.out << (arguments.json ? dump({{"v", 1}, {"addresses", *addresses}}) : addresses->front())
+              << "\n";
+  return 0;
+}
+
+}  // namespace
+
+Command ip_command() {
+  return {.name = "ip",
+          .synopsis = "[PEER]",
+          .summary = "Print the overlay address of this node or a peer",
+          .examples = {"ginnel ip", "ginnel ip -6 bob"},
+          .groups = {{"Address family",
+                      {{.name = "--ipv4", .description = "IPv4 only", .letter = '4'},
+                       {.name = "--ipv6", .description = "IPv6 only", .letter = '6'}}}},
+          .exits = {1, 3, 4, 5},
+          .args_max = 1,
+          .run = run_ip,
+          .notes = "Prints one address, preferring IPv4. With --json, prints all of them.",
+          .conflicts = {{"--ipv4", "--ipv6"}}};
+}
+
+}  // namespace ginnel::cli
