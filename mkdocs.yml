@@ -18,6 +18,7 @@ nav:
       - guides/site-behind-a-router.md
       - guides/wireguard-clients.md
       - guides/administration.md
+      - guides/fleets.md
       - guides/runbooks.md
       - guides/access-rules.md
       - guides/several-hubs.md
