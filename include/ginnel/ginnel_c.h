@@ -228,9 +228,11 @@ typedef struct ginnel_invitation {
   const char* name;        /**< The name that the node gets. Default: any. */
   const char* const* tags; /**< ACL tags: name, value, ..., NULL. */
   int network_key;         /**< Nonzero to give the network key to the invited hub. */
+  const char* replace;     /**< A peer whose name, addresses and tags the node takes over. */
+  int ephemeral;           /**< Nonzero for nodes that store nothing and vanish when offline. */
 } ginnel_invitation;
 /** Initializer for a ginnel_invitation that selects all defaults. */
-#define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, 0}
+#define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, 0, NULL, 0}
 /** Calls `callback` synchronously with a new token. `invitation` may be NULL. */
 GINNEL_EXPORT int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation,
                                 ginnel_text_fn callback, void* user, ginnel_error* error);

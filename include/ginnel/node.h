@@ -116,6 +116,12 @@ struct Invitation {
   std::string name = {};           ///< The name that the node gets. Default: its own choice.
   std::map<std::string, std::string> tags = {};  ///< ACL tags for its certificate.
   bool network_key = false;                      ///< Give the network key to the invited hub.
+  /// The nodes store nothing and need no Options::dir. They get a suffix if their name is taken,
+  /// and are forgotten about a minute after going offline.
+  bool ephemeral = false;
+  /// A peer whose name, addresses and tags the new node takes over. It is revoked when the token is
+  /// used. Requires the network key, and excludes all other terms except `ttl`.
+  std::string replace = {};
 };
 
 /// Returns the value of $GINNEL_TOKEN, or an empty string.

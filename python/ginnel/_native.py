@@ -22,7 +22,8 @@ class Options(c.Structure):
 
 class Invitation(c.Structure):
     _fields_ = [("size", S), ("hub", c.c_int), ("uses", c.c_uint32), ("ttl_ms", I64), ("name", c.c_char_p),
-                ("tags", c.POINTER(c.c_char_p)), ("network_key", c.c_int)]
+                ("tags", c.POINTER(c.c_char_p)), ("network_key", c.c_int), ("replace", c.c_char_p),
+                ("ephemeral", c.c_int)]
 
 
 class Failed(c.Structure):

@@ -209,12 +209,17 @@ class Node:
         return bool(wait_in_slices(timeout, lambda ms: lib.ginnel_wait_online(self._checked_handle(), ms)))
 
     def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
-               tags: Mapping[str, str] | None = None, network_key: bool = False) -> str:
-        """Returns a token for `join()`, like `ginnel invite`. Fails with `Code.NOT_A_HUB` on a peer."""
+               tags: Mapping[str, str] | None = None, network_key: bool = False, ephemeral: bool = False,
+               replace: str | None = None) -> str:
+        """Returns a token for `join()`, like `ginnel invite`. Fails with `Code.NOT_A_HUB` on a peer.
+
+        - `ephemeral`: the nodes need no `dir`, get a suffix if their name is taken, and vanish once offline.
+        - `replace`: a peer whose name, addresses and tags the new node takes over.
+        """
         if not 0 < uses < 1 << 32 or ttl <= 0:
             raise ValueError("uses and ttl must be positive")
         terms = _native.Invitation(c.sizeof(_native.Invitation), hub, uses, milliseconds(ttl), c_string(name),
-                                   _to_pair_array(tags), network_key)
+                                   _to_pair_array(tags), network_key, c_string(replace), ephemeral)
         return self._collect(_native.TextFn, decode, lib.ginnel_invite, terms)[0]
 
     def revoke(self, peer: str) -> None:

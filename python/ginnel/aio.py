@@ -229,10 +229,12 @@ class Node:
         return EventReceiver(self._receivers, self._node.on_master, lambda _: "master")
 
     async def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
-                     tags: Mapping[str, str] | None = None, network_key: bool = False) -> str:
+                     tags: Mapping[str, str] | None = None, network_key: bool = False, ephemeral: bool = False,
+                     replace: str | None = None) -> str:
         """See `ginnel.Node.invite()`."""
         return await in_thread(
-            lambda: self._node.invite(hub=hub, uses=uses, ttl=ttl, name=name, tags=tags, network_key=network_key))
+            lambda: self._node.invite(hub=hub, uses=uses, ttl=ttl, name=name, tags=tags, network_key=network_key,
+                                      ephemeral=ephemeral, replace=replace))
 
     async def revoke(self, peer: str) -> None:
         """See `ginnel.Node.revoke()`."""

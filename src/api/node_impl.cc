@@ -127,7 +127,9 @@ Result<std::string, Error> NodeImpl::invite(const Invitation& invitation) {
                               .uses = invitation.uses,
                               .tags = {},
                               .name = invitation.name,
-                              .with_network_key = invitation.network_key};
+                              .with_network_key = invitation.network_key,
+                              .is_ephemeral = invitation.ephemeral,
+                              .replace = invitation.replace};
   for (const auto& [key, value] : invitation.tags) options.tags.push_back({key, value});
   Result<std::string, Error> out = Fail(node_closed_error());
   driver().with_core([&](node::Node& core, Instant now) {

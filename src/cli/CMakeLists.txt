@@ -33,7 +33,8 @@ ginnel_module(cli COLD
     commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc
     commands/files.cc commands/forward.cc commands/gossip.cc commands/hub_moved.cc commands/key.cc
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
-    commands/node_attributes.cc commands/request.cc commands/route.cc commands/setup.cc
+    commands/node_attributes.cc
+    commands/nodes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
     top/top_view.cc commands/ip.cc
   DEPS ginnel_apps ginnel_daemon ginnel_version

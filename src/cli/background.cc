@@ -41,34 +41,36 @@ void detach(const store::StatePaths& paths) {
   ::dup2(file ? file.get() : null, STDERR_FILENO);
 }
 
-int run_child(const store::StatePaths& paths, io::Fd pipe) {
+int run_child(daemon::DaemonOptions options, io::Fd pipe) {
   ::setsid();
   ::signal(SIGHUP, SIG_IGN);
   // Inherited descriptors would keep the caller's file locks and pipes open.
   const auto kept = static_cast<unsigned>(pipe.get());
   ::close_range(STDERR_FILENO + 1, kept - 1, 0);
   ::close_range(kept + 1, ~0U, 0);
-  detach(paths);
-  const auto on_ready = [&pipe] {
+  if (options.ephemeral) (void)io::make_directory(options.paths.state, 0700);  // for the log
+  detach(options.paths);
+  options.on_ready = [&pipe] {
     write_text(pipe.get(), kReady);
     pipe.close();
   };
-  const auto result = daemon::run_daemon({paths, on_ready});
+  const auto result = daemon::run_daemon(options);
   if (!result) write_text(pipe.get(), local_api::error_document(result.error()));
   return result ? 0 : exit_code(result.error().code);
 }
 
 }  // namespace
 
-Result<void, Error> run_in_background(const store::StatePaths& paths) {
+Result<void, Error> run_in_background(const daemon::DaemonOptions& options) {
   auto process =
-      io::ChildProcess::fork([&](io::Fd pipe) { return run_child(paths, std::move(pipe)); });
+      io::ChildProcess::fork([&](io::Fd pipe) { return run_child(options, std::move(pipe)); });
   if (!process) return Fail(process.error());
   const std::string report = process->communicate().value_or("");
   if (report == kReady) return {};
   process->wait();
-  const Error died{Errc::kInternal, "up: the daemon exited during startup",
-                   "ginnel up --foreground, or read " + (paths.state / "daemon.log").string()};
+  const Error died{
+      Errc::kInternal, "up: the daemon exited during startup",
+      "ginnel up --foreground, or read " + (options.paths.state / "daemon.log").string()};
   return Fail(local_api::parse_error_document(report).value_or(died));
 }
 

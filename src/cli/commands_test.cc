@@ -502,13 +502,15 @@ TEST_F(CommandTest, RevokeWarnsAboutValidToken) {
 TEST_F(CommandTest, NodesShowsEnrollmentDetails) {
   respond_with(
       R"({"v":1,"nodes":[{"id":"C1","name":"bob","state":"left","address":"10.1.0.1",)"
-      R"("since":"2026-12-20T12:28:23.000Z","token":"7f25","let_in_by":null,"kept":false},)"
+      R"("until":"2026-12-20T12:28:23.000Z","token":"7f25","let_in_by":null,"kept":false},)"
       R"({"id":"C2","name":"eve","state":"online","address":"10.1.0.2","tags":{"role":"db","a":"b"},)"
-      R"("since":"2026-12-20T12:29:23.000Z","token":"82bf","let_in_by":"hub-b","kept":false}]})");
-  EXPECT_EQ(ginnel({"nodes"}).out,
-            "NAME  ID  ADDRESS   STATE   SINCE              ENROLLED VIA         TAGS\n"
-            "bob   C1  10.1.0.1  left    2026-12-20T12:28Z  token 7f25           -\n"
-            "eve   C2  10.1.0.2  online  2026-12-20T12:29Z  token 82bf by hub-b  role=db,a=b\n");
+      R"("ephemeral":true,"version":"0.1.0","token":"82bf","let_in_by":"hub-b","kept":false}]})");
+  EXPECT_EQ(
+      ginnel({"nodes"}).out,
+      "NAME  ID  ADDRESS   STATE   LAST SEEN  VERSION  EXPIRES     ENROLLED VIA         TAGS\n"
+      "bob   C1  10.1.0.1  left    -          -        2026-12-20  token 7f25           -\n"
+      "eve   C2  10.1.0.2  online  -          0.1.0    ephemeral   token 82bf by hub-b  "
+      "role=db,a=b\n");
 }
 
 TEST_F(CommandTest, MsgSendsOneMessage) {

@@ -175,6 +175,13 @@ constexpr std::array kChecks = {
                    "restores them and reports it in `ginnel events`. After repeated changes, it "
                    "retries only every ten minutes, except that it always restores routing rules "
                    "and firewall tables."},
+    CheckParagraph{
+        "E_EXPIRES_SOON",
+        "A certificate expires within 14 days, usually because its node has been offline for "
+        "weeks. The node renews it as soon as it reaches a hub. On a hub, `ginnel nodes` shows the "
+        "dates, `ginnel nodes readmit NAME` renews the certificate of an offline node, even after "
+        "it has expired, and `ginnel nodes rm NAME` removes a node that is gone. Only a hub with "
+        "the network key can renew the certificate of a hub."},
     CheckParagraph{"E_NO_NEWCOMERS",
                    "This hub could not enroll a node that had a valid token: the address range is "
                    "exhausted, the node limit is reached, or the hub's own certificate is not "

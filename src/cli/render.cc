@@ -236,10 +236,11 @@ std::string render_hubs(const Json& hubs, const Style& style) {
 
 namespace {
 
-// "2026-12-20T12:28:23.000Z" becomes "2026-12-20T12:28Z".
-std::string minute_text(const std::string& time) {
-  constexpr std::size_t kToMinute = 16;
-  return time.size() < kToMinute ? or_dash(time) : time.substr(0, kToMinute) + "Z";
+std::string expiry_text(const Json& node) {
+  constexpr std::size_t kDateLength = 10;  // "2026-12-20"
+  if (!string_at(node, "revoked").empty()) return "-";
+  return bool_at(node, "ephemeral") ? "ephemeral"
+                                    : or_dash(string_at(node, "until").substr(0, kDateLength));
 }
 
 // The enrollment token's ID, as in `invite --list`, and the issuing hub if known.
@@ -265,12 +266,13 @@ std::string render_node_tags(const Json& node) {
 }
 
 std::string render_nodes(const Json& nodes, const Style& style) {
-  Table table({"NAME", "ID", "ADDRESS", "STATE", "SINCE", "ENROLLED VIA", "TAGS"});
+  Table table({"NAME", "ID", "ADDRESS", "STATE", "LAST SEEN", "VERSION", "EXPIRES", "ENROLLED VIA",
+               "TAGS"});
   for (const Json& node : child(nodes, "nodes")) {
     table.add({or_dash(string_at(node, "name")), or_dash(string_at(node, "id")),
                or_dash(string_at(node, "address")), state_text(node, style),
-               minute_text(string_at(node, "since")), enrolled_by(node),
-               or_dash(render_node_tags(node))});
+               age_at(node, "last_seen", style), or_dash(string_at(node, "version")),
+               expiry_text(node), enrolled_by(node), or_dash(render_node_tags(node))});
   }
   return table.text();
 }
@@ -281,7 +283,10 @@ std::string render_invites(const Json& invites, const Style&) {
     const auto count = [&](const char* key) {
       return std::to_string(static_cast<std::int64_t>(number_at(invite, key).value_or(0)));
     };
-    const std::string extra = bool_at(invite, "network_key") ? " with the network key" : "";
+    const std::string extra = bool_at(invite, "network_key")           ? " with the network key"
+                              : bool_at(invite, "ephemeral")           ? " (ephemeral)"
+                              : !string_at(invite, "replaces").empty() ? " (replacement)"
+                                                                       : "";
     table.add({string_at(invite, "id"), string_at(invite, "state"),
                string_at(invite, "role") + extra, or_dash(string_at(invite, "name")),
                count("redeemed") + " of " + count("uses"), string_at(invite, "expires")});

@@ -281,8 +281,11 @@ void Daemon::handle(const node::Event& event) {
     if (std::holds_alternative<node::SelfChanged>(event)) update_tun_addresses();
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
       names_changed();
-      if (const auto info = node().status().peer_info(io::now(), changed->id))
+      if (const auto info = node().status().peer_info(io::now(), changed->id)) {
         emit_peer_events(*info);
+      } else {
+        events_.forget_peer(changed->id);
+      }
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {

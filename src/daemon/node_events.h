@@ -27,6 +27,7 @@ class NodeEvents {
   bool is_state_change(const Id& peer, PeerState state) const;
   // Returns any of peer_online, peer_down, path_changed, roamed, repair_on and repair_off.
   Documents update_peer(const PeerInfo& peer, Time at);
+  void forget_peer(const Id& peer) { peers_.erase(peer); }
   // Returns hub_attached or hub_lost, or nullopt if the loss was already reported. `rejection` is
   // set if the hub rejected this node.
   std::optional<Document> update_hub(const PeerInfo& hub, bool online, Time at,

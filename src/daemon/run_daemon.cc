@@ -10,8 +10,10 @@
 namespace ginnel::daemon {
 
 Result<void, Error> run_daemon(const DaemonOptions& options) {
-  auto prepared = runtime::load_startup_state(
-      options.paths, [](const char* name) -> const char* { return getenv(name); });
+  const auto environment = [](const char* name) -> const char* { return getenv(name); };
+  auto prepared = options.ephemeral
+                      ? runtime::join_ephemeral_with_socket(*options.ephemeral, environment)
+                      : runtime::load_startup_state(options.paths, environment);
   if (!prepared) return Fail(prepared.error());
   io::raise_descriptor_limit();
   configure_heap();

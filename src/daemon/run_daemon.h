@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "runtime/setup.h"
 #include "runtime/store/state_paths.h"
 
 namespace ginnel::daemon {
@@ -10,6 +11,8 @@ namespace ginnel::daemon {
 struct DaemonOptions {
   store::StatePaths paths;
   std::function<void()> on_ready;  // called when startup is complete
+  // If set, enrolls an ephemeral node instead of loading an identity.
+  std::optional<runtime::JoinOptions> ephemeral{};
 };
 // Runs the node until SIGTERM, SIGINT or `ginnel down`, then leaves the network gracefully. Logs to
 // stderr. Errors: kNotJoined, kAlreadyRunning, kPortBusy, kAddressInUse, kKeyUnreadable,

@@ -54,6 +54,7 @@ class LifecycleTest : public NodeTest {
   }
   void kill(const Host& host) { wire_.remove(host->host->endpoint.address); }
   void restart(Host& host) {
+    run_for(1ms);  // completes pending writes
     kill(host);
     LocalIdentity identity = host->identity.clone();
     identity.chain = to_vector(host->node->self().chain);

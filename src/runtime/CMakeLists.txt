@@ -15,6 +15,7 @@ ginnel_module(runtime
     engine/host_network_test.cc engine/hub_resolver_test.cc engine/state_writer_test.cc
     local_api/error_document_test.cc local_api/http_client_test.cc local_api/json_util_test.cc
     portmap/lan_test.cc store/identity_store_test.cc)
+target_compile_definitions(ginnel_runtime PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 ginnel_test(disk_faults_test SOURCES disk_faults_test.cc DEPS ginnel_runtime)
 
 foreach(module api_server config forwarding gossip status tcp_transport)

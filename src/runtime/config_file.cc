@@ -27,7 +27,13 @@ Result<ConfigFile, Error> read_config_file(const std::filesystem::path& path,
                                            const GetEnvironment& get_environment) {
   const auto text = read_config_text(path);
   if (!text) return Fail(text.error());
-  ConfigFile out{path, config::load(*text)};
+  return parse_config_file(path, *text, get_environment);
+}
+
+Result<ConfigFile, Error> parse_config_file(const std::filesystem::path& path,
+                                            const std::string& text,
+                                            const GetEnvironment& get_environment) {
+  ConfigFile out{path, config::load(text)};
   if (const auto problem = config::apply_environment(out.loaded, get_environment))
     return Fail(Error{Errc::kConfigValue, *problem, "unset GINNEL_LOG"});
   return out;

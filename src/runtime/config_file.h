@@ -25,6 +25,11 @@ Result<void, Error> write_config_text(const std::filesystem::path& path, std::st
 Result<ConfigFile, Error> read_config_file(const std::filesystem::path& path,
                                            const GetEnvironment& get_environment);
 
+// The same for the text of a file that need not exist.
+Result<ConfigFile, Error> parse_config_file(const std::filesystem::path& path,
+                                            const std::string& text,
+                                            const GetEnvironment& get_environment);
+
 // Like read_config_file, but fails if the file has problems, listing one per line.
 Result<ConfigFile, Error> load_valid_config(const std::filesystem::path& path,
                                             const GetEnvironment& get_environment);

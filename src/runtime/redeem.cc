@@ -41,7 +41,7 @@ Error rejection_error(const node::Rejection& rejection) {
     case RejectCode::kNameTaken:
       return {Errc::kNameTaken, "join: " + rejection.text,
               "choose another name with --name; if this machine had it before, run "
-              "`ginnel revoke NAME` and `ginnel invite --name NAME` on a hub"};
+              "`ginnel invite --replace NAME` on a hub (--name NAME if it was revoked)"};
     case RejectCode::kRevoked:
       return {Errc::kRevoked, "join: " + rejection.text,
               "ginnel join --new-identity, with another --name or a token from `ginnel invite "

@@ -64,6 +64,9 @@ struct JoinOptions {
 // [hub] configured), kSharedSecret (secret_file is configured).
 Result<NodeSummary, Error> join_node(const JoinOptions& options);
 
+// Whether the token is from `invite --ephemeral`, and so needs join_ephemeral() instead.
+bool is_ephemeral_token(std::string_view text);
+
 // Removes the hubs that join added to ginnel.toml, so the node can join another network.
 // Hand-written entries (those without a key) are preserved. Errors: kFile, kPermission.
 Result<void, Error> forget_network(const store::StatePaths& paths);

@@ -92,4 +92,16 @@ Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
                       std::move(*config), *std::move(secret_network), get_environment};
 }
 
+Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& options,
+                                                       const GetEnvironment& get_environment) {
+  const std::filesystem::path& socket = options.paths.socket;
+  if (auto created = io::make_directory(socket.parent_path(), 0755); !created)
+    return Fail(created.error());
+  auto lock = io::LockFile::acquire(socket.string() + ".lock");
+  if (!lock) return Fail(lock_error(lock.error()));
+  auto state = join_ephemeral(options, get_environment);
+  if (state) state->lock = *std::move(lock);
+  return state;
+}
+
 }  // namespace ginnel::runtime

@@ -482,3 +482,19 @@ def test_unsaved_changes_fail(api, workdir):
             with state_db.locked(f"{workdir}/hub"), fails_with("E_FILE"):
                 change()
             assert node.invite()
+
+
+def test_ephemeral_nodes_need_no_directory(api, origin, workdir, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", workdir)
+    monkeypatch.chdir(workdir)
+    token = origin.invite(uses=2, ephemeral=True)
+    with api.Node.join(token, "job") as first, api.Node.join(token, "job") as second:
+        assert first.wait_online(TIMEOUT) and second.wait_online(TIMEOUT)
+        assert first.name == "job" and second.name.startswith("job-")
+    assert not os.listdir(workdir)
+
+
+def test_invite_replacement_through_daemon(api, hub, workdir):
+    join(hub, "db")
+    with api.Node.attach(hub.dir) as admin, api.Node.join(admin.invite(replace="db"), dir=f"{workdir}/new") as node:
+        assert node.name == "db"

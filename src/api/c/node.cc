@@ -51,8 +51,11 @@ ginnel_node* start(Result<Node, Error> (*factory)(const Options&), const ginnel_
 std::optional<Invitation> to_invitation(const ginnel_invitation* invitation) {
   ginnel_invitation from{};
   if (invitation && !copy_versioned_struct(invitation, sizeof from.size, from)) return std::nullopt;
-  Invitation out{
-      .hub = from.hub != 0, .name = text_or_empty(from.name), .network_key = from.network_key != 0};
+  Invitation out{.hub = from.hub != 0,
+                 .name = text_or_empty(from.name),
+                 .network_key = from.network_key != 0,
+                 .ephemeral = from.ephemeral != 0,
+                 .replace = text_or_empty(from.replace)};
   if (from.uses != 0) out.uses = from.uses;
   if (from.ttl_ms != 0) out.ttl = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.ttl_ms));
   const std::vector<std::string> tags = to_strings(from.tags);

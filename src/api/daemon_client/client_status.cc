@@ -82,7 +82,9 @@ Result<std::string, Error> DaemonClient::invite(const Invitation& invitation) {
                                   {"ttl", invitation.ttl.count()},
                                   {"name", invitation.name},
                                   {"tags", invitation.tags},
-                                  {"network_key", invitation.network_key}});
+                                  {"network_key", invitation.network_key},
+                                  {"ephemeral", invitation.ephemeral},
+                                  {"replace", invitation.replace}});
   if (!text) return Fail(invalid_utf8_error());
   const auto response = shared_->link->call({"POST", "/v1/invite", *std::move(text)});
   if (!response) return Fail(response.error());

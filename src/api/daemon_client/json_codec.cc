@@ -107,6 +107,8 @@ PeerInfo parse_peer_info(const json& entry) {
                .tx_bytes = count_at(entry, "tx_bytes"),
                .last_seen = time_at(entry, "last_seen"),
                .losses = parse_losses(entry)};
+  for (const std::string& id : strings_at(entry, "former_ids"))
+    out.former_ids.push_back(Id::parse(id).value_or(Id()));
   return out;
 }
 

@@ -35,7 +35,8 @@ void EmbeddedDriver::start(EventHandler handler) {
     if (log_ && !executor_->is_muted()) log_->handle(engine_->node(), io::now(), event);
     handler(engine_->node(), io::now(), event);
   });
-  engine_->loop().close_on_fork({engine_->startup_state().lock.fd()});
+  const auto& lock = engine_->startup_state().lock;
+  engine_->loop().close_on_fork(lock ? std::vector{lock->fd()} : std::vector<int>());
   engine_->loop().wake();  // the first iteration sends the core's first datagrams
   executor_->start();
 }

@@ -146,14 +146,20 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
     const auto host = runtime::default_node_name();
     if (!host) return Fail(Error{host.error().code, host.error().text, "set Options.name"});
   }
-  const auto joined = runtime::join_node({.paths = paths,
-                                          .token = options.token,
-                                          .name = effective_name(options),
-                                          .no_tun = true,
-                                          .timeout = std::min(options.timeout, kJoinTimeoutMax),
-                                          .hub = options.hub,
-                                          .listen = addresses.listen,
-                                          .public_address = addresses.public_address});
+  const runtime::JoinOptions join{.paths = paths,
+                                  .token = options.token,
+                                  .name = effective_name(options),
+                                  .no_tun = true,
+                                  .timeout = std::min(options.timeout, kJoinTimeoutMax),
+                                  .hub = options.hub,
+                                  .listen = addresses.listen,
+                                  .public_address = addresses.public_address};
+  if (runtime::is_ephemeral_token(options.token)) {
+    return options.control_socket
+               ? runtime::join_ephemeral_with_socket(join, non_ginnel_environment)
+               : runtime::join_ephemeral(join, non_ginnel_environment);
+  }
+  const auto joined = runtime::join_node(join);
   if (!joined) return Fail(joined.error());
   return prepare(options, paths);
 }
@@ -181,8 +187,14 @@ Result<Node, Error> start(const Options& options, decltype(&enroll) set_up) {
   if (auto checked = check_name(options); !checked) return Fail(checked.error());
   const auto listen = parse_listen(options);
   if (!listen) return Fail(listen.error());
-  const auto paths = state_paths(options);
-  auto existing = prepare(options, paths);
+  // The default directory may belong to a permanent node with the same name.
+  const bool has_no_directory =
+      set_up == enroll && options.dir.empty() && runtime::is_ephemeral_token(options.token);
+  if (has_no_directory && options.control_socket)
+    return Fail(Error{Errc::kUsage, "Options.control_socket needs a directory", "set Options.dir"});
+  const auto paths = has_no_directory ? store::StatePaths() : state_paths(options);
+  auto existing =
+      has_no_directory ? Fail(runtime::not_joined_error(paths)) : prepare(options, paths);
   if (existing) return launch(*std::move(existing), paths, *listen, options);
   if (!set_up || existing.error().code != Errc::kNotJoined) return Fail(existing.error());
   const auto addresses = choose_addresses(options, *listen);

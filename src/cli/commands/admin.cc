@@ -1,4 +1,4 @@
-// revoke, nodes, completion, version, help.
+// revoke, completion, version, help.
 #include "cli/commands/backup.h"
 #include "cli/commands/config.h"
 #include "cli/commands/key.h"
@@ -79,14 +79,6 @@ Outcome run_revoke(Context& context, const Arguments& arguments) {
   return 0;
 }
 
-// With --keep, prints only the affected nodes.
-Outcome run_nodes(Context& context, const Arguments& arguments) {
-  const auto print = [&](const Json& json) { return render_nodes(json, style_of(context)); };
-  const std::string keep = arguments.get("--keep");
-  if (keep.empty()) return show(context, arguments, {"GET", "/v1/nodes"}, print);
-  return show(context, arguments, {"POST", "/v1/nodes/keep", dump({{"peer", keep}})}, print);
-}
-
 Outcome run_version(Context& context, const Arguments& arguments) {
   if (arguments.json) {
     context.out << dump({{"v", 1}, {"version", kVersion}, {"commit", kCommit}}) << "\n";
@@ -144,22 +136,8 @@ std::vector<Command> admin_commands() {
        "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. Reusing "
        "its name takes `ginnel invite --name NAME`. WireGuard clients that it created are revoked "
        "too."},
-      {"nodes",
-       "",
-       "List all nodes, including offline and revoked (on a hub)",
-       {"ginnel nodes", "ginnel nodes --json", "ginnel nodes --keep hub-b"},
-       {{"Nodes",
-         {{"--keep", "NODE",
-           "keep NODE valid if the hub that enrolled it is revoked; for a hub, keep all nodes it "
-           "enrolled"}}}},
-       {1, 3, 4, 5},
-       0,
-       0,
-       run_nodes,
-       {},
-       {},
-       "Use `ginnel nodes tag` and `ginnel nodes rename` to modify a node."},
   };
+  for (Command& command : nodes_commands()) out.push_back(std::move(command));
   for (Command& command : node_attribute_commands()) out.push_back(std::move(command));
   for (Command& command : acl_commands()) out.push_back(std::move(command));
   for (Command& command : backup_commands()) out.push_back(std::move(command));

@@ -103,6 +103,8 @@ class Jobs {
     PeerInfo peer;
     peer.id = Id::parse(string_at(from, "id")).value_or(Id());
     peer.name = string_at(from, "name");
+    for (const std::string& id : strings_at(from, "former_ids"))
+      peer.former_ids.push_back(Id::parse(id).value_or(Id()));
     if (!apps::is_allowed(allow_, peer))
       return send_reply(
           {{"request", child(request, "request")}, {"denied", true}, {"data_b64", ""}});

@@ -157,6 +157,8 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
                {"uses", uses->value_or(1)},
                {"tags", *tags}};
   if (arguments.has("--name")) body["name"] = arguments.get("--name");
+  if (arguments.has("--ephemeral")) body["ephemeral"] = true;
+  if (arguments.has("--replace")) body["replace"] = arguments.get("--replace");
   if (arguments.has("--with-network-key")) {
     if (!arguments.has("--hub")) return Fail(usage("invite", "--with-network-key requires --hub"));
     if (!arguments.has("--ttl")) body["ttl"] = kKeyTokenSeconds;
@@ -346,11 +348,20 @@ bool wants_join(const Context& context, const Arguments& arguments) {
                            !runtime::has_identity(state_paths(context, arguments)));
 }
 
-// Returns true if the enrollment or the configuration changed.
-Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments) {
+// Returns true if the enrollment or the configuration changed. An ephemeral node has nowhere to
+// store an enrollment, so that is left to the daemon, through `start`.
+Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
+                                   daemon::DaemonOptions& start) {
   if (!wants_join(context, arguments)) return false;
   auto options = join_options(context, arguments);
   if (!options) return Fail(options.error());
+  if (!runtime::has_identity(options->paths)) {
+    // A node that runs without a stored identity is ephemeral too.
+    if (options->running || (options->token && runtime::is_ephemeral_token(*options->token))) {
+      start.ephemeral = *std::move(options);
+      return false;
+    }
+  }
   options->only_if_needed = true;
   const auto joined = runtime::join_node(*options);
   if (!joined) return Fail(joined.error());
@@ -360,26 +371,27 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments)
 }
 
 // Returns false if the node was already running.
-Result<bool, Error> start_daemon(const store::StatePaths& paths) {
+Result<bool, Error> start_daemon(const daemon::DaemonOptions& options) {
   // Another daemon holds the lock without serving the socket while it starts or stops.
   constexpr auto kTransitionTimeout = 10s;
   return retry_while(Errc::kAlreadyRunning, kTransitionTimeout, [&]() -> Result<bool, Error> {
-    if (connect_to_own_node(paths)) return false;
-    if (auto started = run_in_background(paths); !started) return Fail(started.error());
+    if (connect_to_own_node(options.paths)) return false;
+    if (auto started = run_in_background(options); !started) return Fail(started.error());
     return true;
   });
 }
 
 Outcome run_up(Context& context, const Arguments& arguments) {
-  const auto joined = join_if_needed(context, arguments);
+  daemon::DaemonOptions options{state_paths(context, arguments),
+                                [&] { print_changed(context, arguments, true); }};
+  const auto joined = join_if_needed(context, arguments, options);
   if (!joined) return Fail(joined.error());
-  const auto paths = state_paths(context, arguments);
   if (arguments.has("--foreground")) {
-    const auto done = daemon::run_daemon({paths, [&] { print_changed(context, arguments, true); }});
+    const auto done = daemon::run_daemon(options);
     if (!done) return Fail(done.error());
     return 0;
   }
-  const auto started = start_daemon(paths);
+  const auto started = start_daemon(options);
   if (!started) return Fail(started.error());
   wait_for_names(context, arguments);
   print_running(context, arguments, *started);
@@ -435,6 +447,8 @@ std::vector<Command> setup_commands() {
           {"--ttl", "TIME", "token lifetime", "1h"},
           {"--uses", "N", "number of nodes that can use it", "1"},
           {"--name", "NAME", "name for the new node"},
+          {"--ephemeral", "", "the nodes store nothing, and vanish a minute after going offline"},
+          {"--replace", "NODE", "the new node takes over NODE's name, addresses and tags"},
           {"--tag", "K=V", "ACL tag for the new nodes", "", "", true}}},
         {"Existing tokens",
          {{"--list", "", "list tokens and their state"},

@@ -4,6 +4,7 @@
 
 #include "base/rfc3339.h"
 #include "daemon/daemon.h"
+#include "daemon/version.h"
 #include "io/clock.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/documents.h"
@@ -55,10 +56,19 @@ json wg_client_json(node::Node& node, const node::KnownWgClient& client) {
            {"since", date_or_null(client.created_seconds)},
            {"let_in_by", member_name(node, client.via)},
            {"creator", client.is_exported() ? json(member_name(node, client.creator)) : json()},
+           {"last_seen", is_online ? json(rfc3339(io::wall())) : json()},
+           {"ephemeral", false},
            {"kept", false}};
-  for (const char* key : {"id", "until", "serial", "token", "revoked", "revoked_by"})
+  for (const char* key : {"id", "until", "serial", "token", "revoked", "revoked_by", "version"})
     out[key] = nullptr;
   return out;
+}
+
+// The registry covers earlier runs of this hub, and `info` what the other hubs have reported.
+json last_seen_json(const node::MemberEntry& entry, const std::optional<PeerInfo>& info) {
+  if (!info || !info->last_seen) return date_or_null(entry.last_seen_seconds);
+  const Wall reported = Wall{} + info->last_seen->time_since_epoch();
+  return date_or_null(std::max(entry.last_seen_seconds, wire::unix_seconds(reported)));
 }
 
 // Adds the nodes and WireGuard clients that lose access together with `revoked`.
@@ -96,6 +106,8 @@ bool RegistryApi::handle_request(const local_api::Request& request, const json& 
   };
   if (call == "GET /v1/nodes") return respond(nodes());
   if (call == "POST /v1/nodes/keep") return commit(keep(body));
+  if (call == "POST /v1/nodes/rm") return commit(remove(body));
+  if (call == "POST /v1/nodes/readmit") return commit(readmit(body));
   if (call == "POST /v1/invite") return commit(invite(body));
   if (call == "GET /v1/invites") return respond(invites());
   if (call == "POST /v1/invite/cancel") return commit(cancel(body));
@@ -138,6 +150,9 @@ json RegistryApi::node_json(const Id& id, const node::MemberEntry& entry) const 
       {"tags", tags_json(daemon_.node().access().overrides().tags_of(id))},
       {"since", date_or_null(entry.since_seconds)},
       {"until", date_or_null(entry.until_seconds)},
+      {"last_seen", is_online ? json(rfc3339(io::wall())) : last_seen_json(entry, info)},
+      {"version", text_or_null(is_self ? std::string(kVersion) : entry.software_version)},
+      {"ephemeral", entry.is_ephemeral},
       {"serial", entry.serial},
       {"token", entry.token == wire::InviteTag{} ? json() : json(tag_to_hex(entry.token))},
       {"let_in_by", hub_name(entry.enrolled_by)},
@@ -154,10 +169,14 @@ RegistryApi::ApiResult RegistryApi::nodes() const {
                       "run `ginnel nodes` on a hub, or `ginnel peers` to list known peers"});
   }
   json rows = json::array();
-  for (const auto& [id, entry] : node.hub().members().entries())
-    rows.push_back(node_json(id, entry));
+  for (const auto& [id, entry] : node.hub().members().entries()) {
+    if (!entry.is_removed) rows.push_back(node_json(id, entry));
+  }
   for (const auto& [name, client] : node.clients().all())
     rows.push_back(wg_client_json(daemon_.node(), client));
+  std::ranges::sort(rows.get_ref<json::array_t&>(), {}, [](const json& row) {
+    return std::pair(string_at(row, "name"), string_at(row, "since"));
+  });
   return json{{"v", 1}, {"nodes", std::move(rows)}};
 }
 
@@ -170,6 +189,34 @@ RegistryApi::ApiResult RegistryApi::keep(const json& body) {
   return json{{"v", 1}, {"nodes", std::move(rows)}};
 }
 
+RegistryApi::ApiResult RegistryApi::remove(const json& body) {
+  node::Node& node = daemon_.node();
+  const std::string peer = string_at(body, "peer");
+  const auto known = node.hub().resolve_member(peer);
+  const std::string name = known ? member_name(node, *known) : peer;
+  // Any token holder could otherwise take the name, and with it what the rules allow.
+  const auto has_name = [&](const acl::Rule& rule) { return rule.has_name(name); };
+  const acl::Policy policy = node.access().policy();
+  const bool is_in_rules =
+      std::ranges::any_of(policy.network, has_name) || std::ranges::any_of(policy.local, has_name);
+  const node::WgClientList clients = node.clients();
+  const auto id = node.hub().remove(io::now(), peer, is_in_rules);
+  if (!id) return Fail(id.error());
+  json out{{"v", 1},
+           {"id", id->text()},
+           {"name", name},
+           {"name_retired", node.hub().is_name_retired(name)}};
+  add_dependents(out, node, *id, clients);
+  return out;
+}
+
+RegistryApi::ApiResult RegistryApi::readmit(const json& body) {
+  node::HubServer& hub = daemon_.node().hub();
+  const auto id = hub.readmit(io::now(), string_at(body, "peer"));
+  if (!id) return Fail(id.error());
+  return json{{"v", 1}, {"nodes", json::array({node_json(*id, *hub.members().find(*id))})}};
+}
+
 RegistryApi::ApiResult RegistryApi::invite(const json& body) {
   node::InviteOptions options;
   if (body.value("hub", false)) options.role = Role::kHub;
@@ -177,6 +224,8 @@ RegistryApi::ApiResult RegistryApi::invite(const json& body) {
   options.uses = body.value("uses", 1u);
   options.name = string_at(body, "name");
   options.with_network_key = body.value("network_key", false);
+  options.is_ephemeral = body.value("ephemeral", false);
+  options.replace = string_at(body, "replace");
   if (const auto tags = body.find("tags"); tags != body.end() && tags->is_object()) {
     for (const auto& [key, value] : tags->items()) {
       if (value.is_string()) options.tags.push_back({key, value.get<std::string>()});
@@ -203,6 +252,10 @@ RegistryApi::ApiResult RegistryApi::invites() const {
                     {"uses", entry.terms->uses},
                     {"redeemed", entry.redeemed},
                     {"network_key", entry.terms->grants_network_key},
+                    {"ephemeral", entry.terms->is_ephemeral},
+                    {"replaces", entry.terms->predecessors.empty()
+                                     ? json()
+                                     : json(entry.terms->predecessors.back().text())},
                     {"expires", date_or_null(entry.terms->expiry_seconds)},
                     {"tags", tags_json(entry.terms->tags)}});
   }

@@ -26,6 +26,8 @@ class RegistryApi {
 
   ApiResult nodes() const;
   ApiResult keep(const json& body);
+  ApiResult remove(const json& body);
+  ApiResult readmit(const json& body);
   ApiResult invite(const json& body);
   ApiResult invites() const;
   ApiResult cancel(const json& body);

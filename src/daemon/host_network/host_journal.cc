@@ -150,6 +150,7 @@ void HostJournal::save(const std::string& process) {
                      (has_kill_switch_ ? " 1\n" : " 0\n");
   for (const auto& [key, value] : original_values_)
     text += key + " " + std::to_string(value) + "\n";
+  (void)io::make_directory(file_.parent_path(), 0700);  // an ephemeral node may have none
   (void)io::write_file(file_, bytes_of(text), {.mode = 0600});
 }
 

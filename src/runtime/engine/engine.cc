@@ -123,6 +123,7 @@ node::Config Engine::core_config() const {
   node::Config out;
   out.network_name = enrollment.network_name;
   out.overlay_v4 = enrollment.cidr;
+  out.software_version = GINNEL_VERSION;
   out.punch = config.punch.enable;
   out.repair = config.link.repair;
   out.tcp = config.link.tcp;
@@ -185,6 +186,7 @@ node::LocalIdentity Engine::own_identity() const {
 }
 
 Result<node::PersistentState, Error> Engine::load_stored() {
+  if (startup_state_.store.is_discarding()) return node::PersistentState();
   const store::Enrollment& enrollment = startup_state_.identity.enrollment;
   auto loaded = load_records(startup_state_.store.database(), enrollment.role, enrollment.network);
   if (!loaded) return Fail(loaded.error());
@@ -308,6 +310,7 @@ Result<void, Error> Engine::store_certificate(ConstBytes bytes) {
 
 // The key and the certificate belong to the identity, which is not in the database.
 Result<void, Error> Engine::write_state(store::Records records) {
+  if (startup_state_.store.is_discarding()) return {};
   const auto certificate = records.extract("certificate");
   const auto rotation = records.extract("rotation");
   const int busy_timeout_ms = writer_.last_error() ? 0 : kCommitBusyTimeoutMs;

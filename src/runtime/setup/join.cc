@@ -12,6 +12,7 @@
 #include "runtime/hub_sources.h"
 #include "runtime/redeem.h"
 #include "runtime/setup/join_attempt.h"
+#include "runtime/startup_state.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -78,11 +79,11 @@ bool may_be_enrolled(const Error& error) {
          error.code == Errc::kDenied || error.code == Errc::kClock;
 }
 
-Result<Identity, Error> new_identity(const wire::Token& token, const StatePaths& paths) {
+Result<Identity, Error> new_identity(const wire::Token& token,
+                                     std::optional<store::JoinKeys> pending) {
   auto rng = kernel_rng();
   if (!rng) return Fail(rng.error());
   Identity out;
-  auto pending = load_pending_keys(paths);
   out.identity = pending ? std::move(pending->identity) : crypto::IdentitySecret::generate(*rng);
   out.session = pending ? std::move(pending->session) : crypto::SessionSecret::generate(*rng);
   out.enrollment.role = token.role;
@@ -145,7 +146,11 @@ Error with_retry_hint(Error error) {
 
 Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Token& token,
                                   const JoinOptions& options) {
-  auto identity = new_identity(token, options.paths);
+  if (token.is_ephemeral) {
+    return Fail(Error{Errc::kUsage, "join: an ephemeral node exists only while it is running",
+                      "ginnel up --token-file FILE"});
+  }
+  auto identity = new_identity(token, load_pending_keys(options.paths));
   if (!identity) return Fail(identity.error());
   auto name = choose_node_name(options.name, existing.config);
   if (!name) return Fail(name.error());
@@ -273,6 +278,41 @@ Result<NodeSummary, Error> join_node(const JoinOptions& options) {
   Error error = joined.error();
   error.hint = adapt_hint_for_hub(error.hint);
   return Fail(std::move(error));
+}
+
+bool is_ephemeral_token(std::string_view text) {
+  const auto token = wire::parse_token(text);
+  return token && token->is_ephemeral;
+}
+
+Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
+                                           const GetEnvironment& get_environment) {
+  const auto existing = read_node_directory({.config_file = options.paths.config_file});
+  if (!existing) return Fail(existing.error());
+  if (auto checked = check_config(*existing, options); !checked) return Fail(checked.error());
+  const auto token = read_token(options);
+  if (!token) return Fail(token.error());
+  if (auto checked = check_role(*token, options); !checked) return Fail(checked.error());
+  if (!token->is_ephemeral)
+    return Fail(Error{Errc::kUsage, "join: the token is not for an ephemeral node", "ginnel join"});
+  auto identity = new_identity(*token, std::nullopt);
+  if (!identity) return Fail(identity.error());
+  auto name = choose_node_name(options.name, existing->config);
+  if (!name) return Fail(name.error());
+  identity->enrollment.name = *std::move(name);
+  if (auto redeemed = redeem(*token, options, existing->config, *identity); !redeemed)
+    return Fail(redeemed.error());
+  const auto text = updated_config(*existing, identity->enrollment, options);
+  if (!text) return Fail(text.error());
+  auto file = parse_config_file(options.paths.config_file, *text, get_environment);
+  if (!file) return Fail(file.error());
+  if (auto checked = check_secret_files(*file); !checked) return Fail(checked.error());
+  return StartupState{.lock = {},
+                      .store = store::StateStore::discarding(options.paths.state),
+                      .identity = *std::move(identity),
+                      .config = *std::move(file),
+                      .secret_network = {},
+                      .get_environment = get_environment};
 }
 
 Result<void, Error> forget_network(const StatePaths& paths) {

@@ -87,25 +87,27 @@ json repair_json(const RepairInfo& repair) {
 }
 
 json peer_json(const PeerInfo& peer, const TrafficRate& rate) {
-  return {{"id", peer.id.is_nil() ? json() : json(peer.id.text())},
-          {"name", peer.name},
-          {"addresses", peer.addresses},
-          {"state", peer_state_name(peer.state)},
-          {"path", path_json(peer.path)},
-          {"rtt", seconds_or_null(peer.path.rtt)},
-          {"loss", peer.path.loss ? json(*peer.path.loss) : json()},
-          {"repair", repair_json(peer.repair)},
-          {"rx_bytes", peer.rx_bytes},
-          {"tx_bytes", peer.tx_bytes},
-          {"rx_rate", rate.rx},
-          {"tx_rate", rate.tx},
-          {"losses",
-           {{"messages_not_sent", peer.losses.messages_not_sent},
-            {"messages_unknown", peer.losses.messages_unknown},
-            {"lane_packets", peer.losses.kcp_packets},
-            {"ip_packets", peer.losses.ip_packets},
-            {"frames", peer.losses.frames}}},
-          {"last_seen", peer.last_seen ? json(rfc3339(*peer.last_seen)) : json()}};
+  json out{{"id", peer.id.is_nil() ? json() : json(peer.id.text())},
+           {"name", peer.name},
+           {"addresses", peer.addresses},
+           {"state", peer_state_name(peer.state)},
+           {"path", path_json(peer.path)},
+           {"rtt", seconds_or_null(peer.path.rtt)},
+           {"loss", peer.path.loss ? json(*peer.path.loss) : json()},
+           {"repair", repair_json(peer.repair)},
+           {"rx_bytes", peer.rx_bytes},
+           {"tx_bytes", peer.tx_bytes},
+           {"rx_rate", rate.rx},
+           {"tx_rate", rate.tx},
+           {"losses",
+            {{"messages_not_sent", peer.losses.messages_not_sent},
+             {"messages_unknown", peer.losses.messages_unknown},
+             {"lane_packets", peer.losses.kcp_packets},
+             {"ip_packets", peer.losses.ip_packets},
+             {"frames", peer.losses.frames}}},
+           {"last_seen", peer.last_seen ? json(rfc3339(*peer.last_seen)) : json()}};
+  for (const Id& id : peer.former_ids) out["former_ids"].push_back(id.text());
+  return out;
 }
 
 json hub_json(const node::HubStatus& hub) {

@@ -23,7 +23,10 @@ Result<Id, Error> resolve_remote_peer(const node::Node& node, const std::string&
 }
 
 nlohmann::json sender_json(const node::Node& node, const Id& id) {
-  return {{"id", id.text()}, {"name", lookup_peer(node, id).name}};
+  const PeerInfo peer = lookup_peer(node, id);
+  nlohmann::json out{{"id", id.text()}, {"name", peer.name}};
+  for (const Id& former : peer.former_ids) out["former_ids"].push_back(former.text());
+  return out;
 }
 
 nlohmann::json peer_name_json(const PeerInfo& peer) {

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
@@ -11,6 +12,33 @@
 namespace ginnel {
 
 using nlohmann::json;
+
+namespace {
+
+// Shorter than the validity that remains when a renewal is due, so healthy nodes never qualify.
+constexpr std::chrono::days kExpiryWarningPeriod{14};
+constexpr std::size_t kExpiringNamesMax = 5;
+
+void add_expiry_warnings(const node::Node& node, std::vector<node::Notice>& out) {
+  const auto warn = [&](std::string text) {
+    out.push_back({node::Notice::Level::kWarning, "E_EXPIRES_SOON", std::move(text)});
+  };
+  const Wall expiry = node.self().not_after;
+  if (!node.self().is_ephemeral && expiry > io::wall() &&
+      expiry <= io::wall() + kExpiryWarningPeriod)
+    warn("this node's certificate has not been renewed and expires at " + rfc3339(expiry));
+  const auto names = node.hub().expiring_members(io::now(), kExpiryWarningPeriod);
+  if (names.empty()) return;
+  std::string text =
+      "certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) + " days: ";
+  for (std::size_t i = 0; i < std::min(names.size(), kExpiringNamesMax); ++i)
+    text += (i > 0 ? ", " : "") + names[i];
+  if (names.size() > kExpiringNamesMax)
+    text += " and " + std::to_string(names.size() - kExpiringNamesMax) + " more";
+  warn(std::move(text));
+}
+
+}  // namespace
 
 DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
                        const RecentWarnings& warnings, const TrafficRates& rates) {
@@ -24,6 +52,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
   if (const auto closed = engine.node().access().recovery().problem())
     out.warnings.push_back(*closed);
+  add_expiry_warnings(engine.node(), out.warnings);
   out.full_disks = DiskFullTag::problems(engine.node());
   out.lacks_public_address = config::is_missing_public_address(engine.config());
   out.rates = &rates;

@@ -108,9 +108,11 @@ Id Identity::id() const {
 
 std::vector<std::string> Identity::addresses() const {
   std::vector<std::string> out;
-  if (const auto chain = wire::parse_chain(enrollment.chain); chain && chain->leaf.ipv4)
-    out.push_back(chain->leaf.ipv4->text());
-  out.push_back(wire::overlay_ipv6(enrollment.network, id()).text());
+  const auto chain = wire::parse_chain(enrollment.chain);
+  if (chain && chain->leaf.ipv4) out.push_back(chain->leaf.ipv4->text());
+  const Address ipv6 = chain ? wire::certified_ipv6(chain->leaf, enrollment.network)
+                             : wire::overlay_ipv6(enrollment.network, id());
+  out.push_back(ipv6.text());
   return out;
 }
 

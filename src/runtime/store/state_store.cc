@@ -63,7 +63,14 @@ Result<StateStore, Error> StateStore::open(const std::filesystem::path& director
   return StateStore(directory);
 }
 
+StateStore StateStore::discarding(std::filesystem::path directory) {
+  StateStore out(std::move(directory));
+  out.is_discarding_ = true;
+  return out;
+}
+
 Result<std::optional<ByteVector>, Error> StateStore::get(std::string_view name) const {
+  if (is_discarding_) return std::optional<ByteVector>();
   auto snapshot = database().snapshot();
   if (!snapshot) return Fail(snapshot.error());
   if (snapshot->is_malformed || std::ranges::count(snapshot->corrupt, name) > 0)
@@ -73,11 +80,13 @@ Result<std::optional<ByteVector>, Error> StateStore::get(std::string_view name) 
 }
 
 Result<void, Error> StateStore::put(std::string_view name, ConstBytes bytes) const {
+  if (is_discarding_) return {};
   return database().commit({{std::string(name), to_vector(bytes)}});
 }
 
 Result<std::optional<ByteVector>, Error> StateStore::read_file(std::string_view name) const {
   GINNEL_ASSERT(is_state_name(name));
+  if (is_discarding_) return std::optional<ByteVector>();
   const auto path = directory_ / name;
   if (::access(path.c_str(), F_OK) != 0 && errno == ENOENT) return std::optional<ByteVector>();
   auto bytes = io::read_file(path, {.bytes_max = kStateBytesMax, .secret = true});
@@ -90,6 +99,7 @@ Result<std::optional<ByteVector>, Error> StateStore::read_file(std::string_view 
 
 Result<void, Error> StateStore::write_file(std::string_view name, ConstBytes bytes) const {
   GINNEL_ASSERT(is_state_name(name));
+  if (is_discarding_) return {};
   return io::write_file(directory_ / name, bytes, {.mode = 0600});
 }
 

@@ -27,7 +27,11 @@ class StateStore {
  public:
   // Creates the directory if necessary. Errors: kPermission, kFile.
   static Result<StateStore, Error> open(const std::filesystem::path& directory);
+  // For an ephemeral node: holds nothing and discards all writes. `directory` need not exist.
+  static StateStore discarding(std::filesystem::path directory);
+  bool is_discarding() const { return is_discarding_; }
 
+  // Requires !is_discarding().
   Database database() const { return Database(directory_ / kDatabaseFile); }
   // Reads one record, or nullopt if there is none. Errors: kFile (corrupt) and those of Database.
   Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
@@ -50,6 +54,7 @@ class StateStore {
  private:
   explicit StateStore(std::filesystem::path directory) : directory_(std::move(directory)) {}
   std::filesystem::path directory_;
+  bool is_discarding_ = false;
 };
 
 }  // namespace ginnel::store

@@ -1,0 +1,135 @@
+// nodes, nodes rm, nodes readmit.
+#include <fnmatch.h>
+
+#include <algorithm>
+
+#include "cli/daemon.h"
+#include "cli/render.h"
+#include "cli/tag_args.h"
+
+namespace ginnel::cli {
+namespace {
+
+constexpr std::string_view kNodeStates[] = {"online",  "offline", "expired",
+                                            "cut-off", "revoked", "left"};
+
+struct NodeFilter {
+  std::string name;                 // a shell pattern; empty matches all
+  std::vector<std::string> states;  // any of them
+  swim::serf::Tags tags;            // all of them
+
+  bool matches(const Json& node) const {
+    const auto has_tag = [&](const auto& tag) {
+      return child(child(node, "tags"), tag.first) == Json(tag.second);
+    };
+    return (name.empty() || ::fnmatch(name.c_str(), string_at(node, "name").c_str(), 0) == 0) &&
+           (states.empty() || std::ranges::count(states, string_at(node, "state")) > 0) &&
+           std::ranges::all_of(tags, has_tag);
+  }
+};
+
+Result<NodeFilter, Error> parse_node_filter(const Arguments& arguments) {
+  auto tags = parse_tag_args(arguments.all("--tag"), "nodes");
+  if (!tags) return Fail(tags.error());
+  for (const std::string& state : arguments.all("--state")) {
+    if (std::ranges::count(kNodeStates, state) == 0)
+      return Fail(usage("nodes", "--state " + state + ": unknown state"));
+  }
+  return NodeFilter{arguments.get("--name"), arguments.all("--state"), *std::move(tags)};
+}
+
+// Prints the affected nodes.
+Outcome change_node(Context& context, const Arguments& arguments, const char* target,
+                    const std::string& peer) {
+  return show(context, arguments, {"POST", target, dump({{"peer", peer}})},
+              [&](const Json& json) { return render_nodes(json, style_of(context)); });
+}
+
+Outcome run_nodes(Context& context, const Arguments& arguments) {
+  if (arguments.has("--keep"))
+    return change_node(context, arguments, "/v1/nodes/keep", arguments.get("--keep"));
+  const auto filter = parse_node_filter(arguments);
+  if (!filter) return Fail(filter.error());
+  const auto response = call_daemon(context, arguments, {"GET", "/v1/nodes"});
+  if (!response) return Fail(response.error());
+  const Json all = parse_document(*response);
+  Json out = {{"v", 1}, {"nodes", Json::array()}};
+  for (const Json& node : child(all, "nodes")) {
+    if (filter->matches(node)) out["nodes"].push_back(node);
+  }
+  context.out << (arguments.json ? dump(out) + "\n"
+                                 : render_nodes(sanitize(context, out), style_of(context)));
+  return 0;
+}
+
+std::string removed_node_text(const Json& node) {
+  const std::string name = string_at(node, "name");
+  std::string out = "removed " + name;
+  if (bool_at(node, "name_retired"))
+    out += "; reusing its name takes `ginnel invite --name " + name + "`";
+  for (const std::string& client : strings_at(node, "wg_clients"))
+    out += "\nthe WireGuard client " + client + " lost access";
+  return out + "\n";
+}
+
+Outcome run_nodes_rm(Context& context, const Arguments& arguments) {
+  for (const std::string& peer : arguments.positional) {
+    Outcome removed = show(context, arguments, {"POST", "/v1/nodes/rm", dump({{"peer", peer}})},
+                           removed_node_text);
+    if (!removed) return removed;
+  }
+  return 0;
+}
+
+Outcome run_nodes_readmit(Context& context, const Arguments& arguments) {
+  return change_node(context, arguments, "/v1/nodes/readmit", arguments.positional[0]);
+}
+
+}  // namespace
+
+std::vector<Command> nodes_commands() {
+  return {
+      {.name = "nodes",
+       .synopsis = "",
+       .summary = "List all nodes, including offline and revoked (on a hub)",
+       .examples = {"ginnel nodes", "ginnel nodes --state offline --tag role=web",
+                    "ginnel nodes --keep hub-b"},
+       .groups = {{"Filters",
+                   {{"--name", "PATTERN", "only names that match, such as 'ci-*'"},
+                    {"--state", "STATE", "online, offline, expired, cut-off, revoked or left", "",
+                     "", true},
+                    {"--tag", "K=V", "only nodes with this ACL tag", "", "", true}}},
+                  {"Nodes",
+                   {{"--keep", "NODE",
+                     "keep NODE valid if the hub that enrolled it is revoked; for a hub, keep all "
+                     "nodes it enrolled"}}}},
+       .exits = {1, 3, 4, 5},
+       .run = run_nodes,
+       .notes = "Nodes are sorted by name. Use `ginnel nodes tag`, `ginnel nodes rename`, `ginnel "
+                "nodes readmit` and `ginnel nodes rm` to modify one.",
+       .standalone = {"--keep"}},
+      {.name = "nodes rm",
+       .synopsis = "PEER…",
+       .summary = "Revoke nodes and remove them from the list (on a hub)",
+       .examples = {"ginnel nodes rm bob", "ginnel nodes rm web-1 web-2"},
+       .exits = {1, 3, 4, 5},
+       .args_min = 1,
+       .args_max = SIZE_MAX,
+       .run = run_nodes_rm,
+       .notes = "Any new node can then take the name, unless the node was revoked before or this "
+                "hub's access rules mention it. For a stolen machine, use `ginnel revoke`. Stops "
+                "at the first error."},
+      {.name = "nodes readmit",
+       .synopsis = "PEER",
+       .summary = "Renew the certificate of an offline node (on a hub)",
+       .examples = {"ginnel nodes readmit laptop", "ginnel nodes readmit laptop --json"},
+       .exits = {1, 3, 4, 5},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_nodes_readmit,
+       .notes = "Works before and after the certificate expires. The node reconnects without a "
+                "token, and keeps its Id, name, addresses and tags."},
+  };
+}
+
+}  // namespace ginnel::cli
