@@ -172,6 +172,8 @@ bool Serf::apply_leave(Instant now, const LeaveIntent& intent) {
 // be newer than our join intent, if we joined through a member with a lagging clock. Re-announce
 // then, or our eventual leave would look stale.
 void Serf::merge_status(Instant now, const JoinIntent& intent) {
+  // Otherwise members would pass the names of forgotten members back and forth forever.
+  if (authenticator() != nullptr && !authenticator()->is_member(intent.node)) return;
   const bool is_new = can_track_intent(intent.node) && intents_.apply(intent);
   if (is_new && intent.node == local_name() && !leaving_) announce_join(now);
 }
