@@ -3,6 +3,7 @@
 Peers resolve by their short names, except those named `wpad` or after a host in the DNS search domain. These
 resolve only by their fully qualified names.
 """
+import contextlib
 import json
 import os
 import signal
@@ -46,10 +47,11 @@ class CorporateDns:
         threading.Thread(target=self.serve, daemon=True).start()
 
     def serve(self):
-        while True:
-            query, client = self.socket.recvfrom(512)
-            time.sleep(self.delay)
-            self.socket.sendto(build_response(query), client)
+        with contextlib.suppress(OSError):  # the test closes the socket
+            while True:
+                query, client = self.socket.recvfrom(512)
+                time.sleep(self.delay)
+                self.socket.sendto(build_response(query), client)
 
 
 def addresses_of(machine, name):
