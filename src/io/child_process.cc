@@ -6,6 +6,7 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include <array>
 #include <cerrno>
@@ -118,7 +119,11 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
     if (has_pipes) {
       redirect_stream(STDIN_FILENO, input.reader);
       redirect_stream(STDOUT_FILENO, output.writer);
-      if (options.mode == Mode::kCapture) redirect_stream(STDERR_FILENO, output.writer);
+    }
+    if (options.mode == Mode::kCapture) {
+      redirect_stream(STDERR_FILENO, output.writer);
+      // Asio does not set FD_CLOEXEC, so a long-lived child would keep our listening ports open.
+      ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
     }
     if (options.capability) raise_ambient_capability(*options.capability);
     exec_or_report(argv.data(), envp.data(), exec_error.writer);

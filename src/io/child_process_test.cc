@@ -26,6 +26,15 @@ TEST(ChildProcess, CanStartWithAnEmptyEnvironment) {
   EXPECT_EQ(child->wait().code, 0);
 }
 
+TEST(ChildProcess, CapturedChildInheritsNoOtherDescriptors) {
+  const Fd inheritable(::open("/dev/null", O_RDONLY));
+  auto child =
+      ChildProcess::spawn({"test", "-e", "/proc/self/fd/" + std::to_string(inheritable.get())},
+                          {.mode = ChildProcess::Mode::kCapture});
+  ASSERT_TRUE(child);
+  EXPECT_EQ(child->wait().code, 1);
+}
+
 TEST(ChildProcess, ReportsExecFailure) {
   EXPECT_EQ(ChildProcess::spawn({"/nonexistent"}, {}).error().code, Errc::kFile);
 }
