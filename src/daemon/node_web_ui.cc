@@ -38,14 +38,14 @@ std::optional<uid_t> lookup_user(const std::string& name) {
 // Shows 0.0.0.0 as is, so that an exposed web UI does not look private.
 std::string web_ui_url(const Endpoint& endpoint) { return "http://" + endpoint.text(); }
 
-bool has_registry(const node::Node& node) {
-  return node.is_hub() && !node.hub().uses_shared_secret();
-}
-
-// The fields of a hub's /v1/nodes that any node can read from certificates.
-std::string known_nodes_document(node::Node& node) {
-  auto rows = nlohmann::json::array();
+// Extends the response to /v1/nodes, which is an error except on a hub, with the tags and expiry of
+// the nodes that are known only by their certificates.
+std::string with_known_nodes(const std::string& registry, node::Node& node) {
+  nlohmann::json rows = child(nlohmann::json::parse(registry, nullptr, false), "nodes");
+  std::set<std::string> listed;
+  for (const nlohmann::json& row : rows) listed.insert(string_at(row, "id"));
   const auto add = [&](const node::PeerRecord& record) {
+    if (listed.contains(record.id.text())) return;
     auto tags = nlohmann::json::object();
     for (const wire::Tag& tag : node.access().overrides().tags_of(record.id))
       tags[tag.key] = tag.value;
@@ -140,8 +140,8 @@ void NodeWebUi::handle_request(const local_api::Request& request,
                                const local_api::Responder& responder) {
   if (request.target == "/v1/rates") return responder.ok(rates_.history().document(io::now()));
   if (request.target == "/v1/silent") return responder.ok(probe_liveness());
-  if (request.target == "/v1/nodes" && !has_registry(engine_.node()))
-    return responder.ok(known_nodes_document(engine_.node()));
+  if (request.target == "/v1/nodes")
+    return responder.ok(with_known_nodes(fetch_document("/v1/nodes"), engine_.node()));
   if (request.target != "/metrics") return control_.handle_request(request, responder);
   responder.metrics(web_ui::metrics_text(fetch_document("/v1/status"),
                                          fetch_document("/v1/members"), collect_counters(engine_)));

@@ -189,7 +189,7 @@ await check("keyboard navigation works, and updates preserve the focus", async (
   await assertOpens("ship");
   const stops = [];
   while (stops.length < 50 && stops.at(-1) !== "Metrics") stops.push(await press("Tab").then(focused));
-  deepEqual(stops.slice(-5), ["Events", "Hubs", "Members", "JSON", "Metrics"]);
+  deepEqual(stops.slice(-6), ["Events", "Hubs", "Routes", "Members", "JSON", "Metrics"]);
 });
 
 await check("HTML in tags and events is escaped", async () => {

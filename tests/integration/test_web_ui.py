@@ -137,8 +137,9 @@ def test_feed_describes_machines_on_hubs_and_peers(hub, alice):
     bob_id = json.loads(hub.run("nodes", "tag", "bob", "role=db", "--json"))["id"]
     for node in (hub, alice):
         with request(http_address(node), "/v1/live") as stream:
-            assert wait_for_event(stream, "nodes", lambda document: any(
+            listed = wait_for_event(stream, "nodes", lambda document: any(
                 row["id"] == bob_id and row["tags"] == {"role": "db"} and row["until"] for row in document["nodes"]))
+        assert listed and node.status()["self"]["id"] in [row["id"] for row in listed["nodes"]]
 
 
 def test_access_control(alice):
