@@ -1,7 +1,5 @@
 #include "node/acl/network_rules.h"
 
-#include "proto/wire/signing.h"
-
 namespace ginnel::node {
 namespace {
 
@@ -12,11 +10,12 @@ std::string format_rule_count(const acl::Rules& rules) {
 
 }  // namespace
 
-void NetworkRules::start(ConstBytes stored) {
-  auto rules = acl::parse_signed_rules(stored);
-  if (!rules || !rules->is_signed_by(own_.network)) return;
-  current_ = *std::move(rules);
-  distributor_.publish({}, nullptr);
+NetworkRules::NetworkRules(const NodeContext& context, const LocalIdentity& own,
+                           const HubServer& hub)
+    : Component(context),
+      record_(
+          context, own, hub,
+          {"rules", "the network ACL", "add [[allow]] rules with Ids to each node's ginnel.toml"}) {
 }
 
 void NetworkRules::set_deny_all(bool deny) {
@@ -24,25 +23,9 @@ void NetworkRules::set_deny_all(bool deny) {
   out_.forwarding_changed();
 }
 
-Result<void, Error> NetworkRules::check_can_sign(Instant now) const {
-  const std::string prefix = "cannot change the network ACL: ";
-  if (own_.uses_shared_secret()) {
-    return Fail(Error{Errc::kSharedSecret, prefix + "not supported in a shared-secret network",
-                      "add [[allow]] rules with Ids to each node's ginnel.toml"});
-  }
-  if (!config_.hub) {
-    return Fail(
-        Error{Errc::kNotAHub, prefix + "this node is not a hub",
-              "run this command on a hub, or use [[allow]] in ginnel.toml for local rules"});
-  }
-  if (own_.network_key) return {};
-  return Fail(Error{Errc::kDenied, prefix + "this hub does not have the network key",
-                    hub_.key_holder_hint(now)});
-}
-
 Result<void, Error> NetworkRules::set(Instant now, acl::Rules rules,
                                       std::chrono::seconds confirm_timeout) {
-  if (auto allowed = check_can_sign(now); !allowed) return allowed;
+  if (auto allowed = record_.check_can_sign(now); !allowed) return allowed;
   if (!acl::within_size_limits(rules)) {
     return Fail(Error{Errc::kUsage, "the network ACL is limited to 256 rules and 32 KiB",
                       "use tags to group nodes"});
@@ -56,58 +39,50 @@ Result<void, Error> NetworkRules::set(Instant now, acl::Rules rules,
     return Fail(Error{Errc::kUsage, "the previous rules were lost, so there can be no rollback",
                       "ginnel acl set FILE --confirm"});
   }
-  acl::SignedRules next{.version = wire::next_key_binding_sequence(wall(now), current_.version),
-                        .confirmed = current_.confirmed,
+  acl::SignedRules next{.confirmed = record_.current().confirmed,
                         .rollback_seconds = static_cast<std::uint32_t>(confirm_timeout.count())};
   (confirm_timeout == 0s ? next.confirmed : next.pending) = std::move(rules);
   next.remaining_ms = next.rollback_seconds * 1000;
-  next.sign_with(*own_.network_key);
-  apply(now, std::move(next), nullptr);
+  record_.sign(now, std::move(next));
+  apply(now);
   return {};
 }
 
 Result<void, Error> NetworkRules::confirm(Instant now) {
-  if (auto allowed = check_can_sign(now); !allowed) return allowed;
-  if (rollback_at_) return set(now, current_.pending, 0s);
+  if (auto allowed = record_.check_can_sign(now); !allowed) return allowed;
+  if (rollback_at_) return set(now, record_.current().pending, 0s);
   return Fail(Error{Errc::kUsage,
-                    current_.rollback_seconds > 0
+                    record_.current().rollback_seconds > 0
                         ? "too late to confirm: the rules were rolled back"
                         : "no rules are pending confirmation",
                     "ginnel acl set FILE"});
 }
 
 void NetworkRules::handle_rules(Instant now, const Session& session, ConstBytes body) {
-  if (own_.uses_shared_secret() || Reader(body).u64le() <= current_.version) return;
-  if (!invalid_record_limiter_.allows(now, *session.id)) return;
-  auto rules = acl::parse_signed_rules(body);
-  if (rules && rules->is_signed_by(own_.network)) return apply(now, *std::move(rules), &session);
-  (void)invalid_record_limiter_.try_consume(now, *session.id);
+  if (record_.handle_message(now, session, body)) apply(now);
 }
 
-void NetworkRules::apply(Instant now, acl::SignedRules rules, const Session* from) {
-  current_ = std::move(rules);
+void NetworkRules::apply(Instant now) {
+  const acl::SignedRules& rules = record_.current();
   rollback_at_.reset();
-  if (current_.remaining_ms > 0)
-    rollback_at_ = now + std::chrono::milliseconds(current_.remaining_ms);
-  out_.store("rules", wire::to_bytes(current_));
+  if (rules.remaining_ms > 0) rollback_at_ = now + std::chrono::milliseconds(rules.remaining_ms);
   out_.forwarding_changed();
-  out_.notice(Notice::Level::kInfo, "",
-              "network ACL updated: " +
-                  format_rule_count(rollback_at_ ? current_.pending : current_.confirmed) +
-                  (rollback_at_ ? ", pending confirmation" : ""));
-  distributor_.publish({}, from);
+  out_.notice(
+      Notice::Level::kInfo, "",
+      "network ACL updated: " + format_rule_count(rollback_at_ ? rules.pending : rules.confirmed) +
+          (rollback_at_ ? ", pending confirmation" : ""));
   distribute(now);
 }
 
 void NetworkRules::handle_session_up(Instant now, const Session& session) {
-  distributor_.send_all_to(session);
+  record_.handle_session_up(session);
   distribute(now);
 }
 
 void NetworkRules::distribute(Instant now) {
   const Nanoseconds remaining = std::max<Nanoseconds>(rollback_at_.value_or(now) - now, 0ns);
-  current_.remaining_ms = static_cast<std::uint32_t>(remaining / 1ms);
-  distributor_.pump(now, wire::ControlType::kRules, [&](auto) { return wire::to_bytes(current_); });
+  record_.current().remaining_ms = static_cast<std::uint32_t>(remaining / 1ms);
+  record_.distribute(now);
 }
 
 void NetworkRules::handle_timeout(Instant now) {

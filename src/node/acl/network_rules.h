@@ -3,18 +3,16 @@
 //   rules.set(now, new_rules, 60s);  // each node rolls back on its own timer...
 //   rules.confirm(now);              // ...unless this reaches it first
 #pragma once
-#include "node/acl/record_distributor.h"
-#include "node/hub_server/hub_server.h"
+#include "node/acl/network_record.h"
 #include "proto/acl/messages.h"
 
 namespace ginnel::node {
 
 class NetworkRules : Component {
  public:
-  NetworkRules(const NodeContext& context, const LocalIdentity& own, const HubServer& hub)
-      : Component(context), own_(own), hub_(hub), distributor_(context) {}
+  NetworkRules(const NodeContext& context, const LocalIdentity& own, const HubServer& hub);
   // A restart rolls back unconfirmed rules.
-  void start(ConstBytes stored);
+  void start(ConstBytes stored) { record_.start(stored); }
 
   // A zero `confirm_timeout` commits immediately. Errors: kSharedSecret, kNotAHub, kDenied (no
   // network key), kUsage (rules too large or timeout too long).
@@ -27,31 +25,26 @@ class NetworkRules : Component {
 
   const acl::Rules& active() const {
     if (deny_all_) return *deny_all_;
-    return rollback_at_ ? current_.pending : current_.confirmed;
+    return rollback_at_ ? record_.current().pending : record_.current().confirmed;
   }
   // Returns 0 if rules have never been set.
-  std::uint64_t version() const { return current_.version; }
+  std::uint64_t version() const { return record_.current().version; }
   std::optional<Instant> rollback_at() const { return rollback_at_; }
 
   void handle_session_up(Instant now, const Session& session);
   void handle_rules(Instant now, const Session& session, ConstBytes body);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return earlier(rollback_at_, distributor_.next_timeout());
+    return earlier(rollback_at_, record_.next_timeout());
   }
 
  private:
-  Result<void, Error> check_can_sign(Instant now) const;
-  void apply(Instant now, acl::SignedRules rules, const Session* from);
+  void apply(Instant now);
   void distribute(Instant now);
 
-  const LocalIdentity& own_;
-  const HubServer& hub_;
-  acl::SignedRules current_;
+  NetworkRecord<acl::SignedRules, acl::parse_signed_rules> record_;
   std::optional<acl::Rules> deny_all_;
   std::optional<Instant> rollback_at_;
-  RecordDistributor<std::monostate> distributor_;
-  KeyedTokenBucket<Id> invalid_record_limiter_{kInvalidRecordLimit};
 };
 
 }  // namespace ginnel::node
