@@ -1,137 +1,28 @@
-"""Coexistence with containers, firewalls, VPNs and DNS servers, and defenses against a hostile LAN.
-
-    laptop   a node whose default gateway, `cafe`, is hostile
-    hub      a node that serves as subnet router and exit node
-    printer  a host in the office subnet behind the hub
-    web      a public host without Ginnel
-"""
-import contextlib
+"""Coexistence with containers, firewalls, VPNs and DNS servers, and defenses against a hostile LAN."""
 import json
 import re
 import shutil
 import socket
-import subprocess
 from pathlib import Path
 
 import pytest
 
-from support import SOURCE_DIR
+from support.host_lab import (CAFE, CONTAINER, EVERYTHING, EXIT_ANSWER, FORWARDING, HUB, LAPTOP, OFFICE, PRINTER, WEB,
+                              Lab, assert_reaches, in_mounts_of)
 from support.isolation import mount_namespace
-from support.lab import World
-from support.mesh import Mesh, NodeFailed
-from support.netns import Namespace, call
+from support.mesh import NodeFailed
+from support.netns import call
 from support.polling import wait_for
 from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns, route_states
+from support.resolved import Resolved
 from support.wireguard_go import WireGuardGo
 
 pytestmark = pytest.mark.netns
-
-# Each pair is (IPv4, IPv6).
-EVERYTHING = ("0.0.0.0/0", "::/0")
-OFFICE, PRINTER = ("10.1.0.0/24", "fd01::/64"), ("10.1.0.2", "fd01::2")
-CAFE, LAPTOP = ("192.168.10.1", "2001:db8:a:1::1"), ("192.168.10.2", "2001:db8:a:1::2")
-HUB, WEB = ("203.0.113.2", "2001:db8:ff00::2"), ("203.0.113.4", "2001:db8:ff01::2")
-CONTAINER = ("10.17.0.2", "fd17::2")
-FORWARDING = {"net/ipv4/ip_forward": 1, "net/ipv6/conf/all/forwarding": 1}
-EXIT_ANSWER = "192.0.2.7"
-DOCKER_NAT = """table inet docker {
-  chain published {
-    type nat hook prerouting priority -100
-    fib daddr type local tcp dport 8080 dnat ip to 10.17.0.2
-    fib daddr type local tcp dport 8080 dnat ip6 to fd17::2
-  }
-  chain outbound { type nat hook postrouting priority 100; iifname net17 masquerade; }
-}"""
-LEAK_COUNTER = """table inet leaks {
-  chain count { type filter hook prerouting priority -400; udp dport 4444 counter; }
-}"""
-
-
-class Lab:
-    def __init__(self, ginnel, stack):
-        self.stack = stack
-        self.world = stack.enter_context(World(["portrestricted+v6"], hubs=2))
-        for host in self.world.peers + self.world.hubs:
-            host.ns.sysctl({"net/ipv4/ip_forward": 0})
-        mesh = stack.enter_context(Mesh(ginnel, self.world))
-        self.dir = Path(mesh.workdir)
-        self.hub, self.laptop = mesh.hubs[0], mesh.peers[0]
-        self.cafe, self.web = self.world.sites[0].edge, self.world.hubs[1].ns
-        self.printer = self.attach(self.hub, 1)
-        self.cafe.run("nft", "-f", "-", text=LEAK_COUNTER)
-        assert_reaches(self.laptop.ns, *self.hub.addresses)
-
-    def attach(self, node, number, name=None):
-        """Returns a new host at 10.N.0.2 and fdNN::2, whose gateway is the node."""
-        ns, v4, v6 = Namespace(f"{self.world.prefix}net{number}"), f"10.{number}.0.", f"fd{number:02}::"
-        call("ip", "netns", "add", ns.name)
-        self.stack.callback(call, "ip", "netns", "del", ns.name)
-        name = name or f"net{number}"
-        node.ns.ip([f"link add {name} up type veth peer name eth0 netns {ns.name}",
-                    f"address add {v4}1/24 dev {name}", f"address add {v6}1/64 dev {name} nodad"])
-        ns.ip(["link set eth0 up", f"address add {v4}2/24 dev eth0", f"address add {v6}2/64 dev eth0 nodad",
-               f"route add default via {v4}1", f"route add ::/0 via {v6}1"])
-        return ns
-
-    def start_container(self, node):
-        """Does what Docker does for a container that publishes port 8080."""
-        node.ns.sysctl(FORWARDING)
-        node.ns.run("nft", "-f", "-", text=DOCKER_NAT)
-        container = self.attach(node, 17)
-        listener = self.stack.enter_context(container.socket(socket.AF_INET6, socket.SOCK_STREAM))
-        listener.bind(("::", 8080))
-        listener.listen()
-        return container
-
-    def route(self, *ranges):
-        for subnet in ranges:
-            self.hub.cli("route", "add", subnet)
-            self.laptop.cli("route", "accept", subnet, "--via", "hub")
-        for subnet in ranges:
-            self.wait_for_state(subnet, "active")
-
-    def wait_for_state(self, subnet, state):
-        wait_for(f"{subnet} is {state}", lambda: route_states(self.laptop, subnet) == {"hub": state})
-
-    def leaks(self, *addresses):
-        """Returns the addresses for which the laptop's gateway sees a packet in the clear."""
-        def leaks_to(address):
-            before = self.cafe.run("nft", "list table inet leaks")
-            with self.laptop.ns.socket(family_of(address)) as sender, contextlib.suppress(OSError):
-                sender.sendto(b"secret", (address, 4444))
-            return self.cafe.run("nft", "list table inet leaks") != before
-        return tuple(filter(leaks_to, addresses))
-
-    def spawn(self, ns, *command):
-        process = self.stack.enter_context(subprocess.Popen(ns.command(*command)))
-        self.stack.callback(process.kill)
-        return process
-
-    def start_dnsmasq(self, ns, answer):
-        """Starts a server on the wildcard address, and returns the path of its query log."""
-        log = self.dir / f"{ns.name}.dns"
-        self.spawn(ns, "dnsmasq", "-k", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts",
-                   f"--address=/#/{answer}", "--log-queries", f"--log-facility={log}")
-        wait_for("dnsmasq starts", lambda: query_dns(ns, "127.0.0.1", "ready.example") == answer)
-        return log
-
-    def start_hub_resolver(self):
-        in_mounts_of(self.hub.process, "mount --bind /dev/null /etc/resolv.conf")  # selects 127.0.0.1
-        self.start_dnsmasq(self.hub.ns, EXIT_ANSWER)
 
 
 @pytest.fixture
 def lab(ginnel, exit_stack):
     return Lab(ginnel, exit_stack)
-
-
-def in_mounts_of(process, script, check=True):
-    return call("nsenter", "-m", "-n", "-t", str(process.pid), "sh", "-ec", script, check=check)
-
-
-def assert_reaches(ns, *addresses):
-    for address in addresses:
-        wait_for(f"{ns.name} reaches {address}", lambda: can_ping(ns, address))
 
 
 def can_connect(ns, address, port):
@@ -527,24 +418,12 @@ def test_dns_goes_through_the_exit_node(lab):
     assert "secret" not in log.read_text() and "vpn.example.org" in log.read_text()
 
 
-@pytest.mark.requires("dnsmasq")
+@pytest.mark.requires("dnsmasq", "dbus-daemon", "busctl")
 def test_systemd_resolved_does_not_leak(lab):
-    unpacked = SOURCE_DIR / "build/resolved/root"
-    programs = [*unpacked.glob("**/lib/systemd/systemd-resolved"), *Path("/lib/systemd").glob("systemd-resolved")]
-    if not programs:
-        pytest.skip("needs systemd-resolved; run ./dev deps interop")
     log = lab.start_dnsmasq(lab.cafe, HUB[0])
     lab.start_hub_resolver()
-    index = json.loads(lab.laptop.ns.run("ip", "-json", "link", "show", "eth0"))[0]["ifindex"]
-    (lab.dir / "passwd").write_text("systemd-resolve:x:65534:65534::/:/bin/false\n")
-    libraries = ":".join(map(str, unpacked.glob("usr/lib/*/systemd")))
     # A server that belongs to a link, as one from DHCP does, makes resolved bypass the routing rules.
-    lab.spawn(lab.laptop.ns, "sh", "-ec", f"""
-        mount --bind /dev/null /etc/resolv.conf; mount --bind {lab.dir}/passwd /etc/passwd
-        mount -t tmpfs none /run; mkdir -p /run/systemd/resolve/netif
-        echo SERVERS={CAFE[0]} > /run/systemd/resolve/netif/{index}
-        chown -R 65534:65534 /run/systemd/resolve
-        LD_LIBRARY_PATH={libraries} exec {programs[0]}""")
+    Resolved(lab.stack, lab.laptop.ns, CAFE[0])
     wait_for("resolved uses the LAN", lambda: query_dns(lab.laptop.ns, "127.0.0.53", "before.example") == HUB[0])
     lab.route(EVERYTHING[0])
     wait_for("resolved uses the exit", lambda: query_dns(lab.laptop.ns, "127.0.0.53", "secret.example") == EXIT_ANSWER)
