@@ -2,7 +2,7 @@ ginnel_module(node
   SOURCES connector.cc directory.cc events.cc forwarding_control.cc forwarding_table.cc
     forwarding_threads.cc node.cc node_state.cc packet_builder.cc peer_resolver.cc
     persistent_state.cc receive.cc route.cc timers.cc acl/acl_enforcer.cc
-    acl/attribute_overrides.cc acl/network_rules.cc acl/policy_recovery.cc
+    acl/attribute_overrides.cc acl/network_rules.cc acl/policy_recovery.cc dns/network_dns.cc
     endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
     gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
     gossip/gossip_join.cc gossip/gossip_link.cc gossip/gossip_streams.cc gossip/local_tags.cc

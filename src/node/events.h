@@ -166,6 +166,8 @@ struct RelayChanged {
 };
 // Subnet routes, their selected routers or the WireGuard client list changed.
 struct RoutesChanged {};
+// The network's DNS settings changed: see Node::dns().
+struct DnsChanged {};
 // Our own name, overlay addresses or session key have changed: see Node::self().
 struct SelfChanged {};
 // A session key rotation completed or failed.
@@ -204,7 +206,7 @@ using EventVariant =
                  KeyPairReleased, GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated,
                  StreamOpened, StreamIncoming, StreamReadable, StreamWritable, AwaitingListener,
                  Deregistered, MasterChanged, LinksReceived, LockGranted, LockWaiting, LockEnded,
-                 LocksListed, ConfirmationNeeded>;
+                 LocksListed, ConfirmationNeeded, DnsChanged>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

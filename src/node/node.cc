@@ -47,6 +47,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
       access_(state_.context(), state_.identity, state_.trust, hub_, certificate_, table_builder_),
+      dns_(state_.context(), state_.identity, hub_),
       status_(state_.context(), local_endpoints_, paths_, hub_, hub_client_, transports_),
       link_map_(state_.context(), hub_),
       resolver_(state_.context(), state_.identity, admission_, hub_client_, election_manager_,
@@ -75,6 +76,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .registered = &hub_,
                      .observer = this};
   access_.start(now, stored);
+  dns_.start(stored.dns);
   if (state_.config.gossip) cluster_.start(now, stored.tags, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
   hub_client_.start(now, stored.hubs);
@@ -220,6 +222,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
     routes_.handle_session_up(session);
   routes_.schedule_reconcile(now);
   if (is_new) access_.handle_session_up(now, session);
+  if (is_new) dns_.handle_session_up(now, session);
   hub_.handle_session_up(now, session);
   hub_announcer_.handle_session_up(session);
   election_manager_.handle_session_ready(now, session);

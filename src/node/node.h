@@ -10,6 +10,7 @@
 #pragma once
 #include "node/acl/acl_enforcer.h"
 #include "node/connector.h"
+#include "node/dns/network_dns.h"
 #include "node/endpoints/source_selector.h"
 #include "node/forwarding_table.h"
 #include "node/gossip/cluster.h"
@@ -65,6 +66,8 @@ class Node final : ChangeObserver,
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
   const AclEnforcer& access() const { return access_; }
+  NetworkDns& dns() { return dns_; }
+  const NetworkDns& dns() const { return dns_; }
   LockService& locks() { return locks_; }
   WgClientManager& wg_clients() { return wg_clients_; }
   WgClientRegistry& wg_registry() { return wg_registry_; }
@@ -228,6 +231,7 @@ class Node final : ChangeObserver,
   Connector connector_;
   ForwardingTableBuilder table_builder_;
   AclEnforcer access_;
+  NetworkDns dns_;
   StatusView status_;
   LinkMap link_map_;
   PeerResolver resolver_;

@@ -9,6 +9,7 @@
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
+#include "proto/wire/dns_settings.h"
 #include "proto/wire/revocation.h"
 
 namespace ginnel::node {
@@ -43,6 +44,7 @@ PersistentState PersistentState::from_records(StoredRecords records) {
       .holders = take("key-holders"),
       .rules = take("rules"),
       .overrides = take("overrides"),
+      .dns = take("dns"),
       .advertisements = take("advertisements"),
       .wg_clients = take("wg-clients"),
       .policy_loss = take(kPolicyLossRecord),
@@ -62,7 +64,8 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     if (name == "revocations" || name == "overrides") {
       // These are sequences of signed entries, which are merged when they are loaded.
       restored.insert(restored.end(), value.begin(), value.end());
-    } else if (name == "rules" || name == "wg-clients" || name == "reserved-term") {
+    } else if (name == "rules" || name == "dns" || name == "wg-clients" ||
+               name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
     } else if (name == "master") {
@@ -95,6 +98,10 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
   check("rules", [&](ConstBytes b) {
     const auto rules = acl::parse_signed_rules(b);
     return rules && rules->is_signed_by(network);
+  });
+  check("dns", [&](ConstBytes b) {
+    const auto dns = wire::parse_dns_settings(b);
+    return dns && dns->is_signed_by(network);
   });
   check("key-holders", [&](ConstBytes b) { return KeyHolders::parse(b, network).has_value(); });
   return out;

@@ -52,6 +52,7 @@ struct PersistentState {
   ByteVector holders{};         // hubs: KeyHolders
   ByteVector rules{};           // NetworkRules
   ByteVector overrides{};       // AttributeOverrides
+  ByteVector dns{};             // NetworkDns
   ByteVector advertisements{};  // RouteTable
   ByteVector wg_clients{};      // WgClientRegistry
   ByteVector policy_loss{};     // PolicyLoss

@@ -319,6 +319,7 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kIssuer: return hub_client_.handle_table(now, session, type, body);
     case ControlType::kSnapshotRequest: return hub_.handle_snapshot_request(session);
     case ControlType::kRevocations: return revocations_.handle_revocations(now, session, body);
+    case ControlType::kDnsSettings: return dns_.handle_settings(now, session, body);
     case ControlType::kLinksRequest: return link_map_.handle_request(now, session);
     case ControlType::kLinks: return link_map_.handle_response(session, body);
     case ControlType::kRouteAdvertisement: return routes_.handle_advertisement(now, session, body);

@@ -64,6 +64,7 @@ void Node::handle_timeout(Instant now) {
   relay_shaper_.handle_timeout(now);
   hub_.handle_timeout(now);
   access_.handle_timeout(now);
+  dns_.handle_timeout(now);
   messaging_.handle_timeout(now);
   cluster_.handle_timeout(now);
   hub_client_.refresh_stun_servers(now);
@@ -96,7 +97,8 @@ std::optional<Instant> Node::next_timeout() const {
         peer_cache_.next_timeout(), election_manager_.next_timeout(), locks_.next_timeout(),
         access_.next_timeout(), transports_.next_timeout(), state_.handshakes.next_timeout(),
         connector_.next_timeout(), certificate_.next_timeout(), admission_.next_timeout(),
-        deregistration_.next_timeout(), routes_.next_timeout(), relay_shaper_.next_timeout()}) {
+        deregistration_.next_timeout(), routes_.next_timeout(), relay_shaper_.next_timeout(),
+        dns_.next_timeout()}) {
     out = earlier(out, next);
   }
   return out;

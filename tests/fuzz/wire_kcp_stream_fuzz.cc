@@ -68,6 +68,7 @@ void check_records(ConstBytes body) {
 void dispatch(ControlType type, ConstBytes body) {
   switch (type) {
     case ControlType::kPolicyCheck: return;  // compared, not parsed
+    case ControlType::kDnsSettings: return;  // dns_settings_fuzz.cc
     case ControlType::kRules:
     case ControlType::kAttributeOverride:
     case ControlType::kDenied: return;  // acl_fuzz.cc

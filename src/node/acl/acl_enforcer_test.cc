@@ -1,4 +1,4 @@
-// ACLs, tags and renames with complete nodes. See also tests/integration/test_acl.py.
+// ACLs, tags, renames and DNS settings with complete nodes. See also tests/integration/test_acl.py.
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/wire/datagram.h"
@@ -202,6 +202,53 @@ TEST_F(AclEnforcerTest, HubRecoversRulesAndTagsFromNodes) {
   run_for(20s);
   EXPECT_EQ(rules_at(hub_).active(), kOpsOnly);
   EXPECT_EQ(overrides_at(hub_).tags_of(alice_->node->self().id).size(), 1u);
+}
+
+class NetworkDnsTest : public AclEnforcerTest {
+ protected:
+  static wire::DnsSettings wiki_at(const std::string& target) {
+    return {.aliases = {{"wiki", target}}};
+  }
+  void move_wiki(const std::string& target) {
+    ASSERT_TRUE(hub_->node->dns().set(now(), wiki_at(target)));
+    run_for(1s);
+  }
+};
+
+TEST_F(NetworkDnsTest, ReachesPresentAndFutureNodes) {
+  move_wiki("bob");
+  const NodePtr carol = join_and_start("carol");
+  const NodePtr second = start_second_hub();
+  for (const NodePtr& node : {alice_, carol, second})
+    EXPECT_EQ(node->node->dns().settings(), wiki_at("bob"));
+  EXPECT_EQ(second->node->dns().set(now(), {}).error().code, Errc::kDenied);
+  EXPECT_EQ(hub_->node->dns().set(now(), wiki_at("wiki")).error().code, Errc::kConfigValue);
+}
+
+TEST_F(NetworkDnsTest, RejectsForgedAndReplayedSettings) {
+  move_wiki("alice");
+  const ByteVector old = hub_->disk["dns"];
+  move_wiki("bob");
+  const auto mallory = connect_to_bob(enroll("mallory").second);
+  wire::SignedDnsSettings forged{UINT64_MAX, wiki_at("mallory")};
+  forged.sign_with(crypto::NetworkSecret::generate(rng_));
+  mallory->send(forged);
+  mallory->send(wire::ControlType::kDnsSettings, old);
+  run_for(2s);
+  EXPECT_TRUE(mallory->is_done());
+  EXPECT_EQ(bob_->node->dns().settings(), wiki_at("bob"));
+}
+
+TEST_F(NetworkDnsTest, RestoredHubKeepsOrRelearnsNewerSettings) {
+  move_wiki("alice");
+  StoredRecords backup{{"dns", hub_->disk["dns"]}};
+  move_wiki("bob");
+  hub_ = restart(hub_, PersistentState::from_records(backup));
+  EXPECT_EQ(hub_->node->dns().settings(), wiki_at("alice"));
+  run_for(20s);
+  EXPECT_EQ(hub_->node->dns().settings(), wiki_at("bob"));
+  merge_into_backup({{"dns", hub_->disk["dns"]}}, backup);
+  EXPECT_EQ(backup["dns"], bob_->disk["dns"]);
 }
 
 TEST_F(AclEnforcerTest, FiltersReassembledPackets) {

@@ -62,6 +62,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
      "ATTRIBUTE_OVERRIDE"},  // signed by the network key or a hub
     {ControlType::kPolicyCheck, From::kMember, To::kAnyNode, "POLICY_CHECK"},
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
+    {ControlType::kDnsSettings, From::kMember, To::kAnyNode, "DNS_SETTINGS"},  // signed like RULES
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},
     {ControlType::kRenew, From::kMember, To::kHub, "RENEW"},
     {ControlType::kRenewed, From::kOurHub, To::kAnyNode, "RENEWED"},

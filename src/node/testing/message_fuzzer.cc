@@ -50,6 +50,7 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"REVOCATIONS", &MessageFuzzer::revocations},
       {"RULES", &MessageFuzzer::rules},
       {"ATTRIBUTE_OVERRIDE", &MessageFuzzer::attribute_override},
+      {"DNS_SETTINGS", &MessageFuzzer::dns_settings},
       {"POLICY_CHECK", &MessageFuzzer::policy_check},
       {"DENIED", &MessageFuzzer::denied},
       {"RESYNC_REQUEST", &MessageFuzzer::resync_request},

@@ -252,6 +252,7 @@ class MessageFuzzer {
   void attribute_override(Impostor& to) {
     to.send(forged_name(params_.attacker, random_identity().id()));
   }
+  void dns_settings(Impostor& to) { to.send(wire::SignedDnsSettings{.version = rng_.u64()}); }
   void policy_check(Impostor& to) { to.send(wire::ControlType::kPolicyCheck, ByteVector(24)); }
   void denied(Impostor& to) { to.send(acl::Denied{}); }
   void key_holders(Impostor& to) {

@@ -1,5 +1,5 @@
 ginnel_module(wire
-  SOURCES acknowledgement.cc certificate.cc chain.cc control_message.cc datagram.cc fields.cc
+  SOURCES acknowledgement.cc certificate.cc chain.cc control_message.cc datagram.cc dns_settings.cc fields.cc
     fragment.cc frame.cc gossip.cc hello.cc hub_list.cc hub_records.cc identity.cc join.cc
     kcp_stream.cc key_binding.cc link_map.cc lock.cc loss_report.cc network_defaults.cc
     network_info.cc network_key.cc ping.cc registration.cc renewal.cc resync.cc revocation.cc

@@ -38,6 +38,7 @@ enum class ControlType : std::uint8_t {
   kRules = 0x34,
   kAttributeOverride = 0x35,
   kDenied = 0x36,
+  kDnsSettings = 0x37,
   kLockRequest = 0x21,
   kLockResponse = 0x22,
   kRouteAdvertisement = 0x3a,

@@ -1,0 +1,61 @@
+// The network's custom DNS records, aliases and split domains.
+//
+//   DNS_SETTINGS  version u64le, records, aliases, split, signature 64 (network key)
+//   records       count u16le; each: name text8, count u8, addresses of 16 bytes
+//   aliases       count u16le; each: name text8, target text8
+//   split         count u16le; each: domain text8, count u8, endpoints
+#pragma once
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/address.h"
+#include "crypto/keys.h"
+#include "proto/wire/control_message.h"
+
+namespace ginnel::wire {
+
+// Names are lowercase, without a trailing dot. In records and aliases, a name without dots is
+// relative to the network's domain.
+struct DnsSettings {
+  static constexpr std::size_t kBytesMax = std::size_t{32} << 10;
+  static constexpr std::size_t kAddressesMax = 32;  // per record
+  static constexpr std::size_t kResolversMax = 3;   // per split domain
+  // Split domains and absolute names together. Each takes a routing domain in the host's resolver.
+  static constexpr std::size_t kDomainsMax = 120;
+
+  template <class T>
+  using ByName = std::map<std::string, T, std::less<>>;
+
+  ByName<std::vector<Address>> records{};
+  ByName<std::string> aliases{};          // the target is a member or a record
+  ByName<std::vector<Endpoint>> split{};  // resolvers, in order of preference
+
+  // Describes the first violated constraint. Empty if the settings are valid.
+  std::string problem() const;
+  friend bool operator==(const DnsSettings&, const DnsSettings&) = default;
+};
+
+inline bool is_absolute_name(std::string_view name) { return name.find('.') != name.npos; }
+// Returns true if `name` is `domain` or lies below it.
+bool is_in_domain(std::string_view name, std::string_view domain);
+// Converts to lowercase and removes a trailing dot.
+std::string canonical_dns_name(std::string_view name);
+
+struct SignedDnsSettings {
+  static constexpr auto kControlType = ControlType::kDnsSettings;
+  static constexpr std::size_t kBytesMax = DnsSettings::kBytesMax + 72;
+
+  std::uint64_t version = 0;  // Unix microseconds; the highest wins
+  DnsSettings settings{};
+  crypto::Signature signature{};
+
+  void sign_with(const crypto::NetworkSecret& key);
+  [[nodiscard]] bool is_signed_by(const crypto::NetworkPublic& network) const;
+};
+// Errors: kBadField (names that are not in ascending order, or any DnsSettings::problem()).
+Result<SignedDnsSettings, Drop> parse_dns_settings(ConstBytes body);
+void encode(const SignedDnsSettings& message, Writer& w);
+void encode_unsigned(const SignedDnsSettings& message, Writer& w);
+
+}  // namespace ginnel::wire
