@@ -16,6 +16,7 @@ nav:
       - guides/two-hosts.md
       - guides/ssh-and-a-database.md
       - guides/site-behind-a-router.md
+      - guides/dns.md
       - guides/wireguard-clients.md
       - guides/administration.md
       - guides/runbooks.md

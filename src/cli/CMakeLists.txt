@@ -30,7 +30,7 @@ ginnel_module(cli COLD
     lock_guard.cc lock_holder.cc no_daemon.cc other_networks.cc parse.cc progress.cc qr_code.cc render.cc
     render_bench.cc render_host.cc run.cc standard_streams.cc table.cc tag_args.cc tar.cc
     commands/acl.cc commands/admin.cc commands/backup.cc commands/bench.cc commands/cluster.cc
-    commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc
+    commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc commands/dns.cc
     commands/files.cc commands/forward.cc commands/gossip.cc commands/hub_moved.cc commands/key.cc
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
     commands/node_attributes.cc commands/request.cc commands/route.cc commands/setup.cc

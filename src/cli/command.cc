@@ -1,6 +1,8 @@
 #include "cli/command.h"
 
 #include <algorithm>
+#include <istream>
+#include "io/file.h"
 
 namespace ginnel::cli {
 namespace {
@@ -58,6 +60,13 @@ store::StatePaths state_paths(const Context& context, const Arguments& arguments
 
 std::filesystem::path control_socket_path(const Context& context, const Arguments& arguments) {
   return store::daemon_socket(path_options(context, arguments));
+}
+
+Result<std::string, Error> read_file_argument(Context& context, const std::string& file) {
+  if (file == "-") return std::string(std::istreambuf_iterator<char>(context.in), {});
+  const auto bytes = io::read_file(file);
+  if (!bytes) return Fail(bytes.error());
+  return std::string(ginnel::as_string_view(*bytes));
 }
 
 }  // namespace ginnel::cli

@@ -70,6 +70,9 @@ const Command* find_command(std::string_view name);
 // Builds an E_USAGE error whose hint points to the command's help.
 Error usage(std::string_view command, std::string text);
 
+// Reads a FILE argument, where "-" is stdin. Errors: kFile, kPermission.
+Result<std::string, Error> read_file_argument(Context& context, const std::string& file);
+
 store::StatePaths state_paths(const Context& context, const Arguments& arguments);
 // The user's own daemon, or the system daemon if the user has no node.
 std::filesystem::path control_socket_path(const Context& context, const Arguments& arguments);
@@ -93,6 +96,7 @@ std::vector<Command> file_commands();
 std::vector<Command> admin_commands();
 std::vector<Command> node_attribute_commands();  // in admin_commands()
 std::vector<Command> acl_commands();             // in admin_commands()
+std::vector<Command> dns_commands();             // in admin_commands()
 std::vector<Command> route_commands();           // in admin_commands()
 std::vector<Command> gossip_commands();
 std::vector<Command> cluster_commands();

@@ -11,4 +11,11 @@ std::string data_text(const Json& json) {
   return std::string(as_string_view(get_data(json).value_or(ByteVector())));
 }
 
+std::string warning_lines(const Json& json, const std::string& prefix) {
+  std::string out;
+  for (const std::string& text : strings_at(json, "warnings"))
+    out += prefix + "warning: " + text + "\n";
+  return out;
+}
+
 }  // namespace ginnel::cli

@@ -14,5 +14,7 @@ Json parse_document(std::string_view text);
 inline std::string dump(const Json& json) { return dump_compact(json); }
 // The document's payload as a string, or empty if it has none.
 std::string data_text(const Json& json);
+// One line, starting with `prefix`, for each string in the document's `warnings`.
+std::string warning_lines(const Json& json, const std::string& prefix);
 
 }  // namespace ginnel::cli

@@ -58,7 +58,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"tun.require_firewall",
                    "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},
-    KeyDescription{"dns.names", "Whether peer names resolve on this host: auto or off."},
+    KeyDescription{
+        "dns.names",
+        "Whether peer names and the network's DNS settings apply on this host: auto or off."},
     KeyDescription{"routes.advertise",
                    "Subnets to advertise, each as RANGE or RANGE no-masquerade. 0.0.0.0/0 and ::/0 "
                    "make this an exit node. Written by `ginnel route add`."},

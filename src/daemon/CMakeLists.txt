@@ -6,7 +6,7 @@ ginnel_module(daemon COLD
     api/lock_api.cc api/map_api.cc api/master_api.cc api/message_api.cc api/ping_api.cc
     api/registry_api.cc api/request_api.cc api/route_api.cc api/stream_api.cc
     api/subscription_api.cc api/wait_api.cc api/watch_api.cc api/wg_client_api.cc api_access.cc
-    api/attach_api.cc
+    api/attach_api.cc api/dns_api.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc
@@ -31,17 +31,26 @@ ginnel_module(daemon COLD
     web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)
 target_compile_definitions(ginnel_daemon PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
+# DNS messages, names and settings, without I/O.
+ginnel_module(dns COLD
+  SOURCES dns/dns_message.cc dns/name_table.cc dns/settings_file.cc
+  DEPS ginnel_runtime_config ginnel_wire
+  TESTS dns/dns_message_test.cc dns/name_table_test.cc dns/settings_file_test.cc)
+target_link_libraries(ginnel_dns PRIVATE PkgConfig::GINNEL_LDNS)
+# Without this, the ldns headers define bool, true and false as macros.
+target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
+
 # Configures the host: DNS, routes and firewall.
 ginnel_module(daemon_host COLD
-  SOURCES dns/dns_message.cc dns/dns_server.cc dns/hosts_file.cc dns/hosts_text.cc
-    dns/name_publisher.cc dns/name_table.cc dns/query_resolver.cc dns/short_names.cc
-    dns/dns_forwarder.cc host_network/device_drift.cc host_network/firewall.cc
+  SOURCES dns/dns_server.cc dns/dns_socket.cc dns/hosts_file.cc dns/hosts_text.cc
+    dns/name_publisher.cc dns/query_resolver.cc dns/short_names.cc
+    dns/upstream_query.cc host_network/device_drift.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
     host_network/nftables.cc host_network/reconciler.cc
-  DEPS ginnel_io spdlog::spdlog resolv
-  TESTS dns/dns_message_test.cc dns/dns_server_test.cc dns/hosts_file_test.cc
-    dns/hosts_text_test.cc dns/name_table_test.cc dns/short_names_test.cc
+  DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
+  TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
+    dns/hosts_text_test.cc dns/short_names_test.cc
     host_network/device_drift_test.cc host_network/reconciler_test.cc)
 
 if(GINNEL_WITH_SYSTEMD)

@@ -132,6 +132,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
+  names_changed();
   return plan;
 }
 
@@ -212,6 +213,7 @@ void Daemon::open_names() {
   options.addresses = tun_->reachable(node().self().addresses);
   options.network = engine_.startup_state().identity.enrollment.network_name;
   options.id = node().self().id;
+  options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
   names_ = std::make_unique<NamePublisher>(
       loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });
   names_changed();
@@ -241,6 +243,7 @@ void Daemon::on_tun_deleted() {
 
 // Called when the node's overlay address changes.
 void Daemon::update_tun_addresses() {
+  names_changed();
   if (!tun_ || tun_error_) return;
   if (routes_) routes_->update();  // protects the new address before it exists
   if (const auto moved = tun_->change_addresses(node().self().addresses); !moved) {
@@ -288,6 +291,8 @@ void Daemon::handle(const node::Event& event) {
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
+    } else if (std::holds_alternative<node::DnsChanged>(event)) {
+      names_changed();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();
     } else if (const auto* needed = std::get_if<node::ConfirmationNeeded>(&event)) {
@@ -356,6 +361,7 @@ void Daemon::leave() {
 
 // Coalesces all changes in one loop iteration into a single update.
 void Daemon::names_changed() {
+  overlay_dns_.invalidate();
   if ((!names_ && !overlay_dns_.is_needed() && !overlay_dns_.server()) || names_posted_) return;
   names_posted_ = loop().post([this] { publish_names(); });
 }
@@ -363,11 +369,19 @@ void Daemon::names_changed() {
 // Publishes peer names on this host, so that `ssh bob` works right after `join`.
 void Daemon::publish_names() {
   names_posted_ = false;
+  overlay_dns_.invalidate();
   overlay_dns_.update(tun_addresses());
   if (!names_) return;
-  NameTable::Names names = collect_names(node());
-  for (auto& [name, addresses] : names) addresses = tun_->reachable(std::move(addresses));
-  names_->set(names);
+  NameTable::Sources sources = overlay_dns_.sources();
+  for (auto& [name, addresses] : sources.members) addresses = tun_->reachable(std::move(addresses));
+  std::erase_if(sources.overlay,
+                [&](const Prefix& range) { return tun_->reachable({range.address}).empty(); });
+  names_->set(std::move(sources));
+}
+
+std::vector<Error> Daemon::split_dns_problems() const {
+  const bool has_server = overlay_dns_.server() || (names_ && !names_->uses_hosts_file());
+  return has_server ? overlay_dns_.split_problems() : std::vector<Error>();
 }
 
 void Daemon::log(const node::Notice& notice) {
@@ -408,6 +422,7 @@ DaemonInfo Daemon::status_info() const {
   if (routes_) out.route_problems = routes_->problems();
   if (routes_) out.forwarding_problems = routes_->forwarding_problems();
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
+  for (Error& problem : split_dns_problems()) out.route_problems.push_back(std::move(problem));
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
     if (!problem.empty())

@@ -1,6 +1,7 @@
 #include "daemon/overlay_dns.h"
 
 #include "base/internet.h"
+#include "daemon/route_manager.h"
 #include "io/clock.h"
 
 namespace ginnel::daemon {
@@ -17,6 +18,73 @@ NameTable::Names collect_names(const node::Node& node) {
   return out;
 }
 
+NameTable::Sources OverlayDns::sources() const {
+  const node::Node& node = engine_.node();
+  NameTable::Sources out{collect_names(node), node.dns().settings(),
+                         node.local_endpoints().overlay(), underlay_names(engine_)};
+  // An office's resolver would return the internal address of these endpoints.
+  if (const auto& hub = engine_.config().hub) {
+    for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);
+  }
+  for (const config::WireguardPeer& peer : engine_.config().wireguard_peers) {
+    if (peer.endpoint) out.underlay_names.insert(peer.endpoint->host);
+  }
+  return out;
+}
+
+const NameTable& OverlayDns::names() const {
+  if (!names_) names_.emplace(engine_.startup_state().identity.enrollment.network_name, sources());
+  return *names_;
+}
+
+// A query for a private address without a route would go to the default gateway, which could read
+// and answer it.
+bool OverlayDns::has_route_to(const Address& resolver) const {
+  const node::Node& node = engine_.node();
+  const auto is_in = [&](const Prefix& range) {
+    return !is_exit(range) && covers(range, Prefix::host(resolver));
+  };
+  const auto is_routed = [&](const node::RouteEntry& entry) {
+    return is_in(entry.range) && is_in_use(node, entry);
+  };
+  const node::RoutePolicy& policy = node.routes().policy();
+  if (std::ranges::any_of(policy.advertised, is_in)) return true;
+  // This host is in the office, or on a LAN that imitates it.
+  if (std::ranges::any_of(policy.local, is_in, &node::LocalRange::range))
+    return !uses_exit(engine_.config()) && !engine_.config().routes.kill_switch;
+  return is_public(resolver) || std::ranges::any_of(node.routes().entries(), is_routed) ||
+         std::ranges::any_of(node.local_endpoints().overlay(), is_in) ||
+         std::ranges::any_of(node.sessions().wg_client_prefixes(), is_in);
+}
+
+// The packet filter sees only this node's address, so it cannot check a forwarded query.
+bool OverlayDns::is_allowed(const Address& client, const Endpoint& resolver) const {
+  const auto& gate = engine_.node().access().access_policy();
+  if (!gate || std::ranges::count(engine_.node().self().addresses, client) > 0) return true;
+  const acl::Filter& filter = gate->filter;
+  return !filter.policy().denied_by(filter.principal_at(client),
+                                    filter.principal_at(resolver.address),
+                                    acl::Service::ip(acl::kUdp, resolver.port));
+}
+
+bool OverlayDns::may_forward(const Address& client, const Endpoint& resolver) const {
+  return has_route_to(resolver.address) && is_allowed(client, resolver);
+}
+
+std::vector<Error> OverlayDns::split_problems() const {
+  std::vector<Error> out;
+  const auto is_usable = [&](const Endpoint& resolver) { return has_route_to(resolver.address); };
+  for (const auto& [domain, resolvers] : engine_.node().dns().settings().split) {
+    if (std::ranges::any_of(resolvers, is_usable)) continue;
+    out.push_back({Errc::kUnreachable,
+                   "names in " + domain +
+                       " do not resolve: no active route leads to its resolver " +
+                       resolvers.front().address.text(),
+                   "accept one with `ginnel route accept`"});
+  }
+  return out;
+}
+
 bool OverlayDns::is_exit_node() const {
   return std::ranges::any_of(engine_.config().routes.advertise, is_exit, &AdvertisedRoute::range);
 }
@@ -28,7 +96,7 @@ bool OverlayDns::is_needed() const {
 void OverlayDns::update(const std::vector<Address>& addresses) {
   failure_.reset();
   if (!is_needed()) return servers_.clear();
-  if (server() && std::ranges::count(addresses, server()->address()) == 0) servers_.clear();
+  if (server() && std::ranges::count(addresses, server()->local().address) == 0) servers_.clear();
   std::optional<Error> error;
   if (addresses.empty()) error = Error{Errc::kNoTun, "no TUN device", ""};
   while (!error && servers_.size() < addresses.size()) {
@@ -45,19 +113,26 @@ void OverlayDns::update(const std::vector<Address>& addresses) {
                 "it requires a TUN device and a free port " + std::to_string(kOverlayDnsPort) +
                     " on the overlay address"};
   }
-  const NameTable::Names names = collect_names(engine_.node());
-  for (const auto& forwarder : servers_) forwarder->names().set(names, {});
 }
 
 // On an exit node, the firewall and the access rules decide which packets reach the socket.
-Result<std::unique_ptr<DnsForwarder>, Error> OverlayDns::open(const Address& address) {
+Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& address) {
   const auto is_client = [this](const Address& source) {
     if (std::ranges::any_of(engine_.node().routes().policy().advertised, is_exit)) return true;
     const node::Session* peer = engine_.node().wg_clients().find_by_address(source);
     return peer && peer->has_mesh_access();
   };
-  return DnsForwarder::open(engine_.loop(), address,
-                            engine_.startup_state().identity.enrollment.network_name, is_client);
+  const auto host_resolvers = [] {
+    std::vector<Endpoint> out = read_resolv_conf("/etc/resolv.conf");
+    if (out.empty()) out.push_back({Address::v4(127, 0, 0, 1), kDnsPort});  // as in resolv.conf(5)
+    return out;
+  };
+  return DnsServer::open(engine_.loop(),
+                         {.bind = {address, kOverlayDnsPort},
+                          .names = std::bind_front(&OverlayDns::names, this),
+                          .is_client = is_client,
+                          .may_forward = std::bind_front(&OverlayDns::may_forward, this),
+                          .host_resolvers = host_resolvers});
 }
 
 }  // namespace ginnel::daemon

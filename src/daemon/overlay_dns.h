@@ -1,7 +1,7 @@
-// Runs the DNS forwarder while this node has WireGuard clients or is an exit node. Event loop
-// thread only.
+// Derives the network's names from the node, and serves them on kOverlayDnsPort while this node has
+// WireGuard clients or is an exit node. Event loop thread only.
 #pragma once
-#include "daemon/dns/dns_forwarder.h"
+#include "daemon/dns/dns_server.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
@@ -13,19 +13,33 @@ class OverlayDns {
  public:
   explicit OverlayDns(runtime::Engine& engine) : engine_(engine) {}
 
+  NameTable::Sources sources() const;
+  // Built on demand, and valid until invalidate(). Needs no TUN device.
+  const NameTable& names() const;
+  // Call when members, the DNS settings or the configuration change.
+  void invalidate() { names_.reset(); }
+
+  // A ResolverFilter. The resolver needs a route, and the access rules must let `client` query it.
+  bool may_forward(const Address& client, const Endpoint& resolver) const;
+  // One error for each split domain whose resolvers this node cannot use.
+  std::vector<Error> split_problems() const;
+
   bool is_needed() const;
-  // Call when names or clients change. `addresses` are the TUN device's addresses.
+  // Call when clients or routes change. `addresses` are the TUN device's addresses.
   void update(const std::vector<Address>& addresses);
   // Null if there are no clients or the server failed to start (see failure()).
-  DnsForwarder* server() const { return servers_.empty() ? nullptr : servers_.front().get(); }
+  const DnsServer* server() const { return servers_.empty() ? nullptr : servers_.front().get(); }
   const std::optional<Error>& failure() const { return failure_; }
 
  private:
-  Result<std::unique_ptr<DnsForwarder>, Error> open(const Address& address);
+  Result<std::unique_ptr<DnsServer>, Error> open(const Address& address);
   bool is_exit_node() const;
+  bool has_route_to(const Address& resolver) const;
+  bool is_allowed(const Address& client, const Endpoint& resolver) const;
 
   runtime::Engine& engine_;
-  std::vector<std::unique_ptr<DnsForwarder>> servers_;  // one per address
+  mutable std::optional<NameTable> names_;
+  std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address
   std::optional<Error> failure_;
 };
 

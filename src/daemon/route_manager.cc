@@ -18,20 +18,6 @@ std::optional<Error> error_with_context(const std::optional<Error>& error,
   return Error{error->code, context + ": " + error->text, error->hint};
 }
 
-// The DNS names that the node needs in order to connect.
-std::set<std::string> underlay_names(const runtime::Engine& engine) {
-  std::set<std::string> out{"ipv4only.arpa"};  // RFC 7050
-  const auto add = [&](const std::string& text) {
-    const auto parsed = HostPort::parse(text);
-    if (parsed && !parsed->address()) out.insert(parsed->host);
-  };
-  for (const auto& hub :
-       runtime::hub_sources(engine.config(), engine.startup_state().identity.enrollment))
-    std::ranges::for_each(hub.addresses, add);
-  if (const auto proxy = engine.proxy()) add(proxy->host_port);
-  return out;
-}
-
 // The advertised subnets that the node accepts, including those in conflict with a local range.
 Ranges accepted_subnets(const node::Node& node) {
   Ranges out;
@@ -67,6 +53,19 @@ std::vector<Error> diverted_routes(const Ranges& accepted, const Firewall& firew
 }
 
 }  // namespace
+
+std::set<std::string> underlay_names(const runtime::Engine& engine) {
+  std::set<std::string> out{"ipv4only.arpa"};  // RFC 7050
+  const auto add = [&](const std::string& text) {
+    const auto parsed = HostPort::parse(text);
+    if (parsed && !parsed->address()) out.insert(parsed->host);
+  };
+  for (const auto& hub :
+       runtime::hub_sources(engine.config(), engine.startup_state().identity.enrollment))
+    std::ranges::for_each(hub.addresses, add);
+  if (const auto proxy = engine.proxy()) add(proxy->host_port);
+  return out;
+}
 
 bool uses_exit(const config::Config& config) {
   return std::ranges::any_of(config.routes.accept, &AcceptRule::is_for_exit);

@@ -67,6 +67,8 @@ class RouteManager {
   std::map<Prefix, Id> reported_routers_;  // as of the last event
 };
 
+// The DNS names that the node needs in order to connect.
+std::set<std::string> underlay_names(const runtime::Engine& engine);
 bool uses_exit(const config::Config& config);
 inline bool uses_kill_switch(const config::Config& config) {
   return config.routes.kill_switch && uses_exit(config);

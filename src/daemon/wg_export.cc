@@ -91,7 +91,8 @@ Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& reques
   }
   if (auto done = daemon.add_wg_client(peer); !done) return Fail(done.error());
   const node::StatusSnapshot status = node.status().snapshot(io::now());
-  DnsForwarder* dns = daemon.overlay_dns().server();
+  const std::string domain = daemon.overlay_dns().names().domain();
+  const DnsServer* dns = daemon.overlay_dns().server();
   const auto& dns_error = daemon.overlay_dns().failure();
   return json{{"v", 1},
               {"name", peer.name},
@@ -99,7 +100,7 @@ Result<json, Error> export_wg_client(Daemon& daemon, const ExportRequest& reques
               {"addresses", std::move(texts)},
               {"mtu", daemon.status_info().mtu},
               {"allowed_ips", *ranges},
-              {"dns", dns ? json::array({dns->address().text(), dns->names().domain()}) : json()},
+              {"dns", dns ? json::array({dns->local().address.text(), domain}) : json()},
               {"warning", dns_error ? json(dns_error->text) : json()},
               {"node",
                {{"name", status.name},

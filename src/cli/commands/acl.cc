@@ -2,7 +2,6 @@
 #include <cmath>
 
 #include "cli/daemon.h"
-#include "io/file.h"
 #include "runtime/config/toml_file.h"
 
 namespace ginnel::cli {
@@ -18,13 +17,6 @@ std::string network_rules_line(const Json& acl) {
   if (!remaining) return out + "\n";
   return out + "; rolling back in " + std::to_string(std::lround(*remaining)) +
          " s unless you run `ginnel acl confirm`\n";
-}
-
-std::string acl_warning_lines(const Json& acl, const std::string& prefix) {
-  std::string out;
-  for (const std::string& text : strings_at(acl, "warnings"))
-    out += prefix + "warning: " + text + "\n";
-  return out;
 }
 
 std::string rules_toml(const Json& rules, const std::string& prefix) {
@@ -43,7 +35,7 @@ std::string rules_toml(const Json& rules, const std::string& prefix) {
 
 // The output is valid input for `acl set`, so local rules are commented out.
 std::string render_acl(const Json& acl) {
-  std::string out = "# " + network_rules_line(acl) + acl_warning_lines(acl, "# ") +
+  std::string out = "# " + network_rules_line(acl) + warning_lines(acl, "# ") +
                     rules_toml(child(acl, "network"), "");
   if (child(acl, "own").empty()) return out;
   return out +
@@ -56,25 +48,18 @@ Outcome run_acl_show(Context& context, const Arguments& arguments) {
   return show(context, arguments, {"GET", "/v1/acl"}, render_acl);
 }
 
-Result<std::string, Error> rules_text(Context& context, const std::string& file) {
-  if (file == "-") return std::string(std::istreambuf_iterator<char>(context.in), {});
-  const auto bytes = io::read_file(file);
-  if (!bytes) return Fail(bytes.error());
-  return std::string(ginnel::as_string_view(*bytes));
-}
-
 Outcome run_acl_set(Context& context, const Arguments& arguments) {
   const auto rollback = seconds_flag(arguments, "--trial", "acl set");
   if (!rollback) return Fail(rollback.error());
   if (*rollback && arguments.has("--confirm")) {
     return Fail(usage("acl set", "--trial and --confirm are mutually exclusive"));
   }
-  const auto text = rules_text(context, arguments.positional[0]);
+  const auto text = read_file_argument(context, arguments.positional[0]);
   if (!text) return Fail(text.error());
   Json body = {{"file", arguments.positional[0]}, {"toml", *text}};
   if (*rollback || arguments.has("--confirm")) body["trial"] = rollback->value_or(0);
   return show(context, arguments, {"POST", "/v1/acl/set", dump(body)},
-              [](const Json& acl) { return network_rules_line(acl) + acl_warning_lines(acl, ""); });
+              [](const Json& acl) { return network_rules_line(acl) + warning_lines(acl, ""); });
 }
 
 Outcome run_acl_confirm(Context& context, const Arguments& arguments) {

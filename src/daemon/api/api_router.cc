@@ -30,6 +30,7 @@ ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
       wg_clients_(daemon),
       registry_(daemon),
       acl_(daemon),
+      dns_(daemon),
       master_(daemon),
       map_(daemon),
       locks_(daemon),
@@ -65,7 +66,7 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
       handled_by(subscriptions_) || handled_by(acl_) || handled_by(requests_) ||
       handled_by(streams_) || handled_by(pings_) || handled_by(waits_) || handled_by(watch_) ||
       handled_by(registry_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
-      handled_by(bench_) || handled_by(attach_) || handled_by(cluster_)) {
+      handled_by(bench_) || handled_by(attach_) || handled_by(dns_) || handled_by(cluster_)) {
     return;
   }
   responder.fail({Errc::kUsage,

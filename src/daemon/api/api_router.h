@@ -6,6 +6,7 @@
 #include "daemon/api/acl_api.h"
 #include "daemon/api/attach_api.h"
 #include "daemon/api/bench_api.h"
+#include "daemon/api/dns_api.h"
 #include "daemon/api/lock_api.h"
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
@@ -77,6 +78,7 @@ class ApiRouter {
   WgClientApi wg_clients_;
   RegistryApi registry_;
   AclApi acl_;
+  DnsApi dns_;
   MasterApi master_;
   MapApi map_;
   LockApi locks_;

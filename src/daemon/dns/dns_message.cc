@@ -1,133 +1,156 @@
 #include "daemon/dns/dns_message.h"
 
-#include "base/reader.h"
-#include "base/writer.h"
+#include <ldns/ldns.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <memory>
+
+#include "base/assert.h"
+#include "proto/wire/dns_settings.h"
 
 namespace ginnel::dns {
 namespace {
 
-//  0  id            2  QR opcode(4) AA TC RD   3  RA Z(3) RCODE(4)
-//  4  questions     6  answers      8  authorities      10  additionals
-constexpr std::size_t kHeaderBytes = 12;
-constexpr std::size_t kLabelBytesMax = 63;
-// Flags in byte 2, and the position of the opcode in that byte.
-constexpr std::uint8_t kResponse = 0x80;
-constexpr std::uint8_t kAuthoritative = 0x04;
-constexpr std::uint8_t kTruncated = 0x02;
-constexpr std::uint8_t kRecursionDesired = 0x01;
-constexpr std::uint8_t kRecursionAvailable = 0x80;  // in byte 3
-constexpr int kOpcodeShift = 3;
-constexpr std::uint16_t kClassIn = 1;
-// Compression pointer to the question's name (RFC 1035 section 4.1.4).
-constexpr std::uint16_t kQuestionNamePointer = 0xC000 | kHeaderBytes;
-// Name pointer, type, class, TTL and length.
-constexpr std::size_t kRecordHeaderBytes = 12;
+constexpr std::uint16_t kPlainUdpBytes = 512;  // RFC 1035 section 2.3.4
+constexpr std::uint16_t kEdnsUdpBytes = 1232;  // fits the minimum IPv6 MTU
 
-// Lowercases. A dot inside a label becomes a backslash so that it cannot pass for a separator.
-char normalize_label_byte(std::byte b) {
-  const char c = static_cast<char>(b);
-  if (c == '.') return '\\';
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+struct LdnsFree {
+  void operator()(ldns_pkt* packet) const { ldns_pkt_free(packet); }
+  void operator()(void* memory) const { std::free(memory); }
+};
+template <class T>
+using Owned = std::unique_ptr<T, LdnsFree>;
+
+// Given valid arguments, the constructors of ldns fail only when memory is exhausted.
+template <class T>
+T* allocated(T* object) {
+  GINNEL_ASSERT(object != nullptr);
+  return object;
 }
 
-// Rejects compression pointers, since the question holds the first name in the message.
-bool read_name(Reader& r, std::string& out) {
-  std::size_t bytes = 1;
-  for (std::size_t length = r.u8(); r.ok() && length > 0; length = r.u8()) {
-    bytes += length + 1;
-    if (length > kLabelBytesMax || bytes > kNameBytesMax) return false;
-    if (!out.empty()) out += '.';
-    for (const std::byte b : r.take(length)) out += normalize_label_byte(b);
+// Masks escaped characters, so that a dot inside a label cannot pass for a separator.
+std::string name_text(const ldns_rdf* name) {
+  std::string text = Owned<char>(allocated(ldns_rdf2str(name))).get();
+  for (std::size_t i = 1; i < text.size(); ++i) {
+    if (text[i - 1] == '\\') text[i] = '?';
   }
-  return r.ok();
+  return wire::canonical_dns_name(text);
 }
 
-bool read_question(Reader& r, Query& query) {
-  if (!read_name(r, query.name)) return false;
-  query.type = r.u16be();
-  query.query_class = r.u16be();
-  return r.ok();
+Rcode read_body(const ldns_pkt* packet, Query& query) {
+  if (ldns_pkt_edns(packet)) query.edns_bytes = ldns_pkt_edns_udp_size(packet);
+  query.dnssec_ok = ldns_pkt_edns_do(packet);
+  if (query.opcode != LDNS_PACKET_QUERY) return Rcode::kNotImplemented;
+  if (ldns_pkt_qdcount(packet) != 1) return Rcode::kFormatError;  // RFC 9619
+  const ldns_rr* question = ldns_rr_list_rr(ldns_pkt_question(packet), 0);
+  const ldns_rdf* name = ldns_rr_owner(question);
+  query.name = name_text(name);
+  query.wire_name = to_vector(std::as_bytes(std::span(ldns_rdf_data(name), ldns_rdf_size(name))));
+  query.type = static_cast<std::uint16_t>(ldns_rr_get_type(question));
+  query.query_class = static_cast<std::uint16_t>(ldns_rr_get_class(question));
+  if (ldns_pkt_edns_version(packet) != 0) return Rcode::kBadVersion;
+  const bool is_transfer = query.type == LDNS_RR_TYPE_AXFR || query.type == LDNS_RR_TYPE_IXFR;
+  return is_transfer || query.query_class != LDNS_RR_CLASS_IN ? Rcode::kRefused : Rcode::kNoError;
 }
 
-bool matches_type(const Address& address, std::uint16_t type) {
-  if (type == static_cast<std::uint16_t>(Type::kAny)) return true;
-  return type == static_cast<std::uint16_t>(address.is_v4() ? Type::kA : Type::kAaaa);
+ldns_rdf* new_field(ldns_rdf_type type, ConstBytes bytes) {
+  return allocated(ldns_rdf_new_frm_data(type, bytes.size(), bytes.data()));
 }
 
-std::vector<Address> matching_addresses(const Query& query, const Response& response) {
-  std::vector<Address> out = response.addresses;
-  if (query.error != Rcode::kNoError) out.clear();
-  std::erase_if(out, [&](const Address& address) { return !matches_type(address, query.type); });
+ldns_rdf* new_name(const std::string& text) {
+  return allocated(ldns_dname_new_frm_str(text.c_str()));
+}
+
+// An empty `owner` stands for the name in the question. The packet owns the new record.
+ldns_rr* add_record(ldns_pkt* packet, ldns_pkt_section section, const Query& query,
+                    const std::string& owner, ldns_rr_type type) {
+  ldns_rr* record = allocated(ldns_rr_new());
+  ldns_rr_set_owner(
+      record, owner.empty() ? new_field(LDNS_RDF_TYPE_DNAME, query.wire_name) : new_name(owner));
+  ldns_rr_set_type(record, type);
+  ldns_rr_set_class(record, static_cast<ldns_rr_class>(query.query_class));
+  ldns_rr_set_ttl(record, kTtlSeconds);
+  ldns_pkt_push_rr(packet, section, record);
+  return record;
+}
+
+// There is no SOA record, so resolvers do not cache negative answers (RFC 2308 section 5), and a
+// new member resolves at once.
+Owned<ldns_pkt> empty_response(const Query& query, Rcode rcode) {
+  Owned<ldns_pkt> out(allocated(ldns_pkt_new()));
+  ldns_pkt* packet = out.get();
+  ldns_pkt_set_id(packet, query.id);
+  ldns_pkt_set_qr(packet, true);
+  ldns_pkt_set_aa(packet, rcode == Rcode::kNoError || rcode == Rcode::kNxDomain);
+  ldns_pkt_set_rd(packet, query.recursion_desired);
+  ldns_pkt_set_ra(packet, true);
+  ldns_pkt_set_rcode(packet, static_cast<std::uint8_t>(static_cast<int>(rcode) % 16));
+  if (query.edns_bytes) {
+    ldns_pkt_set_edns_udp_size(packet, kEdnsUdpBytes);
+    ldns_pkt_set_edns_extended_rcode(packet,
+                                     static_cast<std::uint8_t>(static_cast<int>(rcode) / 16));
+    ldns_pkt_set_edns_do(packet, query.dnssec_ok);
+  }
+  if (!query.wire_name.empty())
+    add_record(packet, LDNS_SECTION_QUESTION, query, "", static_cast<ldns_rr_type>(query.type));
   return out;
 }
 
-std::size_t record_bytes(const Address& address) {
-  return kRecordHeaderBytes + (address.is_v4() ? 4 : 16);
+void add_answers(ldns_pkt* packet, const Query& query, const Response& response) {
+  const auto add = [&](const std::string& owner, ldns_rr_type type, ldns_rdf* data) {
+    ldns_rr_push_rdf(add_record(packet, LDNS_SECTION_ANSWER, query, owner, type), data);
+  };
+  const auto wants = [&](ldns_rr_type type) {
+    return query.type == type || query.type == LDNS_RR_TYPE_ANY;
+  };
+  if (!response.alias_of.empty()) add("", LDNS_RR_TYPE_CNAME, new_name(response.alias_of));
+  if (!response.pointer.empty() && wants(LDNS_RR_TYPE_PTR))
+    add("", LDNS_RR_TYPE_PTR, new_name(response.pointer));
+  for (const Address& address : response.addresses) {
+    const auto type = address.is_v4() ? LDNS_RR_TYPE_A : LDNS_RR_TYPE_AAAA;
+    const auto format = address.is_v4() ? LDNS_RDF_TYPE_A : LDNS_RDF_TYPE_AAAA;
+    if (wants(type)) add(response.alias_of, type, new_field(format, address.wire()));
+  }
 }
 
-void write_record(Writer& w, const Address& address, std::uint32_t ttl_seconds) {
-  const ConstBytes all = bytes_of(address.bytes);
-  const ConstBytes data = address.is_v4() ? all.last(4) : all;
-  w.u16be(kQuestionNamePointer);
-  w.u16be(static_cast<std::uint16_t>(address.is_v4() ? Type::kA : Type::kAaaa));
-  w.u16be(kClassIn);
-  w.u32be(ttl_seconds);
-  w.u16be(static_cast<std::uint16_t>(data.size()));
-  w.put(data);
+// The opcode is set last, because ldns_pkt_opcode cannot represent all values.
+ByteVector serialize(const ldns_pkt* packet, std::uint8_t opcode) {
+  std::uint8_t* data = nullptr;
+  std::size_t size = 0;
+  (void)ldns_pkt2wire(&data, packet, &size);
+  const Owned<std::uint8_t> owner(allocated(data));
+  LDNS_OPCODE_SET(data, opcode);
+  return to_vector(std::as_bytes(std::span(data, size)));
 }
 
 }  // namespace
 
 Result<Query, Drop> parse_query(ConstBytes bytes) {
-  Reader r(bytes);
+  if (bytes.size() < LDNS_HEADER_SIZE) return Fail(Drop::kTooShort);
+  const auto* data = reinterpret_cast<const std::uint8_t*>(bytes.data());
+  if (LDNS_QR_WIRE(data)) return Fail(Drop::kNotAQuery);
   Query out;
-  out.id = r.u16be();
-  const std::uint8_t flags = r.u8();
-  (void)r.u8();
-  const std::uint16_t questions = r.u16be();
-  (void)r.take(6);
-  if (!r.ok()) return Fail(Drop::kTooShort);
-  if ((flags & kResponse) != 0) return Fail(Drop::kNotAQuery);
-  out.opcode = flags >> kOpcodeShift & 0x0F;
-  out.recursion_desired = (flags & kRecursionDesired) != 0;
-  if (out.opcode != 0) {
-    out.error = Rcode::kNotImplemented;
-    return out;
-  }
-  const ConstBytes from = bytes.subspan(kHeaderBytes);
-  // A query has exactly one question (RFC 9619).
-  if (questions != 1 || !read_question(r, out)) {
-    out.error = Rcode::kFormatError;
-    return out;
-  }
-  out.question = to_vector(from.first(from.size() - r.remaining()));
-  if (out.query_class != kClassIn) out.error = Rcode::kRefused;
+  out.id = LDNS_ID_WIRE(data);
+  out.opcode = static_cast<std::uint8_t>(LDNS_OPCODE_WIRE(data));
+  out.recursion_desired = LDNS_RD_WIRE(data) != 0;
+  ldns_pkt* packet = nullptr;
+  const bool is_valid = ldns_wire2pkt(&packet, data, bytes.size()) == LDNS_STATUS_OK;
+  out.error = is_valid ? read_body(Owned<ldns_pkt>(packet).get(), out) : Rcode::kFormatError;
   return out;
 }
 
-std::size_t write_response(const Query& query, const Response& response, Bytes out) {
-  std::vector<Address> addresses = matching_addresses(query, response);
-  std::size_t remaining = kMessageBytesMax - kHeaderBytes - query.question.size();
-  std::size_t count = 0;
-  for (; count < addresses.size() && record_bytes(addresses[count]) <= remaining; ++count)
-    remaining -= record_bytes(addresses[count]);
-  const bool truncated = count < addresses.size();
-  addresses.resize(count);
-  Writer w(out.first(kMessageBytesMax));
-  const Rcode rcode = query.error != Rcode::kNoError ? query.error : response.rcode;
-  const bool authoritative = rcode == Rcode::kNoError || rcode == Rcode::kNxDomain;
-  w.u16be(query.id);
-  w.u8(static_cast<std::uint8_t>(
-      kResponse | query.opcode << kOpcodeShift | (authoritative ? kAuthoritative : 0) |
-      (truncated ? kTruncated : 0) | (query.recursion_desired ? kRecursionDesired : 0)));
-  w.u8(static_cast<std::uint8_t>(static_cast<int>(rcode) |
-                                 (response.recursion_available ? kRecursionAvailable : 0)));
-  w.u16be(query.question.empty() ? 0 : 1);
-  w.u16be(static_cast<std::uint16_t>(count));
-  w.u32be(0);  // no authorities, no additionals
-  w.put(query.question);
-  for (const Address& address : addresses) write_record(w, address, response.ttl_seconds);
-  return w.size();
+ByteVector write_response(const Query& query, const Response& response, Transport transport) {
+  if (query.error != Rcode::kNoError)
+    return serialize(empty_response(query, query.error).get(), query.opcode);
+  Owned<ldns_pkt> packet = empty_response(query, response.rcode);
+  add_answers(packet.get(), query, response);
+  ByteVector out = serialize(packet.get(), query.opcode);
+  const std::size_t limit = std::clamp(query.edns_bytes.value_or(0), kPlainUdpBytes, kEdnsUdpBytes);
+  if (transport == Transport::kTcp || out.size() <= limit) return out;
+  packet = empty_response(query, response.rcode);
+  ldns_pkt_set_tc(packet.get(), true);
+  return serialize(packet.get(), query.opcode);
 }
 
 }  // namespace ginnel::dns

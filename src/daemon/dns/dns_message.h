@@ -1,7 +1,8 @@
-// A minimal DNS codec (RFC 1035 section 4): parses queries and writes A/AAAA responses.
+// Converts between DNS messages and plain values. The only user of ldns.
 #pragma once
 #include <ginnel/result.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,21 +11,23 @@
 
 namespace ginnel::dns {
 
-// UDP limit without EDNS (RFC 1035 section 2.3.4).
-inline constexpr std::size_t kMessageBytesMax = 512;
-// In wire format, including length bytes and the root label (RFC 1035 section 2.3.4).
-inline constexpr std::size_t kNameBytesMax = 255;
+// Large enough for any reasonable EDNS query.
+inline constexpr std::size_t kQueryBytesMax = 2048;
+inline constexpr std::size_t kMessageBytesMax = 65'535;
+// Bounds how long resolvers cache an old address.
+inline constexpr std::uint32_t kTtlSeconds = 5;
 
-// RFC 1035 section 3.2.2, RFC 3596 section 2.1. Queries may carry other values.
-enum class Type : std::uint16_t { kA = 1, kAaaa = 28, kAny = 255 };
-// RFC 1035 section 4.1.1.
+enum class Transport : std::uint8_t { kUdp, kTcp };
+
+// RFC 1035 section 4.1.1, RFC 6891 section 9.
 enum class Rcode : std::uint8_t {
   kNoError = 0,
   kFormatError = 1,
-  kServerFailure = 2,  // upstream resolver unavailable
+  kServerFailure = 2,
   kNxDomain = 3,
-  kNotImplemented = 4,  // unsupported opcode
-  kRefused = 5,         // outside our domain
+  kNotImplemented = 4,
+  kRefused = 5,
+  kBadVersion = 16,
 };
 
 enum class Drop : std::uint8_t {
@@ -36,24 +39,26 @@ struct Query {
   std::uint16_t id = 0;
   std::uint8_t opcode = 0;
   bool recursion_desired = false;
-  Rcode error = Rcode::kNoError;  // if set, overrides the response's rcode
+  Rcode error = Rcode::kNoError;  // if set, overrides the response
   std::string name;               // lowercase, without trailing dot
+  ByteVector wire_name;           // echoed in the response; empty if the query is malformed
   std::uint16_t type = 0;
   std::uint16_t query_class = 0;
-  ByteVector question;  // echoed in the response; empty if malformed
+  std::optional<std::uint16_t> edns_bytes;  // the client's UDP limit, if it uses EDNS
+  bool dnssec_ok = false;
 };
 
-// Parses the header and question, ignoring the rest (EDNS). A malformed question yields FORMERR
-// rather than a Drop.
+// A malformed body yields FORMERR rather than a Drop.
 Result<Query, Drop> parse_query(ConstBytes bytes);
 
+// All that is known about a name, whatever type the query asks for.
 struct Response {
   Rcode rcode = Rcode::kNoError;
-  std::uint32_t ttl_seconds = 0;
-  std::vector<Address> addresses;  // filtered by type; overflow sets TC
-  bool recursion_available = false;
+  std::string alias_of{};  // CNAME; if set, the addresses belong to this name
+  std::vector<Address> addresses{};
+  std::string pointer{};  // PTR
 };
-// Returns the size written. `out` must hold kMessageBytesMax bytes.
-std::size_t write_response(const Query& query, const Response& response, Bytes out);
+// Sets TC and omits the records if they exceed the client's UDP limit.
+ByteVector write_response(const Query& query, const Response& response, Transport transport);
 
 }  // namespace ginnel::dns

@@ -15,9 +15,7 @@ const char* const kQuestion =
 ByteVector bytes(std::string_view hex) { return from_hex(hex).value(); }
 
 std::string response_hex(const Query& query, const Response& response) {
-  ByteVector out(kMessageBytesMax);
-  out.resize(write_response(query, response, out));
-  return to_hex(out);
+  return to_hex(write_response(query, response, Transport::kUdp));
 }
 
 TEST(DnsMessage, ParsesQueryAndLowercasesName) {
@@ -30,12 +28,11 @@ TEST(DnsMessage, ParsesQueryAndLowercasesName) {
   EXPECT_EQ(query->error, Rcode::kNoError);
 }
 
-// RFC 1035 section 4.1.1: echo ID, RD and the question; set QR and AA.
+// RFC 1035 section 4.1.1: echo ID, RD and the question; set QR, AA and RA.
 TEST(DnsMessage, ResponseEchoesQuestionAndFiltersByType) {
   const auto query = parse_query(bytes(kQuestion));
-  const Response response{.ttl_seconds = 5,
-                          .addresses = {Address::v4(10, 66, 0, 3), *Address::parse("fd3a::3")}};
-  EXPECT_EQ(response_hex(*query, response), "123485000001000100000000" +
+  const Response response{.addresses = {Address::v4(10, 66, 0, 3), *Address::parse("fd3a::3")}};
+  EXPECT_EQ(response_hex(*query, response), "123485800001000100000000" +
                                                 std::string(kQuestion).substr(24) +
                                                 "c00c00010001000000050004" + "0a420003");
 }
@@ -44,8 +41,7 @@ TEST(DnsMessage, EncodesAaaaRecord) {
   ByteVector question = bytes(kQuestion);
   question[question.size() - 3] = std::byte{28};
   const auto query = parse_query(question);
-  const std::string hex =
-      response_hex(*query, {.ttl_seconds = 5, .addresses = {*Address::parse("fd3a::3")}});
+  const std::string hex = response_hex(*query, {.addresses = {*Address::parse("fd3a::3")}});
   EXPECT_EQ(hex.substr(hex.size() - 56),
             "c00c001c0001000000050010fd3a0000000000000000000000000003");
 }
@@ -55,7 +51,7 @@ TEST(DnsMessage, OtherRecordTypeYieldsNoData) {
   question[question.size() - 3] = std::byte{15};  // MX
   const auto query = parse_query(question);
   const std::string hex = response_hex(*query, {.addresses = {Address::v4(10, 66, 0, 3)}});
-  EXPECT_EQ(hex.substr(0, 24), "123485000001000000000000");
+  EXPECT_EQ(hex.substr(0, 24), "123485800001000000000000");
 }
 
 TEST(DnsMessage, TruncatedQueryIsDroppedOrFormErr) {
@@ -68,7 +64,7 @@ TEST(DnsMessage, TruncatedQueryIsDroppedOrFormErr) {
     } else {
       ASSERT_TRUE(query);
       EXPECT_EQ(query->error, Rcode::kFormatError) << size;
-      EXPECT_EQ(response_hex(*query, {}).substr(0, 8), "12348101");
+      EXPECT_EQ(response_hex(*query, {}).substr(0, 8), "12348181");
     }
   }
 }
@@ -100,17 +96,28 @@ TEST(DnsMessage, OverlongOrCompressedNameIsFormErr) {
 
 TEST(DnsMessage, DotInLabelIsNotSeparator) {
   const std::string hex = std::string(kQuestion).substr(0, 24) + "05612e622e6300" + "00010001";
-  EXPECT_EQ(parse_query(bytes(hex))->name, "a\\b\\c");
+  EXPECT_EQ(parse_query(bytes(hex))->name, "a\\?b\\?c");
 }
 
 TEST(DnsMessage, SetsTcBitOnOverflow) {
   const auto query = parse_query(bytes(kQuestion));
   const Response response{.addresses = std::vector(40, Address::v4(10, 66, 0, 3))};
-  ByteVector out(kMessageBytesMax);
-  const std::size_t size = write_response(*query, response, out);
-  EXPECT_LE(size, kMessageBytesMax);
-  EXPECT_EQ(to_hex(ConstBytes(out).subspan(2, 1)), "87");
-  EXPECT_EQ(std::to_integer<int>(out[7]), 29);
+  EXPECT_EQ(response_hex(*query, response), "12348780" + std::string(kQuestion).substr(8));
+  EXPECT_EQ(to_hex(write_response(*query, response, Transport::kTcp)).substr(4, 12),
+            "858000010028");
+  ByteVector edns = bytes(std::string(kQuestion) + "0000291000000000000000");
+  edns[11] = std::byte{1};
+  EXPECT_EQ(response_hex(*parse_query(edns), response).substr(4, 20), "85800001002800000001");
+}
+
+TEST(DnsMessage, AcceptsNamesOfUpTo255Bytes) {
+  for (std::size_t last = 60; last <= 63; ++last) {
+    std::string hex = std::string(kQuestion).substr(0, 24);
+    for (int i = 0; i < 3; ++i) hex += "3f" + std::string(126, 'f');
+    hex += to_hex(ByteVector(last + 1, static_cast<std::byte>(last))) + "0000010001";
+    EXPECT_EQ(response_hex(*parse_query(bytes(hex)), {}).substr(4, 4),
+              last <= 61 ? "8580" : "8181");
+  }
 }
 
 }  // namespace

@@ -1,37 +1,183 @@
 #include "daemon/dns/dns_server.h"
 
-namespace ginnel::daemon {
+#include <algorithm>
+#include <fstream>
+#include <sstream>
 
-Result<std::unique_ptr<DnsServer>, Error> DnsServer::open(io::EventLoop& loop,
-                                                          const Address& address,
-                                                          std::string_view network) {
-  auto socket =
-      io::UdpSocket::open({.bind = {address, 0}, .buffer_bytes = kBufferBytes, .gro = false});
-  if (!socket) return Fail(socket.error());
-  std::unique_ptr<DnsServer> out(new DnsServer(loop, *std::move(socket), network));
-  DnsServer* server = out.get();
-  auto watched =
-      loop.watch(server->socket_->fd(), {.read = true}, [server](io::Ready) { server->receive(); });
-  if (!watched) return Fail(watched.error());
+#include "io/clock.h"
+
+namespace ginnel::daemon {
+namespace {
+
+// Counted from the last complete query (RFC 7766 section 6.2.3).
+constexpr Nanoseconds kIdleTimeout = 2 * UpstreamQuery::kTimeout;
+// An ephemeral UDP port may be taken for TCP.
+constexpr int kBindAttemptsMax = 16;
+
+}  // namespace
+
+std::vector<Endpoint> read_resolv_conf(const char* path) {
+  constexpr std::size_t kServersMax = 3;  // as in the C library
+  std::vector<Endpoint> out;
+  std::ifstream file(path);
+  for (std::string line; out.size() < kServersMax && std::getline(file, line);) {
+    std::string key, value;
+    std::istringstream(line) >> key >> value;
+    const auto address = Address::parse(value);
+    if (key == "nameserver" && address) out.push_back({*address, kDnsPort});
+  }
   return out;
 }
 
-DnsServer::~DnsServer() { loop_.unwatch(socket_->fd()); }
+DnsServer::DnsServer(io::EventLoop& loop, DnsServerOptions options)
+    : loop_(loop),
+      options_(std::move(options)),
+      alarm_(loop.add_alarm([this] { expire_exchanges(); })) {}
 
-void DnsServer::receive() {
-  for (const io::Received& received : socket_->receive(in_)) respond(received);
+Result<std::unique_ptr<DnsServer>, Error> DnsServer::open(io::EventLoop& loop,
+                                                          DnsServerOptions options) {
+  const int attempts = options.bind.port == 0 ? kBindAttemptsMax : 1;
+  std::unique_ptr<DnsServer> out(new DnsServer(loop, std::move(options)));
+  DnsServer& server = *out;
+  auto done = server.bind();
+  for (int i = 1; !done && i < attempts; ++i) done = server.bind();
+  if (!done) return Fail(done.error());
+  done = loop.watch(server.socket_->fd(), {.read = true}, [&server](io::Ready) {
+    for (const io::Received& received : server.socket_->receive(server.in_))
+      server.handle_datagram(received);
+  });
+  if (!done) return Fail(done.error());
+  done =
+      loop.watch(server.listener_->fd(), {.read = true}, [&server](io::Ready) { server.accept(); });
+  if (!done) return Fail(done.error());
+  return out;
 }
 
-// Send errors are ignored; the resolver retries.
-void DnsServer::respond(const io::Received& received) {
+Result<void, Error> DnsServer::bind() {
+  auto socket = io::UdpSocket::open(
+      {.bind = options_.bind, .buffer_bytes = 256 << 10, .gro = false, .fragment = true});
+  if (!socket) return Fail(socket.error());
+  auto listener = io::TcpListener::open((*socket)->local());
+  if (!listener) return Fail(listener.error());
+  socket_ = *std::move(socket);
+  listener_ = *std::move(listener);
+  return {};
+}
+
+DnsServer::~DnsServer() {
+  while (!exchanges_.empty()) close_exchange(exchanges_.front());
+  if (socket_) loop_.unwatch(socket_->fd());
+  if (listener_) loop_.unwatch(listener_->fd());
+  loop_.remove(alarm_);
+}
+
+// A name in a split domain never goes to the host's resolvers, which would leak it.
+DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& query) const {
+  if (query.error != dns::Rcode::kNoError) return {};
+  const NameTable& names = options_.names();
+  if (auto response = names.lookup(query.name)) return {*std::move(response)};
+  std::vector<Endpoint> resolvers = names.split_resolvers(query.name);
+  if (resolvers.empty()) return {{dns::Rcode::kRefused}, options_.host_resolvers()};
+  std::erase_if(resolvers, [&](const Endpoint& to) { return !options_.may_forward(client, to); });
+  return {{dns::Rcode::kRefused}, std::move(resolvers)};
+}
+
+void DnsServer::handle_datagram(const io::Received& received) {
+  if (!options_.is_client(received.from.address)) return;
   const auto query = dns::parse_query(received.bytes);
   if (!query) return;
-  std::array<std::byte, dns::kMessageBytesMax> bytes{};
-  const std::size_t size = dns::write_response(*query, names_.lookup(*query), bytes);
+  Decision decision = decide(received.from.address, *query);
+  if (decision.resolvers.empty()) {
+    send(received.from, dns::write_response(*query, decision.response, dns::Transport::kUdp));
+  } else if (Exchange* exchange = start_exchange(received.from)) {
+    forward(*exchange, *query, received.bytes, std::move(decision.resolvers));
+  }
+}
+
+void DnsServer::accept() {
+  auto stream = listener_->accept();
+  if (!stream && stream.error() == io::TcpListener::AcceptError::kExhausted) {
+    loop_.set_interest(listener_->fd(), {});  // until expire_exchanges()
+    return loop_.set_if_earlier(alarm_, io::now() + kIdleTimeout);
+  }
+  if (!stream || !options_.is_client(stream->peer().address)) return;
+  Exchange* exchange = start_exchange(stream->peer());
+  if (!exchange) return;
+  exchange->connection.emplace(*std::move(stream), dns::Transport::kTcp);
+  const auto on_ready = [this, exchange](io::Ready) { handle_connection(*exchange); };
+  if (!loop_.watch(exchange->connection->fd(), {.read = true}, on_ready)) close_exchange(*exchange);
+}
+
+void DnsServer::handle_connection(Exchange& exchange) {
+  // While a query is forwarded, only errors are reported.
+  if (exchange.upstream) return close_exchange(exchange);
+  DnsSocket& connection = *exchange.connection;
+  const auto request = connection.poll(dns::kQueryBytesMax);
+  if (!request && request.error() == DnsSocket::Pending::kClosed) return close_exchange(exchange);
+  if (!request) return loop_.set_interest(connection.fd(), connection.interest());
+  const auto query = dns::parse_query(*request);
+  if (!query) return close_exchange(exchange);
+  exchange.deadline = io::now() + kIdleTimeout;
+  Decision decision = decide(exchange.client.address, *query);
+  if (decision.resolvers.empty())
+    return respond(exchange, dns::write_response(*query, decision.response, dns::Transport::kTcp));
+  loop_.set_interest(connection.fd(), {});
+  forward(exchange, *query, *request, std::move(decision.resolvers));
+}
+
+// Uses the client's transport, so that the client handles truncation.
+void DnsServer::forward(Exchange& exchange, const dns::Query& query, ConstBytes request,
+                        std::vector<Endpoint> resolvers) {
+  const auto transport = exchange.connection ? dns::Transport::kTcp : dns::Transport::kUdp;
+  const auto done = [this, &exchange, query, transport](ConstBytes response) {
+    if (!response.empty()) return respond(exchange, response);
+    respond(exchange, dns::write_response(query, {dns::Rcode::kServerFailure}, transport));
+  };
+  exchange.upstream = std::make_unique<UpstreamQuery>(loop_, health_, std::move(resolvers),
+                                                      transport, request, done);
+}
+
+void DnsServer::respond(Exchange& exchange, ConstBytes response) {
+  if (!exchange.connection) {
+    send(exchange.client, response);
+    return close_exchange(exchange);
+  }
+  exchange.connection->queue(response);
+  exchange.upstream.reset();
+  loop_.set_interest(exchange.connection->fd(), exchange.connection->interest());
+}
+
+// Send errors are ignored; the client retries.
+void DnsServer::send(const Endpoint& to, ConstBytes response) {
   out_.clear();
-  (void)out_.add(
-      {.to = received.from, .source = received.local, .bytes = ConstBytes(bytes).first(size)});
-  (void)socket_->send(out_);
+  if (out_.add({.to = to, .bytes = response})) (void)socket_->send(out_);
+}
+
+DnsServer::Exchange* DnsServer::start_exchange(const Endpoint& client) {
+  const auto client_count = std::ranges::count(exchanges_, client.address,
+                                               [](const Exchange& e) { return e.client.address; });
+  if (exchanges_.size() >= kExchangesMax || client_count >= kExchangesPerClientMax) return nullptr;
+  exchanges_.push_back({client, io::now() + kIdleTimeout});
+  loop_.set_if_earlier(alarm_, exchanges_.back().deadline);
+  return &exchanges_.back();
+}
+
+void DnsServer::close_exchange(Exchange& exchange) {
+  if (exchange.connection) loop_.unwatch(exchange.connection->fd());
+  exchanges_.remove_if([&](const Exchange& other) { return &other == &exchange; });
+}
+
+void DnsServer::expire_exchanges() {
+  const Instant now = io::now();
+  for (auto next = exchanges_.begin(); next != exchanges_.end();) {
+    Exchange& exchange = *next++;
+    if (exchange.deadline <= now) {
+      close_exchange(exchange);
+    } else {
+      loop_.set_if_earlier(alarm_, exchange.deadline);
+    }
+  }
+  loop_.set_interest(listener_->fd(), {.read = true});
 }
 
 }  // namespace ginnel::daemon

@@ -1,42 +1,79 @@
-// Serves the network's names to the host's resolver, on the node's overlay address. Uses an
-// ephemeral port, because other programs may bind port 53 on all addresses. UDP only, as no
-// response exceeds 512 bytes.
+// A DNS server on UDP and TCP. It answers from a NameTable, and forwards other queries to the
+// resolvers of their split domain or else to the host's. It does not cache.
 //
 // Event loop thread only. The loop must outlive this object.
 #pragma once
-#include <memory>
+#include <list>
 
 #include "daemon/dns/name_table.h"
-#include "io/event_loop.h"
+#include "daemon/dns/upstream_query.h"
 #include "io/udp_socket.h"
 
 namespace ginnel::daemon {
 
+// Decides whether a client's queries may go to this resolver of a split domain.
+using ResolverFilter = std::function<bool(const Address& client, const Endpoint& resolver)>;
+
+struct DnsServerOptions {
+  Endpoint bind;  // port 0 selects an ephemeral port
+  std::function<const NameTable&()> names;
+  std::function<bool(const Address&)> is_client;  // other sources are ignored
+  ResolverFilter may_forward;
+  std::function<std::vector<Endpoint>()> host_resolvers;
+};
+
+// Reads the servers from a file in the format of resolv.conf(5).
+std::vector<Endpoint> read_resolv_conf(const char* path);
+
 class DnsServer {
  public:
-  // Errors: kConfigValue (not a local address), kInternal.
-  static Result<std::unique_ptr<DnsServer>, Error> open(io::EventLoop& loop, const Address& address,
-                                                        std::string_view network);
+  // Limits on TCP connections and forwarded UDP queries together. More are dropped.
+  static constexpr std::size_t kExchangesMax = 256;
+  static constexpr std::ptrdiff_t kExchangesPerClientMax = 64;
+
+  // Errors: kPortBusy, kPermission, kConfigValue (not a local address), kInternal.
+  static Result<std::unique_ptr<DnsServer>, Error> open(io::EventLoop& loop,
+                                                        DnsServerOptions options);
   ~DnsServer();
   DnsServer(const DnsServer&) = delete;
 
-  NameTable& names() { return names_; }
-  Endpoint local() const { return socket_->local(); }
+  const Endpoint& local() const { return socket_->local(); }
 
  private:
-  DnsServer(io::EventLoop& loop, std::unique_ptr<io::UdpSocket> socket, std::string_view network)
-      : loop_(loop), socket_(std::move(socket)), names_(network) {}
-  void receive();
-  void respond(const io::Received& received);
+  // A forwarded UDP query, or a TCP connection, which handles one query at a time.
+  struct Exchange {
+    Endpoint client;
+    Instant deadline;
+    std::optional<DnsSocket> connection{};
+    std::unique_ptr<UpstreamQuery> upstream{};
+  };
+  struct Decision {
+    dns::Response response{};  // applies if there are no resolvers
+    std::vector<Endpoint> resolvers{};
+  };
 
-  static constexpr std::size_t kBatchSize = 16;
-  static constexpr int kBufferBytes = 256 << 10;
+  DnsServer(io::EventLoop& loop, DnsServerOptions options);
+  Result<void, Error> bind();
+  Decision decide(const Address& client, const dns::Query& query) const;
+  void handle_datagram(const io::Received& received);
+  void accept();
+  void handle_connection(Exchange& exchange);
+  void forward(Exchange& exchange, const dns::Query& query, ConstBytes request,
+               std::vector<Endpoint> resolvers);
+  void respond(Exchange& exchange, ConstBytes response);
+  void send(const Endpoint& to, ConstBytes response);
+  Exchange* start_exchange(const Endpoint& client);
+  void close_exchange(Exchange& exchange);
+  void expire_exchanges();
 
   io::EventLoop& loop_;
+  DnsServerOptions options_;
+  io::Alarm alarm_;
   std::unique_ptr<io::UdpSocket> socket_;
-  NameTable names_;
-  // Large enough for any reasonable EDNS query. Longer ones are dropped.
-  io::ReceiveBatch in_{kBatchSize, 2048};
+  std::unique_ptr<io::TcpListener> listener_;
+  ResolverHealth health_;
+  std::list<Exchange> exchanges_;
+  io::ReceiveBatch in_{16, dns::kQueryBytesMax};
   io::SendBatch out_{1};
 };
 

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/peer_spec.h"
+#include "proto/wire/dns_settings.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -81,8 +82,8 @@ std::string hosts_lines(const std::string& network,
   const std::string domain = network_domain(network);
   std::string out;
   for (const auto& [name, address] : names) {
-    out +=
-        address + ' ' + (short_names.contains(name) ? name + ' ' : "") + name + '.' + domain + '\n';
+    out += address + ' ' + (short_names.contains(name) ? name + ' ' : "") + name;
+    out += wire::is_absolute_name(name) ? "\n" : '.' + domain + '\n';
   }
   return out;
 }

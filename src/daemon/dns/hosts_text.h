@@ -18,7 +18,7 @@
 namespace ginnel::daemon {
 
 // Formats sorted lines from (name, address) pairs. Each has the FQDN, plus the short name if it is
-// in `short_names`.
+// in `short_names`. A name with dots is its own FQDN.
 std::string hosts_lines(const std::string& network,
                         std::vector<std::pair<std::string, std::string>> names,
                         const std::set<std::string>& short_names);

@@ -17,6 +17,8 @@ constexpr Nanoseconds kDebounceDelay = 200ms;
 constexpr Nanoseconds kRestartGrace = 5s;
 // Periodic fallback in case the D-Bus connection has failed.
 constexpr Nanoseconds kReconcileInterval = 60s;
+// The servers behind systemd-resolved. Those in /etc/resolv.conf would send a query back to us.
+constexpr const char* kUplinkResolvConf = "/run/systemd/resolve/resolv.conf";
 
 std::string read_system_file(const char* path) {
   const auto bytes = io::read_file(path, {.bytes_max = kHostsBytesMax});
@@ -36,7 +38,8 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
       options_(options),
       notify_(std::move(notify)),
       reconciler_("peer names"),
-      short_names_(loop, [this] { publish(); }) {
+      short_names_(loop, [this] { publish(); }),
+      table_(options.network, {}) {
   alarm_ = loop_.add_alarm([this] { reconcile(); });
   open_resolved();
   if (!resolved_) open_hosts();
@@ -54,12 +57,16 @@ void NamePublisher::open_resolved() {
   auto resolved = connect_split_dns(read_system_file("/etc/resolv.conf"),
                                     read_system_file("/etc/nsswitch.conf"));
   if (!resolved) return;
-  auto server = DnsServer::open(loop_, options_.addresses.front(), options_.network);
+  // The port is ephemeral, because other programs may bind port 53 on all addresses.
+  const Address own = options_.addresses.front();
+  auto server = DnsServer::open(
+      loop_, {.bind = {own, 0},
+              .names = [this]() -> const NameTable& { return table_; },
+              .is_client = [own](const Address& source) { return source == own; },
+              .may_forward = options_.may_forward,
+              .host_resolvers = [] { return read_resolv_conf(kUplinkResolvConf); }});
   if (!server) return warn(server.error());
-  const NameTable& names = (*server)->names();
-  const auto done = resolved->set_link(
-      {options_.link, {(*server)->local()}, names.domain(), names.search_domain()});
-  if (!done) return warn(done.error());
+  if (const auto done = set_link(*resolved, **server); !done) return warn(done.error());
   resolved_ = std::move(resolved);
   server_ = *std::move(server);
   (void)loop_.watch(resolved_->fd(), {.read = true}, [this](io::Ready) {
@@ -67,7 +74,13 @@ void NamePublisher::open_resolved() {
   });
 }
 
+Result<void, Error> NamePublisher::set_link(SplitDns& resolved, const DnsServer& server) const {
+  return resolved.set_link(
+      {options_.link, {server.local()}, table_.routing_domains(), table_.search_domain()});
+}
+
 void NamePublisher::open_hosts() {
+  if (has_split_domains_) spdlog::warn("names: {}", kNoSplitDnsInHosts);
   hosts_.emplace(kHostsPath, options_.id);
   auto watch = io::FileWatch::open(kHostsPath);
   if (!watch) return warn(watch.error());
@@ -77,8 +90,17 @@ void NamePublisher::open_hosts() {
   });
 }
 
-void NamePublisher::set(const NameTable::Names& names) {
-  names_ = names;
+void NamePublisher::set(NameTable::Sources sources) {
+  const bool had_split_domains = std::exchange(has_split_domains_, !sources.settings.split.empty());
+  if (hosts_ && has_split_domains_ && !had_split_domains)
+    spdlog::warn("names: {}", kNoSplitDnsInHosts);
+  const NameTable before = std::exchange(table_, NameTable(options_.network, std::move(sources)));
+  names_ = table_.names();
+  std::erase_if(names_, [](const auto& entry) { return wire::is_absolute_name(entry.first); });
+  if (resolved_ && table_.routing_domains() != before.routing_domains()) {
+    warn_on_error(set_link(*resolved_, *server_));
+    schedule_reconcile();
+  }
   publish();
 }
 
@@ -92,16 +114,19 @@ void NamePublisher::publish() {
   std::set<std::string> short_names = short_names_.available(names_);
   for (const std::string& taken : names_in_hosts(read_system_file(kHostsPath), short_names))
     short_names.erase(taken);
-  if (server_) server_->names().set(names_, short_names);
+  table_.set_short_names(short_names);
   if (hosts_) write_hosts(short_names);
 }
 
+// A reverse lookup returns the first line with the address.
 void NamePublisher::write_hosts(const std::set<std::string>& short_names) {
-  std::vector<std::pair<std::string, std::string>> lines;
-  for (const auto& [name, addresses] : names_) {
-    for (const Address& address : addresses) lines.emplace_back(name, address.text());
+  std::vector<std::pair<std::string, std::string>> primary, others;
+  for (const auto& [name, addresses] : table_.names()) {
+    for (const Address& address : addresses)
+      (table_.is_primary_name(name, address) ? primary : others).emplace_back(name, address.text());
   }
-  handle_write_result(hosts_->write(hosts_lines(options_.network, std::move(lines), short_names)));
+  handle_write_result(hosts_->write(hosts_lines(options_.network, std::move(primary), short_names) +
+                                    hosts_lines(options_.network, std::move(others), short_names)));
 }
 
 std::optional<Error> NamePublisher::conflict_error() const {

@@ -1,5 +1,5 @@
-// Makes peer names resolvable on this host while a TUN device is up (`dns.names`). Uses split DNS
-// through systemd-resolved where possible, and /etc/hosts otherwise.
+// Makes the network's names resolvable on this host while a TUN device is up (`dns.names`). Uses
+// split DNS through systemd-resolved where possible, and /etc/hosts otherwise.
 //
 // Restores its settings if another program removes them, and reverts them on destruction. Event
 // loop thread only.
@@ -16,11 +16,16 @@
 
 namespace ginnel::daemon {
 
+inline constexpr const char* kNoSplitDnsInHosts =
+    "split domains need systemd-resolved; with /etc/hosts, their queries go to this host's usual "
+    "DNS servers";
+
 struct NamePublisherOptions {
   std::uint32_t link = 0;          // TUN interface index
   std::vector<Address> addresses;  // this node's overlay addresses, IPv4 first
   std::string network;
   Id id;
+  ResolverFilter may_forward;
 };
 
 class NamePublisher {
@@ -31,7 +36,8 @@ class NamePublisher {
   ~NamePublisher();
   NamePublisher(const NamePublisher&) = delete;
 
-  void set(const NameTable::Names& names);
+  void set(NameTable::Sources sources);
+  bool uses_hosts_file() const { return hosts_.has_value(); }
   // Returns true once `name` (or every name, if empty) is published, including its short form.
   bool is_published(std::string_view name);
   // Reports short names that are claimed by another network on this host.
@@ -44,6 +50,7 @@ class NamePublisher {
  private:
   void open_resolved();
   void open_hosts();
+  Result<void, Error> set_link(SplitDns& resolved, const DnsServer& server) const;
   void publish();
   void write_hosts(const std::set<std::string>& short_names);
   void handle_write_result(const Result<void, Error>& done);
@@ -57,7 +64,9 @@ class NamePublisher {
   Notify notify_;
   Reconciler reconciler_;
   ShortNames short_names_;
-  NameTable::Names names_;
+  NameTable table_;
+  NameTable::Names names_;  // the candidates for short names
+  bool has_split_domains_ = false;
   std::unique_ptr<DnsServer> server_;   // set together with resolved_
   std::unique_ptr<SplitDns> resolved_;  // null when using /etc/hosts
   bool resolved_was_down_ = false;      // at the last check

@@ -3,50 +3,155 @@
 #include <algorithm>
 
 #include "base/peer_spec.h"
+#include "proto/wire/fields.h"
 
 namespace ginnel::daemon {
 namespace {
 
-std::string lower(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
+// The zones that exactly cover `range` (RFC 1035 section 3.5, RFC 3596 section 2.5). There are
+// several if the prefix ends inside a label.
+std::vector<std::string> reverse_zones(const Prefix& range) {
+  const bool is_v4 = range.address.is_v4();
+  const unsigned label_bits = is_v4 ? 8 : 4;
+  const auto label = [&](unsigned bit, unsigned offset) {
+    const unsigned byte = range.address.bytes[bit / 8];
+    if (is_v4) return std::to_string(byte + offset) + ".";
+    return std::string{"0123456789abcdef"[(bit % 8 == 0 ? byte / 16 : byte % 16) + offset], '.'};
+  };
+  std::string parent = is_v4 ? "in-addr.arpa" : "ip6.arpa";
+  unsigned at = is_v4 ? 96 : 0;
+  for (; at + label_bits < range.length; at += label_bits) parent = label(at, 0).append(parent);
+  std::vector<std::string> out;
+  for (unsigned i = 0; i < 1u << (at + label_bits - range.length); ++i)
+    out.push_back(label(at, i) + parent);
   return out;
+}
+
+std::string reverse_name(const Address& address) {
+  return reverse_zones(Prefix::host(address)).front();
+}
+
+std::string_view parent_domain(std::string_view name) {
+  return wire::is_absolute_name(name) ? name.substr(name.find('.') + 1) : std::string_view();
 }
 
 }  // namespace
 
-NameTable::NameTable(std::string_view network)
-    : domain_(network_domain(network)), search_domain_("bare." + domain_) {}
-
-void NameTable::set(const Names& names, const std::set<std::string>& short_names) {
-  names_.clear();
-  for (const auto& [name, addresses] : names) names_[lower(name)] = addresses;
-  short_names_.clear();
-  for (const std::string& name : short_names) short_names_.insert(lower(name));
-}
-
-// `name` must be inside our domain.
-const std::vector<Address>* NameTable::find(std::string_view name) const {
-  if (name.ends_with("." + search_domain_)) {
-    name.remove_suffix(search_domain_.size() + 1);
-    if (!short_names_.contains(name)) return nullptr;
-  } else {
-    name.remove_suffix(domain_.size() + 1);
+NameTable::NameTable(std::string_view network, Sources sources)
+    : domain_(network_domain(network)), settings_(std::move(sources.settings)) {
+  for (const std::string& name : sources.underlay_names)
+    underlay_names_.insert(wire::canonical_dns_name(name));
+  for (const std::string& name : underlay_names_) {
+    settings_.records.erase(name);
+    settings_.aliases.erase(name);
   }
-  const auto found = names_.find(name);
-  return found == names_.end() ? nullptr : &found->second;
+  for (const Prefix& range : sources.overlay) {
+    for (std::string& zone : reverse_zones(range)) reverse_zones_.push_back(std::move(zone));
+  }
+  for (auto& [member, own] : sources.members) {
+    // Members choose their names, so they must not displace the administrator's.
+    const std::string name = wire::canonical_dns_name(member);
+    if (settings_.records.contains(name) || settings_.aliases.contains(name)) continue;
+    if (!wire::is_valid_name(name)) continue;
+    for (const Address& address : own) pointers_.try_emplace(reverse_name(address), name);
+    names_[name] = std::move(own);
+  }
+  add_records();
+  add_aliases();
 }
 
-dns::Response NameTable::lookup(const dns::Query& query) const {
-  const std::string_view name = query.name;
-  if (name == domain_) return {};  // the domain exists but has no address
-  if (!name.ends_with("." + domain_)) return {.rcode = dns::Rcode::kRefused};
-  if (const auto* addresses = find(name))
-    return {.ttl_seconds = kNameTtlSeconds, .addresses = *addresses};
-  if (name == search_domain_) return {};
-  return {.rcode = dns::Rcode::kNxDomain};
+// The reverse name of a public address belongs to the owner of that address.
+void NameTable::add_records() {
+  for (const auto& [name, own] : settings_.records) {
+    names_[name] = own;
+    for (const Address& address : own) {
+      if (address.is_private()) pointers_.try_emplace(reverse_name(address), name);
+    }
+  }
+}
+
+void NameTable::add_aliases() {
+  for (const auto& [name, target] : settings_.aliases) {
+    if (const auto found = names_.find(target); found != names_.end()) names_[name] = found->second;
+  }
+}
+
+std::vector<std::string> NameTable::routing_domains() const {
+  std::vector<std::string> out{domain_};
+  const auto add = [&](const std::string& name) {
+    if (out.size() < kRoutingDomainsMax && std::ranges::count(out, name) == 0) out.push_back(name);
+  };
+  for (const auto& [name, resolvers] : settings_.split) add(name);
+  for (const auto& [name, own] : settings_.records) {
+    if (wire::is_absolute_name(name)) add(name);
+  }
+  for (const auto& [name, target] : settings_.aliases) {
+    if (wire::is_absolute_name(name)) add(name);
+  }
+  std::ranges::for_each(reverse_zones_, add);
+  for (const auto& [reverse, name] : pointers_) {
+    if (!is_in_reverse_zone(reverse)) add(reverse);
+  }
+  return out;
+}
+
+std::string NameTable::full_name(const std::string& name) const {
+  return wire::is_absolute_name(name) ? name : name + "." + domain_;
+}
+
+// The inverse of full_name(). Returns an empty key for a top-level domain.
+std::string NameTable::key_of(const std::string& name) const {
+  const std::string_view parent = parent_domain(name);
+  std::string label = name.substr(0, name.find('.'));
+  if (parent == domain_ || (parent == search_domain() && short_names_.contains(label)))
+    return label;
+  return parent.empty() ? "" : name;
+}
+
+std::vector<Address> NameTable::addresses(std::string_view name) const {
+  const auto found = names_.find(key_of(full_name(wire::canonical_dns_name(name))));
+  return found == names_.end() ? std::vector<Address>() : found->second;
+}
+
+bool NameTable::is_primary_name(const std::string& name, const Address& address) const {
+  const auto found = pointers_.find(reverse_name(address));
+  return found != pointers_.end() && found->second == name;
+}
+
+std::optional<dns::Response> NameTable::lookup(const std::string& name) const {
+  const std::string key = key_of(name);
+  const auto alias = settings_.aliases.find(key);
+  const bool is_alias = alias != settings_.aliases.end();
+  if (const auto found = names_.find(key); found != names_.end()) {
+    return dns::Response{.alias_of = is_alias ? full_name(alias->second) : "",
+                         .addresses = found->second};
+  }
+  if (name == domain_ || name == search_domain()) return dns::Response();
+  if (is_alias || wire::is_in_domain(name, domain_)) return dns::Response{dns::Rcode::kNxDomain};
+  return lookup_reverse(name);
+}
+
+std::optional<dns::Response> NameTable::lookup_reverse(const std::string& name) const {
+  if (const auto found = pointers_.find(name); found != pointers_.end())
+    return dns::Response{.pointer = full_name(found->second)};
+  if (!is_in_reverse_zone(name)) return std::nullopt;
+  // NXDOMAIN for a partial address would deny all names below it (RFC 8020).
+  const bool is_partial = std::ranges::count(name, '.') <= (name.ends_with("ip6.arpa") ? 32 : 4);
+  return dns::Response{is_partial ? dns::Rcode::kNoError : dns::Rcode::kNxDomain};
+}
+
+bool NameTable::is_in_reverse_zone(std::string_view name) const {
+  return std::ranges::any_of(
+      reverse_zones_, [&](const std::string& zone) { return wire::is_in_domain(name, zone); });
+}
+
+std::vector<Endpoint> NameTable::split_resolvers(const std::string& name) const {
+  if (underlay_names_.contains(name)) return {};
+  for (std::string_view suffix = name; !suffix.empty(); suffix = parent_domain(suffix)) {
+    const auto found = settings_.split.find(suffix);
+    if (found != settings_.split.end()) return found->second;
+  }
+  return {};
 }
 
 }  // namespace ginnel::daemon

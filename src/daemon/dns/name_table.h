@@ -1,41 +1,70 @@
-// The zone served by the node's DNS server. Names are case-insensitive (RFC 4343).
+// Everything that this node knows about DNS names: members, custom records, aliases, reverse zones
+// and split domains. Unless noted, names are lowercase and have no trailing dot.
 #pragma once
-#include <map>
 #include <set>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "daemon/dns/dns_message.h"
+#include "proto/wire/dns_settings.h"
 
 namespace ginnel::daemon {
 
-// Bounds how long resolvers cache an old address.
-inline constexpr std::uint32_t kNameTtlSeconds = 5;
-
 class NameTable {
  public:
-  using Names = std::map<std::string, std::vector<Address>, std::less<>>;
+  // As in DnsSettings, a name without dots is relative to domain().
+  using Names = wire::DnsSettings::ByName<std::vector<Address>>;
 
-  explicit NameTable(std::string_view network);
+  // The limit of systemd-resolved is 256 per link, including the search domain.
+  static constexpr std::size_t kRoutingDomainsMax = 255;
 
-  // Replaces all names. Those in `short_names` also resolve under search_domain().
-  void set(const Names& names, const std::set<std::string>& short_names);
+  struct Sources {
+    Names members{};
+    wire::DnsSettings settings{};
+    std::vector<Prefix> overlay{};
+    // The node needs these to connect, so the settings do not apply to them.
+    std::set<std::string> underlay_names{};
+  };
+
+  NameTable(std::string_view network, Sources sources);
+
+  // These names also resolve under search_domain().
+  void set_short_names(std::set<std::string> labels) { short_names_ = std::move(labels); }
+
   // "home.ginnel.internal"
   const std::string& domain() const { return domain_; }
   // "bare.home.ginnel.internal", which the host's resolver appends to short names. A separate
   // domain lets us distinguish "wpad" from "wpad.home.ginnel.internal".
-  const std::string& search_domain() const { return search_domain_; }
-  // Returns NXDOMAIN for unknown names in our domain and REFUSED for names outside it.
-  dns::Response lookup(const dns::Query& query) const;
+  std::string search_domain() const { return "bare." + domain_; }
+  // The domains that the host's resolver must send to us. At kRoutingDomainsMax, the reverse names
+  // of custom records are left out.
+  std::vector<std::string> routing_domains() const;
+
+  // Members, records, and the aliases whose target exists.
+  const Names& names() const { return names_; }
+  // Accepts what a user would type: a short or full name in any case. Empty if it is unknown.
+  std::vector<Address> addresses(std::string_view name) const;
+  // Returns true if a reverse lookup of `address` yields this key of names().
+  bool is_primary_name(const std::string& name, const Address& address) const;
+
+  // Returns nullopt if another server must answer.
+  std::optional<dns::Response> lookup(const std::string& name) const;
+  // The resolvers of the longest split domain that contains `name`. Empty if there is none.
+  std::vector<Endpoint> split_resolvers(const std::string& name) const;
 
  private:
-  const Names::mapped_type* find(std::string_view name) const;
+  void add_records();
+  void add_aliases();
+  std::string full_name(const std::string& name) const;
+  std::string key_of(const std::string& name) const;
+  std::optional<dns::Response> lookup_reverse(const std::string& name) const;
+  bool is_in_reverse_zone(std::string_view name) const;
 
   std::string domain_;
-  std::string search_domain_;
-  Names names_;                                     // lowercase
-  std::set<std::string, std::less<>> short_names_;  // lowercase
+  wire::DnsSettings settings_;
+  Names names_;
+  std::set<std::string> underlay_names_;
+  std::set<std::string> short_names_;
+  std::vector<std::string> reverse_zones_;       // of the overlay
+  std::map<std::string, std::string> pointers_;  // from reverse names to keys of names_
 };
 
 }  // namespace ginnel::daemon

@@ -5,20 +5,32 @@
 namespace ginnel::daemon {
 namespace {
 
-dns::Response resolve_name(std::string name) {
-  NameTable names("Home");
-  names.set({{"Bob", {Address::v4(10, 66, 0, 3)}}, {"wpad", {Address::v4(10, 66, 0, 4)}}}, {"Bob"});
-  dns::Query query;
-  query.name = std::move(name);
-  query.type = 1;
-  return names.lookup(query);
+NameTable::Sources test_sources() {
+  NameTable::Sources out{
+      .overlay = {*Prefix::parse("10.66.0.0/23"), *Prefix::parse("fd3a:12::/32")},
+      .underlay_names = {"VPN.corp.example"}};
+  out.members = {{"Bob", {Address::v4(10, 66, 0, 3)}},
+                 {"wpad", {Address::v4(10, 66, 0, 4)}},
+                 {"wiki", {Address::v4(10, 66, 0, 5)}}};
+  out.settings.records = {
+      {"git.corp.example", {Address::v4(10, 1, 0, 8), Address::v4(192, 0, 2, 1)}},
+      {"vpn.corp.example", {Address::v4(10, 66, 0, 1)}}};
+  out.settings.aliases = {{"wiki", "bob"}, {"old.example", "gone"}};
+  out.settings.split["corp.example"] = {*Endpoint::parse("10.1.0.2:1")};
+  out.settings.split["lab.corp.example"] = {*Endpoint::parse("10.1.0.2:2")};
+  return out;
+}
+
+dns::Response resolve_name(const std::string& name) {
+  NameTable names("Home", test_sources());
+  names.set_short_names({"bob"});
+  return names.lookup(name).value_or(dns::Response{dns::Rcode::kRefused});
 }
 
 TEST(NameTable, ResolvesKnownName) {
   const auto response = resolve_name("bob.home.ginnel.internal");
   EXPECT_EQ(response.rcode, dns::Rcode::kNoError);
   EXPECT_EQ(response.addresses, std::vector{Address::v4(10, 66, 0, 3)});
-  EXPECT_EQ(response.ttl_seconds, kNameTtlSeconds);
 }
 
 TEST(NameTable, UnknownNameIsNxDomain) {
@@ -46,6 +58,54 @@ TEST(NameTable, RejectsOtherDomains) {
                            "bob.nothome.ginnel.internal", "evilhome.ginnel.internal"}) {
     EXPECT_EQ(resolve_name(name).rcode, dns::Rcode::kRefused) << name;
   }
+}
+
+TEST(NameTable, MemberCannotDisplaceAlias) {
+  EXPECT_EQ(resolve_name("wiki.home.ginnel.internal").alias_of, "bob.home.ginnel.internal");
+  EXPECT_EQ(resolve_name("5.0.66.10.in-addr.arpa").rcode, dns::Rcode::kNxDomain);
+  for (const char* name : {"wiki", "Wiki.home.ginnel.internal."})
+    EXPECT_EQ(NameTable("home", test_sources()).addresses(name),
+              std::vector{Address::v4(10, 66, 0, 3)});
+}
+
+TEST(NameTable, AliasWithoutTargetIsNxDomain) {
+  EXPECT_EQ(resolve_name("old.example").rcode, dns::Rcode::kNxDomain);
+}
+
+TEST(NameTable, ServesReverseNames) {
+  EXPECT_EQ(resolve_name("3.0.66.10.in-addr.arpa").pointer, "bob.home.ginnel.internal");
+  EXPECT_EQ(resolve_name("8.0.1.10.in-addr.arpa").pointer, "git.corp.example");
+  EXPECT_EQ(resolve_name("1.66.10.in-addr.arpa").rcode, dns::Rcode::kNoError);
+  EXPECT_EQ(resolve_name("9.1.66.10.in-addr.arpa").rcode, dns::Rcode::kNxDomain);
+  EXPECT_EQ(resolve_name("9.2.66.10.in-addr.arpa").rcode, dns::Rcode::kRefused);
+}
+
+TEST(NameTable, LongestSplitDomainWins) {
+  const NameTable names("home", test_sources());
+  EXPECT_EQ(names.split_resolvers("corp.example").at(0).port, 1);
+  EXPECT_EQ(names.split_resolvers("a.b.lab.corp.example").at(0).port, 2);
+  EXPECT_TRUE(names.split_resolvers("notcorp.example").empty());
+}
+
+TEST(NameTable, SettingsDoNotApplyToHubNames) {
+  const NameTable names("home", test_sources());
+  EXPECT_FALSE(names.lookup("vpn.corp.example"));
+  EXPECT_TRUE(names.split_resolvers("vpn.corp.example").empty());
+}
+
+TEST(NameTable, ListsRoutingDomainsWithinLimit) {
+  NameTable::Sources sources = test_sources();
+  const std::vector<std::string> expected{"home.ginnel.internal", "corp.example",
+                                          "lab.corp.example",     "git.corp.example",
+                                          "old.example",          "0.66.10.in-addr.arpa",
+                                          "1.66.10.in-addr.arpa", "2.1.0.0.a.3.d.f.ip6.arpa",
+                                          "8.0.1.10.in-addr.arpa"};
+  EXPECT_EQ(NameTable("home", sources).routing_domains(), expected);
+  for (std::uint32_t i = 0; i < 300; ++i)
+    sources.settings.records["host" + std::to_string(i)] = {Address::v4(0x0a020000 + i)};
+  const std::vector<std::string> limited = NameTable("home", sources).routing_domains();
+  ASSERT_EQ(limited.size(), NameTable::kRoutingDomainsMax);
+  EXPECT_TRUE(std::equal(expected.begin(), expected.end() - 1, limited.begin()));
 }
 
 }  // namespace

@@ -154,15 +154,16 @@ bool Resolved::is_set() {
   if (sd_bus_get_property(bus_, kService, kPath, kManager, "Domains", nullptr, &reply, "a(isb)") <
       0)
     return true;
-  bool found = false;
+  std::vector<std::string> missing = names_.domains;
   int link = 0;
   const char* domain = nullptr;
   int routing_only = 0;
   (void)sd_bus_message_enter_container(reply, 'a', "(isb)");
-  while (sd_bus_message_read(reply, "(isb)", &link, &domain, &routing_only) > 0)
-    found = found || (static_cast<std::uint32_t>(link) == names_.link && names_.domain == domain);
+  while (sd_bus_message_read(reply, "(isb)", &link, &domain, &routing_only) > 0) {
+    if (static_cast<std::uint32_t>(link) == names_.link) std::erase(missing, domain);
+  }
   sd_bus_message_unref(reply);
-  return found;
+  return missing.empty();
 }
 
 Result<void, Error> Resolved::set_servers(const LinkDnsConfig& names) {
@@ -176,12 +177,16 @@ Result<void, Error> Resolved::set_servers(const LinkDnsConfig& names) {
 // search domains in parallel, so we would beat a corporate server to a short name. A dedicated
 // search domain lets our server recognize and filter those queries.
 Result<void, Error> Resolved::set_domains(const LinkDnsConfig& names) {
-  return Message(bus_, "SetLinkDomains")
-      .then([&](auto* m) {
-        return sd_bus_message_append(m, "ia(sb)", static_cast<int>(names.link), 2,
-                                     names.domain.c_str(), 1, names.search_domain.c_str(), 0);
-      })
-      .call();
+  Message message(bus_, "SetLinkDomains");
+  message.then([&](auto* m) { return sd_bus_message_append(m, "i", static_cast<int>(names.link)); })
+      .then([](auto* m) { return sd_bus_message_open_container(m, 'a', "(sb)"); });
+  const auto append = [&](const std::string& domain, int routing_only) {
+    message.then(
+        [&](auto* m) { return sd_bus_message_append(m, "(sb)", domain.c_str(), routing_only); });
+  };
+  for (const std::string& domain : names.domains) append(domain, 1);
+  append(names.search_domain, 0);
+  return message.then(sd_bus_message_close_container).call();
 }
 
 // Keeps unrelated queries away from our server.

@@ -141,7 +141,7 @@ class FakeResolved {
 };
 
 const LinkDnsConfig kNames{
-    7, {{Address::v4(10, 66, 0, 2), 5300}}, "home.ginnel.internal", "bare.home.ginnel.internal"};
+    7, {{Address::v4(10, 66, 0, 2), 5300}}, {"home.ginnel.internal"}, "bare.home.ginnel.internal"};
 
 TEST(Resolved, ConfiguresAndRevertsLink) {
   FakeResolved fake;

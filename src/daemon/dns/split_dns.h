@@ -14,8 +14,8 @@ namespace ginnel::daemon {
 struct LinkDnsConfig {
   std::uint32_t link = 0;  // interface index
   std::vector<Endpoint> servers;
-  std::string domain;         // routing domain: matching queries go to `servers`
-  std::string search_domain;  // likewise, and appended to single-label names
+  std::vector<std::string> domains;  // routing domains: matching queries go to `servers`
+  std::string search_domain;         // likewise, and appended to single-label names
 };
 
 class SplitDns {

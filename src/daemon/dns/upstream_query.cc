@@ -1,0 +1,74 @@
+#include "daemon/dns/upstream_query.h"
+
+#include <algorithm>
+
+#include "base/reader.h"
+#include "io/clock.h"
+
+namespace ginnel::daemon {
+
+void ResolverHealth::record_failure(const Endpoint& resolver) {
+  std::erase(failed_, resolver);
+  if (failed_.size() == kFailuresMax) failed_.erase(failed_.begin());
+  failed_.push_back(resolver);
+}
+
+std::vector<Endpoint> ResolverHealth::best_first(std::vector<Endpoint> resolvers) const {
+  for (const Endpoint& failed : failed_) {
+    if (std::erase(resolvers, failed) > 0) resolvers.push_back(failed);
+  }
+  return resolvers;
+}
+
+UpstreamQuery::UpstreamQuery(io::EventLoop& loop, ResolverHealth& health,
+                             std::vector<Endpoint> resolvers, dns::Transport transport,
+                             ConstBytes request, Done done)
+    : loop_(loop),
+      health_(health),
+      resolvers_(health.best_first(std::move(resolvers))),
+      transport_(transport),
+      request_(to_vector(request)),
+      done_(std::move(done)),
+      deadline_(io::now() + kTimeout),
+      alarm_(loop.add_alarm([this] { try_next(); })) {
+  loop_.set(alarm_, io::now());
+}
+
+UpstreamQuery::~UpstreamQuery() {
+  close_socket();
+  loop_.remove(alarm_);
+}
+
+void UpstreamQuery::try_next() {
+  close_socket();
+  if (attempts_ > 0) health_.record_failure(resolvers_[attempts_ - 1]);
+  const auto remaining = static_cast<int>(resolvers_.size() - attempts_);
+  if (remaining == 0) return finish({});
+  socket_ = DnsSocket::connect(resolvers_[attempts_++], transport_);
+  socket_->queue(request_);
+  const auto watched =
+      loop_.watch(socket_->fd(), socket_->interest(), [this](io::Ready) { handle_ready(); });
+  const Instant now = io::now();
+  loop_.set(alarm_, watched ? now + (deadline_ - now) / remaining : now);
+}
+
+void UpstreamQuery::handle_ready() {
+  const auto response = socket_->poll(dns::kMessageBytesMax);
+  const auto id_of = [](ConstBytes message) { return Reader(message).u16be(); };
+  if (response && id_of(*response) == id_of(request_)) return finish(*response);
+  if (!response && response.error() == DnsSocket::Pending::kClosed) return try_next();
+  loop_.set_interest(socket_->fd(), socket_->interest());
+}
+
+void UpstreamQuery::finish(ConstBytes response) {
+  close_socket();
+  loop_.set(alarm_, std::nullopt);
+  std::exchange(done_, nullptr)(response);
+}
+
+void UpstreamQuery::close_socket() {
+  if (socket_) loop_.unwatch(socket_->fd());
+  socket_.reset();
+}
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,178 @@
+"""`ginnel dns set`, with dig, dnsmasq, systemd-resolved and the C library's resolver.
+
+The laptop has systemd-resolved and an untrusted resolver on its LAN. The hub uses /etc/hosts, and routes
+the office subnet, in which dnsmasq serves corp.example.
+"""
+import re
+
+import pytest
+
+from support.host_lab import CAFE, EVERYTHING, EXIT_ANSWER, HUB, OFFICE, PRINTER, Lab, in_mounts_of
+from support.mesh import NodeFailed
+from support.polling import wait_for
+from support.resolved import Resolved
+from support.wireguard_go import WireGuardGo
+
+pytestmark = [pytest.mark.netns, pytest.mark.requires("dig", "dnsmasq")]
+
+DOMAIN = "lab.ginnel.internal"
+CAFE_ANSWER, OFFICE_ANSWER = HUB[0], "10.1.0.80"
+POOL = sorted(f"fd01::1:{n}" for n in range(32))  # exceeds 512 bytes
+LARGE_TEXT = ["x" * 250] * 8  # exceeds the EDNS limit
+TRANSPORTS = ("+notcp", "+tcp")
+SETTINGS = f"""
+[records]
+printer = "10.1.0.9"
+pool = {POOL}
+"git.example.com" = "10.1.0.8"
+[aliases]
+admin = "hub"
+"wiki.corp.example" = "hub"
+[split]
+"corp.example" = "{PRINTER[0]}"
+"0.1.10.in-addr.arpa" = "{PRINTER[0]}"
+"""
+
+
+@pytest.fixture
+def lab(ginnel, exit_stack):
+    out = Lab(ginnel, exit_stack)
+    out.printer.ip(["link set lo up"])
+    out.start_dnsmasq(out.printer, OFFICE_ANSWER, "--host-record=mail.corp.example,10.1.0.25",
+                      f"--txt-record=large.corp.example,{','.join(LARGE_TEXT)}")
+    out.hub.cli("dns", "set", "-", text=SETTINGS)
+    return out
+
+
+def dig(host, *query):
+    """Returns the sorted answers, or the status if it is not NOERROR. None if there is no response."""
+    output = host.run("dig", "+tries=1", "+time=1", "+noall", "+comments", "+answer", *query, check=False)
+    status = re.search(r"status: (\w+)", output)
+    if not status or status[1] != "NOERROR":
+        return status and status[1]
+    return sorted(re.findall(r"(?m)^[^;\s]+\s+\d+\s+IN\s+\w+\s+(.*)", output))
+
+
+def expect(host, query, answer):
+    wait_for(f"dig {query} yields {answer}", lambda: dig(host, *query.split()) == answer)
+
+
+def check_all_names(lab, host, server):
+    hub = f"hub.{DOMAIN}."
+    for transport in TRANSPORTS:
+        for query, answer in {
+                f"Printer.{DOMAIN}": ["10.1.0.9"],
+                f"printer.{DOMAIN} MX": [],
+                f"pool.{DOMAIN} AAAA +noedns": POOL,
+                f"admin.{DOMAIN} AAAA": [lab.hub.addresses[1], hub],
+                f"nobody.{DOMAIN}": "NXDOMAIN",
+                "git.example.com": ["10.1.0.8"],
+                "wiki.corp.example": [lab.hub.addresses[0], hub],
+                "secret.corp.example": [OFFICE_ANSWER],
+                "large.corp.example TXT": [" ".join(f'"{part}"' for part in LARGE_TEXT)],
+                f"-x {lab.hub.addresses[0]}": [hub],
+                f"-x {lab.hub.addresses[1]}": [hub],
+                "-x 10.1.0.9": [f"printer.{DOMAIN}."],
+                "-x 10.1.0.25": ["mail.corp.example."]}.items():
+            expect(host, f"@{server} {transport} {query}", answer)
+
+
+def reports_missing_route(node):
+    return any("corp.example do not resolve" in entry["text"] for entry in node.status()["health"])
+
+
+@pytest.mark.requires("dbus-daemon", "busctl")
+def test_systemd_resolved(lab):
+    laptop = lab.laptop
+    lab.cafe.ip([f"address add {PRINTER[0]} dev lo"])  # poses as the office's resolver
+    cafe_log = lab.start_dnsmasq(lab.cafe, CAFE_ANSWER)
+    host = Resolved(lab.stack, laptop.ns, CAFE[0])
+    laptop.stop()
+    laptop.cli("config", "set", "network.hubs", f'["{HUB[0]}:7700", "vpn.corp.example:7700"]')
+    laptop.command = lambda *arguments: host.command(laptop.binary, "--dir", laptop.dir, *arguments)
+    laptop.up()
+    assert laptop.json("dns", "show")["published_in"] == "systemd-resolved"
+    expect(host, "git.example.com", ["10.1.0.8"])
+    expect(host, "secret.corp.example", "REFUSED")
+    assert reports_missing_route(laptop)
+    for name in ("vpn.corp.example", "pages.git.example.com", "notcorp.example"):
+        expect(host, name, [CAFE_ANSWER])
+
+    lab.route(OFFICE[0])
+    assert not reports_missing_route(laptop)
+    check_all_names(lab, host, "127.0.0.53")
+    wait_for("a short alias resolves",
+             lambda: lab.hub.addresses[0] in host.run("getent", "ahosts", "admin", check=False))
+    port = re.search(rf"{laptop.addresses[0]}:(\d+)", laptop.ns.run("ss", "-Hlnu"))[1]
+    for transport in TRANSPORTS:
+        query = f"@{laptop.addresses[0]} -p {port} {transport} secret.corp.example"
+        expect(host, query, [OFFICE_ANSWER])
+        assert dig(lab.hub.ns, *query.split()) is None, "other members must not use the host's server"
+
+    lab.start_hub_resolver()
+    lab.route(EVERYTHING[0])
+    expect(host, "secret2.corp.example", [OFFICE_ANSWER])
+    expect(host, "secret.git.example.com", [EXIT_ANSWER])
+    expect(host, "vpn.corp.example", [CAFE_ANSWER])
+    laptop.cli("route", "rm", EVERYTHING[0])
+
+    lab.hub.stop()
+    laptop.stop()
+    laptop.up()
+    expect(host, "git.example.com", ["10.1.0.8"])
+    assert dig(host, "secret3.corp.example") in (None, "REFUSED", "SERVFAIL")
+    assert "secret" not in cafe_log.read_text() and "notcorp" in cafe_log.read_text()
+
+    lab.hub.up()
+    lab.hub.cli("dns", "set", "-", text="")
+    expect(host, "www.corp.example", [CAFE_ANSWER])
+
+
+@pytest.mark.requires("wg", "wireguard-go")
+def test_wireguard_client(lab):
+    lab.start_hub_resolver()
+    lab.hub.cli("route", "add", OFFICE[0])
+    config = lab.hub.cli("wg", "export", "phone")
+    values = {k: v.split(", ") for k, v in re.findall(r"^(\w+) = (.*)", config, re.M)}
+    phone = lab.stack.enter_context(WireGuardGo(lab.web, lab.dir, "phone"))
+    phone.load(re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config))
+    phone.up(values["Address"], values["AllowedIPs"])
+    server = values["DNS"][0]
+    check_all_names(lab, lab.web, server)
+    expect(lab.web, f"@{server} -x {phone.addresses[0]}", [f"phone.{DOMAIN}."])
+    expect(lab.web, f"@{server} +edns=1 +noednsnegotiation hub.{DOMAIN}", "BADVERS")
+    for source, answer in (("hub", "REFUSED"), ("phone", [OFFICE_ANSWER])):
+        lab.hub.cli("acl", "set", "-", "--confirm",
+                    text=f'allow = [{{from = ["{source}"], to = ["{PRINTER[0]}"], what = ["udp/53"]}}]')
+        expect(lab.web, f"@{server} secret.corp.example", answer)
+        expect(lab.web, f"@{server} example.org", [EXIT_ANSWER])
+
+
+def test_hosts_file(lab):
+    hub, laptop = lab.hub, lab.laptop
+
+    def getent(key):
+        return in_mounts_of(laptop.process, f"getent -s files hosts {key}", check=False).split()
+    for name, address in ((f"printer.{DOMAIN}", "10.1.0.9"), ("git.example.com", "10.1.0.8"),
+                          ("wiki.corp.example", hub.addresses[1])):
+        wait_for(f"{name} resolves", lambda: address in getent(name))
+    assert f"hub.{DOMAIN}" in getent(hub.addresses[0]), "an alias must not take over the reverse lookup"
+    shown = laptop.cli("dns", "show")
+    assert "published in /etc/hosts" in shown and "split domains need systemd-resolved" in shown
+
+    with pytest.raises(NodeFailed, match="E_NOT_A_HUB"):
+        laptop.cli("dns", "set", "-")
+    with pytest.raises(NodeFailed, match="-:2:1: corp: a name with dots needs quotes"):
+        hub.cli("dns", "set", "-", text='[split]\ncorp.example = "10.1.0.2"')
+    assert not hub.json("dns", "set", "-", text=shown)["changed"]
+    result = hub.json("dns", "set", "-", text='aliases.hub = "typo"')
+    assert result["changed"] and result["warnings"] == [
+        "hub hides the member of the same name", "hub points to typo, which is not a known member or record"]
+    wait_for("removed records disappear", lambda: not getent("git.example.com"))
+
+    hub.stop()
+    with open(hub.hosts, "a", encoding="ascii") as file:
+        file.write(f"{HUB[0]} vpn.corp.example\n")
+    hub.cli("config", "set", "hub.public", "vpn.corp.example:7700")
+    hub.up()
+    assert "needs that name to connect" in hub.cli("dns", "set", "-", text='aliases."vpn.corp.example" = "hub"')
