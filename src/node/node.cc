@@ -75,7 +75,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .registered = &hub_,
                      .observer = this};
   access_.start(now, stored);
-  if (state_.config.gossip) cluster_.start(now, stored.tags, state_.rng.fork("gossip"));
+  if (state_.config.gossip) cluster_.start(now, stored, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);

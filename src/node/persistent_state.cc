@@ -45,6 +45,7 @@ PersistentState PersistentState::from_records(StoredRecords records) {
       .overrides = take("overrides"),
       .advertisements = take("advertisements"),
       .wg_clients = take("wg-clients"),
+      .kv_manifest = take("kv-manifest"),
       .policy_loss = take(kPolicyLossRecord),
       .election_status = static_cast<RecordStatus>(Reader(records[kElectionStatusRecord]).u8())};
 }
@@ -65,6 +66,8 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     } else if (name == "rules" || name == "wg-clients" || name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
+    } else if (name == "kv-manifest") {
+      restored = value;  // the backup lists keys that may have been deleted since
     } else if (name == "master") {
       const auto ours = raft::parse_quorum_certificate(value);
       const auto theirs = raft::parse_quorum_certificate(restored);

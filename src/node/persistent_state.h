@@ -54,6 +54,7 @@ struct PersistentState {
   ByteVector overrides{};       // AttributeOverrides
   ByteVector advertisements{};  // RouteTable
   ByteVector wg_clients{};      // WgClientRegistry
+  ByteVector kv_manifest{};     // hubs: swim::metadata::Manifest
   ByteVector policy_loss{};     // PolicyLoss
   RecordStatus election_status = RecordStatus::kIntact;
 };

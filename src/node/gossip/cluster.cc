@@ -19,6 +19,9 @@ constexpr std::size_t kSmallNetworkPeers = 32;
 // Shared data is not persisted. A restarted hub waits this long for a node that still has it.
 constexpr Nanoseconds kHubSyncGrace = 15s;
 static_assert(kHubSyncGrace + 3s <= swim::metadata::kWriteSyncTimeout);
+// The manifest matters only for entries older than kRelayAgeMax, so it may lag behind the store.
+constexpr Nanoseconds kFirstManifestDelay = 60s;
+constexpr Nanoseconds kManifestInterval = 600s;
 
 MemberState to_public_state(swim::State state) {
   switch (state) {
@@ -46,15 +49,23 @@ struct MemberOfEvent {
 
 }  // namespace
 
-void GossipCluster::start(Instant now, ByteVector stored_tags, Rng rng) {
+void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
   if (!config_.gossip) return;
+  if (config_.hub) manifest_ = swim::metadata::Manifest::parse(stored.kv_manifest);
+  manifest_due_ = now + kFirstManifestDelay;
   gossip_ = std::make_unique<Gossip>(Gossip::Options{.self = self_,
                                                      .identity = identity_,
                                                      .config = *config_.gossip,
-                                                     .stored_tags = std::move(stored_tags),
+                                                     .stored_tags = stored.tags,
                                                      .wall = wall(now),
-                                                     .acl = acl_},
+                                                     .acl = acl_,
+                                                     .manifest = &manifest_},
                                      directory_, trust_.pins(), std::move(rng), now);
+}
+
+void GossipCluster::store_manifest(Instant now) {
+  manifest_due_ = now + kManifestInterval;
+  if (manifest_.update(agent()->shared().store())) out_.store("kv-manifest", manifest_.write());
 }
 
 // A peer waits indefinitely, since it depends on its hubs anyway.
@@ -174,6 +185,7 @@ void GossipCluster::drop_idle_sessions() {
 }
 
 void GossipCluster::handle_timeout(Instant now) {
+  if (gossip_ && config_.hub && now >= manifest_due_) store_manifest(now);
   if (!gossip_) return;
   const auto due = gossip_->next_timeout();
   if (!due || *due > now) return;

@@ -10,6 +10,7 @@
 
 #include "node/component.h"
 #include "node/gossip/gossip.h"
+#include "node/persistent_state.h"
 
 namespace ginnel::node {
 
@@ -31,7 +32,7 @@ class GossipCluster final : Component, public ChannelDirectory {
         acl_(node.services.shared_acl),
         identity_(identity),
         trust_(trust) {}
-  void start(Instant now, ByteVector stored_tags, Rng rng);
+  void start(Instant now, const PersistentState& stored, Rng rng);
   // Call after start(). `is_current` means that no other node can have shared data that this one
   // lacks.
   void await_sync(Instant now, bool is_current);
@@ -81,6 +82,7 @@ class GossipCluster final : Component, public ChannelDirectory {
   // Returns true if the event was about a channel list.
   bool track_advertiser(const swim::AgentEvent& event);
   void refresh_targets(Instant now);
+  void store_manifest(Instant now);
   void drop_idle_sessions();
   Session* session_for(Instant now, const Id& id);
 
@@ -90,6 +92,8 @@ class GossipCluster final : Component, public ChannelDirectory {
   Service<SharedStateAcl> acl_;
   const LocalIdentity& identity_;
   const TrustStore& trust_;
+  swim::metadata::Manifest manifest_;  // hubs only
+  Instant manifest_due_;
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
   std::set<std::string> advertisers_;  // members with a channel list in the store

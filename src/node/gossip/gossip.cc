@@ -55,7 +55,7 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
       pins_(pins),
       self_(options.self.id),
       tags_(load_local_tags(options.self, options.stored_tags)),
-      authenticator_(directory, pins, options.identity, options.acl),
+      authenticator_(directory, pins, options.identity, options.acl, options.manifest),
       agent_(agent_config(options, tags_, authenticator_), rng.fork("agent")),
       buffer_(kGossipDatagramBytes),
       now_(now) {

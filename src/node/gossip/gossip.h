@@ -49,6 +49,7 @@ class Gossip final : private swim::Topology {
     ByteVector stored_tags{};
     Wall wall{};
     SharedStateAcl* acl = nullptr;  // must outlive the Gossip; ignored by rename()
+    const swim::metadata::Manifest* manifest = nullptr;  // likewise
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.
   struct Targets {

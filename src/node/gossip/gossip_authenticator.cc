@@ -74,6 +74,16 @@ bool GossipAuthenticator::allow_remote_write(Instant now, const swim::metadata::
   return allow_write(now, pins_.holder_of_name(writer).value_or(Id()), key);
 }
 
+// A sender that may write the key gains nothing from a replay.
+bool GossipAuthenticator::is_current(Instant now, const swim::metadata::Key& key,
+                                     std::uint64_t time, const Endpoint& from) {
+  const auto sender = pins_.holder_of(from.address);
+  const bool is_from_hub = sender && sender->is_hub();
+  if (is_from_hub || key.space == swim::metadata::Keyspace::kMember) return is_from_hub;
+  return (manifest_ && manifest_->contains(key, time)) ||
+         allow_write(now, sender.value_or(Id()), key);
+}
+
 // A member's own keyspace needs no rule: it holds the member's tags, and nobody else can write it.
 bool GossipAuthenticator::allow_write(Instant now, const Id& writer,
                                       const swim::metadata::Key& key) {

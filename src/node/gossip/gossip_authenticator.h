@@ -8,6 +8,7 @@
 #include "node/identity/local_identity.h"
 #include "node/identity/pins.h"
 #include "proto/swim/authenticator.h"
+#include "proto/swim/metadata/manifest.h"
 
 namespace ginnel::node {
 
@@ -32,11 +33,12 @@ class GossipAuthenticator final : public swim::Authenticator {
 
   // The arguments must outlive this object. If `rules` is null, all writes are allowed.
   GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity,
-                      SharedStateAcl* rules)
+                      SharedStateAcl* rules, const swim::metadata::Manifest* manifest = nullptr)
       : directory_(directory),
         pins_(pins),
         identity_(identity),
         acl_(rules),
+        manifest_(manifest),
         self_(identity.id()) {}
 
   bool verify(Instant now, const swim::Claim& claim) override;
@@ -48,6 +50,8 @@ class GossipAuthenticator final : public swim::Authenticator {
   }
   bool allow_remote_write(Instant now, const swim::metadata::Key& key, std::string_view writer,
                           const Endpoint& from) override;
+  bool is_current(Instant now, const swim::metadata::Key& key, std::uint64_t time,
+                  const Endpoint& from) override;
   ByteVector sign(swim::ClaimType type, ConstBytes content) const override;
   bool is_member(std::string_view name) const override {
     return pins_.holder_of_name(name).has_value();
@@ -66,6 +70,7 @@ class GossipAuthenticator final : public swim::Authenticator {
   const Pins& pins_;
   const LocalIdentity& identity_;
   SharedStateAcl* acl_;
+  const swim::metadata::Manifest* manifest_;
   Id self_;
   KeyedTokenBucket<Id> queries_{kQueries};
   KeyedTokenBucket<Address> pulls_{kPulls};

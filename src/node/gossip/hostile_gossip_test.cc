@@ -53,6 +53,24 @@ class HostileGossip : public NodeTest {
     send_datagram(to, out);
   }
 
+  // Sends the value "v", written `age` ago. It is unsigned if `signer` is null.
+  void send_entry(Impostor& to, const Key& key, std::string_view writer,
+                  const LocalIdentity* signer, Nanoseconds age = 0s) {
+    const std::string name = key.wire();
+    Change change{name, static_cast<std::uint64_t>(wall().ns - age.count()), writer, false,
+                  bytes_of("v")};
+    const Directory directory;
+    const Pins pins;
+    ByteVector signature;
+    if (signer) {
+      signature = GossipAuthenticator(directory, pins, *signer, nullptr)
+                      .sign(swim::ClaimType::kMetadataEntry, signed_content(change));
+    }
+    change.signature = signature;
+    send_user_message(to, swim::metadata::encode(swim::metadata::Update{change}));
+    run_for(1s);
+  }
+
   template <class E>
   static std::vector<E> serf_events(const TestNode& node) {
     std::vector<E> out;
@@ -316,6 +334,58 @@ TEST_F(HostileGossip, ReceiversEnforceRulesForWrites) {
   ASSERT_TRUE(hub_->node->access().network().set(wire_.now(), {rules.back()}, 0s));
   const auto carol = join_and_start("carol");
   EXPECT_TRUE(wire_.run(60s, [&] { return value(*carol, key) == "1"; }));
+}
+
+TEST_F(HostileGossip, ReaderCannotReplayEntryButRestoresRestartedHub) {
+  start_cluster();
+  const acl::Rules rules{acl::testing::rule("hub", "*", "kv/*"),
+                         acl::testing::rule("mallory", "*", "kv/scratch")};
+  ASSERT_TRUE(hub_->node->access().network().set(wire_.now(), rules, 0s));
+  run_for(3s);
+  const Key live{Keyspace::kShared, "", "live"};
+  const auto replay_to = [&](const TestNode& target) {
+    const auto mallory = connect_mallory(target);
+    for (const std::string name : {"deleted", "scratch"}) {
+      const Key key{Keyspace::kShared, "", name};
+      send_entry(*mallory, key, "hub", &identity_, swim::metadata::kEntryTtl + 1s);
+      EXPECT_EQ(value(target, key), name == "scratch" ? "v" : "");
+    }
+    return mallory;
+  };
+  replay_to(*bob_);
+  send_entry(*replay_to(*hub_), live, "hub", &identity_, swim::metadata::kRelayAgeMax - 30s);
+  run_for(70s);
+  ASSERT_EQ(value(*bob_, live), "v");
+
+  hub_->host->down = true;
+  const auto stopped = hub_;
+  hub_ = start_hub(identity_, 2, PersistentState::from_records(stopped->disk));
+  EXPECT_TRUE(wire_.run(120s, [&] { return value(*hub_, live) == "v"; }));
+  replay_to(*hub_);
+  const auto carol = join_and_start("carol");
+  EXPECT_TRUE(wire_.run(60s, [&] { return value(*carol, live) == "v"; }));
+}
+
+TEST_F(HostileGossip, MemberEntryNeedsSignatureEvenInReceiversName) {
+  start_cluster();
+  const auto mallory = connect_mallory(*bob_);
+  const std::uint64_t root = agent(*bob_).shared().store().root();
+  bob_->events.clear();
+  send_entry(*mallory, {Keyspace::kMember, "bob", "a"}, "bob", nullptr);
+  send_entry(*mallory, {Keyspace::kMember, "bob", "b"}, "bob", &mallory_);
+  send_entry(*mallory, {Keyspace::kMember, "mallory", "c"}, "mallory", nullptr);
+  EXPECT_EQ(agent(*bob_).shared().store().root(), root);
+
+  // An entry from an earlier incarnation is deleted without ever being visible.
+  send_entry(*mallory, {Keyspace::kMember, "bob", "d"}, "bob", &bob_->identity);
+  std::vector<std::string> seen;
+  for (const Event& event : bob_->events) {
+    const auto* gossiped = std::get_if<GossipEvent>(&event);
+    const auto* change =
+        gossiped ? std::get_if<swim::metadata::Changed>(&gossiped->event) : nullptr;
+    if (change) seen.push_back((change->deleted ? "del " : "put ") + change->key.name);
+  }
+  EXPECT_EQ(seen, std::vector<std::string>{"del d"});
 }
 
 TEST_F(HostileGossip, CannotReflectEntriesAtThirdParty) {

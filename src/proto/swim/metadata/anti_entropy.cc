@@ -179,16 +179,18 @@ void Metadata::send_entries(Instant now, std::string_view to,
 
 void Metadata::handle(Instant now, const Endpoint& from, const Entries& message) {
   std::size_t applied = 0;
+  bool is_complete = message.complete;
   for (const Change& change : message.changes) {
     const std::uint64_t hash = key_hash(change.key);
     const bool was_announced = pulls_.deadline(hash).has_value();
     pulls_.stop(hash);
-    if (!apply_remote(now, from, change)) continue;
+    const MergeResult merge = apply_remote(now, from, change);
+    if (merge == MergeResult::kPossibleReplay) is_complete = false;  // ask another member
+    if (merge != MergeResult::kApplied) continue;
     ++applied;
     if (was_announced) gossip_change(now, to_change(*store_.find(change.key)));
-    reassert_owned(now, change);
   }
-  if (message.complete) {
+  if (is_complete) {
     become_synced();
     timers_.stop(Timer::kCatchUp);
   } else if (!is_synced() && applied > 0) {

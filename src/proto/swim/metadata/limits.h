@@ -17,6 +17,10 @@ inline constexpr std::size_t kBytesMax = std::size_t{128} << 20;
 // single quota.
 inline constexpr std::size_t kWriterQuotaDivisor = 4;
 inline constexpr std::size_t kUnverifiedQuotaDivisor = 2;
+// Member entries need no permission, so together they get only a fraction of the store. Each owner
+// gets a fraction of that, and unverified owners again share one quota.
+inline constexpr std::size_t kMemberSpaceDivisor = 4;
+inline constexpr std::size_t kOwnerQuotaDivisor = 16;
 
 // Versions further in the future are rejected, since they would win over every later write.
 inline constexpr Nanoseconds kSkewMax = std::chrono::minutes(5);
@@ -26,6 +30,9 @@ inline constexpr Nanoseconds kWriteSyncTimeout = 18s;
 // deleted keys, so this exceeds the reconnect period for dead members.
 inline constexpr Nanoseconds kEntryTtl = std::chrono::hours(48);
 inline constexpr Nanoseconds kRenewInterval = kEntryTtl / 2;  // for member-owned entries
+// Up to this age, a signed entry is accepted from anyone: if it was deleted, the tombstone still
+// has ample time to reach every replica. An older one needs Authenticator::is_current().
+inline constexpr Nanoseconds kRelayAgeMax = kEntryTtl / 2;
 
 // Maximum response size per sync. Further syncs follow immediately for the remainder.
 inline constexpr std::size_t kResponseBytesMax = 8u << 20;

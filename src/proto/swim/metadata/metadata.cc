@@ -154,7 +154,6 @@ void Metadata::gossip_change(Instant now, const Change& change) {
   if (!inlined) (void)swim_.broadcast(now, name, encode(Announce{change, local_name()}));
 }
 
-// Unverified member-owned entries are rejected, except under our own name, where we overwrite them.
 // A hub may vouch for an unknown writer, but the entry stays unverified, or each invented name
 // would get its own quota.
 MergeResult Metadata::verify_writer(Instant now, const Endpoint& from, Change& change) {
@@ -169,28 +168,42 @@ MergeResult Metadata::verify_writer(Instant now, const Endpoint& from, Change& c
   const Key key = *Key::from_wire(change.key);
   if (!authenticator()->allow_remote_write(now, key, change.verified ? change.writer : "", from))
     return MergeResult::kDenied;
-  const bool is_member_key = key.space == Keyspace::kMember;
-  return verified || !is_member_key || change.writer == local_name() ? MergeResult::kApplied
-                                                                     : MergeResult::kNotOwner;
+  if (key.space == Keyspace::kMember)
+    return change.signature.empty() ? MergeResult::kNotOwner : MergeResult::kApplied;
+  const bool is_old = !change.deleted && store_.clock().is_older(now, change.time, kRelayAgeMax);
+  return is_old && !authenticator()->is_current(now, key, change.time, from)
+             ? MergeResult::kPossibleReplay
+             : MergeResult::kApplied;
 }
 
-// Returns true if the change was applied.
-bool Metadata::apply_remote(Instant now, const Endpoint& from, Change change) {
+// Returns kApplied if the change may be stored. A wrong entry in our own namespace never is. We
+// overwrite it only if others may hold it, or forgeries could fill our quota with tombstones.
+MergeResult Metadata::admit(Instant now, const Endpoint& from, Change& change) {
+  const MergeResult merge = verify_writer(now, from, change);
+  const Key key = *Key::from_wire(change.key);
+  if (key.space != Keyspace::kMember || key.owner != local_name()) return merge;
+  const bool is_authentic = merge == MergeResult::kApplied;
+  if (is_authentic && !contradicts_owned(change)) return merge;
+  if (is_authentic || authenticator()->is_current(now, key, change.time, from))
+    reassert_owned(now, change);
+  return is_authentic ? MergeResult::kStale : merge;
+}
+
+MergeResult Metadata::apply_remote(Instant now, const Endpoint& from, Change change) {
   MergeResult merge = store_.validate(now, change);
-  if (merge == MergeResult::kApplied) merge = verify_writer(now, from, change);
+  if (merge == MergeResult::kApplied) merge = admit(now, from, change);
   if (merge == MergeResult::kApplied) merge = store_.apply(now, change);
-  if (merge != MergeResult::kApplied) {
+  if (merge == MergeResult::kApplied) {
+    emit_changed(change);
+  } else {
     ++rejected_[static_cast<std::size_t>(merge)];
-    return false;
   }
-  emit_changed(change);
-  return true;
+  return merge;
 }
 
 void Metadata::handle(Instant now, const Endpoint& from, const Update& message) {
-  if (!apply_remote(now, from, message.change)) return;
+  if (apply_remote(now, from, message.change) != MergeResult::kApplied) return;
   gossip_change(now, to_change(*store_.find(message.change.key)));
-  reassert_owned(now, message.change);
 }
 
 void Metadata::handle(Instant now, const Endpoint&, const Announce& message) {
@@ -209,18 +222,19 @@ void Metadata::handle(Instant now, const Endpoint&, const Announce& message) {
   }
 }
 
-// Overwrites an entry in our namespace that stems from an earlier incarnation or an impostor.
-void Metadata::reassert_owned(Instant now, const Change& change) {
-  const auto key = Key::from_wire(change.key);
-  if (key->space != Keyspace::kMember || key->owner != local_name()) return;
+bool Metadata::contradicts_owned(const Change& change) const {
   const auto desired = owned_.find(std::string(change.key));
-  if (desired == owned_.end()) {
-    if (!change.deleted) (void)erase(now, *key, std::nullopt);
-    return;
-  }
-  if (change.deleted || !equal(change.value, desired->second)) {
-    (void)put(now, *key, ByteVector(desired->second), std::nullopt);
-  }
+  if (desired == owned_.end()) return !change.deleted;
+  return change.deleted || !equal(change.value, desired->second);
+}
+
+// Supersedes an entry from an earlier incarnation or an earlier holder of our name.
+void Metadata::reassert_owned(Instant now, const Change& change) {
+  const auto desired = owned_.find(std::string(change.key));
+  const bool deleted = desired == owned_.end();
+  const ByteVector value = deleted ? ByteVector() : desired->second;
+  store_.clock().witness(change.time);
+  (void)write(now, *Key::from_wire(change.key), deleted, value, std::nullopt);
 }
 
 void Metadata::renew_owned(Instant now) {

@@ -114,8 +114,10 @@ class Metadata {
                                     const std::optional<Version>& expected_version);
   void emit_changed(const Change& change);
   void gossip_change(Instant now, const Change& change);
-  bool apply_remote(Instant now, const Endpoint& from, Change change);
+  MergeResult apply_remote(Instant now, const Endpoint& from, Change change);
+  MergeResult admit(Instant now, const Endpoint& from, Change& change);
   MergeResult verify_writer(Instant now, const Endpoint& from, Change& change);
+  bool contradicts_owned(const Change& change) const;
   void reassert_owned(Instant now, const Change& change);
   void renew_owned(Instant now);
   void handle(Instant now, const Endpoint& from, const Update& message);
@@ -156,7 +158,7 @@ class Metadata {
   PerPeerQuota<std::string> response_bytes_quota_{
       {.total = SIZE_MAX, .per_owner = kMemberResponseBytesMax}};
   std::deque<Changed> events_;
-  std::array<std::uint64_t, 7> rejected_{};  // indexed by MergeResult
+  std::array<std::uint64_t, 8> rejected_{};  // indexed by MergeResult
   std::uint64_t malformed_ = 0;
   std::uint64_t root_mismatches_ = 0;
   std::uint64_t events_dropped_ = 0;

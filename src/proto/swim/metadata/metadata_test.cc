@@ -203,11 +203,35 @@ class TrustingAuthenticator final : public Authenticator {
   bool allow_remote_write(Instant, const Key&, std::string_view, const Endpoint&) override {
     return true;
   }
+  bool is_current(Instant, const Key&, std::uint64_t, const Endpoint&) override {
+    return accepts_old_entries;
+  }
   bool verify(Instant, const Claim&) override { return true; }
   ByteVector sign(ClaimType, ConstBytes) const override { return ByteVector(kSignatureBytes); }
   bool is_member(std::string_view name) const override { return name == "n0" || name == "n1"; }
   void apply_certified_tags(std::string_view, bool, serf::Tags&) const override {}
+
+  bool accepts_old_entries = true;
 };
+
+TEST(Metadata, PossibleReplayDoesNotCompleteSync) {
+  TrustingAuthenticator authenticator;
+  AgentConfig config = make_config();
+  config.swim.authenticator = &authenticator;
+  AgentCluster a;
+  a[a.add(config)].await_sync(a.now(), std::nullopt);
+  a[0].set_clock(a.now(), Wall{} + kEntryTtl);
+  const std::string wire = key("k").wire();
+  Entries entries{false, {Change{wire, 1, "n1", false, bytes_of("v")}}, "n1"};
+  entries.complete = true;
+  for (const bool accepts : {false, true}) {
+    authenticator.accepts_old_entries = accepts;
+    ByteVector datagram = encode(entries);
+    datagram.insert(datagram.begin(), static_cast<std::byte>(MessageType::kUser));
+    a[0].handle_datagram(a.now(), kSocket, AgentCluster::endpoint_of(1), datagram);
+    EXPECT_EQ(a[0].shared().is_synced(), accepts);
+  }
+}
 
 TEST(Metadata, UnknownWriterUsesSharedQuota) {
   TrustingAuthenticator authenticator;

@@ -29,14 +29,15 @@ std::size_t entry_bytes(const Entry& entry) {
   return entry_bytes(entry.key, entry.version.writer, entry.value);
 }
 
-// A tombstone is charged to the quota of the entry that it replaces.
-std::string quota_owner_for(const Change& change, const Entry* entry) {
-  if (change.deleted) return entry == nullptr ? "" : entry->quota_owner;
-  return change.verified ? std::string(change.writer) : "";
-}
-
 bool is_member_key(std::string_view wire_key) {
   return wire_key[0] == static_cast<char>(Keyspace::kMember);
+}
+
+// A tombstone is charged to the quota of the entry that it replaces.
+std::string quota_owner_for(const Change& change, const Entry* entry) {
+  if (change.deleted && entry != nullptr) return entry->quota_owner;
+  if (change.deleted && !is_member_key(change.key)) return "";
+  return change.verified ? std::string(change.writer) : "";
 }
 
 bool violates_ownership(const Change& change) {
@@ -78,11 +79,17 @@ MergeResult Store::validate(Instant now, const Change& change) const {
   return entry != nullptr && !wins(change, *entry) ? MergeResult::kStale : MergeResult::kApplied;
 }
 
-bool Store::has_quota(std::string_view quota_owner, std::size_t entries, std::size_t bytes) const {
+Store::Pool& Store::pool_of(std::string_view wire_key) {
+  return is_member_key(wire_key) ? member_pool_ : shared_pool_;
+}
+
+bool Store::has_quota(const Pool& pool, std::string_view quota_owner, std::size_t entries,
+                      std::size_t bytes) const {
   if (!enforce_quotas_) return true;
-  const std::size_t divisor = quota_owner.empty() ? kUnverifiedQuotaDivisor : kWriterQuotaDivisor;
-  return entry_usage_.usage(quota_owner) + entries <= kEntriesMax / divisor &&
-         byte_usage_.usage(quota_owner) + bytes <= kBytesMax / divisor;
+  const std::size_t divisor =
+      pool.store_divisor * (quota_owner.empty() ? kUnverifiedQuotaDivisor : pool.writer_divisor);
+  return pool.entries.usage(quota_owner) + entries <= kEntriesMax / divisor &&
+         pool.bytes.usage(quota_owner) + bytes <= kBytesMax / divisor;
 }
 
 // Shrinking an entry is always allowed.
@@ -90,11 +97,18 @@ bool Store::has_capacity(const Change& change, const Entry* entry) const {
   const std::string quota_owner = quota_owner_for(change, entry);
   const std::size_t before = entry == nullptr ? 0 : entry_bytes(*entry);
   const std::size_t after = entry_bytes(change.key, change.writer, change.value);
-  if (entry == nullptr && entries_.size() >= kEntriesMax) return false;
-  if (after > before && bytes() - before + after > kBytesMax) return false;
+  const auto fits = [&](std::size_t used_entries, std::size_t used_bytes, std::size_t divisor) {
+    return (entry != nullptr || used_entries < kEntriesMax / divisor) &&
+           (after <= before || used_bytes - before + after <= kBytesMax / divisor);
+  };
+  if (!fits(size(), bytes(), 1)) return false;
+  const Pool& pool = is_member_key(change.key) ? member_pool_ : shared_pool_;
+  if (enforce_quotas_ &&
+      !fits(pool.entries.total_usage(), pool.bytes.total_usage(), pool.store_divisor))
+    return false;
   if (entry == nullptr || entry->quota_owner != quota_owner)
-    return has_quota(quota_owner, 1, after);
-  return after <= before || has_quota(quota_owner, 0, after - before);
+    return has_quota(pool, quota_owner, 1, after);
+  return after <= before || has_quota(pool, quota_owner, 0, after - before);
 }
 
 MergeResult Store::apply(Instant now, const Change& change) {
@@ -107,25 +121,27 @@ MergeResult Store::apply(Instant now, const Change& change) {
 }
 
 void Store::charge_quota(const Entry& entry) {
-  entry_usage_.add(entry.quota_owner);
-  byte_usage_.add(entry.quota_owner, entry_bytes(entry));
+  pool_of(entry.key).entries.add(entry.quota_owner);
+  pool_of(entry.key).bytes.add(entry.quota_owner, entry_bytes(entry));
 }
 
 void Store::refund_quota(const Entry& entry) {
-  entry_usage_.remove(entry.quota_owner);
-  byte_usage_.remove(entry.quota_owner, entry_bytes(entry));
+  pool_of(entry.key).entries.remove(entry.quota_owner);
+  pool_of(entry.key).bytes.remove(entry.quota_owner, entry_bytes(entry));
 }
 
 void Store::release_quotas(const std::function<bool(std::string_view)>& is_member) {
   std::set<std::string> former_members;
-  for (const auto& [quota_owner, entries] : entry_usage_.owners()) {
-    if (!quota_owner.empty() && !is_member(quota_owner)) former_members.insert(quota_owner);
+  for (const Pool* pool : {&shared_pool_, &member_pool_}) {
+    for (const auto& [quota_owner, entries] : pool->entries.owners()) {
+      if (!quota_owner.empty() && !is_member(quota_owner)) former_members.insert(quota_owner);
+    }
   }
   if (former_members.empty()) return;
   std::vector<std::uint64_t> evicted;
   for (auto& [hash, entry] : entries_) {
     if (!former_members.contains(entry.quota_owner)) continue;
-    if (!has_quota("", 1, entry_bytes(entry))) {
+    if (!has_quota(pool_of(entry.key), "", 1, entry_bytes(entry))) {
       evicted.push_back(hash);
       continue;
     }

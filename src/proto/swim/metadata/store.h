@@ -15,6 +15,7 @@
 
 #include "base/per_peer_quota.h"
 #include "proto/swim/metadata/key.h"
+#include "proto/swim/metadata/limits.h"
 #include "proto/swim/metadata/version.h"
 
 namespace ginnel::swim::metadata {
@@ -47,7 +48,8 @@ enum class MergeResult : std::uint8_t {
   kExpired,   // a tombstone or member entry past its TTL
   kNotOwner,  // a member entry written by another member
   kFull,
-  kDenied,  // the writer is not authorized
+  kDenied,          // the writer is not authorized
+  kPossibleReplay,  // older than kRelayAgeMax, and from a sender that cannot vouch for it
 };
 
 class Store {
@@ -80,12 +82,24 @@ class Store {
   std::uint64_t root() const { return root_; }
   const std::array<std::uint64_t, kBranches>& branches() const { return branches_; }
   std::size_t size() const { return entries_.size(); }
-  std::size_t bytes() const { return byte_usage_.total_usage(); }
+  std::size_t bytes() const {
+    return shared_pool_.bytes.total_usage() + member_pool_.bytes.total_usage();
+  }
 
  private:
+  // A part of the store's capacity, and its usage by quota owner.
+  struct Pool {
+    std::size_t store_divisor;
+    std::size_t writer_divisor;
+    PerPeerQuota<std::string> entries{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
+    PerPeerQuota<std::string> bytes{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
+  };
+
+  Pool& pool_of(std::string_view wire_key);
   bool wins(const Change& change, const Entry& entry) const;
   bool has_capacity(const Change& change, const Entry* entry) const;
-  bool has_quota(std::string_view quota_owner, std::size_t entries, std::size_t bytes) const;
+  bool has_quota(const Pool& pool, std::string_view quota_owner, std::size_t entries,
+                 std::size_t bytes) const;
   void charge_quota(const Entry& entry);
   void refund_quota(const Entry& entry);
   void replace(std::uint64_t hash, const Change& change);
@@ -99,8 +113,8 @@ class Store {
   std::array<std::uint64_t, kBranches> branches_{};
   std::uint64_t root_ = 0;
   bool enforce_quotas_ = false;
-  PerPeerQuota<std::string> entry_usage_{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
-  PerPeerQuota<std::string> byte_usage_{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
+  Pool shared_pool_{1, kWriterQuotaDivisor};
+  Pool member_pool_{kMemberSpaceDivisor, kOwnerQuotaDivisor};
 };
 
 // True for tombstones and member-owned entries.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/swim/metadata/limits.h"
+#include "proto/swim/metadata/manifest.h"
 
 namespace ginnel::swim::metadata {
 namespace {
@@ -139,6 +140,42 @@ TEST(MetadataStore, EnforcesPerWriterQuota) {
 
   store.release_quotas([](std::string_view name) { return name != "mallory"; });
   EXPECT_EQ(store.size(), unverified + 1) << "Mallory's entries do not fit the shared quota";
+}
+
+TEST(MetadataStore, MemberEntriesLeaveRoomForSharedKeys) {
+  const auto now = static_cast<std::uint64_t>(kNow.ns);
+  for (const ByteVector& value : {ByteVector(), ByteVector(kValueBytesMax / 4)}) {
+    Store store(true);
+    const auto fill = [&](const std::string& owner) {
+      for (std::size_t count = 0;; ++count) {
+        const std::string wire = Key{Keyspace::kMember, owner, std::to_string(count)}.wire();
+        const Change change{wire, now, owner, /*deleted=*/value.empty(), value, {}, true};
+        if (store.apply(kNow, change) != MergeResult::kApplied) return count;
+      }
+    };
+    std::size_t owners = 0;
+    while (fill(std::to_string(owners)) > 0) ++owners;
+    EXPECT_GE(owners, kOwnerQuotaDivisor);
+    EXPECT_LE(store.size(), kEntriesMax / kMemberSpaceDivisor);
+    EXPECT_LE(store.bytes(), kBytesMax / kMemberSpaceDivisor);
+    store.release_quotas([](std::string_view) { return false; });
+    EXPECT_GT(fill("new"), 0u);
+    EXPECT_EQ(apply(store, "k", now, "unverified", "v"), MergeResult::kApplied);
+  }
+}
+
+TEST(MetadataManifest, ListsVersionUntilItIsSuperseded) {
+  Store store, restarted;
+  for (const char* name : {"kept", "changed", "deleted"}) apply(store, name, 1, "x", "v");
+  Manifest manifest;
+  EXPECT_TRUE(manifest.update(store));
+  EXPECT_FALSE(manifest.update(store));
+  manifest = Manifest::parse(manifest.write());
+  apply(restarted, "changed", 2, "x", "w");
+  apply(restarted, "deleted", static_cast<std::uint64_t>(kNow.ns), "x", "", true);
+  EXPECT_TRUE(manifest.update(restarted));
+  for (const std::string name : {"kept", "changed", "deleted"})
+    EXPECT_EQ(manifest.contains({Keyspace::kShared, "", name}, 1), name == "kept") << name;
 }
 
 TEST(MetadataClock, StaysMonotonicWhenWallClockMovesBack) {
