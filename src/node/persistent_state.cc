@@ -6,6 +6,7 @@
 #include "node/hub_server/token_store.h"
 #include "node/identity/handshake_history.h"
 #include "node/identity/pins.h"
+#include "node/wg_clients/wg_client_registry.h"
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
@@ -18,6 +19,14 @@ bool are_valid_revocations(ConstBytes stored) {
   Reader r(stored);
   while (r.ok() && r.remaining() > 0) {
     if (!wire::parse_revocations(r.take(r.u32le()))) return false;
+  }
+  return r.ok();
+}
+
+bool are_valid_overrides(ConstBytes stored) {
+  Reader r(stored);
+  while (r.ok() && r.remaining() > 0) {
+    if (!acl::parse_attribute_override(wire::read_blob16(r))) return false;
   }
   return r.ok();
 }
@@ -90,6 +99,8 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
   };
   check("pins", [](ConstBytes b) { return Pins::parse(b).has_value(); });
   check("revocations", are_valid_revocations);
+  check("overrides", are_valid_overrides);
+  check("wg-clients", [](ConstBytes b) { return StoredWgClients::parse(b).has_value(); });
   check("tokens", [](ConstBytes b) { return TokenStore::parse(b).has_value(); });
   check("issued", [](ConstBytes b) { return MemberRegistry::parse(b).has_value(); });
   check("handshakes", [](ConstBytes b) { return HandshakeHistory::parse(b).has_value(); });

@@ -324,6 +324,22 @@ TEST_F(DiskFaults, LostRevocationsStopHubAndClosePeer) {
   }
 }
 
+TEST_F(DiskFaults, UnparsableRecordWithValidChecksumStopsHub) {
+  const store::Records intact = records();
+  for (const char* name : {"overrides", "wg-clients"}) {
+    ASSERT_TRUE(database().replace(intact));
+    ASSERT_TRUE(load());
+    ASSERT_TRUE(store_->put(name, bytes_of("unparsable")));
+    EXPECT_FALSE(load()) << name;
+  }
+}
+
+TEST_F(DiskFaults, GetVerifiesItsRecord) {
+  corrupt("port");
+  EXPECT_FALSE(store_->get("port"));
+  EXPECT_EQ(store_->get("absent").value(), std::nullopt);
+}
+
 TEST_F(DiskFaults, OtherSchemaVersionIsNeitherReadNorWritten) {
   sql("PRAGMA user_version = 2");
   EXPECT_EQ(load(Role::kPeer).error().code, Errc::kVersion);

@@ -43,11 +43,12 @@ std::string fingerprint(const wire::KeyHash& hash) { return to_hex(bytes_of(hash
 Wall from_unix_seconds(std::uint64_t seconds) { return Wall{} + std::chrono::seconds(seconds); }
 
 // Throws json::exception on a missing or mistyped field.
-store::Records decode_values(const json& object) {
+Result<store::Records, Error> decode_values(const json& object) {
   store::Records out;
   for (const auto& item : object.items()) {
     const auto bytes = crypto::from_base64(item.value().get_ref<const std::string&>());
-    if (bytes) out.emplace(item.key(), *bytes);
+    if (!bytes) return Fail(invalid_export_error("a file or record is not valid base64"));
+    out.emplace(item.key(), *bytes);
   }
   return out;
 }
@@ -108,23 +109,42 @@ Result<json, Error> read_export(std::string_view text) {
   return document;
 }
 
-bool is_same_node(const store::StateStore& store, const json& document) {
-  const auto local_key = store.read_file("identity.key");
-  const json::json_pointer at("/files/identity.key");
-  return local_key && *local_key && document.contains(at) &&
-         document[at] == crypto::to_base64(**local_key);
+struct NodeExport {
+  std::string config;
+  store::Records files;
+  store::Records records;
+};
+
+// Decodes everything, so that an invalid export is rejected before any state is erased.
+Result<NodeExport, Error> decode_export(std::string_view text) {
+  try {
+    const auto document = read_export(text);
+    if (!document) return Fail(document.error());
+    auto files = decode_values(document->at("files"));
+    if (!files) return Fail(files.error());
+    auto records = decode_values(document->at("records"));
+    if (!records) return Fail(records.error());
+    if (!files->contains("enrollment.json"))
+      return Fail(invalid_export_error("enrollment.json is missing"));
+    return NodeExport{document->at("config").get<std::string>(), *std::move(files),
+                      *std::move(records)};
+  } catch (const json::exception&) {
+    return Fail(invalid_export_error("a required field is missing"));
+  }
 }
 
-Result<NodeSummary, Error> write_node(const store::StatePaths& paths, const json& document) {
-  auto files = decode_values(document.at("files"));
-  auto records = decode_values(document.at("records"));
-  if (!files.contains("enrollment.json"))
-    return Fail(invalid_export_error("enrollment.json is missing"));
+bool is_same_node(const store::StateStore& store, const store::Records& files) {
+  const auto local_key = store.read_file("identity.key");
+  return local_key && files.contains("identity.key") && *local_key == files.at("identity.key");
+}
+
+Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport exported) {
+  auto& [config_text, files, records] = exported;
   const auto created = io::make_directory(paths.config_file.parent_path(), 0700);
   if (!created) return Fail(created.error());
   std::error_code ignored;
   if (!std::filesystem::exists(paths.config_file, ignored)) {
-    auto written = write_config_text(paths.config_file, document.at("config").get<std::string>());
+    auto written = write_config_text(paths.config_file, config_text);
     if (!written) return Fail(written.error());
   }
   const auto store = store::StateStore::open(paths.state);
@@ -143,16 +163,6 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, const json
   const auto& own = **identity;
   return NodeSummary{own.id(), own.enrollment.current_name(), own.enrollment.network_name,
                      own.addresses()};
-}
-
-Result<NodeSummary, Error> restore_export(const store::StatePaths& paths, std::string_view text) {
-  const auto document = read_export(text);
-  if (!document) return Fail(document.error());
-  try {
-    return write_node(paths, *document);
-  } catch (const json::exception&) {
-    return Fail(invalid_export_error("a required field is missing"));
-  }
 }
 
 Result<store::Identity, Error> require_identity(const store::StatePaths& paths) {
@@ -259,11 +269,11 @@ Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::str
                       "choose another directory with --dir"});
   }
   // A database without an identity may be another node's, so it must not be merged.
-  const auto document = read_export(text);
+  auto document = decode_export(text);
   if (!document) return Fail(document.error());
   std::error_code ignored;
   std::filesystem::remove(paths.state / store::kDatabaseFile, ignored);
-  return restore_export(paths, text);
+  return write_node(paths, *std::move(document));
 }
 
 Result<void, Error> write_backup(const std::filesystem::path& path, std::string_view text) {
@@ -288,11 +298,11 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
                       "ginnel down, then retry"});
   }
   if (!lock) return Fail(lock.error());
-  const auto document = read_export(text);
+  auto document = decode_export(text);
   if (!document) return Fail(document.error());
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
-  if (is_same_node(*store, *document)) return restore_export(paths, text);
+  if (is_same_node(*store, document->files)) return write_node(paths, *std::move(document));
   if (!force) {
     return Fail(Error{Errc::kExists,
                       paths.state.string() + " contains a different or unreadable node",
@@ -303,7 +313,7 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
     return Fail(erased.error());
   std::error_code ignored;
   std::filesystem::remove(paths.config_file, ignored);
-  return restore_export(paths, text);
+  return write_node(paths, *std::move(document));
 }
 
 }  // namespace ginnel::runtime

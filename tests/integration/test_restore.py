@@ -3,6 +3,7 @@
 A node with stale or missing state rejoins its network. A clone does not disturb the original: both report the
 duplicate identity until the clone runs `join --new-identity`.
 """
+import hashlib
 import json
 import os
 import pathlib
@@ -96,6 +97,20 @@ def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
     assert "all traffic is denied" not in frank.run("status")
     frank.stop()
     hub.stop()
+
+
+def test_undecodable_backup_is_rejected_before_anything_is_erased(hub):
+    backup = pathlib.Path(hub.dir + ".undecodable")
+    hub.run("hub", "backup", str(backup))
+    document = json.loads(backup.read_text())
+    del document["checksum"]
+    document["records"]["revocations"] = "not base64"
+    canonical = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+    backup.write_text(json.dumps({**document, "checksum": hashlib.blake2s(canonical.encode()).hexdigest()}))
+    other = join(hub, "other")
+    identity = other.run("key", "show")
+    assert "base64" in other.call("hub", "restore", str(backup), "--replace").stderr
+    assert other.run("key", "show") == identity
 
 
 def test_database_deleted_under_running_hub(ginnel, workdir):

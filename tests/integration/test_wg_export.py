@@ -6,7 +6,9 @@ import subprocess
 
 import pytest
 
+from support import state_db
 from support.daemon import start_hub
+from support.polling import wait_for
 
 KEY = "B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw="
 IN_USE_HINT = "  -> run `ginnel peers` to see names and addresses in use\n"
@@ -87,3 +89,12 @@ def test_errors(hub, phone):
         result = wg(hub, line)
         assert (result.returncode, result.stderr, result.stdout) == (code, text, ""), line
     assert "tablet" not in hub.run("peers")
+
+
+def test_failed_write_adds_no_client(hub):
+    command = f"export phone --public-key {KEY}"
+    with state_db.locked(hub.dir):
+        assert "locked" in wg(hub, command).stderr
+        assert "phone" not in hub.run("peers")
+    hub.call("invite")  # retries the write
+    wait_for("the name and the key are still usable", lambda: wg(hub, command).returncode == 0)

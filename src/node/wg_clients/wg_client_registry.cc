@@ -47,15 +47,27 @@ void WgClientRegistry::store(std::uint64_t new_version) {
   out_.store("wg-clients", to_vector(w.written()));
 }
 
+std::optional<StoredWgClients> StoredWgClients::parse(ConstBytes stored) {
+  StoredWgClients out;
+  Reader r(stored);
+  out.version = r.u64le();
+  for (std::size_t count = r.u8(); count > 0; --count) {
+    auto client = wire::read_wg_client(r);
+    if (!client) return std::nullopt;
+    out.exported.push_back(*std::move(client));
+  }
+  while (r.ok() && r.remaining() > 0)
+    out.disabled.push_back(wire::read_key<crypto::SessionPublic>(r));
+  if (!r.ok()) return std::nullopt;
+  return out;
+}
+
 void WgClientRegistry::start(Instant now, ConstBytes stored,
                              std::vector<WgClientConfig> configured) {
-  Reader r(stored);
-  version_ = r.u64le();
-  for (std::size_t count = r.u8(); count > 0; --count) {
-    if (auto client = wire::read_wg_client(r)) exported_.push_back(*std::move(client));
-  }
-  while (r.ok() && r.remaining() > 0) {
-    const auto key = wire::read_key<crypto::SessionPublic>(r);
+  StoredWgClients records = StoredWgClients::parse(stored).value_or(StoredWgClients());
+  version_ = records.version;
+  exported_ = std::move(records.exported);
+  for (const crypto::SessionPublic& key : records.disabled) {
     if (std::ranges::count(configured, key, &WgClientConfig::key) > 0) disabled_.insert(key);
   }
   for (WgClientConfig& client : configured) {
@@ -112,6 +124,12 @@ Result<void, Error> WgClientRegistry::add(Instant now, wire::WgClient client) {
   store(wire::next_key_binding_sequence(wall(now), version_));
   observer_->nodes_changed(now);
   return {};
+}
+
+void WgClientRegistry::withdraw(Instant now, const wire::WgClient& client) {
+  remove(client);
+  store(wire::next_key_binding_sequence(wall(now), version_));
+  observer_->nodes_changed(now);
 }
 
 bool WgClientRegistry::revoke(Instant now, std::string_view name) {

@@ -13,6 +13,16 @@ namespace ginnel::node {
 bool apply_hub_decisions(wire::WgClient& client, const Id& gateway, const TrustStore& trust,
                          const MemberRegistry& members);
 
+// The stored form of a WgClientRegistry.
+struct StoredWgClients {
+  // Returns nullopt for corrupt data.
+  static std::optional<StoredWgClients> parse(ConstBytes stored);
+
+  std::uint64_t version = 0;
+  std::vector<wire::WgClient> exported;
+  std::vector<crypto::SessionPublic> disabled;
+};
+
 class WgClientRegistry : Component {
  public:
   WgClientRegistry(const NodeContext& context, const TrustStore& trust, HubServer& hub,
@@ -28,6 +38,8 @@ class WgClientRegistry : Component {
   // Errors: kDenied (the creator lacks a tag), kNameTaken, kRevoked, and those of
   // WgClientManager::add().
   Result<void, Error> add(Instant now, wire::WgClient client);
+  // Undoes add(). Unlike revoke(), it leaves the name and the key usable.
+  void withdraw(Instant now, const wire::WgClient& client);
   // Returns false if this node is not the gateway of such a client.
   bool revoke(Instant now, std::string_view name);
 

@@ -139,6 +139,19 @@ Result<Snapshot, Error> Database::snapshot() const {
   return Fail(db.error("read " + path_.string()));
 }
 
+Result<std::optional<ByteVector>, Error> Database::get(std::string_view name) const {
+  std::optional<ByteVector> out;
+  if (!exists()) return out;
+  SqliteConnection db(path_.c_str());
+  if (auto checked = check_schema(db, path_); !checked) return Fail(checked.error());
+  db.query("SELECT value, checksum FROM records WHERE name = CAST(? AS TEXT)", {bytes_of(name)});
+  if (db.next_row()) out = to_vector(db.column(0));
+  if (db.is_malformed() || (out && !equal(db.column(1), record_checksum(name, *out))))
+    return Fail(Error{Errc::kFile, path_.string() + " is corrupt", ""});
+  if (!db.ok()) return Fail(db.error("read " + path_.string()));
+  return out;
+}
+
 // Uses the default rollback journal. A write-ahead log needs an index on disk even for reading,
 // which would keep a node from starting on a full disk.
 Result<void, Error> Database::commit(const Records& records, int busy_timeout_ms) const {

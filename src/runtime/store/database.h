@@ -7,6 +7,7 @@
 
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,8 @@ class Database {
   // Reads and verifies everything. A missing file is an empty database. Errors: kVersion (another
   // schema), kFile, kPermission.
   Result<Snapshot, Error> snapshot() const;
+  // Reads and verifies one record. Errors: as above, and kFile if it is corrupt.
+  Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
   // Durably writes all of `records` or none, creating the file if necessary. Errors: as above.
   Result<void, Error> commit(const Records& records, int busy_timeout_ms = kBusyTimeoutMs) const;
   // Atomically replaces the file, even if it is malformed. Nothing else may be writing to it.

@@ -64,12 +64,7 @@ Result<StateStore, Error> StateStore::open(const std::filesystem::path& director
 }
 
 Result<std::optional<ByteVector>, Error> StateStore::get(std::string_view name) const {
-  auto snapshot = database().snapshot();
-  if (!snapshot) return Fail(snapshot.error());
-  if (snapshot->is_malformed || std::ranges::count(snapshot->corrupt, name) > 0)
-    return Fail(Error{Errc::kFile, database().path().string() + " is corrupt", ""});
-  auto record = snapshot->records.extract(std::string(name));
-  return record ? std::optional(std::move(record.mapped())) : std::nullopt;
+  return database().get(name);
 }
 
 Result<void, Error> StateStore::put(std::string_view name, ConstBytes bytes) const {
