@@ -38,7 +38,8 @@ Result<void, Error> drop_privileges(const runtime::StartupState& state,
     if (!peer.psk_file.empty()) files.push_back(resolve_config_path(state.config, peer.psk_file));
   }
   if (const auto& hub = state.config.loaded.config.hub) {
-    for (const auto* name : {&hub->etcd.key_file, &hub->etcd.password_file}) {
+    for (const auto* name : {&hub->etcd.ca_file, &hub->etcd.cert_file, &hub->etcd.key_file,
+                             &hub->etcd.password_file}) {
       if (!name->empty()) files.push_back(resolve_config_path(state.config, *name));
     }
   }

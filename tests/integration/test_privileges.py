@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.netns, pytest.mark.requires("setpriv")]
 SERVICE_UID, CLIENT_UID = 64100, 64101
 GROUPS = {"ginnel": SERVICE_UID, "readers": 64201, "apps": 64202, "admins": 64203, "others": 64204}
 NET_CAPABILITIES = 0x1400  # CAP_NET_ADMIN and CAP_NET_BIND_SERVICE
+DAC_OVERRIDE = 0x2
 
 
 class Machine:
@@ -98,6 +99,17 @@ def test_root_daemon_drops_capabilities(machine):
     daemon = machine.start("ginnel up --foreground")
     machine.assert_manages_network()
     assert_confined(daemon, 0)
+
+
+@pytest.mark.parametrize("foreign", ["ca", "cert"])
+def test_root_daemon_can_still_read_etcd_files(machine, foreign):
+    machine.init()
+    machine.run("ginnel config set hub.etcd https://127.0.0.1:2379")
+    for name in ("ca", "cert", "key"):
+        machine.run(f"umask 077; echo pem > /run/{name}; ginnel config set hub.etcd_{name}_file /run/{name}")
+    machine.run(f"chown ginnel /run/{foreign}")
+    status = Path(f"/proc/{machine.start('ginnel up --foreground').pid}/status").read_text()
+    assert int(re.search(r"CapEff:\s+(\w+)", status)[1], 16) & DAC_OVERRIDE
 
 
 @pytest.mark.requires("setfacl")
