@@ -1,7 +1,7 @@
 // Publishes the member tag "blocked-routes" while this router cannot forward some of its ranges, so
 // that their users can report it. Event loop thread only.
 #pragma once
-#include "node/node.h"
+#include "runtime/status/status_tag.h"
 
 namespace ginnel::daemon {
 
@@ -13,7 +13,9 @@ class BlockedRoutesTag {
   static std::set<std::pair<Id, Prefix>> read(const node::Node& node);
 
  private:
-  std::optional<std::string> published_;
+  static constexpr const char* kKey = "blocked-routes";
+
+  StatusTag tag_{kKey, [](std::string_view) { return true; }};
 };
 
 }  // namespace ginnel::daemon

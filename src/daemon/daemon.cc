@@ -411,8 +411,11 @@ DaemonInfo Daemon::status_info() const {
   if (out.tun) out.conflicts = tun_->skipped_ranges();
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
-  if (routes_) out.route_problems = routes_->problems();
-  if (routes_) out.forwarding_problems = routes_->forwarding_problems();
+  if (routes_) {
+    out.route_problems = routes_->problems();
+    out.broken_routes = routes_->broken();
+    out.forwarding_problems = routes_->forwarding_problems(out.broken_routes);
+  }
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {

@@ -253,7 +253,8 @@ std::map<Prefix, Error> RouteManager::broken() const {
   return out;
 }
 
-std::vector<Error> RouteManager::forwarding_problems() const {
+std::vector<Error> RouteManager::forwarding_problems(
+    const std::map<Prefix, Error>& broken_routes) const {
   std::vector<Error> out;
   for (const auto& failure :
        {router_failure(), routes_failure(),
@@ -261,7 +262,7 @@ std::vector<Error> RouteManager::forwarding_problems() const {
     if (failure) out.push_back(*failure);
   }
   for (const auto& [range, error] : blocked()) out.push_back(error);
-  for (const auto& [range, error] : broken()) out.push_back(error);
+  for (const auto& [range, error] : broken_routes) out.push_back(error);
   return out;
 }
 

@@ -39,7 +39,8 @@ class RouteManager {
   const std::string& device() const { return tun_.device().name(); }
   std::optional<Id> exit_node() const;
   // Problems to show in `ginnel status`. Those with the kernel have the code E_FORWARDING.
-  std::vector<Error> forwarding_problems() const;
+  // `broken_routes` is the result of broken(), which queries the kernel for every range.
+  std::vector<Error> forwarding_problems(const std::map<Prefix, Error>& broken_routes) const;
   std::vector<Error> problems() const;
 
  private:

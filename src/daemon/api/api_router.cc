@@ -119,9 +119,10 @@ void ApiRouter::handle(const node::Event& event) {
 }
 
 void ApiRouter::status(const Responder& responder) {
-  json out = status_response(daemon_.node(), daemon_.status_info());
-  out["routes"] = routes_.routes_json();
-  out["exit"] = routes_.exit_json();
+  const DaemonInfo info = daemon_.status_info();
+  json out = status_response(daemon_.node(), info);
+  out["routes"] = routes_.routes_json(info.broken_routes);
+  out["exit"] = routes_.exit_json(info.broken_routes);
   responder.ok(dump(out));
 }
 

@@ -78,20 +78,22 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
     return false;
   }
   json warnings = json::array();
+  std::map<Prefix, Error> broken;
   if (const RouteManager* manager = daemon_.routes()) {
-    for (const auto& problems : {manager->forwarding_problems(), manager->problems()}) {
+    broken = manager->broken();
+    for (const auto& problems : {manager->forwarding_problems(broken), manager->problems()}) {
       for (const Error& e : problems) warnings.push_back({{"text", e.text}, {"fix", e.hint}});
     }
   }
-  responder.ok(dump({{"v", 1}, {"routes", routes_json()}, {"warnings", std::move(warnings)}}));
+  responder.ok(
+      dump({{"v", 1}, {"routes", routes_json(broken)}, {"warnings", std::move(warnings)}}));
   return true;
 }
 
-json RouteApi::routes_json() const {
+json RouteApi::routes_json(const std::map<Prefix, Error>& broken) const {
   const node::Node& node = daemon_.node();
   const RouteManager* manager = daemon_.routes();
   const bool forwards = manager && !manager->router_failure();
-  const auto broken = manager ? manager->broken() : std::map<Prefix, Error>();
   json out = json::array();
   for (const AdvertisedRoute& own : daemon_.config().routes.advertise) {
     const char* state = !forwards                                ? "failed"
@@ -119,7 +121,7 @@ json RouteApi::routes_json() const {
   return out;
 }
 
-json RouteApi::exit_json() const {
+json RouteApi::exit_json(const std::map<Prefix, Error>& broken) const {
   if (!uses_exit(daemon_.config())) return nullptr;
   const RouteManager* manager = daemon_.routes();
   json out{{"via", nullptr},
@@ -127,7 +129,7 @@ json RouteApi::exit_json() const {
            {"kill_switch", daemon_.config().routes.kill_switch}};
   for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
     if (!manager || !is_exit(entry.range) || entry.router != manager->exit_node()) continue;
-    const json route = advertised_route_json(daemon_.node(), entry, manager->broken());
+    const json route = advertised_route_json(daemon_.node(), entry, broken);
     out["via"] = route["via"];
     if (out["state"] != "active") out["state"] = route["state"];
   }

@@ -19,10 +19,10 @@ class RouteApi {
   // Returns false if the path is not handled here.
   bool handle_request(const local_api::Request& request, const nlohmann::json& body,
                       const local_api::Responder& responder);
-  // [{"range","via","state","note"}]
-  nlohmann::json routes_json() const;
+  // [{"range","via","state","note"}]. `broken` is the result of RouteManager::broken().
+  nlohmann::json routes_json(const std::map<Prefix, Error>& broken) const;
   // {"via","state","kill_switch"}, or null if no exit node is configured.
-  nlohmann::json exit_json() const;
+  nlohmann::json exit_json(const std::map<Prefix, Error>& broken) const;
 
   struct Explanation {
     nlohmann::json route;  // {"address","interface","tunneled","range","via","state","note"}

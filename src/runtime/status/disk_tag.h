@@ -3,10 +3,9 @@
 #pragma once
 #include <ginnel/error.h>
 
-#include <optional>
 #include <vector>
 
-#include "node/node.h"
+#include "runtime/status/status_tag.h"
 
 namespace ginnel {
 
@@ -17,7 +16,10 @@ class DiskFullTag {
   static std::vector<Error> problems(const node::Node& node);
 
  private:
-  std::optional<bool> published_;
+  static constexpr const char* kKey = "disk";
+  static constexpr const char* kFull = "full";
+
+  StatusTag tag_{kKey, [](std::string_view value) { return value == kFull; }};
 };
 
 }  // namespace ginnel

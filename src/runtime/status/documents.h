@@ -1,5 +1,6 @@
 // JSON documents returned by the local API.
 #pragma once
+#include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
@@ -23,7 +24,8 @@ struct DaemonInfo {
   std::vector<Error> conflicts;
   std::vector<Error> route_problems;  // includes WireGuard client problems
   std::vector<Error> forwarding_problems;
-  std::vector<Error> full_disks;  // on other hubs
+  std::map<Prefix, Error> broken_routes;  // also listed in forwarding_problems
+  std::vector<Error> full_disks;          // on other hubs
   std::size_t mtu = 0;
   bool hub = false;
   bool lacks_public_address = false;   // hub with no address to put in tokens
