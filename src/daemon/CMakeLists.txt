@@ -1,5 +1,5 @@
 ginnel_module(daemon COLD
-  SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc
+  SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
     run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc

@@ -6,6 +6,7 @@
 
 #include "daemon/control_socket.h"
 #include "daemon/heap_trim.h"
+#include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/version.h"
@@ -172,19 +173,11 @@ Result<void, Error> Daemon::open_tun() {
 }
 
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
-  if (uses_kill_switch(config())) {
-    const auto network = runtime::read_host_network();
-    if (!network) return Fail(network.error());
-    const auto done =
-        engage_kill_switch(store().directory(), node().self().addresses.back(),
-                           {network->interfaces, network->addresses, network->routes});
-    if (!done) {
-      error.text += "; cannot apply routes.kill_switch: " + done.error().text;
-      return Fail(std::move(error));
-    }
-    error.text += "; the kill switch blocks internet access until `ginnel down --unblock`";
-  }
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
+  if (uses_kill_switch(config())) {
+    if (!block_internet(store().directory())) return Fail(std::move(error));
+    error.text += kKillSwitchNote;
+  }
   tun_error_ = std::move(error);
   spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", tun_error_->text);
   return {};
@@ -219,6 +212,7 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
+  HostJournal::discard_if_obsolete(store().directory());
   HostJournal::undo_leftovers(store().directory(),
                               uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;

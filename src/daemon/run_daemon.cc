@@ -3,15 +3,18 @@
 
 #include "daemon/daemon.h"
 #include "daemon/heap_trim.h"
+#include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/systemd/systemd.h"
 #include "io/descriptor_limit.h"
 
 namespace ginnel::daemon {
+namespace {
 
-Result<void, Error> run_daemon(const DaemonOptions& options) {
-  auto prepared = runtime::load_startup_state(
-      options.paths, [](const char* name) -> const char* { return getenv(name); });
+const char* read_environment(const char* name) { return getenv(name); }
+
+Result<void, Error> load_and_run(const DaemonOptions& options) {
+  auto prepared = runtime::load_startup_state(options.paths, read_environment);
   if (!prepared) return Fail(prepared.error());
   io::raise_descriptor_limit();
   configure_heap();
@@ -24,6 +27,20 @@ Result<void, Error> run_daemon(const DaemonOptions& options) {
   daemon.run();
   systemd::notify("STOPPING=1");
   return {};
+}
+
+}  // namespace
+
+Result<void, Error> run_daemon(const DaemonOptions& options) {
+  // This comes first, since any later step may fail, hang or crash. The daemon retries a failure.
+  (void)block_internet_if_configured(options.paths, read_environment);
+  const auto done = load_and_run(options);
+  if (done) return {};
+  Error error = done.error();
+  const auto blocked = block_internet_if_configured(options.paths, read_environment);
+  if (!blocked) error.text += "; cannot apply routes.kill_switch: " + blocked.error().text;
+  if (blocked && *blocked) error.text += kKillSwitchNote;
+  return Fail(std::move(error));
 }
 
 }  // namespace ginnel::daemon

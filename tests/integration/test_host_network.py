@@ -486,6 +486,45 @@ def test_kill_switch_without_a_tun_device(lab):
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
 
 
+def test_kill_switch_after_a_failed_start(lab):
+    laptop = lab.laptop
+    config, key, journal = (Path(laptop.dir, name) for name in ("ginnel.toml", "state/identity.key", "state/host-changes"))
+
+    def reboot():
+        laptop.ns.run("nft", "flush ruleset")
+        delete_rules(laptop.ns)
+        journal.write_text("earlier-" + journal.read_text())
+        wait_for("nothing is blocked", lambda: lab.leaks(*WEB) == WEB)
+
+    def leaks_after_failed_start(path, text):
+        original = path.read_bytes()
+        path.write_text(text)
+        with pytest.raises(NodeFailed, match="exited"):
+            laptop.up()
+        path.write_bytes(original)
+        return lab.leaks(*WEB)
+
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    assert not leaks_after_failed_start(key, "corrupt")
+    reboot()
+    assert not leaks_after_failed_start(config, "[syntax error")
+    laptop.ns.run("nft", "flush ruleset")
+    with laptop.ns.socket(socket.AF_INET) as occupant:
+        occupant.bind(("0.0.0.0", 7800))
+        laptop.cli("config", "set", "node.listen", "0.0.0.0:7800")
+        assert not leaks_after_failed_start(config, config.read_text())
+    laptop.up()
+    assert_reaches(laptop.ns, *WEB)
+    laptop.stop()
+    reboot()
+    laptop.cli("config", "set", "routes.kill_switch", "false")
+    laptop.up()
+    laptop.stop()
+    assert leaks_after_failed_start(config, "[syntax error") == WEB
+
+
 def test_kill_switch_can_be_lifted_after_a_change_of_identity(lab):
     laptop = lab.laptop
     laptop.cli("config", "set", "routes.kill_switch", "true")

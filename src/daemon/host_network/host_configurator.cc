@@ -8,8 +8,7 @@ namespace {
 // Avoids running nft all the time on a host that does not support it.
 constexpr Nanoseconds kNftRetryInterval = 10s;
 
-std::uint32_t routing_table_for(const Address& overlay_ipv6) {
-  const std::uint32_t hash = Reader(overlay_ipv6.wire().last(4)).u32be();
+std::uint32_t routing_table_for(std::uint32_t hash) {
   return io::kFirstOverlayTable + hash % (io::kOverlayTables / 2) * 2;
 }
 
@@ -17,7 +16,7 @@ std::uint32_t routing_table_for(const Address& overlay_ipv6) {
 
 HostConfigurator::HostConfigurator(const std::filesystem::path& state_directory,
                                    const Address& overlay_ipv6)
-    : journal_(state_directory, routing_table_for(overlay_ipv6)) {}
+    : journal_(state_directory, routing_table_for(Reader(overlay_ipv6.wire().last(4)).u32be())) {}
 
 HostConfigurator::Outcome HostConfigurator::apply(Instant now, Firewall& firewall,
                                                   std::span<const io::Interface> interfaces,
@@ -72,19 +71,23 @@ void HostConfigurator::use_marks_for_reverse_paths(const HostLayout& host,
 }
 
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
-                                       const Address& overlay_ipv6, const NetworkView& network) {
+                                       const NetworkView& network) {
   HostJournal::undo_leftovers(state_directory, KillSwitch::kKeep);
-  if (HostJournal::is_blocking(state_directory)) return {};
+  // The node's identity may be unreadable. Once it runs, it takes over this table.
+  std::error_code ignored;
+  const std::size_t hash = hash_value(std::filesystem::absolute(state_directory, ignored));
+  HostJournal journal(state_directory, routing_table_for(static_cast<std::uint32_t>(hash)));
+  PersistentTable table(journal.kill_switch_table());
+  if (HostJournal::is_blocking(state_directory) && table.has_rules()) return {};
   Firewall firewall;
   firewall.scope.device = io::InterfaceIndex(1);  // loopback stands in for the tunnel
   firewall.scope.uses_exit = true;
   firewall.host = HostLayout::analyze(network, firewall.scope);
-  HostJournal journal(state_directory, routing_table_for(overlay_ipv6));
+  // The journal comes second, so that a failure leaves an earlier one as it is.
+  if (auto done = table.load(firewall.kill_switch_table()); !done) return done;
   journal.set_kill_switch(true);
   journal.begin();
-  auto done = PersistentTable(journal.kill_switch_table()).load(firewall.kill_switch_table());
-  if (!done) journal.set_kill_switch(false);
-  return done;
+  return {};
 }
 
 }  // namespace ginnel::daemon

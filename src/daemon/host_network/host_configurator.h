@@ -47,9 +47,9 @@ class HostConfigurator {
   std::optional<Failure> failure_;
 };
 
-// Blocks internet traffic for a node that has no TUN device, as if it had stopped with the kill
-// switch on. Errors: as Netlink and PersistentTable.
+// Blocks internet traffic as if the node had stopped with the kill switch on. The caller must hold
+// the directory's lock, and have no HostConfigurator. Errors: as PersistentTable.
 Result<void, Error> engage_kill_switch(const std::filesystem::path& state_directory,
-                                       const Address& overlay_ipv6, const NetworkView& network);
+                                       const NetworkView& network);
 
 }  // namespace ginnel::daemon

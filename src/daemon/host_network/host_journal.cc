@@ -36,22 +36,28 @@ bool is_forwarding_setting(const std::string& key) {
 }
 
 struct Leftovers {
+  std::string host, process;
   std::uint32_t routing_table = 0;
   bool has_kill_switch = false;
   std::vector<std::pair<std::string, int>> sysctls;
 };
 
-std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_directory) {
+std::optional<Leftovers> read_journal(const std::filesystem::path& state_directory) {
   std::ifstream file(state_directory / kJournalName);
-  std::string host, process, key;
   Leftovers out;
-  file >> host >> process >> out.routing_table >> out.has_kill_switch;
-  if (!file || host != boot_and_netns_id() || !io::is_overlay_table(out.routing_table))
-    return std::nullopt;
-  if (process != kNoProcess && io::is_process_running(process)) return std::nullopt;
+  file >> out.host >> out.process >> out.routing_table >> out.has_kill_switch;
+  if (!file || !io::is_overlay_table(out.routing_table)) return std::nullopt;
+  std::string key;
   for (int value = 0; file >> key >> value;) {
     if (is_forwarding_setting(key)) out.sysctls.emplace_back(key, value);
   }
+  return out;
+}
+
+std::optional<Leftovers> read_leftovers(const std::filesystem::path& state_directory) {
+  auto out = read_journal(state_directory);
+  if (!out || out->host != boot_and_netns_id()) return std::nullopt;
+  if (out->process != kNoProcess && io::is_process_running(out->process)) return std::nullopt;
   return out;
 }
 
@@ -97,6 +103,18 @@ bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory, K
 bool HostJournal::is_blocking(const std::filesystem::path& state_directory) {
   const auto leftovers = read_leftovers(state_directory);
   return leftovers && leftovers->has_kill_switch;
+}
+
+bool HostJournal::had_kill_switch(const std::filesystem::path& state_directory) {
+  const auto journal = read_journal(state_directory);
+  return journal && journal->has_kill_switch;
+}
+
+void HostJournal::discard_if_obsolete(const std::filesystem::path& state_directory) {
+  const auto journal = read_journal(state_directory);
+  std::error_code ignored;
+  if (journal && journal->host != boot_and_netns_id())
+    std::filesystem::remove(state_directory / kJournalName, ignored);
 }
 
 void HostJournal::set_kill_switch(bool is_on) {

@@ -28,6 +28,10 @@ class HostJournal {
   static bool undo_leftovers(const std::filesystem::path& state_directory, KillSwitch action);
   // Returns true if the kill switch of a stopped node is blocking traffic.
   static bool is_blocking(const std::filesystem::path& state_directory);
+  // Returns true if a kill switch was never lifted, even though a reboot may have removed it.
+  static bool had_kill_switch(const std::filesystem::path& state_directory);
+  // Deletes a journal from an earlier boot. The node must not be running.
+  static void discard_if_obsolete(const std::filesystem::path& state_directory);
 
   std::uint32_t routing_table() const { return routing_table_; }
   std::string main_table() const { return "ginnel_" + std::to_string(routing_table_); }

@@ -86,7 +86,7 @@ std::size_t count_rules(const std::string& table) {
 }  // namespace
 
 Result<void, Error> PersistentTable::load(const std::string& body) {
-  if (!body_ && count_rules(name_) == 0) body_.emplace();
+  if (!body_ && !has_rules()) body_.emplace();
   if (body == body_ && !is_damaged()) return {};
   const std::string table = "table inet " + name_;
   std::string commands = "add " + table + "\ndelete " + table + "\n";
@@ -100,6 +100,8 @@ Result<void, Error> PersistentTable::load(const std::string& body) {
   rules_ = body.empty() ? 0 : std::max<std::size_t>(count_rules(name_), 1);
   return {};
 }
+
+bool PersistentTable::has_rules() const { return count_rules(name_) > 0; }
 
 bool PersistentTable::is_damaged() const { return rules_ > 0 && count_rules(name_) != rules_; }
 

@@ -20,6 +20,7 @@ class PersistentTable {
   Result<void, Error> load(const std::string& body);
   // Returns true if another program deleted the table, or added or deleted rules.
   bool is_damaged() const;
+  bool has_rules() const;
   const std::string& name() const { return name_; }
 
  private:

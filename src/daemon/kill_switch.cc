@@ -1,0 +1,38 @@
+#include "daemon/kill_switch.h"
+
+#include "daemon/route_manager.h"
+#include "io/file.h"
+#include "runtime/engine/host_network.h"
+
+namespace ginnel::daemon {
+namespace {
+
+bool wants_kill_switch(const store::StatePaths& paths,
+                       const runtime::GetEnvironment& get_environment) {
+  const auto file = runtime::read_config_file(paths.config_file, get_environment);
+  if (file && file->loaded.config.tun.enable == config::TunEnable::kNo) return false;
+  if (file && uses_kill_switch(file->loaded.config)) return true;
+  const bool is_valid = file && file->loaded.problems.empty();
+  return !is_valid && HostJournal::had_kill_switch(paths.state);
+}
+
+}  // namespace
+
+Result<void, Error> block_internet(const std::filesystem::path& state_directory) {
+  const auto network = runtime::read_host_network();
+  if (!network) return Fail(network.error());
+  return engage_kill_switch(state_directory,
+                            {network->interfaces, network->addresses, network->routes});
+}
+
+Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
+                                                 const runtime::GetEnvironment& get_environment) {
+  if (!wants_kill_switch(paths, get_environment)) return false;
+  const auto lock = io::LockFile::acquire(paths.state / "lock");
+  if (!lock && lock.error().code == Errc::kAlreadyRunning) return false;
+  if (!lock) return Fail(lock.error());
+  if (auto done = block_internet(paths.state); !done) return Fail(done.error());
+  return true;
+}
+
+}  // namespace ginnel::daemon
