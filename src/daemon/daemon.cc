@@ -276,6 +276,7 @@ void Daemon::handle(const node::Event& event) {
     if (std::holds_alternative<node::SelfChanged>(event)) update_tun_addresses();
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
       names_changed();
+      if (routes_) routes_->members_changed();
       if (const auto info = node().status().peer_info(io::now(), changed->id))
         emit_peer_events(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {

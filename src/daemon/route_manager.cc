@@ -51,6 +51,44 @@ Ranges pinned_subnets(const config::Config& config, const node::Node& node) {
   return out;
 }
 
+// The addresses of members, online or not, that a LAN also claims, and those of this node.
+Ranges contested_members(runtime::Engine& engine, const HostLayout& host) {
+  Ranges out;
+  if (host.overlay_lans.empty()) return out;
+  const auto add = [&](const Prefix& range) {
+    for (const auto& [lan, own] : host.overlay_lans) {
+      if (intersects(lan, range)) out.insert(range);
+    }
+  };
+  node::Node& node = engine.node();
+  for (const auto& [address, id] : node.pins().addresses()) add(Prefix::host(address));
+  for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) {  // has WireGuard clients
+    for (const std::string& text : peer.addresses) {
+      if (const auto address = Address::parse(text)) add(Prefix::host(*address));
+    }
+  }
+  for (const config::WireguardPeer& peer : engine.config().wireguard_peers)
+    std::ranges::for_each(peer.allowed_ips, add);
+  for (const Address& own : node.self().addresses) {
+    if (own.is_v4()) out.insert(Prefix::host(own));
+  }
+  return out;
+}
+
+Ranges overlay_lan_ranges(const HostLayout& host) {
+  Ranges out;
+  for (const auto& [range, own] : host.overlay_lans) out.insert(range);
+  return out;
+}
+
+Error overlay_overlap_error(const Address& address, const HostLayout& host) {
+  const bool is_shared = is_covered(Prefix::host(address), overlay_lan_ranges(host));
+  return {Errc::kAddressInUse,
+          "the subnet of " + address.text() + " overlaps the overlay, so " +
+              (is_shared ? "its hosts that have a member's address are" : "it is") + " unreachable",
+          "renumber it, or restart without routes.kill_switch to make the overlay IPv6-only"};
+}
+
 // A laptop in the office is indistinguishable from one on a LAN that imitates the office.
 std::vector<Error> diverted_routes(const Ranges& accepted, const Firewall& firewall) {
   std::vector<Error> out;
@@ -58,9 +96,10 @@ std::vector<Error> diverted_routes(const Ranges& accepted, const Firewall& firew
     for (const Prefix& range : accepted) {
       if (!intersects(range, subnet) || is_covered(range, firewall.scope.advertised)) continue;
       out.push_back({Errc::kAddressInUse,
-                     "the LAN assigned the subnet " + subnet.text() + ", which takes traffic for " +
-                         range.text() + " out of the tunnel",
-                     "if you do not trust this LAN: ginnel config set routes.kill_switch true"});
+                     "the LAN's subnet " + subnet.text() + " takes traffic for " + range.text() +
+                         " out of the tunnel",
+                     "if you do not trust this LAN: ginnel config set routes.kill_switch true; if "
+                     "you do, add a route to it with `proto static`"});
     }
   }
   return out;
@@ -91,7 +130,7 @@ RouteManager::RouteManager(runtime::Engine& engine, const TunLink& tun, Callback
       callbacks_(std::move(callbacks)),
       host_(engine.startup_state().store.directory(), engine.node().self().addresses.back()),
       monitor_(tun.device()),
-      alarm_(engine.loop().add_alarm([this] { reconcile(); })) {
+      alarm_(engine.loop().add_alarm([this] { shares_overlay() ? update() : reconcile(); })) {
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
 
@@ -105,6 +144,10 @@ void RouteManager::update() {
   report_router_changes();
   firewall_ = desired_firewall();
   reconcile();
+}
+
+void RouteManager::members_changed() {
+  if (shares_overlay()) engine_.loop().set(alarm_, io::now());
 }
 
 void RouteManager::reconcile() {
@@ -145,6 +188,7 @@ TunnelScope RouteManager::tunnel_scope() const {
   for (const AdvertisedRoute& own : engine_.config().routes.advertise) {
     if (!is_exit(own.range)) out.advertised.insert(own.range);
   }
+  out.pins_overlay = engine_.config().routes.kill_switch;
   out.pinned = pinned_subnets(engine_.config(), engine_.node());
   for (const Prefix& range : out.pinned) {
     if (!engine_.node().routes().find_conflict(range)) out.subnets.insert(range);
@@ -157,6 +201,7 @@ Firewall RouteManager::desired_firewall() const {
   Firewall out;
   out.scope = tunnel_scope();
   out.host = HostLayout::analyze(network_view(), out.scope);
+  out.scope.members = contested_members(engine_, out.host);
   for (const Address& own : tun_.reachable(node.self().addresses))
     out.own.insert(Prefix::host(own));
   out.advertised = engine_.config().routes.advertise;
@@ -237,8 +282,10 @@ std::map<Prefix, Error> RouteManager::broken() const {
                              "remove the route or rule responsible; see `ip route get " +
                                  address->text() + "` and `ip rule`"});
   };
+  Ranges outside = overlay_lan_ranges(firewall_.host);
+  outside.insert(firewall_.own.begin(), firewall_.own.end());
   for (const Prefix& range : firewall_.scope.overlay) {
-    if (range.address.is_v4() || tun_.families().v6) look_up(range, firewall_.own);
+    if (range.address.is_v4() || tun_.families().v6) look_up(range, outside);
   }
   if (reported_routers_.empty()) return out;
   const auto blocked_at_router = BlockedRoutesTag::read(engine_.node());
@@ -270,10 +317,7 @@ std::vector<Error> RouteManager::problems() const {
   std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
   for (const Address& address : firewall_.host.addresses) {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
-    out.push_back(
-        {Errc::kAddressInUse,
-         "the subnet of " + address.text() + " is unreachable, because it overlaps the overlay",
-         "renumber it, or restart without routes.kill_switch to make the overlay IPv6-only"});
+    out.push_back(overlay_overlap_error(address, firewall_.host));
   }
   for (const wire::WgClient& peer : engine_.node().wg_clients().advertised_clients(io::now())) {
     const node::KnownWgClient* wg_client = engine_.node().clients().find(peer.name);

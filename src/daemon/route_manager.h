@@ -26,6 +26,8 @@ class RouteManager {
   void set_network(const runtime::HostNetwork& network);
   // Call when the configuration or the node's addresses, routes or WireGuard clients change.
   void update();
+  // Call when a peer changes. Changes in one loop iteration are coalesced.
+  void members_changed();
   std::optional<Error> firewall_failure() const { return outcome_.firewall; }
   // Errors from enabling forwarding and from installing accepted routes, respectively.
   std::optional<Error> router_failure() const;
@@ -49,6 +51,7 @@ class RouteManager {
   }
   TunnelScope tunnel_scope() const;
   Firewall desired_firewall() const;
+  bool shares_overlay() const { return !firewall_.host.overlay_lans.empty(); }
   void update_policy();
   void reconcile();
   void report_router_changes();

@@ -39,7 +39,7 @@ struct InterfaceAddress {
   std::uint8_t length = 128;  // on-link prefix length in 128-bit form (IPv4 /24 is 120)
   bool temporary = false;     // RFC 8981 privacy address
   bool usable = true;         // neither tentative, duplicate (RFC 4862) nor deprecated
-  bool dynamic = false;       // has a lifetime, as addresses from DHCP and SLAAC do
+  bool dynamic = false;       // has a lifetime, as most addresses from DHCP and SLAAC do
   friend bool operator==(const InterfaceAddress&, const InterfaceAddress&) = default;
 };
 

@@ -85,6 +85,7 @@ class Node final : ChangeObserver,
   Result<Id, Error> resolve(std::string_view peer) const { return resolver_.resolve(peer); }
   bool is_ambiguous(std::string_view peer) const { return state_.directory.is_ambiguous(peer); }
   bool is_unresolvable(std::string_view peer) const { return resolver_.is_unresolvable(peer); }
+  const Pins& pins() const { return state_.trust.pins(); }
   const Directory& directory() const { return state_.directory; }
   const SessionTable& sessions() const { return state_.sessions; }
   void change_settings(const Settings& settings);

@@ -32,6 +32,8 @@ OFFICE, PRINTER = ("10.1.0.0/24", "fd01::/64"), ("10.1.0.2", "fd01::2")
 CAFE, LAPTOP = ("192.168.10.1", "2001:db8:a:1::1"), ("192.168.10.2", "2001:db8:a:1::2")
 HUB, WEB = ("203.0.113.2", "2001:db8:ff00::2"), ("203.0.113.4", "2001:db8:ff01::2")
 CONTAINER = ("10.17.0.2", "fd17::2")
+# Some DHCP clients, such as udhcpc, set no lifetime.
+LIFETIMES = pytest.mark.parametrize("lifetime", ["600", "forever"])
 FORWARDING = {"net/ipv4/ip_forward": 1, "net/ipv6/conf/all/forwarding": 1}
 EXIT_ANSWER = "192.0.2.7"
 DOCKER_NAT = """table inet docker {
@@ -57,6 +59,7 @@ class Lab:
         self.dir = Path(mesh.workdir)
         self.hub, self.laptop = mesh.hubs[0], mesh.peers[0]
         self.cafe, self.web = self.world.sites[0].edge, self.world.hubs[1].ns
+        self.laptop.ns.ip(["route add 2001:db8:a:1::/64 dev eth0 proto static"])  # public, but trusted
         self.printer = self.attach(self.hub, 1)
         self.cafe.run("nft", "-f", "-", text=LEAK_COUNTER)
         assert_reaches(self.laptop.ns, *self.hub.addresses)
@@ -383,7 +386,8 @@ def test_acl_test_accepts_selectors(lab):
     assert allows("*", "lock/x") and not allows("*", "lock/y")
 
 
-def test_routes_from_the_lan_do_not_divert_traffic(lab):
+@LIFETIMES
+def test_routes_from_the_lan_do_not_divert_traffic(lab, lifetime):
     def inject(ranges, protocols=("dhcp", "ra")):
         lab.laptop.ns.ip([f"route add {to} via {via} proto {by}" for to, via, by in zip(ranges, CAFE, protocols)])
 
@@ -397,7 +401,7 @@ def test_routes_from_the_lan_do_not_divert_traffic(lab):
     lab.route(*OFFICE, *EVERYTHING)
     inject(PRINTER)
     inject(("192.0.0.0/4", "2000::/4"))
-    lab.laptop.ns.ip([f"address add {address} dev eth0 valid_lft 600 preferred_lft 0"
+    lab.laptop.ns.ip([f"address add {address} dev eth0 valid_lft {lifetime} preferred_lft 0"
                       for address in ("203.0.113.5/30", "2001:db8:ff01::5/64")])
     lab.laptop.stop()
     lab.laptop.up()
@@ -407,12 +411,13 @@ def test_routes_from_the_lan_do_not_divert_traffic(lab):
     wait_for("the administrator's routes apply", lambda: lab.leaks(*WEB) == WEB)
 
 
-def test_subnets_from_the_lan(lab):
+@LIFETIMES
+def test_subnets_from_the_lan(lab, lifetime):
     """They are reported, and with the kill switch they divert nothing."""
     laptop, member = lab.laptop, lab.hub.addresses[0]
     lab.route(*OFFICE)
     neighbor = member.rsplit(".", 1)[0] + ".251/24"
-    laptop.ns.ip([f"address add {address} dev eth0 valid_lft 600 preferred_lft 0"
+    laptop.ns.ip([f"address add {address} dev eth0 valid_lft {lifetime} preferred_lft 0"
                   for address in ("10.1.0.5/29", "fd01::5/64", neighbor)])
     for subnet in OFFICE:
         wait_for(f"{subnet} is reported", lambda: f"{subnet} out of the tunnel" in str(laptop.status()["health"]))
@@ -424,6 +429,43 @@ def test_subnets_from_the_lan(lab):
     lab.hub.cli("route", "rm", OFFICE[0])
     lab.wait_for_state(OFFICE[0], "waiting")
     assert "ginnel0" in laptop.ns.run("ip", "route", "get", PRINTER[0])
+
+
+@pytest.mark.parametrize("length", [24, 16, 8])
+def test_lan_starts_to_overlap_the_overlay(lab, length):
+    """The LAN works, but can neither capture nor use the address of a member."""
+    laptop, member = lab.laptop, lab.hub.addresses[0]
+    own = laptop.addresses[0]
+    candidates = (f"{member.rsplit('.', 1)[0]}.{host}" for host in range(250, 254))
+    gateway, leased, *_ = (address for address in candidates if address not in (member, own))
+    link = lab.cafe.run("ip", "route", "get", LAPTOP[0]).split()[2]
+    lab.cafe.ip([f"address add {gateway}/{length} dev {link}", f"address add {member} dev lo",
+                 f"route add {own} via {leased}"])
+    laptop.ns.ip([f"address add {leased}/{length} dev eth0"])
+    assert_reaches(lab.cafe, leased)
+    assert observed_source(laptop.ns, lab.cafe, gateway) == leased
+    assert observed_source(laptop.ns, lab.hub.ns, member) == own
+    assert not problems(laptop) and "overlaps the overlay" in str(laptop.status()["health"])
+    with laptop.ns.socket(socket.AF_INET) as service:
+        service.bind(("0.0.0.0", 5000))
+        service.settimeout(TIMEOUT)
+        for source, destination in ((gateway, own), (member, leased), (gateway, leased)):
+            with lab.cafe.socket(socket.AF_INET) as sender:
+                sender.bind((source, 0))
+                sender.sendto(f"{source} {destination}".encode(), (destination, 5000))
+        assert service.recv(100).decode() == f"{gateway} {leased}"
+    phone = lab.hub.json("wg", "export", "phone")["addresses"][0]
+    wait_for("a new member is protected", lambda: "eth0" not in laptop.ns.run("ip", "route", "get", phone))
+    lab.hub.cli("revoke", "phone")
+    lab.route(EVERYTHING[0])
+    wait_for("the LAN also works with an exit node", lambda: lab.leaks(gateway))
+    lab.hub.stop()
+    laptop.cli("config", "reload")
+    delete_rules(laptop.ns)
+    assert not lab.leaks(member)
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.cli("config", "reload")
+    assert not lab.leaks(gateway)
 
 
 def test_restart_without_a_hub_does_not_leak(lab):

@@ -133,8 +133,8 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
   const auto conflict = io::find_range_conflict(*node.cidr, host.network->interfaces,
                                                 host.network->addresses, host.network->routes, own);
   if (!conflict) return ok(kCode, "the overlay range " + node.cidr->text() + " is free");
-  const char* const effect =
-      has_ipv4 ? "the overlay hides local addresses: " : "the overlay is IPv6-only on this host: ";
+  const char* const effect = has_ipv4 ? "the overlay may hide local addresses: "
+                                      : "the overlay is IPv6-only on this host: ";
   return {kCode, Severity::kWarning,
           effect + node.cidr->text() + " overlaps " + conflict->range.text() + " on " +
               conflict->interface,

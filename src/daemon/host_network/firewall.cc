@@ -127,6 +127,13 @@ class TableWriter {
   }
   void from(const Ranges& ranges, const std::string& rest) { match("", "saddr", ranges, rest); }
   void to(const Ranges& ranges, const std::string& rest) { match("", "daddr", ranges, rest); }
+  // Matches the hosts of the LANs that overlap the overlay, but no member's address.
+  void match_overlay_lans(const char* interface, const char* field, const char* verdict) {
+    for (const auto& [range, own] : host_.overlay_lans) {
+      rule("{0} {1} ip {2} {3} ip {2} != {4} {5}", interface, own.index.value(), field,
+           range.text(), set_of(scope_.members, true), verdict);
+    }
+  }
   std::string counter(const std::string& name) {
     declarations_ += "counter " + name + " {}\n";
     return "counter name " + name;
@@ -168,6 +175,7 @@ void TableWriter::ingress() {
 
   chain("inbound", "filter", "prerouting", kBeforeConntrack);
   rule("iif {} goto from_tunnel", tun_);
+  match_overlay_lans("iif", "saddr", "goto to_tunnel");
   // A host may run several nodes of one network.
   from(scope_.overlay, "iif != lo iifname != \"ginnel*\" drop");
   if (scope_.uses_exit) return rule("iif != lo goto to_tunnel");
@@ -177,9 +185,13 @@ void TableWriter::ingress() {
 
 // Drops whatever the routing rules should have sent into the tunnel.
 void TableWriter::egress() {
+  chain("to_overlay");
+  match_overlay_lans("oif", "daddr", "return");
+  rule("drop");
+
   chain("outbound", "filter", "postrouting", kFilter);
   rule("oif {} accept", tun_);
-  to(scope_.overlay, "oif != lo oifname != \"ginnel*\" drop");
+  to(scope_.overlay, "oif != lo oifname != \"ginnel*\" jump to_overlay");
   if (scope_.subnets.empty() && !scope_.uses_exit) return;
   rule("{} accept", is_underlay_packet());
   rule("oif lo accept");
@@ -190,6 +202,7 @@ void TableWriter::egress() {
     for (const auto uplink : host_.uplinks)
       rule("oif {} {} {{ 53, 853 }} drop", uplink.value(), kToPort);
   }
+  match_overlay_lans("oif", "daddr", "accept");
   to(host_.subnet_exceptions, "accept");
   to(scope_.subnets, "drop");
   if (scope_.uses_exit) egress_with_exit();

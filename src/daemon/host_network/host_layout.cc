@@ -50,9 +50,12 @@ class LayoutBuilder {
     if (!is_routable(range)) return;
     if (route.gateway.is_unspecified() && is_public(range)) out_.public_lans.insert(range);
     if (is_tunnel || !route.dynamic) {
+      if (is_main) static_routes_.emplace(route.index, range);
       is_main ? add_local(range, route.index) : add_exception(range);
     } else if (!is_public(range)) {
       out_.exit_exceptions.insert(range);  // an exit node would not forward it anyway
+    } else if (!route.gateway.is_unspecified() && route.index != io::InterfaceIndex()) {
+      out_.uplinks.insert(route.index);  // such routes can stand in for a default route
     }
   }
 
@@ -75,14 +78,36 @@ class LayoutBuilder {
     out_.addresses.insert(own.address);
     out_.local.emplace(Prefix::host(own.address), link.name);
     const Prefix subnet = Prefix::make(own.address, own.length);
-    const bool is_suspect = scope_.uses_exit && own.dynamic && is_public(subnet);
-    if (!link.up || !is_routable(subnet) || is_exit(subnet) || is_suspect) return;
-    if (own.dynamic && !link.tunnel) {
+    if (!link.up || !is_routable(subnet) || is_exit(subnet)) return;
+    const bool is_assigned = !is_trusted(link, subnet);
+    if (scope_.uses_exit && is_public(subnet) && (is_assigned || (link.tunnel && own.dynamic))) {
+      if (is_assigned) out_.uplinks.insert(own.index);
+      return;
+    }
+    if (!is_assigned || !scope_.pins_overlay) add_overlay_lan(link, own, subnet);
+    if (is_assigned) {
       add_assigned(subnet, own.index);
     } else {
       add_local(subnet, own.index);
     }
     if (out_.uplinks.contains(own.index)) out_.uplink_subnets.insert(subnet);
+  }
+
+  bool is_trusted(const io::Interface& link, const Prefix& subnet) const {
+    return link.tunnel || link.loopback || static_routes_.contains({link.index, subnet}) ||
+           (is_container_bridge(link.name) && !out_.uplinks.contains(link.index));
+  }
+
+  // The IPv6 overlay is random, so only an attacker's LAN overlaps it.
+  void add_overlay_lan(const io::Interface& link, const io::InterfaceAddress& own,
+                       const Prefix& subnet) {
+    if (!own.address.is_v4() || !link.running || link.loopback) return;
+    if (link.tunnel && scope_.overlay.contains(subnet)) return;  // another node of this network
+    for (const Prefix& overlay : scope_.overlay) {
+      if (!covers(overlay, Prefix::host(own.address))) continue;
+      out_.overlay_lans.emplace(covers(overlay, subnet) ? subnet : overlay, own);
+      out_.contests_overlay = true;
+    }
   }
 
   void add_assigned(const Prefix& subnet, io::InterfaceIndex index) {
@@ -108,6 +133,7 @@ class LayoutBuilder {
 
   const TunnelScope& scope_;
   std::map<io::InterfaceIndex, io::Interface> links_;
+  std::set<std::pair<io::InterfaceIndex, Prefix>> static_routes_;
   bool is_multipath_ = false;  // any interface may be an uplink
   HostLayout out_;
 };

@@ -2,7 +2,8 @@
 //
 // The LAN controls whatever DHCP and router advertisements supply, so its routes must not draw
 // traffic out of the tunnel (CVE-2024-3661), nor may a subnet that claims public addresses
-// (CVE-2023-36672).
+// (CVE-2023-36672). Some DHCP clients set no address lifetime, so any subnet counts as assigned by
+// the LAN unless it is on a tunnel or a container bridge, or has a static route.
 #pragma once
 #include <map>
 #include <set>
@@ -24,8 +25,10 @@ struct TunnelScope {
   Ranges overlay{};
   Ranges subnets{};
   bool uses_exit = false;
-  Ranges advertised{};  // subnets behind this node, which stay outside
-  Ranges pinned{};      // accepted ranges that no subnet from DHCP or SLAAC may override
+  Ranges advertised{};        // subnets behind this node, which stay outside
+  Ranges pinned{};            // accepted ranges that no subnet from DHCP or SLAAC may override
+  bool pins_overlay = false;  // nor may it override the unused part of the overlay
+  Ranges members{};  // stay in the tunnel despite HostLayout::overlay_lans; includes this node
 };
 
 struct HostLayout {
@@ -36,7 +39,9 @@ struct HostLayout {
   Ranges exit_exceptions;    // destinations that bypass the exit node
   Ranges public_lans;        // on-link ranges with public addresses
   Ranges uplink_subnets;
-  Ranges assigned_subnets;  // the part of `local` that came from DHCP or SLAAC
+  Ranges assigned_subnets;  // the part of `local` that the LAN may have assigned
+  // The parts of the IPv4 overlay that are also on a link, with the host's address there.
+  std::map<Prefix, io::InterfaceAddress> overlay_lans;
   std::set<io::InterfaceIndex> container_bridges;
   std::set<Address> addresses;
   std::set<io::InterfaceIndex> uplinks;  // as opposed to container bridges and other VPNs

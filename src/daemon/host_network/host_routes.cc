@@ -38,6 +38,13 @@ void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options 
     }
   };
   add(table_, scope.overlay, io::RouteType::kUnicast);
+  // A throw route would not do: in the main table, the overlay wins over a wider LAN.
+  for (const auto& [range, own] : host.overlay_lans) {
+    if (is_covered(range, scope.members)) continue;
+    routes_.erase({table_, range, io::RouteType::kUnicast});
+    routes_.insert({table_, range, io::RouteType::kUnicast, own.index, own.address});
+  }
+  add(table_, scope.members, io::RouteType::kUnicast);
   add(table_, scope.subnets, io::RouteType::kUnicast);
   add(table_, host.subnet_exceptions, io::RouteType::kThrow);
   if (!scope.uses_exit) return;
@@ -49,7 +56,8 @@ void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options 
 
 io::Route HostRoutes::to_route(const Entry& entry) const {
   return {.target = entry.target,
-          .index = device_,
+          .index = entry.source.is_unspecified() ? device_ : entry.lan,
+          .source = entry.source,
           .metric = entry.type == io::RouteType::kUnreachable ? kKillSwitchMetric : 0,
           .table = entry.table,
           .type = entry.type};
@@ -95,7 +103,8 @@ Result<void, Error> HostRoutes::apply_routes(io::Netlink& netlink, std::string& 
   std::set<Entry> installed;
   for (const io::Route& route : *all) {
     if (route.table != table_ && route.table != table_ + 1) continue;
-    const Entry entry{route.table, route.target, route.type};
+    const auto lan = route.source.is_unspecified() ? io::InterfaceIndex() : route.index;
+    const Entry entry{route.table, route.target, route.type, lan, route.source};
     installed.insert(entry);
     if (!routes_.contains(entry)) (void)netlink.remove_route(route);
   }

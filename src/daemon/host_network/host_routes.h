@@ -34,6 +34,8 @@ class HostRoutes {
     std::uint32_t table;
     Prefix target;
     io::RouteType type;
+    io::InterfaceIndex lan{};  // set, with `source`, if a unicast route bypasses the TUN device
+    Address source{};
     friend auto operator<=>(const Entry&, const Entry&) = default;
   };
 

@@ -53,9 +53,8 @@ std::vector<Address> TunLink::reachable(std::vector<Address> addresses) const {
 void TunLink::skip_conflicting_ranges(const std::vector<io::Interface>& interfaces,
                                       const std::vector<io::InterfaceAddress>& addresses,
                                       const std::vector<io::Route>& routes) {
-  std::vector<io::InterfaceAddress> trusted = addresses;
-  if (!options_.yields_to_lan)
-    std::erase_if(trusted, [](const io::InterfaceAddress& own) { return own.dynamic; });
+  std::span<const io::InterfaceAddress> trusted;
+  if (options_.yields_to_lan) trusted = addresses;
   const auto conflict_for = [&](const Prefix& range) {
     return io::find_range_conflict(range, interfaces, trusted, routes);
   };

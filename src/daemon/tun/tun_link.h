@@ -20,7 +20,7 @@ struct TunLinkOptions {
   std::vector<Prefix> routes{};  // extra ranges for WireGuard clients
   std::uint32_t mtu_bytes = 1392;
   std::string name{};         // previous name, reused if available
-  bool yields_to_lan = true;  // whether addresses from DHCP or SLAAC count as conflicts
+  bool yields_to_lan = true;  // whether addresses, which the LAN may assign, count as conflicts
 };
 
 class TunLink {

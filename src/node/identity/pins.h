@@ -55,6 +55,7 @@ class Pins {
 
   std::optional<Id> holder_of_name(std::string_view name) const;
   std::optional<Id> holder_of(const Address& address) const;
+  const std::map<Address, Id>& addresses() const { return addresses_; }
   std::size_t size() const { return names_.size() + addresses_.size(); }
 
   // parse() returns nullopt for corrupt data.
