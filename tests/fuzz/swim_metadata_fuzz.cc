@@ -2,6 +2,7 @@
 #include <cstdlib>
 
 #include "proto/swim/metadata/limits.h"
+#include "proto/swim/metadata/manifest.h"
 #include "proto/swim/metadata/metadata.h"
 
 using namespace ginnel;
@@ -13,6 +14,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const ByteVector bytes = std::visit([](const auto& m) { return metadata::encode(m); }, *parsed);
     if (!equal(bytes, input)) std::abort();
   }
+  const ByteVector manifest = metadata::Manifest::parse(input).write();
+  if (metadata::Manifest::parse(manifest).write() != manifest) std::abort();
   Config config;
   config.name = "a";
   config.advertise = {Address::v4(0x7f000001), kDefaultPort};

@@ -108,9 +108,10 @@ def test_undecodable_backup_is_rejected_before_anything_is_erased(hub):
     canonical = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
     backup.write_text(json.dumps({**document, "checksum": hashlib.blake2s(canonical.encode()).hexdigest()}))
     other = join(hub, "other")
-    identity = other.run("key", "show")
+    key = pathlib.Path(other.dir, "state", "identity.key")
+    identity = key.read_bytes()
     assert "base64" in other.call("hub", "restore", str(backup), "--replace").stderr
-    assert other.run("key", "show") == identity
+    assert key.read_bytes() == identity
 
 
 def test_database_deleted_under_running_hub(ginnel, workdir):
