@@ -6,6 +6,7 @@
 #include "node/hub_server/token_store.h"
 #include "node/identity/handshake_history.h"
 #include "node/identity/pins.h"
+#include "node/wg_clients/wg_client_registry.h"
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
@@ -19,6 +20,14 @@ bool are_valid_revocations(ConstBytes stored) {
   Reader r(stored);
   while (r.ok() && r.remaining() > 0) {
     if (!wire::parse_revocations(r.take(r.u32le()))) return false;
+  }
+  return r.ok();
+}
+
+bool are_valid_overrides(ConstBytes stored) {
+  Reader r(stored);
+  while (r.ok() && r.remaining() > 0) {
+    if (!acl::parse_attribute_override(wire::read_blob16(r))) return false;
   }
   return r.ok();
 }
@@ -47,6 +56,7 @@ PersistentState PersistentState::from_records(StoredRecords records) {
       .dns = take("dns"),
       .advertisements = take("advertisements"),
       .wg_clients = take("wg-clients"),
+      .kv_manifest = take("kv-manifest"),
       .policy_loss = take(kPolicyLossRecord),
       .election_status = static_cast<RecordStatus>(Reader(records[kElectionStatusRecord]).u8())};
 }
@@ -68,6 +78,8 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
                name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
+    } else if (name == "kv-manifest") {
+      restored = value;  // the backup lists keys that may have been deleted since
     } else if (name == "master") {
       const auto ours = raft::parse_quorum_certificate(value);
       const auto theirs = raft::parse_quorum_certificate(restored);
@@ -90,6 +102,8 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
   };
   check("pins", [](ConstBytes b) { return Pins::parse(b).has_value(); });
   check("revocations", are_valid_revocations);
+  check("overrides", are_valid_overrides);
+  check("wg-clients", [](ConstBytes b) { return StoredWgClients::parse(b).has_value(); });
   check("tokens", [](ConstBytes b) { return TokenStore::parse(b).has_value(); });
   check("issued", [](ConstBytes b) { return MemberRegistry::parse(b).has_value(); });
   check("handshakes", [](ConstBytes b) { return HandshakeHistory::parse(b).has_value(); });

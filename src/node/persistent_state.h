@@ -55,6 +55,7 @@ struct PersistentState {
   ByteVector dns{};             // NetworkDns
   ByteVector advertisements{};  // RouteTable
   ByteVector wg_clients{};      // WgClientRegistry
+  ByteVector kv_manifest{};     // hubs: swim::metadata::Manifest
   ByteVector policy_loss{};     // PolicyLoss
   RecordStatus election_status = RecordStatus::kIntact;
 };

@@ -47,6 +47,7 @@ class Lab:
         self.dir = Path(mesh.workdir)
         self.hub, self.laptop = mesh.hubs[0], mesh.peers[0]
         self.cafe, self.web = self.world.sites[0].edge, self.world.hubs[1].ns
+        self.laptop.ns.ip(["route add 2001:db8:a:1::/64 dev eth0 proto static"])  # public, but trusted
         self.printer = self.attach(self.hub, 1)
         self.cafe.run("nft", "-f", "-", text=LEAK_COUNTER)
         assert_reaches(self.laptop.ns, *self.hub.addresses)
