@@ -147,7 +147,7 @@ Outcome run_wait(Context& context, const Arguments& arguments) {
 }  // namespace
 
 std::vector<Command> connectivity_commands() {
-  return {
+  std::vector<Command> out = {
       {"ping",
        "PEER",
        "Ping a peer and show the path used",
@@ -184,6 +184,8 @@ std::vector<Command> connectivity_commands() {
        run_wait},
       bench_command(),
   };
+  for (Command& command : dns_commands()) out.push_back(std::move(command));
+  return out;
 }
 
 }  // namespace ginnel::cli
