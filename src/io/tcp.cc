@@ -84,6 +84,14 @@ std::optional<TcpStream> TcpStream::dial_underlay(const Endpoint& to,
   return start_connect(std::move(fd), to);
 }
 
+std::optional<TcpStream> TcpStream::dial_via(const Endpoint& to, const std::string& device) {
+  Fd fd = open_tcp_socket(to);
+  const auto size = static_cast<socklen_t>(device.size());
+  if (!fd || ::setsockopt(fd.get(), SOL_SOCKET, SO_BINDTODEVICE, device.data(), size) != 0)
+    return std::nullopt;
+  return start_connect(std::move(fd), to);
+}
+
 TcpStream::IoResult TcpStream::peek(Bytes out) {
   return to_io_result(::recv(fd_.get(), out.data(), out.size(), MSG_PEEK));
 }

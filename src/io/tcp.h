@@ -32,6 +32,8 @@ class TcpStream {
   // enable_reuse_port().
   static std::optional<TcpStream> dial_underlay(const Endpoint& to,
                                                 const std::optional<Endpoint>& from);
+  // Like dial(), but only through the network interface `device`.
+  static std::optional<TcpStream> dial_via(const Endpoint& to, const std::string& device);
   TcpStream(Fd fd, const Endpoint& peer) : fd_(std::move(fd)), peer_(peer) {}
 
   IoResult read(Bytes out);

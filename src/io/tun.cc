@@ -4,6 +4,7 @@
 #include <linux/if_tun.h>
 #include <net/if.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <array>
@@ -65,6 +66,18 @@ TunResult tun_error_result(int error_number) {
 }  // namespace
 
 Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) { return attach(options); }
+
+Result<Tun::Pair, Error> Tun::open_socket_pair() {
+  int fds[2];
+  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) != 0)
+    return Fail(system_error(errno, Errc::kInternal, "open a socket pair"));
+  const auto adopt = [](int descriptor) {
+    const int buffer_bytes = 4 << 20;  // capped by net.core.wmem_max
+    (void)::setsockopt(descriptor, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes);
+    return std::unique_ptr<Tun>(new Tun(Fd(descriptor), ""));
+  };
+  return Pair(adopt(fds[0]), adopt(fds[1]));
+}
 
 Result<std::unique_ptr<Tun>, Error> Tun::open_queue() const {
   return attach({.name = name_, .multi_queue = true});

@@ -57,6 +57,10 @@ class Tun {
  public:
   // Errors: kPermission, kNoTun (no /dev/net/tun, or the name is invalid or in use).
   static Result<std::unique_ptr<Tun>, Error> open(const TunOptions& options);
+  // A substitute that needs no privileges: each end reads the packets written to the other.
+  // Supports only read(), write() and fd(), while both ends are open. Errors: kInternal.
+  using Pair = std::pair<std::unique_ptr<Tun>, std::unique_ptr<Tun>>;
+  static Result<Pair, Error> open_socket_pair();
   Tun(const Tun&) = delete;
   // Opens another queue of the same device, which must have been opened with multi_queue. The
   // kernel distributes the flows over the queues.
