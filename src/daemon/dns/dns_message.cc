@@ -153,4 +153,31 @@ ByteVector write_response(const Query& query, const Response& response, Transpor
   return serialize(packet.get(), query.opcode);
 }
 
+std::optional<ByteVector> write_address_query(const std::string& name, Family family) {
+  ldns_rdf* const owner = ldns_dname_new_frm_str(name.c_str());
+  if (!owner) return std::nullopt;
+  const auto type = family == Family::kIpv4 ? LDNS_RR_TYPE_A : LDNS_RR_TYPE_AAAA;
+  const Owned<ldns_pkt> query(
+      allocated(ldns_pkt_query_new(owner, type, LDNS_RR_CLASS_IN, LDNS_RD)));
+  return serialize(query.get(), LDNS_PACKET_QUERY);
+}
+
+std::optional<std::vector<Address>> parse_addresses(ConstBytes response) {
+  const auto* data = reinterpret_cast<const std::uint8_t*>(response.data());
+  ldns_pkt* packet = nullptr;
+  if (ldns_wire2pkt(&packet, data, response.size()) != LDNS_STATUS_OK) return std::nullopt;
+  const Owned<ldns_pkt> owner(packet);
+  const int rcode = LDNS_RCODE_WIRE(data);
+  if (!ldns_pkt_qr(packet) || (rcode != LDNS_RCODE_NOERROR && rcode != LDNS_RCODE_NXDOMAIN))
+    return std::nullopt;
+  std::vector<Address> out;
+  const ldns_rr_list* const answers = ldns_pkt_answer(packet);
+  for (std::size_t i = 0; i < ldns_rr_list_rr_count(answers); ++i) {
+    if (const ldns_rdf* field = ldns_rr_a_address(ldns_rr_list_rr(answers, i)))
+      out.push_back(
+          Address::from_wire(std::as_bytes(std::span(ldns_rdf_data(field), ldns_rdf_size(field)))));
+  }
+  return out;
+}
+
 }  // namespace ginnel::dns

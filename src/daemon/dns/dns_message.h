@@ -61,4 +61,11 @@ struct Response {
 // Sets TC and omits the records if they exceed the client's UDP limit.
 ByteVector write_response(const Query& query, const Response& response, Transport transport);
 
+enum class Family : std::uint8_t { kIpv4, kIpv6 };
+// Writes a recursive A or AAAA query for TCP, with ID 0. Returns nullopt if the name is invalid.
+std::optional<ByteVector> write_address_query(const std::string& name, Family family);
+// Returns the addresses in a response, or nullopt if it is malformed or reports a failure other
+// than NXDOMAIN.
+std::optional<std::vector<Address>> parse_addresses(ConstBytes response);
+
 }  // namespace ginnel::dns
