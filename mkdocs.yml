@@ -59,6 +59,7 @@ nav:
       - design/election.md
       - design/acl.md
       - design/host-network.md
+      - design/userspace.md
       - design/runtime.md
       - design/testing.md
   - Project:

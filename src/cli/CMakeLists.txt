@@ -35,7 +35,7 @@ ginnel_module(cli COLD
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
     commands/node_attributes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
-    top/top_view.cc
+    top/top_view.cc commands/nc.cc
   DEPS ginnel_apps ginnel_daemon ginnel_version
   TESTS bugreport_test.cc commands_test.cc completion_test.cc document_test.cc filter_test.cc
     help_test.cc parse_test.cc progress_test.cc render_bench_test.cc render_test.cc

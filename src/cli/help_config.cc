@@ -22,6 +22,16 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"node.public",
                    "HOST:PORT of a manual UDP port forward to this node, so that others can "
                    "connect directly. HOST may be a dynamic DNS name."},
+    KeyDescription{"ports.serve",
+                   "TCP ports to expose, like `ginnel serve`: \"PORT\" (on 127.0.0.1) or \"PORT to "
+                   "[ADDR:]PORT\". Without a TUN device, they also accept ordinary connections to "
+                   "the overlay address."},
+    KeyDescription{"ports.forward",
+                   "Local TCP ports to forward, like `ginnel forward`: \"[ADDR:]PORT to "
+                   "PEER:PORT\". The peer must serve the port."},
+    KeyDescription{"proxy.listen",
+                   "Loopback port or ADDR:PORT of a SOCKS5 and HTTP CONNECT proxy that reaches "
+                   "members and accepted routes, or off. Every local user can use it."},
     KeyDescription{"portmap.enable",
                    "Whether a peer requests a port mapping from its router using PCP, NAT-PMP or "
                    "UPnP: true or false."},

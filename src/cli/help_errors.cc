@@ -147,9 +147,10 @@ constexpr std::array kParagraphs = {
               "This directory has no node identity. Create a network with `ginnel init --hub`, or "
               "join one with `ginnel join --token-file FILE`."},
     Paragraph{Errc::kNoTun,
-              "A TUN device could not be created, so IP traffic is disabled. Messaging still "
-              "works. Run as root or grant CAP_NET_ADMIN, and check that /dev/net/tun exists. If "
-              "you do not need IP traffic, set tun.enable = \"no\"."},
+              "A TUN device could not be created, so the node uses userspace networking: peers "
+              "reach the TCP ports in ports.serve, and local programs connect through proxy.listen "
+              "or `ginnel nc`. If that is enough, set tun.enable = \"no\". Otherwise run as root "
+              "or grant CAP_NET_ADMIN, and check that /dev/net/tun exists."},
     Paragraph{Errc::kInternal,
               "This is a bug in Ginnel. Please report it with the version and steps to reproduce."},
 };

@@ -125,6 +125,22 @@ std::string exit_line(const Json& exit) {
 }
 
 // Where the kernel sends packets for an address, and the advertised route that covers it.
+std::string userspace_lines(const Json& report) {
+  const std::string name = string_at(child(report, "peer"), "name");
+  std::string out;
+  if (bool_at(child(report, "userspace"), "peer")) {
+    out += name +
+           " has no TUN device, so it accepts only TCP, on the ports that it serves\n  -> on " +
+           name + ": ginnel help ports.serve\n";
+  }
+  if (bool_at(child(report, "userspace"), "self")) {
+    out +=
+        "this node has no TUN device, so programs must use the proxy or `ginnel nc`\n  -> ginnel "
+        "help proxy.listen\n";
+  }
+  return out;
+}
+
 std::string route_lines(const Json& route) {
   if (!route.is_object()) return "";
   const std::string interface = string_at(route, "interface"), note = string_at(route, "note");
@@ -372,7 +388,7 @@ std::string render_why(const Json& report, const Style& style) {
   if (!out.empty() && !peer.is_object()) return out;
   out += string_at(peer, "name") + "  " + or_dash(string_at(peer, "address")) + "  " +
          path_text(child(report, "path")) + "\n" + move_line(child(report, "hub")) +
-         ping_loss_line(report) + repair_line(child(report, "repair"));
+         ping_loss_line(report) + repair_line(child(report, "repair")) + userspace_lines(report);
   if (const auto rate = number_at(report, "relay_rate")) {
     out += "limit: the hub limits this node to " + rate_text(*rate) +
            "bit/s across all relayed peers (hub.relay_rate)\n";

@@ -1,3 +1,5 @@
+add_subdirectory(gateway)
+
 ginnel_module(daemon COLD
   SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
@@ -17,12 +19,12 @@ ginnel_module(daemon COLD
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
     blocked_routes_tag.cc forwarding_monitor.cc
+    api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc
   DEPS ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
-    ginnel_runtime_gossip ginnel_broker ginnel_status
-  TEST_DEPS ginnel_backends
+    ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
   TESTS client_documents_test.cc node_events_test.cc
     undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc

@@ -9,6 +9,7 @@
 #include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
+#include "daemon/proxy_names.h"
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/privileges.h"
@@ -23,6 +24,10 @@ namespace {
 
 // State key that keeps the TUN device name stable across restarts.
 constexpr std::string_view kDeviceState = "device";
+
+// The member tag of nodes that use the userspace stack.
+constexpr const char* kTunTag = "tun";
+constexpr const char* kNoTunValue = "no";
 
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
@@ -58,6 +63,7 @@ Daemon::Daemon(runtime::StartupState prepared, std::filesystem::path socket,
                const local_api::LineRing& log)
     : log_lines_(log),
       started_(io::now()),
+      tun_tag_(kTunTag, [](std::string_view value) { return value == kNoTunValue; }),
       engine_(std::move(prepared), runtime::Threads::kForwarding),
       socket_path_(std::move(socket)) {}
 
@@ -67,6 +73,7 @@ Daemon::~Daemon() {
   // Destroy these servers first, because their threads post to the event loop.
   web_ui_.reset();
   control_.reset();
+  if (gateway_) gateway_->stop();
 }
 
 Result<void, Error> Daemon::open() {
@@ -81,7 +88,8 @@ Result<void, Error> Daemon::open() {
   const auto on_bound = [this] { return drop_privileges(engine_.startup_state(), socket_path_); };
   if (auto done = engine_.open(on_bound); !done) return done;
   if (auto done = open_tun(); !done) return done;
-  const io::Tun* const device = tun_ ? &tun_->device() : nullptr;
+  if (auto done = open_gateway(); !done) return done;
+  const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
   if (auto done = engine_.start_forwarding(device, families); !done) return done;
   engine_.forwarding()->on_device_gone([this] { on_tun_deleted(); });
@@ -90,6 +98,8 @@ Result<void, Error> Daemon::open() {
   open_routes();
   if (auto done = activate_tun(); !done) return done;
   names_changed();
+  ports_.emplace(*gateway_, socket_path_);
+  update_gateway();
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
   if (auto done = etcd_.open(); !done) return done;
@@ -130,6 +140,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   if (!plan) return plan;
   set_log_level(config().log.level);
   web_ui_->configure();
+  update_gateway();
   if (routes_) routes_->update();
   overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
@@ -180,8 +191,31 @@ Result<void, Error> Daemon::on_tun_unavailable(Error error) {
     error.text += kKillSwitchNote;
   }
   tun_error_ = std::move(error);
-  spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", tun_error_->text);
+  spdlog::warn("no TUN device, using userspace networking: {} [E_NO_TUN]", tun_error_->text);
   return {};
+}
+
+Result<void, Error> Daemon::open_gateway() {
+  const auto look_up = [this](const std::string& host) {
+    return look_up_proxy_name(node(), overlay_dns_, host);
+  };
+  auto started = gateway::Gateway::start({tun_ ? tun_->device().name() : "", loop(), look_up});
+  if (!started) return Fail(started.error());
+  gateway_ = *std::move(started);
+  return {};
+}
+
+void Daemon::update_gateway() {
+  if (!ports_) return;  // still starting
+  ports_->update(config(), node().self().addresses);
+  // The host's routes do not apply to the userspace stack, so they cannot conflict with ours.
+  if (is_userspace()) node().routes().set_policy(io::now(), {.accept = config().routes.accept});
+}
+
+bool Daemon::is_userspace_peer(const Id& peer) const {
+  return std::ranges::any_of(node().cluster().members(), [&](const MemberInfo& member) {
+    return member.id == peer && StatusTag::value_of(member, kTunTag) == kNoTunValue;
+  });
 }
 
 // Linux accepts packets for an address on any interface, so the firewall must come first.
@@ -262,6 +296,7 @@ void Daemon::sample_traffic() {
     if (const auto info = node().status().peer_info(now, peer.id)) emit_peer_events(*info);
   }
   disk_tag_.update(node(), engine_.disk_error().has_value());
+  tun_tag_.publish(node(), is_userspace() ? kNoTunValue : "");
   loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
 }
 
@@ -276,7 +311,10 @@ void Daemon::handle(const node::Event& event) {
     warnings_.add(io::now(), *notice);
     if (const auto document = events_.from_notice(*notice, event_time())) emit(*document);
   } else {
-    if (std::holds_alternative<node::SelfChanged>(event)) update_tun_addresses();
+    if (std::holds_alternative<node::SelfChanged>(event)) {
+      update_tun_addresses();
+      update_gateway();
+    }
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
       names_changed();
       if (routes_) routes_->members_changed();
@@ -416,8 +454,10 @@ std::vector<Address> Daemon::tun_addresses() const {
 DaemonInfo Daemon::status_info() const {
   DaemonInfo out = engine_info(engine_, started_, warnings_, rates_);
   out.tun = tun_ && !tun_error_;
+  out.userspace = is_userspace();
   out.tun_error = tun_error_;
   if (out.tun) out.conflicts = tun_->skipped_ranges();
+  if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (routes_) {

@@ -12,6 +12,7 @@
 #include "daemon/etcd_backend.h"
 #include "daemon/node_events.h"
 #include "daemon/overlay_dns.h"
+#include "daemon/port_manager.h"
 #include "daemon/route_manager.h"
 #include "daemon/tun/tun_link.h"
 #include "daemon/tun/tun_reconciler.h"
@@ -55,6 +56,10 @@ class Daemon {
   bool is_name_published(std::string_view peer) {
     return !names_ || (!names_posted_ && names_->is_published(peer));
   }
+  // Whether the userspace stack replaces the TUN device, on this node and on another.
+  bool is_userspace() const { return !tun_; }
+  bool is_userspace_peer(const Id& peer) const;
+  gateway::Gateway& tcp_gateway() { return *gateway_; }
   // Null without a TUN device.
   const RouteManager* routes() const { return routes_.get(); }
   const OverlayDns& overlay_dns() const { return overlay_dns_; }
@@ -91,6 +96,8 @@ class Daemon {
   Result<void, Error> open_tun();
   Result<void, Error> on_tun_unavailable(Error error);
   void on_tun_deleted();
+  Result<void, Error> open_gateway();
+  void update_gateway();
   void update_tun_addresses();
   void sample_traffic();
   void trim_memory();
@@ -118,8 +125,10 @@ class Daemon {
   std::optional<io::Signals> signals_;
   RecentWarnings warnings_;
   DiskFullTag disk_tag_;
+  StatusTag tun_tag_;
   TrafficRates rates_;
-  std::unique_ptr<TunLink> tun_;  // must outlive the engine's threads
+  std::unique_ptr<TunLink> tun_;               // must outlive the engine's threads
+  std::unique_ptr<gateway::Gateway> gateway_;  // likewise
   runtime::Engine engine_;
   io::Alarm traffic_alarm_;
   io::Alarm memory_alarm_;
@@ -132,6 +141,7 @@ class Daemon {
   bool names_posted_ = false;             // publish_names() is pending
   std::uint64_t last_call_id_ = 0;
   const std::filesystem::path socket_path_;
+  std::optional<PortManager> ports_;
   std::unique_ptr<ControlSocket> control_;
   std::unique_ptr<NodeWebUi> web_ui_;
 };

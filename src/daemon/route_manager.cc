@@ -116,6 +116,13 @@ bool is_in_use(const node::Node& node, const node::RouteEntry& entry) {
          used->second.current == entry.router;
 }
 
+const node::RouteEntry* find_exit_route(const node::Node& node) {
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    if (is_exit(entry.range) && is_in_use(node, entry)) return &entry;
+  }
+  return nullptr;
+}
+
 Error route_conflict_error(const Prefix& range, const node::LocalRange& local) {
   return {Errc::kAddressInUse,
           "route " + range.text() + " conflicts with the local range " + local.range.text() + " " +

@@ -79,6 +79,8 @@ inline bool uses_kill_switch(const config::Config& config) {
 }
 // Returns true if traffic for the entry's range currently goes to its router.
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry);
+// Returns the route of the exit node that is in use, or null.
+const node::RouteEntry* find_exit_route(const node::Node& node);
 Error route_conflict_error(const Prefix& range, const node::LocalRange& local);
 
 }  // namespace ginnel::daemon

@@ -54,7 +54,7 @@ def test_membership_lifecycle(ginnel, workdir):
         assert sorted(members) == ["alice", "bob", "carol", "hub"], f"{node.name}: {members}"
         assert all(entry["state"] == "alive" for entry in members.values()), members
         assert (members["hub"]["tags"].get("role") == "hub" and
-                members["bob"]["tags"] == {"role": "peer", "site": "bobs-place"}), \
+                members["bob"]["tags"] == {"role": "peer", "site": "bobs-place", "tun": "no"}), \
             f"member tags consist of the certificate's tags and the role: {members}"
         assert members["bob"]["address"].startswith("[fd"), f"members use their overlay IPv6 address: {members}"
 

@@ -50,6 +50,7 @@ for dir in /run /var/lib /usr/local /mnt; do mount -t tmpfs -o mode=0755 none $d
 mkdir /mnt/etc /mnt/work /mnt/home /usr/local/bin
 chown "$3" /mnt/home
 mount -t overlay none -o lowerdir=/etc,upperdir=/mnt/etc,workdir=/mnt/work /etc
+chown "$3" /etc/passwd  # lets a guide add the entry that ssh requires
 rm -rf /etc/ginnel /etc/hosts /etc/resolv.conf
 echo "127.0.0.1 localhost" > /etc/hosts
 touch /etc/resolv.conf /usr/local/bin/ginnel

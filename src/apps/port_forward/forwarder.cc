@@ -41,6 +41,10 @@ void Forwarder::listen(io::TcpListener& listener) {
   (void)loop_.watch(listener.fd(), {.read = true}, [&](io::Ready) { accept(listener); });
 }
 
+void Forwarder::stop_listening() {
+  if (listener_) loop_.unwatch(std::exchange(listener_, nullptr)->fd());
+}
+
 void Forwarder::stop_accepting() {
   accepting_ = false;
   loop_.set_interest(listener_->fd(), {});

@@ -31,6 +31,8 @@ class Forwarder {
       : node_(node), loop_(loop), tasks_(tasks), err_(err), options_(std::move(options)) {}
 
   void listen(io::TcpListener& listener);
+  // Releases the listener. Open connections continue.
+  void stop_listening();
 
  private:
   // A client waiting for its stream to open or for the ConnectStatus.

@@ -1,4 +1,4 @@
-// forward, serve.
+// forward, serve, nc.
 #include <ginnel/node.h>
 
 #include <charconv>
@@ -8,6 +8,7 @@
 #include "apps/port_forward/service.h"
 #include "cli/allow_list.h"
 #include "cli/command.h"
+#include "cli/commands/nc.h"
 #include "cli/daemon.h"
 #include "cli/other_networks.h"
 #include "io/descriptor_limit.h"
@@ -134,6 +135,13 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
   return state.run(context);
 }
 
+Outcome run_nc(Context& context, const Arguments& arguments) {
+  const std::uint16_t port = parse_port(arguments.positional[1]).value_or(0);
+  if (port == 0)
+    return Fail(usage("nc", "PORT must be from 1 to 65535, not " + arguments.positional[1]));
+  return run_netcat(context, arguments, arguments.positional[0], port);
+}
+
 }  // namespace
 
 std::vector<Command> forward_commands() {
@@ -163,6 +171,19 @@ std::vector<Command> forward_commands() {
        1,
        1,
        run_serve},
+      {"nc",
+       "HOST PORT",
+       "Connect standard input and output to a TCP port",
+       {"ginnel nc bob 22", "ginnel nc 192.168.7.9 9100"},
+       {},
+       {1, 3, 4, 5, 6, 130},
+       2,
+       2,
+       run_nc,
+       {},
+       {},
+       "HOST is a member or a host behind an accepted route. Needs no TUN device, and exits when "
+       "the server stops sending. For ssh, set ProxyCommand to `ginnel nc %h %p`."},
   };
 }
 

@@ -34,7 +34,8 @@ ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
       master_(daemon),
       map_(daemon),
       locks_(daemon),
-      bench_(daemon) {}
+      bench_(daemon),
+      connect_(daemon.tcp_gateway()) {}
 
 void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
                                const Responder& responder) {
@@ -66,7 +67,8 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
       handled_by(subscriptions_) || handled_by(acl_) || handled_by(requests_) ||
       handled_by(streams_) || handled_by(pings_) || handled_by(waits_) || handled_by(watch_) ||
       handled_by(registry_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
-      handled_by(bench_) || handled_by(attach_) || handled_by(dns_) || handled_by(cluster_)) {
+      handled_by(bench_) || handled_by(attach_) || handled_by(dns_) || handled_by(connect_) ||
+      handled_by(cluster_)) {
     return;
   }
   responder.fail({Errc::kUsage,
@@ -145,13 +147,15 @@ void ApiRouter::explain_path(const std::string& peer, const Responder& responder
   for (const Attempt& attempt : daemon_.node().status().path_attempts(io::now(), *id)) {
     attempts.push_back(attempt_json(attempt));
   }
-  json out{{"v", 1},
-           {"peer", peer_name_json(info)},
-           {"path", path_json(info.path)},
-           {"loss", info.path.loss ? json(*info.path.loss) : json()},
-           {"repair", repair_json(info.repair)},
-           {"refused", acl_.recent_denials(info.name)},
-           {"attempts", std::move(attempts)}};
+  json out{
+      {"v", 1},
+      {"peer", peer_name_json(info)},
+      {"path", path_json(info.path)},
+      {"loss", info.path.loss ? json(*info.path.loss) : json()},
+      {"repair", repair_json(info.repair)},
+      {"refused", acl_.recent_denials(info.name)},
+      {"userspace", {{"self", daemon_.is_userspace()}, {"peer", daemon_.is_userspace_peer(*id)}}},
+      {"attempts", std::move(attempts)}};
   const std::vector<node::HubStatus> hubs = daemon_.node().status().snapshot(io::now()).hubs;
   if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) {
     out["relay_rate"] = *rate * 8;

@@ -6,6 +6,7 @@
 #include "daemon/api/acl_api.h"
 #include "daemon/api/attach_api.h"
 #include "daemon/api/bench_api.h"
+#include "daemon/api/connect_api.h"
 #include "daemon/api/dns_api.h"
 #include "daemon/api/lock_api.h"
 #include "daemon/api/map_api.h"
@@ -83,6 +84,7 @@ class ApiRouter {
   MapApi map_;
   LockApi locks_;
   BenchApi bench_;
+  ConnectApi connect_;
   UndeliveredLog undelivered_;
   std::optional<Responder> pending_rotation_;       // `ginnel key rotate`; one at a time
   std::vector<Responder> pending_deregistrations_;  // `ginnel leave --forget`

@@ -85,6 +85,10 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
       for (const Error& e : problems) warnings.push_back({{"text", e.text}, {"fix", e.hint}});
     }
   }
+  if (daemon_.is_userspace() && !daemon_.config().routes.accept.empty()) {
+    warnings.push_back({{"text", "without a TUN device, only the proxy and `ginnel nc` use routes"},
+                        {"fix", "ginnel help proxy.listen"}});
+  }
   responder.ok(
       dump({{"v", 1}, {"routes", routes_json(broken)}, {"warnings", std::move(warnings)}}));
   return true;
@@ -125,8 +129,13 @@ json RouteApi::exit_json(const std::map<Prefix, Error>& broken) const {
   if (!uses_exit(daemon_.config())) return nullptr;
   const RouteManager* manager = daemon_.routes();
   json out{{"via", nullptr},
-           {"state", manager ? "waiting" : "failed"},
+           {"state", manager || daemon_.is_userspace() ? "waiting" : "failed"},
            {"kill_switch", daemon_.config().routes.kill_switch}};
+  // Not "active", because the rest of the host's traffic bypasses the exit node.
+  if (const auto* route = daemon_.is_userspace() ? find_exit_route(daemon_.node()) : nullptr) {
+    out["via"] = lookup_peer(daemon_.node(), route->router).name;
+    out["state"] = "proxy-only";
+  }
   for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
     if (!manager || !is_exit(entry.range) || entry.router != manager->exit_node()) continue;
     const json route = advertised_route_json(daemon_.node(), entry, broken);
@@ -140,10 +149,14 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
   const node::Node& node = daemon_.node();
   const RouteManager* manager = daemon_.routes();
   const auto address = Address::parse(target);
-  if (!address || !manager || any_covers(node.local_endpoints().overlay(), Prefix::host(*address)))
+  if (!address || (!manager && !daemon_.is_userspace()) ||
+      any_covers(node.local_endpoints().overlay(), Prefix::host(*address)))
     return std::nullopt;
-  const std::string interface = manager->egress_interface(*address);
-  const bool is_tunneled = interface == manager->device();
+  const std::string device = manager ? manager->device() : "userspace";
+  const std::string interface = manager ? manager->egress_interface(*address)
+                                : node.routes().has_route(*address) ? device
+                                                                    : "";
+  const bool is_tunneled = interface == device;
   const auto rank = [&](const node::RouteEntry& entry) {
     return std::tuple(is_tunneled && is_in_use(node, entry), entry.range.length,
                       is_in_use(node, entry));
@@ -154,7 +167,9 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
       best = &entry;
   }
   Explanation out;
-  if (best) out.route = advertised_route_json(node, *best, manager->broken());
+  if (best)
+    out.route =
+        advertised_route_json(node, *best, manager ? manager->broken() : std::map<Prefix, Error>());
   if (best && is_tunneled && is_in_use(node, *best)) out.router = best->router;
   out.route["address"] = address->text();
   out.route["interface"] = text_or_null(interface);
@@ -243,8 +258,9 @@ RouteApi::EditResult RouteApi::remove(const json& body, Routes& routes) const {
 // Reloads first, in case the file was edited by hand.
 RouteApi::EditResult RouteApi::change(const std::string& target, const json& body) {
   const RouteManager* manager = daemon_.routes();
-  if (!manager && target != kRemoveRoute) {
-    return Fail(Error{Errc::kNoTun, "routes require a TUN device, which this node does not have",
+  const bool needs_tun = target == kAddRoute || (target == kAcceptRoute && !daemon_.is_userspace());
+  if (needs_tun && !manager) {
+    return Fail(Error{Errc::kNoTun, "this requires a TUN device, which this node does not have",
                       "ginnel doctor"});
   }
   if (const auto loaded = daemon_.reload(); !loaded) return Fail(loaded.error());
@@ -254,7 +270,7 @@ RouteApi::EditResult RouteApi::change(const std::string& target, const json& bod
                     : target == kAcceptRoute ? accept(body, after)
                                              : remove(body, after);
   if (done) done = store(after);
-  if (!done || target == kRemoveRoute) return done;
+  if (!done || !manager || target == kRemoveRoute) return done;
   const auto failure = target == kAddRoute ? manager->router_failure() : manager->routes_failure();
   if (!failure) return {};
   (void)store(before);

@@ -173,7 +173,10 @@ Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
   if (daemon->tun) return ok(kCode, "the kernel routes and forwards packets as configured");
   if (node.config.routes.advertise.empty() && node.config.routes.accept.empty())
     return ok(kCode, "no routes are configured");
-  return {kCode, Severity::kError, "the configured routes have no effect without a TUN device",
+  if (node.config.routes.advertise.empty() && (!wants_tun(node) || node.config.proxy.listen))
+    return ok(kCode, "the proxy and `ginnel nc` use the accepted routes");
+  return {kCode, Severity::kError,
+          "the configured routes do not apply to this host without a TUN device",
           "ginnel help E_NO_TUN"};
 }
 

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,6 +39,14 @@ struct WireguardPeer {
   std::uint16_t keepalive_seconds = 0;  // 0 disables
   bool reaches_network = false;         // reach = "network"
   NodeTags tags{};
+};
+
+// The arguments of `ginnel forward`.
+struct PortForward {
+  Endpoint local;
+  std::string peer;
+  std::uint16_t port = 0;
+  friend auto operator<=>(const PortForward&, const PortForward&) = default;
 };
 
 enum class Connect : std::uint8_t { kOnDemand, kEager };
@@ -78,6 +87,13 @@ struct Config {
     std::vector<AcceptRule> accept;
     bool kill_switch = false;
   } routes;
+  struct Ports {
+    std::map<std::uint16_t, Endpoint> serve;  // the target of each port
+    std::vector<PortForward> forward;
+  } ports;
+  struct Proxy {
+    std::optional<Endpoint> listen;  // default: off
+  } proxy;
   struct Punch {
     bool enable = true;
     std::uint32_t probes_per_second = 500;

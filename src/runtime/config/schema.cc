@@ -6,6 +6,7 @@
 
 #include "runtime/config/etcd_keys.h"
 #include "runtime/config/http_keys.h"
+#include "runtime/config/port_keys.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/tcp_keys.h"
 #include "runtime/config/values.h"
@@ -303,6 +304,9 @@ constexpr std::array kKeys = {
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
     Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
+    Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
+    Key{"ports.forward", KeyType::kStringList, "[]", set_forwarded_ports},
+    Key{"proxy.listen", KeyType::kStringOrInteger, "\"off\"", set_proxy_listen},
     Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
     Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},
@@ -349,9 +353,9 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.tags", KeyType::kStringList, "", set_peer_tags},
 };
 
-constexpr std::array<std::string_view, 13> kSections = {
-    "node", "network", "tun", "dns",     "routes", "portmap", "punch",
-    "link", "gossip",  "hub", "control", "http",   "log"};
+constexpr std::array<std::string_view, 15> kSections = {
+    "node",  "network", "tun",    "dns", "routes",  "ports", "proxy", "portmap",
+    "punch", "link",    "gossip", "hub", "control", "http",  "log"};
 
 constexpr auto kKeyPaths = [] {
   std::array<std::string_view, kKeys.size()> out{};

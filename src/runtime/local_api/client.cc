@@ -88,6 +88,22 @@ void Client::ack_line() {
   [[maybe_unused]] const ssize_t sent = ::send(fd_.get(), "\n", 1, MSG_NOSIGNAL);
 }
 
+Result<io::Fd, Error> Client::upgrade(const HttpRequest& request) {
+  if (auto sent = send(request); !sent) return Fail(sent.error());
+  std::string text;
+  while (!text.ends_with("\r\n\r\n") && text.size() < http::kHeadBytesMax) {
+    if (auto ready = wait(POLLIN); !ready) return Fail(ready.error());
+    char byte = 0;  // one at a time, because the new protocol's data may follow immediately
+    if (recv(fd_.get(), &byte, 1, 0) != 1) return Fail(connection_lost());
+    text += byte;
+  }
+  if (const auto head = http::parse_response_head(text); head && head->status == 101)
+    return std::move(fd_);
+  reader_.feed(text);
+  if (const auto body = next(); !body) return Fail(body.error());
+  return Fail(Error{Errc::kVersion, "the daemon did not upgrade the connection", "ginnel version"});
+}
+
 io::Fd Client::daemon_pidfd() const {
   ucred listener{};
   socklen_t size = sizeof listener;

@@ -56,6 +56,10 @@ class Client {
   // Call from `on_line` to acknowledge the line.
   void ack_line();
 
+  // Sends a request that switches protocols, and returns the socket, positioned after the response
+  // head. Errors: see call().
+  Result<io::Fd, Error> upgrade(const HttpRequest& request);
+
   // Returns a pidfd that becomes readable when the daemon exits. Empty if the daemon is in another
   // PID namespace or in this process.
   io::Fd daemon_pidfd() const;

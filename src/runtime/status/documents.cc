@@ -38,7 +38,9 @@ json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
     out.push_back(
         {{"code", "E_NO_TUN"},
          {"severity", "warning"},
-         {"text", "no TUN device, messages only: " + info.tun_error->text},
+         {"text", (info.userspace ? "no TUN device, using userspace networking: "
+                                  : "no TUN device, messages only: ") +
+                      info.tun_error->text},
          {"fix", info.tun_error->hint.empty() ? hint_for("E_NO_TUN") : info.tun_error->hint}});
   }
   for (const Error& problem : info.conflicts) warn(code_name(problem.code), problem);

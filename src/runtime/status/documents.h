@@ -19,6 +19,7 @@ struct DaemonInfo {
   portmap::Report port_mapping;
   std::string web_ui_url;  // empty if disabled
   bool tun = false;
+  bool userspace = false;          // the userspace stack replaces the TUN device
   std::optional<Error> tun_error;  // set if a wanted TUN device is unavailable
   // Address ranges, short names and ports that are already in use on this host.
   std::vector<Error> conflicts;

@@ -1,0 +1,83 @@
+#include "cli/commands/nc.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+
+#include "cli/daemon.h"
+#include "io/system_error.h"
+#include "runtime/local_api/client.h"
+
+namespace ginnel::cli {
+namespace {
+
+// Copies from one descriptor to another. The standard streams are shared with other processes, so
+// they stay in blocking mode.
+class DescriptorCopy {
+ public:
+  DescriptorCopy(int source, int target) : source_(source), target_(target) {}
+
+  pollfd awaited() const {
+    if (has_ended_) return {-1, 0, 0};
+    return pending_.empty() ? pollfd{source_, POLLIN, 0} : pollfd{target_, POLLOUT, 0};
+  }
+  // Call when awaited() is ready. Returns false and sets errno on failure.
+  bool step() {
+    const bool is_reading = pending_.empty();
+    // A writable pipe accepts PIPE_BUF bytes without blocking.
+    const ssize_t result = is_reading ? ::read(source_, buffer_.data(), buffer_.size())
+                                      : ::write(target_, pending_.data(),
+                                                std::min<std::size_t>(pending_.size(), PIPE_BUF));
+    if (result < 0 && (errno == EINTR || errno == EAGAIN)) return true;
+    has_ended_ = result <= 0;
+    if (has_ended_) return result == 0;
+    const auto size = static_cast<std::size_t>(result);
+    pending_ = is_reading ? ConstBytes(buffer_).first(size) : pending_.subspan(size);
+    return true;
+  }
+  bool has_ended() const { return has_ended_; }
+
+ private:
+  const int source_, target_;
+  ByteVector buffer_ = ByteVector(64 << 10);
+  ConstBytes pending_;  // within buffer_
+  bool has_ended_ = false;
+};
+
+Error netcat_error(int error_number) {
+  return {Errc::kClosed, "nc: the transfer is incomplete: " + io::errno_text(error_number), ""};
+}
+
+// Like OpenBSD's `nc -N`, passes on the end of the input. Unlike it, exits when the server closes.
+Outcome relay_standard_streams(const Context& context, int socket) {
+  DescriptorCopy upload(STDIN_FILENO, socket), download(socket, STDOUT_FILENO);
+  int upload_error = 0;
+  while (!download.has_ended()) {
+    pollfd ready[] = {upload.awaited(), download.awaited(), {context.interrupt_fd, POLLIN, 0}};
+    ::poll(ready, std::size(ready), -1);
+    if (ready[2].revents != 0) return 130;
+    if (ready[0].revents != 0) {
+      if (!upload.step()) upload_error = errno;
+      if (upload.has_ended()) ::shutdown(socket, SHUT_WR);
+    }
+    if (ready[1].revents != 0 && !download.step())
+      return errno == EPIPE ? Outcome(141) : Fail(netcat_error(errno));
+  }
+  return upload_error == 0 ? Outcome(0) : Fail(netcat_error(upload_error));
+}
+
+}  // namespace
+
+Outcome run_netcat(Context& context, const Arguments& arguments, const std::string& host,
+                   std::uint16_t port) {
+  const auto socket = retry_if_unknown_peer(context, arguments, [&]() -> Result<io::Fd, Error> {
+    auto client = local_api::Client::connect(control_socket_path(context, arguments));
+    if (!client) return Fail(client.error());
+    client->set_interrupt_fd(context.interrupt_fd);
+    return client->upgrade(
+        {"POST", "/v1/connect", dump_compact(Json{{"host", host}, {"port", port}})});
+  });
+  if (!socket) return Fail(socket.error());
+  return relay_standard_streams(context, socket->get());
+}
+
+}  // namespace ginnel::cli

@@ -1,0 +1,34 @@
+#include "daemon/api/connect_api.h"
+
+#include "runtime/local_api/json_util.h"
+
+namespace ginnel::daemon {
+namespace {
+
+std::string connect_response(const Result<void, Error>& outcome) {
+  if (outcome)
+    return "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
+  const std::string body = local_api::error_document(outcome.error());
+  return "HTTP/1.1 " + std::to_string(local_api::http_status(outcome.error().code)) +
+         " \r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: " +
+         std::to_string(body.size()) + "\r\n\r\n" + body;
+}
+
+}  // namespace
+
+bool ConnectApi::handle_request(const local_api::Request& request, const nlohmann::json& body,
+                                const local_api::Responder& responder) {
+  if (request.method != "POST" || request.target != "/v1/connect") return false;
+  constexpr std::size_t kHostBytesMax = 255;
+  const std::string host = string_at(body, "host");
+  const double port = body.value("port", 0.0);
+  if (host.empty() || host.size() > kHostBytesMax || port < 1 || port > UINT16_MAX)
+    return responder.fail(local_api::malformed_request_error()), true;
+  const gateway::Target target{host, static_cast<std::uint16_t>(port)};
+  responder.upgrade([&tunnel = gateway_, target](io::Fd socket) {
+    tunnel.connect(std::move(socket), target, connect_response);
+  });
+  return true;
+}
+
+}  // namespace ginnel::daemon

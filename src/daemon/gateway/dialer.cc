@@ -1,0 +1,91 @@
+#include "daemon/gateway/dialer.h"
+
+#include <cerrno>
+
+#include "base/printable.h"
+#include "io/system_error.h"
+
+namespace ginnel::gateway {
+
+Dialer::Dialer(Overlay& overlay, Target target, Waker waker)
+    : overlay_(overlay), target_(std::move(target)), waker_(std::move(waker)) {
+  if (const auto address = Address::parse(target_.host)) {
+    *name_ = NameInfo{.addresses = {*address}};
+    return;
+  }
+  overlay_.look_up(target_.host, [name = name_, wake = waker_](NameInfo found) {
+    *name = std::move(found);
+    wake();
+  });
+}
+
+std::optional<Dialer::Outcome> Dialer::advance(Instant now) {
+  if (!*name_ || !resolve(now, **name_)) return std::nullopt;
+  std::vector<Address>& addresses = (*name_)->addresses;
+  if (addresses.size() > kAddressesMax) addresses.resize(kAddressesMax);
+  for (; !addresses.empty(); addresses.erase(addresses.begin())) {
+    const int reason = attempt(now, {addresses.front(), target_.port});
+    if (reason == EINPROGRESS) return std::nullopt;
+    if (reason == 0) return Outcome(std::move(connection_));
+    if (!error_) error_ = connect_error(reason);
+    connection_.reset();
+  }
+  return Outcome(Fail(error_.value_or(
+      Error{Errc::kUnknownPeer, "no peer or DNS record named " + printable(target_.host),
+            "run `ginnel peers` to list known peers"})));
+}
+
+// Replaces the resolvers with their answer. Returns false while that is in progress.
+bool Dialer::resolve(Instant now, NameInfo& name) {
+  while (!name.resolvers.empty()) {
+    const int reason = attempt(now, name.resolvers.front());
+    if (reason == EINPROGRESS) return false;
+    if (!lookup_) lookup_.emplace(target_.host);
+    const auto state = reason == 0 ? lookup_->advance(*connection_) : DnsLookup::State::kFailed;
+    if (state == DnsLookup::State::kPending && now < *deadline_) return false;
+    if (state == DnsLookup::State::kAnswered) {
+      name = {.addresses = lookup_->addresses()};
+      error_.reset();
+    } else {
+      error_ = Error{Errc::kUnreachable,
+                     "cannot resolve " + printable(target_.host) + ": no answer from tcp://" +
+                         name.resolvers.front().text(),
+                     "check `ginnel route ls` and the access rules"};
+      name.resolvers.erase(name.resolvers.begin());
+    }
+    lookup_.reset();
+    connection_.reset();
+  }
+  return true;
+}
+
+// Starts or continues connecting. Returns 0, EINPROGRESS or the errno value of the failure.
+int Dialer::attempt(Instant now, const Endpoint& to) {
+  if (!connection_) {
+    auto dialed = overlay_.dial(to);
+    if (!dialed) return dialed.error();
+    connection_ = *std::move(dialed);
+    connection_->set_waker(waker_);
+    deadline_ = now + kAttemptTimeout;
+  }
+  if (connection_->is_connecting()) return now < *deadline_ ? EINPROGRESS : ETIMEDOUT;
+  // These errors follow a successful handshake, so there may be data to deliver.
+  const int reason = connection_->error();
+  return reason == ECONNRESET || reason == EPIPE ? 0 : reason;
+}
+
+Error Dialer::connect_error(int reason) const {
+  const std::string host = printable(target_.host);
+  const std::string context =
+      "cannot connect to " + host + " port " + std::to_string(target_.port) + ": ";
+  if (reason == EACCES)
+    return {Errc::kDenied, context + "denied by an access rule", "ginnel why " + host};
+  if (reason == ECONNREFUSED) {
+    return {Errc::kRefused, context + io::errno_text(reason),
+            "start the server; a node without a TUN device must also list the port in ports.serve"};
+  }
+  return {reason == ETIMEDOUT ? Errc::kTimeout : Errc::kUnreachable,
+          context + io::errno_text(reason), "ginnel why " + host};
+}
+
+}  // namespace ginnel::gateway

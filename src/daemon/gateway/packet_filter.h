@@ -1,0 +1,37 @@
+// Decides which packets reach lwIP. It would otherwise forward packets, obey router advertisements
+// and reassemble fragments, and some packets make it abort the process. Sans-I/O.
+#pragma once
+#include <variant>
+
+#include "dataplane/ip_packet.h"
+
+namespace ginnel::gateway {
+
+struct Flow {
+  std::uint16_t local_port = 0;
+  Endpoint remote;
+};
+
+struct TcpSegment {
+  Flow flow;
+  std::uint32_t sequence = 0;
+  bool is_syn = false;
+};
+/// An ICMP "destination unreachable" message about a segment that this node sent.
+struct Unreachable {
+  Flow flow;
+  std::uint32_t sequence = 0;
+  bool is_prohibited = false;  ///< By an access rule.
+};
+/// An echo request or a UDP datagram, which lwIP answers without keeping state.
+struct Stateless {};
+struct Unwanted {};
+using PacketKind = std::variant<Unwanted, Stateless, TcpSegment, Unreachable>;
+
+/// `ip` is the header of `packet`, and `own` lists this node's addresses.
+PacketKind classify(ConstBytes packet, const dataplane::IpPacket& ip, std::span<const Address> own);
+
+/// Returns false for addresses that cannot be at the other end of a tunnel, such as loopback.
+bool is_routable(const Address& address);
+
+}  // namespace ginnel::gateway

@@ -1,0 +1,121 @@
+#include "daemon/gateway/stack_connection.h"
+
+#include <cerrno>
+#include <cstring>
+
+#include <lwip/tcp.h>
+
+namespace ginnel::gateway {
+namespace {
+
+// An application's own keepalives end at the local socket, so the stack must detect dead peers.
+constexpr u32_t kKeepaliveIdleMilliseconds = 10 * 60 * 1000;
+
+}  // namespace
+
+StackConnection::StackConnection(tcp_pcb* pcb) : pcb_(pcb), is_connecting_(pcb->state == CLOSED) {
+  pcb->flags |= TF_NODELAY;  // the application's socket has already applied Nagle's algorithm
+  pcb->so_options |= SOF_KEEPALIVE;
+  pcb->keep_idle = kKeepaliveIdleMilliseconds;
+  tcp_arg(pcb, this);
+  tcp_recv(pcb, [](void* self, tcp_pcb*, pbuf* data, err_t) -> err_t {
+    static_cast<StackConnection*>(self)->handle_data(data);
+    return ERR_OK;
+  });
+  tcp_sent(pcb, [](void* self, tcp_pcb*, u16_t) -> err_t {
+    static_cast<StackConnection*>(self)->wake();
+    return ERR_OK;
+  });
+  tcp_err(pcb, [](void* self, err_t reason) {
+    static_cast<StackConnection*>(self)->handle_failure(reason == ERR_RST ? ECONNRESET : ETIMEDOUT);
+  });
+}
+
+StackConnection::~StackConnection() {
+  if (pcb_) tcp_abort(release());
+}
+
+Connection::IoResult StackConnection::read(Bytes out) {
+  if (received_.empty()) {
+    if (fin_received_) return {Status::kEof};
+    return {error_ != 0 ? Status::kFailed : Status::kWouldBlock};
+  }
+  const auto size =
+      static_cast<u16_t>(std::min<std::size_t>({out.size(), received_.size(), UINT16_MAX}));
+  std::memcpy(out.data(), received_.data(), size);
+  received_.erase(received_.begin(), received_.begin() + size);
+  if (pcb_) tcp_recved(pcb_, size);
+  return {Status::kOk, size};
+}
+
+// tcp_write() accepts all or nothing, and limits the number of segments as well as the bytes, so
+// this writes one segment at a time.
+Connection::IoResult StackConnection::write(ConstBytes bytes) {
+  if (!pcb_) return {Status::kFailed};
+  // lwIP derives the segment size from this value, and aborts if a peer makes that size shrink.
+  pcb_->snd_wnd_max = UINT16_MAX;
+  ConstBytes rest = bytes;
+  while (!rest.empty()) {
+    const auto size = static_cast<u16_t>(std::min<std::size_t>(rest.size(), pcb_->mss));
+    const u8_t flags =
+        size < rest.size() ? TCP_WRITE_FLAG_COPY | TCP_WRITE_FLAG_MORE : TCP_WRITE_FLAG_COPY;
+    if (tcp_write(pcb_, rest.data(), size, flags) != ERR_OK) break;
+    rest = rest.subspan(size);
+  }
+  if (rest.size() == bytes.size()) return {Status::kWouldBlock};
+  tcp_output(pcb_);
+  return {Status::kOk, bytes.size() - rest.size()};
+}
+
+void StackConnection::shutdown_write() {
+  if (!pcb_ || std::exchange(fin_queued_, true)) return;
+  tcp_shutdown(pcb_, /*shut_rx=*/0, /*shut_tx=*/1);
+  release_if_closed();
+}
+
+bool StackConnection::has_unacknowledged() const { return pcb_ && tcp_sndqueuelen(pcb_) > 0; }
+
+void StackConnection::handle_connected() {
+  is_connecting_ = false;
+  wake();
+}
+
+void StackConnection::abandon(int reason) {
+  tcp_close(release());
+  handle_failure(reason);
+}
+
+void StackConnection::handle_data(pbuf* data) {
+  if (data) {
+    for (const pbuf* part = data; part; part = part->next) {
+      const auto* const payload = static_cast<const std::byte*>(part->payload);
+      received_.insert(received_.end(), payload, payload + part->len);
+    }
+    pbuf_free(data);
+  } else {
+    fin_received_ = true;
+    release_if_closed();
+  }
+  wake();
+}
+
+void StackConnection::handle_failure(int reason) {
+  pcb_ = nullptr;  // lwIP frees it
+  error_ = std::exchange(is_connecting_, false) && reason == ECONNRESET ? ECONNREFUSED : reason;
+  wake();
+}
+
+// lwIP now delivers the remaining data by itself, and frees the control block without notice.
+void StackConnection::release_if_closed() {
+  if (fin_received_ && fin_queued_) release();
+}
+
+tcp_pcb* StackConnection::release() {
+  tcp_arg(pcb_, nullptr);
+  tcp_recv(pcb_, nullptr);
+  tcp_sent(pcb_, nullptr);
+  tcp_err(pcb_, nullptr);
+  return std::exchange(pcb_, nullptr);
+}
+
+}  // namespace ginnel::gateway

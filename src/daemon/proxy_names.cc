@@ -1,0 +1,36 @@
+#include "daemon/proxy_names.h"
+
+#include "base/internet.h"
+#include "daemon/route_manager.h"
+#include "runtime/status/peers.h"
+
+namespace ginnel::daemon {
+namespace {
+
+std::vector<Endpoint> exit_node_resolvers(const node::Node& node) {
+  const node::RouteEntry* const route = find_exit_route(node);
+  const PeerInfo router = route ? lookup_peer(node, route->router) : PeerInfo();
+  std::vector<Endpoint> out;
+  for (const std::string& text : router.addresses) {
+    if (const auto address = Address::parse(text)) out.push_back({*address, kOverlayDnsPort});
+  }
+  return out;
+}
+
+}  // namespace
+
+gateway::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
+                                     const std::string& host) {
+  const NameTable& names = overlay_dns.names();
+  const std::string name = wire::canonical_dns_name(host);
+  gateway::NameInfo out{.addresses = names.addresses(name)};
+  if (!out.addresses.empty() || name.find('.') == name.npos || names.lookup(name)) return out;
+  out.resolvers = names.split_resolvers(name);
+  if (out.resolvers.empty()) return {.resolvers = exit_node_resolvers(node)};
+  std::erase_if(out.resolvers, [&](const Endpoint& resolver) {
+    return !overlay_dns.may_forward(node.self().addresses.front(), resolver);
+  });
+  return out;
+}
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,12 @@
+#pragma once
+#include "daemon/gateway/dialer.h"
+#include "daemon/overlay_dns.h"
+
+namespace ginnel::daemon {
+
+// Looks up a host name for the proxy and `ginnel nc`. A name outside the network and its split
+// domains goes to the exit node, if there is one, and never to the host's resolver.
+gateway::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
+                                     const std::string& host);
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,309 @@
+"""Userspace networking, the proxy, `ginnel nc` and [ports], behind real NATs.
+
+    box, twin  have neither capabilities nor a TUN device
+    office     has a TUN device, and routes to its LAN, where the printer runs no Ginnel
+    hub        is also the exit node and the gateway of a WireGuard client
+
+The guide docs/guides/no-root.md covers ssh.
+"""
+import contextlib
+import http.server
+import os
+import re
+import socket
+import socketserver
+import struct
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
+
+import pytest
+
+from support.lab import World
+from support.mesh import Mesh, Node, NodeFailed
+from support.polling import TIMEOUT, wait_for
+from support.probes import can_ping, family_of, route_states
+from support.wireguard_go import WireGuardGo
+
+pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "setpriv")]
+
+LAN, PRINTER = "192.168.10.0/24", "192.168.10.1"
+WEB, ECHO, SPARE, PROXY = 8000, 8001, 8002, 1080
+SERVED = f"{WEB},{ECHO},80 to {SPARE}"
+SOCKS = ("--proxy", f"socks5h://127.0.0.1:{PROXY}")
+CONNECT = ("--proxytunnel", "--proxy", f"http://127.0.0.1:{PROXY}")
+
+
+class RootlessNode(Node):
+    def command(self, *arguments):
+        return self.ns.command("setpriv", "--bounding-set=-all", "--inh-caps=-all",
+                               self.binary, "--dir", self.dir, *arguments, hosts=self.hosts)
+
+
+class Server(socketserver.ThreadingTCPServer):
+    address_family, daemon_threads, request_queue_size = socket.AF_INET6, True, 128
+
+
+class Echo(socketserver.StreamRequestHandler):
+    """Responds only after the end of the input, so it depends on half-close."""
+
+    def handle(self):
+        with contextlib.suppress(ConnectionError):
+            self.wfile.write(self.rfile.read())
+
+
+class Greeting(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.wfile.write(f"HTTP/1.0 200 OK\r\n\r\n{self.server.name}".encode())
+
+
+def start_servers(stack, ns, name, address="::"):
+    for port, handler in ((WEB, Greeting), (ECHO, Echo)):
+        with ns.entered():
+            server = stack.enter_context(Server((address, port), handler))
+        server.name = name
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        stack.callback(server.shutdown)
+
+
+def start_dnsmasq(stack, ns, *options):
+    command = ns.command("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", *options)
+    stack.callback(stack.enter_context(subprocess.Popen(command)).terminate)
+
+
+def configure(node, key, value):
+    node.cli("config", "set", key, value)
+    node.cli("config", "reload")
+
+
+def curl(node, host, *options, port=WEB):
+    """Returns the body or the error message."""
+    command = node.ns.command("curl", "-sSg", "-m", "30", *options, f"http://{host}:{port}/", hosts=node.hosts)
+    return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          env={"PATH": os.environ["PATH"]}, check=False).stdout
+
+
+def connect(ns, address, port):
+    with ns.entered():
+        return socket.create_connection((address, port), TIMEOUT)
+
+
+def connect_by_proxy(node, host, port):
+    client = connect(node.ns, "127.0.0.1", PROXY)
+    client.sendall(f"CONNECT {host}:{port} HTTP/1.1\r\n\r\n".encode())
+    success = b"HTTP/1.1 200 OK\r\n\r\n"
+    assert client.recv(len(success)) == success
+    return client
+
+
+def echoes(client, size=1000):
+    data = os.urandom(size)
+    with client, client.makefile("rb") as reader:
+        client.sendall(data)
+        client.shutdown(socket.SHUT_WR)
+        return reader.read() == data
+
+
+def nc_error(node, host, port):
+    try:
+        node.cli("nc", host, str(port))
+    except NodeFailed as error:
+        return re.search(r"\[(E_\w+)\]", str(error))[1]
+    return None
+
+
+@contextlib.contextmanager
+def accepted_route(node, router, subnet):
+    router.cli("route", "add", subnet)
+    node.cli("route", "accept", subnet, "--via", router.name)
+    wait_for("the route is active", lambda: route_states(node, subnet) == {router.name: "active"})
+    yield
+    node.cli("route", "rm", subnet)
+
+
+@pytest.fixture(scope="module")
+def lab(ginnel):
+    with World(["portrestricted"] * 4, hubs=2) as world, Mesh(ginnel, world, peers=False) as mesh, \
+            contextlib.ExitStack() as stack:
+        token = mesh.token_file("nodes", "--uses", "3")
+        for host, name in zip(world.peers, ("office", "box", "twin")):
+            node = (Node if name == "office" else RootlessNode)(ginnel, host.ns, mesh.workdir, name)
+            mesh.peers.append(node)
+            node.cli("join", "--token-file", token, "--name", name)
+            node.cli("config", "set", "proxy.listen", str(PROXY))
+            if name == "office":
+                start_servers(stack, node.ns, name)
+            else:
+                node.cli("config", "set", "ports.serve", SERVED)
+                start_servers(stack, node.ns, name, "::ffff:127.0.0.1")
+            node.up()
+        office, box, twin = mesh.peers
+        for a, b in ((office, box), (box, office), (box, twin), (twin, box)):
+            a.cli("wait", "--peer", b.name)
+        start_servers(stack, world.sites[0].edge, "printer")
+        assert "ginnel" not in box.ns.run("ip", "link")
+        yield SimpleNamespace(world=world, mesh=mesh, hub=mesh.hubs[0], office=office, box=box, twin=twin)
+
+
+def test_served_ports_reach_localhost(lab):
+    assert curl(lab.office, "box") == "box"
+    for address in lab.box.addresses:
+        assert echoes(connect(lab.office.ns, address, ECHO), 1 << 20)
+        wait_for("the node answers ping", lambda: can_ping(lab.office.ns, address))
+
+
+def test_other_ports_are_refused(lab):
+    for address in lab.box.addresses:
+        with pytest.raises(ConnectionRefusedError):
+            connect(lab.office.ns, address, PROXY)  # although it is open on localhost
+        with lab.office.ns.socket(family_of(address)) as udp, pytest.raises(ConnectionRefusedError):
+            udp.settimeout(1)
+            udp.connect((address, WEB))
+            for _ in range(TIMEOUT):
+                udp.send(b"hello")
+                with contextlib.suppress(TimeoutError):
+                    udp.recv(1)
+    with pytest.raises(ConnectionResetError), connect(lab.office.ns, lab.box.addresses[0], 80) as client:
+        client.recv(1)  # served, but the target is not running
+
+
+def test_why_explains_the_missing_device(lab):
+    wait_for("the tag arrives", lambda: "box has no TUN device" in lab.office.cli("why", "box"))
+    report = lab.box.cli("why", "office")
+    assert "this node has no TUN device" in report and "office has no" not in report
+
+
+@pytest.mark.parametrize("proxy", [SOCKS, CONNECT], ids=["socks", "connect"])
+def test_proxy_reaches_members(lab, proxy):
+    v4, v6 = lab.office.addresses
+    for host in ("office", "Office.lab.ginnel.internal", v4, f"[{v6}]"):
+        assert curl(lab.box, host, *proxy) == "office"
+    for node, name in ((lab.box, "twin"), (lab.box, "box"), (lab.office, "box"), (lab.office, "office")):
+        assert curl(node, name, *proxy) == name
+
+
+def test_concurrent_transfers(lab):
+    def transfer(host):
+        return echoes(connect_by_proxy(lab.box, host, ECHO), 200_000)
+    with ThreadPoolExecutor(8) as pool:
+        assert all(pool.map(transfer, ["office", "twin"] * 8))
+
+
+def test_reset_is_not_turned_into_end_of_file(lab):
+    with lab.twin.ns.entered():
+        listener = socket.create_server(("127.0.0.1", SPARE))
+    listener.settimeout(TIMEOUT)
+    with listener, connect_by_proxy(lab.box, "twin", 80) as client:
+        with listener.accept()[0] as server:
+            server.sendall(b"x")
+            server.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        assert client.recv(1) == b"x"
+        with pytest.raises(ConnectionResetError):
+            client.recv(1)
+
+
+def test_nc(lab):
+    text = os.urandom(200_000).hex()
+    for node, peer in ((lab.box, "office"), (lab.office, "box")):
+        assert node.cli("nc", peer, str(ECHO), text=text) == text
+        assert nc_error(node, peer, 9) == "E_REFUSED"
+        for outside in ("127.0.0.1", "::1", "0.0.0.0", PRINTER):
+            assert nc_error(node, outside, ECHO) == "E_UNREACHABLE", (node.name, outside)
+    assert nc_error(lab.box, "nobody", ECHO) == "E_UNKNOWN_PEER"
+
+
+def test_access_rules_apply_in_both_directions(lab, exit_stack):
+    path = os.path.join(lab.box.dir, "ginnel.toml")
+    exit_stack.callback(lab.box.cli, "config", "reload")
+    exit_stack.callback(os.truncate, path, os.path.getsize(path))
+    with open(path, "a", encoding="ascii") as file:
+        file.write(f"[[allow]]\nfrom = ['office']\nto = ['box']\nwhat = ['tcp/{WEB}']\n")
+    lab.box.cli("config", "reload")
+    wait_for("outbound is denied", lambda: nc_error(lab.box, "office", ECHO) == "E_DENIED")
+    assert "403" in curl(lab.twin, "box", *CONNECT)
+    with pytest.raises(OSError, match="No route to host"):
+        connect(lab.office.ns, lab.box.addresses[0], ECHO)
+    assert curl(lab.office, "box") == "box"
+
+
+@pytest.mark.requires("dnsmasq")
+def test_proxy_reaches_routes_and_their_names(lab, exit_stack):
+    start_dnsmasq(exit_stack, lab.world.sites[0].edge, "--local=/corp.example/",
+                  f"--host-record=printer.corp.example,{PRINTER}", "--cname=lp.corp.example,printer.corp.example",
+                  f"--host-record=six.corp.example,{lab.office.addresses[1]}")
+    settings = os.path.join(lab.mesh.workdir, "dns.toml")
+    with open(settings, "w", encoding="ascii") as file:
+        file.write(f"[split]\n'corp.example' = ['{PRINTER}']\n[records]\nlaser = ['{PRINTER}']\n"
+                   "[aliases]\nwiki = 'office'\n")
+    lab.hub.cli("dns", "set", settings)
+    with accepted_route(lab.box, lab.office, LAN):
+        for host in (PRINTER, "laser", "LP.corp.example"):
+            wait_for(host, lambda: curl(lab.box, host, *SOCKS) == "printer")
+        for host in ("wiki", "six.corp.example"):
+            assert curl(lab.box, host, *SOCKS) == "office"
+        assert nc_error(lab.box, "missing.corp.example", ECHO) == "E_UNKNOWN_PEER"
+        assert f"route {LAN} via office: active" in lab.box.cli("why", PRINTER)
+    wait_for("the route is gone", lambda: nc_error(lab.box, PRINTER, ECHO) == "E_UNREACHABLE")
+    with pytest.raises(NodeFailed, match="E_NO_TUN"):
+        lab.box.cli("route", "add", "192.168.11.0/24")
+
+
+@pytest.mark.requires("dnsmasq")
+def test_proxy_uses_an_exit_node_and_its_resolver(lab, exit_stack):
+    web = lab.world.hubs[1]
+    start_servers(exit_stack, web.ns, "internet")
+    start_dnsmasq(exit_stack, lab.hub.ns, f"--host-record=www.example,{web.addresses[0]}")
+    lab.hub.ns.run("nsenter", "-m", "-t", str(lab.hub.process.pid),
+                   "mount", "--bind", lab.hub.hosts, "/etc/resolv.conf")  # no nameserver, so 127.0.0.1 is used
+    with accepted_route(lab.box, lab.hub, "0.0.0.0/0"):
+        wait_for("the site loads", lambda: curl(lab.box, "www.example", *CONNECT) == "internet")
+        assert lab.box.status()["exit"]["state"] == "proxy-only"
+
+
+@pytest.mark.requires("wg", "wireguard-go")
+def test_wireguard_client(lab):
+    ns = lab.world.peers[3].ns
+    config = lab.hub.cli("wg", "export", "phone")
+    values = {key: value.split(", ") for key, value in re.findall(r"^(\w+) = (.*)", config, re.M)}
+    with WireGuardGo(ns, lab.mesh.workdir, "phone") as phone:
+        phone.load(re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config))
+        phone.up(values["Address"], values["AllowedIPs"], values["MTU"][0])
+        wait_for("the client is announced", lambda: can_ping(ns, lab.box.addresses[0]))
+        assert echoes(connect(ns, lab.box.addresses[0], ECHO), 100_000)
+
+
+def test_ports_are_reloaded_without_breaking_connections(lab):
+    def forwarded():
+        return curl(lab.office, "127.0.0.1", port=9000)
+
+    configure(lab.office, "ports.forward", f"9000 to box:{WEB}")
+    wait_for("the forward works", lambda: forwarded() == "box")
+    configure(lab.office, "ports.forward", f"9000 to twin:{WEB}")
+    wait_for("the forward has moved", lambda: forwarded() == "twin")
+    established = connect_by_proxy(lab.box, "twin", ECHO)
+    wait_for("the server is connected", lambda: f"127.0.0.1:{ECHO}" in lab.twin.ns.run("ss", "-tn"))
+    configure(lab.twin, "ports.serve", "[]")
+    wait_for("TCP is refused", lambda: nc_error(lab.box, "twin", ECHO) == "E_REFUSED")
+    wait_for("streams are refused", lambda: forwarded() != "twin" and "E_NOT_SERVED" in lab.office.tail())
+    assert echoes(established)
+    configure(lab.twin, "ports.serve", SERVED)
+    wait_for("the port is served again", lambda: forwarded() == "twin")
+    configure(lab.office, "ports.forward", "[]")
+    wait_for("the port is closed", lambda: ":9000" not in lab.office.ns.run("ss", "-tln"))
+
+
+def test_busy_port_is_reported(lab):
+    configure(lab.twin, "proxy.listen", str(WEB))
+    assert "E_PORT_BUSY" in lab.twin.cli("status", "--json")
+    configure(lab.twin, "proxy.listen", str(PROXY))
+    assert "E_PORT_BUSY" not in lab.twin.cli("status", "--json")
+    assert curl(lab.twin, "box", *SOCKS) == "box"
+
+
+def test_daemon_stops_with_open_connections(lab):
+    with connect_by_proxy(lab.twin, "box", ECHO) as client:
+        lab.twin.stop()
+        assert lab.twin.process.returncode == 0
+        with pytest.raises(ConnectionResetError):
+            client.recv(1)
