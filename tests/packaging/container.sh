@@ -9,7 +9,7 @@ build_image() {
   mkdir -p "$work/empty"
   [ -f "$work/base.tar" ] || tar -cf "$work/base.tar" -C / --one-file-system \
     --exclude=./{src,ccache,dev/*,sys/*,var/cache/apt/*} .
-  ./dev deps podman podman-compose crun netavark aardvark-dns nftables iproute2
+  ./dev deps podman podman-compose crun netavark aardvark-dns nftables iproute2 curl
   # This system has no systemd, and must not change the host's cgroups or raise resource limits.
   cat >"$CONTAINERS_CONF" <<'TOML'
 [containers]
@@ -149,6 +149,23 @@ on router route add 198.51.100.0/24
 retry on alice route accept 198.51.100.0/24
 retry fetch 198.51.100.80
 podman exec router nft list ruleset | grep masquerade
+
+step "userspace networking: inbound TCP and the proxy, as an unprivileged user without capabilities"
+podman exec user grep -E '^CapBnd:[[:space:]]+0+$' /proc/self/status
+podman run -d --name site --network container:user docker.io/library/nginx:alpine
+on user config set ports.serve '8000 to 80'
+on user config set proxy.listen 1080
+on user config reload
+retry fetch bob:8000
+expect_exit 1 podman exec alice wget -qO- http://bob/ | grep 'Connection refused'
+podman rm -f -t 0 site
+# fetch_by_proxy SCHEME HOST. The image has no curl, so this system's joins the container's network.
+fetch_by_proxy() {
+  nsenter -n -t "$(podman container inspect -f '{{.State.Pid}}' user)" curl -sS -m 3 --noproxy '' \
+    --proxytunnel --proxy "$1://127.0.0.1:1080" "http://$2/LICENSE" | cmp - LICENSE
+}
+retry on user route accept 198.51.100.0/24
+retry fetch_by_proxy socks5h 198.51.100.80
 stop router
 
 step "the compose example, then again without the token"
@@ -157,6 +174,8 @@ healthy ginnel_ginnel_1
 web=$(address ginnel_ginnel_1)
 retry fetch "$web"
 retry fetch web
+retry fetch_by_proxy socks5h web
+retry fetch_by_proxy http web
 compose down
 compose up -d --no-build
 retry fetch "$web"
