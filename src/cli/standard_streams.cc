@@ -4,7 +4,9 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <climits>
 
 namespace ginnel::cli {
 
@@ -60,6 +62,18 @@ int OutputBuffer::finish() {
   (void)sync();
   if (::close(fd_) != 0 && error_ == 0) error_ = errno;
   return error_;
+}
+
+int LossyOutputBuffer::sync() {
+  std::string text = str();
+  str({});
+  if (dropped_ > 0) text.insert(0, "ginnel: messages dropped: " + std::to_string(dropped_) + "\n");
+  pollfd ready{fd_, POLLOUT, 0};  // a writable pipe has space for PIPE_BUF bytes
+  const bool is_written =
+      ::poll(&ready, 1, 0) == 1 && ready.revents == POLLOUT &&
+      ::write(fd_, text.data(), std::min<std::size_t>(text.size(), PIPE_BUF)) >= 0;
+  dropped_ = is_written ? 0 : dropped_ + 1;
+  return 0;
 }
 
 }  // namespace ginnel::cli

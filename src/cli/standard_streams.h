@@ -2,7 +2,7 @@
 // std::cout discards the cause of a failed write.
 #pragma once
 #include <array>
-#include <streambuf>
+#include <sstream>
 
 #include "io/system_error.h"
 
@@ -44,6 +44,20 @@ class OutputBuffer : public std::streambuf {
   const int fd_;
   int error_ = 0;
   std::array<char, 64 * 1024> bytes_;
+};
+
+// Diagnostics of a server, which must keep serving when nobody reads them. Each flush writes one
+// message, or drops it if the write would block. O_NONBLOCK would also affect other processes.
+class LossyOutputBuffer : public std::stringbuf {
+ public:
+  explicit LossyOutputBuffer(int fd) : fd_(fd) {}
+
+ protected:
+  int sync() override;
+
+ private:
+  const int fd_;
+  std::size_t dropped_ = 0;
 };
 
 }  // namespace ginnel::cli

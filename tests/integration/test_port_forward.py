@@ -1,5 +1,6 @@
 """TCP port forwarding with `serve` and `forward`: data transfer, backpressure, errors, resets and limits."""
 import contextlib
+import fcntl
 import hashlib
 import json
 import os
@@ -242,6 +243,7 @@ def test_serve_restart(alice, bob, echo):
                 except ConnectionResetError:
                     outcome = "reset"
             assert outcome == "reset", f"killing `serve` resets its connections: {outcome}"
+            assert forward.wait_for("connection broken: "), forward.output
         with Command(bob, "serve", str(echo.port)):
             assert round_trip(forward.port(), b"y") == b"y", forward.output
 
@@ -331,7 +333,22 @@ def test_resets_propagate(alice, bob):
         assert result == (0, "reset"), f"killing `serve` resets the server's connection: {result}"
 
 
-def test_lingering_connections_count_toward_the_limit(alice, bob):
+def test_serve_does_not_block_on_stderr(alice, bob, echo):
+    reader, writer = os.pipe()
+    with subprocess.Popen(bob.command("serve", str(echo.port), "--allow", "bob"), stderr=writer) as serve, \
+            open(reader, "rb", 0) as output, open(writer, "wb", 0) as filler:
+        try:
+            assert b"exposing" in output.readline()
+            filler.write(bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+            with Command(alice, "forward", "0", f"bob:{echo.port}") as forward:
+                reset_time(forward.port())
+                assert forward.wait_for("does not allow this node"), forward.output
+        finally:
+            serve.kill()
+
+
+@pytest.mark.parametrize("size", [12_000, 250_000], ids=["in_kernel", "in_serve"])
+def test_lingering_connections_count_toward_the_limit(alice, bob, size):
     with contextlib.ExitStack() as stack:
         listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -344,7 +361,7 @@ def test_lingering_connections_count_toward_the_limit(alice, bob):
                 if listener not in select.select([listener, client], [], [], 8)[0]:
                     break
                 stack.enter_context(listener.accept()[0]).shutdown(socket.SHUT_WR)  # the server never reads
-                client.sendall(bytes(250_000))
+                client.sendall(bytes(size))
         assert count == 320, f"a peer leaves at most 320 connections in `serve`: {count} {forward.output}"
 
 

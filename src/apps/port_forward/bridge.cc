@@ -23,7 +23,7 @@ Bridge::~Bridge() {
   if (watched_) loop_.unwatch(tcp_.fd());
 }
 
-void Bridge::start(std::function<void()> on_closed) {
+void Bridge::start(OnClosed on_closed) {
   on_closed_ = std::move(on_closed);
   tcp_.reset_on_close();  // also takes effect if this process is killed
   watch_stream();
@@ -71,9 +71,21 @@ void Bridge::pump() {
   pump_out();
   pump_in();
   // After EOF, only a write can detect a reset.
-  if (in_.finished && !out_.finished && !stream_.write({})) stream_broken_ = true;
+  if (in_.finished && !out_.finished) {
+    if (const auto probe = stream_.write({}); !probe) fail_stream(probe.error());
+  }
   if ((tcp_broken_ && stream_broken_) || (is_broken() && has_drained())) return close(true);
-  if (out_.finished && in_.finished && !is_broken()) return close(false);
+  if (out_.finished && in_.finished && !is_broken()) return linger();
+  update_interest();
+}
+
+// No event signals an empty send queue, so poll for it.
+void Bridge::linger() {
+  constexpr std::size_t kFinBytes = 1;
+  if (tcp_.unacknowledged() <= kFinBytes) return close(false);
+  tcp_.reset_on_close(false);
+  linger_interval_ = std::min(2 * linger_interval_, kErrorPollInterval);
+  loop_.set(alarm_, io::now() + linger_interval_);
   update_interest();
 }
 
@@ -100,11 +112,12 @@ Bridge::Step Bridge::read_tcp() {
 Bridge::Step Bridge::write_stream() {
   if (out_.empty()) {
     out_.finished = true;
-    if (!out_.is_aborted && !stream_.finish()) stream_broken_ = true;
+    if (out_.is_aborted) return Step::kProgress;
+    if (const auto finished = stream_.finish(); !finished) fail_stream(finished.error());
     return Step::kProgress;
   }
   const auto sent = stream_.write(out_.readable());
-  if (!sent && sent.error().code != Errc::kWouldBlock) stream_broken_ = true;
+  if (!sent && sent.error().code != Errc::kWouldBlock) fail_stream(sent.error());
   if (!sent) return Step::kBlocked;
   out_.consume(*sent);
   return Step::kProgress;
@@ -113,7 +126,8 @@ Bridge::Step Bridge::write_stream() {
 Bridge::Step Bridge::read_stream() {
   const auto got = stream_.read(in_.writable());
   if (!got && got.error().code == Errc::kWouldBlock) return Step::kBlocked;
-  if (!got) stream_broken_ = in_.is_aborted = true;
+  if (!got) fail_stream(got.error());
+  in_.is_aborted = !got;
   if (got) in_.close += *got;
   in_.source_closed = in_.empty();
   return Step::kProgress;
@@ -143,12 +157,18 @@ void Bridge::fail_tcp(int error) {
   if (!std::exchange(tcp_broken_, true)) out_.is_aborted = !out_.source_closed && error != EPIPE;
 }
 
+void Bridge::fail_stream(const Error& error) {
+  if (!is_broken()) stream_error_ = error;
+  stream_broken_ = true;
+}
+
 void Bridge::poll_errors() {
   const auto self = shared_from_this();  // pump() may destroy this bridge
   if (const int error = tcp_.take_error()) fail_tcp(error);
+  if (out_.finished && in_.finished && !is_broken()) return linger();
   // The stream is not read while TCP is blocked, so probe for a reset with an empty write.
   if (const auto probe = stream_.write({}); !probe && probe.error().code != Errc::kClosed)
-    stream_broken_ = true;
+    fail_stream(probe.error());
   pump();
 }
 
@@ -170,7 +190,7 @@ void Bridge::close(bool broken) {
   if (broken) stream_.reset();
   stream_.on_readable({});
   stream_.on_writable({});
-  if (const auto on_closed = std::exchange(on_closed_, nullptr)) on_closed();
+  if (const auto on_closed = std::exchange(on_closed_, nullptr)) on_closed(stream_error_);
 }
 
 }  // namespace ginnel::apps

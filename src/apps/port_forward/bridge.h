@@ -28,7 +28,11 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
   ~Bridge();
   Bridge(const Bridge&) = delete;
 
-  void start(std::function<void()> on_closed);
+  // `on_closed` gets the stream's error, if it failed before the TCP connection did. It is not
+  // called while the socket has unsent bytes, so that connection limits also bound the kernel's
+  // memory.
+  using OnClosed = std::function<void(const std::optional<Error>& stream_error)>;
+  void start(OnClosed on_closed);
   Id peer() const { return stream_.peer(); }
 
  private:
@@ -65,6 +69,8 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
   Step read_stream();
   Step write_tcp();
   void fail_tcp(int error);
+  void fail_stream(const Error& error);
+  void linger();
   void poll_errors();
   bool is_broken() const { return tcp_broken_ || stream_broken_; }
   bool has_drained();
@@ -74,11 +80,13 @@ class Bridge : public std::enable_shared_from_this<Bridge> {
   TaskQueue& tasks_;
   io::TcpStream tcp_;
   Stream stream_;
-  std::function<void()> on_closed_;  // null once called
-  Direction out_;                    // TCP to stream
+  OnClosed on_closed_;  // null once called
+  Direction out_;       // TCP to stream
   Direction in_;
   bool tcp_broken_ = false;
   bool stream_broken_ = false;
+  std::optional<Error> stream_error_;
+  Nanoseconds linger_interval_ = 1ms;
   io::Alarm alarm_ = loop_.add_alarm([this] { poll_errors(); });
   // After a failure: bytes acknowledged by the surviving side, and when that last increased.
   std::optional<std::uint64_t> drained_;

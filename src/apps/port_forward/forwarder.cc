@@ -149,7 +149,8 @@ void Forwarder::connect(std::uint64_t id) {
   const auto bridge = std::make_shared<Bridge>(loop_, tasks_, *std::move(pending.client),
                                                *std::move(pending.stream));
   bridges_.emplace(id, bridge);
-  bridge->start([this, id] {
+  bridge->start([this, id](const std::optional<Error>& error) {
+    if (error) report({error->code, "connection broken: " + error->text, error->hint});
     bridges_.erase(id);
     resume_accepting();
   });
@@ -160,10 +161,14 @@ void Forwarder::reject(std::uint64_t id, const Error& error) {
   if (!pending_.contains(id)) return;
   PendingConnection pending = take(id);
   if (pending.stream) pending.stream->reset();
+  report(error);
+  resume_accepting();
+}
+
+void Forwarder::report(const Error& error) {
   err_ << "ginnel: forward to " << options_.peer << ":" << options_.port << ": " << error.text
        << " [" << code_name(user_facing_code(error.code)) << "]\n"
        << (error.hint.empty() ? "" : "  -> " + error.hint + "\n") << std::flush;
-  resume_accepting();
 }
 
 Forwarder::PendingConnection Forwarder::take(std::uint64_t id) {

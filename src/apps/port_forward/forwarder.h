@@ -51,6 +51,7 @@ class Forwarder {
   void read_status(std::uint64_t id);
   void connect(std::uint64_t id);
   void reject(std::uint64_t id, const Error& error);
+  void report(const Error& error);
   PendingConnection take(std::uint64_t id);
 
   Node& node_;

@@ -86,7 +86,7 @@ void Service::on_connected(std::uint64_t id) {
   const auto bridge =
       std::make_shared<Bridge>(loop_, tasks_, *std::move(dial.tcp), *std::move(dial.stream));
   bridges_.emplace(id, bridge);
-  bridge->start([this, id] { bridges_.erase(id); });
+  bridge->start([this, id](const std::optional<Error>&) { bridges_.erase(id); });
 }
 
 void Service::fail_dial(std::uint64_t id, int error) {

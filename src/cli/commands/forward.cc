@@ -1,5 +1,6 @@
 // forward, serve.
 #include <ginnel/node.h>
+#include <unistd.h>
 
 #include <charconv>
 
@@ -10,6 +11,7 @@
 #include "cli/command.h"
 #include "cli/daemon.h"
 #include "cli/other_networks.h"
+#include "cli/standard_streams.h"
 #include "io/descriptor_limit.h"
 #include "io/resolve.h"
 
@@ -47,6 +49,8 @@ std::optional<Endpoint> parse_local_endpoint(const std::string& text) {
 struct ForwardRuntime {
   std::unique_ptr<io::EventLoop> loop;
   apps::TaskQueue tasks{*loop};
+  LossyOutputBuffer log_buffer{STDERR_FILENO};
+  std::ostream log{&log_buffer};
   Node node;  // destroyed first, because its threads still use `tasks`
 
   int run(const Context& context) {
@@ -97,12 +101,12 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   if (!known) return known;
   auto listener = io::TcpListener::open(*local);
   if (!listener) return Fail(listener.error());
-  apps::Forwarder forwarder(state.node, *state.loop, state.tasks, context.err,
+  apps::Forwarder forwarder(state.node, *state.loop, state.tasks, state.log,
                             {remote.host, *remote.port});
   forwarder.listen(**listener);
-  context.err << "forward: " << (*listener)->local().text() << " -> " << remote.host << ":"
-              << *remote.port << "\n"
-              << std::flush;
+  state.log << "forward: " << (*listener)->local().text() << " -> " << remote.host << ":"
+            << *remote.port << "\n"
+            << std::flush;
   return state.run(context);
 }
 
@@ -125,12 +129,12 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
   if (!allow) return Fail(allow.error());
   warn_if_served(context, arguments, apps::forward_channel(port),
                  "connections to port " + std::to_string(port));
-  apps::Service service(state.node, *state.loop, state.tasks, context.err, {to, *std::move(allow)});
+  apps::Service service(state.node, *state.loop, state.tasks, state.log, {to, *std::move(allow)});
   const auto streams = state.node.on_stream(apps::forward_channel(port), [&](Stream stream) {
     state.tasks.post([&service, stream = std::move(stream)] { service.accept(stream); });
   });
-  context.err << "serve: exposing " << to.text() << " to peers as port " << port << "\n"
-              << std::flush;
+  state.log << "serve: exposing " << to.text() << " to peers as port " << port << "\n"
+            << std::flush;
   return state.run(context);
 }
 
