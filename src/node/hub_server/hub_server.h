@@ -200,6 +200,8 @@ class HubServer final : Component, public RegisteredPeers {
   void send_hubs_to_all();
   std::vector<wire::TokenHub> token_hubs() const;
   bool has_deregistration_quota(Instant now, const Id& id) const;
+  void mark_offline(Instant now, const Id& id);
+  void release_relay_slot(const Id& id);
   void publish_changes(Instant now);
   void store_peers_within(Instant now, Nanoseconds interval);
   void store_due_peers(Instant now);
@@ -243,6 +245,7 @@ class HubServer final : Component, public RegisteredPeers {
   std::optional<relay::IndexAllocator> indices_;
   std::optional<relay::RelayTable> relay_;
   std::map<Id, std::pair<relay::Index, crypto::SipKey>> relay_slots_;
+  DeadlineQueue<Id> relay_slot_expiry_;  // of nodes that timed out
   std::optional<stun::BindingServer> stun_server_;
   std::optional<Instant> peers_due_;     // next peer list write
   std::optional<Instant> peers_stored_;  // last peer list write

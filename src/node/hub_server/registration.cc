@@ -31,6 +31,10 @@ constexpr std::size_t kFollowerBacklogBytes = std::size_t{32} << 10;
 // Minimum interval between hub.relay_rate log messages.
 constexpr Nanoseconds kRateNoticeInterval = 10min;
 
+// A silent node may be behind a paused link. Its relay slot outlives the registration, so that the
+// packets that the link has held are still forwarded.
+constexpr Nanoseconds kRelaySlotLinger = 30s;
+
 }  // namespace
 
 void HubServer::make_issuer() {
@@ -140,6 +144,7 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
   const bool added = peer_table_.upsert(now, peer->record, message->network_info, observed,
                                         index.value(), message->table);
   if (!added) return;
+  relay_slot_expiry_.stop(*session.id);
   peer_table_.set_links(*session.id, message->links);
   wire::Registered response{.sequence = message->sequence,
                             .relay_index = index.value(),
@@ -265,14 +270,20 @@ void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
 // --- Expiry and table updates
 
 void HubServer::unregister(Instant now, const Id& id) {
-  if (!peer_table_.find(id)) return;
+  release_relay_slot(id);
+  if (peer_table_.find(id)) mark_offline(now, id);
+}
+
+void HubServer::release_relay_slot(const Id& id) {
+  relay_slot_expiry_.stop(id);
+  const auto slot = relay_slots_.extract(id);
+  if (!slot) return;
+  change_relay({dataplane::RelayChange::Kind::kRemove, {.index = slot.mapped().first}});
+  indices_->release(slot.mapped().first);
+}
+
+void HubServer::mark_offline(Instant now, const Id& id) {
   peer_table_.remove(now, id);
-  const auto slot = relay_slots_.find(id);
-  if (slot != relay_slots_.end()) {
-    change_relay({dataplane::RelayChange::Kind::kRemove, {.index = slot->second.first}});
-    indices_->release(slot->second.first);
-    relay_slots_.erase(slot);
-  }
   emit(PeerChanged{id});
   out_.forwarding_changed();
   store_peers_within(now, kPeersStoreInterval);
@@ -301,8 +312,12 @@ void HubServer::handle_timeout(Instant now) {
   if (!config_.hub) return;
   if (now - last_expiry_sweep_ >= kExpirySweepInterval) {
     last_expiry_sweep_ = now;
-    for (const Id& id : peer_table_.silent_nodes(now - kRegistrationTimeout)) unregister(now, id);
+    for (const Id& id : peer_table_.silent_nodes(now - kRegistrationTimeout)) {
+      mark_offline(now, id);
+      relay_slot_expiry_.set(id, now + kRelaySlotLinger);
+    }
   }
+  while (const auto id = relay_slot_expiry_.take_expired(now)) release_relay_slot(*id);
   publish_changes(now);
   while (const auto id = peer_table_.take_snapshot_due(now)) {
     if (Session* session = find(*id)) wake(*session);
@@ -319,7 +334,8 @@ std::optional<Instant> HubServer::next_timeout() const {
     silent = std::max(*silent + kRegistrationTimeout, last_expiry_sweep_ + kExpirySweepInterval);
   const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
   const auto startup = earlier(resync_.next_timeout(), announce_key_at_);
-  return earlier(earlier(earlier(silent, table), earlier(peers_due_, startup)),
+  return earlier(earlier(earlier(earlier(silent, relay_slot_expiry_.next()), table),
+                         earlier(peers_due_, startup)),
                  replicator_.next_timeout());
 }
 
