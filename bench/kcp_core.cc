@@ -22,9 +22,7 @@ using namespace ginnel::bench;
 
 class KcpEndpoint {
  public:
-  explicit KcpEndpoint(const Load& load) : kcp_(config(load)), message_(load.bytes) {
-    kcp_.set_ack_maps_enabled(true);  // as Ginnel nodes do
-  }
+  explicit KcpEndpoint(const Load& load) : kcp_(config(load)), message_(load.bytes) {}
 
   void input(std::int64_t now_ms, ConstBytes bytes) {
     static_cast<void>(kcp_.handle_segments(at(now_ms), bytes));

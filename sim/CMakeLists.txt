@@ -64,9 +64,9 @@ target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_sim
 
 # TCP through a tunnel with link repair, over lossy links.
 ginnel_module(sim_links
-  SOURCES links/bulk_flow.cc links/link_experiment.cc links/lossy_link.cc links/schedule.cc
-    links/tcp_flow.cc links/tunnel.cc
-  DEPS ginnel::channels ginnel::congestion ginnel::tunnel_arq
+  SOURCES link_trace.cc links/link_experiment.cc links/lossy_link.cc links/node_tunnel.cc
+    links/schedule.cc links/score.cc links/tcp_flow.cc links/tunnel.cc
+  DEPS ginnel::sim_nodes ginnel::congestion ginnel::tunnel_arq
   TESTS links/links_test.cc)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
 target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes)

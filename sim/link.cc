@@ -93,6 +93,10 @@ Transit::Copy Link::arrival(Instant departs, const LinkConfig& config) {
 
 Transit Link::enter(Instant now, std::size_t ip_bytes) {
   Transit out;
+  if (model_) {
+    if (const auto at = model_(now, ip_bytes)) out.copies[out.count++].at = *at;
+    return out;
+  }
   if (!impairments_.empty()) remove_expired(now);
   if (is_ideal_ && impairments_.empty()) {
     if (ip_bytes > config_.mtu_bytes) {

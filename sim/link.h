@@ -8,6 +8,7 @@
 // automatically.
 #pragma once
 #include <array>
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -79,6 +80,10 @@ class Link {
   // `ip_bytes` includes the IP and UDP headers.
   Transit enter(Instant now, std::size_t ip_bytes);
 
+  // Replaces the configuration and impairments. Returns the arrival time, or nullopt for a drop.
+  using Model = std::function<std::optional<Instant>(Instant now, std::size_t ip_bytes)>;
+  void set_model(Model model) { model_ = std::move(model); }
+
   void set_config(const LinkConfig& config);
   const LinkConfig& config() const { return config_; }
   // Adds an impairment. At kImpairmentsMax, evicts the one that expires first. An impairment that
@@ -99,6 +104,7 @@ class Link {
   Transit::Copy arrival(Instant departs, const LinkConfig& config);
 
   LinkConfig config_;
+  Model model_;
   bool is_ideal_ = false;                // fast path: delay and MTU only
   std::vector<Impairment> impairments_;  // may include expired ones
   Rng rng_;

@@ -60,6 +60,7 @@ MachineId Network::add(NodeSetup setup, SiteBuilder& sites, const Site& site,
                        const Placement& placement) {
   setup.config.forwarding_threads = rng_.chance(dataplane_ratio_);
   setup.config.gossip = gossip_;
+  setup.config.repair = repair_;
   if (rekey_after_) setup.config.rekey_after = *rekey_after_;
   setup.request_channels = workload_.request_channels();
   setup.stream_channels = workload_.stream_channels();

@@ -48,6 +48,8 @@ class Network {
   // Applies to nodes added later. nullopt disables gossip.
   void set_gossip(std::optional<swim::Config> gossip) { gossip_ = std::move(gossip); }
 
+  // link.repair. Applies to nodes added later.
+  void set_repair(bool enabled) { repair_ = enabled; }
   // Bytes per second. Applies to hubs added later.
   void set_relay_rate(std::uint64_t rate) { relay_rate_ = rate; }
   // WireGuard's REKEY_AFTER_TIME. Applies to nodes added later.
@@ -96,6 +98,7 @@ class Network {
   World& world_;
   Workload& workload_;
   double dataplane_ratio_;
+  bool repair_ = true;
   std::uint64_t relay_rate_ = relay::kUnlimited;
   std::optional<swim::Config> gossip_;
   std::optional<Nanoseconds> rekey_after_;

@@ -57,6 +57,9 @@ class World {
   void poke(MachineId machine);
 
   bool step();  // runs one event; returns false if none remain
+  std::optional<Instant> next_event() const {
+    return queue_.empty() ? std::nullopt : std::optional(queue_.next_at());
+  }
   void run_until(Instant end);
   void run_for(Nanoseconds duration) { run_until(now_ + duration); }
   void call_at(Instant at, Callback call);

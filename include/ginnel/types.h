@@ -55,14 +55,12 @@ struct Losses {
 /// The reason that traffic is paced, with priority for small packets, on a path that needs no link
 /// repair.
 enum class Pacing : std::uint8_t {
-  kNone,         ///< Not paced.
-  kProbing,      ///< The RTT is high and the loss rate is not yet known.
-  kSaturated,    ///< This node would overflow the bottleneck queue.
-  kAggregation,  ///< The path repeatedly stalls and delivers in bursts.
-  kAckThinning,  ///< Thinning the ACKs of a transfer that uses link repair.
-  kHubRate,      ///< The relaying hub has a rate limit.
+  kNone,       ///< Not paced.
+  kProbing,    ///< The RTT is high and the loss rate is not yet known.
+  kSaturated,  ///< This node would overflow the bottleneck queue.
+  kHubRate,    ///< The relaying hub has a rate limit.
 };
-/// Returns "probing", "saturated", "aggregation", "ack_thinning" or "hub_rate", or an empty string
+/// Returns "probing", "saturated" or "hub_rate", or an empty string
 /// for kNone.
 GINNEL_EXPORT std::string_view pacing_name(Pacing pacing);
 

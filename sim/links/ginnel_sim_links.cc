@@ -5,6 +5,7 @@
 #include "sim/flags.h"
 #include "sim/links/link_experiment.h"
 #include "sim/links/schedule.h"
+#include "sim/links/score.h"
 #include "sim/node_schedule.h"
 
 namespace ginnel::sim::links {
@@ -29,6 +30,10 @@ std::optional<LossyLinkConfig> parse_link(std::string_view spec) {
     return Link{.rate = 2.5e6, .delay = 20ms, .pause = 100ms, .pause_period = 500ms, .loss = 0.01};
   // The rate drops to a tenth when measurement starts.
   if (spec == "falling") return Link{.rate = 3.75e6, .queue = 500ms, .loss = 0.01};
+  if (std::uint64_t seed = 0; parse_number_flag(spec, "varying", seed)) {
+    const LinkTrace::Ptr trace = LinkTrace::generate(seed);
+    return Link{.rate = trace->mean_rate(), .queue = 500ms, .delay = 25ms, .trace = trace};
+  }
   int rtt = 0;
   double mbits = 0, loss = 0;
   if (std::sscanf(std::string(spec).c_str(), "%d/%lf/%lf", &rtt, &mbits, &loss) != 3) return {};
@@ -40,21 +45,27 @@ struct Options {
   std::uint64_t seconds = 10;
   std::uint64_t warmup = 4;
   std::uint64_t verbose = 0;
-  std::uint64_t tunnel = 1;
+  std::uint64_t route = 1;
+  std::uint64_t repair = 1;
+  std::uint64_t bbr = 0;
+  std::uint64_t upload = 0;
+  std::uint64_t reverse_rate = 0;
   std::uint64_t greedy = 0;
   std::uint64_t pings = 0;
   std::uint64_t cross_traffic = 0;
   std::uint64_t cross_traffic_start = 0;
   std::uint64_t cross_tunnels = 1;
   std::uint64_t queue = 0;
-  std::uint64_t kcp_flow = 0;
+  std::uint64_t messages = 0;
   std::uint64_t bulk = 1;
   std::uint64_t late = 0;
   std::uint64_t window = 4;
-  std::uint64_t tunnel_start = 0;
+  std::uint64_t pause = 0;
   std::uint64_t schedules = 0;
   std::uint64_t nodes = 0;
   std::uint64_t tcp = 0;
+  std::optional<LinkSet> link_set;
+  std::string_view traces;
   std::vector<std::string_view> link_specs;
 };
 
@@ -69,15 +80,19 @@ constexpr Option kOptions[] = {
     {"--seconds=", &Options::seconds, "measurement duration"},
     {"--warmup=", &Options::warmup, "warm-up time in seconds"},
     {"--verbose=", &Options::verbose, "print stats every N ms"},
-    {"--tunnel=", &Options::tunnel, "0: bypass the tunnel"},
-    {"--tunnel-start=", &Options::tunnel_start, "start the tunnel after N seconds"},
+    {"--route=", &Options::route,
+     "0: no tunnel, 1: transport only; nodes: 2: hub, 3: direct, 4: relayed"},
+    {"--repair=", &Options::repair, "0: turn link repair off in the nodes"},
+    {"--bbr=", &Options::bbr, "1: TCP uses BBR instead of CUBIC"},
+    {"--upload=", &Options::upload, "1: add a TCP transfer in the reverse direction"},
+    {"--reverse-rate=", &Options::reverse_rate, "reverse bandwidth in Mbit/s (0: the same)"},
+    {"--pause=", &Options::pause, "finally hold all packets for N seconds and report the stall"},
     {"--bulk=", &Options::bulk, "1: run a bulk TCP transfer"},
     {"--window=", &Options::window, "maximum TCP window in MB"},
     {"--greedy=", &Options::greedy, "1: use an always-backlogged sender instead of TCP"},
-    {"--kcp=", &Options::kcp_flow, "1: use a KCP stream without link repair instead of TCP"},
+    {"--messages=", &Options::messages, "1: send messages between nodes instead of TCP"},
     {"--pings=", &Options::pings, "1: also measure ping latency"},
-    {"--cross-traffic=", &Options::cross_traffic,
-     "cross traffic (1: CUBIC, 2: BBR, 3: tunnels, 4: KCP stream)"},
+    {"--cross-traffic=", &Options::cross_traffic, "cross traffic (1: CUBIC, 2: BBR, 3: tunnels)"},
     {"--cross-traffic-start=", &Options::cross_traffic_start, "start cross traffic after N ms"},
     {"--cross-tunnels=", &Options::cross_tunnels, "number of competing tunnels"},
     {"--queue=", &Options::queue, "queue length in ms (0: the link's default)"},
@@ -91,14 +106,16 @@ constexpr Option kOptions[] = {
 int print_help() {
   std::puts(
       "usage: ginnel-sim-links [OPTION...] [LINK...]\n"
-      "Simulate link repair over impaired links.\n");
+      "       ginnel-sim-links --score=tuning|validation [--traces=DIRECTORY] [OPTION...]\n"
+      "Simulate the transport over impaired links, or score it on generated links and on the\n"
+      "recordings in DIRECTORY (NAME.down or NAME.rate, with optional NAME.up and NAME.delay).\n");
   for (const Option& option : kOptions) {
     const std::string with_default = option.prefix + std::to_string(Options{}.*option.value);
     std::printf("  %-18s %s\n", with_default.c_str(), option.help);
   }
   std::puts(
       "\n"
-      "LINK is RTT_MS/MBITS/LOSS_PERCENT or a preset name. Defaults:");
+      "LINK is RTT_MS/MBITS/LOSS_PERCENT, varyingSEED or a preset name. Defaults:");
   for (const std::string_view spec : kDefaultLinks)
     std::printf("  %s\n", std::string(spec).c_str());
   return 0;
@@ -128,12 +145,14 @@ void run(std::string_view name, const LinkExperimentConfig& config, const Option
   std::uint64_t warmup_wire_bytes = 0;
   std::uint64_t warmup_cross_bytes = 0;
   std::ptrdiff_t pings = 0;
+  std::vector<std::uint64_t> warmup_tunnel_bytes;
   LossyLink::Counts baseline;
   for (std::uint64_t s = 0; s < options.warmup + options.seconds; ++s) {
     if (s == options.warmup) {
       experiment.uplink.link.set(link);
       pings = std::ssize(experiment.pings());
       baseline = experiment.uplink.link.counts;
+      warmup_tunnel_bytes = experiment.cross_tunnel_bytes();
       warmup_bytes = experiment.delivered_bytes(), warmup_wire_bytes = experiment.wire_bytes(),
       warmup_cross_bytes = experiment.cross_traffic_bytes();
     }
@@ -165,32 +184,50 @@ void run(std::string_view name, const LinkExperimentConfig& config, const Option
     const double cross_traffic = to_mbps(experiment.cross_traffic_bytes() - warmup_cross_bytes,
                                          static_cast<double>(options.seconds));
     std::printf(" | cross %6.2f, share %.2f", cross_traffic, goodput / (goodput + cross_traffic));
+    for (std::size_t i = 0; i < warmup_tunnel_bytes.size(); ++i) {
+      std::printf(" [%.2f]", to_mbps(experiment.cross_tunnel_bytes()[i] - warmup_tunnel_bytes[i],
+                                     static_cast<double>(options.seconds)));
+    }
   }
   if (config.pings) {
     const std::vector<double> times(experiment.pings().begin() + pings, experiment.pings().end());
     std::printf(" | ping %3.0f/%3.0f/%4.0f ms", quantile(times, 0.5), quantile(times, 0.99),
                 quantile(times, 1));
   }
+  if (config.reverse_tcp) {
+    std::printf(
+        " | reverse %.2f Mb/s",
+        to_mbps(experiment.reverse_bytes(), static_cast<double>(options.warmup + options.seconds)));
+  }
+  if (options.pause > 0) {
+    std::printf(" | stalled %.1f s",
+                seconds(stall_after_pause(experiment, 1s * static_cast<int>(options.pause))));
+  }
   std::printf("\n");
   std::fflush(stdout);
 }
 
 LinkExperimentConfig make_config(const Options& options, const LossyLinkConfig& link) {
-  return {
-      .link = link,
-      .load = options.kcp_flow > 0 ? Load::kKcpStream
-              : options.greedy > 0 ? Load::kGreedy
-              : options.bulk > 0   ? Load::kTcp
-                                   : Load::kNone,
-      .pings = options.pings > 0,
-      .cross_traffic = static_cast<CrossTraffic>(options.cross_traffic),
-      .cross_traffic_start = 1ms * static_cast<int>(options.cross_traffic_start),
-      .cross_tunnels = static_cast<int>(options.cross_tunnels),
-      .tunnel_start = 1s * (options.tunnel == 0 ? 3600 : static_cast<int>(options.tunnel_start)),
-      .scheduling_jitter = 1ms * static_cast<int>(options.late),
-      .tcp_window = 1e6 * static_cast<double>(options.window),
-      .seed = options.seed,
-      .print_interval = 1ms * static_cast<int>(options.verbose)};
+  LossyLinkConfig reverse = link;
+  if (options.reverse_rate > 0) reverse.rate = 125'000 * static_cast<double>(options.reverse_rate);
+  return {.link = link,
+          .reverse_link = reverse,
+          .route = static_cast<Route>(options.route),
+          .repair = options.repair > 0,
+          .load = options.messages > 0 ? Load::kMessages
+                  : options.greedy > 0 ? Load::kGreedy
+                  : options.bulk > 0   ? Load::kTcp
+                                       : Load::kNone,
+          .uses_bbr = options.bbr > 0,
+          .reverse_tcp = options.upload > 0,
+          .pings = options.pings > 0,
+          .cross_traffic = static_cast<CrossTraffic>(options.cross_traffic),
+          .cross_traffic_start = 1ms * static_cast<int>(options.cross_traffic_start),
+          .cross_tunnels = static_cast<int>(options.cross_tunnels),
+          .scheduling_jitter = 1ms * static_cast<int>(options.late),
+          .tcp_window = 1e6 * static_cast<double>(options.window),
+          .seed = options.seed,
+          .print_interval = 1ms * static_cast<int>(options.verbose)};
 }
 
 int run_links(Options options) {
@@ -205,6 +242,21 @@ int run_links(Options options) {
     if (options.queue > 0) link->queue = 1ms * static_cast<int>(options.queue);
     run(spec, make_config(options, *link), options);
   }
+  return 0;
+}
+
+int run_score(const Options& options) {
+  LinkExperimentConfig config = make_config(options, {});
+  config.print_interval = 0ns;
+  const auto recorded = recorded_links(*options.link_set, options.traces);
+  if (!options.link_specs.empty() || (recorded.empty() && !options.traces.empty())) {
+    std::fputs("unknown option, or missing or malformed traces (see --help)\n", stderr);
+    return 2;
+  }
+  std::puts(
+      "Percentiles 10, 50 and 90. Goodput and p95 delay are relative to BBR without a tunnel.");
+  if (!recorded.empty()) print_scores("recorded", config, recorded, options.verbose > 0);
+  print_scores("generated", config, generated_links(*options.link_set), options.verbose > 0);
   return 0;
 }
 
@@ -240,7 +292,20 @@ int main(int argc, char** argv) {
     const auto matches = [&](const links::Option& option) {
       return parse_number_flag(text, option.prefix, options.*option.value);
     };
-    if (std::ranges::none_of(links::kOptions, matches)) options.link_specs.push_back(text);
+    if (text == "--score=tuning" || text == "--score=validation") {
+      options.link_set =
+          text.ends_with("tuning") ? links::LinkSet::kTuning : links::LinkSet::kValidation;
+    } else if (text.starts_with("--traces=")) {
+      options.traces = text.substr(text.find('=') + 1);
+    } else if (std::ranges::none_of(links::kOptions, matches)) {
+      options.link_specs.push_back(text);
+    }
   }
+  if (options.route > 4 || (options.messages > 0 && options.route < 2) ||
+      (options.greedy > 0 && options.route != 1)) {
+    std::fputs("this workload cannot use this route (see --help)\n", stderr);
+    return 2;
+  }
+  if (options.link_set) return links::run_score(options);
   return options.schedules > 0 ? links::run_schedules(options) : links::run_links(options);
 }

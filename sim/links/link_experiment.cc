@@ -1,7 +1,9 @@
 #include "sim/links/link_experiment.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
+#include <numeric>
 
 #include "base/reader.h"
 #include "base/writer.h"
@@ -11,14 +13,8 @@ namespace {
 
 constexpr std::size_t kPingBytes = 20 + 8 + 64;
 constexpr std::size_t kPacketBytes = 1392;
-constexpr std::size_t kEthernet = 14;
+constexpr std::uint16_t kForwardPort = 5001, kCrossPort = 5002, kReversePort = 5003;
 constexpr std::uint16_t kGreedyPort = 5999;
-
-void send_untunneled(SharedLink& wire, TcpFlow* flow, bool is_forward, ConstBytes bytes) {
-  wire.send(bytes.size() + kEthernet, [flow, is_forward, p = to_vector(bytes)] {
-    is_forward ? flow->handle_data(p) : flow->handle_ack(p);
-  });
-}
 
 }  // namespace
 
@@ -37,7 +33,7 @@ ByteVector make_ip_packet(std::uint8_t protocol, std::uint16_t port, bool is_rev
 
 LinkExperiment::LinkExperiment(const LinkExperimentConfig& config)
     : uplink(scheduler, config.link, config.seed * 2),
-      downlink(scheduler, config.link, config.seed * 2 + 1),
+      downlink(scheduler, config.reverse_link.value_or(config.link), config.seed * 2 + 1),
       near(scheduler, uplink, config.seed * 2),
       far(scheduler, downlink, config.seed * 2 + 1),
       config_(config) {
@@ -45,33 +41,50 @@ LinkExperiment::LinkExperiment(const LinkExperimentConfig& config)
   far.connect(near);
   near.deliver = [this](ConstBytes p) { deliver(p, false); };
   far.deliver = [this](ConstBytes p) { deliver(p, true); };
-  // Nodes enable link repair on high-RTT paths before observing any loss.
-  if (config.tunnel_start == 0ns) near.pacer.set_initial_loss(0), far.pacer.set_initial_loss(0);
   near.scheduling_jitter = far.scheduling_jitter = config.scheduling_jitter;
-  const auto is_untunneled = [this] { return scheduler.now() < Instant{} + config_.tunnel_start; };
-  tcp_ = std::make_unique<TcpFlow>(
-      scheduler, TcpFlow::Config{.window_max = config.tcp_window},
-      [=, this](ConstBytes p) {
-        is_untunneled() ? send_untunneled(uplink, tcp_.get(), true, p) : void(near.push(p));
-      },
-      [=, this](ConstBytes p) {
-        is_untunneled() ? send_untunneled(downlink, tcp_.get(), false, p) : void(far.push(p));
-      });
+  if (config.route > Route::kCore) {
+    nodes = NodeTunnel::make(scheduler, uplink.link, downlink.link,
+                             {config.route, config.repair, config.seed,
+                              [this](ConstBytes p, bool is_far) { deliver(p, is_far); }});
+  }
+  tcp_ = make_tcp(kForwardPort, config.route, config.uses_bbr);
+  reverse_tcp_ = make_tcp(kReversePort, config.route, config.uses_bbr);
+  if (config.reverse_tcp) reverse_tcp_->start();
   if (config.load == Load::kTcp) tcp_->start();
   if (config.load == Load::kGreedy)
     scheduler.schedule(Instant{} + config.load_start, [this] { feed(); });
   if (config.pings) ping();
-  if (config.load == Load::kKcpStream)
-    (kcp_flow_ = make_kcp_flow(scheduler, uplink, downlink))->send();
+  if (config.load == Load::kMessages) feed_messages();
   scheduler.schedule(Instant{} + config.cross_traffic_start, [this] { start_cross_traffic(); });
   if (config.print_interval > 0ns) print(0, 0);
+}
+
+std::unique_ptr<TcpFlow> LinkExperiment::make_tcp(std::uint16_t port, Route route, bool uses_bbr) {
+  TcpFlow::Config config{.port = port, .window_max = config_.tcp_window, .uses_bbr = uses_bbr};
+  if (route == Route::kBare) config.segment_bytes = 1448;
+  return std::make_unique<TcpFlow>(
+      scheduler, config, [=, this](ConstBytes p) { send(route, p, port == kReversePort); },
+      [=, this](ConstBytes p) { send(route, p, port != kReversePort); });
+}
+
+void LinkExperiment::send(Route route, ConstBytes packet, bool is_far) {
+  if (route == Route::kCore) return void((is_far ? far : near).push(packet));
+  if (route != Route::kBare) return nodes->push(packet, is_far);
+  (is_far ? downlink : uplink).send(packet.size(), [this, is_far, p = to_vector(packet)] {
+    deliver(p, !is_far);
+  });
+}
+
+void LinkExperiment::feed_messages() {
+  nodes->send_messages();
+  scheduler.schedule(scheduler.now() + 5ms, [this] { feed_messages(); });
 }
 
 void LinkExperiment::print(std::uint64_t delivered_before, std::uint64_t cross_before) {
   const auto ms = [](Nanoseconds time) { return seconds(time) * 1e3; };
   const auto n = [](std::uint64_t count) { return static_cast<unsigned long long>(count); };
   const double time = seconds(config_.print_interval);
-  const congestion::PathStats f = near.pacer.stats();
+  const congestion::PathStats f = near.path.stats();
   std::printf("%6.2f s %6.2f Mb/s cross %6.2f", seconds(scheduler.now() - Instant{}),
               to_mbps(delivered_bytes() - delivered_before, time),
               to_mbps(cross_traffic_bytes() - cross_before, time));
@@ -81,8 +94,14 @@ void LinkExperiment::print(std::uint64_t delivered_before, std::uint64_t cross_b
               ms(uplink.link.queue_delay(scheduler.now())), n(uplink.link.counts.queue_drops),
               n(uplink.link.counts.policer_drops));
   if (config_.load == Load::kTcp) {
-    std::printf(" | cubic %5.0f, rtt %5.1f ms, %llu cuts, %llu rto", tcp_->cwnd(), ms(tcp_->rtt()),
+    std::printf(" | cwnd %5.0f, rtt %5.1f ms, %llu cuts, %llu rto", tcp_->cwnd(), ms(tcp_->rtt()),
                 n(tcp_->counts.cwnd_reductions), n(tcp_->counts.timeouts));
+  }
+  if (nodes) {
+    const PeerInfo peer = nodes->peer();
+    std::printf(
+        " | %s, %s", std::string(path_kind_name(peer.path.kind)).c_str(),
+        peer.repair.is_on ? "repaired" : std::string(pacing_name(peer.repair.pacing)).c_str());
   }
   std::printf(" | %zu held\n", far.receiver.buffered());
   scheduler.schedule(scheduler.now() + config_.print_interval,
@@ -95,14 +114,8 @@ void LinkExperiment::start_cross_traffic() {
   switch (config_.cross_traffic) {
     case CrossTraffic::kNone: return;
     case CrossTraffic::kBbr:
-      return (cross_flow_ = make_bbr_flow(scheduler, uplink, downlink, config_.seed))->send();
-    case CrossTraffic::kKcpStream:
-      return (cross_flow_ = make_kcp_flow(scheduler, uplink, downlink))->send();
     case CrossTraffic::kCubic:
-      cross_tcp_ = std::make_unique<TcpFlow>(
-          scheduler, TcpFlow::Config{.port = 5002},
-          [this](ConstBytes p) { send_untunneled(uplink, cross_tcp_.get(), true, p); },
-          [this](ConstBytes p) { send_untunneled(downlink, cross_tcp_.get(), false, p); });
+      cross_tcp_ = make_tcp(kCrossPort, Route::kBare, config_.cross_traffic == CrossTraffic::kBbr);
       return cross_tcp_->start();
     case CrossTraffic::kTunnel:
       for (int i = 0; i < config_.cross_tunnels; ++i)
@@ -116,7 +129,10 @@ void LinkExperiment::start_cross_tunnel() {
   TunnelEnd& target = cross_tunnel_ends_.emplace_back(scheduler, downlink);
   source.connect(target);
   target.connect(source);
-  target.deliver = [this](ConstBytes p) { cross_tunnel_bytes_ += p.size() - 52; };
+  target.deliver = [this, index = cross_tunnel_bytes_.size()](ConstBytes p) {
+    cross_tunnel_bytes_[index] += p.size() - 52;
+  };
+  cross_tunnel_bytes_.push_back(0);
   feed_cross_tunnel(source);
 }
 
@@ -135,8 +151,9 @@ void LinkExperiment::feed() {
 
 void LinkExperiment::ping() {
   ++pings_sent_;
-  near.push(
-      make_ip_packet(17, 7, false, kPingBytes, static_cast<std::uint64_t>(scheduler.now().ns)));
+  send(config_.route,
+       make_ip_packet(17, 7, false, kPingBytes, static_cast<std::uint64_t>(scheduler.now().ns)),
+       false);
   scheduler.schedule(scheduler.now() + 33ms, [this] { ping(); });
 }
 
@@ -144,11 +161,16 @@ void LinkExperiment::deliver(ConstBytes p, bool is_far) {
   const std::size_t size = p.size();
   Reader r(p);
   r.take(9);
-  const bool is_tcp = r.u8() == 6;
+  const std::uint8_t protocol = r.u8();
+  if (protocol == 1) return;  // ICMP errors are not modeled
   r.take(10);
-  const bool is_greedy = r.u16be() == kGreedyPort;
-  if (is_tcp && !is_greedy) return is_far ? tcp_->handle_data(p) : tcp_->handle_ack(p);
-  r.take(is_tcp ? 18 : 6);
+  const std::uint16_t source = r.u16be(), port = std::min(source, r.u16be());
+  const bool is_greedy = port == kGreedyPort;
+  if (protocol == 6 && !is_greedy) {
+    TcpFlow& flow = port == kForwardPort ? *tcp_ : port == kCrossPort ? *cross_tcp_ : *reverse_tcp_;
+    return source == port ? flow.handle_ack(p) : flow.handle_data(p);
+  }
+  r.take(is_greedy ? 16 : 4);
   const std::uint64_t tag = r.u64be();
   if (is_greedy) {
     greedy_seen_.resize(std::max<std::size_t>(greedy_seen_.size(), greedy_sent_));
@@ -156,7 +178,7 @@ void LinkExperiment::deliver(ConstBytes p, bool is_far) {
     greedy_seen_[tag] = true;
     greedy_delivered_ += size - 52;
   } else if (is_far) {
-    far.push(make_ip_packet(17, 7, true, kPingBytes, tag));
+    send(config_.route, make_ip_packet(17, 7, true, kPingBytes, tag), true);
   } else {
     pings_.push_back(static_cast<double>(scheduler.now().ns - static_cast<std::int64_t>(tag)) /
                      1e6);
@@ -164,18 +186,21 @@ void LinkExperiment::deliver(ConstBytes p, bool is_far) {
 }
 
 std::uint64_t LinkExperiment::delivered_bytes() const {
-  return kcp_flow_ ? kcp_flow_->received_bytes() : greedy_delivered_ + tcp_->received_bytes();
+  return (nodes ? nodes->message_bytes() : 0) + greedy_delivered_ + tcp_->received_bytes();
 }
 
 std::uint64_t LinkExperiment::cross_traffic_bytes() const {
-  if (cross_flow_) return cross_flow_->received_bytes();
-  return cross_tcp_ ? cross_tcp_->received_bytes() : cross_tunnel_bytes_;
+  return cross_tcp_ ? cross_tcp_->received_bytes()
+                    : std::reduce(cross_tunnel_bytes_.begin(), cross_tunnel_bytes_.end());
 }
 
 double quantile(std::vector<double> values, double q) {
   if (values.empty()) return 0;
   std::sort(values.begin(), values.end());
-  return values[static_cast<std::size_t>(q * static_cast<double>(values.size() - 1))];
+  const double rank = q * static_cast<double>(values.size() - 1);
+  const auto below = static_cast<std::size_t>(rank);
+  return std::lerp(values[below], values[std::min(below + 1, values.size() - 1)],
+                   rank - std::floor(rank));
 }
 
 }  // namespace ginnel::sim::links

@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-#include "sim/links/bulk_flow.h"
+#include "sim/links/node_tunnel.h"
 #include "sim/links/tcp_flow.h"
 #include "sim/links/tunnel.h"
 
@@ -16,24 +16,27 @@ namespace ginnel::sim::links {
 
 enum class Load : std::uint8_t {
   kNone,
-  kTcp,        // cubic in the tunnel
-  kGreedy,     // an always-backlogged sender
-  kKcpStream,  // a KCP stream without link repair
+  kTcp,       // one connection
+  kGreedy,    // an always-backlogged sender; requires Route::kCore
+  kMessages,  // requires a route between nodes
 };
 
-enum class CrossTraffic : std::uint8_t { kNone, kCubic, kBbr, kTunnel, kKcpStream };
+enum class CrossTraffic : std::uint8_t { kNone, kCubic, kBbr, kTunnel };
 
 struct LinkExperimentConfig {
-  LossyLinkConfig link;  // both ways
+  LossyLinkConfig link;
+  std::optional<LossyLinkConfig> reverse_link;  // defaults to `link`
+  Route route = Route::kCore;
+  bool repair = true;  // of nodes
   Load load = Load::kTcp;
+  bool uses_bbr = false;      // instead of CUBIC
+  bool reverse_tcp = false;   // adds a transfer from the far end
   Nanoseconds load_start{0};  // kGreedy only
   bool pings = false;         // 64-byte echoes through the tunnel at 30 Hz
   CrossTraffic cross_traffic = CrossTraffic::kNone;
   Nanoseconds cross_traffic_start{0};
-  int cross_tunnels = 1;  // kTunnel only; staggered by cross_traffic_start
-  // kTcp bypasses the tunnel until this time.
-  Nanoseconds tunnel_start{0};
-  Nanoseconds scheduling_jitter{0};                  // of both hosts
+  int cross_tunnels = 1;             // kTunnel only; staggered by cross_traffic_start
+  Nanoseconds scheduling_jitter{0};  // of both hosts
   double tcp_window = TcpFlow::Config().window_max;  // bytes; kTcp only
   std::uint64_t seed = 1;
   Nanoseconds print_interval{0};  // for stats on stdout; 0 disables
@@ -48,7 +51,9 @@ class LinkExperiment {
   void run(Nanoseconds time) { scheduler.run_until(scheduler.now() + time); }
   std::uint64_t delivered_bytes() const;  // payload only
   std::uint64_t cross_traffic_bytes() const;
-  std::uint64_t wire_bytes() const { return near.bytes + far.bytes; }
+  std::uint64_t wire_bytes() const { return uplink.link.counts.bytes + downlink.link.counts.bytes; }
+  const std::vector<std::uint64_t>& cross_tunnel_bytes() const { return cross_tunnel_bytes_; }
+  std::uint64_t reverse_bytes() const { return reverse_tcp_->received_bytes(); }
   // RTT samples in ms, oldest first.
   const std::vector<double>& pings() const { return pings_; }
   std::size_t pings_sent() const { return pings_sent_; }
@@ -60,8 +65,12 @@ class LinkExperiment {
   SharedLink downlink;
   TunnelEnd near;
   TunnelEnd far;
+  std::unique_ptr<NodeTunnel> nodes;  // replaces `near` and `far` on a route between nodes
 
  private:
+  std::unique_ptr<TcpFlow> make_tcp(std::uint16_t port, Route route, bool uses_bbr);
+  void send(Route route, ConstBytes packet, bool is_far);
+  void feed_messages();
   void deliver(ConstBytes packet, bool is_far);
   void ping();
   void feed();
@@ -72,10 +81,10 @@ class LinkExperiment {
 
   LinkExperimentConfig config_;
   std::unique_ptr<TcpFlow> tcp_;
+  std::unique_ptr<TcpFlow> reverse_tcp_;
   std::unique_ptr<TcpFlow> cross_tcp_;
-  std::unique_ptr<BulkFlow> kcp_flow_, cross_flow_;
   std::list<TunnelEnd> cross_tunnel_ends_;
-  std::uint64_t cross_tunnel_bytes_ = 0;
+  std::vector<std::uint64_t> cross_tunnel_bytes_;
   std::vector<double> pings_;
   std::size_t pings_sent_ = 0;
   std::uint32_t greedy_sent_ = 0;

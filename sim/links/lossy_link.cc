@@ -22,21 +22,35 @@ std::optional<Instant> LossyLink::enter(Instant now, std::size_t size) {
     ++counts.policer_drops;
     return std::nullopt;
   }
-  if (queue_delay(now) > config_.queue) {
+  if (!enqueue(now, size)) {
     ++counts.queue_drops;
     return std::nullopt;
   }
-  free_at_ =
-      std::max(free_at_, now) + Nanoseconds(static_cast<std::int64_t>(bytes / config_.rate * 1e9));
   if (is_lost(now, bytes)) {
     ++counts.lost;
     return std::nullopt;
   }
   Instant out = free_at_ + config_.delay;
+  if (config_.trace) out = out + config_.trace->delay(free_at_ - Instant{} + config_.trace_offset);
   if (config_.jitter > 0ns) out = out + rng_.between(0ns, config_.jitter);
   out = out + std::max(config_.pause - (out - Instant{}) % config_.pause_period, 0ns);
-  if (config_.preserves_order) out = last_out_ = std::max(out, last_out_);
+  if (config_.preserves_order || config_.trace) out = last_out_ = std::max(out, last_out_);
   return out;
+}
+
+bool LossyLink::enqueue(Instant now, std::size_t bytes) {
+  if (config_.trace) {
+    const auto wait =
+        trace_queue_.enter(*config_.trace, now - Instant{} + config_.trace_offset, bytes,
+                           config_.trace->mean_rate() * seconds(config_.queue));
+    if (wait) free_at_ = now + *wait;
+    return wait.has_value();
+  }
+  if (now >= lossless_until_ && queue_delay(now) > config_.queue) return false;
+  free_at_ =
+      std::max(free_at_, now) +
+      Nanoseconds(static_cast<std::int64_t>(static_cast<double>(bytes) / config_.rate * 1e9));
+  return true;
 }
 
 bool LossyLink::passes_policer(Instant now, double bytes) {

@@ -9,6 +9,7 @@
 
 #include "base/instant.h"
 #include "base/rng.h"
+#include "sim/link_trace.h"
 
 namespace ginnel::sim::links {
 
@@ -31,6 +32,9 @@ struct LossyLinkConfig {
   // Load-dependent loss: (bytes per second, loss ratio) points, linearly interpolated.
   std::vector<std::pair<double, double>> loss_at_rate;
   bool is_down = false;
+  // Replaces `rate` and adds to `delay`. `queue` then refers to the trace's mean rate.
+  LinkTrace::Ptr trace;
+  Nanoseconds trace_offset{0};
 };
 
 class LossyLink {
@@ -48,6 +52,11 @@ class LossyLink {
   // Returns the arrival time, or nullopt if the packet is dropped.
   std::optional<Instant> enter(Instant now, std::size_t bytes);
   void set(const LossyLinkConfig& config) { config_ = config; }
+  // Pauses a constant-rate link without dropping anything, even of the burst that follows.
+  void hold(Instant now, Nanoseconds time) {
+    lossless_until_ = now + time + 2s;
+    free_at_ = std::max(free_at_, now) + time;
+  }
   const LossyLinkConfig& config() const { return config_; }
   Nanoseconds queue_delay(Instant now) const {
     return free_at_ > now ? free_at_ - now : Nanoseconds(0);
@@ -56,6 +65,7 @@ class LossyLink {
   Counts counts;
 
  private:
+  bool enqueue(Instant now, std::size_t bytes);
   bool passes_policer(Instant now, double bytes);
   bool is_lost(Instant now, double bytes);
   double loss_at(double rate) const;
@@ -63,6 +73,8 @@ class LossyLink {
   LossyLinkConfig config_;
   Rng rng_;
   Instant free_at_{};
+  Instant lossless_until_{};
+  TraceQueue trace_queue_;
   Instant last_out_{};
   Instant policed_at_{};
   double tokens_ = 0;

@@ -83,9 +83,7 @@ void inject_outage(LinkExperiment& experiment, Rng& rng) {
 void change_links(LinkExperiment& experiment, Rng& rng) {
   experiment.uplink.link.set(random_link(rng));
   experiment.downlink.link.set(random_link(rng));
-  if (rng.chance(0.3))
-    experiment.near.pacer.restart(experiment.scheduler.now()),
-        experiment.far.pacer.restart(experiment.scheduler.now());
+  if (rng.chance(0.3)) experiment.near.path.restart(), experiment.far.path.restart();
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <utility>
 
 #include "base/reader.h"
 #include "base/writer.h"
@@ -38,13 +39,16 @@ TcpFlow::TcpFlow(Scheduler& scheduler, Config config, Send to_receiver, Send to_
       to_receiver_(std::move(to_receiver)),
       to_sender_(std::move(to_sender)),
       timer_(scheduler, [this] { handle_rto(); }),
-      delayed_ack_timer_(scheduler, [this] {
-        if (unacked_ > 0) send_ack();
-      }) {}
+      delayed_ack_timer_(scheduler,
+                         [this] {
+                           if (unacked_ > 0) send_ack();
+                         }),
+      pacing_timer_(scheduler, [this] { send(); }) {}
 
 void TcpFlow::send() {
   const double limit = std::min(cwnd_, config_.window_max / config_.segment_bytes);
   while (in_flight_ < limit) {
+    if (bbr_.next_send() > scheduler_.now()) return pacing_timer_.set(bbr_.next_send());
     if (lost_ > 0) {
       std::uint32_t i = 0;
       while (segments_[i].state != State::kLost) ++i;
@@ -66,6 +70,8 @@ void TcpFlow::transmit(std::uint32_t index) {
   Segment& segment = segments_[index - snd_una_];
   segment.state = State::kInFlight;
   segment.sent = scheduler_.now();
+  if (config_.uses_bbr) segment.snapshot = bbr_.on_sent(segment.sent, in_flight_ == 0);
+  transmissions_.emplace_back(segment.sent, index);
   if (in_flight_++ == 0) restart_timer();
   std::array<std::byte, 1600> packet{};
   const std::size_t total = kHeaders + config_.segment_bytes;
@@ -146,14 +152,23 @@ void TcpFlow::handle_ack(ConstBytes packet) {
   }
   if (in_recovery_ && snd_una_ >= recovery_point_) in_recovery_ = false;
   detect_losses();
-  if (!in_recovery_ || cwnd_ < ssthresh_) grow_cwnd(snd_una_ - before);
+  if (!config_.uses_bbr) {
+    if (!in_recovery_ || cwnd_ < ssthresh_) grow_cwnd(snd_una_ - before);
+  } else if (acked_ > 0) {
+    cwnd_ = bbr_.on_ack(scheduler_.now(), newest_acked_.snapshot, newest_acked_.is_retransmitted,
+                        acked_, in_flight_);
+  }
+  acked_ = 0;
   send();
 }
 
 void TcpFlow::mark_delivered(const Segment& segment) {
   if (segment.state == State::kInFlight) --in_flight_;
   if (segment.state == State::kLost) --lost_;
-  newest_delivered_ = std::max(newest_delivered_, segment.sent);
+  // RFC 8985 section 6.2: such an early ACK is for the original transmission.
+  if (!segment.is_retransmitted || scheduler_.now() - segment.sent >= min_rtt_)
+    newest_delivered_ = std::max(newest_delivered_, segment.sent);
+  if (acked_++ == 0 || segment.sent > newest_acked_.sent) newest_acked_ = segment;
 }
 
 void TcpFlow::acknowledge(std::uint32_t cumulative_ack) {
@@ -172,6 +187,7 @@ void TcpFlow::handle_sack(std::uint32_t first, std::uint32_t last) {
   for (std::uint32_t i = std::max(first, snd_una_); i < last && i - snd_una_ < segments_.size();
        ++i) {
     Segment& segment = segments_[i - snd_una_];
+    i = std::max(i + 1, std::exchange(segment.sacked_until, last)) - 1;
     if (segment.state == State::kSacked) continue;
     mark_delivered(segment);
     segment.state = State::kSacked;
@@ -185,7 +201,7 @@ void TcpFlow::update_rtt(Nanoseconds sample) {
   rttvar_ = is_first ? sample / 2 : rttvar_ + (deviation - rttvar_) / 4;
   srtt_ = is_first ? sample : srtt_ + (sample - srtt_) / 8;
   min_rtt_ = std::min(min_rtt_, sample);
-  if (!config_.has_hystart || cwnd_ >= ssthresh_ || cwnd_ < 16) return;
+  if (config_.uses_bbr || cwnd_ >= ssthresh_ || cwnd_ < 16) return;
   if (snd_una_ >= round_end_) {
     round_end_ = snd_una_ + static_cast<std::uint32_t>(segments_.size());
     round_min_rtt_ = Nanoseconds::max();
@@ -209,12 +225,13 @@ void TcpFlow::end_slow_start() {
 }
 
 void TcpFlow::detect_losses() {
-  if (sacked_ < 3) return;
   bool new_loss = false;
-  std::uint32_t seen = 0;
-  for (Segment& segment : segments_) {
-    if (segment.state == State::kSacked && ++seen == sacked_) break;
-    if (segment.state != State::kInFlight || segment.sent >= newest_delivered_) continue;
+  for (; !transmissions_.empty(); transmissions_.pop_front()) {
+    const auto [sent, index] = transmissions_.front();
+    if (index < snd_una_) continue;
+    if ((sacked_ < 3 && !in_recovery_) || sacked_ == 0 || sent >= newest_delivered_) break;
+    Segment& segment = segments_[index - snd_una_];
+    if (segment.state != State::kInFlight || segment.sent != sent) continue;
     segment.state = State::kLost;
     --in_flight_;
     ++lost_;

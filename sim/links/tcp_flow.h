@@ -1,5 +1,5 @@
-// A model of a Linux TCP bulk transfer: CUBIC (RFC 9438), HyStart, SACK with RACK-like loss
-// detection (RFC 8985), a 200 ms minimum RTO with spurious-timeout undo, and delayed ACKs. One
+// A model of a Linux TCP bulk transfer: BBR or CUBIC (RFC 9438) with HyStart, SACK with RACK-like
+// loss detection (RFC 8985), a 200 ms minimum RTO with spurious-timeout undo, and delayed ACKs. One
 // object implements both ends and emits IPv4 packets that the tunnel can parse.
 //
 //   TcpFlow flow(scheduler, {.port = 5001}, to_receiver, to_sender);
@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "sim/links/lossy_link.h"
 #include "sim/links/scheduler.h"
+#include "sim/links/tcp_bbr.h"
 
 namespace ginnel::sim::links {
 
@@ -24,7 +25,7 @@ class TcpFlow {
     std::uint16_t port = 5001;
     std::uint32_t segment_bytes = 1340;  // MSS for an MTU of 1392
     double window_max = 4e6;             // bytes; the Linux default
-    bool has_hystart = true;
+    bool uses_bbr = false;
     std::uint64_t bytes = 0;  // transfer size; 0 for unlimited
   };
 
@@ -54,6 +55,8 @@ class TcpFlow {
     Instant sent{};
     State state = State::kInFlight;
     bool is_retransmitted = false;
+    std::uint32_t sacked_until = 0;  // lets repeated SACK blocks be skipped
+    TcpBbr::Snapshot snapshot;
   };
 
   // The sender.
@@ -79,6 +82,11 @@ class TcpFlow {
   Send to_sender_;
   Timer timer_;
   Timer delayed_ack_timer_;
+  Timer pacing_timer_;
+  TcpBbr bbr_;
+  Segment newest_acked_;  // by the current ACK, like acked_
+  std::uint32_t acked_ = 0;
+  std::deque<std::pair<Instant, std::uint32_t>> transmissions_;  // time and segment, oldest first
 
   std::deque<Segment> segments_;  // starting at snd_una_
   std::uint32_t snd_una_ = 0;     // oldest unacknowledged segment

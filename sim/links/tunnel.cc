@@ -31,51 +31,49 @@ void TunnelEnd::run_with_jitter(std::function<void()> callback) {
 void TunnelEnd::run() {
   if (is_suspended) return;
   const Instant now = scheduler_.now();
-  if (const auto due = pacer.next_timeout(); due && *due <= now) pacer.handle_timeout(now);
+  if (const auto due = path.next_timeout(); due && *due <= now) path.handle_timeout(now);
   if (const auto due = receiver.next_timeout(); due && *due <= now) receiver.handle_timeout(now);
   for (ConstBytes p = receiver.poll(); !p.empty(); p = receiver.poll()) deliver(p);
-  while (const auto note = pacer.poll_feedback()) sender.handle_feedback(*note);
-  while (const auto outcome = pacer.poll_outcome()) sender.handle_outcome(now, *outcome);
-  const congestion::PathStats stats = pacer.stats();
-  sender.set_path({stats.rate, pacer.smoothed_rtt(), stats.loss, stats.random_loss,
-                   stats.loss_burst_length, duplication_estimator_.copies(now, stats)});
-  pacer.set_fixed_rate(sender.has_datagram_flow(now));
-  receiver.set_rtt(pacer.smoothed_rtt());
-  if (const auto due = pacer.next_ack(); due && *due <= now) {
-    transmit(pacer.write_ack(now, buffer_), true);
+  while (const auto note = path.poll_feedback()) sender.handle_feedback(*note);
+  while (const auto outcome = path.poll_outcome()) sender.handle_outcome(now, *outcome);
+  const congestion::PathStats stats = path.stats();
+  sender.set_path(
+      tunnel_arq::Sender::PathParams::from(stats, duplication_estimator_.copies(now, stats)));
+  receiver.set_rtt(path.smoothed_rtt());
+  if (const auto due = path.next_ack(); due && *due <= now) {
+    transmit(path.write_ack(now, buffer_), true);
   }
   send_packets(now);
-  timer_.set(pacer.next_timeout());
-  timer_.set(pacer.next_ack());
+  timer_.set(path.next_timeout());
+  timer_.set(path.next_ack());
   timer_.set(receiver.next_timeout());
   // Ignore a sender deadline in the past: those packets are waiting for the pacer, whose deadline
   // is set below.
   if (const auto copy = sender.next_timeout(); copy && *copy > now) timer_.set(copy);
-  if (sender.has_packet(now)) timer_.set(pacer.next_send(now));
+  if (sender.has_packet(now)) timer_.set(path.next_send(now));
 }
 
 void TunnelEnd::send_packets(Instant now) {
-  while (pacer.may_send(now) || (sender.is_urgent(now) && pacer.may_send_urgent())) {
-    const recovery::PacketNumber number = pacer.next_number();
+  while (path.may_send(now) || (sender.is_urgent(now) && path.may_send_urgent(now))) {
+    const recovery::PacketNumber number = path.next_number();
     const std::size_t size = sender.write(now, number, buffer_);
     if (size == 0) break;
-    pacer.on_packet_sent(now, number, wire_size(size), !sender.has_packet(now));
+    path.on_packet_sent(now, wire_size(size), !sender.has_packet(now));
     transmit(size, false);
   }
-  if (!pacer.wants_probe()) return;
-  const recovery::PacketNumber number = pacer.next_number();
-  std::size_t size = sender.write_probe(now, number, buffer_);
+  if (!path.wants_probe()) return;
+  const recovery::PacketNumber number = path.next_number();
+  std::size_t size = path.wants_data_in_probe() ? sender.write_probe(now, number, buffer_) : 0;
   if (size == 0) {  // packet number only
     size = 4;
     for (std::size_t i = 0; i < size; ++i) buffer_[i] = static_cast<std::byte>(number >> (8 * i));
   }
-  pacer.on_packet_sent(now, number, wire_size(size), !sender.has_packet(now));
+  path.on_packet_sent(now, wire_size(size), !sender.has_packet(now));
   transmit(size, false);
 }
 
 void TunnelEnd::transmit(std::size_t size, bool is_ack) {
   if (size == 0) return;
-  bytes += wire_size(size);
   acks_sent += is_ack;
   out_.send(wire_size(size), [this, body = to_vector(ConstBytes(buffer_).first(size)), is_ack] {
     peer_->run_with_jitter([to = peer_, body, is_ack] { to->receive(body, is_ack); });
@@ -89,17 +87,17 @@ void TunnelEnd::receive(ConstBytes body, bool is_ack) {
     return;
   }
   if (is_ack) {
-    GINNEL_ASSERT(pacer.handle_ack(now, body));
+    GINNEL_ASSERT(path.handle_ack(now, body));
   } else if (body.size() == 4) {
     std::uint32_t number = 0;
     for (std::size_t i = 4; i-- > 0;)
       number = number << 8 | std::to_integer<std::uint32_t>(body[i]);
-    (void)pacer.on_packet_received(now, number);
+    (void)path.on_packet_received(now, number);
   } else if (const auto got = receiver.receive(now, body)) {
-    (void)pacer.on_packet_received(now, got->number);
+    (void)path.on_packet_received(now, got->number);
     if (!got->packet.empty()) deliver(got->packet);
   }
-  while (const auto note = receiver.poll_feedback()) pacer.send_feedback(*note);
+  while (const auto note = receiver.poll_feedback()) path.send_feedback(*note);
   run();
 }
 

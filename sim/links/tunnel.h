@@ -9,7 +9,7 @@
 #include <array>
 #include <functional>
 
-#include "proto/congestion/pacer.h"
+#include "proto/congestion/path_transport.h"
 #include "proto/tunnel_arq/receiver.h"
 #include "proto/tunnel_arq/sender.h"
 #include "sim/links/lossy_link.h"
@@ -44,10 +44,9 @@ class TunnelEnd {
   bool push(ConstBytes packet);
   std::function<void(ConstBytes)> deliver;
 
-  congestion::Pacer pacer;
+  congestion::PathTransport path;
   tunnel_arq::Sender sender;
   tunnel_arq::Receiver receiver;
-  std::uint64_t bytes = 0;  // on the wire
   std::uint64_t acks_sent = 0;
   bool is_suspended = false;
   Nanoseconds scheduling_jitter{0};  // maximum delay added to each event

@@ -20,8 +20,6 @@ std::string_view pacing_name(Pacing pacing) {
     case Pacing::kNone: return "";
     case Pacing::kProbing: return "probing";
     case Pacing::kSaturated: return "saturated";
-    case Pacing::kAggregation: return "aggregation";
-    case Pacing::kAckThinning: return "ack_thinning";
     case Pacing::kHubRate: return "hub_rate";
   }
   return "";

@@ -306,8 +306,6 @@ std::string pacing_line(const std::string& state) {
   const std::map<std::string, std::string> reasons = {
       {"probing", "probing a high-RTT path for loss"},
       {"saturated", "this node saturates the path, so bursts would be dropped"},
-      {"aggregation", "the path delivers packets in bursts"},
-      {"ack_thinning", "redundant TCP ACKs of a download are dropped to free the uplink"},
       {"hub_rate", "the relaying hub has a rate limit"}};
   const auto reason = reasons.find(state);
   return "repair: off, but outgoing packets are paced, small ones first: " +

@@ -2,6 +2,7 @@
 // can and report the error, and then batching resumes. EIO disables GSO permanently.
 #include "io/udp_socket.h"
 
+#include <linux/sock_diag.h>
 #include <netinet/udp.h>
 
 #include <algorithm>
@@ -256,6 +257,14 @@ bool UdpSocket::send_by_segment(SendBatch& batch) {
   ++batch.first_;
   batch.offset_ = 0;
   return true;
+}
+
+std::uint32_t UdpSocket::drops() const {
+  std::array<std::uint32_t, SK_MEMINFO_VARS> info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(fd(), SOL_SOCKET, SO_MEMINFO, info.data(), &size) == 0
+             ? info[SK_MEMINFO_DROPS]
+             : 0;
 }
 
 }  // namespace ginnel::io

@@ -58,6 +58,8 @@ class UdpSocket {
   void disable_gso() { gso_.store(false, std::memory_order_relaxed); }
   // Number of datagrams that exceeded their slot. Receiving thread only.
   std::uint64_t truncated() const { return truncated_; }
+  // Datagrams that the kernel dropped, mostly because the receive buffer was full. Wraps.
+  std::uint32_t drops() const;
 
  private:
   UdpSocket(Fd fd, sa_family_t family) : fd_(std::move(fd)), family_(family) {}

@@ -122,6 +122,16 @@ TEST(UdpSocket, RepliesFromDestinationAddress) {
   EXPECT_EQ(receive(*peer, 1).messages.at(0).from.address, Address::v4(127, 0, 0, 77));
 }
 
+TEST(UdpSocket, CountsReceiveBufferDrops) {
+  const auto a = open_at("127.0.0.1:0");
+  const auto b = open_at("127.0.0.1:0");
+  EXPECT_EQ(b->drops(), 0u);
+  SendBatch batch(1);
+  const ByteVector bytes = pattern(60'000);
+  for (int i = 0; i < 1000; ++i) send(*a, batch, {.to = b->local(), .bytes = bytes});
+  EXPECT_GT(b->drops(), 0u);
+}
+
 class UdpFamilies : public testing::TestWithParam<const char*> {};
 INSTANTIATE_TEST_SUITE_P(Udp, UdpFamilies, testing::Values("127.0.0.1:0", "[::1]:0", "0.0.0.0:0"));
 

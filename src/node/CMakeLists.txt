@@ -18,7 +18,7 @@ ginnel_module(node
     identity/certificate_manager.cc identity/deregistration.cc identity/epoch.cc
     identity/handshake_history.cc identity/hub_record.cc identity/issuer.cc identity/joiner.cc
     identity/pins.cc identity/revocation_set.cc identity/stored_peers.cc identity/trust_store.cc
-    link/link_repair.cc link/link_repair_manager.cc link/pacing.cc link/relay_shaper.cc
+    link/link_repair_manager.cc link/peer_link.cc link/relay_shaper.cc
     master/election_manager.cc master/external_election.cc master/lock_client.cc
     master/lock_service.cc master/lock_table.cc master/pending_conf_changes.cc
     messaging/acl_enforcement.cc messaging/messages.cc messaging/messaging.cc messaging/pending.cc
@@ -53,7 +53,7 @@ ginnel_module(node
     hub_server/member_registry_test.cc hub_server/shared_tokens_test.cc
     identity/certificate_manager_test.cc identity/deregister_retry_test.cc identity/epoch_test.cc
     identity/handshake_history_test.cc identity/pins_test.cc identity/revocation_set_test.cc
-    link/link_repair_test.cc link/message_duplicator_test.cc master/lock_client_test.cc
+    link/peer_link_test.cc link/message_duplicator_test.cc master/lock_client_test.cc
     master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
     paths/path_manager_test.cc routes/route_manager_test.cc session/authorization_test.cc
     session/hello_exchange_test.cc session/peer_timeout_test.cc status/link_map_test.cc

@@ -62,6 +62,11 @@ void ForwardingTableBuilder::add_routed_ranges(dataplane::TableContents& out) co
 bool ForwardingTableBuilder::is_reachable(const Peer& peer, const Session* session) const {
   const bool stopped = connector_.is_stopped() && !(session && session->is_to_hub());
   if (stopped || !admission_->is_allowed(peer.record.id)) return false;
+  // A lost hub may only be behind a paused link. When that resumes, TCP sends before the new
+  // handshake completes, and would wait for its backed-off timer if those packets were rejected.
+  if (session && session->is_to_hub() && !session->rejection() &&
+      device_.current_key_pair(session->handle))
+    return true;
   return (session && session->has_key_pair) || peer.is_online() ||
          registered_->is_registered(peer.record.id);
 }

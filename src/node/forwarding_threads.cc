@@ -34,6 +34,7 @@ void Node::handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverInd
   if (pair != session->key_pairs.end()) session->key_pair_created = (*pair)->created();
   record_activity(arrived, *session, from);
   sources_.handle_authenticated(now, *session, from, local);
+  link_repair_.check_path(now, *session, paths_.rtt(*session));
   session->rx_bytes += plaintext.size();
   handle_plaintext(now, *session, from, plaintext);
 }

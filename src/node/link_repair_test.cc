@@ -229,34 +229,13 @@ TEST_F(NodeLinkRepairTest, ReportsLossWhenRepairIsDisabled) {
   EXPECT_FALSE(repair().is_recommended);
 }
 
-TEST_F(NodeLinkRepairTest, ThinsAcksOnCleanReversePath) {
-  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
-  wire_.run(60s, [] { return false; });
-  send_to(*hub_, 4000, 1ms);  // finish Alice's probing phase
-  wire_.drop = [this](const Endpoint& from, const Endpoint&) {
-    return from == kHubEndpoint && rng_.chance(0.03);
-  };
-  for (std::uint32_t i = 0; i < 6000; ++i) {
-    if (i == 4000) hub_->events.clear();
-    send_between(*hub_, *alice_, 1, 1ms);
-    alice_->node->handle_tun_packet(
-        wire_.now(),
-        dataplane::testing::make_packet({.source = alice_->node->self().addresses[0],
-                                         .destination = hub_->node->self().addresses[0],
-                                         .payload = 0,
-                                         .acknowledged = 1000 * i}));
-  }
-  EXPECT_GT(arrived_from(0, *hub_).size(), 50u);
-  EXPECT_LT(arrived_from(0, *hub_).size(), 500u);  // of 2000 packets
-}
-
 TEST_F(NodeLinkRepairTest, SparseFlowBypassesSaturatingTransfer) {
   const auto repair = [&] {
     return alice_->node->status().peer_info(wire_.now(), hub_->node->self().id)->repair;
   };
   send_to(*hub_, 10);
   EXPECT_EQ(repair().pacing, Pacing::kProbing);
-  send_to(*hub_, 3000, 1ms);
+  send_to(*hub_, 6000, 1ms);
   ASSERT_EQ(repair().pacing, Pacing::kNone);
   set_bottleneck();
   send_to(*hub_, 20'000, 1ms);
@@ -277,25 +256,25 @@ TEST_F(NodeLinkRepairTest, SparseFlowBypassesSaturatingTransfer) {
   EXPECT_EQ(repair().pacing, Pacing::kNone) << "the path is no longer saturated";
 }
 
-// Without pacing, messages got only a tenth of the bandwidth when competing with a paced tunnel.
-TEST_F(NodeLinkRepairTest, PacesMessagesThatSaturateCleanPath) {
+TEST_F(NodeLinkRepairTest, MessagesCanSaturateCleanPath) {
   set_bottleneck();
   EXPECT_EQ(send_messages_for(5s, 100ms).pacing, Pacing::kNone);
-  EXPECT_EQ(send_messages_for(3s, 5ms).pacing, Pacing::kSaturated);
+  EXPECT_EQ(send_messages_for(4s, 5ms).pacing, Pacing::kSaturated);
 }
 
-TEST_F(NodeLinkRepairTest, KcpRemeasuresPathAfterPacingEnds) {
-  set_bottleneck(200us);
-  ASSERT_EQ(send_messages_for(3s, 1ms).pacing, Pacing::kSaturated);
-  ASSERT_EQ(send_messages_for(90s, 1s).pacing, Pacing::kNone);
-  set_bottleneck(4ms);
-  for (int i = 0; i < 30; ++i) {
-    send_messages_for(100ms, 1ms);
-    ASSERT_LT(link_idle_at_ - wire_.now(), 300ms);
-  }
+TEST_F(NodeLinkRepairTest, SocketOverflowDoesNotEnableRepair) {
+  std::uint32_t drops = 0;
+  wire_.drop = [&](const Endpoint&, const Endpoint& to) {
+    if (to != bob_->host->endpoint || !rng_.chance(0.05)) return false;
+    bob_->node->link_repair().set_socket_drops(wire_.now(), ++drops);
+    return true;
+  };
+  send(2000);
+  EXPECT_GT(drops, 50u);
+  EXPECT_FALSE(alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair.is_on);
 }
 
-// Regression test: ACK frames on top of KCP's own ACKs overloaded a slow reverse path.
+// Stream packets are acknowledged once, by the path.
 TEST_F(NodeLinkRepairTest, PacedTransferUsesLittleReverseBandwidth) {
   set_bottleneck();
   ASSERT_EQ(send_messages_for(5s, 5ms).pacing, Pacing::kSaturated);
@@ -330,7 +309,7 @@ TEST_F(NodeLinkRepairTest, RouteChangeRestartsProbing) {
   const auto pacing = [&] {
     return hub_->node->status().peer_info(wire_.now(), alice_->node->self().id)->repair.pacing;
   };
-  send_between(*hub_, *alice_, 3000, 1ms);
+  send_between(*hub_, *alice_, 6000, 1ms);
   ASSERT_EQ(pacing(), Pacing::kNone);
   ++alice_->host->endpoint.port;
   send_to(*hub_, 20);

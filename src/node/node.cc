@@ -211,7 +211,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
       messaging_.begin_incarnation(now, session, hello.epoch, hello.has_restarted);
   if (channels == Messaging::ChannelsState::kNew) {
     hub_.unfollow(*session.id);
-    link_repair_.reset_session(session);
+    link_repair_.reset_session(now, session);
   }
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
@@ -226,11 +226,14 @@ void Node::handle_peer_accepted(Instant now, Session& session,
 }
 
 void Node::handle_route_change(Instant now, Session& session) {
-  Messaging::handle_path_change(now, session);
-  link_repair_.handle_route_change(now, session, PathManager::has_agent(session));
+  const bool is_validated =
+      PathManager::has_agent(session) || !session.uses_path(kSocket) ||
+      (session.is_to_hub() && !hub_client_.is_unvalidated(session.route->endpoint) &&
+       std::ranges::count(HubClient::endpoints_of(session), session.route->endpoint) > 0);
+  link_repair_.handle_route_change(now, session, is_validated);
+  handle_outcomes(now, session);
   state_.sessions.wake(session);
   if (!session.id) return;
-  cluster_.handle_path_change(now, *session.id);
   state_.out.emit(PeerChanged{*session.id});
 }
 

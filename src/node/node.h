@@ -191,6 +191,10 @@ class Node final : ChangeObserver,
   SenderRole sender_of(const Session& session) const;
   bool authorize_frame(Instant now, Session& session, const wire::Frame& frame);
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);
+  void handle_frames(Instant now, Session& session, const wireguard::Route& from,
+                     ConstBytes packet);
+  bool handle_stream_frame(Instant now, Session& session, const wire::Frame& frame);
+  void handle_outcomes(Instant now, Session& session);
   void handle_stream_events(Instant now, Session& session);
   void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
 

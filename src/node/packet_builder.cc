@@ -118,9 +118,10 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
   if (session.outgoing_fragments.empty()) {
     const bool is_ip_next = link_repair_.take_ip_turn(session);
     if (is_ip_next) composed = next_repaired(now, session, throttle_bulk, buffer);
-    if (composed.size == 0) composed = next_packet(now, session, throttle_bulk, buffer);
-    if (composed.size == 0 && !is_ip_next)
-      composed = next_repaired(now, session, throttle_bulk, buffer);
+    const auto is_empty = [&] { return composed.size == 0 && session.outgoing_fragments.empty(); };
+    if (is_empty()) composed = next_packet(now, session, throttle_bulk, buffer);
+    if (is_empty() && !is_ip_next) composed = next_repaired(now, session, throttle_bulk, buffer);
+    if (is_empty()) composed = next_transport_packet(now, session, buffer);
   }
   std::size_t& size = composed.size;
   if (!session.outgoing_fragments.empty()) {
@@ -137,13 +138,34 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
 
 PacketBuilder::Composed PacketBuilder::next_repaired(Instant now, Session& session,
                                                      bool throttle_bulk, Bytes out) {
-  if (!session.has_repair()) return {};
-  const std::size_t path = paths_.mtu_to(session) + LinkRepair::kOverheadBytes;
+  if (!session.link()) return {};
   const std::size_t size =
-      link_repair_.poll(now, session, throttle_bulk, out.first(std::min(out.size(), path)),
-                        paths_.overhead_to(*session.route));
+      session.link()->write_repaired(now, out, paths_.overhead_to(*session.route), throttle_bulk);
   if (size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
-  return {.size = size, .counts_as_activity = size > 0};
+  if (size == 0 ||
+      size <= paths_.mtu_to(session) + (session.is_managed() ? PeerLink::kOverheadBytes : 0))
+    return {.size = size, .counts_as_activity = size > 0};
+  // The MTU fell after the packet was queued. Discarding it would leave TCP to its backed-off
+  // timer.
+  sessions_.push_fragments(session, out.first(size),
+                           std::min(paths_.frame_capacity(session), kFramesMax));
+  return {.counts_as_activity = true};
+}
+
+// Writes an ACK that found no packet to join, a duplicate or a probe.
+PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Session& session,
+                                                             Bytes out) {
+  PeerLink* const link = session.link();
+  if (!link) return {};
+  const auto ack_at = link->path().next_ack();
+  const std::size_t size =
+      ack_at && *ack_at <= now
+          ? link->write_ack(now, out)
+          : link->write_copy_or_probe(now, out, paths_.overhead_to(*session.route));
+  // Those that only serve gossip must not keep a direct path in use.
+  return {.size = size,
+          .counts_as_activity = session.last_used > now - 1s || session.is_managed() ||
+                                Messaging::has_outstanding(session)};
 }
 
 // Writes a packet of small frames, one large frame, or one IP packet. If the result exceeds the
@@ -192,60 +214,67 @@ std::optional<Transmit> PacketBuilder::seal(Instant now, Session& session,
   return add_relay_headers(route, *sealed, slot);
 }
 
-// Fills one packet in priority order: HELLO, queued frames, KCP segments, gossip.
+// Fills one packet in priority order: HELLO, queued frames, KCP segments, gossip, an ACK.
 PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bool throttle_bulk,
                                                Bytes out) {
-  const Bytes plaintext = out.first(kFramesMax);
   std::size_t size = 0;
-  if (session.hello.is_due(now)) size += write_hello(now, session, plaintext);
+  // The space up to `limit`, less what a NUMBERED frame needs.
+  const auto rest = [&](std::size_t limit) {
+    return out.subspan(size, limit - std::min(limit, size + PeerLink::kNumberedBytes));
+  };
+  if (session.hello.is_due(now)) size += write_hello(now, session, out.first(kFramesMax));
   const std::size_t hello_size = size;
+  // A queued frame may end the session, so the ACK goes first.
+  if (!session.frames.empty() && session.link())
+    size += session.link()->write_ack(now, rest(kFramesMax));
+  size += write_queued_frames(now, session, out.first(kFramesMax).subspan(size));
+  Channels::Packet packet = next_stream_packet(now, session, throttle_bulk);
+  Bytes messages = rest(size == 0 ? kStreamFrameMax : kFramesMax);
+  messages = messages.first(messaging_.write_frames(now, session, packet, messages));
+  size += messages.size();
+  const bool has_payload = size > hello_size;
+  if (has_payload) session.mark_used(now);
+  if (size < kFramesMax)
+    size += cluster_.write_frames(now, session, packet, rest(kFramesMax), hello_size > 0);
+  if (size > 0 && session.link()) size += session.link()->write_ack(now, rest(kFramesMax));
+  if (packet.needs_number) {
+    size = link_repair_.use_link(now, session, paths_.rtt(session))
+               .number_stream_packet(now,
+                                     {paths_.overhead_to(*session.route), packet.has_more,
+                                      session.is_managed() ? messages : Bytes()},
+                                     size, out);
+  }
+  // A lone HELLO counts as use only on the side that requested the session.
+  return {.size = size, .counts_as_activity = has_payload || (hello_size > 0 && session.wanted)};
+}
+
+std::size_t PacketBuilder::write_queued_frames(Instant now, Session& session, Bytes out) {
   if (session.is_to_hub() && session.is_ready()) {
     if (hub_client_.is_register_due(now, session)) {
       hub_client_.send_register(now, session, status_.links());
     }
     hub_client_.send_due_heartbeat(now, session);
   }
+  std::size_t size = 0;
   while (!session.frames.empty()) {
     const ByteVector& frame = session.frames.front();
-    if (frame.size() > plaintext.size() - size) break;
-    std::copy_n(frame.begin(), frame.size(), plaintext.subspan(size).begin());
+    if (frame.size() > out.size() - size) break;
+    std::copy_n(frame.begin(), frame.size(), out.subspan(size).begin());
     size += frame.size();
     session.frames.pop_front();
   }
-  const Nanoseconds paced_rtt =
-      session.is_peer_pacing(now) ? paths_.rtt(session).value_or(0ns) : 0ns;
-  size += messaging_.poll_acks(now, session, plaintext.subspan(size), paced_rtt);
-  const Bytes stream_buffer = size == 0 ? out.first(kStreamFrameMax) : plaintext.subspan(size);
-  size += compose_streams(now, session, throttle_bulk, stream_buffer);
-  const bool has_payload = size > hello_size;
-  if (has_payload) session.mark_used(now);
-  // A lone HELLO counts as use only on the side that requested the session.
-  const bool counts_as_activity = has_payload || (hello_size > 0 && session.wanted);
-  if (size < plaintext.size()) {
-    size += cluster_.write_frames(now, session, plaintext.subspan(size), hello_size > 0);
-  }
-  return {.size = size, .counts_as_activity = counts_as_activity};
+  return size;
 }
 
-// Under link repair, KCP streams share congestion control with IP traffic, so their packets are
-// numbered too.
-std::size_t PacketBuilder::compose_streams(Instant now, Session& session, bool throttle_bulk,
-                                           Bytes out) {
-  if (!session.has_streams() || out.size() < LinkRepair::kNumberedBytes) return 0;
+Channels::Packet PacketBuilder::next_stream_packet(Instant now, const Session& session,
+                                                   bool throttle_bulk) const {
+  Channels::Packet packet = LinkRepairManager::next_packet(now, session);
+  packet.permit.allows_bulk &= !throttle_bulk;
   const std::size_t known_capacity =
       paths_.mtu_is_known(session) ? paths_.frame_capacity(session) : 0;
-  const Channels::PathState options{
-      .permit = link_repair_.send_permit(now, session),
-      .bulk_paused = throttle_bulk,
-      .frame_bytes =
-          std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - LinkRepair::kNumberedBytes,
-      .is_tcp = sessions_.egresses_over_tcp(session)};
-  const Bytes buffer = out.first(out.size() - LinkRepair::kNumberedBytes);
-  const std::size_t size = messaging_.poll_data(now, session, options, buffer);
-  if (size == 0 || !options.permit) return size;
-  const bool has_more = Messaging::has_unsent(session);
-  return link_repair_.number_stream_packet(now, session, size, has_more,
-                                           paths_.overhead_to(*session.route), out);
+  packet.frame_bytes =
+      std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes;
+  return packet;
 }
 
 std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out) {

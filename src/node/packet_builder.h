@@ -53,7 +53,10 @@ class PacketBuilder : Component {
   Composed next_repaired(Instant now, Session& session, bool throttle_bulk, Bytes out);
   Composed next_packet(Instant now, Session& session, bool throttle_bulk, Bytes out);
   Composed compose(Instant now, Session& session, bool throttle_bulk, Bytes out);
-  std::size_t compose_streams(Instant now, Session& session, bool throttle_bulk, Bytes out);
+  std::size_t write_queued_frames(Instant now, Session& session, Bytes out);
+  Channels::Packet next_stream_packet(Instant now, const Session& session,
+                                      bool throttle_bulk) const;
+  Composed next_transport_packet(Instant now, Session& session, Bytes out);
   std::size_t write_hello(Instant now, Session& session, Bytes out);
   std::optional<Transmit> seal(Instant now, Session& session, const wireguard::Route& route,
                                std::size_t plaintext_size, Bytes slot);

@@ -18,7 +18,7 @@ namespace {
 
 using wire::FrameType;
 
-// Longer silence may be an outage. When it ends, KCP streams retransmit their timed-out data.
+// Longer silence may be an outage. When it ends, the transport probes immediately.
 constexpr Nanoseconds kOutageThreshold = 1s;
 
 // Matches frames that each elicit a separate reply to a possibly spoofed source.
@@ -29,7 +29,7 @@ bool is_path_probe(FrameType type) {
 // Matches frames that need a packet of their own, because a packet full of them would cost the
 // receiver far more than the sender.
 bool requires_own_packet(FrameType type) {
-  return type == FrameType::kRepaired || type == FrameType::kAck || is_path_probe(type);
+  return type == FrameType::kRepaired || is_path_probe(type);
 }
 
 }  // namespace
@@ -109,8 +109,7 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
 // Called for every authenticated packet.
 void Node::record_activity(Instant now, Session& session, const wireguard::Route& from) {
   const bool was_silent = session.last_received && now - *session.last_received >= kOutageThreshold;
-  if (was_silent) Messaging::handle_peer_recovered(now, session);
-  if (was_silent && session.id) cluster_.resume(now, *session.id);
+  if (was_silent && session.link()) session.link()->path().resume();
   if (was_silent) state_.device.expedite_handshake(now, session.handle);
   session.last_received = now;
   state_.sessions.wake(session);
@@ -128,27 +127,53 @@ void Node::handle_plaintext(Instant now, Session& session, const wireguard::Rout
         handle_ip(now, session, plaintext);
       }
       return;
-    case wire::InnerKind::kFrames: {
+    case wire::InnerKind::kFrames:
       // Safe to drop: KCP retransmits unacknowledged data.
       if (session.wg_client || connector_.is_stopped(session)) return;
-      const wireguard::PeerHandle handle = session.handle;
-      wire::FrameReader frames(plaintext);
-      FrameKinds kinds;
-      while (const auto frame = frames.next()) {
-        // Look the session up again, because handling a frame may have ended it.
-        Session* live = find(handle);
-        if (!live) return;
-        if (!authorize_frame(now, *live, *frame)) continue;
-        if (requires_own_packet(frame->type) && !wire::is_single_frame(frame->type, plaintext))
-          continue;
-        kinds.add(frame->type);
-        handle_frame(now, *live, from, *frame);
-      }
-      if (Session* live = find(handle)) cluster_.classify_packet(now, *live, kinds);
-      return;
-    }
+      return handle_frames(now, session, from, plaintext);
     case wire::InnerKind::kKeepalive:
     case wire::InnerKind::kUnknown: return;
+  }
+}
+
+void Node::handle_frames(Instant now, Session& session, const wireguard::Route& from,
+                         ConstBytes packet) {
+  const wireguard::PeerHandle handle = session.handle;
+  wire::FrameReader frames(packet);
+  FrameKinds kinds;
+  bool has_ack = false, may_acknowledge = true;
+  while (const auto frame = frames.next()) {
+    // Look the session up again, because handling a frame may have ended it.
+    Session* live = find(handle);
+    if (!live) return;
+    if (!authorize_frame(now, *live, *frame)) continue;
+    const FrameType type = frame->type;
+    if (requires_own_packet(type) && !wire::is_single_frame(type, packet)) continue;
+    if (type == FrameType::kAck && std::exchange(has_ack, true)) continue;  // too costly to repeat
+    // The sender discards acknowledged data, so a packet whose data was dropped must count as lost.
+    if (type == FrameType::kNumbered && !std::exchange(may_acknowledge, false)) continue;
+    kinds.add(type);
+    if (type == FrameType::kKcp || type == FrameType::kKcpWindow || type == FrameType::kGossip) {
+      may_acknowledge &= handle_stream_frame(now, *live, *frame);
+    } else {
+      handle_frame(now, *live, from, *frame);
+    }
+  }
+  if (Session* live = find(handle)) cluster_.classify_packet(now, *live, kinds);
+}
+
+// Returns false if KCP data was dropped.
+bool Node::handle_stream_frame(Instant now, Session& session, const wire::Frame& frame) {
+  if (frame.type == FrameType::kGossip) return cluster_.handle_frame(now, session, frame.body);
+  const bool is_accepted = messaging_.handle_packet(now, session, frame.type, frame.body);
+  handle_stream_events(now, session);
+  return is_accepted;
+}
+
+void Node::handle_outcomes(Instant now, Session& session) {
+  while (const auto outcome = LinkRepairManager::poll_outcome(now, session)) {
+    Messaging::handle_outcome(now, session, *outcome);
+    cluster_.handle_outcome(now, session, *outcome);
   }
 }
 
@@ -204,8 +229,6 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
       if (const auto pong = wire::parse_pong(body)) {
         if (pong->ping.id == kMtuProbeId)
           return paths_.handle_mtu_probe_reply(now, session, pong->ping);
-        if (pong->ping.id == kQueueProbeId)
-          return link_repair_.handle_queue_pong(now, session, pong->ping);
         if (pong->ping.id == kRttProbeId) {
           const auto before = paths_.rtt(session);
           paths_.handle_rtt_probe_reply(now, session, pong->ping);
@@ -218,8 +241,10 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kAck:
     case FrameType::kRepaired:
     case FrameType::kLossReport:
-      return link_repair_.handle_frame(now, session, frame, paths_.rtt(session),
-                                       [&](ConstBytes packet) { handle_ip(now, session, packet); });
+      link_repair_.handle_frame(now, session, frame, paths_.rtt(session),
+                                [&](ConstBytes packet) { handle_ip(now, session, packet); });
+      handle_outcomes(now, session);
+      return handle_stream_events(now, session);
     case FrameType::kRegister:
       hub_.handle_register(now, session, from, body);
       paths_.probe_rtt(now, session);
@@ -247,13 +272,8 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kProbe:
     case FrameType::kProbeResponse:
       return paths_.handle_frame(now, session, from, frame, sources_.select(now, from.endpoint));
-    case FrameType::kKcp:
-    case FrameType::kKcpAck:
-      messaging_.handle_packet(now, session, frame.type, body);
-      return handle_stream_events(now, session);
     case FrameType::kDatagram: return messaging_.messages().handle_datagram(session, body);
     case FrameType::kFragment: return handle_fragment(now, session, from, body);
-    case FrameType::kGossip: return cluster_.handle_frame(now, session, body);
     case FrameType::kElection: return election_manager_.handle_election(now, session, body);
     default: return;
   }
@@ -371,9 +391,7 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
     session = wg_clients_.find_by_address(header->destination);
   }
   if (!session || connector_.is_stopped(*session)) return;
-  link_repair_.maybe_start_probing(now, *session, paths_.rtt(*session));
-  if (session->is_repaired() && header->size <= paths_.mtu_to(*session) &&
-      link_repair_.push(now, *session, packet.first(header->size))) {
+  if (link_repair_.push(now, *session, packet.first(header->size), paths_.rtt(*session))) {
     return state_.sessions.wake(*session);
   }
   if (session->packets.size() >= kSessionPacketsMax) {

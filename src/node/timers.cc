@@ -111,8 +111,7 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
   out = earlier(out, duplicates_.next_deadline(session));
   if (session.has_key_pair && !session.wg_client) out = earlier(out, session.hello.next_timeout());
   out = earlier(out, Messaging::next_deadline(session));
-  // Without a key pair, nothing could be sent at the deadline.
-  if (session.has_key_pair) out = earlier(out, LinkRepairManager::next_deadline(session));
+  out = earlier(out, LinkRepairManager::next_deadline(session));
   return earlier(out, earlier(HubClient::next_deadline(session), paths_.next_deadline(session)));
 }
 
@@ -134,6 +133,7 @@ void Node::handle_session_timeout(Instant now, Session& session) {
   paths_.handle_timeout(now, session);
   link_repair_.handle_timeout(now, session,
                               [&](ConstBytes packet) { handle_ip(now, session, packet); });
+  handle_outcomes(now, session);
   handle_stream_events(now, session);  // may destroy the session
 }
 

@@ -16,7 +16,6 @@ class Session {
   explicit Session(std::uint8_t options)
       : pair_(config(options), config(static_cast<std::uint8_t>(options >> 3)), {}, {}) {
     pair_.should_drop = [this](const Kcp&, ConstBytes bytes) { return intercept(bytes); };
-    for (Kcp* kcp : {&pair_.a, &pair_.b}) kcp->set_ack_maps_enabled((options & 0x40) != 0);
   }
 
   bool step(Reader& in) {
@@ -80,7 +79,6 @@ class Session {
   void advance(Nanoseconds duration) {
     std::size_t steps = 0;
     pair_.run(duration, [&] { return ++steps > 200; });
-    pair_.b.resume(pair_.now);
     for (Kcp* kcp : {&pair_.a, &pair_.b}) {  // as an idle KCP stream does
       if (const auto start = kcp->idle_state())
         GINNEL_ASSERT(start->snd_nxt == kcp->sender().una());

@@ -1,5 +1,5 @@
 #include "base/assert.h"
-#include "proto/congestion/pacer.h"
+#include "proto/congestion/path_transport.h"
 #include "proto/tunnel_arq/receiver.h"
 #include "proto/tunnel_arq/sender.h"
 #include "proto/tunnel_arq/tcp_ack.h"
@@ -17,7 +17,7 @@ void round_trip_ack(ConstBytes input) {
 // Feeds arbitrary ACKs and link repair frames to one endpoint. Processing must terminate and state
 // must stay bounded.
 void feed(ConstBytes input) {
-  congestion::Pacer pace;
+  congestion::PathTransport path;
   tunnel_arq::Sender sender;
   tunnel_arq::Receiver receiver;
   Instant now;
@@ -29,22 +29,22 @@ void feed(ConstBytes input) {
         std::min<std::size_t>(std::to_integer<std::size_t>(input[1]), input.size() - 3);
     const ConstBytes body = input.subspan(3, size);
     now = now + 1ms * std::to_integer<int>(input[2]);
-    if ((control & 3) == 0) (void)pace.handle_ack(now, body);
+    if ((control & 3) == 0) (void)path.handle_ack(now, body);
     if ((control & 3) == 1) {
       ++packets_in;
       const auto got = receiver.receive(now, body);
-      if (got) pace.on_packet_received(now, got->number);
+      if (got) path.on_packet_received(now, got->number);
     }
     if ((control & 3) == 2) (void)sender.push(now, body);
     if ((control & 4) != 0) receiver.handle_timeout(now);
-    if ((control & 8) != 0) pace.handle_timeout(now);
-    for (unsigned i = 0; i < control >> 4 && pace.may_send(now); ++i) {
-      const auto number = pace.next_number();
+    if ((control & 8) != 0) path.handle_timeout(now);
+    for (unsigned i = 0; i < control >> 4 && path.may_send(now); ++i) {
+      const auto number = path.next_number();
       const std::size_t bytes = sender.write(now, number, slot);
       if (bytes == 0) break;
-      pace.on_packet_sent(now, number, bytes, false);
+      path.on_packet_sent(now, bytes, false);
     }
-    while (const auto outcome = pace.poll_outcome()) sender.handle_outcome(now, *outcome);
+    while (const auto outcome = path.poll_outcome()) sender.handle_outcome(now, *outcome);
     while (!receiver.poll().empty()) {
     }
     input = input.subspan(3 + size);

@@ -68,7 +68,7 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
     case FrameType::kHeartbeatAck: return check(parse_heartbeat_ack(body), body);
     case FrameType::kRelayRate: return check(parse_relay_rate(body), body);
     case FrameType::kKcp:
-    case FrameType::kKcpAck: return void(parse_kcp_packet(body));
+    case FrameType::kKcpWindow: return void(parse_kcp_packet(body));
     case FrameType::kDatagram: return check(parse_datagram(body), body);
     case FrameType::kGossip: return check(parse_gossip(body), body);
     case FrameType::kFragment: return check_fragment(reassembler, body);

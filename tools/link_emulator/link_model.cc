@@ -27,6 +27,11 @@ LinkModel::LinkModel(Settings settings, Rng rng)
       time_rng_(rng.fork("time")),
       duplicate_rng_(rng.fork("copy")) {}
 
+void LinkModel::set_settings(Settings settings) {
+  if (settings.trace != settings_.trace) trace_origin_.reset(), trace_queue_ = {};
+  settings_ = std::move(settings);
+}
+
 Verdict LinkModel::submit(Instant now, std::size_t size) {
   const auto bytes = static_cast<double>(size);
   ++counts_.offered;
@@ -35,12 +40,12 @@ Verdict LinkModel::submit(Instant now, std::size_t size) {
     ++counts_.policed;
     return {};
   }
-  if (is_queue_full(now, bytes)) {
+  const auto sent = enqueue(now, size);
+  if (!sent) {
     ++counts_.queue_full;
     return {};
   }
-  const Instant sent = serialize(now, bytes);
-  if (is_lost(sent, bytes)) {
+  if (is_lost(*sent, bytes)) {
     ++counts_.lost;
     return {};
   }
@@ -48,7 +53,7 @@ Verdict LinkModel::submit(Instant now, std::size_t size) {
   counts_.delivered_bytes += size;
   const bool is_duplicated = bernoulli(duplicate_rng_, settings_.duplicate);
   if (is_duplicated) ++counts_.duplicated;
-  return {is_duplicated ? 2 : 1, arrival(sent)};
+  return {is_duplicated ? 2 : 1, arrival(*sent)};
 }
 
 // A token bucket, stored as its deficit.
@@ -61,6 +66,21 @@ bool LinkModel::exceeds_policer(Instant now, double bytes) {
   if (policer_debt_ > 0 && policer_debt_ + bytes > settings_.police_bytes) return true;
   policer_debt_ += bytes;
   return false;
+}
+
+// Returns when the packet leaves the bottleneck, or nullopt if the queue is full.
+std::optional<Instant> LinkModel::enqueue(Instant now, std::size_t size) {
+  const auto bytes = static_cast<double>(size);
+  if (!settings_.trace)
+    return is_queue_full(now, bytes) ? std::nullopt : std::optional(serialize(now, bytes));
+  if (!trace_origin_) trace_origin_ = now - settings_.trace_start;
+  const double limit = settings_.queue_bytes > 0
+                           ? settings_.queue_bytes
+                           : settings_.trace->mean_rate() * seconds(settings_.queue);
+  const auto wait = trace_queue_.enter(*settings_.trace, now - *trace_origin_, size, limit);
+  if (!wait) return std::nullopt;
+  counts_.queue_delay.add(*wait);
+  return now + *wait;
 }
 
 bool LinkModel::is_queue_full(Instant now, double bytes) const {
@@ -102,6 +122,7 @@ double LinkModel::loss_by_load(Instant now, double bytes) {
 
 Instant LinkModel::arrival(Instant sent) {
   Instant at = sent + settings_.delay;
+  if (settings_.trace) at = at + settings_.trace->delay(sent - *trace_origin_);
   if (settings_.jitter > 0ns) at = at + time_rng_.between(0ns, settings_.jitter);
   if (bernoulli(time_rng_, settings_.reorder)) {
     ++counts_.reordered;

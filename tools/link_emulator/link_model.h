@@ -34,7 +34,7 @@ class LinkModel {
   LinkModel(Settings settings, Rng rng);
 
   // Packets already in flight are unaffected.
-  void set_settings(Settings settings) { settings_ = std::move(settings); }
+  void set_settings(Settings settings);
   const Settings& settings() const { return settings_; }
 
   // `bytes` is the IP packet size. `now` must be monotonic.
@@ -45,6 +45,7 @@ class LinkModel {
 
  private:
   bool exceeds_policer(Instant now, double bytes);
+  std::optional<Instant> enqueue(Instant now, std::size_t size);
   bool is_queue_full(Instant now, double bytes) const;
   Instant serialize(Instant now, double bytes);
   bool is_lost(Instant now, double bytes);
@@ -58,7 +59,9 @@ class LinkModel {
 
   double policer_debt_ = 0;  // token bucket deficit, in bytes
   Instant policed_at_{};
-  Instant free_at_{};  // when the queue will be empty
+  Instant free_at_{};                    // when the queue will be empty
+  std::optional<Instant> trace_origin_;  // set by the first packet
+  sim::TraceQueue trace_queue_;
   bool in_burst_ = false;
   double load_bytes_ = 0;  // exponentially decayed
   Instant loaded_at_{};

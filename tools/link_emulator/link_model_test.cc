@@ -170,5 +170,29 @@ TEST(LinkHistogram, BoundsQuantileError) {
   EXPECT_EQ(Histogram{}.quantile(0.5), 0ns);
 }
 
+TEST(LinkModelTrace, ReplaysOpportunitiesAndDelaysInALoop) {
+  LinkModel link({.queue_bytes = 4000, .trace = sim::LinkTrace::parse("5\n5\n20\n", "1\n2\n")},
+                 Rng::from_seed(1));
+  const Instant start = Instant{} + 1h;
+  const auto arrival_ms = [&](Nanoseconds at, std::size_t bytes) {
+    const Verdict verdict = link.submit(start + at, bytes);
+    return verdict.copies > 0 ? (verdict.at - start) / 1ms : -1;
+  };
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(arrival_ms(0ms, 1000), 6);
+  EXPECT_EQ(arrival_ms(0ms, 1500), 21);
+  EXPECT_EQ(arrival_ms(0ms, 100), -1);
+  EXPECT_EQ(arrival_ms(46ms, 100), 61) << "unused opportunities expire";
+}
+
+TEST(LinkModelTrace, RejectsMalformedTracesAndGeneratesFromSeed) {
+  for (const char* text : {"", "0\n", "2\n1\n", "-1\n", "1 2\n"})
+    EXPECT_FALSE(sim::LinkTrace::parse(text)) << text;
+  Settings settings;
+  EXPECT_FALSE(settings.set("trace=/nonexistent"));
+  ASSERT_TRUE(settings.set("varying=3"));
+  EXPECT_EQ(settings.trace->mean_rate(), sim::LinkTrace::generate(3)->mean_rate());
+  EXPECT_NE(settings.trace->mean_rate(), sim::LinkTrace::generate(6)->mean_rate());
+}
+
 }  // namespace
 }  // namespace ginnel::emulator

@@ -58,7 +58,18 @@ constexpr std::array kSettingSpecs = {
     SettingSpec{"delay", 1, 1, [](Settings& s, const Numbers& n) { s.delay = milliseconds(n[0]); }},
     SettingSpec{"jitter", 1, 1,
                 [](Settings& s, const Numbers& n) { s.jitter = milliseconds(n[0]); }},
-    SettingSpec{"rate", 1, 1, [](Settings& s, const Numbers& n) { s.rate_bits = megabits(n[0]); }},
+    SettingSpec{"rate", 1, 1,
+                [](Settings& s, const Numbers& n) {
+                  s.rate_bits = megabits(n[0]);
+                  s.trace = nullptr;
+                }},
+    SettingSpec{"varying", 1, 1,
+                [](Settings& s, const Numbers& n) {
+                  s.trace =
+                      sim::LinkTrace::generate(static_cast<std::uint64_t>(std::min(n[0], 1e18)));
+                }},
+    SettingSpec{"trace_start", 1, 1,
+                [](Settings& s, const Numbers& n) { s.trace_start = milliseconds(n[0]); }},
     SettingSpec{"queue", 1, 1,
                 [](Settings& s, const Numbers& n) {
                   s.queue = milliseconds(n[0]);
@@ -90,6 +101,11 @@ constexpr std::array kSettingSpecs = {
 
 Result<void, Error> apply_setting(Settings& settings, std::string_view text) {
   const std::size_t equals = text.find('=');
+  if (text.starts_with("trace=")) {
+    settings.trace = sim::LinkTrace::load(text.substr(equals + 1));
+    if (settings.trace) return {};
+    return Fail(Error{Errc::kUsage, "unreadable or malformed file: " + std::string(text), ""});
+  }
   const auto setting = std::ranges::find(kSettingSpecs, text.substr(0, equals), &SettingSpec::name);
   if (setting == kSettingSpecs.end() || equals == std::string_view::npos) {
     return Fail(Error{Errc::kUsage, "unknown setting: " + std::string(text), ""});
@@ -108,6 +124,9 @@ const std::string_view kSettingsHelp =
     "  delay=MS                one-way delay\n"
     "  jitter=MS               maximum random extra delay (preserves order)\n"
     "  rate=MBIT               bandwidth in Mbit/s (0: unlimited)\n"
+    "  trace=FILE              replay a mahimahi rate file, and a .delay file next to it\n"
+    "  varying=SEED            replay a generated trace\n"
+    "  trace_start=MS          position at which the trace starts\n"
     "  queue=MS                tail-drop queue length (default 50)\n"
     "  queue_kb=KB             queue length in kilobytes\n"
     "  loss=PERCENT            random loss\n"

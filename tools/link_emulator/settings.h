@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/instant.h"
+#include "sim/link_trace.h"
 
 namespace ginnel::emulator {
 
@@ -22,6 +23,10 @@ struct Settings {
   // Tail-drop limit of the bottleneck queue.
   Nanoseconds queue = 50ms;
   double queue_bytes = 0;  // overrides `queue` if positive
+  // Replaces `rate_bits` and adds to `delay`. `queue` then refers to the trace's mean rate. It
+  // starts at `trace_start` with the next packet.
+  sim::LinkTrace::Ptr trace{};
+  Nanoseconds trace_start{0};
 
   double loss = 0;  // all probabilities are in [0, 1]
   // Gilbert-Elliott burst loss: per-packet probabilities of entering and leaving the state that

@@ -62,7 +62,7 @@ Losses parse_losses(const json& entry) {
 
 Pacing parse_pacing(std::string_view name) {
   using enum Pacing;
-  for (const Pacing pacing : {kProbing, kSaturated, kAggregation, kAckThinning, kHubRate}) {
+  for (const Pacing pacing : {kProbing, kSaturated, kHubRate}) {
     if (pacing_name(pacing) == name) return pacing;
   }
   return kNone;

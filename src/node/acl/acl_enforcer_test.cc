@@ -221,7 +221,7 @@ TEST_F(AclEnforcerTest, FiltersRepairedPackets) {
     send_udp(i % 2 == 0 ? 1 : 2, 1000);
     run_for(3ms);
   }
-  ASSERT_TRUE(alice_->node->sessions().find(bob_->node->self().id)->is_repaired());
+  ASSERT_TRUE(alice_->node->sessions().find(bob_->node->self().id)->is_managed());
   EXPECT_EQ(ports_reached(), std::set<std::uint16_t>{1});
 }
 

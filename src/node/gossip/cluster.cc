@@ -108,12 +108,9 @@ void GossipCluster::session_down(const Id& id) {
   if (gossip_) gossip_->session_down(id);
 }
 
-void GossipCluster::resume(Instant now, const Id& id) {
-  if (gossip_) gossip_->resume(now, id);
-}
-
-void GossipCluster::handle_path_change(Instant now, const Id& id) {
-  if (gossip_) gossip_->handle_path_change(now, id);
+void GossipCluster::handle_outcome(Instant now, const Session& session,
+                                   const recovery::PacketOutcome& outcome) {
+  if (gossip_ && session.id) gossip_->handle_outcome(now, *session.id, outcome);
 }
 
 void GossipCluster::set_certified(Instant now, const PeerRecord& self) {
@@ -214,10 +211,11 @@ void GossipCluster::session_up(Instant now, const Session& session) {
   pump(now);
 }
 
-void GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes body) {
-  if (!gossip_ || !session.id) return;
-  gossip_->handle_frame(now, *session.id, body);
+bool GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes body) {
+  if (!gossip_ || !session.id) return true;  // a retransmission would not help
+  const bool is_accepted = gossip_->handle_frame(now, *session.id, body);
   pump(now);
+  return is_accepted;
 }
 
 // Gossip alone does not count as use of a session.
@@ -232,6 +230,8 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kHello: hello = true; return;
     case FrameType::kGossip: gossip = true; return;
     case FrameType::kPadding:
+    case FrameType::kNumbered:
+    case FrameType::kAck:
     case FrameType::kRejected:
     case FrameType::kGoodbye:
     case FrameType::kCallMeMaybe:
@@ -247,10 +247,12 @@ void FrameKinds::add(wire::FrameType type) {
 
 // A gossip-only session always sends a GOSSIP frame with its HELLO, so that the peer knows its
 // purpose.
-std::size_t GossipCluster::write_frames(Instant now, Session& session, Bytes out, bool with_hello) {
+std::size_t GossipCluster::write_frames(Instant now, Session& session, Channels::Packet& packet,
+                                        Bytes out, bool with_hello) {
   if (!gossip_ || !session.id || !can_use_streams(session, directory_)) return 0;
   std::size_t size = 0;
-  while (const std::size_t n = gossip_->poll_frame(now, *session.id, out.subspan(size))) size += n;
+  while (const std::size_t n = gossip_->poll_frame(now, *session.id, packet, out.subspan(size)))
+    size += n;
   if (size == 0 && with_hello && session.for_gossip) {
     size = wire::write_frame(wire::Gossip{}, out);
   }

@@ -60,16 +60,17 @@ class GossipCluster final : Component, public ChannelDirectory {
 
   void session_up(Instant now, const Session& session);
   void session_down(const Id& id);
-  void resume(Instant now, const Id& id);
-  void handle_path_change(Instant now, const Id& id);
+  void handle_outcome(Instant now, const Session& session, const recovery::PacketOutcome& outcome);
   void set_certified(Instant now, const PeerRecord& self);
   // Call after the node's name has changed.
   void rename(Instant now, Rng rng);
   void set_clock(Instant now, Wall wall);
-  void handle_frame(Instant now, const Session& session, ConstBytes body);
+  // Returns false if KCP data was dropped.
+  bool handle_frame(Instant now, const Session& session, ConstBytes body);
   void classify_packet(Instant now, Session& session, const FrameKinds& kinds) const;
   // Writes GOSSIP frames into the rest of a packet.
-  std::size_t write_frames(Instant now, Session& session, Bytes out, bool with_hello);
+  std::size_t write_frames(Instant now, Session& session, Channels::Packet& packet, Bytes out,
+                           bool with_hello);
   void pump(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {

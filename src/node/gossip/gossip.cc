@@ -120,12 +120,10 @@ void Gossip::session_down(const Id& peer) {
   targets_.live.erase(peer);
 }
 
-void Gossip::resume(Instant now, const Id& peer) {
-  if (GossipLink* link = wake(peer)) link->resume(now);
-}
-
-void Gossip::handle_path_change(Instant now, const Id& peer) {
-  if (GossipLink* link = wake(peer)) link->handle_path_change(now);
+void Gossip::handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome) {
+  const auto link = links_.find(peer);
+  if (link != links_.end() && link->second.handle_outcome(now, outcome))
+    pending_peers_.insert(peer);
 }
 
 GossipLink* Gossip::wake(const Id& peer) {
@@ -135,31 +133,37 @@ GossipLink* Gossip::wake(const Id& peer) {
   return &link->second;
 }
 
-void Gossip::handle_frame(Instant now, const Id& from, ConstBytes body) {
+bool Gossip::handle_frame(Instant now, const Id& from, ConstBytes body) {
   now_ = now;
   const auto frame = wire::parse_gossip(body);
   if (!frame) {
     ++dropped_;
-    return;
+    return true;
   }
   targets_.live.insert(from);  // it has just sent something
   switch (frame->kind) {
-    case Kind::kEmpty: return;
-    case Kind::kDatagram: return handle_datagram(now, endpoint_of(from).address, frame->data);
-    case Kind::kForward: return forward(from, *frame);
+    case Kind::kEmpty: break;
+    case Kind::kDatagram: handle_datagram(now, endpoint_of(from).address, frame->data); break;
+    case Kind::kForward: forward(from, *frame); break;
     case Kind::kForwarded:
       if (!from.is_hub()) {
         ++dropped_;
-        return;
+        break;
       }
-      return handle_datagram(now, frame->address, frame->data);
+      handle_datagram(now, frame->address, frame->data);
+      break;
     case Kind::kKcp:
-    case Kind::kKcpAck: break;
+    case Kind::kKcpWindow: return handle_kcp(now, from, *frame);
   }
+  return true;
+}
+
+bool Gossip::handle_kcp(Instant now, const Id& from, const wire::Gossip& frame) {
   GossipLink* link = wake(from);
-  if (!link) return;
-  link->handle_kcp(now, *frame);
+  if (!link) return frame.kind != Kind::kKcp;
+  const bool is_accepted = link->handle_kcp(now, frame);
   while (const auto message = link->poll_message()) handle_message(from, *message);
+  return is_accepted;
 }
 
 void Gossip::handle_datagram(Instant now, const Address& from, ConstBytes datagram) {
@@ -211,10 +215,10 @@ void Gossip::route(const Endpoint& to, ConstBytes datagram) {
   pending_peers_.insert(*hub);
 }
 
-std::size_t Gossip::poll_frame(Instant now, const Id& to, Bytes out) {
+std::size_t Gossip::poll_frame(Instant now, const Id& to, Channels::Packet& packet, Bytes out) {
   const auto link = links_.find(to);
   if (link == links_.end()) return 0;
-  const std::size_t size = link->second.poll_frame(now, out);
+  const std::size_t size = link->second.poll_frame(now, packet, out);
   update_deadline(to, link->second);
   return size;
 }

@@ -66,11 +66,9 @@ class Gossip final : private swim::Topology {
   // Call once the peer's certificate is accepted and either epoch has changed.
   void session_up(Instant now, const Id& peer, const Channels::Options& epochs);
   void session_down(const Id& peer);
-  // Call when the peer responds again after an outage. Retransmits timed-out data immediately.
-  void resume(Instant now, const Id& peer);
-  void handle_path_change(Instant now, const Id& peer);
-  // The body of a GOSSIP frame from an accepted session.
-  void handle_frame(Instant now, const Id& from, ConstBytes body);
+  void handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome);
+  // The body of a GOSSIP frame from an accepted session. Returns false if KCP data was dropped.
+  bool handle_frame(Instant now, const Id& from, ConstBytes body);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
   // Moves the agent's output to the links. Call after any input to the agent, including through
@@ -79,7 +77,7 @@ class Gossip final : private swim::Topology {
   // Returns the peers with new output since the last call.
   std::set<Id> take_pending_peers();
   // Writes one frame and returns its size, or 0 if there is none or it does not fit.
-  std::size_t poll_frame(Instant now, const Id& to, Bytes out);
+  std::size_t poll_frame(Instant now, const Id& to, Channels::Packet& packet, Bytes out);
   std::optional<Event> poll_event();
 
   // --- application API
@@ -121,6 +119,7 @@ class Gossip final : private swim::Topology {
   std::optional<Id> id_of(const Endpoint& at) const;
   bool has_direct_path(const Id& id) const { return is_target(id) || targets_.live.contains(id); }
 
+  bool handle_kcp(Instant now, const Id& from, const wire::Gossip& frame);
   GossipLink* wake(const Id& peer);  // marks the peer pending; null if it has no link
   void update_deadline(const Id& peer, const GossipLink& link);
   void route(const Endpoint& to, ConstBytes datagram);

@@ -41,11 +41,12 @@ void GossipLink::pump_backlog() {
   }
 }
 
-void GossipLink::handle_kcp(Instant now, const wire::Gossip& frame) {
-  if (!channels_) return;
-  const auto type = frame.kind == GossipKind::kKcp ? FrameType::kKcp : FrameType::kKcpAck;
-  (void)channels_->handle_kcp(now, type, frame.data);
+bool GossipLink::handle_kcp(Instant now, const wire::Gossip& frame) {
+  if (!channels_) return frame.kind != GossipKind::kKcp;
+  const auto type = frame.kind == GossipKind::kKcp ? FrameType::kKcp : FrameType::kKcpWindow;
+  const auto handled = channels_->handle_kcp(now, type, frame.data);
   pump_backlog();
+  return handled || frame.kind != GossipKind::kKcp;
 }
 
 std::optional<ByteVector> GossipLink::poll_message() {
@@ -67,12 +68,10 @@ void GossipLink::handle_timeout(Instant now) {
   pump_backlog();
 }
 
-void GossipLink::resume(Instant now) {
-  if (channels_) channels_->resume(now);
-}
-
-void GossipLink::handle_path_change(Instant now) {
-  if (channels_) channels_->handle_path_change(now);
+bool GossipLink::handle_outcome(Instant now, const recovery::PacketOutcome& outcome) {
+  if (!channels_ || !channels_->handle_outcome(now, outcome)) return false;
+  pump_backlog();
+  return true;
 }
 
 void GossipLink::handle_budget_freed() {
@@ -84,8 +83,8 @@ std::optional<Instant> GossipLink::next_timeout() const {
   return channels_ ? channels_->next_timeout() : std::nullopt;
 }
 
-std::size_t GossipLink::poll_frame(Instant now, Bytes out) {
-  if (frames_.empty()) return poll_kcp(now, out);
+std::size_t GossipLink::poll_frame(Instant now, Channels::Packet& packet, Bytes out) {
+  if (frames_.empty()) return poll_kcp(now, packet, out);
   const ByteVector& frame = frames_.front();
   if (frame.size() > out.size()) return 0;
   std::ranges::copy(frame, out.begin());
@@ -98,20 +97,20 @@ std::size_t GossipLink::poll_frame(Instant now, Bytes out) {
 //
 //   | GOSSIP | length + 1 | kind | body …
 //            | KCP | length      | body …
-std::size_t GossipLink::poll_kcp(Instant now, Bytes out) {
+std::size_t GossipLink::poll_kcp(Instant now, Channels::Packet& packet, Bytes out) {
   if (!channels_ || out.empty()) return 0;
-  const std::size_t size = channels_->poll_frame(now, out.subspan(1));
+  const std::size_t size = channels_->poll_frame(now, packet, out.subspan(1));
   if (size == 0) {
     channels_->release_idle();  // frees memory; a hub has many idle links
     return 0;
   }
   Reader inner(out.subspan(1));
-  const bool back = inner.u8() == static_cast<std::uint8_t>(FrameType::kKcpAck);
+  const bool back = inner.u8() == static_cast<std::uint8_t>(FrameType::kKcpWindow);
   const std::uint16_t length = inner.u16le();
   Writer(out)
       .u8(static_cast<std::uint8_t>(FrameType::kGossip))
       .u16le(static_cast<std::uint16_t>(length + 1))
-      .u8(static_cast<std::uint8_t>(back ? GossipKind::kKcpAck : GossipKind::kKcp));
+      .u8(static_cast<std::uint8_t>(back ? GossipKind::kKcpWindow : GossipKind::kKcp));
   return size + 1;
 }
 

@@ -3,7 +3,7 @@
 //
 //   link.push(wire::Gossip{.kind = Kind::kDatagram, .data = bytes});
 //   link.open(epochs, budget);   // enables the KCP stream
-//   size += link.poll_frame(now, out);
+//   size += link.poll_frame(now, packet, out);
 //
 // Memory is bounded by the constants below and by the budget.
 #pragma once
@@ -31,22 +31,22 @@ class GossipLink {
 
   // Returns false if the backlog is full.
   bool send(ByteVector message);
-  // Handles a frame that carries KCP segments.
-  void handle_kcp(Instant now, const wire::Gossip& frame);
+  // Handles a frame that carries KCP segments. Returns false if data was dropped.
+  bool handle_kcp(Instant now, const wire::Gossip& frame);
   // Drain after handle_kcp() and handle_budget_freed().
   std::optional<ByteVector> poll_message();
 
   void handle_timeout(Instant now);
   void handle_budget_freed();
-  void resume(Instant now);  // after an outage
-  void handle_path_change(Instant now);
+  // See Channels::handle_outcome().
+  bool handle_outcome(Instant now, const recovery::PacketOutcome& outcome);
   std::optional<Instant> next_timeout() const;
   // Writes one GOSSIP frame and returns its size, or 0 if there is none or it does not fit.
-  std::size_t poll_frame(Instant now, Bytes out);
+  std::size_t poll_frame(Instant now, Channels::Packet& packet, Bytes out);
 
  private:
   void pump_backlog();
-  std::size_t poll_kcp(Instant now, Bytes out);
+  std::size_t poll_kcp(Instant now, Channels::Packet& packet, Bytes out);
 
   std::list<ByteVector> frames_;
   std::unique_ptr<Channels> channels_;

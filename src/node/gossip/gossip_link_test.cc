@@ -8,9 +8,10 @@ namespace {
 void transfer_kcp(Instant now, GossipLink& from, GossipLink& to) {
   std::array<std::byte, 1200> buffer{};
   from.handle_timeout(now);
-  while (const std::size_t size = from.poll_frame(now, buffer)) {
+  Channels::Packet packet;
+  while (const std::size_t size = from.poll_frame(now, packet, buffer)) {
     const ConstBytes body = ConstBytes(buffer).first(size).subspan(wire::kFrameHeaderBytes);
-    to.handle_kcp(now, *wire::parse_gossip(body));
+    from.handle_outcome(now, {.is_lost = !to.handle_kcp(now, *wire::parse_gossip(body))});
   }
 }
 

@@ -84,12 +84,14 @@ class GossipTest : public ::testing::Test {
     for (const Id& id : node.gossip->take_pending_peers()) {
       EXPECT_TRUE(live_[node.record.id].contains(id));  // gossip opens no session
       ByteVector buffer(1168);
-      while (const std::size_t size = node.gossip->poll_frame(now_, id, buffer)) {
+      Channels::Packet packet;
+      while (const std::size_t size = node.gossip->poll_frame(now_, id, packet, buffer)) {
         wire::FrameReader frames(ConstBytes(buffer).first(size));
         const auto frame = frames.next();
         for (const auto& to : nodes_) {
           if (to->record.id == id) to->gossip->handle_frame(now_, node.record.id, frame->body);
         }
+        node.gossip->handle_outcome(now_, id, {});
       }
     }
   }
@@ -187,7 +189,8 @@ TEST_F(GossipTest, HubRateLimitsForwarding) {
   for (int ms = 0; ms < 2000; ++ms) {
     now_ = now_ + 1ms;
     for (int n = 0; n < 20; ++n) hub().gossip->handle_frame(now_, all_[1].id, frame);
-    while (const std::size_t size = hub().gossip->poll_frame(now_, all_[2].id, buffer))
+    Channels::Packet packet;
+    while (const std::size_t size = hub().gossip->poll_frame(now_, all_[2].id, packet, buffer))
       sent += size;
   }
   EXPECT_GT(sent, 1'000'000u);
@@ -205,7 +208,8 @@ TEST_F(GossipTest, LimitsInboundStreamsPerPeer) {
   ByteVector buffer(1168);
   for (std::uint32_t number = 1; number <= 4 * kStreamsPerPeerMax; ++number) {
     ASSERT_TRUE(bob_link.send(write({.op = StreamOp::kOpen, .number = number, .data = {}})));
-    while (const std::size_t size = bob_link.poll_frame(now_, buffer)) {
+    Channels::Packet packet;
+    while (const std::size_t size = bob_link.poll_frame(now_, packet, buffer)) {
       const auto frame = wire::FrameReader(ConstBytes(buffer).first(size)).next();
       alice().gossip->handle_frame(now_, bob().record.id, frame->body);
     }
@@ -251,8 +255,7 @@ TEST_F(GossipTest, SessionDownFailsStreamsAndMalformedFrameIsCounted) {
   EXPECT_EQ(alice().gossip->dropped(), before + 1);
 }
 
-// After a long outage, the RTO has backed off to seconds.
-TEST(GossipLink, RetransmitsImmediatelyOnPathChange) {
+TEST(GossipLink, RetransmitsWhatThePathLost) {
   MemoryBudget budget(kGossipBudgetBytes);
   GossipLink a, b;
   a.open({.own_epoch = 1, .peer_epoch = 2}, budget);
@@ -260,7 +263,8 @@ TEST(GossipLink, RetransmitsImmediatelyOnPathChange) {
   Instant now{1'000'000'000};
   ByteVector buffer(1168);
   const auto poll_into = [&](const auto& on_frame) {
-    while (const std::size_t size = a.poll_frame(now, buffer))
+    Channels::Packet packet;
+    while (const std::size_t size = a.poll_frame(now, packet, buffer))
       on_frame(ConstBytes(buffer).first(size));
   };
   ASSERT_TRUE(a.send(to_vector(bytes_of("hello"))));
@@ -268,7 +272,7 @@ TEST(GossipLink, RetransmitsImmediatelyOnPathChange) {
     a.handle_timeout(now);
     poll_into([](ConstBytes) {});
   }
-  a.handle_path_change(now);
+  EXPECT_TRUE(a.handle_outcome(now, {.is_lost = true}));
   poll_into([&](ConstBytes bytes) {
     b.handle_kcp(now, *wire::parse_gossip(wire::FrameReader(bytes).next()->body));
   });

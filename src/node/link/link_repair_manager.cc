@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "base/timers.h"
-#include "proto/wire/hello.h"
+#include "proto/tunnel_arq/sender.h"
 
 namespace ginnel::node {
 namespace {
@@ -21,8 +21,21 @@ constexpr Nanoseconds kDefaultRtt = 50ms;
 constexpr double kOutageLoss = 0.4;
 // Until this many packets have been sent, report the peer's loss measurement instead of our own.
 constexpr std::uint64_t kMeasuredPacketsMin = 1000;
-// An idle path is assumed to stay lossy for this long.
-constexpr Nanoseconds kIdleRepairLifetime = 1h;
+constexpr Nanoseconds kRecommendationLifetime = 60s;
+// Above this RTT, one early loss slows a TCP connection for seconds.
+constexpr Nanoseconds kHighRtt = 40ms;
+constexpr std::uint16_t kProbingPackets = 2000;
+// Saturation counts only in this range of rates, in bytes per second. Voice calls use less, and
+// faster traffic stays on the forwarding threads.
+constexpr double kSaturationRateMin = 32'000;
+constexpr double kSaturationRateMax = 150e6 / 8;
+// Below this RTT, the bottleneck is usually a host.
+constexpr Nanoseconds kLanRttMax = 5ms;
+constexpr Nanoseconds kStandingQueueMin = 25ms;
+// Outlasts the UDP throttling probe, which needs 2 s of the same queue.
+constexpr Nanoseconds kSaturationTimeMin = 2400ms;
+// A hub has many idle sessions, and old estimates are of little use.
+constexpr Nanoseconds kLinkIdleTimeout = 3s;
 
 // TCP throughput model from Mathis et al., "The macroscopic behavior of the TCP congestion
 // avoidance algorithm", 1997.
@@ -31,82 +44,125 @@ double tcp_rate(double loss, Nanoseconds rtt) {
   return 1.22 * kSegmentBytes / (seconds * std::sqrt(loss));
 }
 
+bool loss_limits_tcp(double loss, std::optional<Nanoseconds> rtt) {
+  return loss > 0 && loss <= kOutageLoss &&
+         tcp_rate(loss, rtt.value_or(kDefaultRtt)) < kTcpRateEnough;
+}
+
+SessionRepair& repair_of(Session& session) {
+  if (!session.repair) session.repair = std::make_unique<SessionRepair>();
+  return *session.repair;
+}
+
+// The peer may remember packet numbers from an earlier session, so they follow the clock.
+recovery::PacketNumber first_packet_number(Instant now, const Session& session) {
+  const auto ticks = static_cast<recovery::PacketNumber>(std::max(now - Instant{}, 4000ns) / 4us);
+  return std::max(ticks, session.repair ? session.repair->next_number : 0);
+}
+
+std::optional<Instant> link_expiry(const Session& session) {
+  const auto since = session.is_managed() ? std::nullopt : session.link()->idle_since();
+  return since ? std::optional(*since + kLinkIdleTimeout) : std::nullopt;
+}
+
+void free_link(SessionRepair& repair) {
+  repair.next_number = std::exchange(repair.link, nullptr)->path().next_number();
+  repair.next_review.reset();
+}
+
 }  // namespace
 
-bool LinkRepairManager::loss_limits_tcp(double loss, Nanoseconds rtt) {
-  return loss > 0 && tcp_rate(loss, rtt) < kTcpRateEnough;
-}
+// --- packets
 
-bool LinkRepairManager::should_repair(double loss, std::optional<Nanoseconds> rtt) {
-  return loss <= kOutageLoss && loss_limits_tcp(loss, rtt.value_or(kDefaultRtt));
-}
-
-bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet) {
-  if (!session.is_repaired() || !session.is_ready()) return false;
-  schedule_review(now, session);
-  grant_capacity(now, *session.repair->link, LinkRepair::Direction::kOut);
-  if (!session.repair->link->push(now, packet)) ++sessions_.losses_of(session).ip_packets;
+bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
+                             std::optional<Nanoseconds> rtt) {
+  if (!session.is_ready()) return false;
+  if (shaper_.shapes_ip(session)) add_reason(now, session, IpMode::kHubRate, rtt);
+  if (needs_probing(session, rtt)) {
+    ++session.probing_packets;
+    add_reason(now, session, IpMode::kProbing, rtt);
+  }
+  if (!session.is_managed() || packet.size() > tunnel_arq::Sender::kPacketBytesMax) return false;
+  PeerLink& link = use_link(now, session, rtt);
+  grant_capacity(now, link, PeerLink::Direction::kOut);
+  if (!link.push(now, packet)) ++sessions_.losses_of(session).ip_packets;
   return true;
 }
 
-std::size_t LinkRepairManager::poll(Instant now, Session& session, bool defer_bulk, Bytes out,
-                                    std::size_t overhead_bytes) {
-  if (!session.has_repair()) return 0;
-  return session.repair->link->poll(now, out, overhead_bytes, defer_bulk);
+Channels::Packet LinkRepairManager::next_packet(Instant now, const Session& session) {
+  if (!session.link()) return {.number = first_packet_number(now, session)};
+  const congestion::PathTransport& path = session.link()->path();
+  return {.number = path.next_number(),
+          .permit = path.permit(now),
+          .is_probe = path.wants_data_in_probe()};
 }
 
-std::optional<congestion::SendPermit> LinkRepairManager::send_permit(Instant now,
-                                                                     Session& session) {
-  return session.is_repaired() ? std::optional(session.repair->link->send_permit(now))
-                               : std::nullopt;
+PeerLink& LinkRepairManager::use_link(Instant now, Session& session,
+                                      std::optional<Nanoseconds> rtt) {
+  SessionRepair& repair = repair_of(session);
+  if (!repair.link)
+    repair.link = std::make_unique<PeerLink>(now, rtt, first_packet_number(now, session));
+  repair.link->set_overhead_max(config_.overhead_max);  // it may have been reloaded
+  if (session.is_managed() && !repair.next_review) repair.next_review = now + 1s;
+  return *repair.link;
 }
 
-std::size_t LinkRepairManager::number_stream_packet(Instant now, Session& session, std::size_t size,
-                                                    bool streams_backlogged,
-                                                    std::size_t overhead_bytes, Bytes out) {
-  schedule_review(now, session);
-  return session.repair->link->number_stream_packet(now, size, streams_backlogged, overhead_bytes,
-                                                    out);
+std::optional<recovery::PacketOutcome> LinkRepairManager::poll_outcome(Instant now,
+                                                                       Session& session) {
+  const auto outcome = session.link() ? session.link()->poll_outcome(now) : std::nullopt;
+  if (outcome) ++session.repair->sent, session.repair->lost += outcome->is_lost;
+  return outcome;
 }
 
 bool LinkRepairManager::take_ip_turn(Session& session) {
-  if (!session.has_repair()) return false;
-  return std::exchange(session.repair->is_ip_next, !session.repair->is_ip_next);
+  return session.link() && std::exchange(session.repair->is_ip_next, !session.repair->is_ip_next);
 }
 
 void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::Frame& frame,
                                      std::optional<Nanoseconds> rtt,
-                                     const LinkRepair::Deliver& deliver) {
+                                     const PeerLink::Deliver& deliver) {
   if (frame.type == FrameType::kLossReport) {
     const auto losses = wire::parse_loss_report(frame.body);
-    const double loss = losses ? losses->loss_rate() : 0;
-    if (!should_repair(loss, rtt)) return;
-    return config_.repair ? start_repair(now, session, loss, rtt)
-                          : mark_repair_wanted(now, session, loss);
+    if (losses && loss_limits_tcp(losses->loss_rate(), rtt))
+      handle_loss(now, session, losses->loss_rate(), rtt);
+    return;
   }
-  if (frame.type == FrameType::kAck && !session.has_repair()) return;
-  LinkRepair& link = ensure_link(session);
+  if (frame.type == FrameType::kAck && !session.link()) return;
+  PeerLink& link = use_link(now, session, rtt);
+  session.repair->received += frame.type != FrameType::kAck;
   link.handle_frame(now, frame, deliver);
-  grant_capacity(now, link, LinkRepair::Direction::kIn);
+  grant_capacity(now, link, PeerLink::Direction::kIn);
 }
 
-LinkRepair& LinkRepairManager::ensure_link(Session& session) {
-  if (!session.repair) session.repair = std::make_unique<SessionRepair>();
-  if (!session.repair->link) session.repair->link = std::make_unique<LinkRepair>();
-  session.repair->link->set_overhead_max(config_.overhead_max);  // it may have been reloaded
-  return *session.repair->link;
-}
-
-void LinkRepairManager::grant_capacity(Instant now, LinkRepair& link,
-                                       LinkRepair::Direction direction) const {
+void LinkRepairManager::grant_capacity(Instant now, PeerLink& link,
+                                       PeerLink::Direction direction) const {
   if (!link.needs_capacity(now, direction)) return;
   std::size_t left = kTotalCapacity;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (!session->has_repair() || session->repair->link.get() == &link) continue;
+    if (!session->link() || session->link() == &link) continue;
     left -= std::min(
-        left, session->repair->link->capacity(direction) - LinkRepair::min_capacity(direction));
+        left, session->repair->link->capacity(direction) - PeerLink::min_capacity(direction));
   }
   link.grant_capacity(now, direction, std::min(2 * link.capacity(direction), left / 4));
+}
+
+// --- reasons to manage IP packets
+
+// The TCP transport is already reliable.
+bool LinkRepairManager::can_manage(const Session& session) const {
+  return config_.repair && session.hello.was_ever_accepted() &&
+         !sessions_.egresses_over_tcp(session);
+}
+
+bool LinkRepairManager::needs_probing(const Session& session,
+                                      std::optional<Nanoseconds> rtt) const {
+  return session.probing_packets < kProbingPackets && rtt >= kHighRtt && session.is_ready() &&
+         can_manage(session);
+}
+
+bool LinkRepairManager::needs_slow_path(const Session& session,
+                                        std::optional<Nanoseconds> rtt) const {
+  return session.is_managed() || needs_probing(session, rtt) || shaper_.shapes_ip(session);
 }
 
 void LinkRepairManager::check_path(Instant now, Session& session, std::optional<Nanoseconds> rtt) {
@@ -119,62 +175,94 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
     session.repair = std::make_unique<SessionRepair>();
   }
   if (!session.repair->meter.is_due(now)) return;
-  check_pacing_triggers(now, session, rtt);
-  const auto losses = session.repair->meter.sample(now, session.key_pairs);
+  check_saturation(now, session, rtt);
+  const auto losses = session.repair->meter.sample(now, session.key_pairs, overflow_at_);
   if (losses && session.hello.was_ever_accepted()) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);
   }
 }
 
-void LinkRepairManager::start_repair(Instant now, Session& session, double loss,
-                                     std::optional<Nanoseconds> rtt) {
-  if (!can_repair(session) || session.is_repair_suspended(now)) return;
-  LinkRepair& link = ensure_link(session);
-  session.repair->last_needed = now;
-  if (link.is_sending() && session.repair->pacing == Pacing::kNone) return;
-  link.start_sending(now, rtt, loss, session.path_estimate());
-  link.reset_stats();
-  session.repair->sent_before = link.path_stats().packets_sent;
-  session.repair->pacing = Pacing::kNone;
-  session.repair->info = {.is_on = true, .loss = loss};
-  schedule_review(now, session);
-  notify_changed(session);
-}
-
-void LinkRepairManager::mark_repair_wanted(Instant now, Session& session, double loss) {
-  if (session.is_repaired()) return;
-  if (!session.repair) session.repair = std::make_unique<SessionRepair>();
-  session.repair->last_needed = now;
-  session.repair->info = {.loss = loss, .is_recommended = true};
-}
-
-// The TCP transport is already reliable.
-bool LinkRepairManager::can_repair(const Session& session) const {
-  return config_.repair && session.hello.was_ever_accepted() &&
-         !sessions_.egresses_over_tcp(session);
-}
-
-void LinkRepairManager::stop(Instant now, Session& session) {
+// TCP fills the bottleneck queue, which delays and drops interactive packets. Managing it moves
+// that queue here, where they can overtake.
+void LinkRepairManager::check_saturation(Instant now, Session& session,
+                                         std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = *session.repair;
-  const bool was_on = std::exchange(repair.pacing, Pacing::kNone) == Pacing::kNone;
-  if (was_on) repair.info = info(now, session);
-  repair.info.is_on = false;
-  repair.link->stop_sending();
-  repair.next_evaluation = now + LinkRepair::kIdleTimeout;
-  was_on ? notify_changed(session) : out_.forwarding_changed();
+  repair.demand.update(now, session.tx_total());
+  const Instant since = std::exchange(repair.saturated_since, std::nullopt).value_or(now);
+  if (repair.demand.tx_rate < kSaturationRateMin || repair.demand.tx_rate > kSaturationRateMax ||
+      rtt < kLanRttMax || !can_manage(session))
+    return;
+  PeerLink& link = use_link(now, session, rtt);
+  if (!session.is_managed()) link.request_rtt_sample();
+  const congestion::PathStats path = link.path().stats();
+  const bool is_saturated = path.smoothed_rtt - path.min_rtt >= kStandingQueueMin ||
+                            now - path.saturated_at < LossMeter::kSampleInterval;
+  if (!is_saturated || path.min_rtt < kLanRttMax) return;
+  repair.saturated_since = since;
+  if (session.is_managed() || now - since >= kSaturationTimeMin)
+    add_reason(now, session, IpMode::kSaturated, rtt);
 }
+
+void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
+                                    std::optional<Nanoseconds> rtt) {
+  SessionRepair& repair = repair_of(session);
+  repair.loss_reported_at = now;
+  if (!config_.repair) repair.info = {.loss = loss, .is_recommended = true};
+  const bool was_on = repair.mode.has(IpMode::kLoss), was_managed = session.is_managed();
+  add_reason(now, session, IpMode::kLoss, rtt);
+  if (was_on || !repair.mode.has(IpMode::kLoss)) return;
+  if (!was_managed) repair.link->path().set_initial_loss(loss);
+  repair.link->reset_stats();
+  repair.sent_before = repair.link->path().stats().packets_sent;
+  repair.info = {.loss = loss};
+}
+
+void LinkRepairManager::add_reason(Instant now, Session& session, IpMode::Reason reason,
+                                   std::optional<Nanoseconds> rtt) {
+  if (!can_manage(session) || session.is_repair_suspended(now)) return;
+  use_link(now, session, rtt);
+  IpMode mode = session.repair->mode;
+  mode.add(reason);
+  set_mode(now, session, mode);
+}
+
+// Runs once per second while there is traffic.
+void LinkRepairManager::review(Instant now, Session& session) {
+  SessionRepair& repair = *session.repair;
+  const bool had_traffic =
+      repair.link->last_push() + 1s >= *std::exchange(repair.next_review, std::nullopt);
+  repair.link->shrink();
+  if (!had_traffic) return;
+  IpMode mode = repair.mode;
+  mode.on_second_with_traffic();
+  // The peer does not report the loss of very sparse traffic.
+  const congestion::PathStats path = repair.link->path().stats();
+  if (mode.has(IpMode::kLoss) && loss_limits_tcp(path.loss, path.min_rtt)) mode.add(IpMode::kLoss);
+  if (repair.demand.tx_rate > kSaturationRateMax * 1.25) mode.remove(IpMode::kSaturated);
+  set_mode(now, session, mode);
+  repair.next_review = now + 1s;
+}
+
+// Packets that are already queued are still sent after a change to bypass.
+void LinkRepairManager::set_mode(Instant now, Session& session, IpMode mode) {
+  SessionRepair& repair = *session.repair;
+  const bool was_on = repair.mode.has(IpMode::kLoss), is_on = mode.has(IpMode::kLoss);
+  if (was_on && !is_on) repair.info = info(now, session);
+  if (std::exchange(repair.mode, mode).is_managed() != mode.is_managed()) out_.forwarding_changed();
+  if (was_on != is_on && session.id) emit(PeerChanged{*session.id});
+}
+
+// --- path measurement
 
 void LinkRepairManager::suspend(Instant now, const Id& peer, Nanoseconds time) {
   Session* const session = find(peer);
   if (!session) return;
-  if (!session->repair) session->repair = std::make_unique<SessionRepair>();
-  if (session->is_repaired()) {
-    session->repair->was_on = session->repair->pacing == Pacing::kNone;
-    stop(now, *session);
-  }
-  session->loss_probed = true;
-  session->repair->suspended_until = now + time;
+  SessionRepair& repair = repair_of(*session);
+  if (session->is_managed()) repair.was_on = repair.mode.has(IpMode::kLoss);
+  set_mode(now, *session, {});
+  session->probing_packets = kProbingPackets;
+  repair.suspended_until = now + time;
 }
 
 bool LinkRepairManager::resume(Instant now, const Id& peer, const wire::LossReport& losses,
@@ -184,8 +272,8 @@ bool LinkRepairManager::resume(Instant now, const Id& peer, const wire::LossRepo
   session->repair->suspended_until = now;
   const bool restores = std::exchange(session->repair->was_on, false) && losses.sent == 0;
   const double loss = restores ? session->repair->info.loss : losses.loss_rate();
-  if (restores || should_repair(loss, rtt)) start_repair(now, *session, loss, rtt);
-  return session->is_repaired();
+  if (restores || loss_limits_tcp(loss, rtt)) handle_loss(now, *session, loss, rtt);
+  return session->is_managed();
 }
 
 LossMeter::Snapshot LinkRepairManager::loss_snapshot(const Id& peer) const {
@@ -193,67 +281,51 @@ LossMeter::Snapshot LinkRepairManager::loss_snapshot(const Id& peer) const {
   return session ? LossMeter::snapshot(session->key_pairs) : LossMeter::Snapshot();
 }
 
-void LinkRepairManager::notify_changed(const Session& session) {
-  out_.forwarding_changed();
-  if (session.id) emit(PeerChanged{*session.id});
+RepairInfo LinkRepairManager::info(Instant now, const Session& session) {
+  if (!session.repair) return {};
+  const SessionRepair& repair = *session.repair;
+  if (repair.info.is_recommended && now - repair.loss_reported_at > kRecommendationLifetime)
+    return {};
+  if (repair.mode.has(IpMode::kLoss)) {
+    const congestion::PathStats path = repair.link->path().stats();
+    const bool is_measured = path.packets_sent - repair.sent_before >= kMeasuredPacketsMin;
+    return {.is_on = true,
+            .rate = is_measured ? path.rate : 0,
+            .loss = is_measured ? path.loss : repair.info.loss,
+            .overhead = repair.link->overhead(),
+            .repaired = repair.link->recovered()};
+  }
+  RepairInfo out = repair.info;
+  out.is_on = false;
+  out.is_paused = session.is_repair_suspended(now);
+  if (repair.mode.has(IpMode::kProbing)) out.pacing = Pacing::kProbing;
+  if (repair.mode.has(IpMode::kSaturated)) out.pacing = Pacing::kSaturated;
+  if (repair.mode.has(IpMode::kHubRate)) out.pacing = Pacing::kHubRate;
+  return out;
+}
+
+// --- time and session events
+
+std::optional<Instant> LinkRepairManager::next_deadline(const Session& session) {
+  if (!session.link()) return std::nullopt;
+  return earlier(session.link()->next_timeout(),
+                 earlier(session.repair->next_review, link_expiry(session)));
 }
 
 void LinkRepairManager::handle_timeout(Instant now, Session& session,
-                                       const LinkRepair::Deliver& deliver) {
-  if (!session.has_repair()) return;
-  LinkRepair& link = *session.repair->link;
-  if (const auto due = link.next_timeout(); due && *due <= now) link.handle_timeout(now, deliver);
-  auto& review = session.repair->next_evaluation;
-  if (!review || *review > now) return;
-  review = now + kReviewInterval;
-  link.shrink();
-  if (!link.is_sending()) {
-    review.reset();
-    return link.reset_sender();
-  }
-  if (session.repair->pacing != Pacing::kNone) return review_pacing(now, session);
-  const congestion::PathStats path = link.path_stats();
-  if (loss_limits_tcp(path.loss, path.min_rtt)) session.repair->last_needed = now;
-  const Nanoseconds idle = now - link.last_push();
-  if (idle >= LinkRepair::kIdleTimeout) {
-    link.reset_sender();
-    review = link.last_push() + kIdleRepairLifetime;
-  }
-  if (idle >= kIdleRepairLifetime || now - session.repair->last_needed >= kCleanPeriod + idle)
-    stop_unless_saturated(now, session);
+                                       const PeerLink::Deliver& deliver) {
+  if (!session.link()) return;
+  const auto is_due = [now](std::optional<Instant> at) { return at && *at <= now; };
+  if (is_due(link_expiry(session))) return free_link(*session.repair);
+  if (is_due(session.link()->next_timeout())) session.link()->handle_timeout(now, deliver);
+  if (is_due(session.repair->next_review)) review(now, session);
 }
 
-void LinkRepairManager::schedule_review(Instant now, Session& session) {
-  auto& review = session.repair->next_evaluation;
-  review = std::min(review.value_or(now + kReviewInterval), now + kReviewInterval);
-}
-
-void LinkRepairManager::reset_session(Session& session) {
-  const bool had_repair = session.has_repair();
-  session.repair.reset();
-  if (had_repair) notify_changed(session);
-}
-
-RepairInfo LinkRepairManager::info(Instant now, const Session& session) {
-  if (!session.repair) return {};
-  if (session.repair->info.is_recommended && now - session.repair->last_needed > kCleanPeriod)
-    return {};
-  RepairInfo out = session.repair->info;
-  out.pacing = session.repair->pacing;
-  out.is_paused = session.is_repair_suspended(now);
-  if (!session.is_repaired() || out.pacing != Pacing::kNone) return out;
-  const congestion::PathStats path = session.repair->link->path_stats();
-  const bool is_measured = path.packets_sent - session.repair->sent_before >= kMeasuredPacketsMin;
-  return {.is_on = true,
-          .rate = is_measured ? path.rate : 0,
-          .loss = is_measured ? path.loss : out.loss,
-          .overhead = session.repair->link->overhead(),
-          .repaired = session.repair->link->recovered()};
-}
-
-std::optional<Instant> LinkRepairManager::next_deadline(const Session& session) {
-  if (!session.has_repair()) return std::nullopt;
-  return earlier(session.repair->link->next_timeout(), session.repair->next_evaluation);
+void LinkRepairManager::reset_session(Instant now, Session& session) {
+  if (!session.link()) return;
+  set_mode(now, session, {});
+  session.repair->info = {};
+  free_link(*session.repair);
 }
 
 void LinkRepairManager::handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,
@@ -262,13 +334,11 @@ void LinkRepairManager::handle_rtt_change(const Session& session, std::optional<
 }
 
 void LinkRepairManager::handle_route_change(Instant now, Session& session, bool is_validated) {
-  session.loss_probed = false;
-  if (session.repair) session.repair->queue.reset();
-  if (!session.has_repair()) return;
-  if (session.is_repaired() && (!is_validated || sessions_.egresses_over_tcp(session)))
-    stop(now, session);
-  if (!is_validated) session.repair->link->reset_sender();
-  session.repair->link->restart(now);
+  session.probing_packets = 0;
+  if (!session.link()) return;
+  if (!is_validated || sessions_.egresses_over_tcp(session)) set_mode(now, session, {});
+  if (!is_validated) session.link()->reset_sender();
+  session.link()->restart();
 }
 
 }  // namespace ginnel::node

@@ -1,15 +1,8 @@
-// Enables and disables link repair (link_repair.h) per peer, and routes packets through it.
-//
-//   inbound loss detected                  -> send LOSS_REPORT to the peer
-//   LOSS_REPORT received that would limit TCP   -> enable repair toward that peer
-//   the path is clean for kCleanPeriod     -> return to the fast path
-//
-// A clean path may also be paced, without redundancy (pacing.cc). Otherwise it incurs no overhead
-// or delay.
+// Owns each session's transport (peer_link.h), and collects the reasons for which IP packets use it
+// instead of the fast path (ip_mode.h).
 #pragma once
 #include "node/component.h"
 #include "node/link/relay_shaper.h"
-#include "proto/wire/ping.h"
 
 namespace ginnel::node {
 
@@ -17,34 +10,31 @@ class LinkRepairManager : Component {
  public:
   LinkRepairManager(const NodeContext& node, const RelayShaper& shaper)
       : Component(node), shaper_(shaper) {}
-  static constexpr Nanoseconds kCleanPeriod = 60s;
   // Node-wide buffer budget per direction, in packets of 1.5 KB. Every peer gets the minimum, and
   // may grow to a quarter of what the others leave, so that a few peers cannot exhaust memory.
   static constexpr std::size_t kTotalCapacity = 1 << 16;
 
-  // Returns true if the packet was consumed.
-  bool push(Instant now, Session& session, ConstBytes packet);
-  // See LinkRepair::poll().
-  std::size_t poll(Instant now, Session& session, bool defer_bulk, Bytes out,
-                   std::size_t overhead_bytes);
-  // What the KCP streams may send now, or nullopt if the path is not paced.
-  std::optional<congestion::SendPermit> send_permit(Instant now, Session& session);
-  // See LinkRepair::number_stream_packet().
-  std::size_t number_stream_packet(Instant now, Session& session, std::size_t size,
-                                   bool streams_backlogged, std::size_t overhead_bytes, Bytes out);
+  // Returns false if the IP packet bypasses the transport.
+  bool push(Instant now, Session& session, ConstBytes packet, std::optional<Nanoseconds> rtt);
+  // The number and permit of the next packet of KCP frames. It does not allocate a link.
+  static Channels::Packet next_packet(Instant now, const Session& session);
+  // Returns the link for sending a numbered packet, creating it if necessary.
+  PeerLink& use_link(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  // Drain after handle_frame(), handle_timeout() and handle_route_change().
+  static std::optional<recovery::PacketOutcome> poll_outcome(Instant now, Session& session);
   // Alternates priority between IP packets and KCP streams. Returns true if IP goes first.
   bool take_ip_turn(Session& session);
   void handle_frame(Instant now, Session& session, const wire::Frame& frame,
-                    std::optional<Nanoseconds> rtt, const LinkRepair::Deliver& deliver);
+                    std::optional<Nanoseconds> rtt, const PeerLink::Deliver& deliver);
   // Whether IP packets to this peer must bypass the fast path.
   bool needs_slow_path(const Session& session, std::optional<Nanoseconds> rtt) const;
-  // Call before each IP packet. Starts pacing before any loss if the RTT is so high that TCP would
-  // take seconds to recover, or if a rate-limited relay requires queueing.
-  void maybe_start_probing(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  void handle_queue_pong(Instant now, Session& session, const wire::Ping& echo);
+  // Takes the kernel's count of datagrams that did not fit into the socket's receive buffer.
+  void set_socket_drops(Instant now, std::uint32_t total) {
+    if (std::exchange(socket_drops_, total) != total) overflow_at_ = now;
+  }
   // Call after receiving packets. Checks for inbound loss and outbound queueing.
   void check_path(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  void handle_timeout(Instant now, Session& session, const LinkRepair::Deliver& deliver);
+  void handle_timeout(Instant now, Session& session, const PeerLink::Deliver& deliver);
   static RepairInfo info(Instant now, const Session& session);
 
   // --- path measurement
@@ -64,34 +54,22 @@ class LinkRepairManager : Component {
   void handle_rtt_change(const Session& session, std::optional<Nanoseconds> before,
                          std::optional<Nanoseconds> rtt);
   // Call when the peer restarts.
-  void reset_session(Session& session);
+  void reset_session(Instant now, Session& session);
 
  private:
-  static constexpr Nanoseconds kReviewInterval = 1s;
-
-  static bool loss_limits_tcp(double loss, Nanoseconds rtt);
-  static bool should_repair(double loss, std::optional<Nanoseconds> rtt);
-  void check_pacing_triggers(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  bool can_repair(const Session& session) const;
+  bool can_manage(const Session& session) const;
   bool needs_probing(const Session& session, std::optional<Nanoseconds> rtt) const;
-  void grant_capacity(Instant now, LinkRepair& link, LinkRepair::Direction direction) const;
-  LinkRepair& ensure_link(Session& session);
-  void start_repair(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
-  void start_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing reason);
-  void check_bufferbloat(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  Pacing default_pacing_reason(const Session& session) const;
-  // Starts pacing if needed, and keeps it on for at least `time`.
-  void extend_pacing(Instant now, Session& session, std::optional<Nanoseconds> rtt, Pacing reason,
-                     Nanoseconds time);
-  static bool is_acking_bulk(Instant now, const Session& session);
-  static void mark_repair_wanted(Instant now, Session& session, double loss);
-  void notify_changed(const Session& session);
-  void stop(Instant now, Session& session);
-  void stop_unless_saturated(Instant now, Session& session);
-  void review_pacing(Instant now, Session& session);
-  static void schedule_review(Instant now, Session& session);
+  void grant_capacity(Instant now, PeerLink& link, PeerLink::Direction direction) const;
+  void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  void handle_loss(Instant now, Session& session, double loss, std::optional<Nanoseconds> rtt);
+  void add_reason(Instant now, Session& session, IpMode::Reason reason,
+                  std::optional<Nanoseconds> rtt);
+  void set_mode(Instant now, Session& session, IpMode mode);
+  void review(Instant now, Session& session);
 
   const RelayShaper& shaper_;
+  std::uint32_t socket_drops_ = 0;
+  Instant overflow_at_;
 };
 
 }  // namespace ginnel::node

@@ -1,6 +1,6 @@
 // Measures inbound loss from gaps in the WireGuard packet counter.
 //
-//   if (const auto loss = meter.sample(now, session.key_pairs)) ... report it to the peer ...
+//   if (const auto loss = meter.sample(now, key_pairs, overflow_at)) ... report it to the peer ...
 #pragma once
 #include <algorithm>
 #include <optional>
@@ -44,11 +44,14 @@ class LossMeter {
   }
 
   bool is_due(Instant now) const { return now >= next_; }
-  // Returns nullopt unless there is enough evidence of loss.
-  std::optional<wire::LossReport> sample(Instant now, std::span<wireguard::KeyPair* const> pairs) {
+  // Returns nullopt unless there is enough evidence of loss. Gaps up to `overflow_at`, when the
+  // local socket last overflowed, are not the path's.
+  std::optional<wire::LossReport> sample(Instant now, std::span<wireguard::KeyPair* const> pairs,
+                                         Instant overflow_at) {
     next_ = now + kSampleInterval;
     const Snapshot current = snapshot(pairs);
-    if (current.pair != baseline_.pair || is_window_expired(now, current.since(baseline_).sent))
+    if (overflow_at > since_ || current.pair != baseline_.pair ||
+        is_window_expired(now, current.since(baseline_).sent))
       start_window(now, current);
     const wire::LossReport losses = current.since(baseline_);
     if (losses.lost > std::exchange(lost_, losses.lost)) ++lossy_samples_;

@@ -1,4 +1,4 @@
-// Measures a session's send and receive rates.
+// Measures a session's send rate.
 #pragma once
 #include <cstdint>
 #include <utility>
@@ -9,18 +9,17 @@
 namespace ginnel::node {
 
 struct ThroughputMeter {
-  // Call a few times per second with cumulative byte counts. `now` must strictly increase.
-  void update(Instant now, std::uint64_t sent, std::uint64_t received) {
+  // Call a few times per second with a cumulative byte count. `now` must strictly increase.
+  void update(Instant now, std::uint64_t sent) {
     const std::chrono::duration<float> elapsed = now - std::exchange(updated_at_, now);
     tx_rate = static_cast<float>(sent_.update(sent)) / elapsed.count();
-    rx_rate = static_cast<float>(received_.update(received)) / elapsed.count();
   }
 
-  float tx_rate = 0, rx_rate = 0;  // bytes per second, between the last two updates
+  float tx_rate = 0;  // bytes per second, between the last two updates
 
  private:
   Instant updated_at_{-1};
-  CounterDelta sent_, received_;
+  CounterDelta sent_;
 };
 
 }  // namespace ginnel::node

@@ -28,6 +28,7 @@ Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& sess
     session.messages.channels = std::make_unique<Channels>(epochs, budget_);
     for (EarlyMessage& message : session.messages.early) message.enqueued = false;
   }
+  if (!had_channels) session.messages.channels->declare_all_lost(now);
   messages_.flush_early(session);
   streams_.retry_pending_opens(now);
   return is_new_epoch   ? ChannelsState::kNew
@@ -47,8 +48,9 @@ void Messaging::suspend(Session& session, const Error& reason) {
   suspended_.put(*session.id, end_incarnation(session, reason));
 }
 
-void Messaging::move_channels(Session& from, Session& to) {
+void Messaging::move_channels(Instant now, Session& from, Session& to) {
   if (!to.messages.channels) to.messages.channels = std::move(from.messages.channels);
+  if (to.messages.channels) to.messages.channels->declare_all_lost(now);
   if (!to.messages.early.empty()) return;
   to.messages.early = std::exchange(from.messages.early, {});
   to.messages.early_bytes = std::exchange(from.messages.early_bytes, 0);
@@ -62,49 +64,37 @@ void Messaging::end_session(Session& session, const Error& reason) {
 
 // --- Packet I/O
 
-void Messaging::handle_packet(Instant now, Session& session, wire::FrameType type,
+bool Messaging::handle_packet(Instant now, Session& session, wire::FrameType type,
                               ConstBytes body) {
-  if (!session.has_streams()) return;
+  if (!session.has_streams()) return type != wire::FrameType::kKcp;
   auto handled = session.messages.channels->handle_kcp(now, type, body);
   if (!handled && handled.error() == Channels::Drop::kTooManyStreams &&
       messages_.evict_unsubscribed(now, session)) {
     handled = session.messages.channels->handle_kcp(now, type, body);
   }
   if (!handled) ++sessions_.losses_of(session).kcp_packets;
+  return handled || type != wire::FrameType::kKcp;
 }
 
-std::size_t Messaging::poll_acks(Instant now, Session& session, Bytes buffer,
-                                 Nanoseconds paced_rtt) {
-  if (!session.has_streams() || !can_use_streams(session, directory_)) return 0;
-  Channels& channels = *session.messages.channels;
-  std::size_t size = 0;
-  while (const std::size_t n = channels.poll_acks(now, buffer.subspan(size), paced_rtt)) size += n;
-  return size;
+void Messaging::handle_outcome(Instant now, Session& session,
+                               const recovery::PacketOutcome& outcome) {
+  if (session.has_streams()) session.messages.channels->handle_outcome(now, outcome);
 }
 
-std::size_t Messaging::poll_data(Instant now, Session& session, const Channels::PathState& path,
-                                 Bytes buffer) {
+std::size_t Messaging::write_frames(Instant now, Session& session, Channels::Packet& packet,
+                                    Bytes buffer) {
   if (!session.has_streams() || !can_use_streams(session, directory_)) return 0;
   Channels& channels = *session.messages.channels;
-  channels.set_path_state(path);
-  std::size_t size = channels.poll_data(now, buffer);
+  std::size_t size = channels.poll_frame(now, packet, buffer);
   buffer = buffer.first(std::min(buffer.size(), Channels::kSmallFrameBytes));
   for (std::size_t n = size; n > 0 && size < buffer.size(); size += n) {
-    n = channels.poll_data(now, buffer.subspan(size));
+    n = channels.poll_frame(now, packet, buffer.subspan(size));
   }
   return size;
 }
 
 std::optional<Channels::Event> Messaging::poll_event(Session& session) {
   return session.has_streams() ? session.messages.channels->poll_event() : std::nullopt;
-}
-
-void Messaging::handle_peer_recovered(Instant now, Session& session) {
-  if (session.has_streams()) session.messages.channels->resume(now);
-}
-
-void Messaging::handle_path_change(Instant now, Session& session) {
-  if (session.has_streams()) session.messages.channels->handle_path_change(now);
 }
 
 void Messaging::run_timers(Instant now, Session& session) {

@@ -45,23 +45,17 @@ class Messaging : Component {
   // Sets aside the channels of a rejected peer, which may be accepted again without restarting.
   void suspend(Session& session, const Error& reason);
   // Called when the same peer incarnation switches to another session.
-  static void move_channels(Session& from, Session& to);
+  static void move_channels(Instant now, Session& from, Session& to);
   void end_session(Session& session, const Error& reason);
 
   // --- Packet I/O
 
-  // Handles KCP and KCP_ACK frames.
-  void handle_packet(Instant now, Session& session, wire::FrameType type, ConstBytes body);
-  // Writes ACK frames, which are not paced, and returns their total size.
-  std::size_t poll_acks(Instant now, Session& session, Bytes buffer, Nanoseconds paced_rtt);
-  static bool has_unsent(const Session& session) { return session.messages.channels->has_unsent(); }
+  // Handles KCP and KCP_WINDOW frames. Returns false if data was dropped.
+  bool handle_packet(Instant now, Session& session, wire::FrameType type, ConstBytes body);
+  static void handle_outcome(Instant now, Session& session, const recovery::PacketOutcome& outcome);
   // Only the first frame may fill `buffer`; more are appended while the packet is small.
-  std::size_t poll_data(Instant now, Session& session, const Channels::PathState& path,
-                        Bytes buffer);
+  std::size_t write_frames(Instant now, Session& session, Channels::Packet& packet, Bytes buffer);
   std::optional<Channels::Event> poll_event(Session& session);
-  // Both immediately retransmit data that has timed out.
-  static void handle_peer_recovered(Instant now, Session& session);
-  static void handle_path_change(Instant now, Session& session);
   void run_timers(Instant now, Session& session);
   // Returns when to check for a peer timeout. The check runs even while the node's traffic is
   // paused.

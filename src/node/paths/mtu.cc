@@ -36,7 +36,7 @@ std::size_t PathManager::inner_mtu(const Session& session, path::MtuEstimate siz
 }
 
 std::size_t PathManager::mtu_to(const Session& session) const {
-  const std::size_t repair = session.is_repaired() ? LinkRepair::kOverheadBytes : 0;
+  const std::size_t repair = session.is_managed() ? PeerLink::kOverheadBytes : 0;
   return std::min(inner_mtu(session, path::MtuEstimate::kConfirmed) - repair, config_.tun_mtu);
 }
 

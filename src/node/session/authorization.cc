@@ -33,7 +33,7 @@ constexpr std::array kFrames = std::to_array<AuthorizationRule<FrameType>>({
     {FrameType::kCheckAck, From::kMember, To::kAnyNode, "CHECK_ACK"},
     {FrameType::kDialMe, From::kMember, To::kAnyNode, "DIAL_ME"},
     {FrameType::kKcp, From::kMember, To::kAnyNode, "KCP"},
-    {FrameType::kKcpAck, From::kMember, To::kAnyNode, "KCP_ACK"},
+    {FrameType::kKcpWindow, From::kMember, To::kAnyNode, "KCP_WINDOW"},
     {FrameType::kDatagram, From::kMember, To::kAnyNode, "DATAGRAM"},
     {FrameType::kFragment, From::kAnyone, To::kAnyNode, "FRAGMENT"},  // payload is rechecked
     {FrameType::kGossip, From::kMember, To::kAnyNode, "GOSSIP"},
@@ -44,7 +44,7 @@ constexpr std::array kGossip = std::to_array<AuthorizationRule<GossipKind>>({
     {GossipKind::kEmpty, From::kMember, To::kAnyNode, "EMPTY"},
     {GossipKind::kDatagram, From::kMember, To::kAnyNode, "DATAGRAM"},
     {GossipKind::kKcp, From::kMember, To::kAnyNode, "KCP"},
-    {GossipKind::kKcpAck, From::kMember, To::kAnyNode, "KCP_ACK"},
+    {GossipKind::kKcpWindow, From::kMember, To::kAnyNode, "KCP_WINDOW"},
     {GossipKind::kForward, From::kMember, To::kHub, "FORWARD"},
     {GossipKind::kForwarded, From::kOurHub, To::kAnyNode, "FORWARDED"},
 });

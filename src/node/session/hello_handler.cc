@@ -131,7 +131,7 @@ void HelloHandler::replace_session(Instant now, Session& session, const wireguar
 void HelloHandler::migrate_session(Instant now, Session& old, Session& session) {
   std::ranges::move(old.packets, std::back_inserter(session.packets));
   const auto hub_endpoints = hub_client_.retire_key(now, old, session.key);
-  Messaging::move_channels(old, session);
+  Messaging::move_channels(now, old, session);
   session.repair = std::move(old.repair);
   // Unbind first, so that other components keep their state for this peer.
   sessions_.unbind(*std::exchange(old.id, std::nullopt));

@@ -10,9 +10,9 @@
 #include "dataplane/traffic.h"
 #include "node/config.h"
 #include "node/hub_client/hub_link.h"
-#include "node/link/bufferbloat_detector.h"
-#include "node/link/link_repair.h"
+#include "node/link/ip_mode.h"
 #include "node/link/loss_meter.h"
+#include "node/link/peer_link.h"
 #include "node/link/throughput_meter.h"
 #include "node/messaging/channels/channels.h"
 #include "node/session/hello_exchange.h"
@@ -81,19 +81,18 @@ struct SessionPath {
 
 // Owned by LinkRepairManager.
 struct SessionRepair {
-  std::unique_ptr<LinkRepair> link;
-  std::unique_ptr<BufferbloatDetector> queue;  // created on the first transfer
-  std::optional<Instant> next_evaluation;      // set while outbound repair is active
-  Instant last_needed;                         // when loss last warranted repair
+  std::unique_ptr<PeerLink> link;          // freed while idle
+  recovery::PacketNumber next_number = 0;  // saved from a freed link
+  IpMode mode;
+  std::optional<Instant> next_review;  // set while managed and active
+  std::optional<Instant> saturated_since;
+  Instant loss_reported_at;
   Instant suspended_until;
   bool was_on = false;  // state before the suspension
   bool is_ip_next = true;
-  Pacing pacing = Pacing::kNone;  // reason for pacing other than loss
-  int lossy_intervals = 0;        // in this pacing episode
-  std::uint64_t lost = 0;         // packets, at the last evaluation
-  Instant paced_until;            // pace until then, even without loss
-  std::uint64_t sent_before = 0;  // packets, at the start of the episode
-  RepairInfo info;                // at the start or end of the last repair
+  std::uint32_t sent = 0, lost = 0, received = 0;  // numbered packets; these wrap
+  std::uint64_t sent_before = 0;                   // packets, when repair started
+  RepairInfo info;                                 // at the start or end of the last repair
   LossMeter meter;
   ThroughputMeter demand;
 };
@@ -123,22 +122,14 @@ struct Session {
     return hub.link && !has_key_pair && hub.rejection &&
            node::is_persistent_rejection(*hub.rejection);
   }
-  // Returns true if link repair was ever active in either direction.
-  bool has_repair() const { return repair && repair->link; }
-  // Returns true if outbound IP packets go through link repair.
-  bool is_repaired() const { return has_repair() && repair->link->is_sending(); }
+  // Returns the path's transport, or null while it is idle.
+  PeerLink* link() const { return repair ? repair->link.get() : nullptr; }
+  // Returns true if outbound IP packets go through link(), which is then not null.
+  bool is_managed() const { return repair && repair->mode.is_managed(); }
   // Repair is suspended during a link benchmark.
   bool is_repair_suspended(Instant now) const { return repair && now < repair->suspended_until; }
   // Returns true if the KCP streams exist.
   bool has_streams() const { return messages.channels != nullptr; }
-  bool is_peer_pacing(Instant now) const {
-    constexpr Nanoseconds kRecentWindow = 250ms;
-    return has_repair() && now - repair->link->last_numbered() < kRecentWindow;
-  }
-  // The KCP streams' estimate of the path.
-  congestion::PathEstimate path_estimate() const {
-    return has_streams() ? messages.channels->path_estimate() : congestion::PathEstimate();
-  }
   bool has_pending_data() const { return !messages.early.empty() || !packets.empty(); }
   // Returns the RTT to a hub, or nullopt for a peer, whose RTT is measured by its path agent.
   std::optional<Nanoseconds> rtt() const { return hub.link ? hub.link->rtt() : std::nullopt; }
@@ -195,9 +186,9 @@ struct Session {
   std::uint32_t next_fragment = 0;
   // These flags are grouped to avoid struct padding.
   bool has_key_pair = false;
-  bool for_gossip = false;   // opened for gossip, and not used otherwise
-  bool wanted = false;       // used for more than gossip
-  bool loss_probed = false;  // this route was probed for loss
+  bool for_gossip = false;            // opened for gossip, and not used otherwise
+  bool wanted = false;                // used for more than gossip
+  std::uint16_t probing_packets = 0;  // IP packets that probed this route for loss
 
   // --- Activity
   std::optional<Instant> last_used;  // excluding gossip

@@ -44,8 +44,8 @@ void TransportManager::handle_frame(Instant now, Session& session, const wiregua
       handle_dial_me(now, session, *dial);
   } else if (frame.type == FrameType::kAck) {
     const Session& hop = sessions_.first_hop(session);
-    if (hop.is_to_hub() && session.uses_path(from.path) && session.has_repair() &&
-        session.repair->link->path_stats().loss <= kDeadPathLoss)
+    if (hop.is_to_hub() && session.uses_path(from.path) && session.link() &&
+        session.link()->path().stats().loss <= kDeadPathLoss)
       HubClient::handle_data_ack(now, hop);
   } else if (frame.type == FrameType::kLossReport) {
     Link* const link = find_link(session);
@@ -76,12 +76,11 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   set_mode(now, session, link, link.tcp ? check.mode : Mode::kUdp);
   if (!by_tcp || check.filler_bytes == 0 || now < link.next_fill) return;
   link.next_fill = now + kFillInterval;
-  link.probing_until =
+  const Instant until =
       now + std::min<Nanoseconds>(check.filler_ms * 1ms, tcp_fallback::FillerRequest::kTimeMax);
   commands_.push_back(
       {Command::Kind::kSendFiller, from.endpoint,
-       std::min<std::size_t>(check.filler_bytes, tcp_fallback::FillerRequest::kBytesMax),
-       link.probing_until});
+       std::min<std::size_t>(check.filler_bytes, tcp_fallback::FillerRequest::kBytesMax), until});
 }
 
 void TransportManager::handle_checked(Instant now, Session& session, const wireguard::Route& from,

@@ -8,7 +8,6 @@ namespace {
 constexpr Nanoseconds kSelectorTick = 250ms;
 constexpr Nanoseconds kUrgentSelectorTick = 100ms;
 constexpr Nanoseconds kBusyWindow = 3s;
-constexpr Nanoseconds kProbeDrainTime = 1s;  // queued or retransmitted filler
 // How long to keep an idle peer's state.
 constexpr Nanoseconds kLinkRetention = 10min;
 constexpr Nanoseconds kUnidentifiedDialInterval = 3s;
@@ -38,21 +37,23 @@ tcp_fallback::FlowSample ignore_small_packets(tcp_fallback::FlowSample flow,
 tcp_fallback::Load TransportManager::LoadMeter::sample(Instant now, const Session& session) {
   const double out = sent.update(session.tx_total());
   const double in = received.update(session.rx_total());
-  const congestion::PathStats path =
-      session.has_repair() ? session.repair->link->path_stats() : congestion::PathStats();
-  const std::uint32_t packets = paced.update(path.packets_sent);
-  const double lost = paced_lost.update(path.packets_lost);
+  const SessionRepair* const repair = session.repair.get();
+  const std::uint32_t packets = repair ? paced.update(repair->sent) : 0;
+  const std::uint32_t packets_in = repair ? paced_received.update(repair->received) : 0;
+  // A few numbered packets also accompany traffic on the fast path.
+  constexpr double kPacketBytesMax = 1500;
+  const bool is_paced = session.is_managed() || packets * kPacketBytesMax > out / 2;
+  const double lost = repair ? paced_lost.update(repair->lost) : 0;
   // Use the higher of two estimates: the peer reports only sustained loss, whereas the pacer sees
   // all loss.
-  const double out_loss =
-      std::max(now < reported_until ? reported_loss : 0, lost < packets ? lost / packets : 0);
+  const double out_loss = std::max(now < reported_until ? reported_loss : 0,
+                                   is_paced && lost < packets ? lost / packets : 0);
   const LossMeter::Snapshot count = LossMeter::snapshot(session.key_pairs);
   const wire::LossReport gaps = count.since(std::exchange(arrived, count));
-  return {
-      ignore_small_packets({out * (1 - out_loss), out * out_loss, session.is_repaired()}, packets),
-      ignore_small_packets(
-          {in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u), session.is_peer_pacing(now)},
-          gaps.sent)};
+  return {ignore_small_packets({out * (1 - out_loss), out * out_loss, is_paced}, packets),
+          ignore_small_packets({in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u),
+                                packets_in * kPacketBytesMax > in / 2},
+                               gaps.sent)};
 }
 
 bool TransportManager::can_check(const Session& session) {
@@ -94,8 +95,6 @@ void TransportManager::measure(Instant now, const Session& session) {
   Link& hop = ensure_link(now, sessions_.first_hop(session));
   tcp_fallback::Load load = link.meter.sample(now, session);
   load.out.is_relayed = load.in.is_relayed = &hop != &link;
-  if (session.has_repair())
-    session.repair->link->ignore_losses_until(hop.probing_until + kProbeDrainTime);
   // Ignore the load while link repair is suspended for a benchmark, because a switch to TCP would
   // skew the result.
   if (!session.is_repair_suspended(now) && (is_busy || &hop == &link)) hop.load.add(load);
@@ -160,9 +159,7 @@ void TransportManager::send_checks(Instant now, Session& session, Link& link,
     send(session, *link.udp,
          tcp_fallback::Check{check.timestamp, check.mode, 0, 0, check.kPaddingMax});
   }
-  if (actions.burst > 0) link.probing_until = now + kSelectorTick;
   if (actions.fill && actions.fill->is_outbound) {
-    link.probing_until = now + actions.fill->time;
     commands_.push_back(
         {Command::Kind::kSendFiller, *link.tcp, actions.fill->bytes, now + actions.fill->time});
   } else if (actions.fill) {

@@ -66,7 +66,7 @@ class TransportManager : Component {
     LossMeter::Snapshot arrived;
     double reported_loss = 0;  // outbound, 0..1
     Instant reported_until{};
-    CounterDelta paced, paced_lost;  // packets
+    CounterDelta paced, paced_lost, paced_received;  // packets
     tcp_fallback::Load sample(Instant now, const Session& session);
   };
   // Exists only for hub sessions and sessions with traffic or a connection.
@@ -83,7 +83,6 @@ class TransportManager : Component {
     std::optional<Endpoint> observed;  // TCP source as seen by the hub
     Instant next_dial, next_fill;      // rate limits on peer requests
     Instant busy_at;
-    Instant probing_until;  // padded checks or filler in flight
     Instant last_tcp_activity;
     LoadMeter meter;
     tcp_fallback::Load load;  // since the last tick, including relayed traffic

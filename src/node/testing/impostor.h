@@ -10,8 +10,8 @@
 
 #include "base/drain.h"
 #include "node/identity/local_identity.h"
-#include "node/messaging/channels/channels.h"
 #include "node/sockets.h"
+#include "node/testing/channels_path.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/hello.h"
 #include "proto/wire/registration.h"
@@ -96,11 +96,9 @@ class Impostor {
            channels_->send_control(messages_.front().first, messages_.front().second)) {
       messages_.pop_front();
     }
-    ByteVector frame(1168);
-    while (const std::size_t size = channels_->poll_frame(now, frame)) {
-      seal(now, ConstBytes(frame).first(size), outbox);
-    }
-    return earlier(next, channels_->next_timeout());
+    for (ByteVector packet; !(packet = path_.poll(now, *channels_)).empty();)
+      seal(now, packet, outbox);
+    return earlier(next, earlier(path_.next_timeout(now), channels_->next_timeout()));
   }
 
  private:
@@ -119,8 +117,8 @@ class Impostor {
           Channels::Options{.own_epoch = epoch_, .peer_epoch = hello->epoch}, budget_);
     }
     if (acts_as_hub_) act_as_hub(frame);
-    if (!channels_ || (frame.type != FrameType::kKcp && frame.type != FrameType::kKcpAck)) return;
-    (void)channels_->handle_kcp(now, frame.type, frame.body);
+    if (!channels_) return;
+    (void)path_.handle_frame(now, *channels_, frame);
     while (const auto event = channels_->poll_event()) {
       const auto* control = std::get_if<ControlArrived>(&*event);
       if (control) received_control_.insert(control->type);
@@ -170,6 +168,7 @@ class Impostor {
   std::deque<std::pair<wire::ControlType, ByteVector>> messages_;
   MemoryBudget budget_{std::size_t{1} << 20, 0};
   std::unique_ptr<Channels> channels_;
+  ChannelsPath path_;
   wire::Reassembler fragments_;
   std::set<wire::FrameType> received_;
   std::multiset<wire::ControlType> received_control_;

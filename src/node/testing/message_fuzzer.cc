@@ -27,7 +27,7 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"CHECK_ACK", &MessageFuzzer::checked},
       {"DIAL_ME", &MessageFuzzer::dial_me},
       {"KCP", &MessageFuzzer::kcp},
-      {"KCP_ACK", &MessageFuzzer::kcp_back},
+      {"KCP_WINDOW", &MessageFuzzer::kcp_back},
       {"DATAGRAM", &MessageFuzzer::datagram},
       {"FRAGMENT", &MessageFuzzer::fragment},
       {"GOSSIP", &MessageFuzzer::gossip},

@@ -160,7 +160,7 @@ class MessageFuzzer {
     to.send(wire::FrameType(static_cast<std::uint8_t>(body.kType)), out);
   }
   void kcp(Impostor& to) { to.send(wire::FrameType::kKcp, kcp_bytes()); }
-  void kcp_back(Impostor& to) { to.send(wire::FrameType::kKcpAck, kcp_bytes()); }
+  void kcp_back(Impostor& to) { to.send(wire::FrameType::kKcpWindow, kcp_bytes()); }
   // A random KCP segment with valid epochs.
   ByteVector kcp_bytes() {
     ByteVector out = random(4 + 24 + rng_.below(20));

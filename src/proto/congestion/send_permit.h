@@ -1,4 +1,4 @@
-// The classes of traffic that may currently be sent on a paced path, for callers that share it.
+// The classes of traffic that may currently be sent on a path, for callers that share it.
 #pragma once
 #include <cstdint>
 

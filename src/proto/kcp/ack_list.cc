@@ -63,24 +63,9 @@ Ack AckList::pop() {
   Range& range = ranges_[sent_];
   const Ack ack{descending_ ? minus(range.end(), 1) : range.first, range.ts};
   if (!descending_) ++range.first;
-  consume(1);
+  --size_;
+  if (--range.count == 0) ++sent_;
   return ack;
-}
-
-void AckList::pop_covered_by_map(Ack first) {
-  for (std::uint32_t done = 0; done < kAckMapBits && has_ready();) {
-    const Range& range = ranges_[sent_];
-    if (range.end() + done != first.sn || range.ts > first.ts) return;
-    const std::uint32_t count = std::min(range.count, kAckMapBits - done);
-    consume(count);
-    done += count;
-  }
-}
-
-void AckList::consume(std::uint32_t count) {
-  size_ -= count;
-  ranges_[sent_].count -= count;
-  if (ranges_[sent_].count == 0) ++sent_;
 }
 
 void AckList::shrink() {

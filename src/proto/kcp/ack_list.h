@@ -32,9 +32,6 @@ class AckList {
   bool has_ready() const { return sent_ < ready_; }
   // Requires has_ready().
   Ack pop();
-  // Pops the contiguous ACKs below `first` that its AckMap covers. ACKs beyond a gap stay, since
-  // their ts reveals reordering to the peer.
-  void pop_covered_by_map(Ack first);
 
   // Frees the storage if the list is empty.
   void shrink();
@@ -53,7 +50,6 @@ class AckList {
   };
   void drop_sent();
   void discard_before(Sn una);
-  void consume(std::uint32_t count);
 
   std::size_t acks_max_;
   std::vector<Range> ranges_;

@@ -49,21 +49,6 @@ TEST(KcpAckList, ContiguousAckAfterFlushWaitsForNextFlush) {
   EXPECT_EQ(acks.memory_bytes(), 0u);
 }
 
-TEST(KcpAckList, CompressesLongRangeToOneAckPerMap) {
-  AckList acks(1000);
-  for (std::uint32_t sn = 1; sn <= 300; ++sn) acks.push({Sn(sn), Timestamp(sn / 100)});
-  EXPECT_LT(acks.memory_bytes(), 100u);
-  acks.flush_coalesced(Sn(0));
-  for (const std::uint32_t sn : {300u, 171u, 42u}) {
-    ASSERT_TRUE(acks.has_ready());
-    const Ack ack = acks.pop();
-    EXPECT_EQ(ack.sn, Sn(sn));
-    EXPECT_EQ(ack.ts, Timestamp(sn / 100));
-    acks.pop_covered_by_map(ack);
-  }
-  EXPECT_TRUE(acks.empty());
-}
-
 TEST(KcpAckList, BoundsMemoryUnderDuplicateFlood) {
   AckList acks(2 * 65535);
   for (int i = 0; i < 10'000; ++i) acks.push({Sn(1), {}});

@@ -12,8 +12,11 @@ namespace ginnel::kcp {
 using Milliseconds = std::chrono::milliseconds;
 
 enum class Mode {
-  kPrompt,      // between Ginnel nodes: sends data and ACKs immediately
+  kPrompt,      // sends data and ACKs immediately
   kCompatible,  // like ikcp.c: output waits for the periodic flush
+  // Between Ginnel nodes: sends no ACK segments and has no retransmission timer. The transport
+  // below reports the outcome of each segment, and WINS segments move the window.
+  kExternal,
 };
 
 enum class Framing {
@@ -39,13 +42,16 @@ inline constexpr Milliseconds kRtoMax{60000};
 // ikcp_send rejects count >= IKCP_WND_RCV, so that any message fits the minimum receive window.
 inline constexpr std::size_t kFragmentsMax = 127;
 
+// Assumed until the peer advertises its window (IKCP_WND_RCV).
+inline constexpr std::uint16_t kRemoteWindowInitial = 128;
+
 // The defaults start a new conversation. Use Kcp::idle_state() to resume a suspended one.
 struct InitialState {
   Sn snd_nxt;
   Sn rcv_nxt;
-  std::uint32_t srtt_ms = 0;  // 0 until the first sample
-  std::uint32_t rttval_ms = 0;
-  std::uint32_t rto_ms = static_cast<std::uint32_t>(kRtoInitial.count());
+  std::uint32_t peer_una_lag = 0;  // snd_nxt minus the una that came with remote_window
+  std::uint16_t remote_window = kRemoteWindowInitial;
+  std::uint16_t advertised_window = kRemoteWindowInitial;  // from rcv_nxt
 };
 
 // Out-of-range values are clamped to the limits above.

@@ -24,7 +24,8 @@ Kcp::Kcp(const Config& config)
       mtu_bytes_(config_.mtu_bytes),
       datagram_bytes_max_(mtu_bytes_),
       sender_(config_),
-      receiver_(config_) {}
+      receiver_(config_),
+      advertised_end_(receiver_.nxt() + config.initial_state.advertised_window) {}
 
 bool Kcp::release() {
   const bool sender_released = sender_.release();
@@ -32,16 +33,15 @@ bool Kcp::release() {
 }
 
 std::optional<InitialState> Kcp::idle_state() const {
-  const bool has_pending_control = wins_pending_ || wins_ready_ || wask_ready_;
-  if (config_.mode != Mode::kPrompt || has_pending_control) return std::nullopt;
+  const bool has_pending_control =
+      wins_pending_ || wins_ready_ || wask_ready_ || needs_window_update();
+  if (config_.mode == Mode::kCompatible || has_pending_control) return std::nullopt;
   if (!sender_.is_quiescent() || !receiver_.is_quiescent()) return std::nullopt;
-  const auto count = [](Milliseconds time) { return static_cast<std::uint32_t>(time.count()); };
-  const RttEstimator& rtt = sender_.rtt();
   return InitialState{.snd_nxt = sender_.nxt(),
                       .rcv_nxt = receiver_.nxt(),
-                      .srtt_ms = count(rtt.srtt()),
-                      .rttval_ms = count(rtt.rttval()),
-                      .rto_ms = count(rtt.rto())};
+                      .peer_una_lag = sender_.nxt().value() - sender_.peer_una().value(),
+                      .remote_window = static_cast<std::uint16_t>(sender_.remote_window()),
+                      .advertised_window = advertised_window()};
 }
 
 [[gnu::flatten]] std::size_t Kcp::read_next(Bytes out) {
@@ -64,10 +64,6 @@ void Kcp::set_mtu(std::size_t mtu_bytes) {
 
 // --- input ---
 
-static bool has_map(const Segment& segment) {
-  return segment.cmd == Cmd::kAck && segment.payload.size() == sizeof(AckMap);
-}
-
 [[gnu::flatten]] Result<void, Drop> Kcp::handle_segments(Instant now, ConstBytes datagram) {
   std::optional<Drop> first_drop;
   const auto count_drop = [&](Drop drop) {
@@ -77,7 +73,6 @@ static bool has_map(const Segment& segment) {
   ++counters_.datagrams;
   sender_.begin_input();
   Reader reader(datagram);
-  bool has_maps = false;
   if (datagram.size() < kHeaderBytes) count_drop(Drop::kTooShort);
   while (reader.remaining() >= kHeaderBytes) {  // like ikcp_input, ignore trailing bytes
     const auto segment = parse_segment(reader);
@@ -86,23 +81,10 @@ static bool has_map(const Segment& segment) {
       break;
     }
     if (const auto drop = handle_segment(now, *segment)) count_drop(*drop);
-    has_maps = has_maps || has_map(*segment);
   }
-  if (has_maps && !first_drop && config_.mode == Mode::kPrompt) handle_ack_maps(datagram);
   finish_input();
   if (first_drop) return Fail(*first_drop);
   return {};
-}
-
-// Maps are applied last: reordering is detected only when a segment is newly acknowledged by its
-// own ACK.
-[[gnu::noinline, gnu::flatten]] void Kcp::handle_ack_maps(ConstBytes datagram) {
-  Reader reader(datagram);
-  while (const auto segment = parse_segment(reader)) {
-    if (!has_map(*segment)) continue;
-    Reader map(segment->payload);
-    sender_.on_ack_map(segment->sn, {map.u64le(), map.u64le()});
-  }
 }
 
 inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segment) {
@@ -123,7 +105,8 @@ inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
   const auto is_new = receiver_.on_push(segment);
   if (!is_new) {
     // Unlike ikcp.c, advertise the shrunken window, or the peer would retransmit forever.
-    if (is_new.error() == Drop::kBufferFull && config_.mode == Mode::kPrompt) wins_pending_ = true;
+    if (is_new.error() == Drop::kBufferFull && config_.mode != Mode::kCompatible)
+      wins_pending_ = true;
     return is_new.error();
   }
   if (!*is_new) ++counters_.duplicates;
@@ -148,7 +131,7 @@ void Kcp::finish_input() {
 
 void Kcp::handle_timeout(Instant at) {
   const Instant now = floor_to_ms(at);
-  if (config_.mode == Mode::kPrompt) return flush(now);
+  if (config_.mode != Mode::kCompatible) return flush(now);
   // Schedule the periodic flush as ikcp_update() does.
   if (!flush_at_ || std::chrono::abs(now - *flush_at_) >= kClockJump) flush_at_ = now;
   if (now < *flush_at_) return;
@@ -157,21 +140,23 @@ void Kcp::handle_timeout(Instant at) {
   flush(now);
 }
 
-void Kcp::resume(Instant at) {
-  sender_.resume(floor_to_ms(at));
+void Kcp::handle_outcome(Cmd cmd, Sn sn, bool is_lost) {
+  if (cmd == Cmd::kPush) sender_.on_outcome(sn, is_lost);
+  if (cmd == Cmd::kWins && is_lost) wins_pending_ = true;
   flush_pending_ = true;
+  if (sender_.take_writable()) emit(Event::kWritable);
 }
 
 [[gnu::noinline]] void Kcp::flush(Instant now) {
   flush_pending_ = false;
   AckList& acks = receiver_.acks();
-  config_.mode == Mode::kPrompt ? acks.flush_coalesced(receiver_.nxt()) : acks.flush_all();
+  config_.mode != Mode::kCompatible ? acks.flush_coalesced(receiver_.nxt()) : acks.flush_all();
   if (sender_.flush(now)) wask_ready_ = true;
   if (std::exchange(wins_pending_, false)) wins_ready_ = true;
 }
 
 std::optional<Instant> Kcp::next_timeout() const {
-  if (config_.mode == Mode::kPrompt) return sender_.next_timeout();
+  if (config_.mode != Mode::kCompatible) return sender_.next_timeout();
   if (!flush_at_) return Instant{0};
   return is_idle() ? std::nullopt : flush_at_;
 }
@@ -184,7 +169,7 @@ bool Kcp::is_idle() const {
 
 [[gnu::flatten]] std::optional<Transmit> Kcp::poll_transmit(Instant at, Bytes slot) {
   const Instant now = floor_to_ms(at);
-  if (config_.mode == Mode::kPrompt && flush_pending_) flush(now);
+  if (config_.mode != Mode::kCompatible && flush_pending_) flush(now);
   Writer writer(slot);
   if (receiver_.acks().has_ready()) write_acks(writer);
   write_probes(writer);
@@ -213,13 +198,19 @@ Segment Kcp::header(Cmd cmd) const {
     const Ack ack = acks.pop();
     segment.sn = ack.sn;
     segment.ts = ack.ts;
-    const bool is_mapped = ack_maps_enabled_ && ack.sn > receiver_.nxt() &&
-                           receiver_.has_received(ack.sn) && fits(writer, sizeof(AckMap));
-    write_header(writer, segment, is_mapped ? sizeof(AckMap) : 0);
-    if (!is_mapped) continue;
-    for (const SnBits bits : receiver_.ack_map_before(ack.sn)) writer.u64le(bits);
-    acks.pop_covered_by_map(ack);
+    write_header(writer, segment, 0);
   }
+}
+
+std::uint16_t Kcp::advertised_window() const {
+  return static_cast<std::uint16_t>(std::max<std::int64_t>(advertised_end_ - receiver_.nxt(), 0));
+}
+
+// Without ACK segments, the window is advertised whenever the peer's idea of it is off by a
+// quarter.
+bool Kcp::needs_window_update() const {
+  return config_.mode == Mode::kExternal && config_.accepts_data &&
+         4 * std::abs(receiver_.window() - advertised_window()) > receiver_.window();
 }
 
 // ts and sn are unused here. We send zeros; ikcp.c leaves the values of its last ACK.
@@ -228,9 +219,10 @@ void Kcp::write_probes(Writer& writer) {
     write_header(writer, header(Cmd::kWask), 0);
     wask_ready_ = false;
   }
-  if (wins_ready_ && fits(writer, 0)) {
+  if ((wins_ready_ || needs_window_update()) && fits(writer, 0)) {
     write_header(writer, header(Cmd::kWins), 0);
     wins_ready_ = false;
+    advertised_end_ = receiver_.nxt() + receiver_.window();
   }
 }
 

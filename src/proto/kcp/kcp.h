@@ -63,7 +63,7 @@ class Kcp {
   void shrink() { sender_.shrink(), receiver_.acks().shrink(); }
 
   // If both directions are idle, returns the state from which a new Kcp can resume the
-  // conversation. Unpolled events are not included. Mode::kPrompt only.
+  // conversation. Unpolled events are not included. Not for Mode::kCompatible.
   std::optional<InitialState> idle_state() const;
 
   // Changes the receive buffer limit, e.g. when conversations share a memory budget. Sends a window
@@ -78,18 +78,15 @@ class Kcp {
   // effect. See Drop for whether later ones do.
   Result<void, Drop> handle_segments(Instant now, ConstBytes datagram);
   void handle_timeout(Instant now);
-  // Call when the path has recovered from an outage. Resets the RTO backoff and retransmits at the
-  // next flush.
-  void resume(Instant now);
+  // Mode::kExternal: reports that a transmitted segment was lost, or that the peer's
+  // handle_segments() accepted it.
+  void handle_outcome(Cmd cmd, Sn sn, bool is_lost);
 
   // Writes one datagram. `slot` should hold datagram_bytes_max() bytes; a segment that does not fit
   // stays queued. Only Transmit::size is set, as the caller chooses the path.
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
   // For external pacing. While paused, poll_transmit() writes only ACK, WASK and WINS segments.
   void set_data_paused(bool paused) { data_paused_ = paused; }
-  // Adds an AckMap to out-of-order ACKs. Both endpoints must run this implementation in
-  // Mode::kPrompt.
-  void set_ack_maps_enabled(bool enabled) { ack_maps_enabled_ = enabled; }
   // Whether data is ready to transmit, as of the last poll_transmit().
   bool has_data_to_send() { return sender_.has_sendable(); }
   std::optional<Event> poll_event();
@@ -108,13 +105,14 @@ class Kcp {
  private:
   std::optional<Drop> handle_segment(Instant now, const Segment& segment);
   std::optional<Drop> handle_push(const Segment& segment);
-  void handle_ack_maps(ConstBytes datagram);
   // The out-of-line part of read(). send() and read() themselves are inline because g++ 12 would
   // otherwise return their results through memory, which is slow.
   std::size_t read_next(Bytes out);
   void finish_input();
   void flush(Instant now);
   bool is_idle() const;
+  std::uint16_t advertised_window() const;
+  bool needs_window_update() const;
   bool fits(const Writer& writer, std::size_t payload_bytes) const;
   Segment header(Cmd cmd) const;
   void write_acks(Writer& writer);
@@ -129,9 +127,9 @@ class Kcp {
   Receiver receiver_;
 
   std::optional<Instant> flush_at_;  // kCompatible only; set by the first timeout
-  bool flush_pending_ = false;       // kPrompt only
+  bool flush_pending_ = false;       // unused in kCompatible
   bool data_paused_ = false;
-  bool ack_maps_enabled_ = false;
+  Sn advertised_end_;          // of the window in the last WINS
   bool wins_pending_ = false;  // WINS is due at the next flush
   bool wask_ready_ = false;
   bool wins_ready_ = false;

@@ -418,35 +418,55 @@ TEST(KcpCost, CostPerSegmentStaysBoundedUnderLoss) {
   EXPECT_LT(measure_cost(8192, 200'000, 0.05).steps_per_segment, 12);
 }
 
-TEST(AckMaps, MapCoversRangeAndLostAcks) {
-  Kcp sender({.conv = kTestConv}), receiver({.conv = kTestConv});
-  receiver.set_ack_maps_enabled(true);
-  const std::size_t mss = sender.mtu_bytes() - kHeaderBytes;
-  ASSERT_TRUE(sender.send(ByteVector(20 * mss)));
-  const auto sent = poll(sender);
-  ASSERT_EQ(sent.size(), 20u);
-  for (std::size_t i = 1; i < 20; ++i) {
-    if (i == 9) {
-      poll(receiver);  // lose segments 0 and 9, and the ACK for 1..8
-      continue;
+class KcpExternal : public ::testing::Test {
+ protected:
+  // Delivers and acknowledges whatever the sender may send. Returns the number of segments.
+  std::size_t deliver() {
+    const auto sent = poll(sender);
+    for (const ByteVector& bytes : sent) {
+      EXPECT_TRUE(receiver.handle_segments(kNow, bytes));
+      Reader reader(bytes);
+      sender.handle_outcome(Cmd::kPush, parse_segment(reader)->sn, false);
     }
-    ASSERT_TRUE(receiver.handle_segments(kNow, sent[i]));
+    return sent.size();
   }
-  const auto replies = poll(receiver);
-  ASSERT_EQ(replies.size(), 1u);
-  EXPECT_EQ(replies[0].size(), kHeaderBytes + sizeof(AckMap));
-  ASSERT_TRUE(sender.handle_segments(kNow, replies[0]));
-  EXPECT_EQ(sender.sender().acked_bytes(), 18 * mss);
+
+  const Config config{.conv = kTestConv, .mode = Mode::kExternal, .receive_window_segments = 128};
+  Kcp sender{config}, receiver{config};
+  ByteVector data = ByteVector(200 * (config.mtu_bytes - kHeaderBytes));
+};
+
+TEST_F(KcpExternal, SendsNoAcksAndRetransmitsOnlyReportedLosses) {
+  ASSERT_TRUE(sender.send(bytes_of("hello")));
+  EXPECT_EQ(poll(sender).size(), 1u);
+  EXPECT_FALSE(sender.next_timeout());
+  sender.handle_outcome(Cmd::kPush, Sn(0), true);
+  EXPECT_EQ(deliver(), 1u);
+  EXPECT_TRUE(poll(receiver).empty());
+  EXPECT_EQ(sender.sender().bytes(), 0u);
 }
 
-TEST_F(HostileInput, IgnoresAckMapOutsideInFlightRange) {
-  const ByteVector all(sizeof(AckMap), std::byte{0xff});
-  for (const std::uint32_t sn : {1u, 100u, 0x8000'0002u, 0xffff'ffffu}) {
-    Segment ack = segment(Cmd::kAck, sn);
-    ack.payload = all;
-    (void)kcp.handle_segments(kNow, datagram({ack}));
-    EXPECT_EQ(kcp.sender().acked_bytes(), 0u) << sn;
-  }
+TEST_F(KcpExternal, OnlyWindowUpdatesMoveTheWindow) {
+  ASSERT_TRUE(sender.send(data));
+  EXPECT_EQ(deliver(), 128u);
+  EXPECT_EQ(deliver(), 0u);
+  ASSERT_TRUE(receiver.read(data));
+  EXPECT_EQ(poll(receiver).size(), 1u);
+  receiver.handle_outcome(Cmd::kWins, Sn(0), true);
+  ASSERT_TRUE(sender.handle_segments(kNow, poll(receiver).at(0)));
+  EXPECT_EQ(deliver(), 72u);
+}
+
+TEST_F(KcpExternal, BacksOffWhenSegmentIsNeverAccepted) {
+  ASSERT_TRUE(sender.send(bytes_of("hello")));
+  int transmissions = 0;
+  for (; transmissions < 100 && !poll(sender).empty(); ++transmissions)
+    sender.handle_outcome(Cmd::kPush, Sn(0), true);
+  EXPECT_EQ(transmissions, 8);
+  sender.handle_timeout(sender.next_timeout().value());
+  ASSERT_TRUE(receiver.handle_segments(kNow, poll(sender).at(0)));
+  ASSERT_TRUE(sender.handle_segments(kNow, poll(receiver).at(0)));
+  EXPECT_EQ(deliver(), 1u);
 }
 
 }  // namespace

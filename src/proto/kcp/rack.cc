@@ -9,7 +9,6 @@ namespace ginnel::kcp {
 void Rack::on_sent(Sn sn) {
   segments_.at(sn).list = LossList::kFresh;
   in_flight_.append(segments_, sn);
-  bytes_ += segments_.at(sn).size;
 }
 
 void Rack::remove(Sn sn) {
@@ -18,7 +17,6 @@ void Rack::remove(Sn sn) {
   ++steps_;
   segment.list = LossList::kNone;
   in_flight_.remove(segments_, sn);
-  bytes_ -= segment.size;
 }
 
 void Rack::on_ack(Instant now, Sn sn, Milliseconds rtt, Milliseconds srtt, bool newly_acked) {

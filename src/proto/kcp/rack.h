@@ -30,7 +30,6 @@ class Rack {
   // The earliest time at which take_lost() or take_expired() returns a segment.
   std::optional<Instant> next_timeout(Milliseconds timeout) const;
 
-  std::size_t bytes() const { return bytes_; }    // payload bytes in flight
   std::uint64_t steps() const { return steps_; }  // for complexity tests
 
  private:
@@ -42,7 +41,6 @@ class Rack {
 
   OutSegments& segments_;
   SegmentList in_flight_;  // ordered by send time
-  std::size_t bytes_ = 0;
 
   // The most recently sent transmission that was acknowledged.
   struct NewestAcked {

@@ -13,7 +13,6 @@ SenderCounters run_with_reordering(int reorder_every) {
   Config config{.conv = Conv(1), .framing = Framing::kMessage};
   config.send_window_segments = config.receive_window_segments = 256;
   Kcp sender(config), receiver(config);
-  receiver.set_ack_maps_enabled(true);
   std::multimap<int, std::pair<Kcp*, ByteVector>> in_flight;  // keyed by arrival time in ms
   ByteVector buffer(1500);
   for (int ms = 0; ms < 6000; ++ms) {

@@ -21,6 +21,7 @@ constexpr std::size_t kSlotsPerSegment = 64;
 constexpr std::size_t kBlockCost = 96;
 
 std::size_t acks_max(const Config& config) {
+  if (config.mode == Mode::kExternal) return 0;
   return std::max<std::size_t>(kAcksMin, 2 * config.receive_window_segments);
 }
 
@@ -54,11 +55,6 @@ Result<bool, Drop> Receiver::on_push(const Segment& segment) {
 bool Receiver::has_received(Sn sn) const {
   return sn < nxt_ ||
          (sn.value() - head_.value() < segments_.capacity() && segments_.is_marked(sn));
-}
-
-AckMap Receiver::ack_map_before(Sn sn) const {
-  const auto before = [&](Sn end) { return segments_.marks_before(end) | ~bits_from(nxt_, end); };
-  return {before(sn), before(minus(sn, kSnBits))};
 }
 
 bool Receiver::has_space_for(const Segment& segment) const {

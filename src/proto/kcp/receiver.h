@@ -47,8 +47,6 @@ class Receiver {
   AckList& acks() { return acks_; }
   const AckList& acks() const { return acks_; }
   bool has_received(Sn sn) const;
-  // `sn` must be buffered.
-  AckMap ack_map_before(Sn sn) const;
   bool has_holes() const { return buffered_bytes() != in_order_bytes_; }
   std::size_t buffered_bytes() const { return payloads_.bytes(); }
   // Includes unused capacity and the segment table, which one far-ahead segment can inflate. Actual

@@ -6,7 +6,6 @@ namespace ginnel::kcp {
 
 void RtoHeap::push(Sn sn, Instant deadline) {
   GINNEL_ASSERT(segments_.at(sn).heap_position == OutSegment::kNotInHeap);
-  bytes_ += segments_.at(sn).size;
   entries_.emplace_back();
   sift_up(entries_.size() - 1, {deadline, sn});
 }
@@ -15,7 +14,6 @@ void RtoHeap::remove(Sn sn) {
   const std::size_t position = segments_.at(sn).heap_position;
   if (position == OutSegment::kNotInHeap) return;
   segments_.at(sn).heap_position = OutSegment::kNotInHeap;
-  bytes_ -= segments_.at(sn).size;
   const Entry last = entries_.back();
   entries_.pop_back();
   if (position == entries_.size()) return;

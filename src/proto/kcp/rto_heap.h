@@ -21,7 +21,6 @@ class RtoHeap {
   std::size_t size() const { return entries_.size(); }
   // Frees the memory. The heap must be empty.
   void release() { entries_ = std::vector<Entry>(); }
-  std::size_t bytes() const { return bytes_; }    // payload bytes in flight
   std::uint64_t steps() const { return steps_; }  // for complexity tests
 
  private:
@@ -34,7 +33,6 @@ class RtoHeap {
   void sift_down(std::size_t position, const Entry& entry);
 
   OutSegments& segments_;
-  std::size_t bytes_ = 0;
   std::vector<Entry> entries_;  // segments_[entries_[i].sn].heap_position == i
   std::uint64_t steps_ = 0;
 };

@@ -12,10 +12,7 @@ class RttEstimator {
   explicit RttEstimator(const Config& config)
       : is_prompt_(config.mode == Mode::kPrompt),
         granularity_(config.interval),
-        rto_min_(config.rto_min),
-        srtt_(config.initial_state.srtt_ms),
-        rttval_(config.initial_state.rttval_ms),
-        rto_(config.initial_state.rto_ms) {}
+        rto_min_(config.rto_min) {}
 
   // Retransmissions yield valid samples too, since the echoed timestamp is unambiguous.
   void add_sample(Instant now, Milliseconds rtt) {
@@ -47,10 +44,10 @@ class RttEstimator {
   bool is_prompt_;
   Milliseconds granularity_;
   Milliseconds rto_min_;
-  Milliseconds srtt_;
-  Milliseconds rttval_;
+  Milliseconds srtt_{0};
+  Milliseconds rttval_{0};
   std::optional<Instant> last_late_sample_;
-  Milliseconds rto_;  // always within rto_min_ and kRtoMax once measured
+  Milliseconds rto_ = kRtoInitial;  // always within rto_min_ and kRtoMax once measured
 };
 
 }  // namespace ginnel::kcp

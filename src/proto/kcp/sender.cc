@@ -9,8 +9,6 @@
 namespace ginnel::kcp {
 namespace {
 
-// Assumed until the peer advertises its window (IKCP_WND_RCV).
-constexpr std::uint32_t kRemoteWindowInitial = 128;
 // The queue is limited in segments as well as bytes, or tiny writes could create a million
 // segments.
 constexpr std::size_t kQueuedSegmentsMin = 256;
@@ -21,6 +19,9 @@ constexpr Milliseconds kRttMax = kRtoMax;
 constexpr Milliseconds kPromptBackoffMax{2000};
 // After this many losses a segment is sent twice, since it is about to stall the window.
 constexpr std::uint32_t kDuplicateAfterLosses = 3;
+// A segment that is lost this often is probably being rejected. The sender then treats the window
+// as closed, so that it retries only when the peer answers a probe.
+constexpr std::uint32_t kRejectedAfterLosses = 8;
 
 std::size_t segments_for(std::size_t bytes, std::size_t mss) {
   return bytes <= mss ? 1 : (bytes + mss - 1) / mss;
@@ -41,8 +42,8 @@ Sender::Sender(const Config& config)
       unsent_(config.initial_state.snd_nxt),
       nxt_(config.initial_state.snd_nxt),
       end_(config.initial_state.snd_nxt),
-      remote_window_(kRemoteWindowInitial),
-      largest_peer_una_(config.initial_state.snd_nxt) {}
+      remote_window_(config.initial_state.remote_window),
+      largest_peer_una_(minus(una_, config.initial_state.peer_una_lag)) {}
 
 // --- send ---
 
@@ -115,9 +116,7 @@ void Sender::shrink() {
   bytes_.shrink();
 }
 
-bool Sender::is_quiescent() const {
-  return una_ == end_ && remote_window_ >= kRemoteWindowInitial && !writable_threshold_;
-}
+bool Sender::is_quiescent() const { return una_ == end_ && !writable_threshold_; }
 
 bool Sender::has_free_slots(std::size_t count) const {
   return static_cast<std::size_t>(end_ - una_) + count <= segments_max_;
@@ -143,7 +142,6 @@ bool Sender::take_dead_link() { return std::exchange(dead_link_, false); }
 void Sender::begin_input() {
   una_before_ = una_;
   newest_ack_.reset();
-  latest_rtt_.reset();
 }
 
 bool Sender::on_header(Sn una, std::uint16_t wnd) {
@@ -170,7 +168,6 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
     // A timely ACK ends the backoff.
     if (rtt <= rtt_.rto()) backoff_rto_ = Milliseconds(0);
     rtt_.add_sample(now, rtt);
-    latest_rtt_ = std::min(latest_rtt_.value_or(rtt), rtt);
     // A segment that fills the first gap is already covered by the una of this datagram.
     const bool newly_acked = sn >= una_ ? segments_.is_marked(sn) : sn == una_before_;
     if (is_prompt()) rack_.on_ack(now, sn, rtt, rtt_.srtt(), newly_acked);
@@ -182,15 +179,21 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
   return true;
 }
 
-void Sender::on_ack_map(Sn sn, const AckMap& map) {
-  if (!is_in_flight(minus(sn, 1))) return;
-  acknowledge_before(sn, map[0]);
-  acknowledge_before(minus(sn, kSnBits), map[1]);
-  release_acknowledged();
+void Sender::on_outcome(Sn sn, bool is_lost) {
+  if (!is_in_flight(sn) || !segments_.is_marked(sn)) return;
+  if (!is_lost) {
+    acknowledge(sn);
+    release_acknowledged();
+  } else if (!segments_.at(sn).due) {
+    if (segments_.at(sn).xmit >= kRejectedAfterLosses) remote_window_ = 0;
+    queue_retransmit(sn);
+    ++counters_.fast_resends;
+  }
 }
 
 void Sender::finish_input() {
-  if (newest_ack_ && !is_prompt()) fast_ack_.on_ack(newest_ack_->sn, newest_ack_->ts);
+  if (newest_ack_ && config_.mode == Mode::kCompatible)
+    fast_ack_.on_ack(newest_ack_->sn, newest_ack_->ts);
   if (una_ == una_before_) return;
   backoff_rto_ = Milliseconds(0);
   congestion_.on_una_advanced(remote_window_, static_cast<std::uint32_t>(mss_));
@@ -199,8 +202,8 @@ void Sender::finish_input() {
 void Sender::acknowledge(Sn sn) {
   OutSegment& segment = segments_.at(sn);
   segments_.unmark(sn);
-  acked_bytes_ += segment.size;
   segment.due = false;
+  if (is_external()) return;
   if (is_prompt()) return rack_.remove(sn);
   heap_.remove(sn);
   fast_ack_.remove(sn);
@@ -229,8 +232,8 @@ bool Sender::flush(Instant now) {
   // has no periodic flush, so it initializes cwnd up front.
   if (config_.mode == Mode::kPrompt) congestion_.open(static_cast<std::uint32_t>(mss_));
   const bool should_probe = config_.mode == Mode::kCompatible || una_ != end_;
-  const bool probe = probe_.flush(now, remote_window_ == 0 && should_probe);
-  const Sn limit = una_ + window();
+  const bool probe = probe_.flush(now, window_start() + remote_window_ <= una_ && should_probe);
+  const Sn limit = window_start() + window();
   if (nxt_ < limit) nxt_ = end_ < limit ? end_ : limit;
   detect_losses(now);
   congestion_.open(static_cast<std::uint32_t>(mss_));
@@ -246,9 +249,8 @@ void Sender::detect_losses(Instant now) {
   due_.erase(due_.begin(), due_.begin() + static_cast<std::ptrdiff_t>(due_next_));
   due_next_ = 0;
   const SenderCounters before = counters_;
-  const std::size_t already_due = due_.size();
-  is_prompt() ? detect_losses_rack(now) : detect_losses_fastack(now);
-  if (due_.size() > already_due) sort_due();
+  if (!is_external()) is_prompt() ? detect_losses_rack(now) : detect_losses_fastack(now);
+  if (std::exchange(is_due_unsorted_, false)) sort_due();
   const auto mss = static_cast<std::uint32_t>(mss_);
   if (counters_.fast_resends != before.fast_resends) {
     congestion_.on_fast_resend(static_cast<std::uint32_t>(nxt_ - una_), config_.fast_resend, mss);
@@ -264,6 +266,7 @@ void Sender::sort_due() {
 void Sender::queue_retransmit(Sn sn) {
   segments_.at(sn).due = true;
   due_.push_back(sn);
+  is_due_unsorted_ = true;
 }
 
 void Sender::detect_losses_rack(Instant now) {
@@ -281,12 +284,6 @@ void Sender::detect_losses_rack(Instant now) {
   }
   if (retransmit_expired)
     backoff_rto_ = std::min(rto + rto / 2, std::max(rtt_.rto(), kPromptBackoffMax));
-}
-
-void Sender::resume(Instant now) {
-  if (std::exchange(backoff_rto_, Milliseconds(0)) == Milliseconds(0)) return;
-  while (const auto sn = rack_.take_expired(now, Milliseconds(0))) queue_retransmit(*sn);
-  sort_due();
 }
 
 // Like ikcp.c, check timeouts before fast retransmits.
@@ -325,7 +322,7 @@ void Sender::on_sent(Instant now, Sn sn) {
   segment.due = false;
   segment.sent_at = now;
   ++segment.xmit;
-  is_prompt() ? rack_.on_sent(sn) : arm_rto(sn, is_first);
+  if (!is_external()) is_prompt() ? rack_.on_sent(sn) : arm_rto(sn, is_first);
   if (segment.xmit < config_.dead_link || dead_link_reported_) return;
   dead_link_ = dead_link_reported_ = true;
 }

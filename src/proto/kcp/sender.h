@@ -57,8 +57,6 @@ class Sender {
   // Returns false if `una` acknowledges unsent data, in which case the segment must be dropped.
   bool on_header(Sn una, std::uint16_t wnd);
   bool on_ack(Instant now, Sn sn, Timestamp ts);
-  // Call after the last on_ack() of the datagram.
-  void on_ack_map(Sn sn, const AckMap& map);
   void finish_input();
 
   // Selects the segments to send. Returns true if a window probe is due.
@@ -78,8 +76,8 @@ class Sender {
   // Records the transmission of next_to_send().
   void on_sent(Instant now, Sn sn);
 
-  // If the RTO has backed off, resets it and retransmits everything in flight. Mode::kPrompt only.
-  void resume(Instant now);
+  // See Kcp::handle_outcome().
+  void on_outcome(Sn sn, bool is_lost);
 
   std::optional<Instant> next_timeout() const {
     return earlier(is_prompt() ? rack_.next_timeout(timeout()) : heap_.next_timeout(),
@@ -87,13 +85,14 @@ class Sender {
   }
   // Whether flush() is a no-op until the next send or input.
   bool is_idle() const { return una_ == end_ && remote_window_ > 0; }
-  // Whether the sender is idle and a new one would not overestimate the peer's window.
+  // Whether a new sender could take over.
   bool is_quiescent() const;
   bool take_writable();   // true once when space becomes available
   bool take_dead_link();  // true once after `dead_link` sends of a segment
 
   Sn una() const { return una_; }
   Sn nxt() const { return nxt_; }
+  Sn peer_una() const { return largest_peer_una_; }
   std::uint32_t remote_window() const { return remote_window_; }
   std::size_t bytes() const { return bytes_.size(); }  // buffered until acknowledged
   std::size_t unsent_bytes() const {
@@ -101,12 +100,6 @@ class Sender {
     return static_cast<std::size_t>(bytes_.end() - segments_.at(unsent_).offset);
   }
   std::size_t free_space() const { return bytes_.free_space(); }
-  // Sent, but neither acknowledged nor declared lost.
-  std::size_t in_flight_bytes() const { return is_prompt() ? rack_.bytes() : heap_.bytes(); }
-  // Running total, including selectively acknowledged bytes.
-  std::uint64_t acked_bytes() const { return acked_bytes_; }
-  // RTT of the newest transmission acknowledged by the last datagram, if any.
-  std::optional<Milliseconds> latest_rtt() const { return latest_rtt_; }
   // Frees the buffers if all data is acknowledged. Returns true if any memory was freed.
   bool release();
   void shrink();
@@ -132,7 +125,12 @@ class Sender {
   bool is_prompt() const { return config_.mode == Mode::kPrompt; }
   // ikcp.c retransmits beyond a shrunken window. The peer drops such segments, so with RACK they
   // would be retransmitted forever.
-  bool fits_window(Sn sn) const { return !is_prompt() || sn < una_ + remote_window_; }
+  bool fits_window(Sn sn) const {
+    return config_.mode == Mode::kCompatible || sn < window_start() + remote_window_;
+  }
+  bool is_external() const { return config_.mode == Mode::kExternal; }
+  // With external ACKs, una_ advances without any news about the peer's window.
+  Sn window_start() const { return is_external() ? largest_peer_una_ : una_; }
   void detect_losses(Instant now);
   void detect_losses_rack(Instant now);
   void detect_losses_fastack(Instant now);
@@ -161,6 +159,7 @@ class Sender {
   Sn end_;               // una_ <= unsent_ <= nxt_ <= end_ <= una_ + segments_max_
   std::vector<Sn> due_;  // retransmit queue, sorted; acked entries are skipped
   std::size_t due_next_ = 0;
+  bool is_due_unsorted_ = false;
   Milliseconds backoff_rto_{0};  // kPrompt only
 
   std::uint32_t remote_window_;
@@ -173,7 +172,6 @@ class Sender {
     Timestamp ts;
   };
   std::optional<NewestAck> newest_ack_;
-  std::optional<Milliseconds> latest_rtt_;
 
   struct Space {
     std::size_t bytes = 0;
@@ -182,7 +180,6 @@ class Sender {
   std::optional<Space> writable_threshold_;  // set after a short or failed send()
   bool dead_link_reported_ = false;
   bool dead_link_ = false;
-  std::uint64_t acked_bytes_ = 0;
   SenderCounters counters_;
   std::uint64_t steps_ = 0;
 };

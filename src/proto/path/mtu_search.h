@@ -69,15 +69,20 @@ class MtuSearch {
   // Returns the size to probe if a probe is due.
   std::optional<std::size_t> poll_due(Instant now, std::optional<Nanoseconds> rtt) {
     if (!next_ || *next_ > now) return std::nullopt;
+    const Nanoseconds wait = std::max(kProbeInterval, rtt.value_or(0ns) * 2);
+    if (is_checking_path()) return poll_path_check(now, wait);
     const int tries_max = size_ == confirmed_ ? kConfirmedSizeTries : kTries;
     if (tries_ == tries_max && !step_down(now)) return std::nullopt;
     ++tries_;
-    const Nanoseconds wait = std::max(kProbeInterval, rtt.value_or(0ns) * 2);
     next_ = now + (size_ == confirmed_ && tries_ > 1 ? wait / kFastRetryFactor : wait);
     return size_;
   }
   // Confirms `mtu_bytes`. Sizes that we never probe are forged and ignored.
   void on_probe_acked(Instant now, std::size_t mtu_bytes) {
+    if (is_checking_path() && mtu_bytes == kMtuMinBytes) {
+      path_works_ = true;
+      next_ = now;
+    }
     if (!is_probe_size(mtu_bytes) || mtu_bytes < size_) return;
     const bool only_min_confirmed = mtu_bytes == kMtuMinBytes && confirmed_ == 0;
     confirmed_ = std::max(confirmed_, mtu_bytes);
@@ -113,6 +118,17 @@ class MtuSearch {
  private:
   static constexpr std::array<std::size_t, 7> kSizes = {1400, 1280, 1240, 1200, 1120, 1000, 800};
 
+  // A pause or an outage looks like a black hole, so the confirmed size is doubted only after a
+  // small probe has gotten through.
+  bool is_checking_path() const {
+    return running() && size_ == confirmed_ && tries_ > 0 && !path_works_;
+  }
+  std::optional<std::size_t> poll_path_check(Instant now, Nanoseconds wait) {
+    next_ = now + wait;
+    if (++path_checks_ <= kTries) return kMtuMinBytes;
+    settle(now, confirmed_);
+    return std::nullopt;
+  }
   bool is_probe_size(std::size_t size) const {
     if (size >= max_size_) return size == max_size_;
     return size == kMtuMinBytes || std::ranges::count(kSizes, size) > 0;
@@ -123,7 +139,8 @@ class MtuSearch {
   }
   void start_step(Instant now, std::size_t size) {
     size_ = size;
-    tries_ = 0;
+    tries_ = path_checks_ = 0;
+    path_works_ = false;
     next_ = now;
   }
   void settle(Instant now, std::size_t size) {
@@ -148,6 +165,8 @@ class MtuSearch {
   std::size_t max_size_;
   std::size_t size_;  // current or last probe size
   int tries_ = 0;
+  std::uint8_t path_checks_ = 0;
+  bool path_works_ = false;
   std::optional<Instant> next_;
   std::optional<Instant> settled_at_;  // when the last search or check ended
   Instant searched_at_;                // start of the last full search

@@ -25,6 +25,15 @@ class Path {
     }
   }
 
+  // Returns the size of the next large probe, after answering a small one.
+  std::optional<std::size_t> lose_probe() {
+    now = *search.next();
+    const auto size = search.poll_due(now, 10ms);
+    if (size != kMtuMinBytes) return size;
+    search.on_probe_acked(now, *size);
+    return lose_probe();
+  }
+
   std::size_t path_mtu;
   Instant now{1'000'000'000};
   MtuSearch search{kInterface};
@@ -65,9 +74,9 @@ TEST(MtuSearch, FindsMtuBelow1280) {
   }
 }
 
-// If an outage lowered the MTU to the minimum, programs would send tiny packets for minutes
+// If an outage lowered the MTU, programs would send smaller packets for minutes
 // afterwards.
-TEST(MtuSearch, OutageFallsBackToAssumedMtu) {
+TEST(MtuSearch, OutageKeepsConfirmedMtu) {
   Path path(1500);
   path.search.start(path.now);
   path.run();
@@ -75,7 +84,7 @@ TEST(MtuSearch, OutageFallsBackToAssumedMtu) {
   path.now = path.now + MtuSearch::kConfirmInterval;
   path.search.on_used(path.now);
   path.run();
-  EXPECT_EQ(path.search.confirmed(), kMtuAssumedBytes);
+  EXPECT_EQ(path.search.confirmed(), kInterface);
 }
 
 // Until the search settles, no MTU is reported and large packets are fragmented.
@@ -143,8 +152,7 @@ TEST(MtuSearch, ToleratesLostConfirmationProbes) {
   path.now = path.now + MtuSearch::kSearchInterval;
   path.search.on_used(path.now);
   for (int lost = 0; lost < MtuSearch::kConfirmedSizeTries - 1; ++lost) {
-    path.now = *path.search.next();
-    EXPECT_EQ(path.search.poll_due(path.now, 10ms), kInterface);
+    EXPECT_EQ(path.lose_probe(), kInterface);
   }
   path.run();
   EXPECT_EQ(path.search.confirmed(), kInterface);
@@ -157,7 +165,7 @@ TEST(MtuSearch, ConservativeEstimateDropsFirst) {
   path.search.on_used(path.now + MtuSearch::kConfirmInterval);
   for (int tries = 0; tries <= MtuSearch::kTriesUntilSuspect; ++tries) {
     EXPECT_EQ(path.search.conservative(), kInterface);
-    (void)path.search.poll_due(*path.search.next(), 10ms);
+    path.lose_probe();
   }
   EXPECT_EQ(path.search.conservative(), kMtuAssumedBytes);
   EXPECT_EQ(path.search.confirmed(), kInterface);
@@ -184,7 +192,7 @@ double seconds_suspect(Nanoseconds rtt, double loss) {
   return out;
 }
 
-// False suspicion is costly: packets are fragmented, and fragments are not paced.
+// False suspicion is costly: packets are fragmented.
 TEST(MtuSearch, RarelySuspectsMtuAtTenPercentLoss) { EXPECT_LT(seconds_suspect(200ms, 0.1), 3); }
 
 TEST(MtuSearch, ToleratesHighRtt) { EXPECT_LT(seconds_suspect(600ms, 0), 1); }

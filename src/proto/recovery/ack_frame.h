@@ -5,7 +5,7 @@
 //    6  range_count u8      1 to 32
 //    7  ranges              length - 1, then gap - 1 (omitted for the last range)
 //    .  feedback_count u8   at most 32
-//    .  feedback            opaque u32 values (Pacer::send_feedback)
+//    .  feedback            opaque u32 values (PathTransport::send_feedback)
 //
 // Lengths and gaps are varints: one byte below 128; otherwise the low seven bits with the high bit
 // set, then the next eight bits. Only the shortest encoding is valid.

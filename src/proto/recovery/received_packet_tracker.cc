@@ -11,7 +11,8 @@ bool ReceivedPacketTracker::add(Instant now, std::uint32_t truncated) {
   const bool is_largest = range_count_ == 0 || number > largest;
   if (!insert(number)) return false;
   if (is_largest) largest_received_at_ = now;
-  if (!ack_deadline_) ack_deadline_ = now + kMaxAckDelay;
+  if (!ack_deadline_) ack_deadline_ = std::max(now, last_ack_at_ + kMaxAckDelay);
+  if (unacked_ < kAckThreshold && ++unacked_ == kAckThreshold) ack_deadline_ = now;
   return true;
 }
 
@@ -83,7 +84,10 @@ std::size_t ReceivedPacketTracker::write_ack(Instant now, Bytes out) {
   }
   write_feedback(ack);
   const std::size_t size = ack.write(out);
-  if (size > 0) ack_deadline_.reset();
+  if (size == 0) return 0;
+  ack_deadline_.reset();
+  last_ack_at_ = now;
+  unacked_ = 0;
   return size;
 }
 

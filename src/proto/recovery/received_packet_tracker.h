@@ -18,8 +18,9 @@ namespace ginnel::recovery {
 
 class ReceivedPacketTracker {
  public:
-  // ACKs are delayed so that one frame covers several packets.
+  // ACKs are spaced this far apart, unless kAckThreshold packets are waiting.
   static constexpr Nanoseconds kMaxAckDelay = 4ms;
+  static constexpr int kAckThreshold = 24;
 
   // A packet number this far behind means that the peer has restarted its numbering.
   static constexpr PacketNumber kRestartThreshold = 1 << 20;
@@ -58,6 +59,8 @@ class ReceivedPacketTracker {
   std::array<Range, AckFrame::kRangesMax> ranges_{};  // descending, non-adjacent
   std::size_t range_count_ = 0;
   Instant largest_received_at_{};
+  Instant last_ack_at_{};
+  int unacked_ = 0;
   std::optional<Instant> ack_deadline_;
 };
 

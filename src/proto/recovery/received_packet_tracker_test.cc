@@ -41,6 +41,19 @@ TEST(ReceivedPacketTracker, SendsOneDelayedAck) {
   EXPECT_EQ(tracker.next_ack(), std::nullopt);
 }
 
+TEST(ReceivedPacketTracker, AcksAtOnceAfterPauseOrManyPackets) {
+  ReceivedPacketTracker tracker;
+  const Instant now = kStart + 1s;
+  tracker.add(now, 1);
+  EXPECT_EQ(tracker.next_ack(), now);
+  take_ack(tracker, now);
+  for (std::uint32_t i = 0; i < ReceivedPacketTracker::kAckThreshold; ++i) {
+    EXPECT_NE(tracker.next_ack(), now);
+    tracker.add(now, 2 + i);
+  }
+  EXPECT_EQ(tracker.next_ack(), now);
+}
+
 TEST(ReceivedPacketTracker, ReorderedPacketDoesNotResetAckDelay) {
   ReceivedPacketTracker tracker;
   tracker.add(kStart, 5);

@@ -1,4 +1,4 @@
-// RTT estimation per RFC 6298.
+// RTT estimation per RFC 9002 section 5.
 #pragma once
 #include <algorithm>
 
@@ -8,7 +8,10 @@ namespace ginnel::recovery {
 
 class RttEstimator {
  public:
-  static constexpr Nanoseconds kInitialRtt = 200ms;
+  static constexpr Nanoseconds kInitialRtt = 100ms;
+
+  explicit RttEstimator(Nanoseconds initial = kInitialRtt)
+      : smoothed_rtt_(initial), rttvar_(initial / 2), latest_rtt_(initial) {}
 
   void add_sample(Nanoseconds sample) {
     latest_rtt_ = sample;
@@ -30,9 +33,9 @@ class RttEstimator {
 
  private:
   bool has_sample_ = false;
-  Nanoseconds smoothed_rtt_ = kInitialRtt;
-  Nanoseconds rttvar_ = kInitialRtt / 2;
-  Nanoseconds latest_rtt_ = kInitialRtt;
+  Nanoseconds smoothed_rtt_;
+  Nanoseconds rttvar_;
+  Nanoseconds latest_rtt_;
 };
 
 }  // namespace ginnel::recovery

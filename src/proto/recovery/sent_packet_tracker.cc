@@ -5,13 +5,11 @@
 namespace ginnel::recovery {
 namespace {
 
-constexpr std::size_t kRingMin = 64;
+constexpr std::size_t kRingMin = 8;
 constexpr Nanoseconds kReorderWindowMin = 2ms;
 constexpr Nanoseconds kReorderHalfLife = 10s;
 // Covers the peer's ACK delay and scheduling latency at both ends.
 constexpr Nanoseconds kAckSlack = 6ms;
-// A delivery gap of one RTT plus this is an outage and yields no rate sample.
-constexpr Nanoseconds kOutageMin = 100ms;
 constexpr double kRateMax = 1e10;  // bytes per second; bounds forged ACKs
 
 }  // namespace
@@ -54,33 +52,32 @@ RateSample SentPacketTracker::on_ack(Instant now, const AckFrame& ack) {
   GINNEL_ASSERT(is_valid_ack(ack));
   detect_spurious_losses(ack, largest_acked);
   PacketNumber last = largest_acked;
-  NewlyAcked take_new_outcomes;
+  std::optional<Packet> newest;
+  const std::uint64_t delivered_before = delivered_;
   for (std::size_t i = 0; i < ack.range_count && last >= oldest_; ++i) {
     const AckFrame::Range& range = ack.ranges[i];
     const PacketNumber first = last >= range.length ? last - range.length + 1 : 1;
-    ack_range(now, std::max(first, oldest_), last, take_new_outcomes);
+    ack_range(now, std::max(first, oldest_), last, newest);
     if (first <= range.gap) break;
     last = first - 1 - range.gap;
   }
-  if (!take_new_outcomes.largest_acked) return RateSample{};
+  if (!newest) return RateSample{};
   const bool is_new_largest = largest_acked > largest_acked_;
   largest_acked_ = std::max(largest_acked_, largest_acked);
   detect_losses(now);
-  RateSample out =
-      make_sample(now, *take_new_outcomes.largest_acked,
-                  is_new_largest ? ack.ack_delay * AckFrame::kAckDelayUnit : Nanoseconds(-1));
-  out.max_rtt = now - take_new_outcomes.oldest_sent;
+  RateSample out = make_sample(
+      now, *newest, is_new_largest ? ack.ack_delay * AckFrame::kAckDelayUnit : Nanoseconds(-1));
+  out.newly_acked = static_cast<std::size_t>(delivered_ - delivered_before);
   return out;
 }
 
 // ACK frames repeat their ranges, so skip over packets that are already resolved.
 void SentPacketTracker::ack_range(Instant now, PacketNumber first, PacketNumber last,
-                                  NewlyAcked& take_new_outcomes) {
+                                  std::optional<Packet>& newest) {
   for (PacketNumber n = last; n >= first; ++steps_) {
     Packet& packet = at(n);
     if (packet.in_flight) {
-      if (!take_new_outcomes.largest_acked) take_new_outcomes.largest_acked = packet;
-      take_new_outcomes.oldest_sent = packet.sent_at;
+      if (!newest) newest = packet;
       delivered_ += packet.bytes_in_flight;
       delivered_at_ = now;
       resolve(n, false);
@@ -107,7 +104,6 @@ RateSample SentPacketTracker::make_sample(Instant now, const Packet& largest_ack
   out.is_round_start = largest_acked.delivered >= round_ends_at_;
   if (out.is_round_start) round_ends_at_ = delivered_;
   first_sent_at_ = largest_acked.sent_at;
-  if (!largest_acked.has_valid_timing) return out;
   if (ack_delay >= 0ns) {
     out.rtt = std::max(now - largest_acked.sent_at - ack_delay, Nanoseconds(1us));
     rtt_.add_sample(*out.rtt);
@@ -116,9 +112,7 @@ RateSample SentPacketTracker::make_sample(Instant now, const Packet& largest_ack
   const Nanoseconds interval = std::max(largest_acked.sent_at - largest_acked.first_sent_at,
                                         now - largest_acked.delivered_at);
   out.is_app_limited = largest_acked.is_app_limited;
-  const bool spans_outage =
-      largest_acked.sent_at - largest_acked.delivered_at > now - largest_acked.sent_at + kOutageMin;
-  if (interval > 0ns && !spans_outage) {
+  if (interval > 0ns) {
     const auto arrived = static_cast<double>(delivered_ - largest_acked.delivered);
     const auto lost = static_cast<double>(lost_ - largest_acked.lost);
     out.rate = std::min(arrived / to_seconds(interval), kRateMax);
@@ -175,17 +169,14 @@ std::optional<Instant> SentPacketTracker::loss_time() const {
   return packet(oldest_).sent_at + loss_delay();
 }
 
-void SentPacketTracker::invalidate_timing() {
-  for (PacketNumber n = oldest_; n < next_number_; ++n) at(n).has_valid_timing = false;
-}
-
 void SentPacketTracker::declare_all_lost() {
   for (; oldest_ < next_number_; ++oldest_) {
     if (at(oldest_).in_flight) resolve(oldest_, true);
   }
   last_lost_ = {};
   reorder_window_ = 0ns;
-  rtt_ = {};
+  rtt_ = RttEstimator();
+  largest_acked_ = next_number_ - 1;
 }
 
 std::optional<PacketOutcome> SentPacketTracker::poll_outcome() {

@@ -18,17 +18,10 @@
 
 namespace ginnel::recovery {
 
-// Whether a packet was acknowledged or lost. Reported exactly once per packet.
-struct PacketOutcome {
-  PacketNumber number = 0;
-  bool is_lost = false;
-  std::uint8_t mark = 0;  // as passed to on_packet_sent()
-};
-
 // Measurements from one ACK frame.
 struct RateSample {
   std::optional<Nanoseconds> rtt;  // set if the largest acked packet is new
-  Nanoseconds max_rtt{0};          // of the oldest newly acked packet
+  std::size_t newly_acked = 0;     // bytes
   double rate = 0;                 // delivery rate in bytes per second; 0 if unknown
   double loss = 0;                 // fraction of bytes lost in the interval
   bool is_app_limited = false;     // if set, `rate` is a lower bound
@@ -47,13 +40,13 @@ class SentPacketTracker {
     std::uint64_t lost = 0;  // bytes
     std::uint16_t bytes_in_flight = 0;
     std::uint16_t resolved_before = 0;  // preceding packets known to have an outcome
-    std::uint8_t mark = 0;              // see PolicerDetector::mark()
+    std::uint8_t mark = 0;              // see CongestionController::mark()
     bool is_app_limited = false;
     bool in_flight = false;
-    bool has_valid_timing = true;  // false if the host was suspended
   };
 
-  explicit SentPacketTracker(PacketNumber first) : first_(first) {}
+  explicit SentPacketTracker(PacketNumber first, std::optional<Nanoseconds> rtt = std::nullopt)
+      : first_(first), rtt_(rtt.value_or(RttEstimator::kInitialRtt)) {}
 
   PacketNumber next_number() const { return next_number_; }
   PacketNumber packets_sent() const { return next_number_ - first_; }
@@ -69,8 +62,6 @@ class SentPacketTracker {
   void detect_losses(Instant now);
   // When the time threshold expires for the oldest packet.
   std::optional<Instant> loss_time() const;
-  // Excludes the in-flight packets from sampling, e.g. after a host suspend.
-  void invalidate_timing();
   // Declares all in-flight packets lost, and resets the RTT and reordering estimates.
   void declare_all_lost();
 
@@ -83,7 +74,6 @@ class SentPacketTracker {
   }
 
   std::size_t bytes_in_flight() const { return bytes_in_flight_; }
-  std::uint64_t delivered() const { return delivered_; }
   std::uint64_t packets_lost() const { return packets_lost_; }
   std::uint64_t spurious_losses() const { return spurious_losses_; }
   std::uint64_t steps() const { return steps_; }  // for complexity tests
@@ -93,16 +83,11 @@ class SentPacketTracker {
  private:
   static constexpr PacketNumber kPacketThreshold = 3;
 
-  struct NewlyAcked {
-    std::optional<Packet> largest_acked;
-    Instant oldest_sent{};
-  };
-
   Packet& at(PacketNumber number) {
     return packets_[static_cast<std::size_t>(number & (packets_.size() - 1))];
   }
   void grow();
-  void ack_range(Instant now, PacketNumber first, PacketNumber last, NewlyAcked& take_new_outcomes);
+  void ack_range(Instant now, PacketNumber first, PacketNumber last, std::optional<Packet>& newest);
   void resolve(PacketNumber number, bool is_lost);
   RateSample make_sample(Instant now, const Packet& largest_acked, Nanoseconds ack_delay);
   void detect_spurious_losses(const AckFrame& ack, PacketNumber largest_acked);

@@ -27,7 +27,6 @@ class FecScheduler {
 
   // Records a first transmission. Only a bulk flow may claim an encoder.
   void add(Instant now, const Frame& frame, Slot slot, bool is_bulk);
-  bool has(std::uint16_t flow) const { return state_.find(flow) != nullptr; }
   // Returns the slot passed to add(), or kNoSlot. The slot may have been reused since.
   Slot find_slot(std::uint16_t flow, std::uint32_t seq) const;
 

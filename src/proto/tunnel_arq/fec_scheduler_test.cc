@@ -13,7 +13,7 @@ TEST(FecScheduler, ActiveFlowsKeepTheirEncoders) {
       scheduler.add(Instant{}, Frame{0, flow, 0, Ordering::kLongWait, seq, packet}, Slot(0), true);
     }
     for (std::uint16_t flow = 1; flow <= FecScheduler::kFlows; ++flow)
-      EXPECT_TRUE(scheduler.has(flow));
+      EXPECT_EQ(scheduler.find_slot(flow, seq), Slot(0));
   }
 }
 
@@ -24,10 +24,11 @@ TEST(FecScheduler, EvictsIdleFlow) {
   for (; flow <= FecScheduler::kFlows; ++flow) {
     scheduler.add(Instant{}, Frame{0, flow, 0, Ordering::kLongWait, 1, packet}, Slot(0), true);
   }
-  for (std::uint32_t seq = 1; seq < 2 * FlowCache<FecDecoder, 1>::kEvictionAge; ++seq) {
+  std::uint32_t seq = 1;
+  for (; seq < 2 * FlowCache<FecDecoder, 1>::kEvictionAge; ++seq) {
     scheduler.add(Instant{}, Frame{0, flow, 0, Ordering::kLongWait, seq, packet}, Slot(0), true);
   }
-  EXPECT_TRUE(scheduler.has(flow));
+  EXPECT_EQ(scheduler.find_slot(flow, seq - 1), Slot(0));
 }
 
 int count_repairs(double loss, double burst) {

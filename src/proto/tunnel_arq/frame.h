@@ -37,8 +37,8 @@ struct Frame {
   void write_header(Writer& w) const;
 };
 
-// Flow-level acknowledgment, packed into 32 bits for Pacer::send_feedback(). It covers packet
-// `seq`, or all earlier packets if cumulative.
+// Flow-level acknowledgment, packed into 32 bits for PathTransport::send_feedback(). It covers
+// packet `seq`, or all earlier packets if cumulative.
 struct Feedback {
   std::uint16_t flow = 0;
   bool is_cumulative = false;

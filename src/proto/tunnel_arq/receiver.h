@@ -2,9 +2,9 @@
 //
 //   Receiver receiver;
 //   const auto result = receiver.receive(now, frame_body);
-//   if (result) pacer.on_packet_received(now, result->number);
+//   if (result) path.on_packet_received(now, result->number);
 //   if (result && !result->packet.empty()) ... deliver it ...
-//   while (auto feedback = receiver.poll_feedback()) pacer.send_feedback(*feedback);
+//   while (auto feedback = receiver.poll_feedback()) path.send_feedback(*feedback);
 //   for (auto p = receiver.poll(); !p.empty(); p = receiver.poll()) ... deliver p ...
 //   if (receiver.next_timeout() <= now) receiver.handle_timeout(now);   // then poll()
 //

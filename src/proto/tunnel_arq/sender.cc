@@ -7,7 +7,6 @@ namespace {
 
 constexpr std::size_t kNumbers = recovery::SentPacketTracker::kPacketsMax;
 constexpr Nanoseconds kRetransmitAgeMax = 30s;
-constexpr Nanoseconds kExcessSojournMax = 2s;  // beyond CoDel's max_sojourn
 // Limits amplification through forged ACKs.
 constexpr int kRetransmitsMax = 12;
 constexpr int kProbesMax = 2;
@@ -17,15 +16,22 @@ constexpr std::size_t kSparseWeight = 3;
 constexpr Nanoseconds kPeerTimeout = 15s;
 // Above this loss rate, repeatedly lost packets are duplicated.
 constexpr double kLossHigh = 0.02;
-// Retransmission waits briefly, since FEC may still recover the packet.
-constexpr Nanoseconds kFecSlack = 8ms;
-constexpr int kFecWaitRttDivisor = 4;
 
 bool is_due(Instant now, const auto& waiting) {
   return !waiting.empty() && waiting.front().at <= now;
 }
 
 }  // namespace
+
+Sender::PathParams Sender::PathParams::from(const congestion::PathStats& path,
+                                            std::uint8_t sparse_copies) {
+  return {path.rate,
+          path.smoothed_rtt > 0ns ? path.smoothed_rtt : PathParams().rtt,
+          path.loss,
+          path.random_loss,
+          path.loss_burst_length,
+          sparse_copies};
+}
 
 Sender::Sender(std::uint8_t incarnation, std::size_t capacity)
     : incarnation_(incarnation % Frame::kIncarnations), capacity_(capacity), store_(capacity) {}
@@ -58,7 +64,6 @@ bool Sender::needs_fec(std::uint16_t flow) const {
 }
 
 std::size_t Sender::write(Instant now, recovery::PacketNumber number, Bytes out) {
-  retransmit_unrecovered(now);
   release_acks(now);
   if (!redundancy_.has_budget(now)) {
     fec_.skip(now);
@@ -151,12 +156,6 @@ bool Sender::apply_aqm(Instant now, Slot slot) {
   if (meta.order != Ordering::kLongWait && has_more &&
       now - meta.enqueued_at > params.max_sojourn())
     return true;
-  // Drop the backlog left by a large bandwidth decrease, which would otherwise inflate TCP's RTT
-  // estimate and its backoff.
-  const bool is_far_behind = static_cast<double>(queues_.bytes(meta.flow)) >
-                             path_.rate * to_seconds(params.max_sojourn() + kExcessSojournMax / 2);
-  if (is_far_behind && now - meta.enqueued_at > params.max_sojourn() + kExcessSojournMax)
-    return true;
   if (!flows_[meta.flow].codel.on_dequeue(now, now - meta.enqueued_at, has_more, params))
     return false;
   if (!mark_congestion(store_.packet(slot))) return true;
@@ -229,20 +228,6 @@ bool Sender::is_obsolete(Slot slot) {
   return meta.is_acked || (ahead > 0 && ahead <= kPacketsMax);
 }
 
-void Sender::retransmit_unrecovered(Instant now) {
-  while (is_due(now, awaiting_fec_)) {
-    const ScheduledPacket awaiting_fec = awaiting_fec_.pop();
-    if (is_obsolete(awaiting_fec.slot)) {
-      release(awaiting_fec.slot);
-    } else {
-      ++stats_.retransmitted;
-      store_.meta(awaiting_fec.slot).copies =
-          DuplicateSchedule(path_.loss >= kSignificantLoss ? 1 : 0);
-      retransmit_.push(awaiting_fec.slot);
-    }
-  }
-}
-
 void Sender::schedule_copy(Instant now, Slot slot) {
   Meta& meta = store_.meta(slot);
   if (meta.copies.empty()) return;
@@ -262,7 +247,7 @@ void Sender::discard_all() {
   store_ = PacketStore<Meta>(capacity_);
   urgent_ = {};
   retransmit_ = {};
-  held_acks_ = awaiting_fec_ = {};
+  held_acks_ = {};
   copies_ = {};
   fec_ = {};
   queues_ = {};
@@ -306,15 +291,6 @@ void Sender::retransmit(Instant now, Slot slot) {
   if (!should_retransmit(now, meta)) {
     if (!meta.is_pure_ack) ++stats_.abandoned;
     return release(slot);
-  }
-  if (!meta.is_sparse && meta.retransmits == 0 && needs_fec(meta.flow) && fec_.has(meta.flow)) {
-    meta.retransmits = 1;
-    const auto fec_wait =
-        std::min(SourceWindow::kCapacity * kPacketBytesMax / std::max(path_.rate, 1e5),
-                 to_seconds(path_.rtt) / kFecWaitRttDivisor);
-    awaiting_fec_.push(
-        {now + kFecSlack + Nanoseconds(static_cast<std::int64_t>(fec_wait * 1e9)), slot});
-    return;
   }
   ++stats_.retransmitted;
   meta.retransmits = static_cast<std::uint8_t>(std::min(meta.retransmits + 1, kRetransmitsMax));
@@ -361,7 +337,7 @@ std::size_t Sender::write_probe(Instant now, recovery::PacketNumber number, Byte
 }
 
 bool Sender::has_packet(Instant now) const {
-  if (is_due(now, awaiting_fec_) || is_due(now, copies_.back())) return true;
+  if (is_due(now, copies_.back())) return true;
   if (const auto due = fec_.next_timeout(); due && *due <= now) return true;
   return pending_ != kNoSlot || is_urgent(now) || !retransmit_.empty() || !queues_.empty();
 }
@@ -378,8 +354,6 @@ std::optional<Instant> Sender::next_timeout() const {
   for (const Fifo<ScheduledPacket>& stage : copies_) {
     if (!stage.empty() && (!out || stage.front().at < *out)) out = stage.front().at;
   }
-  if (!awaiting_fec_.empty() && (!out || awaiting_fec_.front().at < *out))
-    out = awaiting_fec_.front().at;
   if (const auto due = fec_.next_timeout(); due && (!out || *due < *out)) out = due;
   return out;
 }

@@ -2,15 +2,15 @@
 //
 //   Sender sender;
 //   if (!sender.push(now, packet)) ... dropped: not IP, too large, or the queue is full ...
-//   while (pacer.may_send(now) || (sender.is_urgent(now) && pacer.may_send_urgent())) {
-//     const auto number = pacer.next_number();
+//   while (path.may_send(now) || (sender.is_urgent(now) && path.may_send_urgent(now))) {
+//     const auto number = path.next_number();
 //     const std::size_t size = sender.write(now, number, out);
 //     if (size == 0) break;
-//     pacer.on_packet_sent(now, number, datagram_bytes(size), !sender.has_packet(now));
+//     path.on_packet_sent(now, datagram_bytes(size), !sender.has_packet(now));
 //   }
-//   if (pacer.wants_probe()) ... use write_probe(), or send an empty numbered packet ...
-//   while (auto outcome = pacer.poll_outcome()) sender.handle_outcome(now, *outcome);
-//   sender.set_path(...);   // periodically, from pacer.stats()
+//   if (path.wants_probe()) ... use write_probe(), or send an empty numbered packet ...
+//   while (auto outcome = path.poll_outcome()) sender.handle_outcome(now, *outcome);
+//   sender.set_path(...);   // periodically, from path.stats()
 //
 // Sparse flows (ssh, ping, DNS, connection setup) have priority for up to 3/4 of the bandwidth, and
 // their packets are duplicated according to the loss rate (duplication.h). Bulk flows are
@@ -47,6 +47,8 @@ class Sender {
     double random_loss = loss;                    // excludes queue drops; determines the FEC ratio
     double burst = 1;                             // mean loss burst length
     std::uint8_t copies = copies_for_loss(loss);  // per sparse packet
+
+    static PathParams from(const congestion::PathStats& path, std::uint8_t sparse_copies);
   };
   // Byte counts refer to the inner IP packets.
   struct Stats {
@@ -101,8 +103,6 @@ class Sender {
   bool has_packet(Instant now) const;
   // Whether a sparse flow has a packet ready.
   bool is_urgent(Instant now) const;
-  // Whether a non-TCP bulk flow, such as video, is active. It may not respond to congestion.
-  bool has_datagram_flow(Instant now) const { return now < datagrams_until_; }
   // When the next scheduled packet is due.
   std::optional<Instant> next_timeout() const;
 
@@ -163,7 +163,6 @@ class Sender {
   Slot next_bulk(Instant now);
   std::size_t transmit(Instant now, recovery::PacketNumber number, Slot slot, Bytes out);
   bool is_obsolete(Slot slot);
-  void retransmit_unrecovered(Instant now);
   void schedule_copy(Instant now, Slot slot);
   void retransmit(Instant now, Slot slot);
   bool needs_copy(const Meta& meta) const;
@@ -179,13 +178,11 @@ class Sender {
   Fifo<Slot> urgent_;            // sparse packets
   std::size_t sparse_debt_ = 0;  // sparse bytes not yet offset by bulk bytes
   Fifo<ScheduledPacket> held_acks_;
-  Fifo<Slot> retransmit_;               // lost bulk packets
-  Fifo<ScheduledPacket> awaiting_fec_;  // lost, but FEC may still recover them
+  Fifo<Slot> retransmit_;  // lost bulk packets
   FecScheduler fec_;
   RedundancyBudget redundancy_;
   std::optional<Instant> unacked_since_;
   bool has_discarded_ = false;  // since the last ACK
-  Instant datagrams_until_{};
   FlowQueues queues_;
   std::size_t low_rate_queued_ = 0;  // packets in queues_
   // Queues of scheduled copies, each ordered by time. The last queue is for bulk flows, whose

@@ -9,7 +9,6 @@ namespace {
 
 // Flows up to this rate are sparse: terminals, voice calls and connection setup.
 constexpr double kSparseBytesPerSecond = 16'000;
-constexpr Nanoseconds kFlowIdleTimeout = 1s;
 constexpr float kSparseBucketBytes = 8'000;
 constexpr std::size_t kLowRateQueuedMax = 1024;  // reserves the rest for bulk flows
 // Beyond this, sparse packets go to their per-flow queues, so that a flood of small flows cannot
@@ -27,8 +26,6 @@ bool Sender::push(Instant now, ConstBytes packet) {
   if (inner->is_pure_ack && hold_ack(now, id, packet, *inner)) return true;
   const bool is_low_rate = update_flow_rate(now, flows_[id], packet.size());
   const bool sparse = is_low_rate && queues_.bytes(id) == 0;  // preserves the flow's order
-  if (!is_low_rate && inner->order == Ordering::kShortWait)
-    datagrams_until_ = now + kFlowIdleTimeout;
   const bool fits = sparse || (can_enqueue(id, inner->order, packet.size()) &&
                                (!is_low_rate || low_rate_queued_ < kLowRateQueuedMax));
   const Slot slot = fits ? store_.add(packet) : kNoSlot;

@@ -43,7 +43,7 @@ enum class FrameType : std::uint8_t {
   kCheckAck = 0x24,
   kDialMe = 0x25,
   kKcp = 0x30,
-  kKcpAck = 0x31,
+  kKcpWindow = 0x31,
   kDatagram = 0x32,
   kFragment = 0x34,
   kGossip = 0x36,

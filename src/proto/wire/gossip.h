@@ -6,7 +6,7 @@
 //     0 empty         none; marks a gossip-only session
 //     1 datagram      a memberlist datagram
 //     2 KCP           as in a KCP frame, for gossip's own KCP streams
-//     3 KCP ACK       as in a KCP_ACK frame
+//     3 KCP ACK       as in a KCP_WINDOW frame
 //     4 forward       destination address 16, a memberlist datagram (to a hub)
 //     5 forwarded     source address 16, a memberlist datagram
 //
@@ -25,7 +25,7 @@ struct Gossip {
     kEmpty = 0,
     kDatagram = 1,
     kKcp = 2,
-    kKcpAck = 3,
+    kKcpWindow = 3,
     kForward = 4,
     kForwarded = 5,
   };

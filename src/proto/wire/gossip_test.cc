@@ -14,7 +14,7 @@ const Address kRemoteAddress = *Address::parse("fd00::1");
 
 TEST(GossipFrame, RoundTripsEachKind) {
   for (const Kind kind :
-       {Kind::kDatagram, Kind::kKcp, Kind::kKcpAck, Kind::kForward, Kind::kForwarded}) {
+       {Kind::kDatagram, Kind::kKcp, Kind::kKcpWindow, Kind::kForward, Kind::kForwarded}) {
     Gossip gossip{.kind = kind, .address = {}, .data = bytes_of("hello")};
     if (gossip.has_address()) gossip.address = kRemoteAddress;
     const ByteVector bytes = encoded(gossip);

@@ -110,7 +110,7 @@ class KcpStreamReader {
   std::optional<Drop> drop_;
 };
 
-// The segments that follow the two epochs in a KCP or KCP_ACK frame. The first segment's conv
+// The segments that follow the two epochs in a KCP or KCP_WINDOW frame. The first segment's conv
 // identifies the KCP stream.
 struct KcpPacket {
   std::uint32_t kcp_stream = 0;

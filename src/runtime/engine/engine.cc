@@ -244,8 +244,15 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
   }
 }
 
+void Engine::report_socket_drops(Instant now) {
+  if (now < next_drop_check_) return;
+  next_drop_check_ = now + node::LossMeter::kSampleInterval / 2;
+  node_->link_repair().set_socket_drops(now, main_->drops());
+}
+
 void Engine::pump() {
   const Instant now = io::now();
+  report_socket_drops(now);
   std::optional<Instant> next;
   for (bool more = true; more;) {
     more = false;

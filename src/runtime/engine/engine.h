@@ -111,6 +111,7 @@ class Engine {
   void send_goodbye();
   Result<node::PersistentState, Error> load_stored();
   std::uint64_t next_epoch();
+  void report_socket_drops(Instant now);
   void receive(io::UdpSocket& socket, PathId path);
   void deliver_to_core(PathId path, std::span<const io::Received> received);
   void handle(node::Event event);
@@ -158,6 +159,7 @@ class Engine {
   std::unique_ptr<io::UdpSocket> main_;
   std::unique_ptr<io::UdpSocket> probe_;                        // node::kProbeSocket
   std::unique_ptr<tcp_transport::TcpTransport> tcp_transport_;  // null if link.tcp is "off"
+  Instant next_drop_check_;
   std::optional<SocketOutbox> outbox_;
   io::ReceiveBatch batch_{16};
   std::unique_ptr<node::Node> node_;

@@ -26,6 +26,7 @@ class BudgetTest : public ::testing::Test {
     MemoryBudget remote_budget{kNodeBytes};
     Channels local;
     Channels remote;
+    Channels::Packet packet;
     std::size_t consumed = 0;  // bytes read by the local application
     bool never_acks = false;
   };
@@ -35,11 +36,16 @@ class BudgetTest : public ::testing::Test {
   }
   void transfer(Channels& from, Channels& to) {
     std::array<std::byte, 1168> buffer{};
-    while (const std::size_t size = from.poll_frame(now_, buffer)) {
+    Channels::Packet packet;
+    while (const std::size_t size = from.poll_frame(now_, packet, buffer)) {
       transferred_ += size;
       const ConstBytes body = ConstBytes(buffer).first(size).subspan(wire::kFrameHeaderBytes);
-      (void)to.handle_kcp(now_, static_cast<FrameType>(buffer[0]), body);
+      const auto type = static_cast<FrameType>(buffer[0]);
+      if (to.handle_kcp(now_, type, body) || type != FrameType::kKcp)
+        from.handle_outcome(now_, {.number = packet.number});
+      ++packet.number;
     }
+    from.declare_all_lost(now_);
   }
   void consume(Peer& peer) {
     for (const KcpStreamKey& key : peer.local.readable_streams()) {
@@ -83,16 +89,18 @@ class BudgetTest : public ::testing::Test {
     now_ = now_ + 10ms;
     peer.local.handle_timeout(now_);
     std::array<std::byte, 1168> buffer{};
-    while (const std::size_t size = peer.local.poll_frame(now_, buffer)) {
+    for (Channels::Packet& packet = peer.packet;
+         const std::size_t size = peer.local.poll_frame(now_, packet, buffer); ++packet.number) {
       Reader r(ConstBytes(buffer).first(size).subspan(wire::kFrameHeaderBytes + 4));
       kcp::Segment ack = *kcp::parse_segment(r);
       if (ack.payload.size() < kBaseKcpPacketBytes - kcp::kHeaderBytes) continue;
-      ack.cmd = kcp::Cmd::kAck;
+      ack.cmd = kcp::Cmd::kWins;
+      peer.local.handle_outcome(now_, {.number = packet.number});
       ByteVector body(4 + kcp::kHeaderBytes);
       Writer w(body);
       w.u16le(static_cast<std::uint16_t>(peer.local.peer_epoch())).u16le(1);
       kcp::write_header(w, ack, 0);
-      EXPECT_TRUE(peer.local.handle_kcp(now_, FrameType::kKcpAck, body));
+      EXPECT_TRUE(peer.local.handle_kcp(now_, FrameType::kKcpWindow, body));
     }
   }
   void reserve_full_quota(Peer& peer) {
@@ -115,13 +123,14 @@ TEST_F(BudgetTest, RejectsDataOnOutgoingStream) {
   Peer& peer = add_peer();
   ASSERT_TRUE(peer.local.send("chat", 0, ByteVector(1)));
   ASSERT_TRUE(run(1s, [&] { return peer.local.outstanding_messages() == 0; }));
+  step();  // the window update
   transferred_ = 0;
   for (const std::uint32_t kcp_stream : {wire::kControlKcpStream, 1u}) {
     ByteVector body(4 + kcp::kHeaderBytes + kSmallBytes);
     Writer w(body);
     w.u16le(static_cast<std::uint16_t>(peer.local.peer_epoch())).u16le(1);
     kcp::write_header(w, {.conv = kcp::Conv(kcp_stream), .wnd = 128}, kSmallBytes);
-    const auto handled = peer.local.handle_kcp(now_, FrameType::kKcpAck, body);
+    const auto handled = peer.local.handle_kcp(now_, FrameType::kKcpWindow, body);
     EXPECT_TRUE(!handled && handled.error() == Channels::Drop::kRejected) << kcp_stream;
   }
   step();

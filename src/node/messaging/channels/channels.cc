@@ -1,7 +1,6 @@
 #include "node/messaging/channels/channels.h"
 
 #include "base/timers.h"
-#include "node/messaging/channels/fallback_congestion_control.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/signing.h"
 
@@ -142,25 +141,28 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
   }
   invalidate_caches();
   if (now >= next_shrink_) shrink_buffers(now);
-  return type == FrameType::kKcpAck ? handle_ack_packet(now, *packet)
-                                    : handle_data_packet(now, *packet);
+  return type == FrameType::kKcpWindow ? handle_window_packet(now, *packet)
+                                       : handle_data_packet(now, *packet);
 }
 
-Result<void, Channels::Drop> Channels::handle_ack_packet(Instant now,
-                                                         const wire::KcpPacket& packet) {
-  const auto found = out_.find(packet.kcp_stream);
-  const bool is_control = packet.kcp_stream == wire::kControlKcpStream;
-  if (!is_control && found == out_.end()) return Fail(Drop::kUnknownStream);
-  KcpSendStream& kcp_stream = is_control ? control().out : *found->second;
-  kcp::Kcp& kcp = kcp_stream.kcp().activate();
-  const kcp::Sender& sender = kcp.sender();
-  const std::uint64_t acked_before = sender.acked_bytes();
-  const auto handled = kcp.handle_segments(now, packet.segments);
-  if (!permit_)
-    congestion().on_ack(now, static_cast<std::size_t>(sender.acked_bytes() - acked_before),
-                        sender.latest_rtt());
-  kcp_stream.set_path(permit_ ? permit_->bdp_bytes : congestion().cwnd(), permit_.has_value());
-  if (!is_control) kcp_stream.set_bulk_packet_bytes(frame_bytes_ - kFramePrefixBytes);
+Result<void, Channels::Drop> Channels::handle_window_packet(Instant now,
+                                                            const wire::KcpPacket& packet) {
+  KcpSendStream* kcp_stream = find_outgoing(packet.kcp_stream);
+  if (!kcp_stream) return Fail(Drop::kUnknownStream);
+  const auto handled = kcp_stream->kcp().activate().handle_segments(now, packet.segments);
+  after_ack(*kcp_stream);
+  return handled ? Result<void, Drop>{} : Fail(Drop::kRejected);
+}
+
+KcpSendStream* Channels::find_outgoing(std::uint32_t number) {
+  if (number == wire::kControlKcpStream) return &control().out;
+  const auto found = out_.find(number);
+  return found == out_.end() ? nullptr : found->second.get();
+}
+
+// May erase the stream.
+void Channels::after_ack(KcpSendStream& kcp_stream) {
+  const bool is_control = kcp_stream.number() == wire::kControlKcpStream;
   kcp_stream.pump();
   const bool is_idle_channel = !is_control && !kcp_stream.key().is_stream() && kcp_stream.is_idle();
   if (kcp_stream.take_writable() || (awaits_idle_channel_ && is_idle_channel))
@@ -169,7 +171,6 @@ Result<void, Channels::Drop> Channels::handle_ack_packet(Instant now,
     events_.push_back(KcpStreamDrained{kcp_stream.key()});
     reset_stream(kcp_stream.number());
   }
-  return handled ? Result<void, Drop>{} : Fail(Drop::kRejected);
 }
 
 std::vector<AbandonedMessage> Channels::abandon_unacked() {
@@ -192,8 +193,6 @@ std::vector<AbandonedMessage> Channels::abandon_unacked() {
 void Channels::handle_timeout(Instant now) {
   if (const auto due = next_timeout(); !due || *due > now) return;
   invalidate_caches();
-  ack_delay_ms_ = 0;
-  if (congestion_) congestion_->handle_timeout(now);
   if (stall_check_at_ && *stall_check_at_ <= now) release_stalled(now);
   const auto expire = [&](LazyKcp& kcp) {
     const auto at = kcp.next_timeout();
@@ -205,22 +204,6 @@ void Channels::handle_timeout(Instant now) {
   }
   for (auto& [number, kcp_stream] : out_) expire(kcp_stream->kcp());
   for (auto& [number, kcp_stream] : in_) expire(kcp_stream->kcp());
-}
-
-void Channels::resume(Instant now) {
-  if (!next_timeout()) return;  // nothing in flight
-  invalidate_caches();
-  const auto resume_one = [&](LazyKcp& kcp) {
-    if (kcp.active()) kcp.active()->resume(now);
-  };
-  if (control_) resume_one(control_->out.kcp());
-  for (auto& [number, kcp_stream] : out_) resume_one(kcp_stream->kcp());
-}
-
-void Channels::handle_path_change(Instant now) {
-  invalidate_caches();
-  if (congestion_) congestion_->reset(now);
-  resume(now);
 }
 
 void Channels::handle_budget_freed() {
@@ -249,7 +232,6 @@ void Channels::release_idle() {
   release_idle_control();
   for (const auto& [number, kcp_stream] : out_) kcp_stream->kcp().release_if_idle();
   for (const auto& [number, kcp_stream] : in_) kcp_stream->kcp().release_if_idle();
-  if (!next_timeout()) congestion_.reset();  // estimates are stale after idling
 }
 
 void Channels::release_idle_control() {
@@ -260,8 +242,7 @@ void Channels::release_idle_control() {
 
 std::optional<Instant> Channels::next_timeout() const {
   if (cached_timeout_) return *cached_timeout_;
-  auto out = earlier(stall_check_at_, congestion_ ? congestion_->next_timeout() : std::nullopt);
-  if (ack_delay_ms_ > 0) out = earlier(out, last_ack_at_ + ack_delay_ms_ * 1ms);
+  auto out = stall_check_at_;
   if (control_) {
     out = earlier(out,
                   earlier(control_->out.kcp().next_timeout(), control_->in.kcp().next_timeout()));

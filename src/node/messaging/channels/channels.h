@@ -4,6 +4,7 @@
 //   Channels channels({.own_epoch = ..., .peer_epoch = ...}, budget);
 //   channels.send("chat", 0, bytes);                // output through poll_frame()
 //   channels.handle_kcp(now, FrameType::kKcp, body);
+//   channels.handle_outcome(now, outcome);          // from the path's loss detector
 //   while (auto event = channels.poll_event()) ...  // on MessageArrived, take("chat")
 //
 // Each (sender, kind, channel) has a unidirectional KCP stream owned by the sender. Stream 0
@@ -24,13 +25,11 @@
 #include "node/messaging/channels/kcp_receive_stream.h"
 #include "node/messaging/channels/kcp_send_stream.h"
 #include "node/messaging/channels/seen_kcp_streams.h"
-#include "proto/congestion/path_stats.h"
 #include "proto/congestion/send_permit.h"
+#include "proto/recovery/packet_number.h"
 #include "proto/wire/frame.h"
 
 namespace ginnel::node {
-
-class FallbackCongestionControl;
 
 // KCP streams for channels, per direction. A further channel replaces an idle one, or waits for
 // one.
@@ -51,14 +50,6 @@ inline constexpr std::size_t kAckReserveBytes = std::size_t{256} << 10;
 
 // Bulk streams get at least one frame in this many, so they are never starved.
 inline constexpr std::uint32_t kBulkFrameInterval = 8;
-
-// ACKs are cumulative, so they are spaced this far apart, unless kAckThreshold of them are pending
-// and the sender may be stalled.
-inline constexpr Nanoseconds kAckDelay = 4ms;
-// A paced sender is clocked by the pacer's own ACK frames, so without gaps KCP ACKs can be delayed
-// up to this long or RTT/4.
-inline constexpr Nanoseconds kPacedAckDelay = 16ms;
-inline constexpr std::size_t kAckThreshold = 16;
 
 // A partial message that makes no progress for one to two such intervals loses the reservation for
 // its missing bytes.
@@ -106,11 +97,15 @@ class Channels {
   static constexpr std::size_t kEpochBytes = 4;
   static constexpr std::size_t kFramePrefixBytes = wire::kFrameHeaderBytes + kEpochBytes;
   static constexpr std::size_t kSmallFrameBytes = kFramePrefixBytes + kBaseKcpPacketBytes;
-  struct PathState {
-    std::optional<congestion::SendPermit> permit;  // if unset, FallbackCongestionControl applies
-    bool bulk_paused = false;                      // the caller will poll again
-    std::size_t frame_bytes = kSmallFrameBytes;    // frame size for bulk streams
-    bool is_tcp = false;
+  // The packet that poll_frame() adds to.
+  struct Packet {
+    recovery::PacketNumber number = 0;
+    congestion::SendPermit permit{.allows_bulk = true, .allows_urgent = true};
+    std::size_t frame_bytes = kSmallFrameBytes;  // frame size for bulk streams
+    bool is_probe = false;                       // repeat the latest data if there is nothing new
+    // Set by poll_frame().
+    bool needs_number = false;  // the caller must number it and report its outcome
+    bool has_more = false;      // data is still waiting
   };
   enum class SendError : std::uint8_t {
     kWouldBlock,      // wait for KcpStreamWritable
@@ -122,14 +117,13 @@ class Channels {
     kMalformed,      // not a KCP packet
     kEpochMismatch,  // from another incarnation of either side
     kTooManyStreams,
-    kUnknownStream,  // ACK for a stream we do not own
+    kUnknownStream,  // window update for a stream we do not own
     kStreamReset,    // the sender has reset the stream
     kRejected,       // KCP rejected the packet
   };
 
   // `budget` must outlive the channels.
   Channels(const Options& options, MemoryBudget& budget);
-  ~Channels();
 
   // Accepts the whole message or nothing. `id` must be unique or 0.
   Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes data);
@@ -159,29 +153,19 @@ class Channels {
   void release_idle();
   void release_idle_control();
 
-  // Handles the body of a KCP or KCP_ACK frame.
+  // Handles the body of a KCP or KCP_WINDOW frame. If a KCP frame is dropped, its packet must not
+  // be acknowledged.
   Result<void, Drop> handle_kcp(Instant now, wire::FrameType type, ConstBytes body);
   void handle_timeout(Instant now);
-  // Retransmits timed-out data immediately. Call when an unresponsive peer recovers.
-  void resume(Instant now);
-  // Like resume(), and also resets congestion control.
-  void handle_path_change(Instant now);
+  // Releases or retransmits what the packet carried. Returns false if that was nothing.
+  bool handle_outcome(Instant now, const recovery::PacketOutcome& outcome);
+  // Call when the outcomes of the packets in flight will never be reported.
+  void declare_all_lost(Instant now);
   // Resumes streams that were blocked on the budget.
   void handle_budget_freed();
   std::optional<Instant> next_timeout() const;
   // Writes one frame and returns its size, or 0 if there is nothing to send or it does not fit.
-  std::size_t poll_frame(Instant now, Bytes buffer) {
-    const std::size_t size = poll_acks(now, buffer);
-    return size > 0 ? size : poll_data(now, buffer);
-  }
-  // The two halves of poll_frame(); ACKs are not paced. `paced_rtt` is the RTT if the peer is
-  // pacing, otherwise 0.
-  std::size_t poll_acks(Instant now, Bytes buffer, Nanoseconds paced_rtt = 0ns);
-  std::size_t poll_data(Instant now, Bytes buffer);
-  bool has_unsent() const;
-  void set_path_state(const PathState& state);
-  // Returns the fallback controller's estimates during a bulk transfer.
-  congestion::PathEstimate path_estimate() const;
+  std::size_t poll_frame(Instant now, Packet& packet, Bytes buffer);
   std::optional<Event> poll_event();
 
   // Returns true if a complete message is ready to take().
@@ -239,6 +223,11 @@ class Channels {
     ControlReceiveStream in{wire::kControlKcpStream, budget,
                             kControlWindowBytes + kAckReserveBytes};
   };
+  struct SentSegment {
+    std::uint32_t kcp_stream = 0;
+    kcp::Cmd cmd{};
+    kcp::Sn sn;
+  };
   struct MessageIdSets {
     std::set<std::uint64_t> cancelled;  // at most kCancelledMax
     DeliveredIds delivered;
@@ -248,7 +237,6 @@ class Channels {
     if (!control_) control_ = std::make_unique<Control>();
     return *control_;
   }
-  FallbackCongestionControl& congestion();
   MessageIdSets& ids() {
     if (!ids_) ids_ = std::make_unique<MessageIdSets>();
     return *ids_;
@@ -275,23 +263,27 @@ class Channels {
   void update_readable(KcpStreamKey key);
   void emit_arrived(const KcpStreamKey& key);
   void shrink_buffers(Instant now);
-  Result<void, Drop> handle_ack_packet(Instant now, const wire::KcpPacket& packet);
+  Result<void, Drop> handle_window_packet(Instant now, const wire::KcpPacket& packet);
   Result<void, Drop> handle_data_packet(Instant now, const wire::KcpPacket& packet);
   void pump_control();
   void release_stalled(Instant now);
   void after_receive(Incoming& kcp_stream);
-  std::size_t poll_stream(Instant now, KcpSendStream& kcp_stream, Bytes buffer);
-  Nanoseconds ack_delay(Nanoseconds max_delay) const;
-  bool can_send(Instant now, const KcpSendStream& kcp_stream, std::size_t in_flight);
-  std::size_t in_flight();
-  std::size_t poll_streams(Instant now, Bytes buffer, bool bulk);
+  KcpSendStream* find_outgoing(std::uint32_t number);
+  void handle_segment_outcome(const SentSegment& segment, bool is_lost);
+  void after_ack(KcpSendStream& kcp_stream);
+  bool has_unsent() const;
+  void repeat_latest();
+  std::size_t poll_window_updates(Instant now, Packet& packet, Bytes buffer);
+  std::size_t poll_data(Instant now, Packet& packet, Bytes buffer);
+  std::size_t poll_stream(Instant now, Packet& packet, KcpSendStream& kcp_stream, Bytes buffer);
+  std::size_t poll_streams(Instant now, Packet& packet, Bytes buffer, bool bulk);
   void invalidate_caches() {
     cached_timeout_.reset();
-    in_flight_.reset();
     outstanding_.reset();
     nothing_to_send_ = false;
   }
-  std::size_t write_frame(Instant now, const LazyKcp& kcp, wire::FrameType type, Bytes buffer);
+  std::size_t write_frame(Instant now, Packet& packet, const LazyKcp& kcp, wire::FrameType type,
+                          Bytes buffer);
 
   const Options options_;
   PeerBudget budget_;                 // must outlive the streams
@@ -302,27 +294,21 @@ class Channels {
   std::uint32_t next_stream_number_ = 1;  // never reused
   IncomingMap in_;
   SeenKcpStreams seen_;
+  std::multimap<recovery::PacketNumber, SentSegment> in_flight_;  // bounded by the transport
   // Round-robin positions in out_, for sparse and bulk streams.
   std::array<std::uint32_t, 2> last_served_{};
-  std::uint32_t frames_sent_ = 0;                          // excluding control frames
-  mutable std::uint32_t cached_incoming_ = 0;              // last oldest_incoming() result, or 0
-  std::optional<Instant> stall_check_at_;                  // set while a message may be partial
-  std::unique_ptr<FallbackCongestionControl> congestion_;  // created lazily
-  std::unique_ptr<MessageIdSets> ids_;                     // created lazily
-  std::list<Event> events_;                                // an empty deque would use more memory
+  std::uint32_t frames_sent_ = 0;              // excluding control frames
+  mutable std::uint32_t cached_incoming_ = 0;  // last oldest_incoming() result, or 0
+  std::optional<Instant> stall_check_at_;      // set while a message may be partial
+  std::unique_ptr<MessageIdSets> ids_;         // created lazily
+  std::list<Event> events_;                    // an empty deque would use more memory
   Instant next_shrink_{};
   // Cached because the node polls all sessions often and few of them change.
   mutable std::optional<std::optional<Instant>> cached_timeout_;
-  std::optional<std::size_t> in_flight_;            // bytes
   mutable std::optional<std::size_t> outstanding_;  // outstanding_messages()
   bool awaits_idle_channel_ = false;
   bool nothing_to_send_ = false;
-  std::uint8_t ack_delay_ms_ = 0;  // from last_ack_at_; 0 if no ACK is delayed
-  bool bulk_paused_ = false;       // this and the next two mirror PathState
-  std::optional<congestion::SendPermit> permit_;
-  std::uint16_t frame_bytes_ = kSmallFrameBytes;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // existing segments keep their size
-  Instant last_ack_at_;
 };
 
 }  // namespace ginnel::node

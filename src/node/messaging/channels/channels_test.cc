@@ -9,6 +9,7 @@
 #include "base/reader.h"
 #include "base/rng.h"
 #include "base/timers.h"
+#include "node/testing/channels_path.h"
 #include "proto/wire/acknowledgement.h"
 
 namespace ginnel::node {
@@ -33,16 +34,16 @@ struct Side {
 
   MemoryBudget budget;
   std::unique_ptr<Channels> channels;
+  ChannelsPath path;
   std::vector<std::string> arrived;   // MessageArrived, by channel
   std::vector<std::string> writable;  // KcpStreamWritable, by channel
   std::vector<std::pair<ControlType, ByteVector>> control;
   std::vector<Channels::Drop> drops;
 };
 
-struct InFlightFrame {
+struct InFlightPacket {
   Side* to;
-  FrameType type;
-  ByteVector body;
+  ByteVector frames;
 };
 
 class ChannelsTest : public ::testing::Test {
@@ -91,7 +92,7 @@ class ChannelsTest : public ::testing::Test {
       record_events(*from);
       send_frames(*from, *to);
       if (release_idle_) from->channels->release_idle();
-      next = earlier(next, from->channels->next_timeout());
+      next = earlier(next, earlier(from->channels->next_timeout(), from->path.next_timeout(now_)));
     }
     if (!in_flight_.empty()) next = earlier(next, in_flight_.begin()->first.first);
     return next;
@@ -112,26 +113,25 @@ class ChannelsTest : public ::testing::Test {
     }
   }
   void send_frames(Side& from, Side& to) {
-    std::array<std::byte, kFrameBufferBytes> buffer{};
-    while (const std::size_t size = from.channels->poll_frame(now_, buffer)) {
-      const auto body =
-          ConstBytes(buffer).subspan(wire::kFrameHeaderBytes, size - wire::kFrameHeaderBytes);
-      transmit(to, static_cast<FrameType>(buffer[0]), body);
-    }
+    for (ByteVector packet; !(packet = from.path.poll(now_, *from.channels)).empty();)
+      transmit(to, packet);
   }
-  void transmit(Side& to, FrameType type, ConstBytes body) {
+  void transmit(Side& to, const ByteVector& packet) {
     if (rng_.chance(link_.loss)) return;
     for (int copies = rng_.chance(link_.duplicate) ? 2 : 1; copies > 0; --copies) {
       const Instant at = now_ + link_.delay + rng_.between(Nanoseconds(0), link_.jitter);
-      in_flight_.emplace(std::pair(at, ++serial_), InFlightFrame{&to, type, to_vector(body)});
+      in_flight_.emplace(std::pair(at, ++serial_), InFlightPacket{&to, packet});
     }
   }
   void deliver() {
     while (!in_flight_.empty() && in_flight_.begin()->first.first <= now_) {
-      const InFlightFrame packet = std::move(in_flight_.begin()->second);
+      const InFlightPacket packet = std::move(in_flight_.begin()->second);
       in_flight_.erase(in_flight_.begin());
-      const auto handled = packet.to->channels->handle_kcp(now_, packet.type, packet.body);
-      if (!handled) packet.to->drops.push_back(handled.error());
+      wire::FrameReader frames(packet.frames);
+      while (const auto frame = frames.next()) {
+        const auto handled = packet.to->path.handle_frame(now_, *packet.to->channels, *frame);
+        if (!handled) packet.to->drops.push_back(handled.error());
+      }
       record_events(*packet.to);
     }
   }
@@ -177,7 +177,7 @@ class ChannelsTest : public ::testing::Test {
   Rng rng_ = Rng::from_seed(5);
   Instant now_;
   std::uint64_t serial_ = 0;
-  std::map<std::pair<Instant, std::uint64_t>, InFlightFrame> in_flight_;
+  std::map<std::pair<Instant, std::uint64_t>, InFlightPacket> in_flight_;
   std::function<void()> write_;         // A's application; runs every step
   std::function<void(Side&)> consume_;  // runs on both sides every step
   std::vector<std::pair<std::string, ByteVector>> received_;
@@ -238,15 +238,15 @@ TEST_F(ChannelsTest, EmitsOneEventPerMessageAndPreservesId) {
   EXPECT_FALSE(b_->channels->take("chat"));
 }
 
-// After a 20 s outage the RTO has backed off to several seconds.
+// After a 20 s outage probes are a second apart. An immediate one reveals the losses in one RTT.
 TEST_F(ChannelsTest, RetransmitsImmediatelyWhenPeerRecovers) {
-  const auto peer_recovers = [&] { a_->channels->resume(now_); };
-  EXPECT_LE(latency_after_outage(filled(30'000, 1), 20s, peer_recovers), 2 * link_.delay);
+  const auto peer_recovers = [&] { a_->path.transport.resume(); };
+  EXPECT_LE(latency_after_outage(filled(30'000, 1), 20s, peer_recovers), 4 * link_.delay);
 }
 
 // Regression test for chaos seed 10: incoming traffic can mask a one-way outage.
 TEST_F(ChannelsTest, RetransmitsImmediatelyOnPathChange) {
-  const auto path_changes = [&] { a_->channels->handle_path_change(now_); };
+  const auto path_changes = [&] { a_->path.transport.restart(); };
   EXPECT_LE(latency_after_outage(bytes_of("second"), 5s, path_changes), 2 * link_.delay);
 }
 
@@ -283,7 +283,8 @@ TEST_F(ChannelsTest, PrioritizesSparseStreamsWithoutStarvingBulk) {
   std::map<std::uint32_t, int> frames;
   std::vector<std::uint32_t> order;
   std::array<std::byte, kFrameBufferBytes> buffer{};
-  for (int i = 0; i < 30 && a_->channels->poll_frame(now_, buffer) > 0; ++i) {
+  Channels::Packet packet;
+  for (int i = 0; i < 30 && a_->channels->poll_frame(now_, packet, buffer) > 0; ++i) {
     const std::uint32_t kcp_stream = Reader(ConstBytes(buffer).subspan(7)).u32le();
     ++frames[kcp_stream];
     order.push_back(kcp_stream);
@@ -297,23 +298,17 @@ TEST_F(ChannelsTest, PrioritizesSparseStreamsWithoutStarvingBulk) {
 }
 
 TEST_F(ChannelsTest, ChannelsShareInitialWindow) {
-  std::array<std::byte, kFrameBufferBytes> buffer{};
-  std::array<std::size_t, 2> in_flight{};
-  for (const int channels : {1, 16}) {
-    open();
-    for (int i = 0; i < channels; ++i) {
-      ASSERT_TRUE(send("bulk" + std::to_string(i), filled(kMebibyte - kHeader, 1)));
-    }
-    std::size_t& bytes = in_flight[channels == 1 ? 0 : 1];
-    while (const std::size_t size = a_->channels->poll_frame(now_, buffer)) bytes += size;
-  }
-  EXPECT_LE(in_flight[0], 42'000u);
-  EXPECT_EQ(in_flight[0], in_flight[1]);
+  link_.delay = 1s;
+  for (int i = 0; i < 16; ++i)
+    ASSERT_TRUE(send("bulk" + std::to_string(i), filled(kMebibyte - kHeader, 1)));
+  run(100ms);
+  EXPECT_NEAR(static_cast<double>(in_flight_.size() * kFrameBufferBytes), 48'000, 2000);
 }
 
 // --- windows ---
 
 TEST_F(ChannelsTest, FullWindowBlocksThenSignalsWritableOnce) {
+  link_.delay = 0ms;  // the window grows with the BDP
   std::size_t sent = 0;
   while (send("chat", filled(10'000, 1))) ++sent;
   EXPECT_EQ(sent, kChannelWindowBytes / (10'000 + kHeader));
@@ -337,25 +332,12 @@ TEST_F(ChannelsTest, SignalsWritableOnlyWhenBlockedMessageFits) {
   EXPECT_TRUE(send("chat", large));
 }
 
-// ACKs cannot be sent while the session has no keys. A deadline stuck in the past would then spin
-// the event loop.
-TEST_F(ChannelsTest, AckTimerFiresOnceIfAcksCannotBeSent) {
-  std::array<std::byte, kFrameBufferBytes> frame{};
-  const auto transfer = [&] {
-    ASSERT_TRUE(send("chat", bytes_of("x")));
-    const std::size_t size = a_->channels->poll_frame(now_, frame);
-    const ConstBytes body = ConstBytes(frame).first(size).subspan(wire::kFrameHeaderBytes);
-    ASSERT_TRUE(b_->channels->handle_kcp(now_, FrameType::kKcp, body));
-  };
-  transfer();
-  ASSERT_GT(b_->channels->poll_acks(now_, frame), 0u);
-  now_ = now_ + 100us;
-  transfer();
-  ASSERT_EQ(b_->channels->poll_acks(now_, frame), 0u);
-  const auto due = b_->channels->next_timeout();
-  ASSERT_TRUE(due);
-  b_->channels->handle_timeout(*due);
-  EXPECT_GT(b_->channels->next_timeout().value_or(*due + 1s), *due);
+TEST_F(ChannelsTest, RetransmitsEverythingOnNewTransport) {
+  consume_all_at_b();
+  ASSERT_TRUE(send("chat", bytes_of("x")));
+  ASSERT_FALSE(ChannelsPath().poll(now_, *a_->channels).empty());
+  a_->channels->declare_all_lost(now_);
+  EXPECT_TRUE(run(1s, [&] { return received_.size() == 1; }));
 }
 
 TEST_F(ChannelsTest, UnreadMessageBlocksOnlyItsChannel) {
@@ -372,7 +354,7 @@ TEST_F(ChannelsTest, UnreadMessageBlocksOnlyItsChannel) {
   run(30s);
   // At most the receiver's window, the messages that are ready there, and the sender's window.
   EXPECT_GE(slow * 50'000, 2 * kChannelWindowBytes - 100'000);
-  EXPECT_LE(slow * 50'000, 2 * kChannelWindowMax);
+  EXPECT_LE(slow * 50'000, kChannelWindowMax + kLossyWindowMax);
   ASSERT_TRUE(send("fast", bytes_of("x")));
   EXPECT_TRUE(run(1s, [&] { return received_.size() == 1; }));
 }
@@ -690,7 +672,7 @@ TEST_F(ChannelsTest, RejectsInvalidFrames) {
   EXPECT_EQ(take(FrameType::kKcp, filled(28, 0)).error(), Channels::Drop::kEpochMismatch);
   ByteVector body = filled(28, 0);
   Writer(body).u16le(7).u16le(9).u32le(5);
-  EXPECT_EQ(take(FrameType::kKcpAck, body).error(), Channels::Drop::kUnknownStream);
+  EXPECT_EQ(take(FrameType::kKcpWindow, body).error(), Channels::Drop::kUnknownStream);
   EXPECT_EQ(take(FrameType::kKcp, body).error(), Channels::Drop::kRejected);
 }
 
@@ -704,8 +686,6 @@ TEST_F(ChannelsTest, AcksButDiscardsMalformedStream) {
     Writer(body).u16le(7).u16le(9).put(ConstBytes(packet).first(sent->size));
     EXPECT_TRUE(b_->channels->handle_kcp(now_, FrameType::kKcp, body));
   }
-  std::array<std::byte, kFrameBufferBytes> buffer{};
-  EXPECT_GT(b_->channels->poll_frame(now_, buffer), 0u);
   EXPECT_TRUE(b_->channels->readable_streams().empty());
   EXPECT_EQ(b_->budget.used(), 0u);
 }

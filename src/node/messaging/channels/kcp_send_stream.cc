@@ -17,10 +17,10 @@ KcpSendStream::KcpSendStream(std::uint32_t number, KcpStreamKey key, ConstBytes 
   GINNEL_ASSERT(written && *written == preamble.size());  // always fits an empty KCP
 }
 
-void KcpSendStream::set_path(std::size_t path_bytes, bool is_lossy) {
-  const std::size_t round_trips = is_lossy ? 6 : 2;
-  const std::size_t max_bytes = is_lossy ? kLossyWindowMax : kChannelWindowMax;
-  path_window_ = static_cast<std::uint32_t>(std::min(round_trips * path_bytes, max_bytes));
+void KcpSendStream::set_bdp(std::size_t bdp_bytes) {
+  constexpr std::size_t kRoundTrips = 6;
+  path_window_ =
+      static_cast<std::uint32_t>(kRoundTrips * std::min(bdp_bytes, kLossyWindowMax / kRoundTrips));
 }
 
 std::size_t KcpSendStream::window() const {

@@ -54,8 +54,8 @@ class KcpSendStream {
   LazyKcp& kcp() { return kcp_; }
   const LazyKcp& kcp() const { return kcp_; }
 
-  // Sizes the window as a multiple of `path_bytes`, since each loss costs another RTT.
-  void set_path(std::size_t path_bytes, bool is_lossy);
+  // Sizes the window as a multiple of the BDP, since each loss costs another RTT.
+  void set_bdp(std::size_t bdp_bytes);
   // Packet size to use while bulk. Sparse streams keep kBaseKcpPacketBytes, so an undetected MTU
   // drop does not stall them.
   void set_bulk_packet_bytes(std::size_t bytes) {
@@ -114,7 +114,7 @@ class KcpSendStream {
   std::size_t outstanding_ = 0;         // as of the last pump()
   std::size_t charged_ = 0;             // budget held by queued_
   std::optional<std::size_t> blocked_;  // size of the smallest blocked message
-  std::uint32_t path_window_ = 0;       // from set_path()
+  std::uint32_t path_window_ = 0;       // from set_bdp()
   std::uint16_t bulk_packet_bytes_ = kBaseKcpPacketBytes;
   bool closed_ = false;
 };

@@ -7,6 +7,8 @@ kcp::Kcp& LazyKcp::activate() {
   kcp::Config config;
   config.conv = kcp::Conv(stream_number_);
   config.initial_state = start_;
+  config.mode = kcp::Mode::kExternal;
+  config.probe_limit = 2s;
   config.accepts_data = direction_ == Direction::kReceiving;
   config.mtu_bytes = kBaseKcpPacketBytes;
   // Effectively unlimited; KcpSendStream and congestion control set the real limits.
@@ -14,7 +16,6 @@ kcp::Kcp& LazyKcp::activate() {
   config.send_bytes_max = kLossyWindowMax;
   config.receive_bytes_max = kChannelWindowMax;  // adjusted by KcpReceiveStream
   active_ = std::make_unique<kcp::Kcp>(config);
-  active_->set_ack_maps_enabled(true);
   return *active_;
 }
 

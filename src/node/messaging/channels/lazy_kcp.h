@@ -36,7 +36,6 @@ class LazyKcp {
   }
   // Bytes queued or unacknowledged.
   std::size_t bytes() const { return active_ ? active_->sender().bytes() : 0; }
-  std::size_t in_flight_bytes() const { return active_ ? active_->sender().in_flight_bytes() : 0; }
 
  private:
   const std::uint32_t stream_number_;

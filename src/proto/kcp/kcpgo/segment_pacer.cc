@@ -16,12 +16,12 @@ constexpr std::uint32_t kGapSpans = 3;
 }  // namespace
 
 bool SegmentPacer::may_send(Instant now, std::size_t unacked_bytes) const {
-  return pacer_.may_send(now) || pacer_.wants_probe() ||
-         (unacked_bytes < kSparseFlowBytes && pacer_.may_send_urgent());
+  return path_.may_send(now) || path_.wants_probe() ||
+         (unacked_bytes < kSparseFlowBytes && path_.may_send_urgent(now));
 }
 
 void SegmentPacer::on_sent(Instant now, ConstBytes segments, std::size_t bytes, bool has_more) {
-  const recovery::PacketNumber number = pacer_.next_number();
+  const recovery::PacketNumber number = path_.next_number();
   bool has_data = false;
   Reader reader(segments);
   while (reader.remaining() >= kcp::kHeaderBytes) {
@@ -34,7 +34,7 @@ void SegmentPacer::on_sent(Instant now, ConstBytes segments, std::size_t bytes, 
     last_.reserve(una_, static_cast<std::size_t>(end_ - una_));
     last_.at(segment->sn) = {static_cast<std::uint32_t>(number), true, is_first, now};
   }
-  if (has_data) pacer_.on_packet_sent(now, number, bytes, !has_more);
+  if (has_data) path_.on_packet_sent(now, bytes, !has_more);
 }
 
 void SegmentPacer::on_received(Instant now, ConstBytes segments) {
@@ -53,8 +53,8 @@ void SegmentPacer::on_received(Instant now, ConstBytes segments) {
   }
   infer_lost_acks(now);
   std::array<std::byte, recovery::AckFrame::kBytesMax> ack_frame;
-  const std::size_t size = pacer_.write_ack(now, ack_frame);
-  if (size > 0) static_cast<void>(pacer_.handle_ack(now, ConstBytes(ack_frame).first(size)));
+  const std::size_t size = path_.write_ack(now, ack_frame);
+  if (size > 0) static_cast<void>(path_.handle_ack(now, ConstBytes(ack_frame).first(size)));
   discard_outcomes();
 }
 
@@ -62,7 +62,7 @@ void SegmentPacer::on_received(Instant now, ConstBytes segments) {
 // sample, and for a retransmitted one una is ambiguous.
 void SegmentPacer::advance_una(Instant now, kcp::Sn una) {
   if (una.value() - una_.value() > end_.value() - una_.value()) return;
-  const Nanoseconds recent = pacer_.smoothed_rtt() * 3 / 2;
+  const Nanoseconds recent = path_.smoothed_rtt() * 3 / 2;
   for (; una_ != una; ++una_) {
     Transmission& last = last_.at(una_);
     if (last.is_first && now - last.sent_at <= recent) mark_acked(now, last);
@@ -73,7 +73,7 @@ void SegmentPacer::advance_una(Instant now, kcp::Sn una) {
 void SegmentPacer::mark_acked(Instant now, Transmission& transmission) {
   if (!transmission.in_flight) return;
   const std::uint32_t number = transmission.number;
-  static_cast<void>(pacer_.on_packet_received(now, number));
+  static_cast<void>(path_.on_packet_received(now, number));
   lowest_ = lowest_ == 0 ? number : std::min(lowest_, number);
   highest_ = std::max(highest_, number);
 }
@@ -88,19 +88,19 @@ void SegmentPacer::infer_lost_acks(Instant now) {
   span_ = std::max(span, span_ - span_ / 8);
   if (largest_acked_ > 0 && gap >= kGapMin && gap <= kGapSpans * span_) {
     for (std::uint32_t i = 1; i <= gap; ++i)
-      static_cast<void>(pacer_.on_packet_received(now, largest_acked_ + i));
+      static_cast<void>(path_.on_packet_received(now, largest_acked_ + i));
   }
   largest_acked_ = std::max(largest_acked_, highest_);
 }
 
 void SegmentPacer::handle_timeout(Instant now) {
-  pacer_.handle_timeout(now);
+  path_.handle_timeout(now);
   discard_outcomes();
 }
 
 // Discards the pacer's packet outcomes, because Kcp does its own loss detection.
 void SegmentPacer::discard_outcomes() {
-  while (pacer_.poll_outcome()) {
+  while (path_.poll_outcome()) {
   }
 }
 

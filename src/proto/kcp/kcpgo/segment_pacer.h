@@ -1,14 +1,14 @@
 // Paces traffic to a plain KCP peer by synthesizing ACK frames from its KCP ACKs. The echoed
-// timestamp identifies the transmission, so each can have the unique packet number that Pacer
-// requires.
+// timestamp identifies the transmission, so each can have the unique packet number that
+// PathTransport requires.
 //
 //   if (pacer.may_send(now, unacked_bytes)) ...   // send one data datagram
 //   pacer.on_sent(now, segments, wire_bytes, has_more);
 //   pacer.on_received(now, segments);             // for each incoming datagram
 //
-// Uses 16 bytes per segment in the window, in addition to the Pacer.
+// Uses 16 bytes per segment in the window, in addition to the PathTransport.
 #pragma once
-#include "proto/congestion/pacer.h"
+#include "proto/congestion/path_transport.h"
 #include "proto/kcp/sn_ring.h"
 
 namespace ginnel::kcpgo {
@@ -20,15 +20,15 @@ class SegmentPacer {
   // A flow with few `unacked_bytes` is considered interactive and may bypass the pacing delay.
   bool may_send(Instant now, std::size_t unacked_bytes) const;
   // When the pacing delay ends, or nullopt if blocked by the congestion window.
-  std::optional<Instant> next_send(Instant now) const { return pacer_.next_send(now); }
+  std::optional<Instant> next_send(Instant now) const { return path_.next_send(now); }
 
   // Records an outgoing datagram. Datagrams without data elicit no ACK and are ignored.
   void on_sent(Instant now, ConstBytes segments, std::size_t bytes, bool has_more);
   void on_received(Instant now, ConstBytes segments);
 
-  std::optional<Instant> next_timeout() const { return pacer_.next_timeout(); }
+  std::optional<Instant> next_timeout() const { return path_.next_timeout(); }
   void handle_timeout(Instant now);
-  congestion::PathStats stats() const { return pacer_.stats(); }
+  congestion::PathStats stats() const { return path_.stats(); }
 
  private:
   struct Transmission {
@@ -42,7 +42,7 @@ class SegmentPacer {
   void infer_lost_acks(Instant now);
   void discard_outcomes();
 
-  congestion::Pacer pacer_;
+  congestion::PathTransport path_;
   kcp::SnRing<Transmission> last_;  // latest transmission of each sn in [una_, end_)
   // The range of packet numbers acknowledged by the current datagram.
   std::uint32_t lowest_ = 0;

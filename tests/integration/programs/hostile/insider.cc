@@ -67,9 +67,11 @@ void Insider::handle_frame(Instant now, const wire::Frame& frame) {
       last_pong_ = now;
       ++counts_.pongs;
       return;
+    case FrameType::kNumbered:
+    case FrameType::kAck:
     case FrameType::kKcp:
-    case FrameType::kKcpAck:
-      if (channels_) (void)channels_->handle_kcp(now, frame.type, frame.body);
+    case FrameType::kKcpWindow:
+      if (channels_) (void)path_.handle_frame(now, *channels_, frame);
       return drain_channel_events();
     default: return;
   }
@@ -245,10 +247,8 @@ std::size_t Insider::attack_by_kcp(Instant now, Bytes slot) {
     if (rng_.chance(0.1)) channel[0] = '\xff';  // channel names are arbitrary bytes
     (void)channels_->send(channel, rng_.u64(), seeds.random());
   }
-  std::array<std::byte, 1168> plaintext{};
-  const std::size_t size = channels_->poll_frame(now, plaintext);
-  if (size == 0) return 0;
-  const Bytes frame = Bytes(plaintext).first(size);
+  ByteVector frame = path_.poll(now, *channels_);
+  if (frame.empty()) return 0;
   if (rng_.chance(0.2)) return seal(now, seeds.mutated_frame(frame), slot);
   return seal(now, frame, slot);
 }

@@ -12,7 +12,7 @@
 #include <memory>
 
 #include "node/identity/local_identity.h"
-#include "node/messaging/channels/channels.h"
+#include "node/testing/channels_path.h"
 #include "proto/relay/wire.h"
 #include "proto/wireguard/device.h"
 #include "seeds.h"
@@ -76,6 +76,7 @@ class Insider {
   node::MemoryBudget budget_{std::size_t{16} << 20};
   std::unique_ptr<wireguard::Device> device_;  // recreated on restart
   wireguard::PeerHandle peer_;
+  node::ChannelsPath path_;
   std::unique_ptr<node::Channels> channels_;
   std::vector<ByteVector> queue_;  // legitimate frames
   bool established_ = false;

@@ -1,4 +1,4 @@
-#include "proto/congestion/pacer.h"
+#include "proto/congestion/path_transport.h"
 
 #include <gtest/gtest.h>
 
@@ -12,13 +12,13 @@ namespace {
 constexpr Instant kBegin{};
 
 // Two pacers; each test delivers packets by hand.
-struct PacerPair {
-  Pacer sender;
-  Pacer receiver;
+struct TransportPair {
+  PathTransport sender;
+  PathTransport receiver;
 
   recovery::PacketNumber send(Instant now, std::size_t bytes = 1000) {
     const recovery::PacketNumber number = sender.next_number();
-    sender.on_packet_sent(now, number, bytes, false);
+    sender.on_packet_sent(now, bytes, false);
     return number;
   }
   void deliver_ack(Instant now) {
@@ -36,8 +36,8 @@ struct PacerPair {
   }
 };
 
-TEST(Pacer, ReportsAckedPackets) {
-  PacerPair pair;
+TEST(PathTransport, ReportsAckedPackets) {
+  TransportPair pair;
   for (int i = 0; i < 3; ++i)
     pair.receiver.on_packet_received(kBegin + 50ms, static_cast<std::uint32_t>(pair.send(kBegin)));
   pair.deliver_ack(kBegin + 104ms);
@@ -46,8 +46,8 @@ TEST(Pacer, ReportsAckedPackets) {
             50);  // excludes the ACK delay
 }
 
-TEST(Pacer, EstimatesLossBurstLength) {
-  PacerPair pair;
+TEST(PathTransport, EstimatesLossBurstLength) {
+  TransportPair pair;
   Instant now = kBegin;
   for (int i = 0; i < 10'000; ++i, now = now + 1ms) {
     const auto number = static_cast<std::uint32_t>(pair.send(now));
@@ -60,8 +60,8 @@ TEST(Pacer, EstimatesLossBurstLength) {
 
 // RFC 9002 section 6.1.1: "The RECOMMENDED initial value for the packet reordering threshold
 // (kPacketThreshold) is 3."
-TEST(Pacer, DetectsLossByPacketThreshold) {
-  PacerPair pair;
+TEST(PathTransport, DetectsLossByPacketThreshold) {
+  TransportPair pair;
   for (int i = 0; i < 4; ++i) pair.send(kBegin);
   pair.receiver.on_packet_received(kBegin + 50ms, 2);
   pair.receiver.on_packet_received(kBegin + 50ms, 3);
@@ -72,8 +72,8 @@ TEST(Pacer, DetectsLossByPacketThreshold) {
   EXPECT_EQ(pair.outcomes(true), std::vector<recovery::PacketNumber>{1});
 }
 
-TEST(Pacer, DetectsLossByTimeThreshold) {
-  PacerPair pair;
+TEST(PathTransport, DetectsLossByTimeThreshold) {
+  TransportPair pair;
   pair.send(kBegin);
   pair.send(kBegin + 1ms);
   pair.receiver.on_packet_received(kBegin + 50ms, 2);
@@ -86,8 +86,8 @@ TEST(Pacer, DetectsLossByTimeThreshold) {
   EXPECT_EQ(pair.outcomes(true), std::vector<recovery::PacketNumber>{1});
 }
 
-TEST(Pacer, RequestsProbeOnPto) {
-  PacerPair pair;
+TEST(PathTransport, RequestsProbeOnPto) {
+  TransportPair pair;
   pair.send(kBegin);
   ASSERT_TRUE(pair.sender.next_timeout());
   pair.sender.handle_timeout(*pair.sender.next_timeout());
@@ -99,8 +99,8 @@ TEST(Pacer, RequestsProbeOnPto) {
   EXPECT_EQ(pair.outcomes(true), std::vector<recovery::PacketNumber>{1});
 }
 
-TEST(Pacer, CapsPtoDuringLongOutage) {
-  PacerPair pair;
+TEST(PathTransport, CapsPtoDuringLongOutage) {
+  TransportPair pair;
   pair.send(kBegin);
   Instant now = kBegin;
   while (now < kBegin + 60s) {
@@ -112,8 +112,8 @@ TEST(Pacer, CapsPtoDuringLongOutage) {
   }
 }
 
-TEST(Pacer, RejectsAckOfUnsentPacket) {
-  PacerPair pair;
+TEST(PathTransport, RejectsAckOfUnsentPacket) {
+  TransportPair pair;
   pair.send(kBegin);
   std::array<std::byte, recovery::AckFrame::kBytesMax> out{};
   const std::size_t size = recovery::AckFrame{.largest_acked = 7}.write(out);
@@ -123,8 +123,8 @@ TEST(Pacer, RejectsAckOfUnsentPacket) {
   EXPECT_TRUE(pair.outcomes(false).empty());
 }
 
-TEST(Pacer, RejectedAckLeavesStateUnchanged) {
-  PacerPair pair;
+TEST(PathTransport, RejectedAckLeavesStateUnchanged) {
+  TransportPair pair;
   pair.send(kBegin);
   const auto due = pair.sender.next_timeout();
   std::array<std::byte, recovery::AckFrame::kBytesMax> out{};
@@ -133,19 +133,19 @@ TEST(Pacer, RejectedAckLeavesStateUnchanged) {
   EXPECT_EQ(pair.sender.next_timeout(), due);
 }
 
-TEST(Pacer, RestartDeclaresInFlightPacketsLost) {
-  PacerPair pair;
+TEST(PathTransport, RestartDeclaresInFlightPacketsLost) {
+  TransportPair pair;
   pair.send(kBegin);
   pair.send(kBegin);
-  pair.sender.restart(kBegin + 1s);
+  pair.sender.restart();
   EXPECT_EQ(pair.outcomes(true), (std::vector<recovery::PacketNumber>{1, 2}));
   EXPECT_TRUE(pair.sender.may_send(kBegin + 1s));
 }
 
 // Loss first grows with load. Then the sender becomes app-limited, so neither loss nor queueing
 // bounds the estimate.
-TEST(Pacer, BandwidthStaysBoundedAfterLossStops) {
-  Pacer sender(50ms), receiver;
+TEST(PathTransport, BandwidthStaysBoundedAfterLossStops) {
+  PathTransport sender(50ms), receiver;
   std::deque<std::pair<Instant, recovery::PacketNumber>> in_flight;
   std::array<std::byte, recovery::AckFrame::kBytesMax> ack{};
   double load = 0, lost = 0;  // packets per ms; fractional packets
@@ -156,7 +156,7 @@ TEST(Pacer, BandwidthStaysBoundedAfterLossStops) {
     for (; packets < (is_clean ? 4 : 10) && sender.may_send(now); ++packets) {
       lost += is_clean ? 0 : load * load / 1000;
       lost >= 1 ? void(lost -= 1) : in_flight.push_back({now + 50ms, sender.next_number()});
-      sender.on_packet_sent(now, sender.next_number(), 1400, is_clean);
+      sender.on_packet_sent(now, 1400, is_clean);
     }
     load += (packets - load) / 10;
     for (; !in_flight.empty() && in_flight.front().first <= now; in_flight.pop_front())

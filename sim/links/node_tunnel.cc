@@ -1,0 +1,103 @@
+#include "sim/links/node_tunnel.h"
+
+#include "sim/network.h"
+
+namespace ginnel::sim::links {
+namespace {
+
+// The scheduler drives the world, whose clock is ahead by the time that the setup took.
+class WorldTunnel final : public NodeTunnel, Workload {
+ public:
+  WorldTunnel(Scheduler& scheduler, LossyLink& to_far, LossyLink& to_near, Config config)
+      : scheduler_(scheduler),
+        config_(std::move(config)),
+        world_({.seed = config_.seed, .trace_entries = 0, .hash_payloads = false}),
+        timer_(scheduler, [this] { run([] {}); }) {
+    const LossyLinkConfig& link = to_far.config();
+    connect(link.delay + (link.trace ? link.trace->delay(link.trace_offset) : 0ns));
+    offset_ = world_.now() - scheduler.now();
+    Attachment& access =
+        world_.net().attachment(world_.net().wan_of(world_.machine(far_).attachments().front()));
+    access.down.set_model(model_of(to_far));
+    access.up.set_model(model_of(to_near));
+    run([] {});
+  }
+
+  void push(ConstBytes packet, bool is_far) override {
+    constexpr std::size_t kSourceOffset = 12;
+    const MachineId from = is_far ? far_ : near_, to = is_far ? near_ : far_;
+    ByteVector bytes = to_vector(packet);
+    Writer(Bytes(bytes).subspan(kSourceOffset))
+        .put(network_.overlay(from)->wire())
+        .put(network_.overlay(to)->wire());
+    run([&] { network_.send_packet(from, bytes); });
+  }
+  void send_messages() override {
+    run([&] {
+      while (network_.send(near_, far_, "bulk", message_)) {
+      }
+    });
+  }
+  std::uint64_t message_bytes() const override { return message_bytes_; }
+  PeerInfo peer() override {
+    return network_.node(near_)->status().peer_info(world_.now(), network_.host(far_).id()).value();
+  }
+
+ private:
+  void connect(Nanoseconds delay) {
+    const NatKind nat =
+        config_.route == Route::kRelayed ? NatKind::kSymmetric : NatKind::kPortrestricted;
+    network_.set_repair(config_.repair);
+    near_ = network_.add_hub("hub", sites_, sites_.add_site(NatKind::kOpen));
+    world_.run_for(100ms);
+    if (config_.route != Route::kHub)
+      near_ = network_.add_peer("near", sites_, sites_.add_site(nat));
+    far_ = network_.add_peer("far", sites_,
+                             sites_.add_site(nat, {.wan = symmetric_link({.delay = delay})}));
+    GINNEL_ASSERT(network_.wait(30s, [&] { return network_.all_peers_online(); }, 100ms));
+    network_.send(near_, far_, "hello", {});
+    world_.run_for(10s);
+  }
+  Link::Model model_of(LossyLink& link) {
+    return [this, &link](Instant now, std::size_t bytes) {
+      const auto at = link.enter(now - offset_, bytes);
+      return at ? std::optional(*at + offset_) : std::nullopt;
+    };
+  }
+  template <class Action>
+  void run(Action action) {
+    world_.run_until(scheduler_.now() + offset_);
+    action();
+    if (const auto next = world_.next_event()) timer_.set(*next - offset_);
+  }
+
+  void on_packet(MachineId at, ConstBytes bytes) override {
+    scheduler_.schedule(scheduler_.now(), [this, at, packet = to_vector(bytes)] {
+      config_.deliver(packet, at == far_);
+    });
+  }
+  void on_message(MachineId, MachineId, const std::string&, ConstBytes bytes) override {
+    message_bytes_ += bytes.size();
+  }
+  void on_ack_result(MachineId, const node::AckCompleted&) override {}
+
+  Scheduler& scheduler_;
+  Config config_;
+  World world_;
+  SiteBuilder sites_{world_};
+  Network network_{world_, *this};
+  Timer timer_;
+  MachineId near_, far_;
+  Nanoseconds offset_{0};
+  const ByteVector message_ = ByteVector(16'000);
+  std::uint64_t message_bytes_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<NodeTunnel> NodeTunnel::make(Scheduler& scheduler, LossyLink& to_far,
+                                             LossyLink& to_near, Config config) {
+  return std::make_unique<WorldTunnel>(scheduler, to_far, to_near, std::move(config));
+}
+
+}  // namespace ginnel::sim::links

@@ -1,0 +1,36 @@
+// Decides whether IP packets to a peer are managed by the path's transport or bypass it. There is
+// one rule: they are managed from the moment that there is a reason until a hold time has passed
+// without one. Only seconds with traffic count, since an idle path proves nothing.
+#pragma once
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+namespace ginnel::node {
+
+class IpMode {
+ public:
+  enum Reason : std::uint8_t {
+    kLoss,       // loss would limit TCP
+    kSaturated,  // this node fills the bottleneck
+    kHubRate,    // a relay has a rate limit
+    kProbing,    // the RTT is high and too few packets were sent to know the loss rate
+  };
+
+  void add(Reason reason) { seconds_left_[reason] = kHoldSeconds[reason]; }
+  void remove(Reason reason) { seconds_left_[reason] = 0; }
+  void on_second_with_traffic() {
+    for (std::uint8_t& seconds : seconds_left_) {
+      if (seconds > 0) --seconds;
+    }
+  }
+  bool has(Reason reason) const { return seconds_left_[reason] > 0; }
+  bool is_managed() const { return std::ranges::max(seconds_left_) > 0; }
+
+ private:
+  // The last two are known rather than measured, and only have to outlast a loss report.
+  static constexpr std::array<std::uint8_t, 4> kHoldSeconds = {60, 60, 3, 3};
+  std::array<std::uint8_t, 4> seconds_left_{};
+};
+
+}  // namespace ginnel::node

@@ -1,0 +1,97 @@
+// BBR version 1 (draft-cardwell-iccrg-bbr-congestion-control-00), with the ACK aggregation estimate
+// and the names of draft-ietf-ccwg-bbr. Differences are marked "Deviation" in bbr.cc.
+//
+//   Startup -> Drain -> ProbeBwCruise -> ProbeBwUp -> ProbeBwDown -> ProbeBwCruise ...
+//
+// ProbeRtt interrupts any state when min_rtt expires. Never allocates.
+#pragma once
+#include <algorithm>
+#include <array>
+
+#include "proto/congestion/congestion_controller.h"
+#include "proto/congestion/loss_model.h"
+#include "proto/congestion/params.h"
+
+namespace ginnel::congestion {
+
+class Bbr final : public CongestionController {
+ public:
+  explicit Bbr(std::optional<Nanoseconds> rtt) : min_rtt_(rtt) {}
+
+  std::uint8_t mark() const override;
+  void on_outcome(const recovery::PacketOutcome& outcome) override;
+  void on_ack(Instant now, const recovery::RateSample& sample, std::size_t in_flight) override;
+
+  double pacing_rate() const override;
+  std::size_t cwnd() const override;
+  Model model() const override {
+    return {max_bw_.get(), min_rtt_.value_or(0ns), random_loss_.rate()};
+  }
+
+ private:
+  enum class State : std::uint8_t {
+    kStartup,
+    kDrain,
+    kProbeBwCruise,
+    kProbeBwUp,
+    kProbeBwDown,
+    kProbeRtt
+  };
+
+  // The maximum over the last rounds.
+  class MaxFilter {
+   public:
+    double get() const { return max_; }
+    void add(double value) {
+      rounds_[0] = std::max(rounds_[0], value), max_ = std::max(max_, value);
+    }
+    void advance() {
+      std::shift_right(rounds_.begin(), rounds_.end(), 1);
+      rounds_[0] = 0;
+      max_ = std::ranges::max(rounds_);
+    }
+
+   private:
+    std::array<double, kParams.max_bw_filter_rounds> rounds_{};
+    double max_ = 0;
+  };
+
+  void update_max_bw(Instant now, const recovery::RateSample& sample);
+  void update_ack_aggregation(Instant now, double acked);
+  void check_full_bw_reached(Instant now);
+  void update_min_rtt(Instant now, Nanoseconds rtt, double in_flight);
+  void update_state(Instant now, double in_flight);
+  void finish_probe(Instant now);
+  void update_cwnd(double acked);
+  void enter(Instant now, State state);
+
+  double pacing_gain() const;
+  Nanoseconds round_time() const;
+  double inflight(double gain) const;  // `gain` times the BDP, in bytes
+
+  State state_ = State::kStartup;
+  Instant state_since_{};
+  int rounds_in_state_ = 0;
+  double cwnd_ = kParams.initial_cwnd;
+  double probe_rtt_cwnd_ = 0;
+  bool is_app_limited_ = true;  // the latest sample
+
+  MaxFilter max_bw_;
+  double bw_latest_ = 0;  // the maximum of this round
+  MaxFilter extra_acked_;
+  double acked_surplus_ = 0;  // bytes beyond what max_bw explains
+  Instant last_ack_at_{};
+  std::optional<Nanoseconds> min_rtt_;
+  std::optional<Instant> min_rtt_stamp_;
+
+  bool full_bw_reached_ = false;
+  double full_bw_ = 0;  // the baseline for growth, in Startup and in a probe
+  int full_bw_count_ = 0;
+  int successful_probes_ = 0;  // consecutive
+
+  RandomLossEstimator random_loss_;
+  PolicerDetector policer_;
+  Instant policed_until_{};
+};
+
+}  // namespace ginnel::congestion

@@ -1,0 +1,73 @@
+// Every tunable of congestion control and pacing, with its source:
+//
+//   BBRv1   draft-cardwell-iccrg-bbr-congestion-control-00
+//   BBRv3   draft-ietf-ccwg-bbr
+//   Linux   net/ipv4/tcp_bbr.c
+//   Ginnel  chosen on the tuning set and on constant links (docs/design/transport.md)
+#pragma once
+#include <cstddef>
+
+#include "base/instant.h"
+
+namespace ginnel::congestion {
+
+struct Params {
+  static constexpr double kPacketBytes = 1500;
+
+  // --- Path model
+  std::size_t max_bw_filter_rounds = 10;  // BBRv1 BtlBwFilterLen; also Linux's extra_acked window
+  Nanoseconds min_rtt_filter_len = 10s;   // BBRv1 RTpropFilterLen
+  Nanoseconds extra_acked_max = 100ms;    // Linux bbr_extra_acked_max_us
+
+  // --- Startup and Drain
+  double initial_cwnd = 32 * kPacketBytes;  // bytes; Chromium's QUIC
+  double startup_gain = 2.77;               // BBRv3 StartupPacingGain; also for cwnd, as in BBRv1
+  double drain_pacing_gain = 0.5;           // BBRv3 DrainPacingGain
+  double full_bw_growth = 1.25;             // BBRv1 BBRCheckFullPipe
+  int full_bw_rounds = 3;                   // BBRv1 BBRCheckFullPipe
+  int drain_rounds_max = 3;                 // BBRv3 CheckDrainDone
+
+  // --- ProbeBW
+  double cwnd_gain = 2;                     // BBRv1
+  double probe_up_gain = 1.25;              // BBRv1 pacing_gain_cycle
+  double probe_down_gain = 0.75;            // BBRv1 pacing_gain_cycle
+  int cruise_rounds = 6;                    // BBRv1 pacing_gain_cycle
+  double pacing_margin = 0.01;              // BBRv3 PacingMarginPercent
+  double min_pipe_cwnd = 4 * kPacketBytes;  // bytes; BBRv1 BBRMinPipeCwnd
+  double probe_growth = 1.125;    // Ginnel: a probe succeeds with half of its possible gain
+  int probes_before_startup = 3;  // Ginnel: the bandwidth has about doubled
+
+  // --- ProbeRTT
+  double probe_rtt_cwnd_gain = 0.5;        // BBRv3 ProbeRTTCwndGain
+  Nanoseconds probe_rtt_duration = 200ms;  // BBRv1 ProbeRTTDuration
+
+  // --- Loss
+  double loss_memory = 1000;            // packets; Ginnel: ten losses at 1%
+  double burst_memory = 50;             // lost packets; Ginnel
+  double random_loss_gain = 0.25;       // per sample; Ginnel
+  double max_filter_sigmas = 1.5;       // the expected maximum of ten normal samples
+  double random_loss_max = 1. / 3;      // Ginnel: limits the compensation to a factor of 1.5
+  double loss_thresh = 0.01;            // Ginnel: half of BBRv3 LossThresh, beyond the random loss
+  double excess_loss_sigmas = 3;        // Ginnel: the random loss is only an estimate
+  double loss_sample_packets = 32;      // Ginnel: the fewest that give a usable loss rate
+  int policer_intervals = 2;            // Linux bbr_lt_bw_interval_done
+  Nanoseconds policer_probe_wait = 2s;  // BBRv3 bw_probe_wait
+  double policed_gain = 0.9;            // BBRv3 ProbeBW_DOWN pacing gain
+
+  // --- Pacing
+  Nanoseconds send_quantum = 1ms;        // BBRv3 SetSendQuantum
+  Nanoseconds catch_up_max = 10ms;       // Ginnel: credit for a late timer, about one time slice
+  double pacing_rate_min = 3000;         // bytes per second; Ginnel: two packets
+  std::size_t urgent_bytes = 16 * 1024;  // Ginnel: per round, beyond cwnd
+  Nanoseconds urgent_debt_max = 200ms;  // Ginnel: how far urgent packets may run ahead of the pacer
+
+  // --- Probe timeout
+  Nanoseconds timer_granularity = 4ms;  // RFC 9002 kGranularity, raised to a scheduler tick
+  int pto_backoff_divisor = 8;          // Ginnel: the backoff prolongs an outage by at most 1/8
+  Nanoseconds pto_max = 1s;             // Ginnel: an RTT sample can be as long as a pause
+  int outage_pto_count = 2;             // Ginnel: one timeout is only a tail loss
+};
+
+inline constexpr Params kParams;
+
+}  // namespace ginnel::congestion
