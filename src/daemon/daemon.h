@@ -81,9 +81,11 @@ class Daemon {
   // Flushes the node's pending datagrams and events. Required after calling the node from outside
   // an event handler.
   void pump() { engine_.pump(); }
+  Result<void, Error> flush_state() { return engine_.flush_state(); }
 
  private:
   Result<void, Error> open_tun();
+  Result<void, Error> on_tun_unavailable(Error error);
   void on_tun_deleted();
   void update_tun_addresses();
   void sample_traffic();
@@ -99,6 +101,7 @@ class Daemon {
   void report_drift(const DriftNotice& notice);
   void open_names();
   void open_routes();
+  Result<void, Error> activate_tun();
   void names_changed();
   void publish_names();
   void reload_on_signal();

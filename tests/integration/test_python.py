@@ -8,10 +8,12 @@ import queue
 import signal
 import socket
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from support import state_db
 from support.daemon import Daemon, start_peer
 from support.polling import TIMEOUT, wait_for
 
@@ -397,6 +399,31 @@ def test_canceled_lock_wait_does_not_keep_the_lock(run_async, peer):
     assert run_async(test) == []
 
 
+def test_canceled_lock_waits_do_not_count_against_the_limit(run_async, peer):
+    async def test(node):
+        with await asyncio.to_thread(peer.lock, "busy", TIMEOUT):
+            for _ in range(300):
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(node.lock("busy"), 0.005)
+
+    assert run_async(test) == []
+
+
+@pytest.mark.parametrize("linger", [0, 60])
+def test_close_handles_or_reports_received_messages(api, workdir, recwarn, linger):
+    handled = []
+    with api.Node.create("solo", workdir, ANY_PORT, linger=linger) as node:
+        node.on_message("chat", lambda message: (time.sleep(0.02), handled.append(message)))
+        for _ in range(50):
+            node.send("solo", "chat", "x")
+        node.flush(TIMEOUT)
+        while len(handled) < 5:
+            time.sleep(0.01)
+    reports = [str(warning.message) for warning in recwarn if "unhandled" in str(warning.message)]
+    assert len(handled) == 50 or linger == 0
+    assert bool(reports) == (len(handled) < 50)
+
+
 def test_memberlist(api):
     events, log, key, next_key = set(), [], os.urandom(16), os.urandom(16)
 
@@ -448,3 +475,12 @@ def test_memberlist(api):
         c.join(mallory.local().address)
     with fails_with("E_USAGE"):
         api.Memberlist("d", ANY_PORT, tuning={"no_such_setting": 1})
+
+
+def test_unsaved_changes_fail(api, workdir):
+    with api.Node.create("hub", f"{workdir}/hub", ANY_PORT, network="lab") as node:
+        api.Node.join(node.invite(), "lost", f"{workdir}/lost").close()
+        for change in (node.invite, lambda: node.revoke("lost")):
+            with state_db.locked(f"{workdir}/hub"), fails_with("E_FILE"):
+                change()
+            assert node.invite()

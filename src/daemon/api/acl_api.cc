@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "base/rfc3339.h"
+#include "daemon/daemon.h"
 #include "io/clock.h"
 #include "runtime/config/rules.h"
 #include "runtime/local_api/json_util.h"
@@ -50,7 +51,22 @@ std::set<std::string> unmatched_selectors(const acl::Rules& rules,
   return out;
 }
 
+// Also accepts the selectors that stand for a single destination.
+Result<acl::Principal, Error> find_destination(node::Node& node, const std::string& text,
+                                               const acl::Service& service) {
+  // The sample address (RFC 5737) lets a rule for 0.0.0.0/0 match too.
+  if (text == "internet")
+    return acl::Principal{
+        .name = text, .addresses = {Address::v4(192, 0, 2, 1)}, .is_internet = true};
+  if (text != "*") return node.access().find_principal(text);
+  if (service.is_network_wide()) return acl::Principal{};
+  return Fail(Error{Errc::kUsage, "acl test: TO can be * only for keys and locks",
+                    "specify a node, an address or internet"});
+}
+
 }  // namespace
+
+AclApi::AclApi(Daemon& daemon) : daemon_(daemon), node_(daemon.node()) {}
 
 bool AclApi::handle_request(const local_api::Request& request, const json& body,
                             const local_api::Responder& responder) {
@@ -59,12 +75,17 @@ bool AclApi::handle_request(const local_api::Request& request, const json& body,
     result ? responder.ok(dump(*result)) : responder.fail(result.error());
     return true;
   };
+  const auto commit = [&](const ApiResult& result) {
+    if (!result) return respond(result);
+    const auto saved = daemon_.flush_state();
+    return saved ? respond(result) : respond(Fail(saved.error()));
+  };
   if (call == "GET /v1/acl") return respond(show());
-  if (call == "POST /v1/acl/set") return respond(set(body));
-  if (call == "POST /v1/acl/confirm") return respond(confirm());
+  if (call == "POST /v1/acl/set") return commit(set(body));
+  if (call == "POST /v1/acl/confirm") return commit(confirm());
   if (call == "POST /v1/acl/test") return respond(test(body));
-  if (call == "POST /v1/nodes/tag") return respond(tag(body));
-  if (call == "POST /v1/nodes/rename") return respond(rename(body));
+  if (call == "POST /v1/nodes/tag") return commit(tag(body));
+  if (call == "POST /v1/nodes/rename") return commit(rename(body));
   return false;
 }
 
@@ -134,7 +155,7 @@ AclApi::ApiResult AclApi::test(const json& body) const {
                       "ginnel acl test --help"});
   }
   const auto from = node_.access().find_principal(string_at(body, "from"));
-  const auto to = node_.access().find_principal(string_at(body, "to"));
+  const auto to = find_destination(node_, string_at(body, "to"), *service);
   if (!from || !to) return Fail(from ? to.error() : from.error());
   acl::Policy policy = node_.access().policy();
   // Local rules do not apply to traffic between two other nodes.
