@@ -45,8 +45,9 @@ TcpFlow::TcpFlow(Scheduler& scheduler, Config config, Send to_receiver, Send to_
                          }),
       pacing_timer_(scheduler, [this] { send(); }) {}
 
-void TcpFlow::send() {
-  const double limit = std::min(cwnd_, config_.window_max / config_.segment_bytes);
+void TcpFlow::send(double quota) {
+  const double limit =
+      std::min({cwnd_, config_.window_max / config_.segment_bytes, in_flight_ + quota});
   while (in_flight_ < limit) {
     if (bbr_.next_send() > scheduler_.now()) return pacing_timer_.set(bbr_.next_send());
     if (lost_ > 0) {
@@ -98,6 +99,7 @@ void TcpFlow::handle_rto() {
     ssthresh_ = std::max(cwnd_ * kCubicBeta, 2.0);
     w_max_ = cwnd_;
   }
+  epoch_start_ = {};  // RFC 9438 section 4.8
   ++backoff_;
   cwnd_ = 1;
   in_flight_ = lost_ = 0;
@@ -129,7 +131,8 @@ void TcpFlow::handle_ack(ConstBytes packet) {
       ssthresh_ = prior_ssthresh_;
       in_recovery_ = false;
       for (Segment& segment : segments_) {
-        if (segment.state != State::kLost) continue;
+        // Segments that later ones have overtaken are lost regardless of the timeout.
+        if (segment.state != State::kLost || segment.sent < newest_delivered_) continue;
         segment.state = State::kInFlight;
         ++in_flight_;
         --lost_;
@@ -158,8 +161,10 @@ void TcpFlow::handle_ack(ConstBytes packet) {
     cwnd_ = bbr_.on_ack(scheduler_.now(), newest_acked_.snapshot, newest_acked_.is_retransmitted,
                         acked_, in_flight_);
   }
-  acked_ = 0;
-  send();
+  // RFC 6937: in fast recovery, only delivered segments and progress earn new ones.
+  const bool conserves = !config_.uses_bbr && in_recovery_ && cwnd_ >= ssthresh_;
+  const double earned = std::exchange(acked_, 0) + (snd_una_ > before || in_flight_ == 0);
+  send(conserves ? earned : cwnd_);
 }
 
 void TcpFlow::mark_delivered(const Segment& segment) {

@@ -60,7 +60,7 @@ class TcpFlow {
   };
 
   // The sender.
-  void send();
+  void send(double quota = UINT32_MAX);  // segments
   void transmit(std::uint32_t index);
   void acknowledge(std::uint32_t cumulative_ack);
   void handle_sack(std::uint32_t first, std::uint32_t last);
