@@ -7,6 +7,7 @@ namespace {
 
 constexpr std::size_t kNumbers = recovery::SentPacketTracker::kPacketsMax;
 constexpr Nanoseconds kRetransmitAgeMax = 30s;
+constexpr Nanoseconds kExcessSojournMax = 2s;  // beyond CoDel's max_sojourn
 // Limits amplification through forged ACKs.
 constexpr int kRetransmitsMax = 12;
 constexpr int kProbesMax = 2;
@@ -155,6 +156,12 @@ bool Sender::apply_aqm(Instant now, Slot slot) {
   // Drop stale packets of non-TCP flows outright, since such flows may not respond to congestion.
   if (meta.order != Ordering::kLongWait && has_more &&
       now - meta.enqueued_at > params.max_sojourn())
+    return true;
+  // Drop the backlog left by a large bandwidth decrease, which would otherwise inflate TCP's RTT
+  // estimate and its backoff.
+  const bool is_far_behind = static_cast<double>(queues_.bytes(meta.flow)) >
+                             path_.rate * to_seconds(params.max_sojourn() + kExcessSojournMax / 2);
+  if (is_far_behind && now - meta.enqueued_at > params.max_sojourn() + kExcessSojournMax)
     return true;
   if (!flows_[meta.flow].codel.on_dequeue(now, now - meta.enqueued_at, has_more, params))
     return false;

@@ -182,6 +182,16 @@ TEST(ArqSender, DropsWhenSojournExceedsTarget) {
 }
 
 // From zerotier#815: a stream of UDP that is a little faster than the link.
+TEST(ArqSender, DropsOldTcpBacklogOnlyIfPathIsTooSlowForIt) {
+  for (const double rate : {5e4, 5e6}) {
+    SenderHarness harness;
+    harness.sender.set_path({.rate = rate});
+    fill(harness, 1, 250);
+    for (int i = 0; i < 250; ++i) harness.write(kBegin + 5s);
+    EXPECT_EQ(harness.sender.stats().dropped > 100, rate == 5e4);
+  }
+}
+
 TEST(ArqSender, BoundsDelayOfUnresponsiveFlow) {
   SenderHarness harness;
   harness.sender.set_path({.rate = 125e3, .rtt = 40ms});
