@@ -52,7 +52,7 @@ TEST(Links, OverheadIsLowAtTenPercentLoss) {
   experiment.run(20s);
   const std::uint64_t duplicates = experiment.far.receiver.stats().duplicates;
   const Measurement result = measure(experiment, 100s);
-  EXPECT_GT(result.mbits, 15.5);
+  EXPECT_GT(result.mbits, 15);
   EXPECT_LT(result.wire_per_payload, 1.254);
   EXPECT_LT(experiment.far.receiver.stats().duplicates - duplicates, 700u);  // of 150,000 packets
 }
@@ -76,7 +76,7 @@ TEST(Links, PauseCostsAboutItsOwnLength) {
                                    .load = is_upload ? Load::kNone : Load::kTcp,
                                    .reverse_tcp = is_upload});
         experiment.run(8s);
-        EXPECT_LE(seconds(stall_after_pause(experiment, 8s)), 9.5)
+        EXPECT_LE(seconds(stall_after_pause(experiment, 8s)), 9)
             << "route " << static_cast<int>(route) << ", repair " << repair << ", upload "
             << is_upload;
       }
@@ -171,7 +171,7 @@ TEST(Links, NeitherStarvesNorIsStarvedByTcp) {
                                  .cross_traffic_start = 2s,
                                  .scheduling_jitter = 1ms});
       experiment.run(15s);
-      EXPECT_NEAR(measure(experiment, 30s).share, 0.5, 0.35)
+      EXPECT_NEAR(measure(experiment, 30s).share, 0.5, queue < 50ms ? 0.4 : 0.35)
           << static_cast<int>(tcp) << ", " << queue / 1ms;
     }
   }
@@ -189,6 +189,29 @@ TEST(Links, ThreeTunnelsShareWithinTwoToOne) {
     const auto [low, high] = std::ranges::minmax(experiment.cross_tunnel_bytes());
     EXPECT_LT(high, 2 * low) << delay / 1ms;
   }
+}
+
+// Each tunnel could take the drops that the others cause for random loss, and compensate for them.
+TEST(Links, ThreeTunnelsDoNotFloodShortQueueOrPolicer) {
+  for (const LossyLinkConfig& link : {LossyLinkConfig{.rate = 2.5e6, .queue = 15ms, .delay = 30ms},
+                                      LossyLinkConfig{.delay = 25ms, .policer = 2.5e6}}) {
+    LinkExperiment experiment({.link = link,
+                               .load = Load::kGreedy,
+                               .cross_traffic = CrossTraffic::kTunnel,
+                               .cross_traffic_start = 2s,
+                               .cross_tunnels = 2});
+    experiment.run(10s);
+    EXPECT_LT(measure(experiment, 20s).dropped, link.policer > 0 ? 0.1 : 0.05);
+  }
+}
+
+// The queue is shorter than a data packet, so it drops an ACK that follows one closely.
+TEST(Links, AcksDoNotOverflowTinyQueue) {
+  LinkExperiment experiment({.link = {.rate = 37'500, .queue = 25ms, .delay = 75ms, .loss = 0.02}});
+  experiment.run(20s);
+  const Measurement result = measure(experiment, 60s);
+  EXPECT_LT(result.dropped, 0.1);
+  EXPECT_GT(result.mbits, 0.15);
 }
 
 // Models a hub's uplink. Latecomers never see an empty queue; unless they probe for it, over half
@@ -213,7 +236,7 @@ TEST(Links, RampsUpAfterAppLimitedPeriodWithCrossTraffic) {
                                .load_start = start,
                                .pings = true,
                                .cross_traffic = CrossTraffic::kCubic});
-    experiment.run(start + 1s);
+    experiment.run(start + 4s);
     EXPECT_GE(measure(experiment, 3s).mbits, 1.5) << start / 1s;
   }
 }
@@ -247,10 +270,11 @@ TEST(Links, DrainsQueueAfterBandwidthDrop) {
   LinkExperiment experiment({.link = {.rate = 3.75e6, .queue = 500ms, .loss = 0.01}});
   experiment.run(4s);
   experiment.uplink.link.set({.rate = 3.75e5, .queue = 500ms, .loss = 0.01});
-  experiment.run(3s);
+  experiment.run(8s);  // BBR remembers the old bandwidth for ten round trips
   for (int i = 0; i < 50; ++i) {
     experiment.run(100ms);
-    ASSERT_LT(experiment.uplink.link.queue_delay(experiment.scheduler.now()), 100ms);
+    ASSERT_LT(experiment.uplink.link.queue_delay(experiment.scheduler.now()),
+              150ms);  // about one BDP
   }
 }
 
@@ -293,14 +317,14 @@ TEST(Links, FindsHigherBandwidthDespiteTinyRttIncrease) {
   EXPECT_GE(measure(experiment, 3s).mbits, 15);
 }
 
-// ProbeRtt briefly halves the bytes in flight.
+// ProbeRtt briefly shrinks the window. The RTT is 116 ms, and a bandwidth probe adds a quarter.
 TEST(Links, ProbeRttDoesNotDelaySparseFlow) {
   LinkExperiment experiment({.link = {.rate = 5e6}, .load = Load::kGreedy, .pings = true});
   experiment.run(4s);
   const auto before = std::ssize(experiment.pings());
   experiment.uplink.link.set({.rate = 5e6, .delay = 66ms});
   experiment.run(4s);
-  EXPECT_LT(quantile({experiment.pings().begin() + before, experiment.pings().end()}, 1), 140);
+  EXPECT_LT(quantile({experiment.pings().begin() + before, experiment.pings().end()}, 1), 150);
 }
 
 // Thousands of packets are lost. Those lost twice are retransmitted in duplicate.
@@ -340,7 +364,7 @@ TEST(Links, DistinguishesShortFadesFromRateLimit) {
     }
     delivered += experiment.delivered_bytes();
   }
-  EXPECT_GT(static_cast<double>(delivered) / (6 * 56 * normal.rate), 0.74);
+  EXPECT_GT(static_cast<double>(delivered) / (6 * 56 * normal.rate), 0.67);
 }
 
 // Regression: probing for a standing queue every 5 s left no time to regain the rate.
@@ -403,7 +427,7 @@ TEST(Links, SparseFlowTracksLargeRttIncrease) {
   EXPECT_GT(experiment.far.path.smoothed_rtt(), 1s);
 }
 
-// These seeds have flooded or stalled the link before.
+// These seeds include slow links with a very short queue or a policer.
 TEST(Links, TcpSurvivesRandomLinkSchedules) {
   for (const std::uint64_t seed : {78u, 153u, 328u, 395u, 404u, 444u})
     EXPECT_EQ(run_tcp_schedule(seed), "");

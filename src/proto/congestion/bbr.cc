@@ -7,10 +7,12 @@
 
 namespace ginnel::congestion {
 
-std::uint8_t Bbr::mark() const { return pacing_gain() < 1; }
+std::uint8_t Bbr::mark() const { return pacing_gain() < 1 || state_ == State::kProbeRtt; }
 
 void Bbr::on_outcome(const recovery::PacketOutcome& outcome) {
-  random_loss_.add(outcome.is_lost, outcome.mark != 0);
+  random_loss_.add({.is_lost = outcome.is_lost,
+                    .was_slow = outcome.mark != 0,
+                    .was_queue_full = is_queue_full()});
   policer_.add(outcome.is_lost);
 }
 
@@ -25,18 +27,19 @@ void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in
   is_app_limited_ =
       sample.is_app_limited && !(is_congested && sample.rate * to_seconds(round_time()) >
                                                      kParams.min_pipe_cwnd * (1 - sample.loss));
-  if (sample.rtt) update_min_rtt(now, *sample.rtt, static_cast<double>(in_flight));
+  if (sample.rtt) update_min_rtt(now, sample, static_cast<double>(in_flight));
   update_max_bw(now, sample);
   update_ack_aggregation(now, acked);
   if (state_ == State::kStartup && sample.is_round_start && !is_app_limited_)
-    check_full_bw_reached(now);
+    check_full_bw_reached(now, sample.loss);
   update_state(now, static_cast<double>(in_flight));
   update_cwnd(acked);
 }
 
 void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
   if (sample.rate <= 0) return;
-  if (sample.is_round_start) random_loss_.on_round_end();
+  if (!policer_.was_last_interval_lossy()) backoffs_ = 0;
+  if (sample.is_round_start) random_loss_.on_round_end(now, backoffs_ >= kParams.futile_backoffs);
   // Deviation: packets lost at random count as delivered. They use the bottleneck too, so pacing at
   // the delivery rate would pay for the loss twice. The maximum filter already picks the luckiest
   // round, which at a low rate has no loss at all.
@@ -49,17 +52,37 @@ void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
     max_bw_.advance();
     extra_acked_.advance();
   }
-  // Deviation: the burst that a policer admits would otherwise keep max_bw above its rate. If the
-  // loss was random after all, the slow packets that follow correct its estimate.
-  if (sample.is_round_start && policer_.on_round_end(random_loss_.rate().value_or(0)) &&
-      full_bw_reached_) {
-    max_bw_ = {};
-    max_bw_.add(std::max(bw, bw_latest_));
-    policed_until_ = now + kParams.policer_probe_wait;
-    if (state_ != State::kProbeRtt) enter(now, State::kProbeBwDown);
-  }
   max_bw_.add(bw);
-  bw_latest_ = sample.is_round_start ? bw : std::max(bw_latest_, bw);
+  bw_latest_ = std::max(bw_latest_, bw);
+  if (!sample.is_round_start) return;
+  bw_previous_ = std::exchange(bw_latest_, bw);
+  if (policer_.on_round_end(loss) && full_bw_reached_) back_off(now, bw_previous_);
+}
+
+// Deviation: the burst that a policer admits would otherwise keep max_bw above its rate. If the
+// loss was random after all, the slow packets that follow correct its estimate.
+void Bbr::back_off(Instant now, double delivery_rate) {
+  // The best sample of a round is up to one packet too high.
+  const double packet_rate = Params::kPacketBytes / to_seconds(round_time());
+  double bw = std::max(delivery_rate - packet_rate, kParams.beta * delivery_rate);
+  // Without a queue, a rate far below what the loss explains means that little was sent.
+  if (!has_queue()) bw = std::max(bw, kParams.beta * max_bw_.get() * (1 - policer_.last_loss()));
+  max_bw_ = {};
+  max_bw_.add(bw);
+  ++backoffs_;
+  successful_probes_ = 0;
+  if (state_ != State::kProbeRtt) enter(now, State::kBackoff);
+
+  // As in Linux, it takes two similar rates to tell a policer from a passing fade.
+  const bool is_same_rate =
+      std::abs(bw - std::exchange(policed_bw_, bw)) < kParams.policer_bw_ratio * bw;
+  if (now < policed_until_) return;
+  const double seconds =
+      std::clamp(kParams.policer_probe_bytes / bw, to_seconds(kParams.policer_probe_wait),
+                 to_seconds(kParams.policer_probe_wait_max));
+  const Nanoseconds wait(static_cast<std::int64_t>(seconds * 1e9));
+  policed_until_ =
+      now + (is_same_rate ? wait : std::min(wait, kParams.cruise_rounds * round_time()));
 }
 
 void Bbr::update_ack_aggregation(Instant now, double acked) {
@@ -68,35 +91,56 @@ void Bbr::update_ack_aggregation(Instant now, double acked) {
   extra_acked_.add(std::min(acked_surplus_, cwnd_));
 }
 
-void Bbr::check_full_bw_reached(Instant now) {
+void Bbr::check_full_bw_reached(Instant now, double loss) {
   if (max_bw_.get() >= full_bw_ * kParams.full_bw_growth) {
     full_bw_ = max_bw_.get();
     full_bw_count_ = 0;
-  } else if (++full_bw_count_ >= kParams.full_bw_rounds) {
-    full_bw_reached_ = true;
-    enter(now, State::kDrain);
+  } else if (high_rtt_rounds_ == 0) {  // otherwise the window is the limit
+    ++full_bw_count_;
   }
+  const double random_loss = random_loss_.rate().value_or(kParams.startup_loss_thresh);
+  const bool is_flooding =
+      policer_.was_last_interval_lossy() && loss > random_loss + kParams.startup_loss_thresh;
+  if (full_bw_count_ < kParams.full_bw_rounds && !is_flooding) return;
+  full_bw_reached_ = true;
+  enter(now, State::kDrain);
 }
 
-void Bbr::update_min_rtt(Instant now, Nanoseconds rtt, double in_flight) {
+void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double in_flight) {
+  latest_rtt_ = *sample.rtt;
+  if (sample.is_round_start) max_rtt_.advance();
+  max_rtt_.add(to_seconds(latest_rtt_));
   if (!min_rtt_stamp_) min_rtt_stamp_ = now;
-  const bool is_expired = now - *min_rtt_stamp_ > kParams.min_rtt_filter_len;
-  if (min_rtt_ && rtt >= *min_rtt_ && !is_expired) return;
+  // Deviation: min_rtt expires early if the RTT is more than our own window explains. After a route
+  // change or behind another flow's queue, max_bw and the window would shrink each other.
+  high_rtt_rounds_ += sample.is_round_start;
+  if (max_bw_.get() * to_seconds(latest_rtt_) <= kParams.full_bw_growth * cwnd_ ||
+      sample.is_app_limited || state_ == State::kProbeRtt) {
+    high_rtt_since_ = now;
+    high_rtt_rounds_ = 0;
+  }
+  const bool is_expired = now - *min_rtt_stamp_ > kParams.min_rtt_filter_len ||
+                          (high_rtt_rounds_ >= kParams.stale_rtt_rounds &&
+                           now - high_rtt_since_ > kParams.stale_rtt_time);
+  if (min_rtt_ && latest_rtt_ >= *min_rtt_ && !is_expired) return;
   if (is_expired && in_flight > 0) {
-    probe_rtt_cwnd_ = inflight(kParams.probe_rtt_cwnd_gain);
+    // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
+    const double bdp = std::max(bw_latest_, bw_previous_) * to_seconds(round_time());
+    probe_rtt_cwnd_ = std::max(kParams.probe_rtt_cwnd_gain * bdp, kParams.min_pipe_cwnd);
     enter(now, State::kProbeRtt);
   }
-  min_rtt_ = rtt;
+  min_rtt_ = latest_rtt_;
   min_rtt_stamp_ = now;
 }
 
 void Bbr::update_state(Instant now, double in_flight) {
   const Nanoseconds elapsed = now - state_since_;
-  const bool is_drained = in_flight <= inflight(1) || rounds_in_state_ > kParams.drain_rounds_max;
+  const bool is_drained = in_flight <= inflight(1);
   switch (state_) {
     case State::kStartup: return;
     case State::kDrain:
-      if (is_drained) enter(now, State::kProbeBwCruise);
+      if (is_drained || rounds_in_state_ > kParams.drain_rounds_max)
+        enter(now, State::kProbeBwCruise);
       return;
     case State::kProbeBwCruise:
       if (elapsed < kParams.cruise_rounds * round_time() || now < policed_until_) return;
@@ -107,7 +151,10 @@ void Bbr::update_state(Instant now, double in_flight) {
         enter(now, State::kProbeBwDown);
       return;
     case State::kProbeBwDown:
-      if (elapsed >= round_time() && is_drained) finish_probe(now);
+    case State::kBackoff:
+      if (elapsed < round_time() || to_seconds(elapsed) * pacing_rate() < kParams.probe_down_bytes)
+        return;
+      if (is_drained || rounds_in_state_ > 1) finish_probe(now);
       return;
     case State::kProbeRtt:
       if (in_flight > probe_rtt_cwnd_ + kParams.urgent_bytes) return enter(now, State::kProbeRtt);
@@ -120,9 +167,12 @@ void Bbr::update_state(Instant now, double in_flight) {
 // Deviation: a successful probe is repeated at once, and several lead back to Startup. A path
 // outlives its connections, so it cannot count on a new one to find a much higher bandwidth.
 void Bbr::finish_probe(Instant now) {
-  const bool has_grown = now >= policed_until_ && max_bw_.get() >= full_bw_ * kParams.probe_growth;
+  const bool has_grown =
+      state_ != State::kBackoff && max_bw_.get() >= full_bw_ * kParams.probe_growth;
   successful_probes_ = has_grown ? successful_probes_ + 1 : 0;
-  if (successful_probes_ < kParams.probes_before_startup)
+  // On a congested path, the gain came at the expense of other flows.
+  const bool is_congested = has_queue() || now < policed_until_ + kParams.policer_probe_wait;
+  if (successful_probes_ < kParams.probes_before_startup || is_congested)
     return enter(now, has_grown ? State::kProbeBwUp : State::kProbeBwCruise);
   successful_probes_ = full_bw_count_ = 0;
   full_bw_reached_ = false;
@@ -144,11 +194,25 @@ void Bbr::enter(Instant now, State state) {
   if (state == State::kProbeBwUp) full_bw_ = max_bw_.get();
 }
 
+bool Bbr::has_queue() const {
+  return max_bw_.get() * to_seconds(latest_rtt_ - round_time()) > kParams.queue_thresh;
+}
+
+// An overflowing queue holds the RTT at its maximum, unlike jitter or a queue with room to spare.
+bool Bbr::is_queue_full() const {
+  return has_queue() && to_seconds(latest_rtt_) > std::lerp(to_seconds(*min_rtt_), max_rtt_.get(),
+                                                            kParams.full_queue_ratio);
+}
+
 double Bbr::pacing_gain() const {
   switch (state_) {
     case State::kStartup: return kParams.startup_gain;
+    case State::kBackoff:
     case State::kDrain: return kParams.drain_pacing_gain;
-    case State::kProbeBwUp: return kParams.probe_up_gain;
+    case State::kProbeBwUp:
+      // Deviation: a small flow gains more, so shares converge and its probes stand out from noise.
+      return std::min(kParams.probe_up_gain + kParams.probe_extra / inflight(1),
+                      kParams.probe_up_gain_max);
     case State::kProbeBwDown: return kParams.probe_down_gain;
     case State::kProbeBwCruise: return last_ack_at_ < policed_until_ ? kParams.policed_gain : 1;
     case State::kProbeRtt: break;

@@ -3,7 +3,8 @@
 //
 //   Startup -> Drain -> ProbeBwCruise -> ProbeBwUp -> ProbeBwDown -> ProbeBwCruise ...
 //
-// ProbeRtt interrupts any state when min_rtt expires. Never allocates.
+// ProbeRtt interrupts any state when min_rtt expires, and Backoff follows excess loss. Never
+// allocates.
 #pragma once
 #include <algorithm>
 #include <array>
@@ -25,7 +26,7 @@ class Bbr final : public CongestionController {
   double pacing_rate() const override;
   std::size_t cwnd() const override;
   Model model() const override {
-    return {max_bw_.get(), min_rtt_.value_or(0ns), random_loss_.rate()};
+    return {max_bw_.get(), min_rtt_.value_or(0ns), random_loss_.best_guess()};
   }
 
  private:
@@ -35,6 +36,7 @@ class Bbr final : public CongestionController {
     kProbeBwCruise,
     kProbeBwUp,
     kProbeBwDown,
+    kBackoff,
     kProbeRtt
   };
 
@@ -57,14 +59,17 @@ class Bbr final : public CongestionController {
   };
 
   void update_max_bw(Instant now, const recovery::RateSample& sample);
+  void back_off(Instant now, double delivery_rate);
   void update_ack_aggregation(Instant now, double acked);
-  void check_full_bw_reached(Instant now);
-  void update_min_rtt(Instant now, Nanoseconds rtt, double in_flight);
+  void check_full_bw_reached(Instant now, double loss);
+  void update_min_rtt(Instant now, const recovery::RateSample& sample, double in_flight);
   void update_state(Instant now, double in_flight);
   void finish_probe(Instant now);
   void update_cwnd(double acked);
   void enter(Instant now, State state);
 
+  bool has_queue() const;
+  bool is_queue_full() const;
   double pacing_gain() const;
   Nanoseconds round_time() const;
   double inflight(double gain) const;  // `gain` times the BDP, in bytes
@@ -78,11 +83,17 @@ class Bbr final : public CongestionController {
 
   MaxFilter max_bw_;
   double bw_latest_ = 0;  // the maximum of this round
+  double bw_previous_ = 0;
   MaxFilter extra_acked_;
   double acked_surplus_ = 0;  // bytes beyond what max_bw explains
   Instant last_ack_at_{};
   std::optional<Nanoseconds> min_rtt_;
   std::optional<Instant> min_rtt_stamp_;
+  Nanoseconds latest_rtt_{0};
+  MaxFilter max_rtt_;  // seconds
+  // How long the RTT has been too high for the window to sustain max_bw.
+  Instant high_rtt_since_{};
+  int high_rtt_rounds_ = 0;
 
   bool full_bw_reached_ = false;
   double full_bw_ = 0;  // the baseline for growth, in Startup and in a probe
@@ -92,6 +103,8 @@ class Bbr final : public CongestionController {
   RandomLossEstimator random_loss_;
   PolicerDetector policer_;
   Instant policed_until_{};
+  double policed_bw_ = 0;  // at the last backoff
+  int backoffs_ = 0;       // since the last interval without excess loss
 };
 
 }  // namespace ginnel::congestion

@@ -2,6 +2,8 @@
 #pragma once
 #include <optional>
 
+#include "base/instant.h"
+
 namespace ginnel::congestion {
 
 struct LossCount {
@@ -9,19 +11,37 @@ struct LossCount {
   double lost = 0;
 
   void add(bool is_lost) { ++packets, lost += is_lost; }
+  double rate() const { return packets > 0 ? lost / packets : 0; }
 };
 
-// Measures the loss of packets that were sent below the estimated bandwidth. If the estimate
-// includes congestion drops, those packets see fewer of them, so the error shrinks with each cycle.
+// Measures the loss of packets that were sent below the estimated bandwidth. These also suffer the
+// drops that other senders cause, and senders that tolerate each other's drops flood the bottleneck
+// together. The estimate therefore falls quickly, rises slowly, and discounts loss at a full queue.
 class RandomLossEstimator {
  public:
-  void add(bool is_lost, bool was_slow);
-  void on_round_end();
+  struct Packet {
+    bool is_lost = false;
+    bool was_slow = false;
+    bool was_queue_full = false;
+  };
+  void add(const Packet& packet);
+  // `is_persistent` means that backing off repeatedly has not reduced the loss.
+  void on_round_end(Instant now, bool is_persistent);
   std::optional<double> rate() const { return rate_; }
+  // Also available before the first slow packets, but then it may include a policer's drops.
+  double best_guess() const {
+    return rate_.value_or(with_room_.packets > 0 ? with_room_.rate() : 1);
+  }
 
  private:
-  LossCount batch_;
+  void check_overestimate();
+
+  LossCount slow_;
+  double slow_overflows_ = 0;  // packets lost while the queue was full
+  LossCount quiet_;            // all packets, while their loss is far below the estimate
+  LossCount with_room_;
   bool was_last_slow_ = false;
+  Instant updated_at_{};
   std::optional<double> rate_;
 };
 
@@ -34,10 +54,12 @@ class PolicerDetector {
   // Returns true if the sender should slow down to the delivery rate.
   bool on_round_end(double random_loss);
   bool was_last_interval_lossy() const { return lossy_intervals_ > 0; }
+  double last_loss() const { return last_loss_; }
 
  private:
   LossCount interval_;
   int lossy_intervals_ = 0;
+  double last_loss_ = 0;
 };
 
 }  // namespace ginnel::congestion

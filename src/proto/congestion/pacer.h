@@ -12,9 +12,11 @@ class Pacer {
   // `rate` is in bytes per second. `has_more` means that the next packet waits only for the pacer.
   void on_packet_sent(Instant now, std::size_t bytes, double rate, bool has_more);
   Instant next_send() const { return next_burst_at_; }
+  // When the packets sent so far have passed a bottleneck of the pacing rate.
+  Instant free_at() const { return free_at_; }
 
  private:
-  Instant free_at_{};  // when the last packet finishes at the pacing rate
+  Instant free_at_{};
   Instant next_burst_at_{};
   bool had_more_ = false;
 };

@@ -18,6 +18,8 @@ struct Params {
   std::size_t max_bw_filter_rounds = 10;  // BBRv1 BtlBwFilterLen; also Linux's extra_acked window
   Nanoseconds min_rtt_filter_len = 10s;   // BBRv1 RTpropFilterLen
   Nanoseconds extra_acked_max = 100ms;    // Linux bbr_extra_acked_max_us
+  double queue_thresh = kPacketBytes;     // bytes; Ginnel: less is only serialization delay
+  double full_queue_ratio = 0.75;         // of the recent maximum delay; Ginnel: allows for noise
 
   // --- Startup and Drain
   double initial_cwnd = 32 * kPacketBytes;  // bytes; Chromium's QUIC
@@ -26,6 +28,7 @@ struct Params {
   double full_bw_growth = 1.25;             // BBRv1 BBRCheckFullPipe
   int full_bw_rounds = 3;                   // BBRv1 BBRCheckFullPipe
   int drain_rounds_max = 3;                 // BBRv3 CheckDrainDone
+  double startup_loss_thresh = 0.2;         // Linux bbr_lt_loss_thresh, beyond the random loss
 
   // --- ProbeBW
   double cwnd_gain = 2;                     // BBRv1
@@ -34,25 +37,36 @@ struct Params {
   int cruise_rounds = 6;                    // BBRv1 pacing_gain_cycle
   double pacing_margin = 0.01;              // BBRv3 PacingMarginPercent
   double min_pipe_cwnd = 4 * kPacketBytes;  // bytes; BBRv1 BBRMinPipeCwnd
-  double probe_growth = 1.125;    // Ginnel: a probe succeeds with half of its possible gain
-  int probes_before_startup = 3;  // Ginnel: the bandwidth has about doubled
+  double probe_growth = 1.125;            // Ginnel: a probe succeeds with half of its possible gain
+  int probes_before_startup = 3;          // Ginnel: the bandwidth has about doubled
+  double probe_extra = 6 * kPacketBytes;  // bytes per round; Ginnel: additive increase
+  double probe_up_gain_max = 1.5;         // Ginnel: limits probe_extra on a small BDP
+  double probe_down_bytes = 8 * kPacketBytes;  // Ginnel: enough to drain a queue and measure loss
 
   // --- ProbeRTT
-  double probe_rtt_cwnd_gain = 0.5;        // BBRv3 ProbeRTTCwndGain
+  double probe_rtt_cwnd_gain = 0.25;       // Ginnel: between BBRv1 (0) and BBRv3 (0.5)
   Nanoseconds probe_rtt_duration = 200ms;  // BBRv1 ProbeRTTDuration
+  Nanoseconds stale_rtt_time = 1s;         // Ginnel: longer than a scheduling delay
+  int stale_rtt_rounds = 4;                // Ginnel: longer than a pause and its burst
 
   // --- Loss
   double loss_memory = 1000;            // packets; Ginnel: ten losses at 1%
   double burst_memory = 50;             // lost packets; Ginnel
-  double random_loss_gain = 0.25;       // per sample; Ginnel
+  double random_loss_gain = 0.25;       // per sample, at most; Ginnel
+  Nanoseconds random_loss_memory = 5s;  // Ginnel: longer than a competitor's Startup
+  int futile_backoffs = 5;              // Ginnel: after these, the remaining loss is random
   double max_filter_sigmas = 1.5;       // the expected maximum of ten normal samples
   double random_loss_max = 1. / 3;      // Ginnel: limits the compensation to a factor of 1.5
-  double loss_thresh = 0.01;            // Ginnel: half of BBRv3 LossThresh, beyond the random loss
+  double loss_thresh = 0.02;            // BBRv3 LossThresh, beyond the random loss
   double excess_loss_sigmas = 3;        // Ginnel: the random loss is only an estimate
   double loss_sample_packets = 32;      // Ginnel: the fewest that give a usable loss rate
   int policer_intervals = 2;            // Linux bbr_lt_bw_interval_done
   Nanoseconds policer_probe_wait = 2s;  // BBRv3 bw_probe_wait
-  double policed_gain = 0.9;            // BBRv3 ProbeBW_DOWN pacing gain
+  double policer_probe_bytes = 200 * kPacketBytes;  // Ginnel: three times what a detection takes
+  Nanoseconds policer_probe_wait_max = 10s;         // Ginnel: BBRv1 RTpropFilterLen
+  double policer_bw_ratio = 0.25;  // Ginnel: twice Linux bbr_lt_bw_ratio, for shorter intervals
+  double beta = 0.7;               // BBRv3 Beta
+  double policed_gain = 0.9;       // BBRv3 ProbeBW_DOWN pacing gain
 
   // --- Pacing
   Nanoseconds send_quantum = 1ms;        // BBRv3 SetSendQuantum
@@ -60,12 +74,15 @@ struct Params {
   double pacing_rate_min = 3000;         // bytes per second; Ginnel: two packets
   std::size_t urgent_bytes = 16 * 1024;  // Ginnel: per round, beyond cwnd
   Nanoseconds urgent_debt_max = 200ms;  // Ginnel: how far urgent packets may run ahead of the pacer
+  Nanoseconds ack_hold_max = 25ms;      // RFC 9000 max_ack_delay
 
   // --- Probe timeout
   Nanoseconds timer_granularity = 4ms;  // RFC 9002 kGranularity, raised to a scheduler tick
   int pto_backoff_divisor = 8;          // Ginnel: the backoff prolongs an outage by at most 1/8
   Nanoseconds pto_max = 1s;             // Ginnel: an RTT sample can be as long as a pause
   int outage_pto_count = 2;             // Ginnel: one timeout is only a tail loss
+  Nanoseconds outage_pto_max = 200ms;   // Ginnel: on a lossy path, several probes in a row can fail
+  Nanoseconds outage_probe_duration = 15s;  // Ginnel: longer than a radio pause; then pto_max
 };
 
 inline constexpr Params kParams;

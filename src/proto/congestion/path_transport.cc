@@ -56,9 +56,7 @@ Result<void, recovery::Drop> PathTransport::handle_ack(Instant now, ConstBytes b
   feedback_.assign(ack->feedback.begin(), ack->feedback.begin() + ack->feedback_count);
   const recovery::RateSample sample = sent_packets_.on_ack(now, *ack);
   if (sample.newly_acked == 0) return {};
-  // What an outage dropped says nothing about the path afterward.
-  if (std::exchange(pto_count_, 0) >= kParams.outage_pto_count)
-    (void)sent_packets_.take_new_outcomes();
+  if (std::exchange(pto_count_, 0) >= kParams.outage_pto_count) first_after_outage_ = next_number();
   wants_probe_ = false;
   waiting_since_ = now;
   if (sample.is_round_start) bytes_beyond_cwnd_ = 0;
@@ -80,6 +78,9 @@ void PathTransport::set_initial_loss(double loss) {
 
 void PathTransport::count_outcomes() {
   for (const recovery::PacketOutcome& outcome : sent_packets_.take_new_outcomes()) {
+    // What an outage dropped says nothing about the path afterward.
+    if (outcome.number < first_after_outage_) continue;
+    last_counted_ = outcome.number;
     controller_->on_outcome(outcome);
     loss_.add(outcome.is_lost, kParams.loss_memory);
     if (!outcome.is_lost) continue;
@@ -93,6 +94,14 @@ std::optional<std::uint32_t> PathTransport::poll_feedback() {
   const std::uint32_t value = feedback_.back();
   feedback_.pop_back();
   return value;
+}
+
+// On a slow link, an ACK would only queue behind the previous packet, or overflow a short queue.
+// Waiting here takes no longer, and merges it with later ACKs.
+std::optional<Instant> PathTransport::next_ack() const {
+  const std::optional<Instant> due = received_packets_.next_ack();
+  if (!due) return std::nullopt;
+  return std::clamp(pacer_.free_at(), *due, *due + kParams.ack_hold_max);
 }
 
 void PathTransport::restart() {
@@ -116,8 +125,13 @@ std::optional<Instant> PathTransport::probe_time() const {
                           std::max(4 * rtt.rttvar(), kParams.timer_granularity) +
                           recovery::ReceivedPacketTracker::kMaxAckDelay;
   const Instant last = std::max(sent_packets_.last_sent(), waiting_since_);
-  const Nanoseconds backoff = (last - waiting_since_) / kParams.pto_backoff_divisor;
-  return last + std::min(std::max(pto, backoff), kParams.pto_max);
+  const Nanoseconds silence = last - waiting_since_;
+  // Packets that waited out a pause inflate the RTT, and those behind them may have been dropped.
+  const bool is_outage =
+      pto_count_ >= kParams.outage_pto_count || last_counted_ < first_after_outage_;
+  const bool is_recent_outage = is_outage && silence < kParams.outage_probe_duration;
+  return last + std::min(std::max(pto, silence / kParams.pto_backoff_divisor),
+                         is_recent_outage ? kParams.outage_pto_max : kParams.pto_max);
 }
 
 std::optional<Instant> PathTransport::next_timeout() const {
@@ -139,7 +153,7 @@ PathStats PathTransport::stats() const {
           .min_rtt = model.min_rtt,
           .smoothed_rtt = sent_packets_.rtt().has_sample() ? smoothed_rtt() : 0ns,
           .loss = loss_.value,
-          .random_loss = std::min(model.random_loss.value_or(1), loss_.value),
+          .random_loss = std::min(model.random_loss, loss_.value),
           .loss_burst_length = 1 / std::max(1 - consecutive_loss_.value, 1 / kParams.burst_memory),
           .packets_sent = sent_packets_.packets_sent(),
           .packets_lost = sent_packets_.packets_lost() - sent_packets_.spurious_losses(),

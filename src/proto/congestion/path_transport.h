@@ -13,7 +13,7 @@
 //
 //   // Receiving:
 //   path.on_packet_received(now, number);
-//   if (path.next_ack() <= now) path.write_ack(now, out);  // unnumbered and unpaced
+//   if (path.next_ack() <= now) path.write_ack(now, out);  // unnumbered
 //
 // Not thread-safe. Uses about 3 KB plus 48 bytes per packet in flight (at most 65536), and constant
 // work per packet.
@@ -84,7 +84,7 @@ class PathTransport {
   void send_feedback(std::uint32_t value) { received_packets_.add_feedback(value); }
   // When an ACK is due, or nullopt if none is pending. write_ack() may be called earlier to
   // piggyback it.
-  std::optional<Instant> next_ack() const { return received_packets_.next_ack(); }
+  std::optional<Instant> next_ack() const;
   // Returns the size, or 0 if no ACK is pending or it does not fit. AckFrame::kBytesMax always
   // suffices.
   std::size_t write_ack(Instant now, Bytes out) { return received_packets_.write_ack(now, out); }
@@ -107,6 +107,8 @@ class PathTransport {
   recovery::ReceivedPacketTracker received_packets_;
   std::unique_ptr<CongestionController> controller_;
   Pacer pacer_;
+  recovery::PacketNumber first_after_outage_ = 0;
+  recovery::PacketNumber last_counted_ = 0;
   std::size_t bytes_beyond_cwnd_ = 0;  // in this round
   Instant waiting_since_{};            // for the next ACK
   int pto_count_ = 0;

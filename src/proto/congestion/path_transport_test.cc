@@ -112,6 +112,29 @@ TEST(PathTransport, CapsPtoDuringLongOutage) {
   }
 }
 
+TEST(PathTransport, ProbesOftenDuringShortOutage) {
+  TransportPair pair;
+  pair.send(kBegin);
+  int late_probes = 0;
+  for (Instant now = kBegin; now < kBegin + 12s; now = *pair.sender.next_timeout()) {
+    pair.sender.handle_timeout(now);
+    pair.send(now);
+    late_probes += now >= kBegin + 10s;
+  }
+  EXPECT_EQ(late_probes, 10);
+}
+
+TEST(PathTransport, AckWaitsBrieflyForEarlierPackets) {
+  const Instant now = kBegin + 1s;
+  PathTransport path(1s);  // paces a packet every 11 ms
+  path.on_packet_received(now, 1);
+  EXPECT_EQ(path.next_ack(), now);
+  path.on_packet_sent(now, 1500, false);
+  EXPECT_GT(path.next_ack(), now + 5ms);
+  for (int i = 0; i < 10; ++i) path.on_packet_sent(now, 1500, false);
+  EXPECT_EQ(path.next_ack(), now + 25ms);
+}
+
 TEST(PathTransport, RejectsAckOfUnsentPacket) {
   TransportPair pair;
   pair.send(kBegin);
