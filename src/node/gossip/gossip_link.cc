@@ -99,6 +99,7 @@ std::size_t GossipLink::poll_frame(Instant now, Channels::Packet& packet, Bytes 
 //            | KCP | length      | body …
 std::size_t GossipLink::poll_kcp(Instant now, Channels::Packet& packet, Bytes out) {
   if (!channels_ || out.empty()) return 0;
+  packet.frame_bytes = Channels::kSmallFrameBytes;  // gossip is never offered a full-sized packet
   const std::size_t size = channels_->poll_frame(now, packet, out.subspan(1));
   if (size == 0) {
     channels_->release_idle();  // frees memory; a hub has many idle links
