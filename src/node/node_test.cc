@@ -355,6 +355,27 @@ TEST_F(NodeTest, PingsOverRelay) {
   EXPECT_TRUE(wire_.run(2s, [&] { return alice->pongs == 1; }));
 }
 
+TEST_F(NodeTest, RelaySlotOutlivesRegistrationBriefly) {
+  const auto alice = join_and_start("alice");
+  const auto bob = join_and_start("bob");
+  ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "bob"); }));
+  ByteVector held;
+  wire_.tap = [&](const Endpoint& from, const Endpoint&, ConstBytes bytes) {
+    if (from == alice->host->endpoint && relay::parse_header(bytes)) held = to_vector(bytes);
+  };
+  ASSERT_TRUE(alice->node->pings().send(wire_.now(), "bob", 1, 1, 56));
+  ASSERT_TRUE(wire_.run(2s, [&] { return !held.empty(); }));
+  alice->host->down = true;
+  const auto is_relayed_after = [&](Nanoseconds pause) {
+    wire_.run(pause, [] { return false; });
+    ByteVector copy = held;
+    return hub_->node->hub().relay(wire_.now(), copy).has_value();
+  };
+  EXPECT_TRUE(is_relayed_after(20s));
+  EXPECT_FALSE(hub_->node->hub().find_registered(alice->node->self().id));
+  EXPECT_FALSE(is_relayed_after(20s));
+}
+
 TEST_F(NodeTest, RestartedHubReconnectsToPeers) {
   const auto alice = join_and_start("alice");
   const auto bob = join_and_start("bob");
