@@ -42,6 +42,26 @@ class NodeLinkRepairTest : public NodeTest {
     }
     return alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair;
   }
+  // Returns how long a message from Alice takes to reach Bob.
+  Nanoseconds time_message(std::size_t bytes) {
+    bob_->node->messages().subscribe("timed");
+    bob_->messages.clear();
+    bob_->events.clear();
+    const Instant start = wire_.now();
+    EXPECT_TRUE(alice_->node->messages().send(start, "bob", "timed", ByteVector(bytes)));
+    EXPECT_TRUE(wire_.run(5s, [&] { return !bob_->messages.empty(); }));
+    return wire_.now() - start;
+  }
+  // 10 Gbit/s and an RTT of 100 us, on a direct path.
+  void use_lan() {
+    wire_.extra_delay = [this](const Endpoint& from, const Endpoint&) {
+      if (from != alice_->host->endpoint) return 50us - kOneWayDelay;
+      link_idle_at_ = std::max(link_idle_at_, wire_.now()) + 1200ns;
+      return link_idle_at_ - wire_.now() + 50us - kOneWayDelay;
+    };
+    time_message(2000);
+    wire_.run(5s, [] { return false; });
+  }
   // Sends TCP packets of one flow, with consecutive sequence numbers.
   void send(int count, Nanoseconds interval = 5ms) { send_to(*bob_, count, interval); }
   void send_to(const TestNode& to, int count, Nanoseconds interval = 5ms) {
@@ -156,6 +176,51 @@ TEST_F(NodeLinkRepairTest, DoesNotRetransmitToEveryNewAddress) {
   send_to(*hub_, 50, 20ms);
   EXPECT_GT(victim.port, 1020);
   EXPECT_LT(to_victim, 50'000u);
+}
+
+TEST_F(NodeLinkRepairTest, DoesNotRetransmitMessagesToEveryNewAddress) {
+  wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
+    return from == alice_->host->endpoint || to == alice_->host->endpoint;
+  };
+  ASSERT_TRUE(hub_->node->messages().send(wire_.now(), "alice", "bulk", ByteVector(200'000)));
+  wire_.run(100ms, [] { return false; });
+  Endpoint victim = *Endpoint::parse("203.0.113.99:1000");
+  std::size_t to_victim = 0;
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
+    if (to.address == victim.address) to_victim += bytes.size();
+    if (from != alice_->host->endpoint || to != kHubEndpoint) return;
+    ++victim.port;
+    wire_.send(victim, to, bytes);
+  };
+  send_to(*hub_, 50, 20ms);
+  EXPECT_GT(victim.port, 1020);
+  EXPECT_LT(to_victim, 50'000u);
+}
+
+TEST_F(NodeLinkRepairTest, PacingDoesNotDelayMessagesOnLan) {
+  use_lan();
+  for (const std::size_t bytes : {100u, 4000u, 30'000u}) {
+    Nanoseconds total{0};
+    for (int i = 0; i < 100; ++i) total += time_message(bytes);
+    EXPECT_LT(total / 100us, 150) << "mean microseconds for " << bytes << " bytes";
+  }
+}
+
+TEST_F(NodeLinkRepairTest, LargeMessagesFillLan) {
+  use_lan();
+  EXPECT_LT(time_message(1'000'000) / 1us, 10'000);
+  for (int i = 0; i < 15; ++i) {
+    wire_.run(100ms, [] { return false; });
+    EXPECT_LT(time_message(1'000'000) / 1us, 3000) << "message " << i;
+  }
+}
+
+TEST_F(NodeLinkRepairTest, OccasionalMessagesDoNotLowerPacingRate) {
+  for (int i = 0; i < 60; ++i) {
+    time_message(100'000);
+    wire_.run(500ms, [] { return false; });
+  }
+  EXPECT_LT(time_message(100'000) / 1ms, 3 * kOneWayDelay / 1ms);
 }
 
 TEST_F(NodeLinkRepairTest, SparsePeersLeaveBufferForBulkPeer) {

@@ -166,8 +166,10 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
 bool Node::handle_stream_frame(Instant now, Session& session, const wire::Frame& frame) {
   if (frame.type == FrameType::kGossip) return cluster_.handle_frame(now, session, frame.body);
   const bool is_accepted = messaging_.handle_packet(now, session, frame.type, frame.body);
+  const wireguard::PeerHandle handle = session.handle;
   handle_stream_events(now, session);
-  return is_accepted;
+  const Session* live = find(handle);
+  return is_accepted && live && !Messaging::has_denied(*live);
 }
 
 void Node::handle_outcomes(Instant now, Session& session) {

@@ -251,6 +251,20 @@ TEST_F(AclEnforcerTest, SenderLearnsOfDenialByLocalRules) {
   EXPECT_EQ(bob_->messages.size(), 1u);
 }
 
+TEST_F(AclEnforcerTest, SenderLearnsOfDenialDespiteLoss) {
+  bob_->node->access().set_local_rules(kPingOnly);
+  for (int i = 1; i <= 4; ++i) {
+    ASSERT_TRUE(alice_->node->messages().send(now(), "bob", "chat", bytes_of("x")));
+    // Every new packet from Bob repeats his ACKs, and overtakes the lost denial.
+    ASSERT_TRUE(alice_->node->messages().send(now(), "bob", "news", ByteVector(3000)));
+    wire_.drop = [&, is_first = true](const Endpoint& from, const Endpoint&) mutable {
+      return from == bob_->host->endpoint && std::exchange(is_first, false);
+    };
+    run_for(3s);
+    EXPECT_EQ(count<Undelivered>(alice_), 2 * i);
+  }
+}
+
 TEST_F(AclEnforcerTest, PortScanDoesNotFloodLog) {
   bob_->node->access().set_local_rules(kPingOnly);
   for (std::uint16_t port = 0; port < 1000; ++port) {

@@ -57,7 +57,10 @@ SessionRepair& repair_of(Session& session) {
 // The peer may remember packet numbers from an earlier session, so they follow the clock.
 recovery::PacketNumber first_packet_number(Instant now, const Session& session) {
   const auto ticks = static_cast<recovery::PacketNumber>(std::max(now - Instant{}, 4000ns) / 4us);
-  return std::max(ticks, session.repair ? session.repair->next_number : 0);
+  const recovery::PacketNumber next = session.repair ? session.repair->next_number : 0;
+  // After hours of idling, the low 32 bits could otherwise land just behind the last number.
+  constexpr auto kJumpMax = recovery::ReceivedPacketTracker::kRestartThreshold;
+  return next == 0 ? ticks : std::clamp(ticks, next, next + kJumpMax);
 }
 
 std::optional<Instant> link_expiry(const Session& session) {
@@ -337,8 +340,7 @@ void LinkRepairManager::handle_route_change(Instant now, Session& session, bool 
   session.probing_packets = 0;
   if (!session.link()) return;
   if (!is_validated || sessions_.egresses_over_tcp(session)) set_mode(now, session, {});
-  if (!is_validated) session.link()->reset_sender();
-  session.link()->restart();
+  session.link()->restart(is_validated);
 }
 
 }  // namespace ginnel::node

@@ -248,9 +248,11 @@ void PeerLink::handle_timeout(Instant now, const Deliver& deliver) {
   polled_at_ = now;
 }
 
-void PeerLink::restart() {
-  path_.restart();
+void PeerLink::restart(bool is_validated) {
   duplication_ = {};
+  if (is_validated) return path_.restart();
+  reset_sender();
+  path_.reset_controller();
 }
 
 std::optional<Instant> PeerLink::idle_since() const {

@@ -86,8 +86,8 @@ class PeerLink {
   void handle_frame(Instant now, const wire::Frame& frame, const Deliver& deliver);
   std::optional<Instant> next_timeout() const;
   void handle_timeout(Instant now, const Deliver& deliver);
-  // Call when the session's route changes.
-  void restart();
+  // Call when the session's route changes. Unless `is_validated`, pending IP packets are discarded.
+  void restart(bool is_validated);
   // Drain after handle_frame(), handle_timeout() and restart().
   std::optional<recovery::PacketOutcome> poll_outcome(Instant now);
   // When the last numbered packet was sent or received, or nullopt while the link has work or

@@ -69,7 +69,11 @@ bool PathManager::mtu_is_known(const Session& session) const {
 // Rebuilds the forwarding table if the MTU changed.
 void PathManager::publish_mtu(Session& session) {
   const std::pair mtu{static_cast<std::uint32_t>(mtu_to(session)), mtu_is_known(session)};
-  if (std::exchange(session.path.published, mtu) != mtu) out_.forwarding_changed();
+  const auto before = std::exchange(session.path.published, mtu);
+  if (before != mtu) out_.forwarding_changed();
+  // The controller has taken the loss of the oversized packets for congestion.
+  if (session.link() && mtu.first + PeerLink::kOverheadBytes < before.first)
+    session.link()->path().reset_controller();
 }
 
 // Returns nullopt while no probe can be sent, so that the timer does not spin.

@@ -34,6 +34,7 @@ SendPermit PathTransport::permit(Instant now) const {
   const double bdp = controller_->model().bandwidth * to_seconds(smoothed_rtt());
   return {.allows_bulk = may_send(now) || wants_data_in_probe(),
           .allows_urgent = may_send_urgent(now) || wants_data_in_probe(),
+          .is_lossy = loss_.value * kParams.loss_memory >= 1,
           .bdp_bytes = static_cast<std::uint32_t>(std::min<double>(bdp, INT32_MAX))};
 }
 
@@ -42,8 +43,10 @@ void PathTransport::on_packet_sent(Instant now, std::size_t bytes, bool is_app_l
   if (in_flight == 0) waiting_since_ = now;
   if (in_flight >= cwnd) bytes_beyond_cwnd_ += bytes;
   const bool is_cwnd_limited = in_flight + bytes >= cwnd;
+  // The first flight after idling cannot fill the path, even if more data is queued.
+  const bool was_idle = std::exchange(was_app_limited_, is_app_limited) && in_flight < bytes;
   is_app_limited = is_app_limited && !is_cwnd_limited;
-  sent_packets_.on_packet_sent(now, bytes, is_app_limited, controller_->mark());
+  sent_packets_.on_packet_sent(now, bytes, is_app_limited || was_idle, controller_->mark());
   pacer_.on_packet_sent(now, bytes, controller_->pacing_rate(),
                         !is_app_limited && !is_cwnd_limited);
   wants_probe_ = false;
@@ -103,6 +106,13 @@ void PathTransport::restart() {
   bytes_beyond_cwnd_ = 0;
   pto_count_ = 0;
   wants_probe_ = false;
+}
+
+void PathTransport::reset_controller() {
+  if (sent_packets_.bytes_in_flight() == 0) return restart();
+  controller_ = std::make_unique<Bbr>(std::nullopt);
+  pto_count_ = kParams.outage_pto_count + 1;
+  resume();
 }
 
 void PathTransport::resume() { wants_probe_ = pto_count_ > 0 && !sent_packets_.is_full(); }

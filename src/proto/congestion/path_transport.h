@@ -65,6 +65,9 @@ class PathTransport {
 
   // Call after a path change. Declares all in-flight packets lost (RFC 9000 section 9.4).
   void restart();
+  // Like restart(), but the packets stay in flight, so nothing is retransmitted until a probe is
+  // acknowledged. Their loss is not reported to the new controller.
+  void reset_controller();
   // Call when a silent peer is heard again. Probes without waiting for the backoff.
   void resume();
   // Seeds the loss rate (0 to 1) from an outside measurement.
@@ -111,6 +114,7 @@ class PathTransport {
   Instant waiting_since_{};            // for the next ACK
   int pto_count_ = 0;
   bool wants_probe_ = false;
+  bool was_app_limited_ = false;         // at the last packet
   std::vector<std::uint32_t> feedback_;  // from the last ACK frame
 
   // Statistics.

@@ -7,6 +7,7 @@ namespace ginnel::congestion {
 struct SendPermit {
   bool allows_bulk = false;     // any packet
   bool allows_urgent = false;   // packets of sparse, latency-sensitive flows
+  bool is_lossy = false;        // packets were lost recently
   std::uint32_t bdp_bytes = 0;  // 0 if unknown
 };
 

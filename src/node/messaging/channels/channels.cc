@@ -140,6 +140,7 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
     return Fail(Drop::kEpochMismatch);
   }
   invalidate_caches();
+  has_denied_ = false;
   if (now >= next_shrink_) shrink_buffers(now);
   return type == FrameType::kKcpWindow ? handle_window_packet(now, *packet)
                                        : handle_data_packet(now, *packet);

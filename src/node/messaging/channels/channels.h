@@ -48,6 +48,10 @@ inline constexpr std::size_t kControlWindowBytes = std::size_t{1} << 20;
 // 4096 in flight.
 inline constexpr std::size_t kAckReserveBytes = std::size_t{256} << 10;
 
+// Sending pauses while this many segments await their outcome. The congestion window is no bound,
+// since a peer can inflate it and then elicit window updates, which the budget does not cover.
+inline constexpr std::size_t kSegmentsInFlightMax = 1 << 15;
+
 // Bulk streams get at least one frame in this many, so they are never starved.
 inline constexpr std::uint32_t kBulkFrameInterval = 8;
 
@@ -191,9 +195,11 @@ class Channels {
   // recovers, it delivers only the ones it had already received.
   // If `only` is set, affects only the stream with that number.
   std::vector<AbandonedMessage> abandon_unacked(std::optional<std::uint64_t> only = {});
-  // Discards a channel's incoming streams along with their pending ACKs, and tells the sender,
-  // which therefore still has the messages to report.
+  // Discards a channel's incoming streams and tells the sender.
   void deny(const KcpStreamKey& key);
+  // Whether deny() was called since the last handle_kcp(). If so, that packet must not be
+  // acknowledged, so that the sender still has the messages to report.
+  bool has_denied() const { return has_denied_; }
   // Handles the reset of an incoming stream.
   void handle_reset(std::uint32_t number);
 
@@ -298,7 +304,7 @@ class Channels {
   std::uint32_t next_stream_number_ = 1;  // never reused
   IncomingMap in_;
   SeenKcpStreams seen_;
-  std::multimap<recovery::PacketNumber, SentSegment> in_flight_;  // bounded by the transport
+  std::multimap<recovery::PacketNumber, SentSegment> in_flight_;  // see kSegmentsInFlightMax
   // Round-robin positions in out_, for sparse and bulk streams.
   std::array<std::uint32_t, 2> last_served_{};
   std::uint32_t frames_sent_ = 0;              // excluding control frames
@@ -311,6 +317,7 @@ class Channels {
   mutable std::optional<std::optional<Instant>> cached_timeout_;
   mutable std::optional<std::size_t> outstanding_;  // outstanding_messages()
   bool awaits_idle_channel_ = false;
+  bool has_denied_ = false;
   bool nothing_to_send_ = false;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // existing segments keep their size
 };

@@ -137,6 +137,7 @@ void Channels::discard_stream(const KcpStreamKey& key) {
 }
 
 void Channels::deny(const KcpStreamKey& key) {
+  has_denied_ = true;
   std::erase_if(in_, [&](const auto& entry) {
     const wire::MessageNack nack{entry.first, wire::MessageNack::Code::kKcpStreamDenied};
     return entry.second->key == key && send_control(nack.kControlType, wire::to_bytes(nack));

@@ -354,7 +354,7 @@ TEST_F(ChannelsTest, UnreadMessageBlocksOnlyItsChannel) {
   run(30s);
   // At most the receiver's window, the messages that are ready there, and the sender's window.
   EXPECT_GE(slow * 50'000, 2 * kChannelWindowBytes - 100'000);
-  EXPECT_LE(slow * 50'000, kChannelWindowMax + kLossyWindowMax);
+  EXPECT_LE(slow * 50'000, 2 * kChannelWindowMax);
   ASSERT_TRUE(send("fast", bytes_of("x")));
   EXPECT_TRUE(run(1s, [&] { return received_.size() == 1; }));
 }
@@ -688,6 +688,21 @@ TEST_F(ChannelsTest, AcksButDiscardsMalformedStream) {
   }
   EXPECT_TRUE(b_->channels->readable_streams().empty());
   EXPECT_EQ(b_->budget.used(), 0u);
+}
+
+TEST_F(ChannelsTest, UnacknowledgedWindowUpdatesAreBounded) {
+  ByteVector probe(Channels::kEpochBytes + kcp::kHeaderBytes), out(kFrameBufferBytes);
+  Writer(probe).u16le(7).u16le(9).u32le(0).u8(static_cast<std::uint8_t>(kcp::Cmd::kWask));
+  Channels::Packet packet;
+  const auto is_answered = [&] {
+    ++packet.number;
+    return b_->channels->handle_kcp(now_, FrameType::kKcp, probe) &&
+           b_->channels->poll_frame(now_, packet, out) > 0;
+  };
+  for (std::size_t i = 0; i < kSegmentsInFlightMax; ++i) ASSERT_TRUE(is_answered());
+  EXPECT_FALSE(is_answered());
+  b_->channels->handle_outcome(now_, {.number = 1});
+  EXPECT_TRUE(is_answered());
 }
 
 }  // namespace

@@ -11,6 +11,7 @@ using wire::FrameType;
 std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
   if (packet.is_probe && !packet.needs_number && !has_unsent()) repeat_latest();
   if (nothing_to_send_ || !packet.permit.allows_urgent) return 0;
+  if (in_flight_.size() >= kSegmentsInFlightMax) return 0;
   frame_bytes_max_ = std::max(frame_bytes_max_, static_cast<std::uint16_t>(packet.frame_bytes));
   std::size_t size = poll_window_updates(now, packet, buffer);
   if (size == 0) size = poll_data(now, packet, buffer);
@@ -55,7 +56,7 @@ std::size_t Channels::poll_streams(Instant now, Packet& packet, Bytes buffer, bo
 std::size_t Channels::poll_stream(Instant now, Packet& packet, KcpSendStream& kcp_stream,
                                   Bytes buffer) {
   if (kcp_stream.is_bulk() && !packet.permit.allows_bulk) return 0;
-  kcp_stream.set_bdp(packet.permit.bdp_bytes);
+  kcp_stream.set_bdp(packet.permit.bdp_bytes, packet.permit.is_lossy);
   if (kcp_stream.number() != wire::kControlKcpStream)
     kcp_stream.set_bulk_packet_bytes(packet.frame_bytes - kFramePrefixBytes);
   return write_frame(now, packet, kcp_stream.kcp(), FrameType::kKcp, buffer);

@@ -17,10 +17,10 @@ KcpSendStream::KcpSendStream(std::uint32_t number, KcpStreamKey key, ConstBytes 
   GINNEL_ASSERT(written && *written == preamble.size());  // always fits an empty KCP
 }
 
-void KcpSendStream::set_bdp(std::size_t bdp_bytes) {
-  constexpr std::size_t kRoundTrips = 6;
-  path_window_ =
-      static_cast<std::uint32_t>(kRoundTrips * std::min(bdp_bytes, kLossyWindowMax / kRoundTrips));
+void KcpSendStream::set_bdp(std::size_t bdp_bytes, bool is_lossy) {
+  const std::uint64_t round_trips = is_lossy ? 6 : 4;
+  const std::uint64_t max_bytes = is_lossy ? kLossyWindowMax : kChannelWindowMax;
+  path_window_ = static_cast<std::uint32_t>(std::min(round_trips * bdp_bytes, max_bytes));
 }
 
 std::size_t KcpSendStream::window() const {

@@ -55,7 +55,7 @@ class KcpSendStream {
   const LazyKcp& kcp() const { return kcp_; }
 
   // Sizes the window as a multiple of the BDP, since each loss costs another RTT.
-  void set_bdp(std::size_t bdp_bytes);
+  void set_bdp(std::size_t bdp_bytes, bool is_lossy);
   // Packet size to use while bulk. Sparse streams keep kBaseKcpPacketBytes, so an undetected MTU
   // drop does not stall them.
   void set_bulk_packet_bytes(std::size_t bytes) {
