@@ -59,7 +59,7 @@ void Channels::emit_writable(const KcpSendStream& kcp_stream) {
 
 Result<void, Channels::SendError> Channels::push(const KcpStreamKey& key, std::size_t size,
                                                  const auto&... message) {
-  if (key.channel.empty() || key.channel.size() > wire::kChannelBytesMax) {
+  if (!wire::is_valid_channel(key.channel)) {
     return Fail(SendError::kBadChannel);
   }
   if (size > kLargestMessageBytes) return Fail(SendError::kTooLarge);
@@ -140,6 +140,7 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
     return Fail(Drop::kEpochMismatch);
   }
   invalidate_caches();
+  has_denied_ = false;
   if (now >= next_shrink_) shrink_buffers(now);
   return type == FrameType::kKcpWindow ? handle_window_packet(now, *packet)
                                        : handle_data_packet(now, *packet);
