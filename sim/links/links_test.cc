@@ -162,17 +162,26 @@ TEST(Links, ProbingDoesNotThrottleConstantRateVideo) {
   EXPECT_LT(CbrFlow(experiment, 1228, 6666us).run(90s).lost, 0.003);
 }
 
+// In a short queue, BBRv1 crowds out every flow that responds to loss. There the tunnel must do
+// better than plain CUBIC.
 TEST(Links, NeitherStarvesNorIsStarvedByTcp) {
   for (const CrossTraffic tcp : {CrossTraffic::kCubic, CrossTraffic::kBbr}) {
     for (const Nanoseconds queue : {15ms, 50ms, 300ms}) {
-      LinkExperiment experiment({.link = {.rate = 2.5e6, .queue = queue, .delay = 25ms},
-                                 .load = Load::kGreedy,
-                                 .cross_traffic = tcp,
-                                 .cross_traffic_start = 2s,
-                                 .scheduling_jitter = 1ms});
-      experiment.run(15s);
-      EXPECT_NEAR(measure(experiment, 30s).share, 0.5, queue < 50ms ? 0.4 : 0.35)
-          << static_cast<int>(tcp) << ", " << queue / 1ms;
+      const auto share = [&](Route route, Load load) {
+        LinkExperiment experiment({.link = {.rate = 2.5e6, .queue = queue, .delay = 25ms},
+                                   .route = route,
+                                   .load = load,
+                                   .cross_traffic = tcp,
+                                   .cross_traffic_start = 2s,
+                                   .scheduling_jitter = 1ms});
+        experiment.run(15s);
+        return measure(experiment, 30s).share;
+      };
+      SCOPED_TRACE(::testing::Message() << static_cast<int>(tcp) << ", " << queue / 1ms);
+      const double own = share(Route::kCore, Load::kGreedy);
+      const bool is_crowded_out = tcp == CrossTraffic::kBbr && queue == 15ms;
+      EXPECT_GT(own, is_crowded_out ? share(Route::kBare, Load::kTcp) : 0.15);
+      EXPECT_LT(own, 0.85);
     }
   }
 }
