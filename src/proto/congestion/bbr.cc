@@ -126,7 +126,8 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
   if (is_expired && in_flight > 0) {
     // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
     const double bdp = std::max(bw_latest_, bw_previous_) * to_seconds(round_time());
-    probe_rtt_cwnd_ = std::max(kParams.probe_rtt_cwnd_gain * bdp, kParams.min_pipe_cwnd);
+    const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
+    probe_rtt_cwnd_ = std::max(gain * bdp, kParams.min_pipe_cwnd);
     enter(now, State::kProbeRtt);
   }
   min_rtt_ = latest_rtt_;

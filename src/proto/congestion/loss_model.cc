@@ -12,6 +12,8 @@ namespace ginnel::congestion {
 void RandomLossEstimator::add(const Packet& packet) {
   quiet_.add(packet.is_lost);
   if (!packet.was_queue_full) with_room_.add(packet.is_lost);
+  if (with_room_.packets >= 2 * kParams.loss_memory)
+    with_room_ = {with_room_.packets / 2, with_room_.lost / 2};
   // The gap before the first slow packet was still that of the higher rate.
   if (!std::exchange(was_last_slow_, packet.was_slow) || !packet.was_slow) return;
   slow_.add(packet.is_lost);
@@ -22,6 +24,7 @@ void RandomLossEstimator::on_round_end(Instant now, bool is_persistent) {
   check_overestimate();
   if (slow_.packets < kParams.loss_sample_packets) return;
   const LossCount batch = std::exchange(slow_, {});
+  slow_total_ += batch.packets;
   const bool was_queue_full = std::exchange(slow_overflows_, 0) > batch.lost / 2;
   const Nanoseconds elapsed = now - std::exchange(updated_at_, now);
   double sample = std::min(batch.rate(), kParams.random_loss_max);
@@ -33,6 +36,11 @@ void RandomLossEstimator::on_round_end(Instant now, bool is_persistent) {
   const double gain = std::min(to_seconds(elapsed) / to_seconds(kParams.random_loss_memory),
                                kParams.random_loss_gain);
   rate_ = std::lerp(rate_.value_or(sample), sample, gain);
+}
+
+double RandomLossEstimator::best_guess() const {
+  if (slow_total_ >= kParams.loss_memory) return *rate_;
+  return with_room_.packets > 0 ? with_room_.rate() : 1;
 }
 
 // The loss at any sending rate is an upper bound on the random loss.

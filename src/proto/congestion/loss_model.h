@@ -28,10 +28,9 @@ class RandomLossEstimator {
   // `is_persistent` means that backing off repeatedly has not reduced the loss.
   void on_round_end(Instant now, bool is_persistent);
   std::optional<double> rate() const { return rate_; }
-  // Also available before the first slow packets, but then it may include a policer's drops.
-  double best_guess() const {
-    return rate_.value_or(with_room_.packets > 0 ? with_room_.rate() : 1);
-  }
+  // For sizing FEC. Until there are enough slow packets to resolve a low loss rate, it uses all
+  // packets that met no full queue, so it may include a policer's drops. 1 if there were none.
+  double best_guess() const;
 
  private:
   void check_overestimate();
@@ -39,7 +38,8 @@ class RandomLossEstimator {
   LossCount slow_;
   double slow_overflows_ = 0;  // packets lost while the queue was full
   LossCount quiet_;            // all packets, while their loss is far below the estimate
-  LossCount with_room_;
+  LossCount with_room_;        // recent packets that met no full queue
+  double slow_total_ = 0;      // packets
   bool was_last_slow_ = false;
   Instant updated_at_{};
   std::optional<double> rate_;

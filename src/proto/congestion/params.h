@@ -44,7 +44,8 @@ struct Params {
   double probe_down_bytes = 8 * kPacketBytes;  // Ginnel: enough to drain a queue and measure loss
 
   // --- ProbeRTT
-  double probe_rtt_cwnd_gain = 0.25;       // Ginnel: between BBRv1 (0) and BBRv3 (0.5)
+  double probe_rtt_cwnd_gain = 0.5;        // BBRv3 ProbeRTTCwndGain
+  double probe_rtt_queued_gain = 0.25;     // Ginnel: behind a queue, min_rtt may be inflated too
   Nanoseconds probe_rtt_duration = 200ms;  // BBRv1 ProbeRTTDuration
   Nanoseconds stale_rtt_time = 1s;         // Ginnel: longer than a scheduling delay
   int stale_rtt_rounds = 4;                // Ginnel: longer than a pause and its burst
