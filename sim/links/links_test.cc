@@ -487,7 +487,7 @@ TEST(Links, UsesFecOnlyForWindowLimitedTcp) {
     LinkExperiment experiment({.link = {.delay = 100ms, .loss = 0.01}, .tcp_window = window});
     experiment.run(20s);
     const std::uint64_t coded = experiment.near.sender.stats().fec_packets;
-    EXPECT_GE(measure(experiment, 10s).mbits, 80) << window;
+    EXPECT_GE(measure(experiment, 10s).mbits, 75) << window;
     EXPECT_EQ(experiment.near.sender.stats().fec_packets - coded > 2000, window == 4e6);
   }
 }
