@@ -123,7 +123,10 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
                           (high_rtt_rounds_ >= kParams.stale_rtt_rounds &&
                            now - high_rtt_since_ > kParams.stale_rtt_time);
   if (min_rtt_ && latest_rtt_ >= *min_rtt_ && !is_expired) return;
-  if (is_expired && in_flight > 0) {
+  // Deviation: an app-limited sender has no queue to drain, so it skips ProbeRTT and waits for a
+  // low sample. A high one may be due to its own bypassed packets.
+  if (min_rtt_ && is_app_limited_ && latest_rtt_ > round_time()) return;
+  if (is_expired && in_flight > 0 && !is_app_limited_) {
     // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
     const double bdp = std::max(bw_latest_, bw_previous_) * to_seconds(round_time());
     const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
