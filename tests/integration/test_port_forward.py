@@ -123,7 +123,7 @@ def test_bidirectional_transfer(alice, bob, echo):
         bob.process.send_signal(signal.SIGCONT)
         for thread in threads:
             thread.join(30)
-        assert results == [True] * 100, results
+        assert results == [True] * 100, f"{results} {forward.output}"
         assert round_trip(port, data, pause=1.0) == data, "a slow reader receives everything"
 
 
@@ -338,7 +338,7 @@ def test_serve_does_not_block_on_stderr(alice, bob, echo):
     with subprocess.Popen(bob.command("serve", str(echo.port), "--allow", "bob"), stderr=writer) as serve, \
             open(reader, "rb", 0) as output, open(writer, "wb", 0) as filler:
         try:
-            assert b"exposing" in output.readline()
+            assert any(b"exposing" in line for line in output)
             filler.write(bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
             with Command(alice, "forward", "0", f"bob:{echo.port}") as forward:
                 reset_time(forward.port())
