@@ -97,8 +97,8 @@ TEST_F(RelayRateTest, SplitsRateAmongActiveSenders) {
   EXPECT_NEAR(arrived_["alice>carol"], 1.8 * kHubRate, 0.2 * kHubRate);
   EXPECT_NEAR(arrived_["bob>carol"], 1.8 * kHubRate, 0.2 * kHubRate);
   run_for(4s, [&] { saturate("alice", "carol"); });
-  run_for(2s, [&] { saturate("alice", "carol"); });
-  EXPECT_GT(arrived_["alice>carol"], 1.7 * kHubRate);
+  run_for(4s, [&] { saturate("alice", "carol"); });  // long enough to average out a ProbeRTT
+  EXPECT_GT(arrived_["alice>carol"], 3.4 * kHubRate);
 }
 
 TEST_F(RelayRateTest, IpFloodIsShapedAtSenderAndSharesWithMessages) {

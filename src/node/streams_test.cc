@@ -156,7 +156,8 @@ TEST_F(StreamsTest, StalledReaderBlocksOnlyItsStream) {
     while (const auto n = alice_->node->streams().write(a_, data)) written += *n;
     return false;
   });
-  EXPECT_LE(written, 2 * kChannelWindowMax);
+  // Both windows, and the chunk that is ready for the reader.
+  EXPECT_LE(written, 2 * kChannelWindowMax + kStreamChunkBytes);
   ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hello")));
   EXPECT_TRUE(run(1s, [&] { return !bob_->messages.empty(); }));
 }
