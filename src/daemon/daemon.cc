@@ -6,6 +6,7 @@
 
 #include "daemon/control_socket.h"
 #include "daemon/heap_trim.h"
+#include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
 #include "daemon/version.h"
@@ -38,7 +39,8 @@ Result<void, Error> drop_privileges(const runtime::StartupState& state,
     if (!peer.psk_file.empty()) files.push_back(resolve_config_path(state.config, peer.psk_file));
   }
   if (const auto& hub = state.config.loaded.config.hub) {
-    for (const auto* name : {&hub->etcd.key_file, &hub->etcd.password_file}) {
+    for (const auto* name : {&hub->etcd.ca_file, &hub->etcd.cert_file, &hub->etcd.key_file,
+                             &hub->etcd.password_file}) {
       if (!name->empty()) files.push_back(resolve_config_path(state.config, *name));
     }
   }
@@ -171,19 +173,11 @@ Result<void, Error> Daemon::open_tun() {
 }
 
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
-  if (uses_kill_switch(config())) {
-    const auto network = runtime::read_host_network();
-    if (!network) return Fail(network.error());
-    const auto done =
-        engage_kill_switch(store().directory(), node().self().addresses.back(),
-                           {network->interfaces, network->addresses, network->routes});
-    if (!done) {
-      error.text += "; cannot apply routes.kill_switch: " + done.error().text;
-      return Fail(std::move(error));
-    }
-    error.text += "; the kill switch blocks internet access until `ginnel down --unblock`";
-  }
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
+  if (uses_kill_switch(config())) {
+    if (!block_internet(store().directory())) return Fail(std::move(error));
+    error.text += kKillSwitchNote;
+  }
   tun_error_ = std::move(error);
   spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", tun_error_->text);
   return {};
@@ -218,6 +212,7 @@ void Daemon::open_names() {
 }
 
 void Daemon::open_routes() {
+  HostJournal::discard_if_obsolete(store().directory());
   HostJournal::undo_leftovers(store().directory(),
                               uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
@@ -281,6 +276,7 @@ void Daemon::handle(const node::Event& event) {
     if (std::holds_alternative<node::SelfChanged>(event)) update_tun_addresses();
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
       names_changed();
+      if (routes_) routes_->members_changed();
       if (const auto info = node().status().peer_info(io::now(), changed->id))
         emit_peer_events(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
@@ -379,12 +375,17 @@ void Daemon::log(const node::Notice& notice) {
   }
 }
 
-Result<void, Error> Daemon::add_wg_client(wire::WgClient client) {
+Result<void, Error> Daemon::add_wg_client(const wire::WgClient& client) {
   if (disk_error()) return Fail(*disk_error());
-  auto done = node().wg_registry().add(io::now(), std::move(client));
+  auto done = node().wg_registry().add(io::now(), client);
   if (!done) return done;
+  if (!flush_state()) {
+    // The caller gets no configuration, so the client would only occupy its name.
+    node().wg_registry().withdraw(io::now(), client);
+    return Fail(*disk_error());
+  }
   publish_names();
-  return flush_state();
+  return {};
 }
 
 bool Daemon::revoke_wg_client(const std::string& name) {
@@ -405,8 +406,11 @@ DaemonInfo Daemon::status_info() const {
   if (out.tun) out.conflicts = tun_->skipped_ranges();
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
-  if (routes_) out.route_problems = routes_->problems();
-  if (routes_) out.forwarding_problems = routes_->forwarding_problems();
+  if (routes_) {
+    out.route_problems = routes_->problems();
+    out.broken_routes = routes_->broken();
+    out.forwarding_problems = routes_->forwarding_problems(out.broken_routes);
+  }
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
