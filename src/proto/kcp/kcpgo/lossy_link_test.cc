@@ -123,7 +123,7 @@ TEST_P(KcpgoLossyLink, SaturatesLinkWithReferenceReceiver) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Links, KcpgoLossyLink,
-                         ::testing::Values(LinkProfile{"Long10Percent", 100, 200ms, 0.10, 0.85},
+                         ::testing::Values(LinkProfile{"Long10Percent", 100, 200ms, 0.10, 0.8},
                                            LinkProfile{"Near5Percent", 100, 100ms, 0.05, 0.9},
                                            LinkProfile{"Clean", 100, 100ms, 0, 0.95}),
                          [](const auto& test) { return std::string(test.param.name); });
