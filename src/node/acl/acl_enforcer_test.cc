@@ -268,7 +268,7 @@ TEST_F(AclEnforcerTest, FiltersRepairedPackets) {
     send_udp(i % 2 == 0 ? 1 : 2, 1000);
     run_for(3ms);
   }
-  ASSERT_TRUE(alice_->node->sessions().find(bob_->node->self().id)->is_repaired());
+  ASSERT_TRUE(alice_->node->sessions().find(bob_->node->self().id)->is_managed());
   EXPECT_EQ(ports_reached(), std::set<std::uint16_t>{1});
 }
 
@@ -296,6 +296,20 @@ TEST_F(AclEnforcerTest, SenderLearnsOfDenialByLocalRules) {
   send();
   EXPECT_EQ(count<Undelivered>(alice_), 2);
   EXPECT_EQ(bob_->messages.size(), 1u);
+}
+
+TEST_F(AclEnforcerTest, SenderLearnsOfDenialDespiteLoss) {
+  bob_->node->access().set_local_rules(kPingOnly);
+  for (int i = 1; i <= 4; ++i) {
+    ASSERT_TRUE(alice_->node->messages().send(now(), "bob", "chat", bytes_of("x")));
+    // Every new packet from Bob repeats his ACKs, and overtakes the lost denial.
+    ASSERT_TRUE(alice_->node->messages().send(now(), "bob", "news", ByteVector(3000)));
+    wire_.drop = [&, is_first = true](const Endpoint& from, const Endpoint&) mutable {
+      return from == bob_->host->endpoint && std::exchange(is_first, false);
+    };
+    run_for(3s);
+    EXPECT_EQ(count<Undelivered>(alice_), 2 * i);
+  }
 }
 
 TEST_F(AclEnforcerTest, PortScanDoesNotFloodLog) {
