@@ -22,6 +22,16 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"node.public",
                    "HOST:PORT of a manual UDP port forward to this node, so that others can "
                    "connect directly. HOST may be a dynamic DNS name."},
+    KeyDescription{"ports.serve",
+                   "TCP ports to expose, like `ginnel serve`: \"PORT\" (on 127.0.0.1) or \"PORT to "
+                   "[ADDR:]PORT\". Without a TUN device, they also accept ordinary connections to "
+                   "the overlay address."},
+    KeyDescription{"ports.forward",
+                   "Local TCP ports to forward, like `ginnel forward`: \"[ADDR:]PORT to "
+                   "PEER:PORT\". The peer must serve the port."},
+    KeyDescription{"proxy.listen",
+                   "Loopback port or ADDR:PORT of a SOCKS5 and HTTP CONNECT proxy that reaches "
+                   "members and accepted routes, or off. Every local user can use it."},
     KeyDescription{"portmap.enable",
                    "Whether a peer requests a port mapping from its router using PCP, NAT-PMP or "
                    "UPnP: true or false."},
@@ -58,7 +68,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"tun.require_firewall",
                    "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},
-    KeyDescription{"dns.names", "Whether peer names resolve on this host: auto or off."},
+    KeyDescription{
+        "dns.names",
+        "Whether peer names and the network's DNS settings apply on this host: auto or off."},
     KeyDescription{"routes.advertise",
                    "Subnets to advertise, each as RANGE or RANGE no-masquerade. 0.0.0.0/0 and ::/0 "
                    "make this an exit node. Written by `ginnel route add`."},

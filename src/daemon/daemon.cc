@@ -6,8 +6,10 @@
 
 #include "daemon/control_socket.h"
 #include "daemon/heap_trim.h"
+#include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
+#include "daemon/proxy_names.h"
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/privileges.h"
@@ -22,6 +24,10 @@ namespace {
 
 // State key that keeps the TUN device name stable across restarts.
 constexpr std::string_view kDeviceState = "device";
+
+// The member tag of nodes that use the userspace stack.
+constexpr const char* kTunTag = "tun";
+constexpr const char* kNoTunValue = "no";
 
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
@@ -38,7 +44,8 @@ Result<void, Error> drop_privileges(const runtime::StartupState& state,
     if (!peer.psk_file.empty()) files.push_back(resolve_config_path(state.config, peer.psk_file));
   }
   if (const auto& hub = state.config.loaded.config.hub) {
-    for (const auto* name : {&hub->etcd.key_file, &hub->etcd.password_file}) {
+    for (const auto* name : {&hub->etcd.ca_file, &hub->etcd.cert_file, &hub->etcd.key_file,
+                             &hub->etcd.password_file}) {
       if (!name->empty()) files.push_back(resolve_config_path(state.config, *name));
     }
   }
@@ -56,6 +63,7 @@ Daemon::Daemon(runtime::StartupState prepared, std::filesystem::path socket,
                const local_api::LineRing& log)
     : log_lines_(log),
       started_(io::now()),
+      tun_tag_(kTunTag, [](std::string_view value) { return value == kNoTunValue; }),
       engine_(std::move(prepared), runtime::Threads::kForwarding),
       socket_path_(std::move(socket)) {}
 
@@ -65,6 +73,7 @@ Daemon::~Daemon() {
   // Destroy these servers first, because their threads post to the event loop.
   web_ui_.reset();
   control_.reset();
+  if (gateway_) gateway_->stop();
 }
 
 Result<void, Error> Daemon::open() {
@@ -79,7 +88,8 @@ Result<void, Error> Daemon::open() {
   const auto on_bound = [this] { return drop_privileges(engine_.startup_state(), socket_path_); };
   if (auto done = engine_.open(on_bound); !done) return done;
   if (auto done = open_tun(); !done) return done;
-  const io::Tun* const device = tun_ ? &tun_->device() : nullptr;
+  if (auto done = open_gateway(); !done) return done;
+  const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
   if (auto done = engine_.start_forwarding(device, families); !done) return done;
   engine_.forwarding()->on_device_gone([this] { on_tun_deleted(); });
@@ -88,6 +98,8 @@ Result<void, Error> Daemon::open() {
   open_routes();
   if (auto done = activate_tun(); !done) return done;
   names_changed();
+  ports_.emplace(*gateway_, socket_path_);
+  update_gateway();
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
   if (auto done = etcd_.open(); !done) return done;
@@ -128,10 +140,12 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   if (!plan) return plan;
   set_log_level(config().log.level);
   web_ui_->configure();
+  update_gateway();
   if (routes_) routes_->update();
   overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
   if (config().dns.names && !names_) open_names();
+  names_changed();
   return plan;
 }
 
@@ -171,22 +185,37 @@ Result<void, Error> Daemon::open_tun() {
 }
 
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
-  if (uses_kill_switch(config())) {
-    const auto network = runtime::read_host_network();
-    if (!network) return Fail(network.error());
-    const auto done =
-        engage_kill_switch(store().directory(), node().self().addresses.back(),
-                           {network->interfaces, network->addresses, network->routes});
-    if (!done) {
-      error.text += "; cannot apply routes.kill_switch: " + done.error().text;
-      return Fail(std::move(error));
-    }
-    error.text += "; the kill switch blocks internet access until `ginnel down --unblock`";
-  }
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
+  if (uses_kill_switch(config())) {
+    if (!block_internet(store().directory())) return Fail(std::move(error));
+    error.text += kKillSwitchNote;
+  }
   tun_error_ = std::move(error);
-  spdlog::warn("no TUN device, messages only: {} [E_NO_TUN]", tun_error_->text);
+  spdlog::warn("no TUN device, using userspace networking: {} [E_NO_TUN]", tun_error_->text);
   return {};
+}
+
+Result<void, Error> Daemon::open_gateway() {
+  const auto look_up = [this](const std::string& host) {
+    return look_up_proxy_name(node(), overlay_dns_, host);
+  };
+  auto started = gateway::Gateway::start({tun_ ? tun_->device().name() : "", loop(), look_up});
+  if (!started) return Fail(started.error());
+  gateway_ = *std::move(started);
+  return {};
+}
+
+void Daemon::update_gateway() {
+  if (!ports_) return;  // still starting
+  ports_->update(config(), node().self().addresses);
+  // The host's routes do not apply to the userspace stack, so they cannot conflict with ours.
+  if (is_userspace()) node().routes().set_policy(io::now(), {.accept = config().routes.accept});
+}
+
+bool Daemon::is_userspace_peer(const Id& peer) const {
+  return std::ranges::any_of(node().cluster().members(), [&](const MemberInfo& member) {
+    return member.id == peer && StatusTag::value_of(member, kTunTag) == kNoTunValue;
+  });
 }
 
 // Linux accepts packets for an address on any interface, so the firewall must come first.
@@ -212,12 +241,14 @@ void Daemon::open_names() {
   options.addresses = tun_->reachable(node().self().addresses);
   options.network = engine_.startup_state().identity.enrollment.network_name;
   options.id = node().self().id;
+  options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
   names_ = std::make_unique<NamePublisher>(
       loop(), options, [this](const DriftNotice& notice) { report_drift(notice); });
   names_changed();
 }
 
 void Daemon::open_routes() {
+  HostJournal::discard_if_obsolete(store().directory());
   HostJournal::undo_leftovers(store().directory(),
                               uses_kill_switch(config()) ? KillSwitch::kKeep : KillSwitch::kLift);
   if (!tun_) return;
@@ -241,6 +272,7 @@ void Daemon::on_tun_deleted() {
 
 // Called when the node's overlay address changes.
 void Daemon::update_tun_addresses() {
+  names_changed();
   if (!tun_ || tun_error_) return;
   if (routes_) routes_->update();  // protects the new address before it exists
   if (const auto moved = tun_->change_addresses(node().self().addresses); !moved) {
@@ -264,6 +296,7 @@ void Daemon::sample_traffic() {
     if (const auto info = node().status().peer_info(now, peer.id)) emit_peer_events(*info);
   }
   disk_tag_.update(node(), engine_.disk_error().has_value());
+  tun_tag_.publish(node(), is_userspace() ? kNoTunValue : "");
   loop().set(traffic_alarm_, now + TrafficRates::kSampleInterval);
 }
 
@@ -278,9 +311,13 @@ void Daemon::handle(const node::Event& event) {
     warnings_.add(io::now(), *notice);
     if (const auto document = events_.from_notice(*notice, event_time())) emit(*document);
   } else {
-    if (std::holds_alternative<node::SelfChanged>(event)) update_tun_addresses();
+    if (std::holds_alternative<node::SelfChanged>(event)) {
+      update_tun_addresses();
+      update_gateway();
+    }
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
       names_changed();
+      if (routes_) routes_->members_changed();
       if (const auto info = node().status().peer_info(io::now(), changed->id))
         emit_peer_events(*info);
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
@@ -288,6 +325,8 @@ void Daemon::handle(const node::Event& event) {
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {
       names_changed();
       if (routes_) routes_->update();
+    } else if (std::holds_alternative<node::DnsChanged>(event)) {
+      names_changed();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();
     } else if (const auto* needed = std::get_if<node::ConfirmationNeeded>(&event)) {
@@ -356,6 +395,7 @@ void Daemon::leave() {
 
 // Coalesces all changes in one loop iteration into a single update.
 void Daemon::names_changed() {
+  overlay_dns_.invalidate();
   if ((!names_ && !overlay_dns_.is_needed() && !overlay_dns_.server()) || names_posted_) return;
   names_posted_ = loop().post([this] { publish_names(); });
 }
@@ -363,11 +403,19 @@ void Daemon::names_changed() {
 // Publishes peer names on this host, so that `ssh bob` works right after `join`.
 void Daemon::publish_names() {
   names_posted_ = false;
+  overlay_dns_.invalidate();
   overlay_dns_.update(tun_addresses());
   if (!names_) return;
-  NameTable::Names names = collect_names(node());
-  for (auto& [name, addresses] : names) addresses = tun_->reachable(std::move(addresses));
-  names_->set(names);
+  NameTable::Sources sources = overlay_dns_.sources();
+  for (auto& [name, addresses] : sources.members) addresses = tun_->reachable(std::move(addresses));
+  std::erase_if(sources.overlay,
+                [&](const Prefix& range) { return tun_->reachable({range.address}).empty(); });
+  names_->set(std::move(sources));
+}
+
+std::vector<Error> Daemon::split_dns_problems() const {
+  const bool has_server = overlay_dns_.server() || (names_ && !names_->uses_hosts_file());
+  return has_server ? overlay_dns_.split_problems() : std::vector<Error>();
 }
 
 void Daemon::log(const node::Notice& notice) {
@@ -379,12 +427,17 @@ void Daemon::log(const node::Notice& notice) {
   }
 }
 
-Result<void, Error> Daemon::add_wg_client(wire::WgClient client) {
+Result<void, Error> Daemon::add_wg_client(const wire::WgClient& client) {
   if (disk_error()) return Fail(*disk_error());
-  auto done = node().wg_registry().add(io::now(), std::move(client));
+  auto done = node().wg_registry().add(io::now(), client);
   if (!done) return done;
+  if (!flush_state()) {
+    // The caller gets no configuration, so the client would only occupy its name.
+    node().wg_registry().withdraw(io::now(), client);
+    return Fail(*disk_error());
+  }
   publish_names();
-  return flush_state();
+  return {};
 }
 
 bool Daemon::revoke_wg_client(const std::string& name) {
@@ -401,13 +454,19 @@ std::vector<Address> Daemon::tun_addresses() const {
 DaemonInfo Daemon::status_info() const {
   DaemonInfo out = engine_info(engine_, started_, warnings_, rates_);
   out.tun = tun_ && !tun_error_;
+  out.userspace = is_userspace();
   out.tun_error = tun_error_;
   if (out.tun) out.conflicts = tun_->skipped_ranges();
+  if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
-  if (routes_) out.route_problems = routes_->problems();
-  if (routes_) out.forwarding_problems = routes_->forwarding_problems();
+  if (routes_) {
+    out.route_problems = routes_->problems();
+    out.broken_routes = routes_->broken();
+    out.forwarding_problems = routes_->forwarding_problems(out.broken_routes);
+  }
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
+  for (Error& problem : split_dns_problems()) out.route_problems.push_back(std::move(problem));
   for (const std::string& problem : {tun_reconciler_ ? tun_reconciler_->problem() : std::string(),
                                      names_ ? names_->problem() : std::string()}) {
     if (!problem.empty())

@@ -26,6 +26,8 @@ class RouteManager {
   void set_network(const runtime::HostNetwork& network);
   // Call when the configuration or the node's addresses, routes or WireGuard clients change.
   void update();
+  // Call when a peer changes. Changes in one loop iteration are coalesced.
+  void members_changed();
   std::optional<Error> firewall_failure() const { return outcome_.firewall; }
   // Errors from enabling forwarding and from installing accepted routes, respectively.
   std::optional<Error> router_failure() const;
@@ -39,7 +41,8 @@ class RouteManager {
   const std::string& device() const { return tun_.device().name(); }
   std::optional<Id> exit_node() const;
   // Problems to show in `ginnel status`. Those with the kernel have the code E_FORWARDING.
-  std::vector<Error> forwarding_problems() const;
+  // `broken_routes` is the result of broken(), which queries the kernel for every range.
+  std::vector<Error> forwarding_problems(const std::map<Prefix, Error>& broken_routes) const;
   std::vector<Error> problems() const;
 
  private:
@@ -48,6 +51,7 @@ class RouteManager {
   }
   TunnelScope tunnel_scope() const;
   Firewall desired_firewall() const;
+  bool shares_overlay() const { return !firewall_.host.overlay_lans.empty(); }
   void update_policy();
   void reconcile();
   void report_router_changes();
@@ -67,12 +71,16 @@ class RouteManager {
   std::map<Prefix, Id> reported_routers_;  // as of the last event
 };
 
+// The DNS names that the node needs in order to connect.
+std::set<std::string> underlay_names(const runtime::Engine& engine);
 bool uses_exit(const config::Config& config);
 inline bool uses_kill_switch(const config::Config& config) {
   return config.routes.kill_switch && uses_exit(config);
 }
 // Returns true if traffic for the entry's range currently goes to its router.
 bool is_in_use(const node::Node& node, const node::RouteEntry& entry);
+// Returns the route of the exit node that is in use, or null.
+const node::RouteEntry* find_exit_route(const node::Node& node);
 Error route_conflict_error(const Prefix& range, const node::LocalRange& local);
 
 }  // namespace ginnel::daemon

@@ -10,6 +10,7 @@
 #pragma once
 #include "node/acl/acl_enforcer.h"
 #include "node/connector.h"
+#include "node/dns/network_dns.h"
 #include "node/endpoints/source_selector.h"
 #include "node/forwarding_table.h"
 #include "node/gossip/cluster.h"
@@ -65,6 +66,8 @@ class Node final : ChangeObserver,
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
   const AclEnforcer& access() const { return access_; }
+  NetworkDns& dns() { return dns_; }
+  const NetworkDns& dns() const { return dns_; }
   LockService& locks() { return locks_; }
   WgClientManager& wg_clients() { return wg_clients_; }
   WgClientRegistry& wg_registry() { return wg_registry_; }
@@ -85,6 +88,7 @@ class Node final : ChangeObserver,
   Result<Id, Error> resolve(std::string_view peer) const { return resolver_.resolve(peer); }
   bool is_ambiguous(std::string_view peer) const { return state_.directory.is_ambiguous(peer); }
   bool is_unresolvable(std::string_view peer) const { return resolver_.is_unresolvable(peer); }
+  const Pins& pins() const { return state_.trust.pins(); }
   const Directory& directory() const { return state_.directory; }
   const SessionTable& sessions() const { return state_.sessions; }
   void change_settings(const Settings& settings);
@@ -192,6 +196,10 @@ class Node final : ChangeObserver,
   SenderRole sender_of(const Session& session) const;
   bool authorize_frame(Instant now, Session& session, const wire::Frame& frame);
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);
+  void handle_frames(Instant now, Session& session, const wireguard::Route& from,
+                     ConstBytes packet);
+  bool handle_stream_frame(Instant now, Session& session, const wire::Frame& frame);
+  void handle_outcomes(Instant now, Session& session);
   void handle_stream_events(Instant now, Session& session);
   void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
 
@@ -228,6 +236,7 @@ class Node final : ChangeObserver,
   Connector connector_;
   ForwardingTableBuilder table_builder_;
   AclEnforcer access_;
+  NetworkDns dns_;
   StatusView status_;
   LinkMap link_map_;
   PeerResolver resolver_;

@@ -31,6 +31,8 @@ class Forwarder {
       : node_(node), loop_(loop), tasks_(tasks), err_(err), options_(std::move(options)) {}
 
   void listen(io::TcpListener& listener);
+  // Releases the listener. Open connections continue.
+  void stop_listening();
 
  private:
   // A client waiting for its stream to open or for the ConnectStatus.
@@ -51,6 +53,7 @@ class Forwarder {
   void read_status(std::uint64_t id);
   void connect(std::uint64_t id);
   void reject(std::uint64_t id, const Error& error);
+  void report(const Error& error);
   PendingConnection take(std::uint64_t id);
 
   Node& node_;

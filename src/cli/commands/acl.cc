@@ -20,13 +20,6 @@ std::string network_rules_line(const Json& acl) {
          " s unless you run `ginnel acl confirm`\n";
 }
 
-std::string acl_warning_lines(const Json& acl, const std::string& prefix) {
-  std::string out;
-  for (const std::string& text : strings_at(acl, "warnings"))
-    out += prefix + "warning: " + text + "\n";
-  return out;
-}
-
 std::string rules_toml(const Json& rules, const std::string& prefix) {
   std::string out;
   std::size_t number = 0;
@@ -43,7 +36,7 @@ std::string rules_toml(const Json& rules, const std::string& prefix) {
 
 // The output is valid input for `acl set`, so local rules are commented out.
 std::string render_acl(const Json& acl) {
-  std::string out = "# " + network_rules_line(acl) + acl_warning_lines(acl, "# ") +
+  std::string out = "# " + network_rules_line(acl) + warning_lines(acl, "# ") +
                     rules_toml(child(acl, "network"), "");
   if (child(acl, "own").empty()) return out;
   return out +
@@ -56,17 +49,15 @@ Outcome run_acl_show(Context& context, const Arguments& arguments) {
   return show(context, arguments, {"GET", "/v1/acl"}, render_acl);
 }
 
-constexpr std::size_t kRulesFileBytesMax = std::size_t{1} << 20;
-
 Outcome run_acl_set(Context& context, const Arguments& arguments) {
   const auto rollback = seconds_flag(arguments, "--trial", "acl set");
   if (!rollback) return Fail(rollback.error());
-  const auto text = read_input(context, arguments.positional[0], kRulesFileBytesMax);
+  const auto text = read_input(context, arguments.positional[0]);
   if (!text) return Fail(text.error());
   Json body = {{"file", arguments.positional[0]}, {"toml", *text}};
   if (*rollback || arguments.has("--confirm")) body["trial"] = rollback->value_or(0);
   return show(context, arguments, {"POST", "/v1/acl/set", dump(body)},
-              [](const Json& acl) { return network_rules_line(acl) + acl_warning_lines(acl, ""); });
+              [](const Json& acl) { return network_rules_line(acl) + warning_lines(acl, ""); });
 }
 
 Outcome run_acl_confirm(Context& context, const Arguments& arguments) {

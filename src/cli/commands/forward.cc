@@ -1,5 +1,6 @@
-// forward, serve.
+// forward, serve, nc.
 #include <ginnel/node.h>
+#include <unistd.h>
 
 #include <charconv>
 
@@ -8,8 +9,10 @@
 #include "apps/port_forward/service.h"
 #include "cli/allow_list.h"
 #include "cli/command.h"
+#include "cli/commands/nc.h"
 #include "cli/daemon.h"
 #include "cli/other_networks.h"
+#include "cli/standard_streams.h"
 #include "io/descriptor_limit.h"
 #include "io/resolve.h"
 
@@ -47,6 +50,8 @@ std::optional<Endpoint> parse_local_endpoint(const std::string& text) {
 struct ForwardRuntime {
   std::unique_ptr<io::EventLoop> loop;
   apps::TaskQueue tasks{*loop};
+  LossyOutputBuffer log_buffer{STDERR_FILENO};
+  std::ostream log{&log_buffer};
   Node node;  // destroyed first, because its threads still use `tasks`
 
   int run(const Context& context) {
@@ -97,12 +102,12 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   if (!known) return known;
   auto listener = io::TcpListener::open(*local);
   if (!listener) return Fail(listener.error());
-  apps::Forwarder forwarder(state.node, *state.loop, state.tasks, context.err,
+  apps::Forwarder forwarder(state.node, *state.loop, state.tasks, state.log,
                             {remote.host, *remote.port});
   forwarder.listen(**listener);
-  context.err << "forward: " << (*listener)->local().text() << " -> " << remote.host << ":"
-              << *remote.port << "\n"
-              << std::flush;
+  state.log << "forward: " << (*listener)->local().text() << " -> " << remote.host << ":"
+            << *remote.port << "\n"
+            << std::flush;
   return state.run(context);
 }
 
@@ -125,13 +130,20 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
   if (!allow) return Fail(allow.error());
   warn_if_served(context, arguments, apps::forward_channel(port),
                  "connections to port " + std::to_string(port));
-  apps::Service service(state.node, *state.loop, state.tasks, context.err, {to, *std::move(allow)});
+  apps::Service service(state.node, *state.loop, state.tasks, state.log, {to, *std::move(allow)});
   const auto streams = state.node.on_stream(apps::forward_channel(port), [&](Stream stream) {
     state.tasks.post([&service, stream = std::move(stream)] { service.accept(stream); });
   });
-  context.err << "serve: exposing " << to.text() << " to peers as port " << port << "\n"
-              << std::flush;
+  state.log << "serve: exposing " << to.text() << " to peers as port " << port << "\n"
+            << std::flush;
   return state.run(context);
+}
+
+Outcome run_nc(Context& context, const Arguments& arguments) {
+  const std::uint16_t port = parse_port(arguments.positional[1]).value_or(0);
+  if (port == 0)
+    return Fail(usage("nc", "PORT must be from 1 to 65535, not " + arguments.positional[1]));
+  return run_netcat(context, arguments, arguments.positional[0], port);
 }
 
 }  // namespace
@@ -163,6 +175,19 @@ std::vector<Command> forward_commands() {
        1,
        1,
        run_serve},
+      {"nc",
+       "HOST PORT",
+       "Connect standard input and output to a TCP port",
+       {"ginnel nc bob 22", "ginnel nc 192.168.7.9 9100"},
+       {},
+       {1, 3, 4, 5, 6, 130},
+       2,
+       2,
+       run_nc,
+       {},
+       {},
+       "HOST is a member or a host behind an accepted route. Needs no TUN device, and exits when "
+       "the server stops sending. For ssh, set ProxyCommand to `ginnel nc %h %p`."},
   };
 }
 

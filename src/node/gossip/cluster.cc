@@ -19,6 +19,9 @@ constexpr std::size_t kSmallNetworkPeers = 32;
 // Shared data is not persisted. A restarted hub waits this long for a node that still has it.
 constexpr Nanoseconds kHubSyncGrace = 15s;
 static_assert(kHubSyncGrace + 3s <= swim::metadata::kWriteSyncTimeout);
+// The manifest matters only for entries older than kRelayAgeMax, so it may lag behind the store.
+constexpr Nanoseconds kFirstManifestDelay = 60s;
+constexpr Nanoseconds kManifestInterval = 600s;
 
 MemberState to_public_state(swim::State state) {
   switch (state) {
@@ -46,15 +49,23 @@ struct MemberOfEvent {
 
 }  // namespace
 
-void GossipCluster::start(Instant now, ByteVector stored_tags, Rng rng) {
+void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
   if (!config_.gossip) return;
+  if (config_.hub) manifest_ = swim::metadata::Manifest::parse(stored.kv_manifest);
+  manifest_due_ = now + kFirstManifestDelay;
   gossip_ = std::make_unique<Gossip>(Gossip::Options{.self = self_,
                                                      .identity = identity_,
                                                      .config = *config_.gossip,
-                                                     .stored_tags = std::move(stored_tags),
+                                                     .stored_tags = stored.tags,
                                                      .wall = wall(now),
-                                                     .acl = acl_},
+                                                     .acl = acl_,
+                                                     .manifest = &manifest_},
                                      directory_, trust_.pins(), std::move(rng), now);
+}
+
+void GossipCluster::store_manifest(Instant now) {
+  manifest_due_ = now + kManifestInterval;
+  if (manifest_.update(agent()->shared().store())) out_.store("kv-manifest", manifest_.write());
 }
 
 // A peer waits indefinitely, since it depends on its hubs anyway.
@@ -110,12 +121,9 @@ void GossipCluster::session_down(const Id& id) {
   if (gossip_) gossip_->session_down(id);
 }
 
-void GossipCluster::resume(Instant now, const Id& id) {
-  if (gossip_) gossip_->resume(now, id);
-}
-
-void GossipCluster::handle_path_change(Instant now, const Id& id) {
-  if (gossip_) gossip_->handle_path_change(now, id);
+void GossipCluster::handle_outcome(Instant now, const Session& session,
+                                   const recovery::PacketOutcome& outcome) {
+  if (gossip_ && session.id) gossip_->handle_outcome(now, *session.id, outcome);
 }
 
 void GossipCluster::set_certified(Instant now, const PeerRecord& self) {
@@ -174,6 +182,7 @@ void GossipCluster::drop_idle_sessions() {
 }
 
 void GossipCluster::handle_timeout(Instant now) {
+  if (gossip_ && config_.hub && now >= manifest_due_) store_manifest(now);
   if (!gossip_) return;
   const auto due = gossip_->next_timeout();
   if (!due || *due > now) return;
@@ -216,10 +225,11 @@ void GossipCluster::session_up(Instant now, const Session& session) {
   pump(now);
 }
 
-void GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes body) {
-  if (!gossip_ || !session.id) return;
-  gossip_->handle_frame(now, *session.id, body);
+bool GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes body) {
+  if (!gossip_ || !session.id) return true;  // a retransmission would not help
+  const bool is_accepted = gossip_->handle_frame(now, *session.id, body);
   pump(now);
+  return is_accepted;
 }
 
 // Gossip alone does not count as use of a session.
@@ -234,6 +244,8 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kHello: hello = true; return;
     case FrameType::kGossip: gossip = true; return;
     case FrameType::kPadding:
+    case FrameType::kNumbered:
+    case FrameType::kAck:
     case FrameType::kRejected:
     case FrameType::kGoodbye:
     case FrameType::kCallMeMaybe:
@@ -249,10 +261,12 @@ void FrameKinds::add(wire::FrameType type) {
 
 // A gossip-only session always sends a GOSSIP frame with its HELLO, so that the peer knows its
 // purpose.
-std::size_t GossipCluster::write_frames(Instant now, Session& session, Bytes out, bool with_hello) {
+std::size_t GossipCluster::write_frames(Instant now, Session& session, Channels::Packet& packet,
+                                        Bytes out, bool with_hello) {
   if (!gossip_ || !session.id || !can_use_streams(session, directory_)) return 0;
   std::size_t size = 0;
-  while (const std::size_t n = gossip_->poll_frame(now, *session.id, out.subspan(size))) size += n;
+  while (const std::size_t n = gossip_->poll_frame(now, *session.id, packet, out.subspan(size)))
+    size += n;
   if (size == 0 && with_hello && session.for_gossip) {
     size = wire::write_frame(wire::Gossip{}, out);
   }
