@@ -25,6 +25,7 @@ struct Visitor {
       case MessageType::kSuspect: return check<Suspect>(body);
       case MessageType::kAlive: return check<Alive>(body);
       case MessageType::kDead: return check<Dead>(body);
+      case MessageType::kDigest: return check<StateDigest>(body);
       case MessageType::kError: return check<ErrorReply>(body);
       default: return;
     }

@@ -205,7 +205,7 @@ void Agent::handle_datagram(Instant now, PathId path, const Endpoint& from, Byte
 }
 
 void Agent::handle_timeout(Instant now) {
-  if (uses_serf(app_)) serf_.refresh_user_state();
+  if (uses_serf(app_) && swim_.is_push_pull_due(now)) serf_.refresh_user_state();
   if (timers_.take_expired(Timer::kLeavePropagate, now)) {
     swim_.leave(now, kLeaveTimeout - kLeavePropagateDelay);
   }

@@ -77,6 +77,11 @@ class Agent {
   void leave(Instant now);
 
   // These forward to Swim.
+  void set_star(Instant now, std::optional<Star> star) { swim_.set_star(now, std::move(star)); }
+  void handle_topology_change(Instant now) { swim_.handle_topology_change(now); }
+  void set_idle_interval(Instant now, Nanoseconds interval) {
+    swim_.set_idle_interval(now, interval);
+  }
   void evict_unadmitted(Instant now);
   void set_heartbeats(Instant now, bool on);
   void resolve_alive(Instant now, ApprovalId id, bool accept);

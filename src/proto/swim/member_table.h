@@ -25,6 +25,7 @@ struct Member {
   State state = State::kDead;
   SuspicionSource reason = SuspicionSource::kNone;
   bool retired = false;
+  bool is_presumed = false;  // revived without an alive message, so `incarnation` may be obsolete
   std::uint8_t reconnect_attempts = 0;
   Instant since;
   Instant next_reconnect;

@@ -101,7 +101,8 @@ Membership::Outcome Membership::apply(Instant now, const Alive& alive, AliveOpti
   if (address == AddressCheck::kDisputed) return Outcome::kDisputed;
   if (address == AddressCheck::kConflict) return report_conflict(*member, alive), Outcome::kDropped;
   // memberlist would have removed a retired member, and so would accept any incarnation.
-  const bool any_incarnation = address == AddressCheck::kTakeover || member->retired;
+  const bool any_incarnation =
+      address == AddressCheck::kTakeover || member->retired || member->is_presumed;
   if (!is_self(*member)) {
     if (!any_incarnation && !is_newer(alive.incarnation, member->incarnation))
       return Outcome::kDropped;
@@ -119,6 +120,7 @@ void Membership::accept_alive(Instant now, Member& member, const Alive& alive) {
   const bool changed = !equal(member.meta, alive.meta) || member.endpoint != alive.endpoint;
   broadcast(alive);
   table_.revive(member);
+  member.is_presumed = false;
   member.incarnation = alive.incarnation;
   member.endpoint = alive.endpoint;
   member.meta = to_vector(alive.meta);
@@ -132,6 +134,17 @@ void Membership::accept_alive(Instant now, Member& member, const Alive& alive) {
   }
   if (before == State::kSuspect) events_.push_back(SuspicionCleared{member.info()});
   if (changed) events_.push_back(Updated{member.info()});
+}
+
+void Membership::presume_alive(Instant now, Member& member) {
+  if (member.state == State::kSuspect) {
+    mark_alive(now, member);
+    return events_.push_back(SuspicionCleared{member.info()});
+  }
+  const bool was_retired = member.retired;
+  accept_alive(now, member,
+               {member.incarnation, member.name, member.endpoint, member.meta, member.vsn});
+  member.is_presumed = was_retired;
 }
 
 void Membership::mark_alive(Instant now, Member& member) {
@@ -149,7 +162,7 @@ void Membership::mark_alive(Instant now, Member& member) {
 SuspicionOptions Membership::suspicion_options() const {
   const std::size_t n = table_.active_count();
   std::size_t k = config_.suspicion_mult > 2 ? config_.suspicion_mult - 2 : 0;
-  if (n < 2 || n - 2 < k) k = 0;
+  if (star_ || n < 2 || n - 2 < k) k = 0;
   const Nanoseconds min = suspicion_timeout(config_.suspicion_mult, n, config_.probe_interval);
   return {.confirmations = k, .min = min, .max = min * config_.suspicion_max_timeout_mult};
 }
@@ -174,10 +187,11 @@ void Membership::apply(Instant now, const Suspect& suspect, SuspicionSource reas
   Member* member = table_.find(suspect.node);
   if (member == nullptr) return count_drop(Drop::kUnknownMember);
   if (is_newer(member->incarnation, suspect.incarnation)) return;
+  if (star_ && member != self_ && reason != SuspicionSource::kLocalProbe) return;
   if (member->suspicion) return confirm(*member, suspect);
   if (member->state != State::kAlive) return;
   if (member == self_) return refute(suspect.incarnation, suspect.from);
-  broadcast(suspect);
+  if (!star_) broadcast(suspect);
   member->incarnation = suspect.incarnation;
   mark_suspect(now, *member, suspect.from, reason);
 }
@@ -200,7 +214,7 @@ void Membership::apply(Instant now, const Dead& dead) {
   if (member == nullptr) return count_drop(Drop::kUnknownMember);
   if (is_newer(member->incarnation, dead.incarnation) || member->is_dead_or_left()) return;
   if (member == self_ && !leaving_) return refute(dead.incarnation, dead.from);
-  broadcast(dead);
+  if (!star_ || dead.is_leave()) broadcast(dead);
   member->incarnation = dead.incarnation;
   mark_dead_or_left(now, *member, dead.is_leave() ? State::kLeft : State::kDead);
   if (member == self_) return;

@@ -16,6 +16,7 @@
 #include "proto/swim/config.h"
 #include "proto/swim/event_queue.h"
 #include "proto/swim/member_table.h"
+#include "proto/swim/topology.h"
 
 namespace ginnel::swim {
 
@@ -43,6 +44,10 @@ class Membership {
   // While silent, accusations are not refuted. Call announce_self() afterwards.
   void set_silent(bool silent) { silent_ = silent; }
   bool is_silent() const { return silent_; }
+  // In a Star, failures are not broadcast, and other members' updates only if it `forwards`.
+  void set_star(std::optional<Star> star) { star_ = std::move(star); }
+  const std::optional<Star>& star() const { return star_; }
+  bool forwards() const { return !star_ || star_->forwards; }
 
   Outcome apply(Instant now, const Alive& alive, AliveOptions options);
   Outcome apply(Instant now, const Alive& alive) { return apply(now, alive, AliveOptions()); }
@@ -52,6 +57,8 @@ class Membership {
   Outcome apply(Instant now, const NodeState& state);
   // Call when a local probe fails.
   void suspect_member(Instant now, Member& member);
+  // Marks a suspect or dead member as alive without waiting for its refutation.
+  void presume_alive(Instant now, Member& member);
   void leave(Instant now);
 
   // Removes a dead or left member locally. Returns false if there is none.
@@ -96,7 +103,7 @@ class Membership {
   Incarnation next_incarnation(Incarnation last) const;
   template <class Message>
   void broadcast(const Message& message) {
-    broadcasts_.add(message.node, encode(message));
+    if (forwards() || message.node == self_->name) broadcasts_.add(message.node, encode(message));
   }
   Alive self_alive() const;
   SuspicionOptions suspicion_options() const;
@@ -106,6 +113,7 @@ class Membership {
   EventQueue& events_;
   MemberTable table_;
   Member* self_ = nullptr;
+  std::optional<Star> star_;
   bool leaving_ = false;
   bool silent_ = false;
   Incarnation accused_;  // highest local incarnation accused while silent

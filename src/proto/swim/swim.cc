@@ -119,6 +119,7 @@ Result<void, Drop> Swim::send_to(const Endpoint& to, ConstBytes message) {
 }
 
 void Swim::handle_timeout(Instant now) {
+  if (timers_.take_expired(Timer::kReconcile, now)) reconcile(now);
   members_.handle_timeout(now);
   while (const auto seq = ping_deadlines_.take_expired(now)) {
     const auto it = pending_pings_.find(*seq);

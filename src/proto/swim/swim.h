@@ -17,12 +17,16 @@
 #include "base/core.h"
 #include "base/per_peer_quota.h"
 #include "proto/swim/authenticator.h"
+#include "proto/swim/digest_comparison.h"
 #include "proto/swim/limits.h"
 #include "proto/swim/membership.h"
 #include "proto/swim/stream_reader.h"
 #include "proto/swim/topology.h"
 
 namespace ginnel::swim {
+
+// In a Star, the driver must deliver a datagram on this path reliably to every adjacent member.
+inline constexpr PathId kFloodPath{UINT32_MAX};
 
 class Swim {
  public:
@@ -45,6 +49,15 @@ class Swim {
 
   // By default, all members are reachable. `topology` must outlive this object.
   void set_topology(const Topology* topology) { topology_ = topology; }
+  // Switches between a Star, which requires a Topology, and plain SWIM.
+  void set_star(Instant now, std::optional<Star> next);
+  const std::optional<Star>& star() const { return members_.star(); }
+  // Whether the layers above must rebroadcast the new messages that they receive.
+  bool forwards() const { return members_.forwards(); }
+  // Call when the Topology's is_online() or admits() may have changed.
+  void handle_topology_change(Instant now);
+  // Slows all periodic traffic so that probes are about `interval` apart. Zero restores the Config.
+  void set_idle_interval(Instant now, Nanoseconds interval);
 
   void start(Instant now);
   // Runs a push/pull with `to`, and emits JoinDone or JoinFailed. Also rejoins after leave().
@@ -67,6 +80,14 @@ class Swim {
   void set_ack_payload(std::optional<ByteVector> payload) { ack_payload_ = std::move(payload); }
   // memberlist's LocalState. State larger than kStreamBytesMax is discarded.
   void set_user_state(ByteVector state);
+  // Whether handle_timeout() may be about to send the user state.
+  bool is_push_pull_due(Instant now) const {
+    return timers_.deadline(Timer::kPushPull).value_or(now + 1ns) <= now;
+  }
+  // In a Star, members exchange their user state when the results of `summary` differ.
+  void set_user_digest(std::function<std::uint64_t()> summary) {
+    user_digest_ = std::move(summary);
+  }
   // Optional callbacks whose results are appended to the user state and the ack payload. They are
   // invoked on demand, and may call into Swim but must not start a push/pull.
   struct Delegate {
@@ -147,6 +168,7 @@ class Swim {
     kReconnect,
     kLeave,
     kAdopt,
+    kReconcile,
     kCount
   };
   struct Datagram {
@@ -179,6 +201,11 @@ class Swim {
           endpoint(a.endpoint),
           vsn(a.vsn) {}
     Alive view() const { return {incarnation, node, endpoint, meta, vsn}; }
+  };
+  struct DeferredAlive {
+    OwnedAlive alive;
+    Endpoint from;
+    Instant expires_at;
   };
   // The purposes of pings outside the probe round.
   struct Relay {  // an indirect ping
@@ -296,6 +323,20 @@ class Swim {
   void merge(Instant now, const Endpoint& from, PushPullReader remote);
   Result<void, std::string> verify_protocol(const PushPullReader& remote) const;
 
+  // swim_star.cc
+  std::int64_t slowdown() const {
+    return std::max<std::int64_t>(idle_interval_ / config_.probe_interval, 1);
+  }
+  void expedite_probe(Instant now);
+  void flood(Instant now);
+  void defer_alive(Instant now, const Endpoint& from, const Alive& alive);
+  void retry_deferred_alives(Instant now);
+  void reconcile(Instant now);
+  bool reconcile_member(Instant now, Member& member);
+  std::uint64_t digest(Instant now);
+  void request_digest(Instant now);
+  void handle_digest(Instant now, const Endpoint& from, const StateDigest& message);
+
   // swim_stream.cc
   std::optional<StreamId> open_stream(Instant now, const Endpoint& to, ConstBytes message,
                                       decltype(Stream::purpose) purpose, std::uint8_t encryption);
@@ -332,6 +373,18 @@ class Swim {
   std::function<ByteVector()> probe_piggyback_;
   std::map<std::uint32_t, PendingPing> pending_pings_;  // by our sequence number
   DeadlineQueue<std::uint32_t> ping_deadlines_;
+
+  Nanoseconds idle_interval_{};
+  Instant star_since_, next_flood_, next_reconcile_;
+  std::vector<DeferredAlive> deferred_alives_;
+  std::function<std::uint64_t()> user_digest_;
+  std::uint64_t members_digest_ = 0;  // cached
+  Instant digest_expires_at_;
+  std::size_t hub_index_ = 0;
+  std::string compared_hub_;                             // owes us a digest
+  std::map<std::string, DigestComparison> comparisons_;  // by hub
+  std::optional<Endpoint> push_pull_hub_;                // for the next Timer::kPushPull
+  bool hubs_missed_broadcasts_ = false;  // user messages were gossiped outside a Star
 
   Instant gossip_epoch_;
   std::deque<Datagram> datagrams_;

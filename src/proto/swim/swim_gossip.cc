@@ -44,7 +44,7 @@ void Swim::send(PathId path, const Endpoint& to, std::vector<ByteVector> message
   std::size_t used = 0;
   for (const ByteVector& message : messages) used += message.size() + kCompoundPartBytes;
   const std::size_t budget = packet_bytes();
-  if (budget > used) {
+  if (!star() && budget > used) {
     for (ByteVector& piggyback : take_broadcasts(budget - used))
       messages.push_back(std::move(piggyback));
   }
@@ -66,6 +66,8 @@ void Swim::send_packet(PathId path, const Endpoint& to, std::vector<ByteVector> 
 // Unlike memberlist, prune only after the whole round. In a small cluster, acks can use up most of
 // a broadcast's four transmissions, leaving none for a member that is reachable only through us.
 void Swim::gossip(Instant now) {
+  if (star()) return flood(now);
+  hubs_missed_broadcasts_ |= !user_broadcasts_.empty();
   const auto targets = members_.table().pick_random(config_.gossip_nodes, [&](const Member& m) {
     if (members_.is_self(m) || m.state == State::kLeft || !is_reachable(m)) return false;
     return m.state != State::kDead || now - m.since <= config_.gossip_to_the_dead_time;
@@ -86,6 +88,7 @@ void Swim::arm_gossip(Instant now) {
   if (timers_.is_set(Timer::kGossip)) return;
   if (members_.broadcasts().empty() && user_broadcasts_.empty()) return;
   if (members_.table().active_count() < 2) return;
+  if (star()) return timers_.set(Timer::kGossip, std::max(now, next_flood_));
   const Nanoseconds interval = config_.gossip_interval;
   const auto ticks = now < gossip_epoch_ ? 0 : (now - gossip_epoch_) / interval + 1;
   timers_.set(Timer::kGossip, gossip_epoch_ + interval * ticks);

@@ -28,13 +28,14 @@ void Swim::join(Instant now, const Endpoint& to) {
 
 void Swim::arm_push_pull(Instant now) {
   const std::size_t n = members_.table().active_count();
-  timers_.set(Timer::kPushPull, now + push_pull_scaled(config_.push_pull_interval, n));
+  timers_.set(Timer::kPushPull, now + push_pull_scaled(config_.push_pull_interval, n) * slowdown());
 }
 
 // Schedules an early push/pull, which memberlist does not do. When many members join at once, e.g.
 // after a partition, some broadcasts are lost, and the next regular push/pull could be minutes
 // away.
 void Swim::expedite_push_pull(Instant now) {
+  if (star()) return;
   const std::size_t threshold = members_.table().active_count() / kJoinBurstDivisor;
   if (members_.join_count() - joins_at_last_sync_ < std::max(kJoinBurstMin, threshold)) return;
   const auto next = timers_.deadline(Timer::kPushPull);
@@ -45,6 +46,8 @@ void Swim::expedite_push_pull(Instant now) {
 void Swim::start_push_pull(Instant now) {
   joins_at_last_sync_ = members_.join_count();
   arm_push_pull(now);
+  if (const auto hub = std::exchange(push_pull_hub_, {})) return push_pull_with(now, *hub, {});
+  if (star()) return;
   const auto target = members_.table().pick_random(1, [&](const Member& m) {
     return !members_.is_self(m) && m.state == State::kAlive && is_reachable(m);
   });
@@ -63,8 +66,9 @@ std::optional<std::string> Swim::pick_sync_peer() {
 // about one attempt per such member and interval across the cluster. Ping by name first: the
 // address may now belong to another cluster, which a push/pull would merge with ours.
 void Swim::reconnect(Instant now) {
-  const Nanoseconds interval = config_.reconnect_interval;
+  const Nanoseconds interval = config_.reconnect_interval * slowdown();
   timers_.set(Timer::kReconnect, now + rng_.between(interval * 3 / 4, interval * 5 / 4));
+  if (star()) return;
   std::vector<Member*> due;
   std::size_t unreachable = 0;
   for (const auto& [name, member] : members_.table().all()) {
@@ -270,11 +274,11 @@ void Swim::merge(Instant now, const Endpoint& from, PushPullReader remote) {
   if (remote.header().nodes > 0) adopting_ = false;
   const ConstBytes user_state = remote.user_state();
   while (const auto node = remote.next()) {
-    if (!admits(node->name, node->endpoint)) {
-      count_drop(Drop::kNotAdmitted);
-    } else if (node->state == State::kAlive) {
+    if (node->state == State::kAlive) {
       handle_alive(now, from,
                    {node->incarnation, node->name, node->endpoint, node->meta, node->vsn});
+    } else if (!admits(node->name, node->endpoint)) {
+      count_drop(Drop::kNotAdmitted);
     } else {
       members_.apply(now, *node);
     }

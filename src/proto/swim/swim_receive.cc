@@ -49,7 +49,12 @@ void Swim::handle_message(Instant now, PathId path, const Endpoint& from, Messag
       return dispatch(Suspect::parse(body),
                       [&](const Suspect& m) { members_.apply(now, m, SuspicionSource::kGossip); });
     case MessageType::kDead:
-      return dispatch(Dead::parse(body), [&](const Dead& m) { members_.apply(now, m); });
+      return dispatch(Dead::parse(body), [&](const Dead& m) {
+        if (!star() || m.is_leave() || m.node == config_.name) members_.apply(now, m);
+      });
+    case MessageType::kDigest:
+      return dispatch(StateDigest::parse(body),
+                      [&](const StateDigest& m) { handle_digest(now, from, m); });
     case MessageType::kUser: return handle_user_message(from, body, /*reliable=*/false);
     default: return count_drop(Drop::kUnknownType);
   }
@@ -148,8 +153,8 @@ bool Swim::verify_tags(Instant now, const Endpoint& from, Alive& alive) const {
 }
 
 void Swim::handle_alive(Instant now, const Endpoint& from, Alive alive) {
-  const bool admitted = admits(alive.node, alive.endpoint) && verify_tags(now, from, alive);
-  if (!admitted) return count_drop(Drop::kNotAdmitted);
+  if (!admits(alive.node, alive.endpoint)) return defer_alive(now, from, alive);
+  if (!verify_tags(now, from, alive)) return count_drop(Drop::kNotAdmitted);
   // A restarted member may receive gossip before it joins. Adopt now, since refuting with our
   // default versions would make memberlist reject every push/pull that contains our entry.
   if (adopting_ && alive.vsn != kNoVsn) adopt_versions(now, alive.vsn);

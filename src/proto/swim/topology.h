@@ -4,11 +4,21 @@
 //
 // The methods must have no side effects, and their results must be stable during a call into Swim.
 #pragma once
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/address.h"
 
 namespace ginnel::swim {
+
+// A member's place in a network whose hubs already track which members are online. Such a member
+// does not probe, and sends each broadcast once. See swim_star.cc.
+struct Star {
+  bool is_hub = false;
+  bool forwards = false;          // other members depend on it for broadcasts
+  std::vector<std::string> hubs;  // the reachable ones, by name
+};
 
 class Topology {
  public:
@@ -18,6 +28,8 @@ class Topology {
   virtual bool is_reachable(std::string_view name) const = 0;
   // Whether the member may use this address. Messages that violate this are dropped.
   virtual bool admits(std::string_view name, const Endpoint& at) const = 0;
+  // Whether the member is known to be running. Replaces failure detection in a Star.
+  virtual bool is_online(std::string_view) const { return true; }
 };
 
 }  // namespace ginnel::swim

@@ -90,5 +90,23 @@ TEST_F(TopologyTest, RejectsNameAtUnadmittedAddress) {
   EXPECT_TRUE(cluster_[0].member("victim"));
 }
 
+TEST(DigestComparison, SyncsOnRepeatedDifferenceAndThenBacksOff) {
+  using enum DigestComparison::Action;
+  DigestComparison comparison;
+  const auto update = [&](Nanoseconds at, std::uint64_t difference) {
+    return comparison.update(Instant{} + at, difference, 60s);
+  };
+  EXPECT_EQ(update(0s, 0), kNone);
+  EXPECT_EQ(update(5s, 1), kCompareAgain);
+  EXPECT_EQ(update(10s, 2), kCompareAgain);
+  EXPECT_EQ(update(15s, 2), kPushPull);
+  EXPECT_EQ(update(44s, 2), kNone);
+  EXPECT_EQ(update(45s, 2), kCompareAgain);
+  EXPECT_EQ(update(50s, 2), kPushPull);
+  EXPECT_EQ(update(109s, 2), kNone);
+  EXPECT_EQ(update(110s, 3), kCompareAgain);
+  EXPECT_EQ(update(170s, 4), kPushPull) << "constant churn";
+}
+
 }  // namespace
 }  // namespace ginnel::swim

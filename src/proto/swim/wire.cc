@@ -1,5 +1,7 @@
 #include "proto/swim/wire.h"
 
+#include "base/reader.h"
+#include "base/writer.h"
 #include "proto/swim/limits.h"
 #include "proto/swim/msgpack.h"
 
@@ -207,6 +209,22 @@ void write(const Alive& message, ByteVector& out) {
   w.key("Incarnation").number(message.incarnation.value()).key("Meta").bytes(message.meta);
   w.key("Node").text(message.node).key("Port").number(message.endpoint.port);
   write_vsn(message.vsn, w);
+}
+
+Result<StateDigest, Drop> StateDigest::parse(ConstBytes body) {
+  Reader r(body);
+  const StateDigest out{.is_response = r.u8() != 0, .hash = r.u64le()};
+  if (!r.ok()) return Fail(Drop::kTooShort);
+  return out;
+}
+
+void write(const StateDigest& message, ByteVector& out) {
+  std::array<std::byte, 10> bytes{};
+  Writer(bytes)
+      .u8(static_cast<std::uint8_t>(MessageType::kDigest))
+      .u8(message.is_response ? 1 : 0)
+      .u64le(message.hash);
+  for (const std::byte b : bytes) out.push_back(b);
 }
 
 }  // namespace ginnel::swim

@@ -38,8 +38,9 @@ enum class MessageType : std::uint8_t {
   kCompress = 9,
   kEncrypt = 10,  // streams only
   kNack = 11,
-  kHasCrc = 12,  // datagrams only, outermost
-  kError = 13,   // streams only
+  kHasCrc = 12,   // datagrams only, outermost
+  kError = 13,    // streams only
+  kDigest = 128,  // Ginnel extension; datagrams only
   kHasLabel = 244,
 };
 
@@ -106,6 +107,13 @@ struct Dead {
   static Result<Dead, Drop> parse(ConstBytes body);
 };
 
+// Summarizes the state that a push/pull would exchange: is_response u8, hash u64le.
+struct StateDigest {
+  bool is_response = false;
+  std::uint64_t hash = 0;
+  static Result<StateDigest, Drop> parse(ConstBytes body);
+};
+
 // Each appends the whole message, type byte first.
 void write(const Ping& message, ByteVector& out);
 void write(const IndirectPing& message, ByteVector& out);
@@ -115,6 +123,7 @@ void write(const ErrorReply& message, ByteVector& out);
 void write(const Suspect& message, ByteVector& out);
 void write(const Alive& message, ByteVector& out);
 void write(const Dead& message, ByteVector& out);
+void write(const StateDigest& message, ByteVector& out);
 
 template <class Message>
 ByteVector encode(const Message& message) {

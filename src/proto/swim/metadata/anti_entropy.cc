@@ -89,7 +89,11 @@ bool Metadata::send(Instant now, std::string_view to, const ByteVector& message)
 void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
   const bool same = message.hash == store_.root();
   if (!same) ++root_mismatches_;
-  if (same && !message.wants_response) return;
+  if (same && !message.wants_response) {
+    // A hub does not send Root to its members, which still need samples of its clock.
+    if (swim_.star()) (void)swim_.send_best_effort(message.from, encode_in_sync(now));
+    return;
+  }
   if (!response_quota_.has_capacity(message.from)) return;
   response_quota_.add(std::string(message.from));
   send(now, message.from,
@@ -178,6 +182,8 @@ void Metadata::send_entries(Instant now, std::string_view to,
 }
 
 void Metadata::handle(Instant now, const Endpoint& from, const Entries& message) {
+  // The members of a Star sync rarely, so a hub passes on whatever is new to it.
+  const bool is_source = swim_.star() && swim_.forwards() && is_synced();
   std::size_t applied = 0;
   for (const Change& change : message.changes) {
     const std::uint64_t hash = key_hash(change.key);
@@ -185,7 +191,8 @@ void Metadata::handle(Instant now, const Endpoint& from, const Entries& message)
     pulls_.stop(hash);
     if (!apply_remote(now, from, change)) continue;
     ++applied;
-    if (was_announced) gossip_change(now, to_change(*store_.find(change.key)));
+    if (is_source || (was_announced && swim_.forwards()))
+      gossip_change(now, to_change(*store_.find(change.key)));
     reassert_owned(now, change);
   }
   if (message.complete) {

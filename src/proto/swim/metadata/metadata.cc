@@ -75,7 +75,9 @@ void Metadata::emit_changed(const Change& change) {
 // ---- local API ----
 
 Result<void, WriteError> Metadata::check_writable(Instant now, const Key& key) const {
-  if (skew_.is_skewed(now, store_.clock().wall(now))) return Fail(WriteError::kWrongClock);
+  const bool sees_only_hubs = swim_.star() && !swim_.star()->is_hub;
+  if (skew_.is_skewed(now, store_.clock().wall(now), sees_only_hubs))
+    return Fail(WriteError::kWrongClock);
   // This applies to unconditional writes too, because the first sync is what checks the clock.
   // A member's own keys have no other writer to override.
   if (!is_synced() && key.space != Keyspace::kMember) return Fail(WriteError::kNotSynced);
@@ -189,7 +191,7 @@ bool Metadata::apply_remote(Instant now, const Endpoint& from, Change change) {
 
 void Metadata::handle(Instant now, const Endpoint& from, const Update& message) {
   if (!apply_remote(now, from, message.change)) return;
-  gossip_change(now, to_change(*store_.find(message.change.key)));
+  if (swim_.forwards()) gossip_change(now, to_change(*store_.find(message.change.key)));
   reassert_owned(now, message.change);
 }
 

@@ -10,7 +10,7 @@ void SkewDetector::add(Instant now, std::string_view member, Wall clock) {
   samples_.push_back({std::string(member), now, clock});
 }
 
-bool SkewDetector::is_skewed(Instant now, Wall local) const {
+bool SkewDetector::is_skewed(Instant now, Wall local, bool prefers_remote) const {
   std::size_t total = 0, ahead_of = 0, behind = 0;
   for (const Sample& sample : samples_) {
     const Nanoseconds age = now - sample.at;
@@ -21,7 +21,7 @@ bool SkewDetector::is_skewed(Instant now, Wall local) const {
     if (local_then - kSkewMax.count() > sample.clock.ns) ++ahead_of;
     if (local_then + kSkewMax.count() < sample.clock.ns) ++behind;
   }
-  return 2 * ahead_of > total || 2 * behind > total + 1;
+  return 2 * ahead_of > total || 2 * behind > total + (prefers_remote ? 0 : 1);
 }
 
 }  // namespace ginnel::swim::metadata

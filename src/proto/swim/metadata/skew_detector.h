@@ -18,8 +18,9 @@ class SkewDetector {
   // Replaces the previous sample of `member`. `clock` must not be negative.
   void add(Instant now, std::string_view member, Wall clock);
   // Returns true if `local` differs from most clocks by more than kSkewMax. If only two members
-  // disagree, it blames the one that is ahead, whose writes would override later ones.
-  bool is_skewed(Instant now, Wall local) const;
+  // disagree, it blames the one that is ahead, whose writes would override later ones. With
+  // `prefers_remote`, it always blames the local clock.
+  bool is_skewed(Instant now, Wall local, bool prefers_remote = false) const;
 
  private:
   struct Sample {

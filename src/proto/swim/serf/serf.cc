@@ -18,6 +18,7 @@ Serf::Serf(Swim& swim, Rng rng)
 
 void Serf::start(Instant now) {
   swim_.set_ack_payload(to_payload(coordinates_.coordinate()));
+  swim_.set_user_digest([this] { return events_seen_.clock().time(); });
   announce_join(now);
   refresh_user_state();
 }
@@ -37,9 +38,13 @@ std::optional<SerfEvent> Serf::poll_event() {
   return out;
 }
 
-// memberlist does not forward user broadcasts, so serf rebroadcasts every new message.
 void Serf::broadcast(Instant now, ConstBytes message) {
   if (!swim_.broadcast(now, "", message)) ++dropped_;
+}
+
+// memberlist does not forward user broadcasts, so serf rebroadcasts every new message.
+void Serf::rebroadcast(Instant now, ConstBytes message) {
+  if (swim_.forwards()) broadcast(now, message);
 }
 
 bool Serf::handle(Instant now, const swim::Event& event) {
@@ -130,13 +135,13 @@ void Serf::announce_leave(Instant now) {
 
 // An intent may precede its member's alive message, but unknown names must be bounded.
 bool Serf::can_track_intent(std::string_view name) const {
-  return intents_.all().size() < swim_.alive_count() + kEarlyIntentsMax || swim_.member(name);
+  return swim_.member(name) || intents_.all().size() < swim_.alive_count() + kEarlyIntentsMax;
 }
 
 void Serf::handle_join(Instant now, const JoinIntent& intent, ConstBytes message) {
   if (!can_track_intent(intent.node) || !intents_.apply(intent)) return;
   state_changed_ = true;
-  broadcast(now, message);
+  rebroadcast(now, message);
 }
 
 // Serf lets any member force a leave. With an Authenticator, only the member itself may.
@@ -150,7 +155,7 @@ void Serf::receive_leave(Instant now, const Endpoint& from, const LeaveIntent& i
                                                         .content = part.content,
                                                         .signature = part.signature});
   if (!verified) return void(++dropped_);
-  if (apply_leave(now, intent)) broadcast(now, message);
+  if (apply_leave(now, intent)) rebroadcast(now, message);
 }
 
 // Returns true if the intent should be rebroadcast.
@@ -208,7 +213,7 @@ Result<void, Drop> Serf::event(Instant now, std::string_view name, ConstBytes pa
 }
 
 void Serf::handle_event(Instant now, const UserEvent& event, ConstBytes message) {
-  if (apply_event(event)) broadcast(now, message);
+  if (apply_event(event)) rebroadcast(now, message);
 }
 
 bool Serf::apply_event(const UserEvent& event) {
@@ -278,7 +283,7 @@ void Serf::merge_remote_state(Instant now, const RemoteState& remote) {
   // as duplicate. Otherwise the nodes behind a hub could miss them.
   for (const UserEvent& event :
        std::span(new_events).last(std::min(new_events.size(), kRebroadcastEventsMax)))
-    broadcast(now, encode(event));
+    rebroadcast(now, encode(event));
 }
 
 void Serf::handle_timeout(Instant now) {

@@ -137,6 +137,7 @@ class Serf {
   // serf.cc
   void emit(SerfEvent event);
   void broadcast(Instant now, ConstBytes message);
+  void rebroadcast(Instant now, ConstBytes message);
   void handle_message(Instant now, const Endpoint& from, ConstBytes message);
   bool can_track_intent(std::string_view name) const;
   void handle_join(Instant now, const JoinIntent& intent, ConstBytes message);

@@ -76,7 +76,9 @@ void Serf::receive_response(Instant now, const Endpoint& from, const QueryRespon
 void Serf::handle_query(Instant now, const Query& query, ConstBytes message) {
   if (!queries_seen_.add(query.ltime, query.id)) return;
   state_changed_ = true;
-  if ((query.flags & kFlagNoBroadcast) == 0) broadcast(now, message);
+  const bool is_own = query.source_node == local_name();
+  if ((query.flags & kFlagNoBroadcast) == 0 && (is_own || swim_.forwards()))
+    broadcast(now, message);
   if (matches_filters(query)) execute_query(now, query);
 }
 
