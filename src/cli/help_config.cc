@@ -45,7 +45,9 @@ constexpr std::array kKeyDescriptions = {
         "Whether to exchange traffic with peers while no hub is online: continue or stop."},
     KeyDescription{
         "network.heartbeat",
-        "On a hub, the heartbeat interval for its nodes, from 500ms to 60s. auto means 2s."},
+        "On a hub, the heartbeat interval of active nodes, from 500ms to 60s. auto means 2s."},
+    KeyDescription{"network.metered",
+                   "On a peer, minimizes idle traffic. While idle, it notices outages later."},
     KeyDescription{"network.resolve_timeout",
                    "How long a message waits for an unknown peer name to appear, up to 10m."},
     KeyDescription{"network.retain",

@@ -5,6 +5,7 @@
 #include "node/config.h"
 #include "node/directory.h"
 #include "node/identity/trust_store.h"
+#include "node/idle_tracker.h"
 #include "node/outputs.h"
 #include "node/services.h"
 #include "node/session/session_table.h"
@@ -25,6 +26,7 @@ struct NodeContext {
   wireguard::Device& device;
   Outputs& out;
   const Services& services;
+  IdleTracker& idle;
 };
 
 class Component {
@@ -36,7 +38,8 @@ class Component {
         directory_(context.directory),
         sessions_(context.sessions),
         device_(context.device),
-        out_(context.out) {}
+        out_(context.out),
+        idle_(context.idle) {}
 
   Wall wall(Instant now) const { return clock_.at(now); }
   Session* find(const Id& id) const { return sessions_.find(id); }
@@ -54,6 +57,7 @@ class Component {
   SessionTable& sessions_;
   wireguard::Device& device_;
   Outputs& out_;
+  IdleTracker& idle_;
 };
 
 }  // namespace ginnel::node

@@ -85,8 +85,9 @@ struct Config {
   // How long a peer may be silent before its undelivered messages are returned to the sender.
   Nanoseconds retain = 30s;
   Nanoseconds hub_heartbeat = 2s;
-  bool repair = true;  // link repair for IP packets on lossy paths
-  bool tcp = false;    // the driver supports TCP fallback
+  bool metered = false;  // see IdleTracker
+  bool repair = true;    // link repair for IP packets on lossy paths
+  bool tcp = false;      // the driver supports TCP fallback
   // Maximum duplication and FEC overhead, as a fraction of payload bytes.
   double overhead_max = 0.2;
   // WireGuard's REKEY_AFTER_TIME; tests rekey each second.

@@ -65,10 +65,12 @@ void Node::sweep_traffic(Instant now) {
     const dataplane::PeerCounters& traffic = *session->traffic;
     if (has_changed(traffic.expected_received_ns, session->swept_received_ns) && session->route) {
       record_activity(Instant{session->swept_received_ns}, *session, *session->route);
+      state_.idle.record_use(Instant{traffic.last_received_ns.load()});
       link_repair_.check_path(now, *session, paths_.rtt(*session));
     }
     if (!has_changed(traffic.last_sent_ns, session->swept_sent_ns) || !session->route) continue;
     session->mark_used(now);
+    state_.idle.record_use(now);
     paths_.handle_sent(now, Instant{session->swept_sent_ns}, *session);
     paths_.start_mtu_discovery(now, *session);
   }

@@ -132,6 +132,7 @@ void Node::set_wall(Instant now, Wall wall) {
   cluster_.set_clock(now, wall);
   hub_.set_wall(now, wall);
   if (std::chrono::abs(change) < kClockStep) return;
+  state_.idle.record_use(now);
   certificate_.handle_clock_step(now);
   retry_rejected_handshakes(now, state_.sessions, state_.device);
 }
@@ -190,6 +191,7 @@ void Node::handle_resume(Instant now) { reprobe_all_paths(now); }
 
 // After a network change, immediately contacts hubs and peers on every candidate path.
 void Node::reprobe_all_paths(Instant now) {
+  state_.idle.record_use(now);
   local_endpoints_.nat().network_changed(now);
   hub_client_.announce(now);
   paths_.network_changed(now);
@@ -246,12 +248,14 @@ void Node::handle_session_closing(Session& session, const Error& reason) {
 // --- ChangeObserver
 
 void Node::nodes_changed(Instant now) {
+  cluster_.handle_nodes_changed(now);
   connector_.connect_to_all(now);
   routes_.schedule_reconcile(now);
   messaging_.resume(now);
 }
 
 void Node::hubs_changed(Instant now) {
+  cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
   hub_announcer_.hubs_changed();
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());

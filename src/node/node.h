@@ -74,6 +74,7 @@ class Node final : ChangeObserver,
   CertificateManager& certificate() { return certificate_; }
   const HubClient& hub_client() const { return hub_client_; }
   const StatusView& status() const { return status_; }
+  const IdleTracker& idle() const { return state_.idle; }
   LinkMap& link_map() { return link_map_; }
   LinkRepairManager& link_repair() { return link_repair_; }
   const RelayShaper& relay_shaper() const { return relay_shaper_; }
@@ -170,6 +171,7 @@ class Node final : ChangeObserver,
   void handle_session_closing(Session& session, const Error& reason) override;
   void nodes_changed(Instant now) override;
   void hubs_changed(Instant now) override;
+  void registrations_changed(Instant now) override { cluster_.handle_nodes_changed(now); }
   void cluster_left(Instant now) override { deregistration_.start(now); }
   void registry_changed(Instant now) override { admission_.schedule_store(now); }
   void master_changed(Instant now) override;
@@ -201,6 +203,7 @@ class Node final : ChangeObserver,
   std::optional<Instant> next_deadline(const Session& session) const;
   void schedule_session(Instant now, Session& session);
   void handle_session_timeout(Instant now, Session& session);
+  void handle_idle_change(Instant now);
   void sweep_traffic(Instant now);
 
   NodeState state_;

@@ -13,7 +13,7 @@ struct NodeState {
             std::uint64_t epoch, Rng node_rng, Instant now, Wall wall);
 
   NodeContext context() {
-    return {config, self, clock, directory, sessions, device, out, services};
+    return {config, self, clock, directory, sessions, device, out, services, idle};
   }
 
   Config config;
@@ -28,6 +28,7 @@ struct NodeState {
   wireguard::Device device;
   SessionTable sessions;
   Services services;
+  IdleTracker idle{config, clock.sampled_at};
 };
 
 }  // namespace ginnel::node

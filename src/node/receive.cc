@@ -187,6 +187,8 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
                         const wire::Frame& frame) {
   const ConstBytes body = frame.body;
   transports_.handle_frame(now, session, from, frame);
+  if (frame.type == FrameType::kDatagram || frame.type == FrameType::kElection)
+    state_.idle.record_use(now);
   switch (frame.type) {
     case FrameType::kHello: return hello_.handle_hello(now, session, from, body);
     case FrameType::kJoin: return hub_.handle_join(now, session, body);
@@ -266,6 +268,7 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet) {
     return;
   }
   if (!access_.allow_inbound(now, session, packet, *header)) return;
+  state_.idle.record_use(now);
   if (table_builder_.should_forward(session, header->destination))
     return handle_tun_packet(now, packet);
   state_.out.emit(TunPacket{to_vector(packet.first(header->size))});
@@ -294,6 +297,7 @@ void Node::handle_stream_events(Instant now, Session& session) {
     auto event = live ? messaging_.poll_event(*live) : std::nullopt;
     if (!event) return;
     if (const auto* arrived = std::get_if<MessageArrived>(&*event)) {
+      state_.idle.record_use(now);
       messaging_.handle_arrived(*live, arrived->kcp_stream);
     } else if (const auto* opened = std::get_if<KcpStreamOpened>(&*event)) {
       messaging_.streams().handle_opened(*live, opened->kcp_stream);

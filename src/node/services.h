@@ -139,6 +139,8 @@ class ChangeObserver {
   virtual void nodes_changed(Instant now) = 0;
   /// A hub went online or offline.
   virtual void hubs_changed(Instant now) = 0;
+  /// A node has registered with this hub, or its registration has changed or ended.
+  virtual void registrations_changed(Instant now) = 0;
   /// This node has finished leaving the gossip cluster.
   virtual void cluster_left(Instant now) = 0;
   /// Pinned names, pinned addresses or registry entries changed.

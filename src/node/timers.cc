@@ -49,7 +49,16 @@ void Node::resume_blocked_senders(Instant now) {
   messaging_.messages().resume(now);
 }
 
+void Node::handle_idle_change(Instant now) {
+  state_.device.set_retry_backoff(now, state_.idle.backoff());
+  local_endpoints_.nat().set_backoff(now, state_.idle.discovery_backoff());
+  hub_client_.handle_idle_change(now);
+  peer_cache_.handle_idle_change(now);
+  cluster_.handle_nodes_changed(now);
+}
+
 void Node::handle_timeout(Instant now) {
+  if (state_.idle.handle_timeout(now)) handle_idle_change(now);
   state_.device.handle_timeout(now);
   session_manager_.handle_device_events(now);
   for (const wireguard::PeerHandle handle : state_.sessions.ready()) {
@@ -96,7 +105,8 @@ std::optional<Instant> Node::next_timeout() const {
         peer_cache_.next_timeout(), election_manager_.next_timeout(), locks_.next_timeout(),
         access_.next_timeout(), transports_.next_timeout(), state_.handshakes.next_timeout(),
         connector_.next_timeout(), certificate_.next_timeout(), admission_.next_timeout(),
-        deregistration_.next_timeout(), routes_.next_timeout(), relay_shaper_.next_timeout()}) {
+        deregistration_.next_timeout(), routes_.next_timeout(), relay_shaper_.next_timeout(),
+        state_.idle.next_timeout()}) {
     out = earlier(out, next);
   }
   return out;
@@ -118,6 +128,8 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
 
 void Node::schedule_session(Instant now, Session& session) {
   Messaging::update_peer_timeout(now, session);
+  if (session.messages.peer_timeout.next_tick() && session.last_used > now - 1s)
+    state_.idle.record_use(now);  // messages are in flight
   state_.sessions.set_deadline(session, next_deadline(session));
 }
 

@@ -128,7 +128,20 @@ void NatDiscovery::finish(Instant now, Query& query) {
   query.step = Step::kDone;
   query.send_due = false;
   query.completed = true;
-  query.deadline = now + (query.mapped ? kRefreshInterval : kRetryInterval);
+  query.finished_at = now;
+  query.deadline = next_round(query);
+}
+
+Instant NatDiscovery::next_round(const Query& query) const {
+  return query.finished_at + std::max(query.mapped ? kRefreshInterval : kRetryInterval, backoff_);
+}
+
+void NatDiscovery::set_backoff(Instant now, Nanoseconds backoff) {
+  backoff_ = backoff;
+  for (Query& query : queries_) {
+    if (query.step == Step::kDone)
+      query.deadline = std::min(query.deadline, std::max(now, next_round(query)));
+  }
 }
 
 std::optional<Transmit> NatDiscovery::poll_transmit(Instant now, Bytes slot) {

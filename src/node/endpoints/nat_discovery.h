@@ -51,6 +51,8 @@ class NatDiscovery {
   void network_changed(Instant now);
   // Reruns finished queries, keeping current results, to distinguish a dead hub from blocked UDP.
   void reprobe(Instant now);
+  // Sets the minimum interval between rounds. Lowering it shortens the current wait.
+  void set_backoff(Instant now, Nanoseconds backoff);
 
   // Returns true if the datagram matched a pending request's random transaction id.
   bool handle_response(Instant now, PathId path, const Endpoint& from, ConstBytes datagram);
@@ -80,7 +82,8 @@ class NatDiscovery {
     bool send_due = false;   // a request is ready to send
     bool completed = false;  // kDone, and the result is valid
     std::array<std::uint8_t, 16> transaction{};
-    Instant deadline;                  // request timeout, or next round
+    Instant deadline;  // request timeout, or next round
+    Instant finished_at;
     std::optional<Endpoint> mapped;    // as seen by the hub's main port
     std::optional<Response> response;  // from the main port; cleared on timeout
   };
@@ -97,11 +100,13 @@ class NatDiscovery {
   void advance(Instant now, Query& query, const std::optional<Endpoint>& response);
   void finish(Instant now, Query& query);
   void record_change_port(bool answered);
+  Instant next_round(const Query& query) const;
   void publish();
   static PathId socket_of(Step step);
   static Endpoint expected_source(const Query& query);
 
   Rng rng_;
+  Nanoseconds backoff_{};
   std::vector<Address> local_addresses_;
   std::uint16_t local_port_ = 0;
   std::vector<StunServer> servers_;

@@ -13,9 +13,9 @@ constexpr Nanoseconds kRecentUseWindow = 120s;
 // Gossip targets are refreshed infrequently, because a refresh visits every session, which is
 // expensive on a hub.
 constexpr Nanoseconds kRefreshInterval = 2s;
-// Up to this size, also refresh when a member joins. Otherwise early broadcasts would travel only
-// through the hub, which gossips to a subset of its nodes.
-constexpr std::size_t kSmallNetworkPeers = 32;
+constexpr Nanoseconds kChangeBatchDelay = 50ms;
+// A hub gossips with a new session for this long before it has registered.
+constexpr Nanoseconds kRegistrationGrace = 2s;
 // Shared data is not persisted. A restarted hub waits this long for a node that still has it.
 constexpr Nanoseconds kHubSyncGrace = 15s;
 static_assert(kHubSyncGrace + 3s <= swim::metadata::kWriteSyncTimeout);
@@ -129,29 +129,68 @@ void GossipCluster::rename(Instant now, Rng rng) {
       {.self = self_, .identity = identity_, .config = *config_.gossip, .wall = wall(now)},
       std::move(rng), now);
   await_sync(now, was_synced);
+  handle_nodes_changed(now);
 }
 
 void GossipCluster::set_clock(Instant now, Wall wall) {
   if (gossip_) gossip_->agent().set_clock(now, wall);
 }
 
+void GossipCluster::handle_nodes_changed(Instant now) {
+  if (gossip_ && !changes_due_) changes_due_ = now + kChangeBatchDelay;
+}
+
+// A peer that has lost its hubs gossips with its neighbors, which then stand in for them.
+void GossipCluster::track_stranded(Instant now, const Id& id) {
+  const Peer* peer = directory_.find(id);
+  if (config_.hub || id.is_hub() || !peer || peer->is_online() || !agent()->swim().star()) return;
+  if (stranded_.insert_or_assign(id, now).second) handle_nodes_changed(now);
+}
+
+// Returns the peers that receive their broadcasts from this node.
+std::vector<Id> GossipCluster::dependents(Instant now) {
+  std::erase_if(stranded_, [&](const auto& entry) {
+    const Peer* peer = directory_.find(entry.first);
+    return !peer || peer->is_online() || now - entry.second >= kRecentUseWindow;
+  });
+  std::vector<Id> out;
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!session->id || session->is_to_hub() || !session->has_key_pair) continue;
+    const bool is_new = config_.hub && session->last_received > now - kRegistrationGrace;
+    if (is_new || registered_->is_registered(*session->id) || stranded_.contains(*session->id))
+      out.push_back(*session->id);
+  }
+  return out;
+}
+
+std::vector<Id> GossipCluster::mesh_neighbors(Instant now) const {
+  const auto ring = ring_neighbors(self_.id, directory_.peers(), [&](const Peer& peer) {
+    return gossip_->is_live_member(peer.record.name);
+  });
+  std::vector<Id> out(ring.begin(), ring.end());
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (session->id && !session->is_to_hub() && session->last_used > now - kRecentUseWindow)
+      out.push_back(*session->id);
+  }
+  return out;
+}
+
 void GossipCluster::refresh_targets(Instant now) {
-  if (!gossip_) return;
-  std::vector<Id> hubs, others, live;
+  swim::Star star{.is_hub = config_.hub.has_value(), .hubs = {}};
+  std::vector<Id> hubs, live;
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->id || session->wg_client) continue;
-    if (session->has_key_pair && session->is_ready()) live.push_back(*session->id);
-    if (session->is_to_hub()) {
-      hubs.push_back(*session->id);
-    } else if (config_.hub ||
-               (session->last_used && now - *session->last_used < kRecentUseWindow)) {
-      others.push_back(*session->id);
-    }
+    if (session->is_to_hub()) hubs.push_back(*session->id);
+    if (!session->has_key_pair || !session->is_ready()) continue;
+    live.push_back(*session->id);
+    const Peer* hub = session->is_to_hub() ? directory_.find(*session->id) : nullptr;
+    if (hub) star.hubs.push_back(hub->record.name);
   }
-  const auto neighbors = ring_neighbors(self_.id, directory_.peers(), [&](const Peer& peer) {
-    return peer.is_online() || gossip_->is_live_member(peer.record.name);
-  });
-  others.insert(others.end(), neighbors.begin(), neighbors.end());
+  const bool is_star = star.is_hub || !star.hubs.empty();
+  std::vector<Id> others = is_star ? dependents(now) : mesh_neighbors(now);
+  star.forwards = star.is_hub || !others.empty();
+  agent()->set_star(now, is_star ? std::optional(std::move(star)) : std::nullopt);
+  agent()->set_idle_interval(now, idle_.gossip_sync());
   gossip_->set_targets({.hubs = FlatSet(std::move(hubs)),
                         .others = FlatSet(std::move(others)),
                         .live = FlatSet(std::move(live))});
@@ -175,9 +214,11 @@ void GossipCluster::drop_idle_sessions() {
 
 void GossipCluster::handle_timeout(Instant now) {
   if (!gossip_) return;
-  const auto due = gossip_->next_timeout();
+  const auto due = next_timeout();
   if (!due || *due > now) return;
-  if (now >= refresh_due_) refresh_targets(now);
+  const bool has_changes = std::exchange(changes_due_, std::nullopt).has_value();
+  if (has_changes || now >= refresh_due_) refresh_targets(now);
+  if (has_changes) agent()->handle_topology_change(now);
   gossip_->handle_timeout(now);
   pump(now);
 }
@@ -191,18 +232,16 @@ void GossipCluster::pump(Instant now) {
   while (auto event = gossip_->poll_event()) {
     if (track_advertiser(*event)) continue;
     if (std::holds_alternative<swim::LeaveCompleted>(*event)) observer_->cluster_left(now);
-    const auto* inner = std::get_if<swim::Event>(&*event);
-    const bool has_joined = inner && std::holds_alternative<swim::Joined>(*inner);
-    if (has_joined && directory_.peers().size() <= kSmallNetworkPeers) refresh_due_ = now;
     emit(GossipEvent{*std::move(event)});
   }
 }
 
-// Opens sessions only to gossip targets. Responses to other nodes need an existing one.
+// Opens sessions only to gossip targets, and only outside a star.
 Session* GossipCluster::session_for(Instant now, const Id& id) {
   Session* session = find(id);
   if (session && (session->has_key_pair || session->wg_client)) return session;
   if (!gossip_->is_target(id) || !directory_.find(id)) return nullptr;
+  if (agent()->swim().star()) return nullptr;
   const bool has_other_use = session && (session->is_to_hub() || session->has_pending_data());
   session = opener_->ensure_gossip_session(now, id);
   if (session && !has_other_use) session->for_gossip = true;
@@ -223,7 +262,8 @@ void GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes
 }
 
 // Gossip alone does not count as use of a session.
-void GossipCluster::classify_packet(Instant now, Session& session, const FrameKinds& kinds) const {
+void GossipCluster::classify_packet(Instant now, Session& session, const FrameKinds& kinds) {
+  if (kinds.gossip && gossip_ && session.id) track_stranded(now, *session.id);
   if (kinds.user_traffic) return session.mark_used(now);
   if (kinds.hello && kinds.gossip && !session.last_used) session.for_gossip = true;
 }

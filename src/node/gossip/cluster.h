@@ -1,6 +1,6 @@
 // Connects gossip to the node's sessions.
 //
-//   1. refresh_targets   selects whom to gossip with: hubs, active peers and ring neighbors
+//   1. refresh_targets   selects whom to gossip with: the hubs or, if there are none, other peers
 //   2. pump              wakes sessions with pending gossip, or opens gossip-only ones
 //   3. classify_packet   decides whether a received packet counts as use of its session
 //
@@ -28,6 +28,7 @@ class GossipCluster final : Component, public ChannelDirectory {
         opener_(node.services.opener),
         session_control_(node.services.session_control),
         observer_(node.services.observer),
+        registered_(node.services.registered),
         acl_(node.services.shared_acl),
         identity_(identity),
         trust_(trust) {}
@@ -65,15 +66,17 @@ class GossipCluster final : Component, public ChannelDirectory {
   void set_certified(Instant now, const PeerRecord& self);
   // Call after the node's name has changed.
   void rename(Instant now, Rng rng);
+  // Call when a hub or peer may have gone online or offline, or the IdleTracker has changed.
+  void handle_nodes_changed(Instant now);
   void set_clock(Instant now, Wall wall);
   void handle_frame(Instant now, const Session& session, ConstBytes body);
-  void classify_packet(Instant now, Session& session, const FrameKinds& kinds) const;
+  void classify_packet(Instant now, Session& session, const FrameKinds& kinds);
   // Writes GOSSIP frames into the rest of a packet.
   std::size_t write_frames(Instant now, Session& session, Bytes out, bool with_hello);
   void pump(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return gossip_ ? gossip_->next_timeout() : std::nullopt;
+    return gossip_ ? earlier(gossip_->next_timeout(), changes_due_) : std::nullopt;
   }
 
  private:
@@ -81,17 +84,23 @@ class GossipCluster final : Component, public ChannelDirectory {
   // Returns true if the event was about a channel list.
   bool track_advertiser(const swim::AgentEvent& event);
   void refresh_targets(Instant now);
+  std::vector<Id> dependents(Instant now);
+  std::vector<Id> mesh_neighbors(Instant now) const;
+  void track_stranded(Instant now, const Id& id);
   void drop_idle_sessions();
   Session* session_for(Instant now, const Id& id);
 
   Service<SessionOpener> opener_;
   Service<SessionControl> session_control_;
   Service<ChangeObserver> observer_;
+  Service<RegisteredPeers> registered_;
   Service<SharedStateAcl> acl_;
   const LocalIdentity& identity_;
   const TrustStore& trust_;
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
+  std::optional<Instant> changes_due_;
+  std::map<Id, Instant> stranded_;     // when peers that no hub lists last gossiped with us
   std::set<std::string> advertisers_;  // members with a channel list in the store
 };
 

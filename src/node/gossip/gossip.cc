@@ -24,7 +24,6 @@ Address overlay_address(const PeerRecord& record) {
 
 // Members ignore a new name until its certificate has arrived from the hubs.
 constexpr Nanoseconds kRejoinDelay = 1s;
-constexpr std::size_t kUnknownMax = 256;
 
 LocalTags load_local_tags(const PeerRecord& self, ConstBytes stored) {
   LocalTags out;
@@ -74,8 +73,14 @@ bool Gossip::is_reachable(std::string_view name) const {
 // Prevents a member from taking over another's name or address.
 bool Gossip::admits(std::string_view name, const Endpoint& at) const {
   const auto holder = pins_.holder_of_name(name);
-  if (!holder && joining_ && unknown_names_.size() < kUnknownMax) unknown_names_.emplace(name);
   return holder && holder == pins_.holder_of(at.address) && at.port == swim::kDefaultPort;
+}
+
+// In a star, the targets with a working session are in contact with this node.
+bool Gossip::is_online(std::string_view name) const {
+  const auto id = pins_.holder_of_name(name);
+  const Peer* peer = id ? directory_.find(*id) : nullptr;
+  return peer && (peer->is_online() || (is_target(*id) && targets_.live.contains(*id)));
 }
 
 Endpoint Gossip::endpoint_of(const Id& id) const {
@@ -196,13 +201,18 @@ void Gossip::route(const Endpoint& to, ConstBytes datagram) {
     ++dropped_;
     return;
   }
-  if (has_direct_path(*id)) {
+  // In a star, a session with another peer may be dormant, and its path long gone.
+  const bool is_spoke = agent_.swim().star() && !self_.is_hub();
+  if (is_spoke && directory_.find(*id)->is_online() ? is_target(*id) : has_direct_path(*id)) {
     links_[*id].push({Kind::kDatagram, {}, datagram});
     pending_peers_.insert(*id);
     return;
   }
   const auto live = [&](const Id& hub) { return targets_.live.contains(hub); };
-  const auto hub = std::ranges::find_if(targets_.hubs, live);
+  auto hub = std::ranges::find_if(targets_.hubs, [&](const Id& via) {
+    return live(via) && directory_.find(*id)->hubs.contains(via);
+  });
+  if (hub == targets_.hubs.end()) hub = std::ranges::find_if(targets_.hubs, live);
   if (hub == targets_.hubs.end()) {
     ++dropped_;
     return;
@@ -268,7 +278,8 @@ void Gossip::flush(Instant now) {
   for (bool more = true; more;) {
     more = false;
     while (const auto transmit = agent_.poll_transmit(now, buffer_)) {
-      route(transmit->to, ConstBytes(buffer_).first(transmit->size));
+      const ConstBytes datagram = ConstBytes(buffer_).first(transmit->size);
+      transmit->path == swim::kFloodPath ? flood(datagram) : route(transmit->to, datagram);
     }
     while (auto event = agent_.poll_event()) {
       more = true;
@@ -284,10 +295,6 @@ void Gossip::deliver(swim::AgentEvent event) {
     const bool failed = std::holds_alternative<swim::JoinFailed>(*inner) ||
                         std::holds_alternative<swim::NameTaken>(*inner);
     if (joined) join_backoff_ = 0ns;
-    if (joined)
-      std::erase_if(unknown_names_,
-                    [&](const auto& name) { return authenticator_.is_member(name); });
-    if (joined && !unknown_names_.empty()) timers_.set(Timer::kJoin, now_ + kRejoinDelay);
     if (joined || failed) joining_ = false;
   }
   if (std::holds_alternative<swim::LeaveCompleted>(event)) {

@@ -32,6 +32,8 @@ namespace ginnel::node {
 inline constexpr std::size_t kGossipBudgetBytes = std::size_t{48} << 20;
 // Fits in one packet on any path, including relayed ones.
 inline constexpr std::size_t kGossipDatagramBytes = 1100;
+// A node that lags further misses broadcasts, and catches up by anti-entropy.
+inline constexpr std::size_t kFloodBacklogBytesMax = std::size_t{256} << 10;
 // On overflow, events are dropped and counted.
 inline constexpr std::size_t kGossipEventsMax = 4096;
 
@@ -117,6 +119,7 @@ class Gossip final : private swim::Topology {
 
   bool is_reachable(std::string_view name) const override;
   bool admits(std::string_view name, const Endpoint& at) const override;
+  bool is_online(std::string_view name) const override;
   Endpoint endpoint_of(const Id& id) const;
   std::optional<Id> id_of(const Endpoint& at) const;
   bool has_direct_path(const Id& id) const { return is_target(id) || targets_.live.contains(id); }
@@ -135,6 +138,7 @@ class Gossip final : private swim::Topology {
   void write_stream(const swim::StreamWrite& write);
   void close_stream(const swim::StreamClose& close);
   bool send(const Stream& stream, StreamOp op, ConstBytes data);
+  void flood(ConstBytes datagram);
   void handle_message(const Id& from, ConstBytes bytes);
   void accept_stream(const Id& from, std::uint32_t number);
   void end_streams(const Id& peer);
@@ -167,8 +171,6 @@ class Gossip final : private swim::Topology {
   Timers<Timer> timers_;
   Nanoseconds join_backoff_{};
   bool joining_ = false;
-  // Names seen during a join before their certificates arrived. Recorded by admits().
-  mutable std::set<std::string> unknown_names_;
   bool has_left_ = false;
   bool dropped_changes_ = false;  // a Resynced event is due
 };

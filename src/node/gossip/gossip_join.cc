@@ -13,21 +13,18 @@ constexpr Nanoseconds kJoinBackoffMax = 60s;
 
 }  // namespace
 
-// Picks a connected hub that is not a live member, or any connected hub if the last join preceded
-// some members' certificates. If we are alone, falls back to any connected node.
+// Picks a connected hub that is not a live member. If we are alone, falls back to any connected
+// node.
 std::optional<Id> Gossip::pick_join_target() const {
   const auto is_up = [&](const Id& id) {
     const auto link = links_.find(id);
     return link != links_.end() && link->second.is_open() && targets_.live.contains(id);
   };
   const bool alone = agent_.swim().alive_count() <= 1;
-  const bool missed_members = std::ranges::any_of(unknown_names_, [&](const std::string& name) {
-    return pins_.holder_of_name(name) && !agent_.member(name);
-  });
   for (const Id& id : targets_.hubs) {
     const Peer* peer = directory_.find(id);
     if (!peer || !is_up(id)) continue;
-    if (alone || missed_members || !is_live_member(peer->record.name)) return id;
+    if (alone || !is_live_member(peer->record.name)) return id;
   }
   if (!alone) return std::nullopt;
   const auto other = std::ranges::find_if(targets_.others, is_up);

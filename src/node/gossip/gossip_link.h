@@ -29,6 +29,10 @@ class GossipLink {
   void open(const Channels::Options& epochs, MemoryBudget& budget);
   bool is_open() const { return channels_ != nullptr; }
 
+  // Bytes that are queued or unacknowledged.
+  std::size_t outstanding() const {
+    return backlog_bytes_ + (channels_ ? channels_->outstanding() : 0);
+  }
   // Returns false if the backlog is full.
   bool send(ByteVector message);
   // Handles a frame that carries KCP segments.

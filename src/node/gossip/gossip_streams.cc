@@ -57,12 +57,24 @@ bool Gossip::send(const Stream& stream, StreamOp op, ConstBytes data) {
       {.op = op, .opened_by_receiver = !stream.outbound, .number = stream.number, .data = data}));
 }
 
+void Gossip::flood(ConstBytes datagram) {
+  const ByteVector message = write({.op = StreamOp::kFlood, .data = datagram});
+  for (auto& [id, link] : links_) {
+    if (!is_target(id) || !targets_.live.contains(id)) continue;
+    if (link.outstanding() > kFloodBacklogBytesMax || !link.send(message)) ++dropped_;
+    pending_peers_.insert(id);
+  }
+}
+
 void Gossip::handle_message(const Id& from, ConstBytes bytes) {
   const auto message = parse_stream_message(bytes);
-  if (!message) {
+  if (!message ||
+      (message->op == StreamOp::kFlood && message->data.size() > kGossipDatagramBytes)) {
     ++dropped_;
     return;
   }
+  if (message->op == StreamOp::kFlood)
+    return handle_datagram(now_, endpoint_of(from).address, message->data);
   if (message->op == StreamOp::kOpen) {
     if (!message->opened_by_receiver) accept_stream(from, message->number);
     return;

@@ -114,7 +114,7 @@ TEST_F(GossipTest, PeersDiscoverEachOtherThroughHub) {
   for (const auto& node : nodes_) EXPECT_EQ(node->gossip->agent().swim().alive_count(), 3u);
 }
 
-TEST_F(GossipTest, RejoinsWhenMissingCertificateArrives) {
+TEST_F(GossipTest, AdmitsMemberWhenMissingCertificateArrives) {
   nodes_[2] = std::make_unique<GossipEndpoint>(all_[2], std::vector{all_[0], all_[2]});
   connect(hub(), alice());
   run(3s);
@@ -287,7 +287,7 @@ TEST(StreamMessage, RoundTripsAndRejectsMalformedInput) {
   for (std::size_t size = 0; size < kStreamHeaderBytes; ++size) {
     EXPECT_FALSE(parse_stream_message(ConstBytes(bytes).first(size)));
   }
-  EXPECT_FALSE(parse_stream_message(*from_hex("0300000000")));
+  EXPECT_FALSE(parse_stream_message(*from_hex("0400000000")));
 }
 
 }  // namespace

@@ -111,11 +111,9 @@ TEST_F(MeshTest, RejoinsAfterLeaveAndRestart) {
   EXPECT_TRUE(converge({hub_, nodes[1], restarted, nodes[3]}));
 }
 
-// With nine peers, each has two others with which it has no session.
 TEST_F(MeshTest, EventsAndQueriesReachAllWithoutNewSessions) {
   const Nodes nodes = start_peers(9);
   ASSERT_TRUE(converge(nodes));
-  wire_.run(60s, [] { return false; });  // until every neighbor has been probed
   const auto sessions = [&] {
     std::vector<std::size_t> out;
     for (const auto& node : nodes) out.push_back(node->node->sessions().live_count());
@@ -136,8 +134,7 @@ TEST_F(MeshTest, EventsAndQueriesReachAllWithoutNewSessions) {
   EXPECT_EQ(sessions(), before);
 }
 
-// Scripts query as soon as all members are listed. The hub alone gossips a message to at most six
-// nodes.
+// Scripts query as soon as all members are listed.
 TEST_F(MeshTest, QueryReachesNewlyJoinedMembers) {
   const Nodes nodes = start_peers(8);
   ASSERT_TRUE(converge(nodes));
@@ -161,6 +158,35 @@ TEST_F(MeshTest, LongPartitionHeals) {
   }));
   wire_.drop = nullptr;
   EXPECT_TRUE(converge(nodes, 120s));
+}
+
+TEST_F(MeshTest, NeighborStandsInForUnreachableHub) {
+  const Nodes nodes = start_peers(3);
+  ASSERT_TRUE(converge(nodes));
+  nodes[2]->node->messages().subscribe("chat");
+  ASSERT_TRUE(nodes[1]->node->messages().send(wire_.now(), "p2", "chat", bytes_of("hello")));
+  wire_.run(3s, [] { return false; });
+  const Endpoint stranded = nodes[1]->host->endpoint, neighbor = nodes[2]->host->endpoint;
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
+    return (from == stranded && to != neighbor) || (to == stranded && from != neighbor);
+  };
+  wire_.run(30s, [] { return false; });
+  EXPECT_EQ(state(*nodes[2], "p1"), swim::State::kAlive);
+  ASSERT_TRUE(nodes[1]->node->cluster().agent()->event(wire_.now(), "out", {}, true));
+  ASSERT_TRUE(nodes[3]->node->cluster().agent()->event(wire_.now(), "in", {}, true));
+  wire_.run(2s, [] { return false; });
+  for (const auto& node : nodes)
+    EXPECT_EQ(serf_events<swim::serf::EventReceived>(*node).size(), 2u);
+}
+
+TEST_F(MeshTest, IdleNodeDetectsThatItsClockFellBehind) {
+  const Nodes nodes = start_peers(1);
+  wire_.run(11min, [] { return false; });  // outlasts the samples from the join
+  nodes[1]->node->set_wall(wire_.now(), wall() + -10min);
+  swim::Agent& agent = *nodes[1]->node->cluster().agent();
+  const auto written = agent.put(wire_.now(), {swim::metadata::Keyspace::kShared, "", "key"}, {});
+  ASSERT_FALSE(written);
+  EXPECT_EQ(written.error(), swim::metadata::WriteError::kWrongClock);
 }
 
 TEST_F(MeshTest, TagsPropagateAndSurviveRestart) {

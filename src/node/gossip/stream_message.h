@@ -10,7 +10,8 @@ namespace ginnel::node {
 // Longer writes are split.
 inline constexpr std::size_t kStreamChunkBytesMax = std::size_t{64} << 10;
 
-enum class StreamOp : std::uint8_t { kOpen = 0, kData = 1, kClose = 2 };
+// kFlood carries a datagram reliably, and belongs to no stream.
+enum class StreamOp : std::uint8_t { kOpen = 0, kData = 1, kClose = 2, kFlood = 3 };
 
 struct StreamMessage {
   StreamOp op = StreamOp::kOpen;
@@ -38,7 +39,7 @@ inline std::optional<StreamMessage> parse_stream_message(ConstBytes bytes) {
   const std::uint8_t first = r.u8();
   StreamMessage out;
   const std::uint8_t op = first & static_cast<std::uint8_t>(~kOpenedByReceiverFlag);
-  if (op > static_cast<std::uint8_t>(StreamOp::kClose)) return std::nullopt;
+  if (op > static_cast<std::uint8_t>(StreamOp::kFlood)) return std::nullopt;
   out.op = static_cast<StreamOp>(op);
   out.opened_by_receiver = (first & kOpenedByReceiverFlag) != 0;
   out.number = r.u32le();

@@ -34,6 +34,13 @@ void HubCertificateFetcher::pause(std::uint64_t hub, Instant at) {
   it->second.paused_until = at;
 }
 
+void HubCertificateFetcher::set_backoff(Instant now, Nanoseconds backoff) {
+  if (std::exchange(backoff_, backoff) <= backoff) return;
+  for (auto& [hub, query] : queries_) {
+    if (query.retry.is_running()) query.retry.start(now);
+  }
+}
+
 bool HubCertificateFetcher::handle_response(Instant now, const Endpoint& from,
                                             ConstBytes datagram) {
   const auto message = stun::Message::parse(datagram);
@@ -69,6 +76,7 @@ std::optional<Transmit> HubCertificateFetcher::poll_transmit(Instant now, Bytes 
     if (!query.retry.poll_due(now)) continue;
     query.sent_to = query.endpoints[query.next];
     query.next = (query.next + 1) % query.endpoints.size();
+    if (query.next == 0 && backoff_ > 0ns) query.retry.start(now + backoff_);
     query.transaction = stun::make_transaction(rng_.array<12>());
     const std::size_t size = stun::write_request(
         {.transaction = query.transaction, .want_certificate = true, .size = query.request_bytes},

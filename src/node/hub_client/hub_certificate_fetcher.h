@@ -34,6 +34,8 @@ class HubCertificateFetcher {
   void pause(std::uint64_t hub, Instant at);
   // If `at` is one of the query's endpoints, sends the next request there immediately over TCP.
   void fetch_over_tcp(Instant now, std::uint64_t hub, const Endpoint& at);
+  // Sets the pause after each round of endpoints, or 0 for none. Lowering it retries immediately.
+  void set_backoff(Instant now, Nanoseconds backoff);
   void stop(std::uint64_t hub) { queries_.erase(hub); }
   bool is_active(std::uint64_t hub) const { return queries_.contains(hub); }
 
@@ -57,6 +59,7 @@ class HubCertificateFetcher {
   };
 
   Rng rng_;
+  Nanoseconds backoff_{};
   std::map<std::uint64_t, Query> queries_;
   std::deque<HubCertificate> events_;
 };

@@ -108,6 +108,7 @@ class HubClient : Component {
   // Schedules a REGISTER because local endpoints or links changed.
   void announce(Instant now);
   void announce_to(Instant now, Session& hub);
+  void handle_idle_change(Instant now);
 
   // --- Queries
 
@@ -185,6 +186,7 @@ class HubClient : Component {
   void refresh_hub_keys(Instant now);
   std::vector<HubStatus> unidentified_hubs() const;
 
+  void apply_interval(Instant now, Session& hub);
   void try_next_endpoint(Instant now, Session& hub);
   bool is_registered_here(const Session& hub) const;
   bool is_relayed(const Session& hub) const;

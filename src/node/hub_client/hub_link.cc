@@ -33,6 +33,15 @@ void HubLink::handle_not_registered(Instant now) {
   register_.start(now);
 }
 
+void HubLink::set_idle_interval(Instant now, Nanoseconds minimum) {
+  idle_interval_ = minimum;
+  if (state_ != State::kOnline || agreed_interval_ <= interval()) return;
+  agreed_interval_ = interval();
+  next_heartbeat_ = now;
+  if (register_.next() > now + kHeartbeatsPerRefresh * interval())
+    register_.start(now + kHeartbeatsPerRefresh * interval());
+}
+
 wire::Register HubLink::next_register(Instant now) {
   register_.poll_due(now);
   ++unanswered_;
@@ -61,6 +70,7 @@ wire::Heartbeat HubLink::next_heartbeat(Instant now) {
   ++unanswered_;
   out.sequence = heartbeats_.on_probe_sent(now, 0);
   out.timestamp = static_cast<std::uint64_t>(now.ns);
+  out.interval_ms = static_cast<std::uint32_t>(interval() / 1ms);
   out.table = table_.position();
   return out;
 }
@@ -79,8 +89,11 @@ bool HubLink::handle_registered(Instant now, const wire::Registered& message) {
                        registration_->observed != message.observed;
   registration_ = message;
   // Keep retrying unless this answers the newest REGISTER.
-  if (is_answered()) register_.start(now + kRefreshInterval);
-  if (state_ == State::kRegistering) next_heartbeat_ = now + interval() / 65536 * (phase_ + 1);
+  if (is_answered()) register_.start(now + kHeartbeatsPerRefresh * interval());
+  if (state_ == State::kRegistering) {
+    agreed_interval_ = active_interval();
+    next_heartbeat_ = now + agreed_interval_ / 65536 * (phase_ + 1);
+  }
   state_ = State::kOnline;
   return changed;
 }
@@ -89,16 +102,17 @@ std::optional<Nanoseconds> HubLink::handle_heartbeat_ack(Instant now,
                                                          const wire::HeartbeatAck& ack) {
   if (state_ != State::kOnline) return std::nullopt;
   record_response(now);
-  const bool in_sync = ack.state.table == table_.position();
-  if (in_sync) behind_since_.reset();
-  if (!in_sync && !behind_since_) behind_since_ = now;
+  hub_position_ = ack.state.table;
+  behind_since_ = is_behind() ? behind_since_.value_or(now) : std::optional<Instant>();
   const auto answered = heartbeats_.handle_response(now, 0, ack.state.sequence,
                                                     std::chrono::microseconds(ack.ack_delay_us));
   if (!answered) return std::nullopt;
   min_rtt_.add(answered->rtt);
+  agreed_interval_ =
+      std::clamp<Nanoseconds>(ack.state.interval_ms * 1ms, active_interval(), interval());
   // Align with the hub's batched ACKs, so that the next heartbeats arrive together and wake it only
   // once.
-  next_heartbeat_ = std::max(last_heartbeat_, now - answered->rtt) + interval();
+  next_heartbeat_ = std::max(last_heartbeat_, now - answered->rtt) + agreed_interval_;
   return answered->rtt;
 }
 
@@ -129,29 +143,34 @@ bool HubLink::poll_lost(Instant now) {
 // a table that is making progress.
 void HubLink::handle_table(Instant now, wire::ControlType type, ConstBytes body) {
   (void)table_.handle(type, body);
-  if (behind_since_) behind_since_ = now;
+  if (behind_since_) behind_since_ = is_behind() ? now : std::optional<Instant>();
+}
+
+bool HubLink::is_behind() const {
+  const wire::TablePosition replica = table_.position();
+  return replica.epoch != hub_position_.epoch || replica.sequence < hub_position_.sequence;
 }
 
 bool HubLink::poll_snapshot_request(Instant now) {
   if (state_ != State::kOnline) return false;
-  const bool behind = behind_since_ && now - *behind_since_ >= interval();
+  const bool behind = behind_since_ && now - *behind_since_ >= active_interval();
   if (!behind && !table_.needs_snapshot()) return false;
   behind_since_.reset();
   table_.snapshot_requested();
   return true;
 }
 
-Nanoseconds HubLink::interval() const {
+Nanoseconds HubLink::active_interval() const {
   if (!registration_ || registration_->heartbeat_ms == 0) return heartbeat_;
   return std::chrono::milliseconds(registration_->heartbeat_ms);
 }
 
 Instant HubLink::lost_at() const {
-  const Instant silent = std::clamp(last_data_ack_.value_or(last_response_) + interval(),
-                                    last_response_ + interval() * kHeartbeatsLost,
-                                    last_response_ + interval() * kHeartbeatsLostWithDataAcks);
-  return waiting_since_ ? std::max(silent, *waiting_since_ + interval() * (kHeartbeatsLost - 1))
-                        : silent;
+  const Nanoseconds timeout = response_timeout(agreed_interval_);
+  const Instant earliest = last_response_ + agreed_interval_ + timeout;
+  const Instant silent = std::clamp(last_data_ack_.value_or(last_response_) + timeout / 2, earliest,
+                                    earliest + kDataAckGrace);
+  return waiting_since_ ? std::max(silent, *waiting_since_ + timeout) : silent;
 }
 
 std::optional<Instant> HubLink::next_timeout(bool can_send) const {
@@ -159,7 +178,7 @@ std::optional<Instant> HubLink::next_timeout(bool can_send) const {
   if (can_send) out = earlier(register_.next(), next_heartbeat_);
   if (state_ != State::kOnline) return out;
   if (table_.needs_snapshot()) return last_response_;  // immediately
-  if (behind_since_) out = earlier(out, *behind_since_ + interval());
+  if (behind_since_) out = earlier(out, *behind_since_ + active_interval());
   return earlier(out, lost_at());
 }
 

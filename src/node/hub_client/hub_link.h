@@ -1,6 +1,6 @@
 // Sans-I/O state machine for one hub: registration, heartbeats and a replica of its peer table.
 //
-//        session_up            REGISTERED                  3 intervals without an ACK
+//        session_up            REGISTERED                  response_timeout()
 //   kDown ------> kRegistering ------> kOnline ------------------------> kDown (lost)
 //     ^                                   |  session_down
 //     +-----------------------------------+
@@ -11,6 +11,7 @@
 #include <array>
 
 #include "base/retry.h"
+#include "node/heartbeat_timing.h"
 #include "node/hub_client/peer_table_replica.h"
 #include "node/hub_client/windowed_min.h"
 #include "proto/path/prober.h"
@@ -24,15 +25,14 @@ class HubLink {
 
   // Retry quickly so that one lost packet is not mistaken for a lost hub.
   static constexpr Nanoseconds kHeartbeatRetry = 500ms;
-  static constexpr int kHeartbeatsLost = 3;
-  // Data ACKs extend the timeout to at most this many intervals, because they may come from peers
-  // rather than from the hub.
-  static constexpr int kHeartbeatsLostWithDataAcks = 10;
+  // Data ACKs extend the timeout by at most this much, because they may come from peers rather than
+  // from the hub.
+  static constexpr Nanoseconds kDataAckGrace = 14s;
   // After this many consecutive unanswered requests, suspect that the hub restarted and lost the
   // session keys.
   static constexpr int kUnansweredBeforeHandshake = 3;
-  // REGISTER is repeated after this time even if nothing changed.
-  static constexpr Nanoseconds kRefreshInterval = 30s;
+  // REGISTER is repeated after this many heartbeats even if nothing changed.
+  static constexpr int kHeartbeatsPerRefresh = 15;
   // Changes are announced at most this often.
   static constexpr Nanoseconds kAnnounceInterval = 1s;
 
@@ -49,6 +49,10 @@ class HubLink {
   void announce(Instant now);
   // Called when the hub reports that the registration has expired.
   void handle_not_registered(Instant now);
+
+  // Sets a lower bound on the heartbeat interval, which the next heartbeat announces to the hub.
+  void set_idle_interval(Instant now, Nanoseconds minimum);
+  Nanoseconds interval() const { return std::max(active_interval(), idle_interval_); }
 
   bool register_due(Instant now) const { return register_.is_due(now); }
   // Builds the next REGISTER. The caller adds the network info and links.
@@ -67,8 +71,7 @@ class HubLink {
   bool is_response_overdue(Instant now) const;
   // Returns true, once per outage, when the caller should attempt a new handshake.
   bool poll_suspect(Instant now);
-  // Returns true once when the hub has been silent for kHeartbeatsLost intervals, of which all but
-  // one were spent waiting for a response. Call on every timeout.
+  // Returns true once when a heartbeat has been due for response_timeout(). Call on every timeout.
   bool poll_lost(Instant now);
 
   PeerTableReplica& table() { return table_; }
@@ -91,8 +94,9 @@ class HubLink {
 
  private:
   void record_response(Instant now);
-  Nanoseconds interval() const;
+  Nanoseconds active_interval() const;
   Instant lost_at() const;
+  bool is_behind() const;
   std::optional<Instant> last_register() const {
     return register_times_[sequence_ % register_times_.size()];
   }
@@ -101,6 +105,8 @@ class HubLink {
 
   PeerTableReplica table_;
   Nanoseconds heartbeat_;
+  Nanoseconds idle_interval_{};
+  Nanoseconds agreed_interval_{};  // never longer than the hub expects; valid while kOnline
   std::uint16_t phase_;
   State state_ = State::kDown;
   std::uint32_t sequence_ = 0;  // of REGISTER
@@ -116,6 +122,7 @@ class HubLink {
   std::optional<Instant> last_data_ack_;
   std::optional<Instant> waiting_since_;  // first heartbeat due since the last response
   std::optional<Instant> behind_since_;   // replica lagging without progress
+  wire::TablePosition hub_position_;      // in the last ACK
   std::optional<wire::Registered> registration_;
 };
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/wire/signing.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -233,6 +235,30 @@ TEST_F(HubLinkTest, RefreshesRegistrationEvery30Seconds) {
   EXPECT_FALSE(link_.handle_registered(at(30'050ms), make_registered(message.sequence)));
   EXPECT_FALSE(link_.register_due(at(60s)));
   EXPECT_TRUE(link_.register_due(at(60'050ms)));
+}
+
+TEST_F(HubLinkTest, SlowsDownOnlyOnceTheHubHasAgreed) {
+  go_online(at(0s));
+  const auto earlier_heartbeat = link_.next_heartbeat(at(2s));
+  link_.set_idle_interval(at(2s), 10s);
+  link_.handle_heartbeat_ack(at(2s), ack(earlier_heartbeat));
+  EXPECT_EQ(link_.next_timeout(), at(4s));
+  link_.handle_heartbeat_ack(at(4s), ack(link_.next_heartbeat(at(4s))));
+  EXPECT_EQ(link_.next_timeout(), at(14s));
+  link_.set_idle_interval(at(5s), 0s);
+  EXPECT_TRUE(link_.heartbeat_due(at(5s)));
+}
+
+TEST_F(HubLinkTest, RequestsNoSnapshotAfterCatchingUpBetweenHeartbeats) {
+  go_online(at(0s));
+  auto behind = ack(link_.next_heartbeat(at(2s)));
+  behind.state.table = {9, 12};
+  link_.handle_heartbeat_ack(at(2s), behind);
+  link_.handle_table(at(3s), wire::ControlType::kSnapshotBegin,
+                     wire::to_bytes(wire::SnapshotBegin{{9, 12}, 0}));
+  link_.handle_table(at(3s), wire::ControlType::kSnapshotEnd,
+                     wire::to_bytes(wire::SnapshotEnd{12}));
+  EXPECT_FALSE(link_.poll_snapshot_request(at(9s)));
 }
 
 }  // namespace

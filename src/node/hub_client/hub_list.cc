@@ -256,6 +256,7 @@ Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>
     return Fail(Error{Errc::kUsage, "hub moved: all hubs are already online",
                       "run `ginnel hubs` to see their addresses"});
   }
+  idle_.record_use(now);
   for (std::size_t i = 0; i < configured_.size(); ++i) {
     if (!configured_[i].key) certificate_fetcher_.start(now, i, endpoints);
   }

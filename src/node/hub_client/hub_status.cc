@@ -98,7 +98,8 @@ void HubClient::report_diagnoses(Instant now) {
   for (const Error& error : diagnosis_tracker_.update(now, errors)) {
     emit(Notice{Notice::Level::kWarning, std::string(code_name(error.code)), error.text, true});
   }
-  if (errors.empty() || (last_stun_probe_ && now - *last_stun_probe_ < kStunProbeInterval)) return;
+  const Nanoseconds interval = std::max(kStunProbeInterval, idle_.discovery_backoff());
+  if (errors.empty() || (last_stun_probe_ && now - *last_stun_probe_ < interval)) return;
   last_stun_probe_ = now;
   local_endpoints_.nat().reprobe(now);
 }

@@ -33,6 +33,7 @@ void HubClient::add(Instant now, const crypto::SessionPublic& key,
   session->hub.dialer->endpoints = std::move(endpoints);
   session->hub.dialer->endpoint = 0;
   if (!is_new) return;
+  idle_.record_use(now);
   // The session may have started as a relayed peer session, but a hub should be reached directly.
   session_control_->enable_roaming(*session);
   wake(*session);
@@ -75,6 +76,7 @@ void HubClient::try_next_endpoint(Instant now, Session& hub) {
   const Peer* known = tried_all ? directory_.find_session_key(hub.key) : nullptr;
   const auto detour = known ? paths_.relayed_route_to(known->record.id) : std::nullopt;
   if (tried_all && !detour) dialer.endpoint = 0;
+  if (dialer.endpoint == 0) dialer.next = now + std::max(kHubEndpointTimeout, idle_.backoff());
   session_control_->set_route(
       now, hub, detour ? *detour : wireguard::Route{kSocket, dialer.endpoints[dialer.endpoint]});
   device_.start_handshake(now, hub.handle);
@@ -109,7 +111,9 @@ void HubClient::probe_direct_path(Instant now, Session& hub) {
   } else {
     certificate_fetcher_.start(now, query_id, hub.hub.dialer->endpoints);
   }
-  hub.hub.dialer->next = now + (was_probing ? kDirectProbeInterval : kDirectProbeDuration);
+  hub.hub.dialer->next =
+      now + (was_probing ? std::max(kDirectProbeInterval, idle_.discovery_backoff())
+                         : kDirectProbeDuration);
 }
 
 void HubClient::switch_to_direct_path(Instant now, const HubCertificate& found) {
@@ -172,6 +176,25 @@ void HubClient::announce_to(Instant now, Session& hub) {
   wake(hub);
 }
 
+void HubClient::handle_idle_change(Instant now) {
+  certificate_fetcher_.set_backoff(now, 2 * idle_.backoff());
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    apply_interval(now, *hub);
+    auto& next_dial = hub->hub.dialer->next;
+    if (next_dial && !idle_.is_idle()) next_dial = now;
+  }
+}
+
+// Between rare heartbeats, keepalives hold the NAT mapping open at a quarter of the cost.
+void HubClient::apply_interval(Instant now, Session& hub) {
+  HubLink& link = *hub.hub.link;
+  link.set_idle_interval(now, idle_.heartbeat());
+  const bool needs_keepalive = hub.is_to_online_hub() && link.interval() > kNatKeepalive;
+  device_.set_persistent_keepalive(now, hub.handle, needs_keepalive ? kNatKeepalive : 0ns);
+  device_.pin_endpoint(hub.handle, takeover_delay(link.interval()));
+  wake(hub);
+}
+
 void HubClient::handle_not_registered(Instant now, Session& hub) {
   if (hub.is_to_hub()) hub.hub.link->handle_not_registered(now);
 }
@@ -207,6 +230,8 @@ void HubClient::handle_registered(Instant now, Session& hub, const wire::Registe
   set_observed(now, hub, message.observed);
   hub.hub.rejection.reset();
   if (!was_online) {
+    idle_.record_use(now);
+    apply_interval(now, hub);
     emit(HubChanged{*hub.id, true});
     paths_.refresh_all(now);
     observer_->hubs_changed(now);
@@ -221,7 +246,7 @@ void HubClient::set_observed(Instant now, const Session& hub, const Endpoint& ob
   paths_.refresh_all(now);
 }
 
-// Sessions that had no path to their peer may have one through this hub.
+// Sessions that are still in their handshake choose a relay again.
 void HubClient::resume_waiting_sessions(Instant now) {
   for (const auto& [handle, session] : sessions_.all()) {
     if (session->has_key_pair || session->hub.link || !session->id) continue;
@@ -258,7 +283,7 @@ void HubClient::handle_evicted(Instant now, Session& hub, const wire::Rejected& 
   if (hub.is_to_online_hub()) mark_lost(now, hub);
   hub.hub.link->session_down();
   hub.has_key_pair = false;
-  hub.hub.dialer->next = now + kRejectedBackoff;
+  hub.hub.dialer->next = now + kRejectedBackoff + idle_.backoff();
   wake(hub);
 }
 
@@ -273,10 +298,13 @@ void HubClient::handle_failed(Instant now, Session& hub) {
 }
 
 void HubClient::mark_lost(Instant now, Session& hub) {
+  // An outage restarts the backoff; a failed attempt to end it does not.
+  const bool is_new_outage = hub.has_key_pair || hub.is_to_online_hub();
+  if (is_new_outage) idle_.record_use(now);
   hub.hub.link->session_down();
   hub.has_key_pair = false;
-  wake(hub);
-  local_endpoints_.nat().reprobe(now);
+  apply_interval(now, hub);
+  if (is_new_outage || !idle_.is_idle()) local_endpoints_.nat().reprobe(now);
   if (!hub.id) return;
   mutable_directory_.remove_hub(*hub.id);
   hub.hub.link->table().reset_position();
@@ -284,6 +312,7 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   emit(HubChanged{*hub.id, false, hub.hub.rejection ? diagnose(hub) : std::nullopt});
   observer_->hubs_changed(now);
   paths_.relay_lost(now, hub);
+  if (is_new_outage) resume_waiting_sessions(now);
   for (const auto& [handle, other] : sessions_.hubs()) {
     if (!is_relayed(*other) || relay_hub(other->route->path) != hub.handle || !other->has_key_pair)
       continue;

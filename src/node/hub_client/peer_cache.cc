@@ -45,7 +45,7 @@ void PeerCache::handle_timeout(Instant now) {
     if (bytes != stored_) out_.store("peers", stored_ = std::move(bytes));
   }
   if (dial_at_ && *dial_at_ <= now) {
-    dial_at_ = now + kRedialInterval;
+    dial_at_ = now + std::max(kRedialInterval, idle_.discovery_backoff());
     dial_all(now);
   }
 }

@@ -24,6 +24,9 @@ class PeerCache : Component {
         mutable_directory_(directory) {}
   void start(Instant now, ConstBytes stored);
   void handle_hubs_changed(Instant now, bool has_online_hub);
+  void handle_idle_change(Instant now) {
+    if (dial_at_ && !idle_.is_idle()) dial_at_ = std::min(*dial_at_, now + kHubGracePeriod);
+  }
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
 

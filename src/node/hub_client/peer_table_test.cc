@@ -59,7 +59,7 @@ class PeerTableTest : public ::testing::Test {
   Issuer issuer_{network_key_.clone(), kRange};
   TrustStore trust_{network_};
   Instant now_;
-  PeerTable table_{77};
+  PeerTable table_{77, 2s};
   std::set<Id> ids_;
 };
 
@@ -219,9 +219,9 @@ TEST_F(PeerTableTest, ReportsSilentNodes) {
   add(a, 1);
   now_ = now_ + 3s;
   add(b, 2);
-  EXPECT_EQ(table_.silent_nodes(now_ - 1s), (std::vector<Id>{a.id}));
+  EXPECT_EQ(table_.silent_nodes(now_ + 1500ms), (std::vector<Id>{a.id}));
   table_.touch(now_, a.id);
-  EXPECT_TRUE(table_.silent_nodes(now_ - 1s).empty());
+  EXPECT_TRUE(table_.silent_nodes(now_ + 1500ms).empty());
 }
 
 // Without reset_position(), the hub would resume with deltas.

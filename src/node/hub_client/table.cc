@@ -16,6 +16,13 @@ std::vector<path::Candidate> candidates_of(const wire::NetworkInfo& info) {
   return out;
 }
 
+// Every hub sends the same signed data, which needs to be verified only once.
+bool is_verified(const Peer& peer, const wire::NetworkInfo& info) {
+  return std::ranges::any_of(peer.hubs, [&](const auto& entry) {
+    return entry.second.epoch == info.epoch && entry.second.candidates == candidates_of(info);
+  });
+}
+
 }  // namespace
 
 void HubClient::handle_table(Instant now, Session& hub, wire::ControlType type, ConstBytes body) {
@@ -53,7 +60,8 @@ void HubClient::apply_entry(Instant now, const Id& hub, const EntryUpdated& entr
   HubEntry out{
       .relay_index = entry.relay_index, .epoch = 0, .online = entry.online, .candidates = {}};
   const auto info = wire::parse_network_info(entry.network_info);
-  if (info && wire::verify_network_info(*info, known->record.identity_key, own_.network)) {
+  if (info && (is_verified(*known, *info) ||
+               wire::verify_network_info(*info, known->record.identity_key, own_.network))) {
     out.epoch = info->epoch;
     out.candidates = candidates_of(*info);
   }

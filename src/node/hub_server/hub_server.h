@@ -53,7 +53,7 @@ class HubServer final : Component, public RegisteredPeers {
         rng_(rng),
         epoch_(epoch),
         replicator_(context, own, trust, tokens_, members_),
-        peer_table_(epoch) {}
+        peer_table_(epoch, context.config.hub_heartbeat) {}
   // Requires Config::hub. Reconnects to the previously registered nodes.
   void start(Instant now, const PersistentState& stored);
 

@@ -27,6 +27,10 @@ wire::TableEntry to_wire(const RegisteredNode& entry, Instant now) {
           .network_info = entry.network_info};
 }
 
+Instant expiry_of(const RegisteredNode& entry) {
+  return entry.last_seen + registration_timeout(entry.heartbeat);
+}
+
 template <class T>
 ControlMessage out(const T& message) {
   return {T::kControlType, wire::to_bytes(message)};
@@ -47,12 +51,13 @@ bool PeerTable::upsert(Instant now, const PeerRecord& record, ConstBytes network
                        .endpoint = endpoint,
                        .relay_index = relay_index,
                        .last_seen = now,
+                       .heartbeat = it == entries_.end() ? heartbeat_ : it->second.heartbeat,
                        .added = {},
                        .certified = {},
                        .links = {}};
   if (it == entries_.end()) {
     entries_.emplace(record.id, std::move(entry));
-    expiry_queue_.set(record.id, now);
+    expiry_queue_.set(record.id, now + registration_timeout(heartbeat_));
     record_change(now, Op::kAdd, record.id);
   } else {
     RegisteredNode& old = it->second;
@@ -91,12 +96,18 @@ void PeerTable::touch(Instant now, const Id& id) {
   if (it != entries_.end()) it->second.last_seen = now;
 }
 
-std::vector<Id> PeerTable::silent_nodes(Instant silent_since) {
+void PeerTable::set_heartbeat(const Id& id, Nanoseconds interval) {
+  const auto it = entries_.find(id);
+  if (it == entries_.end() || std::exchange(it->second.heartbeat, interval) == interval) return;
+  expiry_queue_.set(id, expiry_of(it->second));
+}
+
+std::vector<Id> PeerTable::silent_nodes(Instant now) {
   std::vector<std::pair<Instant, Id>> found;
-  while (const auto id = expiry_queue_.take_expired(silent_since)) {
-    const Instant last_seen = entries_.at(*id).last_seen;
-    if (last_seen <= silent_since) found.emplace_back(last_seen, *id);
-    if (last_seen > silent_since) expiry_queue_.set(*id, last_seen);
+  while (const auto id = expiry_queue_.take_expired(now)) {
+    const Instant expiry = expiry_of(entries_.at(*id));
+    if (expiry <= now) found.emplace_back(expiry, *id);
+    if (expiry > now) expiry_queue_.set(*id, expiry);
   }
   std::ranges::sort(found);
   std::vector<Id> out;
@@ -138,7 +149,9 @@ void PeerTable::record_change(Instant now, Op op, const Id& id) {
 
 std::optional<Instant> PeerTable::publish_due() const {
   if (!pending_since_ || !published_) return pending_since_;
-  return std::max(*pending_since_, *published_ + kCoalesceInterval);
+  const Nanoseconds interval =
+      std::max(kCoalesceInterval, kCoalesceIntervalPerNode * std::ssize(entries_));
+  return std::max(*pending_since_, *published_ + interval);
 }
 
 bool PeerTable::publish(Instant now) {

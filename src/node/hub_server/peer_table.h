@@ -14,6 +14,7 @@
 
 #include "base/timers.h"
 #include "base/token_bucket.h"
+#include "node/heartbeat_timing.h"
 #include "node/identity/peer_record.h"
 #include "proto/wire/table.h"
 
@@ -24,6 +25,8 @@ inline constexpr std::size_t kLogMax = 4096;
 inline constexpr std::size_t kRegisteredNodesMax = 65'536;
 // The first change is published immediately; later ones are coalesced for this long.
 inline constexpr Nanoseconds kCoalesceInterval = 100ms;
+// Each batch costs a packet per node, so large networks wait longer.
+inline constexpr Nanoseconds kCoalesceIntervalPerNode = 500us;
 // Limits snapshots per node to prevent amplification, since a short request elicits the whole
 // table.
 inline constexpr TokenBucket kSnapshotRateLimit{8, 2s};
@@ -39,6 +42,7 @@ struct RegisteredNode {
   Endpoint endpoint;  // source of its REGISTER
   std::uint32_t relay_index = 0;
   Instant last_seen;
+  Nanoseconds heartbeat{};  // the interval that the node last announced
   // Sequence numbers of the changes that first published this entry and its current certificate.
   std::optional<std::uint32_t> added;
   std::optional<std::uint32_t> certified;
@@ -52,7 +56,8 @@ struct ControlMessage {
 
 class PeerTable {
  public:
-  explicit PeerTable(std::uint64_t epoch) : epoch_(epoch) {}
+  // `heartbeat` is the interval that is expected of newly registered nodes.
+  PeerTable(std::uint64_t epoch, Nanoseconds heartbeat) : epoch_(epoch), heartbeat_(heartbeat) {}
 
   // Logs a change only if it is visible to other nodes. Replication to the node resumes from
   // `replica_position` if possible, or else with a snapshot. Returns false if the table is full.
@@ -66,10 +71,11 @@ class PeerTable {
   // Discards the follower's cursor until it registers again.
   void unfollow(const Id& id) { followers_.erase(id); }
   void touch(Instant now, const Id& id);
-  // Returns the nodes inactive since `silent_since`, oldest first, without removing them.
-  std::vector<Id> silent_nodes(Instant silent_since);
-  // Returns a lower bound on all nodes' last activity, or nullopt if the table is empty.
-  std::optional<Instant> oldest_activity() const { return expiry_queue_.next(); }
+  void set_heartbeat(const Id& id, Nanoseconds interval);
+  // Returns the nodes whose registration has timed out, without removing them.
+  std::vector<Id> silent_nodes(Instant now);
+  // Returns a lower bound on the next such timeout, or nullopt if the table is empty.
+  std::optional<Instant> next_expiry() const { return expiry_queue_.next(); }
 
   // Appends due changes to the log. Returns true if followers have new data.
   bool publish(Instant now);
@@ -124,6 +130,7 @@ class PeerTable {
   std::uint32_t begin_snapshot(Follower& follower) const;
 
   std::uint64_t epoch_;
+  Nanoseconds heartbeat_;
   std::uint32_t sequence_ = 0;  // of the newest change
   std::map<Id, RegisteredNode> entries_;
   std::map<Id, Follower> followers_;
@@ -133,7 +140,7 @@ class PeerTable {
   std::map<Id, Op> pending_;  // coalesced, not yet logged
   std::optional<Instant> pending_since_;
   std::optional<Instant> published_;  // last publish
-  DeadlineQueue<Id> expiry_queue_;    // lower bounds on last_seen
+  DeadlineQueue<Id> expiry_queue_;    // lower bounds
 };
 
 }  // namespace ginnel::node

@@ -16,10 +16,10 @@ using wire::ControlType;
 using wire::FrameType;
 using wire::RejectCode;
 
-// Nodes send a heartbeat every 2 s and retry after 500 ms (see HubLink).
-constexpr Nanoseconds kRegistrationTimeout = 4500ms;
 // Minimum interval between peer list writes. A node is persisted by the time it is announced.
 constexpr Nanoseconds kPeersStoreInterval = kCoalesceInterval;
+// Each write covers all nodes, so large networks wait longer.
+constexpr Nanoseconds kPeersStoreIntervalPerNode = 2ms;
 // Endpoint changes are written less often: they are frequent in large networks, and each write
 // covers all nodes.
 constexpr Nanoseconds kEndpointStoreInterval = 10s;
@@ -178,6 +178,10 @@ void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard:
   if (!peer_table_.find(*session.id)) {
     return reject(session, FrameType::kHeartbeat, RejectCode::kNotRegistered, "register");
   }
+  const Nanoseconds interval = std::max<Nanoseconds>(
+      std::min(heartbeat->interval_ms, wire::kIdleHeartbeatMsMax) * 1ms, config_.hub_heartbeat);
+  peer_table_.set_heartbeat(*session.id, interval);
+  device_.pin_endpoint(session.handle, takeover_delay(interval));
   wire::HeartbeatAck ack;
   ack.state = *heartbeat;
   ack.state.table = peer_table_.position();
@@ -282,6 +286,7 @@ void HubServer::unregister(Instant now, const Id& id) {
 // Messages are generated lazily by pump_table().
 void HubServer::publish_changes(Instant now) {
   if (!peer_table_.publish(now)) return;
+  observer_->registrations_changed(now);
   for (const auto& [id, entry] : peer_table_.entries()) {
     if (Session* session = find(id)) wake(*session);
   }
@@ -301,7 +306,7 @@ void HubServer::handle_timeout(Instant now) {
   if (!config_.hub) return;
   if (now - last_expiry_sweep_ >= kExpirySweepInterval) {
     last_expiry_sweep_ = now;
-    for (const Id& id : peer_table_.silent_nodes(now - kRegistrationTimeout)) unregister(now, id);
+    for (const Id& id : peer_table_.silent_nodes(now)) unregister(now, id);
   }
   publish_changes(now);
   while (const auto id = peer_table_.take_snapshot_due(now)) {
@@ -314,9 +319,8 @@ void HubServer::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> HubServer::next_timeout() const {
-  auto silent = peer_table_.oldest_activity();
-  if (silent)
-    silent = std::max(*silent + kRegistrationTimeout, last_expiry_sweep_ + kExpirySweepInterval);
+  auto silent = peer_table_.next_expiry();
+  if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
   const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
   const auto startup = earlier(resync_.next_timeout(), announce_key_at_);
   return earlier(earlier(earlier(silent, table), earlier(peers_due_, startup)),
@@ -325,6 +329,7 @@ std::optional<Instant> HubServer::next_timeout() const {
 
 // Writes the first change immediately and coalesces those within the next `interval`.
 void HubServer::store_peers_within(Instant now, Nanoseconds interval) {
+  interval = std::max(interval, kPeersStoreIntervalPerNode * std::ssize(registered()));
   const Instant due = peers_stored_ ? *peers_stored_ + interval : now;
   if (!peers_due_ || due < *peers_due_) peers_due_ = due;
   store_due_peers(now);

@@ -276,6 +276,7 @@ bool ElectionManager::is_present(Instant now, const Id& id) const {
 bool ElectionManager::is_reachable(Instant now, const Id& id) const {
   if (id == self_.id) return true;
   const Session* session = find(id);
+  if (session && session->is_to_online_hub()) return true;
   if (session && session->last_activity() && now - *session->last_activity() < kReachabilityTimeout)
     return true;
   const Peer* peer = directory_.find(id);

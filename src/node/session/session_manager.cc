@@ -1,16 +1,11 @@
 #include "node/session/session_manager.h"
 
 namespace ginnel::node {
-namespace {
-
-// Keeps NAT mappings alive when Config::connect_eagerly is set.
-constexpr Nanoseconds kEagerKeepalive = 25s;
-
-}  // namespace
 
 Session* SessionManager::ensure_session(Instant now, const Id& id) {
   Session* session = ensure_gossip_session(now, id);
   if (!session) return nullptr;
+  idle_.record_use(now);
   session->for_gossip = false;
   session->wanted = true;
   return session;
@@ -64,7 +59,7 @@ wireguard::PeerConfig SessionManager::make_peer_config(const crypto::SessionPubl
   out.is_provisional = provisional;
   out.last_accepted_timestamp = handshakes_.max_accepted(key);
   if (identity_.preshared) out.preshared = identity_.preshared->clone();
-  if (config_.connect_eagerly && !provisional) out.persistent_keepalive = kEagerKeepalive;
+  if (config_.connect_eagerly && !provisional) out.persistent_keepalive = kNatKeepalive;
   return out;
 }
 
@@ -106,17 +101,18 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   }
   device_.set_endpoint(now, session.handle, route.path, route.endpoint);
   if (session.id) {
-    hub_client_.announce(now);
+    // Dialing an offline hub changes no link report.
+    if (session.has_key_pair || !session.is_to_hub()) hub_client_.announce(now);
     hub_.move_relay(*session.id, route);
   }
   out_.forwarding_changed();
 }
 
-// Once the peer has been silent for two heartbeats, another machine may take over the session
-// without a duplicate-identity check.
 void SessionManager::enable_roaming(Session& session) {
   PathManager::close(session);
-  device_.pin_endpoint(session.handle, 2 * config_.hub_heartbeat + 1s);
+  const RegisteredNode* node = session.id ? hub_.find_registered(*session.id) : nullptr;
+  device_.pin_endpoint(session.handle,
+                       takeover_delay(node ? node->heartbeat : config_.hub_heartbeat));
 }
 
 // Existing key pairs remain valid.

@@ -88,7 +88,8 @@ PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* ses
   const std::optional<Instant> last_received = session ? session->last_activity() : std::nullopt;
   const bool rejected = session && session->rejection();  // rejections are not activity
   const bool is_active = last_received && now - *last_received < kActivityWindow && !rejected;
-  if (is_active || peer.is_online() || hub_.find_registered(peer.record.id))
+  const bool is_online_hub = session && session->is_to_online_hub();
+  if (is_active || is_online_hub || peer.is_online() || hub_.find_registered(peer.record.id))
     return PeerState::kOnline;
   // Without a hub there is no liveness information, so assume that an idle direct peer is online. A
   // dead direct path is dropped on the next send; a relay is lost with its hub.

@@ -110,7 +110,7 @@ tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instan
   // A hub that rejects this node is reachable, so the backoff does not count as an outage.
   const bool recently_rejected =
       session.rejection() && session.last_activity() &&
-      now - *session.last_activity() < kRejectedBackoff + kHubEndpointTimeout;
+      now - *session.last_activity() < kRejectedBackoff + idle_.backoff() + kHubEndpointTimeout;
   const bool is_up = !session.is_to_hub() || session.is_to_online_hub();
   const Instant data{session.traffic->expected_received_ns.load()};
   return {
@@ -121,7 +121,8 @@ tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instan
       .heartbeat_overdue = HubClient::is_response_overdue(now, session),
       .last_received = is_up ? std::max(data, link.last_tcp_activity) : session.last_activity(),
       .last_ack = HubClient::last_data_ack(session),
-      .load = is_direct && link.udp->endpoint.address.is_loopback() ? tcp_fallback::Load() : load};
+      .load = is_direct && link.udp->endpoint.address.is_loopback() ? tcp_fallback::Load() : load,
+      .backoff = idle_.backoff()};
 }
 
 void TransportManager::run_selector(Instant now, Session& session, Link& link) {
@@ -188,8 +189,10 @@ void TransportManager::dial_unidentified_hubs(Instant now) {
   const std::vector<Endpoint> endpoints = hub_client_.unidentified_endpoints();
   if (endpoints.empty()) return next_unidentified_dial_.reset();
   if (!next_unidentified_dial_) next_unidentified_dial_ = now + tcp_fallback::kTcpRaceDelay;
+  const Nanoseconds interval = std::max(kUnidentifiedDialInterval, idle_.backoff());
+  next_unidentified_dial_ = std::min(*next_unidentified_dial_, now + interval);
   if (now < *next_unidentified_dial_) return;
-  next_unidentified_dial_ = now + kUnidentifiedDialInterval;
+  next_unidentified_dial_ = now + interval;
   for (const Endpoint& at : endpoints) commands_.push_back({Command::Kind::kDialHub, at});
 }
 

@@ -59,6 +59,7 @@ struct FakeServices final : NameResolver,
   bool advertise(Instant, const std::vector<KcpStreamKey>&) override { return true; }
   std::vector<Listener> listeners(const KcpStreamKey&) const override { return {}; }
   void nodes_changed(Instant) override {}
+  void registrations_changed(Instant) override {}
   void hubs_changed(Instant) override {}
   void cluster_left(Instant) override {}
   void registry_changed(Instant) override {}
@@ -81,7 +82,7 @@ class ComponentTest : public ::testing::Test {
     self = trust.admit(own.chain, kWall).value();
   }
   NodeContext context() {
-    return {config, self, clock, directory, sessions, device, out, services};
+    return {config, self, clock, directory, sessions, device, out, services, idle};
   }
   // Adds a peer with an established session.
   Session& add_peer(std::string name, Role role = Role::kPeer) {
@@ -119,6 +120,7 @@ class ComponentTest : public ::testing::Test {
   wireguard::Device device{{}, own.session.clone(), Rng::from_seed(2), now, kWall};
   SessionTable sessions{1};
   Outputs out{false};
+  IdleTracker idle{config, now};
   FakeServices fake{sessions, directory};
   Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;

@@ -85,6 +85,20 @@ TEST_F(PortMapper, PcpRenewsAndReleasesWithSameNonce) {
   EXPECT_FALSE(mapper.next_timeout());
 }
 
+TEST_F(PortMapper, RenewsShortestAndLongestLeaseInTime) {
+  for (const auto& [seconds, hex] : {std::pair(4u, "00000004"), std::pair(86'400u, "00015180")}) {
+    mapper = Mapper({mapper.lan(), {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}, seconds}, now);
+    discover_pcp();
+    for (int i = 0; i < 3; ++i) {
+      receive(pcp_map(std::string("00") + hex));
+      EXPECT_LE(mapper.next_timeout(), now + seconds * 500ms);
+      wait();
+      EXPECT_TRUE(lease());
+      EXPECT_EQ(sent().substr(8, 8), hex);
+    }
+  }
+}
+
 TEST_F(PortMapper, IgnoresWrongSourceNonceOrPort) {
   discover_pcp();
   receive(pcp_map(), kNeighbor);

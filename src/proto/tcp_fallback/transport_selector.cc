@@ -134,7 +134,8 @@ bool TransportSelector::poll_dial(Instant now, const Inputs& inputs) {
   const Nanoseconds wait = !to_hub_            ? exponential_backoff(3s, dials_ - 1, 5min)
                            : inputs.is_offline ? exponential_backoff(500ms, dials_ - 1, 4s)
                                                : exponential_backoff(500ms, dials_ - 1, 60s);
-  if (last_dial_ && now - *last_dial_ < wait) return false;
+  if (last_dial_ && now - *last_dial_ < std::max(wait, dials_ > 1 ? inputs.backoff : 0ns))
+    return false;
   last_dial_ = now;
   ++dials_;
   return true;
@@ -174,17 +175,19 @@ void TransportSelector::network_changed(Instant now) {
 std::optional<Nanoseconds> TransportSelector::udp_check_interval(Instant now,
                                                                  const Inputs& inputs) const {
   if (mode_ == Mode::kTcpPreferred) return std::nullopt;
+  const Nanoseconds retry = std::max<Nanoseconds>(2s, inputs.backoff);
   if (mode_ == Mode::kTcpFallback) {
     if (!to_hub_) return std::nullopt;
-    return udp_.consecutive_acks > 0 && udp_.consecutive_acks < kAcksToResumeUdp ? 100ms : 2s;
+    return udp_.consecutive_acks > 0 && udp_.consecutive_acks < kAcksToResumeUdp ? 100ms : retry;
   }
   if (!mode_acked_ || (to_hub_ && udp_.unacked_since)) {
-    return udp_.overdue(now) < kUdpDeadAfter ? 90ms : 2s;
+    return udp_.overdue(now) < kUdpDeadAfter ? 90ms : retry;
   }
   if (!inputs.is_direct) return std::nullopt;
   // The first check measures the unloaded RTT.
   if (!udp_.sent || inputs.heartbeat_overdue || throttle_probe_.is_loaded()) return 200ms;
-  if (to_hub_ && (inputs.is_busy || used_tcp_recently(now))) return 450ms;
+  if (to_hub_ && (inputs.is_busy || (used_tcp_recently(now) && inputs.backoff == 0ns)))
+    return 450ms;
   return std::nullopt;
 }
 

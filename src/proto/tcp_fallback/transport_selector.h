@@ -22,6 +22,7 @@ class TransportSelector {
     std::optional<Instant> last_received{};
     std::optional<Instant> last_ack{};  // last ACK of our data
     Load load{};
+    Nanoseconds backoff{};  // minimum interval between failing attempts; 0 unless the node is idle
   };
   struct Actions {
     bool dial = false;

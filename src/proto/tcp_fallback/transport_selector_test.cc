@@ -50,6 +50,14 @@ TEST(TransportSelector, IdleUdpSendsOneCheckAndNeverDials) {
   EXPECT_EQ(leg.dials, 0);
 }
 
+TEST(TransportSelector, IdleNodeRarelyDialsADeadHub) {
+  Leg leg;
+  leg.tcp_rate = 0;
+  leg.inputs = {.is_direct = true, .is_offline = true, .backoff = 60s};
+  leg.run(10min);
+  EXPECT_EQ(leg.dials, 11);
+}
+
 TEST(TransportSelector, RacesTcpAfter300ms) {
   Leg leg;
   leg.inputs = {.is_direct = true, .is_offline = true};

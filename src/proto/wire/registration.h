@@ -7,8 +7,8 @@
 //                 23  observed endpoint 18   41  heartbeat u32le (ms)   45  hub epoch u64le
 //                 53  probe port u16be
 //   HEARTBEAT      0  sequence u32le    4  timestamp u64le   12  table epoch u64le
-//                 20  table sequence u32le   24  revocations digest 16
-//   HEARTBEAT_ACK  as HEARTBEAT, then 40  observed endpoint 18   58  ACK delay u32le (us)
+//                 20  table sequence u32le   24  revocations digest 16   40  interval u32le (ms)
+//   HEARTBEAT_ACK  as HEARTBEAT, then 44  observed endpoint 18   62  ACK delay u32le (us)
 #pragma once
 #include <ginnel/id.h>
 #include <ginnel/types.h>
@@ -25,6 +25,7 @@ namespace ginnel::wire {
 inline constexpr std::size_t kLinksMax = 32;  // the least important links are omitted
 inline constexpr std::uint32_t kHeartbeatMsMin = 100;
 inline constexpr std::uint32_t kHeartbeatMsMax = 60'000;
+inline constexpr std::uint32_t kIdleHeartbeatMsMax = 120'000;
 
 // A version of a hub's peer table. Epoch 0 means that there is no replica.
 struct TablePosition {
@@ -84,6 +85,7 @@ struct Heartbeat {
   std::uint64_t timestamp = 0;  // opaque; echoed in the ACK
   TablePosition table;
   RevocationsDigest revocations{};
+  std::uint32_t interval_ms = 0;  // until the next heartbeat; the hub clamps it
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 Result<Heartbeat, Drop> parse_heartbeat(ConstBytes body);

@@ -137,13 +137,13 @@ TEST(Registered, RejectsZeroIndexAndOutOfRangeHeartbeat) {
 }
 
 TEST(Heartbeat, HeartbeatAndAckRoundTrip) {
-  const Heartbeat heartbeat{9, 123456789, {0x77, 40}, {1, 2, 3, 4, 5, 6, 7, 8}};
+  const Heartbeat heartbeat{9, 123456789, {0x77, 40}, {1, 2, 3, 4, 5, 6, 7, 8}, 2000};
   const HeartbeatAck ack{heartbeat, *Endpoint::parse("[2001:db8::7]:9")};
   expect_exact_size(encoded(heartbeat), parse_heartbeat);
   expect_exact_size(encoded(ack), parse_heartbeat_ack);
   EXPECT_EQ(*parse_heartbeat(encoded(heartbeat)), heartbeat);
   EXPECT_EQ(*parse_heartbeat_ack(encoded(ack)), ack);
-  EXPECT_EQ(encoded(heartbeat).size(), 40u);
+  EXPECT_EQ(encoded(heartbeat).size(), 44u);
 }
 
 }  // namespace

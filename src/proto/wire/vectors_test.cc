@@ -134,7 +134,7 @@ TEST_F(Vectors, Registration) {
                                         0x77,
                                         7701});
   const Heartbeat heartbeat{
-      9, 0x1122334455667788, {0x77, 40}, {2, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8}};
+      9, 0x1122334455667788, {0x77, 40}, {2, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8}, 2000};
   expect_frame("HEARTBEAT", heartbeat);
   expect_frame("HEARTBEAT_ACK",
                HeartbeatAck{heartbeat, *Endpoint::parse("198.51.100.7:4164"), 0x0a0b});

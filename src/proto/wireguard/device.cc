@@ -183,6 +183,15 @@ void Device::expedite_handshake(Instant now, PeerHandle handle) {
   schedule(*peer, now);
 }
 
+void Device::set_retry_backoff(Instant now, Nanoseconds backoff) {
+  if (std::exchange(retry_backoff_, backoff) <= backoff) return;
+  for (const auto& [handle, peer] : peers_) {
+    if (!peer->attempt || peer->timing != Timing::kGinnel) continue;
+    peer->attempt->started = now;  // otherwise it may be abandoned instead of retried
+    expedite_handshake(now, handle);
+  }
+}
+
 KeyPair* Device::current_key_pair(PeerHandle handle) const {
   const Peer* peer = find(handle);
   return peer == nullptr ? nullptr : peer->pairs.current();

@@ -149,6 +149,9 @@ class Device {
   void start_handshake(Instant now, PeerHandle peer);
   // Retransmits an overdue initiation early. Call when a Ginnel peer becomes reachable again.
   void expedite_handshake(Instant now, PeerHandle peer);
+  // Sets the minimum interval between initiations to a Ginnel peer that has no usable keys and has
+  // ignored the first three. Lowering it retries immediately.
+  void set_retry_backoff(Instant now, Nanoseconds backoff);
 
   // Handles any WireGuard message. Decrypts in place.
   Result<Opened, Drop> open(Instant now, PathId path, const Endpoint& from, Bytes datagram);
@@ -259,6 +262,7 @@ class Device {
   ReceiverTable receivers_;
 
   std::map<PeerHandle, std::unique_ptr<Peer>> peers_;
+  Nanoseconds retry_backoff_{};
   mutable Peer* last_found_ = nullptr;                   // lookup cache
   std::map<crypto::SessionPublic, PeerHandle> handles_;  // maps initiations to peers
   std::uint32_t last_handle_ = 0;

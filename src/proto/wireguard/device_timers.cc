@@ -44,7 +44,10 @@ void Device::send_initiation(Peer& peer, Instant now) {
   ++attempt.sent;
   peer.last_handshake_sent = now;
   peer.activity->record_sent(now, Activity::Packet::kKeepalive);
-  peer.timers.set(PeerTimer::kRetransmit, peer.next_initiation(config_, jitter()));
+  Instant next = peer.next_initiation(config_, jitter());
+  if (peer.timing == Timing::kGinnel && attempt.sent >= 3 && !peer.sending_pair(now))
+    next = std::max(next, now + retry_backoff_);
+  peer.timers.set(PeerTimer::kRetransmit, next);
 }
 
 void Device::retransmit_if_due(Peer& peer, Instant now) {
@@ -180,7 +183,10 @@ std::optional<Instant> Device::passive_deadline(const Peer& peer) const {
 std::optional<Instant> Device::persistent_deadline(const Peer& peer) const {
   if (peer.persistent_keepalive <= 0ns || !peer.route) return std::nullopt;
   Instant since = peer.persistent_since;
-  for (const auto at : {peer.activity->last_sent(), peer.activity->last_received()}) {
+  // Deviation: only outbound packets are certain to refresh a NAT mapping (RFC 4787 REQ-6).
+  const auto received =
+      peer.timing == Timing::kGinnel ? std::nullopt : peer.activity->last_received();
+  for (const auto at : {peer.activity->last_sent(), received}) {
     if (at && *at > since) since = *at;
   }
   return since + peer.persistent_keepalive;

@@ -317,6 +317,17 @@ TEST(Timers, PersistentKeepaliveEstablishesAndMaintainsSession) {
   EXPECT_EQ(world.keepalives(0), before);
 }
 
+TEST(Timers, PersistentKeepaliveWorksAtBothEndsOfItsRange) {
+  for (const Nanoseconds interval : {1s, 65'535s}) {
+    World world;
+    world.device(0).set_persistent_keepalive(world.now, world[0].peer, interval);
+    world.run_for(interval / 2);
+    const int before = world.keepalives(0);
+    world.run_for(3 * interval);
+    EXPECT_EQ(world.keepalives(0) - before, 3);
+  }
+}
+
 TEST(Timers, TrafficSuppressesPersistentKeepalive) {
   World world;
   world.connect();

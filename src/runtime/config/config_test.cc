@@ -72,6 +72,7 @@ listen = ["udp://127.0.0.1:7701"]
 hubs = ["hub-a.example.net:7700", "B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=@[2001:db8::1]:1"]
 cidr = "10.70.0.0/20"
 heartbeat = "5s"
+metered = true
 [tun]
 enable = "no"
 address = "auto"
@@ -92,6 +93,7 @@ level = "debug"
   EXPECT_TRUE(c.network.hubs[1].key);
   EXPECT_EQ(c.network.hubs[1].host, "2001:db8::1");
   EXPECT_EQ(c.network.cidr->text(), "10.70.0.0/20");
+  EXPECT_TRUE(c.network.metered);
   EXPECT_EQ(c.network.heartbeat, Nanoseconds(5s));
   EXPECT_EQ(c.tun.enable, TunEnable::kNo);
   EXPECT_EQ(c.tun.mtu, 1280);

@@ -133,6 +133,7 @@ node::Config Engine::core_config() const {
   out.resolve_timeout = config.network.resolve_timeout;
   out.retain = config.network.retain;
   out.hub_heartbeat = config.network.heartbeat.value_or(out.hub_heartbeat);
+  out.metered = config.network.metered;
   out.allow = config.network.allow;
   out.connect_eagerly = config.network.connect == config::Connect::kEager;
   out.stop_without_hubs = config.network.when_hubs_lost == config::WhenHubsLost::kStop;
@@ -270,6 +271,7 @@ void Engine::pump() {
   if (plane_) plane_->write_tun();
   loop_->set_interest(main_->fd(), {.read = !forwarding_threads_, .write = !sent});
   loop_->set(alarm_, next);
+  if (hub_resolver_) hub_resolver_->set_backoff(node_->idle().backoff());
 }
 
 void Engine::handle(node::Event event) {

@@ -28,6 +28,9 @@ struct HubResolver::Shared {
   Callback on_resolved;
   bool urgent = true;
   bool forced = false;
+  Nanoseconds backoff{};
+
+  Nanoseconds interval() const { return std::max(urgent ? kUrgentInterval : kInterval, backoff); }
 };
 
 HubResolver::HubResolver(io::EventLoop& loop, std::vector<std::vector<std::string>> hubs, Mode mode,
@@ -64,9 +67,17 @@ void HubResolver::set_urgent(bool urgent) {
   shared_->changed.notify_all();
 }
 
+void HubResolver::set_backoff(Nanoseconds backoff) {
+  if (!shared_) return;
+  const std::lock_guard lock(shared_->mutex);
+  if (std::exchange(shared_->backoff, backoff) <= backoff) return;
+  if (alarm_) shared_->loop->set(*alarm_, io::now() + shared_->interval());
+  shared_->changed.notify_all();
+}
+
 void HubResolver::resolve_inline() {
   resolve_all(shared_);
-  shared_->loop->set(*alarm_, io::now() + (shared_->urgent ? kUrgentInterval : kInterval));
+  shared_->loop->set(*alarm_, io::now() + shared_->interval());
 }
 
 void HubResolver::resolve_now() {
@@ -85,11 +96,10 @@ void HubResolver::run(const std::shared_ptr<Shared>& shared) {
     // Becoming urgent shortens the current wait, but not below kUrgentInterval.
     const auto is_due = [&] {
       const auto waited = std::chrono::steady_clock::now() - start;
-      return !shared->loop || shared->forced || waited >= kInterval ||
-             (shared->urgent && waited >= kUrgentInterval);
+      return !shared->loop || shared->forced || waited >= shared->interval();
     };
     while (!is_due()) {
-      shared->changed.wait_until(lock, start + (shared->urgent ? kUrgentInterval : kInterval));
+      shared->changed.wait_until(lock, start + shared->interval());
     }
     shared->forced = false;
     if (!shared->loop) return;

@@ -35,6 +35,8 @@ class HubResolver {
 
   // Set while a hub is unreachable, since its address may have changed.
   void set_urgent(bool urgent);
+  // Sets a lower bound on both intervals.
+  void set_backoff(Nanoseconds backoff);
   // Bypasses the interval.
   void resolve_now();
 

@@ -18,9 +18,9 @@ class FakeEtcd {
     const json body = json::parse(request.body);
     if (request.path == "/v3/kv/txn") return transact(body).dump();
     if (request.path == "/v3/lease/grant")
-      return dump({{"ID", std::to_string(++leases_)}, {"TTL", "3"}});
+      return dump({{"ID", std::to_string(++leases_)}, {"TTL", ttl}});
     const bool is_alive = std::stoi(string_at(body, "ID")) > expired_;
-    return dump({{"result", {{"ID", body["ID"]}, {"TTL", is_alive ? "3" : "0"}}}});
+    return dump({{"result", {{"ID", body["ID"]}, {"TTL", is_alive ? ttl : "0"}}}});
   }
   void expire_leases() {
     expired_ = leases_;
@@ -28,6 +28,7 @@ class FakeEtcd {
   }
 
   std::uint64_t revision = 1;
+  std::string ttl = "3";
 
  private:
   json transact(const json& body) {
@@ -98,6 +99,21 @@ TEST_F(CampaignTest, OneOfTwoConcurrentCandidatesWins) {
   EXPECT_EQ(lost.fence, won.fence);
   EXPECT_TRUE(a_.resignation());
   EXPECT_FALSE(b_.resignation());
+}
+
+TEST_F(CampaignTest, LeadsWithoutGapsAtShortestAndLongestTtl) {
+  for (const std::chrono::seconds ttl : {2s, 60s}) {
+    etcd_.expire_leases();
+    etcd_.ttl = std::to_string(ttl.count());
+    Campaign campaign({"a", "net/", ttl, 0, 0, [](const std::string&) { return true; }});
+    Instant valid_until = elect(campaign).valid_until;
+    for (const Instant end = now_ + 2 * ttl; now_ < end;) {
+      const auto seen = step(campaign);
+      ASSERT_GT(valid_until, now_);
+      if (seen) valid_until = seen->valid_until;
+      ASSERT_LT(valid_until, now_ + ttl);
+    }
+  }
 }
 
 TEST_F(CampaignTest, TokensAreRevisions) {
