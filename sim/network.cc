@@ -63,6 +63,7 @@ MachineId Network::add(NodeSetup setup, SiteBuilder& sites, const Site& site,
   if (rekey_after_) setup.config.rekey_after = *rekey_after_;
   setup.request_channels = workload_.request_channels();
   setup.stream_channels = workload_.stream_channels();
+  if (edit_config_) edit_config_(setup.config);
   const std::string name = setup.name;
   const Id node_id = setup.identity.id();
   auto created = std::make_unique<NodeHost>(std::move(setup));

@@ -52,6 +52,8 @@ class Network {
   void set_relay_rate(std::uint64_t rate) { relay_rate_ = rate; }
   // WireGuard's REKEY_AFTER_TIME. Applies to nodes added later.
   void set_rekey_after(Nanoseconds after) { rekey_after_ = after; }
+  // Edits the configuration of nodes added later.
+  void configure(std::function<void(node::Config&)> edit) { edit_config_ = std::move(edit); }
 
   // Adds and starts a node. Hubs need an open site; the first one creates the network.
   MachineId add_hub(const std::string& name, SiteBuilder& sites, const Site& site);
@@ -99,6 +101,7 @@ class Network {
   std::uint64_t relay_rate_ = relay::kUnlimited;
   std::optional<swim::Config> gossip_;
   std::optional<Nanoseconds> rekey_after_;
+  std::function<void(node::Config&)> edit_config_;
   Rng rng_;
   std::vector<MachineId> hubs_;
   std::vector<MachineId> nodes_;  // including hubs

@@ -202,6 +202,7 @@ void NodeHost::handle_datagram(const Clock& clock, const Arrival& arrival, Bytes
   }
   if (node_)
     node_->handle_datagram(clock.now, arrival.path, arrival.from, bytes, arrival.local.address);
+  if (on_decrypted_) on_decrypted_(arrival, bytes);
 }
 
 void NodeHost::send_packet(Instant now, ConstBytes packet) {

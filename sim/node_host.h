@@ -40,6 +40,7 @@ class NodeHost final : public Host {
  public:
   using EventHandler = std::function<void(Instant, const node::Event&)>;
   using DatagramHandler = std::function<void(ConstBytes)>;
+  using ArrivalHandler = std::function<void(const Arrival&, ConstBytes)>;
 
   explicit NodeHost(NodeSetup setup);
 
@@ -47,6 +48,9 @@ class NodeHost final : public Host {
   void on_event(EventHandler handler) { on_event_ = std::move(handler); }
   // Observes every outgoing datagram.
   void on_datagram(DatagramHandler handler) { on_datagram_ = std::move(handler); }
+
+  // Observes every incoming datagram after the core has decrypted it in place.
+  void on_decrypted(ArrivalHandler handler) { on_decrypted_ = std::move(handler); }
 
   void start(const Clock& clock, Machine& machine) override;
   void handle_datagram(const Clock& clock, const Arrival& arrival, Bytes bytes) override;
@@ -90,6 +94,7 @@ class NodeHost final : public Host {
   Id id_;
   EventHandler on_event_;
   DatagramHandler on_datagram_;
+  ArrivalHandler on_decrypted_;
   std::map<std::string, ByteVector> disk_;
   std::map<std::string, ByteVector> backup_;  // snapshot from a recent start
   int starts_ = 0;

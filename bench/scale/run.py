@@ -57,8 +57,8 @@ def main():
     parser.add_argument("--mesh", default="build/bench/ginnel-sim-mesh")
     parser.add_argument("--simulated", type=int, default=1000, help="number of simulated peers")
     parser.add_argument("--real", type=int, default=200, help="number of real peers")
-    parser.add_argument("--mesh-peers", type=int, default=1000,
-                        help="number of peers in the mesh gossip simulation, which is only printed")
+    parser.add_argument("--mesh-peers", type=int, default=100,
+                        help="number of peers in the idle traffic simulation, which is only printed")
     parser.add_argument("--print", action="store_true", help="do not update docs/benchmarks.md")
     options = parser.parse_args()
     paragraphs = [f"Measured on {environment()}, with an initial load average of {os.getloadavg()[0]:.1f}."]

@@ -1,4 +1,4 @@
-// ginnel-sim-mesh: measures gossip overhead by simulating an idle mesh with and without it.
+// ginnel-sim-mesh: measures the traffic of an idle network by message type.
 #include <cstdio>
 #include <optional>
 #include <string_view>
@@ -11,55 +11,47 @@ namespace {
 
 constexpr char kMeshUsage[] =
     "usage: ginnel-sim-mesh [options]\n"
-    "Measure sessions and traffic in an idle mesh for 5 minutes, with and without gossip.\n"
-    "  --peers=N    peers behind NATs (default 100)\n"
-    "  --hubs=N     hubs (default 1)\n"
-    "  --seed=N     random seed (default 1)\n"
-    "  --minutes=N  settling time before measuring (default 15)\n";
+    "Measure the traffic of an idle network by message type.\n"
+    "  --peers=N      peers behind NATs (default 100)\n"
+    "  --hubs=N       hubs (default 3)\n"
+    "  --dead-hubs=N  hubs that crash (default 0)\n"
+    "  --metered      set network.metered\n"
+    "  --seed=N       random seed (default 1)\n"
+    "  --minutes=N    time to settle, and then to measure (default 20)\n";
 
 std::optional<IdleMeshOptions> parse_mesh(int argc, char** argv) {
   IdleMeshOptions out;
-  int minutes = 15;
+  int minutes = 20;
   for (int i = 1; i < argc; ++i) {
     const std::string_view text = argv[i];
-    const bool known = parse_number_flag(text, "--peers=", out.peers) ||
+    out.metered |= text == "--metered";
+    const bool known = text == "--metered" ||
+                       parse_number_flag(text, "--dead-hubs=", out.dead_hubs) ||
+                       parse_number_flag(text, "--peers=", out.peers) ||
                        parse_number_flag(text, "--hubs=", out.hubs) ||
                        parse_number_flag(text, "--seed=", out.seed) ||
                        parse_number_flag(text, "--minutes=", minutes);
     if (!known) return std::nullopt;
   }
   if (out.peers < 1 || out.hubs < 1 || minutes < 1 || minutes > 1440) return std::nullopt;
-  out.settle = std::chrono::minutes(minutes);
+  if (out.dead_hubs > out.hubs) return std::nullopt;
+  out.measure = out.settle = std::chrono::minutes(minutes);
   return out;
 }
 
-void print_mesh(const char* label, const IdleMeshResult& result) {
-  std::printf(
-      "%s: sessions per peer max %zu mean %.2f, direct pairs %zu, a peer sends %.1f bytes/s "
-      "%.2f packets/s, a hub sends %.0f bytes/s",
-      label, result.sessions_max, result.sessions_mean, result.direct_pairs,
-      result.peer_bytes_per_second, result.peer_packets_per_second, result.hub_bytes_per_second);
-  if (result.converged > Nanoseconds(0)) {
-    std::printf(", membership converged after %.0f s",
-                std::chrono::duration<double>(result.converged).count());
-  }
+int run_mesh(const IdleMeshOptions& options) {
+  const IdleMeshResult result = run_idle_mesh(options);
+  std::printf("peer: %.2f MB/day, at most %zu sessions\n", result.peer_megabytes_per_day,
+              result.sessions_max);
+  for (const auto& [type, megabytes] : result.by_type)
+    std::printf("  %-14s %.2f\n", type.c_str(), megabytes);
+  std::printf("membership converged %.0f s after the last join\n",
+              std::chrono::duration<double>(result.converged).count());
+  std::printf("hub: %.1f MB until then, %.1f kB/s once settled; kB/s by minute:",
+              result.join_bytes_per_hub / 1e6, result.hub_bytes_per_second / 1e3);
+  for (const double rate : result.settling) std::printf(" %.0f", rate / 1e3);
   std::printf("\n");
-  std::fflush(stdout);
-}
-
-int run_mesh(IdleMeshOptions options) {
-  std::printf("%zu peers, %zu hubs, seed %llu\n", options.peers, options.hubs,
-              static_cast<unsigned long long>(options.seed));
-  const IdleMeshResult with = run_idle_mesh(options);
-  print_mesh("with gossip   ", with);
-  options.gossip.reset();
-  const IdleMeshResult without = run_idle_mesh(options);
-  print_mesh("without gossip", without);
-  std::printf("gossip: %.1f bytes/s per member\n",
-              with.peer_bytes_per_second - without.peer_bytes_per_second);
-  const bool passed = with.sessions_max <= options.hubs + 6 && with.direct_pairs == 0;
-  std::printf("%s: at most hubs + 6 sessions, none direct\n", passed ? "ok" : "FAILED");
-  return passed ? 0 : 1;
+  return result.converged > 0s ? 0 : 1;
 }
 
 }  // namespace

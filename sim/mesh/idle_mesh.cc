@@ -8,107 +8,122 @@ namespace ginnel::sim {
 namespace {
 
 constexpr Nanoseconds kIdleLinkDelay = 12'500us;
+constexpr Nanoseconds kConvergenceTimeout = 10min;
 
-// Counts outgoing datagrams per machine and generates no traffic.
-struct Meter final : Workload {
-  void on_message(MachineId, MachineId, const std::string&, ConstBytes) override {}
-  void on_packet(MachineId, ConstBytes) override {}
-  void on_ack_result(MachineId, const node::AckCompleted&) override {}
-  void on_datagram_sent(MachineId from, ConstBytes bytes) override {
-    if (!counting) return;
-    ++packets[from];
-    sent_bytes[from] += bytes.size();
-  }
-  bool counting = false;
-  std::map<MachineId, std::uint64_t> packets;
-  std::map<MachineId, std::uint64_t> sent_bytes;
-};
+double bytes_on_wire(ConstBytes datagram) {
+  constexpr std::size_t kIpAndUdpBytes = 28;
+  return static_cast<double>(datagram.size() + kIpAndUdpBytes);
+}
 
-class IdleMesh {
+// Returns an empty string if the type is only visible after decryption.
+std::string outer_type(ConstBytes datagram) {
+  if (relay::is_relay(datagram)) return "relayed";
+  if (stun::is_stun(datagram, stun::Accept::kWithCookie)) return "STUN";
+  if (datagram[0] != static_cast<std::byte>(wireguard::MessageType::kData)) return "handshake";
+  return datagram.size() == wireguard::kDataOverheadBytes ? "keepalive" : "";
+}
+
+std::string inner_type(ConstBytes decrypted) {
+  return std::string(
+      node::name_of(static_cast<wire::FrameType>(decrypted[wireguard::kDataHeaderBytes])));
+}
+
+class IdleMesh final : Workload {
  public:
   explicit IdleMesh(const IdleMeshOptions& options)
       : options_(options),
         world_({.seed = options.seed, .trace_entries = 0, .hash_payloads = false}),
         sites_(world_),
-        network_(world_, meter_, 0) {}
+        network_(world_, *this, 0) {
+    network_.set_gossip(swim::Config::wan());
+    network_.configure([this](node::Config& config) { config.metered = options_.metered; });
+  }
 
   IdleMeshResult run() {
-    network_.set_gossip(options_.gossip);
-    start();
     IdleMeshResult out;
-    const Instant started = world_.now();
-    if (options_.gossip) out.converged = converge(started);
-    world_.run_until(std::max(world_.now(), started + options_.settle));
-    meter_.counting = true;
-    world_.run_for(options_.measure);
-    count_traffic(out);
-    count_sessions(out);
+    add_nodes();
+    const Instant joined = world_.now();
+    if (network_.wait(kConvergenceTimeout, [&] { return network_.gossip_converged(); }, 1s))
+      out.converged = world_.now() - joined;
+    out.join_bytes_per_hub = bytes_per_hub();
+    for (Nanoseconds waited{}; waited < options_.settle; waited += 1min) {
+      count_for(1min);
+      out.settling.push_back(bytes_per_hub() / 60);
+      for (std::size_t i = 0; i < options_.dead_hubs; ++i) world_.crash(network_.hubs()[i]);
+    }
+    count_for(options_.measure);
+    summarize(out);
     return out;
   }
 
  private:
-  void start() {
-    const LinkPair access_link = symmetric_link({.delay = kIdleLinkDelay});
+  struct Counts {
+    double hubs = 0, peers = 0;
+    std::map<std::string, double> by_type;  // of `peers`
+  };
+
+  void on_message(MachineId, MachineId, const std::string&, ConstBytes) override {}
+  void on_packet(MachineId, ConstBytes) override {}
+  void on_ack_result(MachineId, const node::AckCompleted&) override {}
+  void on_datagram_sent(MachineId from, ConstBytes bytes) override { count(from, bytes); }
+
+  bool is_hub(MachineId machine) { return network_.host(machine).id().is_hub(); }
+  void count(MachineId at, ConstBytes bytes) {
+    (is_hub(at) ? counts_.hubs : counts_.peers) += bytes_on_wire(bytes);
+    const std::string type = outer_type(bytes);
+    if (!is_hub(at) && !type.empty()) counts_.by_type[type] += bytes_on_wire(bytes);
+  }
+  // Only the receiver sees the frames, so it classifies them for the sender too.
+  void count_received(MachineId at, const Arrival& arrival, ConstBytes bytes) {
+    count(at, bytes);
+    const int peers = !is_hub(at) + (arrival.from.port != kHubPort);
+    if (peers > 0 && outer_type(bytes).empty())
+      counts_.by_type[inner_type(bytes)] += peers * bytes_on_wire(bytes);
+  }
+  void count_for(Nanoseconds time) {
+    counts_ = {};
+    world_.run_for(time);
+  }
+  double bytes_per_hub() const { return counts_.hubs / static_cast<double>(options_.hubs); }
+
+  void observe(MachineId machine) {
+    network_.host(machine).on_decrypted([this, machine](const Arrival& arrival, ConstBytes bytes) {
+      count_received(machine, arrival, bytes);
+    });
+  }
+  void add_nodes() {
+    const auto site = [&](NatKind kind) {
+      return sites_.add_site(kind, {.wan = symmetric_link({.delay = kIdleLinkDelay})});
+    };
     for (std::size_t i = 0; i < options_.hubs; ++i) {
-      network_.add_hub("hub" + std::to_string(i), sites_,
-                       sites_.add_site(NatKind::kOpen, {.wan = access_link}));
+      observe(network_.add_hub("hub" + std::to_string(i), sites_, site(NatKind::kOpen)));
       world_.run_for(1s);
     }
+    counts_ = {};
     for (std::size_t i = 0; i < options_.peers; ++i) {
       const NatKind kind = i % 4 == 0 ? NatKind::kSymmetric : NatKind::kPortrestricted;
-      peers_.push_back(network_.add_peer("p" + std::to_string(i), sites_,
-                                         sites_.add_site(kind, {.wan = access_link})));
+      observe(network_.add_peer("p" + std::to_string(i), sites_, site(kind)));
       world_.run_for(options_.join_interval);
     }
   }
-  Nanoseconds converge(Instant started) {
-    const std::size_t total = options_.peers + options_.hubs;
-    const auto sees_all_members = [&](MachineId machine) {
-      node::Node* node = network_.node(machine);
-      return node && node->cluster().agent()->swim().alive_count() == total;
-    };
-    while (world_.now() < started + options_.settle) {
-      if (std::ranges::all_of(network_.nodes(), sees_all_members)) return world_.now() - started;
-      world_.run_for(1s);
-    }
-    return {};
-  }
-  void count_traffic(IdleMeshResult& out) {
+  void summarize(IdleMeshResult& out) {
     const double seconds = std::chrono::duration<double>(options_.measure).count();
-    const auto per_second = [&](const auto& by_machine, const std::vector<MachineId>& machines) {
-      double sum = 0;
-      for (const MachineId machine : machines) {
-        const auto it = by_machine.find(machine);
-        if (it != by_machine.end()) sum += static_cast<double>(it->second);
-      }
-      return sum / seconds / static_cast<double>(machines.size());
-    };
-    out.peer_bytes_per_second = per_second(meter_.sent_bytes, peers_);
-    out.peer_packets_per_second = per_second(meter_.packets, peers_);
-    out.hub_bytes_per_second = per_second(meter_.sent_bytes, network_.hubs());
-  }
-  void count_sessions(IdleMeshResult& out) {
-    std::size_t sum = 0;
-    for (const MachineId peer : peers_) {
-      const node::Node& node = *network_.node(peer);
-      const std::size_t sessions = node.sessions().live_count();
-      sum += sessions;
-      out.sessions_max = std::max(out.sessions_max, sessions);
-      for (const PeerInfo& other : node.status().snapshot(world_.now()).peers) {
-        const bool relayed = other.path.kind == PathKind::kNone ||
-                             other.path.kind == PathKind::kRelayUdp || other.id.is_hub();
-        out.direct_pairs += relayed ? 0 : 1;
-      }
+    const double scale = 86'400 / seconds / 1e6 / static_cast<double>(options_.peers);
+    out.hub_bytes_per_second = bytes_per_hub() / seconds;
+    out.peer_megabytes_per_day = counts_.peers * scale;
+    for (const auto& [type, bytes] : counts_.by_type) out.by_type[type] = bytes * scale;
+    for (const MachineId machine : network_.nodes()) {
+      if (is_hub(machine)) continue;
+      out.sessions_max =
+          std::max(out.sessions_max, network_.node(machine)->sessions().live_count());
     }
-    out.sessions_mean = static_cast<double>(sum) / static_cast<double>(peers_.size());
   }
 
   IdleMeshOptions options_;
-  Meter meter_;
+  Counts counts_;
   World world_;
   SiteBuilder sites_;
   Network network_;
-  std::vector<MachineId> peers_;
 };
 
 }  // namespace

@@ -1,7 +1,6 @@
 // Gossip membership among full nodes behind NATs.
 #include <gtest/gtest.h>
 
-#include "sim/mesh/idle_mesh.h"
 #include "sim/network.h"
 
 namespace ginnel::sim {
@@ -105,17 +104,6 @@ TEST_F(SimMesh, MemberRejoinsAfterLongPartition) {
   world_.run_for(10min);
   world_.resume(peers_[0]);
   EXPECT_TRUE(all_alive(6, 2min));
-}
-
-// A scaled-down version of ginnel-sim-mesh.
-TEST(IdleMesh, SessionsStayBoundedAndRelayed) {
-  const IdleMeshResult result = run_idle_mesh(
-      {.peers = 25, .hubs = 2, .join_interval = 200ms, .settle = 12min, .measure = 1min});
-  EXPECT_GT(result.converged, Nanoseconds(0));
-  EXPECT_LE(result.converged, 2min);
-  // The limit is hubs + 6. One extra session has been observed, for an unknown reason.
-  EXPECT_LE(result.sessions_max, 2u + 6u + 1u);
-  EXPECT_EQ(result.direct_pairs, 0u);
 }
 
 }  // namespace

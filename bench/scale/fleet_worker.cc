@@ -1,0 +1,131 @@
+// Runs many embedded nodes on one thread, for fleet.py.
+//
+// usage: GINNEL_TOKEN=... fleet_worker DIRECTORY FIRST COUNT
+//
+// Reads one command at a time from standard input, and prints a line when it has completed:
+//   join N      enrolls and starts the nodes, N at a time
+//   hubs N      waits until every node has exactly N hubs online
+//   members N   waits until every node sees N live members
+//   request N   has every node make a request to another of the N nodes
+#include <ginnel/node.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <deque>
+#include <iostream>
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kNodesPerResponder = 10;
+
+std::string name_of(int number) { return "n" + std::to_string(number); }
+
+template <class T>
+void exit_on_error(const ginnel::Result<T, ginnel::Error>& result) {
+  if (result) return;
+  std::cerr << "fleet_worker: " << result.error().text << '\n';
+  _exit(1);
+}
+
+class Fleet {
+ public:
+  Fleet(std::string directory, int first, int count)
+      : directory_(std::move(directory)), first_(first), count_(count) {}
+
+  // Runs the nodes that are ready. Returns true if standard input is readable.
+  bool turn() {
+    ::poll(fds_.data(), fds_.size(), 100);
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
+      if (fds_[i + 1].revents != 0) exit_on_error(nodes_[i].poll());
+    }
+    usleep(2000);  // amortizes poll() over more events
+    return fds_[0].revents != 0;
+  }
+  void join(int batch) {
+    for (int i = 0; i < count_; ++i) {
+      add(first_ + i);
+      if (i % batch == 0) turn();
+    }
+  }
+  void wait_for_hubs(int count) {
+    wait_for_each([&](const ginnel::Node& node) {
+      return std::ranges::count(node.hubs(), ginnel::PeerState::kOnline, &ginnel::HubInfo::state) ==
+             count;
+    });
+  }
+  void wait_for_members(int count) {
+    wait_for_each([&](const ginnel::Node& node) {
+      return std::ranges::count(node.members(), ginnel::MemberState::kAlive,
+                                &ginnel::MemberInfo::state) == count;
+    });
+  }
+  void request(int total) {
+    int pending = count_, number = first_;
+    for (ginnel::Node& node : nodes_) {
+      const int responder =
+          (number++ + total / 2) % total / kNodesPerResponder * kNodesPerResponder;
+      node.request(name_of(responder), "echo", std::span<const std::byte>(), 60s,
+                   [&](const ginnel::Result<ginnel::Message, ginnel::Error>& reply) {
+                     exit_on_error(reply);
+                     --pending;
+                   });
+    }
+    while (pending > 0) turn();
+  }
+
+ private:
+  // Each node has its own address, because hubs apply rate limits by address.
+  void add(int number) {
+    const std::string address =
+        "127.1." + std::to_string(number / 250) + "." + std::to_string(number % 250 + 1);
+    auto joined = ginnel::Node::join({.token = ginnel::token_from_env(),
+                                      .name = name_of(number),
+                                      .dir = directory_ + "/" + name_of(number),
+                                      .listen = address + ":" + std::to_string(10'000 + number),
+                                      .timeout = 60s,
+                                      .loop = ginnel::Loop::kExternal});
+    exit_on_error(joined);
+    ginnel::Node& node = nodes_.emplace_back(*std::move(joined));
+    fds_.push_back({node.fd(), POLLIN, 0});
+    if (number % kNodesPerResponder != 0) return;
+    responders_.push_back(
+        node.on_request("echo", [](const ginnel::Request& call) { (void)call.reply("ok"); }));
+  }
+  // A check takes time in proportion to the network, so the nodes run between checks.
+  void wait_for_each(const std::function<bool(const ginnel::Node&)>& condition) {
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
+      if (i % 50 == 49) turn();
+      while (!condition(nodes_[i])) {
+        const auto until = std::chrono::steady_clock::now() + 50ms;
+        while (std::chrono::steady_clock::now() < until) turn();
+      }
+    }
+  }
+
+  std::string directory_;
+  int first_, count_;
+  std::deque<ginnel::Node> nodes_;
+  std::vector<ginnel::Subscription> responders_;
+  std::vector<pollfd> fds_{{STDIN_FILENO, POLLIN, 0}};
+};
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  if (argc != 4) return 2;
+  Fleet fleet(argv[1], std::stoi(argv[2]), std::stoi(argv[3]));
+  for (;;) {
+    if (!fleet.turn()) continue;
+    std::string command;
+    int number = 0;
+    if (!(std::cin >> command >> number)) _exit(0);  // closing each node would take minutes
+    if (command == "join") fleet.join(number);
+    if (command == "hubs") fleet.wait_for_hubs(number);
+    if (command == "members") fleet.wait_for_members(number);
+    if (command == "request") fleet.request(number);
+    std::cout << "done" << std::endl;
+  }
+}
