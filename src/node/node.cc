@@ -217,9 +217,10 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   }
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
-  if (channels != Messaging::ChannelsState::kUnchanged) cluster_.session_up(now, session);
-  if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready)
+  if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready) {
+    cluster_.session_up(now, session);
     routes_.handle_session_up(session);
+  }
   routes_.schedule_reconcile(now);
   if (is_new) access_.handle_session_up(now, session);
   hub_.handle_session_up(now, session);

@@ -24,6 +24,9 @@ Address overlay_address(const PeerRecord& record) {
 
 // Members ignore a new name until its certificate has arrived from the hubs.
 constexpr Nanoseconds kRejoinDelay = 1s;
+// A peer that reconnects with the same epochs continues its KCP stream, so the links of the last
+// closed sessions are retained.
+constexpr std::size_t kSuspendedLinksMax = 16;
 
 LocalTags load_local_tags(const PeerRecord& self, ConstBytes stored) {
   LocalTags out;
@@ -111,16 +114,27 @@ void Gossip::set_targets(Targets targets) {
 
 void Gossip::session_up(Instant now, const Id& peer, const Channels::Options& epochs) {
   now_ = now;
-  end_streams(peer);
   targets_.live.insert(peer);
-  links_[peer].open(epochs, budget_);
+  const auto suspended =
+      std::ranges::find(suspended_links_, peer, &std::pair<Id, GossipLink>::first);
+  if (suspended != suspended_links_.end()) {
+    links_[peer] = std::move(suspended->second);
+    suspended_links_.erase(suspended);
+  }
+  if (!links_[peer].has_epochs(epochs)) {
+    end_streams(peer);
+    links_[peer].open(epochs, budget_);
+  }
   pending_peers_.insert(peer);
   if (!joining_) run_join(now);
 }
 
 void Gossip::session_down(const Id& peer) {
   end_streams(peer);
-  links_.erase(peer);
+  const auto link = links_.extract(peer);
+  if (link && link.mapped().is_open() && link.mapped().outstanding() <= kFloodBacklogBytesMax)
+    suspended_links_.emplace_back(peer, std::move(link.mapped()));
+  if (suspended_links_.size() > kSuspendedLinksMax) suspended_links_.pop_front();
   deadlines_.stop(peer);
   targets_.live.erase(peer);
 }

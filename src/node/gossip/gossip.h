@@ -66,7 +66,7 @@ class Gossip final : private swim::Topology {
 
   // --- from sessions
   void set_targets(Targets targets);
-  // Call once the peer's certificate is accepted and either epoch has changed.
+  // Call once the peer's certificate is accepted. Resets the link if either epoch has changed.
   void session_up(Instant now, const Id& peer, const Channels::Options& epochs);
   void session_down(const Id& peer);
   // Call when the peer responds again after an outage. Retransmits timed-out data immediately.
@@ -164,6 +164,7 @@ class Gossip final : private swim::Topology {
   std::map<swim::StreamId, Stream> streams_;               // limited by Swim
   std::map<std::pair<Id, std::uint32_t>, swim::StreamId> inbound_streams_;  // by remote stream ID
   DeadlineQueue<Id> deadlines_;                                             // of links_
+  std::list<std::pair<Id, GossipLink>> suspended_links_;                    // oldest first
   std::set<Id> pending_peers_;
   std::deque<Event> events_;
   std::uint64_t dropped_ = 0;

@@ -28,6 +28,10 @@ class GossipLink {
   // `budget` must outlive the link. Discards messages from earlier epochs.
   void open(const Channels::Options& epochs, MemoryBudget& budget);
   bool is_open() const { return channels_ != nullptr; }
+  bool has_epochs(const Channels::Options& epochs) const {
+    return channels_ && channels_->own_epoch() == epochs.own_epoch &&
+           channels_->peer_epoch() == epochs.peer_epoch;
+  }
 
   // Bytes that are queued or unacknowledged.
   std::size_t outstanding() const {

@@ -179,6 +179,8 @@ TEST_F(HostileGossip, RejectsSpoofedQuery) {
 
 TEST_F(HostileGossip, RejectsSpoofedQueryResponse) {
   start_cluster();
+  hub_->host->down = true;  // makes Bob gossip in datagrams, which Mallory can read
+  run_for(7s);
   const auto mallory = connect_mallory(*bob_);
   struct QueryResponder {
     Impostor& attacker;

@@ -179,6 +179,18 @@ TEST_F(MeshTest, NeighborStandsInForUnreachableHub) {
     EXPECT_EQ(serf_events<swim::serf::EventReceived>(*node).size(), 2u);
 }
 
+TEST_F(MeshTest, BroadcastsResumeAfterOnlyTheHubClosedTheSession) {
+  const Nodes nodes = start_peers(1);
+  wire_.run(5s, [] { return false; });
+  hub_->node->set_allowed(wire_.now(), std::vector<Id>{});
+  wire_.run(2s, [] { return false; });
+  hub_->node->set_allowed(wire_.now(), std::nullopt);
+  wire_.run(30s, [] { return false; });
+  ASSERT_TRUE(hub_->node->cluster().agent()->event(wire_.now(), "deploy", {}, true));
+  EXPECT_TRUE(
+      wire_.run(1s, [&] { return !serf_events<swim::serf::EventReceived>(*nodes[1]).empty(); }));
+}
+
 TEST_F(MeshTest, IdleNodeDetectsThatItsClockFellBehind) {
   const Nodes nodes = start_peers(1);
   wire_.run(11min, [] { return false; });  // outlasts the samples from the join

@@ -41,6 +41,10 @@ class Membership {
   void announce_self(Instant now);
   // Like announce_self(), but supersedes `incarnation`.
   void announce_above(Instant now, Incarnation incarnation);
+  // Broadcasts the local member again, unchanged.
+  void repeat_self() {
+    if (!leaving_) broadcast(self_alive());
+  }
   // While silent, accusations are not refuted. Call announce_self() afterwards.
   void set_silent(bool silent) { silent_ = silent; }
   bool is_silent() const { return silent_; }

@@ -30,6 +30,7 @@ void Swim::set_star(Instant now, std::optional<Star> next) {
   }
   members_.set_star(std::move(next));
   if (!has_changed) return;
+  if (star()) members_.repeat_self();  // a hub may have started over with an empty member list
   expedite_probe(now);
   handle_topology_change(now);
 }
