@@ -70,6 +70,9 @@ const Command* find_command(std::string_view name);
 // Builds an E_USAGE error whose hint points to the command's help.
 Error usage(std::string_view command, std::string text);
 
+// Reads a FILE argument, where "-" is stdin. Errors: kFile, kPermission.
+Result<std::string, Error> read_file_argument(Context& context, const std::string& file);
+
 store::StatePaths state_paths(const Context& context, const Arguments& arguments);
 // The user's own daemon, or the system daemon if the user has no node.
 std::filesystem::path control_socket_path(const Context& context, const Arguments& arguments);
@@ -84,7 +87,8 @@ Command top_command();  // in status_commands()
 std::vector<Command> master_commands();
 std::vector<Command> lock_commands();  // in master_commands()
 std::vector<Command> connectivity_commands();
-Command bench_command();  // in connectivity_commands()
+Command bench_command();              // in connectivity_commands()
+std::vector<Command> dns_commands();  // in connectivity_commands()
 std::vector<Command> diagnostic_commands();
 std::vector<Command> messaging_commands();
 std::vector<Command> request_commands();

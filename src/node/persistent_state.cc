@@ -10,6 +10,7 @@
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
+#include "proto/wire/dns_settings.h"
 #include "proto/wire/revocation.h"
 
 namespace ginnel::node {
@@ -52,6 +53,7 @@ PersistentState PersistentState::from_records(StoredRecords records) {
       .holders = take("key-holders"),
       .rules = take("rules"),
       .overrides = take("overrides"),
+      .dns = take("dns"),
       .advertisements = take("advertisements"),
       .wg_clients = take("wg-clients"),
       .kv_manifest = take("kv-manifest"),
@@ -72,7 +74,8 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     if (name == "revocations" || name == "overrides") {
       // These are sequences of signed entries, which are merged when they are loaded.
       restored.insert(restored.end(), value.begin(), value.end());
-    } else if (name == "rules" || name == "wg-clients" || name == "reserved-term") {
+    } else if (name == "rules" || name == "dns" || name == "wg-clients" ||
+               name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
     } else if (name == "kv-manifest") {
@@ -109,6 +112,10 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
   check("rules", [&](ConstBytes b) {
     const auto rules = acl::parse_signed_rules(b);
     return rules && rules->is_signed_by(network);
+  });
+  check("dns", [&](ConstBytes b) {
+    const auto dns = wire::parse_dns_settings(b);
+    return dns && dns->is_signed_by(network);
   });
   check("key-holders", [&](ConstBytes b) { return KeyHolders::parse(b, network).has_value(); });
   return out;

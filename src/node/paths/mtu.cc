@@ -36,7 +36,7 @@ std::size_t PathManager::inner_mtu(const Session& session, path::MtuEstimate siz
 }
 
 std::size_t PathManager::mtu_to(const Session& session) const {
-  const std::size_t repair = session.is_repaired() ? LinkRepair::kOverheadBytes : 0;
+  const std::size_t repair = session.is_managed() ? PeerLink::kOverheadBytes : 0;
   return std::min(inner_mtu(session, path::MtuEstimate::kConfirmed) - repair, config_.tun_mtu);
 }
 
@@ -69,7 +69,11 @@ bool PathManager::mtu_is_known(const Session& session) const {
 // Rebuilds the forwarding table if the MTU changed.
 void PathManager::publish_mtu(Session& session) {
   const std::pair mtu{static_cast<std::uint32_t>(mtu_to(session)), mtu_is_known(session)};
-  if (std::exchange(session.path.published, mtu) != mtu) out_.forwarding_changed();
+  const auto before = std::exchange(session.path.published, mtu);
+  if (before != mtu) out_.forwarding_changed();
+  // The controller has taken the loss of the oversized packets for congestion.
+  if (session.link() && mtu.first + PeerLink::kOverheadBytes < before.first)
+    session.link()->path().reset_controller();
 }
 
 // Returns nullopt while no probe can be sent, so that the timer does not spin.
