@@ -35,7 +35,9 @@ def start_hubs(ginnel, directory, stack):
         if number == 0:
             hub.run("init", *flags)
         else:
-            hub.run("join", *flags, hubs[0].run("invite", "--hub").strip())
+            token = Path(directory, "token")
+            token.write_text(hubs[0].run("invite", "--hub"), encoding="ascii")
+            hub.run("join", *flags, "--token-file", token)
         hub.run("config", "set", "tun.enable", "no")
         stack.callback(hub.kill)
         hub.start()
