@@ -32,6 +32,8 @@ namespace ginnel::node {
 inline constexpr std::size_t kGossipBudgetBytes = std::size_t{48} << 20;
 // Fits in one packet on any path, including relayed ones.
 inline constexpr std::size_t kGossipDatagramBytes = 1100;
+// A node that lags further misses broadcasts, and catches up by anti-entropy.
+inline constexpr std::size_t kFloodBacklogBytesMax = std::size_t{256} << 10;
 // On overflow, events are dropped and counted.
 inline constexpr std::size_t kGossipEventsMax = 4096;
 
@@ -64,7 +66,7 @@ class Gossip final : private swim::Topology {
 
   // --- from sessions
   void set_targets(Targets targets);
-  // Call once the peer's certificate is accepted and either epoch has changed.
+  // Call once the peer's certificate is accepted. Resets the link if either epoch has changed.
   void session_up(Instant now, const Id& peer, const Channels::Options& epochs);
   void session_down(const Id& peer);
   void handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome);
@@ -116,6 +118,7 @@ class Gossip final : private swim::Topology {
 
   bool is_reachable(std::string_view name) const override;
   bool admits(std::string_view name, const Endpoint& at) const override;
+  bool is_online(std::string_view name) const override;
   Endpoint endpoint_of(const Id& id) const;
   std::optional<Id> id_of(const Endpoint& at) const;
   bool has_direct_path(const Id& id) const { return is_target(id) || targets_.live.contains(id); }
@@ -135,6 +138,7 @@ class Gossip final : private swim::Topology {
   void write_stream(const swim::StreamWrite& write);
   void close_stream(const swim::StreamClose& close);
   bool send(const Stream& stream, StreamOp op, ConstBytes data);
+  void flood(ConstBytes datagram);
   void handle_message(const Id& from, ConstBytes bytes);
   void accept_stream(const Id& from, std::uint32_t number);
   void end_streams(const Id& peer);
@@ -159,6 +163,7 @@ class Gossip final : private swim::Topology {
   std::map<swim::StreamId, Stream> streams_;               // limited by Swim
   std::map<std::pair<Id, std::uint32_t>, swim::StreamId> inbound_streams_;  // by remote stream ID
   DeadlineQueue<Id> deadlines_;                                             // of links_
+  std::list<std::pair<Id, GossipLink>> suspended_links_;                    // oldest first
   std::set<Id> pending_peers_;
   std::deque<Event> events_;
   std::uint64_t dropped_ = 0;
@@ -167,8 +172,6 @@ class Gossip final : private swim::Topology {
   Timers<Timer> timers_;
   Nanoseconds join_backoff_{};
   bool joining_ = false;
-  // Names seen during a join before their certificates arrived. Recorded by admits().
-  mutable std::set<std::string> unknown_names_;
   bool has_left_ = false;
   bool dropped_changes_ = false;  // a Resynced event is due
 };

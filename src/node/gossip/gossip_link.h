@@ -28,7 +28,18 @@ class GossipLink {
   // `budget` must outlive the link. Discards messages from earlier epochs.
   void open(const Channels::Options& epochs, MemoryBudget& budget);
   bool is_open() const { return channels_ != nullptr; }
+  bool has_epochs(const Channels::Options& epochs) const {
+    return channels_ && channels_->own_epoch() == epochs.own_epoch &&
+           channels_->peer_epoch() == epochs.peer_epoch;
+  }
 
+  // Retransmits the data in flight, whose outcome a new session would never report.
+  void resume(Instant now) { channels_->declare_all_lost(now); }
+
+  // Bytes that are queued or unacknowledged.
+  std::size_t outstanding() const {
+    return backlog_bytes_ + (channels_ ? channels_->outstanding() : 0);
+  }
   // Returns false if the backlog is full.
   bool send(ByteVector message);
   // Handles a frame that carries KCP segments. Returns false if data was dropped.

@@ -75,7 +75,9 @@ void Metadata::emit_changed(const Change& change) {
 // ---- local API ----
 
 Result<void, WriteError> Metadata::check_writable(Instant now, const Key& key) const {
-  if (skew_.is_skewed(now, store_.clock().wall(now))) return Fail(WriteError::kWrongClock);
+  const bool sees_only_hubs = swim_.star() && !swim_.star()->is_hub;
+  if (skew_.is_skewed(now, store_.clock().wall(now), sees_only_hubs))
+    return Fail(WriteError::kWrongClock);
   // This applies to unconditional writes too, because the first sync is what checks the clock.
   // A member's own keys have no other writer to override.
   if (!is_synced() && key.space != Keyspace::kMember) return Fail(WriteError::kNotSynced);
@@ -203,7 +205,7 @@ MergeResult Metadata::apply_remote(Instant now, const Endpoint& from, Change cha
 
 void Metadata::handle(Instant now, const Endpoint& from, const Update& message) {
   if (apply_remote(now, from, message.change) != MergeResult::kApplied) return;
-  gossip_change(now, to_change(*store_.find(message.change.key)));
+  if (swim_.forwards()) gossip_change(now, to_change(*store_.find(message.change.key)));
 }
 
 void Metadata::handle(Instant now, const Endpoint&, const Announce& message) {
