@@ -395,7 +395,7 @@ std::vector<Command> setup_commands() {
                        "on a hub, the port of --public"};
   const Flag public_address = {"--public", "HOST:PORT", "public IP address or DNS name of this hub",
                                "",         "",          true};
-  const Flag no_tun = {"--no-tun", "", "messaging only; sets tun.enable = \"no\""};
+  const Flag no_tun = {"--no-tun", "", "run without TUN; sets tun.enable = \"no\""};
   const FlagGroup token = {
       "Token",
       {{"--token-file", "FILE", "file containing the token, or - for stdin", "", "GINNEL_TOKEN"},
