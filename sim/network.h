@@ -48,10 +48,14 @@ class Network {
   // Applies to nodes added later. nullopt disables gossip.
   void set_gossip(std::optional<swim::Config> gossip) { gossip_ = std::move(gossip); }
 
+  // link.repair. Applies to nodes added later.
+  void set_repair(bool enabled) { repair_ = enabled; }
   // Bytes per second. Applies to hubs added later.
   void set_relay_rate(std::uint64_t rate) { relay_rate_ = rate; }
   // WireGuard's REKEY_AFTER_TIME. Applies to nodes added later.
   void set_rekey_after(Nanoseconds after) { rekey_after_ = after; }
+  // Edits the configuration of nodes added later.
+  void configure(std::function<void(node::Config&)> edit) { edit_config_ = std::move(edit); }
 
   // Adds and starts a node. Hubs need an open site; the first one creates the network.
   MachineId add_hub(const std::string& name, SiteBuilder& sites, const Site& site);
@@ -96,9 +100,11 @@ class Network {
   World& world_;
   Workload& workload_;
   double dataplane_ratio_;
+  bool repair_ = true;
   std::uint64_t relay_rate_ = relay::kUnlimited;
   std::optional<swim::Config> gossip_;
   std::optional<Nanoseconds> rekey_after_;
+  std::function<void(node::Config&)> edit_config_;
   Rng rng_;
   std::vector<MachineId> hubs_;
   std::vector<MachineId> nodes_;  // including hubs

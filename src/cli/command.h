@@ -93,7 +93,8 @@ Command ip_command();   // in status_commands()
 std::vector<Command> master_commands();
 std::vector<Command> lock_commands();  // in master_commands()
 std::vector<Command> connectivity_commands();
-Command bench_command();  // in connectivity_commands()
+Command bench_command();              // in connectivity_commands()
+std::vector<Command> dns_commands();  // in connectivity_commands()
 std::vector<Command> diagnostic_commands();
 std::vector<Command> messaging_commands();
 std::vector<Command> request_commands();

@@ -22,6 +22,16 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"node.public",
                    "HOST:PORT of a manual UDP port forward to this node, so that others can "
                    "connect directly. HOST may be a dynamic DNS name."},
+    KeyDescription{"ports.serve",
+                   "TCP ports to expose, like `ginnel serve`: \"PORT\" (on 127.0.0.1) or \"PORT to "
+                   "[ADDR:]PORT\". Without a TUN device, they also accept ordinary connections to "
+                   "the overlay address."},
+    KeyDescription{"ports.forward",
+                   "Local TCP ports to forward, like `ginnel forward`: \"[ADDR:]PORT to "
+                   "PEER:PORT\". The peer must serve the port."},
+    KeyDescription{"proxy.listen",
+                   "Loopback port or ADDR:PORT of a SOCKS5 and HTTP CONNECT proxy that reaches "
+                   "members and accepted routes, or off. Every local user can use it."},
     KeyDescription{"portmap.enable",
                    "Whether a peer requests a port mapping from its router using PCP, NAT-PMP or "
                    "UPnP: true or false."},
@@ -45,7 +55,9 @@ constexpr std::array kKeyDescriptions = {
         "Whether to exchange traffic with peers while no hub is online: continue or stop."},
     KeyDescription{
         "network.heartbeat",
-        "On a hub, the heartbeat interval for its nodes, from 500ms to 60s. auto means 2s."},
+        "On a hub, the heartbeat interval of active nodes, from 500ms to 60s. auto means 2s."},
+    KeyDescription{"network.metered",
+                   "On a peer, minimizes idle traffic. While idle, it notices outages later."},
     KeyDescription{"network.resolve_timeout",
                    "How long a message waits for an unknown peer name to appear, up to 10m."},
     KeyDescription{"network.retain",
@@ -58,7 +70,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"tun.require_firewall",
                    "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},
-    KeyDescription{"dns.names", "Whether peer names resolve on this host: auto or off."},
+    KeyDescription{
+        "dns.names",
+        "Whether peer names and the network's DNS settings apply on this host: auto or off."},
     KeyDescription{"routes.advertise",
                    "Subnets to advertise, each as RANGE or RANGE no-masquerade. 0.0.0.0/0 and ::/0 "
                    "make this an exit node. Written by `ginnel route add`."},

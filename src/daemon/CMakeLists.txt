@@ -1,12 +1,14 @@
+add_subdirectory(gateway)
+
 ginnel_module(daemon COLD
-  SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc
+  SOURCES control_socket.cc counters.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_manager.cc
     run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/message_api.cc api/ping_api.cc
     api/registry_api.cc api/request_api.cc api/route_api.cc api/stream_api.cc
     api/subscription_api.cc api/wait_api.cc api/watch_api.cc api/wg_client_api.cc api_access.cc
-    api/attach_api.cc
+    api/attach_api.cc api/dns_api.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc
@@ -17,12 +19,12 @@ ginnel_module(daemon COLD
     link_bench/measurement.cc link_bench/message.cc link_bench/plan.cc
     link_bench/repair_decision.cc link_bench/stream_load.cc link_bench/tcp_load.cc log/log.cc
     blocked_routes_tag.cc forwarding_monitor.cc
+    api/connect_api.cc port_forwarding.cc port_manager.cc proxy_names.cc
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc
   DEPS ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
-    ginnel_runtime_gossip ginnel_broker ginnel_status
-  TEST_DEPS ginnel_backends
+    ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
   TESTS client_documents_test.cc node_events_test.cc
     undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
@@ -31,17 +33,26 @@ ginnel_module(daemon COLD
     web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)
 target_compile_definitions(ginnel_daemon PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
+# DNS messages, names and settings, without I/O.
+ginnel_module(dns COLD
+  SOURCES dns/dns_message.cc dns/name_table.cc dns/settings_file.cc
+  DEPS ginnel_runtime_config ginnel_wire
+  TESTS dns/dns_message_test.cc dns/name_table_test.cc dns/settings_file_test.cc)
+target_link_libraries(ginnel_dns PRIVATE PkgConfig::GINNEL_LDNS)
+# Without this, the ldns headers define bool, true and false as macros.
+target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
+
 # Configures the host: DNS, routes and firewall.
 ginnel_module(daemon_host COLD
-  SOURCES dns/dns_message.cc dns/dns_server.cc dns/hosts_file.cc dns/hosts_text.cc
-    dns/name_publisher.cc dns/name_table.cc dns/query_resolver.cc dns/short_names.cc
-    dns/dns_forwarder.cc host_network/device_drift.cc host_network/firewall.cc
+  SOURCES dns/dns_server.cc dns/dns_socket.cc dns/hosts_file.cc dns/hosts_text.cc
+    dns/name_publisher.cc dns/query_resolver.cc dns/short_names.cc
+    dns/upstream_query.cc host_network/device_drift.cc host_network/firewall.cc
     host_network/firewall_fix.cc host_network/host_configurator.cc host_network/host_layout.cc
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
     host_network/nftables.cc host_network/reconciler.cc
-  DEPS ginnel_io spdlog::spdlog resolv
-  TESTS dns/dns_message_test.cc dns/dns_server_test.cc dns/hosts_file_test.cc
-    dns/hosts_text_test.cc dns/name_table_test.cc dns/short_names_test.cc
+  DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
+  TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
+    dns/hosts_text_test.cc dns/short_names_test.cc
     host_network/device_drift_test.cc host_network/reconciler_test.cc)
 
 if(GINNEL_WITH_SYSTEMD)

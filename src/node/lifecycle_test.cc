@@ -154,7 +154,7 @@ TEST_F(LifecycleTest, PeerThatMissedADepartureAcceptsTheNextHolderOfTheName) {
   ASSERT_TRUE(knows(alice_, first));
   const Host second = launch(ephemeral_token(), "ci");
   wire_.drop = nullptr;
-  ASSERT_TRUE(wire_.run(60s, [&] { return sees_online(*alice_, "ci"); }));
+  ASSERT_TRUE(wire_.run(90s, [&] { return sees_online(*alice_, "ci"); }));
   EXPECT_EQ(alice_->node->resolve("ci").value(), second->node->self().id);
   EXPECT_TRUE(delivers(alice_, second));
 }

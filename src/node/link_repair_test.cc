@@ -42,6 +42,26 @@ class NodeLinkRepairTest : public NodeTest {
     }
     return alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair;
   }
+  // Returns how long a message from Alice takes to reach Bob.
+  Nanoseconds time_message(std::size_t bytes) {
+    bob_->node->messages().subscribe("timed");
+    bob_->messages.clear();
+    bob_->events.clear();
+    const Instant start = wire_.now();
+    EXPECT_TRUE(alice_->node->messages().send(start, "bob", "timed", ByteVector(bytes)));
+    EXPECT_TRUE(wire_.run(5s, [&] { return !bob_->messages.empty(); }));
+    return wire_.now() - start;
+  }
+  // 10 Gbit/s and an RTT of 100 us, on a direct path.
+  void use_lan() {
+    wire_.extra_delay = [this](const Endpoint& from, const Endpoint&) {
+      if (from != alice_->host->endpoint) return 50us - kOneWayDelay;
+      link_idle_at_ = std::max(link_idle_at_, wire_.now()) + 1200ns;
+      return link_idle_at_ - wire_.now() + 50us - kOneWayDelay;
+    };
+    time_message(2000);
+    wire_.run(5s, [] { return false; });
+  }
   // Sends TCP packets of one flow, with consecutive sequence numbers.
   void send(int count, Nanoseconds interval = 5ms) { send_to(*bob_, count, interval); }
   void send_to(const TestNode& to, int count, Nanoseconds interval = 5ms) {
@@ -158,6 +178,51 @@ TEST_F(NodeLinkRepairTest, DoesNotRetransmitToEveryNewAddress) {
   EXPECT_LT(to_victim, 50'000u);
 }
 
+TEST_F(NodeLinkRepairTest, DoesNotRetransmitMessagesToEveryNewAddress) {
+  wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
+    return from == alice_->host->endpoint || to == alice_->host->endpoint;
+  };
+  ASSERT_TRUE(hub_->node->messages().send(wire_.now(), "alice", "bulk", ByteVector(200'000)));
+  wire_.run(100ms, [] { return false; });
+  Endpoint victim = *Endpoint::parse("203.0.113.99:1000");
+  std::size_t to_victim = 0;
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
+    if (to.address == victim.address) to_victim += bytes.size();
+    if (from != alice_->host->endpoint || to != kHubEndpoint) return;
+    ++victim.port;
+    wire_.send(victim, to, bytes);
+  };
+  send_to(*hub_, 50, 20ms);
+  EXPECT_GT(victim.port, 1020);
+  EXPECT_LT(to_victim, 50'000u);
+}
+
+TEST_F(NodeLinkRepairTest, PacingDoesNotDelayMessagesOnLan) {
+  use_lan();
+  for (const std::size_t bytes : {100u, 4000u, 30'000u}) {
+    Nanoseconds total{0};
+    for (int i = 0; i < 100; ++i) total += time_message(bytes);
+    EXPECT_LT(total / 100us, 150) << "mean microseconds for " << bytes << " bytes";
+  }
+}
+
+TEST_F(NodeLinkRepairTest, LargeMessagesFillLan) {
+  use_lan();
+  EXPECT_LT(time_message(1'000'000) / 1us, 10'000);
+  for (int i = 0; i < 15; ++i) {
+    wire_.run(100ms, [] { return false; });
+    EXPECT_LT(time_message(1'000'000) / 1us, 3000) << "message " << i;
+  }
+}
+
+TEST_F(NodeLinkRepairTest, OccasionalMessagesDoNotLowerPacingRate) {
+  for (int i = 0; i < 60; ++i) {
+    time_message(100'000);
+    wire_.run(500ms, [] { return false; });
+  }
+  EXPECT_LT(time_message(100'000) / 1ms, 3 * kOneWayDelay / 1ms);
+}
+
 TEST_F(NodeLinkRepairTest, SparsePeersLeaveBufferForBulkPeer) {
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
   wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
@@ -229,34 +294,13 @@ TEST_F(NodeLinkRepairTest, ReportsLossWhenRepairIsDisabled) {
   EXPECT_FALSE(repair().is_recommended);
 }
 
-TEST_F(NodeLinkRepairTest, ThinsAcksOnCleanReversePath) {
-  wire_.extra_delay = [](const Endpoint&, const Endpoint&) { return 50ms; };
-  wire_.run(60s, [] { return false; });
-  send_to(*hub_, 4000, 1ms);  // finish Alice's probing phase
-  wire_.drop = [this](const Endpoint& from, const Endpoint&) {
-    return from == kHubEndpoint && rng_.chance(0.03);
-  };
-  for (std::uint32_t i = 0; i < 6000; ++i) {
-    if (i == 4000) hub_->events.clear();
-    send_between(*hub_, *alice_, 1, 1ms);
-    alice_->node->handle_tun_packet(
-        wire_.now(),
-        dataplane::testing::make_packet({.source = alice_->node->self().addresses[0],
-                                         .destination = hub_->node->self().addresses[0],
-                                         .payload = 0,
-                                         .acknowledged = 1000 * i}));
-  }
-  EXPECT_GT(arrived_from(0, *hub_).size(), 50u);
-  EXPECT_LT(arrived_from(0, *hub_).size(), 500u);  // of 2000 packets
-}
-
 TEST_F(NodeLinkRepairTest, SparseFlowBypassesSaturatingTransfer) {
   const auto repair = [&] {
     return alice_->node->status().peer_info(wire_.now(), hub_->node->self().id)->repair;
   };
   send_to(*hub_, 10);
   EXPECT_EQ(repair().pacing, Pacing::kProbing);
-  send_to(*hub_, 3000, 1ms);
+  send_to(*hub_, 6000, 1ms);
   ASSERT_EQ(repair().pacing, Pacing::kNone);
   set_bottleneck();
   send_to(*hub_, 20'000, 1ms);
@@ -277,25 +321,25 @@ TEST_F(NodeLinkRepairTest, SparseFlowBypassesSaturatingTransfer) {
   EXPECT_EQ(repair().pacing, Pacing::kNone) << "the path is no longer saturated";
 }
 
-// Without pacing, messages got only a tenth of the bandwidth when competing with a paced tunnel.
-TEST_F(NodeLinkRepairTest, PacesMessagesThatSaturateCleanPath) {
+TEST_F(NodeLinkRepairTest, MessagesCanSaturateCleanPath) {
   set_bottleneck();
   EXPECT_EQ(send_messages_for(5s, 100ms).pacing, Pacing::kNone);
-  EXPECT_EQ(send_messages_for(3s, 5ms).pacing, Pacing::kSaturated);
+  EXPECT_EQ(send_messages_for(4s, 5ms).pacing, Pacing::kSaturated);
 }
 
-TEST_F(NodeLinkRepairTest, KcpRemeasuresPathAfterPacingEnds) {
-  set_bottleneck(200us);
-  ASSERT_EQ(send_messages_for(3s, 1ms).pacing, Pacing::kSaturated);
-  ASSERT_EQ(send_messages_for(90s, 1s).pacing, Pacing::kNone);
-  set_bottleneck(4ms);
-  for (int i = 0; i < 30; ++i) {
-    send_messages_for(100ms, 1ms);
-    ASSERT_LT(link_idle_at_ - wire_.now(), 300ms);
-  }
+TEST_F(NodeLinkRepairTest, SocketOverflowDoesNotEnableRepair) {
+  std::uint32_t drops = 0;
+  wire_.drop = [&](const Endpoint&, const Endpoint& to) {
+    if (to != bob_->host->endpoint || !rng_.chance(0.05)) return false;
+    bob_->node->link_repair().set_socket_drops(wire_.now(), ++drops);
+    return true;
+  };
+  send(2000);
+  EXPECT_GT(drops, 50u);
+  EXPECT_FALSE(alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair.is_on);
 }
 
-// Regression test: ACK frames on top of KCP's own ACKs overloaded a slow reverse path.
+// Stream packets are acknowledged once, by the path.
 TEST_F(NodeLinkRepairTest, PacedTransferUsesLittleReverseBandwidth) {
   set_bottleneck();
   ASSERT_EQ(send_messages_for(5s, 5ms).pacing, Pacing::kSaturated);
@@ -330,7 +374,7 @@ TEST_F(NodeLinkRepairTest, RouteChangeRestartsProbing) {
   const auto pacing = [&] {
     return hub_->node->status().peer_info(wire_.now(), alice_->node->self().id)->repair.pacing;
   };
-  send_between(*hub_, *alice_, 3000, 1ms);
+  send_between(*hub_, *alice_, 6000, 1ms);
   ASSERT_EQ(pacing(), Pacing::kNone);
   ++alice_->host->endpoint.port;
   send_to(*hub_, 20);

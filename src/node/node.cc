@@ -47,6 +47,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
       access_(state_.context(), state_.identity, state_.trust, hub_, certificate_, table_builder_),
+      dns_(state_.context(), state_.identity, hub_),
       status_(state_.context(), local_endpoints_, paths_, hub_, hub_client_, transports_),
       link_map_(state_.context(), hub_),
       resolver_(state_.context(), state_.identity, admission_, hub_client_, election_manager_,
@@ -79,7 +80,8 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .observer = this};
   hub_.load_certificates(stored);  // they determine which overrides are still needed
   access_.start(now, stored);
-  if (state_.config.gossip) cluster_.start(now, stored.tags, state_.rng.fork("gossip"));
+  dns_.start(stored.dns);
+  if (state_.config.gossip) cluster_.start(now, stored, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
@@ -137,6 +139,7 @@ void Node::set_wall(Instant now, Wall wall) {
   cluster_.set_clock(now, wall);
   hub_.set_wall(now, wall);
   if (std::chrono::abs(change) < kClockStep) return;
+  state_.idle.record_use(now);
   certificate_.handle_clock_step(now);
   retry_rejected_handshakes(now, state_.sessions, state_.device);
 }
@@ -195,6 +198,7 @@ void Node::handle_resume(Instant now) { reprobe_all_paths(now); }
 
 // After a network change, immediately contacts hubs and peers on every candidate path.
 void Node::reprobe_all_paths(Instant now) {
+  state_.idle.record_use(now);
   local_endpoints_.nat().network_changed(now);
   hub_client_.announce(now);
   paths_.network_changed(now);
@@ -216,26 +220,31 @@ void Node::handle_peer_accepted(Instant now, Session& session,
       messaging_.begin_incarnation(now, session, hello.epoch, hello.has_restarted);
   if (channels == Messaging::ChannelsState::kNew) {
     hub_.unfollow(*session.id);
-    link_repair_.reset_session(session);
+    link_repair_.reset_session(now, session);
   }
   paths_.open(now, session);
   hub_client_.handle_hello(now, session, is_new);
-  if (channels != Messaging::ChannelsState::kUnchanged) cluster_.session_up(now, session);
-  if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready)
+  if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready) {
+    cluster_.session_up(now, session);
     routes_.handle_session_up(session);
+  }
   routes_.schedule_reconcile(now);
   if (is_new) access_.handle_session_up(now, session);
+  if (is_new) dns_.handle_session_up(now, session);
   hub_.handle_session_up(now, session);
   hub_announcer_.handle_session_up(session);
   election_manager_.handle_session_ready(now, session);
 }
 
 void Node::handle_route_change(Instant now, Session& session) {
-  Messaging::handle_path_change(now, session);
-  link_repair_.handle_route_change(now, session, PathManager::has_agent(session));
+  const bool is_validated =
+      PathManager::has_agent(session) || !session.uses_path(kSocket) ||
+      (session.is_to_hub() && !hub_client_.is_unvalidated(session.route->endpoint) &&
+       std::ranges::count(HubClient::endpoints_of(session), session.route->endpoint) > 0);
+  link_repair_.handle_route_change(now, session, is_validated);
+  handle_outcomes(now, session);
   state_.sessions.wake(session);
   if (!session.id) return;
-  cluster_.handle_path_change(now, *session.id);
   state_.out.emit(PeerChanged{*session.id});
 }
 
@@ -251,12 +260,14 @@ void Node::handle_session_closing(Session& session, const Error& reason) {
 // --- ChangeObserver
 
 void Node::nodes_changed(Instant now) {
+  cluster_.handle_nodes_changed(now);
   connector_.connect_to_all(now);
   routes_.schedule_reconcile(now);
   messaging_.resume(now);
 }
 
 void Node::hubs_changed(Instant now) {
+  cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
   hub_announcer_.hubs_changed();
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());

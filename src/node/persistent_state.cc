@@ -6,9 +6,11 @@
 #include "node/hub_server/token_store.h"
 #include "node/identity/handshake_history.h"
 #include "node/identity/pins.h"
+#include "node/wg_clients/wg_client_registry.h"
 #include "proto/acl/messages.h"
 #include "proto/raft/hard_state.h"
 #include "proto/raft/quorum_certificate.h"
+#include "proto/wire/dns_settings.h"
 #include "proto/wire/revocation.h"
 
 namespace ginnel::node {
@@ -18,6 +20,14 @@ bool are_valid_revocations(ConstBytes stored) {
   Reader r(stored);
   while (r.ok() && r.remaining() > 0) {
     if (!wire::parse_revocations(r.take(r.u32le()))) return false;
+  }
+  return r.ok();
+}
+
+bool are_valid_overrides(ConstBytes stored) {
+  Reader r(stored);
+  while (r.ok() && r.remaining() > 0) {
+    if (!acl::parse_attribute_override(wire::read_blob16(r))) return false;
   }
   return r.ok();
 }
@@ -43,8 +53,10 @@ PersistentState PersistentState::from_records(StoredRecords records) {
       .holders = take("key-holders"),
       .rules = take("rules"),
       .overrides = take("overrides"),
+      .dns = take("dns"),
       .advertisements = take("advertisements"),
       .wg_clients = take("wg-clients"),
+      .kv_manifest = take("kv-manifest"),
       .policy_loss = take(kPolicyLossRecord),
       .election_status = static_cast<RecordStatus>(Reader(records[kElectionStatusRecord]).u8())};
 }
@@ -62,9 +74,12 @@ void merge_into_backup(const StoredRecords& current, StoredRecords& backup) {
     if (name == "revocations" || name == "overrides") {
       // These are sequences of signed entries, which are merged when they are loaded.
       restored.insert(restored.end(), value.begin(), value.end());
-    } else if (name == "rules" || name == "wg-clients" || name == "reserved-term") {
+    } else if (name == "rules" || name == "dns" || name == "wg-clients" ||
+               name == "reserved-term") {
       // These start with their version.
       if (Reader(value).u64le() > Reader(restored).u64le()) restored = value;
+    } else if (name == "kv-manifest") {
+      restored = value;  // the backup lists keys that may have been deleted since
     } else if (name == "master") {
       const auto ours = raft::parse_quorum_certificate(value);
       const auto theirs = raft::parse_quorum_certificate(restored);
@@ -87,6 +102,8 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
   };
   check("pins", [](ConstBytes b) { return Pins::parse(b).has_value(); });
   check("revocations", are_valid_revocations);
+  check("overrides", are_valid_overrides);
+  check("wg-clients", [](ConstBytes b) { return StoredWgClients::parse(b).has_value(); });
   check("tokens", [](ConstBytes b) { return TokenStore::parse(b).has_value(); });
   check("issued", [](ConstBytes b) { return MemberRegistry::parse(b).has_value(); });
   check("handshakes", [](ConstBytes b) { return HandshakeHistory::parse(b).has_value(); });
@@ -95,6 +112,10 @@ std::vector<std::string> remove_invalid_records(StoredRecords& records,
   check("rules", [&](ConstBytes b) {
     const auto rules = acl::parse_signed_rules(b);
     return rules && rules->is_signed_by(network);
+  });
+  check("dns", [&](ConstBytes b) {
+    const auto dns = wire::parse_dns_settings(b);
+    return dns && dns->is_signed_by(network);
   });
   check("key-holders", [&](ConstBytes b) { return KeyHolders::parse(b, network).has_value(); });
   return out;

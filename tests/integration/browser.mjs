@@ -101,7 +101,7 @@ await check("links between other nodes agree with map --json", () => eventually(
   await sleep(1000); // hubs answer one map request per second
   const { nodes, links } = query("map");
   const name = (id) => nodes.find((node) => node.id === id).name;
-  const others = links.filter(({ from, to }) => name(from) !== "alice" && name(to) !== "alice");
+  const others = links.filter(({ from, to }) => ![from, to].some((id) => ["alice", "laptop"].includes(name(id))));
   ok(others.length >= 20, `${others.length} links`);
   for (const { from, to, path, rtt } of others) {
     equal((await texts(`.base .link.${path}[data-key="${[from, to].sort().join(" ")}"]`)).length, 1);
@@ -189,7 +189,7 @@ await check("keyboard navigation works, and updates preserve the focus", async (
   await assertOpens("ship");
   const stops = [];
   while (stops.length < 50 && stops.at(-1) !== "Metrics") stops.push(await press("Tab").then(focused));
-  deepEqual(stops.slice(-5), ["Events", "Hubs", "Members", "JSON", "Metrics"]);
+  deepEqual(stops.slice(-6), ["Events", "Hubs", "Routes", "Members", "JSON", "Metrics"]);
 });
 
 await check("HTML in tags and events is escaped", async () => {

@@ -26,7 +26,7 @@ def test_ephemeral_daemons_share_a_name_and_store_nothing(hub, exit_stack):
     token.write_text(hub.run("invite", "--ephemeral", "--uses", "2"), encoding="ascii")
     flags = ("--token-file", str(token), "--name", "ci", "--no-tun")
     first, second = (Daemon(hub.program, os.path.join(hub.workdir, name)) for name in "ab")
-    assert "ginnel up --token-file" in first.call("join", *flags).stderr
+    assert " up --token-file" in first.call("join", *flags).stderr
     exit_stack.callback(first.call, "down")
     assert [json.loads(first.run("up", "--json", *flags))["changed"] for _ in range(2)] == [True, False]
     second.process = subprocess.Popen(second.command("up", "--foreground", *flags))

@@ -32,6 +32,8 @@ namespace ginnel::node {
 inline constexpr std::size_t kGossipBudgetBytes = std::size_t{48} << 20;
 // Fits in one packet on any path, including relayed ones.
 inline constexpr std::size_t kGossipDatagramBytes = 1100;
+// A node that lags further misses broadcasts, and catches up by anti-entropy.
+inline constexpr std::size_t kFloodBacklogBytesMax = std::size_t{256} << 10;
 // On overflow, events are dropped and counted.
 inline constexpr std::size_t kGossipEventsMax = 4096;
 
@@ -49,6 +51,7 @@ class Gossip final : private swim::Topology {
     ByteVector stored_tags{};
     Wall wall{};
     SharedStateAcl* acl = nullptr;  // must outlive the Gossip; ignored by rename()
+    const swim::metadata::Manifest* manifest = nullptr;  // likewise
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.
   struct Targets {
@@ -63,14 +66,12 @@ class Gossip final : private swim::Topology {
 
   // --- from sessions
   void set_targets(Targets targets);
-  // Call once the peer's certificate is accepted and either epoch has changed.
+  // Call once the peer's certificate is accepted. Resets the link if either epoch has changed.
   void session_up(Instant now, const Id& peer, const Channels::Options& epochs);
   void session_down(const Id& peer);
-  // Call when the peer responds again after an outage. Retransmits timed-out data immediately.
-  void resume(Instant now, const Id& peer);
-  void handle_path_change(Instant now, const Id& peer);
-  // The body of a GOSSIP frame from an accepted session.
-  void handle_frame(Instant now, const Id& from, ConstBytes body);
+  void handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome);
+  // The body of a GOSSIP frame from an accepted session. Returns false if KCP data was dropped.
+  bool handle_frame(Instant now, const Id& from, ConstBytes body);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
   // Moves the agent's output to the links. Call after any input to the agent, including through
@@ -79,7 +80,7 @@ class Gossip final : private swim::Topology {
   // Returns the peers with new output since the last call.
   std::set<Id> take_pending_peers();
   // Writes one frame and returns its size, or 0 if there is none or it does not fit.
-  std::size_t poll_frame(Instant now, const Id& to, Bytes out);
+  std::size_t poll_frame(Instant now, const Id& to, Channels::Packet& packet, Bytes out);
   std::optional<Event> poll_event();
 
   // --- application API
@@ -117,10 +118,12 @@ class Gossip final : private swim::Topology {
 
   bool is_reachable(std::string_view name) const override;
   bool admits(std::string_view name, const Endpoint& at) const override;
+  bool is_online(std::string_view name) const override;
   Endpoint endpoint_of(const Id& id) const;
   std::optional<Id> id_of(const Endpoint& at) const;
   bool has_direct_path(const Id& id) const { return is_target(id) || targets_.live.contains(id); }
 
+  bool handle_kcp(Instant now, const Id& from, const wire::Gossip& frame);
   GossipLink* wake(const Id& peer);  // marks the peer pending; null if it has no link
   void update_deadline(const Id& peer, const GossipLink& link);
   void route(const Endpoint& to, ConstBytes datagram);
@@ -135,6 +138,7 @@ class Gossip final : private swim::Topology {
   void write_stream(const swim::StreamWrite& write);
   void close_stream(const swim::StreamClose& close);
   bool send(const Stream& stream, StreamOp op, ConstBytes data);
+  void flood(ConstBytes datagram);
   void handle_message(const Id& from, ConstBytes bytes);
   void accept_stream(const Id& from, std::uint32_t number);
   void end_streams(const Id& peer);
@@ -159,6 +163,7 @@ class Gossip final : private swim::Topology {
   std::map<swim::StreamId, Stream> streams_;               // limited by Swim
   std::map<std::pair<Id, std::uint32_t>, swim::StreamId> inbound_streams_;  // by remote stream ID
   DeadlineQueue<Id> deadlines_;                                             // of links_
+  std::list<std::pair<Id, GossipLink>> suspended_links_;                    // oldest first
   std::set<Id> pending_peers_;
   std::deque<Event> events_;
   std::uint64_t dropped_ = 0;
@@ -167,8 +172,6 @@ class Gossip final : private swim::Topology {
   Timers<Timer> timers_;
   Nanoseconds join_backoff_{};
   bool joining_ = false;
-  // Names seen during a join before their certificates arrived. Recorded by admits().
-  mutable std::set<std::string> unknown_names_;
   bool has_left_ = false;
   bool dropped_changes_ = false;  // a Resynced event is due
 };

@@ -56,6 +56,7 @@ class Pins {
 
   std::optional<Id> holder_of_name(std::string_view name) const;
   std::optional<Id> holder_of(const Address& address) const;
+  const std::map<Address, Id>& addresses() const { return addresses_; }
   bool contains(const Id& id) const { return entries_.contains(id); }
   // Empty if the Id holds no name.
   std::string name_of(const Id& id) const;

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,6 +41,14 @@ struct WireguardPeer {
   NodeTags tags{};
 };
 
+// The arguments of `ginnel forward`.
+struct PortForward {
+  Endpoint local;
+  std::string peer;
+  std::uint16_t port = 0;
+  friend auto operator<=>(const PortForward&, const PortForward&) = default;
+};
+
 enum class Connect : std::uint8_t { kOnDemand, kEager };
 enum class WhenHubsLost : std::uint8_t { kContinue, kStop };
 enum class TunEnable : std::uint8_t { kAuto, kYes, kNo };
@@ -57,6 +66,7 @@ struct Config {
     std::vector<HubAddress> hubs;
     std::optional<Prefix> cidr;            // default: from enrollment or the network ID
     std::optional<Nanoseconds> heartbeat;  // default: 2 s to hubs, adaptive to peers
+    bool metered = false;
     Nanoseconds resolve_timeout = 10s;
     Nanoseconds retain = 30s;
     std::string secret_file;               // if empty, nodes enroll by token
@@ -78,6 +88,13 @@ struct Config {
     std::vector<AcceptRule> accept;
     bool kill_switch = false;
   } routes;
+  struct Ports {
+    std::map<std::uint16_t, Endpoint> serve;  // the target of each port
+    std::vector<PortForward> forward;
+  } ports;
+  struct Proxy {
+    std::optional<Endpoint> listen;  // default: off
+  } proxy;
   struct Punch {
     bool enable = true;
     std::uint32_t probes_per_second = 500;

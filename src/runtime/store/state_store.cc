@@ -71,12 +71,7 @@ StateStore StateStore::discarding(std::filesystem::path directory) {
 
 Result<std::optional<ByteVector>, Error> StateStore::get(std::string_view name) const {
   if (is_discarding_) return std::optional<ByteVector>();
-  auto snapshot = database().snapshot();
-  if (!snapshot) return Fail(snapshot.error());
-  if (snapshot->is_malformed || std::ranges::count(snapshot->corrupt, name) > 0)
-    return Fail(Error{Errc::kFile, database().path().string() + " is corrupt", ""});
-  auto record = snapshot->records.extract(std::string(name));
-  return record ? std::optional(std::move(record.mapped())) : std::nullopt;
+  return database().get(name);
 }
 
 Result<void, Error> StateStore::put(std::string_view name, ConstBytes bytes) const {
