@@ -36,6 +36,8 @@ class CoDel {
       above_target_since_ = now;
       drop_next_ = now + interval;
     }
+    // The RTT may have been as long as a pause when the drop was scheduled.
+    drop_next_ = std::min(drop_next_, now + interval + params.headroom * 3);
     if (now < drop_next_) return false;
     // Space the drops further apart when there is headroom, because the extra queue adds to TCP's
     // RTT and slows its reaction.

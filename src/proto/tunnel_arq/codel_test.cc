@@ -27,6 +27,14 @@ struct ControlledFlow {
   Instant now{};
 };
 
+TEST(CoDel, PauseDoesNotPostponeDrops) {
+  CoDel codel;
+  const Instant start = Instant{} + 10s;
+  EXPECT_FALSE(codel.on_dequeue(start, 5s, true, {.rtt = 4s}));
+  EXPECT_FALSE(codel.on_dequeue(start + 1s, 500ms, true, {.rtt = 50ms}));
+  EXPECT_TRUE(codel.on_dequeue(start + 2s, 500ms, true, {.rtt = 50ms}));
+}
+
 TEST(CoDel, KeepsHeadroomUnlessOftenIdle) {
   ControlledFlow flow;
   flow.run_busy(1s, 100ms);
