@@ -377,7 +377,8 @@ class GINNEL_EXPORT Node {
   /// Makes run() return.
   void stop();
   /// Runs `task` on the handler thread, after earlier tasks and in turn with the channels that have
-  /// queued messages. If the node is closed, runs it immediately.
+  /// queued messages. If the node is closed, runs it immediately. A task that keeps reposting
+  /// itself must therefore stop before the node closes.
   void post(std::function<void()> task);
   /// Returns true if called from a handler of this node.
   bool in_handler() const;
