@@ -103,6 +103,8 @@ void Bbr::check_full_bw_reached(Instant now, double loss) {
       policer_.was_last_interval_lossy() && loss > random_loss + kParams.startup_loss_thresh;
   if (full_bw_count_ < kParams.full_bw_rounds && !is_flooding) return;
   full_bw_reached_ = true;
+  // Deviation: Drain would keep an inherited queue, because every RTT sample so far includes it.
+  if (inherits_queue_) return enter_probe_rtt(now);
   enter(now, State::kDrain);
 }
 
@@ -126,13 +128,7 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
   // Deviation: an app-limited sender has no queue to drain, so it skips ProbeRTT and waits for a
   // low sample. A high one may be due to its own bypassed packets.
   if (min_rtt_ && is_app_limited_ && latest_rtt_ > round_time()) return;
-  if (is_expired && in_flight > 0 && !is_app_limited_) {
-    // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
-    const double bdp = std::max(bw_latest_, bw_previous_) * to_seconds(round_time());
-    const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
-    probe_rtt_cwnd_ = std::max(gain * bdp, kParams.min_pipe_cwnd);
-    enter(now, State::kProbeRtt);
-  }
+  if (is_expired && in_flight > 0 && !is_app_limited_) enter_probe_rtt(now);
   min_rtt_ = latest_rtt_;
   min_rtt_stamp_ = now;
 }
@@ -196,6 +192,15 @@ void Bbr::enter(Instant now, State state) {
   state_since_ = now;
   rounds_in_state_ = 0;
   if (state == State::kProbeBwUp) full_bw_ = max_bw_.get();
+}
+
+void Bbr::enter_probe_rtt(Instant now) {
+  inherits_queue_ = false;
+  // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
+  const double bdp = std::max(bw_latest_, bw_previous_) * to_seconds(round_time());
+  const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
+  probe_rtt_cwnd_ = std::max(gain * bdp, kParams.min_pipe_cwnd);
+  enter(now, State::kProbeRtt);
 }
 
 bool Bbr::has_queue() const {

@@ -17,7 +17,9 @@ namespace ginnel::congestion {
 
 class Bbr final : public CongestionController {
  public:
-  explicit Bbr(std::optional<Nanoseconds> rtt) : min_rtt_(rtt) {}
+  // `inherits_queue` means that packets sent under a previous controller may still be queued.
+  explicit Bbr(std::optional<Nanoseconds> rtt, bool inherits_queue = false)
+      : min_rtt_(rtt), inherits_queue_(inherits_queue) {}
 
   std::uint8_t mark() const override;
   void on_outcome(const recovery::PacketOutcome& outcome) override;
@@ -67,6 +69,7 @@ class Bbr final : public CongestionController {
   void finish_probe(Instant now);
   void update_cwnd(double acked);
   void enter(Instant now, State state);
+  void enter_probe_rtt(Instant now);
 
   bool has_queue() const;
   bool is_queue_full() const;
@@ -89,6 +92,7 @@ class Bbr final : public CongestionController {
   Instant last_ack_at_{};
   std::optional<Nanoseconds> min_rtt_;
   std::optional<Instant> min_rtt_stamp_;
+  bool inherits_queue_;  // until the first ProbeRTT
   Nanoseconds latest_rtt_{0};
   MaxFilter max_rtt_;  // seconds
   // How long the RTT has been too high for the window to sustain max_bw.

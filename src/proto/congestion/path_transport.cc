@@ -108,9 +108,9 @@ std::optional<Instant> PathTransport::next_ack() const {
 }
 
 void PathTransport::restart() {
+  controller_ = std::make_unique<Bbr>(std::nullopt, sent_packets_.bytes_in_flight() > 0);
   sent_packets_.declare_all_lost();
   (void)sent_packets_.take_new_outcomes();
-  controller_ = std::make_unique<Bbr>(std::nullopt);
   pacer_ = {};
   bytes_beyond_cwnd_ = 0;
   pto_count_ = 0;
@@ -119,7 +119,7 @@ void PathTransport::restart() {
 
 void PathTransport::reset_controller() {
   if (sent_packets_.bytes_in_flight() == 0) return restart();
-  controller_ = std::make_unique<Bbr>(std::nullopt);
+  controller_ = std::make_unique<Bbr>(std::nullopt, /*inherits_queue=*/true);
   pto_count_ = kParams.outage_pto_count + 1;
   resume();
 }

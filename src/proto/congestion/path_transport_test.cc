@@ -86,6 +86,27 @@ TEST(PathTransport, DetectsLossByTimeThreshold) {
   EXPECT_EQ(pair.outcomes(true), std::vector<recovery::PacketNumber>{1});
 }
 
+TEST(PathTransport, ReorderWindowShrinksWithRtt) {
+  TransportPair pair;
+  Instant now = kBegin;
+  const auto deliver = [&](recovery::PacketNumber number, Nanoseconds delay) {
+    now = now + delay;
+    pair.receiver.on_packet_received(now, static_cast<std::uint32_t>(number));
+    pair.deliver_ack(now);
+  };
+  // A pause inflates the RTT, and then the last packet overtakes the others.
+  for (int i = 0; i < 20; ++i) pair.send(now);
+  deliver(20, 4s);
+  for (recovery::PacketNumber number = 1; number < 20; ++number) deliver(number, 0s);
+  for (int i = 0; i < 100; ++i) deliver(pair.send(now), 10ms);
+  pair.outcomes(true);
+
+  const recovery::PacketNumber lost = pair.send(now);
+  deliver(pair.send(now), 10ms);
+  pair.sender.handle_timeout(now + 20ms);
+  EXPECT_EQ(pair.outcomes(true), std::vector{lost});
+}
+
 TEST(PathTransport, RequestsProbeOnPto) {
   TransportPair pair;
   pair.send(kBegin);
@@ -163,6 +184,26 @@ TEST(PathTransport, RestartDeclaresInFlightPacketsLost) {
   pair.sender.restart();
   EXPECT_EQ(pair.outcomes(true), (std::vector<recovery::PacketNumber>{1, 2}));
   EXPECT_TRUE(pair.sender.may_send(kBegin + 1s));
+}
+
+// The old and the new route share a bottleneck that forwards a packet every 2 ms.
+TEST(PathTransport, FindsMinRttAfterRestartBehindOwnQueue) {
+  TransportPair pair;
+  for (int i = 0; i < 20; ++i) pair.send(kBegin);
+  Instant free_at = kBegin + 40ms;
+  pair.sender.restart();
+  std::deque<std::pair<Instant, recovery::PacketNumber>> in_flight;
+  for (Instant now = kBegin; now < kBegin + 3s; now = now + 1ms) {
+    while (pair.sender.may_send(now)) {
+      free_at = std::max(free_at, now) + 2ms;
+      in_flight.push_back({free_at + 48ms, pair.send(now)});
+    }
+    for (; !in_flight.empty() && in_flight.front().first <= now; in_flight.pop_front()) {
+      pair.receiver.on_packet_received(now, static_cast<std::uint32_t>(in_flight.front().second));
+      pair.deliver_ack(now);
+    }
+  }
+  EXPECT_EQ(pair.sender.stats().min_rtt / 1ms, 50);
 }
 
 // Loss first grows with load. Then the sender becomes app-limited, so neither loss nor queueing

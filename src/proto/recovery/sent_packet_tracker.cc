@@ -148,6 +148,8 @@ Nanoseconds SentPacketTracker::loss_delay() const {
 }
 
 void SentPacketTracker::detect_losses(Instant now) {
+  // RFC 8985 section 6.2. The window may have grown while a pause inflated the RTT.
+  reorder_window_ = std::min(reorder_window_, rtt_.smoothed_rtt());
   if (reorder_window_ > 0ns && now - reordered_at_ > kReorderHalfLife) {
     reorder_window_ = reorder_window_ < kReorderWindowMin ? 0ns : reorder_window_ / 2;
     reordered_at_ = now;
