@@ -120,7 +120,7 @@ ByteVector serialize(const ldns_pkt* packet, std::uint8_t opcode) {
   std::size_t size = 0;
   (void)ldns_pkt2wire(&data, packet, &size);
   const Owned<std::uint8_t> owner(allocated(data));
-  LDNS_OPCODE_SET(data, opcode);
+  data[2] |= static_cast<std::uint8_t>(opcode << LDNS_OPCODE_SHIFT);
   return to_vector(std::as_bytes(std::span(data, size)));
 }
 

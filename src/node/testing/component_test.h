@@ -17,6 +17,7 @@ struct FakeServices final : NameResolver,
                             AdmissionPolicy,
                             ChannelAcl,
                             SharedStateAcl,
+                            PinReclaimer,
                             RevocationSync,
                             RegisteredPeers,
                             ChannelDirectory,
@@ -43,6 +44,7 @@ struct FakeServices final : NameResolver,
   void enable_roaming(Session&) override {}
   bool apply_key_rotation(Instant, Session&, const PeerRecord&) override { return false; }
   Result<PeerRecord, Rejection> admit(Instant, ConstBytes) override { return Fail(Rejection{}); }
+  void reclaim_for(Instant, const PeerRecord&) override {}
   void report_rejection(Instant, Session&, const Rejection&) override {}
   bool is_allowed(const Id&) const override { return true; }
   bool allows(Instant, const Id&, const acl::Service&) override { return true; }
@@ -122,7 +124,7 @@ class ComponentTest : public ::testing::Test {
   Outputs out{false};
   IdleTracker idle{config, now};
   FakeServices fake{sessions, directory};
-  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
+  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;
 };
 
