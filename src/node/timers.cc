@@ -129,7 +129,7 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
 
 void Node::schedule_session(Instant now, Session& session) {
   Messaging::update_peer_timeout(now, session);
-  if (session.messages.peer_timeout.next_tick() && session.last_used > now - 1s)
+  if (session.last_used > now - 1s && Messaging::has_outstanding(session))
     state_.idle.record_use(now);  // messages are in flight
   state_.sessions.set_deadline(session, next_deadline(session));
 }
