@@ -153,6 +153,13 @@ ByteVector write_response(const Query& query, const Response& response, Transpor
   return serialize(packet.get(), query.opcode);
 }
 
+bool is_resolver_failure(ConstBytes response) {
+  if (response.size() < LDNS_HEADER_SIZE) return false;
+  const auto* data = reinterpret_cast<const std::uint8_t*>(response.data());
+  const int rcode = LDNS_RCODE_WIRE(data);
+  return rcode == LDNS_RCODE_SERVFAIL || rcode == LDNS_RCODE_NOTIMPL || rcode == LDNS_RCODE_REFUSED;
+}
+
 std::optional<ByteVector> write_address_query(const std::string& name, Family family) {
   ldns_rdf* const owner = ldns_dname_new_frm_str(name.c_str());
   if (!owner) return std::nullopt;

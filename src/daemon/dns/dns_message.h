@@ -61,6 +61,9 @@ struct Response {
 // Sets TC and omits the records if they exceed the client's UDP limit.
 ByteVector write_response(const Query& query, const Response& response, Transport transport);
 
+// Returns true for SERVFAIL, NOTIMP and REFUSED, after which another resolver may still answer.
+bool is_resolver_failure(ConstBytes response);
+
 enum class Family : std::uint8_t { kIpv4, kIpv6 };
 // Writes a recursive A or AAAA query for TCP, with ID 0. Returns nullopt if the name is invalid.
 std::optional<ByteVector> write_address_query(const std::string& name, Family family);

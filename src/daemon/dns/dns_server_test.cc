@@ -85,6 +85,22 @@ TEST_P(DnsServerTest, SkipsResolverWithClosedPort) {
   EXPECT_TRUE(ask(kCorpQuery).ends_with("0a010009"));
 }
 
+TEST_P(DnsServerTest, SkipsResolverThatReportsFailure) {
+  forward_to({{kDnsLoopback, 1}});
+  const auto broken = std::exchange(server_, nullptr);
+  forward_to({broken->local(), office_->local()});
+  EXPECT_TRUE(ask(kCorpQuery).ends_with("0a010009"));
+}
+
+TEST(ResolverHealthTest, RestoresConfiguredOrderAfterHoldDown) {
+  const std::vector<Endpoint> resolvers{{kDnsLoopback, 1}, {kDnsLoopback, 2}};
+  const Instant start{};
+  ResolverHealth health;
+  health.record_failure(start, resolvers.front());
+  EXPECT_EQ(health.best_first(start + 1s, resolvers).front().port, 2);
+  EXPECT_EQ(health.best_first(start + ResolverHealth::kHoldDown, resolvers).front().port, 1);
+}
+
 TEST_P(DnsServerUdpTest, SkipsAndRemembersSilentResolver) {
   const auto silent = io::UdpSocket::open({.bind = {kDnsLoopback, 0}}).value();
   forward_to({silent->local(), office_->local()});

@@ -7,15 +7,16 @@
 
 namespace ginnel::daemon {
 
-void ResolverHealth::record_failure(const Endpoint& resolver) {
-  std::erase(failed_, resolver);
+void ResolverHealth::record_failure(Instant now, const Endpoint& resolver) {
+  std::erase_if(failed_, [&](const Outage& outage) { return outage.resolver == resolver; });
   if (failed_.size() == kFailuresMax) failed_.erase(failed_.begin());
-  failed_.push_back(resolver);
+  failed_.push_back({resolver, now + kHoldDown});
 }
 
-std::vector<Endpoint> ResolverHealth::best_first(std::vector<Endpoint> resolvers) const {
-  for (const Endpoint& failed : failed_) {
-    if (std::erase(resolvers, failed) > 0) resolvers.push_back(failed);
+std::vector<Endpoint> ResolverHealth::best_first(Instant now,
+                                                 std::vector<Endpoint> resolvers) const {
+  for (const auto& [failed, retry_at] : failed_) {
+    if (now < retry_at && std::erase(resolvers, failed) > 0) resolvers.push_back(failed);
   }
   return resolvers;
 }
@@ -25,12 +26,12 @@ UpstreamQuery::UpstreamQuery(io::EventLoop& loop, ResolverHealth& health,
                              ConstBytes request, Done done)
     : loop_(loop),
       health_(health),
-      resolvers_(health.best_first(std::move(resolvers))),
+      resolvers_(health.best_first(io::now(), std::move(resolvers))),
       transport_(transport),
       request_(to_vector(request)),
       done_(std::move(done)),
       deadline_(io::now() + kTimeout),
-      alarm_(loop.add_alarm([this] { try_next(); })) {
+      alarm_(loop.add_alarm([this] { handle_no_response(); })) {
   loop_.set(alarm_, io::now());
 }
 
@@ -39,9 +40,13 @@ UpstreamQuery::~UpstreamQuery() {
   loop_.remove(alarm_);
 }
 
+void UpstreamQuery::handle_no_response() {
+  if (attempts_ > 0) health_.record_failure(io::now(), resolvers_[attempts_ - 1]);
+  try_next();
+}
+
 void UpstreamQuery::try_next() {
   close_socket();
-  if (attempts_ > 0) health_.record_failure(resolvers_[attempts_ - 1]);
   const auto remaining = static_cast<int>(resolvers_.size() - attempts_);
   if (remaining == 0) return finish({});
   socket_ = DnsSocket::connect(resolvers_[attempts_++], transport_);
@@ -55,8 +60,12 @@ void UpstreamQuery::try_next() {
 void UpstreamQuery::handle_ready() {
   const auto response = socket_->poll(dns::kMessageBytesMax);
   const auto id_of = [](ConstBytes message) { return Reader(message).u16be(); };
-  if (response && id_of(*response) == id_of(request_)) return finish(*response);
-  if (!response && response.error() == DnsSocket::Pending::kClosed) return try_next();
+  if (response && id_of(*response) == id_of(request_)) {
+    // The failure may concern only this name, so the resolver keeps its rank.
+    if (dns::is_resolver_failure(*response) && attempts_ < resolvers_.size()) return try_next();
+    return finish(*response);
+  }
+  if (!response && response.error() == DnsSocket::Pending::kClosed) return handle_no_response();
   loop_.set_interest(socket_->fd(), socket_->interest());
 }
 

@@ -7,16 +7,23 @@
 
 namespace ginnel::daemon {
 
-// Remembers which resolvers have failed, so that later queries try them last.
+// Remembers which resolvers were recently unreachable, so that later queries try them last.
 class ResolverHealth {
  public:
-  void record_failure(const Endpoint& resolver);
-  std::vector<Endpoint> best_first(std::vector<Endpoint> resolvers) const;
+  static constexpr Nanoseconds kHoldDown = 60s;
+
+  void record_failure(Instant now, const Endpoint& resolver);
+  std::vector<Endpoint> best_first(Instant now, std::vector<Endpoint> resolvers) const;
 
  private:
   static constexpr std::size_t kFailuresMax = 64;  // older ones are forgotten
 
-  std::vector<Endpoint> failed_;  // oldest first
+  struct Outage {
+    Endpoint resolver;
+    Instant retry_at;
+  };
+
+  std::vector<Outage> failed_;  // oldest first
 };
 
 class UpstreamQuery {
@@ -34,6 +41,7 @@ class UpstreamQuery {
   UpstreamQuery(const UpstreamQuery&) = delete;
 
  private:
+  void handle_no_response();
   void try_next();
   void handle_ready();
   void finish(ConstBytes response);
