@@ -1,6 +1,7 @@
 #include "daemon/proxy_names.h"
 
 #include "base/internet.h"
+#include "base/printable.h"
 #include "daemon/route_manager.h"
 #include "runtime/status/peers.h"
 
@@ -27,9 +28,17 @@ gateway::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& o
   if (!out.addresses.empty() || name.find('.') == name.npos || names.lookup(name)) return out;
   out.resolvers = names.split_resolvers(name);
   if (out.resolvers.empty()) return {.resolvers = exit_node_resolvers(node)};
+  const Address first = out.resolvers.front().address;
   std::erase_if(out.resolvers, [&](const Endpoint& resolver) {
     return !overlay_dns.may_forward(node.self().addresses.front(), resolver);
   });
+  if (out.resolvers.empty()) {
+    // `ginnel nc` retries this code, which gives a new node time to learn its routes.
+    out.error = Error{Errc::kUnknownPeer,
+                      "cannot resolve " + printable(host) +
+                          ": no active route leads to its resolver " + first.text(),
+                      "accept one with `ginnel route accept`"};
+  }
   return out;
 }
 

@@ -213,6 +213,19 @@ def test_nc(lab):
     assert nc_error(lab.box, "nobody", ECHO) == "E_UNKNOWN_PEER"
 
 
+def test_nc_keeps_sending_after_the_server_half_closes(lab):
+    with lab.office.ns.entered():
+        listener = socket.create_server(("", SPARE))
+    listener.settimeout(TIMEOUT)
+    with listener, lab.box.start("nc", "office", str(SPARE), stdin=subprocess.PIPE, stdout=subprocess.PIPE) as nc, \
+            listener.accept()[0] as server, server.makefile("rb") as reader:
+        server.settimeout(TIMEOUT)
+        server.shutdown(socket.SHUT_WR)
+        assert nc.stdout.read() == b""
+        nc.communicate(b"late", TIMEOUT)
+        assert (nc.returncode, reader.read()) == (0, b"late")
+
+
 def test_access_rules_apply_in_both_directions(lab, exit_stack):
     path = os.path.join(lab.box.dir, "ginnel.toml")
     exit_stack.callback(lab.box.cli, "config", "reload")
@@ -245,6 +258,8 @@ def test_proxy_reaches_routes_and_their_names(lab, exit_stack):
         assert nc_error(lab.box, "missing.corp.example", ECHO) == "E_UNKNOWN_PEER"
         assert f"route {LAN} via office: active" in lab.box.cli("why", PRINTER)
     wait_for("the route is gone", lambda: nc_error(lab.box, PRINTER, ECHO) == "E_UNREACHABLE")
+    with pytest.raises(NodeFailed, match=f"no active route leads to its resolver {PRINTER}"):
+        lab.box.cli("nc", "printer.corp.example", str(ECHO))
     with pytest.raises(NodeFailed, match="E_NO_TUN"):
         lab.box.cli("route", "add", "192.168.11.0/24")
 

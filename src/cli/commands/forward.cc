@@ -187,7 +187,8 @@ std::vector<Command> forward_commands() {
        {},
        {},
        "HOST is a member or a host behind an accepted route. Needs no TUN device, and exits when "
-       "the server stops sending. For ssh, set ProxyCommand to `ginnel nc %h %p`."},
+       "the server stops sending and input from a file or pipe has ended. For ssh, set "
+       "ProxyCommand to `ginnel nc %h %p`."},
   };
 }
 

@@ -1,7 +1,10 @@
 #include "cli/commands/nc.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "cli/daemon.h"
 #include "io/system_error.h"
@@ -47,7 +50,31 @@ Error netcat_error(int error_number) {
   return {Errc::kClosed, "nc: the transfer is incomplete: " + io::errno_text(error_number), ""};
 }
 
-// Like OpenBSD's `nc -N`, passes on the end of the input. Unlike it, exits when the server closes.
+// Such an input is usually the output too, so only exiting can signal the end of the output.
+bool is_stdin_bidirectional() {
+  struct stat input{};
+  return ::isatty(STDIN_FILENO) || (::fstat(STDIN_FILENO, &input) == 0 && S_ISSOCK(input.st_mode));
+}
+
+// A server that has stopped sending may still be receiving.
+Outcome finish_netcat_upload(const Context& context, DescriptorCopy& upload, int socket) {
+  // ssh waits for the end of the output before it closes the input.
+  const io::Fd null_device(::open("/dev/null", O_WRONLY | O_CLOEXEC));
+  ::dup2(null_device.get(), STDOUT_FILENO);
+  while (!upload.has_ended()) {
+    pollfd ready[] = {upload.awaited(), {socket, 0, 0}, {context.interrupt_fd, POLLIN, 0}};
+    ::poll(ready, std::size(ready), -1);
+    if (ready[2].revents != 0) return 130;
+    if (ready[0].revents != 0) {
+      if (!upload.step()) return Fail(netcat_error(errno));
+    } else if (ready[1].revents != 0) {
+      return Fail(netcat_error(ECONNRESET));
+    }
+  }
+  return 0;
+}
+
+// Like OpenBSD's `nc -N`, passes on the end of the input.
 Outcome relay_standard_streams(const Context& context, int socket) {
   DescriptorCopy upload(STDIN_FILENO, socket), download(socket, STDOUT_FILENO);
   int upload_error = 0;
@@ -62,6 +89,8 @@ Outcome relay_standard_streams(const Context& context, int socket) {
     if (ready[1].revents != 0 && !download.step())
       return errno == EPIPE ? Outcome(141) : Fail(netcat_error(errno));
   }
+  if (!upload.has_ended() && !is_stdin_bidirectional())
+    return finish_netcat_upload(context, upload, socket);
   return upload_error == 0 ? Outcome(0) : Fail(netcat_error(upload_error));
 }
 

@@ -21,6 +21,7 @@ Dialer::Dialer(Overlay& overlay, Target target, Waker waker)
 
 std::optional<Dialer::Outcome> Dialer::advance(Instant now) {
   if (!*name_ || !resolve(now, **name_)) return std::nullopt;
+  if (const auto& error = (*name_)->error) return Outcome(Fail(*error));
   std::vector<Address>& addresses = (*name_)->addresses;
   if (addresses.size() > kAddressesMax) addresses.resize(kAddressesMax);
   for (; !addresses.empty(); addresses.erase(addresses.begin())) {

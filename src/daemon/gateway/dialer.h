@@ -14,6 +14,7 @@ namespace ginnel::gateway {
 struct NameInfo {
   std::vector<Address> addresses{};
   std::vector<Endpoint> resolvers{};
+  std::optional<Error> error{};  ///< Set if the name cannot be looked up.
 };
 
 /// The services that a Dialer needs.
