@@ -1,5 +1,8 @@
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+#include <fstream>
+
 #include "base/writer.h"
 #include "sim/links/cbr_flow.h"
 #include "sim/links/link_experiment.h"
@@ -104,6 +107,30 @@ TEST(Links, KeepsUpWithBbrOnVaryingLinks) {
   }
   EXPECT_GT(quantile(goodput, 0.5), 0.9);
   EXPECT_LT(quantile(delay, 0.5), 1.1);  // varies by about 10% between seeds
+}
+
+std::vector<ScoredLink> links_from_recording(LinkSet set, const char* text) {
+  std::string directory = ::testing::TempDir() + "traces-XXXXXX";
+  if (!::mkdtemp(directory.data())) return {};
+  std::ofstream(directory + "/link.down") << text;
+  std::vector<ScoredLink> out = recorded_links(set, directory);
+  std::filesystem::remove_all(directory);
+  return out;
+}
+
+TEST(Links, TuningAndValidationUseSeparateHalves) {
+  const auto tuning = links_from_recording(LinkSet::kTuning, "80000\n");
+  const auto validation = links_from_recording(LinkSet::kValidation, "80000\n");
+  ASSERT_FALSE(tuning.empty() || validation.empty());
+  EXPECT_EQ((tuning.back().forward.trace_offset + tuning.back().duration) / 1s, 40);
+  EXPECT_EQ(validation.front().forward.trace_offset / 1s, 40);
+  EXPECT_EQ((validation.back().forward.trace_offset + validation.back().duration) / 1s, 80);
+}
+
+TEST(Links, ScoreRepeatsShortRecording) {
+  const auto recorded = links_from_recording(LinkSet::kTuning, "4\n");  // 3 Mbit/s
+  ASSERT_FALSE(recorded.empty());
+  EXPECT_NEAR(score({}, recorded.front(), 0).mbits, 2.5, 0.5);
 }
 
 TEST(Links, SparseFlowAvoidsRetransmissionDelay) {

@@ -1,5 +1,6 @@
 #include "sim/links/score.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <set>
 
@@ -7,6 +8,8 @@ namespace ginnel::sim::links {
 namespace {
 
 constexpr std::uint64_t kGeneratedLinks = 9;
+// A shorter run would measure only Startup, so a short recording is repeated, as in mahimahi.
+constexpr Nanoseconds kScoredDurationMin = 10s;
 
 // Recordings say nothing about the queue, and most say nothing about the delay.
 LossyLinkConfig replay(const LinkTrace::Ptr& trace, Nanoseconds offset) {
@@ -49,7 +52,8 @@ std::vector<ScoredLink> recorded_links(LinkSet set, const std::filesystem::path&
           down->duration() / 4 * (quarter + (set == LinkSet::kTuning ? 0 : 2));
       out.push_back({file.stem().string() + " at " + std::to_string(offset / 1s) + " s",
                      replay(down, offset), replay(up, offset)});
-      out.back().duration = std::min(out.back().duration, down->duration() / 4);
+      out.back().duration =
+          std::clamp(down->duration() / 4, kScoredDurationMin, out.back().duration);
     }
   }
   return out;
