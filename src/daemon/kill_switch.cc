@@ -3,6 +3,7 @@
 #include "daemon/route_manager.h"
 #include "io/file.h"
 #include "runtime/engine/host_network.h"
+#include "runtime/ephemeral_lock.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -28,6 +29,7 @@ Result<void, Error> block_internet(const std::filesystem::path& state_directory)
 Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
                                                  const runtime::GetEnvironment& get_environment) {
   if (!wants_kill_switch(paths, get_environment)) return false;
+  if (!runtime::check_no_ephemeral_daemon(paths)) return false;
   (void)io::make_directory(paths.state, 0700);  // an ephemeral node may have none
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) return false;

@@ -145,6 +145,18 @@ TEST_F(LifecycleTest, ForgottenNodeReturnsAfterAnOutage) {
   EXPECT_TRUE(knows(hub_, job));
 }
 
+TEST_F(LifecycleTest, ForgottenNodeCanBeRevokedById) {
+  const Host job = launch(ephemeral_token(), "job");
+  ASSERT_TRUE(delivers(job, hub_));
+  isolate(job);
+  run_for(kUntilForgotten);
+  const Id id = job->node->self().id;
+  ASSERT_FALSE(hub().members().find(id));
+  ASSERT_TRUE(hub().revoke(wire_.now(), id.text()));
+  wire_.drop = nullptr;
+  EXPECT_FALSE(wire_.run(90s, [&] { return hub().is_registered(id); }));
+}
+
 TEST_F(LifecycleTest, PeerThatMissedADepartureAcceptsTheNextHolderOfTheName) {
   const Host first = launch(ephemeral_token(), "ci");
   ASSERT_TRUE(delivers(first, alice_));

@@ -1,6 +1,7 @@
 #include "runtime/startup_state.h"
 
 #include "crypto/sign.h"
+#include "runtime/ephemeral_lock.h"
 
 namespace ginnel::runtime {
 
@@ -86,6 +87,7 @@ Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
     return Fail(checked.error());
   auto secret_network = load_secret_network(*config, (*identity)->enrollment);
   if (!secret_network) return Fail(secret_network.error());
+  if (auto unused = check_no_ephemeral_daemon(paths); !unused) return Fail(unused.error());
   auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock) return Fail(lock_error(lock.error()));
   return StartupState{std::move(*lock),   std::move(*store),          std::move(**identity),
@@ -97,7 +99,7 @@ Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& option
   const std::filesystem::path& socket = options.paths.socket;
   if (auto created = io::make_directory(socket.parent_path(), 0755); !created)
     return Fail(created.error());
-  auto lock = io::LockFile::acquire(socket.string() + ".lock");
+  auto lock = io::LockFile::acquire(ephemeral_lock_path(options.paths));
   if (!lock) return Fail(lock_error(lock.error()));
   auto state = join_ephemeral(options, get_environment);
   if (state) state->lock = *std::move(lock);

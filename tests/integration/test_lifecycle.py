@@ -5,7 +5,9 @@ src/node/lifecycle_test.cc covers what takes minutes or months.
 import json
 import os
 import pathlib
+import signal
 import subprocess
+import threading
 
 from support.daemon import Daemon, join, start_peer
 from support.polling import wait_until
@@ -39,6 +41,58 @@ def test_ephemeral_daemons_share_a_name_and_store_nothing(hub, exit_stack):
     assert os.listdir(second.dir) == ["ginnel.sock.lock"]
     assert os.listdir(os.path.join(first.dir, "state")) == ["daemon.log"]
     assert "E_TOKEN_USED" in second.call("up", *flags).stderr
+
+
+def start_job(hub, exit_stack, directory, token):
+    """Starts an ephemeral daemon and returns once it has begun to join."""
+    job = Daemon(hub.program, os.path.join(hub.workdir, directory))
+    command = job.command("up", "--foreground", "--name", "runner", "--no-tun", "--timeout", "60")
+    job.process = exit_stack.enter_context(
+        subprocess.Popen(command, env=os.environ | {"GINNEL_TOKEN": token}, stderr=subprocess.PIPE, text=True))
+    exit_stack.callback(job.process.kill)
+    assert any("contacting the hub" in line for line in job.process.stderr)
+    return job
+
+
+def test_simultaneous_jobs_share_the_name_of_their_token(hub, exit_stack):
+    token = hub.run("invite", "--ephemeral", "--uses", "4", "--name", "ci")
+    hub.stop(signal.SIGSTOP)
+    for directory in "abcd":
+        start_job(hub, exit_stack, directory, token)
+    hub.stop(signal.SIGCONT)
+    assert wait_until(lambda: len(names(hub, "--name", "ci*")) == 4)
+
+
+def test_ephemeral_daemon_owns_its_directory(hub, exit_stack):
+    job = start_job(hub, exit_stack, "job", hub.run("invite", "--ephemeral"))
+    assert wait_until(lambda: job.call("status").returncode == 0)
+    for command in ("up", "join"):
+        assert "E_ALREADY_RUNNING" in job.call(command, "--token-file", "-", input=hub.run("invite")).stderr
+
+
+def test_down_waits_for_an_ephemeral_daemon_that_is_joining(hub, exit_stack):
+    token = hub.run("invite", "--ephemeral")
+    hub.stop(signal.SIGSTOP)
+    job = start_job(hub, exit_stack, "job", token)
+    threading.Timer(1, hub.stop, [signal.SIGCONT]).start()
+    assert json.loads(job.run("down", "--json"))["changed"]
+
+
+def test_ephemeral_daemon_can_be_reconfigured(hub, exit_stack):
+    job = start_job(hub, exit_stack, "job", hub.run("invite", "--ephemeral"))
+    assert wait_until(lambda: job.call("status").returncode == 0)
+    job.run("config", "set", "network.retain", "1m")
+    assert job.run("config", "reload") == "changed network.retain\n"
+
+
+def test_replacement_does_not_undo_a_later_rename(hub):
+    start_peer(hub.program, hub.workdir, "db", hub.run("invite"))
+    token = hub.run("invite", "--replace", "db")
+    hub.run("nodes", "rename", "db", "archive")
+    assert wait_until(lambda: names(hub) == ["archive"])
+    new = Daemon(hub.program, os.path.join(hub.workdir, "new"))
+    assert new.call("join", "--token-file", "-", "--name", "db", input=token).returncode != 0
+    assert names(hub) == ["archive"]
 
 
 def test_list_filter_and_remove(hub):

@@ -41,6 +41,8 @@ std::string revoked_text(const Json& json) {
   for (const char* key : {"name", "id"}) {
     if (const std::string text = string_at(json, key); !text.empty()) out += " " + text;
   }
+  if (string_at(json, "name").empty())
+    out += "\nthis hub has no record of that Id; check that it is correct";
   if (bool_at(json, "held_network_key")) {
     out +=
         "\n"

@@ -8,6 +8,7 @@
 #include "runtime/config/schema.h"
 #include "runtime/config/show.h"
 #include "runtime/config_file.h"
+#include "runtime/ephemeral_lock.h"
 #include "runtime/keys.h"
 #include "runtime/store/enrollment.h"
 
@@ -173,6 +174,15 @@ Result<void, Error> check_certified(const store::StatePaths& paths, const std::s
                     "to rename it, run `ginnel nodes rename` on a hub"});
 }
 
+// An ephemeral node can run without a file. Otherwise a missing one suggests the wrong directory.
+Result<std::string, Error> read_text_to_edit(const store::StatePaths& paths) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(paths.config_file, ignored) &&
+      !runtime::check_no_ephemeral_daemon(paths))
+    return std::string();
+  return runtime::read_config_text(paths.config_file);
+}
+
 // Saves the result of editing `text`, or explains why there is none.
 Outcome save_edit(Context& context, const Arguments& arguments, const std::string& text,
                   const std::optional<std::string>& edited) {
@@ -204,14 +214,14 @@ Outcome run_set(Context& context, const Arguments& arguments) {
   const auto paths = state_paths(context, arguments);
   const auto allowed = check_certified(paths, key, arguments.positional[1]);
   if (!allowed) return Fail(allowed.error());
-  const auto text = runtime::read_config_text(paths.config_file);
+  const auto text = read_text_to_edit(paths);
   if (!text) return Fail(text.error());
   return save_edit(context, arguments, *text, config::set_key(*text, key, *literal));
 }
 
 Outcome run_unset(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
-  const auto text = runtime::read_config_text(state_paths(context, arguments).config_file);
+  const auto text = read_text_to_edit(state_paths(context, arguments));
   if (!text) return Fail(text.error());
   const auto edited = config::unset_key(*text, key);
   // An unknown key that is in the file can be removed, since that repairs the file.

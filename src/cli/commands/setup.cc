@@ -357,7 +357,7 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
   if (!options) return Fail(options.error());
   if (!runtime::has_identity(options->paths)) {
     // A node that runs without a stored identity is ephemeral too.
-    if (options->running || (options->token && runtime::is_ephemeral_token(*options->token))) {
+    if (options->token ? runtime::is_ephemeral_token(*options->token) : options->running) {
       start.ephemeral = *std::move(options);
       return false;
     }

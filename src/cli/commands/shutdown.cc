@@ -10,6 +10,7 @@
 #include "daemon/diagnostics/leftovers.h"
 #include "daemon/host_network/host_journal.h"
 #include "io/file.h"
+#include "runtime/ephemeral_lock.h"
 #include "runtime/setup.h"
 #include "runtime/store/state_store.h"
 
@@ -53,12 +54,17 @@ Outcome stop_daemon(Context& context, const Arguments& arguments, const char* ta
 
 // A daemon holds its lock without serving the socket while it starts or stops.
 Result<void, Error> check_unlocked(const store::StatePaths& paths) {
+  const auto no_socket = [](const Error& locked) {
+    return Fail(Error{Errc::kAlreadyRunning, locked.text + ", but has no control socket",
+                      "stop that process"});
+  };
+  if (auto unused = runtime::check_no_ephemeral_daemon(paths); !unused)
+    return no_socket(unused.error());
   std::error_code ignored;
   if (!std::filesystem::exists(paths.state / "lock", ignored)) return {};
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (lock || lock.error().code != Errc::kAlreadyRunning) return {};
-  return Fail(Error{Errc::kAlreadyRunning, lock.error().text + ", but has no control socket",
-                    "stop that process"});
+  return no_socket(lock.error());
 }
 
 // Returns false if no daemon was running, after removing what a killed one left behind.

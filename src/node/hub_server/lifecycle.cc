@@ -69,7 +69,11 @@ Result<void, Error> HubServer::replace_predecessor(Instant now, const TokenTerms
                                                    CertificateRequest& request) {
   const Id& id = terms.predecessors.back();
   const MemberEntry* entry = members_.find(id);
-  if (!entry || !own_.network_key || trust_.pins().holder_of_name(terms.name).value_or(id) != id)
+  const auto* renamed = trust_.overrides().find(OverrideTable::Kind::kName, id);
+  // A revocation discards a pending rename, and may be left from an earlier attempt.
+  const bool has_name = entry && (entry->revoked_seconds != 0 ||
+                                  (renamed ? renamed->name : entry->name) == terms.name);
+  if (!has_name || !own_.network_key || trust_.pins().holder_of_name(terms.name).value_or(id) != id)
     return Fail(Error{Errc::kDenied, terms.name + " has changed since the token was created", ""});
   request.preferred = entry->ipv4;
   request.succession =

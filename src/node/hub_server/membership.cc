@@ -309,6 +309,10 @@ Result<Id, Error> HubServer::revoke(Instant now, std::string_view peer, bool lif
       names_->clients().find(PeerSpec::parse(peer, config_.network_name).name);
   if (client && !lift) return revoke_wg_client(now, *client);
   auto id = resolve_member(peer);
+  // An ephemeral node that the hubs have forgotten can still return.
+  if (const auto literal = Id::parse(peer);
+      !id && literal && !literal->is_nil() && !literal->is_hub())
+    id = *literal;
   if (!id) return id;
   if (*id == self_.id) return Fail(Error{Errc::kUsage, "a hub cannot revoke itself", ""});
   if (lift && !id->is_hub()) {

@@ -187,7 +187,9 @@ void Joiner::handle_rejected(Instant now, Attempt& attempt, const wire::Rejected
   // A retransmitted JOIN with the previous name gets a response of its own.
   if (rejected.code == RejectCode::kNameMismatch && rejected.text == options_.name) return;
   attempt.join.stop();
-  const bool is_other_name = rejected.code == RejectCode::kNameMismatch && !attempt.is_renamed;
+  // Another ephemeral node can take the offered name before we claim it.
+  const bool may_rename = !attempt.is_renamed || options_.token.is_ephemeral;
+  const bool is_other_name = rejected.code == RejectCode::kNameMismatch && may_rename;
   if (is_other_name && wire::is_valid_name(rejected.text)) {
     attempt.is_renamed = true;
     options_.name = rejected.text;

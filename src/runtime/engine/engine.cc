@@ -380,7 +380,15 @@ void Engine::store_u64(std::string_view name, std::uint64_t value) {
 Result<config::ReloadPlan, Error> Engine::reload() {
   const auto file = load_valid_config(startup_state_.config.path, startup_state_.get_environment);
   if (!file) return Fail(file.error());
-  const auto plan = config::apply_reload(startup_state_.config.loaded, file->loaded);
+  auto plan = config::apply_reload(startup_state_.config.loaded, file->loaded);
+  // An ephemeral node does not save the settings that joining has added.
+  for (const config::Setting& setting : file->loaded.settings) {
+    const std::string& key = setting.path;
+    const bool is_from_join =
+        key == "node.name" || key == "node.listen" || key == "network.hubs" || key == "tun.enable";
+    if (startup_state_.store.is_discarding() && is_from_join && setting.origin == "default")
+      std::erase(plan.restart, key);
+  }
   node_->change_settings({.punch = config().punch.enable,
                           .probes_per_second = config().punch.probes_per_second,
                           .resolve_timeout = config().network.resolve_timeout,

@@ -9,6 +9,7 @@
 #include "proto/wire/chain.h"
 #include "runtime/config/edit.h"
 #include "runtime/config_file.h"
+#include "runtime/ephemeral_lock.h"
 #include "runtime/hub_sources.h"
 #include "runtime/redeem.h"
 #include "runtime/setup/join_attempt.h"
@@ -150,6 +151,7 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
     return Fail(Error{Errc::kUsage, "join: an ephemeral node exists only while it is running",
                       "ginnel up --token-file FILE"});
   }
+  if (auto unused = check_no_ephemeral_daemon(options.paths); !unused) return Fail(unused.error());
   auto identity = new_identity(token, load_pending_keys(options.paths));
   if (!identity) return Fail(identity.error());
   auto name = choose_node_name(options.name, existing.config);
@@ -241,7 +243,10 @@ Result<NodeSummary, Error> rejoin(NodeDirectory& existing, const wire::Token& to
   if (const auto redeemed = redeem(token, options, existing.config, identity); !redeemed) {
     const Errc code = redeemed.error().code;
     if (code == Errc::kRevoked || code == Errc::kNameTaken) return Fail(redeemed.error());
-    return keep_enrollment(existing, options, reason_suffix(redeemed.error()));
+    // Expiry is not fatal, because a hub can readmit the node.
+    const std::string note =
+        has_expired_certificate(before) ? ", but its certificate has expired" : "";
+    return keep_enrollment(existing, options, note + reason_suffix(redeemed.error()));
   }
   auto text = updated_config(existing, identity.enrollment, options);
   if (!text) return Fail(text.error());
