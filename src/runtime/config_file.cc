@@ -20,6 +20,7 @@ Result<std::string, Error> read_config_text(const std::filesystem::path& path) {
 }
 
 Result<void, Error> write_config_text(const std::filesystem::path& path, std::string_view text) {
+  if (auto created = io::make_directory(path.parent_path(), 0700); !created) return created;
   return io::write_file(path, bytes_of(text), {.mode = 0600, .preserve_mode = true});
 }
 

@@ -7,6 +7,8 @@ import os
 import pathlib
 import subprocess
 
+import pytest
+
 from support.daemon import Daemon, join, start_peer
 from support.polling import wait_until
 
@@ -102,3 +104,22 @@ def test_warning_and_readmission(hub, skew_library):
     hub.run("nodes", "readmit", "laptop")
     assert wait_until(laptop.is_registered)
     assert names(hub, "--state", "online", "--tag", "role=staff") == ["laptop"]
+
+
+@pytest.fixture(name="runner")
+def runner_fixture(hub, exit_stack):
+    runner = Daemon(hub.program, os.path.join(hub.workdir, "runner"))
+    exit_stack.callback(runner.call, "down")
+    runner.call("up", "--token-file", "-", "--name", "ci", "--no-tun", input=hub.run("invite", "--ephemeral"))
+    runner.run("wait", "--peer", hub.status()["self"]["name"], "--timeout", "30")
+    return runner
+
+
+def test_ephemeral_node_accepts_routes_without_a_config_file(runner):
+    runner.run("route", "accept", "10.251.7.0/24", "--via", "role=router")
+    assert "10.251.7.0/24" in runner.run("config", "get", "routes.accept")
+
+
+def test_diagnostics_probe_the_hubs_of_an_ephemeral_node(runner):
+    assert runner.status()["hubs"][0]["endpoint"] in runner.call("netcheck", "--json").stdout
+    assert "no hub is known" not in runner.call("doctor").stdout

@@ -11,6 +11,7 @@
 #include "daemon/diagnostics/netcheck.h"
 #include "daemon/diagnostics/tcp_survey.h"
 #include "runtime/engine/forwarded_port.h"
+#include "runtime/local_api/error_document.h"
 
 namespace ginnel::cli {
 namespace {
@@ -61,6 +62,19 @@ diagnostics::Daemon daemon_view(const std::optional<Json>& status) {
   return out;
 }
 
+// An ephemeral node stores no hub addresses, so only its daemon knows them.
+std::vector<diagnostics::KnownHub> hubs_in_status(const std::optional<Json>& status) {
+  std::vector<diagnostics::KnownHub> out;
+  if (!status) return out;
+  for (const Json& hub : child(*status, "hubs")) {
+    if (string_at(hub, "id") == string_at(child(*status, "self"), "id")) continue;
+    const std::string text = string_at(hub, "endpoint");
+    if (const auto endpoint = Endpoint::parse(text))
+      out.push_back({string_at(hub, "name"), {text}, {*endpoint}});
+  }
+  return out;
+}
+
 Json check_json(const diagnostics::Check& check) {
   return {{"code", check.code},
           {"severity", diagnostics::severity_name(check.severity)},
@@ -78,10 +92,12 @@ Json diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes) {
 
 Outcome run_doctor(Context& context, const Arguments& arguments) {
   const bool fix = arguments.has("--fix");
+  const auto status = running_status(context, arguments);
   diagnostics::DoctorOptions options{.paths = state_paths(context, arguments),
                                      .get_environment = context.get_environment,
-                                     .daemon = daemon_view(running_status(context, arguments)),
-                                     .fix = fix};
+                                     .daemon = daemon_view(status),
+                                     .fix = fix,
+                                     .daemon_hubs = hubs_in_status(status)};
   const diagnostics::Diagnosis found = diagnostics::diagnose(options);
   const Json document = diagnosis_json(found, fix);
   context.out << (arguments.json ? dump(document) + "\n"
@@ -113,9 +129,13 @@ Json port_mapping_json(const std::optional<Json>& status, const diagnostics::Nod
 
 Outcome run_netcheck(Context& context, const Arguments& arguments) {
   const auto status = running_status(context, arguments);
-  const auto node =
+  auto node =
       diagnostics::read_node_facts(state_paths(context, arguments), context.get_environment);
   if (node.identity_error) return Fail(*node.identity_error);
+  if (status && !node.joined) {
+    node.hubs = hubs_in_status(status);
+    node.addresses = strings_at(child(*status, "self"), "addresses");
+  }
   diagnostics::SurveyOptions options{.want_nat = !status};
   if (node.config.node.listen) options.bind = node.config.node.listen->address;
   diagnostics::Survey survey = diagnostics::survey_hubs(node.hubs, options);

@@ -279,7 +279,11 @@ RouteApi::EditResult RouteApi::change(const std::string& target, const json& bod
 
 RouteApi::EditResult RouteApi::store(const Routes& routes) {
   const std::filesystem::path& path = daemon_.config_path();
-  const auto text = runtime::read_config_text(path);
+  auto text = runtime::read_config_text(path);
+  // An ephemeral node can run without the file.
+  std::error_code error;
+  if (daemon_.store().is_discarding() && !std::filesystem::exists(path, error) && !error)
+    text = std::string();
   if (!text) return Fail(text.error());
   auto edited = config::set_key(*text, "routes.advertise", list_literal(routes.advertise));
   if (edited) edited = config::set_key(*edited, "routes.accept", list_literal(routes.accept));

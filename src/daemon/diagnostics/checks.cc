@@ -121,6 +121,7 @@ Check check_host_changes(const Daemon& daemon) {
 Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
   constexpr std::string_view kCode = "E_ADDRESS_IN_USE";
   if (!wants_tun(node)) return ok(kCode, "overlay range: not checked (no TUN device)");
+  if (!node.cidr && daemon) return ok(kCode, "overlay range: not checked (no stored enrollment)");
   if (!node.cidr) return ok(kCode, "overlay range: not checked (not joined)");
   if (!host.network) return ok(kCode, "overlay range: not checked (cannot read host routes)");
   io::InterfaceIndex own{};  // the daemon's device

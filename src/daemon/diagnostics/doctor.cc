@@ -92,6 +92,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
       host = read_host_facts(read_options);
     }
   }
+  if (!node.joined) node.hubs = options.daemon_hubs;
   node.kill_switch_blocks = ginnel::daemon::HostJournal::is_blocking(options.paths.state);
   const auto bind_error = try_bind(node, daemon);
   Survey survey = survey_hubs(node.hubs, {.bind = bind_address(node)});

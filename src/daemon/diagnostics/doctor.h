@@ -14,6 +14,8 @@ struct DoctorOptions {
   Daemon daemon;  // unset if the daemon is not running
   // Fix sysctls and file modes and clean up after killed nodes. Nothing else is modified.
   bool fix = false;
+  // Probed if the node stores no identity, as is the case for an ephemeral node.
+  std::vector<KnownHub> daemon_hubs{};
 };
 
 struct Diagnosis {
