@@ -5,7 +5,11 @@ src/node/lifecycle_test.cc covers what takes minutes or months.
 import json
 import os
 import pathlib
+import signal
 import subprocess
+import threading
+
+import pytest
 
 from support.daemon import Daemon, join, start_peer
 from support.polling import wait_until
@@ -39,6 +43,58 @@ def test_ephemeral_daemons_share_a_name_and_store_nothing(hub, exit_stack):
     assert os.listdir(second.dir) == ["ginnel.sock.lock"]
     assert os.listdir(os.path.join(first.dir, "state")) == ["daemon.log"]
     assert "E_TOKEN_USED" in second.call("up", *flags).stderr
+
+
+def start_job(hub, exit_stack, directory, token):
+    """Starts an ephemeral daemon and returns once it has begun to join."""
+    job = Daemon(hub.program, os.path.join(hub.workdir, directory))
+    command = job.command("up", "--foreground", "--name", "runner", "--no-tun", "--timeout", "60")
+    job.process = exit_stack.enter_context(
+        subprocess.Popen(command, env=os.environ | {"GINNEL_TOKEN": token}, stderr=subprocess.PIPE, text=True))
+    exit_stack.callback(job.process.kill)
+    assert any("contacting the hub" in line for line in job.process.stderr)
+    return job
+
+
+def test_simultaneous_jobs_share_the_name_of_their_token(hub, exit_stack):
+    token = hub.run("invite", "--ephemeral", "--uses", "4", "--name", "ci")
+    hub.stop(signal.SIGSTOP)
+    for directory in "abcd":
+        start_job(hub, exit_stack, directory, token)
+    hub.stop(signal.SIGCONT)
+    assert wait_until(lambda: len(names(hub, "--name", "ci*")) == 4)
+
+
+def test_ephemeral_daemon_owns_its_directory(hub, exit_stack):
+    job = start_job(hub, exit_stack, "job", hub.run("invite", "--ephemeral"))
+    assert wait_until(lambda: job.call("status").returncode == 0)
+    for command in ("up", "join"):
+        assert "E_ALREADY_RUNNING" in job.call(command, "--token-file", "-", input=hub.run("invite")).stderr
+
+
+def test_down_waits_for_an_ephemeral_daemon_that_is_joining(hub, exit_stack):
+    token = hub.run("invite", "--ephemeral")
+    hub.stop(signal.SIGSTOP)
+    job = start_job(hub, exit_stack, "job", token)
+    threading.Timer(1, hub.stop, [signal.SIGCONT]).start()
+    assert json.loads(job.run("down", "--json"))["changed"]
+
+
+def test_ephemeral_daemon_can_be_reconfigured(hub, exit_stack):
+    job = start_job(hub, exit_stack, "job", hub.run("invite", "--ephemeral"))
+    assert wait_until(lambda: job.call("status").returncode == 0)
+    job.run("config", "set", "network.retain", "1m")
+    assert job.run("config", "reload") == "changed network.retain\n"
+
+
+def test_replacement_does_not_undo_a_later_rename(hub):
+    start_peer(hub.program, hub.workdir, "db", hub.run("invite"))
+    token = hub.run("invite", "--replace", "db")
+    hub.run("nodes", "rename", "db", "archive")
+    assert wait_until(lambda: names(hub) == ["archive"])
+    new = Daemon(hub.program, os.path.join(hub.workdir, "new"))
+    assert new.call("join", "--token-file", "-", "--name", "db", input=token).returncode != 0
+    assert names(hub) == ["archive"]
 
 
 def test_list_filter_and_remove(hub):
@@ -102,3 +158,22 @@ def test_warning_and_readmission(hub, skew_library):
     hub.run("nodes", "readmit", "laptop")
     assert wait_until(laptop.is_registered)
     assert names(hub, "--state", "online", "--tag", "role=staff") == ["laptop"]
+
+
+@pytest.fixture(name="runner")
+def runner_fixture(hub, exit_stack):
+    runner = Daemon(hub.program, os.path.join(hub.workdir, "runner"))
+    exit_stack.callback(runner.call, "down")
+    runner.call("up", "--token-file", "-", "--name", "ci", "--no-tun", input=hub.run("invite", "--ephemeral"))
+    runner.run("wait", "--peer", hub.status()["self"]["name"], "--timeout", "30")
+    return runner
+
+
+def test_ephemeral_node_accepts_routes_without_a_config_file(runner):
+    runner.run("route", "accept", "10.251.7.0/24", "--via", "role=router")
+    assert "10.251.7.0/24" in runner.run("config", "get", "routes.accept")
+
+
+def test_diagnostics_probe_the_hubs_of_an_ephemeral_node(runner):
+    assert runner.status()["hubs"][0]["endpoint"] in runner.call("netcheck", "--json").stdout
+    assert "no hub is known" not in runner.call("doctor").stdout
