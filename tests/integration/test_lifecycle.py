@@ -8,6 +8,7 @@ import pathlib
 import signal
 import subprocess
 import threading
+import time
 
 import pytest
 
@@ -59,9 +60,14 @@ def start_job(hub, exit_stack, directory, token):
 def test_simultaneous_jobs_share_the_name_of_their_token(hub, exit_stack):
     token = hub.run("invite", "--ephemeral", "--uses", "4", "--name", "ci")
     hub.stop(signal.SIGSTOP)
-    for directory in "abcd":
-        start_job(hub, exit_stack, directory, token)
-    hub.stop(signal.SIGCONT)
+    jobs = [start_job(hub, exit_stack, directory, token) for directory in "abcd"]
+    # Taking turns makes the hub offer the same name to several jobs before one claims it.
+    for paused, running in [([hub], jobs), (jobs, [hub])] * 4 + [([], jobs)]:
+        for node in paused:
+            node.stop(signal.SIGSTOP)
+        for node in running:
+            node.stop(signal.SIGCONT)
+        time.sleep(0.1)
     assert wait_until(lambda: len(names(hub, "--name", "ci*")) == 4)
 
 
