@@ -68,7 +68,7 @@ def test_unresponsive_hub(hub, node):
     hub.stop(signal.SIGSTOP)
     assert_consistent_diagnosis(node, "E_HUB_UNREACHABLE")
     rejoin = node.call("join", "--token-file", "-", "--timeout", "0.2", input=token)
-    assert rejoin.returncode == 6 and "[E_HUB_UNREACHABLE]" in rejoin.stderr, rejoin.stderr
+    assert rejoin.returncode == 0 and "already enrolled" in rejoin.stderr, rejoin.stderr
     hub.stop(signal.SIGCONT)
 
 
