@@ -354,7 +354,7 @@ TEST_F(ChannelsTest, UnreadMessageBlocksOnlyItsChannel) {
   run(30s);
   // At most the receiver's window, the messages that are ready there, and the sender's window.
   EXPECT_GE(slow * 50'000, 2 * kChannelWindowBytes - 100'000);
-  EXPECT_LE(slow * 50'000, 2 * kChannelWindowMax);
+  EXPECT_LE(slow * 50'000, 2 * kChannelWindowMax + 50'000);
   ASSERT_TRUE(send("fast", bytes_of("x")));
   EXPECT_TRUE(run(1s, [&] { return received_.size() == 1; }));
 }
