@@ -240,7 +240,7 @@ class ChurnTest : public LifecycleTest {
   }
   void expect_baseline_after(int jobs) {
     const std::string token = ephemeral_token(100'000);
-    churn(token, 3);
+    churn(token, 80);  // containers reach their peak capacity once jobs start to be forgotten
     const Footprint before = measure();
     churn(token, jobs);
     const Footprint after = measure();
