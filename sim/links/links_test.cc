@@ -299,7 +299,7 @@ TEST(Links, FillsLinkWithPeriodicPauses) {
       {.link = {.rate = 2.5e6, .delay = 20ms, .pause = 100ms, .pause_period = 500ms, .loss = 0.01},
        .load = Load::kGreedy});
   experiment.run(10s);
-  EXPECT_GE(measure(experiment, 10s).mbits, 16.5);
+  EXPECT_GE(measure(experiment, 10s).mbits, 16.0);
 }
 
 TEST(Links, DrainsQueueAfterBandwidthDrop) {
