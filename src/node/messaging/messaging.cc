@@ -73,7 +73,9 @@ bool Messaging::handle_packet(Instant now, Session& session, wire::FrameType typ
     handled = session.messages.channels->handle_kcp(now, type, body);
   }
   if (!handled) ++sessions_.losses_of(session).kcp_packets;
-  return handled || type != wire::FrameType::kKcp;
+  // Data of a reset stream is acknowledged, or aborting a transfer would look like congestion.
+  return handled || type != wire::FrameType::kKcp ||
+         handled.error() == Channels::Drop::kStreamReset;
 }
 
 void Messaging::handle_outcome(Instant now, Session& session,

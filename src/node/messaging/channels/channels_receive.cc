@@ -16,7 +16,8 @@ Result<void, Channels::Drop> Channels::handle_data_packet(Instant now,
     return Fail(Drop::kStreamReset);
   Incoming* kcp_stream = find_or_add_incoming(packet.kcp_stream);
   if (!kcp_stream) return Fail(Drop::kTooManyStreams);
-  if (kcp_stream->is_reset) return Fail(Drop::kStreamReset);
+  // A reset stream without a key is a placeholder left by deny().
+  if (kcp_stream->is_reset) return Fail(kcp_stream->key ? Drop::kStreamReset : Drop::kRejected);
   kcp::Kcp& kcp = kcp_stream->kcp().activate();
   kcp_stream->update_window();
   const auto handled = kcp.handle_segments(now, packet.segments);
@@ -125,10 +126,12 @@ void Channels::handle_reset(std::uint32_t number) {
     (void)seen_.add(number);  // keep late packets from opening it
     return;
   }
-  if (std::exchange(found->second->is_reset, true)) return;
   const auto key = found->second->key;
-  if (key) return update_readable(*key);
-  in_.erase(found);
+  if (!key) {
+    in_.erase(found);
+  } else if (!std::exchange(found->second->is_reset, true)) {
+    update_readable(*key);
+  }
 }
 
 void Channels::discard_stream(const KcpStreamKey& key) {
@@ -138,10 +141,20 @@ void Channels::discard_stream(const KcpStreamKey& key) {
 
 void Channels::deny(const KcpStreamKey& key) {
   has_denied_ = true;
+  std::vector<std::uint32_t> still_open;
   std::erase_if(in_, [&](const auto& entry) {
     const wire::MessageNack nack{entry.first, wire::MessageNack::Code::kKcpStreamDenied};
-    return entry.second->key == key && send_control(nack.kControlType, wire::to_bytes(nack));
+    if (entry.second->key != key || !send_control(nack.kControlType, wire::to_bytes(nack)))
+      return false;
+    if (!entry.second->is_reset) still_open.push_back(entry.first);
+    return true;
   });
+  // A placeholder rejects further data until the sender resets the stream. Acknowledging that data
+  // would report denied messages as delivered.
+  for (const std::uint32_t number : still_open) {
+    in_[number] = std::make_unique<Incoming>(number, budget_);
+    in_[number]->is_reset = true;
+  }
 }
 
 std::set<KcpStreamKey> Channels::readable_streams() const {

@@ -583,6 +583,17 @@ TEST_F(ChannelsTest, DelayedPacketDoesNotReopenResetStream) {
   EXPECT_EQ(b_->drops.front(), Channels::Drop::kStreamReset);
 }
 
+TEST_F(ChannelsTest, DistinguishesDeniedStreamFromResetStream) {
+  ASSERT_TRUE(send("chat", bytes_of("one")));
+  run(1s);
+  ASSERT_TRUE(send("chat", bytes_of("two")));
+  step();
+  b_->channels->deny(kChat);
+  run(1s);
+  ASSERT_FALSE(b_->drops.empty());
+  EXPECT_EQ(b_->drops.front(), Channels::Drop::kRejected);
+}
+
 TEST_F(ChannelsTest, RepeatedResetsDoNotExhaustStreams) {
   consume_all_at_b();
   for (std::size_t i = 0; i < 3 * kChannelsMax; ++i) {
