@@ -52,6 +52,7 @@ set(options_tcp_continuity ${quiet})
 # A high COST starts a long test early, so that it does not end up running alone.
 set(options_examples PROPERTIES COST 1000)
 set(options_tcp_fallback PROPERTIES COST 1000)
+set(options_host_network TIMEOUT 900 PROPERTIES COST 1000)
 set(options_readme TIMEOUT 600)
 list(APPEND options_guides TIMEOUT 1200)
 
