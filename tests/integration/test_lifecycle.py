@@ -89,6 +89,8 @@ def test_down_waits_for_an_ephemeral_daemon_that_is_joining(hub, exit_stack):
 def test_ephemeral_daemon_can_be_reconfigured(hub, exit_stack):
     job = start_job(hub, exit_stack, "job", hub.run("invite", "--ephemeral"))
     assert wait_until(lambda: job.call("status").returncode == 0)
+    assert job.run("config", "get", "network.retain").strip() in job.run("config", "show")
+    assert job.run("config", "reload") == ""
     job.run("config", "set", "network.retain", "1m")
     assert job.run("config", "reload") == "changed network.retain\n"
 

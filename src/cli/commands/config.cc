@@ -34,9 +34,20 @@ void print_problems(Context& context, const Arguments& arguments, const std::str
     context.err << config::format_problem(path, problem) << "\n";
 }
 
+// An ephemeral node can run without a file. Otherwise a missing one suggests the wrong directory.
+Result<std::string, Error> read_config_or_empty(const store::StatePaths& paths) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(paths.config_file, ignored) &&
+      !runtime::check_no_ephemeral_daemon(paths))
+    return std::string();
+  return runtime::read_config_text(paths.config_file);
+}
+
 Result<runtime::ConfigFile, Error> load_config(const Context& context, const Arguments& arguments) {
-  return runtime::read_config_file(state_paths(context, arguments).config_file,
-                                   context.get_environment);
+  const auto paths = state_paths(context, arguments);
+  const auto text = read_config_or_empty(paths);
+  if (!text) return Fail(text.error());
+  return runtime::parse_config_file(paths.config_file, *text, context.get_environment);
 }
 
 Outcome report_invalid(Context& context, const Arguments& arguments, const std::string& path,
@@ -174,15 +185,6 @@ Result<void, Error> check_certified(const store::StatePaths& paths, const std::s
                     "to rename it, run `ginnel nodes rename` on a hub"});
 }
 
-// An ephemeral node can run without a file. Otherwise a missing one suggests the wrong directory.
-Result<std::string, Error> read_text_to_edit(const store::StatePaths& paths) {
-  std::error_code ignored;
-  if (!std::filesystem::exists(paths.config_file, ignored) &&
-      !runtime::check_no_ephemeral_daemon(paths))
-    return std::string();
-  return runtime::read_config_text(paths.config_file);
-}
-
 // Saves the result of editing `text`, or explains why there is none.
 Outcome save_edit(Context& context, const Arguments& arguments, const std::string& text,
                   const std::optional<std::string>& edited) {
@@ -214,14 +216,14 @@ Outcome run_set(Context& context, const Arguments& arguments) {
   const auto paths = state_paths(context, arguments);
   const auto allowed = check_certified(paths, key, arguments.positional[1]);
   if (!allowed) return Fail(allowed.error());
-  const auto text = read_text_to_edit(paths);
+  const auto text = read_config_or_empty(paths);
   if (!text) return Fail(text.error());
   return save_edit(context, arguments, *text, config::set_key(*text, key, *literal));
 }
 
 Outcome run_unset(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
-  const auto text = read_text_to_edit(state_paths(context, arguments));
+  const auto text = read_config_or_empty(state_paths(context, arguments));
   if (!text) return Fail(text.error());
   const auto edited = config::unset_key(*text, key);
   // An unknown key that is in the file can be removed, since that repairs the file.

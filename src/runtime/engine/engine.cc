@@ -378,7 +378,13 @@ void Engine::store_u64(std::string_view name, std::uint64_t value) {
 }
 
 Result<config::ReloadPlan, Error> Engine::reload() {
-  const auto file = load_valid_config(startup_state_.config.path, startup_state_.get_environment);
+  const std::filesystem::path& config_path = startup_state_.config.path;
+  std::error_code error;
+  const bool runs_without_file = startup_state_.store.is_discarding() &&
+                                 !std::filesystem::exists(config_path, error) && !error;
+  const auto file = runs_without_file
+                        ? parse_config_file(config_path, "", startup_state_.get_environment)
+                        : load_valid_config(config_path, startup_state_.get_environment);
   if (!file) return Fail(file.error());
   auto plan = config::apply_reload(startup_state_.config.loaded, file->loaded);
   // An ephemeral node does not save the settings that joining has added.
