@@ -155,7 +155,8 @@ void Device::set_persistent_keepalive(Instant now, PeerHandle handle, Nanosecond
   Peer* peer = find(handle);
   if (peer == nullptr) return;
   peer->persistent_keepalive = interval;
-  peer->persistent_since = now;
+  // A NAT mapping ages from the last packet sent, regardless of when the interval was set.
+  if (!peer->sending_pair(now)) peer->persistent_since = now;
   if (interval > 0ns && peer->route && !peer->sending_pair(now)) start_attempt(*peer, now);
   schedule(*peer, now);
 }
