@@ -1,5 +1,6 @@
 #include "node/paths/path_manager.h"
 
+#include <algorithm>
 #include <map>
 
 namespace ginnel::node {
@@ -57,7 +58,13 @@ void PathManager::refresh(Instant now, Session& session) {
   agent.set_tunnels(now, local_endpoints_.tunnels());
   agent.set_udp_blocked(local_endpoints_.is_udp_blocked());
   agent.set_local_candidates(now, local_endpoints_.candidates(), local_endpoints_.nat().nat());
-  agent.set_relays(now, relays_to(*session.id));
+  std::vector<path::Relay> relays = relays_to(*session.id);
+  if (!agent.selected()) {
+    // Start with the relay that carried the handshake: an idle node is slow to notice a dead hub.
+    std::ranges::stable_partition(
+        relays, [&](const path::Relay& relay) { return session.uses_path(relay.path); });
+  }
+  agent.set_relays(now, relays);
   std::vector<path::Candidate> remote;
   if (const Peer* peer = directory_.find(*session.id)) {
     for (const auto& [hub, entry] : peer->hubs) {
