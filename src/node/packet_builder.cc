@@ -162,10 +162,19 @@ PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Sessio
       ack_at && *ack_at <= now
           ? link->write_ack(now, out)
           : link->write_copy_or_probe(now, out, paths_.overhead_to(*session.route));
-  // Those that only serve gossip must not keep a direct path in use.
+  // With expired keys, treat it as lost. Otherwise probes would pile up behind the handshake, evict
+  // staged data, and leave in one burst.
+  const wireguard::KeyPair* keys = device_.current_key_pair(session.handle);
+  if (size > 0 && !(keys && keys->can_send(now))) {
+    device_.start_handshake(now, session.handle);
+    return {};
+  }
+  // Packets that only serve gossip must not keep a direct path in use. A session stays managed
+  // while it has no traffic.
+  const bool carries_ip = session.is_managed() && link->last_push() > now - 1s;
   return {.size = size,
-          .counts_as_activity = session.last_used > now - 1s || session.is_managed() ||
-                                Messaging::has_outstanding(session)};
+          .counts_as_activity =
+              session.last_used > now - 1s || carries_ip || Messaging::has_outstanding(session)};
 }
 
 // Writes a packet of small frames, one large frame, or one IP packet. If the result exceeds the
