@@ -149,6 +149,17 @@ TEST_F(IdleNodes, UseEndsTheBackoff) {
   EXPECT_TRUE(wait(10min, [&] { return is_bob_registered(); }));
 }
 
+TEST_F(IdleNodes, EagerNodeIdlesDespiteAnUnreachablePeer) {
+  start(1, metered);
+  world_.run_for(30s);
+  world_.crash(bob_);
+  network_.configure([](node::Config& config) { config.metered = config.connect_eagerly = true; });
+  const MachineId carol = network_.add_peer("carol", sites_, site(NatKind::kSymmetric));
+  world_.run_for(30s);
+  ASSERT_TRUE(is_bob_registered());
+  EXPECT_TRUE(at(carol).idle().is_idle());
+}
+
 TEST_F(IdleNodes, HubStopsContactingDeadNodes) {
   start(1);
   world_.crash(alice_);

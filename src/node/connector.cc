@@ -15,7 +15,13 @@ void Connector::connect_to_all(Instant now) {
     const Session* session = find(id);
     if (peer.is_online() && !(session && session->has_key_pair)) missing.push_back(id);
   }
-  for (const Id& id : missing) opener_->ensure_session(now, id);
+  for (const Id& id : missing) {
+    // ensure_session() counts as use, so an unreachable peer would keep this node from idling.
+    Session* session = opener_->ensure_gossip_session(now, id);
+    if (!session) continue;
+    session->for_gossip = false;
+    session->wanted = true;
+  }
 }
 
 void Connector::handle_timeout(Instant now) {
