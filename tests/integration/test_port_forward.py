@@ -1,4 +1,5 @@
 """TCP port forwarding with `serve` and `forward`: data transfer, backpressure, errors, resets and limits."""
+import concurrent.futures
 import contextlib
 import fcntl
 import hashlib
@@ -75,8 +76,12 @@ class EchoServer:
 
 
 def round_trip(port, data, pause=0.0):
+    return exchange(socket.create_connection(("127.0.0.1", port), timeout=30), data, pause)
+
+
+def exchange(connection, data, pause=0.0):
     """Sends `data` and half-closes. Starts reading after `pause` seconds, and returns the response."""
-    with socket.create_connection(("127.0.0.1", port), timeout=30) as connection:
+    with connection:
         sender = threading.Thread(target=lambda: (connection.sendall(data),
                                                   connection.shutdown(socket.SHUT_WR)))
         sender.start()
@@ -113,17 +118,17 @@ def test_bidirectional_transfer(alice, bob, echo):
         received = round_trip(port, data)
         assert received == data, \
             f"the echo differs: {len(received)} {hashlib.sha256(received).hexdigest()} {forward.output}"
-        results = []
-        threads = [threading.Thread(target=lambda n=n: results.append(
-            round_trip(port, bytes([n]) * 100_000) == bytes([n]) * 100_000)) for n in range(100)]
         bob.process.send_signal(signal.SIGSTOP)  # simulates a high RTT, so that all opens are pending at once
-        for thread in threads:
-            thread.start()
+        connections = [socket.create_connection(("127.0.0.1", port), timeout=30) for _ in range(100)]
         time.sleep(0.2)
         bob.process.send_signal(signal.SIGCONT)
-        for thread in threads:
-            thread.join(30)
-        assert results == [True] * 100, f"{results} {forward.output}"
+        for connection in connections:  # opens have a deadline, so they complete before the load starts
+            connection.sendall(b"x")
+            assert connection.recv(1) == b"x", forward.output
+        payloads = [bytes([n]) * 100_000 for n in range(100)]
+        with concurrent.futures.ThreadPoolExecutor(100) as pool:
+            intact = list(pool.map(exchange, connections, payloads)) == payloads
+        assert intact, forward.output
         assert round_trip(port, data, pause=1.0) == data, "a slow reader receives everything"
 
 

@@ -53,7 +53,7 @@ def run_check(check, path, text):
     ("src/cli/a.cc", "tools/demo/demo.h", True),
     ("tools/demo/a.cc", "cli/command.h", True),
     ("src/daemon/client_documents_test.cc", "api/daemon_client/json_codec.h", False),
-    ("src/daemon/a_test.cc", "api/daemon_client/json_codec.h", True),
+    ("src/daemon/dns/a_test.cc", "api/daemon_client/json_codec.h", True),
 ])
 def test_layering(lint, path, header, is_violation):
     findings = run_check(lint.check_includes, path, f'#include "{header}"')
