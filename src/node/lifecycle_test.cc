@@ -1,6 +1,5 @@
 // Ephemeral nodes, replacement, removal and readmission, on two hubs in virtual time.
 #include "base/testing/heap.h"
-#include "node/hub_server/name_reservations.h"
 #include "node/testing/network.h"
 #include "proto/wire/signing.h"
 
@@ -168,46 +167,8 @@ TEST_F(LifecycleTest, JobsWithOneNameJoinDifferentHubsAtOnce) {
   for (const Host& host : residents()) {
     EXPECT_FALSE(knows(host, first) || knows(host, second));
     for (const auto& [id, entry] : host->node->hub().members().entries())
-      EXPECT_TRUE(entry.is_removed || id.is_hub() || entry.name == "alice");
+      EXPECT_TRUE(id.is_hub() || entry.name == "alice");
   }
-}
-
-TEST_F(LifecycleTest, ForgottenNodeKeepsItsNameFromLaterJobs) {
-  const Host first = launch(ephemeral_token(), "ci");
-  for (int i = 0; i < 3; ++i) {  // outlives its first certificate
-    clock_error_ += 10h;
-    for (const Host& host : {hub_, hub_b_, alice_, first})
-      host->node->set_wall(wire_.now(), wall());
-    run_for(12s);
-  }
-  isolate(first);
-  run_for(kUntilForgotten);
-  ASSERT_FALSE(knows(hub_, first));
-  restart(hub_);
-  run_for(15s);
-  const Host second = launch(ephemeral_token(), "ci");
-  EXPECT_TRUE(second->node->self().name.starts_with("ci-"));
-  wire_.drop = nullptr;
-  EXPECT_TRUE(wire_.run(90s, [&] { return sees_online(*first, second->node->self().name); }));
-  EXPECT_TRUE(delivers(first, second) && delivers(second, first));
-}
-
-TEST_F(LifecycleTest, NameReservationsExpire) {
-  ASSERT_TRUE(try_join(ephemeral_token(), "ci", hub_));
-  run_for(kUntilForgotten);
-  pass_days(20);
-  EXPECT_EQ(try_join(ephemeral_token(), "ci", hub_).value().self.name, "ci");
-}
-
-TEST_F(LifecycleTest, NameReservationsAreBounded) {
-  MemberRegistry registry;
-  PeerRecord job = alice_->node->self();
-  for (int i = 0; i < name_reservations::kReservationsMax; ++i) {
-    job.name = std::to_string(i);
-    ASSERT_TRUE(name_reservations::can_reserve(registry, job.name, job.session_key));
-    name_reservations::reserve(registry, job, wall());
-  }
-  EXPECT_FALSE(name_reservations::can_reserve(registry, "ci", job.session_key));
 }
 
 TEST_F(LifecycleTest, ForgottenNodeCanBeRevokedById) {
@@ -225,10 +186,8 @@ TEST_F(LifecycleTest, ForgottenNodeCanBeRevokedById) {
 TEST_F(LifecycleTest, PeerThatMissedADepartureAcceptsTheNextHolderOfTheName) {
   const Host first = launch(ephemeral_token(), "ci");
   ASSERT_TRUE(delivers(first, alice_));
-  isolate(alice_);
-  first->node->leave(wire_.now());  // releases the reservation
-  run_for(1s);
   kill(first);
+  isolate(alice_);
   run_for(kUntilForgotten);
   ASSERT_TRUE(knows(alice_, first));
   const Host second = launch(ephemeral_token(), "ci");

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "node/hub_server/hub_server.h"
-#include "node/hub_server/name_reservations.h"
 #include "proto/wire/network_key.h"
 #include "proto/wire/signing.h"
 
@@ -55,10 +54,8 @@ std::string describe_failure(const Rejection& rejection) {
 }
 
 // The suffix depends only on the Id, so a repeated JOIN gets the same name from every hub.
-std::string id_suffix(const Id& id) { return "-" + to_hex(bytes_of(id.uuid()).first(3)); }
-
 std::string with_id_suffix(const std::string& name, const Id& id) {
-  const std::string suffix = id_suffix(id);
+  const std::string suffix = "-" + to_hex(bytes_of(id.uuid()).first(3));
   return name.substr(0, wire::kNameBytesMax - suffix.size()) + suffix;
 }
 
@@ -88,16 +85,13 @@ std::string HubServer::required_name(const wire::Join& join, const Id& id,
   const std::string& name = terms.name.empty() ? join.name : terms.name;
   if (!terms.is_ephemeral) return name;
   const std::string suffixed = with_id_suffix(name, id);
-  if (join.name == suffixed || !is_name_available(name, id, terms)) return suffixed;
-  if (name.ends_with(id_suffix(id))) return name;
   // Hubs enroll without coordination, so only one of them may omit the suffix.
-  const bool assigns_plain_names =
-      own_.network_key && std::ranges::none_of(holders_.list(clock_.wall), [&](const Id& hub) {
-        return hub < self_.id && !members_.is_revoked(hub);
-      });
-  return assigns_plain_names && name_reservations::can_reserve(members_, name, join.session)
-             ? name
-             : suffixed;
+  const auto precedes = [&](const Id& hub) { return hub < self_.id && !members_.is_revoked(hub); };
+  const bool may_keep_name =
+      name.ends_with(with_id_suffix("", id)) ||
+      (own_.network_key && std::ranges::none_of(holders_.list(clock_.wall), precedes));
+  return may_keep_name && join.name != suffixed && is_name_available(name, id, terms) ? name
+                                                                                      : suffixed;
 }
 
 CertificateRequest HubServer::make_request(Instant now, const wire::Join& join, const Id& id,
@@ -137,7 +131,6 @@ void HubServer::handle_join(Instant now, Session& session, ConstBytes body) {
                                resync_.is_active() && knows_other_hubs();
   if (!terms) return reject_join(may_be_unsynced ? RejectCode::kBusy : terms.error());
   const Id id = wire::derive_id(own_.network, join->role, join->identity);
-  name_reservations::release_expired(members_, wall(now));
   const std::string name = required_name(*join, id, **terms);
   if (name != join->name) return reject(session, FrameType::kJoin, RejectCode::kNameMismatch, name);
   if (!admission_->consume_signature_budget(now, session)) return;
@@ -207,8 +200,6 @@ void HubServer::commit_join(Instant now, const Session& session, const wire::Joi
   tokens_.redeem(join.secret, join.identity, to_vector(record.chain));
   // Persist the redemption before responding.
   (void)members_.update(record, wall(now));
-  if (record.is_ephemeral && !record.name.ends_with(id_suffix(id)))
-    name_reservations::reserve(members_, record, wall(now));
   mutable_directory_.set_key_owner(join.session, id);  // proved by the handshake
   store_registry();
   pending_joins_.emplace(out_.store("tokens", tokens_.write()), std::move(pending));
@@ -292,13 +283,8 @@ bool HubServer::has_deregistration_quota(Instant now, const Id& id) const {
   return counts.total + counts.same_origin < kDeregistrationsMax;
 }
 
-// Revokes the identity at its owner's request, releasing its name and address. An ephemeral node
-// only gives up its reservation, and is forgotten as usual.
+// Revokes the identity at its owner's request, releasing its name and address.
 void HubServer::handle_deregister(Instant now, Session& session) {
-  if (const MemberEntry* entry = members_.find(*session.id); entry && entry->is_ephemeral) {
-    if (name_reservations::release(members_, entry->name)) observer_->registry_changed(now);
-    return;
-  }
   if (!admission_->consume_signature_budget(now, session)) return;  // the node will retry
   const Id id = *session.id;
   const bool can_revoke = issuer_ && !own_.uses_shared_secret() && !id.is_hub();

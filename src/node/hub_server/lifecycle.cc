@@ -3,7 +3,6 @@
 
 #include "base/peer_spec.h"
 #include "node/hub_server/hub_server.h"
-#include "node/hub_server/name_reservations.h"
 #include "proto/wire/identity.h"
 
 namespace ginnel::node {
@@ -187,7 +186,6 @@ void HubServer::store_last_seen(Instant now) {
   last_seen_stored_ = now;
   if (own_.uses_shared_secret()) return;
   for (const auto& [id, entry] : registered()) members_.set_last_seen(id, wall(entry.last_seen));
-  name_reservations::release_expired(members_, wall(now));
   store_registry();
 }
 

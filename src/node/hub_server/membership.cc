@@ -3,7 +3,6 @@
 
 #include "base/peer_spec.h"
 #include "node/hub_server/hub_server.h"
-#include "node/hub_server/name_reservations.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/renewal.h"
@@ -48,7 +47,6 @@ void HubServer::store_registry() {
 void HubServer::record_certificate(Instant now, const PeerRecord& record) {
   if (!config_.hub || own_.uses_shared_secret()) return;
   if (members_.update(record, wall(now))) observer_->registry_changed(now);
-  name_reservations::extend(members_, record, wall(now));
   replicator_.update_member(record);
   // A hub could use up any token by naming it in a certificate. Count the redemption only if the
   // issuing hub also names itself as the enroller, so that revoking that hub undoes the redemption.

@@ -188,9 +188,6 @@ void HelloHandler::handle_goodbye(Instant now, Session& session, ConstBytes body
   if (config_.hub && goodbye->reason == wire::Goodbye::Reason::kDeregister) {
     return hub_.handle_deregister(now, session);
   }
-  // An ephemeral node loses its keys when it stops, so it cannot return.
-  if (const MemberEntry* entry = hub_.members().find(*session.id); entry && entry->is_ephemeral)
-    hub_.handle_deregister(now, session);
   hub_.unregister(now, *session.id);
   if (session.is_to_hub()) {
     const std::chrono::milliseconds downtime(goodbye->downtime_ms);
