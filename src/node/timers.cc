@@ -101,14 +101,26 @@ std::optional<Instant> Node::next_timeout() const {
   for (const wireguard::PeerHandle handle : state_.sessions.ready()) {
     if (const Session* session = find(handle)) out = earlier(out, next_deadline(*session));
   }
-  for (const auto& next :
-       {next_sweep_, hub_.next_timeout(), messaging_.next_timeout(), cluster_.next_timeout(),
-        local_endpoints_.nat().next_timeout(), hub_client_.next_timeout(),
-        peer_cache_.next_timeout(), election_manager_.next_timeout(), locks_.next_timeout(),
-        access_.next_timeout(), transports_.next_timeout(), state_.handshakes.next_timeout(),
-        connector_.next_timeout(), certificate_.next_timeout(), admission_.next_timeout(),
-        deregistration_.next_timeout(), routes_.next_timeout(), relay_shaper_.next_timeout(),
-        dns_.next_timeout(), state_.idle.next_timeout()}) {
+  for (const auto& next : {next_sweep_,
+                           hub_.next_timeout(),
+                           messaging_.next_timeout(),
+                           cluster_.next_timeout(),
+                           local_endpoints_.nat().next_timeout(),
+                           hub_client_.next_timeout(),
+                           peer_cache_.next_timeout(),
+                           election_manager_.next_timeout(),
+                           locks_.next_timeout(),
+                           access_.next_timeout(),
+                           transports_.next_timeout(),
+                           state_.handshakes.next_timeout(),
+                           connector_.next_timeout(),
+                           certificate_.next_timeout(),
+                           admission_.next_timeout(),
+                           deregistration_.next_timeout(),
+                           routes_.next_timeout(),
+                           relay_shaper_.next_timeout(),
+                           dns_.next_timeout(),
+                           state_.idle.next_timeout()}) {
     out = earlier(out, next);
   }
   return earlier(out, reaper_.next_timeout());
