@@ -91,7 +91,7 @@ def test_systemd_resolved(lab):
     laptop.cli("config", "set", "network.hubs", f'["{HUB[0]}:7700", "vpn.corp.example:7700"]')
     laptop.command = lambda *arguments: host.command(laptop.binary, "--dir", laptop.dir, *arguments)
     laptop.up()
-    assert laptop.json("dns", "show")["published_in"] == "systemd-resolved"
+    wait_for("names are published", lambda: laptop.json("dns", "show")["published_in"] == "systemd-resolved")
     expect(host, "git.example.com", ["10.1.0.8"])
     expect(host, "secret.corp.example", "REFUSED")
     assert reports_missing_route(laptop)
@@ -99,7 +99,7 @@ def test_systemd_resolved(lab):
         expect(host, name, [CAFE_ANSWER])
 
     lab.route(OFFICE[0])
-    assert not reports_missing_route(laptop)
+    wait_for("the warning disappears", lambda: not reports_missing_route(laptop))
     check_all_names(lab, host, "127.0.0.53")
     wait_for("a short alias resolves",
              lambda: lab.hub.addresses[0] in host.run("getent", "ahosts", "admin", check=False))

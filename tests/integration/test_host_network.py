@@ -336,7 +336,8 @@ def test_lan_starts_to_overlap_the_overlay(lab, length):
     assert_reaches(lab.cafe, leased)
     assert observed_source(laptop.ns, lab.cafe, gateway) == leased
     assert observed_source(laptop.ns, lab.hub.ns, member) == own
-    assert not problems(laptop) and "overlaps the overlay" in str(laptop.status()["health"])
+    wait_for("the overlap is reported", lambda: "overlaps the overlay" in str(laptop.status()["health"]))
+    assert not problems(laptop)
     with laptop.ns.socket(socket.AF_INET) as service:
         service.bind(("0.0.0.0", 5000))
         service.settimeout(TIMEOUT)

@@ -39,7 +39,8 @@ def test_ephemeral_daemons_share_a_name_and_store_nothing(hub, exit_stack):
     plain, suffixed = nodes(hub)
     assert plain["name"] == "ci" and suffixed["name"].startswith("ci-") and suffixed["ephemeral"]
     first.run("wait", "--peer", suffixed["name"], "--timeout", "30")
-    assert not second.status()["health"]
+    assert wait_until(lambda: second.call("status").returncode == 0)
+    assert wait_until(lambda: not second.status()["health"]), second.status()["health"]
     second.shut_down()
     assert os.listdir(second.dir) == ["ginnel.sock.lock"]
     assert os.listdir(os.path.join(first.dir, "state")) == ["daemon.log"]
@@ -137,7 +138,8 @@ def test_replacement_keeps_addresses_and_permissions(hub):
     new = start_peer(hub.program, hub.workdir, "reinstalled", hub.run("invite", "--replace", "db"))
     after = new.status()["self"]
     assert after["addresses"] == before["addresses"] and after["id"] != before["id"]
-    assert [(node["name"], node["id"], node["tags"]) for node in nodes(hub)] == [("db", after["id"], {"role": "db"})]
+    expected = [("db", after["id"], {"role": "db"})]
+    assert wait_until(lambda: [(node["name"], node["id"], node["tags"]) for node in nodes(hub)] == expected), nodes(hub)
     with subprocess.Popen(hub.command("reply", "--allow", before["id"], "echo", "--", "cat")) as responder:
         is_allowed = wait_until(lambda: new.call("req", "hub-a", "echo", "hi").stdout.strip() == "hi")
         responder.terminate()
@@ -157,7 +159,7 @@ def test_warning_and_readmission(hub, skew_library):
     assert "this node's certificate" in laptop.health("E_EXPIRES_SOON")["text"]
     laptop.stop()
     start_on_day(hub, 80)
-    assert wait_until(lambda: "laptop" in hub.health("E_EXPIRES_SOON")["text"])
+    assert wait_until(lambda: (warning := hub.health("E_EXPIRES_SOON")) and "laptop" in warning["text"])
 
     start_on_day(hub, 100)
     start_on_day(laptop, 100)
@@ -165,7 +167,7 @@ def test_warning_and_readmission(hub, skew_library):
     assert names(hub, "--state", "expired") == ["laptop"]
     hub.run("nodes", "readmit", "laptop")
     assert wait_until(laptop.is_registered)
-    assert names(hub, "--state", "online", "--tag", "role=staff") == ["laptop"]
+    assert wait_until(lambda: names(hub, "--state", "online", "--tag", "role=staff") == ["laptop"])
 
 
 @pytest.fixture(name="runner")

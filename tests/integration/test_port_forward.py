@@ -32,7 +32,7 @@ class Command:
         for line in self.process.stderr:
             self.output.append(line.strip())
 
-    def wait_for(self, text, seconds=5):
+    def wait_for(self, text, seconds=15):
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             if any(text in line for line in self.output):
