@@ -65,7 +65,7 @@ def sha256(content):
 @pytest.fixture(scope="module")
 def content():
     """Large enough to interrupt its transfer."""
-    return os.urandom(1 << 20) * 8
+    return os.urandom(1 << 20) * 64
 
 
 def test_files_arrive(alice, bob, workdir):
