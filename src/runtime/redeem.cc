@@ -89,6 +89,7 @@ wire::Token clone_token(const wire::Token& token) {
   out.secret = token.secret.clone();
   out.expiry_seconds = token.expiry_seconds;
   out.hubs = token.hubs;
+  out.is_ephemeral = token.is_ephemeral;
   return out;
 }
 
