@@ -3,6 +3,8 @@
 #include <openssl/evp.h>
 #include <sodium/crypto_aead_chacha20poly1305.h>
 #include <sodium/crypto_aead_xchacha20poly1305.h>
+#include <sodium/crypto_verify_16.h>
+#include <sodium/utils.h>
 
 #include "base/assert.h"
 #include "base/writer.h"
@@ -10,7 +12,6 @@
 
 namespace ginnel::crypto {
 
-using detail::kDecrypt;
 using detail::kEncrypt;
 using detail::raw;
 using detail::update;
@@ -26,44 +27,106 @@ std::array<std::byte, kNonceBytes> make_nonce(std::uint64_t counter) {
   return out;
 }
 
-bool use_sodium(std::uint64_t counter, std::size_t bytes) {
-  return counter < kSodiumInitialMessages || bytes <= kSodiumBytesMax;
+bool use_sodium(std::uint64_t counter, ConstBytes aad) {
+  return counter < kSodiumInitialMessages || !aad.empty();
 }
 
 }  // namespace
 
-void Aead::Deleter::operator()(EVP_CIPHER_CTX* context) const { EVP_CIPHER_CTX_free(context); }
-
-void Aead::start(std::uint64_t counter, ConstBytes aad, int encrypt) {
-  if (!context_) {
-    context_.reset(EVP_CIPHER_CTX_new());
-    GINNEL_ASSERT(context_ != nullptr);
-    GINNEL_ASSERT(EVP_CipherInit_ex2(context_.get(), detail::openssl().chacha20_poly1305,
-                                     key_.raw(), nullptr, kEncrypt, nullptr) == 1);
+// The construction of RFC 8439 section 2.8, without associated data, from libcrypto's ChaCha20 and
+// Poly1305. libcrypto's own AEAD generates the Poly1305 key and a partial last block in separate
+// passes, each of which costs almost as much as eight blocks in one SIMD pass.
+class Aead::Context {
+ public:
+  explicit Context(const SymmetricKey& key) {
+    GINNEL_ASSERT(cipher_ && mac_);
+    GINNEL_ASSERT(EVP_CipherInit_ex2(cipher_.get(), detail::openssl().chacha20, key.raw(), nullptr,
+                                     kEncrypt, nullptr) == 1);
   }
-  const auto nonce = make_nonce(counter);
-  GINNEL_ASSERT(EVP_CipherInit_ex2(context_.get(), nullptr, nullptr, raw(ConstBytes(nonce)),
-                                   encrypt, nullptr) == 1);
-  GINNEL_ASSERT(update(context_.get(), nullptr, aad));
+
+  void seal(std::uint64_t counter, ConstBytes plaintext, Bytes out) {
+    alignas(kBlockBytes) Scratch scratch;
+    finish(start(counter, plaintext, scratch), plaintext, out);
+    authenticate(out.first(plaintext.size()), out.subspan(plaintext.size(), kTagBytes));
+  }
+
+  bool open(std::uint64_t counter, ConstBytes ciphertext, ConstBytes tag, Bytes out) {
+    alignas(kBlockBytes) Scratch scratch;
+    const ConstBytes head = start(counter, ciphertext, scratch);
+    std::array<std::byte, kTagBytes> expected;
+    authenticate(ciphertext, expected);
+    if (crypto_verify_16(raw(ConstBytes(expected)), raw(tag)) != 0) return false;
+    finish(head, ciphertext, out);
+    return true;
+  }
+
+ private:
+  static constexpr std::size_t kBlockBytes = 64;
+  static constexpr std::size_t kMacKeyBytes = 32;
+  // Block 0 and an Ethernet-sized packet.
+  using Scratch = std::array<std::byte, 24 * kBlockBytes>;
+
+  // Keys the MAC with block 0, and in the same pass encrypts or decrypts as much of `in` as fits
+  // into `scratch`. Returns that part.
+  ConstBytes start(std::uint64_t counter, ConstBytes in, Bytes scratch) {
+    const std::size_t size = std::min(in.size(), scratch.size() - kBlockBytes);
+    const Bytes blocks = scratch.first((size + 2 * kBlockBytes - 1) / kBlockBytes * kBlockBytes);
+    const Bytes head = blocks.subspan(kBlockBytes, size);
+    std::ranges::fill(blocks.first(kBlockBytes), std::byte{0});
+    std::ranges::fill(blocks.last(kBlockBytes), std::byte{0});
+    std::copy_n(in.data(), size, head.data());
+
+    std::array<std::byte, 4 + kNonceBytes> iv{};  // the block number, then the nonce
+    std::ranges::copy(make_nonce(counter), iv.begin() + 4);
+    GINNEL_ASSERT(EVP_CipherInit_ex2(cipher_.get(), nullptr, nullptr, raw(ConstBytes(iv)), kEncrypt,
+                                     nullptr) == 1);
+    GINNEL_ASSERT(update(cipher_.get(), raw(blocks), blocks));
+    GINNEL_ASSERT(EVP_MAC_init(mac_.get(), raw(blocks), kMacKeyBytes, nullptr) == 1);
+    sodium_memzero(blocks.data(), kMacKeyBytes);
+    return head;
+  }
+
+  // Writes the result of start(), followed by that for the rest of `in`.
+  void finish(ConstBytes head, ConstBytes in, Bytes out) {
+    std::copy_n(head.data(), head.size(), out.data());
+    GINNEL_ASSERT(update(cipher_.get(), raw(out.subspan(head.size())), in.subspan(head.size())));
+  }
+
+  void authenticate(ConstBytes ciphertext, Bytes tag) {
+    // Padding to 16 bytes, then the lengths of the associated data and the ciphertext.
+    std::array<std::byte, 32> buffer{};
+    Writer(Bytes(buffer).last(8)).u64le(ciphertext.size());
+    const ConstBytes trailer = ConstBytes(buffer).last(16 + (16 - ciphertext.size() % 16) % 16);
+    for (const ConstBytes part : {ciphertext, trailer})
+      GINNEL_ASSERT(EVP_MAC_update(mac_.get(), raw(part), part.size()) == 1);
+    std::size_t written = 0;
+    GINNEL_ASSERT(EVP_MAC_final(mac_.get(), raw(tag), &written, tag.size()) == 1);
+  }
+
+  std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)> cipher_{EVP_CIPHER_CTX_new(),
+                                                                          EVP_CIPHER_CTX_free};
+  std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> mac_{
+      EVP_MAC_CTX_new(detail::openssl().poly1305), EVP_MAC_CTX_free};
+};
+
+void Aead::Deleter::operator()(Context* context) const { delete context; }
+
+Aead::Context& Aead::context() {
+  if (!context_) context_.reset(new Context(key_));
+  return *context_;
 }
 
 std::size_t Aead::seal(std::uint64_t counter, ConstBytes aad, ConstBytes plaintext, Bytes out) {
   GINNEL_ASSERT(out.size() >= plaintext.size() + kTagBytes);
-  if (use_sodium(counter, plaintext.size())) {
+  if (use_sodium(counter, aad)) {
     detail::init_sodium();
     const auto nonce = make_nonce(counter);
     crypto_aead_chacha20poly1305_ietf_encrypt(raw(out), nullptr, raw(plaintext), plaintext.size(),
                                               raw(aad), aad.size(), nullptr, raw(ConstBytes(nonce)),
                                               key_.raw());
-    return plaintext.size() + kTagBytes;
+  } else {
+    context().seal(counter, plaintext, out);
   }
-  start(counter, aad, kEncrypt);
-  GINNEL_ASSERT(update(context_.get(), raw(out), plaintext));
-  const Bytes tag = out.subspan(plaintext.size(), kTagBytes);
-  int written = 0;
-  GINNEL_ASSERT(EVP_CipherFinal_ex(context_.get(), raw(tag), &written) == 1);
-  GINNEL_ASSERT(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_AEAD_GET_TAG, kTagBytes, tag.data()) ==
-                1);
   return plaintext.size() + kTagBytes;
 }
 
@@ -71,21 +134,13 @@ bool Aead::open(std::uint64_t counter, ConstBytes aad, ConstBytes sealed, Bytes 
   if (sealed.size() < kTagBytes) return false;
   const ConstBytes ciphertext = sealed.first(sealed.size() - kTagBytes);
   GINNEL_ASSERT(out.size() >= ciphertext.size());
-  if (use_sodium(counter, ciphertext.size())) {
-    detail::init_sodium();
-    const auto nonce = make_nonce(counter);
-    return crypto_aead_chacha20poly1305_ietf_decrypt(raw(out), nullptr, nullptr, raw(sealed),
-                                                     sealed.size(), raw(aad), aad.size(),
-                                                     raw(ConstBytes(nonce)), key_.raw()) == 0;
-  }
-  start(counter, aad, kDecrypt);
-  std::array<std::byte, kTagBytes> tag;
-  std::ranges::copy(sealed.last(kTagBytes), tag.begin());
-  GINNEL_ASSERT(EVP_CIPHER_CTX_ctrl(context_.get(), EVP_CTRL_AEAD_SET_TAG, kTagBytes, tag.data()) ==
-                1);
-  if (!update(context_.get(), raw(out), ciphertext)) return false;
-  int written = 0;
-  return EVP_CipherFinal_ex(context_.get(), raw(Bytes(tag)), &written) == 1;
+  if (!use_sodium(counter, aad))
+    return context().open(counter, ciphertext, sealed.last(kTagBytes), out);
+  detail::init_sodium();
+  const auto nonce = make_nonce(counter);
+  return crypto_aead_chacha20poly1305_ietf_decrypt(raw(out), nullptr, nullptr, raw(sealed),
+                                                   sealed.size(), raw(aad), aad.size(),
+                                                   raw(ConstBytes(nonce)), key_.raw()) == 0;
 }
 
 std::size_t xaead_seal(const SymmetricKey& key, const XNonce& nonce, ConstBytes aad,

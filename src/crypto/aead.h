@@ -1,13 +1,11 @@
 // ChaCha20-Poly1305 (RFC 8439) with counter nonces, and XChaCha20-Poly1305 with random nonces.
 //
-// libsodium, which needs no context, handles short messages and the first messages under a key.
-// libcrypto handles the rest: it is faster, but needs a 1 KiB context, allocated on first use. A
-// mostly idle session therefore stores only its key.
+// libsodium, which needs no context, handles the first messages under a key and those with
+// associated data. libcrypto handles the rest: it is faster, but needs about 1 KiB of contexts,
+// allocated on first use. A mostly idle session therefore stores only its key.
 //
 // Not thread-safe. Never seal twice with the same (key, counter) pair.
 #pragma once
-#include <openssl/types.h>
-
 #include <memory>
 
 #include "crypto/keys.h"
@@ -17,8 +15,6 @@ namespace ginnel::crypto {
 inline constexpr std::size_t kTagBytes = 16;
 inline constexpr std::size_t kXNonceBytes = 24;
 using XNonce = std::array<std::uint8_t, kXNonceBytes>;
-// Plaintexts up to this size use libsodium.
-inline constexpr std::size_t kSodiumBytesMax = 512;
 // Counters below this value use libsodium.
 inline constexpr std::uint64_t kSodiumInitialMessages = 512;
 
@@ -37,13 +33,14 @@ class Aead {
   [[nodiscard]] bool open(std::uint64_t counter, ConstBytes aad, ConstBytes sealed, Bytes out);
 
  private:
-  void start(std::uint64_t counter, ConstBytes aad, int encrypt);
+  class Context;
+  struct Deleter {
+    void operator()(Context* context) const;
+  };
+  Context& context();
 
   SymmetricKey key_;
-  struct Deleter {
-    void operator()(EVP_CIPHER_CTX* context) const;  // wipes the key
-  };
-  std::unique_ptr<EVP_CIPHER_CTX, Deleter> context_;  // created lazily
+  std::unique_ptr<Context, Deleter> context_;  // created lazily
 };
 
 // As Aead, with a 24-byte nonce that may be random (draft-irtf-cfrg-xchacha).

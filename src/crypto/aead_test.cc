@@ -44,25 +44,6 @@ TEST(Aead, RoundTripsInPlace) {
   }
 }
 
-// libsodium seals small packets, libcrypto the others.
-TEST(Aead, MatchesLibsodiumAroundSizeThreshold) {
-  const SymmetricKey key = test_key();
-  Aead aead(key);
-  const std::array<unsigned char, 12> nonce{0, 0, 0, 0, 9};
-  for (std::size_t size = 480; size <= 544; ++size) {
-    const ByteVector plaintext(size, std::byte{0x5a});
-    ByteVector actual(size + kTagBytes);
-    ByteVector expected(size + kTagBytes);
-    aead.seal(9, bytes_of("aad"), plaintext, actual);
-    crypto_aead_chacha20poly1305_ietf_encrypt(
-        reinterpret_cast<unsigned char*>(expected.data()), nullptr,
-        reinterpret_cast<const unsigned char*>(plaintext.data()), size,
-        reinterpret_cast<const unsigned char*>("aad"), 3, nullptr, nonce.data(), key.raw());
-    ASSERT_EQ(actual, expected) << size;
-    ASSERT_TRUE(aead.open(9, bytes_of("aad"), expected, expected)) << size;
-  }
-}
-
 TEST(Aead, RejectsBitFlipsWrongCounterAndWrongAad) {
   Aead aead(test_key());
   const ByteVector aad = to_vector(bytes_of("aad"));
@@ -89,29 +70,41 @@ TEST(Aead, RejectsTruncation) {
   }
 }
 
-// The backend depends on the message size and counter.
-TEST(Aead, BothBackendsMatchLibsodium) {
+TEST(Aead, LibcryptoBackendMatchesLibsodiumAtEverySize) {
   const SymmetricKey key = test_key();
-  const ByteVector aad = to_vector(bytes_of("aad"));
-  for (const std::size_t size : {kSodiumBytesMax, kSodiumBytesMax + 1, std::size_t{1420}}) {
-    for (const std::uint64_t counter : {kSodiumInitialMessages - 1, kSodiumInitialMessages}) {
-      std::array<std::byte, 12> nonce{};
-      Writer(nonce).zeros(4).u64le(counter);
-      const ByteVector text(size, std::byte{0x5a});
-      ByteVector expected(size + kTagBytes);
-      crypto_aead_chacha20poly1305_ietf_encrypt(
-          reinterpret_cast<unsigned char*>(expected.data()), nullptr,
-          reinterpret_cast<const unsigned char*>(text.data()), size,
-          reinterpret_cast<const unsigned char*>(aad.data()), aad.size(), nullptr,
-          reinterpret_cast<const unsigned char*>(nonce.data()), key.raw());
-      Aead aead(key);
-      ByteVector actual(size + kTagBytes);
-      EXPECT_EQ(aead.seal(counter, aad, text, actual), actual.size());
-      EXPECT_EQ(actual, expected) << size << ", " << counter;
-      ASSERT_TRUE(aead.open(counter, aad, expected, expected)) << size << ", " << counter;
-      EXPECT_TRUE(equal(ConstBytes(expected).first(size), text)) << size << ", " << counter;
-    }
+  Aead aead(key);
+  Rng rng = Rng::from_seed(1);
+  for (ByteVector text; text.size() <= 3200; text.push_back(static_cast<std::byte>(rng.u32()))) {
+    const std::uint64_t counter = rng.u64() | kSodiumInitialMessages;
+    std::array<std::byte, 12> nonce{};
+    Writer(nonce).zeros(4).u64le(counter);
+    ByteVector expected(text.size() + kTagBytes);
+    crypto_aead_chacha20poly1305_ietf_encrypt(
+        reinterpret_cast<unsigned char*>(expected.data()), nullptr,
+        reinterpret_cast<const unsigned char*>(text.data()), text.size(), nullptr, 0, nullptr,
+        reinterpret_cast<const unsigned char*>(nonce.data()), key.raw());
+    ByteVector buffer(expected.size());
+    const ConstBytes in_place = ConstBytes(buffer).first(text.size());
+    aead.seal(counter, {}, text, buffer);
+    ASSERT_EQ(buffer, expected) << text.size();
+    ASSERT_TRUE(aead.open(counter, {}, buffer, buffer)) << text.size();
+    ASSERT_TRUE(equal(in_place, text)) << text.size();
+    aead.seal(counter, {}, in_place, buffer);
+    ASSERT_EQ(buffer, expected) << text.size();
   }
+}
+
+TEST(Aead, LibcryptoBackendRejectsTampering) {
+  Aead aead(test_key());
+  ByteVector sealed(1600 + kTagBytes), out(1600);
+  aead.seal(kSodiumInitialMessages, {}, out, sealed);
+  EXPECT_FALSE(aead.open(kSodiumInitialMessages + 1, {}, sealed, out));
+  for (std::byte& byte : sealed) {
+    byte ^= std::byte{1};
+    EXPECT_FALSE(aead.open(kSodiumInitialMessages, {}, sealed, out));
+    byte ^= std::byte{1};
+  }
+  EXPECT_TRUE(aead.open(kSodiumInitialMessages, {}, sealed, out));
 }
 
 TEST(Aead, AllocatesContextLazilyAndOnce) {
@@ -129,8 +122,7 @@ TEST(Aead, AllocatesContextLazilyAndOnce) {
     return ginnel::testing::allocations() - before;
   };
   EXPECT_EQ(count_allocations(1420, kSodiumInitialMessages), 0u);
-  EXPECT_EQ(count_allocations(kSodiumBytesMax, 10'000), 0u);
-  EXPECT_GT(count_allocations(1420, 10'001), 0u);
+  EXPECT_GT(count_allocations(1420, kSodiumInitialMessages + 1), 0u);
   EXPECT_EQ(count_allocations(1420, 20'000), 0u);
   const auto before = ginnel::testing::allocations();
   const ByteVector control(1000);

@@ -10,7 +10,7 @@ namespace {
 
 OpenSsl fetch() {
   GINNEL_ASSERT(OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr) == 1);
-  OpenSsl out{EVP_CIPHER_fetch(nullptr, "ChaCha20-Poly1305", nullptr),
+  OpenSsl out{EVP_CIPHER_fetch(nullptr, "ChaCha20", nullptr),
               EVP_CIPHER_fetch(nullptr, "AES-128-GCM", nullptr),
               EVP_CIPHER_fetch(nullptr, "AES-192-GCM", nullptr),
               EVP_CIPHER_fetch(nullptr, "AES-256-GCM", nullptr),
@@ -20,8 +20,9 @@ OpenSsl fetch() {
               EVP_MD_fetch(nullptr, "BLAKE2S-256", nullptr),
               EVP_MD_fetch(nullptr, "SHA256", nullptr),
               EVP_MD_fetch(nullptr, "SHA1", nullptr),
-              EVP_MAC_fetch(nullptr, "BLAKE2SMAC", nullptr)};
-  GINNEL_ASSERT(out.chacha20_poly1305 != nullptr);
+              EVP_MAC_fetch(nullptr, "BLAKE2SMAC", nullptr),
+              EVP_MAC_fetch(nullptr, "POLY1305", nullptr)};
+  GINNEL_ASSERT(out.chacha20 != nullptr);
   GINNEL_ASSERT(out.aes_128_gcm != nullptr);
   GINNEL_ASSERT(out.aes_192_gcm != nullptr);
   GINNEL_ASSERT(out.aes_256_gcm != nullptr);
@@ -32,6 +33,7 @@ OpenSsl fetch() {
   GINNEL_ASSERT(out.sha256 != nullptr);
   GINNEL_ASSERT(out.sha1 != nullptr);
   GINNEL_ASSERT(out.blake2s_mac != nullptr);
+  GINNEL_ASSERT(out.poly1305 != nullptr);
   return out;
 }
 

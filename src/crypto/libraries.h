@@ -9,7 +9,7 @@ namespace ginnel::crypto::detail {
 // Cached libcrypto algorithms: fetching takes a lock and costs more than most operations. The
 // OpenSSL configuration file is not loaded, so behavior does not depend on the host.
 struct OpenSsl {
-  const EVP_CIPHER* chacha20_poly1305;
+  const EVP_CIPHER* chacha20;
   const EVP_CIPHER* aes_128_gcm;
   const EVP_CIPHER* aes_192_gcm;
   const EVP_CIPHER* aes_256_gcm;
@@ -20,6 +20,7 @@ struct OpenSsl {
   const EVP_MD* sha256;
   const EVP_MD* sha1;
   EVP_MAC* blake2s_mac;
+  EVP_MAC* poly1305;
 };
 const OpenSsl& openssl();
 
