@@ -16,6 +16,7 @@ nav:
       - guides/two-hosts.md
       - guides/ssh-and-a-database.md
       - guides/site-behind-a-router.md
+      - guides/dns.md
       - guides/wireguard-clients.md
       - guides/administration.md
       - guides/runbooks.md
@@ -58,6 +59,7 @@ nav:
       - design/election.md
       - design/acl.md
       - design/host-network.md
+      - design/userspace.md
       - design/runtime.md
       - design/testing.md
   - Project:

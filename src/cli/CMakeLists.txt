@@ -30,12 +30,12 @@ ginnel_module(cli COLD
     lock_guard.cc lock_holder.cc no_daemon.cc other_networks.cc parse.cc progress.cc qr_code.cc render.cc
     render_bench.cc render_host.cc run.cc standard_streams.cc table.cc tag_args.cc tar.cc
     commands/acl.cc commands/admin.cc commands/backup.cc commands/bench.cc commands/cluster.cc
-    commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc
+    commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc commands/dns.cc
     commands/files.cc commands/forward.cc commands/gossip.cc commands/hub_moved.cc commands/key.cc
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
     commands/node_attributes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
-    top/top_view.cc
+    top/top_view.cc commands/nc.cc
   DEPS ginnel_apps ginnel_daemon ginnel_version
   TESTS bugreport_test.cc commands_test.cc completion_test.cc document_test.cc filter_test.cc
     help_test.cc parse_test.cc progress_test.cc render_bench_test.cc render_test.cc

@@ -34,6 +34,7 @@ void Node::handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverInd
   if (pair != session->key_pairs.end()) session->key_pair_created = (*pair)->created();
   record_activity(arrived, *session, from);
   sources_.handle_authenticated(now, *session, from, local);
+  link_repair_.check_path(now, *session, paths_.rtt(*session));
   session->rx_bytes += plaintext.size();
   handle_plaintext(now, *session, from, plaintext);
 }
@@ -65,10 +66,12 @@ void Node::sweep_traffic(Instant now) {
     const dataplane::PeerCounters& traffic = *session->traffic;
     if (has_changed(traffic.expected_received_ns, session->swept_received_ns) && session->route) {
       record_activity(Instant{session->swept_received_ns}, *session, *session->route);
+      state_.idle.record_use(Instant{traffic.last_received_ns.load()});
       link_repair_.check_path(now, *session, paths_.rtt(*session));
     }
     if (!has_changed(traffic.last_sent_ns, session->swept_sent_ns) || !session->route) continue;
     session->mark_used(now);
+    state_.idle.record_use(now);
     paths_.handle_sent(now, Instant{session->swept_sent_ns}, *session);
     paths_.start_mtu_discovery(now, *session);
   }

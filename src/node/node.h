@@ -10,6 +10,7 @@
 #pragma once
 #include "node/acl/acl_enforcer.h"
 #include "node/connector.h"
+#include "node/dns/network_dns.h"
 #include "node/endpoints/source_selector.h"
 #include "node/forwarding_table.h"
 #include "node/gossip/cluster.h"
@@ -65,6 +66,8 @@ class Node final : ChangeObserver,
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
   const AclEnforcer& access() const { return access_; }
+  NetworkDns& dns() { return dns_; }
+  const NetworkDns& dns() const { return dns_; }
   LockService& locks() { return locks_; }
   WgClientManager& wg_clients() { return wg_clients_; }
   WgClientRegistry& wg_registry() { return wg_registry_; }
@@ -74,6 +77,7 @@ class Node final : ChangeObserver,
   CertificateManager& certificate() { return certificate_; }
   const HubClient& hub_client() const { return hub_client_; }
   const StatusView& status() const { return status_; }
+  const IdleTracker& idle() const { return state_.idle; }
   LinkMap& link_map() { return link_map_; }
   LinkRepairManager& link_repair() { return link_repair_; }
   const RelayShaper& relay_shaper() const { return relay_shaper_; }
@@ -85,6 +89,7 @@ class Node final : ChangeObserver,
   Result<Id, Error> resolve(std::string_view peer) const { return resolver_.resolve(peer); }
   bool is_ambiguous(std::string_view peer) const { return state_.directory.is_ambiguous(peer); }
   bool is_unresolvable(std::string_view peer) const { return resolver_.is_unresolvable(peer); }
+  const Pins& pins() const { return state_.trust.pins(); }
   const Directory& directory() const { return state_.directory; }
   const SessionTable& sessions() const { return state_.sessions; }
   void change_settings(const Settings& settings);
@@ -170,6 +175,7 @@ class Node final : ChangeObserver,
   void handle_session_closing(Session& session, const Error& reason) override;
   void nodes_changed(Instant now) override;
   void hubs_changed(Instant now) override;
+  void registrations_changed(Instant now) override { cluster_.handle_nodes_changed(now); }
   void cluster_left(Instant now) override { deregistration_.start(now); }
   void registry_changed(Instant now) override { admission_.schedule_store(now); }
   void master_changed(Instant now) override;
@@ -192,6 +198,10 @@ class Node final : ChangeObserver,
   SenderRole sender_of(const Session& session) const;
   bool authorize_frame(Instant now, Session& session, const wire::Frame& frame);
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);
+  void handle_frames(Instant now, Session& session, const wireguard::Route& from,
+                     ConstBytes packet);
+  bool handle_stream_frame(Instant now, Session& session, const wire::Frame& frame);
+  void handle_outcomes(Instant now, Session& session);
   void handle_stream_events(Instant now, Session& session);
   void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
 
@@ -201,6 +211,7 @@ class Node final : ChangeObserver,
   std::optional<Instant> next_deadline(const Session& session) const;
   void schedule_session(Instant now, Session& session);
   void handle_session_timeout(Instant now, Session& session);
+  void handle_idle_change(Instant now);
   void sweep_traffic(Instant now);
 
   NodeState state_;
@@ -228,6 +239,7 @@ class Node final : ChangeObserver,
   Connector connector_;
   ForwardingTableBuilder table_builder_;
   AclEnforcer access_;
+  NetworkDns dns_;
   StatusView status_;
   LinkMap link_map_;
   PeerResolver resolver_;

@@ -1,137 +1,31 @@
-"""Coexistence with containers, firewalls, VPNs and DNS servers, and defenses against a hostile LAN.
-
-    laptop   a node whose default gateway, `cafe`, is hostile
-    hub      a node that serves as subnet router and exit node
-    printer  a host in the office subnet behind the hub
-    web      a public host without Ginnel
-"""
-import contextlib
+"""Coexistence with containers, firewalls, VPNs and DNS servers, and defenses against a hostile LAN."""
 import json
 import re
 import shutil
 import socket
-import subprocess
 from pathlib import Path
 
 import pytest
 
-from support import SOURCE_DIR
+from support.host_lab import (CAFE, CONTAINER, EVERYTHING, EXIT_ANSWER, FORWARDING, HUB, LAPTOP, OFFICE, PRINTER, WEB,
+                              Lab, assert_reaches, in_mounts_of)
 from support.isolation import mount_namespace
-from support.lab import World
-from support.mesh import Mesh, NodeFailed
-from support.netns import Namespace, call
+from support.mesh import NodeFailed
+from support.netns import call
 from support.polling import wait_for
 from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns, route_states
+from support.resolved import Resolved
 from support.wireguard_go import WireGuardGo
 
 pytestmark = pytest.mark.netns
 
-# Each pair is (IPv4, IPv6).
-EVERYTHING = ("0.0.0.0/0", "::/0")
-OFFICE, PRINTER = ("10.1.0.0/24", "fd01::/64"), ("10.1.0.2", "fd01::2")
-CAFE, LAPTOP = ("192.168.10.1", "2001:db8:a:1::1"), ("192.168.10.2", "2001:db8:a:1::2")
-HUB, WEB = ("203.0.113.2", "2001:db8:ff00::2"), ("203.0.113.4", "2001:db8:ff01::2")
-CONTAINER = ("10.17.0.2", "fd17::2")
-FORWARDING = {"net/ipv4/ip_forward": 1, "net/ipv6/conf/all/forwarding": 1}
-EXIT_ANSWER = "192.0.2.7"
-DOCKER_NAT = """table inet docker {
-  chain published {
-    type nat hook prerouting priority -100
-    fib daddr type local tcp dport 8080 dnat ip to 10.17.0.2
-    fib daddr type local tcp dport 8080 dnat ip6 to fd17::2
-  }
-  chain outbound { type nat hook postrouting priority 100; iifname net17 masquerade; }
-}"""
-LEAK_COUNTER = """table inet leaks {
-  chain count { type filter hook prerouting priority -400; udp dport 4444 counter; }
-}"""
-
-
-class Lab:
-    def __init__(self, ginnel, stack):
-        self.stack = stack
-        self.world = stack.enter_context(World(["portrestricted+v6"], hubs=2))
-        for host in self.world.peers + self.world.hubs:
-            host.ns.sysctl({"net/ipv4/ip_forward": 0})
-        mesh = stack.enter_context(Mesh(ginnel, self.world))
-        self.dir = Path(mesh.workdir)
-        self.hub, self.laptop = mesh.hubs[0], mesh.peers[0]
-        self.cafe, self.web = self.world.sites[0].edge, self.world.hubs[1].ns
-        self.printer = self.attach(self.hub, 1)
-        self.cafe.run("nft", "-f", "-", text=LEAK_COUNTER)
-        assert_reaches(self.laptop.ns, *self.hub.addresses)
-
-    def attach(self, node, number, name=None):
-        """Returns a new host at 10.N.0.2 and fdNN::2, whose gateway is the node."""
-        ns, v4, v6 = Namespace(f"{self.world.prefix}net{number}"), f"10.{number}.0.", f"fd{number:02}::"
-        call("ip", "netns", "add", ns.name)
-        self.stack.callback(call, "ip", "netns", "del", ns.name)
-        name = name or f"net{number}"
-        node.ns.ip([f"link add {name} up type veth peer name eth0 netns {ns.name}",
-                    f"address add {v4}1/24 dev {name}", f"address add {v6}1/64 dev {name} nodad"])
-        ns.ip(["link set eth0 up", f"address add {v4}2/24 dev eth0", f"address add {v6}2/64 dev eth0 nodad",
-               f"route add default via {v4}1", f"route add ::/0 via {v6}1"])
-        return ns
-
-    def start_container(self, node):
-        """Does what Docker does for a container that publishes port 8080."""
-        node.ns.sysctl(FORWARDING)
-        node.ns.run("nft", "-f", "-", text=DOCKER_NAT)
-        container = self.attach(node, 17)
-        listener = self.stack.enter_context(container.socket(socket.AF_INET6, socket.SOCK_STREAM))
-        listener.bind(("::", 8080))
-        listener.listen()
-        return container
-
-    def route(self, *ranges):
-        for subnet in ranges:
-            self.hub.cli("route", "add", subnet)
-            self.laptop.cli("route", "accept", subnet, "--via", "hub")
-        for subnet in ranges:
-            self.wait_for_state(subnet, "active")
-
-    def wait_for_state(self, subnet, state):
-        wait_for(f"{subnet} is {state}", lambda: route_states(self.laptop, subnet) == {"hub": state})
-
-    def leaks(self, *addresses):
-        """Returns the addresses for which the laptop's gateway sees a packet in the clear."""
-        def leaks_to(address):
-            before = self.cafe.run("nft", "list table inet leaks")
-            with self.laptop.ns.socket(family_of(address)) as sender, contextlib.suppress(OSError):
-                sender.sendto(b"secret", (address, 4444))
-            return self.cafe.run("nft", "list table inet leaks") != before
-        return tuple(filter(leaks_to, addresses))
-
-    def spawn(self, ns, *command):
-        process = self.stack.enter_context(subprocess.Popen(ns.command(*command)))
-        self.stack.callback(process.kill)
-        return process
-
-    def start_dnsmasq(self, ns, answer):
-        """Starts a server on the wildcard address, and returns the path of its query log."""
-        log = self.dir / f"{ns.name}.dns"
-        self.spawn(ns, "dnsmasq", "-k", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts",
-                   f"--address=/#/{answer}", "--log-queries", f"--log-facility={log}")
-        wait_for("dnsmasq starts", lambda: query_dns(ns, "127.0.0.1", "ready.example") == answer)
-        return log
-
-    def start_hub_resolver(self):
-        in_mounts_of(self.hub.process, "mount --bind /dev/null /etc/resolv.conf")  # selects 127.0.0.1
-        self.start_dnsmasq(self.hub.ns, EXIT_ANSWER)
+# Some DHCP clients, such as udhcpc, set no lifetime.
+LIFETIMES = pytest.mark.parametrize("lifetime", ["600", "forever"])
 
 
 @pytest.fixture
 def lab(ginnel, exit_stack):
     return Lab(ginnel, exit_stack)
-
-
-def in_mounts_of(process, script, check=True):
-    return call("nsenter", "-m", "-n", "-t", str(process.pid), "sh", "-ec", script, check=check)
-
-
-def assert_reaches(ns, *addresses):
-    for address in addresses:
-        wait_for(f"{ns.name} reaches {address}", lambda: can_ping(ns, address))
 
 
 def can_connect(ns, address, port):
@@ -383,7 +277,8 @@ def test_acl_test_accepts_selectors(lab):
     assert allows("*", "lock/x") and not allows("*", "lock/y")
 
 
-def test_routes_from_the_lan_do_not_divert_traffic(lab):
+@LIFETIMES
+def test_routes_from_the_lan_do_not_divert_traffic(lab, lifetime):
     def inject(ranges, protocols=("dhcp", "ra")):
         lab.laptop.ns.ip([f"route add {to} via {via} proto {by}" for to, via, by in zip(ranges, CAFE, protocols)])
 
@@ -397,7 +292,7 @@ def test_routes_from_the_lan_do_not_divert_traffic(lab):
     lab.route(*OFFICE, *EVERYTHING)
     inject(PRINTER)
     inject(("192.0.0.0/4", "2000::/4"))
-    lab.laptop.ns.ip([f"address add {address} dev eth0 valid_lft 600 preferred_lft 0"
+    lab.laptop.ns.ip([f"address add {address} dev eth0 valid_lft {lifetime} preferred_lft 0"
                       for address in ("203.0.113.5/30", "2001:db8:ff01::5/64")])
     lab.laptop.stop()
     lab.laptop.up()
@@ -407,12 +302,13 @@ def test_routes_from_the_lan_do_not_divert_traffic(lab):
     wait_for("the administrator's routes apply", lambda: lab.leaks(*WEB) == WEB)
 
 
-def test_subnets_from_the_lan(lab):
+@LIFETIMES
+def test_subnets_from_the_lan(lab, lifetime):
     """They are reported, and with the kill switch they divert nothing."""
     laptop, member = lab.laptop, lab.hub.addresses[0]
     lab.route(*OFFICE)
     neighbor = member.rsplit(".", 1)[0] + ".251/24"
-    laptop.ns.ip([f"address add {address} dev eth0 valid_lft 600 preferred_lft 0"
+    laptop.ns.ip([f"address add {address} dev eth0 valid_lft {lifetime} preferred_lft 0"
                   for address in ("10.1.0.5/29", "fd01::5/64", neighbor)])
     for subnet in OFFICE:
         wait_for(f"{subnet} is reported", lambda: f"{subnet} out of the tunnel" in str(laptop.status()["health"]))
@@ -424,6 +320,43 @@ def test_subnets_from_the_lan(lab):
     lab.hub.cli("route", "rm", OFFICE[0])
     lab.wait_for_state(OFFICE[0], "waiting")
     assert "ginnel0" in laptop.ns.run("ip", "route", "get", PRINTER[0])
+
+
+@pytest.mark.parametrize("length", [24, 16, 8])
+def test_lan_starts_to_overlap_the_overlay(lab, length):
+    """The LAN works, but can neither capture nor use the address of a member."""
+    laptop, member = lab.laptop, lab.hub.addresses[0]
+    own = laptop.addresses[0]
+    candidates = (f"{member.rsplit('.', 1)[0]}.{host}" for host in range(250, 254))
+    gateway, leased, *_ = (address for address in candidates if address not in (member, own))
+    link = lab.cafe.run("ip", "route", "get", LAPTOP[0]).split()[2]
+    lab.cafe.ip([f"address add {gateway}/{length} dev {link}", f"address add {member} dev lo",
+                 f"route add {own} via {leased}"])
+    laptop.ns.ip([f"address add {leased}/{length} dev eth0"])
+    assert_reaches(lab.cafe, leased)
+    assert observed_source(laptop.ns, lab.cafe, gateway) == leased
+    assert observed_source(laptop.ns, lab.hub.ns, member) == own
+    assert not problems(laptop) and "overlaps the overlay" in str(laptop.status()["health"])
+    with laptop.ns.socket(socket.AF_INET) as service:
+        service.bind(("0.0.0.0", 5000))
+        service.settimeout(TIMEOUT)
+        for source, destination in ((gateway, own), (member, leased), (gateway, leased)):
+            with lab.cafe.socket(socket.AF_INET) as sender:
+                sender.bind((source, 0))
+                sender.sendto(f"{source} {destination}".encode(), (destination, 5000))
+        assert service.recv(100).decode() == f"{gateway} {leased}"
+    phone = lab.hub.json("wg", "export", "phone")["addresses"][0]
+    wait_for("a new member is protected", lambda: "eth0" not in laptop.ns.run("ip", "route", "get", phone))
+    lab.hub.cli("revoke", "phone")
+    lab.route(EVERYTHING[0])
+    wait_for("the LAN also works with an exit node", lambda: lab.leaks(gateway))
+    lab.hub.stop()
+    laptop.cli("config", "reload")
+    delete_rules(laptop.ns)
+    assert not lab.leaks(member)
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.cli("config", "reload")
+    assert not lab.leaks(gateway)
 
 
 def test_restart_without_a_hub_does_not_leak(lab):
@@ -486,6 +419,45 @@ def test_kill_switch_without_a_tun_device(lab):
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
 
 
+def test_kill_switch_after_a_failed_start(lab):
+    laptop = lab.laptop
+    config, key, journal = (Path(laptop.dir, name) for name in ("ginnel.toml", "state/identity.key", "state/host-changes"))
+
+    def reboot():
+        laptop.ns.run("nft", "flush ruleset")
+        delete_rules(laptop.ns)
+        journal.write_text("earlier-" + journal.read_text())
+        wait_for("nothing is blocked", lambda: lab.leaks(*WEB) == WEB)
+
+    def leaks_after_failed_start(path, text):
+        original = path.read_bytes()
+        path.write_text(text)
+        with pytest.raises(NodeFailed, match="exited"):
+            laptop.up()
+        path.write_bytes(original)
+        return lab.leaks(*WEB)
+
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    assert not leaks_after_failed_start(key, "corrupt")
+    reboot()
+    assert not leaks_after_failed_start(config, "[syntax error")
+    laptop.ns.run("nft", "flush ruleset")
+    with laptop.ns.socket(socket.AF_INET) as occupant:
+        occupant.bind(("0.0.0.0", 7800))
+        laptop.cli("config", "set", "node.listen", "0.0.0.0:7800")
+        assert not leaks_after_failed_start(config, config.read_text())
+    laptop.up()
+    assert_reaches(laptop.ns, *WEB)
+    laptop.stop()
+    reboot()
+    laptop.cli("config", "set", "routes.kill_switch", "false")
+    laptop.up()
+    laptop.stop()
+    assert leaks_after_failed_start(config, "[syntax error") == WEB
+
+
 def test_kill_switch_can_be_lifted_after_a_change_of_identity(lab):
     laptop = lab.laptop
     laptop.cli("config", "set", "routes.kill_switch", "true")
@@ -527,24 +499,12 @@ def test_dns_goes_through_the_exit_node(lab):
     assert "secret" not in log.read_text() and "vpn.example.org" in log.read_text()
 
 
-@pytest.mark.requires("dnsmasq")
+@pytest.mark.requires("dnsmasq", "dbus-daemon", "busctl")
 def test_systemd_resolved_does_not_leak(lab):
-    unpacked = SOURCE_DIR / "build/resolved/root"
-    programs = [*unpacked.glob("**/lib/systemd/systemd-resolved"), *Path("/lib/systemd").glob("systemd-resolved")]
-    if not programs:
-        pytest.skip("needs systemd-resolved; run ./dev deps interop")
     log = lab.start_dnsmasq(lab.cafe, HUB[0])
     lab.start_hub_resolver()
-    index = json.loads(lab.laptop.ns.run("ip", "-json", "link", "show", "eth0"))[0]["ifindex"]
-    (lab.dir / "passwd").write_text("systemd-resolve:x:65534:65534::/:/bin/false\n")
-    libraries = ":".join(map(str, unpacked.glob("usr/lib/*/systemd")))
     # A server that belongs to a link, as one from DHCP does, makes resolved bypass the routing rules.
-    lab.spawn(lab.laptop.ns, "sh", "-ec", f"""
-        mount --bind /dev/null /etc/resolv.conf; mount --bind {lab.dir}/passwd /etc/passwd
-        mount -t tmpfs none /run; mkdir -p /run/systemd/resolve/netif
-        echo SERVERS={CAFE[0]} > /run/systemd/resolve/netif/{index}
-        chown -R 65534:65534 /run/systemd/resolve
-        LD_LIBRARY_PATH={libraries} exec {programs[0]}""")
+    Resolved(lab.stack, lab.laptop.ns, CAFE[0])
     wait_for("resolved uses the LAN", lambda: query_dns(lab.laptop.ns, "127.0.0.53", "before.example") == HUB[0])
     lab.route(EVERYTHING[0])
     wait_for("resolved uses the exit", lambda: query_dns(lab.laptop.ns, "127.0.0.53", "secret.example") == EXIT_ANSWER)

@@ -133,8 +133,8 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
   const auto conflict = io::find_range_conflict(*node.cidr, host.network->interfaces,
                                                 host.network->addresses, host.network->routes, own);
   if (!conflict) return ok(kCode, "the overlay range " + node.cidr->text() + " is free");
-  const char* const effect =
-      has_ipv4 ? "the overlay hides local addresses: " : "the overlay is IPv6-only on this host: ";
+  const char* const effect = has_ipv4 ? "the overlay may hide local addresses: "
+                                      : "the overlay is IPv6-only on this host: ";
   return {kCode, Severity::kWarning,
           effect + node.cidr->text() + " overlaps " + conflict->range.text() + " on " +
               conflict->interface,
@@ -173,7 +173,10 @@ Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
   if (daemon->tun) return ok(kCode, "the kernel routes and forwards packets as configured");
   if (node.config.routes.advertise.empty() && node.config.routes.accept.empty())
     return ok(kCode, "no routes are configured");
-  return {kCode, Severity::kError, "the configured routes have no effect without a TUN device",
+  if (node.config.routes.advertise.empty() && (!wants_tun(node) || node.config.proxy.listen))
+    return ok(kCode, "the proxy and `ginnel nc` use the accepted routes");
+  return {kCode, Severity::kError,
+          "the configured routes do not apply to this host without a TUN device",
           "ginnel help E_NO_TUN"};
 }
 

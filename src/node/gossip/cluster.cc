@@ -13,12 +13,15 @@ constexpr Nanoseconds kRecentUseWindow = 120s;
 // Gossip targets are refreshed infrequently, because a refresh visits every session, which is
 // expensive on a hub.
 constexpr Nanoseconds kRefreshInterval = 2s;
-// Up to this size, also refresh when a member joins. Otherwise early broadcasts would travel only
-// through the hub, which gossips to a subset of its nodes.
-constexpr std::size_t kSmallNetworkPeers = 32;
+constexpr Nanoseconds kChangeBatchDelay = 50ms;
+// A hub gossips with a new session for this long before it has registered.
+constexpr Nanoseconds kRegistrationGrace = 2s;
 // Shared data is not persisted. A restarted hub waits this long for a node that still has it.
 constexpr Nanoseconds kHubSyncGrace = 15s;
 static_assert(kHubSyncGrace + 3s <= swim::metadata::kWriteSyncTimeout);
+// The manifest matters only for entries older than kRelayAgeMax, so it may lag behind the store.
+constexpr Nanoseconds kFirstManifestDelay = 60s;
+constexpr Nanoseconds kManifestInterval = 600s;
 
 MemberState to_public_state(swim::State state) {
   switch (state) {
@@ -46,15 +49,23 @@ struct MemberOfEvent {
 
 }  // namespace
 
-void GossipCluster::start(Instant now, ByteVector stored_tags, Rng rng) {
+void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
   if (!config_.gossip) return;
+  if (config_.hub) manifest_ = swim::metadata::Manifest::parse(stored.kv_manifest);
+  manifest_due_ = now + kFirstManifestDelay;
   gossip_ = std::make_unique<Gossip>(Gossip::Options{.self = self_,
                                                      .identity = identity_,
                                                      .config = *config_.gossip,
-                                                     .stored_tags = std::move(stored_tags),
+                                                     .stored_tags = stored.tags,
                                                      .wall = wall(now),
-                                                     .acl = acl_},
+                                                     .acl = acl_,
+                                                     .manifest = &manifest_},
                                      directory_, trust_.pins(), std::move(rng), now);
+}
+
+void GossipCluster::store_manifest(Instant now) {
+  manifest_due_ = now + kManifestInterval;
+  if (manifest_.update(agent()->shared().store())) out_.store("kv-manifest", manifest_.write());
 }
 
 // A peer waits indefinitely, since it depends on its hubs anyway.
@@ -110,12 +121,9 @@ void GossipCluster::session_down(const Id& id) {
   if (gossip_) gossip_->session_down(id);
 }
 
-void GossipCluster::resume(Instant now, const Id& id) {
-  if (gossip_) gossip_->resume(now, id);
-}
-
-void GossipCluster::handle_path_change(Instant now, const Id& id) {
-  if (gossip_) gossip_->handle_path_change(now, id);
+void GossipCluster::handle_outcome(Instant now, const Session& session,
+                                   const recovery::PacketOutcome& outcome) {
+  if (gossip_ && session.id) gossip_->handle_outcome(now, *session.id, outcome);
 }
 
 void GossipCluster::set_certified(Instant now, const PeerRecord& self) {
@@ -129,29 +137,68 @@ void GossipCluster::rename(Instant now, Rng rng) {
       {.self = self_, .identity = identity_, .config = *config_.gossip, .wall = wall(now)},
       std::move(rng), now);
   await_sync(now, was_synced);
+  handle_nodes_changed(now);
 }
 
 void GossipCluster::set_clock(Instant now, Wall wall) {
   if (gossip_) gossip_->agent().set_clock(now, wall);
 }
 
+void GossipCluster::handle_nodes_changed(Instant now) {
+  if (gossip_ && !changes_due_) changes_due_ = now + kChangeBatchDelay;
+}
+
+// A peer that has lost its hubs gossips with its neighbors, which then stand in for them.
+void GossipCluster::track_stranded(Instant now, const Id& id) {
+  const Peer* peer = directory_.find(id);
+  if (config_.hub || id.is_hub() || !peer || peer->is_online() || !agent()->swim().star()) return;
+  if (stranded_.insert_or_assign(id, now).second) handle_nodes_changed(now);
+}
+
+// Returns the peers that receive their broadcasts from this node.
+std::vector<Id> GossipCluster::dependents(Instant now) {
+  std::erase_if(stranded_, [&](const auto& entry) {
+    const Peer* peer = directory_.find(entry.first);
+    return !peer || peer->is_online() || now - entry.second >= kRecentUseWindow;
+  });
+  std::vector<Id> out;
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!session->id || session->is_to_hub() || !session->has_key_pair) continue;
+    const bool is_new = config_.hub && session->last_received > now - kRegistrationGrace;
+    if (is_new || registered_->is_registered(*session->id) || stranded_.contains(*session->id))
+      out.push_back(*session->id);
+  }
+  return out;
+}
+
+std::vector<Id> GossipCluster::mesh_neighbors(Instant now) const {
+  const auto ring = ring_neighbors(self_.id, directory_.peers(), [&](const Peer& peer) {
+    return gossip_->is_live_member(peer.record.name);
+  });
+  std::vector<Id> out(ring.begin(), ring.end());
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (session->id && !session->is_to_hub() && session->last_used > now - kRecentUseWindow)
+      out.push_back(*session->id);
+  }
+  return out;
+}
+
 void GossipCluster::refresh_targets(Instant now) {
-  if (!gossip_) return;
-  std::vector<Id> hubs, others, live;
+  swim::Star star{.is_hub = config_.hub.has_value(), .hubs = {}};
+  std::vector<Id> hubs, live;
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->id || session->wg_client) continue;
-    if (session->has_key_pair && session->is_ready()) live.push_back(*session->id);
-    if (session->is_to_hub()) {
-      hubs.push_back(*session->id);
-    } else if (config_.hub ||
-               (session->last_used && now - *session->last_used < kRecentUseWindow)) {
-      others.push_back(*session->id);
-    }
+    if (session->is_to_hub()) hubs.push_back(*session->id);
+    if (!session->has_key_pair || !session->is_ready()) continue;
+    live.push_back(*session->id);
+    const Peer* hub = session->is_to_hub() ? directory_.find(*session->id) : nullptr;
+    if (hub) star.hubs.push_back(hub->record.name);
   }
-  const auto neighbors = ring_neighbors(self_.id, directory_.peers(), [&](const Peer& peer) {
-    return peer.is_online() || gossip_->is_live_member(peer.record.name);
-  });
-  others.insert(others.end(), neighbors.begin(), neighbors.end());
+  const bool is_star = star.is_hub || !star.hubs.empty();
+  std::vector<Id> others = is_star ? dependents(now) : mesh_neighbors(now);
+  star.forwards = star.is_hub || !others.empty();
+  agent()->set_star(now, is_star ? std::optional(std::move(star)) : std::nullopt);
+  agent()->set_idle_interval(now, idle_.gossip_sync());
   gossip_->set_targets({.hubs = FlatSet(std::move(hubs)),
                         .others = FlatSet(std::move(others)),
                         .live = FlatSet(std::move(live))});
@@ -174,10 +221,13 @@ void GossipCluster::drop_idle_sessions() {
 }
 
 void GossipCluster::handle_timeout(Instant now) {
+  if (gossip_ && config_.hub && now >= manifest_due_) store_manifest(now);
   if (!gossip_) return;
-  const auto due = gossip_->next_timeout();
+  const auto due = next_timeout();
   if (!due || *due > now) return;
-  if (now >= refresh_due_) refresh_targets(now);
+  const bool has_changes = std::exchange(changes_due_, std::nullopt).has_value();
+  if (has_changes || now >= refresh_due_) refresh_targets(now);
+  if (has_changes) agent()->handle_topology_change(now);
   gossip_->handle_timeout(now);
   pump(now);
 }
@@ -191,18 +241,16 @@ void GossipCluster::pump(Instant now) {
   while (auto event = gossip_->poll_event()) {
     if (track_advertiser(*event)) continue;
     if (std::holds_alternative<swim::LeaveCompleted>(*event)) observer_->cluster_left(now);
-    const auto* inner = std::get_if<swim::Event>(&*event);
-    const bool has_joined = inner && std::holds_alternative<swim::Joined>(*inner);
-    if (has_joined && directory_.peers().size() <= kSmallNetworkPeers) refresh_due_ = now;
     emit(GossipEvent{*std::move(event)});
   }
 }
 
-// Opens sessions only to gossip targets. Responses to other nodes need an existing one.
+// Opens sessions only to gossip targets, and only outside a star.
 Session* GossipCluster::session_for(Instant now, const Id& id) {
   Session* session = find(id);
   if (session && (session->has_key_pair || session->wg_client)) return session;
   if (!gossip_->is_target(id) || !directory_.find(id)) return nullptr;
+  if (agent()->swim().star()) return nullptr;
   const bool has_other_use = session && (session->is_to_hub() || session->has_pending_data());
   session = opener_->ensure_gossip_session(now, id);
   if (session && !has_other_use) session->for_gossip = true;
@@ -216,14 +264,16 @@ void GossipCluster::session_up(Instant now, const Session& session) {
   pump(now);
 }
 
-void GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes body) {
-  if (!gossip_ || !session.id) return;
-  gossip_->handle_frame(now, *session.id, body);
+bool GossipCluster::handle_frame(Instant now, const Session& session, ConstBytes body) {
+  if (!gossip_ || !session.id) return true;  // a retransmission would not help
+  const bool is_accepted = gossip_->handle_frame(now, *session.id, body);
   pump(now);
+  return is_accepted;
 }
 
 // Gossip alone does not count as use of a session.
-void GossipCluster::classify_packet(Instant now, Session& session, const FrameKinds& kinds) const {
+void GossipCluster::classify_packet(Instant now, Session& session, const FrameKinds& kinds) {
+  if (kinds.gossip && gossip_ && session.id) track_stranded(now, *session.id);
   if (kinds.user_traffic) return session.mark_used(now);
   if (kinds.hello && kinds.gossip && !session.last_used) session.for_gossip = true;
 }
@@ -234,6 +284,8 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kHello: hello = true; return;
     case FrameType::kGossip: gossip = true; return;
     case FrameType::kPadding:
+    case FrameType::kNumbered:
+    case FrameType::kAck:
     case FrameType::kRejected:
     case FrameType::kGoodbye:
     case FrameType::kCallMeMaybe:
@@ -249,10 +301,12 @@ void FrameKinds::add(wire::FrameType type) {
 
 // A gossip-only session always sends a GOSSIP frame with its HELLO, so that the peer knows its
 // purpose.
-std::size_t GossipCluster::write_frames(Instant now, Session& session, Bytes out, bool with_hello) {
+std::size_t GossipCluster::write_frames(Instant now, Session& session, Channels::Packet& packet,
+                                        Bytes out, bool with_hello) {
   if (!gossip_ || !session.id || !can_use_streams(session, directory_)) return 0;
   std::size_t size = 0;
-  while (const std::size_t n = gossip_->poll_frame(now, *session.id, out.subspan(size))) size += n;
+  while (const std::size_t n = gossip_->poll_frame(now, *session.id, packet, out.subspan(size)))
+    size += n;
   if (size == 0 && with_hello && session.for_gossip) {
     size = wire::write_frame(wire::Gossip{}, out);
   }

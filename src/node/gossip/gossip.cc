@@ -24,7 +24,9 @@ Address overlay_address(const PeerRecord& record) {
 
 // Members ignore a new name until its certificate has arrived from the hubs.
 constexpr Nanoseconds kRejoinDelay = 1s;
-constexpr std::size_t kUnknownMax = 256;
+// A peer that reconnects with the same epochs continues its KCP stream, so the links of the last
+// closed sessions are retained.
+constexpr std::size_t kSuspendedLinksMax = 16;
 
 LocalTags load_local_tags(const PeerRecord& self, ConstBytes stored) {
   LocalTags out;
@@ -55,7 +57,7 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
       pins_(pins),
       self_(options.self.id),
       tags_(load_local_tags(options.self, options.stored_tags)),
-      authenticator_(directory, pins, options.identity, options.acl),
+      authenticator_(directory, pins, options.identity, options.acl, options.manifest),
       agent_(agent_config(options, tags_, authenticator_), rng.fork("agent")),
       buffer_(kGossipDatagramBytes),
       now_(now) {
@@ -74,8 +76,14 @@ bool Gossip::is_reachable(std::string_view name) const {
 // Prevents a member from taking over another's name or address.
 bool Gossip::admits(std::string_view name, const Endpoint& at) const {
   const auto holder = pins_.holder_of_name(name);
-  if (!holder && joining_ && unknown_names_.size() < kUnknownMax) unknown_names_.emplace(name);
   return holder && holder == pins_.holder_of(at.address) && at.port == swim::kDefaultPort;
+}
+
+// In a star, the targets with a working session are in contact with this node.
+bool Gossip::is_online(std::string_view name) const {
+  const auto id = pins_.holder_of_name(name);
+  const Peer* peer = id ? directory_.find(*id) : nullptr;
+  return peer && (peer->is_online() || (is_target(*id) && targets_.live.contains(*id)));
 }
 
 Endpoint Gossip::endpoint_of(const Id& id) const {
@@ -106,26 +114,37 @@ void Gossip::set_targets(Targets targets) {
 
 void Gossip::session_up(Instant now, const Id& peer, const Channels::Options& epochs) {
   now_ = now;
-  end_streams(peer);
   targets_.live.insert(peer);
-  links_[peer].open(epochs, budget_);
+  const auto suspended =
+      std::ranges::find(suspended_links_, peer, &std::pair<Id, GossipLink>::first);
+  if (suspended != suspended_links_.end()) {
+    links_[peer] = std::move(suspended->second);
+    suspended_links_.erase(suspended);
+  }
+  if (links_[peer].has_epochs(epochs)) {
+    links_[peer].resume(now);
+  } else {
+    end_streams(peer);
+    links_[peer].open(epochs, budget_);
+  }
   pending_peers_.insert(peer);
   if (!joining_) run_join(now);
 }
 
 void Gossip::session_down(const Id& peer) {
   end_streams(peer);
-  links_.erase(peer);
+  const auto link = links_.extract(peer);
+  if (link && link.mapped().is_open() && link.mapped().outstanding() <= kFloodBacklogBytesMax)
+    suspended_links_.emplace_back(peer, std::move(link.mapped()));
+  if (suspended_links_.size() > kSuspendedLinksMax) suspended_links_.pop_front();
   deadlines_.stop(peer);
   targets_.live.erase(peer);
 }
 
-void Gossip::resume(Instant now, const Id& peer) {
-  if (GossipLink* link = wake(peer)) link->resume(now);
-}
-
-void Gossip::handle_path_change(Instant now, const Id& peer) {
-  if (GossipLink* link = wake(peer)) link->handle_path_change(now);
+void Gossip::handle_outcome(Instant now, const Id& peer, const recovery::PacketOutcome& outcome) {
+  const auto link = links_.find(peer);
+  if (link != links_.end() && link->second.handle_outcome(now, outcome))
+    pending_peers_.insert(peer);
 }
 
 GossipLink* Gossip::wake(const Id& peer) {
@@ -135,31 +154,37 @@ GossipLink* Gossip::wake(const Id& peer) {
   return &link->second;
 }
 
-void Gossip::handle_frame(Instant now, const Id& from, ConstBytes body) {
+bool Gossip::handle_frame(Instant now, const Id& from, ConstBytes body) {
   now_ = now;
   const auto frame = wire::parse_gossip(body);
   if (!frame) {
     ++dropped_;
-    return;
+    return true;
   }
   targets_.live.insert(from);  // it has just sent something
   switch (frame->kind) {
-    case Kind::kEmpty: return;
-    case Kind::kDatagram: return handle_datagram(now, endpoint_of(from).address, frame->data);
-    case Kind::kForward: return forward(from, *frame);
+    case Kind::kEmpty: break;
+    case Kind::kDatagram: handle_datagram(now, endpoint_of(from).address, frame->data); break;
+    case Kind::kForward: forward(from, *frame); break;
     case Kind::kForwarded:
       if (!from.is_hub()) {
         ++dropped_;
-        return;
+        break;
       }
-      return handle_datagram(now, frame->address, frame->data);
+      handle_datagram(now, frame->address, frame->data);
+      break;
     case Kind::kKcp:
-    case Kind::kKcpAck: break;
+    case Kind::kKcpWindow: return handle_kcp(now, from, *frame);
   }
+  return true;
+}
+
+bool Gossip::handle_kcp(Instant now, const Id& from, const wire::Gossip& frame) {
   GossipLink* link = wake(from);
-  if (!link) return;
-  link->handle_kcp(now, *frame);
+  if (!link) return frame.kind != Kind::kKcp;
+  const bool is_accepted = link->handle_kcp(now, frame);
   while (const auto message = link->poll_message()) handle_message(from, *message);
+  return is_accepted;
 }
 
 void Gossip::handle_datagram(Instant now, const Address& from, ConstBytes datagram) {
@@ -196,13 +221,18 @@ void Gossip::route(const Endpoint& to, ConstBytes datagram) {
     ++dropped_;
     return;
   }
-  if (has_direct_path(*id)) {
+  // In a star, a session with another peer may be dormant, and its path long gone.
+  const bool is_spoke = agent_.swim().star() && !self_.is_hub();
+  if (is_spoke && directory_.find(*id)->is_online() ? is_target(*id) : has_direct_path(*id)) {
     links_[*id].push({Kind::kDatagram, {}, datagram});
     pending_peers_.insert(*id);
     return;
   }
   const auto live = [&](const Id& hub) { return targets_.live.contains(hub); };
-  const auto hub = std::ranges::find_if(targets_.hubs, live);
+  auto hub = std::ranges::find_if(targets_.hubs, [&](const Id& via) {
+    return live(via) && directory_.find(*id)->hubs.contains(via);
+  });
+  if (hub == targets_.hubs.end()) hub = std::ranges::find_if(targets_.hubs, live);
   if (hub == targets_.hubs.end()) {
     ++dropped_;
     return;
@@ -211,10 +241,10 @@ void Gossip::route(const Endpoint& to, ConstBytes datagram) {
   pending_peers_.insert(*hub);
 }
 
-std::size_t Gossip::poll_frame(Instant now, const Id& to, Bytes out) {
+std::size_t Gossip::poll_frame(Instant now, const Id& to, Channels::Packet& packet, Bytes out) {
   const auto link = links_.find(to);
   if (link == links_.end()) return 0;
-  const std::size_t size = link->second.poll_frame(now, out);
+  const std::size_t size = link->second.poll_frame(now, packet, out);
   update_deadline(to, link->second);
   return size;
 }
@@ -268,7 +298,8 @@ void Gossip::flush(Instant now) {
   for (bool more = true; more;) {
     more = false;
     while (const auto transmit = agent_.poll_transmit(now, buffer_)) {
-      route(transmit->to, ConstBytes(buffer_).first(transmit->size));
+      const ConstBytes datagram = ConstBytes(buffer_).first(transmit->size);
+      transmit->path == swim::kFloodPath ? flood(datagram) : route(transmit->to, datagram);
     }
     while (auto event = agent_.poll_event()) {
       more = true;
@@ -284,10 +315,6 @@ void Gossip::deliver(swim::AgentEvent event) {
     const bool failed = std::holds_alternative<swim::JoinFailed>(*inner) ||
                         std::holds_alternative<swim::NameTaken>(*inner);
     if (joined) join_backoff_ = 0ns;
-    if (joined)
-      std::erase_if(unknown_names_,
-                    [&](const auto& name) { return authenticator_.is_member(name); });
-    if (joined && !unknown_names_.empty()) timers_.set(Timer::kJoin, now_ + kRejoinDelay);
     if (joined || failed) joining_ = false;
   }
   if (std::holds_alternative<swim::LeaveCompleted>(event)) {

@@ -16,10 +16,10 @@ using wire::ControlType;
 using wire::FrameType;
 using wire::RejectCode;
 
-// Nodes send a heartbeat every 2 s and retry after 500 ms (see HubLink).
-constexpr Nanoseconds kRegistrationTimeout = 4500ms;
 // Minimum interval between peer list writes. A node is persisted by the time it is announced.
 constexpr Nanoseconds kPeersStoreInterval = kCoalesceInterval;
+// Each write covers all nodes, so large networks wait longer.
+constexpr Nanoseconds kPeersStoreIntervalPerNode = 2ms;
 // Endpoint changes are written less often: they are frequent in large networks, and each write
 // covers all nodes.
 constexpr Nanoseconds kEndpointStoreInterval = 10s;
@@ -30,6 +30,10 @@ constexpr Nanoseconds kExpirySweepInterval = 250ms;
 constexpr std::size_t kFollowerBacklogBytes = std::size_t{32} << 10;
 // Minimum interval between hub.relay_rate log messages.
 constexpr Nanoseconds kRateNoticeInterval = 10min;
+
+// A silent node may be behind a paused link. Its relay slot outlives the registration, so that the
+// packets that the link has held are still forwarded.
+constexpr Nanoseconds kRelaySlotLinger = 30s;
 
 }  // namespace
 
@@ -140,6 +144,7 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
   const bool added = peer_table_.upsert(now, peer->record, message->network_info, observed,
                                         index.value(), message->table);
   if (!added) return;
+  relay_slot_expiry_.stop(*session.id);
   peer_table_.set_links(*session.id, message->links);
   wire::Registered response{.sequence = message->sequence,
                             .relay_index = index.value(),
@@ -178,6 +183,10 @@ void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard:
   if (!peer_table_.find(*session.id)) {
     return reject(session, FrameType::kHeartbeat, RejectCode::kNotRegistered, "register");
   }
+  const Nanoseconds interval = std::max<Nanoseconds>(
+      std::min(heartbeat->interval_ms, wire::kIdleHeartbeatMsMax) * 1ms, config_.hub_heartbeat);
+  peer_table_.set_heartbeat(*session.id, interval);
+  device_.pin_endpoint(session.handle, takeover_delay(interval));
   wire::HeartbeatAck ack;
   ack.state = *heartbeat;
   ack.state.table = peer_table_.position();
@@ -265,14 +274,20 @@ void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
 // --- Expiry and table updates
 
 void HubServer::unregister(Instant now, const Id& id) {
-  if (!peer_table_.find(id)) return;
+  release_relay_slot(id);
+  if (peer_table_.find(id)) mark_offline(now, id);
+}
+
+void HubServer::release_relay_slot(const Id& id) {
+  relay_slot_expiry_.stop(id);
+  const auto slot = relay_slots_.extract(id);
+  if (!slot) return;
+  change_relay({dataplane::RelayChange::Kind::kRemove, {.index = slot.mapped().first}});
+  indices_->release(slot.mapped().first);
+}
+
+void HubServer::mark_offline(Instant now, const Id& id) {
   peer_table_.remove(now, id);
-  const auto slot = relay_slots_.find(id);
-  if (slot != relay_slots_.end()) {
-    change_relay({dataplane::RelayChange::Kind::kRemove, {.index = slot->second.first}});
-    indices_->release(slot->second.first);
-    relay_slots_.erase(slot);
-  }
   emit(PeerChanged{id});
   out_.forwarding_changed();
   store_peers_within(now, kPeersStoreInterval);
@@ -282,6 +297,7 @@ void HubServer::unregister(Instant now, const Id& id) {
 // Messages are generated lazily by pump_table().
 void HubServer::publish_changes(Instant now) {
   if (!peer_table_.publish(now)) return;
+  observer_->registrations_changed(now);
   for (const auto& [id, entry] : peer_table_.entries()) {
     if (Session* session = find(id)) wake(*session);
   }
@@ -301,8 +317,12 @@ void HubServer::handle_timeout(Instant now) {
   if (!config_.hub) return;
   if (now - last_expiry_sweep_ >= kExpirySweepInterval) {
     last_expiry_sweep_ = now;
-    for (const Id& id : peer_table_.silent_nodes(now - kRegistrationTimeout)) unregister(now, id);
+    for (const Id& id : peer_table_.silent_nodes(now)) {
+      mark_offline(now, id);
+      relay_slot_expiry_.set(id, now + kRelaySlotLinger);
+    }
   }
+  while (const auto id = relay_slot_expiry_.take_expired(now)) release_relay_slot(*id);
   publish_changes(now);
   while (const auto id = peer_table_.take_snapshot_due(now)) {
     if (Session* session = find(*id)) wake(*session);
@@ -314,17 +334,18 @@ void HubServer::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> HubServer::next_timeout() const {
-  auto silent = peer_table_.oldest_activity();
-  if (silent)
-    silent = std::max(*silent + kRegistrationTimeout, last_expiry_sweep_ + kExpirySweepInterval);
+  auto silent = peer_table_.next_expiry();
+  if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
   const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
   const auto startup = earlier(resync_.next_timeout(), announce_key_at_);
-  return earlier(earlier(earlier(silent, table), earlier(peers_due_, startup)),
+  return earlier(earlier(earlier(earlier(silent, relay_slot_expiry_.next()), table),
+                         earlier(peers_due_, startup)),
                  replicator_.next_timeout());
 }
 
 // Writes the first change immediately and coalesces those within the next `interval`.
 void HubServer::store_peers_within(Instant now, Nanoseconds interval) {
+  interval = std::max(interval, kPeersStoreIntervalPerNode * std::ssize(registered()));
   const Instant due = peers_stored_ ? *peers_stored_ + interval : now;
   if (!peers_due_ || due < *peers_due_) peers_due_ = due;
   store_due_peers(now);

@@ -6,6 +6,7 @@
 
 #include "runtime/config/etcd_keys.h"
 #include "runtime/config/http_keys.h"
+#include "runtime/config/port_keys.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/tcp_keys.h"
 #include "runtime/config/values.h"
@@ -157,6 +158,10 @@ AssignError set_heartbeat(Config& c, const Value& v) {
   c.network.heartbeat = interval;
   return std::nullopt;
 }
+AssignError set_metered(Config& c, const Value& v) {
+  c.network.metered = v.boolean;
+  return std::nullopt;
+}
 AssignError set_retain(Config& c, const Value& v) {
   return assign_duration(c.network.retain, v.text, 1s, 10min);
 }
@@ -293,6 +298,7 @@ constexpr std::array kKeys = {
     Key{"network.connect", KeyType::kString, "\"on-demand\"", set_connect},
     Key{"network.when_hubs_lost", KeyType::kString, "\"continue\"", set_when_hubs_lost},
     Key{"network.heartbeat", KeyType::kString, "\"auto\"", set_heartbeat},
+    Key{"network.metered", KeyType::kBoolean, "false", set_metered},
     Key{"network.resolve_timeout", KeyType::kString, "\"10s\"", set_resolve_timeout},
     Key{"network.retain", KeyType::kString, "\"30s\"", set_retain},
     Key{"tun.enable", KeyType::kString, "\"auto\"", set_tun_enable},
@@ -303,6 +309,9 @@ constexpr std::array kKeys = {
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
     Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
     Key{"routes.kill_switch", KeyType::kBoolean, "false", set_kill_switch},
+    Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
+    Key{"ports.forward", KeyType::kStringList, "[]", set_forwarded_ports},
+    Key{"proxy.listen", KeyType::kStringOrInteger, "\"off\"", set_proxy_listen},
     Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
     Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},
@@ -349,9 +358,9 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.tags", KeyType::kStringList, "", set_peer_tags},
 };
 
-constexpr std::array<std::string_view, 13> kSections = {
-    "node", "network", "tun", "dns",     "routes", "portmap", "punch",
-    "link", "gossip",  "hub", "control", "http",   "log"};
+constexpr std::array<std::string_view, 15> kSections = {
+    "node",  "network", "tun",    "dns", "routes",  "ports", "proxy", "portmap",
+    "punch", "link",    "gossip", "hub", "control", "http",  "log"};
 
 constexpr auto kKeyPaths = [] {
   std::array<std::string_view, kKeys.size()> out{};

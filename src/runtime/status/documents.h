@@ -1,5 +1,6 @@
 // JSON documents returned by the local API.
 #pragma once
+#include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
@@ -18,12 +19,14 @@ struct DaemonInfo {
   portmap::Report port_mapping;
   std::string web_ui_url;  // empty if disabled
   bool tun = false;
+  bool userspace = false;          // the userspace stack replaces the TUN device
   std::optional<Error> tun_error;  // set if a wanted TUN device is unavailable
   // Address ranges, short names and ports that are already in use on this host.
   std::vector<Error> conflicts;
   std::vector<Error> route_problems;  // includes WireGuard client problems
   std::vector<Error> forwarding_problems;
-  std::vector<Error> full_disks;  // on other hubs
+  std::map<Prefix, Error> broken_routes;  // also listed in forwarding_problems
+  std::vector<Error> full_disks;          // on other hubs
   std::size_t mtu = 0;
   bool hub = false;
   bool lacks_public_address = false;   // hub with no address to put in tokens
