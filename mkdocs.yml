@@ -19,6 +19,7 @@ nav:
       - guides/dns.md
       - guides/wireguard-clients.md
       - guides/administration.md
+      - guides/fleets.md
       - guides/runbooks.md
       - guides/access-rules.md
       - guides/several-hubs.md

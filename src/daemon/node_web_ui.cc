@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/rfc3339.h"
 #include "daemon/counters.h"
 #include "daemon/web_ui/tap.h"
 #include "io/clock.h"
@@ -36,6 +37,26 @@ std::optional<uid_t> lookup_user(const std::string& name) {
 
 // Shows 0.0.0.0 as is, so that an exposed web UI does not look private.
 std::string web_ui_url(const Endpoint& endpoint) { return "http://" + endpoint.text(); }
+
+// Extends the response to /v1/nodes, which is an error except on a hub, with the tags and expiry of
+// the nodes that are known only by their certificates.
+std::string with_known_nodes(const std::string& registry, node::Node& node) {
+  nlohmann::json rows = child(nlohmann::json::parse(registry, nullptr, false), "nodes");
+  std::set<std::string> listed;
+  for (const nlohmann::json& row : rows) listed.insert(string_at(row, "id"));
+  const auto add = [&](const node::PeerRecord& record) {
+    if (listed.contains(record.id.text())) return;
+    auto tags = nlohmann::json::object();
+    for (const wire::Tag& tag : node.access().overrides().tags_of(record.id))
+      tags[tag.key] = tag.value;
+    rows.push_back({{"id", record.id.text()},
+                    {"tags", std::move(tags)},
+                    {"until", rfc3339(record.not_after)}});
+  };
+  add(node.self());
+  for (const auto& [id, peer] : node.directory().peers()) add(peer.record);
+  return dump({{"v", 1}, {"nodes", std::move(rows)}});
+}
 
 }  // namespace
 
@@ -119,6 +140,8 @@ void NodeWebUi::handle_request(const local_api::Request& request,
                                const local_api::Responder& responder) {
   if (request.target == "/v1/rates") return responder.ok(rates_.history().document(io::now()));
   if (request.target == "/v1/silent") return responder.ok(probe_liveness());
+  if (request.target == "/v1/nodes")
+    return responder.ok(with_known_nodes(fetch_document("/v1/nodes"), engine_.node()));
   if (request.target != "/metrics") return control_.handle_request(request, responder);
   responder.metrics(web_ui::metrics_text(fetch_document("/v1/status"),
                                          fetch_document("/v1/members"), collect_counters(engine_)));

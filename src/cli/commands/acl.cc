@@ -2,6 +2,7 @@
 #include <cmath>
 
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "runtime/config/toml_file.h"
 
 namespace ginnel::cli {
@@ -51,10 +52,7 @@ Outcome run_acl_show(Context& context, const Arguments& arguments) {
 Outcome run_acl_set(Context& context, const Arguments& arguments) {
   const auto rollback = seconds_flag(arguments, "--trial", "acl set");
   if (!rollback) return Fail(rollback.error());
-  if (*rollback && arguments.has("--confirm")) {
-    return Fail(usage("acl set", "--trial and --confirm are mutually exclusive"));
-  }
-  const auto text = read_file_argument(context, arguments.positional[0]);
+  const auto text = read_input(context, arguments.positional[0]);
   if (!text) return Fail(text.error());
   Json body = {{"file", arguments.positional[0]}, {"toml", *text}};
   if (*rollback || arguments.has("--confirm")) body["trial"] = rollback->value_or(0);
@@ -104,7 +102,8 @@ std::vector<Command> acl_commands() {
        .run = run_acl_set,
        .notes = "FILE (- for stdin) contains [[allow]] sections with from, to and what lists; see "
                 "`ginnel help config`. Once any rule exists, all other traffic is denied. An empty "
-                "file allows everything. The hub must hold the network key."},
+                "file allows everything. The hub must hold the network key.",
+       .conflicts = {{"--trial", "--confirm"}}},
       {.name = "acl confirm",
        .summary = "Confirm a pending ACL change (on a hub)",
        .examples = {"ginnel acl confirm", "ginnel acl confirm --json"},

@@ -1,5 +1,6 @@
 // dns set, dns show.
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "runtime/config/toml_file.h"
 
 namespace ginnel::cli {
@@ -32,7 +33,7 @@ Outcome run_dns_show(Context& context, const Arguments& arguments) {
 }
 
 Outcome run_dns_set(Context& context, const Arguments& arguments) {
-  const auto text = read_file_argument(context, arguments.positional[0]);
+  const auto text = read_input(context, arguments.positional[0]);
   if (!text) return Fail(text.error());
   const Json body = {{"file", arguments.positional[0]}, {"toml", *text}};
   return show(context, arguments, {"POST", "/v1/dns/set", dump(body)}, render_dns_set);

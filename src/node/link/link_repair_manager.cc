@@ -114,6 +114,7 @@ std::optional<recovery::PacketOutcome> LinkRepairManager::poll_outcome(Instant n
                                                                        Session& session) {
   const auto outcome = session.link() ? session.link()->poll_outcome(now) : std::nullopt;
   if (outcome) ++session.repair->sent, session.repair->lost += outcome->is_lost;
+  if (outcome && outcome->is_lost) session.repair->last_loss = now;
   return outcome;
 }
 
@@ -210,7 +211,7 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
 void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
                                     std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = repair_of(session);
-  repair.loss_reported_at = now;
+  repair.loss_reported_at = repair.last_loss = now;
   if (!config_.repair) repair.info = {.loss = loss, .is_recommended = true};
   const bool was_on = repair.mode.has(IpMode::kLoss), was_managed = session.is_managed();
   add_reason(now, session, IpMode::kLoss, rtt);

@@ -87,6 +87,7 @@ struct SessionRepair {
   std::optional<Instant> next_review;  // set while managed and active
   std::optional<Instant> saturated_since;
   Instant loss_reported_at;
+  Instant last_loss;  // reported by the peer or detected here
   Instant suspended_until;
   bool was_on = false;  // state before the suspension
   bool is_ip_next = true;
@@ -136,7 +137,9 @@ struct Session {
   std::optional<Nanoseconds> min_rtt() const {
     return hub.link ? hub.link->min_rtt() : std::nullopt;
   }
-  std::optional<double> loss() const { return hub.link ? hub.link->loss() : std::nullopt; }
+  std::optional<double> loss(Instant now) const {
+    return hub.link ? hub.link->loss(now) : std::nullopt;
+  }
   // Returns true if the current packet's key pair was negotiated with `key`, which proves
   // possession.
   bool has_proven_key() const { return key_pair_created > key_changed; }
