@@ -65,7 +65,17 @@ TunResult tun_error_result(int error_number) {
 
 }  // namespace
 
-Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) { return attach(options); }
+Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) {
+  if (options.queues == 1) return attach(options, 0);
+  // Without IFF_TUN_EXCL, we could join another process's device and take some of its packets.
+  auto tun = attach(options, IFF_MULTI_QUEUE | IFF_TUN_EXCL);
+  while (tun && (*tun)->queues() < options.queues) {
+    auto next = attach({.name = (*tun)->name_, .offloads = options.offloads}, IFF_MULTI_QUEUE);
+    if (!next) return next;
+    (*tun)->other_queues_.push_back(*std::move(next));
+  }
+  return tun;
+}
 
 Result<Tun::Pair, Error> Tun::open_socket_pair() {
   int fds[2];
@@ -79,11 +89,7 @@ Result<Tun::Pair, Error> Tun::open_socket_pair() {
   return Pair(adopt(fds[0]), adopt(fds[1]));
 }
 
-Result<std::unique_ptr<Tun>, Error> Tun::open_queue() const {
-  return attach({.name = name_, .multi_queue = true});
-}
-
-Result<std::unique_ptr<Tun>, Error> Tun::attach(const TunOptions& options) {
+Result<std::unique_ptr<Tun>, Error> Tun::attach(const TunOptions& options, int flags) {
   ifreq request{};
   const std::string& name = options.name;
   if (name.empty() || name.size() >= sizeof request.ifr_name) {
@@ -92,8 +98,7 @@ Result<std::unique_ptr<Tun>, Error> Tun::attach(const TunOptions& options) {
   Fd fd(::open(kDevice, O_RDWR | O_CLOEXEC | O_NONBLOCK));
   if (!fd) return Fail(open_error(errno));
   std::memcpy(request.ifr_name, name.data(), name.size());
-  request.ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR;
-  if (options.multi_queue) request.ifr_flags |= IFF_MULTI_QUEUE;
+  request.ifr_flags = static_cast<short>(IFF_TUN | IFF_NO_PI | IFF_VNET_HDR | flags);
   if (::ioctl(fd.get(), TUNSETIFF, &request) != 0) return Fail(attach_error(errno, name));
   const int header_bytes = kVnetHeaderBytes;
   if (::ioctl(fd.get(), TUNSETVNETHDRSZ, &header_bytes) != 0) {

@@ -25,7 +25,7 @@ inline constexpr std::size_t kTunPartsMax = 160;
 
 struct TunOptions {
   std::string name = "ginnel%d";  // the kernel substitutes a free number for %d
-  bool multi_queue = false;
+  std::size_t queues = 1;
   // If false, all packets are checksummed and within the MTU.
   bool offloads = true;
 };
@@ -62,9 +62,11 @@ class Tun {
   using Pair = std::pair<std::unique_ptr<Tun>, std::unique_ptr<Tun>>;
   static Result<Pair, Error> open_socket_pair();
   Tun(const Tun&) = delete;
-  // Opens another queue of the same device, which must have been opened with multi_queue. The
-  // kernel distributes the flows over the queues.
-  Result<std::unique_ptr<Tun>, Error> open_queue() const;
+
+  // Queue 0 is this object. The kernel assigns a flow to the queue that last wrote one of its
+  // packets, or else by hash, so every queue needs a reader.
+  std::size_t queues() const { return 1 + other_queues_.size(); }
+  const Tun& queue(std::size_t i) const { return i == 0 ? *this : *other_queues_[i - 1]; }
 
   // Sets the MTU, addresses and routes and brings the link up. Skips IPv6 if it is disabled. Does
   // not roll back on failure.
@@ -82,13 +84,14 @@ class Tun {
 
  private:
   Tun(Fd fd, std::string name) : fd_(std::move(fd)), name_(std::move(name)) {}
-  static Result<std::unique_ptr<Tun>, Error> attach(const TunOptions& options);
+  static Result<std::unique_ptr<Tun>, Error> attach(const TunOptions& options, int flags);
   void negotiate_offloads();
 
   Fd fd_;
   std::string name_;
   InterfaceIndex index_;
   TunOffloads offloads_;
+  std::vector<std::unique_ptr<Tun>> other_queues_;
 };
 
 }  // namespace ginnel::io

@@ -272,13 +272,13 @@ TEST(Tun, DefaultNamesDoNotCollide) {
   });
 }
 
-TEST(Tun, SecondQueueServesTheSameDevice) {
+TEST(Tun, QueuesShareADeviceThatNobodyElseJoins) {
   WITH_TUN({
-    const TunFixture fixture = make_fixture({.multi_queue = true});
-    const auto queue = fixture.tun->open_queue();
-    ASSERT_TRUE(queue) << queue.error().text;
-    EXPECT_EQ((*queue)->name(), fixture.tun->name());
-    EXPECT_EQ((*queue)->index(), fixture.tun->index());
+    const TunFixture fixture = make_fixture({.queues = 3});
+    ASSERT_EQ(fixture.tun->queues(), 3u);
+    EXPECT_NE(fixture.tun->queue(2).fd(), fixture.tun->fd());
+    EXPECT_EQ(fixture.tun->queue(2).index(), fixture.tun->index());
+    EXPECT_FALSE(Tun::open({.name = fixture.tun->name(), .queues = 3}));
   });
 }
 

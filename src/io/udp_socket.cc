@@ -104,7 +104,20 @@ Result<std::unique_ptr<UdpSocket>, Error> UdpSocket::open(const UdpOptions& opti
   Endpoint local = options.bind;
   if (dual_stack && family == AF_INET) local.address = Address::v4(0);
   if (auto bound = socket->bind_to(local); !bound) return Fail(bound.error());
+  while (socket->queues() < options.queues) {
+    if (auto added = socket->add_queue(options); !added) return Fail(added.error());
+  }
   return socket;
+}
+
+Result<void, Error> UdpSocket::add_queue(const UdpOptions& options) {
+  Fd other(::socket(family_, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (!other) return Fail(system_error(errno, Errc::kInternal, "open a UDP socket"));
+  set_option(fd_, SOL_SOCKET, SO_REUSEPORT, 1);
+  set_option(other, SOL_SOCKET, SO_REUSEPORT, 1);
+  other_queues_.push_back(std::unique_ptr<UdpSocket>(new UdpSocket(std::move(other), family_)));
+  other_queues_.back()->set_options(options);
+  return other_queues_.back()->bind_to(local_);
 }
 
 void UdpSocket::set_options(const UdpOptions& options) {
@@ -262,9 +275,10 @@ bool UdpSocket::send_by_segment(SendBatch& batch) {
 std::uint32_t UdpSocket::drops() const {
   std::array<std::uint32_t, SK_MEMINFO_VARS> info{};
   socklen_t size = sizeof info;
-  return ::getsockopt(fd(), SOL_SOCKET, SO_MEMINFO, info.data(), &size) == 0
-             ? info[SK_MEMINFO_DROPS]
-             : 0;
+  (void)::getsockopt(fd(), SOL_SOCKET, SO_MEMINFO, info.data(), &size);
+  std::uint32_t total = info[SK_MEMINFO_DROPS];
+  for (const auto& other : other_queues_) total += other->drops();
+  return total;
 }
 
 }  // namespace ginnel::io

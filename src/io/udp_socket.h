@@ -1,10 +1,11 @@
 // A node's UDP socket. Hub traffic, STUN, probes and data share one socket so that they share a NAT
 // mapping.
 //
-// SO_REUSEADDR and SO_REUSEPORT are never set: Linux could then assign one ephemeral port to two
-// programs and split the traffic between them.
+// SO_REUSEPORT is set only for a socket with several queues, and only after bind(), so that open()
+// never shares a port that another program is using.
 //
-// One thread may receive while others send, each with its own batch. Neither call allocates.
+// One thread per queue may receive while others send, each with its own batch. Neither call
+// allocates.
 #pragma once
 #include <ginnel/error.h>
 
@@ -29,6 +30,7 @@ struct UdpOptions {
   bool obey_path_mtu = false;
   bool fragment = false;                 // allow IP fragmentation
   std::size_t receive_buffer_bytes = 0;  // overrides buffer_bytes unless 0
+  std::size_t queues = 1;
 };
 
 struct SendReport {
@@ -50,6 +52,11 @@ class UdpSocket {
   // skipped.
   SendReport send(SendBatch& batch);
 
+  // Each queue is a socket on the same port, and queue 0 is this object. The kernel assigns each
+  // remote endpoint to one queue by hash, so every queue needs a reader.
+  std::size_t queues() const { return 1 + other_queues_.size(); }
+  UdpSocket& queue(std::size_t i) { return i == 0 ? *this : *other_queues_[i - 1]; }
+
   int fd() const { return fd_.get(); }
   const Endpoint& local() const { return local_; }
   bool gso() const { return gso_.load(std::memory_order_relaxed); }
@@ -58,11 +65,12 @@ class UdpSocket {
   void disable_gso() { gso_.store(false, std::memory_order_relaxed); }
   // Number of datagrams that exceeded their slot. Receiving thread only.
   std::uint64_t truncated() const { return truncated_; }
-  // Datagrams that the kernel dropped, mostly because the receive buffer was full. Wraps.
+  // Datagrams that the kernel dropped on all queues, mostly because a buffer was full. Wraps.
   std::uint32_t drops() const;
 
  private:
   UdpSocket(Fd fd, sa_family_t family) : fd_(std::move(fd)), family_(family) {}
+  Result<void, Error> add_queue(const UdpOptions& options);
   void set_options(const UdpOptions& options);
   Result<void, Error> bind_to(const Endpoint& local);
   void prepare(SendBatch& batch, std::size_t i) const;
@@ -76,6 +84,7 @@ class UdpSocket {
   bool gro_ = false;
   std::atomic<bool> gso_{false};  // only ever goes from true to false after open
   std::uint64_t truncated_ = 0;
+  std::vector<std::unique_ptr<UdpSocket>> other_queues_;
 };
 
 }  // namespace ginnel::io

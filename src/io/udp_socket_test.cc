@@ -466,5 +466,31 @@ TEST(PortOwner, FindsOwnerOnlyWhileBound) {
   EXPECT_FALSE(port_owner(Transport::kUdp, free));
 }
 
+TEST(UdpSocket, QueuesDoNotShareAPortInUse) {
+  const auto first = open_at("127.0.0.1:0", {.queues = 2});
+  EXPECT_EQ(first->queue(1).local(), first->local());
+  const auto second = UdpSocket::open({.bind = first->local(), .queues = 2});
+  ASSERT_FALSE(second);
+  EXPECT_EQ(second.error().code, Errc::kPortBusy);
+}
+
+TEST(UdpSocket, CountsDropsOfAllQueues) {
+  constexpr std::size_t kSenders = 200;
+  const auto socket = open_at("127.0.0.1:0", {.receive_buffer_bytes = 1, .queues = 2});
+  for (std::size_t i = 0; i < kSenders; ++i) {
+    SendBatch batch(1);
+    batch.add({.to = socket->local(), .bytes = bytes_of("hello")});
+    open_at("127.0.0.1:0")->send(batch);
+  }
+  ReceiveBatch batch(1);
+  std::size_t received = 0;
+  for (int ms = 0; ms < kSocketTimeoutMs && received + socket->drops() < kSenders; ++ms) {
+    received += socket->receive(batch).size() + socket->queue(1).receive(batch).size();
+    ::poll(nullptr, 0, 1);
+  }
+  EXPECT_EQ(received + socket->drops(), kSenders);
+  EXPECT_GT(socket->queue(1).drops(), 0u);
+}
+
 }  // namespace
 }  // namespace ginnel::io
