@@ -16,10 +16,7 @@ class VirtualDataplane::Sink {
  public:
   Sink(VirtualDataplane& dataplane, Instant now) : dataplane_(dataplane), now_(now) {}
 
-  bool change_relay(const dataplane::RelayChange& change) {
-    dataplane_.receiver_.apply(change);
-    return true;
-  }
+  void change_relay(const dataplane::RelayChange& change) { dataplane_.relay_.apply(change); }
   void publish(std::unique_ptr<const dataplane::ForwardingTable> table) {
     dataplane_.tables_.publish(std::move(table));
   }
@@ -44,8 +41,8 @@ VirtualDataplane::VirtualDataplane(node::Node& node, Rng rng)
       control_(node),
       rng_(std::move(rng)),
       reader_(tables_.add_reader()),
-      receiver_(node::ForwardingControl::relay_capacity(node), {},
-                node::ForwardingControl::relay_rate(node)) {}
+      relay_(node::ForwardingControl::relay_capacity(node),
+             node::ForwardingControl::relay_rate(node)) {}
 
 // --- Data plane threads
 

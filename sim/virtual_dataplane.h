@@ -76,7 +76,8 @@ class VirtualDataplane {
   Rng rng_;
   dataplane::RcuPublisher<dataplane::ForwardingTable> tables_;
   dataplane::RcuPublisher<dataplane::ForwardingTable>::Reader& reader_;
-  dataplane::Receiver receiver_;
+  dataplane::SharedRelay relay_;
+  dataplane::Receiver receiver_{&relay_};
   dataplane::ReceiveOutput output_{{}};
   dataplane::Transmitter transmitter_;
   dataplane::SealedBatch batch_;

@@ -1,5 +1,5 @@
 ginnel_module(dataplane
-  SOURCES checksum.cc coalescer.cc icmp.cc ip_packet.cc receiver.cc table.cc transmitter.cc
+  SOURCES checksum.cc coalescer.cc icmp.cc ip_packet.cc receiver.cc shared_relay.cc table.cc transmitter.cc
     tun_packet.cc
   DEPS ginnel_acl ginnel_base ginnel_crypto ginnel_wireguard ginnel_relay ginnel_wire
   TESTS allocations_test.cc checksum_test.cc coalescer_test.cc icmp_test.cc rcu_publisher_test.cc

@@ -3,12 +3,14 @@
 //
 // Never allocates after construction.
 #pragma once
+#include <mutex>
+
 #include "base/spsc_ring.h"
 #include "proto/acl/filter.h"
 
 namespace ginnel::dataplane {
 
-// One forwarding thread writes, and the control thread reads.
+// The forwarding threads write, and the control thread reads.
 class DeniedFlowQueue {
  public:
   // When the queue is full, a denial is only counted as a drop.
@@ -18,6 +20,7 @@ class DeniedFlowQueue {
 
   void record(Instant now, acl::Flow flow) {
     flow.source_port = 0;
+    const std::lock_guard lock(writer_mutex_);
     if (flow == last_ && now < suppress_until_) return;
     last_ = flow;
     suppress_until_ = now + kDedupInterval;
@@ -26,6 +29,7 @@ class DeniedFlowQueue {
   std::optional<acl::Flow> poll() { return queue_.pop(); }
 
  private:
+  std::mutex writer_mutex_;
   SpscRing<acl::Flow> queue_{kCapacity};
   acl::Flow last_;
   Instant suppress_until_;

@@ -16,23 +16,6 @@ constexpr std::uint8_t kReservedFrom = 0x81;
 
 }  // namespace
 
-Receiver::Receiver(std::size_t relay_capacity, Families families, std::uint64_t relay_rate)
-    : families_(families) {
-  if (relay_capacity > 0) relay_.emplace(relay_capacity, relay_rate);
-}
-
-void Receiver::apply(const RelayChange& change) {
-  if (!relay_) return;
-  const relay::Registration& client = change.attachment;
-  switch (change.kind) {
-    case RelayChange::Kind::kAdd: return relay_->add(client);
-    case RelayChange::Kind::kMove:
-      return void(relay_->set_endpoint(client.index, client.path, client.to));
-    case RelayChange::Kind::kRemove: return relay_->remove(client.index);
-    case RelayChange::Kind::kRate: return relay_->set_rate(change.rate);
-  }
-}
-
 std::size_t Receiver::handle(Instant now, const ForwardingTable& table, const ReceivedBatch& batch,
                              std::size_t offset, ReceiveOutput& out) {
   const RxContext rx{now, table, {batch.path, batch.from}, batch.local};
@@ -75,10 +58,8 @@ void Receiver::handle_relay(const RxContext& rx, Bytes bytes, ReceiveOutput& out
   // Drop packets with a third relay header, which would allow forwarding loops between hubs.
   const bool already_relayed = !is_underlay(rx.from.path);
   if (!relay_ || (already_relayed && relay::is_nested(bytes))) return drops_.count(Drop::kRelay);
-  const auto transmit = relay_->forward(rx.now, bytes);
-  if (const auto advice = relay_->poll_rate_update()) {
-    out.control.push_back({.kind = RxEvent::Kind::kAdvice, .advice = *advice});
-  }
+  const auto [transmit, advice] = relay_->forward(rx.now, bytes);
+  if (advice) out.control.push_back({.kind = RxEvent::Kind::kAdvice, .advice = *advice});
   if (!transmit) return drops_.count(Drop::kRelay);  // RelayTable::dropped counts the reason
   forward(rx, *transmit, bytes, out);
 }
@@ -188,7 +169,7 @@ void Receiver::punt_to_control(const RxContext& rx, const Origin& origin, Bytes 
 
 void Receiver::report_session_update(const RxContext& rx, const Origin& origin,
                                      ReceiveOutput& out) {
-  const bool confirmed = origin.key_pair->take_first_received();
+  const bool confirmed = origin.key_pair->take_first_received(queue_);
   bool is_new_source = rx.from != origin.expected ||
                        (origin.expected_local != Address{} && rx.local != origin.expected_local);
   if (!is_new_source) {

@@ -18,8 +18,8 @@
 #pragma once
 #include "dataplane/coalescer.h"
 #include "dataplane/icmp.h"
+#include "dataplane/shared_relay.h"
 #include "dataplane/table.h"
-#include "proto/relay/relay_table.h"
 
 namespace ginnel::dataplane {
 
@@ -90,14 +90,6 @@ class ReceiveOutput {
   ConstBytes icmp_error;  // to send back through the tunnel; at most one per batch
 };
 
-// A change that the control thread makes to a hub's relay.
-struct RelayChange {
-  enum class Kind : std::uint8_t { kAdd, kMove, kRemove, kRate };
-  Kind kind = Kind::kAdd;
-  relay::Registration attachment;  // kMove: index, path, to; kRemove: index
-  std::uint64_t rate = 0;          // kRate: aggregate bytes per second
-};
-
 // The overlay address families configured on the TUN device.
 struct Families {
   bool v4 = true;  // false if the range conflicts on this host
@@ -109,10 +101,11 @@ class Receiver {
   // Rate limit, per peer, for reporting an unexpected source address.
   static constexpr Nanoseconds kSourceReportInterval = 100ms;
 
-  // `relay_capacity` is the maximum number of relay clients, or 0 if this node is not a hub.
+  // `relay` may be null, and must outlive the receiver. Receivers that share key pairs need
+  // different queue numbers, below wireguard::kQueuesMax.
   // Packets for a disabled address family get an ICMP error so that the sender falls back quickly.
-  explicit Receiver(std::size_t relay_capacity = 0, Families families = {},
-                    std::uint64_t relay_rate = relay::kUnlimited);
+  explicit Receiver(SharedRelay* relay = nullptr, Families families = {}, std::size_t queue = 0)
+      : relay_(relay), families_(families), queue_(queue) {}
 
   // Processes datagrams from `offset` until `out` is full. Returns the bytes consumed, which is 0
   // only if `out` was already full.
@@ -122,11 +115,8 @@ class Receiver {
   // stripped. `out` must not be full.
   void handle_unwrapped(Instant now, const ForwardingTable& table, const wireguard::Route& from,
                         const Address& local, Bytes message, ReceiveOutput& out);
-  void apply(const RelayChange& change);
 
   const DropCounters& drops() const { return drops_; }
-  // Returns null unless this node is a hub.
-  const relay::RelayTable* relay_table() const { return relay_ ? &*relay_ : nullptr; }
 
  private:
   struct RxContext {
@@ -152,8 +142,9 @@ class Receiver {
   void forward(const RxContext& rx, const Transmit& transmit, Bytes bytes, ReceiveOutput& out);
 
   DropCounters drops_;
-  std::optional<relay::RelayTable> relay_;
+  SharedRelay* relay_;
   Families families_;
+  std::size_t queue_;
   IcmpErrorGenerator icmp_;
 };
 

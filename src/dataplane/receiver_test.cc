@@ -20,7 +20,7 @@ using Kind = RxEvent::Kind;
 struct ReceiverHarness {
   explicit ReceiverHarness(LinkOptions options = {}, std::size_t relay_capacity = 0,
                            Families families = {})
-      : link(std::move(options)), receiver(relay_capacity, families) {}
+      : link(std::move(options)), shared_relay(relay_capacity), receiver(&shared_relay, families) {}
 
   void receive(ByteVector bytes, std::size_t segment_size = 0,
                Endpoint from = testing::endpoint_of(0)) {
@@ -44,6 +44,7 @@ struct ReceiverHarness {
   }
 
   Link link;
+  SharedRelay shared_relay;
   Receiver receiver;
   ReceiveOutput out{{.tcp = true, .udp = true}};
   std::deque<ByteVector> buffers;
@@ -272,7 +273,7 @@ struct HubTest : ::testing::Test {
                         .key = testing::sip_key(static_cast<std::uint8_t>(i)),
                         .path = i == 2 ? PathId(50) : kSocket,
                         .to = testing::endpoint_of(static_cast<int>(i))};
-      hub.receiver.apply(add);
+      hub.shared_relay.apply(add);
     }
   }
   // A batch of `count` 100-byte packets from node 0.
@@ -303,11 +304,12 @@ TEST_F(HubTest, DropsPacketsRejectedByRelayTable) {
   hub.receive(make_batch(11, 1, 9));
   hub.receive(make_batch(15, 1));
   EXPECT_EQ(hub.dropped(Drop::kRelay), 2u);
-  EXPECT_EQ(hub.receiver.relay_table()->dropped(relay::Drop::kBadTag), 1u);
+  ByteVector forged = make_batch(11, 1, 9);
+  EXPECT_EQ(hub.shared_relay.forward(hub.link.now, forged).transmit.error(), relay::Drop::kBadTag);
   RelayChange remove;
   remove.kind = RelayChange::Kind::kRemove;
   remove.attachment.index = relay::Index(11);
-  hub.receiver.apply(remove);
+  hub.shared_relay.apply(remove);
   hub.receive(make_batch(11, 1));
   EXPECT_EQ(hub.dropped(Drop::kRelay), 3u);
   EXPECT_TRUE(hub.out.relayed.empty());
@@ -317,7 +319,7 @@ TEST_F(HubTest, RelaysToUpdatedAddress) {
   RelayChange move;
   move.kind = RelayChange::Kind::kMove;
   move.attachment = {.index = relay::Index(11), .to = testing::endpoint_of(9)};
-  hub.receiver.apply(move);
+  hub.shared_relay.apply(move);
   hub.receive(make_batch(11, 1));
   ASSERT_EQ(hub.out.relayed.size(), 1u);
   EXPECT_EQ(hub.out.relayed[0].to, testing::endpoint_of(9));

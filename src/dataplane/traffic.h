@@ -1,6 +1,6 @@
 // Per-peer traffic counters, shared across table generations.
 //
-// Each field has one writer thread and any number of readers. Never allocates.
+// Thread-safe. Never allocates.
 #pragma once
 #include <atomic>
 #include <cstdint>
@@ -13,12 +13,12 @@ struct PeerCounters {
   // Far enough in the past that any interval has elapsed.
   static constexpr std::int64_t kNever = INT64_MIN / 2;
 
-  // Written by the transmitting thread. Inner packets and their bytes, counted before sealing.
+  // Written by the transmit threads. Inner packets and their bytes, counted before sealing.
   std::atomic<std::uint64_t> sent_packets{0};
   std::atomic<std::uint64_t> sent_bytes{0};
   std::atomic<std::int64_t> last_sent_ns{kNever};
   std::atomic<std::uint64_t> tx_dropped{0};  // dropped without an ICMP error
-  // Written by the receiving thread.
+  // Written by the receive threads.
   alignas(64) std::atomic<std::uint64_t> received_packets{0};
   std::atomic<std::uint64_t> received_bytes{0};
   std::atomic<std::int64_t> last_received_ns{kNever};
@@ -41,9 +41,8 @@ struct PeerCounters {
   void record_rx_drop() { add(rx_dropped, 1); }
 
  private:
-  // There is only one writer, so no locked instruction is needed.
   static void add(std::atomic<std::uint64_t>& to, std::uint64_t n) {
-    to.store(to.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
+    to.fetch_add(n, std::memory_order_relaxed);
   }
 };
 

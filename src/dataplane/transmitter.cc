@@ -10,8 +10,9 @@ namespace ginnel::dataplane {
 namespace {
 
 // The control thread also sends fragments, with ids that count up from 0. Ours have the top bit
-// set, so that no id is used by both.
+// set and the queue number in the low bits, so that no two threads use the same id.
 constexpr std::uint32_t kFragmentIdBase = std::uint32_t{1} << 31;
+constexpr std::uint32_t kFragmentIdStep = wireguard::kQueuesMax;
 
 std::size_t relay_header_bytes(const Destination& to) { return to.relay ? relay::kHeaderBytes : 0; }
 
@@ -25,18 +26,6 @@ Bytes plaintext_area(const Destination& to, Bytes slot) {
   return slot.subspan(front, slot.size() - front - crypto::kTagBytes);
 }
 
-// Zero-pads the first `size` bytes of plaintext (WireGuard section 5.4.6) and encrypts in place.
-void seal_slot(const Destination& to, std::uint64_t counter, std::size_t size, Bytes slot) {
-  const Bytes plaintext = plaintext_area(to, slot);
-  std::ranges::fill(plaintext.subspan(size), std::byte{0});
-  to.key_pair->seal(wireguard::Sender::kForwarding, counter, plaintext,
-                    slot.subspan(relay_header_bytes(to)));
-  if (to.relay) {
-    relay::write_header({.source = to.relay->own, .destination = to.relay->destination},
-                        to.relay->key, slot);
-  }
-}
-
 void account_sent(Instant now, const Destination& to, std::uint64_t packets, std::uint64_t bytes) {
   if (packets == 0) return;
   to.traffic->record_sent(now, packets, bytes);
@@ -45,7 +34,24 @@ void account_sent(Instant now, const Destination& to, std::uint64_t packets, std
 
 }  // namespace
 
-Transmitter::Transmitter() : next_fragment_(kFragmentIdBase), scratch_(kMtuBytesMax) {}
+Transmitter::Transmitter(std::size_t queue)
+    : sender_(static_cast<wireguard::Sender>(queue)),
+      next_fragment_(kFragmentIdBase + static_cast<std::uint32_t>(queue)),
+      scratch_(kMtuBytesMax) {
+  GINNEL_ASSERT(queue < wireguard::kQueuesMax);
+}
+
+// Zero-pads the first `size` bytes of plaintext (WireGuard section 5.4.6) and encrypts in place.
+void Transmitter::seal_slot(const Destination& to, std::uint64_t counter, std::size_t size,
+                            Bytes slot) const {
+  const Bytes plaintext = plaintext_area(to, slot);
+  std::ranges::fill(plaintext.subspan(size), std::byte{0});
+  to.key_pair->seal(sender_, counter, plaintext, slot.subspan(relay_header_bytes(to)));
+  if (to.relay) {
+    relay::write_header({.source = to.relay->own, .destination = to.relay->destination},
+                        to.relay->key, slot);
+  }
+}
 
 PushResult Transmitter::drop(Drop reason) {
   drops_.count(reason);
@@ -145,7 +151,7 @@ PushResult Transmitter::seal_fragments(Instant now, const TunPacket& packet, con
     if (batch.capacity_for(sealed_bytes(to, to.mtu_bytes)) < parts->size()) break;
     const auto first = to.key_pair->reserve(parts->size());
     if (!first) return punt_to_control();
-    next_fragment_ = (next_fragment_ + 1) | kFragmentIdBase;
+    next_fragment_ = (next_fragment_ + kFragmentIdStep) | kFragmentIdBase;
     for (const wire::Fragment& part : *parts) {
       const std::size_t frame =
           wire::kFrameHeaderBytes + wire::kFragmentHeaderBytes + part.payload.size();

@@ -33,7 +33,8 @@ struct PushResult {
 
 class Transmitter {
  public:
-  Transmitter();
+  // Transmitters that share key pairs need different queue numbers, below wireguard::kQueuesMax.
+  explicit Transmitter(std::size_t queue = 0);
 
   PushResult push(Instant now, const ForwardingTable& table, ConstBytes read, SealedBatch& batch);
   const DropCounters& drops() const { return drops_; }
@@ -42,6 +43,7 @@ class Transmitter {
   PushResult seal(Instant now, const TunPacket& packet, const Destination& to, SealedBatch& batch);
   PushResult seal_fragments(Instant now, const TunPacket& packet, const Destination& to,
                             SealedBatch& batch);
+  void seal_slot(const Destination& to, std::uint64_t counter, std::size_t size, Bytes slot) const;
   PushResult reject(Instant now, const TunPacket& packet, const Destination* to);
   PushResult deny(Instant now, const TunPacket& packet);
   PushResult progress(const TunPacket& packet);
@@ -49,6 +51,7 @@ class Transmitter {
   PushResult drop_oversized(const Destination& to);
   PushResult punt_to_control();
 
+  wireguard::Sender sender_;
   DropCounters drops_;
   IcmpErrorGenerator icmp_;
   std::size_t next_segment_ = 0;  // resume position after kFull

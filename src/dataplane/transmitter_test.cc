@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "dataplane/testing/link.h"
 #include "proto/wire/fragment.h"
 
@@ -287,6 +289,19 @@ TEST(Transmitter, DropsAndCountsGarbage) {
   EXPECT_EQ(tx.push({}).outcome, Outcome::kDropped);
   EXPECT_EQ(tx.push(ByteVector(30, std::byte{0x11})).outcome, Outcome::kDropped);
   EXPECT_EQ(tx.dropped(Drop::kNotIp), 2u);
+}
+
+TEST(Transmitter, QueuesUseDistinctFragmentIds) {
+  TransmitterHarness tx({.mtu_bytes = 1000});
+  const ByteVector read = as_plain_tun_read(make_packet(tx.link.packet_spec(false, false, 1200)));
+  std::set<ByteVector> first_fragments;  // equal except for the id
+  for (std::size_t queue = 0; queue < wireguard::kQueuesMax; ++queue) {
+    Transmitter transmitter(queue);
+    for (int i = 0; i < 10; ++i) {
+      transmitter.push(tx.link.now, *tx.link.tables[0], read, tx.batch);
+      EXPECT_TRUE(first_fragments.insert(tx.decrypt_batch().at(0)).second);
+    }
+  }
 }
 
 }  // namespace

@@ -10,8 +10,7 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
                                    report.local);
     case Kind::kUnknownIndex:
       // Either the key pair is gone or the packet arrived before the table update. In the latter
-      // case, reinject the packet after the next publish, so that one thread decrypts all packets
-      // of a key pair.
+      // case, reinject the packet after the next publish.
       if (node_.has_receiver_index(report.index) && early_.size() < kEarlyPacketsMax) {
         early_.push_back({report, to_vector(report.bytes)});
       }

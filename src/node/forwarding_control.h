@@ -14,13 +14,13 @@
 
 namespace ginnel::node {
 
-// change_relay() and inject() return false, with no effect, if the plane's queue is full.
+// inject() returns false, with no effect, if the plane's queue is full.
 template <class P>
 concept DataPlane =
     requires(P plane, std::unique_ptr<const dataplane::ForwardingTable> table,
              std::unique_ptr<wireguard::KeyPair> key_pair, const dataplane::RelayChange& change,
              const dataplane::RxEvent& early) {
-      { plane.change_relay(change) } -> std::same_as<bool>;
+      plane.change_relay(change);
       plane.publish(std::move(table));
       plane.retire(std::move(key_pair));
       { plane.inject(early) } -> std::same_as<bool>;
@@ -41,13 +41,9 @@ class ForwardingControl {
   void handle_report(Instant now, const dataplane::RxEvent& report);
   // Returns true if the event was consumed.
   bool handle(Event& event);
-  // Relay changes that do not fit are retried on the next call.
   template <DataPlane P>
   void publish(P& plane) {
-    std::size_t done = 0;
-    while (done < relay_changes_.size() && plane.change_relay(relay_changes_[done])) ++done;
-    relay_changes_.erase(relay_changes_.begin(),
-                         relay_changes_.begin() + static_cast<std::ptrdiff_t>(done));
+    for (const auto& change : std::exchange(relay_changes_, {})) plane.change_relay(change);
     if (std::exchange(changed_, false)) {
       plane.publish(std::make_unique<const dataplane::ForwardingTable>(node_.forwarding_table()));
       for (auto& key_pair : std::exchange(released_key_pairs_, {}))
@@ -69,7 +65,7 @@ class ForwardingControl {
   bool changed_ = true;
   // Retired after the next publish, since the current table may still reference them.
   std::vector<std::unique_ptr<wireguard::KeyPair>> released_key_pairs_;
-  // Not yet accepted by the plane. Stays small because registrations are infrequent.
+  // Applied by the next publish.
   std::vector<dataplane::RelayChange> relay_changes_;
   std::vector<EarlyPacket> early_;
 };

@@ -16,11 +16,7 @@ const Endpoint kResponderEndpoint = *Endpoint::parse("203.0.113.9:7700");
 
 // Records all calls.
 struct FakePlane {
-  bool change_relay(const dataplane::RelayChange& change) {
-    if (changes.size() == capacity) return false;
-    changes.push_back(change);
-    return true;
-  }
+  void change_relay(const dataplane::RelayChange& change) { changes.push_back(change); }
   void publish(std::unique_ptr<const dataplane::ForwardingTable> table) {
     tables.push_back(std::move(table));
   }
@@ -30,7 +26,6 @@ struct FakePlane {
     return true;
   }
 
-  std::size_t capacity = 100;  // for relay changes
   std::vector<std::unique_ptr<const dataplane::ForwardingTable>> tables;
   std::vector<std::unique_ptr<wireguard::KeyPair>> retired;
   std::vector<dataplane::RelayChange> changes;
@@ -144,16 +139,13 @@ TEST_F(ForwardingControlTest, BoundsEarlyPacketQueue) {
   EXPECT_EQ(plane_.injected.size(), ForwardingControl::kEarlyPacketsMax);
 }
 
-TEST_F(ForwardingControlTest, RetriesRelayChangesInOrderWhenPlaneIsFull) {
+TEST_F(ForwardingControlTest, AppliesRelayChangesOnceAndInOrder) {
   for (std::uint32_t i = 0; i < 3; ++i) {
     Event event = RelayChanged{
         {.kind = dataplane::RelayChange::Kind::kRemove, .attachment = {.index = relay::Index(i)}}};
     EXPECT_TRUE(control_->handle(event));
   }
-  plane_.capacity = 2;
   control_->publish(plane_);
-  EXPECT_EQ(plane_.changes.size(), 2u);
-  plane_.capacity = 3;
   control_->publish(plane_);
   ASSERT_EQ(plane_.changes.size(), 3u);
   EXPECT_EQ(plane_.changes[2].attachment.index, relay::Index(2));

@@ -11,7 +11,7 @@ using namespace ginnel;
 using namespace ginnel::dataplane;
 
 struct Harness {
-  Harness() : receiver(4), out({.tcp = true, .udp = true}) {
+  Harness() : receiver(&shared_relay), out({.tcp = true, .udp = true}) {
     Rng rng = Rng::from_seed(1);
     const auto key = crypto::SymmetricKey::generate(rng);
     pair = std::make_unique<wireguard::KeyPair>(
@@ -33,7 +33,7 @@ struct Harness {
     for (std::uint32_t i = 1; i <= 2; ++i) {
       RelayChange add;
       add.attachment.index = relay::Index(i);
-      receiver.apply(add);
+      shared_relay.apply(add);
     }
   }
   void receive(Bytes bytes, std::size_t segment_size) {
@@ -53,6 +53,7 @@ struct Harness {
 
   std::unique_ptr<wireguard::KeyPair> pair;
   std::unique_ptr<ForwardingTable> table;
+  SharedRelay shared_relay{4};
   Receiver receiver;
   ReceiveOutput out;
 };

@@ -1,8 +1,7 @@
 // A hub's relay forwarding table. forward() validates the header, hop count, source, tag, quota and
 // destination, then retags the packet. Invalid packets are counted and silently dropped.
 //
-// Owned by the data plane thread; send it updates through that thread's queue. Allocates only in
-// the constructor.
+// Not thread-safe. Allocates only in the constructor.
 #pragma once
 #include <array>
 #include <optional>

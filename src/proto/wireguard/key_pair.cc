@@ -31,8 +31,9 @@ std::size_t KeyPair::seal(Sender sender, std::uint64_t counter, ConstBytes plain
 
 crypto::Aead& KeyPair::sealer_for(Sender sender) {
   if (sender == Sender::kControl) return sealer_;
-  if (!forwarding_sealer_) forwarding_sealer_ = std::make_unique<crypto::Aead>(sealer_.clone());
-  return *forwarding_sealer_;
+  auto& sealer = forwarding_sealers_[static_cast<std::size_t>(sender)];
+  if (!sealer) sealer = std::make_unique<crypto::Aead>(sealer_.clone());
+  return *sealer;
 }
 
 Result<Bytes, Drop> KeyPair::open(Instant now, Bytes packet) {
@@ -40,6 +41,7 @@ Result<Bytes, Drop> KeyPair::open(Instant now, Bytes packet) {
   if (!header) return Fail(header.error());
   if (is_expired(now)) return Fail(Drop::kExpired);
   if (header->counter >= init_.reject_after_messages) return Fail(Drop::kCounterTooHigh);
+  const std::lock_guard lock(receive_mutex_);
   // Skip decryption for known replays. The window advances only after authentication.
   if (window_.is_stale(header->counter)) return Fail(Drop::kReplayed);
   const Bytes sealed = packet.subspan(kDataHeaderBytes);
@@ -51,9 +53,9 @@ Result<Bytes, Drop> KeyPair::open(Instant now, Bytes packet) {
   return sealed.first(sealed.size() - crypto::kTagBytes);
 }
 
-bool KeyPair::take_first_received() {
-  if (!has_received() || first_received_taken_) return false;
-  first_received_taken_ = true;
+bool KeyPair::take_first_received(std::size_t queue) {
+  if (!has_received() || first_received_taken_[queue]) return false;
+  first_received_taken_[queue] = true;
   return true;
 }
 

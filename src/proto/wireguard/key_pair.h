@@ -1,16 +1,18 @@
-// A session's send and receive keys, usable by data plane threads without locking.
+// A session's send and receive keys, usable by data plane threads.
 //
 //   if (const auto first = pair.reserve(batch.size())) {  // one atomic operation per batch
 //     size = pair.seal(Sender::kForwarding, *first, plaintext, slot);
 //     pair.activity().record_sent(now, Activity::Packet::kData);
 //   }
 //
-// reserve() is thread-safe. seal() allows one thread per Sender, and open() only the thread that
-// owns the local index. Free a retired pair only when no thread can still use it. Allocates lazily
-// as traffic starts, and never in steady state.
+// reserve() and open() are thread-safe, and seal() allows one thread per Sender. Free a retired
+// pair only when no thread can still use it. Allocates lazily as traffic starts, and never in
+// steady state.
 #pragma once
+#include <array>
 #include <atomic>
 #include <memory>
+#include <mutex>
 
 #include "base/instant.h"
 #include "crypto/aead.h"
@@ -21,8 +23,11 @@
 
 namespace ginnel::wireguard {
 
-// Selects the sealing thread's cipher context.
-enum class Sender : std::uint8_t { kControl, kForwarding };
+// A data plane has one transmit thread and one receive thread per queue.
+inline constexpr std::size_t kQueuesMax = 4;
+
+// Selects the sealing thread's cipher context. Values below kControl are queue numbers.
+enum class Sender : std::uint8_t { kForwarding = 0, kControl = kQueuesMax };
 
 // Packets received, and a lower bound on packets the peer sent. Both wrap; they are 32-bit because
 // a hub has thousands of key pairs.
@@ -82,9 +87,9 @@ class KeyPair {
     const std::uint32_t expected = expected_.load(std::memory_order_acquire);
     return {packets_.load(std::memory_order_relaxed), expected};
   }
-  // Returns true once after the first packet, so that the receiving thread can report key
-  // confirmation.
-  bool take_first_received();
+  // Returns true once per queue after the first packet. Each receive thread thus reports key
+  // confirmation before it reports anything else about this pair.
+  bool take_first_received(std::size_t queue = 0);
 
  private:
   static constexpr std::size_t kCacheLine = 64;
@@ -92,15 +97,17 @@ class KeyPair {
   crypto::Aead& sealer_for(Sender sender);
 
   const Init init_;
-  crypto::Aead sealer_;                              // for kControl
-  std::unique_ptr<crypto::Aead> forwarding_sealer_;  // created lazily
+  crypto::Aead sealer_;  // for kControl
+  // Guards opener_ and window_. Contended only while a peer's packets arrive on several paths.
+  std::mutex receive_mutex_;
   crypto::Aead opener_;
   ReplayWindow window_;
-  std::atomic<std::uint32_t> packets_ = 0;  // written by the receiving thread
+  std::atomic<std::uint32_t> packets_ = 0;  // written under receive_mutex_
   std::atomic<std::uint32_t> expected_ = 0;
   std::atomic<bool> has_received_ = false;
-  bool first_received_taken_ = false;
+  std::array<bool, kQueuesMax> first_received_taken_{};
   alignas(kCacheLine) std::atomic<std::uint64_t> next_counter_{0};
+  std::array<std::unique_ptr<crypto::Aead>, kQueuesMax> forwarding_sealers_;  // created lazily
 };
 
 }  // namespace ginnel::wireguard

@@ -131,6 +131,7 @@ TEST_F(KeyPairTest, ReportsFirstPacketOnce) {
   ByteVector packet = sealed(0, "");
   EXPECT_TRUE(right->open(now, packet));
   EXPECT_TRUE(right->take_first_received());
+  EXPECT_TRUE(right->take_first_received(1));
   EXPECT_FALSE(right->take_first_received());
 }
 
@@ -148,6 +149,29 @@ TEST_F(KeyPairTest, DoesNotAllocateInSteadyState) {
     right->activity().record_received(now, Activity::Packet::kData);
   }
   EXPECT_EQ(ginnel::testing::allocations() - before, 0u);
+}
+
+// An attacker can replay a packet from many ports, so that it reaches every receive thread.
+TEST_F(KeyPairTest, ConcurrentQueuesAcceptEachPacketOnce) {
+  constexpr std::size_t kPackets = 10'000;
+  const ByteVector text(1400);
+  std::atomic<std::size_t> accepted = 0;
+  std::latch start(kQueuesMax);
+  std::vector<std::jthread> threads;
+  for (std::size_t queue = 0; queue < kQueuesMax; ++queue) {
+    threads.emplace_back([&, queue] {
+      ByteVector packet(text.size() + kDataOverheadBytes);
+      start.arrive_and_wait();
+      for (std::size_t counter = 0; counter < kPackets; ++counter) {
+        left->seal(static_cast<Sender>(queue), counter, text, packet);
+        const auto opened = right->open(now, packet);
+        ASSERT_TRUE(opened ? equal(*opened, text) : opened.error() == Drop::kReplayed);
+        if (opened) ++accepted;
+      }
+    });
+  }
+  threads.clear();
+  EXPECT_EQ(accepted, kPackets);
 }
 
 }  // namespace

@@ -5,49 +5,85 @@
 #include "io/signals_blocked.h"
 
 namespace ginnel::forwarding {
+namespace {
+
+static_assert(2 * wireguard::kQueuesMax <= Tables::kReadersMax);
+
+void start_worker(auto& worker, const std::string& name) {
+  worker.thread = io::thread_without_signals([&worker] { worker.loop->run(); });
+  ::pthread_setname_np(worker.thread.native_handle(), name.c_str());
+}
+
+void join_worker(auto& worker) {
+  worker.wakeup.notify();
+  if (worker.thread.joinable()) worker.thread.join();
+}
+
+void add_drops(const auto& loop, ForwardingCounters& out) {
+  for (std::size_t i = 0; i < out.drops.size(); ++i)
+    out.drops[i] += loop.drops()[static_cast<dataplane::Drop>(i)];
+  out.send_drops += loop.send_drops();
+}
+
+}  // namespace
 
 Result<std::unique_ptr<ForwardingThreads>, Error> ForwardingThreads::start(
     io::UdpSocket& socket, const io::Tun* tun, const ForwardingOptions& options) {
-  auto control = io::Wakeup::make();
-  if (!control) return Fail(control.error());
-  auto receive = io::Wakeup::make();
-  if (!receive) return Fail(receive.error());
-  auto transmit = io::Wakeup::make();
-  if (!transmit) return Fail(transmit.error());
-  Wakeups wakeups{*std::move(control), *std::move(receive), *std::move(transmit)};
-  return std::unique_ptr<ForwardingThreads>(
-      new ForwardingThreads(socket, tun, options, std::move(wakeups)));
+  GINNEL_ASSERT(socket.queues() <= wireguard::kQueuesMax);
+  auto wakeup = io::Wakeup::make();
+  if (!wakeup) return Fail(wakeup.error());
+  std::unique_ptr<ForwardingThreads> out(new ForwardingThreads(options, *std::move(wakeup)));
+  for (std::size_t i = 0; i < socket.queues(); ++i) {
+    const auto added =
+        out->add_receiver(socket.queue(i), tun ? &tun->queue(i % tun->queues()) : nullptr);
+    if (!added) return Fail(added.error());
+  }
+  for (std::size_t i = 0; tun != nullptr && i < tun->queues(); ++i) {
+    const auto added = out->add_transmitter(socket.queue(i % socket.queues()), tun->queue(i));
+    if (!added) return Fail(added.error());
+  }
+  return out;
 }
 
-ForwardingThreads::ForwardingThreads(io::UdpSocket& socket, const io::Tun* tun,
-                                     const ForwardingOptions& options, Wakeups wakeups)
-    : wakeups_(std::move(wakeups)),
-      from_receive_(options.items_max, wakeups_.control),
-      from_transmit_(options.items_max, wakeups_.control) {
-  receive_ = std::make_unique<ReceiveLoop>(ReceiveLoop::Dependencies{
-      socket, options.tcp, tun, tables_.add_reader(), from_receive_, wakeups_.receive, stop_,
-      options.relay_capacity, options.relay_rate, options.families});
-  if (tun != nullptr) {
-    transmit_ = std::make_unique<TransmitLoop>(TransmitLoop::Dependencies{
-        socket, options.tcp, *tun, tables_.add_reader(), from_transmit_, wakeups_.transmit, stop_});
-  }
-  // The threads start last, so that they see only complete objects.
-  receive_thread_ = io::thread_without_signals([this] { receive_->run(); });
-  ::pthread_setname_np(receive_thread_.native_handle(), "ginnel-rx");
-  if (transmit_) {
-    transmit_thread_ = io::thread_without_signals([this] { transmit_->run(); });
-    ::pthread_setname_np(transmit_thread_.native_handle(), "ginnel-tx");
-  }
+ForwardingThreads::ForwardingThreads(const ForwardingOptions& options, io::Wakeup control_wakeup)
+    : options_(options),
+      control_wakeup_(std::move(control_wakeup)),
+      relay_(options.relay_capacity, options.relay_rate) {}
+
+Result<void, Error> ForwardingThreads::add_receiver(io::UdpSocket& socket, const io::Tun* tun) {
+  auto wakeup = io::Wakeup::make();
+  if (!wakeup) return Fail(wakeup.error());
+  const std::size_t queue = receivers_.size();
+  auto& worker = receivers_.emplace_back(Worker<ReceiveLoop>{*std::move(wakeup)});
+  worker.loop = std::make_unique<ReceiveLoop>(ReceiveLoop::Dependencies{
+      socket, options_.tcp, tun, tables_.add_reader(), add_control_queue(), worker.wakeup, stop_,
+      queue, relay_, options_.families});
+  start_worker(worker, "ginnel-rx" + std::to_string(queue));
+  return {};
+}
+
+Result<void, Error> ForwardingThreads::add_transmitter(io::UdpSocket& socket, const io::Tun& tun) {
+  auto wakeup = io::Wakeup::make();
+  if (!wakeup) return Fail(wakeup.error());
+  const std::size_t queue = transmitters_.size();
+  auto& worker = transmitters_.emplace_back(Worker<TransmitLoop>{*std::move(wakeup)});
+  worker.loop = std::make_unique<TransmitLoop>(
+      TransmitLoop::Dependencies{socket, options_.tcp, tun, tables_.add_reader(),
+                                 add_control_queue(), worker.wakeup, stop_, queue});
+  start_worker(worker, "ginnel-tx" + std::to_string(queue));
+  return {};
+}
+
+ControlQueue& ForwardingThreads::add_control_queue() {
+  return to_control_.emplace_back(options_.items_max, control_wakeup_);
 }
 
 ForwardingThreads::~ForwardingThreads() { stop(); }
 
 void ForwardingThreads::stop() {
   stop_.store(true);
-  wakeups_.receive.notify();
-  wakeups_.transmit.notify();
-  if (receive_thread_.joinable()) receive_thread_.join();
-  if (transmit_thread_.joinable()) transmit_thread_.join();
+  for (auto& worker : receivers_) join_worker(worker);
+  for (auto& worker : transmitters_) join_worker(worker);
 }
 
 void ForwardingThreads::publish(std::unique_ptr<const dataplane::ForwardingTable> table) {
@@ -65,38 +101,33 @@ std::size_t ForwardingThreads::collect() {
 }
 
 std::optional<ControlItem> ForwardingThreads::poll() {
-  if (from_receive_.empty() && from_transmit_.empty()) {
+  if (std::ranges::all_of(to_control_, &ControlQueue::empty)) {
     // Clear the wakeup before rechecking, so that a concurrent push is not missed.
-    wakeups_.control.acknowledge();
-    if (from_receive_.empty() && from_transmit_.empty()) return std::nullopt;
-    wakeups_.control.notify();  // more items may follow
+    control_wakeup_.acknowledge();
+    if (std::ranges::all_of(to_control_, &ControlQueue::empty)) return std::nullopt;
+    control_wakeup_.notify();  // more items may follow
   }
   // Alternate between queues so that a network flood cannot starve local packets.
-  poll_transmit_ = !from_transmit_.empty() && (!poll_transmit_ || from_receive_.empty());
-  return (poll_transmit_ ? from_transmit_ : from_receive_).pop();
-}
-
-bool ForwardingThreads::change_relay(const dataplane::RelayChange& change) {
-  const bool queued = receive_->change_relay(change);
-  wakeups_.receive.notify();
-  return queued;
+  do {
+    last_polled_ = (last_polled_ + 1) % to_control_.size();
+  } while (to_control_[last_polled_].empty());
+  return to_control_[last_polled_].pop();
 }
 
 bool ForwardingThreads::inject(const dataplane::RxEvent& packet) {
-  const bool queued = receive_->inject(packet);
-  wakeups_.receive.notify();
+  const bool queued = receivers_.front().loop->inject(packet);
+  receivers_.front().wakeup.notify();
   return queued;
 }
 
 ForwardingCounters ForwardingThreads::counters() const {
   ForwardingCounters out;
-  for (std::size_t i = 0; i < out.drops.size(); ++i) {
-    const auto reason = static_cast<dataplane::Drop>(i);
-    out.drops[i] = receive_->drops()[reason] + (transmit_ ? transmit_->drops()[reason] : 0);
+  for (const auto& worker : receivers_) {
+    add_drops(*worker.loop, out);
+    out.tun_write_drops += worker.loop->tun_write_drops();
   }
-  out.send_drops = receive_->send_drops() + (transmit_ ? transmit_->send_drops() : 0);
-  out.tun_write_drops = receive_->tun_write_drops();
-  out.items_dropped = from_receive_.dropped() + from_transmit_.dropped();
+  for (const auto& worker : transmitters_) add_drops(*worker.loop, out);
+  for (const ControlQueue& queue : to_control_) out.items_dropped += queue.dropped();
   return out;
 }
 

@@ -1,4 +1,4 @@
-// The dataplane threads: one from TUN to the socket, one from the socket to TUN.
+// The dataplane threads: one reads each queue of the TUN device, and one each queue of the socket.
 //
 // While they run, the control thread must follow these rules:
 // - Do not read from the socket. Sending with a separate batch is fine.
@@ -10,7 +10,9 @@
 // Any thread may call Tun::write. All methods here are for the control thread. The socket and TUN
 // device must outlive this object.
 #pragma once
+#include <algorithm>
 #include <atomic>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -36,6 +38,12 @@ struct ForwardingCounters {
   std::uint64_t items_dropped = 0;    // control queue full
 };
 
+// The default number of queues: one on up to two cores, and otherwise one per two cores, rounded
+// up.
+inline std::size_t queues_for_cores(std::size_t cores) {
+  return std::clamp<std::size_t>((cores + 1) / 2, 1, wireguard::kQueuesMax);
+}
+
 class ForwardingThreads {
  public:
   // If `tun` is null, no transmit thread is started. Errors: kInternal (eventfd failed).
@@ -45,7 +53,7 @@ class ForwardingThreads {
   ForwardingThreads(const ForwardingThreads&) = delete;
   // Stops and joins the threads.
   ~ForwardingThreads();
-  // Stops and joins both threads. Items that wait in the queues can still be polled.
+  // Stops and joins the threads. Items that wait in the queues can still be polled.
   void stop();
 
   // Replaces the table, retires the old one and calls collect().
@@ -56,37 +64,40 @@ class ForwardingThreads {
   std::size_t collect();
 
   // Readable when poll() may return an item.
-  int fd() const { return wakeups_.control.fd(); }
+  int fd() const { return control_wakeup_.fd(); }
   // After nullopt, fd() becomes readable with the next item.
   std::optional<ControlItem> poll();
 
-  // Returns false if the queue is full.
-  bool change_relay(const dataplane::RelayChange& change);
-  // Returns a kUnknownIndex item to the receiving thread, after the table with its index was
-  // published.
+  void change_relay(const dataplane::RelayChange& change) { relay_.apply(change); }
+  // Returns a kUnknownIndex item to a receive thread, after the table with its index was
+  // published. Returns false if its queue is full.
   bool inject(const dataplane::RxEvent& packet);
 
   ForwardingCounters counters() const;
 
  private:
-  struct Wakeups {
-    io::Wakeup control;
-    io::Wakeup receive;
-    io::Wakeup transmit;
+  template <class Loop>
+  struct Worker {
+    io::Wakeup wakeup;
+    std::unique_ptr<Loop> loop{};
+    std::thread thread{};
   };
-  ForwardingThreads(io::UdpSocket& socket, const io::Tun* tun, const ForwardingOptions& options,
-                    Wakeups wakeups);
 
-  Wakeups wakeups_;
+  ForwardingThreads(const ForwardingOptions& options, io::Wakeup control_wakeup);
+  Result<void, Error> add_receiver(io::UdpSocket& socket, const io::Tun* tun);
+  Result<void, Error> add_transmitter(io::UdpSocket& socket, const io::Tun& tun);
+  ControlQueue& add_control_queue();
+
+  ForwardingOptions options_;
+  io::Wakeup control_wakeup_;
   std::atomic<bool> stop_{false};
   Tables tables_;
-  ControlQueue from_receive_;
-  ControlQueue from_transmit_;
-  bool poll_transmit_ = false;
-  std::unique_ptr<ReceiveLoop> receive_;
-  std::unique_ptr<TransmitLoop> transmit_;  // null without a TUN device
-  std::thread receive_thread_;
-  std::thread transmit_thread_;
+  dataplane::SharedRelay relay_;
+  // Deques, because running threads refer to their elements.
+  std::deque<ControlQueue> to_control_;
+  std::deque<Worker<ReceiveLoop>> receivers_;
+  std::deque<Worker<TransmitLoop>> transmitters_;
+  std::size_t last_polled_ = 0;  // index into to_control_
 };
 
 }  // namespace ginnel::forwarding

@@ -115,7 +115,7 @@ std::unique_ptr<ForwardingTable> make_table(int node, wireguard::KeyPair* pair, 
 // Creates the TUN device in the calling thread's network namespace.
 void make_tun(Side& side, int node) {
   auto netlink = std::move(io::Netlink::open().value());
-  auto tun = io::Tun::open({});
+  auto tun = io::Tun::open({.queues = side.socket->queues()});
   ASSERT_TRUE(tun) << tun.error().text;
   side.tun = *std::move(tun);
   const auto done = side.tun->configure(
@@ -125,8 +125,8 @@ void make_tun(Side& side, int node) {
   ASSERT_TRUE(done) << done.error().text;
 }
 
-void make_socket(Side& side, bool gso) {
-  side.socket = std::move(io::UdpSocket::open({.bind = {kLoopback, 0}}).value());
+void make_socket(Side& side, bool gso, std::size_t queues = 1) {
+  side.socket = std::move(io::UdpSocket::open({.bind = {kLoopback, 0}, .queues = queues}).value());
   if (!gso) side.socket->disable_gso();
 }
 
@@ -270,6 +270,7 @@ struct WorldOptions {
   bool gso = true;
   std::uint32_t outer_mtu_bytes = 65'536;  // of the path between the two sockets
   bool tap = false;
+  std::size_t queues = 1;
 };
 
 template <class Body>
@@ -279,7 +280,7 @@ std::string in_world(const WorldOptions& options, Body&& body) {
     const io::LinkChange loopback{.mtu_bytes = options.outer_mtu_bytes, .up = true};
     ASSERT_TRUE(netlink->set_link(io::InterfaceIndex(1), loopback));
     World world;
-    for (Side& side : world.sides) make_socket(side, options.gso);
+    for (Side& side : world.sides) make_socket(side, options.gso, options.queues);
     if (options.tap) {
       world.tap = std::make_unique<Tap>();
       world.tap->start(world.sides);
@@ -334,6 +335,48 @@ TEST(ForwardingThreads, CarriesTcpWithoutUdpGso) {
     const auto pairs = make_pairs();
     world.publish(pairs);
     stream_both_families(world);
+    for (Side& side : world.sides) side.threads->stop();
+  });
+}
+
+TEST(ForwardingThreads, UsesSeveralQueuesOnMoreThanTwoCores) {
+  EXPECT_EQ(queues_for_cores(1), 1u);
+  EXPECT_EQ(queues_for_cores(2), 1u);
+  EXPECT_EQ(queues_for_cores(3), 2u);
+  EXPECT_EQ(queues_for_cores(128), wireguard::kQueuesMax);
+}
+
+TEST(ForwardingThreads, CarriesConcurrentStreamsWithSeveralQueues) {
+  IN_WORLD({.queues = wireguard::kQueuesMax}, {
+    const auto pairs = make_pairs();
+    world.publish(pairs);
+    const std::jthread other([] { stream_to(0, false, kPort); });
+    stream_to(0, true, kPort);
+    EXPECT_EQ(world.v4->received(), kStreamBytes);
+    EXPECT_EQ(world.v6->received(), kStreamBytes);
+    for (Side& side : world.sides) side.threads->stop();
+  });
+}
+
+bool eventually(const std::function<bool()>& condition) {
+  for (int ms = 0; ms < kTimeoutMs && !condition(); ++ms) std::this_thread::sleep_for(1ms);
+  return condition();
+}
+
+// Enough flows that hashing leaves no queue unused.
+constexpr std::uint16_t kFlows = 100;
+
+TEST(ForwardingThreads, ReadsEveryTunQueue) {
+  IN_WORLD({.queues = wireguard::kQueuesMax}, {
+    const auto pairs = make_pairs();
+    world.publish(pairs);
+    const io::Fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    for (std::uint16_t port = 1; port <= kFlows; ++port) {
+      io::SocketAddress name{};
+      const socklen_t size = make_sockaddr({overlay(0, true), port}, name);
+      EXPECT_EQ(::sendto(fd.get(), "hello", 5, 0, &name.any, size), 5);
+    }
+    EXPECT_TRUE(eventually([&] { return pairs[0]->receive_stats().packets == kFlows; }));
     for (Side& side : world.sides) side.threads->stop();
   });
 }
@@ -646,10 +689,12 @@ TEST(ForwardingThreads, ReportsEmsgsize) {
 
 struct ReceiveOnly : ::testing::Test {
   void SetUp() override {
-    make_socket(side, true);
-    side.threads = std::move(ForwardingThreads::start(*side.socket, nullptr, {}).value());
-    peer = std::move(io::UdpSocket::open({.bind = {kLoopback, 0}}).value());
+    make_socket(side, true, wireguard::kQueuesMax);
+    side.threads =
+        std::move(ForwardingThreads::start(*side.socket, nullptr, {.relay_capacity = 4}).value());
+    change_port();
   }
+  void change_port() { peer = std::move(io::UdpSocket::open({.bind = {kLoopback, 0}}).value()); }
   void send(ConstBytes bytes) {
     io::SendBatch batch(1);
     batch.add({.to = side.socket->local(), .bytes = bytes});
@@ -674,8 +719,7 @@ TEST_F(ReceiveOnly, HandshakesReachControl) {
   EXPECT_EQ(event->local, kLoopback);
 }
 
-// Packets may arrive before their key pair is published. They must not be lost, and only one thread
-// may decrypt.
+// Packets may arrive before their key pair is published. They must not be lost.
 TEST_F(ReceiveOnly, DecryptsReinjectedPacket) {
   const auto pairs = make_pairs();
   send(sealed(*pairs[0], *from_hex("08010055")));
@@ -700,6 +744,36 @@ TEST_F(ReceiveOnly, CountsQueueOverflow) {
   const Instant end = io::now() + std::chrono::milliseconds(kTimeoutMs);
   while (side.threads->counters().items_dropped == 0 && io::now() < end) std::this_thread::yield();
   EXPECT_GT(side.threads->counters().items_dropped, 0u);
+}
+
+TEST_F(ReceiveOnly, RejectsReplaysOnEveryQueue) {
+  const auto pairs = make_pairs();
+  side.threads->publish(make_table(1, pairs[1].get(), peer->local()));
+  const ByteVector packet = sealed(*pairs[0], *from_hex("08010055"));
+  for (int i = 0; i < kFlows; ++i, change_port()) send(packet);
+  constexpr auto kReplayed = static_cast<std::size_t>(dataplane::Drop::kReplayed);
+  EXPECT_TRUE(eventually([&] { return side.threads->counters().drops[kReplayed] >= kFlows - 1u; }));
+  side.threads->stop();
+  EXPECT_EQ(pairs[1]->receive_stats().packets, 1u);
+}
+
+TEST_F(ReceiveOnly, RelaysOnEveryQueue) {
+  const auto target = std::move(io::UdpSocket::open({.bind = {kLoopback, 0}}).value());
+  const relay::Index from(1), to(2);
+  for (const relay::Index index : {from, to})
+    side.threads->change_relay(
+        {.attachment = {.index = index, .path = kSocket, .to = target->local()}});
+  ByteVector packet(100);
+  relay::write_header({.source = from, .destination = to}, {}, packet);
+  io::ReceiveBatch batch(1);
+  for (int i = 0; i < kFlows; ++i, change_port()) {
+    send(packet);
+    pollfd ready{target->fd(), POLLIN, 0};
+    ASSERT_EQ(::poll(&ready, 1, kTimeoutMs), 1);
+    const io::Received relayed = target->receive(batch).front();
+    EXPECT_EQ(relayed.from, side.socket->local());
+    EXPECT_TRUE(relay::open(relayed.bytes, to, {}));
+  }
 }
 
 }  // namespace

@@ -11,22 +11,16 @@ namespace ginnel::forwarding {
 
 ReceiveLoop::ReceiveLoop(const Dependencies& deps)
     : deps_(deps),
-      receiver_(deps.relay_capacity, deps.families, deps.relay_rate),
+      receiver_(&deps.relay, deps.families, deps.queue),
       out_({.tcp = true, .udp = deps.tun != nullptr && deps.tun->offloads().udp}),
       batch_(kReceiveSlots),
       sender_(deps.socket, deps.tcp, dataplane::ReceiveOutput::kRelayedMax, deps.control),
-      relay_changes_(kRelayChangesMax),
       injected_(kInjectedMax) {}
 
 void ReceiveLoop::run() {
   while (!deps_.stop.load()) {
     if (!process_batch()) wait();
   }
-}
-
-bool ReceiveLoop::change_relay(const dataplane::RelayChange& change) {
-  dataplane::RelayChange copy = change;
-  return relay_changes_.push(std::move(copy));
 }
 
 bool ReceiveLoop::inject(const dataplane::RxEvent& packet) {
@@ -40,9 +34,9 @@ bool ReceiveLoop::inject(const dataplane::RxEvent& packet) {
 // Returns true if more input is likely. A lone packet is seldom followed by another.
 bool ReceiveLoop::process_batch() {
   const Instant now = io::now();
-  drain_commands(now);
+  drain_injected(now);
   const std::size_t udp_count = process(now, kSocket, deps_.socket.receive(batch_));
-  const auto tcp_received = deps_.tcp ? deps_.tcp->receive(now) : std::span<const io::Received>();
+  const auto tcp_received = reads_tcp() ? deps_.tcp->receive(now) : std::span<const io::Received>();
   return udp_count + (tcp_received.empty() ? 0 : process(now, kTcp, tcp_received)) > 1;
 }
 
@@ -62,8 +56,7 @@ std::size_t ReceiveLoop::process(Instant now, PathId path, std::span<const io::R
   return received.size();
 }
 
-void ReceiveLoop::drain_commands(Instant now) {
-  while (const auto change = relay_changes_.pop()) receiver_.apply(*change);
+void ReceiveLoop::drain_injected(Instant now) {
   while (auto item = injected_.pop()) {
     // The required table was published before inject().
     const dataplane::ForwardingTable& table = *deps_.tables.enter();
@@ -116,7 +109,7 @@ void ReceiveLoop::write_tun() {
 void ReceiveLoop::wait() {
   pollfd ready[] = {{deps_.wakeup.fd(), POLLIN, 0},
                     {deps_.socket.fd(), POLLIN, 0},
-                    {deps_.tcp ? deps_.tcp->fd() : -1, POLLIN, 0}};
+                    {reads_tcp() ? deps_.tcp->fd() : -1, POLLIN, 0}};
   const auto due = deps_.control.next_wake();
   timespec timeout{};
   if (due) timeout = io::to_timespec(std::clamp(*due - io::now(), 0ns, kWakeupDelayMax));

@@ -1,6 +1,6 @@
-// The receive thread: socket to TUN and, on a hub, socket to socket.
+// A receive thread: socket to TUN and, on a hub, socket to socket.
 //
-// 1. Apply relay changes and reinjected datagrams from the control thread.
+// 1. Process reinjected datagrams from the control thread.
 // 2. Receive, decrypt, validate and coalesce packets.
 // 3. Flush, with one write per GSO packet, one send per relayed batch and one control wakeup.
 #pragma once
@@ -20,7 +20,6 @@ class ReceiveLoop {
   static constexpr std::size_t kReceiveSlots = 32;
   // Flush after receiving this many bytes, which exceeds any GSO packet.
   static constexpr std::size_t kFlushBytes = 128 * 1024;
-  static constexpr std::size_t kRelayChangesMax = 4096;
   static constexpr std::size_t kInjectedMax = 64;
 
   struct Dependencies {
@@ -29,18 +28,17 @@ class ReceiveLoop {
     const io::Tun* tun = nullptr;           // if null, IP packets are dropped
     Tables::Reader& tables;
     ControlQueue& control;
-    const io::Wakeup& wakeup;  // signals `stop` or new commands
+    const io::Wakeup& wakeup;  // signals `stop` or injected datagrams
     const std::atomic<bool>& stop;
-    std::size_t relay_capacity = 0;
-    std::uint64_t relay_rate = relay::kUnlimited;
+    std::size_t queue;  // only queue 0 reads from `tcp`
+    dataplane::SharedRelay& relay;
     dataplane::Families families = {};
   };
   explicit ReceiveLoop(const Dependencies& deps);
   ReceiveLoop(const ReceiveLoop&) = delete;
 
   void run();
-  // Control thread only. Both return false if the queue is full.
-  bool change_relay(const dataplane::RelayChange& change);
+  // Control thread only. Returns false if the queue is full.
   bool inject(const dataplane::RxEvent& packet);
 
   const dataplane::DropCounters& drops() const { return receiver_.drops(); }
@@ -48,9 +46,10 @@ class ReceiveLoop {
   std::uint64_t tun_write_drops() const { return tun_write_drops_.load(std::memory_order_relaxed); }
 
  private:
+  bool reads_tcp() const { return deps_.queue == 0 && deps_.tcp != nullptr; }
   bool process_batch();
   std::size_t process(Instant now, PathId path, std::span<const io::Received> received);
-  void drain_commands(Instant now);
+  void drain_injected(Instant now);
   void handle(Instant now, const dataplane::ForwardingTable& table,
               const dataplane::ReceivedBatch& batch);
   void flush(Instant now);
@@ -62,7 +61,6 @@ class ReceiveLoop {
   dataplane::ReceiveOutput out_;
   io::ReceiveBatch batch_;
   Sender sender_;
-  SpscRing<dataplane::RelayChange> relay_changes_;
   SpscRing<ControlItem> injected_;
   std::atomic<std::uint64_t> tun_write_drops_{0};
 };

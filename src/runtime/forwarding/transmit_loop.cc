@@ -25,6 +25,7 @@ bool is_tcp(ConstBytes packet) {
 
 TransmitLoop::TransmitLoop(const Dependencies& deps)
     : deps_(deps),
+      transmitter_(deps.queue),
       sender_(deps.socket, deps.tcp, dataplane::SealedBatch::kMessages, deps.control),
       buffer_(io::kTunBufferBytes),
       segment_(io::kTunPacketBytesMax) {}
@@ -95,7 +96,7 @@ void TransmitLoop::send() {
 }
 
 void TransmitLoop::report_device_gone() {
-  if (std::exchange(device_gone_, true)) return;
+  if (std::exchange(device_gone_, true) || deps_.queue != 0) return;
   ControlItem item;
   item.kind = ControlItem::Kind::kDeviceGone;
   deps_.control.push(item, {});

@@ -1,4 +1,4 @@
-// The transmit thread: TUN to socket. Reads, segments and encrypts packets until the device is
+// A transmit thread: TUN to socket. Reads, segments and encrypts packets until the device is
 // drained or the batch is full, then sends. Slow-path packets go to the control queue.
 #pragma once
 #include <atomic>
@@ -26,6 +26,7 @@ class TransmitLoop {
     ControlQueue& control;
     const io::Wakeup& wakeup;  // signals `stop`
     const std::atomic<bool>& stop;
+    std::size_t queue;
   };
   explicit TransmitLoop(const Dependencies& deps);
   TransmitLoop(const TransmitLoop&) = delete;
