@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import statistics
 import subprocess
 import sys
@@ -16,7 +17,7 @@ import tempfile
 import time
 from dataclasses import dataclass, field
 
-from tunnels import Ginnel, Link, Nebula, Plain, WireguardGo
+from tunnels import Baseline, Ginnel, Link, Nebula, Plain, WireguardGo
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from reporting import environment, table, write_section  # noqa: E402
@@ -121,9 +122,19 @@ def cpu_utilization(seconds=1.0):
     return (machine_cpu() - before) / seconds / os.cpu_count()
 
 
+def program(name):
+    path = shutil.which(name)
+    if path is None:
+        raise argparse.ArgumentTypeError(f"{name} is not an executable program")
+    return os.path.abspath(path)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--ginnel", help="the ginnel binary; omit it to measure only the other tunnels")
+    parser.add_argument("--ginnel", type=program, help="the ginnel binary; omit it to measure only the other tunnels")
+    parser.add_argument("--baseline", type=program, help="another ginnel binary to compare with")
+    parser.add_argument("--wireguard-go", type=program, default="wireguard-go", help="the wireguard-go binary")
+    parser.add_argument("--nebula", type=program, default="nebula", help="the nebula binary, next to its nebula-cert")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=4)
     parser.add_argument("--print", action="store_true", help="do not update docs/benchmarks.md")
@@ -137,9 +148,9 @@ def main():
         if options.two_addresses:
             link.near.ip(["address add 10.99.1.1/32 dev lo"])
             link.far.ip(["address add 10.99.1.2/32 dev lo"])
-        tunnels = [Plain(link), WireguardGo(link), Nebula(link)]
-        if options.ginnel:
-            tunnels.insert(1, Ginnel(link, os.path.abspath(options.ginnel)))
+        binaries = {Ginnel: options.ginnel, Baseline: options.baseline, WireguardGo: options.wireguard_go,
+                    Nebula: options.nebula}
+        tunnels = [Plain(link)] + [kind(link, binary) for kind, binary in binaries.items() if binary]
         for tunnel in tunnels:
             stack.enter_context(tunnel)
         link.start(link.far, "iperf3.log", "iperf3", "-s", "-p", PORT)

@@ -5,6 +5,7 @@ of the far end, and the `pids` of its processes at both ends.
 """
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -57,8 +58,8 @@ class Link:
 
 
 class Tunnel:
-    def __init__(self, link):
-        self.link = link
+    def __init__(self, link, binary=None):
+        self.link, self.binary = link, binary
         self.processes = []
 
     @property
@@ -104,14 +105,14 @@ class WireguardGo(Tunnel):
     name, address = "wireguard-go", "10.98.1.2"
 
     def __enter__(self):
-        self.version = package_version("wireguard-go")
+        self.version = version_of(self.binary)
         # Device names must be unique because all namespaces share the control socket directory.
         ends = [(self.link.near, f"gw{os.getpid()}a", "10.98.1.1", FAR),
                 (self.link.far, f"gw{os.getpid()}b", "10.98.1.2", NEAR)]
         keys = [self._key(device) for _, device, _, _ in ends]
         for ns, device, _, _ in ends:
             self.processes.append(self.link.start(
-                ns, f"{device}.log", "wireguard-go", "--foreground", device, LOG_LEVEL="error",
+                ns, f"{device}.log", self.binary, "--foreground", device, LOG_LEVEL="error",
                 WG_I_PREFER_BUGGY_USERSPACE_TO_POLISHED_KMOD="1"))
         for (ns, device, local_ip, endpoint), (path, _), (_, public) in zip(ends, keys, keys[::-1]):
             wait_for_file(f"/var/run/wireguard/{device}.sock")
@@ -146,19 +147,20 @@ class Nebula(Tunnel):
     name, address = "nebula", "10.98.2.2"
 
     def __enter__(self):
-        self.version = package_version("nebula")
+        self.version = version_of(self.binary)
         workdir = self.link.workdir
-        call("nebula-cert", "ca", "-name", "bench", "-out-crt", f"{workdir}/ca.crt", "-out-key",
+        nebula_cert = os.path.join(os.path.dirname(self.binary), "nebula-cert")
+        call(nebula_cert, "ca", "-name", "bench", "-out-crt", f"{workdir}/ca.crt", "-out-key",
              f"{workdir}/ca.key")
         for ns, name, local_ip in ((self.link.near, "near", "10.98.2.1"),
                               (self.link.far, "far", "10.98.2.2")):
-            call("nebula-cert", "sign", "-name", name, "-ip", f"{local_ip}/24", "-ca-crt",
+            call(nebula_cert, "sign", "-name", name, "-ip", f"{local_ip}/24", "-ca-crt",
                  f"{workdir}/ca.crt", "-ca-key", f"{workdir}/ca.key", "-out-crt",
                  f"{workdir}/{name}.crt", "-out-key", f"{workdir}/{name}.key")
             path = f"{workdir}/{name}.yml"
             with open(path, "w", encoding="ascii") as file:
                 file.write(NEBULA_CONFIG.format(workdir=workdir, name=name, near=NEAR, far=FAR))
-            self.processes.append(self.link.start(ns, f"nebula-{name}.log", "nebula", "-config",
+            self.processes.append(self.link.start(ns, f"nebula-{name}.log", self.binary, "-config",
                                                   path))
         self.wait_until_usable()
         return self
@@ -166,21 +168,18 @@ class Nebula(Tunnel):
 
 class Ginnel(Tunnel):
     """A hub at the far end and a peer at the near end."""
-    name = "ginnel"
-
-    def __init__(self, link, binary):
-        super().__init__(link)
-        self.binary = binary
+    name, port, cidr = "ginnel", 7700, "10.96.0.0/16"
 
     def __enter__(self):
         document = json.loads(call(self.binary, "--json", "version"))
         self.version = f"{document['version']} {document['commit'][:10]}"
-        hub = Node(self.binary, self.link.far, self.link.workdir, "hub")
-        peer = Node(self.binary, self.link.near, self.link.workdir, "peer")
-        hub.cli("init", "--hub", "--network", "bench", "--name", "hub", "--public", f"{FAR}:7700")
+        hub = Node(self.binary, self.link.far, self.link.workdir, f"{self.name}-hub")
+        peer = Node(self.binary, self.link.near, self.link.workdir, f"{self.name}-peer")
+        hub.cli("init", "--hub", "--network", self.name, "--cidr", self.cidr, "--name", "hub",
+                "--listen", f"[::]:{self.port}", "--public", f"{FAR}:{self.port}")
         hub.up()
         self.processes.append(hub.process)
-        token = os.path.join(self.link.workdir, "token")
+        token = os.path.join(self.link.workdir, f"{self.name}.token")
         with open(os.open(token, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
             file.write(hub.cli("invite"))
         peer.cli("join", "--token-file", token, "--name", "peer")
@@ -191,9 +190,15 @@ class Ginnel(Tunnel):
         return self
 
 
-def package_version(package):
-    version = call("dpkg-query", "-W", "-f", "${Version}", package, check=False)
-    return f"Debian {version}" if version else "unknown"
+class Baseline(Ginnel):
+    """Another build of Ginnel, in a network of its own."""
+    name, port, cidr = "baseline", 7710, "10.97.0.0/16"
+
+
+def version_of(binary):
+    """Returns the version that a program reports."""
+    found = re.search(r"\d+\.\d\S*", call(binary, "--version"))
+    return found[0] if found else "unknown"
 
 
 def wait_for_file(path):
