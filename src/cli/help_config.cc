@@ -67,6 +67,9 @@ constexpr std::array kKeyDescriptions = {
         "Whether to carry IP traffic: yes, no, or auto (if a TUN device can be created)."},
     KeyDescription{"tun.address", "Overlay address. With auto, the hub assigns one at enrollment."},
     KeyDescription{"tun.mtu", "MTU of the TUN device, from 1280 to 1420 bytes, or auto."},
+    KeyDescription{"tun.queues",
+                   "Number of TUN queues and UDP sockets, from 1 to 4, each with its own thread. "
+                   "With auto, one per two CPU cores."},
     KeyDescription{"tun.require_firewall",
                    "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},

@@ -168,6 +168,7 @@ Result<void, Error> Daemon::open_tun() {
   for (const config::WireguardPeer& peer : config.wireguard_peers) {
     options.routes.insert(options.routes.end(), peer.allowed_ips.begin(), peer.allowed_ips.end());
   }
+  options.queues = engine_.queues();
   options.yields_to_lan = !config.routes.kill_switch;
   if (config.tun.mtu) options.mtu_bytes = *config.tun.mtu;
   const store::StateStore& store = engine_.startup_state().store;

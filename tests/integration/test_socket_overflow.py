@@ -18,20 +18,21 @@ def socket_drops(node):
     for table in ("udp", "udp6"):
         with open(f"/proc/{node.process.pid}/net/{table}", encoding="ascii") as file:
             rows += [line.split() for line in file]
-    return sum(int(row[-1]) for row in rows if row[1].endswith(f":{PORT:04X}"))
+    return [int(row[-1]) for row in rows if row[1].endswith(f":{PORT:04X}")]
 
 
-def fill_socket(node):
-    with node.ns.socket(socket.AF_INET, socket.SOCK_DGRAM) as junk:
-        for size in (60_000, 1):
-            before = socket_drops(node)
-            for _ in range(1000):
+def fill_sockets(node):
+    for size in (60_000, 1):
+        before = socket_drops(node)
+        for _ in range(1000):
+            # The source port selects one of the node's sockets.
+            with node.ns.socket(socket.AF_INET, socket.SOCK_DGRAM) as junk:
                 for _ in range(20):
                     junk.sendto(bytes(size), ("127.0.0.1", PORT))
-                if socket_drops(node) > before:
-                    break
-            else:
-                pytest.fail("the socket did not overflow")
+            if all(new > old for new, old in zip(socket_drops(node), before)):
+                break
+        else:
+            pytest.fail("the sockets did not overflow")
 
 
 def test_overflow_does_not_enable_repair(ginnel, artifact):
@@ -47,7 +48,7 @@ def test_overflow_does_not_enable_repair(ginnel, artifact):
             for _ in range(STALLS):
                 hub.process.send_signal(signal.SIGSTOP)
                 try:
-                    fill_socket(hub)
+                    fill_sockets(hub)
                     send(10)
                 finally:
                     hub.process.send_signal(signal.SIGCONT)

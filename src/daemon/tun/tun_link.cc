@@ -35,12 +35,14 @@ Error range_conflict_error(const Prefix& range, const std::string& consequence,
           hint};
 }
 
-// Prefers `name`, falling back to any free name.
-Result<std::unique_ptr<io::Tun>, Error> open_device(const std::string& name) {
+// Prefers `name`, falling back to any free name, and to one queue where that is all there is.
+Result<std::unique_ptr<io::Tun>, Error> open_device(const std::string& name, std::size_t queues) {
   if (!name.empty()) {
-    if (auto tun = io::Tun::open({.name = name})) return tun;
+    if (auto tun = io::Tun::open({.name = name, .queues = queues})) return tun;
   }
-  return io::Tun::open({});
+  auto tun = io::Tun::open({.queues = queues});
+  if (!tun && queues > 1) return open_device(name, 1);
+  return tun;
 }
 
 }  // namespace
@@ -95,7 +97,7 @@ Result<std::unique_ptr<TunLink>, Error> TunLink::open(const TunLinkOptions& opti
   if (!routes) return Fail(routes.error());
   std::unique_ptr<TunLink> out(new TunLink(options));
   out->skip_conflicting_ranges(*interfaces, *addresses, *routes);
-  auto tun = open_device(options.name);
+  auto tun = open_device(options.name, options.queues);
   if (!tun) return Fail(tun.error());
   out->tun_ = *std::move(tun);
   if (!out->has_ipv4_ && !io::has_ipv6(out->tun_->name()))

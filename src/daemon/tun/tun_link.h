@@ -21,6 +21,7 @@ struct TunLinkOptions {
   std::uint32_t mtu_bytes = 1392;
   std::string name{};         // previous name, reused if available
   bool yields_to_lan = true;  // whether addresses, which the LAN may assign, count as conflicts
+  std::size_t queues = 1;
 };
 
 class TunLink {

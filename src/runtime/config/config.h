@@ -78,6 +78,7 @@ struct Config {
   struct Tun {
     TunEnable enable = TunEnable::kAuto;
     std::optional<std::uint16_t> mtu;  // bytes
+    std::optional<std::size_t> queues;
     bool require_firewall = true;
   } tun;
   struct Dns {

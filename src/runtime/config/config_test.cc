@@ -301,5 +301,10 @@ TEST(Config, ValidatesCommandLineValues) {
   EXPECT_EQ(literal_for("node.name", "a\nb").error().code, Errc::kConfigValue);
 }
 
+TEST(Config, LimitsTunQueues) {
+  EXPECT_EQ(load("tun.queues = 4\n").config.tun.queues, 4u);
+  for (const char* value : {"0", "5", "many"}) EXPECT_FALSE(literal_for("tun.queues", value));
+}
+
 }  // namespace
 }  // namespace ginnel::config

@@ -189,6 +189,13 @@ AssignError set_tun_mtu(Config& c, const Value& v) {
   c.tun.mtu = static_cast<std::uint16_t>(v.integer);
   return std::nullopt;
 }
+AssignError set_tun_queues(Config& c, const Value& v) {
+  if (v.type == ValueType::kString && v.text == "auto") return std::nullopt;
+  if (v.type != ValueType::kInteger || v.integer < 1 || v.integer > 4)
+    return "must be \"auto\" or a number from 1 to 4";
+  c.tun.queues = static_cast<std::size_t>(v.integer);
+  return std::nullopt;
+}
 
 AssignError set_dns_names(Config& c, const Value& v) {
   return assign_enum(
@@ -304,6 +311,7 @@ constexpr std::array kKeys = {
     Key{"tun.enable", KeyType::kString, "\"auto\"", set_tun_enable},
     Key{"tun.address", KeyType::kString, "\"auto\"", only_auto},
     Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},
+    Key{"tun.queues", KeyType::kStringOrInteger, "\"auto\"", set_tun_queues},
     Key{"tun.require_firewall", KeyType::kBoolean, "true", set_require_firewall},
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},

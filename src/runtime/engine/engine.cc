@@ -7,6 +7,7 @@
 #include "base/writer.h"
 #include "crypto/dh.h"
 #include "io/clock.h"
+#include "io/cores.h"
 #include "io/entropy.h"
 #include "io/underlay.h"
 #include "node/identity/epoch.h"
@@ -53,6 +54,11 @@ Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_
   return open_core();
 }
 
+std::size_t Engine::queues() const {
+  if (!forwarding_threads_) return 1;
+  return config().tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()));
+}
+
 Result<void, Error> Engine::open_main_socket() {
   const auto configured = config::listen_address(config());
   Endpoint bind = configured.value_or(Endpoint{});
@@ -61,14 +67,16 @@ Result<void, Error> Engine::open_main_socket() {
     bind.port = static_cast<std::uint16_t>(load_u64(startup_state_.store, kPortState).value_or(0));
   }
   const std::size_t buffer_bytes = startup_state_.receive_buffer_bytes;
-  auto socket = io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes});
+  auto socket =
+      io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes, .queues = queues()});
   if (!socket && persist_port && bind.port != 0) {
     bind.port = 0;  // the saved port is in use; pick any
-    socket = io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes});
+    socket = io::UdpSocket::open(
+        {.bind = bind, .receive_buffer_bytes = buffer_bytes, .queues = queues()});
   }
   if (!socket) return Fail(config::add_port_hint(socket.error(), config()));
   main_ = *std::move(socket);
-  io::mark_as_underlay(main_->fd());
+  for (std::size_t i = 0; i < main_->queues(); ++i) io::mark_as_underlay(main_->queue(i).fd());
   if (persist_port && main_->local().port != bind.port) store_u64(kPortState, main_->local().port);
   return {};
 }
@@ -89,8 +97,7 @@ Result<void, Error> Engine::open_probe_socket() {
 
 Result<void, Error> Engine::watch_sockets() {
   outbox_.emplace(*main_, probe_.get(), tcp());
-  // If there are forwarding threads, one of them reads the main socket, and this thread only writes
-  // to it.
+  // If there are forwarding threads, they read the main socket, and this thread only writes to it.
   auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_}, [this](io::Ready ready) {
     if (ready.read) receive(*main_, kSocket);
   });

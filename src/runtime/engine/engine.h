@@ -53,6 +53,8 @@ class Engine {
   Result<void, Error> open(const std::function<Result<void, Error>()>& on_bound = {});
   // `tun` must outlive the engine. If null, host traffic is not forwarded.
   Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families);
+  // The number of UDP sockets, which the TUN device's queues should match.
+  std::size_t queues() const;
   // Returns null before start_forwarding().
   ForwardingPlane* forwarding() { return plane_.get(); }
   // Receives all node events except StoreRequest and dataplane events. The handler may call the

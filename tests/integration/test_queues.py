@@ -1,0 +1,49 @@
+"""Daemons with several TUN queues and UDP sockets carry direct and relayed traffic."""
+import json
+import socket
+
+import pytest
+
+from support.mesh import PORT, RELAYED, lab_network
+
+pytestmark = pytest.mark.netns
+
+QUEUES = 4
+FLOWS = 50  # enough that hashing leaves no queue unused
+
+
+def exchange(source, target):
+    address = next(a for a in target.addresses if "." in a)
+    with target.ns.socket(socket.AF_INET, socket.SOCK_STREAM) as listener:
+        listener.bind((address, 0))
+        listener.listen()
+        listener.settimeout(60)
+        for flow in range(FLOWS):
+            payload = bytes([flow]) * 5000
+            with source.ns.socket(socket.AF_INET, socket.SOCK_STREAM) as client:
+                client.settimeout(60)
+                client.connect(listener.getsockname())
+                client.sendall(payload)
+            with listener.accept()[0] as server, server.makefile("rb") as stream:
+                server.settimeout(60)
+                assert stream.read() == payload
+
+
+def test_every_queue_carries_traffic(ginnel):
+    with lab_network(ginnel, ["symmetric", "symmetric"]) as (_, mesh):
+        hub, (a, b) = mesh.hubs[0], mesh.peers
+        for node in (a, b, hub):
+            node.stop()
+            node.cli("config", "set", "tun.queues", str(QUEUES))
+            node.cli("config", "set", "punch.enable", "false")
+        for node in (hub, a, b):
+            node.up()
+            device, = json.loads(node.ns.run("ip", "-json", "-details", "link", "show", "ginnel0"))
+            assert device["linkinfo"]["info_data"]["numqueues"] == QUEUES
+        # An unmarked socket would send its packets into the tunnel when an exit node is in use.
+        assert hub.ns.run("ss", "-Hulne", f"sport = :{PORT}").count("fwmark:0x67") == QUEUES
+        for source, target in ((a, hub), (a, b)):
+            source.cli("wait", "--peer", target.name)
+            target.cli("wait", "--peer", source.name)
+            exchange(source, target)
+        assert a.path_kind(b) in RELAYED
