@@ -14,7 +14,9 @@ namespace {
 const char* read_environment(const char* name) { return getenv(name); }
 
 Result<void, Error> load_and_run(const DaemonOptions& options) {
-  auto prepared = runtime::load_startup_state(options.paths, read_environment);
+  auto prepared = options.ephemeral
+                      ? runtime::join_ephemeral_with_socket(*options.ephemeral, read_environment)
+                      : runtime::load_startup_state(options.paths, read_environment);
   if (!prepared) return Fail(prepared.error());
   io::raise_descriptor_limit();
   configure_heap();

@@ -222,7 +222,8 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   const auto rest = [&](std::size_t limit) {
     return out.subspan(size, limit - std::min(limit, size + PeerLink::kNumberedBytes));
   };
-  if (session.hello.is_due(now)) size += write_hello(now, session, out.first(kFramesMax));
+  if (session.hello.is_due(now)) size += write_hello(now, session, out);
+  if (size > kFramesMax) return {.size = size};  // a long chain; fragmented if necessary
   const std::size_t hello_size = size;
   // A queued frame may end the session, so the ACK goes first.
   if (!session.frames.empty() && session.link())
@@ -282,6 +283,8 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   // A session is bound to an Id only if the directory has the peer's certificate.
   if (session.id) hello.certificate_accepted = true;
   hello.chain = self_.chain;
+  if (session.is_to_hub() || (session.id && session.id->is_hub()))
+    hello.software_version = config_.software_version;
   return wire::write_frame(hello, out);
 }
 

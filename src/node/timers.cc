@@ -90,6 +90,7 @@ void Node::handle_timeout(Instant now) {
   connector_.handle_timeout(now);
   deregistration_.handle_timeout(now);
   certificate_.handle_timeout(now);
+  reaper_.handle_timeout(now);
   admission_.handle_timeout(now);
   if (admission_.is_revalidation_due(now)) evictor_.revalidate_sessions(now);
 }
@@ -110,7 +111,7 @@ std::optional<Instant> Node::next_timeout() const {
         dns_.next_timeout(), state_.idle.next_timeout()}) {
     out = earlier(out, next);
   }
-  return out;
+  return earlier(out, reaper_.next_timeout());
 }
 
 // While peer traffic is suspended, timers are deferred until a hub returns.

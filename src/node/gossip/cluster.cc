@@ -121,6 +121,11 @@ void GossipCluster::session_down(const Id& id) {
   if (gossip_) gossip_->session_down(id);
 }
 
+void GossipCluster::forget(Instant now, const std::string& name) {
+  if (gossip_) gossip_->agent().forget(now, name);
+  advertisers_.erase(name);
+}
+
 void GossipCluster::handle_outcome(Instant now, const Session& session,
                                    const recovery::PacketOutcome& outcome) {
   if (gossip_ && session.id) gossip_->handle_outcome(now, *session.id, outcome);

@@ -62,6 +62,8 @@ class GossipCluster final : Component, public ChannelDirectory {
 
   void session_up(Instant now, const Session& session);
   void session_down(const Id& id);
+  // Drops an ephemeral member whose name is no longer pinned.
+  void forget(Instant now, const std::string& name);
   void handle_outcome(Instant now, const Session& session, const recovery::PacketOutcome& outcome);
   void set_certified(Instant now, const PeerRecord& self);
   // Call after the node's name has changed.

@@ -76,6 +76,8 @@ class Agent {
   // join().
   void leave(Instant now);
 
+  // Drops a member that the Topology no longer admits, and its own metadata if it was ephemeral.
+  void forget(Instant now, std::string_view name);
   // These forward to Swim.
   void set_star(Instant now, std::optional<Star> star) { swim_.set_star(now, std::move(star)); }
   void handle_topology_change(Instant now) { swim_.handle_topology_change(now); }
