@@ -3,47 +3,43 @@
 namespace ginnel::dataplane {
 namespace {
 
-// The accumulator is twice as wide as a word, so that it keeps the carries.
-#ifdef __SIZEOF_INT128__
-using Word = std::uint64_t;
-__extension__ using Accumulator = unsigned __int128;
-#else
-using Word = std::uint32_t;
-using Accumulator = std::uint64_t;
-#endif
+// Compiles to SSE2 or NEON where available.
+using WordPair = std::uint64_t __attribute__((vector_size(16)));
 
-constexpr std::size_t kWord = sizeof(Word);
-constexpr std::size_t kStep = 4 * kWord;
-
-Word load_word(const std::byte* at) {
-  Word out;
-  std::memcpy(&out, at, sizeof out);
-  return out;
-}
+constexpr std::size_t kWord = sizeof(std::uint64_t);
+constexpr std::size_t kStep = 4 * sizeof(WordPair);
 
 }  // namespace
 
-// Two independent accumulators let the additions overlap.
+// Vector additions lose their carries, so the upper and lower halves of the words are summed
+// separately (RFC 1071 section 2, "Deferred Carries").
 void ChecksumSum::add(ConstBytes bytes) {
-  Accumulator even = 0;
-  Accumulator odd = 0;
+  WordPair wrapped{};
+  WordPair upper{};
   const std::byte* at = bytes.data();
   std::size_t remaining = bytes.size();
-  for (; remaining >= kStep; remaining -= kStep, at += kStep) {
-    even += load_word(at);
-    odd += load_word(at + kWord);
-    even += load_word(at + 2 * kWord);
-    odd += load_word(at + 3 * kWord);
+  for (; remaining >= kStep; remaining -= kStep) {
+    WordPair a, b, c, d;
+    const auto next = [&at](WordPair& pair) {
+      std::memcpy(&pair, at, sizeof pair);
+      at += sizeof pair;
+    };
+    next(a), next(b), next(c), next(d);
+    wrapped += (a + b) + (c + d);
+    upper += ((a >> 32) + (b >> 32)) + ((c >> 32) + (d >> 32));
   }
-  for (; remaining >= kWord; remaining -= kWord, at += kWord) even += load_word(at);
+  const WordPair lower = wrapped - (upper << 32);
+  add64(lower[0] + lower[1] + upper[0] + upper[1]);
+  for (; remaining >= kWord; remaining -= kWord, at += kWord) {
+    std::uint64_t word;
+    std::memcpy(&word, at, kWord);
+    add64(word);
+  }
   if (remaining > 0) {  // the remaining bytes, padded with zeros
-    Word last = 0;
+    std::uint64_t last = 0;
     std::memcpy(&last, at, remaining);
-    odd += last;
+    add64(last);
   }
-  even += odd;
-  add64(static_cast<Word>(even >> (8 * kWord)));
-  add64(static_cast<Word>(even));
 }
 
 RawChecksum ChecksumSum::sum() const {
