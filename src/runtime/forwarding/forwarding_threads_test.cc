@@ -159,6 +159,7 @@ class Server {
  private:
   std::size_t serve() const {
     const io::Fd stream(::accept(listener_.get(), nullptr, nullptr));
+    if (!stream) return 0;
     const timeval timeout{kTimeoutMs / 1000, 0};
     ::setsockopt(stream.get(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     ByteVector buffer(1 << 16);
