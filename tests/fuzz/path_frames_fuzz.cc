@@ -22,7 +22,7 @@ constexpr PathId kRelay{1};
 // unresponsive addresses must stay bounded.
 void feed(ConstBytes input) {
   path::ProbeBudget budget({});
-  path::PathAgent agent({}, {}, budget, Rng::from_seed(1));
+  path::PathAgent agent({}, {.is_leader = input.size() % 2 == 0}, budget, Rng::from_seed(1));
   agent.set_relays({}, {{.path = kRelay, .endpoint = kHub}});
   Instant now;
   std::map<Address, std::size_t> probes;
@@ -40,6 +40,11 @@ void feed(ConstBytes input) {
     if ((control & 0x30) == 0x10) (void)agent.handle_probe(now, path, from, body, size);
     if ((control & 0x30) == 0x20) (void)agent.handle_probe_response(now, path, from, body);
     if ((control & 0x30) == 0x30) agent.request_direct(now);
+    if ((control & 0x80) != 0) {
+      agent.set_traffic(now, now, {});
+      (void)agent.handle_measure(now, path, from, body);
+      (void)agent.handle_measure_ack(now, path, body);
+    }
     const auto due = agent.next_timeout();
     if (due && *due <= now) agent.handle_timeout(now);
     while (const auto t = agent.poll_transmit(now, slot)) {
@@ -65,6 +70,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip<path::CallMeMaybe>(input);
   round_trip<path::Probe>(input);
   round_trip<path::ProbeResponse>(input);
+  round_trip<path::Measure>(input);
+  round_trip<path::MeasureAck>(input);
   feed(input);
   return 0;
 }

@@ -66,11 +66,13 @@ void PathAgent::set_relays(Instant now, const std::vector<Relay>& relays) {
     next.push_back(same ? *known : RelayPath(relay, config_.mtu_bytes, rng_.u64()));
   }
   relays_ = std::move(next);
+  comparator_.set_relays(relays_);
   reselect(now);
 }
 
 void PathAgent::relay_lost(Instant now, PathId path) {
   std::erase_if(relays_, [&](const RelayPath& relay) { return relay.relay().path == path; });
+  comparator_.set_relays(relays_);
   reselect(now);
 }
 
@@ -211,6 +213,7 @@ void PathAgent::handle_timeout(Instant now) {
   for (CandidatePair& pair : pairs_) died = service_pair(now, pair) || died;
   if (died) fail_over(now);
   for (RelayPath& relay : relays_) service_relay(now, relay);
+  comparator_.handle_timeout(now, outgoing_);
   if (timers_.take_expired(Timer::kIdle, now)) {
     dormant_ = true;
     for (CandidatePair& pair : pairs_) pair.reset(now);
@@ -286,7 +289,7 @@ std::optional<PathAgent::Event> PathAgent::poll_event() {
 }
 
 std::optional<Instant> PathAgent::next_timeout() const {
-  auto out = timers_.next();
+  auto out = earlier(timers_.next(), comparator_.next_timeout());
   for (const CandidatePair& pair : pairs_) out = earlier(out, pair.next_timeout(usage_of(pair)));
   for (const RelayPath& relay : relays_) out = earlier(out, relay.next_timeout(usage_of(relay)));
   return out;
@@ -342,8 +345,8 @@ CandidatePair::Usage PathAgent::usage_of(const CandidatePair& pair) const {
 
 RelayPath::Usage PathAgent::usage_of(const RelayPath& relay) const {
   const bool direct = selected_ && selected_->path == kSocket;
-  const bool selected = selected_ && selected_->path == relay.relay().path;
-  return {.selected = selected, .in_use = in_use() && !direct};
+  const bool selected = active_ && active_->path == relay.relay().path;
+  return {.selected = selected, .in_use = in_use() && (selected || !direct)};
 }
 
 void PathAgent::emit(Event event) {

@@ -1,5 +1,6 @@
 // ICE-like path selection for one peer: start on a relay, switch to a direct path once one is
-// validated, and fall back when it fails.
+// validated, and fall back when it fails. That is the default path. A PathComparator may replace it
+// with a better relay.
 //
 //   agent.set_relays(now, relays);
 //   agent.set_remote_candidates(now, candidates);
@@ -21,6 +22,7 @@
 #include "base/rng.h"
 #include "base/timers.h"
 #include "proto/path/candidate_pair.h"
+#include "proto/path/comparator.h"
 #include "proto/path/outgoing.h"
 #include "proto/path/probe_budget.h"
 #include "proto/path/rate_cap.h"
@@ -39,6 +41,8 @@ struct Config {
   std::size_t overhead_v4_bytes = 60;
   std::size_t overhead_v6_bytes = 80;
   std::vector<Prefix> overlay;  // excluded from candidates
+  Preference preference = Preference::kAuto;
+  bool is_leader = false;  // true at exactly one end; see PathComparator
 };
 
 // The path that carries data to the peer.
@@ -91,7 +95,7 @@ class PathAgent {
   using Event = std::variant<PathSelected, PathLost, ReasonChanged, MtuChanged>;
   // At this limit, new candidates and probes from new addresses are ignored.
   static constexpr std::size_t kPairsMax = 24;
-  static constexpr std::size_t kRelaysMax = 4;   // further ones are ignored
+  static constexpr std::size_t kRelaysMax = 8;   // further ones are ignored
   static constexpr std::size_t kEventsMax = 32;  // at the limit the oldest one is dropped
   // Per-round limits on traffic to unvalidated addresses.
   static constexpr std::size_t kPunchPacketsMax = 32;
@@ -119,6 +123,8 @@ class PathAgent {
   void set_remote_candidates(Instant now, const std::vector<Candidate>& remote);
   // Sets the available relays in order of preference.
   void set_relays(Instant now, const std::vector<Relay>& relays);
+  // Takes effect with the next measurement.
+  void set_preference(Preference preference) { comparator_.set_preference(preference); }
   void relay_lost(Instant now, PathId path);
   // Revalidates all paths after a local interface change.
   void network_changed(Instant now);
@@ -129,6 +135,10 @@ class PathAgent {
   // --- traffic
   // Signals pending data for this peer and starts a hole punching round if one is due. Cheap.
   void request_direct(Instant now);
+  // See PathComparator::set_traffic().
+  void set_traffic(Instant now, Instant used_at, const Traffic& traffic) {
+    comparator_.set_traffic(now, used_at, traffic);
+  }
   // Reports that data was sent.
   void handle_sent(Instant now, PathId path, const Endpoint& to);
   // Reports an authenticated packet. A new source address is validated before use, unless there is
@@ -142,6 +152,9 @@ class PathAgent {
                                   std::size_t size, const Address& reply_source = {});
   Result<void, Drop> handle_probe_response(Instant now, PathId path, const Endpoint& from,
                                            ConstBytes body);
+  Result<void, Drop> handle_measure(Instant now, PathId path, const Endpoint& from, ConstBytes body,
+                                    const Address& reply_source = {});
+  Result<void, Drop> handle_measure_ack(Instant now, PathId path, ConstBytes body);
 
   void handle_timeout(Instant now);
   std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
@@ -149,8 +162,8 @@ class PathAgent {
   std::optional<Instant> next_timeout() const;
 
   // --- queries
-  const std::optional<SelectedPath>& selected() const { return selected_; }
-  PathKind kind() const { return selected_ ? selected_->kind : PathKind::kNone; }
+  const std::optional<SelectedPath>& selected() const { return active_; }
+  PathKind kind() const { return active_ ? active_->kind : PathKind::kNone; }
   Reason reason() const { return reason_; }
   // Smoothed RTT of the selected path.
   std::optional<Nanoseconds> rtt() const;
@@ -163,6 +176,7 @@ class PathAgent {
   // Returns true if the MTU was measured rather than assumed.
   bool mtu_is_settled() const;
   std::vector<Attempt> attempts() const;
+  const PathComparator& comparator() const { return comparator_; }
   const CandidateFilter& filter() const { return filter_; }
 
  private:
@@ -220,6 +234,10 @@ class PathAgent {
   void on_used(Instant now);
   void emit(Event event);
 
+  // agent_detour.cc
+  void on_measured(Instant now);
+  void update_active(Instant now);
+
   // agent_selection.cc
   void reselect(Instant now);
   void select(Instant now, const std::optional<SelectedPath>& next);
@@ -251,7 +269,9 @@ class PathAgent {
   // After the idle timeout we respond to probes but send none. Otherwise two idle nodes would keep
   // probing each other forever.
   bool dormant_ = false;
-  std::optional<SelectedPath> selected_;
+  std::optional<SelectedPath> selected_;  // the default path
+  std::optional<SelectedPath> active_;    // the detour, or else the default path
+  PathComparator comparator_{config_.is_leader, config_.preference};
   Instant switched_at_;  // last switch to a direct path
   Reason reason_ = Reason::kIdle;
   Instant now_;           // time of the last call, for in_use()

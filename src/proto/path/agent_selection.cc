@@ -60,11 +60,15 @@ const CandidatePair* PathAgent::best_pair(Instant now) const {
 }
 
 // Returns the relay with the lowest RTT, or the first if none is measured. Keeps the current one
-// unless it is unresponsive or much slower.
+// unless it is unresponsive or much slower. A peer relay is the default only if no hub responds.
 const RelayPath* PathAgent::best_relay() const {
   const RelayPath* best = nullptr;
   const RelayPath* current = nullptr;
+  const bool has_hub = std::ranges::any_of(relays_, [](const RelayPath& relay) {
+    return relay.relay().is_hub && !relay.is_unresponsive();
+  });
   for (const RelayPath& relay : relays_) {
+    if (has_hub && !relay.relay().is_hub) continue;
     if (selected_ && selected_->path == relay.relay().path) current = &relay;
     if (relay.is_unresponsive()) continue;
     if (!best || (relay.rtt() && best->rtt() && *relay.rtt() < *best->rtt())) best = &relay;
@@ -108,23 +112,16 @@ void PathAgent::reselect(Instant now) {
 
 void PathAgent::select(Instant now, const std::optional<SelectedPath>& next) {
   if (next != selected_) {
-    const std::optional<SelectedPath> previous = selected_;
     selected_ = next;
     if (next && next->path == kSocket) {
       switched_at_ = now;
       if (!timers_.is_set(Timer::kIdle)) timers_.set(Timer::kIdle, now + config_.idle_after);
       if (CandidatePair* const pair = find_pair(next->endpoint); pair->is_validated())
         pair->mtu().start(now);
-    } else if (next) {
-      find_relay(next->path)->mtu().start(now);
     }
-    if (next) {
-      emit(PathSelected{*next});
-    } else if (previous) {
-      emit(PathLost{*previous, Reason::kNoPath});
-    }
+    if (next) comparator_.set_default(next->path, next->endpoint);
   }
-  refresh_reason();
+  update_active(now);
 }
 
 std::optional<Nanoseconds> PathAgent::rtt() const {
@@ -138,9 +135,9 @@ std::optional<double> PathAgent::loss(Instant now) const {
 }
 
 const Prober* PathAgent::selected_prober() const {
-  if (!selected_) return nullptr;
-  if (selected_->path == kSocket) {
-    const CandidatePair* const pair = find_pair(selected_->endpoint);
+  if (!active_) return nullptr;
+  if (active_->path == kSocket) {
+    const CandidatePair* const pair = find_pair(active_->endpoint);
     return pair ? &pair->prober() : nullptr;
   }
   const RelayPath* const relay = selected_relay();
@@ -148,16 +145,16 @@ const Prober* PathAgent::selected_prober() const {
 }
 
 const RelayPath* PathAgent::selected_relay() const {
-  if (!selected_ || selected_->path == kSocket) return nullptr;
+  if (!active_ || active_->path == kSocket) return nullptr;
   for (const RelayPath& relay : relays_) {
-    if (relay.relay().path == selected_->path) return &relay;
+    if (relay.relay().path == active_->path) return &relay;
   }
   return nullptr;
 }
 
 const MtuSearch* PathAgent::selected_mtu() const {
   if (const RelayPath* const relay = selected_relay()) return &relay->mtu();
-  const CandidatePair* const pair = selected_ ? find_pair(selected_->endpoint) : nullptr;
+  const CandidatePair* const pair = active_ ? find_pair(active_->endpoint) : nullptr;
   return pair ? &pair->mtu() : nullptr;
 }
 
@@ -168,9 +165,9 @@ std::size_t PathAgent::mtu_bytes() const {
 
 std::size_t PathAgent::inner_mtu_bytes(MtuEstimate size) const {
   const RelayPath* const relay = selected_relay();
-  const std::size_t overhead = relay       ? relay->relay().overhead_bytes
-                               : selected_ ? overhead_to(selected_->endpoint)
-                                           : config_.overhead_v6_bytes;
+  const std::size_t overhead = relay     ? relay->relay().overhead_bytes
+                               : active_ ? overhead_to(active_->endpoint)
+                                         : config_.overhead_v6_bytes;
   const MtuSearch* const mtu = selected_mtu();
   return inner_bytes(mtu ? mtu->bytes(size) : kMtuAssumedBytes, overhead);
 }
@@ -188,6 +185,7 @@ void PathAgent::refresh_reason() {
 }
 
 Reason PathAgent::compute_reason() const {
+  if (comparator_.is_bypassing() && selected_->path == kSocket) return Reason::kRelayBetter;
   if (selected_ && selected_->path == kSocket) return Reason::kOk;
   if (!selected_) return Reason::kNoPath;
   if (std::ranges::any_of(pairs_, &CandidatePair::has_died)) return Reason::kPathDied;
@@ -223,7 +221,8 @@ Attempt PathAgent::describe_attempt(const CandidatePair& pair) const {
   }
   switch (pair.state()) {
     case PairState::kValidated:
-      out.result = usage_of(pair).selected ? AttemptResult::kSelected : AttemptResult::kValidated;
+      out.result = usage_of(pair).selected && active_ == selected_ ? AttemptResult::kSelected
+                                                                   : AttemptResult::kValidated;
       out.reason = Reason::kOk;
       break;
     case PairState::kProbing: out.result = AttemptResult::kProbing; break;

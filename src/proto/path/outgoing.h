@@ -12,7 +12,7 @@ struct Outgoing {
   PathId path;
   Endpoint to;
   std::uint8_t ttl = 0;  // 0 for the default
-  std::variant<CallMeMaybe, Probe, ProbeResponse> body;
+  std::variant<CallMeMaybe, Probe, ProbeResponse, Measure, MeasureAck> body;
   Address source{};  // set for a response, which must come from the probed address
 };
 

@@ -18,6 +18,7 @@ enum class Reason : std::uint8_t {
   kPunchDisabled,  // R_PUNCH_DISABLED
   kPathDied,       // R_PATH_DIED: a validated path timed out
   kBudget,         // R_BUDGET: probe budget exhausted
+  kRelayBetter,    // R_RELAY_BETTER: lower cost than the direct path
   kNoPath,         // R_NO_PATH: neither a relay nor a direct path
   kUdpSlow,        // R_UDP_SLOW: TCP throughput is much higher
   kTcpOff,         // R_TCP_OFF: the session is not ready

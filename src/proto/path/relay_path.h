@@ -11,13 +11,14 @@
 
 namespace ginnel::path {
 
-// A hub that can relay to the peer.
+// A node that can relay to the peer.
 struct Relay {
   PathId path;          // not kSocket
-  Endpoint endpoint;    // of the hub
+  Endpoint endpoint;    // of the relay
   bool stream = false;  // over TCP
   // WireGuard, relay, UDP and IP overhead.
   std::size_t overhead_bytes = 96;
+  bool is_hub = true;
   friend bool operator==(const Relay&, const Relay&) = default;
 };
 

@@ -9,6 +9,7 @@ namespace {
 constexpr std::uint8_t kPrimed = 1;
 constexpr std::uint8_t kReply = 2;
 constexpr std::uint8_t kNominate = 1;
+constexpr std::array<std::uint8_t, 10> kMeasurePadding{};
 
 Endpoint read_endpoint(Reader& r) {
   Endpoint out;
@@ -105,6 +106,53 @@ std::size_t ProbeResponse::write(Bytes out) const {
   return w.ok() ? w.size() : 0;
 }
 
+Result<Measure, Drop> Measure::parse(ConstBytes body) {
+  Reader r(body);
+  Measure m;
+  m.sequence = r.u32le();
+  m.detour = static_cast<Detour>(r.u8());
+  const std::uint8_t flag = r.u8();
+  m.carries_less = flag != 0;
+  m.rtt_us = r.u32le();
+  m.loss = r.u16le();
+  const auto padding = r.array<kMeasurePadding.size()>();
+  if (!r.ok()) return Fail(Drop::kTooShort);
+  if (!r.finished()) return Fail(Drop::kTrailing);
+  if (m.detour > Detour::kOtherPath || flag > 1 || padding != kMeasurePadding)
+    return Fail(Drop::kBadField);
+  return m;
+}
+
+std::size_t Measure::write(Bytes out) const {
+  Writer w(out);
+  w.u32le(sequence).u8(static_cast<std::uint8_t>(detour)).u8(carries_less ? 1 : 0);
+  w.u32le(rtt_us).u16le(loss).array(kMeasurePadding);
+  return w.ok() ? w.size() : 0;
+}
+
+Result<MeasureAck, Drop> MeasureAck::parse(ConstBytes body) {
+  Reader r(body);
+  MeasureAck m;
+  m.sequence = r.u32le();
+  m.preference = static_cast<Preference>(r.u8());
+  m.traffic.limit = static_cast<Traffic::Limit>(r.u8());
+  m.traffic.sent_bytes = r.u64le();
+  m.traffic.received_bytes = r.u64le();
+  if (!r.ok()) return Fail(Drop::kTooShort);
+  if (!r.finished()) return Fail(Drop::kTrailing);
+  if (m.preference > Preference::kDirect || m.traffic.limit > Traffic::Limit::kRelayRate)
+    return Fail(Drop::kBadField);
+  return m;
+}
+
+std::size_t MeasureAck::write(Bytes out) const {
+  Writer w(out);
+  w.u32le(sequence).u8(static_cast<std::uint8_t>(preference));
+  w.u8(static_cast<std::uint8_t>(traffic.limit));
+  w.u64le(traffic.sent_bytes).u64le(traffic.received_bytes);
+  return w.ok() ? w.size() : 0;
+}
+
 template <class Body>
 std::size_t write_frame(const Body& body, Bytes out) {
   if (out.size() < kFrameHeaderBytes) return 0;
@@ -116,5 +164,7 @@ std::size_t write_frame(const Body& body, Bytes out) {
 template std::size_t write_frame(const CallMeMaybe&, Bytes);
 template std::size_t write_frame(const Probe&, Bytes);
 template std::size_t write_frame(const ProbeResponse&, Bytes);
+template std::size_t write_frame(const Measure&, Bytes);
+template std::size_t write_frame(const MeasureAck&, Bytes);
 
 }  // namespace ginnel::path

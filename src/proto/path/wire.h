@@ -28,17 +28,30 @@
 //    | transaction   | sequence u32  | observed    | observed | size of the probe's  |
 //    | (echoed)      | (echoed)      | address 16  | port     | datagram u16         |
 //    +---------------+---------------+-------------+----------+----------------------+
+//
+// MEASURE (0x26) samples a path's quality: sequence u32, detour u8, carries_less u8, RTT u32 (us),
+// loss u16 (of 65535), and 10 zeros that make it as large as the response.
+//
+// MEASURE_ACK (0x27) is sent back over the same path: sequence u32, preference u8, limit u8,
+// sent bytes u64, received bytes u64.
 #pragma once
 #include <ginnel/result.h>
 
 #include "base/bytes.h"
 #include "proto/path/candidate.h"
 #include "proto/path/drop.h"
+#include "proto/path/preference.h"
 #include "proto/stun/nat_class.h"
 
 namespace ginnel::path {
 
-enum class FrameType : std::uint8_t { kCallMeMaybe = 0x20, kProbe = 0x21, kProbeResponse = 0x22 };
+enum class FrameType : std::uint8_t {
+  kCallMeMaybe = 0x20,
+  kProbe = 0x21,
+  kProbeResponse = 0x22,
+  kMeasure = 0x26,
+  kMeasureAck = 0x27
+};
 inline constexpr std::size_t kFrameHeaderBytes = 3;
 
 struct CallMeMaybe {
@@ -84,11 +97,51 @@ struct ProbeResponse {
   friend bool operator==(const ProbeResponse&, const ProbeResponse&) = default;
 };
 
+struct Measure {
+  static constexpr FrameType kType = FrameType::kMeasure;
+  enum class Detour : std::uint8_t { kNone, kThisPath, kOtherPath };
+  std::uint32_t sequence = 0;  // shared by all paths
+  Detour detour = Detour::kNone;
+  // The sender's results for this path.
+  bool carries_less = false;
+  std::uint32_t rtt_us = 0;  // 0 if unknown
+  std::uint16_t loss = 0;
+
+  // Errors: kTooShort, kTrailing, kBadField.
+  static Result<Measure, Drop> parse(ConstBytes body);
+  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  friend bool operator==(const Measure&, const Measure&) = default;
+};
+
+// One end's view of a session's traffic.
+struct Traffic {
+  // What limits the send rate.
+  enum class Limit : std::uint8_t { kApplication, kCongestion, kRelayRate };
+  Limit limit = Limit::kApplication;
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t received_bytes = 0;
+  friend bool operator==(const Traffic&, const Traffic&) = default;
+};
+
+struct MeasureAck {
+  static constexpr FrameType kType = FrameType::kMeasureAck;
+  std::uint32_t sequence = 0;
+  Preference preference = Preference::kAuto;
+  Traffic traffic;
+
+  // Errors: kTooShort, kTrailing, kBadField.
+  static Result<MeasureAck, Drop> parse(ConstBytes body);
+  std::size_t write(Bytes out) const;  // 0 if `out` is too small
+  friend bool operator==(const MeasureAck&, const MeasureAck&) = default;
+};
+
 // Writes the frame header and body. Returns 0 if `out` is too small.
 template <class Body>
 std::size_t write_frame(const Body& body, Bytes out);
 extern template std::size_t write_frame(const CallMeMaybe&, Bytes);
 extern template std::size_t write_frame(const Probe&, Bytes);
 extern template std::size_t write_frame(const ProbeResponse&, Bytes);
+extern template std::size_t write_frame(const Measure&, Bytes);
+extern template std::size_t write_frame(const MeasureAck&, Bytes);
 
 }  // namespace ginnel::path

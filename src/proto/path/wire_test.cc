@@ -45,6 +45,19 @@ TEST(PathFrames, MatchVectors) {
   EXPECT_EQ(frame_hex(response()), vectors.at("PROBE_RESPONSE"));
 }
 
+TEST(PathFrames, MeasurementsMatchVectorsAndDoNotAmplify) {
+  const auto vectors = ginnel::testing::read_vectors(GINNEL_TESTDATA "/vectors.txt");
+  const Measure measure{9, Measure::Detour::kThisPath, false, 60'000, 655};
+  const MeasureAck ack{1, Preference::kFastest, {Traffic::Limit::kRelayRate, 1000, 2000}};
+  EXPECT_EQ(frame_hex(measure), vectors.at("MEASURE"));
+  EXPECT_EQ(frame_hex(ack), vectors.at("MEASURE_ACK"));
+  EXPECT_EQ(*Measure::parse(body_bytes(measure)), measure);
+  EXPECT_EQ(*MeasureAck::parse(body_bytes(ack)), ack);
+  EXPECT_EQ(body_bytes(measure).size(), body_bytes(ack).size());
+  EXPECT_FALSE(Measure::parse(body_bytes(Measure{.detour = Measure::Detour(3)})));
+  EXPECT_FALSE(MeasureAck::parse(body_bytes(MeasureAck{.preference = Preference(3)})));
+}
+
 TEST(PathFrames, VectorsMatchProtocolDocument) {
   const auto text = ginnel::testing::read_text_file(GINNEL_TESTDATA "/vectors.txt");
   const auto document =
