@@ -52,6 +52,8 @@ class Network {
   void set_repair(bool enabled) { repair_ = enabled; }
   // Bytes per second. Applies to hubs added later.
   void set_relay_rate(std::uint64_t rate) { relay_rate_ = rate; }
+  // Applies to peers added later.
+  void set_peer_relay(std::optional<node::PeerRelayConfig> config) { peer_relay_ = config; }
   // WireGuard's REKEY_AFTER_TIME. Applies to nodes added later.
   void set_rekey_after(Nanoseconds after) { rekey_after_ = after; }
   // Edits the configuration of nodes added later.
@@ -103,6 +105,7 @@ class Network {
   bool repair_ = true;
   std::uint64_t relay_rate_ = relay::kUnlimited;
   std::optional<swim::Config> gossip_;
+  std::optional<node::PeerRelayConfig> peer_relay_;
   std::optional<Nanoseconds> rekey_after_;
   std::function<void(node::Config&)> edit_config_;
   Rng rng_;

@@ -25,7 +25,8 @@ ginnel_module(node
     gossip/channel_directory.cc messaging/pending_queue.cc messaging/request_router.cc
     messaging/pings.cc messaging/requests.cc messaging/streams.cc messaging/subscriptions.cc
     messaging/undelivered.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
-    paths/round_trip.cc routes/route_advertiser.cc routes/route_manager.cc routes/route_policy.cc
+    paths/round_trip.cc relay/peer_relays.cc relay/relay_server.cc
+    routes/route_advertiser.cc routes/route_manager.cc routes/route_policy.cc
     routes/route_table.cc routes/router_monitor.cc routes/wg_client_reservations.cc
     session/admission_control.cc session/authorization.cc session/duplicate_detector.cc
     session/evictor.cc session/hello_exchange.cc session/hello_handler.cc

@@ -9,6 +9,7 @@
 #include "base/address.h"
 #include "base/instant.h"
 #include "crypto/keys.h"
+#include "proto/path/preference.h"
 #include "proto/relay/fair_share_policer.h"
 #include "proto/swim/config.h"
 
@@ -16,6 +17,10 @@ namespace ginnel::node {
 
 // Relay indices per hub. Registration fails once they are exhausted.
 inline constexpr std::size_t kPeersPerHub = 65'536;
+inline constexpr std::size_t kPeersPerPeerRelay = 1024;
+// The relays that one session considers. Further ones are ignored.
+inline constexpr std::size_t kHubRelaysPerSession = 4;
+inline constexpr std::size_t kPeerRelaysPerSession = 4;
 
 // A hub to register with. Its key comes from the token, another hub or a GINNEL-CERT query.
 struct HubAddress {
@@ -63,6 +68,10 @@ struct HubConfig {
   }
 };
 
+struct PeerRelayConfig {
+  std::uint64_t rate = relay::kUnlimited;  // aggregate, in bytes per second
+};
+
 // The subset of Config that can change at runtime. `punch` only affects new sessions.
 struct Settings {
   bool punch = true;
@@ -70,7 +79,8 @@ struct Settings {
   Nanoseconds resolve_timeout = 10s;
   Nanoseconds retain = 30s;
   double overhead_max = 0.2;
-  std::uint64_t relay_rate = relay::kUnlimited;  // hubs only
+  std::uint64_t relay_rate = relay::kUnlimited;  // of a hub or peer relay
+  path::Preference prefer = path::Preference::kAuto;
 };
 
 struct Config {
@@ -78,7 +88,10 @@ struct Config {
   Prefix overlay_v4;  // [network] cidr
   std::vector<HubAddress> hubs;
   std::vector<WgClientConfig> wg_clients;
-  std::optional<HubConfig> hub;  // if set, this node is a hub
+  std::optional<HubConfig> hub;                 // if set, this node is a hub
+  std::optional<PeerRelayConfig> peer_relay{};  // ignored on hubs, which always relay
+  bool is_peer_relay() const { return peer_relay && !hub; }
+  path::Preference prefer = path::Preference::kAuto;
   bool punch = true;
   std::uint32_t probes_per_second = 500;
   Nanoseconds resolve_timeout = 10s;

@@ -29,7 +29,10 @@ bool Directory::set_record(const PeerRecord& record) {
 
 void Directory::set_hub_entry(const Id& hub, const Id& peer, HubEntry entry) {
   const auto it = peers_.find(peer);
-  if (it != peers_.end()) it->second.hubs.insert_or_assign(hub, std::move(entry));
+  if (it == peers_.end()) return;
+  relays_.erase(peer);
+  if (entry.is_relay && !peer.is_hub()) relays_.insert(peer);
+  it->second.hubs.insert_or_assign(hub, std::move(entry));
 }
 
 void Directory::record_seen(const Id& peer, Instant when) {
@@ -52,6 +55,7 @@ void Directory::remove(const Id& peer) {
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
   unindex(it->second.record);
+  relays_.erase(peer);
   peers_.erase(it);
 }
 

@@ -22,6 +22,7 @@ struct HubEntry {
   std::uint64_t epoch = 0;        // the incarnation known to the hub
   bool online = false;
   std::vector<path::Candidate> candidates;  // endpoints advertised by the peer
+  bool is_relay = false;                    // offers to be a peer relay
 };
 
 struct Peer {
@@ -70,6 +71,8 @@ class Directory {
   std::vector<Id> claimants(const crypto::SessionPublic& key) const;
 
   const std::map<Id, Peer>& peers() const { return peers_; }
+  // The peers that offered to relay when they were last listed.
+  const std::set<Id>& relays() const { return relays_; }
   std::size_t rejected() const { return rejected_; }
 
  private:
@@ -79,6 +82,7 @@ class Directory {
 
   std::string network_;
   std::map<Id, Peer> peers_;
+  std::set<Id> relays_;
   std::set<std::pair<crypto::SessionPublic, Id>> by_session_key_;
   std::map<crypto::SessionPublic, Id> owner_by_key_;  // proved by handshake
   std::map<Id, crypto::SessionPublic> key_by_owner_;  // reverse index

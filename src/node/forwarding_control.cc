@@ -27,7 +27,7 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
     case Kind::kRelayed:
       return node_.send_relayed({.path = report.from.path, .to = report.from.endpoint},
                                 report.bytes);
-    case Kind::kAdvice: return node_.hub().send_rate_advice(now, report.advice);
+    case Kind::kAdvice: return node_.relay_server().send_rate_advice(now, report.advice);
   }
 }
 

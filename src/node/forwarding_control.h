@@ -35,8 +35,8 @@ class ForwardingControl {
   ForwardingControl(const ForwardingControl&) = delete;
 
   // Constructor arguments for the plane's Receiver.
-  static std::size_t relay_capacity(const Node& node) { return node.is_hub() ? kPeersPerHub : 0; }
-  static std::uint64_t relay_rate(const Node& node) { return node.hub().relay_rate(); }
+  static std::size_t relay_capacity(const Node& node) { return node.relay_server().capacity(); }
+  static std::uint64_t relay_rate(const Node& node) { return node.relay_server().rate(); }
 
   void handle_report(Instant now, const dataplane::RxEvent& report);
   // Returns true if the event was consumed.

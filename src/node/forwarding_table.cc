@@ -87,13 +87,12 @@ dataplane::Destination ForwardingTableBuilder::destination_to(const Session& ses
   const NextHop next_hop = to_next_hop(*session.route);
   if (const auto* relay = std::get_if<RelayHop>(&next_hop)) {
     const Session* hub = find(relay->hub);
-    if (!hub || !hub->route || !hub->registration()) return out;
+    if (!hub || !hub->can_relay()) return out;
     // The control thread adds the second relay header.
     out.slow_path = out.slow_path || is_relay_path(hub->route->path);
-    const wire::Registered& registration = *hub->registration();
+    const RelaySlot slot = *hub->relay_slot();
     out.to = hub->route->endpoint;
-    out.relay = dataplane::RelayVia{relay::Index(registration.relay_index), relay->destination,
-                                    registration.relay_key};
+    out.relay = dataplane::RelayVia{slot.index, relay->destination, slot.key};
   }
   out.key_pair = device_.current_key_pair(session.handle);
   return out;
@@ -136,11 +135,9 @@ dataplane::TableContents ForwardingTableBuilder::build() const {
            .supports_frames = !session->wg_client,
            .traffic = session->traffic});
     }
-    if (!session->registration()) continue;
-    const wire::Registered& registration = *session->registration();
-    out.relay_registrations.push_back({relay::Index(registration.relay_index),
-                                       registration.relay_key,
-                                       to_route(RelayHop{handle, {}}).path});
+    if (const auto slot = session->relay_slot())
+      out.relay_registrations.push_back(
+          {slot->index, slot->key, to_route(RelayHop{handle, {}}).path});
   }
   return out;
 }

@@ -24,11 +24,13 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       local_endpoints_(state_.context(), state_.identity, epoch, state_.rng.fork("nat")),
       sources_(state_.context(), local_endpoints_),
       paths_(state_.context(), local_endpoints_, state_.rng),
+      relay_server_(state_.context(), state_.rng),
+      peer_relays_(state_.context(), paths_, relay_server_),
       relay_shaper_(state_.context()),
       link_repair_(state_.context(), relay_shaper_),
       messaging_(state_.context(), epoch),
       hub_(state_.context(), state_.identity, state_.trust, state_.directory, local_endpoints_,
-           state_.rng, epoch),
+           relay_server_, state_.rng, epoch),
       hub_client_(state_.context(), state_.identity, state_.trust, state_.directory,
                   local_endpoints_, paths_, state_.rng.fork("inquiry")),
       transports_(state_.context(), local_endpoints_, paths_, hub_client_),
@@ -83,6 +85,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   dns_.start(stored.dns);
   if (state_.config.gossip) cluster_.start(now, stored, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
+  if (state_.config.is_peer_relay()) relay_server_.start();
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
   const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
@@ -104,10 +107,11 @@ void Node::change_settings(const Settings& settings) {
   state_.config.retain = settings.retain;
   state_.config.overhead_max = settings.overhead_max;
   paths_.set_probe_rate(settings.probes_per_second);
-  if (state_.config.hub && state_.config.hub->relay_rate != settings.relay_rate) {
-    state_.config.hub->relay_rate = settings.relay_rate;
-    hub().apply_relay_rate();
-  }
+  state_.config.prefer = settings.prefer;
+  const std::uint64_t rate_before = relay_server_.rate();
+  if (state_.config.hub) state_.config.hub->relay_rate = settings.relay_rate;
+  if (state_.config.peer_relay) state_.config.peer_relay->rate = settings.relay_rate;
+  if (relay_server_.rate() != rate_before) relay_server_.apply_rate();
 }
 
 void Node::set_allowed(Instant now, std::optional<std::vector<Id>> allow) {
@@ -245,6 +249,7 @@ void Node::handle_route_change(Instant now, Session& session) {
   handle_outcomes(now, session);
   state_.sessions.wake(session);
   if (!session.id) return;
+  relay_server_.move(*session.id, *session.route);
   state_.out.emit(PeerChanged{*session.id});
 }
 
@@ -252,6 +257,7 @@ void Node::handle_session_closing(Session& session, const Error& reason) {
   messaging_.end_session(session, reason);
   local_endpoints_.remove_observed(session.handle);
   transports_.remove(session.handle);
+  peer_relays_.handle_session_closing(session);
   relay_shaper_.remove_session(session.handle);
   duplicates_.forget(session.handle);
   revocations_.forget(session.handle);

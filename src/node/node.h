@@ -25,6 +25,7 @@
 #include "node/node_state.h"
 #include "node/packet_builder.h"
 #include "node/peer_resolver.h"
+#include "node/relay/peer_relays.h"
 #include "node/session/admission_control.h"
 #include "node/session/authorization.h"
 #include "node/session/duplicate_detector.h"
@@ -81,6 +82,8 @@ class Node final : ChangeObserver,
   const IdleTracker& idle() const { return state_.idle; }
   LinkMap& link_map() { return link_map_; }
   LinkRepairManager& link_repair() { return link_repair_; }
+  RelayServer& relay_server() { return relay_server_; }
+  const RelayServer& relay_server() const { return relay_server_; }
   const RelayShaper& relay_shaper() const { return relay_shaper_; }
   TransportManager& transports() { return transports_; }
   const PeerRecord& self() const { return state_.self; }
@@ -184,6 +187,7 @@ class Node final : ChangeObserver,
 
   // receive.cc: dispatches incoming packets
   void handle_relayed(Instant now, std::size_t relays, Bytes bytes);
+  bool unwrap_relayed(Instant now, const Session& via, std::size_t relays, Bytes bytes);
   void handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                         const Address& local);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
@@ -220,6 +224,8 @@ class Node final : ChangeObserver,
   LocalEndpoints local_endpoints_;
   SourceSelector sources_;
   PathManager paths_;
+  RelayServer relay_server_;
+  PeerRelays peer_relays_;
   RelayShaper relay_shaper_;
   LinkRepairManager link_repair_;
   Messaging messaging_;

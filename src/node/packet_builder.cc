@@ -14,6 +14,15 @@ static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRela
 // A packet with a single KCP frame may be larger if the path MTU is known.
 constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
 
+// If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
+bool has_session_traffic(ConstBytes packet) {
+  wire::FrameReader frames(packet);
+  while (const auto frame = frames.next()) {
+    if (frame->type != wire::FrameType::kAck && !wire::is_relay_control(frame->type)) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::optional<Transmit> PacketBuilder::poll_device(Instant now, Bytes slot) {
@@ -45,13 +54,13 @@ std::optional<Transmit> PacketBuilder::add_relay_headers(wireguard::Route route,
                                                          Bytes slot) const {
   for (std::size_t front = relay_overhead(route); front > 0;) {
     const Session* hub = find(relay_hub(route.path));
-    if (!hub || !hub->registration() || !hub->route) return std::nullopt;
-    const wire::Registered& registration = *hub->registration();
+    if (!hub || !hub->can_relay()) return std::nullopt;
+    const RelaySlot own = *hub->relay_slot();
     front -= relay::kHeaderBytes;
     size += relay::kHeaderBytes;
-    relay::write_header({.source = relay::Index(registration.relay_index),
-                         .destination = std::get<RelayHop>(to_next_hop(route)).destination},
-                        registration.relay_key, slot.subspan(front, size));
+    relay::write_header(
+        {.source = own.index, .destination = std::get<RelayHop>(to_next_hop(route)).destination},
+        own.key, slot.subspan(front, size));
     route = *hub->route;
   }
   if (is_relay_path(route.path)) return std::nullopt;
@@ -233,7 +242,7 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   Bytes messages = rest(size == 0 ? kStreamFrameMax : kFramesMax);
   messages = messages.first(messaging_.write_frames(now, session, packet, messages));
   size += messages.size();
-  const bool has_payload = size > hello_size;
+  const bool has_payload = has_session_traffic(out.subspan(hello_size, size - hello_size));
   if (has_payload) session.mark_used(now);
   if (size < kFramesMax)
     size += cluster_.write_frames(now, session, packet, rest(kFramesMax), hello_size > 0);

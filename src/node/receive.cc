@@ -1,7 +1,7 @@
 // The receive path:
 //
 //   1. handle_datagram    demultiplexes WireGuard, relay and STUN
-//   2. handle_relayed     forwards (on a hub), or unwraps and demultiplexes again
+//   2. handle_relayed     forwards (on a relay), or unwraps and demultiplexes again
 //   3. handle_wireguard   decrypts
 //   4. handle_plaintext   separates IP packets from frames
 //   5. authorize_frame    checks the sender's role
@@ -23,7 +23,7 @@ constexpr Nanoseconds kOutageThreshold = 1s;
 
 // Matches frames that each elicit a separate reply to a possibly spoofed source.
 bool is_path_probe(FrameType type) {
-  return type == FrameType::kCheck || type == FrameType::kProbe;
+  return type == FrameType::kCheck || type == FrameType::kProbe || type == FrameType::kMeasure;
 }
 
 // Matches frames that need a packet of their own, because a packet full of them would cost the
@@ -52,23 +52,32 @@ void Node::handle_relayed(Instant now, std::size_t relays, Bytes bytes) {
   if (header->hops != relay::kHopsFromHub) {
     // Drop packets with a third relay header, which would allow forwarding loops between hubs.
     if (relays > 0 && relay::is_nested(bytes)) return;
-    if (const auto transmit = hub_.relay(now, bytes)) send_relayed(*transmit, bytes);
+    if (const auto transmit = relay_server_.forward(now, bytes)) send_relayed(*transmit, bytes);
     return;
   }
-  // Identify the sending hub by trying each relay key.
+  // Identify the sending relay by trying each key.
   for (const auto& [handle, session] : state_.sessions.hubs()) {
-    if (!session->registration()) continue;
-    const wire::Registered& registration = *session->registration();
-    const auto opened =
-        relay::open(bytes, relay::Index(registration.relay_index), registration.relay_key);
-    if (!opened) continue;
-    const wireguard::Route route = to_route(RelayHop{handle, opened->source});
-    if (relay::is_relay(opened->payload)) return handle_relayed(now, relays + 1, opened->payload);
-    const std::uint32_t type = Reader(opened->payload).u32le();
-    if (type >= 1 && type <= 4)
-      handle_wireguard(now, route.path, route.endpoint, opened->payload, {});
-    return;
+    if (unwrap_relayed(now, *session, relays, bytes)) return;
   }
+  for (const wireguard::PeerHandle handle : peer_relays_.in_use()) {
+    if (unwrap_relayed(now, *find(handle), relays, bytes)) return;
+  }
+}
+
+// Returns false if the packet is not from `via`.
+bool Node::unwrap_relayed(Instant now, const Session& via, std::size_t relays, Bytes bytes) {
+  const auto slot = via.relay_slot();
+  if (!slot) return false;
+  const auto opened = relay::open(bytes, slot->index, slot->key);
+  if (!opened) return false;
+  const wireguard::Route route = to_route(RelayHop{via.handle, opened->source});
+  const std::uint32_t type = Reader(opened->payload).u32le();
+  if (relay::is_relay(opened->payload)) {
+    handle_relayed(now, relays + 1, opened->payload);
+  } else if (type >= 1 && type <= 4) {
+    handle_wireguard(now, route.path, route.endpoint, opened->payload, {});
+  }
+  return true;
 }
 
 void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
@@ -114,6 +123,8 @@ void Node::record_activity(Instant now, Session& session, const wireguard::Route
   session.last_received = now;
   state_.sessions.wake(session);
   if (session.id) hub_.record_activity(now, *session.id);
+  if (const auto lead = PathManager::lead_over_route(session, from))
+    LinkRepairManager::expect_reordering(now + *lead, session);
   paths_.handle_received(now, session, from);
 }
 
@@ -271,7 +282,14 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
         hub_client_.handle_heartbeat_ack(now, session, *ack);
       }
       return;
-    case FrameType::kRelayRate: return relay_shaper_.handle_frame(now, session, body);
+    case FrameType::kRelayRate:
+      if (!session.is_to_hub() && !session.relay_slot()) return;
+      PathManager::handle_rate_advice(now, session);
+      return relay_shaper_.handle_frame(now, session, body);
+    case FrameType::kRelayBind: return peer_relays_.handle_bind(now, session, body);
+    case FrameType::kRelayBound: return peer_relays_.handle_bound(now, session, body);
+    case FrameType::kMeasure:
+    case FrameType::kMeasureAck:
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
     case FrameType::kProbeResponse:

@@ -25,6 +25,16 @@ struct HubStatus {
   std::optional<Error> diagnosis{};  // why it is offline
 };
 
+// One of the paths that a session compares.
+struct PathCost {
+  std::string via;  // the relay's name; empty for the direct path
+  Nanoseconds rtt{};
+  double loss = 0;  // per round trip
+  Nanoseconds cost{};
+  bool is_selected = false;
+  bool carries_less = false;  // avoided because of its throughput
+};
+
 // Frequently changing peer fields, cheap enough to poll every second.
 struct PeerActivity {
   Id id;

@@ -71,6 +71,8 @@ void Node::handle_timeout(Instant now) {
   }
   if (state_.config.forwarding_threads) sweep_traffic(now);
   relay_shaper_.handle_timeout(now);
+  relay_server_.handle_timeout(now);
+  peer_relays_.handle_timeout(now);
   hub_.handle_timeout(now);
   access_.handle_timeout(now);
   dns_.handle_timeout(now);
@@ -101,6 +103,7 @@ std::optional<Instant> Node::next_timeout() const {
   for (const wireguard::PeerHandle handle : state_.sessions.ready()) {
     if (const Session* session = find(handle)) out = earlier(out, next_deadline(*session));
   }
+  out = earlier(out, earlier(relay_server_.next_timeout(), peer_relays_.next_timeout()));
   for (const auto& next :
        {next_sweep_, hub_.next_timeout(), messaging_.next_timeout(), cluster_.next_timeout(),
         local_endpoints_.nat().next_timeout(), hub_client_.next_timeout(),
@@ -128,6 +131,8 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
 }
 
 void Node::schedule_session(Instant now, Session& session) {
+  paths_.report_traffic(now, session);
+  peer_relays_.review(now, session);
   Messaging::update_peer_timeout(now, session);
   if (session.messages.peer_timeout.next_tick() && session.last_used > now - 1s)
     state_.idle.record_use(now);  // messages are in flight

@@ -67,6 +67,8 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
     case FrameType::kHeartbeat: return check(parse_heartbeat(body), body);
     case FrameType::kHeartbeatAck: return check(parse_heartbeat_ack(body), body);
     case FrameType::kRelayRate: return check(parse_relay_rate(body), body);
+    case FrameType::kRelayBind: return check(parse_relay_bind(body), body);
+    case FrameType::kRelayBound: return check(parse_relay_bound(body), body);
     case FrameType::kKcp:
     case FrameType::kKcpWindow: return void(parse_kcp_packet(body));
     case FrameType::kDatagram: return check(parse_datagram(body), body);

@@ -108,6 +108,7 @@ const ByteVector& LocalEndpoints::network_info() {
   }
   if (info_.empty() || signed_candidates_ != info.candidates) {
     info.epoch = epoch_;
+    info.is_relay = config_.is_peer_relay();
     info.sequence = ++info_sequence_;
     wire::sign_network_info(info, own_.identity, own_.network);
     info_ = wire::to_bytes(info);

@@ -293,6 +293,11 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kAck:
     case FrameType::kRejected:
     case FrameType::kGoodbye:
+    case FrameType::kRelayRate:
+    case FrameType::kRelayBind:
+    case FrameType::kRelayBound:
+    case FrameType::kMeasure:
+    case FrameType::kMeasureAck:
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
     case FrameType::kProbeResponse:

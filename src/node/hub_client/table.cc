@@ -19,7 +19,8 @@ std::vector<path::Candidate> candidates_of(const wire::NetworkInfo& info) {
 // Every hub sends the same signed data, which needs to be verified only once.
 bool is_verified(const Peer& peer, const wire::NetworkInfo& info) {
   return std::ranges::any_of(peer.hubs, [&](const auto& entry) {
-    return entry.second.epoch == info.epoch && entry.second.candidates == candidates_of(info);
+    return entry.second.epoch == info.epoch && entry.second.is_relay == info.is_relay &&
+           entry.second.candidates == candidates_of(info);
   });
 }
 
@@ -64,6 +65,7 @@ void HubClient::apply_entry(Instant now, const Id& hub, const EntryUpdated& entr
                wire::verify_network_info(*info, known->record.identity_key, own_.network))) {
     out.epoch = info->epoch;
     out.candidates = candidates_of(*info);
+    out.is_relay = info->is_relay;
   }
   const std::uint64_t epoch = out.epoch;
   const auto before = known->hubs.find(hub);

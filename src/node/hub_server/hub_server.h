@@ -1,7 +1,7 @@
 // The server side of a hub. Present but inactive on peers. Implemented in:
 //
 //   enrollment.cc     JOIN and deregistration
-//   registration.cc   REGISTER, HEARTBEAT, peer table distribution, relaying
+//   registration.cc   REGISTER, HEARTBEAT, peer table distribution
 //   membership.cc     tokens, certificate renewal, revocation
 //   lifecycle.cc      ephemeral nodes, replacement, removal, readmission, last seen
 //   token_hubs.cc     the hubs listed in a token
@@ -17,8 +17,7 @@
 #include "node/hub_server/token_store.h"
 #include "node/identity/issuer.h"
 #include "node/persistent_state.h"
-#include "proto/relay/index_allocator.h"
-#include "proto/relay/relay_table.h"
+#include "node/relay/relay_server.h"
 #include "proto/stun/binding_server.h"
 #include "proto/wire/join.h"
 
@@ -42,7 +41,8 @@ class HubServer final : Component, public RegisteredPeers {
  public:
   // All references must outlive this object.
   HubServer(const NodeContext& context, const LocalIdentity& own, TrustStore& trust,
-            Directory& directory, LocalEndpoints& local_endpoints, Rng& rng, std::uint64_t epoch)
+            Directory& directory, LocalEndpoints& local_endpoints, RelayServer& relay, Rng& rng,
+            std::uint64_t epoch)
       : Component(context),
         names_(context.services.names),
         session_control_(context.services.session_control),
@@ -53,6 +53,7 @@ class HubServer final : Component, public RegisteredPeers {
         trust_(trust),
         mutable_directory_(directory),
         local_endpoints_(local_endpoints),
+        relay_(relay),
         rng_(rng),
         epoch_(epoch),
         replicator_(context, own, trust, tokens_, members_),
@@ -99,10 +100,6 @@ class HubServer final : Component, public RegisteredPeers {
   std::string key_holder_hint(Instant now) const;
   // Returns true if `hub` ever held the key, so that copies may remain there.
   bool has_held_network_key(const Id& hub) const { return holders_.contains(hub); }
-  // Relay limit in bytes per second.
-  std::uint64_t relay_rate() const {
-    return config_.hub ? config_.hub->relay_rate : relay::kUnlimited;
-  }
   bool uses_shared_secret() const { return own_.uses_shared_secret(); }
   const MemberRegistry& members() const { return members_; }
   // The nodes that lose access when `hub` is revoked, because it enrolled or last certified them.
@@ -148,8 +145,6 @@ class HubServer final : Component, public RegisteredPeers {
 
   // --- Sessionless datagrams
 
-  // Returns the next hop, or nullopt to drop the datagram.
-  std::optional<Transmit> relay(Instant now, Bytes datagram);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
                    const Address& reply_source);
 
@@ -158,10 +153,6 @@ class HubServer final : Component, public RegisteredPeers {
   void handle_session_up(Instant now, Session& session);
   // Announces this hub's new public address to registered nodes.
   void handle_address_changed(Instant now);
-  // Call after HubConfig::relay_rate has changed.
-  void apply_relay_rate();
-  // Sends a node its fair share of the relay rate.
-  void send_rate_advice(Instant now, const relay::RateUpdate& advice);
   // Adds an accepted certificate to the registry.
   void record_certificate(Instant now, const PeerRecord& record);
   // Accepts a certificate issued by a revoked hub if its node has been confirmed.
@@ -175,8 +166,6 @@ class HubServer final : Component, public RegisteredPeers {
   void store_last_seen(Instant now);
   void handle_revoked(Instant now, const wire::Revocations& batch);
   void record_activity(Instant now, const Id& id) { peer_table_.touch(now, id); }
-  // Updates the node's route in the relay table.
-  void move_relay(const Id& id, const wireguard::Route& route);
   // Call when a node has left, has been silent for too long, or was revoked.
   void unregister(Instant now, const Id& id);
   // Restarts table replication after the node's KCP streams were reset.
@@ -205,8 +194,6 @@ class HubServer final : Component, public RegisteredPeers {
   void load_registry(Instant now, const PersistentState& stored);
   void start_stun();
   void dial_stored_peers(Instant now, ConstBytes stored);
-  void send_relay_rate(const Id& id, std::uint64_t fair_rate = UINT64_MAX);
-  void change_relay(const dataplane::RelayChange& change);
   void reject(Session& session, wire::FrameType frame_type, wire::RejectCode code,
               const std::string& text);
   void fail_join(Instant now, Session& session, const std::string& reason);
@@ -232,7 +219,6 @@ class HubServer final : Component, public RegisteredPeers {
   std::vector<wire::TokenHub> token_hubs() const;
   bool has_deregistration_quota(Instant now, const Id& id) const;
   void mark_offline(Instant now, const Id& id);
-  void release_relay_slot(const Id& id);
   void publish_changes(Instant now);
   void store_peers_within(Instant now, Nanoseconds interval);
   void store_due_peers(Instant now);
@@ -268,6 +254,7 @@ class HubServer final : Component, public RegisteredPeers {
   TrustStore& trust_;
   Directory& mutable_directory_;  // aliases directory_
   LocalEndpoints& local_endpoints_;
+  RelayServer& relay_;
   Rng& rng_;
   std::uint64_t epoch_;
 
@@ -281,17 +268,12 @@ class HubServer final : Component, public RegisteredPeers {
   std::map<std::uint64_t, PendingJoin> pending_joins_;  // by store ticket
   PeerTable peer_table_;
   KeyedTokenBucket<Id> update_limiter_{kUpdateRateLimit};
-  std::optional<relay::IndexAllocator> indices_;
-  std::optional<relay::RelayTable> relay_;
-  std::map<Id, std::pair<relay::Index, crypto::SipKey>> relay_slots_;
-  DeadlineQueue<Id> relay_slot_expiry_;  // of nodes that timed out
   std::optional<stun::BindingServer> stun_server_;
   std::optional<Instant> peers_due_;     // next peer list write
   std::optional<Instant> peers_stored_;  // last peer list write
   Instant last_expiry_sweep_;
   Instant last_seen_stored_;
   bool tokens_dirty_ = false;  // written with the registry
-  Instant next_rate_notice_;
   Instant next_join_warning_;
 };
 

@@ -7,7 +7,8 @@ namespace {
 
 struct HubServerTest : ComponentTest {
   LocalEndpoints local_endpoints{context(), own, 1, Rng::from_seed(3)};
-  HubServer hub{context(), own, trust, directory, local_endpoints, rng, 1};
+  RelayServer relay_server{context(), rng};
+  HubServer hub{context(), own, trust, directory, local_endpoints, relay_server, rng, 1};
 };
 
 TEST_F(HubServerTest, PeerCannotInviteOrRevoke) {

@@ -1,4 +1,4 @@
-// Node registration, peer table distribution and relaying.
+// Node registration and peer table distribution.
 #include <algorithm>
 
 #include "base/timers.h"
@@ -28,8 +28,6 @@ constexpr Nanoseconds kExpirySweepInterval = 250ms;
 // Maximum unacknowledged table data per follower. The rest is generated on demand, so concurrent
 // snapshots do not each buffer a whole table.
 constexpr std::size_t kFollowerBacklogBytes = std::size_t{32} << 10;
-// Minimum interval between hub.relay_rate log messages.
-constexpr Nanoseconds kRateNoticeInterval = 10min;
 // Bounds the error of the last seen times after a crash.
 constexpr Nanoseconds kLastSeenStoreInterval = 1h;
 
@@ -50,8 +48,7 @@ void HubServer::make_issuer() {
 
 void HubServer::start(Instant now, const PersistentState& stored) {
   make_issuer();
-  indices_.emplace(kPeersPerHub, rng_.fork("relay"));
-  if (!config_.forwarding_threads) relay_.emplace(kPeersPerHub, config_.hub->relay_rate);
+  relay_.start();
   start_stun();
   load_registry(now, stored);
   last_seen_stored_ = now;
@@ -129,17 +126,9 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
   }
   const bool changed = !is_known || before->chain != peer->record.chain;
   if (changed && !update_limiter_.try_consume(now, *session.id)) return;  // the node will retry
-  auto slot = relay_slots_.find(*session.id);
-  if (slot == relay_slots_.end()) {
-    const auto free_index = indices_->allocate();
-    if (!free_index) return;
-    const crypto::SipKey relay_key = rng_.array<crypto::kSipKeyBytes>();
-    slot = relay_slots_.emplace(*session.id, std::pair(*free_index, relay_key)).first;
-    change_relay(
-        {dataplane::RelayChange::Kind::kAdd,
-         {.index = *free_index, .key = relay_key, .path = from.path, .to = from.endpoint}});
-  }
-  const auto& [index, key] = slot->second;
+  const RelaySlot* slot = relay_.acquire(*session.id, from);
+  if (!slot) return;
+  const auto& [index, key] = *slot;
   const bool is_new = before == nullptr;
   const bool has_moved = !is_new && before->endpoint != observed;
   session_control_->enable_roaming(session);
@@ -147,7 +136,7 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
   const bool added = peer_table_.upsert(now, peer->record, message->network_info, observed,
                                         index.value(), message->table);
   if (!added) return;
-  relay_slot_expiry_.stop(*session.id);
+  relay_.cancel_release(*session.id);
   peer_table_.set_links(*session.id, message->links);
   wire::Registered response{.sequence = message->sequence,
                             .relay_index = index.value(),
@@ -158,7 +147,7 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
                             .hub_epoch = epoch_,
                             .probe_port = config_.hub->probe_port};
   (void)sessions_.push_frame(session, response);
-  send_relay_rate(*session.id);
+  relay_.send_rate(*session.id);
   if (has_moved) store_peers_within(now, kEndpointStoreInterval);  // used to reconnect on restart
   if (is_new) {
     record_seen(now, *session.id, now);
@@ -201,67 +190,6 @@ void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard:
   revocations_->sync_revocations(now, session, heartbeat->revocations);
 }
 
-// --- Relaying
-
-void HubServer::apply_relay_rate() {
-  change_relay({.kind = dataplane::RelayChange::Kind::kRate, .rate = relay_rate()});
-  for (const auto& [id, entry] : peer_table_.entries()) send_relay_rate(id);
-}
-
-void HubServer::send_rate_advice(Instant now, const relay::RateUpdate& advice) {
-  const auto to = std::ranges::find(relay_slots_, advice.to,
-                                    [](const auto& entry) { return entry.second.first; });
-  if (to == relay_slots_.end()) return;
-  send_relay_rate(to->first, advice.bytes_per_second);
-  const Peer* peer = directory_.find(to->first);
-  if (!peer || now < next_rate_notice_) return;
-  next_rate_notice_ = now + kRateNoticeInterval;
-  out_.notice(Notice::Level::kInfo, "",
-              "hub.relay_rate limits " + peer->record.name + " to " +
-                  std::to_string(advice.bytes_per_second / 125) + " kbit/s");
-}
-
-void HubServer::send_relay_rate(const Id& id, std::uint64_t fair_rate) {
-  Session* session = find(id);
-  if (!session) return;
-  wire::RelayRate rate;
-  if (relay_rate() != relay::kUnlimited) {
-    rate.max_rate = std::max(relay::FairRateAllocator::usable_rate(relay_rate()), rate.kRateMin);
-    rate.current_rate = std::clamp(fair_rate, rate.kRateMin, rate.max_rate);
-  }
-  (void)sessions_.push_frame(*session, rate);
-}
-
-void HubServer::change_relay(const dataplane::RelayChange& change) {
-  if (config_.forwarding_threads) return emit(RelayChanged{change});
-  if (!relay_) return;
-  const relay::Registration& client = change.attachment;
-  switch (change.kind) {
-    case dataplane::RelayChange::Kind::kAdd: return relay_->add(client);
-    case dataplane::RelayChange::Kind::kMove:
-      return void(relay_->set_endpoint(client.index, client.path, client.to));
-    case dataplane::RelayChange::Kind::kRemove: return relay_->remove(client.index);
-    case dataplane::RelayChange::Kind::kRate: return relay_->set_rate(change.rate);
-  }
-}
-
-std::optional<Transmit> HubServer::relay(Instant now, Bytes datagram) {
-  if (!relay_) return std::nullopt;
-  const auto out = relay_->forward(now, datagram);
-  if (const auto advice = relay_->poll_rate_update()) send_rate_advice(now, *advice);
-  return out ? std::optional(*out) : std::nullopt;
-}
-
-void HubServer::move_relay(const Id& id, const wireguard::Route& route) {
-  const auto slot = relay_slots_.find(id);
-  if (slot == relay_slots_.end()) return;
-  change_relay({dataplane::RelayChange::Kind::kMove,
-                {.index = slot->second.first,
-                 .key = slot->second.second,
-                 .path = route.path,
-                 .to = route.endpoint}});
-}
-
 void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
                             const Address& reply_source) {
   if (!stun_server_) return;
@@ -278,16 +206,8 @@ void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
 // --- Expiry and table updates
 
 void HubServer::unregister(Instant now, const Id& id) {
-  release_relay_slot(id);
+  relay_.release(id);
   if (peer_table_.find(id)) mark_offline(now, id);
-}
-
-void HubServer::release_relay_slot(const Id& id) {
-  relay_slot_expiry_.stop(id);
-  const auto slot = relay_slots_.extract(id);
-  if (!slot) return;
-  change_relay({dataplane::RelayChange::Kind::kRemove, {.index = slot.mapped().first}});
-  indices_->release(slot.mapped().first);
 }
 
 void HubServer::mark_offline(Instant now, const Id& id) {
@@ -324,10 +244,9 @@ void HubServer::handle_timeout(Instant now) {
     last_expiry_sweep_ = now;
     for (const Id& id : peer_table_.silent_nodes(now)) {
       mark_offline(now, id);
-      relay_slot_expiry_.set(id, now + kRelaySlotLinger);
+      relay_.release_at(id, now + kRelaySlotLinger);
     }
   }
-  while (const auto id = relay_slot_expiry_.take_expired(now)) release_relay_slot(*id);
   publish_changes(now);
   while (const auto id = peer_table_.take_snapshot_due(now)) {
     if (Session* session = find(*id)) wake(*session);
@@ -344,8 +263,7 @@ std::optional<Instant> HubServer::next_timeout() const {
   if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
   const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
   const auto startup = earlier(resync_.next_timeout(), announce_key_at_);
-  return earlier(earlier(earlier(earlier(silent, relay_slot_expiry_.next()), table),
-                         earlier(peers_due_, startup)),
+  return earlier(earlier(earlier(silent, table), earlier(peers_due_, startup)),
                  replicator_.next_timeout());
 }
 

@@ -34,6 +34,8 @@ constexpr Nanoseconds kLanRttMax = 5ms;
 constexpr Nanoseconds kStandingQueueMin = 25ms;
 // Outlasts the UDP throttling probe, which needs 2 s of the same queue.
 constexpr Nanoseconds kSaturationTimeMin = 2400ms;
+// Probes per second that may be lost on the path that a detour avoids.
+constexpr int kStrayLossRate = 1;
 // A hub has many idle sessions, and old estimates are of little use.
 constexpr Nanoseconds kLinkIdleTimeout = 3s;
 
@@ -180,7 +182,9 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   }
   if (!session.repair->meter.is_due(now)) return;
   check_saturation(now, session, rtt);
-  const auto losses = session.repair->meter.sample(now, session.key_pairs, overflow_at_);
+  const bool has_detour = session.path.agent && session.path.agent->comparator().detour();
+  const auto losses = session.repair->meter.sample(now, session.key_pairs, overflow_at_,
+                                                   has_detour ? kStrayLossRate : 0);
   if (losses && session.hello.was_ever_accepted()) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);

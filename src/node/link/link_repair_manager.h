@@ -55,6 +55,10 @@ class LinkRepairManager : Component {
                          std::optional<Nanoseconds> rtt);
   // Call when the peer restarts.
   void reset_session(Instant now, Session& session);
+  // Gaps in the packet counter are not loss until `until`, because a probe took a faster path.
+  static void expect_reordering(Instant until, Session& session) {
+    if (session.repair) session.repair->meter.postpone(until);
+  }
 
  private:
   bool can_manage(const Session& session) const;

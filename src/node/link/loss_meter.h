@@ -44,10 +44,12 @@ class LossMeter {
   }
 
   bool is_due(Instant now) const { return now >= next_; }
+  void postpone(Instant until) { next_ = std::max(next_, until); }
   // Returns nullopt unless there is enough evidence of loss. Gaps up to `overflow_at`, when the
-  // local socket last overflowed, are not the path's.
+  // local socket last overflowed, are not the path's. Nor are those left by up to
+  // `stray_per_second` probes on other paths.
   std::optional<wire::LossReport> sample(Instant now, std::span<wireguard::KeyPair* const> pairs,
-                                         Instant overflow_at) {
+                                         Instant overflow_at, int stray_per_second = 0) {
     next_ = now + kSampleInterval;
     const Snapshot current = snapshot(pairs);
     if (overflow_at > since_ || current.pair != baseline_.pair ||
@@ -55,6 +57,8 @@ class LossMeter {
       start_window(now, current);
     const wire::LossReport losses = current.since(baseline_);
     if (losses.lost > std::exchange(lost_, losses.lost)) ++lossy_samples_;
+    if (losses.lost == 0) lossy_samples_ = 0;  // the packets were only late
+    if (losses.lost <= stray_per_second * ((now - since_) / 1s + 1)) return std::nullopt;
     if (lossy_samples_ < kLossySamplesMin || losses.sent < kPacketsMin) return std::nullopt;
     start_window(now, current);
     return losses;

@@ -54,7 +54,8 @@ std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) 
   }
   std::vector<Attempt> out;
   // Suggest no fixes once a direct path works.
-  const bool direct = session.path.agent->reason() == path::Reason::kOk;
+  const bool direct = session.path.agent->reason() == path::Reason::kOk ||
+                      session.path.agent->reason() == path::Reason::kRelayBetter;
   for (const path::Attempt& attempt : session.path.agent->attempts()) {
     const bool relayed = is_relay_path(attempt.path);
     const Session* hub = relayed ? find(relay_hub(attempt.path)) : nullptr;
@@ -67,6 +68,20 @@ std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) 
                    .reason = std::string(path::reason_code(attempt.reason)),
                    .fix = direct ? "" : std::string(path::reason_hint(attempt.reason)),
                    .at = to_time_point(wall(now) + (attempt.at - now))});
+  }
+  return out;
+}
+
+std::vector<PathCost> PathManager::comparison(Instant now, const Session& session) const {
+  if (!session.path.agent) return {};
+  std::vector<PathCost> out;
+  for (const path::Measurement& path : session.path.agent->comparator().measurements(now)) {
+    out.push_back({.via = path.path == kSocket ? "" : relay_name(path.path),
+                   .rtt = path.rtt,
+                   .loss = path.loss,
+                   .cost = path::path_cost(path.rtt, path.loss),
+                   .is_selected = session.uses_path(path.path),
+                   .carries_less = path.carries_less});
   }
   return out;
 }

@@ -13,6 +13,8 @@ void PathManager::open(Instant now, Session& session) {
   if (session.path.agent || !needs_agent(session)) return;
   path::Config config;
   config.mtu_bytes = local_endpoints_.interface_mtu();
+  config.preference = config_.prefer;
+  config.is_leader = self_.id < *session.id;
   config.punch = config_.punch;
   config.overlay = local_endpoints_.overlay();
   session.path.agent = std::make_unique<path::PathAgent>(now, config, budget_, rng_.fork("path"));
@@ -50,6 +52,28 @@ std::optional<wireguard::Route> PathManager::relayed_route_to(const Id& hub) con
   return std::nullopt;
 }
 
+std::vector<path::Relay> PathManager::relays_of(const Session& session) const {
+  static_assert(kHubRelaysPerSession + kPeerRelaysPerSession <= path::PathAgent::kRelaysMax);
+  std::vector<path::Relay> out = relays_to(*session.id);
+  out.resize(std::min(out.size(), kHubRelaysPerSession));
+  for (const RelayBinding& binding : session.relay.bindings) {
+    const Session* via = find(binding.via);
+    if (!via || !via->can_relay() || binding.peer_index == relay::Index(0)) continue;
+    const wireguard::Route route = to_route(RelayHop{via->handle, binding.peer_index});
+    out.push_back({.path = route.path,
+                   .endpoint = route.endpoint,
+                   .overhead_bytes = overhead_to(route),
+                   .is_hub = false});
+  }
+  return out;
+}
+
+void PathManager::refresh_relays(Instant now, Session& session) {
+  if (!session.path.agent || !session.id) return;
+  session.path.agent->set_relays(now, relays_of(session));
+  process_events(now, session);
+}
+
 void PathManager::refresh(Instant now, Session& session) {
   if (!session.path.agent || !session.id) return;
   path::PathAgent& agent = *session.path.agent;
@@ -57,7 +81,7 @@ void PathManager::refresh(Instant now, Session& session) {
   agent.set_tunnels(now, local_endpoints_.tunnels());
   agent.set_udp_blocked(local_endpoints_.is_udp_blocked());
   agent.set_local_candidates(now, local_endpoints_.candidates(), local_endpoints_.nat().nat());
-  agent.set_relays(now, relays_to(*session.id));
+  agent.set_relays(now, relays_of(session));
   std::vector<path::Candidate> remote;
   if (const Peer* peer = directory_.find(*session.id)) {
     for (const auto& [hub, entry] : peer->hubs) {
@@ -101,6 +125,15 @@ void PathManager::handle_frame(Instant now, Session& session, const wireguard::R
     case wire::FrameType::kProbeResponse:
       (void)session.path.agent->handle_probe_response(now, from.path, from.endpoint, frame.body);
       break;
+    case wire::FrameType::kMeasure:
+      report_traffic(now, session);
+      (void)session.path.agent->handle_measure(now, from.path, from.endpoint, frame.body,
+                                               reply_source);
+      break;
+    case wire::FrameType::kMeasureAck:
+      report_traffic(now, session);
+      (void)session.path.agent->handle_measure_ack(now, from.path, frame.body);
+      break;
     default: return;
   }
   process_events(now, session);
@@ -118,6 +151,33 @@ void PathManager::handle_sent(Instant now, Instant sent, Session& session) {
   session.path.agent->request_direct(now);
   session.path.agent->handle_sent(sent, session.route->path, session.route->endpoint);
   process_events(now, session);
+}
+
+// A relay repeats RELAY_RATE several times per second while a node uses much of its share.
+path::Traffic::Limit PathManager::send_limit(Instant now, const Session& session) const {
+  using Limit = path::Traffic::Limit;
+  if (!session.link() || now - session.link()->path().saturated_at() > 1s)
+    return Limit::kApplication;
+  const Session* via = session.route && is_relay_path(session.route->path)
+                           ? find(relay_hub(session.route->path))
+                           : nullptr;
+  return via && now - via->path.rate_advised_at < 500ms ? Limit::kRelayRate : Limit::kCongestion;
+}
+
+// Traffic over TCP uses none of the agent's paths.
+void PathManager::report_traffic(Instant now, Session& session) {
+  if (!session.path.agent || !session.is_ready() || session.uses_path(kTcp)) return;
+  const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
+  session.path.agent->set_preference(config_.prefer);  // it may have been reloaded
+  session.path.agent->set_traffic(
+      now, std::max(session.last_used.value_or(received), received),
+      {send_limit(now, session), session.tx_total(), session.rx_total()});
+}
+
+std::optional<Nanoseconds> PathManager::lead_over_route(const Session& session,
+                                                        const wireguard::Route& from) {
+  if (!session.path.agent || session.uses_path(from.path)) return std::nullopt;
+  return session.path.agent->comparator().lead_of(from.path);
 }
 
 void PathManager::handle_received(Instant now, Session& session, const wireguard::Route& from) {

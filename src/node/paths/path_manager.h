@@ -30,6 +30,7 @@ class PathManager : Component {
   // hub.
   void open(Instant now, Session& session);
   void refresh(Instant now, Session& session);
+  void refresh_relays(Instant now, Session& session);
   void refresh_all(Instant now);
   void process_events(Instant now, Session& session);
   void handle_frame(Instant now, Session& session, const wireguard::Route& from,
@@ -39,6 +40,16 @@ class PathManager : Component {
   // Records outbound traffic, which triggers direct path discovery.
   void handle_sent(Instant now, Instant sent, Session& session);
 
+  // Passes the session's counters to its agent, which compares paths only while there is traffic.
+  void report_traffic(Instant now, Session& session);
+  static void handle_rate_advice(Instant now, Session& relay) { relay.path.rate_advised_at = now; }
+  // Returns the longest time by which a packet from `from` can have overtaken those on the route.
+  static std::optional<Nanoseconds> lead_over_route(const Session& session,
+                                                    const wireguard::Route& from);
+  // Returns true if the session is relayed by choice.
+  static bool is_bypassing(const Session& session) {
+    return has_agent(session) && session.path.agent->comparator().is_bypassing();
+  }
   // Records an authenticated packet.
   void handle_received(Instant now, Session& session, const wireguard::Route& from);
   void handle_timeout(Instant now, Session& session);
@@ -86,12 +97,15 @@ class PathManager : Component {
 
   // --- Status (describe.cc)
   PathInfo info(Instant now, const Session& session) const;
-  // Returns the relaying hub's name, or an empty string.
+  // Returns the relay's name, or an empty string.
   std::string relay_name(PathId path) const;
   // Each path that was tried, and the result.
   std::vector<Attempt> attempts(Instant now, const Session& session) const;
+  std::vector<PathCost> comparison(Instant now, const Session& session) const;
 
  private:
+  std::vector<path::Relay> relays_of(const Session& session) const;
+  path::Traffic::Limit send_limit(Instant now, const Session& session) const;
   std::optional<Instant> next_mtu_probe(const Session& session) const;
   bool needs_agent(const Session& session) const;
   std::size_t inner_mtu(const Session& session, path::MtuEstimate size) const;

@@ -25,13 +25,17 @@ constexpr std::array kFrames = std::to_array<AuthorizationRule<FrameType>>({
     {FrameType::kRegistered, From::kOurHub, To::kAnyNode, "REGISTERED"},
     {FrameType::kHeartbeat, From::kMember, To::kHub, "HEARTBEAT"},  // handler checks registration
     {FrameType::kHeartbeatAck, From::kOurHub, To::kAnyNode, "HEARTBEAT_ACK"},
-    {FrameType::kRelayRate, From::kOurHub, To::kAnyNode, "RELAY_RATE"},
+    {FrameType::kRelayRate, From::kMember, To::kAnyNode, "RELAY_RATE"},    // from our relays
+    {FrameType::kRelayBind, From::kMember, To::kAnyNode, "RELAY_BIND"},    // to peer relays
+    {FrameType::kRelayBound, From::kMember, To::kAnyNode, "RELAY_BOUND"},  // if requested
     {FrameType::kCallMeMaybe, From::kMember, To::kAnyNode, "CALL_ME_MAYBE"},
     {FrameType::kProbe, From::kMember, To::kAnyNode, "PROBE"},
     {FrameType::kProbeResponse, From::kMember, To::kAnyNode, "PROBE_RESPONSE"},
     {FrameType::kCheck, From::kMember, To::kAnyNode, "CHECK"},
     {FrameType::kCheckAck, From::kMember, To::kAnyNode, "CHECK_ACK"},
     {FrameType::kDialMe, From::kMember, To::kAnyNode, "DIAL_ME"},
+    {FrameType::kMeasure, From::kMember, To::kAnyNode, "MEASURE"},
+    {FrameType::kMeasureAck, From::kMember, To::kAnyNode, "MEASURE_ACK"},
     {FrameType::kKcp, From::kMember, To::kAnyNode, "KCP"},
     {FrameType::kKcpWindow, From::kMember, To::kAnyNode, "KCP_WINDOW"},
     {FrameType::kDatagram, From::kMember, To::kAnyNode, "DATAGRAM"},

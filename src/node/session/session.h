@@ -20,6 +20,7 @@
 #include "node/session/signature_budget.h"
 #include "proto/path/agent.h"
 #include "proto/path/mtu_search.h"
+#include "proto/relay/wire.h"
 #include "proto/wire/fragment.h"
 #include "proto/wireguard/device.h"
 
@@ -76,7 +77,29 @@ struct SessionPath {
   // A hub's latest RTT sample for a node, or 0.
   Nanoseconds rtt{0};
   Instant next_rtt_probe;
+  Instant rate_advised_at;  // of the last RELAY_RATE from this peer
   bool rtt_probe_pending = false;
+};
+
+// A node's credentials at a relay.
+struct RelaySlot {
+  relay::Index index;
+  crypto::SipKey key{};
+  friend bool operator==(const RelaySlot&, const RelaySlot&) = default;
+};
+
+// A peer relay through which a session may be routed.
+struct RelayBinding {
+  Id via;
+  relay::Index peer_index;  // 0 until both ends have a slot
+  Instant renew_at;
+  Instant expires_at;
+};
+
+// Owned by PeerRelays.
+struct SessionRelay {
+  std::optional<RelaySlot> slot;       // if the peer relays for this node
+  std::vector<RelayBinding> bindings;  // at most kPeerRelaysPerSession
 };
 
 // Owned by LinkRepairManager.
@@ -116,6 +139,14 @@ struct Session {
   const wire::Registered* registration() const {
     return hub.link && hub.link->registration() ? &*hub.link->registration() : nullptr;
   }
+  // Returns this node's slot at the peer, if that is a hub or peer relay.
+  std::optional<RelaySlot> relay_slot() const {
+    if (!registration()) return relay.slot;
+    return RelaySlot{relay::Index(registration()->relay_index), registration()->relay_key};
+  }
+  bool is_direct() const { return route && is_underlay(route->path); }
+  // Returns true if packets may be relayed through the peer. Only hubs may be behind another relay.
+  bool can_relay() const { return registration() ? route.has_value() : relay.slot && is_direct(); }
   // Why either side of a hub session rejected the other.
   std::optional<wire::RejectCode> rejection() const { return hub.rejection; }
   // Returns true while nothing may be sent to a hub that rejected this node.
@@ -172,6 +203,7 @@ struct Session {
   SessionMessages messages;
   SessionHub hub;
   SessionPath path;
+  SessionRelay relay;
   std::unique_ptr<SessionRepair> repair;  // allocated on demand
 
   // --- Keys and route

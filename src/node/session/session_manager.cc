@@ -103,7 +103,6 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   if (session.id) {
     // Dialing an offline hub changes no link report.
     if (session.has_key_pair || !session.is_to_hub()) hub_client_.announce(now);
-    hub_.move_relay(*session.id, route);
   }
   out_.forwarding_changed();
 }

@@ -87,6 +87,13 @@ std::vector<Attempt> StatusView::path_attempts(Instant now, const Id& id) const 
   return out;
 }
 
+std::vector<PathCost> StatusView::path_comparison(Instant now, const Id& id) const {
+  const Session* session = find(id);
+  const Peer* peer = directory_.find(id);
+  if (!session || !peer || state_of(now, *peer, session) == PeerState::kDown) return {};
+  return paths_.comparison(now, *session);
+}
+
 PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* session) const {
   const std::optional<Instant> last_received = session ? session->last_activity() : std::nullopt;
   const bool rejected = session && session->rejection();  // rejections are not activity

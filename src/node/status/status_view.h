@@ -30,6 +30,8 @@ class StatusView : Component {
   std::optional<PeerInfo> peer_info(Instant now, const Id& id) const;
   // Each path to the peer that was tried, and the result.
   std::vector<Attempt> path_attempts(Instant now, const Id& id) const;
+  // Empty unless there has been traffic recently.
+  std::vector<PathCost> path_comparison(Instant now, const Id& id) const;
   // Returns the link report for REGISTER: hubs first, then peers by most recent activity.
   std::vector<wire::LinkReport> links(Instant now) const;
   NodeCounters& counters() { return counters_; }

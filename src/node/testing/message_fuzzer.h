@@ -130,6 +130,18 @@ class MessageFuzzer {
     const std::uint64_t total = std::uint64_t{1} << rng_.below(64);
     to.send(wire::RelayRate{total, total >> rng_.below(4)});
   }
+  void relay_bind(Impostor& to) { to.send(wire::RelayBind{random_identity().id()}); }
+  void relay_bound(Impostor& to) { to.send(wire::RelayBound{random_identity().id(), 1, 2, {}}); }
+  void measure(Impostor& to) {
+    send_path_frame(to, path::Measure{UINT32_MAX, path::Measure::Detour(rng_.below(3)), true,
+                                      UINT32_MAX, UINT16_MAX});
+  }
+  void measure_ack(Impostor& to) {
+    send_path_frame(
+        to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
+                             path::Preference(rng_.below(3)),
+                             {path::Traffic::Limit(rng_.below(3)), rng_.u64(), rng_.u64()}});
+  }
   void register_(Impostor& to) {
     const ByteVector info = network_info(params_.attacker);
     to.send(wire::Register{1, {}, info, {{random_identity().id(), PathKind::kDirect, 1, 0}}});

@@ -93,6 +93,7 @@ class PathTransport {
   std::size_t write_ack(Instant now, Bytes out) { return received_packets_.write_ack(now, out); }
 
   PathStats stats() const;
+  Instant saturated_at() const { return saturated_at_; }  // as in PathStats
   Nanoseconds smoothed_rtt() const { return sent_packets_.rtt().smoothed_rtt(); }
   bool is_idle() const { return sent_packets_.bytes_in_flight() == 0 && !next_ack(); }
 

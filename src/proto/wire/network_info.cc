@@ -7,6 +7,8 @@
 namespace ginnel::wire {
 namespace {
 
+constexpr std::size_t kRelayFlag = 0x80;
+
 bool is_valid_candidate_kind(std::uint8_t kind) { return kind >= 1 && kind <= 3; }
 
 ByteVector signing_input(const NetworkInfo& info, const crypto::NetworkPublic& network) {
@@ -20,7 +22,8 @@ Result<NetworkInfo, Drop> parse_network_info(ConstBytes bytes) {
   NetworkInfo info;
   info.epoch = r.u64le();
   info.sequence = r.u32le();
-  const std::size_t count = r.u8();
+  const std::size_t field = r.u8(), count = field & ~kRelayFlag;
+  info.is_relay = field != count;
   if (count > kCandidatesMax) return parse_error(r, Drop::kTooMany);
   for (std::size_t i = 0; i < count; ++i) {
     const std::uint8_t kind = r.u8();
@@ -35,7 +38,7 @@ Result<NetworkInfo, Drop> parse_network_info(ConstBytes bytes) {
 void encode_unsigned(const NetworkInfo& info, Writer& w) {
   if (info.candidates.size() > kCandidatesMax) return fail(w);
   w.u64le(info.epoch).u32le(info.sequence);
-  w.u8(static_cast<std::uint8_t>(info.candidates.size()));
+  w.u8(static_cast<std::uint8_t>(info.candidates.size() | (info.is_relay ? kRelayFlag : 0)));
   for (const Candidate& candidate : info.candidates) {
     w.u8(static_cast<std::uint8_t>(candidate.kind));
     write_compact_endpoint(w, candidate.endpoint);

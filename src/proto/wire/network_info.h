@@ -1,6 +1,6 @@
 // A node's advertised endpoints, signed so that a hub can forward but not forge them.
 //
-//     0  epoch u64le    8  sequence u32le   12  candidate count u8 (<= 16)
+//     0  epoch u64le    8  sequence u32le   12  candidate count u8 (<= 16), plus 128 for a relay
 //        per candidate: kind u8, family u8 (4 | 6), address 4 | 16, port u16be
 //     …  signature 64
 #pragma once
@@ -33,6 +33,7 @@ struct NetworkInfo {
   std::uint32_t sequence = 0;  // increases within an epoch
   std::vector<Candidate> candidates;
   crypto::Signature signature;
+  bool is_relay = false;  // offers to be a peer relay
 
   // Receivers retain only the newest version per Id, which makes replays harmless.
   bool newer_than(const NetworkInfo& other) const {

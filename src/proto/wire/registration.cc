@@ -130,4 +130,26 @@ void encode(const RelayRate& message, Writer& w) {
   w.u64le(message.max_rate).u64le(message.current_rate);
 }
 
+Result<RelayBind, Drop> parse_relay_bind(ConstBytes body) {
+  Reader r(body);
+  const auto peer = read_id(r);
+  if (!peer) return parse_error(r);
+  return finish(r, RelayBind{*peer});
+}
+
+void encode(const RelayBind& message, Writer& w) { write_id(w, message.peer); }
+
+Result<RelayBound, Drop> parse_relay_bound(ConstBytes body) {
+  Reader r(body);
+  const auto peer = read_id(r);
+  const RelayBound out{peer.value_or(Id()), r.u24le(), r.u24le(), r.array<crypto::kSipKeyBytes>()};
+  if (!peer || out.relay_index == 0) return parse_error(r);
+  return finish(r, out);
+}
+
+void encode(const RelayBound& message, Writer& w) {
+  write_id(w, message.peer);
+  w.u24le(message.peer_index).u24le(message.relay_index).array(message.relay_key);
+}
+
 }  // namespace ginnel::wire

@@ -9,6 +9,8 @@
 //   HEARTBEAT      0  sequence u32le    4  timestamp u64le   12  table epoch u64le
 //                 20  table sequence u32le   24  revocations digest 16   40  interval u32le (ms)
 //   HEARTBEAT_ACK  as HEARTBEAT, then 44  observed endpoint 18   62  ACK delay u32le (us)
+//   RELAY_BIND     0  peer id 17
+//   RELAY_BOUND    0  peer id 17   17  peer index u24le   20  relay index u24le   23  relay key 16
 #pragma once
 #include <ginnel/id.h>
 #include <ginnel/types.h>
@@ -102,7 +104,7 @@ struct HeartbeatAck {
 Result<HeartbeatAck, Drop> parse_heartbeat_ack(ConstBytes body);
 void encode(const HeartbeatAck& message, Writer& w);
 
-// A node's rate limit at this hub's relay, in bytes per second.
+// A node's rate limit at this relay, in bytes per second.
 struct RelayRate {
   static constexpr FrameType kType = FrameType::kRelayRate;
   static constexpr std::uint64_t kRateMin = 1000;
@@ -115,5 +117,34 @@ struct RelayRate {
 // Errors: kTooShort, kBadField.
 Result<RelayRate, Drop> parse_relay_rate(ConstBytes body);
 void encode(const RelayRate& message, Writer& w);
+
+// Asks a peer relay for a slot, in order to reach `peer`.
+struct RelayBind {
+  static constexpr FrameType kType = FrameType::kRelayBind;
+
+  Id peer;
+  friend bool operator==(const RelayBind&, const RelayBind&) = default;
+};
+Result<RelayBind, Drop> parse_relay_bind(ConstBytes body);
+void encode(const RelayBind& message, Writer& w);
+
+struct RelayBound {
+  static constexpr FrameType kType = FrameType::kRelayBound;
+
+  Id peer;
+  std::uint32_t peer_index = 0;   // 0 if the peer has no slot
+  std::uint32_t relay_index = 0;  // 1..2^24-1
+  crypto::SipKey relay_key{};
+  friend bool operator==(const RelayBound&, const RelayBound&) = default;
+};
+// Errors: kBadField (relay index 0).
+Result<RelayBound, Drop> parse_relay_bound(ConstBytes body);
+void encode(const RelayBound& message, Writer& w);
+
+// Matches the frames that maintain a relay slot, which are not application traffic.
+inline bool is_relay_control(FrameType type) {
+  return type == FrameType::kRelayRate || type == FrameType::kRelayBind ||
+         type == FrameType::kRelayBound;
+}
 
 }  // namespace ginnel::wire

@@ -15,6 +15,20 @@ TEST(NetworkInfo, RoundTrips) {
   EXPECT_EQ(*parse_network_info(bytes), node_info());
 }
 
+TEST(NetworkInfo, RelayFlagIsSigned) {
+  NetworkInfo info = node_info();
+  info.is_relay = true;
+  EXPECT_EQ(*parse_network_info(encoded(info)), info);
+  EXPECT_FALSE(verify_network_info(info, derive_public_key(node_identity()), network()));
+}
+
+TEST(RelayBinding, RoundTripsAndNeedsAnIndex) {
+  const RelayBound bound{hub_id(), 0, 5, {7}};
+  EXPECT_EQ(*parse_relay_bound(encoded(bound)), bound);
+  EXPECT_EQ(parse_relay_bind(encoded(RelayBind{hub_id()}))->peer, hub_id());
+  EXPECT_FALSE(parse_relay_bound(encoded(RelayBound{hub_id(), 5, 0, {}})));
+}
+
 TEST(NetworkInfo, SignatureCoversEveryByte) {
   const auto key = derive_public_key(node_identity());
   EXPECT_TRUE(verify_network_info(node_info(), key, network()));

@@ -140,6 +140,12 @@ TEST_F(Vectors, Registration) {
                HeartbeatAck{heartbeat, *Endpoint::parse("198.51.100.7:4164"), 0x0a0b});
 }
 
+TEST_F(Vectors, PeerRelay) {
+  const Id peer(Role::kPeer, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+  expect_frame("RELAY_BIND", RelayBind{peer});
+  expect_frame("RELAY_BOUND", RelayBound{peer, 0x0a0b0c, 0x010203, {7}});
+}
+
 TEST_F(Vectors, ControlMessages) {
   const ByteVector certificate = encoded(node_certificate());
   TableEntry entry;

@@ -1,0 +1,364 @@
+// Path selection and peer relays with complete nodes: alice, bob, and a relay between them.
+#include <gtest/gtest.h>
+
+#include "dataplane/testing/packets.h"
+#include "sim/links/tcp_flow.h"
+#include "sim/network.h"
+
+namespace ginnel::sim::links {
+namespace {
+
+// The delay and loss of a LinkConfig apply in each direction.
+constexpr LinkConfig kGoodRoute{.delay = 20ms};
+constexpr LinkConfig kBadRoute{.delay = 120ms, .loss = 0.08};
+constexpr LinkConfig kLeg{.delay = 15ms};
+constexpr LinkConfig kBlocked{.loss = 1};
+
+class Triangle : public ::testing::TestWithParam<int>, Workload {
+ protected:
+  // The parameter is the seed. It also determines which end leads and whether there is a data
+  // plane.
+  void start(const LinkConfig& direct, const LinkConfig& leg = kLeg,
+             NatKind nat = NatKind::kPortrestricted) {
+    hub_ = network_.add_hub("hub", sites_, sites_.add_site(NatKind::kOpen));
+    world_.run_for(100ms);
+    alice_ = network_.add_peer("one", sites_, sites_.add_site(nat));
+    bob_ = network_.add_peer("two", sites_, sites_.add_site(nat));
+    if ((id(alice_) < id(bob_)) == (GetParam() % 2 == 0)) std::swap(alice_, bob_);
+    connect(alice_, bob_, direct);
+    connect_relay(hub_, leg);
+  }
+  // Adds a peer close to both ends.
+  void add_vps(std::optional<node::PeerRelayConfig> config = node::PeerRelayConfig{}) {
+    network_.set_peer_relay(config);
+    vps_ = network_.add_peer("vps", sites_, sites_.add_site(NatKind::kOpen));
+    connect_relay(vps_, kLeg);
+  }
+  void connect_relay(MachineId relay, const LinkConfig& leg) {
+    connect(alice_, relay, leg);
+    connect(bob_, relay, leg);
+    ASSERT_TRUE(network_.wait(30s, [&] { return network_.all_peers_online(); }, 100ms));
+  }
+  void connect(MachineId a, MachineId b, const LinkConfig& config) {
+    link(a, b).set_config(config);
+    link(b, a).set_config(config);
+  }
+  Link& link(MachineId from, MachineId to) {
+    const auto wan = [&](MachineId machine) {
+      return world_.net().wan_of(world_.machine(machine).attachments().front());
+    };
+    return world_.net().pair_link(wan(from), wan(to));
+  }
+  const Id& id(MachineId machine) { return network_.host(machine).id(); }
+  PathInfo path_from(MachineId from) {
+    const Id& peer = id(from == alice_ ? bob_ : alice_);
+    return network_.node(from)->status().peer_info(world_.now(), peer).value().path;
+  }
+
+  // --- traffic from alice to bob
+  void send_ip(MachineId from, MachineId to, ByteVector packet) {
+    constexpr std::size_t kSourceOffset = 12;
+    Writer(Bytes(packet).subspan(kSourceOffset))
+        .put(network_.overlay(from)->wire())
+        .put(network_.overlay(to)->wire());
+    network_.send_packet(from, packet);
+  }
+  void start_tcp() {
+    tcp_.emplace(
+        scheduler_, TcpFlow::Config{.segment_bytes = 1100},
+        [this](ConstBytes packet) { send_ip(alice_, bob_, to_vector(packet)); },
+        [this](ConstBytes packet) { send_ip(bob_, alice_, to_vector(packet)); });
+    tcp_->start();
+  }
+  // Returns the goodput in bits per second.
+  double tcp_rate(std::chrono::seconds time) {
+    const std::uint64_t before = tcp_->received_bytes();
+    run(time);
+    return static_cast<double>(tcp_->received_bytes() - before) * 8 /
+           static_cast<double>(time / 1s);
+  }
+  // Runs for 100 ms.
+  void step() {
+    if (chats_ && ++steps_ % 5 == 0) {
+      EXPECT_TRUE(network_.send(alice_, bob_, "chat", bytes_of(std::to_string(sent_++))));
+    }
+    for (int i = 0; i < 100; ++i) {
+      if (udp_per_step_ > 0 && i % (100 / udp_per_step_) == 0) send_ip(alice_, bob_, datagram_);
+      world_.run_for(1ms);
+      scheduler_.run_until(scheduler_.now() + 1ms);
+    }
+  }
+  // Returns the number of times that either end changed its relay.
+  int run(Nanoseconds time) {
+    int changes = 0;
+    for (const Instant end = world_.now() + time; world_.now() < end;) {
+      const std::string at_alice = path_from(alice_).via, at_bob = path_from(bob_).via;
+      step();
+      changes += (path_from(alice_).via != at_alice) + (path_from(bob_).via != at_bob);
+    }
+    return changes;
+  }
+  // Returns the seconds until both ends use `via` ("" for direct), or 100 if they never do.
+  double time_to(const std::string& via, const std::string& reason = "") {
+    const auto matches = [&](MachineId end) {
+      const PathInfo path = path_from(end);
+      return path.kind != PathKind::kNone && path.via == via &&
+             (reason.empty() || path.reason == reason);
+    };
+    int steps = 0;
+    for (; steps < 1000 && !(matches(alice_) && matches(bob_)); ++steps) step();
+    return steps / 10.0;
+  }
+  double time_to_detour(const std::string& via) { return time_to(via, "R_RELAY_BETTER"); }
+  // --gtest_output=json lists these figures.
+  static double record(const std::string& name, double value) {
+    RecordProperty(name, std::to_string(value));
+    return value;
+  }
+
+  void on_message(MachineId, MachineId, const std::string&, ConstBytes bytes) override {
+    EXPECT_EQ(as_string_view(bytes), std::to_string(received_++));
+  }
+  void on_packet(MachineId at, ConstBytes bytes) override {
+    if (!tcp_) return;
+    scheduler_.schedule(scheduler_.now(), [this, at, packet = to_vector(bytes)] {
+      at == bob_ ? tcp_->handle_data(packet) : tcp_->handle_ack(packet);
+    });
+  }
+  void on_ack_result(MachineId, const node::AckCompleted&) override {}
+  void on_datagram_sent(MachineId from, ConstBytes bytes) override {
+    if (!relay::is_relay(bytes)) return;
+    relayed_bytes_[from] += bytes.size();
+    EXPECT_FALSE(relay::is_nested(bytes)) << "more than one intermediate hop";
+  }
+  void TearDown() override {
+    chats_ = false;
+    EXPECT_TRUE(network_.wait(10s, [&] { return received_ == sent_; })) << "messages were lost";
+  }
+
+  World world_{
+      {.seed = static_cast<std::uint64_t>(GetParam()), .trace_entries = 0, .hash_payloads = false}};
+  SiteBuilder sites_{world_};
+  Network network_{world_, *this, GetParam() % 3 == 2 ? 0.0 : 1.0};
+  MachineId hub_, alice_, bob_, vps_;
+  Scheduler scheduler_;
+  std::optional<TcpFlow> tcp_;
+  const ByteVector datagram_ = dataplane::testing::make_packet(
+      {.tcp = false, .source = Address::v4(0), .destination = Address::v4(0), .payload = 1000});
+  bool chats_ = true;
+  int udp_per_step_ = 0;  // 80 kbit/s each
+  int steps_ = 0, sent_ = 0, received_ = 0;
+  std::map<MachineId, std::size_t> relayed_bytes_;  // by sender
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, Triangle, ::testing::Range(0, 3));
+
+class TriangleTarget : public Triangle {};
+INSTANTIATE_TEST_SUITE_P(Seeds, TriangleTarget, ::testing::Range(0, 20));
+
+TEST_P(TriangleTarget, MovesToRelayAndBack) {
+  start(kBadRoute);
+  EXPECT_LE(record("from_start", time_to_detour("hub")), 10);
+  EXPECT_EQ(run(60s), 0);
+  connect(alice_, bob_, kGoodRoute);
+  EXPECT_LE(record("back", time_to("")), 60);
+  EXPECT_EQ(run(30s), 0);
+  connect(alice_, bob_, kBadRoute);
+  EXPECT_LE(record("after_degrading", time_to_detour("hub")), 10);
+}
+
+TEST_P(Triangle, BothEndsReportComparison) {
+  start({.delay = 120ms}, {.delay = 30ms});
+  ASSERT_LE(time_to_detour("hub"), 10);
+  for (const auto& [from, to] : {std::pair(alice_, bob_), std::pair(bob_, alice_)}) {
+    const auto paths = network_.node(from)->status().path_comparison(world_.now(), id(to));
+    ASSERT_EQ(paths.size(), 2u);
+    EXPECT_TRUE(paths[0].via.empty() && !paths[0].is_selected);
+    EXPECT_TRUE(paths[1].via == "hub" && paths[1].is_selected);
+    EXPECT_LT(std::chrono::abs(paths[0].cost - 240ms), 10ms);
+    EXPECT_LT(std::chrono::abs(paths[1].cost - 120ms), 10ms);
+  }
+}
+
+TEST_P(Triangle, ReloadedPreferenceAppliesToBothEnds) {
+  start({.delay = 40ms});
+  ASSERT_LE(time_to(""), 5);
+  EXPECT_EQ(run(20s), 0);
+  network_.node(alice_)->change_settings({.prefer = path::Preference::kFastest});
+  EXPECT_LE(time_to_detour("hub"), 10);
+  network_.node(bob_)->change_settings({.prefer = path::Preference::kDirect});
+  EXPECT_LE(time_to(""), 2);
+  EXPECT_EQ(run(20s), 0);
+}
+
+TEST_P(Triangle, OneWayStreamMovesWhenRouteDegrades) {
+  chats_ = false;
+  udp_per_step_ = 4;
+  start(kGoodRoute);
+  run(15s);
+  connect(alice_, bob_, kBadRoute);
+  EXPECT_LE(time_to_detour("hub"), 10);
+  EXPECT_EQ(run(30s), 0);
+}
+
+TEST_P(Triangle, TcpConnectionSurvivesBothSwitches) {
+  const LinkConfig good{.delay = 20ms, .rate_bits = 1'000'000, .queue_bytes = 16'000};
+  start(good, {.delay = 15ms, .rate_bits = 1'000'000, .queue_bytes = 16'000});
+  run(2s);
+  start_tcp();
+  EXPECT_EQ(run(15s), 0);
+  connect(alice_, bob_, {.delay = 120ms, .loss = 0.08, .rate_bits = 1'000'000});
+  EXPECT_LE(record("to_relay", time_to_detour("hub")), 10);
+  EXPECT_EQ(run(10s), 0);
+  EXPECT_GT(tcp_rate(5s), 600e3);
+  connect(alice_, bob_, good);
+  EXPECT_LE(record("back", time_to("")), 60);
+  EXPECT_GT(tcp_rate(10s), 600e3);
+}
+
+TEST_P(Triangle, OwnQueueCausesNoDetour) {
+  network_.set_repair(false);  // which would drain the queue
+  start({.delay = 20ms, .rate_bits = 700'000, .queue_bytes = 40'000});
+  run(5s);
+  udp_per_step_ = 10;
+  EXPECT_EQ(run(40s), 0);
+  EXPECT_GT(path_from(alice_).rtt, 300ms);
+  udp_per_step_ = 0;
+  EXPECT_EQ(run(5s), 0);
+  start_tcp();
+  EXPECT_EQ(run(40s), 0);
+}
+
+TEST_P(Triangle, RelayBlockedOneWayIsLeftOnce) {
+  start({.delay = 120ms}, {.delay = 150ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  link(alice_, vps_).set_config(kBlocked);
+  EXPECT_LE(time_to(""), 4);
+  EXPECT_EQ(run(90s), 0);
+}
+
+TEST_P(Triangle, DirectPathBlockedOneWayIsNotTakenForRecovered) {
+  start(kBadRoute);
+  ASSERT_LE(time_to_detour("hub"), 10);
+  connect(alice_, bob_, kGoodRoute);
+  link(alice_, bob_).set_config(kBlocked);
+  EXPECT_EQ(run(90s), 0);
+}
+
+TEST_P(Triangle, LeavesRelayThatCarriesLess) {
+  start({.delay = 120ms, .rate_bits = 1'500'000},
+        {.delay = 15ms, .rate_bits = 400'000, .queue_bytes = 8000});
+  network_.node(alice_)->change_settings({.prefer = path::Preference::kDirect});
+  run(2s);
+  start_tcp();
+  run(8s);
+  network_.node(alice_)->change_settings({});
+  ASSERT_LE(time_to_detour("hub"), 10);
+  EXPECT_LE(time_to(""), 15);
+  EXPECT_EQ(run(30s), 0);
+  EXPECT_TRUE(
+      network_.node(bob_)->status().path_comparison(world_.now(), id(alice_)).at(1).carries_less);
+}
+
+TEST_P(Triangle, TransferThatStartsOnRateLimitedRelayFindsFasterDirectPath) {
+  network_.set_relay_rate(50'000);
+  start({.delay = 120ms, .rate_bits = 1'500'000});
+  ASSERT_LE(time_to_detour("hub"), 10);
+  start_tcp();
+  EXPECT_LE(time_to(""), 15);
+  EXPECT_EQ(run(30s), 0);
+}
+
+TEST_P(Triangle, IdleSessionProbesNoRelayAndReleasesSlots) {
+  start(kGoodRoute);
+  add_vps();
+  run(20s);
+  EXPECT_GT(relayed_bytes_[vps_], 0u);
+  chats_ = false;
+  run(20s);
+  relayed_bytes_.clear();
+  run(60s);
+  EXPECT_TRUE(relayed_bytes_.empty());
+  EXPECT_FALSE(network_.node(vps_)->relay_server().find_slot(id(alice_)));
+  EXPECT_FALSE(network_.node(alice_)->sessions().find(id(vps_))->relay_slot());
+}
+
+// --- peer relays
+
+TEST_P(TriangleTarget, MovesToPeerRelay) {
+  start(kBadRoute, {.delay = 150ms});
+  add_vps();
+  EXPECT_LE(record("to_peer_relay", time_to_detour("vps")), 10);
+  EXPECT_EQ(run(20s), 0);
+}
+
+TEST_P(Triangle, PeerRelaysOnlyIfItOptsIn) {
+  start({.delay = 120ms}, {.delay = 150ms});
+  add_vps(std::nullopt);
+  network_.send(alice_, vps_, "chat", bytes_of(std::to_string(sent_++)));
+  world_.run_for(5s);
+  // Neither a request nor an unsolicited offer has any effect.
+  run(5s);
+  const auto inject = [&](MachineId from, MachineId to, const auto& body) {
+    ByteVector frame(64);
+    frame.resize(wire::write_frame(body, frame));
+    network_.node(from)->sessions().find(id(to))->frames.push_back(frame);
+  };
+  inject(alice_, vps_, wire::RelayBind{id(bob_)});
+  inject(vps_, alice_, wire::RelayBound{id(bob_), 1, 2, {}});
+  EXPECT_EQ(run(20s), 0);
+  EXPECT_FALSE(network_.node(vps_)->relay_server().find_slot(id(alice_)));
+  EXPECT_FALSE(network_.node(alice_)->sessions().find(id(vps_))->relay_slot());
+}
+
+TEST_P(Triangle, PeerRelayConnectsSymmetricNatsWithinItsRateAndOutlivesHub) {
+  start(kBlocked, {.delay = 100ms}, NatKind::kSymmetric);
+  add_vps(node::PeerRelayConfig{.rate = 50'000});
+  ASSERT_LE(time_to("vps"), 10);
+  EXPECT_FALSE(network_.node(vps_)->hub().invite(world_.now(), {}));
+  EXPECT_EQ(network_.node(alice_)->status().snapshot(world_.now()).hubs.size(), 1u);
+  world_.crash(hub_);
+  EXPECT_EQ(run(80s), 0);
+  const auto decrypted = [&] {
+    return network_.node(vps_)->sessions().find(id(alice_))->rx_total();
+  };
+  const std::uint64_t before = decrypted();
+  start_tcp();
+  EXPECT_NEAR(tcp_rate(20s), 300e3, 100e3);
+  EXPECT_LT(decrypted() - before, tcp_->received_bytes() / 50);
+}
+
+TEST_P(Triangle, PeerRelayIsUsedAgainAfterRestart) {
+  start({.delay = 120ms}, {.delay = 100ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  world_.crash(vps_);
+  EXPECT_LE(time_to(""), 3);
+  world_.start(vps_);
+  EXPECT_LE(time_to_detour("vps"), 40);
+}
+
+TEST_P(Triangle, RevokedPeerRelayIsLeft) {
+  start({.delay = 120ms}, {.delay = 100ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  ASSERT_TRUE(network_.node(hub_)->hub().revoke(world_.now(), "vps"));
+  run(5s);
+  relayed_bytes_.clear();
+  EXPECT_EQ(run(30s), 0);
+  EXPECT_EQ(relayed_bytes_[vps_], 0u);
+}
+
+TEST_P(Triangle, RevokedNodeLosesItsSlot) {
+  start({.delay = 120ms}, {.delay = 100ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  world_.run_for(1s);
+  ASSERT_TRUE(network_.node(hub_)->hub().revoke(world_.now(), id(alice_).text()));
+  world_.run_for(3s);
+  EXPECT_FALSE(network_.node(vps_)->relay_server().find_slot(id(alice_)));
+  EXPECT_TRUE(network_.node(vps_)->relay_server().find_slot(id(bob_)));
+}
+
+}  // namespace
+}  // namespace ginnel::sim::links

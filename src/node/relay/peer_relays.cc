@@ -1,0 +1,129 @@
+#include "node/relay/peer_relays.h"
+
+#include <algorithm>
+
+namespace ginnel::node {
+namespace {
+
+bool wants_relays(Instant now, const Session& session) {
+  return PathManager::has_agent(session) && session.is_ready() &&
+         session.path.agent->comparator().wants_relays(now);
+}
+
+}  // namespace
+
+// --- The relay's side
+
+void PeerRelays::handle_bind(Instant now, Session& client, ConstBytes body) {
+  const auto bind = wire::parse_relay_bind(body);
+  if (!bind || !config_.is_peer_relay() || !client.route) return;
+  client.for_gossip = false;
+  paths_.handle_sent(now, now, client);  // maintains the direct path
+  if (!client.is_direct()) return;
+  const RelaySlot* slot = server_.acquire(*client.id, *client.route);
+  if (!slot) return;
+  server_.release_at(*client.id, now + kLifetime);
+  const RelaySlot* other = server_.find_slot(bind->peer);
+  (void)sessions_.push_frame(client, wire::RelayBound{bind->peer, other ? other->index.value() : 0,
+                                                      slot->index.value(), slot->key});
+  server_.send_rate(*client.id);
+}
+
+void PeerRelays::handle_session_closing(const Session& session) {
+  users_.erase(session.handle);
+  in_use_.erase(session.handle);
+  if (config_.is_peer_relay() && session.id && !find(*session.id)) server_.release(*session.id);
+}
+
+// --- The client's side
+
+void PeerRelays::review(Instant now, const Session& session) {
+  if (directory_.relays().empty() || !wants_relays(now, session)) return;
+  users_.insert(session.handle);
+  // Most sessions have found a direct path by then.
+  if (!next_tick_) next_tick_ = now + kRetryInterval;
+}
+
+// Rendezvous hashing (Thaler and Ravishankar, 1998) gives both ends the same choice.
+std::vector<Id> PeerRelays::choose_relays(const Id& peer) const {
+  const std::string pair = std::min(self_.id, peer).text() + std::max(self_.id, peer).text();
+  std::set<std::pair<std::uint64_t, Id>> ranked;
+  for (const Id& id : directory_.relays()) {
+    if (id == peer || !directory_.find(id)->is_online()) continue;
+    ranked.emplace(crypto::siphash({}, bytes_of(pair + id.text())), id);
+    if (ranked.size() > kPeerRelaysPerSession) ranked.erase(std::prev(ranked.end()));
+  }
+  std::vector<Id> out;
+  for (const auto& [rank, id] : ranked) out.push_back(id);
+  return out;
+}
+
+// A working binding is renewed even if no hub lists the relay, so it survives an outage of the
+// hubs.
+void PeerRelays::request_bindings(Instant now, Session& session) {
+  std::vector<RelayBinding>& bindings = session.relay.bindings;
+  if (bindings.size() < kPeerRelaysPerSession) {
+    for (const Id& id : choose_relays(*session.id)) {
+      const bool is_new = std::ranges::count(bindings, id, &RelayBinding::via) == 0;
+      if (is_new && bindings.size() < kPeerRelaysPerSession)
+        bindings.push_back({.via = id, .expires_at = now + kLifetime});
+    }
+  }
+  for (const RelayBinding& binding : bindings) {
+    if (now < binding.renew_at) continue;
+    Session* relay = opener_->ensure_session(now, binding.via);
+    if (!relay || !relay->is_ready() || !relay->has_key_pair || !relay->route) continue;
+    paths_.handle_sent(now, now, *relay);  // finds and maintains a direct path
+    // Leave space in the queue for the application, and at the relay for the responses.
+    if (relay->is_direct() && relay->frames.size() < kSessionFramesMax / 2)
+      (void)sessions_.push_frame(*relay, wire::RelayBind{*session.id});
+  }
+}
+
+void PeerRelays::handle_bound(Instant now, Session& relay, ConstBytes body) {
+  const auto bound = wire::parse_relay_bound(body);
+  Session* session = bound ? find(bound->peer) : nullptr;
+  if (!session) return;
+  const auto binding = std::ranges::find(session->relay.bindings, *relay.id, &RelayBinding::via);
+  if (binding == session->relay.bindings.end()) return;  // unsolicited
+  const RelaySlot slot{relay::Index(bound->relay_index), bound->relay_key};
+  if (std::exchange(relay.relay.slot, slot) != slot) out_.forwarding_changed();
+  in_use_.insert(relay.handle);
+  binding->peer_index = relay::Index(bound->peer_index);
+  if (bound->peer_index != 0) {
+    binding->renew_at = now + kRenewInterval;
+    binding->expires_at = now + kLifetime;
+  }
+  paths_.refresh_relays(now, *session);
+}
+
+bool PeerRelays::maintain(Instant now, Session& session) {
+  std::erase_if(session.relay.bindings,
+                [&](const RelayBinding& binding) { return now >= binding.expires_at; });
+  if (wants_relays(now, session)) request_bindings(now, session);
+  paths_.refresh_relays(now, session);
+  return !session.relay.bindings.empty();
+}
+
+void PeerRelays::release_unused_slots() {
+  std::set<Id> needed;
+  for (const wireguard::PeerHandle user : users_) {
+    for (const RelayBinding& binding : find(user)->relay.bindings) needed.insert(binding.via);
+  }
+  std::erase_if(in_use_, [&](wireguard::PeerHandle handle) {
+    Session& relay = *find(handle);
+    if (relay.id && needed.contains(*relay.id)) return false;
+    relay.relay.slot.reset();
+    out_.forwarding_changed();
+    return true;
+  });
+}
+
+void PeerRelays::handle_timeout(Instant now) {
+  if (!next_tick_ || now < *next_tick_) return;
+  std::erase_if(users_, [&](wireguard::PeerHandle user) { return !maintain(now, *find(user)); });
+  release_unused_slots();
+  next_tick_ = users_.empty() ? std::nullopt : std::optional(now + kRetryInterval);
+}
+
+}  // namespace ginnel::node

@@ -1,0 +1,52 @@
+// The relay service of a hub or peer relay: assigns slots, forwards packets between them and
+// enforces the rate limit. The caller decides who gets a slot.
+#pragma once
+#include "node/component.h"
+#include "proto/relay/index_allocator.h"
+#include "proto/relay/relay_table.h"
+
+namespace ginnel::node {
+
+class RelayServer : Component {
+ public:
+  RelayServer(const NodeContext& context, Rng& rng) : Component(context), rng_(rng) {}
+  // Requires capacity() > 0.
+  void start();
+
+  // The number of slots; 0 if this node does not relay.
+  std::size_t capacity() const;
+  // The aggregate limit in bytes per second.
+  std::uint64_t rate() const;
+
+  // Returns the node's slot, creating it with `route` if necessary. Null if all are in use.
+  const RelaySlot* acquire(const Id& id, const wireguard::Route& route);
+  const RelaySlot* find_slot(const Id& id) const;
+  void move(const Id& id, const wireguard::Route& route);
+  void release(const Id& id);
+  // Schedules release(), replacing any earlier schedule.
+  void release_at(const Id& id, Instant at) { expiry_.set(id, at); }
+  void cancel_release(const Id& id) { expiry_.stop(id); }
+
+  // Returns the next hop, or nullopt to drop the datagram. Unused with forwarding threads.
+  std::optional<Transmit> forward(Instant now, Bytes datagram);
+  // Call after the configured rate has changed.
+  void apply_rate();
+  // Sends a node its fair share of the rate.
+  void send_rate_advice(Instant now, const relay::RateUpdate& advice);
+  void send_rate(const Id& id, std::uint64_t fair_rate = UINT64_MAX);
+
+  void handle_timeout(Instant now);
+  std::optional<Instant> next_timeout() const { return expiry_.next(); }
+
+ private:
+  void change_table(const dataplane::RelayChange& change);
+
+  Rng& rng_;
+  std::optional<relay::IndexAllocator> indices_;
+  std::optional<relay::RelayTable> table_;
+  std::map<Id, RelaySlot> slots_;
+  DeadlineQueue<Id> expiry_;
+  Instant next_rate_notice_;
+};
+
+}  // namespace ginnel::node
