@@ -1,7 +1,7 @@
 // The peer details panel. It shows the same data as `ginnel why` and polls for updates while open.
 import { byId, h, patch } from "./dom.js";
 import { chart, stat, ratePair, stateBadge } from "./components.js";
-import { DASH, bytesText, duration, pathText, percent, reasonText, rttText } from "./format.js";
+import { DASH, bytesText, duration, pathText, percent, qualityText, reasonText, rttText } from "./format.js";
 
 const POLL_INTERVAL_MS = 2000;
 
@@ -45,6 +45,15 @@ const aclDenials = ({ refused = [] }) => refused.map(({ at, text }) =>
 const attemptList = ({ attempts = [] }) =>
   attempts.length > 0 && [h("h3", {}, "Path attempts"), h("ul", { class: "list" }, attempts.map(attempt))];
 
+const comparedPath = (path) => h("li", {},
+  h("b", {}, path.via ? `via ${path.via}` : "direct"),
+  h("p", {}, qualityText(path),
+    h("small", {}, `cost ${rttText(path.cost)}${path.carries_less ? ", lower throughput" : ""}`)),
+  path.selected && stateBadge("selected"));
+
+const comparisonList = ({ comparison = [] }) => comparison.length > 1 &&
+  [h("h3", {}, "Path comparison"), h("ul", { class: "list comparison" }, comparison.map(comparedPath))];
+
 export function peerDetailsView() {
   const dialog = byId("peer-details");
   let peers = [];
@@ -58,6 +67,7 @@ export function peerDetailsView() {
       diagnosis && [suggestions(diagnosis, peer), aclDenials(diagnosis)],
       h("div", { class: "traffic" }, h("p", {}, ratePair(peer.rx_rate, peer.tx_rate)), chart(peer.history)),
       stats(peer),
+      diagnosis && comparisonList(diagnosis),
       diagnosis && attemptList(diagnosis)));
   }
 

@@ -97,6 +97,16 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"punch.enable", "Whether to attempt NAT hole punching: true or false."},
     KeyDescription{"punch.probes_per_second",
                    "Rate limit for path discovery probes, from 1 to 10000."},
+    KeyDescription{"paths.prefer",
+                   "When a relay replaces a working direct path: auto (if its latency and loss are "
+                   "much better), fastest (if they are measurably better) or direct (never). If "
+                   "two nodes disagree, direct overrides fastest, which overrides auto."},
+    KeyDescription{"relay.enable",
+                   "Whether this peer relays encrypted traffic between other nodes: true or false. "
+                   "They must be able to reach it directly. Hubs always relay."},
+    KeyDescription{"relay.rate",
+                   "Total bandwidth that this peer relays, such as 200mbit, or unlimited. Hubs use "
+                   "hub.relay_rate instead."},
     KeyDescription{"gossip.preset",
                    "Failure detector timing, as in memberlist: lan, wan or local."},
     KeyDescription{"hub.public",

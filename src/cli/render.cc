@@ -383,6 +383,19 @@ std::string ping_loss_line(const Json& report) {
               : "");
 }
 
+std::string comparison_table(const Json& paths) {
+  if (paths.size() < 2) return "";
+  Table table({"PATH", "RTT", "LOSS", "COST", "STATE"});
+  for (const Json& path : paths) {
+    const std::string via = string_at(path, "via");
+    const char* const unused = child(path, "carries_less") == true ? "lower throughput" : "-";
+    table.add({via.empty() ? "direct" : "via " + via, rtt_text(path), loss_text(path),
+               milliseconds_text(number_at(path, "cost").value_or(0)),
+               child(path, "selected") == true ? "in use" : unused});
+  }
+  return "\n" + table.text();
+}
+
 }  // namespace
 
 std::string render_why(const Json& report, const Style& style) {
@@ -393,8 +406,8 @@ std::string render_why(const Json& report, const Style& style) {
          path_text(child(report, "path")) + "\n" + move_line(child(report, "hub")) +
          ping_loss_line(report) + repair_line(child(report, "repair")) + userspace_lines(report);
   if (const auto rate = number_at(report, "relay_rate")) {
-    out += "limit: the hub limits this node to " + rate_text(*rate) +
-           "bit/s across all relayed peers (hub.relay_rate)\n";
+    out += "limit: the relay limits this node to " + rate_text(*rate) +
+           "bit/s across all relayed peers (hub.relay_rate or relay.rate)\n";
   }
   for (const Json& denial : child(report, "refused")) {
     out += "denied (" + age_at(denial, "at", style) + "): " + string_at(denial, "text") + "\n";
@@ -420,7 +433,7 @@ std::string render_why(const Json& report, const Style& style) {
   }
   out += table.text();
   for (const std::string& fix : fixes) out += "  -> " + fix + "\n";
-  return out;
+  return out + comparison_table(child(report, "comparison"));
 }
 
 std::string render_pong(const Json& line) {

@@ -51,6 +51,15 @@ TEST(Render, WhyMatchesGolden) {
   EXPECT_EQ(render_why(parse_document(golden("why.json")), {.terminal = true, .now = kNow}),
             golden("why.txt"));
 }
+TEST(Render, WhyComparesPaths) {
+  const Json report = parse_document(R"({"comparison":[
+      {"via":null,"rtt":0.24,"loss":0.125,"cost":0.417},
+      {"via":"hub","rtt":0.05,"loss":0,"cost":0.05,"carries_less":true},
+      {"via":"vps","rtt":0.06,"loss":0,"cost":0.06,"selected":true}]})");
+  EXPECT_THAT(render_why(report, {}),
+              testing::ContainsRegex(
+                  "direct +240.*12.5% +417.*via hub.*lower throughput\nvia vps.*in use"));
+}
 TEST(Render, WhyReportsUnresponsiveHub) {
   const Json report = {{"peer", {{"name", "paris"}}}, {"hub", {{"state", "suspect"}}}};
   EXPECT_THAT(render_why(report, {}), testing::HasSubstr("this hub is not responding"));

@@ -141,12 +141,23 @@ await check("peer details agree with why --json", async () => {
   await page.click(".base [aria-label^='ship'] path");
   await eventually(async () => {
     const { attempts } = query("why", "ship");
-    deepEqual(await texts("dialog li .state"), attempts.map(({ result }) => result));
+    deepEqual(await texts("dialog ul:not(.comparison) li .state"), attempts.map(({ result }) => result));
     ok((await texts("dialog .fix")).includes(attempts.find(({ fix }) => fix).fix));
   });
   await screenshot("why", false);
   await press("Escape");
   await page.mouse.move(0, 0);
+});
+
+await check("peer details compare paths", async () => {
+  const comparison = [{ via: null, rtt: 0.24, loss: 0.15, cost: 0.459 },
+    { via: "hub-a", rtt: 0.06, loss: 0, cost: 0.06, selected: true }];
+  await page.route("**/v1/why/*", (route) => route.fulfill({ json: { comparison } }));
+  await page.click("#peers button:text-is('ship')");
+  await eventually(async () =>
+    match((await texts(".comparison li")).join(), /direct.*15% loss.*cost 459 ms.*via hub-a.*selected/s));
+  await press("Escape");
+  await page.unroute("**/v1/why/*");
 });
 
 await check("peer details list ACL denials", async () => {

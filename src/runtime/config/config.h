@@ -15,6 +15,7 @@
 #include "base/route_rule.h"
 #include "crypto/keys.h"
 #include "proto/acl/rule.h"
+#include "proto/path/preference.h"
 
 namespace ginnel::config {
 
@@ -99,6 +100,13 @@ struct Config {
     bool enable = true;
     std::uint32_t probes_per_second = 500;
   } punch;
+  struct Paths {
+    path::Preference prefer = path::Preference::kAuto;
+  } paths;
+  struct Relay {
+    bool enable = false;
+    std::uint64_t rate = 100'000'000;  // bits per second; 0 is unlimited
+  } relay;
   struct Portmap {
     bool enable = true;
     Nanoseconds lease = 10min;

@@ -43,6 +43,8 @@ constexpr std::array kReloadableKeys = {
     ReloadableKey{"http.names", [](Config& c, const Config& f) { c.http = f.http; }},
     ReloadableKey{"link.overhead_max",
                   [](Config& c, const Config& f) { c.link.overhead_max = f.link.overhead_max; }},
+    ReloadableKey{"paths.prefer", [](Config& c, const Config& f) { c.paths = f.paths; }},
+    ReloadableKey{"relay.rate", [](Config& c, const Config& f) { c.relay.rate = f.relay.rate; }},
     ReloadableKey{"hub.relay_rate",
                   [](Config& c, const Config& f) {
                     if (c.hub && f.hub) c.hub->relay_rate = f.hub->relay_rate;

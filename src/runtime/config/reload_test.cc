@@ -29,6 +29,15 @@ TEST(Reload, AppliesRepairAndRelayLimits) {
   EXPECT_EQ(running.config.hub->relay_rate, 20'000'000u);
 }
 
+TEST(Reload, AppliesPathPreferenceAndPeerRelayRate) {
+  LoadedConfig running = load("");
+  apply_reload(running,
+               load("[paths]\nprefer = \"fastest\"\n[relay]\nenable = true\nrate = \"20mbit\"\n"));
+  EXPECT_EQ(running.config.paths.prefer, path::Preference::kFastest);
+  EXPECT_EQ(running.config.relay.rate, 20'000'000u);
+  EXPECT_FALSE(running.config.relay.enable) << "needs a restart";
+}
+
 TEST(Reload, ReportsPendingRestartKeysAgain) {
   LoadedConfig running = load("");
   const LoadedConfig file = load("[node]\nname = \"other\"\n[log]\nlevel = \"warn\"\n");

@@ -238,12 +238,28 @@ AssignError set_hub_public(Config& c, const Value& v) {
   c.hub->public_addresses = std::move(addresses);
   return std::nullopt;
 }
-AssignError set_relay_rate(Config& c, const Value& v) {
+AssignError assign_relay_rate(std::uint64_t& out, const Value& v) {
   const auto rate = parse_rate(v.text);
   if (!rate) return "must be \"unlimited\", or an integer followed by kbit, mbit or gbit";
   if (*rate != 0 && *rate < 100'000) return "must be at least 100kbit";
-  c.hub->relay_rate = *rate;
+  out = *rate;
   return std::nullopt;
+}
+AssignError set_relay_rate(Config& c, const Value& v) {
+  return assign_relay_rate(c.hub->relay_rate, v);
+}
+AssignError set_peer_relay_rate(Config& c, const Value& v) {
+  return assign_relay_rate(c.relay.rate, v);
+}
+AssignError set_relay_enable(Config& c, const Value& v) {
+  c.relay.enable = v.boolean;
+  return std::nullopt;
+}
+AssignError set_paths_prefer(Config& c, const Value& v) {
+  return assign_enum(c.paths.prefer, v.text,
+                     std::array{Choice{std::string_view("auto"), path::Preference::kAuto},
+                                Choice{std::string_view("direct"), path::Preference::kDirect},
+                                Choice{std::string_view("fastest"), path::Preference::kFastest}});
 }
 AssignError set_probe_port(Config& c, const Value& v) {
   std::uint16_t port = 0;
@@ -319,6 +335,9 @@ constexpr std::array kKeys = {
     Key{"link.tcp", KeyType::kString, "\"auto\"", set_link_tcp},
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
+    Key{"paths.prefer", KeyType::kString, "\"auto\"", set_paths_prefer},
+    Key{"relay.enable", KeyType::kBoolean, "false", set_relay_enable},
+    Key{"relay.rate", KeyType::kString, "\"100mbit\"", set_peer_relay_rate},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},
     Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
     Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},

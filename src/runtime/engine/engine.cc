@@ -127,6 +127,8 @@ node::Config Engine::core_config() const {
   out.punch = config.punch.enable;
   out.repair = config.link.repair;
   out.tcp = config.link.tcp;
+  out.prefer = config.paths.prefer;
+  if (config.relay.enable) out.peer_relay = node::PeerRelayConfig{config.relay.rate / 8};
   out.overhead_max = config.link.overhead_max;
   out.probes_per_second = config.punch.probes_per_second;
   out.forwarding_threads = forwarding_threads_;
@@ -381,12 +383,14 @@ Result<config::ReloadPlan, Error> Engine::reload() {
   const auto file = load_valid_config(startup_state_.config.path, startup_state_.get_environment);
   if (!file) return Fail(file.error());
   const auto plan = config::apply_reload(startup_state_.config.loaded, file->loaded);
-  node_->change_settings({.punch = config().punch.enable,
-                          .probes_per_second = config().punch.probes_per_second,
-                          .resolve_timeout = config().network.resolve_timeout,
-                          .retain = config().network.retain,
-                          .overhead_max = config().link.overhead_max,
-                          .relay_rate = config().hub ? config().hub->relay_rate / 8 : 0});
+  node_->change_settings(
+      {.punch = config().punch.enable,
+       .probes_per_second = config().punch.probes_per_second,
+       .resolve_timeout = config().network.resolve_timeout,
+       .retain = config().network.retain,
+       .overhead_max = config().link.overhead_max,
+       .relay_rate = (config().hub ? config().hub->relay_rate : config().relay.rate) / 8,
+       .prefer = config().paths.prefer});
   node_->access().set_local_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
   return plan;

@@ -139,6 +139,19 @@ json attempt_json(const Attempt& attempt) {
           {"at", rfc3339(attempt.at)}};
 }
 
+json comparison_json(const std::vector<node::PathCost>& paths) {
+  json out = json::array();
+  for (const node::PathCost& path : paths) {
+    out.push_back({{"via", text_or_null(path.via)},
+                   {"rtt", seconds_or_null(path.rtt)},
+                   {"loss", path.loss},
+                   {"cost", seconds_or_null(path.cost)},
+                   {"selected", path.is_selected},
+                   {"carries_less", path.carries_less}});
+  }
+  return out;
+}
+
 json status_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
   json hubs = json::array();
   for (const auto& hub : status.hubs) hubs.push_back(hub_json(hub));

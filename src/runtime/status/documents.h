@@ -46,6 +46,7 @@ nlohmann::json hub_json(const node::HubStatus& hub);
 // When the peer was last seen, and which hub reported it offline.
 nlohmann::json offline_json(const PeerInfo& peer, const std::vector<node::HubStatus>& hubs);
 nlohmann::json attempt_json(const Attempt& attempt);
+nlohmann::json comparison_json(const std::vector<node::PathCost>& paths);
 nlohmann::json status_json(const node::StatusSnapshot& status, const DaemonInfo& info);
 
 }  // namespace ginnel
