@@ -69,3 +69,4 @@ ginnel_script_test(demo_hubs REQUIRES root ip COMMAND ${isolated} ${demo} hubs $
 ginnel_script_test(demo_nat REQUIRES ${lab} COMMAND ${demo} ${quiet}
   FAIL_REGULAR_EXPRESSION "On loopback")
 ginnel_script_test(demo_bad_link REQUIRES ${lab} COMMAND ${demo} bad-link ${quiet})
+ginnel_script_test(demo_triangle REQUIRES ${lab} COMMAND ${demo} triangle ${quiet})

@@ -9,6 +9,7 @@
 #include "tools/demo/failover_demo.h"
 #include "tools/demo/link_demo.h"
 #include "tools/demo/nat_demo.h"
+#include "tools/demo/triangle_demo.h"
 
 namespace ginnel::demo {
 namespace {
@@ -33,6 +34,27 @@ Result<void, Error> summarize(Console& console, Clock::time_point start) {
   for (const std::string& step : console.failures()) list += (list.empty() ? "" : ", ") + step;
   return Fail(
       Error{Errc::kInternal, "demo: failed steps: " + list, "see the errors and logs above"});
+}
+
+template <class Demo>
+Result<void, Error> run_in_link_lab(const Options& options, const std::string& name,
+                                    const auto& build_lab) {
+  const auto start = Clock::now();
+  if (!options.root)
+    return Fail(Error{Errc::kPermission,
+                      "demo " + name + ": creating network namespaces requires root", ""});
+  auto signals = io::Signals::block({SIGINT, SIGTERM, SIGHUP});
+  if (!signals) return Fail(signals.error());
+  const auto directory = TempDir::make();
+  if (!directory) return Fail(directory.error());
+  const auto lab = build_lab(Deadline{start + kLinkSetupTimeout, signals->fd()});
+  if (!lab) return Fail(lab.error());
+  Console console({options.out, options.color}, {directory->path(), signals->fd()});
+  {
+    Demo steps(console, *directory);
+    if (auto result = steps.run(*lab); is_cancelled(result)) return result;
+  }
+  return summarize(console, start);
 }
 
 }  // namespace
@@ -66,22 +88,13 @@ Result<void, Error> run_hubs_demo(const Options& options) {
 }
 
 Result<void, Error> run_link_demo(const Options& options) {
-  const auto start = Clock::now();
-  if (!options.root)
-    return Fail(
-        Error{Errc::kPermission, "demo bad-link: creating network namespaces requires root", ""});
-  auto signals = io::Signals::block({SIGINT, SIGTERM, SIGHUP});
-  if (!signals) return Fail(signals.error());
-  const auto directory = TempDir::make();
-  if (!directory) return Fail(directory.error());
-  const auto lab = LinkLab::build(kBadLink, {start + kLinkSetupTimeout, signals->fd()});
-  if (!lab) return Fail(lab.error());
-  Console console({options.out, options.color}, {directory->path(), signals->fd()});
-  {
-    LinkDemo link_demo(console, *directory);
-    if (auto result = link_demo.run(*lab); is_cancelled(result)) return result;
-  }
-  return summarize(console, start);
+  return run_in_link_lab<LinkDemo>(options, "bad-link", [](const Deadline& deadline) {
+    return LinkLab::build(kBadLink, deadline);
+  });
+}
+
+Result<void, Error> run_triangle_demo(const Options& options) {
+  return run_in_link_lab<TriangleDemo>(options, "triangle", TriangleDemo::build_lab);
 }
 
 }  // namespace ginnel::demo

@@ -18,7 +18,8 @@ struct Options {
 // Fails with kCancelled on Ctrl-C, or with the error that stopped the demo.
 Result<void, Error> run_demo(const Options& options);
 Result<void, Error> run_hubs_demo(const Options& options);
-// Fails with kPermission unless run as root.
+// These fail with kPermission unless run as root.
 Result<void, Error> run_link_demo(const Options& options);
+Result<void, Error> run_triangle_demo(const Options& options);
 
 }  // namespace ginnel::demo

@@ -36,8 +36,9 @@ Result<void, Error> enlarge_queue(const std::string& device) {
 
 }  // namespace
 
-Result<std::unique_ptr<io::Tun>, Error> open_tun(const io::InterfaceAddress& address) {
-  auto tun = io::Tun::open({.name = "wan", .offloads = false});
+Result<std::unique_ptr<io::Tun>, Error> open_tun(const io::InterfaceAddress& address,
+                                                 const std::string& name) {
+  auto tun = io::Tun::open({.name = name, .offloads = false});
   if (!tun) return tun;
   const auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());

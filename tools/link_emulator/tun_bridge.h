@@ -13,9 +13,10 @@
 
 namespace ginnel::emulator {
 
-// Creates TUN device `wan` in the current namespace, with an MTU of 1500 and a queue long enough to
+// Creates a TUN device in the current namespace, with an MTU of 1500 and a queue long enough to
 // absorb scheduling delays.
-Result<std::unique_ptr<io::Tun>, Error> open_tun(const io::InterfaceAddress& address);
+Result<std::unique_ptr<io::Tun>, Error> open_tun(const io::InterfaceAddress& address,
+                                                 const std::string& name = "wan");
 
 class TunBridge {
  public:
