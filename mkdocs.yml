@@ -27,6 +27,7 @@ nav:
       - guides/no-root.md
       - guides/no-udp.md
       - guides/bad-link.md
+      - guides/relays.md
       - guides/container.md
       - guides/monitoring.md
       - guides/troubleshooting.md
