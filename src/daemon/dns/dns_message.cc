@@ -120,7 +120,7 @@ ByteVector serialize(const ldns_pkt* packet, std::uint8_t opcode) {
   std::size_t size = 0;
   (void)ldns_pkt2wire(&data, packet, &size);
   const Owned<std::uint8_t> owner(allocated(data));
-  LDNS_OPCODE_SET(data, opcode);
+  data[2] |= static_cast<std::uint8_t>(opcode << LDNS_OPCODE_SHIFT);
   return to_vector(std::as_bytes(std::span(data, size)));
 }
 
@@ -151,6 +151,13 @@ ByteVector write_response(const Query& query, const Response& response, Transpor
   packet = empty_response(query, response.rcode);
   ldns_pkt_set_tc(packet.get(), true);
   return serialize(packet.get(), query.opcode);
+}
+
+bool is_resolver_failure(ConstBytes response) {
+  if (response.size() < LDNS_HEADER_SIZE) return false;
+  const auto* data = reinterpret_cast<const std::uint8_t*>(response.data());
+  const int rcode = LDNS_RCODE_WIRE(data);
+  return rcode == LDNS_RCODE_SERVFAIL || rcode == LDNS_RCODE_NOTIMPL || rcode == LDNS_RCODE_REFUSED;
 }
 
 std::optional<ByteVector> write_address_query(const std::string& name, Family family) {

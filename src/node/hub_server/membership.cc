@@ -3,6 +3,7 @@
 
 #include "base/peer_spec.h"
 #include "node/hub_server/hub_server.h"
+#include "node/hub_server/name_reservations.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/renewal.h"
@@ -47,6 +48,7 @@ void HubServer::store_registry() {
 void HubServer::record_certificate(Instant now, const PeerRecord& record) {
   if (!config_.hub || own_.uses_shared_secret()) return;
   if (members_.update(record, wall(now))) observer_->registry_changed(now);
+  name_reservations::extend(members_, record, wall(now));
   replicator_.update_member(record);
   // A hub could use up any token by naming it in a certificate. Count the redemption only if the
   // issuing hub also names itself as the enroller, so that revoking that hub undoes the redemption.
@@ -309,6 +311,10 @@ Result<Id, Error> HubServer::revoke(Instant now, std::string_view peer, bool lif
       names_->clients().find(PeerSpec::parse(peer, config_.network_name).name);
   if (client && !lift) return revoke_wg_client(now, *client);
   auto id = resolve_member(peer);
+  // An ephemeral node that the hubs have forgotten can still return.
+  if (const auto literal = Id::parse(peer);
+      !id && literal && !literal->is_nil() && !literal->is_hub())
+    id = *literal;
   if (!id) return id;
   if (*id == self_.id) return Fail(Error{Errc::kUsage, "a hub cannot revoke itself", ""});
   if (lift && !id->is_hub()) {
