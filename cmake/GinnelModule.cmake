@@ -52,7 +52,7 @@ endif()
 
 # The modules whose unit tests also run in the fuzz preset, under its sanitizers.
 set(GINNEL_SANITIZED_TESTS base channels congestion crypto dataplane fec http kcp kcpgo path
-  recovery relay stun swim tcp_fallback tunnel_arq wire wireguard)
+  port_search recovery relay stun swim tcp_fallback tunnel_arq wire wireguard)
 
 # Test code gains nothing from optimization and compiles much faster without it.
 function(ginnel_disable_optimization target)

@@ -1,7 +1,7 @@
 # The modules that can be used on their own: the install component `cores`.
 set(GINNEL_CORES base crypto proto/acl proto/congestion proto/fec proto/http proto/kcp
-  proto/kcp/kcpgo proto/path proto/portmap proto/raft proto/recovery proto/relay proto/stun
-  proto/swim proto/tcp_fallback proto/tunnel_arq proto/wire proto/wireguard)
+  proto/kcp/kcpgo proto/path proto/port_search proto/portmap proto/raft proto/recovery proto/relay
+  proto/stun proto/swim proto/tcp_fallback proto/tunnel_arq proto/wire proto/wireguard)
 set(GINNEL_CORES ${GINNEL_CORES} PARENT_SCOPE)
 
 # Ninja starts jobs in this order. The largest modules come first, so that all cores stay busy.

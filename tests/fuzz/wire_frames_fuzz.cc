@@ -9,6 +9,7 @@
 #include "proto/wire/loss_report.h"
 #include "proto/wire/network_key.h"
 #include "proto/wire/ping.h"
+#include "proto/wire/port_search.h"
 #include "proto/wire/registration.h"
 
 namespace {
@@ -69,6 +70,9 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
     case FrameType::kRelayRate: return check(parse_relay_rate(body), body);
     case FrameType::kRelayBind: return check(parse_relay_bind(body), body);
     case FrameType::kRelayBound: return check(parse_relay_bound(body), body);
+    case FrameType::kPortSearch: return check(parse_port_search(body), body);
+    case FrameType::kAddressCheck: return check(parse_address_check(body), body);
+    case FrameType::kAddressChallenge: return check(parse_address_challenge(body), body);
     case FrameType::kKcp:
     case FrameType::kKcpWindow: return void(parse_kcp_packet(body));
     case FrameType::kDatagram: return check(parse_datagram(body), body);

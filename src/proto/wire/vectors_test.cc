@@ -12,6 +12,7 @@
 #include "proto/wire/kcp_stream.h"
 #include "proto/wire/network_defaults.h"
 #include "proto/wire/ping.h"
+#include "proto/wire/port_search.h"
 #include "proto/wire/renewal.h"
 #include "proto/wire/resync.h"
 #include "proto/wire/shared_secret.h"
@@ -144,6 +145,19 @@ TEST_F(Vectors, PeerRelay) {
   const Id peer(Role::kPeer, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
   expect_frame("RELAY_BIND", RelayBind{peer});
   expect_frame("RELAY_BOUND", RelayBound{peer, 0x0a0b0c, 0x010203, {7}});
+}
+
+TEST_F(Vectors, PortSearch) {
+  const Id peer(Role::kPeer, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+  const Endpoint at = *Endpoint::parse("198.51.100.7:4164");
+  PortSearch search{
+      7, PortSearch::Stage::kSelected, {PortPattern::Allocation::kSequential, -2, at}, 9, 5};
+  expect_frame("PORT_SEARCH", search);
+  expect_frame("ADDRESS_CHECK", AddressCheck{peer, at.address, 9});
+  expect_frame("ADDRESS_CHALLENGE", AddressChallenge{peer, 9});
+  EXPECT_EQ(*parse_port_search(encoded(search)), search);
+  search.pattern.step = 0;
+  EXPECT_FALSE(parse_port_search(encoded(search)));
 }
 
 TEST_F(Vectors, ControlMessages) {
