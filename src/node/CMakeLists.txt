@@ -25,6 +25,7 @@ ginnel_module(node
     gossip/channel_directory.cc messaging/pending_queue.cc messaging/request_router.cc
     messaging/pings.cc messaging/requests.cc messaging/streams.cc messaging/subscriptions.cc
     messaging/undelivered.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
+    paths/port_search_manager.cc
     paths/round_trip.cc relay/peer_relays.cc relay/relay_server.cc
     routes/route_advertiser.cc routes/route_manager.cc routes/route_policy.cc
     routes/route_table.cc routes/router_monitor.cc routes/wg_client_reservations.cc
@@ -36,6 +37,7 @@ ginnel_module(node
     wg_clients/wg_client_registry.cc hub_server/lifecycle.cc session/node_reaper.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
+       ginnel::port_search
   TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc connector_test.cc
     directory_test.cc enrollment_error_test.cc eviction_test.cc far_hub_test.cc
     forward_compatibility_test.cc forwarding_control_test.cc hostile_member_test.cc
@@ -56,6 +58,7 @@ ginnel_module(node
     identity/handshake_history_test.cc identity/pins_test.cc identity/revocation_set_test.cc
     link/peer_link_test.cc link/message_duplicator_test.cc master/lock_client_test.cc
     master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
+    paths/port_search_manager_test.cc
     paths/path_manager_test.cc routes/route_manager_test.cc session/authorization_test.cc
     session/hello_exchange_test.cc session/peer_timeout_test.cc status/link_map_test.cc
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc)

@@ -75,6 +75,7 @@ struct PeerRelayConfig {
 // The subset of Config that can change at runtime. `punch` only affects new sessions.
 struct Settings {
   bool punch = true;
+  bool port_search = false;
   std::uint32_t probes_per_second = 500;
   Nanoseconds resolve_timeout = 10s;
   Nanoseconds retain = 30s;
@@ -93,6 +94,7 @@ struct Config {
   bool is_peer_relay() const { return peer_relay && !hub; }
   path::Preference prefer = path::Preference::kAuto;
   bool punch = true;
+  bool port_search = false;  // the driver must serve Node::port_searches()
   std::uint32_t probes_per_second = 500;
   Nanoseconds resolve_timeout = 10s;
   // How long a peer may be silent before its undelivered messages are returned to the sender.

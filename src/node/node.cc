@@ -59,6 +59,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                        status_.counters()),
       packets_(state_.context(), state_.rng, session_manager_, paths_, transports_, relay_shaper_,
                link_repair_, messaging_, cluster_, hub_, hub_client_, connector_, status_),
+      port_searches_(state_.context(), local_endpoints_, paths_, packets_, state_.rng),
       duplicates_(state_.context(), *this, session_manager_, election_manager_),
       hello_(state_.context(), *this, state_.identity, state_.directory, admission_,
              session_manager_, duplicates_, hub_, hub_client_, messaging_, election_manager_,
@@ -102,6 +103,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
 
 void Node::change_settings(const Settings& settings) {
   state_.config.punch = settings.punch;
+  state_.config.port_search = settings.port_search;
   state_.config.probes_per_second = settings.probes_per_second;
   state_.config.resolve_timeout = settings.resolve_timeout;
   state_.config.retain = settings.retain;

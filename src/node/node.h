@@ -24,6 +24,7 @@
 #include "node/messaging/messaging.h"
 #include "node/node_state.h"
 #include "node/packet_builder.h"
+#include "node/paths/port_search_manager.h"
 #include "node/peer_resolver.h"
 #include "node/relay/peer_relays.h"
 #include "node/session/admission_control.h"
@@ -86,6 +87,7 @@ class Node final : ChangeObserver,
   const RelayServer& relay_server() const { return relay_server_; }
   const RelayShaper& relay_shaper() const { return relay_shaper_; }
   TransportManager& transports() { return transports_; }
+  PortSearchManager& port_searches() { return port_searches_; }
   const PeerRecord& self() const { return state_.self; }
   bool is_hub() const { return state_.config.hub.has_value(); }
   // Accepts the syntax of base/peer_spec.h. Fails with kUnknownPeer (unknown or ambiguous) or
@@ -252,6 +254,7 @@ class Node final : ChangeObserver,
   PeerResolver resolver_;
   SessionManager session_manager_;
   PacketBuilder packets_;
+  PortSearchManager port_searches_;
   DuplicateDetector duplicates_;
   HelloHandler hello_;
   Evictor evictor_;

@@ -15,9 +15,11 @@ static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRela
 constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
 
 // If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
+// A port search would likewise keep itself running.
 bool has_session_traffic(ConstBytes packet) {
   wire::FrameReader frames(packet);
   while (const auto frame = frames.next()) {
+    if (frame->type == wire::FrameType::kPortSearch) continue;
     if (frame->type != wire::FrameType::kAck && !wire::is_relay_control(frame->type)) return true;
   }
   return false;
@@ -79,12 +81,12 @@ void PacketBuilder::send_relayed(const Transmit& to, ConstBytes relayed) {
   if (wrapped) out_.send(*wrapped, slot, header->source.value());
 }
 
-void PacketBuilder::send_immediately(Instant now, Session& session, const wire::Rejected& frame) {
+void PacketBuilder::seal_and_send(Instant now, Session& session, ConstBytes frame) {
   if (!session.route || !device_.current_key_pair(session.handle)) return;
   std::array<std::byte, 512> packet;
   const std::size_t headers = relay_overhead(*session.route) + wireguard::kDataHeaderBytes;
-  const std::size_t size = wire::write_frame(frame, Bytes(packet).subspan(headers, 256));
-  const auto transmit = seal(now, session, *session.route, size, packet);
+  std::ranges::copy(frame, Bytes(packet).subspan(headers).begin());
+  const auto transmit = seal(now, session, *session.route, frame.size(), packet);
   if (transmit) out_.send(*transmit, ConstBytes(packet).first(transmit->size));
 }
 

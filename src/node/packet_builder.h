@@ -40,7 +40,11 @@ class PacketBuilder : Component {
   /// Queues a packet that this hub relays. `to` may be behind another hub.
   void send_relayed(const Transmit& to, ConstBytes relayed);
   /// Bypasses the session's queue, so that the frame is sent even if the session closes next.
-  void send_immediately(Instant now, Session& session, const wire::Rejected& frame);
+  template <wire::FrameBody Body>
+  void send_immediately(Instant now, Session& session, const Body& body) {
+    std::array<std::byte, 256> frame{};
+    seal_and_send(now, session, ConstBytes(frame).first(wire::write_frame(body, frame)));
+  }
 
  private:
   struct Composed {
@@ -48,6 +52,7 @@ class PacketBuilder : Component {
     bool counts_as_activity = false;  // contains more than gossip
   };
 
+  void seal_and_send(Instant now, Session& session, ConstBytes frame);
   std::optional<Transmit> poll_probe(Instant now, Session& session, Bytes slot);
   // `throttle_bulk`: a relay's rate limit is exhausted, so only sparse flows may send.
   Composed next_repaired(Instant now, Session& session, bool throttle_bulk, Bytes out);

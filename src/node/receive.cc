@@ -294,6 +294,9 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kProbe:
     case FrameType::kProbeResponse:
       return paths_.handle_frame(now, session, from, frame, sources_.select(now, from.endpoint));
+    case FrameType::kPortSearch: return port_searches_.handle_search(now, session, body);
+    case FrameType::kAddressCheck: return port_searches_.handle_address_check(now, session, body);
+    case FrameType::kAddressChallenge: return port_searches_.handle_address_challenge(now, body);
     case FrameType::kDatagram: return messaging_.messages().handle_datagram(session, body);
     case FrameType::kFragment: return handle_fragment(now, session, from, body);
     case FrameType::kElection: return election_manager_.handle_election(now, session, body);

@@ -83,6 +83,7 @@ void Node::handle_timeout(Instant now) {
   handle_nat_changes(now);
   hub_client_.handle_timeout(now);
   transports_.handle_timeout(now);
+  port_searches_.handle_timeout(now);
   peer_cache_.handle_timeout(now);
   routes_.handle_timeout(now);
   election_manager_.handle_timeout(now);
@@ -104,14 +105,27 @@ std::optional<Instant> Node::next_timeout() const {
     if (const Session* session = find(handle)) out = earlier(out, next_deadline(*session));
   }
   out = earlier(out, earlier(relay_server_.next_timeout(), peer_relays_.next_timeout()));
-  for (const auto& next :
-       {next_sweep_, hub_.next_timeout(), messaging_.next_timeout(), cluster_.next_timeout(),
-        local_endpoints_.nat().next_timeout(), hub_client_.next_timeout(),
-        peer_cache_.next_timeout(), election_manager_.next_timeout(), locks_.next_timeout(),
-        access_.next_timeout(), transports_.next_timeout(), state_.handshakes.next_timeout(),
-        connector_.next_timeout(), certificate_.next_timeout(), admission_.next_timeout(),
-        deregistration_.next_timeout(), routes_.next_timeout(), relay_shaper_.next_timeout(),
-        dns_.next_timeout(), state_.idle.next_timeout()}) {
+  for (const auto& next : {next_sweep_,
+                           hub_.next_timeout(),
+                           messaging_.next_timeout(),
+                           cluster_.next_timeout(),
+                           local_endpoints_.nat().next_timeout(),
+                           hub_client_.next_timeout(),
+                           peer_cache_.next_timeout(),
+                           election_manager_.next_timeout(),
+                           locks_.next_timeout(),
+                           access_.next_timeout(),
+                           transports_.next_timeout(),
+                           state_.handshakes.next_timeout(),
+                           connector_.next_timeout(),
+                           certificate_.next_timeout(),
+                           admission_.next_timeout(),
+                           deregistration_.next_timeout(),
+                           routes_.next_timeout(),
+                           relay_shaper_.next_timeout(),
+                           dns_.next_timeout(),
+                           port_searches_.next_timeout(),
+                           state_.idle.next_timeout()}) {
     out = earlier(out, next);
   }
   return earlier(out, reaper_.next_timeout());
@@ -133,6 +147,7 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
 void Node::schedule_session(Instant now, Session& session) {
   paths_.report_traffic(now, session);
   peer_relays_.review(now, session);
+  port_searches_.review(now, session);
   Messaging::update_peer_timeout(now, session);
   if (session.last_used > now - 1s && Messaging::has_outstanding(session))
     state_.idle.record_use(now);  // messages are in flight

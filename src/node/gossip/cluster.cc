@@ -298,6 +298,7 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kRelayBound:
     case FrameType::kMeasure:
     case FrameType::kMeasureAck:
+    case FrameType::kPortSearch:
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
     case FrameType::kProbeResponse:

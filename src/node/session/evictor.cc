@@ -53,7 +53,7 @@ void Evictor::evict_disallowed(Instant now) {
 void Evictor::send_final_rejection(Instant now, Session& session, RejectCode code,
                                    std::string_view text) {
   if (!hub_.is_registered(*session.id)) return;
-  packets_.send_immediately(now, session, {wire::FrameType::kHello, code, text});
+  packets_.send_immediately(now, session, wire::Rejected{wire::FrameType::kHello, code, text});
 }
 
 // Suspends the KCP streams instead of discarding them, because the peer may be readmitted.

@@ -236,6 +236,7 @@ struct Session {
   std::optional<Instant> last_received;
 
   SignatureBudget::Bucket signature_bucket;
+  SignatureBudget::Bucket address_check_bucket;
   SignatureBudget::Bucket response_bucket;  // see kExpensiveResponseLimit
   Instant next_notice;                      // log rate limit
 };

@@ -23,6 +23,7 @@
 #include "proto/wire/loss_report.h"
 #include "proto/wire/network_key.h"
 #include "proto/wire/ping.h"
+#include "proto/wire/port_search.h"
 #include "proto/wire/resync.h"
 #include "proto/wire/revocation.h"
 #include "proto/wire/signing.h"
@@ -132,6 +133,13 @@ class MessageFuzzer {
   }
   void relay_bind(Impostor& to) { to.send(wire::RelayBind{random_identity().id()}); }
   void relay_bound(Impostor& to) { to.send(wire::RelayBound{random_identity().id(), 1, 2, {}}); }
+  void port_search(Impostor& to) {
+    to.send(wire::PortSearch{rng_.below(2), wire::PortSearch::Stage(rng_.below(6))});
+  }
+  void address_check(Impostor& to) { to.send(wire::AddressCheck{params_.attacker.id(), {}, 1}); }
+  void address_challenge(Impostor& to) {
+    to.send(wire::AddressChallenge{params_.attacker.id(), 1});
+  }
   void measure(Impostor& to) {
     send_path_frame(to, path::Measure{UINT32_MAX, path::Measure::Detour(rng_.below(3)), true,
                                       UINT32_MAX, UINT16_MAX});

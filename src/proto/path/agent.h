@@ -131,6 +131,8 @@ class PathAgent {
   // Reports that packets of `mtu_bytes` are being lost (EMSGSIZE, ICMP packet too big, or a black
   // hole).
   void packet_too_large(Instant now, PathId path, const Endpoint& endpoint, std::size_t mtu_bytes);
+  // Validates an endpoint that a port search has found.
+  void add_punched(Instant now, const Endpoint& remote);
 
   // --- traffic
   // Signals pending data for this peer and starts a hole punching round if one is due. Cheap.
@@ -165,6 +167,11 @@ class PathAgent {
   const std::optional<SelectedPath>& selected() const { return active_; }
   PathKind kind() const { return active_ ? active_->kind : PathKind::kNone; }
   Reason reason() const { return reason_; }
+  // Returns true even if a better relay carries the data.
+  bool has_direct_path() const { return selected_ && selected_->path == kSocket; }
+  // Returns why the last hole punching round failed, if it did.
+  std::optional<Reason> punch_failure() const;
+  std::optional<Instant> last_received_from(const Endpoint& remote) const;
   // Smoothed RTT of the selected path.
   std::optional<Nanoseconds> rtt() const;
   // Recent probe loss rate of the selected path, or nullopt with too few samples.

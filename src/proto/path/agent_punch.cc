@@ -238,4 +238,22 @@ void PathAgent::end_round(Instant now) {
   refresh_reason();
 }
 
+std::optional<Reason> PathAgent::punch_failure() const {
+  return failures_ > 0 ? std::optional(failure_) : std::nullopt;
+}
+
+// The peer has proven the address, whose probe budget the failed rounds may have used up.
+void PathAgent::add_punched(Instant now, const Endpoint& remote) {
+  budget_.mark_validated(now, remote.address);
+  dormant_ = false;
+  CandidatePair* pair = find_pair(remote);
+  if (!pair) pair = add_pair(now, {CandidateKind::kPeerReflexive, remote});
+  if (pair) pair->on_received(now, true);
+}
+
+std::optional<Instant> PathAgent::last_received_from(const Endpoint& remote) const {
+  const CandidatePair* const pair = find_pair(remote);
+  return pair ? pair->last_received() : std::nullopt;
+}
+
 }  // namespace ginnel::path

@@ -1,4 +1,4 @@
-// A candidate pair (RFC 8445). There is one local socket, so the remote endpoint identifies it.
+// A candidate pair (RFC 8445). The remote endpoint identifies it and determines the local socket.
 //
 //              start_probing                     probe response
 //   kWaiting ----------------> kProbing ----------------------------------> kValidated

@@ -28,7 +28,7 @@ constexpr std::array<ReasonInfo, static_cast<std::size_t>(Reason::kCount)> kReas
      "forward a UDP port on either router (UPnP or node.public), or use IPv6"},
     {"R_SYMMETRIC_NAT",
      "one node is behind a symmetric NAT and the other behind a port-restricted NAT or firewall",
-     "forward a UDP port on either router (UPnP or node.public), or use IPv6"},
+     "keep traffic flowing with punch.search on at both ends, or forward a UDP port (node.public)"},
     {"R_UDP_BLOCKED", "outbound UDP is blocked on this network",
      "allow outgoing UDP to the hub's port"},
     {"R_PUNCH_DISABLED", "hole punching is disabled", "set [punch] enable = true"},
