@@ -7,8 +7,8 @@
 namespace ginnel::runtime {
 
 SocketOutbox::SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe,
-                           tcp_transport::TcpConnectionPool* tcp)
-    : memory_(kMemoryBytes), main_{&main}, probe_{probe}, tcp_(tcp) {}
+                           tcp_transport::TcpConnectionPool* tcp, const io::PunchedSockets* punched)
+    : memory_(kMemoryBytes), main_{&main}, probe_{probe}, tcp_(tcp), punched_(punched) {}
 
 std::span<std::byte> SocketOutbox::slot() {
   const bool full = group_count_ == kGroupsMax || memory_.size() - used_ < kSlotBytes;
@@ -49,7 +49,14 @@ void SocketOutbox::commit(const Transmit& transmit) {
 }
 
 void SocketOutbox::close_group() {
-  if (group_.queue) group_.queue->batch.add(group_.message);
+  const bool may_be_punched = punched_ && group_.queue == &main_;
+  if (const auto socket = may_be_punched ? punched_->find(group_.message.to) : nullptr) {
+    punched_batch_.add(group_.message);
+    socket->send(punched_batch_);
+    punched_batch_.clear();  // one peer's full socket must not hold up the others
+  } else if (group_.queue) {
+    group_.queue->batch.add(group_.message);
+  }
   group_.queue = nullptr;
 }
 

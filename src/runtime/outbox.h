@@ -6,6 +6,7 @@
 //   outbox.flush();
 #pragma once
 #include "base/core.h"
+#include "io/punched_sockets.h"
 #include "io/udp_socket.h"
 #include "runtime/tcp_transport/connection_pool.h"
 
@@ -20,7 +21,8 @@ class SocketOutbox {
   static constexpr std::size_t kSlotBytes = 2112;
 
   SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe,
-               tcp_transport::TcpConnectionPool* tcp = nullptr);
+               tcp_transport::TcpConnectionPool* tcp = nullptr,
+               const io::PunchedSockets* punched = nullptr);
 
   std::span<std::byte> slot();
   void commit(const Transmit& transmit);
@@ -50,6 +52,8 @@ class SocketOutbox {
   SocketQueue probe_;
   SocketQueue tcp_queue_{nullptr};
   tcp_transport::TcpConnectionPool* tcp_;
+  const io::PunchedSockets* punched_;
+  io::SendBatch punched_batch_{1};
 };
 
 }  // namespace ginnel::runtime

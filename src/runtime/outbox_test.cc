@@ -50,6 +50,28 @@ TEST_F(OutboxTest, PreservesDatagramSizesAndOrder) {
   EXPECT_EQ(receive(sent.size()), sent);
 }
 
+TEST_F(OutboxTest, PunchedSocketServesItsRemoteUntilRemoved) {
+  const auto punched = io::PunchedSockets::make().value();
+  const Endpoint remote = receiver_->local();
+  punched->add(remote, open());
+  const Endpoint local = punched->find(remote)->local();
+  EXPECT_FALSE(punched->find({Address::v4(127, 0, 0, 2), remote.port}));
+  SocketOutbox outbox(*sender_, nullptr, nullptr, punched.get()), back(*receiver_, nullptr);
+  const auto source_of = [](SocketOutbox& from, const Endpoint& to, auto& socket) {
+    from.commit({.to = to, .size = 20});
+    from.flush();
+    pollfd pfd{socket.fd(), POLLIN, 0};
+    EXPECT_EQ(::poll(&pfd, 1, 5000), 1);
+    io::ReceiveBatch batch(1);
+    const auto received = socket.receive(batch);
+    return received.empty() ? Endpoint() : received[0].from;
+  };
+  EXPECT_EQ(source_of(outbox, remote, *receiver_), local);
+  EXPECT_EQ(source_of(back, local, *punched), remote);
+  punched->remove(remote);
+  EXPECT_EQ(source_of(outbox, remote, *receiver_), sender_->local());
+}
+
 // Exceeds both the segment limit of one send and the outbox's memory.
 TEST_F(OutboxTest, SplitsLargeBatch) {
   for (int i = 0; i < 200; ++i) commit(1200, static_cast<std::uint8_t>(i));

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.netns
 # The expected outcome for each pair of kinds. Columns are in the same order as rows.
 #   ok     plain hole punching works          } direct within DIRECT_SECONDS
 #   ttl    needs low-TTL priming              }
-#   may    needs birthday search, port prediction or TCP: direct or relayed, but connected
+#   may    needs a port search (see test_hard_nats.py) or TCP: direct or relayed, but connected
 #   relay  no direct path is possible
 MATRIX = """
 open            ok  ok  ok  ok  ok  ok   ok    ok    ok   ok    may

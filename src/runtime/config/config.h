@@ -99,6 +99,7 @@ struct Config {
   } proxy;
   struct Punch {
     bool enable = true;
+    bool search = true;
     std::uint32_t probes_per_second = 500;
   } punch;
   struct Paths {

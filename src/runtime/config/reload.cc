@@ -35,6 +35,8 @@ constexpr std::array kReloadableKeys = {
                   [](Config& c, const Config& f) { c.control.wg_admins = f.control.wg_admins; }},
     ReloadableKey{"punch.enable",
                   [](Config& c, const Config& f) { c.punch.enable = f.punch.enable; }},
+    ReloadableKey{"punch.search",
+                  [](Config& c, const Config& f) { c.punch.search = f.punch.search; }},
     ReloadableKey{
         "punch.probes_per_second",
         [](Config& c, const Config& f) { c.punch.probes_per_second = f.punch.probes_per_second; }},

@@ -203,6 +203,10 @@ AssignError set_dns_names(Config& c, const Value& v) {
       std::array{Choice{std::string_view("auto"), true}, Choice{std::string_view("off"), false}});
 }
 
+AssignError set_punch_search(Config& c, const Value& v) {
+  c.punch.search = v.boolean;
+  return std::nullopt;
+}
 AssignError set_punch_enable(Config& c, const Value& v) {
   c.punch.enable = v.boolean;
   return std::nullopt;
@@ -339,6 +343,7 @@ constexpr std::array kKeys = {
     Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
     Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},
+    Key{"punch.search", KeyType::kBoolean, "true", set_punch_search},
     Key{"punch.probes_per_second", KeyType::kInteger, "500", set_probes},
     Key{"link.tcp", KeyType::kString, "\"auto\"", set_link_tcp},
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},

@@ -46,6 +46,7 @@ Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_
   write_alarm_ = loop_->add_alarm([this] { commit_state(); });
   if (auto result = open_main_socket(); !result) return result;
   if (auto result = open_probe_socket(); !result) return result;
+  if (auto result = open_search_sockets(); !result) return result;
   if (auto result = open_tcp_transport(); !result) return result;
   if (auto result = watch_sockets(); !result) return result;
   if (on_bound) {
@@ -95,8 +96,23 @@ Result<void, Error> Engine::open_probe_socket() {
   return {};
 }
 
+Result<void, Error> Engine::open_search_sockets() {
+  auto punched = io::PunchedSockets::make();
+  if (!punched) return Fail(punched.error());
+  punched_ = *std::move(punched);
+  const io::UdpOptions options{.bind = {main_->local().address, 0},
+                               .receive_buffer_bytes = startup_state_.receive_buffer_bytes};
+  search_sockets_.emplace(*loop_, *punched_, batch_, options,
+                          [this](const port_search::Flow& flow, ConstBytes bytes) {
+                            node_->port_searches().handle_datagram(io::now(), flow, bytes);
+                          });
+  if (forwarding_threads_) return {};
+  return loop_->watch(punched_->fd(), {.read = true},
+                      [this](io::Ready) { deliver_to_core(kSocket, punched_->receive(batch_)); });
+}
+
 Result<void, Error> Engine::watch_sockets() {
-  outbox_.emplace(*main_, probe_.get(), tcp());
+  outbox_.emplace(*main_, probe_.get(), tcp(), punched_.get());
   // If there are forwarding threads, they read the main socket, and this thread only writes to it.
   auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_}, [this](io::Ready ready) {
     if (ready.read) receive(*main_, kSocket);
@@ -132,6 +148,7 @@ node::Config Engine::core_config() const {
   out.overlay_v4 = enrollment.cidr;
   out.software_version = GINNEL_VERSION;
   out.punch = config.punch.enable;
+  out.port_search = config.punch.search;
   out.repair = config.link.repair;
   out.tcp = config.link.tcp;
   out.prefer = config.paths.prefer;
@@ -228,7 +245,7 @@ Result<void, Error> Engine::open_core() {
 }
 
 Result<void, Error> Engine::start_forwarding(const io::Tun* tun, dataplane::Families families) {
-  auto plane = ForwardingPlane::start(*node_, *main_, tcp(), tun, families);
+  auto plane = ForwardingPlane::start(*node_, *main_, *punched_, tcp(), tun, families);
   if (!plane) return Fail(plane.error());
   plane_ = *std::move(plane);
   return loop_->watch(plane_->fd(), {.read = true}, [this](io::Ready) { plane_->receive(); });
@@ -265,6 +282,8 @@ void Engine::report_socket_drops(Instant now) {
 void Engine::pump() {
   const Instant now = io::now();
   report_socket_drops(now);
+  while (const auto command = node_->port_searches().poll_command())
+    search_sockets_->execute(*command);
   std::optional<Instant> next;
   for (bool more = true; more;) {
     more = false;
@@ -406,6 +425,7 @@ Result<config::ReloadPlan, Error> Engine::reload() {
   }
   node_->change_settings(
       {.punch = config().punch.enable,
+       .port_search = config().punch.search,
        .probes_per_second = config().punch.probes_per_second,
        .resolve_timeout = config().network.resolve_timeout,
        .retain = config().network.retain,

@@ -21,6 +21,7 @@
 #include "runtime/engine/forwarding_plane.h"
 #include "runtime/engine/hub_resolver.h"
 #include "runtime/engine/network_watch.h"
+#include "runtime/engine/search_sockets.h"
 #include "runtime/engine/state_writer.h"
 #include "runtime/hub_sources.h"
 #include "runtime/outbox.h"
@@ -107,6 +108,7 @@ class Engine {
 
   Result<void, Error> open_main_socket();
   Result<void, Error> open_probe_socket();
+  Result<void, Error> open_search_sockets();
   Result<void, Error> watch_sockets();
   Result<void, Error> open_core();
   node::LocalIdentity own_identity() const;
@@ -163,9 +165,11 @@ class Engine {
   std::unique_ptr<io::UdpSocket> main_;
   std::unique_ptr<io::UdpSocket> probe_;                        // node::kProbeSocket
   std::unique_ptr<tcp_transport::TcpTransport> tcp_transport_;  // null if link.tcp is "off"
+  std::unique_ptr<io::PunchedSockets> punched_;
   Instant next_drop_check_;
   std::optional<SocketOutbox> outbox_;
   io::ReceiveBatch batch_{16};
+  std::optional<SearchSockets> search_sockets_;
   std::unique_ptr<node::Node> node_;
   bool forwarding_threads_;
   HubResolver::Mode resolver_mode_;

@@ -7,12 +7,13 @@ namespace ginnel::runtime {
 using forwarding::ControlItem;
 
 Result<std::unique_ptr<ForwardingPlane>, Error> ForwardingPlane::start(
-    node::Node& node, io::UdpSocket& socket, tcp_transport::TcpConnectionPool* tcp,
-    const io::Tun* tun, dataplane::Families families) {
+    node::Node& node, io::UdpSocket& socket, io::PunchedSockets& punched,
+    tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families) {
   forwarding::ForwardingOptions options;
   options.relay_capacity = node::ForwardingControl::relay_capacity(node);
   options.relay_rate = node::ForwardingControl::relay_rate(node);
   options.tcp = tcp;
+  options.punched = &punched;
   options.families = families;
   auto threads = forwarding::ForwardingThreads::start(socket, tun, options);
   if (!threads) return Fail(threads.error());

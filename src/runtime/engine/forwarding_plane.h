@@ -19,11 +19,11 @@ class ForwardingPlane {
   // Limit per receive(), so that timers still run during a flood.
   static constexpr int kItemsPerRound = 512;
 
-  // `node` and `socket` must outlive the plane. If `tun` is null, host traffic is not forwarded.
+  // The arguments must outlive the plane. If `tun` is null, host traffic is not forwarded.
   // Errors: kInternal.
   static Result<std::unique_ptr<ForwardingPlane>, Error> start(
-      node::Node& node, io::UdpSocket& socket, tcp_transport::TcpConnectionPool* tcp,
-      const io::Tun* tun, dataplane::Families families);
+      node::Node& node, io::UdpSocket& socket, io::PunchedSockets& punched,
+      tcp_transport::TcpConnectionPool* tcp, const io::Tun* tun, dataplane::Families families);
   ForwardingPlane(const ForwardingPlane&) = delete;
 
   // Readable when receive() has work to do.

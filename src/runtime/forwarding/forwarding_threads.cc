@@ -56,8 +56,8 @@ Result<void, Error> ForwardingThreads::add_receiver(io::UdpSocket& socket, const
   const std::size_t queue = receivers_.size();
   auto& worker = receivers_.emplace_back(Worker<ReceiveLoop>{*std::move(wakeup)});
   worker.loop = std::make_unique<ReceiveLoop>(ReceiveLoop::Dependencies{
-      socket, options_.tcp, tun, tables_.add_reader(), add_control_queue(), worker.wakeup, stop_,
-      queue, relay_, options_.families});
+      socket, options_.tcp, options_.punched, tun, tables_.add_reader(), add_control_queue(),
+      worker.wakeup, stop_, queue, relay_, options_.families});
   start_worker(worker, "ginnel-rx" + std::to_string(queue));
   return {};
 }
@@ -68,7 +68,7 @@ Result<void, Error> ForwardingThreads::add_transmitter(io::UdpSocket& socket, co
   const std::size_t queue = transmitters_.size();
   auto& worker = transmitters_.emplace_back(Worker<TransmitLoop>{*std::move(wakeup)});
   worker.loop = std::make_unique<TransmitLoop>(
-      TransmitLoop::Dependencies{socket, options_.tcp, tun, tables_.add_reader(),
+      TransmitLoop::Dependencies{socket, options_.tcp, options_.punched, tun, tables_.add_reader(),
                                  add_control_queue(), worker.wakeup, stop_, queue});
   start_worker(worker, "ginnel-tx" + std::to_string(queue));
   return {};

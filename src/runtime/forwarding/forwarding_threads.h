@@ -29,6 +29,7 @@ struct ForwardingOptions {
   // Capacity of each thread's control queue. Excess items are dropped.
   std::size_t items_max = 1024;
   tcp_transport::TcpConnectionPool* tcp = nullptr;  // must outlive the threads
+  io::PunchedSockets* punched = nullptr;            // likewise
 };
 
 struct ForwardingCounters {

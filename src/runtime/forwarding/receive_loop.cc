@@ -14,7 +14,8 @@ ReceiveLoop::ReceiveLoop(const Dependencies& deps)
       receiver_(&deps.relay, deps.families, deps.queue),
       out_({.tcp = true, .udp = deps.tun != nullptr && deps.tun->offloads().udp}),
       batch_(kReceiveSlots),
-      sender_(deps.socket, deps.tcp, dataplane::ReceiveOutput::kRelayedMax, deps.control),
+      sender_(deps.socket, deps.tcp, deps.punched, dataplane::ReceiveOutput::kRelayedMax,
+              deps.control),
       injected_(kInjectedMax) {}
 
 void ReceiveLoop::run() {
@@ -35,7 +36,10 @@ bool ReceiveLoop::inject(const dataplane::RxEvent& packet) {
 bool ReceiveLoop::process_batch() {
   const Instant now = io::now();
   drain_injected(now);
-  const std::size_t udp_count = process(now, kSocket, deps_.socket.receive(batch_));
+  std::size_t udp_count = process(now, kSocket, deps_.socket.receive(batch_));
+  const auto punched =
+      reads_punched() ? deps_.punched->receive(batch_) : std::span<const io::Received>();
+  if (!punched.empty()) udp_count += process(now, kSocket, punched);
   const auto tcp_received = reads_tcp() ? deps_.tcp->receive(now) : std::span<const io::Received>();
   return udp_count + (tcp_received.empty() ? 0 : process(now, kTcp, tcp_received)) > 1;
 }
@@ -109,6 +113,7 @@ void ReceiveLoop::write_tun() {
 void ReceiveLoop::wait() {
   pollfd ready[] = {{deps_.wakeup.fd(), POLLIN, 0},
                     {deps_.socket.fd(), POLLIN, 0},
+                    {reads_punched() ? deps_.punched->fd() : -1, POLLIN, 0},
                     {reads_tcp() ? deps_.tcp->fd() : -1, POLLIN, 0}};
   const auto due = deps_.control.next_wake();
   timespec timeout{};

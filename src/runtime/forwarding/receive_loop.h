@@ -25,12 +25,13 @@ class ReceiveLoop {
   struct Dependencies {
     io::UdpSocket& socket;
     tcp_transport::TcpConnectionPool* tcp;  // may be null
+    io::PunchedSockets* punched;            // may be null
     const io::Tun* tun = nullptr;           // if null, IP packets are dropped
     Tables::Reader& tables;
     ControlQueue& control;
     const io::Wakeup& wakeup;  // signals `stop` or injected datagrams
     const std::atomic<bool>& stop;
-    std::size_t queue;  // only queue 0 reads from `tcp`
+    std::size_t queue;  // only queue 0 reads from `tcp` and `punched`
     dataplane::SharedRelay& relay;
     dataplane::Families families = {};
   };
@@ -47,6 +48,7 @@ class ReceiveLoop {
 
  private:
   bool reads_tcp() const { return deps_.queue == 0 && deps_.tcp != nullptr; }
+  bool reads_punched() const { return deps_.queue == 0 && deps_.punched != nullptr; }
   bool process_batch();
   std::size_t process(Instant now, PathId path, std::span<const io::Received> received);
   void drain_injected(Instant now);

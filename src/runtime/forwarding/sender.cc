@@ -11,12 +11,13 @@ void Sender::flush() {
   if (tcp_ && !tcp_messages_.empty()) tcp_->send(io::now(), tcp_messages_);
   tcp_messages_.clear();
   while (!batch_.empty()) {
-    const io::SendReport report = socket_.send(batch_);
+    const io::SendReport report = current_socket().send(batch_);
     for (const io::SendFailure& failure : report.failures) this->report(failure);
     if (!report.would_block || wait_writable()) continue;
     dropped_.fetch_add(batch_.pending().size(), std::memory_order_relaxed);
     batch_.clear();
   }
+  batch_socket_.reset();
 }
 
 void Sender::report(const io::SendFailure& failure) {
@@ -27,7 +28,7 @@ void Sender::report(const io::SendFailure& failure) {
 }
 
 bool Sender::wait_writable() const {
-  pollfd ready{socket_.fd(), POLLOUT, 0};
+  pollfd ready{current_socket().fd(), POLLOUT, 0};
   return ::poll(&ready, 1, kSendTimeoutMs) == 1;
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 #include <atomic>
 
+#include "io/punched_sockets.h"
 #include "io/udp_socket.h"
 #include "runtime/forwarding/control_queue.h"
 
@@ -19,17 +20,19 @@ class Sender {
   // The batch is dropped if the socket stays full for this long.
   static constexpr int kSendTimeoutMs = 200;
 
-  // `tcp` may be null.
-  Sender(io::UdpSocket& socket, tcp_transport::TcpConnectionPool* tcp, std::size_t messages,
-         ControlQueue& control)
-      : socket_(socket), tcp_(tcp), batch_(messages), control_(control) {
+  // `tcp` and `punched` may be null.
+  Sender(io::UdpSocket& socket, tcp_transport::TcpConnectionPool* tcp,
+         const io::PunchedSockets* punched, std::size_t messages, ControlQueue& control)
+      : socket_(socket), tcp_(tcp), punched_(punched), batch_(messages), control_(control) {
     tcp_messages_.reserve(messages);
   }
 
   // The bytes must remain valid until flush().
   void add(PathId path, const io::Outgoing& message) {
     if (path == kTcp) return tcp_messages_.push_back(message);
-    if (batch_.full()) flush();
+    auto socket = punched_ ? punched_->find(message.to) : nullptr;
+    if (batch_.full() || socket != batch_socket_) flush();
+    batch_socket_ = std::move(socket);
     batch_.add(message);
   }
   void flush();
@@ -38,9 +41,12 @@ class Sender {
  private:
   void report(const io::SendFailure& failure);
   bool wait_writable() const;
+  io::UdpSocket& current_socket() const { return batch_socket_ ? *batch_socket_ : socket_; }
 
   io::UdpSocket& socket_;
   tcp_transport::TcpConnectionPool* tcp_;
+  const io::PunchedSockets* punched_;
+  std::shared_ptr<io::UdpSocket> batch_socket_;  // null for the main socket
   io::SendBatch batch_;
   std::vector<io::Outgoing> tcp_messages_;
   ControlQueue& control_;

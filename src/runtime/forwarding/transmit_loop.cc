@@ -26,7 +26,7 @@ bool is_tcp(ConstBytes packet) {
 TransmitLoop::TransmitLoop(const Dependencies& deps)
     : deps_(deps),
       transmitter_(deps.queue),
-      sender_(deps.socket, deps.tcp, dataplane::SealedBatch::kMessages, deps.control),
+      sender_(deps.socket, deps.tcp, deps.punched, dataplane::SealedBatch::kMessages, deps.control),
       buffer_(io::kTunBufferBytes),
       segment_(io::kTunPacketBytesMax) {}
 

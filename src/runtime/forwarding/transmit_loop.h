@@ -21,6 +21,7 @@ class TransmitLoop {
   struct Dependencies {
     io::UdpSocket& socket;
     tcp_transport::TcpConnectionPool* tcp;  // may be null
+    io::PunchedSockets* punched;            // may be null
     const io::Tun& tun;
     Tables::Reader& tables;
     ControlQueue& control;

@@ -1,0 +1,39 @@
+// UDP sockets that each replace the main socket for one remote endpoint, because only they have a
+// NAT mapping that reaches it. Thread-safe. Only add() allocates.
+#pragma once
+#include <map>
+#include <mutex>
+
+#include "io/udp_socket.h"
+
+namespace ginnel::io {
+
+class PunchedSockets {
+ public:
+  // Errors: kInternal.
+  static Result<std::unique_ptr<PunchedSockets>, Error> make();
+
+  // Replaces any socket for `remote`. Drops `socket` if the kernel cannot watch it.
+  void add(const Endpoint& remote, std::unique_ptr<UdpSocket> socket);
+  void remove(const Endpoint& remote);
+
+  // Returns null if the main socket serves `remote`. Ownership is shared, so that remove() cannot
+  // close the descriptor during a send.
+  std::shared_ptr<UdpSocket> find(const Endpoint& remote) const;
+  // Readable when receive() has datagrams.
+  int fd() const { return epoll_.get(); }
+  // Reads from one socket without blocking. The sockets take turns. One thread at a time.
+  std::span<const Received> receive(ReceiveBatch& batch);
+
+ private:
+  explicit PunchedSockets(Fd epoll) : epoll_(std::move(epoll)) {}
+  std::shared_ptr<UdpSocket> next_readable() const;
+
+  Fd epoll_;
+  // One bit for each remote port modulo 64, which lets other traffic skip the lock.
+  std::atomic<std::uint64_t> port_mask_{0};
+  mutable std::mutex mutex_;
+  std::map<Endpoint, std::shared_ptr<UdpSocket>> sockets_;  // guarded by mutex_
+};
+
+}  // namespace ginnel::io
