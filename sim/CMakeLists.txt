@@ -13,7 +13,7 @@ ginnel_module(sim_world
 ginnel_module(sim_nodes
   SOURCES chaos.cc network.cc node_host.cc node_schedule.cc nonce_checker.cc request_checker.cc
     stalls.cc stream_traffic.cc traffic.cc virtual_dataplane.cc mesh/idle_mesh.cc
-    scale/hub_scale.cc
+    scale/hub_scale.cc search_sockets.cc
   DEPS ginnel::sim_world ginnel::node
   TESTS load_test.cc node_schedule_test.cc request_checker_test.cc resume_test.cc stall_test.cc
     stream_test.cc stream_traffic_test.cc whole_node_test.cc mesh/mesh_test.cc
@@ -56,6 +56,11 @@ add_test(NAME gossip_rows
   COMMAND ginnel-sim-gossip interval --members=16 --concurrent=2 --silent=4000 --part=SWIM)
 set_tests_properties(gossip_rows PROPERTIES LABELS sim TIMEOUT 60
   PASS_REGULAR_EXPRESSION "memberlist,blocked,SWIM,16,2,4000,64,1,[0-9]+,")
+
+# NAT traversal between full nodes.
+ginnel_module(sim_nat SOURCES nat/nat_lab.cc DEPS ginnel::sim_nodes TESTS nat/port_search_test.cc)
+add_executable(ginnel-sim-nat nat/ginnel_sim_nat.cc)
+target_link_libraries(ginnel-sim-nat PRIVATE ginnel_sim_nat)
 
 # Master election.
 ginnel_module(sim_election

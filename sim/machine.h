@@ -34,6 +34,7 @@ class Machine {
   // reached.
   std::optional<std::uint16_t> bind(PathId path, std::uint16_t port);
   void close(PathId path);
+  std::size_t sockets() const { return ports_.size(); }
   // Addresses of all connected interfaces, in attachment order.
   std::vector<Address> addresses() const;
   // The smallest interface MTU.

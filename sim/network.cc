@@ -61,6 +61,7 @@ MachineId Network::add(NodeSetup setup, SiteBuilder& sites, const Site& site,
   setup.config.forwarding_threads = rng_.chance(dataplane_ratio_);
   setup.config.gossip = gossip_;
   setup.config.repair = repair_;
+  setup.config.port_search = true;
   if (rekey_after_) setup.config.rekey_after = *rekey_after_;
   setup.config.peer_relay = peer_relay_;
   setup.request_channels = workload_.request_channels();

@@ -15,19 +15,21 @@ namespace {
 
 constexpr int kStartsPerBackup = 3;
 
-// Passes each outgoing datagram to an observer.
+// Passes each outgoing datagram to an observer, and chooses its socket.
 class Tap {
  public:
-  Tap(SendBatch& batch, const NodeHost::DatagramHandler& handler)
-      : batch_(batch), handler_(handler) {}
+  Tap(SendBatch& batch, const SearchSockets& sockets, const NodeHost::DatagramHandler& handler)
+      : batch_(batch), sockets_(sockets), handler_(handler) {}
   Bytes slot() { return slot_ = batch_.slot(); }
-  void commit(const Transmit& transmit) {
+  void commit(Transmit transmit) {
+    transmit.path = sockets_.outbound(transmit);
     if (handler_) handler_(slot_.first(transmit.size));
     batch_.commit(transmit);
   }
 
  private:
   SendBatch& batch_;
+  const SearchSockets& sockets_;
   const NodeHost::DatagramHandler& handler_;
   Bytes slot_;
 };
@@ -156,6 +158,7 @@ void NodeHost::crash() {
   joiner_.reset();
   dataplane_.reset();
   node_.reset();
+  sockets_ = {};
   stored_tickets_.clear();
   next_.reset();
 }
@@ -197,11 +200,13 @@ void NodeHost::handle_datagram(const Clock& clock, const Arrival& arrival, Bytes
   sync_wall_clock(clock);
   received_bytes_ += bytes.size();
   if (joiner_) joiner_->handle_datagram(clock.now, arrival.path, arrival.from, bytes);
-  if (dataplane_ && arrival.path == kSocket) {
+  if (const auto index = sockets_.index_of(arrival.path))
+    return node_->port_searches().handle_datagram(clock.now, {*index, arrival.from}, bytes);
+  const PathId path = SearchSockets::inbound(arrival.path);
+  if (dataplane_ && path == kSocket) {
     return dataplane_->handle_datagram(clock.now, arrival.from, arrival.local.address, bytes);
   }
-  if (node_)
-    node_->handle_datagram(clock.now, arrival.path, arrival.from, bytes, arrival.local.address);
+  if (node_) node_->handle_datagram(clock.now, path, arrival.from, bytes, arrival.local.address);
   if (on_decrypted_) on_decrypted_(arrival, bytes);
 }
 
@@ -217,7 +222,7 @@ void NodeHost::handle_timeout(const Clock& clock) {
 }
 
 void NodeHost::drain(const Clock& clock, SendBatch& batch) {
-  Tap tap(batch, on_datagram_);
+  Tap tap(batch, sockets_, on_datagram_);
   if (joiner_) {
     next_ = ginnel::drain(*joiner_, clock.now, tap, [](auto) {});
     finish_join(clock);
@@ -226,6 +231,10 @@ void NodeHost::drain(const Clock& clock, SendBatch& batch) {
   // Send the data plane's packets first, since they were encrypted earlier.
   flush_dataplane(clock.now, batch);
   if (dataplane_) dataplane_->deliver_to_control(clock.now);
+  while (const auto command = node_->port_searches().poll_command()) {
+    sockets_.execute(*command, *machine_, batch);
+    if (on_command_) on_command_(*command);
+  }
   for (bool more = true; more;) {
     more = false;
     drain_output(*node_, clock.now, tap, [&](node::Event event) {
@@ -247,7 +256,7 @@ void NodeHost::drain(const Clock& clock, SendBatch& batch) {
 // Sends pending datagrams and delivers pending TUN packets.
 void NodeHost::flush_dataplane(Instant now, SendBatch& batch) {
   if (!dataplane_) return;
-  Tap tap(batch, on_datagram_);
+  Tap tap(batch, sockets_, on_datagram_);
   for (Bytes slot = tap.slot(); !slot.empty(); slot = tap.slot()) {
     const auto datagram = dataplane_->poll_datagram();
     if (!datagram) break;

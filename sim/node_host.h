@@ -20,6 +20,7 @@
 #include "node/identity/joiner.h"
 #include "node/node.h"
 #include "sim/host.h"
+#include "sim/search_sockets.h"
 #include "sim/virtual_dataplane.h"
 
 namespace ginnel::sim {
@@ -40,6 +41,7 @@ class NodeHost final : public Host {
  public:
   using EventHandler = std::function<void(Instant, const node::Event&)>;
   using DatagramHandler = std::function<void(ConstBytes)>;
+  using CommandHandler = std::function<void(const node::SocketCommand&)>;
   using ArrivalHandler = std::function<void(const Arrival&, ConstBytes)>;
 
   explicit NodeHost(NodeSetup setup);
@@ -48,6 +50,8 @@ class NodeHost final : public Host {
   void on_event(EventHandler handler) { on_event_ = std::move(handler); }
   // Observes every outgoing datagram.
   void on_datagram(DatagramHandler handler) { on_datagram_ = std::move(handler); }
+  // Observes every command of a port search after its execution.
+  void on_socket_command(CommandHandler handler) { on_command_ = std::move(handler); }
 
   // Observes every incoming datagram after the core has decrypted it in place.
   void on_decrypted(ArrivalHandler handler) { on_decrypted_ = std::move(handler); }
@@ -94,6 +98,7 @@ class NodeHost final : public Host {
   Id id_;
   EventHandler on_event_;
   DatagramHandler on_datagram_;
+  CommandHandler on_command_;
   ArrivalHandler on_decrypted_;
   std::map<std::string, ByteVector> disk_;
   std::map<std::string, ByteVector> backup_;  // snapshot from a recent start
@@ -105,6 +110,7 @@ class NodeHost final : public Host {
   std::unique_ptr<node::Joiner> joiner_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<VirtualDataplane> dataplane_;  // null if the core forwards
+  SearchSockets sockets_;
   std::vector<std::uint64_t> stored_tickets_;
   std::optional<Instant> next_;  // next timeout, as of the last drain
   Nanoseconds wall_offset_{};    // last value passed to the node

@@ -1,0 +1,52 @@
+// A hub and peers behind NATs, for measuring NAT traversal. Each site is 5 to 40 ms from the
+// internet, depending on the seed.
+#pragma once
+#include "sim/network.h"
+
+namespace ginnel::sim {
+
+struct NatConditions {
+  std::uint64_t seed = 1;
+  double loss = 0;              // on each peer's internet link, in each direction
+  double flows_per_second = 0;  // that other hosts open through each NAT
+};
+
+class NatLab : Workload {
+ public:
+  static constexpr Nanoseconds kTarget = 15s;
+
+  explicit NatLab(const NatConditions& conditions = {});
+
+  // Returns once the peer is online and has classified its NAT.
+  MachineId add(NatKind kind);
+  // Sends five IP packets per second until stop_traffic().
+  void start_traffic(MachineId from, MachineId to) { flows_.emplace_back(from, to); }
+  void stop_traffic() { flows_.clear(); }
+  bool is_direct(MachineId a, MachineId b);
+  // Returns the time until both ends use a direct path, or nullopt after `limit`.
+  std::optional<Nanoseconds> wait_direct(MachineId a, MachineId b, Nanoseconds limit = kTarget);
+  AttachmentId wan_of(MachineId peer);
+  NatBox& nat_of(MachineId peer);  // the outermost one
+
+  World world;
+  Network network;
+  std::size_t sent = 0, received = 0;  // IP packets
+
+ private:
+  void on_message(MachineId, MachineId, const std::string&, ConstBytes) override {}
+  void on_packet(MachineId, ConstBytes) override { ++received; }
+  void on_ack_result(MachineId, const node::AckCompleted&) override {}
+  void send_packets();
+  void open_other_flows(MachineId peer);
+
+  NatConditions conditions_;
+  SiteBuilder sites_;
+  Rng rng_;
+  std::vector<std::pair<MachineId, MachineId>> flows_;
+};
+
+// Returns the time from the first packet to a direct path, or nullopt if it exceeds the target.
+// The seed decides which side sends.
+std::optional<Nanoseconds> time_to_direct(NatKind a, NatKind b, const NatConditions& conditions);
+
+}  // namespace ginnel::sim

@@ -1,0 +1,198 @@
+#include <gtest/gtest.h>
+
+#include "sim/nat/nat_lab.h"
+
+namespace ginnel::sim {
+namespace {
+
+using enum NatKind;
+
+// Records the datagrams that one node sends from search sockets, except for STUN.
+struct ProbeLog {
+  ProbeLog(NatLab& lab, MachineId node) : machine(lab.world.machine(node)) {
+    const Address hub = lab.world.machine(lab.network.hubs().front()).addresses().front();
+    lab.network.host(node).on_socket_command([&lab, this, hub](const node::SocketCommand& command) {
+      const auto* probe = std::get_if<port_search::Datagram>(&command);
+      sockets_max = std::max(sockets_max, sockets());
+      if (std::holds_alternative<node::CloseSearchSockets>(command)) target.reset();
+      if (!probe || probe->flow.remote.address == hub) return;
+      if (!target) starts.push_back(lab.world.now());
+      EXPECT_EQ(target.value_or(probe->flow.remote.address), probe->flow.remote.address);
+      target = probe->flow.remote.address;
+      times.push_back(lab.world.now());
+    });
+  }
+  // Excludes the main socket and the one for NAT discovery.
+  std::size_t sockets() const { return machine.sockets() - 2; }
+  bool is_within_rate() const {
+    for (std::size_t i = 500; i < times.size(); ++i) {
+      if (times[i] - times[i - 500] < 1s) return false;
+    }
+    return true;
+  }
+
+  const Machine& machine;
+  std::optional<Address> target;  // of the current search
+  std::vector<Instant> times, starts;
+  std::size_t sockets_max = 0;
+};
+
+struct HardPair : NatLab {
+  explicit HardPair(NatKind kind = kSymmetric) : hard(add(kind)), easy(add(kPortrestricted)) {}
+  void block() {
+    const std::array one{wan_of(hard)}, other{wan_of(easy)};
+    world.net().block(world.now(), one, other);
+    world.net().block(world.now(), other, one);
+  }
+
+  MachineId hard, easy;
+  ProbeLog opener{*this, hard}, scanner{*this, easy};
+};
+
+TEST(HardNat, NinetyFivePercentAreDirectWithinFifteenSeconds) {
+  std::vector<std::pair<NatKind, NatKind>> pairs = {{kSymseq, kSymseq}};
+  for (const NatKind hard : {kSymseq, kSymmetric, kCgnatsym}) {
+    for (const NatKind easy : {kFirewall, kPortrestricted, kLinuxclash, kCgnat})
+      pairs.emplace_back(hard, easy);
+  }
+  std::uint64_t runs = 0, direct = 0;
+  for (const auto& [a, b] : pairs) {
+    const std::uint64_t before = direct;
+    for (int i = 0; i < 8; ++i) {
+      if (time_to_direct(a, b, {.seed = ++runs, .loss = 0.01, .flows_per_second = 2})) ++direct;
+    }
+    EXPECT_GE(direct - before, 5u) << nat_name(a) << " x " << nat_name(b);
+  }
+  EXPECT_GE(direct * 100, runs * 95);
+}
+
+TEST(HardNat, PredictionNeedsFewSocketsAndProbes) {
+  HardPair lab(kSymseq);
+  lab.start_traffic(lab.easy, lab.hard);
+  ASSERT_TRUE(lab.wait_direct(lab.easy, lab.hard));
+  EXPECT_EQ(lab.opener.sockets_max, 32u);
+  EXPECT_LT(lab.scanner.times.size(), 150u);
+}
+
+TEST(HardNat, BirthdaySearchFollowsFailedPrediction) {
+  HardPair lab(kSymseq);
+  lab.block();
+  lab.start_traffic(lab.easy, lab.hard);
+  lab.world.run_for(12s);
+  lab.world.net().heal();
+  ASSERT_TRUE(lab.wait_direct(lab.easy, lab.hard));
+  EXPECT_EQ(lab.opener.sockets_max, 256u);
+}
+
+TEST(HardNat, PathLosesNothingAndKeepsOneSocketUntilIdle) {
+  HardPair lab;
+  lab.start_traffic(lab.easy, lab.hard);
+  lab.start_traffic(lab.hard, lab.easy);
+  ASSERT_TRUE(lab.wait_direct(lab.easy, lab.hard));
+  lab.world.run_for(1s);
+  lab.world.crash(lab.network.hubs().front());
+  lab.world.run_for(150s);  // past a rekey
+  lab.stop_traffic();
+  lab.world.run_for(5min);
+  EXPECT_EQ(lab.received, lab.sent);
+  EXPECT_TRUE(lab.is_direct(lab.easy, lab.hard));
+  EXPECT_EQ(lab.opener.sockets(), 1u);
+  EXPECT_EQ(lab.scanner.sockets(), 1u);
+  lab.world.start(lab.network.hubs().front());
+  lab.world.run_for(8min);
+  EXPECT_EQ(lab.opener.sockets() + lab.scanner.sockets(), 0u);
+}
+
+TEST(HardNat, SearchesAgainAfterEachNatReboot) {
+  HardPair lab;
+  lab.start_traffic(lab.hard, lab.easy);
+  for (int i = 0; i < 5; ++i) {
+    ASSERT_TRUE(lab.wait_direct(lab.easy, lab.hard, 40s)) << i;
+    lab.world.run_for(80s);
+    EXPECT_EQ(lab.opener.sockets(), 1u);
+    lab.nat_of(lab.hard).flush();
+    lab.world.run_for(2500ms);
+    ASSERT_FALSE(lab.is_direct(lab.easy, lab.hard));
+  }
+}
+
+TEST(HardNat, ServesPeersOneAtATimeWithinBudget) {
+  for (const auto& [center_kind, peer_kind] :
+       {std::pair(kCgnatsym, kPortrestricted), {kPortrestricted, kCgnatsym}}) {
+    NatLab lab;
+    const MachineId center = lab.add(center_kind);
+    ProbeLog log(lab, center);
+    const std::array peers{lab.add(peer_kind), lab.add(peer_kind), lab.add(peer_kind)};
+    for (const MachineId peer : peers) lab.start_traffic(center, peer);
+    for (const MachineId peer : peers) EXPECT_TRUE(lab.wait_direct(center, peer, 40s));
+    EXPECT_GT(log.times.size(), 500u);
+    EXPECT_TRUE(log.is_within_rate());
+    EXPECT_EQ(log.sockets_max, center_kind == kCgnatsym ? 256u : 3u);
+  }
+}
+
+TEST(HardNat, BacksOffAfterFailures) {
+  HardPair lab;
+  lab.block();
+  lab.start_traffic(lab.hard, lab.easy);
+  lab.world.run_for(5min);
+  ASSERT_EQ(lab.scanner.starts.size(), 4u);
+  EXPECT_GT(lab.scanner.starts[3] - lab.scanner.starts[2], 90s);
+  EXPECT_LE(lab.scanner.times.size(), 4 * port_search::kBirthdayProbes);
+  EXPECT_EQ(lab.opener.sockets() + lab.scanner.sockets(), 0u);
+}
+
+TEST(HardNat, ScannerBacksOffEvenIfTheOpenerDoesNot) {
+  HardPair lab;
+  lab.block();
+  lab.start_traffic(lab.hard, lab.easy);
+  for (int i = 0; i < 12; ++i) {
+    lab.world.run_for(15s);
+    lab.world.crash(lab.hard);
+    lab.world.start(lab.hard);
+  }
+  EXPECT_EQ(lab.scanner.starts.size(), 4u);
+}
+
+TEST(HardNat, BriefTrafficStartsNoSearch) {
+  HardPair lab;
+  lab.start_traffic(lab.hard, lab.easy);
+  lab.world.run_for(300ms);
+  lab.stop_traffic();
+  lab.world.run_for(60s);
+  EXPECT_GT(lab.received, 0u);
+  EXPECT_EQ(lab.opener.sockets_max + lab.scanner.sockets_max, 0u);
+}
+
+TEST(HardNat, SearchStopsWithTheTraffic) {
+  HardPair lab;
+  lab.block();
+  lab.network.node(lab.easy)->change_settings({.port_search = true, .probes_per_second = 100});
+  lab.start_traffic(lab.hard, lab.easy);
+  ASSERT_TRUE(lab.network.wait(10s, [&] { return !lab.scanner.times.empty(); }));
+  lab.stop_traffic();
+  lab.world.run_for(60s);
+  EXPECT_LT(lab.scanner.times.back() - lab.scanner.times.front(), 6s);
+}
+
+TEST(HardNat, EitherSideCanSwitchItOff) {
+  for (const bool at_opener : {true, false}) {
+    HardPair lab;
+    lab.network.node(at_opener ? lab.hard : lab.easy)->change_settings({.port_search = false});
+    lab.start_traffic(lab.hard, lab.easy);
+    EXPECT_FALSE(lab.wait_direct(lab.easy, lab.hard));
+    EXPECT_EQ(lab.opener.times.size() + lab.scanner.times.size(), 0u);
+  }
+}
+
+TEST(HardNat, HopelessPairsSendNoProbes) {
+  NatLab lab;
+  const MachineId center = lab.add(kSymmetric);
+  ProbeLog log(lab, center);
+  for (const NatKind kind : {kSymmetric, kSymseq}) lab.start_traffic(center, lab.add(kind));
+  lab.world.run_for(30s);
+  EXPECT_TRUE(log.times.empty());
+}
+
+}  // namespace
+}  // namespace ginnel::sim
