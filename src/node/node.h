@@ -24,7 +24,9 @@
 #include "node/messaging/messaging.h"
 #include "node/node_state.h"
 #include "node/packet_builder.h"
+#include "node/paths/port_search_manager.h"
 #include "node/peer_resolver.h"
+#include "node/relay/peer_relays.h"
 #include "node/session/admission_control.h"
 #include "node/session/authorization.h"
 #include "node/session/duplicate_detector.h"
@@ -81,8 +83,11 @@ class Node final : ChangeObserver,
   const IdleTracker& idle() const { return state_.idle; }
   LinkMap& link_map() { return link_map_; }
   LinkRepairManager& link_repair() { return link_repair_; }
+  RelayServer& relay_server() { return relay_server_; }
+  const RelayServer& relay_server() const { return relay_server_; }
   const RelayShaper& relay_shaper() const { return relay_shaper_; }
   TransportManager& transports() { return transports_; }
+  PortSearchManager& port_searches() { return port_searches_; }
   const PeerRecord& self() const { return state_.self; }
   bool is_hub() const { return state_.config.hub.has_value(); }
   // Accepts the syntax of base/peer_spec.h. Fails with kUnknownPeer (unknown or ambiguous) or
@@ -184,6 +189,7 @@ class Node final : ChangeObserver,
 
   // receive.cc: dispatches incoming packets
   void handle_relayed(Instant now, std::size_t relays, Bytes bytes);
+  bool unwrap_relayed(Instant now, const Session& via, std::size_t relays, Bytes bytes);
   void handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                         const Address& local);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
@@ -220,6 +226,8 @@ class Node final : ChangeObserver,
   LocalEndpoints local_endpoints_;
   SourceSelector sources_;
   PathManager paths_;
+  RelayServer relay_server_;
+  PeerRelays peer_relays_;
   RelayShaper relay_shaper_;
   LinkRepairManager link_repair_;
   Messaging messaging_;
@@ -246,6 +254,7 @@ class Node final : ChangeObserver,
   PeerResolver resolver_;
   SessionManager session_manager_;
   PacketBuilder packets_;
+  PortSearchManager port_searches_;
   DuplicateDetector duplicates_;
   HelloHandler hello_;
   Evictor evictor_;

@@ -8,6 +8,7 @@
 #include "runtime/config/schema.h"
 #include "runtime/config/show.h"
 #include "runtime/config_file.h"
+#include "runtime/ephemeral_lock.h"
 #include "runtime/keys.h"
 #include "runtime/store/enrollment.h"
 
@@ -33,9 +34,20 @@ void print_problems(Context& context, const Arguments& arguments, const std::str
     context.err << config::format_problem(path, problem) << "\n";
 }
 
+// An ephemeral node can run without a file. Otherwise a missing one suggests the wrong directory.
+Result<std::string, Error> read_config_or_empty(const store::StatePaths& paths) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(paths.config_file, ignored) &&
+      !runtime::check_no_ephemeral_daemon(paths))
+    return std::string();
+  return runtime::read_config_text(paths.config_file);
+}
+
 Result<runtime::ConfigFile, Error> load_config(const Context& context, const Arguments& arguments) {
-  return runtime::read_config_file(state_paths(context, arguments).config_file,
-                                   context.get_environment);
+  const auto paths = state_paths(context, arguments);
+  const auto text = read_config_or_empty(paths);
+  if (!text) return Fail(text.error());
+  return runtime::parse_config_file(paths.config_file, *text, context.get_environment);
 }
 
 Outcome report_invalid(Context& context, const Arguments& arguments, const std::string& path,
@@ -204,14 +216,14 @@ Outcome run_set(Context& context, const Arguments& arguments) {
   const auto paths = state_paths(context, arguments);
   const auto allowed = check_certified(paths, key, arguments.positional[1]);
   if (!allowed) return Fail(allowed.error());
-  const auto text = runtime::read_config_text(paths.config_file);
+  const auto text = read_config_or_empty(paths);
   if (!text) return Fail(text.error());
   return save_edit(context, arguments, *text, config::set_key(*text, key, *literal));
 }
 
 Outcome run_unset(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
-  const auto text = runtime::read_config_text(state_paths(context, arguments).config_file);
+  const auto text = read_config_or_empty(state_paths(context, arguments));
   if (!text) return Fail(text.error());
   const auto edited = config::unset_key(*text, key);
   // An unknown key that is in the file can be removed, since that repairs the file.
