@@ -67,6 +67,9 @@ constexpr std::array kKeyDescriptions = {
         "Whether to carry IP traffic: yes, no, or auto (if a TUN device can be created)."},
     KeyDescription{"tun.address", "Overlay address. With auto, the hub assigns one at enrollment."},
     KeyDescription{"tun.mtu", "MTU of the TUN device, from 1280 to 1420 bytes, or auto."},
+    KeyDescription{"tun.queues",
+                   "Number of TUN queues and UDP sockets, from 1 to 4, each with its own thread. "
+                   "With auto, one per two CPU cores."},
     KeyDescription{"tun.require_firewall",
                    "Refuse to start if the nftables rules cannot be loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},
@@ -95,8 +98,22 @@ constexpr std::array kKeyDescriptions = {
                    "Redundancy that link repair may add to reduce latency, from 0% to 100% of the "
                    "data. Does not limit retransmissions."},
     KeyDescription{"punch.enable", "Whether to attempt NAT hole punching: true or false."},
+    KeyDescription{"punch.search",
+                   "Whether to search for a symmetric NAT's ports when hole punching fails: true "
+                   "or false. A firewall may report the search as a port scan."},
     KeyDescription{"punch.probes_per_second",
-                   "Rate limit for path discovery probes, from 1 to 10000."},
+                   "Rate limit for path discovery probes, from 1 to 10000. A port search has its "
+                   "own limit, which is the same but at most 500."},
+    KeyDescription{"paths.prefer",
+                   "When a relay replaces a working direct path: auto (if its latency and loss are "
+                   "much better), fastest (if they are measurably better) or direct (never). If "
+                   "two nodes disagree, direct overrides fastest, which overrides auto."},
+    KeyDescription{"relay.enable",
+                   "Whether this peer relays encrypted traffic between other nodes: true or false. "
+                   "They must be able to reach it directly. Hubs always relay."},
+    KeyDescription{"relay.rate",
+                   "Total bandwidth that this peer relays, such as 200mbit, or unlimited. Hubs use "
+                   "hub.relay_rate instead."},
     KeyDescription{"gossip.preset",
                    "Failure detector timing, as in memberlist: lan, wan or local."},
     KeyDescription{"hub.public",

@@ -10,8 +10,7 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
                                    report.local);
     case Kind::kUnknownIndex:
       // Either the key pair is gone or the packet arrived before the table update. In the latter
-      // case, reinject the packet after the next publish, so that one thread decrypts all packets
-      // of a key pair.
+      // case, reinject the packet after the next publish.
       if (node_.has_receiver_index(report.index) && early_.size() < kEarlyPacketsMax) {
         early_.push_back({report, to_vector(report.bytes)});
       }
@@ -27,7 +26,7 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
     case Kind::kRelayed:
       return node_.send_relayed({.path = report.from.path, .to = report.from.endpoint},
                                 report.bytes);
-    case Kind::kAdvice: return node_.hub().send_rate_advice(now, report.advice);
+    case Kind::kAdvice: return node_.relay_server().send_rate_advice(now, report.advice);
   }
 }
 

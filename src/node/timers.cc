@@ -71,6 +71,8 @@ void Node::handle_timeout(Instant now) {
   }
   if (state_.config.forwarding_threads) sweep_traffic(now);
   relay_shaper_.handle_timeout(now);
+  relay_server_.handle_timeout(now);
+  peer_relays_.handle_timeout(now);
   hub_.handle_timeout(now);
   access_.handle_timeout(now);
   dns_.handle_timeout(now);
@@ -81,6 +83,7 @@ void Node::handle_timeout(Instant now) {
   handle_nat_changes(now);
   hub_client_.handle_timeout(now);
   transports_.handle_timeout(now);
+  port_searches_.handle_timeout(now);
   peer_cache_.handle_timeout(now);
   routes_.handle_timeout(now);
   election_manager_.handle_timeout(now);
@@ -120,6 +123,8 @@ std::optional<Instant> Node::next_timeout() const {
                            routes_.next_timeout(),
                            relay_shaper_.next_timeout(),
                            dns_.next_timeout(),
+                           port_searches_.next_timeout(),
+                           peer_relays_.next_timeout(),
                            state_.idle.next_timeout()}) {
     out = earlier(out, next);
   }
@@ -140,6 +145,9 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
 }
 
 void Node::schedule_session(Instant now, Session& session) {
+  paths_.report_traffic(now, session);
+  peer_relays_.review(now, session);
+  port_searches_.review(now, session);
   Messaging::update_peer_timeout(now, session);
   if (session.last_used > now - 1s && Messaging::has_outstanding(session))
     state_.idle.record_use(now);  // messages are in flight

@@ -293,6 +293,12 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kAck:
     case FrameType::kRejected:
     case FrameType::kGoodbye:
+    case FrameType::kRelayRate:
+    case FrameType::kRelayBind:
+    case FrameType::kRelayBound:
+    case FrameType::kMeasure:
+    case FrameType::kMeasureAck:
+    case FrameType::kPortSearch:
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
     case FrameType::kProbeResponse:

@@ -23,6 +23,7 @@
 #include "proto/wire/loss_report.h"
 #include "proto/wire/network_key.h"
 #include "proto/wire/ping.h"
+#include "proto/wire/port_search.h"
 #include "proto/wire/resync.h"
 #include "proto/wire/revocation.h"
 #include "proto/wire/signing.h"
@@ -129,6 +130,25 @@ class MessageFuzzer {
   void relay_rate(Impostor& to) {
     const std::uint64_t total = std::uint64_t{1} << rng_.below(64);
     to.send(wire::RelayRate{total, total >> rng_.below(4)});
+  }
+  void relay_bind(Impostor& to) { to.send(wire::RelayBind{random_identity().id()}); }
+  void relay_bound(Impostor& to) { to.send(wire::RelayBound{random_identity().id(), 1, 2, {}}); }
+  void port_search(Impostor& to) {
+    to.send(wire::PortSearch{rng_.below(2), wire::PortSearch::Stage(rng_.below(6))});
+  }
+  void address_check(Impostor& to) { to.send(wire::AddressCheck{params_.attacker.id(), {}, 1}); }
+  void address_challenge(Impostor& to) {
+    to.send(wire::AddressChallenge{params_.attacker.id(), 1});
+  }
+  void measure(Impostor& to) {
+    send_path_frame(to, path::Measure{UINT32_MAX, path::Measure::Detour(rng_.below(3)), true,
+                                      UINT32_MAX, UINT16_MAX});
+  }
+  void measure_ack(Impostor& to) {
+    send_path_frame(
+        to, path::MeasureAck{static_cast<std::uint32_t>(rng_.below(9)),
+                             path::Preference(rng_.below(3)),
+                             {path::Traffic::Limit(rng_.below(3)), rng_.u64(), rng_.u64()}});
   }
   void register_(Impostor& to) {
     const ByteVector info = network_info(params_.attacker);

@@ -15,6 +15,7 @@
 #include "base/route_rule.h"
 #include "crypto/keys.h"
 #include "proto/acl/rule.h"
+#include "proto/path/preference.h"
 
 namespace ginnel::config {
 
@@ -78,6 +79,7 @@ struct Config {
   struct Tun {
     TunEnable enable = TunEnable::kAuto;
     std::optional<std::uint16_t> mtu;  // bytes
+    std::optional<std::size_t> queues;
     bool require_firewall = true;
   } tun;
   struct Dns {
@@ -97,8 +99,16 @@ struct Config {
   } proxy;
   struct Punch {
     bool enable = true;
+    bool search = true;
     std::uint32_t probes_per_second = 500;
   } punch;
+  struct Paths {
+    path::Preference prefer = path::Preference::kAuto;
+  } paths;
+  struct Relay {
+    bool enable = false;
+    std::uint64_t rate = 100'000'000;  // bits per second; 0 is unlimited
+  } relay;
   struct Portmap {
     bool enable = true;
     Nanoseconds lease = 10min;

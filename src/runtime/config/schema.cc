@@ -189,6 +189,13 @@ AssignError set_tun_mtu(Config& c, const Value& v) {
   c.tun.mtu = static_cast<std::uint16_t>(v.integer);
   return std::nullopt;
 }
+AssignError set_tun_queues(Config& c, const Value& v) {
+  if (v.type == ValueType::kString && v.text == "auto") return std::nullopt;
+  if (v.type != ValueType::kInteger || v.integer < 1 || v.integer > 4)
+    return "must be \"auto\" or a number from 1 to 4";
+  c.tun.queues = static_cast<std::size_t>(v.integer);
+  return std::nullopt;
+}
 
 AssignError set_dns_names(Config& c, const Value& v) {
   return assign_enum(
@@ -196,6 +203,10 @@ AssignError set_dns_names(Config& c, const Value& v) {
       std::array{Choice{std::string_view("auto"), true}, Choice{std::string_view("off"), false}});
 }
 
+AssignError set_punch_search(Config& c, const Value& v) {
+  c.punch.search = v.boolean;
+  return std::nullopt;
+}
 AssignError set_punch_enable(Config& c, const Value& v) {
   c.punch.enable = v.boolean;
   return std::nullopt;
@@ -238,12 +249,28 @@ AssignError set_hub_public(Config& c, const Value& v) {
   c.hub->public_addresses = std::move(addresses);
   return std::nullopt;
 }
-AssignError set_relay_rate(Config& c, const Value& v) {
+AssignError assign_relay_rate(std::uint64_t& out, const Value& v) {
   const auto rate = parse_rate(v.text);
   if (!rate) return "must be \"unlimited\", or an integer followed by kbit, mbit or gbit";
   if (*rate != 0 && *rate < 100'000) return "must be at least 100kbit";
-  c.hub->relay_rate = *rate;
+  out = *rate;
   return std::nullopt;
+}
+AssignError set_relay_rate(Config& c, const Value& v) {
+  return assign_relay_rate(c.hub->relay_rate, v);
+}
+AssignError set_peer_relay_rate(Config& c, const Value& v) {
+  return assign_relay_rate(c.relay.rate, v);
+}
+AssignError set_relay_enable(Config& c, const Value& v) {
+  c.relay.enable = v.boolean;
+  return std::nullopt;
+}
+AssignError set_paths_prefer(Config& c, const Value& v) {
+  return assign_enum(c.paths.prefer, v.text,
+                     std::array{Choice{std::string_view("auto"), path::Preference::kAuto},
+                                Choice{std::string_view("direct"), path::Preference::kDirect},
+                                Choice{std::string_view("fastest"), path::Preference::kFastest}});
 }
 AssignError set_probe_port(Config& c, const Value& v) {
   std::uint16_t port = 0;
@@ -304,6 +331,7 @@ constexpr std::array kKeys = {
     Key{"tun.enable", KeyType::kString, "\"auto\"", set_tun_enable},
     Key{"tun.address", KeyType::kString, "\"auto\"", only_auto},
     Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},
+    Key{"tun.queues", KeyType::kStringOrInteger, "\"auto\"", set_tun_queues},
     Key{"tun.require_firewall", KeyType::kBoolean, "true", set_require_firewall},
     Key{"dns.names", KeyType::kString, "\"auto\"", set_dns_names},
     Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
@@ -315,10 +343,14 @@ constexpr std::array kKeys = {
     Key{"portmap.enable", KeyType::kBoolean, "true", set_portmap_enable},
     Key{"portmap.lease", KeyType::kString, "\"10m\"", set_lease},
     Key{"punch.enable", KeyType::kBoolean, "true", set_punch_enable},
+    Key{"punch.search", KeyType::kBoolean, "true", set_punch_search},
     Key{"punch.probes_per_second", KeyType::kInteger, "500", set_probes},
     Key{"link.tcp", KeyType::kString, "\"auto\"", set_link_tcp},
     Key{"link.repair", KeyType::kString, "\"auto\"", set_link_repair},
     Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
+    Key{"paths.prefer", KeyType::kString, "\"auto\"", set_paths_prefer},
+    Key{"relay.enable", KeyType::kBoolean, "false", set_relay_enable},
+    Key{"relay.rate", KeyType::kString, "\"100mbit\"", set_peer_relay_rate},
     Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},
     Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
     Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},

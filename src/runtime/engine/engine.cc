@@ -7,6 +7,7 @@
 #include "base/writer.h"
 #include "crypto/dh.h"
 #include "io/clock.h"
+#include "io/cores.h"
 #include "io/entropy.h"
 #include "io/underlay.h"
 #include "node/identity/epoch.h"
@@ -45,12 +46,18 @@ Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_
   write_alarm_ = loop_->add_alarm([this] { commit_state(); });
   if (auto result = open_main_socket(); !result) return result;
   if (auto result = open_probe_socket(); !result) return result;
+  if (auto result = open_search_sockets(); !result) return result;
   if (auto result = open_tcp_transport(); !result) return result;
   if (auto result = watch_sockets(); !result) return result;
   if (on_bound) {
     if (auto result = on_bound(); !result) return result;
   }
   return open_core();
+}
+
+std::size_t Engine::queues() const {
+  if (!forwarding_threads_) return 1;
+  return config().tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()));
 }
 
 Result<void, Error> Engine::open_main_socket() {
@@ -61,14 +68,16 @@ Result<void, Error> Engine::open_main_socket() {
     bind.port = static_cast<std::uint16_t>(load_u64(startup_state_.store, kPortState).value_or(0));
   }
   const std::size_t buffer_bytes = startup_state_.receive_buffer_bytes;
-  auto socket = io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes});
+  auto socket =
+      io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes, .queues = queues()});
   if (!socket && persist_port && bind.port != 0) {
     bind.port = 0;  // the saved port is in use; pick any
-    socket = io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes});
+    socket = io::UdpSocket::open(
+        {.bind = bind, .receive_buffer_bytes = buffer_bytes, .queues = queues()});
   }
   if (!socket) return Fail(config::add_port_hint(socket.error(), config()));
   main_ = *std::move(socket);
-  io::mark_as_underlay(main_->fd());
+  for (std::size_t i = 0; i < main_->queues(); ++i) io::mark_as_underlay(main_->queue(i).fd());
   if (persist_port && main_->local().port != bind.port) store_u64(kPortState, main_->local().port);
   return {};
 }
@@ -87,10 +96,24 @@ Result<void, Error> Engine::open_probe_socket() {
   return {};
 }
 
+Result<void, Error> Engine::open_search_sockets() {
+  auto punched = io::PunchedSockets::make();
+  if (!punched) return Fail(punched.error());
+  punched_ = *std::move(punched);
+  const io::UdpOptions options{.bind = {main_->local().address, 0},
+                               .receive_buffer_bytes = startup_state_.receive_buffer_bytes};
+  search_sockets_.emplace(*loop_, *punched_, batch_, options,
+                          [this](const port_search::Flow& flow, ConstBytes bytes) {
+                            node_->port_searches().handle_datagram(io::now(), flow, bytes);
+                          });
+  if (forwarding_threads_) return {};
+  return loop_->watch(punched_->fd(), {.read = true},
+                      [this](io::Ready) { deliver_to_core(kSocket, punched_->receive(batch_)); });
+}
+
 Result<void, Error> Engine::watch_sockets() {
-  outbox_.emplace(*main_, probe_.get(), tcp());
-  // If there are forwarding threads, one of them reads the main socket, and this thread only writes
-  // to it.
+  outbox_.emplace(*main_, probe_.get(), tcp(), punched_.get());
+  // If there are forwarding threads, they read the main socket, and this thread only writes to it.
   auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_}, [this](io::Ready ready) {
     if (ready.read) receive(*main_, kSocket);
   });
@@ -125,8 +148,11 @@ node::Config Engine::core_config() const {
   out.overlay_v4 = enrollment.cidr;
   out.software_version = GINNEL_VERSION;
   out.punch = config.punch.enable;
+  out.port_search = config.punch.search;
   out.repair = config.link.repair;
   out.tcp = config.link.tcp;
+  out.prefer = config.paths.prefer;
+  if (config.relay.enable) out.peer_relay = node::PeerRelayConfig{config.relay.rate / 8};
   out.overhead_max = config.link.overhead_max;
   out.probes_per_second = config.punch.probes_per_second;
   out.forwarding_threads = forwarding_threads_;
@@ -219,7 +245,7 @@ Result<void, Error> Engine::open_core() {
 }
 
 Result<void, Error> Engine::start_forwarding(const io::Tun* tun, dataplane::Families families) {
-  auto plane = ForwardingPlane::start(*node_, *main_, tcp(), tun, families);
+  auto plane = ForwardingPlane::start(*node_, *main_, *punched_, tcp(), tun, families);
   if (!plane) return Fail(plane.error());
   plane_ = *std::move(plane);
   return loop_->watch(plane_->fd(), {.read = true}, [this](io::Ready) { plane_->receive(); });
@@ -256,6 +282,8 @@ void Engine::report_socket_drops(Instant now) {
 void Engine::pump() {
   const Instant now = io::now();
   report_socket_drops(now);
+  while (const auto command = node_->port_searches().poll_command())
+    search_sockets_->execute(*command);
   std::optional<Instant> next;
   for (bool more = true; more;) {
     more = false;
@@ -395,12 +423,15 @@ Result<config::ReloadPlan, Error> Engine::reload() {
     if (startup_state_.store.is_discarding() && is_from_join && setting.origin == "default")
       std::erase(plan.restart, key);
   }
-  node_->change_settings({.punch = config().punch.enable,
-                          .probes_per_second = config().punch.probes_per_second,
-                          .resolve_timeout = config().network.resolve_timeout,
-                          .retain = config().network.retain,
-                          .overhead_max = config().link.overhead_max,
-                          .relay_rate = config().hub ? config().hub->relay_rate / 8 : 0});
+  node_->change_settings(
+      {.punch = config().punch.enable,
+       .port_search = config().punch.search,
+       .probes_per_second = config().punch.probes_per_second,
+       .resolve_timeout = config().network.resolve_timeout,
+       .retain = config().network.retain,
+       .overhead_max = config().link.overhead_max,
+       .relay_rate = (config().hub ? config().hub->relay_rate : config().relay.rate) / 8,
+       .prefer = config().paths.prefer});
   node_->access().set_local_rules(config().allow);
   node_->set_allowed(io::now(), config().network.allow);
   return plan;

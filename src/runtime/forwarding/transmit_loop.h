@@ -1,4 +1,4 @@
-// The transmit thread: TUN to socket. Reads, segments and encrypts packets until the device is
+// A transmit thread: TUN to socket. Reads, segments and encrypts packets until the device is
 // drained or the batch is full, then sends. Slow-path packets go to the control queue.
 #pragma once
 #include <atomic>
@@ -21,11 +21,13 @@ class TransmitLoop {
   struct Dependencies {
     io::UdpSocket& socket;
     tcp_transport::TcpConnectionPool* tcp;  // may be null
+    io::PunchedSockets* punched;            // may be null
     const io::Tun& tun;
     Tables::Reader& tables;
     ControlQueue& control;
     const io::Wakeup& wakeup;  // signals `stop`
     const std::atomic<bool>& stop;
+    std::size_t queue;
   };
   explicit TransmitLoop(const Dependencies& deps);
   TransmitLoop(const TransmitLoop&) = delete;
