@@ -6,6 +6,8 @@
 #include <array>
 #include <cstdint>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::node {
 
 class IpMode {
@@ -17,7 +19,11 @@ class IpMode {
     kProbing,    // the RTT is high and too few packets were sent to know the loss rate
   };
 
-  void add(Reason reason) { seconds_left_[reason] = kHoldSeconds[reason]; }
+  void add(Reason reason) {
+    const bool is_measured = reason == kLoss || reason == kSaturated;
+    seconds_left_[reason] =
+        is_measured ? kTunables.mode.measured_hold_seconds : kTunables.mode.known_hold_seconds;
+  }
   void remove(Reason reason) { seconds_left_[reason] = 0; }
   void on_second_with_traffic() {
     for (std::uint8_t& seconds : seconds_left_) {
@@ -28,8 +34,6 @@ class IpMode {
   bool is_managed() const { return std::ranges::max(seconds_left_) > 0; }
 
  private:
-  // The last two are known rather than measured, and only have to outlast a loss report.
-  static constexpr std::array<std::uint8_t, 4> kHoldSeconds = {60, 60, 3, 3};
   std::array<std::uint8_t, 4> seconds_left_{};
 };
 

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/timers.h"
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/sender.h"
 
 namespace ginnel::node {
@@ -11,33 +12,7 @@ namespace {
 
 using wire::FrameType;
 
-// Repair is not worthwhile if TCP achieves this many bytes per second unaided.
-constexpr double kTcpRateEnough = 300e6 / 8;
 constexpr double kSegmentBytes = 1400;
-// The RTT assumed for an unmeasured path. Link repair then measures the path, and stops if it is
-// not needed.
-constexpr Nanoseconds kDefaultRtt = 50ms;
-// Higher loss indicates an outage or a path switch.
-constexpr double kOutageLoss = 0.4;
-// Until this many packets have been sent, report the peer's loss measurement instead of our own.
-constexpr std::uint64_t kMeasuredPacketsMin = 1000;
-constexpr Nanoseconds kRecommendationLifetime = 60s;
-// Above this RTT, one early loss slows a TCP connection for seconds.
-constexpr Nanoseconds kHighRtt = 40ms;
-constexpr std::uint16_t kProbingPackets = 2000;
-// Saturation counts only in this range of rates, in bytes per second. Voice calls use less, and
-// faster traffic stays on the forwarding threads.
-constexpr double kSaturationRateMin = 32'000;
-constexpr double kSaturationRateMax = 150e6 / 8;
-// Below this RTT, the bottleneck is usually a host.
-constexpr Nanoseconds kLanRttMax = 5ms;
-constexpr Nanoseconds kStandingQueueMin = 25ms;
-// Outlasts the UDP throttling probe, which needs 2 s of the same queue.
-constexpr Nanoseconds kSaturationTimeMin = 2400ms;
-// Probes per second that may be lost on the path that a detour avoids.
-constexpr int kStrayLossRate = 1;
-// A hub has many idle sessions, and old estimates are of little use.
-constexpr Nanoseconds kLinkIdleTimeout = 3s;
 
 // TCP throughput model from Mathis et al., "The macroscopic behavior of the TCP congestion
 // avoidance algorithm", 1997.
@@ -47,8 +22,8 @@ double tcp_rate(double loss, Nanoseconds rtt) {
 }
 
 bool loss_limits_tcp(double loss, std::optional<Nanoseconds> rtt) {
-  return loss > 0 && loss <= kOutageLoss &&
-         tcp_rate(loss, rtt.value_or(kDefaultRtt)) < kTcpRateEnough;
+  return loss > 0 && loss <= kTunables.mode.outage_loss &&
+         tcp_rate(loss, rtt.value_or(kTunables.mode.default_rtt)) < kTunables.mode.tcp_rate_enough;
 }
 
 SessionRepair& repair_of(Session& session) {
@@ -67,7 +42,7 @@ recovery::PacketNumber first_packet_number(Instant now, const Session& session) 
 
 std::optional<Instant> link_expiry(const Session& session) {
   const auto since = session.is_managed() ? std::nullopt : session.link()->idle_since();
-  return since ? std::optional(*since + kLinkIdleTimeout) : std::nullopt;
+  return since ? std::optional(*since + kTunables.link.idle_timeout) : std::nullopt;
 }
 
 void free_link(SessionRepair& repair) {
@@ -162,8 +137,8 @@ bool LinkRepairManager::can_manage(const Session& session) const {
 
 bool LinkRepairManager::needs_probing(const Session& session,
                                       std::optional<Nanoseconds> rtt) const {
-  return session.probing_packets < kProbingPackets && rtt >= kHighRtt && session.is_ready() &&
-         can_manage(session);
+  return session.probing_packets < kTunables.mode.probing_packets &&
+         rtt >= kTunables.mode.high_rtt && session.is_ready() && can_manage(session);
 }
 
 bool LinkRepairManager::needs_slow_path(const Session& session,
@@ -175,7 +150,7 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   if (session.wg_client || !session.is_ready() || sessions_.egresses_over_tcp(session)) return;
   if (!session.repair) {  // allocated lazily, since most sessions are idle
     const auto is_busy = [](const wireguard::KeyPair* pair) {
-      return pair->receive_stats().packets >= LossMeter::kPacketsMin;
+      return pair->receive_stats().packets >= kTunables.meter.packets_min;
     };
     if (std::ranges::none_of(session.key_pairs, is_busy)) return;
     session.repair = std::make_unique<SessionRepair>();
@@ -183,8 +158,8 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   if (!session.repair->meter.is_due(now)) return;
   check_saturation(now, session, rtt);
   const bool has_detour = session.path.agent && session.path.agent->comparator().detour();
-  const auto losses = session.repair->meter.sample(now, session.key_pairs, overflow_at_,
-                                                   has_detour ? kStrayLossRate : 0);
+  const auto losses = session.repair->meter.sample(
+      now, session.key_pairs, overflow_at_, has_detour ? kTunables.meter.stray_loss_rate : 0);
   if (losses && session.hello.was_ever_accepted()) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);
@@ -198,17 +173,18 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
   SessionRepair& repair = *session.repair;
   repair.demand.update(now, session.tx_total());
   const Instant since = std::exchange(repair.saturated_since, std::nullopt).value_or(now);
-  if (repair.demand.tx_rate < kSaturationRateMin || repair.demand.tx_rate > kSaturationRateMax ||
-      rtt < kLanRttMax || !can_manage(session))
+  if (repair.demand.tx_rate < kTunables.mode.saturation_rate_min ||
+      repair.demand.tx_rate > kTunables.mode.saturation_rate_max ||
+      rtt < kTunables.mode.lan_rtt_max || !can_manage(session))
     return;
   PeerLink& link = use_link(now, session, rtt);
   if (!session.is_managed()) link.request_rtt_sample();
   const congestion::PathStats path = link.path().stats();
-  const bool is_saturated = path.smoothed_rtt - path.min_rtt >= kStandingQueueMin ||
-                            now - path.saturated_at < LossMeter::kSampleInterval;
-  if (!is_saturated || path.min_rtt < kLanRttMax) return;
+  const bool is_saturated = path.smoothed_rtt - path.min_rtt >= kTunables.mode.standing_queue_min ||
+                            now - path.saturated_at < kTunables.meter.sample_interval;
+  if (!is_saturated || path.min_rtt < kTunables.mode.lan_rtt_max) return;
   repair.saturated_since = since;
-  if (session.is_managed() || now - since >= kSaturationTimeMin)
+  if (session.is_managed() || now - since >= kTunables.mode.saturation_time_min)
     add_reason(now, session, IpMode::kSaturated, rtt);
 }
 
@@ -247,7 +223,9 @@ void LinkRepairManager::review(Instant now, Session& session) {
   // The peer does not report the loss of very sparse traffic.
   const congestion::PathStats path = repair.link->path().stats();
   if (mode.has(IpMode::kLoss) && loss_limits_tcp(path.loss, path.min_rtt)) mode.add(IpMode::kLoss);
-  if (repair.demand.tx_rate > kSaturationRateMax * 1.25) mode.remove(IpMode::kSaturated);
+  if (repair.demand.tx_rate >
+      kTunables.mode.saturation_rate_max * kTunables.mode.saturation_exit_ratio)
+    mode.remove(IpMode::kSaturated);
   set_mode(now, session, mode);
   repair.next_review = now + 1s;
 }
@@ -269,7 +247,7 @@ void LinkRepairManager::suspend(Instant now, const Id& peer, Nanoseconds time) {
   SessionRepair& repair = repair_of(*session);
   if (session->is_managed()) repair.was_on = repair.mode.has(IpMode::kLoss);
   set_mode(now, *session, {});
-  session->probing_packets = kProbingPackets;
+  session->probing_packets = kTunables.mode.probing_packets;
   repair.suspended_until = now + time;
 }
 
@@ -292,11 +270,13 @@ LossMeter::Snapshot LinkRepairManager::loss_snapshot(const Id& peer) const {
 RepairInfo LinkRepairManager::info(Instant now, const Session& session) {
   if (!session.repair) return {};
   const SessionRepair& repair = *session.repair;
-  if (repair.info.is_recommended && now - repair.loss_reported_at > kRecommendationLifetime)
+  if (repair.info.is_recommended &&
+      now - repair.loss_reported_at > kTunables.link.recommendation_lifetime)
     return {};
   if (repair.mode.has(IpMode::kLoss)) {
     const congestion::PathStats path = repair.link->path().stats();
-    const bool is_measured = path.packets_sent - repair.sent_before >= kMeasuredPacketsMin;
+    const bool is_measured =
+        path.packets_sent - repair.sent_before >= kTunables.link.measured_packets_min;
     return {.is_on = true,
             .rate = is_measured ? path.rate : 0,
             .loss = is_measured ? path.loss : repair.info.loss,

@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "proto/recovery/tunables.h"
 #include "proto/wire/loss_report.h"
 #include "proto/wireguard/key_pair.h"
 
@@ -14,17 +15,6 @@ namespace ginnel::node {
 
 class LossMeter {
  public:
-  static constexpr Nanoseconds kSampleInterval =
-      200ms;  // short, since TCP backs off every RTT meanwhile
-  // A single loss burst may be a brief outage or a slow start overshoot, so require loss in several
-  // samples.
-  static constexpr int kLossySamplesMin = 3;
-  static constexpr std::uint32_t kPacketsMin = 50;
-  // Counts reset after kWindow. For sparse traffic such as a terminal, but not for heartbeats
-  // alone, the window extends to kSparsePacketsMax packets.
-  static constexpr Nanoseconds kWindow = 10s;
-  static constexpr std::uint32_t kSparsePacketsMax = 1000;
-
   // Receive counters of the newest key pair.
   struct Snapshot {
     wireguard::ReceiverIndex pair{};
@@ -50,7 +40,7 @@ class LossMeter {
   // `stray_per_second` probes on other paths.
   std::optional<wire::LossReport> sample(Instant now, std::span<wireguard::KeyPair* const> pairs,
                                          Instant overflow_at, int stray_per_second = 0) {
-    next_ = now + kSampleInterval;
+    next_ = now + kTunables.meter.sample_interval;
     const Snapshot current = snapshot(pairs);
     if (overflow_at > since_ || current.pair != baseline_.pair ||
         is_window_expired(now, current.since(baseline_).sent))
@@ -59,7 +49,9 @@ class LossMeter {
     if (losses.lost > std::exchange(lost_, losses.lost)) ++lossy_samples_;
     if (losses.lost == 0) lossy_samples_ = 0;  // the packets were only late
     if (losses.lost <= stray_per_second * ((now - since_) / 1s + 1)) return std::nullopt;
-    if (lossy_samples_ < kLossySamplesMin || losses.sent < kPacketsMin) return std::nullopt;
+    if (lossy_samples_ < kTunables.meter.lossy_samples_min ||
+        losses.sent < kTunables.meter.packets_min)
+      return std::nullopt;
     start_window(now, current);
     return losses;
   }
@@ -73,8 +65,9 @@ class LossMeter {
   }
   bool is_window_expired(Instant now, std::uint32_t packets) const {
     const bool is_sparse =
-        packets < kSparsePacketsMax && now - since_ <= kWindow * packets / kPacketsMin;
-    return now - since_ > kWindow && !is_sparse;
+        packets < kTunables.meter.sparse_packets_max &&
+        now - since_ <= kTunables.meter.window * packets / kTunables.meter.packets_min;
+    return now - since_ > kTunables.meter.window && !is_sparse;
   }
   void start_window(Instant now, const Snapshot& snapshot) {
     since_ = now;

@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/instant.h"
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/duplication.h"
 #include "proto/tunnel_arq/redundancy_budget.h"
 
@@ -18,12 +19,12 @@ namespace ginnel::node {
 
 class MessageDuplicator {
  public:
-  static constexpr std::size_t kPacketBytesMax = 400;
   static constexpr std::size_t kPacketsMax = 8;
 
   void set_redundancy_ratio(double ratio) { budget_.set_ratio(ratio); }
   void add(Instant now, ConstBytes frames, std::uint8_t wanted) {
-    const bool is_small = frames.size() <= kPacketBytesMax && pending_.size() < kPacketsMax;
+    const bool is_small =
+        frames.size() <= kTunables.duplication.message_bytes_max && pending_.size() < kPacketsMax;
     budget_.on_data_sent(frames.size());
     budget_.set_copies(wanted);
     if (!is_small || wanted == 0 || !budget_.has_budget(now)) return;
@@ -48,7 +49,7 @@ class MessageDuplicator {
     tunnel_arq::DuplicateSchedule remaining;
   };
   void schedule(Instant now, Pending packet) {
-    const Instant at = now + tunnel_arq::kCopyGaps[packet.remaining.next_gap_index()];
+    const Instant at = now + kTunables.duplication.gaps[packet.remaining.next_gap_index()];
     pending_.emplace(at, std::move(packet));
   }
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -24,7 +26,7 @@ TEST(MessageDuplicator, SendsRequestedCopies) {
 
 TEST(MessageDuplicator, SkipsLargePacketsAndBursts) {
   MessageDuplicator duplicator;
-  duplicator.add(at_offset(0ms), ByteVector(MessageDuplicator::kPacketBytesMax + 1), 3);
+  duplicator.add(at_offset(0ms), ByteVector(kTunables.duplication.message_bytes_max + 1), 3);
   EXPECT_FALSE(duplicator.next_timeout());
   for (int i = 0; i < 100; ++i) duplicator.add(at_offset(0ms), ByteVector(10), 1);
   std::size_t count = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/timers.h"
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/receiver.h"
 #include "proto/tunnel_arq/sender.h"
 
@@ -113,7 +114,7 @@ std::size_t PeerLink::write_ack(Instant now, Bytes out) {
 
 std::size_t PeerLink::number_stream_packet(Instant now, const StreamPacket& packet,
                                            std::size_t size, Bytes out) {
-  streams_backlogged_until_ = packet.has_more ? now + 1s : now;
+  streams_backlogged_until_ = packet.has_more ? now + kTunables.link.backlog_lifetime : now;
   if (!packet.messages.empty()) {
     last_push_ = now;
     const congestion::PathStats stats = path_.stats();
@@ -169,7 +170,7 @@ bool PeerLink::needs_capacity(Instant now, Direction direction) const {
 
 void PeerLink::grant_capacity(Instant now, Direction direction, std::size_t packets) {
   if (packets <= capacity(direction))
-    capacity_retry_at_[static_cast<std::size_t>(direction)] = now + 1s;
+    capacity_retry_at_[static_cast<std::size_t>(direction)] = now + kTunables.link.capacity_retry;
   direction == Direction::kOut ? sender_->grow_capacity(packets)
                                : receiver_->grow_capacity(packets);
 }
@@ -229,9 +230,10 @@ std::optional<Instant> PeerLink::next_timeout() const {
                           sender_ ? sender_->next_timeout() : std::nullopt}) {
     if (due > polled_at_) out = earlier(out, due);
   }
-  if (sender_) out = earlier(out, last_push_ + kIdleTimeout);
+  if (sender_) out = earlier(out, last_push_ + kTunables.link.ip_idle_timeout);
   if (receiver_)
-    out = earlier(out, earlier(receiver_->next_timeout(), last_arrival_ + kIdleTimeout));
+    out = earlier(
+        out, earlier(receiver_->next_timeout(), last_arrival_ + kTunables.link.ip_idle_timeout));
   return out;
 }
 
@@ -241,9 +243,9 @@ void PeerLink::handle_timeout(Instant now, const Deliver& deliver) {
       receiver_->handle_timeout(now);
       deliver_buffered(deliver);
     } while (receiver_->next_timeout() && *receiver_->next_timeout() <= now);
-    if (now - last_arrival_ >= kIdleTimeout) receiver_.reset();
+    if (now - last_arrival_ >= kTunables.link.ip_idle_timeout) receiver_.reset();
   }
-  if (sender_ && now - last_push_ >= kIdleTimeout) reset_sender();
+  if (sender_ && now - last_push_ >= kTunables.link.ip_idle_timeout) reset_sender();
   path_.handle_timeout(now);
   polled_at_ = now;
 }

@@ -18,6 +18,7 @@
 #include "base/bytes.h"
 #include "node/link/message_duplicator.h"
 #include "proto/congestion/path_transport.h"
+#include "proto/recovery/tunables.h"
 #include "proto/wire/frame.h"
 
 // Forward declarations, since every node component includes this header.
@@ -35,8 +36,6 @@ class PeerLink {
   // Worst case per IP packet, including the count byte of an FEC frame.
   static constexpr std::size_t kOverheadBytes = wire::kFrameHeaderBytes + 10;
   static constexpr std::size_t kNumberedBytes = wire::kFrameHeaderBytes + 4;
-  // The IP sender and receiver are freed after this.
-  static constexpr Nanoseconds kIdleTimeout = 60s;
 
   PeerLink(Instant now, std::optional<Nanoseconds> rtt, recovery::PacketNumber first);
   ~PeerLink();
@@ -120,7 +119,7 @@ class PeerLink {
   tunnel_arq::DuplicationPolicy duplication_;
   MessageDuplicator copies_;
   double stream_bytes_ = 0, stream_overhead_bytes_ = 0;  // estimated from the loss rate
-  double overhead_max_ = tunnel_arq::RedundancyBudget::kDefaultRatio;
+  double overhead_max_ = kTunables.redundancy.default_ratio;
   bool wants_rtt_sample_ = false;
   Instant polled_at_;  // earlier send timers have had their chance
   Instant last_push_;

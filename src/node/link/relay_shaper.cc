@@ -4,21 +4,15 @@
 
 #include "base/timers.h"
 #include "node/route.h"
+#include "proto/recovery/tunables.h"
 
 namespace ginnel::node {
 namespace {
 
-// These three must sum to less than a hub's burst size of 25 ms.
-constexpr Nanoseconds kShaperBurstQuantum = 1ms;  // limits timer overhead
-constexpr Nanoseconds kShaperCatchUp = 10ms;      // credit after idling or a late timer
-constexpr Nanoseconds kTotalBorrowMax = 10ms;     // across all sessions
-// Maximum delay that unqueued path probes can impose on other packets.
-constexpr Nanoseconds kShaperDebtMax = 1s;
-constexpr std::size_t kQuantumBytes = 1500;
-constexpr std::size_t kBorrowBytesMax = 2 * kQuantumBytes;
+constexpr std::size_t kBorrowBytesMax = 2 * kTunables.shaper.quantum_bytes;
 
 bool applies_to_ip(const wire::RelayRate& rate) {
-  return rate.is_limited() && rate.current_rate <= RelayShaper::kShapedIpMax;
+  return rate.is_limited() && rate.current_rate <= kTunables.shaper.ip_rate_max;
 }
 
 }  // namespace
@@ -52,7 +46,7 @@ void RelayShaper::handle_frame(Instant now, const Session& hub, ConstBytes body)
   // REGISTERED carries only the total rate, which must not override a current fair share.
   if (rate->current_rate < rate->max_rate || rate->max_rate != shaper.rate.max_rate) {
     set_rate(shaper, *rate);
-    shaper.fair_share_expires_at = now + kFairShareLifetime;
+    shaper.fair_share_expires_at = now + kTunables.shaper.fair_share_lifetime;
   }
   if (rate->is_limited()) return;
   wake_all(shaper);
@@ -92,8 +86,8 @@ congestion::SendPermit RelayShaper::send_permit(Instant now, const Session& sess
   if (it == shaper.waiters.end()) it = shaper.waiters.insert(it, {session.handle});
   const bool has_turn = is_free && it == shaper.waiters.begin();
   it->is_throttled = !has_turn && (it->borrowed_bytes >= kBorrowBytesMax ||
-                                   shaper.free_at > now + kTotalBorrowMax);
-  if (!is_free) shaper.next_turn = shaper.free_at + kShaperBurstQuantum;
+                                   shaper.free_at > now + kTunables.shaper.total_borrow_max);
+  if (!is_free) shaper.next_turn = shaper.free_at + kTunables.shaper.burst_quantum;
   return {.allows_bulk = has_turn, .allows_urgent = !it->is_throttled};
 }
 
@@ -107,11 +101,12 @@ void RelayShaper::on_sent(Instant now, const Session& session, const wireguard::
     HubShaper& shaper = shapers_.at(hub);
     const bool had_turn = shaper.free_at <= now && shaper.is_first(session.handle);
     const Nanoseconds tx_time(bytes * 1'000'000'000 / shaper.rate.current_rate);
-    shaper.free_at =
-        std::min(std::max(shaper.free_at, now - kShaperCatchUp) + tx_time, now + kShaperDebtMax);
+    shaper.free_at = std::min(std::max(shaper.free_at, now - kTunables.shaper.catch_up) + tx_time,
+                              now + kTunables.shaper.debt_max);
     const auto it = std::ranges::find(shaper.waiters, session.handle, &Waiter::session);
     if (it == shaper.waiters.end()) return;
-    it->borrowed_bytes = std::min(it->borrowed_bytes + bytes, kBorrowBytesMax + kQuantumBytes);
+    it->borrowed_bytes =
+        std::min(it->borrowed_bytes + bytes, kBorrowBytesMax + kTunables.shaper.quantum_bytes);
     if (had_turn) schedule_next(now, shaper);
   });
 }
@@ -128,13 +123,13 @@ void RelayShaper::on_idle(Instant now, const Session& session) {
 void RelayShaper::schedule_next(Instant now, HubShaper& shaper) {
   shaper.next_turn.reset();
   if (shaper.waiters.empty()) return;
-  while (shaper.waiters.front().borrowed_bytes >= kQuantumBytes) {
-    shaper.waiters.front().borrowed_bytes -= kQuantumBytes;
+  while (shaper.waiters.front().borrowed_bytes >= kTunables.shaper.quantum_bytes) {
+    shaper.waiters.front().borrowed_bytes -= kTunables.shaper.quantum_bytes;
     shaper.waiters.push_back(shaper.waiters.front());
     shaper.waiters.pop_front();
   }
   if (shaper.free_at > now) {
-    shaper.next_turn = shaper.free_at + kShaperBurstQuantum;
+    shaper.next_turn = shaper.free_at + kTunables.shaper.burst_quantum;
   } else if (const Session* session = find(shaper.waiters.front().session)) {
     wake(*session);
   }

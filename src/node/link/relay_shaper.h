@@ -20,12 +20,6 @@ namespace ginnel::node {
 class RelayShaper : Component {
  public:
   explicit RelayShaper(const NodeContext& node) : Component(node) {}
-  // A hub announces our fair share five times per second while we use it. Once that expires, the
-  // total rate applies.
-  static constexpr Nanoseconds kFairShareLifetime = 1s;
-  // Throughput limit of the control thread, which handles shaped IP packets, in bytes per second.
-  // At higher rates they use the fast path, and TCP finds the limit through loss.
-  static constexpr std::uint64_t kShapedIpMax = 500'000'000 / 8;
 
   void handle_frame(Instant now, const Session& hub, ConstBytes body);
   void remove_session(wireguard::PeerHandle session);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::recovery {
 
 bool ReceivedPacketTracker::add(Instant now, std::uint32_t truncated) {
@@ -12,7 +14,8 @@ bool ReceivedPacketTracker::add(Instant now, std::uint32_t truncated) {
   if (!insert(number)) return false;
   if (is_largest) largest_received_at_ = now;
   if (!ack_deadline_) ack_deadline_ = std::max(now, last_ack_at_ + kMaxAckDelay);
-  if (unacked_ < kAckThreshold && ++unacked_ == kAckThreshold) ack_deadline_ = now;
+  if (unacked_ < kTunables.recovery.ack_threshold && ++unacked_ == kTunables.recovery.ack_threshold)
+    ack_deadline_ = now;
   return true;
 }
 
@@ -31,7 +34,7 @@ bool ReceivedPacketTracker::insert(PacketNumber number) {
   }
   Range& range = ranges_[index];
   if (range.first <= number && number <= range.last) return false;
-  range.repeats_left = kRangeRepeats;
+  range.repeats_left = kTunables.recovery.range_repeats;
   if (number == range.last + 1) {
     range.last = number;
     return true;
@@ -52,7 +55,7 @@ void ReceivedPacketTracker::erase(std::size_t index) {
 }
 
 void ReceivedPacketTracker::add_feedback(std::uint32_t item) {
-  feedback_[feedback_next_++ % feedback_.size()] = {item, kFeedbackRepeats};
+  feedback_[feedback_next_++ % feedback_.size()] = {item, kTunables.recovery.feedback_repeats};
 }
 
 void ReceivedPacketTracker::write_feedback(AckFrame& ack) {

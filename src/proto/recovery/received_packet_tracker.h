@@ -13,14 +13,13 @@
 #include "base/instant.h"
 #include "proto/recovery/ack_frame.h"
 #include "proto/recovery/packet_number.h"
+#include "proto/recovery/tunables.h"
 
 namespace ginnel::recovery {
 
 class ReceivedPacketTracker {
  public:
-  // ACKs are spaced this far apart, unless kAckThreshold packets are waiting.
-  static constexpr Nanoseconds kMaxAckDelay = 4ms;
-  static constexpr int kAckThreshold = 24;
+  static constexpr Nanoseconds kMaxAckDelay = kTunables.recovery.max_ack_delay;
 
   // A packet number this far behind means that the peer has restarted its numbering.
   static constexpr PacketNumber kRestartThreshold = 1 << 20;
@@ -38,16 +37,14 @@ class ReceivedPacketTracker {
   std::size_t write_ack(Instant now, Bytes out);
 
  private:
-  static constexpr int kRangeRepeats = 10;  // counted from the range's last change
   struct Range {
     PacketNumber first = 0;
     PacketNumber last = 0;
-    int repeats_left = kRangeRepeats;
+    int repeats_left = kTunables.recovery.range_repeats;
   };
   bool insert(PacketNumber number);
   void erase(std::size_t index);
 
-  static constexpr int kFeedbackRepeats = 3;  // to tolerate ACK loss
   struct Feedback {
     std::uint32_t value = 0;
     int repeats_left = 0;

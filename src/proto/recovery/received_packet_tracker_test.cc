@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::recovery {
 namespace {
 
@@ -47,7 +49,7 @@ TEST(ReceivedPacketTracker, AcksAtOnceAfterPauseOrManyPackets) {
   tracker.add(now, 1);
   EXPECT_EQ(tracker.next_ack(), now);
   take_ack(tracker, now);
-  for (std::uint32_t i = 0; i < ReceivedPacketTracker::kAckThreshold; ++i) {
+  for (std::uint32_t i = 0; i < kTunables.recovery.ack_threshold; ++i) {
     EXPECT_NE(tracker.next_ack(), now);
     tracker.add(now, 2 + i);
   }

@@ -3,12 +3,13 @@
 #include <algorithm>
 
 #include "base/instant.h"
+#include "proto/recovery/tunables.h"
 
 namespace ginnel::recovery {
 
 class RttEstimator {
  public:
-  static constexpr Nanoseconds kInitialRtt = 100ms;
+  static constexpr Nanoseconds kInitialRtt = kTunables.recovery.initial_rtt;
 
   explicit RttEstimator(Nanoseconds initial = kInitialRtt)
       : smoothed_rtt_(initial), rttvar_(initial / 2), latest_rtt_(initial) {}

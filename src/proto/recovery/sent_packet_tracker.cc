@@ -1,15 +1,12 @@
 #include "proto/recovery/sent_packet_tracker.h"
 
 #include "base/assert.h"
+#include "proto/recovery/tunables.h"
 
 namespace ginnel::recovery {
 namespace {
 
 constexpr std::size_t kRingMin = 8;
-constexpr Nanoseconds kReorderWindowMin = 2ms;
-constexpr Nanoseconds kReorderHalfLife = 10s;
-// Covers the peer's ACK delay and scheduling latency at both ends.
-constexpr Nanoseconds kAckSlack = 6ms;
 constexpr double kRateMax = 1e10;  // bytes per second; bounds forged ACKs
 
 }  // namespace
@@ -132,7 +129,8 @@ void SentPacketTracker::detect_spurious_losses(const AckFrame& ack, PacketNumber
         lost = 0;
         ++spurious_losses_;
         reorder_window_ =
-            std::min(std::max(reorder_window_ * 2, kReorderWindowMin), rtt_.smoothed_rtt());
+            std::min(std::max(reorder_window_ * 2, kTunables.recovery.reorder_window_min),
+                     rtt_.smoothed_rtt());
         reordered_at_ = last_sent_;
         break;
       }
@@ -144,21 +142,23 @@ void SentPacketTracker::detect_spurious_losses(const AckFrame& ack, PacketNumber
 
 Nanoseconds SentPacketTracker::loss_delay() const {
   const Nanoseconds rtt = rtt_.conservative_rtt();
-  return rtt + std::max(rtt / 8, kAckSlack) + reorder_window_;
+  return rtt + std::max(rtt / 8, kTunables.recovery.ack_slack) + reorder_window_;
 }
 
 void SentPacketTracker::detect_losses(Instant now) {
   // RFC 8985 section 6.2. The window may have grown while a pause inflated the RTT.
   reorder_window_ = std::min(reorder_window_, rtt_.smoothed_rtt());
-  if (reorder_window_ > 0ns && now - reordered_at_ > kReorderHalfLife) {
-    reorder_window_ = reorder_window_ < kReorderWindowMin ? 0ns : reorder_window_ / 2;
+  if (reorder_window_ > 0ns && now - reordered_at_ > kTunables.recovery.reorder_half_life) {
+    reorder_window_ =
+        reorder_window_ < kTunables.recovery.reorder_window_min ? 0ns : reorder_window_ / 2;
     reordered_at_ = now;
   }
   for (; oldest_ < largest_acked_; ++oldest_) {
     const Packet& packet = at(oldest_);
     if (!packet.in_flight) continue;
-    const bool exceeds_threshold = largest_acked_ - oldest_ >= kPacketThreshold &&
-                                   at(largest_acked_).sent_at - packet.sent_at >= reorder_window_;
+    const bool exceeds_threshold =
+        largest_acked_ - oldest_ >= kTunables.recovery.packet_threshold &&
+        at(largest_acked_).sent_at - packet.sent_at >= reorder_window_;
     if (!exceeds_threshold && now - packet.sent_at < loss_delay()) return;
     last_lost_[static_cast<std::size_t>(packets_lost_++ % last_lost_.size())] = oldest_;
     resolve(oldest_, true);

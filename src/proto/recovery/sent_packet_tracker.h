@@ -81,8 +81,6 @@ class SentPacketTracker {
   const RttEstimator& rtt() const { return rtt_; }
 
  private:
-  static constexpr PacketNumber kPacketThreshold = 3;
-
   Packet& at(PacketNumber number) {
     return packets_[static_cast<std::size_t>(number & (packets_.size() - 1))];
   }

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/instant.h"
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/headroom_estimator.h"
 
 namespace ginnel::tunnel_arq {
@@ -15,9 +16,9 @@ class CoDel {
     Nanoseconds rtt{0};
     Nanoseconds headroom{0};  // extra queue to cover retransmission stalls
 
-    Nanoseconds target() const { return kBaseTarget + rtt + headroom; }
+    Nanoseconds target() const { return kTunables.queue.codel_target + rtt + headroom; }
     // The queue is limited to what drains in this time.
-    Nanoseconds max_sojourn() const { return target() + rtt + kInterval; }
+    Nanoseconds max_sojourn() const { return target() + rtt + kTunables.queue.codel_interval; }
   };
 
   // Returns true if the packet should be marked or dropped. `has_more` is whether the queue is
@@ -31,7 +32,7 @@ class CoDel {
       count_ = 0;
       return false;
     }
-    const Nanoseconds interval = params.rtt * 3 + kInterval;
+    const Nanoseconds interval = params.rtt * 3 + kTunables.queue.codel_interval;
     if (above_target_since_ == Instant{}) {
       above_target_since_ = now;
       drop_next_ = now + interval;
@@ -49,9 +50,6 @@ class CoDel {
   bool has_headroom() const { return headroom_.has_headroom(); }
 
  private:
-  static constexpr Nanoseconds kBaseTarget = 40ms;
-  static constexpr Nanoseconds kInterval = 100ms;
-
   Instant above_target_since_{};  // zero while below the target
   Instant drop_next_{};
   std::uint32_t count_ = 0;

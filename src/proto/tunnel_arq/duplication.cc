@@ -2,40 +2,28 @@
 
 #include <utility>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::tunnel_arq {
-namespace {
-
-// Loss counts as bursty if its bursts are this many times as long as those of independent losses.
-constexpr double kBursty = 1.25;
-// Longer bursts are outages, where duplication cannot help.
-constexpr double kDenseBurstMax = 12;
-// Above this loss rate or queueing delay, duplicates could overload the path.
-constexpr double kDenseLossMax = 0.12;
-constexpr Nanoseconds kDenseQueueMax = 35ms;
-// Cooldown after congestion, longer if it recurs immediately. Both are short, since a bulk transfer
-// may have caused the queue.
-constexpr Nanoseconds kShortCooldown = 2s;
-constexpr Nanoseconds kRelapseWindow = 2s;
-constexpr Nanoseconds kLongCooldown = 15s;
-// On a saturated path, copies would displace data.
-constexpr Nanoseconds kSaturationHoldoff = 1s;
-
-}  // namespace
 
 std::uint8_t DuplicationPolicy::copies(Instant now, const congestion::PathStats& path) {
   const bool is_bursty =
-      path.loss >= kSignificantLoss && path.loss_burst_length * (1 - path.loss) > kBursty;
+      path.loss >= kTunables.redundancy.loss_min &&
+      path.loss_burst_length * (1 - path.loss) > kTunables.duplication.bursty_ratio;
   const bool is_congested =
-      path.loss > kDenseLossMax || path.smoothed_rtt - path.min_rtt > kDenseQueueMax;
+      path.loss > kTunables.duplication.dense_loss_max ||
+      path.smoothed_rtt - path.min_rtt > kTunables.duplication.dense_queue_max;
   if (std::exchange(is_dense_, false) && is_congested)
     dense_suspended_until_ =
-        now + (now - dense_suspended_until_ < kRelapseWindow ? kLongCooldown : kShortCooldown);
+        now + (now - dense_suspended_until_ < kTunables.duplication.relapse_window
+                   ? kTunables.duplication.long_cooldown
+                   : kTunables.duplication.short_cooldown);
   guard_.update(now, path);
   if (guard_.suppresses_copies()) return 0;
   if (!is_bursty || is_congested || now < dense_suspended_until_) return copies_for_loss(path.loss);
-  is_dense_ =
-      now - path.saturated_at > kSaturationHoldoff && path.loss_burst_length < kDenseBurstMax;
-  return is_dense_ ? kCopiesDense : kCopiesSpaced;
+  is_dense_ = now - path.saturated_at > kTunables.duplication.saturation_holdoff &&
+              path.loss_burst_length < kTunables.duplication.dense_burst_max;
+  return is_dense_ ? kTunables.duplication.dense_copies : kTunables.duplication.spaced_copies;
 }
 
 }  // namespace ginnel::tunnel_arq

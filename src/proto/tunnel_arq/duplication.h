@@ -3,24 +3,18 @@
 #include <array>
 #include <cstdint>
 
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/duplication_guard.h"
 
 namespace ginnel::tunnel_arq {
-
-// Minimum loss rate at which duplication is worth its overhead.
-inline constexpr double kSignificantLoss = 0.003;
-// Spaced copies follow the original after 5, 13 and 30 ms. Dense copies, for loss bursts that span
-// a number of packets rather than a time, follow every 5 ms up to 30 ms. A last one at 60 ms limits
-// head-of-line blocking of later messages.
-inline constexpr std::array<Nanoseconds, 4> kCopyGaps = {5ms, 8ms, 17ms, 30ms};
-inline constexpr std::uint8_t kCopiesSpaced = 3;
-inline constexpr std::uint8_t kCopiesDense = 7;
 
 // The number of copies for independent losses. Targets a residual loss of 1e-4 for `loss` up to
 // 0.1, since each residual loss blocks an RTT of messages. The second copy starts at 0.5% rather
 // than 1%, because the estimate there rests on only about ten losses.
 constexpr std::uint8_t copies_for_loss(double loss) {
-  return loss < kSignificantLoss ? 0 : loss < 0.005 ? 1 : loss < 0.046 ? 2 : kCopiesSpaced;
+  if (loss < kTunables.redundancy.loss_min) return 0;
+  if (loss < kTunables.duplication.second_copy_loss) return 1;
+  return loss < kTunables.duplication.third_copy_loss ? 2 : kTunables.duplication.spaced_copies;
 }
 
 // Chooses the number of copies for a path: copies_for_loss(), more under bursty loss, and none if
@@ -42,11 +36,12 @@ class DuplicateSchedule {
   explicit DuplicateSchedule(std::uint8_t count) : count_(count) {}
 
   bool empty() const { return scheduled_ == count_; }
-  // Consumes a copy and returns the index of its delay in kCopyGaps. Requires !empty().
+  // Consumes a copy and returns the index of its delay in kTunables.duplication.gaps. Requires
+  // !empty().
   std::size_t next_gap_index() {
     const std::size_t before = scheduled_++;
-    if (count_ <= kCopiesSpaced) return before;
-    return empty() ? kCopyGaps.size() - 1 : 0;
+    if (count_ <= kTunables.duplication.spaced_copies) return before;
+    return empty() ? kTunables.duplication.gaps.size() - 1 : 0;
   }
 
  private:

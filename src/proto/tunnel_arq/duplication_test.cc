@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/redundancy_budget.h"
 
 namespace ginnel::tunnel_arq {
@@ -14,14 +15,14 @@ constexpr congestion::PathStats kBurstyPath{
 std::vector<std::int64_t> send_times_ms(DuplicateSchedule copies) {
   std::vector<std::int64_t> out;
   for (Nanoseconds at{}; !copies.empty();)
-    out.push_back((at += kCopyGaps[copies.next_gap_index()]) / 1ms);
+    out.push_back((at += kTunables.duplication.gaps[copies.next_gap_index()]) / 1ms);
   return out;
 }
 
 TEST(DuplicateSchedule, FollowsCopyGaps) {
-  EXPECT_EQ(send_times_ms(DuplicateSchedule(kCopiesSpaced)),
+  EXPECT_EQ(send_times_ms(DuplicateSchedule(kTunables.duplication.spaced_copies)),
             (std::vector<std::int64_t>{5, 13, 30}));
-  EXPECT_EQ(send_times_ms(DuplicateSchedule(kCopiesDense)),
+  EXPECT_EQ(send_times_ms(DuplicateSchedule(kTunables.duplication.dense_copies)),
             (std::vector<std::int64_t>{5, 10, 15, 20, 25, 30, 60}));
 }
 
@@ -31,12 +32,14 @@ TEST(DuplicationPolicy, DenseOnlyForBurstyLossOnUncongestedPath) {
     change(path);
     return DuplicationPolicy().copies(kLater, path);
   };
-  EXPECT_EQ(with([](auto&) {}), kCopiesDense);
+  EXPECT_EQ(with([](auto&) {}), kTunables.duplication.dense_copies);
   EXPECT_EQ(with([](auto& path) { path.loss_burst_length = 1.05; }), 2);
   EXPECT_EQ(with([](auto& path) { path.loss = 0.001; }), 0);
-  EXPECT_EQ(with([](auto& path) { path.loss = 0.2; }), kCopiesSpaced);
-  EXPECT_EQ(with([](auto& path) { path.loss_burst_length = 16; }), kCopiesSpaced);
-  EXPECT_EQ(with([](auto& path) { path.saturated_at = kLater; }), kCopiesSpaced);
+  EXPECT_EQ(with([](auto& path) { path.loss = 0.2; }), kTunables.duplication.spaced_copies);
+  EXPECT_EQ(with([](auto& path) { path.loss_burst_length = 16; }),
+            kTunables.duplication.spaced_copies);
+  EXPECT_EQ(with([](auto& path) { path.saturated_at = kLater; }),
+            kTunables.duplication.spaced_copies);
 }
 
 TEST(DuplicationPolicy, RepeatedCongestionExtendsCooldown) {
@@ -44,23 +47,23 @@ TEST(DuplicationPolicy, RepeatedCongestionExtendsCooldown) {
   queued.smoothed_rtt = 140ms;
   DuplicationPolicy policy;
   for (const Instant now : {kLater, kLater + 3s}) {
-    EXPECT_EQ(policy.copies(now, kBurstyPath), kCopiesDense);
+    EXPECT_EQ(policy.copies(now, kBurstyPath), kTunables.duplication.dense_copies);
     EXPECT_EQ(policy.copies(now, queued), 2);
     EXPECT_EQ(policy.copies(now + 1s, kBurstyPath), 2);
   }
   EXPECT_EQ(policy.copies(kLater + 10s, kBurstyPath), 2);
-  EXPECT_EQ(policy.copies(kLater + 20s, kBurstyPath), kCopiesDense);
+  EXPECT_EQ(policy.copies(kLater + 20s, kBurstyPath), kTunables.duplication.dense_copies);
 }
 
 TEST(RedundancyBudget, LowRatioOrBalanceDisablesDenseCopies) {
   RedundancyBudget metered, standard;
   metered.set_ratio(0.1);
-  metered.set_copies(kCopiesDense);
-  EXPECT_EQ(metered.copies(), kCopiesSpaced);
-  standard.set_copies(kCopiesDense);
-  EXPECT_EQ(standard.copies(), kCopiesDense);
+  metered.set_copies(kTunables.duplication.dense_copies);
+  EXPECT_EQ(metered.copies(), kTunables.duplication.spaced_copies);
+  standard.set_copies(kTunables.duplication.dense_copies);
+  EXPECT_EQ(standard.copies(), kTunables.duplication.dense_copies);
   standard.spend(60'000);
-  EXPECT_EQ(standard.copies(), kCopiesSpaced);
+  EXPECT_EQ(standard.copies(), kTunables.duplication.spaced_copies);
 }
 
 }  // namespace

@@ -4,33 +4,22 @@
 #include <cmath>
 
 #include "proto/recovery/rtt_estimator.h"
+#include "proto/recovery/tunables.h"
 
 namespace ginnel::tunnel_arq {
-namespace {
-
-// The FEC ratio must exceed the loss rate, or unrecovered packets accumulate.
-constexpr double kFecRatioMin = 0.025;
-constexpr double kFecRatioPerLoss = 1.25;
-constexpr double kFecLossMax = 0.16;          // more would exceed the decoder's row limit
-constexpr double kBaselineBurstLength = 1.2;  // typical estimate for independent losses
-constexpr int kTailMax = 6;
-constexpr double kFecLossMin = 0.003;
-constexpr Nanoseconds kFlushDelayMin = 4ms;
-constexpr Nanoseconds kFlushDelayMax = 20ms;
-constexpr Nanoseconds kTailGap = 1ms;
-
-}  // namespace
 
 void FecScheduler::set_path(double loss, double burst, Nanoseconds rtt) {
-  is_effective_ = loss >= kFecLossMin && loss <= kFecLossMax;
+  is_effective_ = loss >= kTunables.redundancy.loss_min && loss <= kTunables.fec.loss_max;
   // Bursty loss needs a larger margin.
-  const double burstiness = std::max(burst * (1 - loss) / kBaselineBurstLength, 1.);
-  const double fec_ratio =
-      kFecRatioMin * std::sqrt(burstiness) + kFecRatioPerLoss * std::min(loss, kFecLossMax);
+  const double burstiness = std::max(burst * (1 - loss) / kTunables.fec.baseline_burst_length, 1.);
+  const double fec_ratio = kTunables.fec.ratio_min * std::sqrt(burstiness) +
+                           kTunables.fec.ratio_per_loss * std::min(loss, kTunables.fec.loss_max);
   packets_per_repair_ = static_cast<std::size_t>(1 / fec_ratio);
   tail_repairs_ =
-      std::max(1 + (loss > 0.03) + (loss > 0.08), std::min(static_cast<int>(burstiness), kTailMax));
-  flush_delay_ = std::clamp<Nanoseconds>(rtt / 8, kFlushDelayMin, kFlushDelayMax);
+      std::max(1 + (loss > kTunables.fec.second_tail_loss) + (loss > kTunables.fec.third_tail_loss),
+               std::min(static_cast<int>(burstiness), kTunables.fec.tail_max));
+  flush_delay_ = std::clamp<Nanoseconds>(rtt / 8, kTunables.fec.flush_delay_min,
+                                         kTunables.fec.flush_delay_max);
 }
 
 void FecScheduler::add(Instant now, const Frame& frame, Slot slot, bool is_bulk) {
@@ -54,7 +43,8 @@ std::size_t FecScheduler::write(Instant now, std::uint32_t number, std::uint8_t 
     const bool has_paused = state.flush_delay <= now;
     if (!has_paused && state.encoder.unprotected() < packets_per_repair_) continue;
     const std::size_t size = state.encoder.write(number, flow, incarnation, out);
-    if (has_paused) state.flush_delay = --state.tail_repairs > 0 ? now + kTailGap : kNever;
+    if (has_paused)
+      state.flush_delay = --state.tail_repairs > 0 ? now + kTunables.fec.tail_gap : kNever;
     if (size > 0) return size;
   }
   return 0;

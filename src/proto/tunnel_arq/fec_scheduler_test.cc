@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::tunnel_arq {
 namespace {
 
@@ -25,7 +27,7 @@ TEST(FecScheduler, EvictsIdleFlow) {
     scheduler.add(Instant{}, Frame{0, flow, 0, Ordering::kLongWait, 1, packet}, Slot(0), true);
   }
   std::uint32_t seq = 1;
-  for (; seq < 2 * FlowCache<FecDecoder, 1>::kEvictionAge; ++seq) {
+  for (; seq < 2 * kTunables.fec.eviction_age; ++seq) {
     scheduler.add(Instant{}, Frame{0, flow, 0, Ordering::kLongWait, seq, packet}, Slot(0), true);
   }
   EXPECT_EQ(scheduler.find_slot(flow, seq - 1), Slot(0));

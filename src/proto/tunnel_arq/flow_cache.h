@@ -1,5 +1,5 @@
 // Small LRU cache of expensive per-flow state. To prevent thrashing, an entry is evicted only after
-// kEvictionAge packets of other flows.
+// kTunables.fec.eviction_age packets of other flows.
 //
 //   if (FecDecoder* decoder = decoders.acquire(flow, is_bulk ? 8 : 0)) ...
 #pragma once
@@ -7,13 +7,13 @@
 #include <array>
 #include <cstdint>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::tunnel_arq {
 
 template <class Value, std::size_t kCount>
 class FlowCache {
  public:
-  static constexpr std::uint64_t kEvictionAge = 4096;
-
   struct Entry {
     std::uint16_t flow = 0;
     std::uint64_t last_use = 0;  // 0 if unused
@@ -45,7 +45,8 @@ class FlowCache {
   auto claim(std::uint16_t flow, std::size_t count) {
     const auto oldest =
         std::ranges::min_element(entries_.begin(), entries_.begin() + count, {}, &Entry::last_use);
-    if (oldest->last_use > 0 && uses_ - oldest->last_use < kEvictionAge) return entries_.end();
+    if (oldest->last_use > 0 && uses_ - oldest->last_use < kTunables.fec.eviction_age)
+      return entries_.end();
     *oldest = {.flow = flow};
     return oldest;
   }

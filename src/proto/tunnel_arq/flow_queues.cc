@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::tunnel_arq {
 
 void FlowQueues::push(std::uint16_t flow, Item item, bool is_tcp) {
@@ -13,15 +15,16 @@ void FlowQueues::push(std::uint16_t flow, Item item, bool is_tcp) {
   queue.is_active = true;
   queue.is_tcp = is_tcp;
   tcp_flows_ += is_tcp;
-  queue.deficit = kQuantumBytes;
+  queue.deficit = kTunables.queue.quantum_bytes;
   new_flows_.push(flow);
 }
 
 // `queue` must not be in either list.
 std::int64_t FlowQueues::quantum_for(const Queue& queue) const {
-  if (queue.is_tcp) return kQuantumBytes;
+  if (queue.is_tcp) return kTunables.queue.quantum_bytes;
   const std::size_t weight = tcp_flows_ / (active_flows() + 1 - tcp_flows_);
-  return kQuantumBytes * static_cast<std::int64_t>(std::clamp<std::size_t>(weight, 1, kWeightMax));
+  return kTunables.queue.quantum_bytes *
+         static_cast<std::int64_t>(std::clamp<std::size_t>(weight, 1, kTunables.queue.weight_max));
 }
 
 std::optional<std::uint16_t> FlowQueues::next() {

@@ -32,9 +32,6 @@ class FlowQueues {
   std::size_t bytes(std::uint16_t flow) const { return queues_[flow].bytes; }
 
  private:
-  static constexpr std::int64_t kQuantumBytes = 1514;
-  static constexpr std::size_t kWeightMax = 32;
-
   struct Queue {
     Fifo<Item> items;
     std::size_t bytes = 0;

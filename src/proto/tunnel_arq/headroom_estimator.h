@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/instant.h"
+#include "proto/recovery/tunables.h"
 
 namespace ginnel::tunnel_arq {
 
@@ -15,23 +16,18 @@ class HeadroomEstimator {
   void on_dequeue(Instant now, bool has_long_sojourn, bool has_more, Nanoseconds rtt) {
     const Nanoseconds elapsed = now - std::exchange(last_dequeue_at_, now);
     if (std::exchange(is_empty_, !has_more)) idle_ += elapsed;
-    idle_ = std::max(idle_ - elapsed / kIdleDivisor, 0ns);
+    idle_ = std::max(idle_ - elapsed / kTunables.fec.idle_divisor, 0ns);
     if (!has_long_sojourn || !has_more) short_sojourn_at_ = now;
-    if (now - short_sojourn_at_ > kStallRtts * rtt) {
+    if (now - short_sojourn_at_ > kTunables.fec.stall_rtts * rtt) {
       has_headroom_ = true;
       idle_ = 0ns;
     }
-    if (idle_ > kStallRtts * rtt) has_headroom_ = false;
+    if (idle_ > kTunables.fec.stall_rtts * rtt) has_headroom_ = false;
   }
   // True if sojourn times stayed long for several RTTs and the queue has rarely been empty since.
   bool has_headroom() const { return has_headroom_; }
 
  private:
-  // Longer than a single stall or the backlog that follows it.
-  static constexpr int kStallRtts = 3;
-  // FEC wastes up to 1/20 of the bandwidth, so that much idle time is acceptable.
-  static constexpr int kIdleDivisor = 20;
-
   Instant last_dequeue_at_{};
   Instant short_sojourn_at_{};
   Nanoseconds idle_{0};  // time with an empty queue, beyond that fraction

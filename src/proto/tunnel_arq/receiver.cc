@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::tunnel_arq {
 namespace {
 
@@ -11,17 +13,6 @@ constexpr std::uint32_t kAheadMax = Receiver::kCapacityMax;
 // seen.
 constexpr std::uint32_t kInitialLookback = 256;
 constexpr std::uint32_t kSeqMask = Frame::kSeqModulus - 1;
-// Added to the reorder timeout to cover loss detection, which takes up to 10 ms.
-constexpr Nanoseconds kSlack = 15ms;
-// Packets this large indicate a bulk flow, which may use FEC.
-constexpr std::size_t kBulkPacketBytes = 1000;
-// Releasing more at once would overflow the application's socket buffer (208 KB on Linux including
-// overhead, about 90 packets).
-constexpr std::uint32_t kShortWaitBytesMax = 48 * 1024;
-constexpr std::uint64_t kFeedbackRepeatInterval = 16;
-constexpr int kLongWaitRtts = 6;
-constexpr Nanoseconds kLongWaitMin = 400ms;
-constexpr Nanoseconds kLongWaitMax = 5s;
 
 constexpr std::uint32_t distance(std::uint32_t from, std::uint32_t to) {
   return (to - from) & kSeqMask;
@@ -45,8 +36,9 @@ void Receiver::grow_capacity(std::size_t capacity) {
 }
 
 Nanoseconds Receiver::reorder_timeout(Ordering order) const {
-  if (order != Ordering::kLongWait) return rtt_ * 3 / 2 + kSlack;
-  return std::clamp(rtt_ * kLongWaitRtts, kLongWaitMin, kLongWaitMax);
+  if (order != Ordering::kLongWait) return rtt_ * 3 / 2 + kTunables.arq.short_wait_slack;
+  return std::clamp(rtt_ * kTunables.arq.long_wait_rtts, kTunables.arq.long_wait_min,
+                    kTunables.arq.long_wait_max);
 }
 
 Result<Receiver::Received, Drop> Receiver::receive(Instant now, ConstBytes body) {
@@ -114,8 +106,8 @@ Result<Receiver::Received, Drop> Receiver::handle_duplicate(const Frame& frame) 
   ++stats_.duplicates;
   Flow& flow = flows_[frame.flow];
   // Repeat periodically, since feedback may be lost.
-  const bool should_report =
-      flow.reported_seq != flow.next_seq || stats_.duplicates % kFeedbackRepeatInterval == 0;
+  const bool should_report = flow.reported_seq != flow.next_seq ||
+                             stats_.duplicates % kTunables.arq.feedback_repeat_interval == 0;
   if (frame.order == Ordering::kLongWait && should_report) {
     flow.reported_seq = flow.next_seq;
     feedback_.push(Feedback{frame.flow, true, flow.next_seq}.bits());
@@ -170,7 +162,8 @@ bool Receiver::buffer_packet(Instant now, const Frame& frame, bool is_delivered)
   if (!flow.is_blocked) blocked_.push_back(frame.flow);
   flow.is_blocked = true;
   flow.bytes += static_cast<std::uint32_t>(store_.packet(slot).size());
-  if (frame.order == Ordering::kShortWait && flow.bytes > kShortWaitBytesMax) skip_gap(frame.flow);
+  if (frame.order == Ordering::kShortWait && flow.bytes > kTunables.arq.short_wait_bytes_max)
+    skip_gap(frame.flow);
   return true;
 }
 
@@ -240,7 +233,7 @@ void Receiver::handle_timeout(Instant now) {
 
 void Receiver::feed_decoder(Instant now, const Frame& frame) {
   const bool is_fec = frame.order == Ordering::kFec;
-  const bool is_bulk = !is_fec && frame.packet.size() >= kBulkPacketBytes;
+  const bool is_bulk = !is_fec && frame.packet.size() >= kTunables.fec.bulk_packet_bytes;
   const std::size_t allowed = capacity_ / SourceWindow::kCapacity;
   FecDecoder* const decoder = decoders_.acquire(frame.flow, is_bulk ? allowed : 0);
   lacks_decoder_ = decoder == nullptr && is_bulk && allowed < kDecoders;

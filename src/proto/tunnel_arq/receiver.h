@@ -16,6 +16,7 @@
 #include <optional>
 
 #include "base/instant.h"
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/fec_codec.h"
 #include "proto/tunnel_arq/fifo.h"
 #include "proto/tunnel_arq/flow_cache.h"
@@ -134,7 +135,7 @@ class Receiver {
   std::optional<std::uint8_t> incarnation_;
   std::uint32_t largest_number_ = 0;
   std::optional<Instant> next_expiry_;  // lower bound on the earliest expiry
-  Nanoseconds rtt_ = 200ms;
+  Nanoseconds rtt_ = kTunables.arq.initial_rtt;
   Stats stats_;
 };
 

@@ -2,21 +2,14 @@
 
 #include <algorithm>
 
+#include "proto/recovery/tunables.h"
+
 namespace ginnel::tunnel_arq {
 namespace {
 
 constexpr std::size_t kNumbers = recovery::SentPacketTracker::kPacketsMax;
-constexpr Nanoseconds kRetransmitAgeMax = 30s;
-constexpr Nanoseconds kExcessSojournMax = 2s;  // beyond CoDel's max_sojourn
 // Limits amplification through forged ACKs.
 constexpr int kRetransmitsMax = 12;
-constexpr int kProbesMax = 2;
-// After this many consecutive sparse bytes, bulk flows get a third as many.
-constexpr std::size_t kSparseBurstBytes = 4500;
-constexpr std::size_t kSparseWeight = 3;
-constexpr Nanoseconds kPeerTimeout = 15s;
-// Above this loss rate, repeatedly lost packets are duplicated.
-constexpr double kLossHigh = 0.02;
 
 bool is_due(Instant now, const auto& waiting) {
   return !waiting.empty() && waiting.front().at <= now;
@@ -53,7 +46,7 @@ void Sender::shrink_to(std::size_t capacity) {
 // Tolerates extra queueing for TCP on a lossy path, because TCP stalls for one RTT per
 // retransmission, or two if the retransmission is lost as well.
 CoDel::Params Sender::codel_params(Ordering order) const {
-  const bool waits = order == Ordering::kLongWait && path_.loss >= kSignificantLoss;
+  const bool waits = order == Ordering::kLongWait && path_.loss >= kTunables.redundancy.loss_min;
   return {path_.rtt, waits ? path_.rtt * 3 / 2 : 0ns};
 }
 
@@ -84,12 +77,12 @@ std::size_t Sender::write(Instant now, recovery::PacketNumber number, Bytes out)
 
 // The queue's reference to the slot passes to the transmission.
 Slot Sender::next_slot(Instant now) {
-  if (sparse_debt_ < kSparseBurstBytes) {
+  if (sparse_debt_ < kTunables.queue.sparse_burst_bytes) {
     if (const Slot sparse = next_sparse(now); sparse != kNoSlot) return sparse;
   }
   const Slot bulk = next_bulk(now);
   const std::size_t paid =
-      bulk == kNoSlot ? sparse_debt_ : kSparseWeight * store_.packet(bulk).size();
+      bulk == kNoSlot ? sparse_debt_ : kTunables.queue.sparse_weight * store_.packet(bulk).size();
   sparse_debt_ -= std::min(sparse_debt_, paid);
   return bulk != kNoSlot ? bulk : next_sparse(now);
 }
@@ -159,9 +152,11 @@ bool Sender::apply_aqm(Instant now, Slot slot) {
     return true;
   // Drop the backlog left by a large bandwidth decrease, which would otherwise inflate TCP's RTT
   // estimate and its backoff.
-  const bool is_far_behind = static_cast<double>(queues_.bytes(meta.flow)) >
-                             path_.rate * to_seconds(params.max_sojourn() + kExcessSojournMax / 2);
-  if (is_far_behind && now - meta.enqueued_at > params.max_sojourn() + kExcessSojournMax)
+  const bool is_far_behind =
+      static_cast<double>(queues_.bytes(meta.flow)) >
+      path_.rate * to_seconds(params.max_sojourn() + kTunables.queue.excess_sojourn_max / 2);
+  if (is_far_behind &&
+      now - meta.enqueued_at > params.max_sojourn() + kTunables.queue.excess_sojourn_max)
     return true;
   if (!flows_[meta.flow].codel.on_dequeue(now, now - meta.enqueued_at, has_more, params))
     return false;
@@ -240,13 +235,14 @@ void Sender::schedule_copy(Instant now, Slot slot) {
   if (meta.copies.empty()) return;
   ++meta.refs;
   const std::size_t stage = meta.copies.next_gap_index();
-  (meta.is_sparse ? copies_[stage] : copies_.back()).push({now + kCopyGaps[stage], slot});
+  (meta.is_sparse ? copies_[stage] : copies_.back())
+      .push({now + kTunables.duplication.gaps[stage], slot});
 }
 
-// Returns true after kPeerTimeout without an ACK. By then, the tunneled TCP connections have
-// retransmitted on their own.
+// Returns true after kTunables.arq.peer_timeout without an ACK. By then, the tunneled TCP
+// connections have retransmitted on their own.
 bool Sender::is_peer_unresponsive(Instant now) const {
-  return unacked_since_ && now - *unacked_since_ > kPeerTimeout;
+  return unacked_since_ && now - *unacked_since_ > kTunables.arq.peer_timeout;
 }
 
 void Sender::discard_all() {
@@ -315,7 +311,7 @@ bool Sender::needs_copy(const Meta& meta) const {
   const auto waiting = static_cast<double>(queues_.bytes(meta.flow));
   const bool can_wait =
       meta.order == Ordering::kLongWait && waiting > path_.rate * to_seconds(path_.rtt);
-  return path_.loss > kLossHigh && meta.retransmits > (can_wait ? 2 : 1);
+  return path_.loss > kTunables.arq.high_loss && meta.retransmits > (can_wait ? 2 : 1);
 }
 
 bool Sender::is_last(const Meta& meta) const {
@@ -326,7 +322,9 @@ bool Sender::should_retransmit(Instant now, const Meta& meta) const {
   if (meta.retransmits >= kRetransmitsMax) return false;
   if (meta.is_pure_ack) return is_last(meta);  // otherwise superseded
   const Nanoseconds age = now - meta.enqueued_at;
-  return age < (meta.order == Ordering::kLongWait ? kRetransmitAgeMax : path_.rtt * 5 / 2 + 50ms);
+  return age < (meta.order == Ordering::kLongWait
+                    ? kTunables.arq.retransmit_age_max
+                    : path_.rtt * 5 / 2 + kTunables.arq.retransmit_slack);
 }
 
 void Sender::release(Slot slot) {
@@ -335,7 +333,7 @@ void Sender::release(Slot slot) {
 
 std::size_t Sender::write_probe(Instant now, recovery::PacketNumber number, Bytes out) {
   const Slot slot = slot_by_number_.empty() ? kNoSlot : slot_by_number_[last_number_ % kNumbers];
-  if (slot == kNoSlot || store_.meta(slot).probes >= kProbesMax) return 0;
+  if (slot == kNoSlot || store_.meta(slot).probes >= kTunables.arq.probes_max) return 0;
   ++store_.meta(slot).probes;
   ++store_.meta(slot).refs;
   const std::size_t size = transmit(now, number, slot, out);

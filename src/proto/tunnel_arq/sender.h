@@ -24,6 +24,7 @@
 
 #include "base/instant.h"
 #include "proto/recovery/sent_packet_tracker.h"
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/codel.h"
 #include "proto/tunnel_arq/duplication.h"
 #include "proto/tunnel_arq/fec_scheduler.h"
@@ -42,7 +43,7 @@ class Sender {
 
   struct PathParams {
     double rate = 0;  // bytes per second; 0 if unknown
-    Nanoseconds rtt = 200ms;
+    Nanoseconds rtt = kTunables.arq.initial_rtt;
     double loss = 0;                              // 0..1
     double random_loss = loss;                    // excludes queue drops; determines the FEC ratio
     double burst = 1;                             // mean loss burst length
@@ -145,7 +146,7 @@ class Sender {
   };
   // Slots reserved for sparse flows.
   static constexpr std::size_t kSparseReserve = 256;
-  static constexpr std::size_t kStages = kCopyGaps.size();
+  static constexpr std::size_t kStages = kTunables.duplication.gaps.size();
 
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
   void release_acks(Instant now);

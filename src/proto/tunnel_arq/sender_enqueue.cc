@@ -1,20 +1,17 @@
 // The enqueue path of Sender: flow classification, ACK thinning and admission.
 #include <algorithm>
 
+#include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/sender.h"
 #include "proto/tunnel_arq/tcp_ack.h"
 
 namespace ginnel::tunnel_arq {
 namespace {
 
-// Flows up to this rate are sparse: terminals, voice calls and connection setup.
-constexpr double kSparseBytesPerSecond = 16'000;
-constexpr float kSparseBucketBytes = 8'000;
 constexpr std::size_t kLowRateQueuedMax = 1024;  // reserves the rest for bulk flows
 // Beyond this, sparse packets go to their per-flow queues, so that a flood of small flows cannot
 // block the priority queue.
 constexpr std::size_t kUrgentMax = 32;
-constexpr std::size_t kQueueBytesMin = 512 * 1024;  // while the rate is not known yet
 
 }  // namespace
 
@@ -89,18 +86,20 @@ void Sender::release_acks(Instant now) {
 bool Sender::update_flow_rate(Instant now, Flow& flow, std::size_t bytes) const {
   const double share =
       queues_.active_flows() > 1 ? path_.rate / static_cast<double>(queues_.active_flows()) : 0;
-  const double rate = share > 0 ? std::min(share, kSparseBytesPerSecond) : kSparseBytesPerSecond;
+  const double rate =
+      share > 0 ? std::min(share, kTunables.queue.sparse_rate) : kTunables.queue.sparse_rate;
   const auto elapsed = static_cast<float>(to_seconds(now - flow.loaded_at) * rate);
   flow.load = std::max(flow.load - elapsed, 0.f) + static_cast<float>(bytes);
   flow.loaded_at = now;
-  flow.load = std::min(flow.load, 2 * kSparseBucketBytes);
-  return flow.load <= kSparseBucketBytes;
+  flow.load = std::min(flow.load, 2 * kTunables.queue.sparse_bucket_bytes);
+  return flow.load <= kTunables.queue.sparse_bucket_bytes;
 }
 
 // The per-flow limit isolates unresponsive flows.
 bool Sender::can_enqueue(std::uint16_t flow, Ordering order, std::size_t bytes) const {
   const double max_sojourn = to_seconds(codel_params(order).max_sojourn());
-  const auto limit = std::max(kQueueBytesMin, static_cast<std::size_t>(path_.rate * max_sojourn));
+  const auto limit =
+      std::max(kTunables.queue.bytes_min, static_cast<std::size_t>(path_.rate * max_sojourn));
   return queues_.bytes(flow) + bytes <= limit && store_.size() < capacity_ - kSparseReserve;
 }
 

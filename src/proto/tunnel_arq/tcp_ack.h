@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/instant.h"
+#include "proto/recovery/tunables.h"
 
 namespace ginnel::tunnel_arq {
 
@@ -37,7 +38,8 @@ class TcpAck {
 // TCP acknowledges every second segment. One ACK per interval conveys the same in a tenth of the
 // bytes.
 inline Nanoseconds ack_thinning_interval(Nanoseconds rtt) {
-  return std::clamp<Nanoseconds>(rtt / 10, 4ms, 16ms);
+  return std::clamp<Nanoseconds>(rtt / 10, kTunables.queue.ack_thinning_min,
+                                 kTunables.queue.ack_thinning_max);
 }
 
 }  // namespace ginnel::tunnel_arq

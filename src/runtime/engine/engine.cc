@@ -11,6 +11,7 @@
 #include "io/entropy.h"
 #include "io/underlay.h"
 #include "node/identity/epoch.h"
+#include "proto/recovery/tunables.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
 #include "runtime/engine/state_loader.h"
@@ -275,7 +276,7 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
 
 void Engine::report_socket_drops(Instant now) {
   if (now < next_drop_check_) return;
-  next_drop_check_ = now + node::LossMeter::kSampleInterval / 2;
+  next_drop_check_ = now + kTunables.meter.sample_interval / 2;
   node_->link_repair().set_socket_drops(now, main_->drops());
 }
 
