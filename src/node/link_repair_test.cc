@@ -406,6 +406,16 @@ TEST_F(NodeLinkRepairTest, DeliversFirstMessageOverRepairedLink) {
   EXPECT_TRUE(wire_.run(5s, [&] { return !bob_->messages.empty(); }));
 }
 
+TEST_F(NodeLinkRepairTest, RegistersAtRttAboveHandshakeRetryInterval) {
+  auto [config, identity] = enroll("carol");
+  const Endpoint distant = next_endpoint();
+  wire_.extra_delay = [distant](const Endpoint& from, const Endpoint& to) -> Nanoseconds {
+    return from == distant || to == distant ? 1100ms : 0ms;
+  };
+  const auto carol = start(std::move(config), std::move(identity), distant, 5);
+  EXPECT_TRUE(wire_.run(60s, [&] { return sees_online(*carol, "bob"); }));
+}
+
 TEST_F(NodeLinkRepairTest, RemembersLossyPathWhileIdle) {
   set_loss(0.05);
   send(1000);

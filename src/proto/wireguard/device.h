@@ -198,6 +198,7 @@ class Device {
   Result<Opened, Drop> handle_unknown(const Arrival& arrival, OpenedInitiation opened,
                                       const Initiation& message);
   Result<Opened, Drop> handle_response(const Arrival& arrival, Bytes bytes);
+  void handle_late_response(Peer& peer, Instant now, const Response& message);
   Result<Opened, Drop> handle_cookie_reply(const Arrival& arrival, Bytes bytes);
   Result<Opened, Drop> handle_data(const Arrival& arrival, Bytes bytes);
   std::optional<Drop> check_macs(const Arrival& arrival, ConstBytes message, ReceiverIndex sender,
@@ -216,6 +217,7 @@ class Device {
   // device_timers.cc
   void start_attempt(Peer& peer, Instant now);
   void send_initiation(Peer& peer, Instant now);
+  void supersede_initiation(Peer& peer, Instant now);
   void retransmit_if_due(Peer& peer, Instant now);
   void abandon_attempt(Peer& peer, Instant now);
   void stop_attempt(Peer& peer);

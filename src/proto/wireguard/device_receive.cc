@@ -1,4 +1,7 @@
 // Device: the receive path.
+#include <algorithm>
+#include <utility>
+
 #include "base/assert.h"
 #include "proto/wireguard/device.h"
 #include "proto/wireguard/padding.h"
@@ -197,7 +200,9 @@ Result<Opened, Drop> Device::handle_response(const Arrival& arrival, Bytes bytes
   if (const auto reason = check_macs(arrival, bytes, message->sender, false)) return Fail(*reason);
   const auto entry = receivers_.find(message->receiver);
   Peer* peer = entry ? find(entry->peer) : nullptr;
-  if (peer == nullptr || !peer->outstanding || peer->outstanding->index != message->receiver) {
+  if (peer == nullptr || !peer->outstanding) return Fail(Drop::kUnknownReceiver);
+  if (peer->outstanding->index != message->receiver) {
+    handle_late_response(*peer, arrival.now, *message);
     return Fail(Drop::kUnknownReceiver);
   }
   const auto keys =
@@ -232,6 +237,27 @@ Result<Opened, Drop> Device::handle_response(const Arrival& arrival, Bytes bytes
   flush_staged(*peer);
   schedule(*peer, arrival.now);
   return Opened{MessageType::kResponse, peer->handle, nullptr, {}};
+}
+
+// Postpones the next retry until the latest initiation can have been answered.
+void Device::handle_late_response(Peer& peer, Instant now, const Response& message) {
+  HandshakeAttempt& attempt = *peer.attempt;
+  const auto old =
+      std::ranges::find(attempt.superseded, message.receiver, &PendingInitiation::index);
+  if (old == attempt.superseded.end() ||
+      !consume_response(old->handshake, local_, peer.keys.preshared, message))
+    return;
+  const Nanoseconds sample = now - old->sent_at;
+  receivers_.release(old->index);
+  attempt.superseded.erase(old);
+  // A single late response may only have waited out a pause.
+  const auto previous = std::exchange(attempt.last_rtt_sample, sample);
+  if (!previous) return;
+  attempt.retry_delay_min = std::min(std::min(*previous, sample) * 5 / 4, config_.rekey_timeout);
+  peer.timers.set(PeerTimer::kRetransmit,
+                  std::max(*peer.timers.deadline(PeerTimer::kRetransmit),
+                           peer.outstanding->sent_at + attempt.retry_delay_min));
+  schedule(peer, now);
 }
 
 // --- 3: cookie reply

@@ -28,15 +28,14 @@ void Device::send_initiation(Peer& peer, Instant now) {
     peer.timers.set(PeerTimer::kRetransmit, now + config_.rekey_timeout);
     return;
   }
-  if (peer.outstanding) receivers_.release(peer.outstanding->index);
-  peer.outstanding.reset();
+  supersede_initiation(peer, now);
   const ReceiverIndex index = receivers_.allocate(peer.handle);
   Initiation message;
   auto handshake = create_initiation(local_, peer.keys, crypto::SessionSecret::generate(rng_),
                                      index, timestamps_.next(wall_at(now)), message);
   GINNEL_ASSERT(handshake.has_value());  // weak keys are rejected in add_peer()
   peer.outstanding =
-      std::make_unique<PendingInitiation>(PendingInitiation{*std::move(handshake), index});
+      std::make_unique<PendingInitiation>(PendingInitiation{*std::move(handshake), index, now});
   if (Outgoing* out = enqueue(*peer.route)) {
     out->size = message.write(out->bytes);
     peer.cookies.add_macs(now, Bytes(out->bytes).first(out->size));
@@ -48,6 +47,16 @@ void Device::send_initiation(Peer& peer, Instant now) {
   if (peer.timing == Timing::kGinnel && attempt.sent >= 3 && !peer.sending_pair(now))
     next = std::max(next, now + retry_backoff_);
   peer.timers.set(PeerTimer::kRetransmit, next);
+}
+
+void Device::supersede_initiation(Peer& peer, Instant now) {
+  auto& superseded = peer.attempt->superseded;
+  if (peer.outstanding) superseded.push_back(std::move(*peer.outstanding));
+  peer.outstanding.reset();
+  while (!superseded.empty() && now - superseded.front().sent_at >= config_.rekey_timeout) {
+    receivers_.release(superseded.front().index);
+    superseded.pop_front();
+  }
 }
 
 void Device::retransmit_if_due(Peer& peer, Instant now) {
@@ -68,6 +77,9 @@ void Device::abandon_attempt(Peer& peer, Instant now) {
 }
 
 void Device::stop_attempt(Peer& peer) {
+  if (peer.attempt) {
+    for (const PendingInitiation& old : peer.attempt->superseded) receivers_.release(old.index);
+  }
   peer.attempt.reset();
   peer.timers.stop(PeerTimer::kRetransmit);
   if (peer.outstanding) receivers_.release(peer.outstanding->index);

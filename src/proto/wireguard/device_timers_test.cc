@@ -83,6 +83,30 @@ TEST(Timers, GinnelTimingWaitsTwoRtts) {
               ElementsAre(kStart, kStart + 1.2, kStart + 2.4, kStart + 4.4, kStart + 6.4));
 }
 
+TEST(Timers, GinnelTimingConnectsWhenRttExceedsRetryInterval) {
+  for (const Nanoseconds rtt : {2000ms, 2400ms, 3500ms, 4900ms}) {
+    World world({.config = {}, .timing = Timing::kGinnel});
+    world.delay = rtt / 2;
+    world.start_handshake(0);
+    world.run_for(15s);
+    EXPECT_EQ(world[0].established.size(), 1u) << rtt / 1ms;
+    EXPECT_EQ(world[1].established.size(), 1u) << rtt / 1ms;
+    EXPECT_EQ(world.device(0).receiver_indices(), 1u) << rtt / 1ms;
+  }
+}
+
+TEST(Timers, OneLateResponseDoesNotDelayRetries) {
+  World world({.config = {}, .timing = Timing::kGinnel});
+  world.delay = 2s;
+  world.should_drop = [start = world.now](const auto& packet) {
+    return packet.from == 0 && packet.at > start;
+  };
+  world.start_handshake(0);
+  world.run_for(6s);
+  EXPECT_EQ(world.count(1, MessageType::kResponse), 1);
+  EXPECT_EQ(world.times(0, MessageType::kInitiation).back(), kStart + 5);
+}
+
 TEST(Timers, AtMostOneInitiationIn5Seconds) {
   World world;
   world.should_drop = kDropAll;

@@ -1,5 +1,7 @@
 #include "proto/wireguard/peer.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 
 namespace ginnel::wireguard {
@@ -31,7 +33,8 @@ KeyPair* Peer::sending_pair(Instant now) const {
 }
 
 Nanoseconds Peer::handshake_spacing(const Config& device) const {
-  return timing == Timing::kGinnel ? kFirstRetry : device.rekey_timeout;
+  if (timing == Timing::kStandard) return device.rekey_timeout;
+  return attempt ? std::max(kFirstRetry, attempt->retry_delay_min) : kFirstRetry;
 }
 
 Instant Peer::next_initiation(const Config& device, Nanoseconds jitter) const {
@@ -47,7 +50,7 @@ Instant Peer::next_initiation(const Config& device, Nanoseconds jitter) const {
 }
 
 Instant Peer::response_deadline() const {
-  return *last_handshake_sent + std::max(kFirstRetry, 2 * rtt);
+  return *last_handshake_sent + std::max({kFirstRetry, 2 * rtt, attempt->retry_delay_min});
 }
 
 }  // namespace ginnel::wireguard

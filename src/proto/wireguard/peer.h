@@ -16,16 +16,23 @@ enum class PeerTimer {
   kCount,
 };
 
+struct PendingInitiation {
+  InitiatorHandshake handshake;
+  ReceiverIndex index;
+  Instant sent_at;
+};
+
 // Lasts until a session is established or rekey_attempt_time elapses.
 struct HandshakeAttempt {
   Instant started;           // first try, even if there was no route
   std::uint32_t sent = 0;    // initiations
   bool has_started = false;  // `started` is set
-};
 
-struct PendingInitiation {
-  InitiatorHandshake handshake;
-  ReceiverIndex index;
+  // Each retry invalidates the previous initiation at the responder, so retries must be more than
+  // an RTT apart. Those of the last rekey_timeout are kept to measure the RTT from late responses.
+  std::list<PendingInitiation> superseded{};
+  std::optional<Nanoseconds> last_rtt_sample{};
+  Nanoseconds retry_delay_min{};  // at most rekey_timeout
 };
 
 // A key pair negotiated from an unexpected address. Stored outside `pairs` so that it cannot
@@ -45,7 +52,7 @@ struct Peer {
   Nanoseconds handshake_spacing(const Config& device) const;
   // Returns the next retransmission time. `jitter` is in [0, rekey_jitter].
   Instant next_initiation(const Config& device, Nanoseconds jitter) const;
-  // When a Ginnel peer should have responded to the last initiation.
+  // When a Ginnel peer should have responded to the last initiation. Requires an attempt.
   Instant response_deadline() const;
 
   const PeerHandle handle;

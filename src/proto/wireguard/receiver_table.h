@@ -18,7 +18,7 @@ class ReceiverTable {
 
   explicit ReceiverTable(Rng rng) : rng_(std::move(rng)) {}
 
-  // Collisions are rare: at most kPeersMax * 4 of 2^32 values are in use.
+  // Collisions are rare: each peer uses few of the 2^32 values.
   ReceiverIndex allocate(PeerHandle peer) {
     for (;;) {
       const ReceiverIndex index(rng_.u32());
