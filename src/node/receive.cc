@@ -180,7 +180,7 @@ bool Node::handle_stream_frame(Instant now, Session& session, const wire::Frame&
   const wireguard::PeerHandle handle = session.handle;
   handle_stream_events(now, session);
   const Session* live = find(handle);
-  return is_accepted && live && !Messaging::has_denied(*live);
+  return is_accepted && live && !Messaging::is_denied(*live, frame);
 }
 
 void Node::handle_outcomes(Instant now, Session& session) {

@@ -52,9 +52,10 @@ class Messaging : Component {
 
   // Handles KCP and KCP_WINDOW frames. Returns false if data was dropped.
   bool handle_packet(Instant now, Session& session, wire::FrameType type, ConstBytes body);
-  // See Channels::has_denied().
-  static bool has_denied(const Session& session) {
-    return session.has_streams() && session.messages.channels->has_denied();
+  // See Channels::is_denied().
+  static bool is_denied(const Session& session, const wire::Frame& frame) {
+    return frame.type == wire::FrameType::kKcp && session.has_streams() &&
+           session.messages.channels->is_denied(frame.body);
   }
   static void handle_outcome(Instant now, Session& session, const recovery::PacketOutcome& outcome);
   // Only the first frame may fill `buffer`; more are appended while the packet is small.

@@ -140,10 +140,17 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
     return Fail(Drop::kEpochMismatch);
   }
   invalidate_caches();
-  has_denied_ = false;
   if (now >= next_shrink_) shrink_buffers(now);
   return type == FrameType::kKcpWindow ? handle_window_packet(now, *packet)
                                        : handle_data_packet(now, *packet);
+}
+
+bool Channels::is_denied(ConstBytes body) const {
+  Reader r(body);
+  (void)r.u32le();  // the epochs
+  const auto packet = wire::parse_kcp_packet(r.rest());
+  const auto found = packet ? in_.find(packet->kcp_stream) : in_.end();
+  return found != in_.end() && found->second->state == Incoming::State::kDenied;
 }
 
 Result<void, Channels::Drop> Channels::handle_window_packet(Instant now,

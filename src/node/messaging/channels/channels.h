@@ -123,6 +123,7 @@ class Channels {
     kTooManyStreams,
     kUnknownStream,  // window update for a stream we do not own
     kStreamReset,    // the sender has reset the stream
+    kDenied,         // see deny()
     kRejected,       // KCP rejected the packet
   };
 
@@ -197,9 +198,9 @@ class Channels {
   std::vector<AbandonedMessage> abandon_unacked(std::optional<std::uint64_t> only = {});
   // Discards a channel's incoming streams and tells the sender.
   void deny(const KcpStreamKey& key);
-  // Whether deny() was called since the last handle_kcp(). If so, that packet must not be
+  // Whether the body of a KCP frame belongs to a denied stream. If so, its packet must not be
   // acknowledged, so that the sender still has the messages to report.
-  bool has_denied() const { return has_denied_; }
+  bool is_denied(ConstBytes body) const;
   // Handles the reset of an incoming stream.
   void handle_reset(std::uint32_t number);
 
@@ -217,9 +218,17 @@ class Channels {
   static std::uint16_t low16(std::uint64_t epoch) { return static_cast<std::uint16_t>(epoch); }
 
   struct Incoming : DataReceiveStream {
+    enum class State : std::uint8_t {
+      kOpen,
+      kReset,   // complete messages remain readable
+      kDenied,  // holds nothing, and drops data until the sender resets it
+    };
+
     using DataReceiveStream::DataReceiveStream;
+    bool is_reset() const { return state == State::kReset; }
+
     std::optional<KcpStreamKey> key{};  // set after OPEN has arrived
-    bool is_reset = false;              // complete messages remain readable
+    State state = State::kOpen;
   };
   using IncomingMap = std::map<std::uint32_t, std::unique_ptr<Incoming>>;
 
@@ -317,7 +326,6 @@ class Channels {
   mutable std::optional<std::optional<Instant>> cached_timeout_;
   mutable std::optional<std::size_t> outstanding_;  // outstanding_messages()
   bool awaits_idle_channel_ = false;
-  bool has_denied_ = false;
   bool nothing_to_send_ = false;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // existing segments keep their size
 };

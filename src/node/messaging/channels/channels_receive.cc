@@ -16,8 +16,8 @@ Result<void, Channels::Drop> Channels::handle_data_packet(Instant now,
     return Fail(Drop::kStreamReset);
   Incoming* kcp_stream = find_or_add_incoming(packet.kcp_stream);
   if (!kcp_stream) return Fail(Drop::kTooManyStreams);
-  // A reset stream without a key is a placeholder left by deny().
-  if (kcp_stream->is_reset) return Fail(kcp_stream->key ? Drop::kStreamReset : Drop::kRejected);
+  if (kcp_stream->state == Incoming::State::kDenied) return Fail(Drop::kDenied);
+  if (kcp_stream->is_reset()) return Fail(Drop::kStreamReset);
   kcp::Kcp& kcp = kcp_stream->kcp().activate();
   kcp_stream->update_window();
   const auto handled = kcp.handle_segments(now, packet.segments);
@@ -83,8 +83,10 @@ void Channels::handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open
   cached_incoming_ = 0;
   if (kcp_stream.key->is_stream()) return events_.push_back(KcpStreamOpened{*kcp_stream.key});
   for (auto& [number, other] : in_) {
-    if (other->key == kcp_stream.key && number < kcp_stream.number()) other->is_reset = true;
-    if (other->key == kcp_stream.key && number > kcp_stream.number()) kcp_stream.is_reset = true;
+    if (other->key == kcp_stream.key && number < kcp_stream.number())
+      other->state = Incoming::State::kReset;
+    if (other->key == kcp_stream.key && number > kcp_stream.number())
+      kcp_stream.state = Incoming::State::kReset;
   }
 }
 
@@ -106,7 +108,7 @@ Channels::Incoming* Channels::oldest_incoming(const KcpStreamKey& key) const {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the original may be erased
 void Channels::update_readable(const KcpStreamKey key) {
   for (Incoming* first = oldest_incoming(key); first; first = oldest_incoming(key)) {
-    if (!first->is_reset || first->has_complete_message()) {
+    if (!first->is_reset() || first->has_complete_message()) {
       if (first->take_ready_event()) emit_arrived(key);
       return;
     }
@@ -129,7 +131,8 @@ void Channels::handle_reset(std::uint32_t number) {
   const auto key = found->second->key;
   if (!key) {
     in_.erase(found);
-  } else if (!std::exchange(found->second->is_reset, true)) {
+  } else if (!found->second->is_reset()) {
+    found->second->state = Incoming::State::kReset;
     update_readable(*key);
   }
 }
@@ -140,20 +143,18 @@ void Channels::discard_stream(const KcpStreamKey& key) {
 }
 
 void Channels::deny(const KcpStreamKey& key) {
-  has_denied_ = true;
   std::vector<std::uint32_t> still_open;
   std::erase_if(in_, [&](const auto& entry) {
     const wire::MessageNack nack{entry.first, wire::MessageNack::Code::kKcpStreamDenied};
     if (entry.second->key != key || !send_control(nack.kControlType, wire::to_bytes(nack)))
       return false;
-    if (!entry.second->is_reset) still_open.push_back(entry.first);
+    if (!entry.second->is_reset()) still_open.push_back(entry.first);
     return true;
   });
-  // A placeholder rejects further data until the sender resets the stream. Acknowledging that data
-  // would report denied messages as delivered.
+  // Acknowledging further data would report denied messages as delivered.
   for (const std::uint32_t number : still_open) {
     in_[number] = std::make_unique<Incoming>(number, budget_);
-    in_[number]->is_reset = true;
+    in_[number]->state = Incoming::State::kDenied;
   }
 }
 
@@ -215,7 +216,7 @@ ByteVector Channels::take_batch(const KcpStreamKey& key, std::size_t limit) {
 std::vector<KcpStreamKey> Channels::closed_channels() const {
   std::vector<KcpStreamKey> out;
   for (const auto& [number, kcp_stream] : in_) {
-    if (kcp_stream->is_reset && kcp_stream->is_ready() &&
+    if (kcp_stream->is_reset() && kcp_stream->is_ready() &&
         kcp_stream->key->kind == KcpStreamKind::kMessages) {
       out.push_back(*kcp_stream->key);
     }

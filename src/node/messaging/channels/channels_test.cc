@@ -591,7 +591,7 @@ TEST_F(ChannelsTest, DistinguishesDeniedStreamFromResetStream) {
   b_->channels->deny(kChat);
   run(1s);
   ASSERT_FALSE(b_->drops.empty());
-  EXPECT_EQ(b_->drops.front(), Channels::Drop::kRejected);
+  EXPECT_EQ(b_->drops.front(), Channels::Drop::kDenied);
 }
 
 TEST_F(ChannelsTest, RepeatedResetsDoNotExhaustStreams) {
