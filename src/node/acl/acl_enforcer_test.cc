@@ -283,6 +283,19 @@ TEST_F(AclEnforcerTest, NewRuleDropsQueuedMessage) {
   EXPECT_EQ(alice_->acks[0].error.value().code, Errc::kDenied);
 }
 
+TEST_F(AclEnforcerTest, DeniedMessagesDoNotCountAsPathLoss) {
+  const auto losses_after_send = [&] {
+    EXPECT_TRUE(alice_->node->messages().send(now(), "bob", "chat", bytes_of("x")));
+    run_for(2s);
+    return alice_->node->sessions().find(bob_->node->self().id)->repair->lost;
+  };
+  bob_->node->messages().subscribe("chat");
+  const std::uint32_t before = losses_after_send();
+  bob_->node->access().set_local_rules(kPingOnly);
+  EXPECT_EQ(losses_after_send(), before);
+  EXPECT_EQ(bob_->messages.size(), 1u);
+}
+
 TEST_F(AclEnforcerTest, SenderLearnsOfDenialByLocalRules) {
   const auto send = [&] {
     ASSERT_TRUE(alice_->node->messages().send(now(), "bob", "chat", bytes_of("x")));

@@ -22,7 +22,14 @@ bool Messages::drop_if_denied(Session& session, const KcpStreamKey& kcp_stream) 
 void Messages::handle_denied(const Id& from, std::uint64_t kcp_stream) {
   Session* session = find(from);
   if (!session || !session->has_streams()) return;
-  for (AbandonedMessage& lost : session->messages.channels->abandon_unacked(kcp_stream)) {
+  Channels& channels = *session->messages.channels;
+  std::vector<AbandonedMessage> abandoned = channels.abandon_unacked(kcp_stream);
+  // A repeated NACK abandons nothing, so a peer cannot cause this scan at will.
+  if (PeerLink* const link = session->link(); link && !abandoned.empty()) {
+    for (const auto number : channels.packets_in_flight(kcp_stream))
+      link->path().mark_rejected(number);
+  }
+  for (AbandonedMessage& lost : abandoned) {
     handle_nack(from, {lost.message.id, wire::MessageNack::Code::kRejected});
     const Error reason = denied_error(from.text(), lost.kcp_stream.channel);
     report_undelivered(*session, std::move(lost), reason);

@@ -11,7 +11,8 @@ using PacketNumber = std::uint64_t;
 struct PacketOutcome {
   PacketNumber number = 0;
   bool is_lost = false;
-  std::uint8_t mark = 0;  // as passed to SentPacketTracker::on_packet_sent()
+  std::uint8_t mark = 0;     // as passed to SentPacketTracker::on_packet_sent()
+  bool is_rejected = false;  // lost at the peer, which says nothing about the path
 };
 
 // Returns the number closest to `expected` with the given low bits (RFC 9000 appendix A.3).

@@ -196,6 +196,8 @@ class Channels {
   // recovers, it delivers only the ones it had already received.
   // If `only` is set, affects only the stream with that number.
   std::vector<AbandonedMessage> abandon_unacked(std::optional<std::uint64_t> only = {});
+  // The packets in flight with data of an outgoing stream, once per segment.
+  std::vector<recovery::PacketNumber> packets_in_flight(std::uint64_t kcp_stream) const;
   // Discards a channel's incoming streams and tells the sender.
   void deny(const KcpStreamKey& key);
   // Whether the body of a KCP frame belongs to a denied stream. If so, its packet must not be

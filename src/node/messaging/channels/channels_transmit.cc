@@ -100,6 +100,14 @@ bool Channels::handle_outcome(Instant now, const recovery::PacketOutcome& outcom
   return true;
 }
 
+std::vector<recovery::PacketNumber> Channels::packets_in_flight(std::uint64_t kcp_stream) const {
+  std::vector<recovery::PacketNumber> out;
+  for (const auto& [number, segment] : in_flight_) {
+    if (segment.kcp_stream == kcp_stream && segment.cmd == kcp::Cmd::kPush) out.push_back(number);
+  }
+  return out;
+}
+
 void Channels::declare_all_lost(Instant now) {
   while (!in_flight_.empty())
     handle_outcome(now, {.number = in_flight_.begin()->first, .is_lost = true});
