@@ -9,7 +9,9 @@
 namespace ginnel::congestion {
 
 PathTransport::PathTransport(std::optional<Nanoseconds> rtt, recovery::PacketNumber first)
-    : sent_packets_(first, rtt), controller_(std::make_unique<Bbr>(rtt)) {
+    : sent_packets_(first, rtt),
+      controller_(std::make_unique<Bbr>(rtt)),
+      lowest_rtt_(rtt.value_or(0ns)) {
   set_initial_loss(0);
 }
 
@@ -59,6 +61,7 @@ Result<void, recovery::Drop> PathTransport::handle_ack(Instant now, ConstBytes b
   feedback_.assign(ack->feedback.begin(), ack->feedback.begin() + ack->feedback_count);
   const recovery::RateSample sample = sent_packets_.on_ack(now, *ack);
   if (sample.newly_acked == 0) return {};
+  if (sample.rtt) lowest_rtt_ = std::min(lowest_rtt_, *sample.rtt);
   if (std::exchange(pto_count_, 0) >= kParams.outage_pto_count) first_after_outage_ = next_number();
   wants_probe_ = false;
   waiting_since_ = now;
@@ -136,6 +139,9 @@ std::optional<Instant> PathTransport::probe_time() const {
                           std::max(4 * rtt.rttvar(), kParams.timer_granularity) +
                           recovery::ReceivedPacketTracker::kMaxAckDelay;
   const Instant last = std::max(sent_packets_.last_sent(), waiting_since_);
+  // On such a path, the limits below would expire before any ACK can arrive.
+  if (pto_count_ == 0 && rtt.has_sample() && lowest_rtt_ >= kParams.pto_max)
+    return last + std::min(pto, 2 * lowest_rtt_);
   const Nanoseconds silence = last - waiting_since_;
   // Packets that waited out a pause inflate the RTT, and those behind them may have been dropped.
   const bool is_outage =

@@ -113,6 +113,7 @@ class PathTransport {
   recovery::ReceivedPacketTracker received_packets_;
   std::unique_ptr<CongestionController> controller_;
   Pacer pacer_;
+  Nanoseconds lowest_rtt_;  // never rises, so a pause cannot inflate it; 0 without an initial RTT
   recovery::PacketNumber first_after_outage_ = 0;
   recovery::PacketNumber last_counted_ = 0;
   std::size_t bytes_beyond_cwnd_ = 0;  // in this round

@@ -84,6 +84,19 @@ TEST(PathTransport, RejectedPacketIsLostButNotCounted) {
   EXPECT_EQ(pair.sender.stats().loss, 0);
 }
 
+TEST(PathTransport, FirstProbeWaitsForHighRttButNotForPause) {
+  const auto probe_delay = [](Nanoseconds initial_rtt) {
+    TransportPair pair{PathTransport(initial_rtt), PathTransport()};
+    const Instant now = kBegin + 1500ms;
+    pair.receiver.on_packet_received(now, static_cast<std::uint32_t>(pair.send(kBegin)));
+    pair.deliver_ack(now);
+    pair.send(now);
+    return pair.sender.next_timeout().value() - now;
+  };
+  EXPECT_GT(probe_delay(1500ms), 1500ms);
+  EXPECT_LE(probe_delay(50ms), 1s);
+}
+
 TEST(PathTransport, DetectsLossByTimeThreshold) {
   TransportPair pair;
   pair.send(kBegin);
