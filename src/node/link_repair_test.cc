@@ -416,6 +416,21 @@ TEST_F(NodeLinkRepairTest, RegistersAtRttAboveHandshakeRetryInterval) {
   EXPECT_TRUE(wire_.run(60s, [&] { return sees_online(*carol, "bob"); }));
 }
 
+TEST_F(NodeLinkRepairTest, ReportedLossFollowsShortTransfer) {
+  const auto repair = [&] {
+    return alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair;
+  };
+  send(200);
+  set_loss(0.2);
+  for (int i = 0; i < 200 && !repair().is_on; ++i) send(10);
+  ASSERT_TRUE(repair().is_on);
+  set_loss(0);
+  send(100);
+  const double before = repair().loss;
+  send(500);
+  EXPECT_LT(repair().loss, 0.75 * before);
+}
+
 TEST_F(NodeLinkRepairTest, RemembersLossyPathWhileIdle) {
   set_loss(0.05);
   send(1000);

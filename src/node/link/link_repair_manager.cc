@@ -277,11 +277,10 @@ RepairInfo LinkRepairManager::info(Instant now, const Session& session) {
     return {};
   if (repair.mode.has(IpMode::kLoss)) {
     const congestion::PathStats path = repair.link->path().stats();
-    const bool is_measured =
-        path.packets_sent - repair.sent_before >= kTunables.link.measured_packets_min;
+    const std::uint64_t sent = path.packets_sent - repair.sent_before;
     return {.is_on = true,
-            .rate = is_measured ? path.rate : 0,
-            .loss = is_measured ? path.loss : repair.info.loss,
+            .rate = sent >= kTunables.link.rate_packets_min ? path.rate : 0,
+            .loss = sent >= kTunables.meter.packets_min ? path.loss : repair.info.loss,
             .overhead = repair.link->overhead(),
             .repaired = repair.link->recovered()};
   }

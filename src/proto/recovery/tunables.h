@@ -183,13 +183,12 @@ struct TransportTunables {
     std::uint8_t known_hold_seconds = 3;       // other reasons; empirical: outlasts a loss report
   } mode;
 
-  // Lifetimes of a session's transport state.
+  // A session's transport state and status.
   struct Link {
     // A hub has many idle sessions, and old estimates are of little use.
     Nanoseconds idle_timeout = 3s;  // empirical
-    // Until this many packets have been sent, report the peer's loss measurement instead of our
-    // own.
-    std::uint64_t measured_packets_min = 1000;  // empirical
+    // The status shows no rate until this many packets have been sent with repair on.
+    std::uint64_t rate_packets_min = 1000;      // empirical
     Nanoseconds recommendation_lifetime = 60s;  // of the advice to enable repair; empirical
     // The IP sender and receiver are freed after this.
     Nanoseconds ip_idle_timeout = 60s;  // empirical
