@@ -56,6 +56,7 @@ ginnel_module(node
     hub_server/member_registry_test.cc hub_server/shared_tokens_test.cc
     identity/certificate_manager_test.cc identity/deregister_retry_test.cc identity/epoch_test.cc
     identity/handshake_history_test.cc identity/pins_test.cc identity/revocation_set_test.cc
+    link/ip_mode_test.cc
     link/peer_link_test.cc link/message_duplicator_test.cc master/lock_client_test.cc
     master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
     paths/port_search_manager_test.cc
