@@ -150,7 +150,6 @@ void LinkExperiment::feed() {
 }
 
 void LinkExperiment::ping() {
-  ++pings_sent_;
   send(config_.route,
        make_ip_packet(17, 7, false, kPingBytes, static_cast<std::uint64_t>(scheduler.now().ns)),
        false);

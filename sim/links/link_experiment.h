@@ -56,7 +56,6 @@ class LinkExperiment {
   std::uint64_t reverse_bytes() const { return reverse_tcp_->received_bytes(); }
   // RTT samples in ms, oldest first.
   const std::vector<double>& pings() const { return pings_; }
-  std::size_t pings_sent() const { return pings_sent_; }
   std::uint64_t duplicates() const { return duplicates_; }
   TcpFlow& tcp() { return *tcp_; }
 
@@ -86,7 +85,6 @@ class LinkExperiment {
   std::list<TunnelEnd> cross_tunnel_ends_;
   std::vector<std::uint64_t> cross_tunnel_bytes_;
   std::vector<double> pings_;
-  std::size_t pings_sent_ = 0;
   std::uint32_t greedy_sent_ = 0;
   std::uint64_t greedy_delivered_ = 0;
   std::vector<bool> greedy_seen_;
