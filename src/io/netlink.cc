@@ -60,6 +60,15 @@ NetlinkRequest route_request(std::uint16_t type, std::uint16_t flags, const Rout
   return request;
 }
 
+// Returns an empty span if the attribute is absent.
+ConstBytes find_attribute(ConstBytes attributes, unsigned wanted) {
+  ConstBytes out;
+  for_each_attribute(attributes, [&](unsigned type, ConstBytes value) {
+    if (type == wanted) out = value;
+  });
+  return out;
+}
+
 Error netlink_error(int error_number, const std::string& operation) {
   Error error = system_error(error_number, Errc::kInternal, operation);
   if (error.code == Errc::kPermission) error.hint = "requires root or CAP_NET_ADMIN";
@@ -171,6 +180,22 @@ std::optional<InterfaceIndex> Netlink::egress_interface(const Address& destinati
     });
   });
   return reply.error_number == 0 ? out : std::nullopt;
+}
+
+TunUsers Netlink::tun_users(InterfaceIndex index) {
+  ifinfomsg header{};
+  header.ifi_index = static_cast<int>(index.value());
+  NetlinkRequest request(RTM_GETLINK, NLM_F_ACK, header);
+  TunUsers out;
+  exchange(request, [&](std::uint16_t, ConstBytes payload) {
+    if (payload.size() < sizeof header) return;
+    const ConstBytes link = find_attribute(payload.subspan(sizeof header), IFLA_LINKINFO);
+    const ConstBytes tun = find_attribute(link, IFLA_INFO_DATA);
+    out.owner = front_as<std::uint32_t>(find_attribute(tun, IFLA_TUN_OWNER));
+    for (const unsigned type : {IFLA_TUN_NUM_QUEUES, IFLA_TUN_NUM_DISABLED_QUEUES})
+      out.queues += front_as<std::uint32_t>(find_attribute(tun, type)).value_or(0);
+  });
+  return out;
 }
 
 Result<void, Error> Netlink::set_link(InterfaceIndex index, const LinkChange& settings) {

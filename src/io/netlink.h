@@ -23,6 +23,11 @@ struct LinkChange {
   std::optional<bool> up{};
 };
 
+struct TunUsers {
+  std::optional<std::uint32_t> owner{};  // a user ID
+  std::size_t queues = 0;                // open descriptors, in any process
+};
+
 class Netlink {
  public:
   static Result<std::unique_ptr<Netlink>, Error> open();
@@ -35,6 +40,8 @@ class Netlink {
   // no route.
   std::optional<InterfaceIndex> egress_interface(const Address& destination,
                                                  std::uint32_t mark = kUnderlayMark);
+  // Returns a consistent snapshot for a multi-queue TUN device, or an empty one on failure.
+  TunUsers tun_users(InterfaceIndex index);
 
   Result<void, Error> set_link(InterfaceIndex index, const LinkChange& change);
   // Suppresses the fe80:: address and router solicitations, which are useless on a TUN device. Call

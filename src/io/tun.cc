@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <array>
 #include <cerrno>
@@ -69,12 +70,26 @@ Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) {
   if (options.queues == 1) return attach(options, 0);
   // Without IFF_TUN_EXCL, we could join another process's device and take some of its packets.
   auto tun = attach(options, IFF_MULTI_QUEUE | IFF_TUN_EXCL);
-  while (tun && (*tun)->queues() < options.queues) {
+  if (!tun) return tun;
+  if (!(*tun)->make_exclusive()) return Fail(attach_error(EBUSY, (*tun)->name_));
+  while ((*tun)->queues() < options.queues) {
     auto next = attach({.name = (*tun)->name_, .offloads = options.offloads}, IFF_MULTI_QUEUE);
     if (!next) return next;
     (*tun)->other_queues_.push_back(*std::move(next));
   }
   return tun;
+}
+
+// Any user may add a queue to a device that has no owner (tun_not_capable in drivers/net/tun.c),
+// and then read and inject plaintext. A device cannot be created with an owner, so check afterward
+// that nobody attached in between, or used the opportunity to change the owner.
+bool Tun::make_exclusive() const {
+  const uid_t self = ::geteuid();
+  if (::ioctl(fd(), TUNSETOWNER, static_cast<unsigned long>(self)) != 0) return false;
+  const auto netlink = Netlink::open();
+  if (!netlink) return false;
+  const TunUsers users = (*netlink)->tun_users(index_);
+  return users.owner == self && users.queues == queues();
 }
 
 Result<Tun::Pair, Error> Tun::open_socket_pair() {

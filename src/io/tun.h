@@ -67,6 +67,9 @@ class Tun {
   // packets, or else by hash, so every queue needs a reader.
   std::size_t queues() const { return 1 + other_queues_.size(); }
   const Tun& queue(std::size_t i) const { return i == 0 ? *this : *other_queues_[i - 1]; }
+  // Closes a multi-queue device to other users, as open() does. Returns false on failure, or if the
+  // device has queues besides ours.
+  [[nodiscard]] bool make_exclusive() const;
 
   // Sets the MTU, addresses and routes and brings the link up. Skips IPv6 if it is disabled. Does
   // not roll back on failure.

@@ -3,7 +3,10 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <linux/if_tun.h>
+#include <net/if.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 
 #include <cstdlib>
 #include <cstring>
@@ -269,6 +272,29 @@ TEST(Tun, DefaultNamesDoNotCollide) {
     const auto two = Tun::open({});
     ASSERT_TRUE(two);
     EXPECT_EQ((*two)->name(), "ginnel1");
+  });
+}
+
+TEST(Tun, MultiQueueDeviceHasAnOwner) {
+  WITH_TUN({
+    const TunFixture fixture = make_fixture({.queues = 2});
+    EXPECT_EQ(fixture.netlink->tun_users(fixture.tun->index()).owner, ::geteuid());
+  });
+}
+
+TEST(Tun, DetectsAForeignQueueEvenIfDisabled) {
+  WITH_TUN({
+    const TunFixture fixture = make_fixture({.queues = 2});
+    EXPECT_TRUE(fixture.tun->make_exclusive());
+    const Fd intruder(::open("/dev/net/tun", O_RDWR | O_CLOEXEC));
+    ifreq request{};
+    fixture.tun->name().copy(request.ifr_name, IFNAMSIZ - 1);
+    request.ifr_flags = IFF_TUN | IFF_MULTI_QUEUE;
+    ASSERT_EQ(::ioctl(intruder.get(), TUNSETIFF, &request), 0);
+    EXPECT_FALSE(fixture.tun->make_exclusive());
+    request.ifr_flags = IFF_DETACH_QUEUE;
+    ASSERT_EQ(::ioctl(intruder.get(), TUNSETQUEUE, &request), 0);
+    EXPECT_FALSE(fixture.tun->make_exclusive());
   });
 }
 

@@ -105,19 +105,21 @@ Result<std::unique_ptr<UdpSocket>, Error> UdpSocket::open(const UdpOptions& opti
   if (dual_stack && family == AF_INET) local.address = Address::v4(0);
   if (auto bound = socket->bind_to(local); !bound) return Fail(bound.error());
   while (socket->queues() < options.queues) {
-    if (auto added = socket->add_queue(options); !added) return Fail(added.error());
+    if (!socket->add_queue(options)) break;
   }
   return socket;
 }
 
-Result<void, Error> UdpSocket::add_queue(const UdpOptions& options) {
+bool UdpSocket::add_queue(const UdpOptions& options) {
   Fd other(::socket(family_, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (!other) return Fail(system_error(errno, Errc::kInternal, "open a UDP socket"));
+  if (!other) return false;
   set_option(fd_, SOL_SOCKET, SO_REUSEPORT, 1);
   set_option(other, SOL_SOCKET, SO_REUSEPORT, 1);
-  other_queues_.push_back(std::unique_ptr<UdpSocket>(new UdpSocket(std::move(other), family_)));
-  other_queues_.back()->set_options(options);
-  return other_queues_.back()->bind_to(local_);
+  std::unique_ptr<UdpSocket> added(new UdpSocket(std::move(other), family_));
+  added->set_options(options);
+  if (!added->bind_to(local_)) return false;
+  other_queues_.push_back(std::move(added));
+  return true;
 }
 
 void UdpSocket::set_options(const UdpOptions& options) {

@@ -30,7 +30,7 @@ struct UdpOptions {
   bool obey_path_mtu = false;
   bool fragment = false;                 // allow IP fragmentation
   std::size_t receive_buffer_bytes = 0;  // overrides buffer_bytes unless 0
-  std::size_t queues = 1;
+  std::size_t queues = 1;                // fewer are opened if the kernel rejects them
 };
 
 struct SendReport {
@@ -70,7 +70,7 @@ class UdpSocket {
 
  private:
   UdpSocket(Fd fd, sa_family_t family) : fd_(std::move(fd)), family_(family) {}
-  Result<void, Error> add_queue(const UdpOptions& options);
+  bool add_queue(const UdpOptions& options);
   void set_options(const UdpOptions& options);
   Result<void, Error> bind_to(const Endpoint& local);
   void prepare(SendBatch& batch, std::size_t i) const;

@@ -5,6 +5,7 @@
 #include <netinet/udp.h>
 #include <poll.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include <cerrno>
@@ -472,6 +473,18 @@ TEST(UdpSocket, QueuesDoNotShareAPortInUse) {
   const auto second = UdpSocket::open({.bind = first->local(), .queues = 2});
   ASSERT_FALSE(second);
   EXPECT_EQ(second.error().code, Errc::kPortBusy);
+}
+
+TEST(UdpSocket, OpensWithFewerQueuesIfTheKernelRejectsMore) {
+  const int next_fd = open_at("127.0.0.1:0")->fd();
+  rlimit original{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &original), 0);
+  const rlimit one_more{static_cast<rlim_t>(next_fd) + 1, original.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &one_more), 0);
+  const auto socket = UdpSocket::open({.bind = {Address::v4(127, 0, 0, 1), 0}, .queues = 4});
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &original), 0);
+  ASSERT_TRUE(socket);
+  EXPECT_EQ((*socket)->queues(), 1u);
 }
 
 TEST(UdpSocket, CountsDropsOfAllQueues) {

@@ -47,3 +47,15 @@ def test_every_queue_carries_traffic(ginnel):
             target.cli("wait", "--peer", source.name)
             exchange(source, target)
         assert a.path_kind(b) in RELAYED
+
+
+def test_persistent_device_is_used_with_one_queue(ginnel):
+    with lab_network(ginnel, ["portrestricted"]) as (_, mesh):
+        hub, peer = mesh.hubs[0], mesh.peers[0]
+        peer.stop()
+        peer.cli("config", "set", "tun.queues", str(QUEUES))
+        peer.ns.ip(["tuntap add ginnel0 mode tun"])
+        peer.up()
+        peer.cli("wait", "--peer", hub.name)
+        exchange(peer, hub)
+        assert "ginnel1" not in peer.ns.run("ip", "link")

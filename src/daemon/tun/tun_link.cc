@@ -35,14 +35,19 @@ Error range_conflict_error(const Prefix& range, const std::string& consequence,
           hint};
 }
 
-// Prefers `name`, falling back to any free name, and to one queue where that is all there is.
+// A persistent device, or a kernel without IFF_MULTI_QUEUE, allows only one queue.
+Result<std::unique_ptr<io::Tun>, Error> open_queues(const io::TunOptions& options) {
+  auto tun = io::Tun::open(options);
+  if (!tun && options.queues > 1) return io::Tun::open({.name = options.name});
+  return tun;
+}
+
+// Prefers `name`, falling back to any free name.
 Result<std::unique_ptr<io::Tun>, Error> open_device(const std::string& name, std::size_t queues) {
   if (!name.empty()) {
-    if (auto tun = io::Tun::open({.name = name, .queues = queues})) return tun;
+    if (auto tun = open_queues({.name = name, .queues = queues})) return tun;
   }
-  auto tun = io::Tun::open({.queues = queues});
-  if (!tun && queues > 1) return open_device(name, 1);
-  return tun;
+  return open_queues({.queues = queues});
 }
 
 }  // namespace

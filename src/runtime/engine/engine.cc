@@ -56,11 +56,6 @@ Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_
   return open_core();
 }
 
-std::size_t Engine::queues() const {
-  if (!forwarding_threads_) return 1;
-  return config().tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()));
-}
-
 Result<void, Error> Engine::open_main_socket() {
   const auto configured = config::listen_address(config());
   Endpoint bind = configured.value_or(Endpoint{});
@@ -68,13 +63,15 @@ Result<void, Error> Engine::open_main_socket() {
   if (persist_port) {
     bind.port = static_cast<std::uint16_t>(load_u64(startup_state_.store, kPortState).value_or(0));
   }
-  const std::size_t buffer_bytes = startup_state_.receive_buffer_bytes;
-  auto socket =
-      io::UdpSocket::open({.bind = bind, .receive_buffer_bytes = buffer_bytes, .queues = queues()});
+  io::UdpOptions options{.bind = bind, .receive_buffer_bytes = startup_state_.receive_buffer_bytes};
+  if (forwarding_threads_) {
+    options.queues =
+        config().tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()));
+  }
+  auto socket = io::UdpSocket::open(options);
   if (!socket && persist_port && bind.port != 0) {
-    bind.port = 0;  // the saved port is in use; pick any
-    socket = io::UdpSocket::open(
-        {.bind = bind, .receive_buffer_bytes = buffer_bytes, .queues = queues()});
+    options.bind.port = 0;  // the saved port is in use; pick any
+    socket = io::UdpSocket::open(options);
   }
   if (!socket) return Fail(config::add_port_hint(socket.error(), config()));
   main_ = *std::move(socket);

@@ -55,7 +55,7 @@ class Engine {
   // `tun` must outlive the engine. If null, host traffic is not forwarded.
   Result<void, Error> start_forwarding(const io::Tun* tun, dataplane::Families families);
   // The number of UDP sockets, which the TUN device's queues should match.
-  std::size_t queues() const;
+  std::size_t queues() const { return main_->queues(); }
   // Returns null before start_forwarding().
   ForwardingPlane* forwarding() { return plane_.get(); }
   // Receives all node events except StoreRequest and dataplane events. The handler may call the
