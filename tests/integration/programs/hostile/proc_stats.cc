@@ -11,6 +11,7 @@ namespace ginnel::hostile {
 // Columns per proc(5): sl, local, remote, state, tx_queue:rx_queue, …, drops. Ports and queue sizes
 // are hexadecimal.
 std::optional<SocketState> socket_state(std::uint16_t port) {
+  std::optional<SocketState> total;
   for (const char* table : {"/proc/net/udp", "/proc/net/udp6"}) {
     std::ifstream in(table);
     std::string line;
@@ -24,11 +25,12 @@ std::optional<SocketState> socket_state(std::uint16_t port) {
         continue;
       }
       while (fields >> field) last = field;
-      return SocketState{std::stoull(queues.substr(queues.find(':') + 1), nullptr, 16),
-                         std::stoull(last)};
+      if (!total) total.emplace();
+      total->queued_bytes += std::stoull(queues.substr(queues.find(':') + 1), nullptr, 16);
+      total->dropped += std::stoull(last);
     }
   }
-  return std::nullopt;
+  return total;
 }
 
 std::uint64_t resident_bytes(pid_t pid) {

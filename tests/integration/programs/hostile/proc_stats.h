@@ -11,7 +11,7 @@ struct SocketState {
   std::uint64_t queued_bytes = 0;  // receive queue
   std::uint64_t dropped = 0;       // receive buffer overflows
 };
-// Looks up the socket bound to `port` in /proc/net/udp and /proc/net/udp6.
+// Sums over the sockets bound to `port` in /proc/net/udp and /proc/net/udp6.
 std::optional<SocketState> socket_state(std::uint16_t port);
 
 // Returns the RSS, or 0 if the process does not exist.
