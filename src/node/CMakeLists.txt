@@ -63,6 +63,7 @@ ginnel_module(node
     paths/path_manager_test.cc routes/route_manager_test.cc session/authorization_test.cc
     session/hello_exchange_test.cc session/peer_timeout_test.cc status/link_map_test.cc
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc)
+ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
 ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)
 set_source_files_properties(session/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

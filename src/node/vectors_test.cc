@@ -1,0 +1,180 @@
+// Pins the bodies of the frames and control messages that have no vector in docs/protocol.md.
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "node/session/authorization.h"
+#include "proto/acl/attribute_override.h"
+#include "proto/acl/messages.h"
+#include "proto/acl/testing/rules.h"
+#include "proto/raft/conf_change.h"
+#include "proto/raft/external_leader.h"
+#include "proto/raft/message.h"
+#include "proto/recovery/ack_frame.h"
+#include "proto/tcp_fallback/frames.h"
+#include "proto/tunnel_arq/fec_codec.h"
+#include "proto/wire/dns_settings.h"
+#include "proto/wire/hub_records.h"
+#include "proto/wire/link_map.h"
+#include "proto/wire/lock.h"
+#include "proto/wire/loss_report.h"
+#include "proto/wire/network_key.h"
+#include "proto/wire/ping.h"
+#include "proto/wire/renewal.h"
+#include "proto/wire/route_advertisement.h"
+#include "proto/wire/table.h"
+#include "proto/wire/testing/fixtures.h"
+
+namespace ginnel::wire {
+namespace {
+
+using namespace testing;
+using ginnel::testing::read_vectors;
+
+ByteVector encode_body(const auto& message) {
+  ByteVector out(4096);
+  if constexpr (requires { message.write(out); }) {
+    out.resize(message.write(out));
+  } else {
+    Writer w(out);
+    encode(message, w);
+    out.resize(w.size());
+  }
+  return out;
+}
+
+void expect_bytes(const std::string& name, ConstBytes bytes) {
+  EXPECT_TRUE(read_vectors(GINNEL_TESTDATA "/vectors.txt")[name] == to_hex(bytes))
+      << "VECTOR\n"
+      << ginnel::testing::format_vector(name, bytes);
+}
+
+// Checks that `message` encodes to the vector, and that `parse` loses nothing of it.
+template <class T, class E>
+void expect_vector(const std::string& name, Result<T, E> (*parse)(ConstBytes),
+                   const std::type_identity_t<T>& message) {
+  const ByteVector bytes = encode_body(message);
+  expect_bytes(name, bytes);
+  const auto parsed = parse(bytes);
+  ASSERT_TRUE(parsed) << name;
+  EXPECT_EQ(encode_body(*parsed), bytes) << name;
+}
+
+constexpr Address kExampleHost = Address::v4(192, 0, 2, 1);
+
+TEST(BodyVectors, Hubs) {
+  expect_vector("NETWORK_KEY", parse_network_key, {network_secret()});
+  expect_vector("KEY_HOLDERS", parse_key_holders,
+                {{sign_key_holder(hub_id(), network_secret(), kToday)}});
+  expect_vector("RENEWED", parse_renewed, {node_chain()});
+  expect_vector("ISSUER", parse_issuer, {hub_certificate()});
+  expect_vector("RECORD_DIGESTS", parse_record_digests, {{1}, {2}, {3, 4}});
+  expect_vector("RELAY_RATE", parse_relay_rate, {2'000'000, 1'000'000});
+  expect_vector("LINKS_REQUEST", parse_links_request, {});
+  expect_vector("LINKS", parse_links, {true, {{node_id(), {{hub_id(), PathKind::kDirect, 2, 3}}}}});
+}
+
+TEST(BodyVectors, Paths) {
+  using namespace tcp_fallback;
+  expect_vector("PONG", parse_pong, {{1, 2, 3, {}}});
+  expect_vector("CHECK", parse_check, {1, Mode::kTcpPreferred, 3, 4, 5});
+  expect_vector("CHECK_ACK", parse_check_ack, {2, true, {kExampleHost, 7700}, 3});
+  expect_vector("DIAL_ME", parse_dial_me, {{{kExampleHost, 443}}});
+}
+
+TEST(BodyVectors, LinkRepair) {
+  expect_vector("LOSS_REPORT", parse_loss_report, {100, 3});
+  const tunnel_arq::Feedback feedback{7, true, 8};
+  expect_vector("ACK", recovery::AckFrame::parse,
+                {100, 6, 2, {{{3, 4}, {5, 9}}}, 1, {feedback.bits()}});
+  const ByteVector packet =
+      acl::testing::ip(kExampleHost, kExampleHost, acl::kUdp, acl::testing::udp(1, 2));
+  const auto parse = tunnel_arq::Frame::parse;
+  expect_vector("REPAIRED", parse, {1, 2, 3, tunnel_arq::Ordering::kShortWait, 4, packet});
+  tunnel_arq::FecEncoder encoder;
+  encoder.add(4, packet);
+  encoder.add(5, packet);
+  ByteVector repair(100);
+  repair.resize(encoder.write(1, 2, 3, repair));
+  expect_vector("REPAIRED, FEC", parse, parse(repair).value());
+}
+
+TEST(BodyVectors, AccessRules) {
+  using namespace acl;
+  SignedRules rules{1,  {acl::testing::rule("role=ops", "db 192.0.2.0/24", "tcp/22 icmp")},
+                    60, {acl::testing::rule("alice", "*", "kv/db/*")},
+                    {}, 2000};
+  rules.sign_with(network_secret());
+  expect_vector("RULES", parse_signed_rules, rules);
+  expect_vector("DENIED", parse_denied, {RuleSource::kNetwork, Service::messages("chat")});
+  AttributeOverride rename{node_id(), AttributeOverride::Kind::kName, 3, {}, "bob"};
+  rename.signer = encoded(Chain{hub_certificate(), std::nullopt});
+  rename.signature = crypto::sign(hub_identity(), rename.signed_bytes(network()));
+  expect_vector("ATTRIBUTE_OVERRIDE", parse_attribute_override, rename);
+}
+
+TEST(BodyVectors, RoutesAndDns) {
+  RouteAdvertisement routes{.serial = 3,
+                            .routes = {Prefix::host(kExampleHost)},
+                            .wg_clients_version = 2,
+                            .wg_clients = {{"phone", {Address::v4(10, 66, 0, 9)}}},
+                            .granted = 1};
+  sign_route_advertisement(routes, node_identity(), network());
+  expect_vector("ROUTE_ADVERTISEMENT", parse_route_advertisement, routes);
+  SignedDnsSettings dns{.version = 1};
+  dns.settings.records["printer"] = {kExampleHost};
+  dns.settings.aliases["wiki"] = "alice";
+  dns.settings.split["corp.example"] = {{kExampleHost, 53}};
+  dns.sign_with(network_secret());
+  expect_vector("DNS_SETTINGS", parse_dns_settings, dns);
+}
+
+TEST(BodyVectors, Election) {
+  const auto quorum =
+      raft::QuorumCertificate::bootstrap(network_secret(), hub_identity(), {1, 2}, {});
+  const auto expect = [&](const std::string& name, const raft::Message::Payload& payload) {
+    expect_vector("ELECTION, " + name, raft::parse_message, {quorum.term, quorum.id(), 3, payload});
+  };
+  expect("request vote", raft::RequestVote{raft::Campaign::kElection});
+  expect("vote", raft::VoteResponse{quorum.term, quorum.votes.at(hub_id())});
+  expect("heartbeat", raft::Heartbeat{Instant{4}, 500, 1, 6});
+  expect("heartbeat ACK", raft::HeartbeatAck{Instant{4}});
+  expect("timeout now", raft::TimeoutNow{});
+  expect_vector("MASTER", raft::parse_announcement, {raft::Outage::kNone, quorum});
+  expect_vector("CONF_CHANGE_REQUEST", raft::parse_conf_change_request, {hub_id(), true});
+  expect_vector("EXTERNAL_LEADER", raft::parse_external_leader, {hub_id(), 2, true});
+}
+
+TEST(BodyVectors, Locks) {
+  const auto grant = sign_grant(hub_identity(), network(), {"backup", node_id(), 3});
+  expect_vector("LOCK_REQUEST, acquire", parse_lock_request,
+                {LockAcquire{1, 2, true, false, "backup", LockProof{3, hub_id(), grant}}});
+  expect_vector("LOCK_REQUEST, release", parse_lock_request, {LockRelease{1, "backup"}});
+  expect_vector("LOCK_REQUEST, list", parse_lock_request, {LockList{1}});
+  expect_vector("LOCK_RESPONSE, held", parse_lock_response, {1, LockHeld{2, 3, grant}});
+  expect_vector("LOCK_RESPONSE, queued", parse_lock_response, {1, LockQueued{2, node_id()}});
+  expect_vector("LOCK_RESPONSE, rejected", parse_lock_response,
+                {1, LockRejected{LockRejected::Code::kBusy, node_id()}});
+  expect_vector("LOCK_RESPONSE, entries", parse_lock_response,
+                {1, LockEntries{{"backup", node_id(), 3, 4}}});
+}
+
+TEST(BodyVectors, EveryTypeHasAFixedNumberAndAVector) {
+  // LINKS_REQUEST is empty, and the others have no encoder of their own.
+  std::set<std::string> covered{"LINKS_REQUEST", "NUMBERED", "KCP", "KCP_WINDOW", "POLICY_CHECK"};
+  for (const std::string module : {"node", "proto/path", "proto/wire"}) {
+    for (const auto& [name, hex] :
+         read_vectors(GINNEL_TESTDATA "/../../" + module + "/testdata/vectors.txt"))
+      covered.insert(name.substr(0, name.find_first_of(" ,:")));
+  }
+  const auto check = [&](const auto& rule) {
+    const std::string name(rule.name);
+    EXPECT_TRUE(covered.contains(name)) << name;
+    expect_bytes("type of " + name, std::array{static_cast<std::byte>(rule.type)});
+  };
+  std::ranges::for_each(node::frame_rules(), check);
+  std::ranges::for_each(node::control_rules(), check);
+}
+
+}  // namespace
+}  // namespace ginnel::wire
