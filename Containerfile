@@ -23,5 +23,6 @@ COPY --from=build /rootfs/ /
 ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin GINNEL_DIR=/var/lib/ginnel
 VOLUME /var/lib/ginnel
 HEALTHCHECK --timeout=10s --start-period=30s CMD ["ginnel", "wait", "--timeout", "5"]
-# PID 1 ignores signals that it does not handle, so without tini `join` could not be interrupted.
-ENTRYPOINT ["tini", "-s", "-g", "--", "/usr/local/bin/entrypoint"]
+# PID 1 ignores signals that it does not handle, so without tini joining could not be interrupted.
+# Status 143 (SIGTERM) counts as a clean stop.
+ENTRYPOINT ["tini", "-s", "-g", "-e", "143", "--", "/usr/local/bin/entrypoint"]

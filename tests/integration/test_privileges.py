@@ -17,6 +17,7 @@ SERVICE_UID, CLIENT_UID = 64100, 64101
 GROUPS = {"ginnel": SERVICE_UID, "readers": 64201, "apps": 64202, "admins": 64203, "others": 64204}
 NET_CAPABILITIES = 0x1400  # CAP_NET_ADMIN and CAP_NET_BIND_SERVICE
 DAC_OVERRIDE = 0x2
+ENTRYPOINT = shlex.quote(str(SOURCE_DIR / "packaging/container/entrypoint"))
 
 
 class Machine:
@@ -138,9 +139,25 @@ def test_file_capability_extends_to_nft(machine):
 def test_container_entrypoint_switches_user(machine):
     machine.environment.append("GINNEL_DIR=/var/lib/ginnel")
     machine.init()
-    daemon = machine.start(shlex.quote(str(SOURCE_DIR / "packaging/container/entrypoint")))
+    daemon = machine.start(ENTRYPOINT)
     machine.assert_manages_network()
     assert_confined(daemon, SERVICE_UID)
+
+
+@pytest.mark.parametrize("is_ephemeral", [False, True])
+@pytest.mark.parametrize("variable", ["GINNEL_TOKEN=$(cat /run/token)", "GINNEL_TOKEN_FILE=/run/token"],
+                         ids=["variable", "file"])
+def test_container_entrypoint_joins(machine, variable, is_ephemeral):
+    machine.environment.append("GINNEL_DIR=/var/lib/hub")
+    machine.run("ginnel init --hub --name hub-a --public 127.0.0.1:7710; ginnel config set tun.enable no")
+    machine.start("ginnel up --foreground")
+    machine.run(f"umask 077; mkdir /var/lib/ginnel; ginnel invite {'--ephemeral' if is_ephemeral else ''} >/run/token")
+    machine.environment[-1] = "GINNEL_DIR=/var/lib/ginnel"
+    daemon = machine.start(f"env {variable} GINNEL_NAME=job {ENTRYPOINT}")
+    machine.run("ginnel wait; ginnel --dir /var/lib/hub wait --peer job")
+    assert_confined(daemon, SERVICE_UID)
+    assert b"GINNEL_TOKEN=" not in Path(f"/proc/{daemon.pid}/environ").read_bytes()
+    machine.run(f"test {'!' if is_ephemeral else ''} -e /var/lib/ginnel/state/identity.key")
 
 
 def test_control_socket_roles(machine):

@@ -136,6 +136,13 @@ start user --user 1000:1000 --secret token -e GINNEL_TOKEN_FILE=/run/secrets/tok
 healthy user
 retry on plain ping bob -c 1
 
+step "an ephemeral token stores no identity"
+start job -e GINNEL_TOKEN="$(on hub invite --ephemeral)" -e GINNEL_NAME=job
+healthy job
+retry on plain ping job -c 1
+podman exec job test ! -e /var/lib/ginnel/state/identity.key
+stop job
+
 step "a TUN device and a subnet route"
 start alice "${tun[@]}" -e GINNEL_TOKEN="$(on hub invite)"
 start router "${tun[@]}" -e GINNEL_TOKEN="$(on hub invite)" --sysctl net.ipv4.ip_forward=1
