@@ -13,11 +13,23 @@ PortManager::~PortManager() = default;
 
 void PortManager::update(const config::Config& config, const std::vector<Address>& addresses) {
   problems_.clear();
-  std::erase_if(listeners_, [](const auto& entry) { return entry.second.expired(); });
+  release_unused_ports(config);
   gateway::Gateway::Settings settings{.addresses = addresses, .served = config.ports.serve};
   if (config.proxy.listen) settings.proxy = listen("proxy.listen", *config.proxy.listen);
   gateway_.configure(std::move(settings));
   update_forwarding(config.ports);
+}
+
+// The serving threads drop their listeners later, but a new entry may need the same port now.
+void PortManager::release_unused_ports(const config::Config& config) {
+  std::erase_if(listeners_, [&](const auto& entry) {
+    const auto& [local, listener] = entry;
+    const bool is_used =
+        config.proxy.listen == local ||
+        std::ranges::count(config.ports.forward, local, &config::PortForward::local) > 0;
+    if (!is_used) listener->shutdown();
+    return !is_used;
+  });
 }
 
 void PortManager::update_forwarding(const config::Config::Ports& ports) {
@@ -37,12 +49,10 @@ void PortManager::update_forwarding(const config::Config::Ports& ports) {
 
 std::shared_ptr<io::TcpListener> PortManager::listen(const std::string& key,
                                                      const Endpoint& local) {
-  if (auto existing = listeners_[local].lock()) return existing;
+  if (listeners_.contains(local)) return listeners_.at(local);
   auto opened = io::TcpListener::open(local);
   if (!opened) return report(key, opened.error()), nullptr;
-  std::shared_ptr<io::TcpListener> out = *std::move(opened);
-  listeners_[local] = out;
-  return out;
+  return listeners_[local] = *std::move(opened);
 }
 
 void PortManager::report(const std::string& key, const Error& error) {

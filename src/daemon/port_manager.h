@@ -23,14 +23,15 @@ class PortManager {
   const std::vector<Error>& problems() const { return problems_; }
 
  private:
+  void release_unused_ports(const config::Config& config);
   std::shared_ptr<io::TcpListener> listen(const std::string& key, const Endpoint& local);
   void update_forwarding(const config::Config::Ports& ports);
   void report(const std::string& key, const Error& error);
 
   gateway::Gateway& gateway_;
   const std::filesystem::path socket_;
-  // The serving threads own the sockets. One that is still open is reused instead of bound again.
-  std::map<Endpoint, std::weak_ptr<io::TcpListener>> listeners_;
+  // Shared with the serving threads.
+  std::map<Endpoint, std::shared_ptr<io::TcpListener>> listeners_;
   std::unique_ptr<PortForwarding> forwarding_;  // null until [ports] has an entry
   std::vector<Error> problems_;
 };

@@ -178,6 +178,8 @@ Result<std::unique_ptr<TcpListener>, Error> TcpListener::open(const Endpoint& bi
 // SO_REUSEPORT is set only after bind(), so that binding still fails if the port is in use.
 void TcpListener::enable_reuse_port() { set_option(fd_.get(), SOL_SOCKET, SO_REUSEPORT, 1); }
 
+void TcpListener::shutdown() { ::shutdown(fd_.get(), SHUT_RDWR); }
+
 Result<TcpStream, TcpListener::AcceptError> TcpListener::accept() {
   SocketAddress name{};
   socklen_t size = sizeof name;

@@ -83,6 +83,9 @@ class TcpListener {
   Result<TcpStream, AcceptError> accept();
   // Sets SO_REUSEPORT so that the same user can dial from this port.
   void enable_reuse_port();
+  // Frees the port for another listener. The descriptor stays valid and reports a hangup, so
+  // another thread may still be polling it or calling accept().
+  void shutdown();
   int fd() const { return fd_.get(); }
   const Endpoint& local() const { return local_; }
 

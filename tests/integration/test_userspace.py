@@ -308,6 +308,14 @@ def test_ports_are_reloaded_without_breaking_connections(lab):
     wait_for("the port is closed", lambda: ":9000" not in lab.office.ns.run("ss", "-tln"))
 
 
+def test_bind_address_changes_with_one_reload(lab):
+    for address in ("127.0.0.1", "0.0.0.0", "127.0.0.1"):
+        configure(lab.office, "ports.forward", f"{address}:9000 to box:{WEB}")
+        assert f"{address}:9000" in lab.office.ns.run("ss", "-tln")
+        wait_for("the forward works", lambda: curl(lab.office, "127.0.0.1", port=9000) == "box")
+    configure(lab.office, "ports.forward", "[]")
+
+
 def test_busy_port_is_reported(lab):
     configure(lab.twin, "proxy.listen", str(WEB))
     assert "E_PORT_BUSY" in lab.twin.cli("status", "--json")
