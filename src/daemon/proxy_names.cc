@@ -8,13 +8,21 @@
 namespace ginnel::daemon {
 namespace {
 
+std::vector<Address> member_addresses(const node::Node& node, const Id& id) {
+  if (id == node.self().id) return node.self().addresses;
+  std::vector<Address> out;
+  for (const std::string& text : lookup_peer(node, id).addresses) {
+    if (const auto address = Address::parse(text)) out.push_back(*address);
+  }
+  return out;
+}
+
 std::vector<Endpoint> exit_node_resolvers(const node::Node& node) {
   const node::RouteEntry* const route = find_exit_route(node);
-  const PeerInfo router = route ? lookup_peer(node, route->router) : PeerInfo();
+  if (!route) return {};
   std::vector<Endpoint> out;
-  for (const std::string& text : router.addresses) {
-    if (const auto address = Address::parse(text)) out.push_back({*address, kOverlayDnsPort});
-  }
+  for (const Address& address : member_addresses(node, route->router))
+    out.push_back({address, kOverlayDnsPort});
   return out;
 }
 
@@ -22,6 +30,7 @@ std::vector<Endpoint> exit_node_resolvers(const node::Node& node) {
 
 gateway::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
                                      const std::string& host) {
+  if (const auto id = Id::parse(host)) return {.addresses = member_addresses(node, *id)};
   const NameTable& names = overlay_dns.names();
   const std::string name = wire::canonical_dns_name(host);
   gateway::NameInfo out{.addresses = names.addresses(name)};

@@ -203,6 +203,11 @@ def test_reset_is_not_turned_into_end_of_file(lab):
             client.recv(1)
 
 
+def test_nc_accepts_ids(lab):
+    for peer in (lab.office, lab.box):
+        assert lab.box.cli("nc", peer.json("status")["self"]["id"], str(ECHO), text="hello") == "hello"
+
+
 def test_nc(lab):
     text = os.urandom(200_000).hex()
     for node, peer in ((lab.box, "office"), (lab.office, "box")):
