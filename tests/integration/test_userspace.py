@@ -321,6 +321,15 @@ def test_bind_address_changes_with_one_reload(lab):
     configure(lab.office, "ports.forward", "[]")
 
 
+def test_route_commands_report_changes(lab):
+    subnets = ("172.29.1.0/24", "172.29.2.0/24")
+    for node, verb, *options in ((lab.office, "add"), (lab.box, "accept", "--via", "office")):
+        changes = [node.json("route", verb, subnet, *options)["changed"] for subnet in subnets * 2]
+        assert changes == [True, True, False, False]
+        for subnet in subnets:
+            assert node.json("route", "rm", subnet)["changed"]
+
+
 def test_busy_port_is_reported(lab):
     configure(lab.twin, "proxy.listen", str(WEB))
     assert "E_PORT_BUSY" in lab.twin.cli("status", "--json")

@@ -35,6 +35,25 @@ std::string list_literal(const std::vector<Entry>& entries) {
   return "[" + out + "]";
 }
 
+bool is_same_range(const AdvertisedRoute& a, const AdvertisedRoute& b) {
+  return a.range == b.range;
+}
+
+bool is_same_range(const AcceptRule& a, const AcceptRule& b) {
+  return a.range == b.range || (a.is_for_exit() && b.is_for_exit());
+}
+
+// Replaces the entries for one range in place, so that repeating a command changes nothing.
+template <class Entry>
+void replace_range_entries(std::vector<Entry>& entries, const std::vector<Entry>& replacements) {
+  const auto is_replaced = [&](const Entry& old) {
+    return is_same_range(old, replacements.front());
+  };
+  const auto index = std::ranges::find_if(entries, is_replaced) - entries.begin();
+  std::erase_if(entries, is_replaced);
+  entries.insert(entries.begin() + index, replacements.begin(), replacements.end());
+}
+
 json route_json(const std::string& range, const std::string& via, const char* state,
                 const std::string& note) {
   return {{"range", range}, {"via", via}, {"state", state}, {"note", text_or_null(note)}};
@@ -71,9 +90,11 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
                               const local_api::Responder& responder) {
   const std::string& target = request.target;
   const bool is_change = target == kAddRoute || target == kAcceptRoute || target == kRemoveRoute;
+  json response{{"v", 1}};
   if (request.method == "POST" && is_change) {
-    if (const EditResult done = change(target, body); !done)
-      return responder.fail(done.error()), true;
+    const auto changed = change(target, body);
+    if (!changed) return responder.fail(changed.error()), true;
+    response["changed"] = *changed;
   } else if (request.method != "GET" || target != "/v1/routes") {
     return false;
   }
@@ -89,8 +110,9 @@ bool RouteApi::handle_request(const local_api::Request& request, const json& bod
     warnings.push_back({{"text", "without a TUN device, only the proxy and `ginnel nc` use routes"},
                         {"fix", "ginnel help proxy.listen"}});
   }
-  responder.ok(
-      dump({{"v", 1}, {"routes", routes_json(broken)}, {"warnings", std::move(warnings)}}));
+  response["routes"] = routes_json(broken);
+  response["warnings"] = std::move(warnings);
+  responder.ok(dump(response));
   return true;
 }
 
@@ -188,9 +210,7 @@ RouteApi::EditResult RouteApi::add(const json& body, Routes& routes) const {
   if (is_exit(route->range) && std::ranges::any_of(routes.accept, &AcceptRule::is_for_exit)) {
     return Fail(exit_conflict_error());
   }
-  std::erase_if(routes.advertise,
-                [&](const AdvertisedRoute& old) { return old.range == route->range; });
-  routes.advertise.push_back(*route);
+  replace_range_entries(routes.advertise, {*route});
   return {};
 }
 
@@ -231,21 +251,20 @@ RouteApi::EditResult RouteApi::accept(const json& body, Routes& routes) const {
     if (!router) return Fail(router.error());
     routers.push_back(*router);
   }
-  (void)remove(json{{"range", string_at(body, "range")}}, routes);  // replace existing rules
+  std::vector<AcceptRule> rules;
   for (const std::string& router : routers) {
     // Prefer the Id, since a name can be reassigned to another node.
     const auto id = daemon_.node().resolve(router);
-    routes.accept.push_back({rule->range, id ? id->text() : router});
+    rules.push_back({rule->range, id ? id->text() : router});
   }
+  replace_range_entries(routes.accept, rules);
   return {};
 }
 
 RouteApi::EditResult RouteApi::remove(const json& body, Routes& routes) const {
   const auto rule = rule_for_range(body);
   if (!rule) return Fail(invalid_range_error(body));
-  const auto is_same = [&](const AcceptRule& old) {
-    return old.range == rule->range || (old.is_for_exit() && rule->is_for_exit());
-  };
+  const auto is_same = [&](const AcceptRule& old) { return is_same_range(old, *rule); };
   const auto is_own = [&](const AdvertisedRoute& own) { return own.range == rule->range; };
   if (std::erase_if(routes.accept, is_same) + std::erase_if(routes.advertise, is_own) > 0)
     return {};
@@ -256,7 +275,7 @@ RouteApi::EditResult RouteApi::remove(const json& body, Routes& routes) const {
 }
 
 // Reloads first, in case the file was edited by hand.
-RouteApi::EditResult RouteApi::change(const std::string& target, const json& body) {
+Result<bool, Error> RouteApi::change(const std::string& target, const json& body) {
   const RouteManager* manager = daemon_.routes();
   const bool needs_tun = target == kAddRoute || (target == kAcceptRoute && !daemon_.is_userspace());
   if (needs_tun && !manager) {
@@ -270,9 +289,11 @@ RouteApi::EditResult RouteApi::change(const std::string& target, const json& bod
                     : target == kAcceptRoute ? accept(body, after)
                                              : remove(body, after);
   if (done) done = store(after);
-  if (!done || !manager || target == kRemoveRoute) return done;
+  if (!done) return Fail(done.error());
+  const bool changed = after.advertise != before.advertise || after.accept != before.accept;
+  if (!manager || target == kRemoveRoute) return changed;
   const auto failure = target == kAddRoute ? manager->router_failure() : manager->routes_failure();
-  if (!failure) return {};
+  if (!failure) return changed;
   (void)store(before);
   return Fail(*failure);
 }

@@ -40,7 +40,8 @@ class RouteApi {
   EditResult accept(const nlohmann::json& body, Routes& routes) const;
   EditResult remove(const nlohmann::json& body, Routes& routes) const;
   Result<std::string, Error> find_sole_router(const AcceptRule& rule) const;
-  EditResult change(const std::string& target, const nlohmann::json& body);
+  // Returns true if the configured routes changed.
+  Result<bool, Error> change(const std::string& target, const nlohmann::json& body);
   EditResult store(const Routes& routes);
 
   Daemon& daemon_;
