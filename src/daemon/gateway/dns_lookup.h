@@ -1,6 +1,7 @@
 // Asks a resolver for the addresses of a name over TCP (RFC 7766): first for A records, and for
 // AAAA records if there are none. Not thread-safe.
 #pragma once
+#include "daemon/dns/dns_framer.h"
 #include "daemon/gateway/connection.h"
 
 namespace ginnel::gateway {
@@ -22,7 +23,7 @@ class DnsLookup {
   const std::string name_;
   bool wants_ipv6_ = false;
   bool has_sent_ = false;
-  ByteVector input_;  // the response so far, with its 16-bit length prefix
+  dns::Framer framer_{dns::Transport::kTcp};
   std::vector<Address> addresses_;
 };
 
