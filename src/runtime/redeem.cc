@@ -82,17 +82,6 @@ ResolvedHubs resolve_hubs(const wire::Token& token, tcp_transport::DialPlanner& 
   return out;
 }
 
-wire::Token clone_token(const wire::Token& token) {
-  wire::Token out;
-  out.role = token.role;
-  out.network = token.network;
-  out.secret = token.secret.clone();
-  out.expiry_seconds = token.expiry_seconds;
-  out.hubs = token.hubs;
-  out.is_ephemeral = token.is_ephemeral;
-  return out;
-}
-
 void feed_joiner(node::Joiner& joiner, PathId path, std::span<const io::Received> received) {
   for (const io::Received& batch : received) {
     batch.for_each_datagram(
@@ -188,7 +177,7 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
   tcp_transport::DialPlanner planner = request.tcp.value_or(tcp_transport::DialPlanner());
   const ResolvedHubs resolved = resolve_hubs(request.token, planner);
   const Instant start = io::now();
-  node::Joiner joiner({.token = clone_token(request.token),
+  node::Joiner joiner({.token = request.token.clone(),
                        .endpoints = resolved.endpoints,
                        .name = request.name,
                        .own_endpoints = request.own_endpoints},

@@ -42,6 +42,9 @@ struct Token {
   std::vector<TokenHub> hubs;        // 1..kTokenHubsMax
   bool is_ephemeral = false;         // tells the node to store nothing; the hub decides
 
+  Token clone() const {
+    return {role, network, secret.clone(), expiry_seconds, hubs, is_ephemeral};
+  }
   friend bool operator==(const Token&, const Token&) = default;
 };
 
