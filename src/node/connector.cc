@@ -17,10 +17,7 @@ void Connector::connect_to_all(Instant now) {
   }
   for (const Id& id : missing) {
     // ensure_session() counts as use, so an unreachable peer would keep this node from idling.
-    Session* session = opener_->ensure_gossip_session(now, id);
-    if (!session) continue;
-    session->for_gossip = false;
-    session->wanted = true;
+    if (Session* session = opener_->ensure_background_session(now, id)) session->mark_wanted();
   }
 }
 

@@ -30,8 +30,8 @@ class SessionOpener {
  public:
   /// Returns the session, opening it if necessary. Null if the peer is unknown or not allowed.
   virtual Session* ensure_session(Instant now, const Id& id) = 0;
-  /// Same, but for gossip only: does not mark the session as in use.
-  virtual Session* ensure_gossip_session(Instant now, const Id& id) = 0;
+  /// Same, but does not mark the session as wanted or keep the node from idling.
+  virtual Session* ensure_background_session(Instant now, const Id& id) = 0;
 
  protected:
   ~SessionOpener() = default;

@@ -257,7 +257,7 @@ Session* GossipCluster::session_for(Instant now, const Id& id) {
   if (!gossip_->is_target(id) || !directory_.find(id)) return nullptr;
   if (agent()->swim().star()) return nullptr;
   const bool has_other_use = session && (session->is_to_hub() || session->has_pending_data());
-  session = opener_->ensure_gossip_session(now, id);
+  session = opener_->ensure_background_session(now, id);
   if (session && !has_other_use) session->for_gossip = true;
   return session;
 }

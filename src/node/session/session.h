@@ -181,11 +181,15 @@ struct Session {
     return std::max(last_received.value_or(data), data);
   }
 
+  // Records that the session is needed for more than gossip.
+  void mark_wanted() {
+    for_gossip = false;
+    wanted = true;
+  }
   // Records non-gossip activity.
   void mark_used(Instant now) {
-    for_gossip = false;
+    mark_wanted();
     last_used = now;
-    wanted = true;
   }
 
   // Inner bytes across all threads.

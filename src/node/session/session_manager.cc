@@ -3,15 +3,14 @@
 namespace ginnel::node {
 
 Session* SessionManager::ensure_session(Instant now, const Id& id) {
-  Session* session = ensure_gossip_session(now, id);
+  Session* session = ensure_background_session(now, id);
   if (!session) return nullptr;
   idle_.record_use(now);
-  session->for_gossip = false;
-  session->wanted = true;
+  session->mark_wanted();
   return session;
 }
 
-Session* SessionManager::ensure_gossip_session(Instant now, const Id& id) {
+Session* SessionManager::ensure_background_session(Instant now, const Id& id) {
   Session* session = find(id);
   const Peer* peer = directory_.find(id);
   if (!session) {

@@ -45,7 +45,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
         counters_(counters) {}
 
   Session* ensure_session(Instant now, const Id& id) override;
-  Session* ensure_gossip_session(Instant now, const Id& id) override;
+  Session* ensure_background_session(Instant now, const Id& id) override;
 
   Session* create_session(Instant now, const crypto::SessionPublic& key) override;
   void drop_session(wireguard::PeerHandle handle, const Error& reason) override;

@@ -31,7 +31,7 @@ struct FakeServices final : NameResolver,
   }
   bool is_unresolvable(std::string_view) const override { return false; }
   Session* ensure_session(Instant, const Id& id) override { return sessions.find(id); }
-  Session* ensure_gossip_session(Instant, const Id& id) override { return sessions.find(id); }
+  Session* ensure_background_session(Instant, const Id& id) override { return sessions.find(id); }
   Session* create_session(Instant, const crypto::SessionPublic& key) override {
     return &sessions.add(wireguard::PeerHandle(++handles), key);
   }
