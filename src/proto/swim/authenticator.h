@@ -47,8 +47,8 @@ class Authenticator {
   // Authorizes one received from `from`. `writer` is empty unless its signature was verified.
   virtual bool allow_remote_write(Instant now, const metadata::Key& key, std::string_view writer,
                                   const Endpoint& from) = 0;
-  // Whether to believe that the version of `key` written at `time`, which `from` sent, is still in
-  // the other replicas. A signature does not show that.
+  // Returns true if the version of `key` written at `time`, which `from` sent, can be assumed to
+  // still exist in the other replicas. A signature does not prove that.
   virtual bool is_current(Instant now, const metadata::Key& key, std::uint64_t time,
                           const Endpoint& from) = 0;
   // Returns a signature of kSignatureBytes.
