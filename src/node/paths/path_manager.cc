@@ -85,8 +85,8 @@ void PathManager::refresh(Instant now, Session& session) {
   std::vector<path::Relay> relays = relays_of(session);
   if (!agent.selected()) {
     // Start with the relay that carried the handshake: an idle node is slow to notice a dead hub.
-    std::ranges::stable_partition(
-        relays, [&](const path::Relay& relay) { return session.uses_path(relay.path); });
+    std::stable_partition(relays.begin(), relays.end(),
+                          [&](const path::Relay& relay) { return session.uses_path(relay.path); });
   }
   agent.set_relays(now, relays);
   std::vector<path::Candidate> remote;
