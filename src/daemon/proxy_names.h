@@ -4,8 +4,8 @@
 
 namespace ginnel::daemon {
 
-// Looks up a host name for the proxy and `ginnel nc`. A name outside the network and its split
-// domains goes to the exit node, if there is one, and never to the host's resolver.
+// Looks up a host name or Id for the proxy and `ginnel nc`. A name outside the network and its
+// split domains goes to the exit node, if there is one, and never to the host's resolver.
 gateway::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
                                      const std::string& host);
 
