@@ -401,6 +401,9 @@ TEST_F(CommandTest, StatusCheckExitsWith8WhenDegraded) {
   server_.reset();
   respond_with(R"({"v":1,"peers":[],"health":[{"severity":"info","text":"x","fix":"y"}]})");
   EXPECT_EQ(ginnel({"status", "--check"}).exit, 0);
+  server_.reset();
+  respond_with(R"({"v":1,"peers":[],"hubs":[{"state":"connecting"}],"health":[]})");
+  EXPECT_EQ(ginnel({"status", "--check"}).exit, 8);
 }
 TEST_F(CommandTest, InvitePrintsOnlyToken) {
   respond_with(R"({"v":1,"token":"ginnel1-abc","expires":"2026-01-02T03:04:05Z"})");

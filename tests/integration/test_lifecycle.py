@@ -40,7 +40,7 @@ def test_ephemeral_daemons_share_a_name_and_store_nothing(hub, exit_stack):
     assert plain["name"] == "ci" and suffixed["name"].startswith("ci-") and suffixed["ephemeral"]
     first.run("wait", "--peer", suffixed["name"], "--timeout", "30")
     assert wait_until(lambda: second.call("status").returncode == 0)
-    assert wait_until(lambda: not second.status()["health"]), second.status()["health"]
+    assert wait_until(lambda: second.is_registered() and not second.status()["health"]), second.status()["health"]
     second.shut_down()
     assert os.listdir(second.dir) == ["ginnel.sock.lock"]
     assert os.listdir(os.path.join(first.dir, "state")) == ["daemon.log"]

@@ -37,6 +37,10 @@ Outcome run_or_watch(Context& context, const Arguments& arguments,
 }
 
 bool is_degraded(const Json& status) {
+  // A node that is still connecting has no health problem, but is not usable either.
+  const Json& hubs = child(status, "hubs");
+  const auto is_online = [](const Json& hub) { return string_at(hub, "state") == "online"; };
+  if (!hubs.empty() && std::ranges::none_of(hubs, is_online)) return true;
   return std::ranges::any_of(child(status, "health"), [](const Json& entry) {
     return string_at(entry, "severity") == "warning" || string_at(entry, "severity") == "error";
   });

@@ -5,6 +5,7 @@
 
 #include "base/hub_errors.h"
 #include "base/rfc3339.h"
+#include "node/hub_client/hub_diagnosis.h"
 #include "runtime/config/ports.h"
 #include "runtime/local_api/json_util.h"
 
@@ -20,10 +21,17 @@ std::string hint_for(const std::string& code) {
   return "ginnel help " + code;
 }
 
+// Unlike a rejection, a missing response means nothing until the hub has had time to send it.
+bool is_premature(const Error& diagnosis, const DaemonInfo& info) {
+  const std::chrono::duration<double> uptime(info.uptime_seconds);
+  return uptime < node::HubDiagnosisTracker::kReportDelay &&
+         (diagnosis.code == Errc::kHubUnreachable || diagnosis.code == Errc::kHandshake);
+}
+
 json health_json(const node::StatusSnapshot& status, const DaemonInfo& info) {
   json out = json::array();
   for (const node::HubStatus& hub : status.hubs) {
-    if (!hub.diagnosis) continue;
+    if (!hub.diagnosis || is_premature(*hub.diagnosis, info)) continue;
     const bool unreachable = hub.diagnosis->code == Errc::kHubUnreachable;
     out.push_back({{"code", code_name(hub.diagnosis->code)},
                    {"severity", unreachable ? "warning" : "error"},

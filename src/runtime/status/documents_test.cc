@@ -7,6 +7,23 @@
 namespace ginnel {
 namespace {
 
+TEST(StatusDocument, GivesHubsTimeToRespondAfterStartup) {
+  const auto is_reported = [](Errc code, double uptime_seconds) {
+    const TrafficRates rates;
+    DaemonInfo info;
+    info.rates = &rates;
+    info.uptime_seconds = uptime_seconds;
+    node::StatusSnapshot status;
+    status.hubs.emplace_back().diagnosis = Error{code, "text", "hint"};
+    return !status_json(status, info)["health"].empty();
+  };
+  for (const Errc code : {Errc::kHubUnreachable, Errc::kHandshake}) {
+    EXPECT_FALSE(is_reported(code, 0.05));
+    EXPECT_TRUE(is_reported(code, 3));
+  }
+  EXPECT_TRUE(is_reported(Errc::kRevoked, 0.05));
+}
+
 TEST(StatusDocument, SuggestsFixForMissingTun) {
   const TrafficRates rates;
   DaemonInfo info;
