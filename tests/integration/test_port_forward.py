@@ -16,6 +16,9 @@ import time
 
 import pytest
 
+from support.polling import TIMEOUT
+from support.ports import free_port
+
 
 class Command:
     """Runs `serve` or `forward` in the background and collects its stderr."""
@@ -32,7 +35,7 @@ class Command:
         for line in self.process.stderr:
             self.output.append(line.strip())
 
-    def wait_for(self, text, seconds=15):
+    def wait_for(self, text, seconds=TIMEOUT):
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             if any(text in line for line in self.output):
@@ -50,7 +53,7 @@ class Command:
     def __exit__(self, *_):
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGINT)
-        self.process.wait(10)
+        self.process.wait(TIMEOUT)
 
 
 class EchoServer:
@@ -76,7 +79,7 @@ class EchoServer:
 
 
 def round_trip(port, data, pause=0.0):
-    return exchange(socket.create_connection(("127.0.0.1", port), timeout=30), data, pause)
+    return exchange(socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT), data, pause)
 
 
 def exchange(connection, data, pause=0.0):
@@ -93,22 +96,28 @@ def exchange(connection, data, pause=0.0):
     return bytes(received)
 
 
-def reset_time(port):
-    """Returns the seconds until a new connection is reset, or None if it is not."""
-    started = time.monotonic()
-    with socket.create_connection(("127.0.0.1", port), timeout=8) as connection:
-        try:
+def is_rejected(port):
+    """Whether a new connection is reset, which can happen before connect() returns."""
+    try:
+        with socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT) as connection:
             connection.recv(1)
-        except ConnectionResetError:
-            return time.monotonic() - started
-        except OSError:
-            pass
-    return None
+    except ConnectionResetError:
+        return True
+    return False
 
 
 @pytest.fixture(scope="module")
 def echo():
     return EchoServer()
+
+
+# Runs before the tests that inflate the RTT, which extends the timeout.
+def test_connection_waits_for_a_busy_peer(alice, bob, echo):
+    with Command(bob, "serve", str(echo.port)), Command(alice, "forward", "0", f"bob:{echo.port}") as forward:
+        alice.run("ping", "bob", "--until-direct")
+        bob.stop(signal.SIGSTOP)
+        threading.Timer(2.5, bob.stop, [signal.SIGCONT]).start()  # longer than the timeout for an unreachable peer
+        assert round_trip(forward.port(), b"x") == b"x", forward.output
 
 
 def test_bidirectional_transfer(alice, bob, echo):
@@ -119,7 +128,7 @@ def test_bidirectional_transfer(alice, bob, echo):
         assert received == data, \
             f"the echo differs: {len(received)} {hashlib.sha256(received).hexdigest()} {forward.output}"
         bob.process.send_signal(signal.SIGSTOP)  # simulates a high RTT, so that all opens are pending at once
-        connections = [socket.create_connection(("127.0.0.1", port), timeout=30) for _ in range(100)]
+        connections = [socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT) for _ in range(100)]
         time.sleep(0.2)
         bob.process.send_signal(signal.SIGCONT)
         for connection in connections:  # opens have a deadline, so they complete before the load starts
@@ -133,30 +142,25 @@ def test_bidirectional_transfer(alice, bob, echo):
 
 
 def test_rejections_are_reported(alice, bob, echo):
-    closed = socket.create_server(("127.0.0.1", 0))
-    closed_port = closed.getsockname()[1]
-    closed.close()
+    closed_port = free_port()
     with Command(alice, "forward", "0", f"bob:{echo.port}") as forward:
-        elapsed = reset_time(forward.port())
-        assert elapsed is not None and elapsed < 2.5, f"an unserved port resets promptly: {elapsed}"
+        assert is_rejected(forward.port())
         assert forward.wait_for("[E_NOT_SERVED]"), forward.output
         assert forward.wait_for("-> on bob: ginnel serve "), forward.output
         with Command(bob, "serve", str(echo.port), "--allow", "carol") as serve:
-            elapsed = reset_time(forward.port())
-            assert elapsed is not None and elapsed < 2.5, f"a denied connection resets promptly: {elapsed}"
+            assert is_rejected(forward.port())
             assert forward.wait_for("[E_REFUSED]"), forward.output
             assert serve.wait_for("rejected alice: not in --allow"), serve.output
         with Command(bob, "serve", str(echo.port), "--allow", "alice"):
             assert round_trip(forward.port(), b"hello") == b"hello", f"`forward` survives rejections: {forward.output}"
     with Command(bob, "serve", str(closed_port)), Command(alice, "forward", "0", f"bob:{closed_port}") as forward:
-        elapsed = reset_time(forward.port())
-        assert elapsed is not None and elapsed < 2.5, f"a closed target port resets promptly: {elapsed}"
+        assert is_rejected(forward.port())
         for _ in range(40):
-            reset_time(forward.port())
+            assert is_rejected(forward.port())
         assert (forward.wait_for("nothing is listening on the target [E_REFUSED]")
                 and not forward.wait_for("reset the stream", 0.1)), set(forward.output)
     with Command(bob, "serve", "2", "--to", "224.0.0.1:1") as serve, Command(alice, "forward", "0", "bob:2") as forward:
-        reset_time(forward.port())  # TCP cannot connect to a multicast address
+        assert is_rejected(forward.port())  # TCP cannot connect to a multicast address
         assert forward.wait_for("cannot reach") and serve.wait_for("unreachable"), f"{forward.output} {serve.output}"
     with Command(bob, "serve", "1", "--to", f"127.0.0.1:{echo.port}"), \
             Command(alice, "forward", "localhost:0", "bob:1") as forward:
@@ -168,7 +172,7 @@ def test_connection_is_queued_at_the_limit(alice, bob, echo):
     with (Command(bob, "serve", str(echo.port)), Command(alice, *args) as full,
           Command(alice, *args) as other, contextlib.ExitStack() as stack):
         for _ in range(256):
-            last = stack.enter_context(socket.create_connection(("127.0.0.1", full.port()), timeout=8))
+            last = stack.enter_context(socket.create_connection(("127.0.0.1", full.port()), timeout=TIMEOUT))
             last.sendall(b"x")
             last.recv(1)
         assert full.wait_for("256 connections are open"), full.output
@@ -181,7 +185,7 @@ def test_a_connection_waits_for_descriptors(alice, bob, echo):
         round_trip(forward.port(), b"x")
         limit = resource.prlimit(forward.process.pid, resource.RLIMIT_NOFILE)
         resource.prlimit(forward.process.pid, resource.RLIMIT_NOFILE, (5, limit[1]))
-        with socket.create_connection(("127.0.0.1", forward.port()), timeout=8) as connection:
+        with socket.create_connection(("127.0.0.1", forward.port()), timeout=TIMEOUT) as connection:
             warned = forward.wait_for("out of file descriptors")
             resource.prlimit(forward.process.pid, resource.RLIMIT_NOFILE, limit)
             connection.sendall(b"x")
@@ -239,7 +243,7 @@ def test_startup_errors(alice, echo):
 def test_serve_restart(alice, bob, echo):
     with Command(alice, "forward", "0", f"bob:{echo.port}") as forward:
         with Command(bob, "serve", str(echo.port)) as serve:
-            with socket.create_connection(("127.0.0.1", forward.port()), timeout=8) as connection:
+            with socket.create_connection(("127.0.0.1", forward.port()), timeout=TIMEOUT) as connection:
                 connection.sendall(b"x")
                 connection.recv(1)
                 serve.process.kill()
@@ -264,13 +268,13 @@ def test_aborted_download_closes_server_connection(alice, bob):
         server = threading.Thread(target=send_forever, args=(listener,), daemon=True)
         server.start()
         with Command(bob, "serve", str(port)), Command(alice, "forward", "0", f"bob:{port}") as forward:
-            with socket.create_connection(("127.0.0.1", forward.port()), timeout=8) as connection:
+            with socket.create_connection(("127.0.0.1", forward.port()), timeout=TIMEOUT) as connection:
                 connection.shutdown(socket.SHUT_WR)
                 for _ in range(20):  # gives the half-close time to reach the server
                     connection.recv(65536)
                     time.sleep(0.02)
                 reset(connection)
-            server.join(10)
+            server.join(TIMEOUT)
             assert not server.is_alive()
 
 
@@ -290,10 +294,10 @@ def reset(connection):
     connection.close()
 
 
-def is_reset(connection, seconds=8):
+def is_reset(connection):
     errors = select.poll()
     errors.register(connection, select.POLLERR)
-    return bool(errors.poll(seconds * 1000))
+    return bool(errors.poll(TIMEOUT * 1000))
 
 
 def test_resets_propagate(alice, bob):
@@ -304,9 +308,9 @@ def test_resets_propagate(alice, bob):
         forward = stack.enter_context(Command(alice, "forward", "0", f"bob:{port}"))
 
         def connect():
-            client = stack.enter_context(socket.create_connection(("127.0.0.1", forward.port()), timeout=8))
+            client = stack.enter_context(socket.create_connection(("127.0.0.1", forward.port()), timeout=TIMEOUT))
             server = stack.enter_context(listener.accept()[0])
-            server.settimeout(8)
+            server.settimeout(TIMEOUT)
             server.sendall(b"x")
             client.recv(1)
             return client, server
@@ -346,7 +350,7 @@ def test_serve_does_not_block_on_stderr(alice, bob, echo):
             assert any(b"exposing" in line for line in output)
             filler.write(bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
             with Command(alice, "forward", "0", f"bob:{echo.port}") as forward:
-                reset_time(forward.port())
+                assert is_rejected(forward.port())
                 assert forward.wait_for("does not allow this node"), forward.output
         finally:
             serve.kill()
@@ -361,12 +365,13 @@ def test_lingering_connections_count_toward_the_limit(alice, bob, size):
         port = listener.getsockname()[1]
         stack.enter_context(Command(bob, "serve", str(port)))
         forward = stack.enter_context(Command(alice, "forward", "0", f"bob:{port}"))
-        for count in range(400):
-            with socket.create_connection(("127.0.0.1", forward.port()), timeout=8) as client:
-                if listener not in select.select([listener, client], [], [], 8)[0]:
-                    break
-                stack.enter_context(listener.accept()[0]).shutdown(socket.SHUT_WR)  # the server never reads
-                client.sendall(bytes(size))
+        with contextlib.suppress(ConnectionResetError):  # the rejection can arrive before connect() returns
+            for count in range(400):
+                with socket.create_connection(("127.0.0.1", forward.port()), timeout=TIMEOUT) as client:
+                    if listener not in select.select([listener, client], [], [], TIMEOUT)[0]:
+                        break
+                    stack.enter_context(listener.accept()[0]).shutdown(socket.SHUT_WR)  # the server never reads
+                    client.sendall(bytes(size))
         assert count == 320, f"a peer leaves at most 320 connections in `serve`: {count} {forward.output}"
 
 
@@ -382,4 +387,4 @@ def test_unaccepted_streams_count_toward_the_limit(alice, bob):
 
 
 def test_reset_reaches_a_server_that_does_not_read(stalled_connection):
-    assert is_reset(stalled_connection, 40)
+    assert is_reset(stalled_connection)

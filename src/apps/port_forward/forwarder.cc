@@ -9,12 +9,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Ensures that a client is reset within 2 s if the stream cannot be opened.
-constexpr Nanoseconds kOpenTimeout = 1800ms;
+// Ensures that a client is reset within 2 s if the peer is unreachable.
+constexpr Nanoseconds kOpenTimeoutWithoutPath = 1800ms;
+// A reachable peer rejects streams explicitly, so silence means only that it or the path is busy.
+constexpr Nanoseconds kOpenTimeout = 10s;
 // Added to the timeout: two round trips to open the stream, the rest for packet loss.
 constexpr int kOpenRoundTrips = 8;
 // A closed stream counts toward the limit until the close is acknowledged, so retry briefly.
 constexpr Nanoseconds kCapacityRetryDelay = 50ms;
+constexpr Nanoseconds kCapacityRetryTime = 3s;
 constexpr TokenBucket kSaturatedLogLimit(1, 1min);
 
 // Maps stream errors to ones that make sense for a TCP connection.
@@ -102,7 +105,8 @@ void Forwarder::open(std::uint64_t id) {
 
 Nanoseconds Forwarder::open_timeout() const {
   const auto path = node_.path(options_.peer);
-  return kOpenTimeout + kOpenRoundTrips * (path ? path->rtt.value_or(0ns) : 0ns);
+  if (!path || !path->rtt) return kOpenTimeoutWithoutPath;
+  return kOpenTimeout + kOpenRoundTrips * *path->rtt;
 }
 
 void Forwarder::on_opened(std::uint64_t id, Result<Stream, Error> stream) {
@@ -110,7 +114,7 @@ void Forwarder::on_opened(std::uint64_t id, Result<Stream, Error> stream) {
   if (it == pending_.end()) return;  // already timed out; destroying `stream` closes it
   if (!stream) {
     const bool is_full = user_facing_code(stream.error().code) == Errc::kRefused;
-    if (is_full && it->second.deadline - io::now() > kOpenTimeout / 2)
+    if (is_full && it->second.deadline - io::now() > kOpenTimeout - kCapacityRetryTime)
       return loop_.set(it->second.alarm, io::now() + kCapacityRetryDelay);
     const bool served = stream.error().code != Errc::kNotServed;
     return reject(id, served ? stream.error() : not_served(options_));
