@@ -191,11 +191,13 @@ TEST(EventLoop, FdBecomesReadableAtDeadline) {
   };
   int fired = 0;
   const Alarm alarm = loop->add_alarm([&] { ++fired; });
-  loop->set(alarm, now() + 20ms);
+  loop->set(alarm, now() + 1h);
   EXPECT_TRUE(loop->next_deadline());
   loop->arm_timer();
   EXPECT_FALSE(is_readable(0));
-  EXPECT_TRUE(is_readable(5000));
+  loop->set(alarm, now() + 20ms);
+  loop->arm_timer();
+  EXPECT_TRUE(is_readable(20'000));
   loop->run_once(0ns);
   EXPECT_EQ(fired, 1);
   EXPECT_FALSE(is_readable(0));

@@ -169,15 +169,22 @@ TEST_P(Library, ForkClosesNodeOnlyInChild) {
 }
 
 TEST_P(Library, ForkedChildDoesNotHoldLockOrPort) {
-  int pipe[2];
+  int pipe[2], started[2];
+  ASSERT_EQ(::pipe(started), 0);
   ASSERT_EQ(::pipe(pipe), 0);
   const pid_t pid = ::fork();
   if (pid == 0) {
+    ::close(started[1]);
     ::close(pipe[1]);
     char end;
     (void)!::read(pipe[0], &end, 1);
     ::_exit(0);
   }
+  // The child shares the descriptors until its fork handlers have run.
+  ::close(started[1]);
+  char unused;
+  EXPECT_EQ(::read(started[0], &unused, 1), 0);
+  ::close(started[0]);
   node_.reset();
   const auto reopened = open();
   EXPECT_TRUE(reopened) << reopened.error().text;
@@ -205,7 +212,7 @@ INSTANTIATE_TEST_SUITE_P(, Library, ::testing::Values(Loop::kManaged, Loop::kExt
                          });
 
 gossip::MemberlistOptions member_options(std::string name) {
-  return {.name = std::move(name), .bind = "127.0.0.1:0", .preset = "local"};
+  return {.name = std::move(name), .bind = "127.0.0.1:0", .preset = "lan"};
 }
 
 // Application signal handlers must not run on library threads.

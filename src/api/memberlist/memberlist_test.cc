@@ -172,6 +172,10 @@ TEST(Memberlist, InvokesMembershipCallbacks) {
   ASSERT_TRUE(eventually([&] { return text(a.members()[1].meta) == "m"; }));
   ASSERT_TRUE(b.leave());
   ASSERT_TRUE(eventually([&] { return a.members().size() == 1; }));
+  EXPECT_TRUE(eventually([&] {
+    const std::lock_guard lock(mutex);
+    return events.size() >= 3;
+  }));
   const std::lock_guard lock(mutex);
   EXPECT_EQ(events, (std::vector<std::string>{"join b", "update b", "leave b"}));
 }

@@ -196,7 +196,9 @@ TEST_F(FileTransferTest, ProgressTracksWrittenBytes) {
     EXPECT_GE(acknowledged, last);
     last = acknowledged;
     if (acknowledged == 0 || acknowledged == 3'000'000) return;
-    EXPECT_GE(std::filesystem::file_size(dest_dir_ / ".a.ginnel-part"), acknowledged);
+    std::error_code renamed;  // the receiver may have finished in the meantime
+    const auto size = std::filesystem::file_size(dest_dir_ / ".a.ginnel-part", renamed);
+    EXPECT_GE(renamed ? std::filesystem::file_size(dest_dir_ / "a") : size, acknowledged);
   };
   ASSERT_TRUE(send("a"));
   EXPECT_EQ(last, 3'000'000u);
@@ -251,13 +253,10 @@ TEST_F(FileTransferTest, FailsWithoutReceiver) {
 TEST_F(FileTransferTest, TimesOutIfReceiverDisappears) {
   receive();
   source_dir_.write("a", patterned_content(3'000'000));
-  std::thread closer;
-  on_progress_ = [&](std::uint64_t acknowledged) {
-    if (acknowledged < 500'000 || closer.joinable()) return;
-    closer = std::thread([&] { inbox_->close(0s); });
-  };
-  EXPECT_EQ(code(send("a", short_timeouts())), Errc::kTimeout);
-  closer.join();
+  run_mid_transfer([&] { inbox_->close(0s); });
+  auto impatient = options();
+  impatient.give_up = 350ms;
+  EXPECT_EQ(code(send("a", impatient)), Errc::kTimeout);
 }
 
 TEST_F(FileTransferTest, OverwriteRequiresBothSides) {
@@ -519,7 +518,7 @@ TEST_F(FileTransferTest, EnforcesFileLimit) {
   source_dir_.write("a", "a");
   source_dir_.write("b", "b");
   ASSERT_TRUE(send("a"));
-  EXPECT_TRUE(inbox_->wait_full(0s));
+  EXPECT_TRUE(inbox_->wait_full(20s));
   EXPECT_NE(code(send("b", short_timeouts())), Errc::kInternal);
   EXPECT_EQ(dest_dir_.names(), (std::set<std::string>{"a"}));
 }

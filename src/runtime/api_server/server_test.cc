@@ -149,6 +149,7 @@ TEST_F(ApiServerTest, RespondsFromAnotherThread) {
     late = std::thread([r = std::move(r)] { r.ok("late"); });
   });
   EXPECT_EQ(client().call({"GET", "/"}).value(), "late");
+  server_.reset();  // the response can arrive before the handler has assigned `late`
   late.join();
 }
 
@@ -216,7 +217,7 @@ TEST_F(ApiServerTest, RejectsMalformedHttp) {
 TEST_F(ApiServerTest, IncompleteRequestTimesOut) {
   serve([](const Request&, const Responder& r) { r.ok(""); }, {.io_timeout = 100ms});
   const int fd = connect_raw();
-  ASSERT_GT(write(fd, "GET / HT", 8), 0);
+  (void)::send(fd, "GET / HT", 8, MSG_NOSIGNAL);  // fails if the timeout has already expired
   EXPECT_EQ(read_all(fd), "");
   close(fd);
 }
@@ -241,7 +242,7 @@ TEST_F(ApiServerTest, SlowReaderGetsMissedLineCount) {
         for (int i = 0; i < 6; ++i) EXPECT_FALSE(r.write_line("missed too"));
         written.set_value(lines);
       },
-      {.io_timeout = 50ms, .stream_bytes_max = 1'000'000});
+      {.io_timeout = 1500ms, .stream_bytes_max = 1'000'000});
   Client c = client();
   std::size_t read = 0;
   std::optional<std::size_t> missed;
@@ -259,7 +260,7 @@ TEST_F(ApiServerTest, SlowReaderGetsMissedLineCount) {
       },
       [&] {
         expected = written.get_future().get();
-        std::this_thread::sleep_for(150ms);  // longer than io_timeout, which must not apply here
+        std::this_thread::sleep_for(1700ms);  // longer than io_timeout, which must not apply here
       }));
   EXPECT_EQ(read, expected);
   EXPECT_EQ(missed, 7u);

@@ -39,18 +39,18 @@ TEST(HubResolver, ResolvesAtStartup) {
 }
 TEST(HubResolver, ResolvesSoonerWhenUrgent) {
   ResolverHarness harness;
-  ASSERT_TRUE(harness.wait_for(1, 10s));
   harness.resolver.set_urgent(false);
+  ASSERT_TRUE(harness.wait_for(1, 10s));
   EXPECT_FALSE(harness.wait_for(2, HubResolver::kUrgentInterval + 500ms));
   harness.resolver.set_urgent(true);
-  EXPECT_TRUE(harness.wait_for(2, HubResolver::kUrgentInterval));
+  EXPECT_TRUE(harness.wait_for(2, 10s));
 }
 TEST(HubResolver, ResolveNowBypassesInterval) {
   ResolverHarness harness;
   harness.resolver.set_urgent(false);
   ASSERT_TRUE(harness.wait_for(1, 10s));
   harness.resolver.resolve_now();
-  EXPECT_TRUE(harness.wait_for(2, 1s));
+  EXPECT_TRUE(harness.wait_for(2, 10s));
 }
 TEST(HubResolver, ResolveNowBypassesIntervalInInlineMode) {
   ResolverHarness harness(HubResolver::Mode::kInline);

@@ -440,8 +440,8 @@ TEST(ForwardingThreads, RekeyingDoesNotBreakStream) {
   });
 }
 
-// Acts as the control thread of both sides: rekeys every second and sends frames with the same key
-// pair as the dataplane.
+// Acts as the control thread of both sides: rekeys twice a second and sends frames with the same
+// key pair as the dataplane.
 class FakeControlThread {
  public:
   explicit FakeControlThread(World& world) : world_(world) {
@@ -459,13 +459,13 @@ class FakeControlThread {
   static constexpr std::size_t kRetained = 3;
 
   void run(const std::stop_token& stop) {
-    Instant next = io::now() + 1s;
+    Instant next = io::now() + 500ms;
     while (!stop.stop_requested()) {
       for (std::size_t i = 0; i < 2; ++i) send_frame(i);
       std::this_thread::sleep_for(200us);
       for (Side& side : world_.sides) side.poll(0);
       if (io::now() < next) continue;
-      next = io::now() + 1s;
+      next = io::now() + 500ms;
       rotate();
     }
   }
@@ -639,12 +639,13 @@ TEST(ForwardingThreads, PacketAfterPublishUsesNewTable) {
       const socklen_t size = make_sockaddr({overlay(0, true), 9}, name);
       while (!stop.stop_requested()) ::sendto(fd.get(), "noise", 5, 0, &name.any, size);
     });
-    const io::Fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-    const int on = 1;
-    ASSERT_EQ(::setsockopt(fd.get(), IPPROTO_IP, IP_RECVERR, &on, sizeof on), 0);
     io::SocketAddress name{};
     const socklen_t size = make_sockaddr({new_peer, 9}, name);
     for (int i = 0; i < 150; ++i) {
+      // A new socket gets no errors for packets left over from the previous round.
+      const io::Fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+      const int on = 1;
+      ASSERT_EQ(::setsockopt(fd.get(), IPPROTO_IP, IP_RECVERR, &on, sizeof on), 0);
       publish({});
       std::this_thread::sleep_for(100us);  // a batch begins with the old table
       publish(new_peer);

@@ -48,7 +48,8 @@ TEST(RcuPublisherThreads, NeverFreesObjectInUse) {
   std::thread b([&] { read(*other); });
   std::unique_ptr<Resource> resource;
   std::size_t retired_max = 0;
-  for (int i = 1; i <= kPublications; ++i) {
+  // On a busy host, it can take longer until a reader overlaps with a publication.
+  for (int i = 1; i <= (retired_max > 0 ? 1 : 1000) * kPublications; ++i) {
     auto next_resource = std::make_unique<Resource>();
     auto next = std::make_unique<Table>();
     next->number = static_cast<std::uint64_t>(i);
