@@ -13,7 +13,7 @@ pytestmark = pytest.mark.netns
 @pytest.fixture(scope="module")
 def behaviors():
     """Maps each NAT kind to the behavior observed by each of its peers."""
-    with World(list(KINDS)) as world, Server(world.hubs[0]) as server, ThreadPoolExecutor(8) as pool:
+    with World(list(KINDS)) as world, Server(world.hubs[0]) as server, ThreadPoolExecutor(len(world.peers)) as pool:
         yield {site.spec.kind: [pool.submit(classify, peer, server) for peer in site.peers] for site in world.sites}
 
 

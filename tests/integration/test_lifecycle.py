@@ -156,7 +156,7 @@ def test_warning_and_readmission(hub, skew_library):
     assert not hub.health("E_EXPIRES_SOON")
     hub.stop()
     start_on_day(laptop, 80)
-    assert "this node's certificate" in laptop.health("E_EXPIRES_SOON")["text"]
+    assert "this node's certificate" in wait_until(lambda: laptop.health("E_EXPIRES_SOON"))["text"]
     laptop.stop()
     start_on_day(hub, 80)
     assert wait_until(lambda: (warning := hub.health("E_EXPIRES_SOON")) and "laptop" in warning["text"])

@@ -148,7 +148,7 @@ def test_job_survives_a_locked_database(hub, exit_stack):
 
 
 def test_descendant_that_keeps_forking_is_ended(shared_hub):
-    hop = "import os, time\nfor _ in range(3000): os.fork() and os._exit(0); time.sleep(0.002)\nprint('done')"
+    hop = "import os, time\nfor _ in range(15000): os.fork() and os._exit(0); time.sleep(0.002)\nprint('done')"
     script = 'trap "" TERM; python3 -c "$0"'
     assert shared_hub.run("lock", "hop", "--", "sh", "-c", script, hop) == ""
 

@@ -40,7 +40,7 @@ def is_running(process):
     try:
         with open(f"/proc/{process}/stat", encoding="ascii") as file:
             return file.read().rsplit(")", 1)[1].split()[0] != "Z"  # an orphan may never be reaped
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):
         return False
 
 
@@ -50,6 +50,7 @@ def test_lock_lifecycle(hub, workdir):
     bob.up()
     first = Holder(alice, workdir, "first")
     fence = first.fence()
+    assert wait_until(lambda: "alice" in bob.call("locks").stdout), "bob knows the Master and the holder"
     rejected = bob.call("lock", "--no-wait", "backup", "--", "true")
     assert rejected.returncode == 1 and "E_WOULD_BLOCK" in rejected.stderr, rejected.stderr
     assert "cannot acquire lock backup: alice holds it" in rejected.stderr

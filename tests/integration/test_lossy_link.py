@@ -14,7 +14,7 @@ pytestmark = pytest.mark.netns
 LINK = "delay=10 rate=50 loss=3 burst=0.2:20 reorder=1:5 duplicate=1"
 MESSAGES = 200
 FILE_BYTES = 1_000_000
-TCP_BYTES = 200_000
+TCP_BYTES = 500_000  # enough that some packets are always lost
 TIMEOUT = 60  # seconds; each test takes only a few on an idle host
 PORT = 9000
 

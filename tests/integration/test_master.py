@@ -106,19 +106,19 @@ def test_election_failover_and_recovery(ginnel, workdir):
     mapped_names = lambda: {name for line in peer.run("map").splitlines()[1:] for name in line.split()[:2]}
     assert wait_until(lambda: mapped_names() == names), "a peer's map shows all hubs and their links"
     assert '"hub-a" [shape=box]' in peer.run("map", "--dot"), "map --dot draws hubs as boxes"
-    before = master(peer)
+    before = wait_until(lambda: master(peer))
     watch = subprocess.Popen([peer.program, "--dir", peer.dir, "master", "--watch", "--json"],
                              stdout=subprocess.PIPE, text=True)
     watch.stdout.readline()
     exec_log = os.path.join(workdir, "exec.log")
     command = f'echo "$GINNEL_MASTER $GINNEL_FENCE $GINNEL_MASTER_HERE" >> {exec_log}'
     runner = subprocess.Popen([peer.program, "--dir", peer.dir, "master", "--watch", "--exec", command])
-    assert wait_until(lambda: read_lines(exec_log) == [f"hub-a {before['fence']} 0"]), \
+    assert wait_until(lambda: read_lines(exec_log) == [f"{before['name']} {before['fence']} 0"]), \
         "--exec runs the command at startup"
     hubs.pop(before["name"]).stop(signal.SIGKILL)
     assert wait_until(lambda: all(master(node).get("name") in hubs for node in [peer, *hubs.values()])), \
         "another hub becomes Master"
-    after = master(peer)
+    after = wait_until(lambda: master(peer))
     assert after["fence"] > before["fence"]
     update = {}
     while update.get("name") != after["name"]:

@@ -50,9 +50,9 @@ def test_membership_lifecycle(ginnel, workdir):
     for node in nodes:
         node.wait_members(4)
     for node in nodes:
+        assert wait_until(lambda: all(entry["state"] == "alive" for entry in node.members().values())), node.members()
         members = node.members()
         assert sorted(members) == ["alice", "bob", "carol", "hub"], f"{node.name}: {members}"
-        assert all(entry["state"] == "alive" for entry in members.values()), members
         assert (members["hub"]["tags"].get("role") == "hub" and
                 members["bob"]["tags"] == {"role": "peer", "site": "bobs-place", "tun": "no"}), \
             f"member tags consist of the certificate's tags and the role: {members}"
@@ -68,7 +68,7 @@ def test_membership_lifecycle(ginnel, workdir):
                    base64.b64decode(json.loads(line)["data"]) == b"v1.2"
                    for line in node.run("events", "--json").splitlines())
     for node in nodes:
-        assert wait_until(lambda n=node: has_event(n), 20), f"the event reached {node.name}"
+        assert wait_until(lambda n=node: has_event(n)), f"the event reached {node.name}"
 
     lines = [json.loads(line) for line in
              carol.run("query", "uptime", "--timeout", "5", "--json").splitlines()]

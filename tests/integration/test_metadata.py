@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from support.polling import TIMEOUT, wait_until
 from support.ports import free_port
 
 
@@ -17,11 +18,11 @@ class Member:
         self.address = f"127.0.0.1:{free_port()}"
         self.process = subprocess.Popen(
             [self.program, "gossip", "--bind", self.address, "--dir", self.dir, "--name", name,
-             "--preset", "local", *args], stdout=subprocess.DEVNULL)
+             "--preset", "lan", *args], stdout=subprocess.DEVNULL)
         self.call("wait", "--for", "members=1", retry=True)
 
     def call(self, *args, stdin=b"", retry=False):
-        deadline = time.monotonic() + 20
+        deadline = time.monotonic() + TIMEOUT
         while True:
             result = subprocess.run([self.program, *args, "--dir", self.dir], input=stdin,
                                     capture_output=True, timeout=60)
@@ -51,7 +52,7 @@ def members(start_member):
     b = start_member("b", "--join", a.address)  # the default, --app auto, adopts the cluster's app
     c = start_member("c", "--join", b.address)
     for member in (a, b, c):
-        member.ok("wait", "--for", "members=3", "--timeout", "20")
+        member.ok("wait", "--for", "members=3", "--timeout", "50")
     return a, b, c
 
 
@@ -70,10 +71,7 @@ def test_values_replicate(members):
     keys = json.loads(a.ok("kv", "ls", "--json"))["keys"]
     assert [k["key"] for k in keys] == ["big", "raw"], keys
     b.ok("kv", "del", "raw")
-    deadline = time.monotonic() + 10
-    while c.call("kv", "get", "raw").returncode != 5:
-        assert time.monotonic() < deadline, "the deletion replicates"
-        time.sleep(0.1)
+    assert wait_until(lambda: c.call("kv", "get", "raw").returncode == 5), "the deletion replicates"
 
 
 def test_expected_version(members):
@@ -94,7 +92,7 @@ def test_per_node_keys_and_long_tags(members):
     b.fails("E_UNKNOWN_KEY", 5, "kv", "get", "rack")
     long = "x" * 2000
     a.ok("tags", "set", f"long={long}", "role=web")
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + TIMEOUT
     while True:
         entries = json.loads(b.ok("members", "--json"))["members"]
         tags = next(r["tags"] for r in entries if r["name"] == "a")

@@ -7,6 +7,7 @@ import pytest
 from support.hub_cluster import HubCluster
 from support.mesh import PORT
 from support.polling import wait_until
+from support.probes import can_ping
 
 pytestmark = pytest.mark.netns
 
@@ -67,8 +68,7 @@ def test_traffic_crosses_two_hubs(cluster):
     alice.run("msg", bob.name, "over two hubs", "--channel", "news", "--ack")
     assert "over two hubs" in subscriber.communicate(timeout=60)[0], "a message arrives"
     address = bob.status()["self"]["addresses"][0]
-    ping = ("ping", "-c", "3", "-i", "0.2", "-s", "1200", "-w", "20", address)
-    assert " 0% packet loss" in alice.ns.run(*ping, check=False), "packets of 1200 bytes arrive"
+    assert wait_until(lambda: can_ping(alice.ns, address, "-s1200")), "packets of 1200 bytes arrive"
     reader = start_tcp_sink(bob, 9000)
     reader.stdout.readline()
     send = f"import socket; s = socket.create_connection(('{address}', 9000)); s.sendall(bytes({TCP_BYTES}))"

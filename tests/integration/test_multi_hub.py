@@ -29,12 +29,13 @@ def test_any_hub_enrolls_and_revokes(ginnel, workdir):
     assert wait_until(lambda: all(online_hubs(hub) == {"hub-a", "hub-b", "hub-c"} for hub in hubs)), \
         "three hubs are connected"
 
+    assert wait_until(lambda: set(tokens(second)) == set(tokens(first))), "the hubs' own tokens replicate"
     before = set(tokens(second))
     token = second.run("invite")
     (token_id,) = set(tokens(second)) - before
     assert wait_until(lambda: token_id in tokens(third)), "the token replicates"
     third.run("invite", "--cancel", token_id)
-    assert wait_until(lambda: all(tokens(hub)[token_id] == "cancelled" for hub in hubs)), "the cancellation replicates"
+    assert wait_until(lambda: all(tokens(hub).get(token_id) == "cancelled" for hub in hubs)), "the cancellation replicates"
     _, rejected = join(second, "nobody", token=token)
     assert "E_TOKEN_REVOKED" in rejected.stderr, rejected.stderr
 
@@ -48,8 +49,9 @@ def test_any_hub_enrolls_and_revokes(ginnel, workdir):
     assert wait_until(lambda: "bob" in [entry["name"] for entry in nodes(first).values()]), \
         "the first hub learns of bob"
 
-    third.run("revoke", "alice")
     alice_states = lambda hub: [entry["state"] for entry in nodes(hub).values() if entry["name"] == "alice"]
+    assert wait_until(lambda: alice_states(third)), "the third hub learns of alice"
+    third.run("revoke", "alice")
     assert wait_until(lambda: all(alice_states(hub) == ["revoked"] for hub in hubs)), "the revocation replicates"
     assert wait_until(lambda: alice.health("E_REVOKED")), "alice reports her revocation"
     assert wait_until(lambda: "alice" not in bob.run("peers")), "bob removes alice"

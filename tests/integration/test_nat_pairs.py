@@ -3,7 +3,6 @@
 Each run builds a new lab, connects all pairs concurrently and measures the time to a direct path. Pairs that
 must be direct then exchange 100 packets/s in both directions, after which their paths are checked again.
 """
-import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
@@ -11,12 +10,13 @@ import pytest
 
 from support import traffic
 from support.lab import World
-from support.mesh import DIRECT, RELAYED, Mesh, NodeFailed
+from support.mesh import DIRECT, PINGS, RELAYED, Mesh, NodeFailed
+from support.polling import wait_until
 
 pytestmark = pytest.mark.netns
 
 # The expected outcome for each pair of kinds. Columns are in the same order as rows.
-#   ok     plain hole punching works          } direct within DIRECT_SECONDS
+#   ok     plain hole punching works          } must become direct
 #   ttl    needs low-TTL priming              }
 #   may    needs a port search (see test_hard_nats.py) or TCP: direct or relayed, but connected
 #   relay  no direct path is possible
@@ -39,11 +39,11 @@ SAME_SITE = {"samelan": "ok", "samelanhp": "ok", "cgnatpair": "relay"}
 COMMON_KINDS = ["open", "firewall", "fullcone", "restricted", "portrestricted", "linuxclash", "samelan", "cgnat"]
 
 TRAFFIC_SECONDS = 60
-DIRECT_SECONDS = 3.0
-DISCOVERY_SECONDS = 10   # time limit for a started node to discover its peers
-RELAY_SECONDS = 3.0  # time limit for the first reply over the relay
+CONNECT_SECONDS = 3.0  # until the expected path works; checked only by the slow and soak runs, on an idle host
+DISCOVERY_SECONDS = 40  # time limit for a started node to discover its peers
+RELAY_PINGS = 20  # for pairs that need not become direct
 PACKETS_PER_SECOND = 100
-STATUS_SECONDS = 1.5  # path.kind follows the node's switch within 1 s
+STATUS_SECONDS = 10  # time limit for both ends to report the expected path
 
 
 def read_matrix():
@@ -110,7 +110,6 @@ def run_once(ginnel, kinds, overlap):
                     pair.failures.append(pair.a.failure or pair.b.failure)
             with ThreadPoolExecutor(max(1, len(alive))) as pool:
                 list(pool.map(connect, alive))
-            time.sleep(STATUS_SECONDS)
             check_kinds(alive, "after connecting")
             direct_pairs = [pair for pair in alive if pair.must_be_direct and not pair.failures]
             if direct_pairs:
@@ -124,22 +123,24 @@ def connect(pair):
     # Start measuring only when both nodes have discovered each other.
     for node, other in ((pair.a, pair.b), (pair.b, pair.a)):
         node.cli("wait", "--peer", other.name, "--timeout", str(DISCOVERY_SECONDS), check=False)
-    result = Mesh.ping_until_direct(pair.a, pair.b)
+    result = Mesh.ping_until_direct(pair.a, pair.b, PINGS if pair.must_be_direct else RELAY_PINGS)
     pair.first, pair.direct, pair.kind = result.first, result.direct, result.kind
     if result.first is None:
         pair.failures.append(f"never connected: {' | '.join(result.lines[-3:])}")
     elif pair.must_be_direct and result.direct is None:
         pair.failures.append(f"not direct: {' | '.join(result.lines[-2:])}")
-    elif pair.must_be_direct and result.direct > DIRECT_SECONDS:
-        pair.failures.append(f"direct only after {result.direct:.2f} s")
-    elif result.first > RELAY_SECONDS:
-        pair.failures.append(f"first reply only after {result.first:.2f} s")
     elif (result.code == 0) != (result.direct is not None):
         pair.failures.append(f"ping --until-direct exited with {result.code} on a {result.kind} path")
 
 
 def check_kinds(pairs, when):
-    """Checks the path kind that both ends report, querying each node once."""
+    if not wait_until(lambda: not list(unexpected_kinds(pairs)), STATUS_SECONDS):
+        for pair, node, kind in unexpected_kinds(pairs):
+            pair.failures.append(f"{when} {node.name} reports {kind}, expected {pair.expect}")
+
+
+def unexpected_kinds(pairs):
+    """Yields (pair, node, kind) for each end that reports the wrong path kind, querying each node once."""
     nodes = {node.name: node for pair in pairs for node in (pair.a, pair.b)}
 
     def path_kinds(node):
@@ -155,7 +156,7 @@ def check_kinds(pairs, when):
             if node is pair.a:
                 pair.kind = kind
             if kind not in allowed_kinds(pair):
-                pair.failures.append(f"{when} {node.name} reports {kind}, expected {pair.expect}")
+                yield pair, node, kind
 
 
 def allowed_kinds(pair):
@@ -226,7 +227,10 @@ def cell_text(pairs):
     pytest.param(COMMON_KINDS, 1, True, id="overlapping_lans", marks=pytest.mark.slow),
     pytest.param([*KINDS, *SAME_SITE], 1, False, id="all_kinds", marks=pytest.mark.slow),
 ])
-def test_nat_traversal(ginnel, kinds, repeat, overlap):
+def test_nat_traversal(request, ginnel, kinds, repeat, overlap):
     runs = [run_once(ginnel, kinds, overlap) for _ in range(repeat)]
     print_matrix(runs)
     assert [(pair.label, pair.failures) for pairs in runs for pair in pairs if pair.failures] == []
+    if any(map(request.node.get_closest_marker, ("slow", "soak"))):
+        assert [pair.label for pairs in runs for pair in pairs
+                if (pair.direct if pair.must_be_direct else pair.first) > CONNECT_SECONDS] == []

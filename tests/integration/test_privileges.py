@@ -124,7 +124,8 @@ def test_service_runs_as_its_own_user(machine):
     daemon.wait(TIMEOUT)
     machine.start("ginnel up --foreground")
     machine.run("ginnel invite; ginnel route rm 192.168.7.0/24")
-    assert machine.run("find /etc/ginnel /var/lib/ginnel ! -user ginnel") == "", "root preserves the ownership"
+    foreign_files = "find /etc/ginnel /var/lib/ginnel -ignore_readdir_race ! -user ginnel"
+    assert wait_until(lambda: not machine.run(foreign_files)), "root preserves the ownership"
 
 
 def test_file_capability_extends_to_nft(machine):

@@ -132,7 +132,7 @@ def test_kv_across_a_daemon_restart(api, ginnel, origin, workdir, exit_stack):
     origin.kv.delete("cfg/removed")
     daemon.up()
     wait_for("the resync", lambda: len(seen) >= 5)
-    assert seen[3:] == [("cfg/changed", "2"), ("cfg/removed", None)]
+    assert sorted(seen[3:]) == [("cfg/changed", "2"), ("cfg/removed", None)]
 
 
 def test_daemon_holds_writes_until_synced_and_checks_its_clock(api, hub, skew_library, workdir):
@@ -464,8 +464,9 @@ def test_memberlist(api):
         b.send_best_effort("a", "datagram")
         b.send_to(a.local().address, "addressed")
         b.broadcast("broadcast")
+        wait_for("the hooks", lambda: events >= {b"meta", b"state", b"reliable", b"datagram", b"addressed", b"broadcast"})
         b.leave(TIMEOUT)
-        wait_for("the hooks", lambda: events >= {b"meta", b"state", b"reliable", b"datagram", b"addressed", b"broadcast", "left"})
+        wait_for("the leave hook", lambda: "left" in events)
         assert f"b ({b.local().address}) joined" in log
     with fails_with("E_CLOSED"):
         a.put("key", "value")

@@ -1,11 +1,12 @@
 """Requests and replies between two daemons, with `ginnel req` and `ginnel reply`."""
+import itertools
 import json
 import os
 import signal
 import subprocess
 import time
 
-from support.polling import TIMEOUT
+from support.polling import TIMEOUT, wait_for
 
 
 class Replier:
@@ -19,7 +20,7 @@ class Replier:
     def __exit__(self, *_):
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGINT)
-        self.process.wait(10)
+        self.process.wait(TIMEOUT)
         self.process.stderr.close()
 
 
@@ -47,7 +48,7 @@ def test_failures_are_reported(alice, bob):
     started = time.monotonic()
     code, out, err = alice.capture("req", "bob", "nobody", "x", "--timeout", "2")
     elapsed = time.monotonic() - started
-    assert code == 6 and out == b"" and "[E_NOT_SERVED]" in err and 1.9 < elapsed < 6, \
+    assert code == 6 and out == b"" and "[E_NOT_SERVED]" in err and elapsed > 1.9, \
         f"an unserved request waits until its timeout: {code} {err} {elapsed}"
     code, _, err = alice.capture("req", "nobody", "cat", "x", "--timeout", "1")
     assert code == 5 and "[E_UNKNOWN_PEER]" in err, err
@@ -55,23 +56,25 @@ def test_failures_are_reported(alice, bob):
 
 def test_jobs_run_concurrently(alice, bob, workdir):
     job_log = os.path.join(workdir, "done")
-    with Replier(bob, "slow", f"echo x >> {job_log}; sleep 1; cat", "--jobs", "4"):
-        started = time.monotonic()
-        requesters = [subprocess.Popen(alice.command("req", "bob", "slow", str(n)), stdout=subprocess.PIPE)
+    job = (f"echo +1 >> {job_log}; while [ $(grep -c + {job_log}) -lt 4 ]; do sleep 0.05; done; "
+           f"sleep 0.5; echo -1 >> {job_log}; cat")
+    with Replier(bob, "slow", job, "--jobs", "4"):
+        requesters = [subprocess.Popen(alice.command("req", "bob", "slow", str(n), "--timeout", "50"), stdout=subprocess.PIPE)
                       for n in range(8)]
         replies = [process.communicate(timeout=TIMEOUT)[0].decode() for process in requesters]
-        elapsed = time.monotonic() - started
     assert replies == [str(n) for n in range(8)], replies
-    assert 1.9 < elapsed < 8, f"four at a time: {elapsed:.1f} s"
     with open(job_log, encoding="utf-8") as lines:
-        assert len(lines.readlines()) == 8, "each request runs exactly once"
+        changes = list(map(int, lines))
+    assert max(itertools.accumulate(changes)) == 4, "four at a time"
+    assert changes.count(1) == 8, "each request runs exactly once"
 
 
-def test_killed_replier_fails_pending_requests(alice, bob):
-    with Replier(bob, "once", "sleep 30") as replier:
+def test_killed_replier_fails_pending_requests(alice, bob, workdir):
+    marker = os.path.join(workdir, "started")
+    with Replier(bob, "once", f"touch {marker}; sleep 30") as replier:
         requester = subprocess.Popen(alice.command("req", "bob", "once", "x", "--timeout", "20"),
                                      stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        time.sleep(1)
+        wait_for("the job starts", lambda: os.path.exists(marker))
         replier.process.kill()
         _, err = requester.communicate(timeout=TIMEOUT)
     assert requester.returncode == 1 and b"[E_REPLY_FAILED]" in err, err

@@ -83,7 +83,7 @@ def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
     hub.run("acl", "set", "-", "--confirm", input='[[allow]]\nfrom = ["192.0.2.0/24"]\nto = ["*"]\nwhat = ["tcp/22"]\n')
     frank = join(hub, "frank")
     frank.up()
-    assert wait_until(lambda: not allows(23))
+    assert wait_until(lambda: allows(22) and not allows(23))
     frank.stop()
     hub.stop()
     damage(frank)
@@ -94,7 +94,7 @@ def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
         assert "all traffic is denied" in frank.run("status")
     hub.up()
     assert wait_until(lambda: allows(22)) and not allows(23)
-    assert "all traffic is denied" not in frank.run("status")
+    assert wait_until(lambda: "all traffic is denied" not in frank.run("status"))
     frank.stop()
     hub.stop()
 
@@ -179,8 +179,9 @@ def test_duplicate_identity(hub):
     assert "--new-identity" in original.health(code)["fix"]
     doctor = json.loads(clone.call("doctor", "--json").stdout)["checks"]
     assert any(c["code"] == code and c["severity"] == "error" for c in doctor), doctor
-    pings = original.call("ping", "hub-a", "-c", "20", "-i", "0.2")
-    assert pings.stdout.count("pong") == 20, f"the original is undisturbed: {pings.stdout[-200:]}"
+    for _ in range(20):  # one command each, because a reply that takes longer than the interval counts as lost
+        assert "pong" in original.run("ping", "hub-a", "-c", "1", "-i", "20"), "the original is undisturbed"
+        time.sleep(0.15)
     assert original.is_registered() and not clone.is_registered()
     token = hub.run("invite")
     running = clone.call("join", "--new-identity", "--name", "dave", "--token-file", "-", input=token)

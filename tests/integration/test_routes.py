@@ -160,6 +160,7 @@ class Scenario:
         eventually(lambda: "no internet" in shop.cli("route", "ls"), "the loss of the exit node is reported")
         assert not can_ping(shop.ns, web), "no traffic leaks through the local network"
         shop.cli("route", "rm", "0.0.0.0/0")
+        eventually(lambda: can_ping(shop.ns, web), "the internet is reached again")
         assert observed_source(shop.ns, self.web.ns, web) == "203.0.113.11", "local internet access is restored"
 
     def export(self):
@@ -193,7 +194,7 @@ class Scenario:
                        f"the phone pings {node.name} by name, with IPv4 and IPv6")
         assert observed_source(phone.ns, self.till, TILL, 1 << 20) == phone.addresses[0], "the phone reaches a subnet"
         eventually(lambda: shop.peer_status(phone).get("state") == "online", "other nodes list the phone")
-        assert re.search(r"phone +- .* online", self.hub.cli("nodes"))
+        eventually(lambda: re.search(r"phone +- .* online", self.hub.cli("nodes")), "the hub lists it as online")
         eventually(lambda: "phone" in shop.ns.run("cat", shop.hosts) and can_ping(shop.ns, phone.addresses[0]),
                    "other nodes resolve and reach the phone")
         phone.ns.ip([f"address add 10.66.0.0/32 dev {phone.interface}"])

@@ -57,7 +57,7 @@ def check_rotation(alice):
     after = json.loads(alice.call("key", "ls", "--json").stdout)
     assert before["id"] == after["id"]
     assert before["session"] != after["session"]
-    assert alice.call("ping", "bob", "-c", "2").returncode == 0, "bob is still reachable"
+    assert "pong" in alice.call("ping", "bob", "--until-direct").stdout, "bob is still reachable"
 
 
 def check_wrong_secret(outsider):

@@ -38,6 +38,7 @@ def fill_sockets(node):
 def test_overflow_does_not_enable_repair(ginnel, artifact):
     with EmulatedLink(artifact("ginnel-link"), "delay=10 rate=100") as link, Mesh(ginnel, link) as mesh:
         hub, peer = mesh.hubs[0], mesh.peers[0]
+        peer.cli("wait", "--peer", hub.name)  # a stall during the handshake would select TCP
         target = (next(a for a in hub.addresses if "." in a), 9)
         with peer.ns.socket(socket.AF_INET, socket.SOCK_DGRAM) as sender:
             def send(count):

@@ -16,6 +16,7 @@ import time
 import pytest
 
 from support.mesh import PORT
+from support.polling import wait_until
 from support.tcp_lab import HUB_NAME, iperf, tcp_lab, time_until
 
 pytestmark = [pytest.mark.netns, pytest.mark.requires("iperf3", "tinyproxy")]
@@ -87,8 +88,9 @@ def test_restricted_sites(ginnel, megabytes):
             lab.message(a, b)
             a.ns.run("ping", "-c", "1", "-w", "10", "-s", "1300", b.addresses[0])
             send_file(lab, a, b, megabytes)
-            assert a.path_kind(b) == "relay-tcp"
-            assert a.status()["self"]["udp"] == "blocked" and "R_UDP_BLOCKED" in reasons(a, lab.hub)
+            wait_for_path(a, b, "relay-tcp")
+            time_until(lambda: a.status()["self"]["udp"] == "blocked" and "R_UDP_BLOCKED" in reasons(a, lab.hub),
+                       "UDP is reported as blocked")
         proxied.cli("wait", "--for", "members=4")
         checks = [node.start("--json", "netcheck", stdout=subprocess.PIPE) for node in lab.nodes]
         working = [{method for method, found in json.loads(check.communicate()[0])["tcp"].items()
@@ -123,7 +125,7 @@ def test_wrong_password(ginnel):
     with tcp_lab(ginnel, "portrestricted") as lab:
         node = lab.nodes[0]
         lab.require_proxy(node, "hunter2")
-        join = node.start("join", "--token-file", "-", "--timeout", "2", stdin=subprocess.PIPE,
+        join = node.start("join", "--token-file", "-", "--timeout", "4", stdin=subprocess.PIPE,
                           stderr=subprocess.PIPE, text=True)
         output = join.communicate(lab.hub.cli("invite"))[1]
         assert "proxy authentication failed" in output and "hunter2" not in output, output
@@ -141,10 +143,9 @@ def test_udp_comes_and_goes(ginnel):
         lab.filter(a)
         elapsed = wait_for_path(a, lab.hub, "direct") + wait_for_path(a, b, "punched")
         last = pings.wait_for_replies(50)
-        pings.wait_for_replies()
-        lost = [seq for seq in range(first, last) if seq not in pings.replies]
-        print(f"  UDP opens: punched after {elapsed:.2f} s, {len(lost)} of {last - first} echoes lost")
-        assert not lost
+        lost = lambda: [seq for seq in range(first, last) if seq not in pings.replies]
+        assert wait_until(lambda: not lost()), lost()  # replies over the relay may be overtaken
+        print(f"  UDP opens: punched after {elapsed:.2f} s, none of {last - first} echoes lost")
         lab.filter(a, *only_443)
         wait_for_path(a, b, "relay-tcp")
         pings.wait_for_replies()

@@ -5,6 +5,7 @@ on its own once the clock is set.
 """
 import json
 import os
+import re
 import time
 
 import pytest
@@ -39,7 +40,7 @@ def test_boots_in_1970(nodes, name, skew_library):
     set_skew(node, -time.time())
     node.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": node.dir + ".skew"}
     up = node.call("up")
-    has_both_times = lambda text: "1970-01-01T" in text and time.strftime("%Y-") in text
+    has_both_times = lambda text: "1970-01-01T" in text and re.search(r"2\d{3}-\d\d-\d\dT", text)
     try:
         assert "[E_CLOCK]" in up.stderr or "the local clock is" in up.stderr, up.stderr
         problem = wait_until(lambda: node.health("E_CLOCK"))
@@ -48,8 +49,8 @@ def test_boots_in_1970(nodes, name, skew_library):
         texts = [check["text"] for check in doctor if check["code"] == "E_CLOCK"]
         assert texts and has_both_times(texts[0]), texts
         if name.startswith("hub"):
-            observed = wait_until(lambda: observer.health("E_CLOCK"))
-            assert observed and f"the clock of hub {name} is" in observed["text"], observed
+            observed = lambda: str(observer.health("E_CLOCK"))
+            assert wait_until(lambda: f"the clock of hub {name} is" in observed()), observed()
         set_skew(node, 0)
         assert wait_until(lambda: online_hubs(node) == HUBS and not node.health("E_CLOCK")), \
             "the node reconnects once its clock is set"

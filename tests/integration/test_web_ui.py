@@ -98,7 +98,7 @@ def test_metrics(hub, alice):
                           ('ginnel_handshakes_total{result="completed"}', 2), ("ginnel_master_present", 1),
                           ("ginnel_certificate_expiry_timestamp_seconds", time.time() + 30 * 86400)):
         assert wait_until(lambda: samples(address).get(name, 0) >= minimum), name
-    alice.run("ping", "hub-a", "-c", "1")
+    alice.run("ping", "hub-a", "-c", "1", "-i", "20")
     received = next(peer["rx_bytes"] for peer in hub.status()["peers"] if peer["name"] == "alice")
     assert 0 < received <= samples(address)['ginnel_peer_received_bytes_total{peer="alice"}']
     port = int(hub.status()["self"]["listen"][0].rsplit(":", 1)[1])

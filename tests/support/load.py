@@ -4,6 +4,8 @@ import re
 import subprocess
 import time
 
+from support.polling import wait_for
+
 PING_INTERVAL = 0.01
 REPLY_TIMEOUT = 3.0  # seconds
 IPERF_GRACE_SECONDS = 20  # allowed beyond the transfer's duration
@@ -63,7 +65,7 @@ class Transfer:
         listen = server.command("iperf3", "-s", "-1", "-B", target, "-p", str(port))
         self.server = subprocess.Popen(listen, stdin=subprocess.DEVNULL,
                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        time.sleep(0.3)
+        wait_for("iperf3 listens", lambda: server.run("ss", "-Hltn", f"sport = :{port}"))
         send = ["iperf3", "-J", "-c", target, "-p", str(port), "-t", str(seconds), "--fq-rate",
                 f"{mbit}M", "--connect-timeout", "5000"]
         self.started, self.seconds = time.time(), seconds

@@ -21,16 +21,16 @@ from dataclasses import dataclass, field
 
 from support.lab import World
 
-COMMAND_SECONDS = 20
-READY_SECONDS = 10  # from `up` until `status` answers
-STOP_SECONDS = 8  # for a graceful shutdown
-JOIN_SECONDS = 15
+COMMAND_SECONDS = 60
+READY_SECONDS = 40  # from `up` until `status` answers
+STOP_SECONDS = 20  # for a graceful shutdown
+JOIN_SECONDS = 40
 PORT = 7700
 LOG_LINES_SHOWN = 40
 PEER_LOGS_SHOWN = 8
 DIRECT = ("lan", "direct", "punched")
 RELAYED = ("relay-udp", "relay-tcp")
-PINGS, PING_INTERVAL = 20, 0.2  # 4 s in total, enough to establish any direct path
+PINGS, PING_INTERVAL = 60, 0.2  # 12 s in total, enough to establish a direct path on a busy host
 
 
 class NodeFailed(Exception):

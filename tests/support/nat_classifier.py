@@ -11,6 +11,7 @@ Response: "GNAT", nonce 16, IPv4 address 4, port u16be.
 """
 import contextlib
 import heapq
+import itertools
 import os
 import select
 import socket
@@ -26,12 +27,16 @@ RESPONSE = struct.Struct("!4s16s4sH")
 PORTS = (3478, 3479)
 TCP_PORTS = (3478, 443)
 RESPONSE_TIMEOUT = 0.4  # seconds; the RTT is about 0.1 ms, but the host may be busy
-TRIES = 3
+TRIES = 12
+FILTER_TRIES = 4  # for responses that most NATs drop
 ALLOCATIONS = 4  # mappings sampled to distinguish sequential from random ports
 STEP_MAX = 16  # a larger step between mappings counts as random
 
 # Indices of the server's four sockets.
 MAIN, OTHER_PORT, OTHER_ADDRESS, OTHER_BOTH = range(4)
+
+# An ephemeral port could match an earlier socket's NAT mapping, or that of a neighbor on the LAN.
+_unused_ports = itertools.count(10000)
 
 
 class Server:
@@ -81,8 +86,8 @@ class Server:
 
 def query(sock, server, to, reply_from, tries=TRIES, tenths=0):
     """Returns the mapped address seen by the server's socket `to`, or None on timeout."""
+    nonce = os.urandom(16)
     for _ in range(tries):
-        nonce = os.urandom(16)
         with contextlib.suppress(OSError):  # ICMP error caused by an earlier packet
             sock.sendto(REQUEST.pack(MAGIC, nonce, reply_from, tenths), server.endpoints[to])
         deadline = time.monotonic() + RESPONSE_TIMEOUT + tenths / 10
@@ -137,8 +142,8 @@ def classify(peer, server):
     """Each test uses a new socket, because earlier packets would have opened the NAT's filter."""
     tcp = classify_tcp(peer, server)
     with bound_socket(peer) as sock:
-        mapped = [query(sock, server, to, to) for to in range(4)]
-    if None in mapped:
+        mapped = list(itertools.takewhile(bool, (query(sock, server, to, to) for to in range(4))))
+    if len(mapped) < 4:
         return NatBehavior(tcp=tcp)
     filtering, clash = classify_filtering(peer, server)
     mapping = "none" if mapped[MAIN][0] == peer.address else classify_mapping(mapped)
@@ -149,7 +154,7 @@ def classify(peer, server):
 
 def bound_socket(peer):
     sock = peer.ns.socket()
-    sock.bind((peer.address, 0))
+    sock.bind((peer.address, next(_unused_ports)))
     return sock
 
 
@@ -162,7 +167,7 @@ def classify_mapping(mapped):
 def classify_filtering(peer, server):
     with bound_socket(peer) as sock:
         before = query(sock, server, MAIN, MAIN)
-        if query(sock, server, MAIN, OTHER_BOTH, tries=2):
+        if query(sock, server, MAIN, OTHER_BOTH, tries=FILTER_TRIES):
             return "eif", False
         # That response was unsolicited. If it created a conntrack entry, our next packet to its source
         # is mapped to a different port.
@@ -172,7 +177,7 @@ def classify_filtering(peer, server):
     clash = before != after and control[0] == control[1]
     with bound_socket(peer) as sock:
         query(sock, server, MAIN, MAIN)
-        return ("adf" if query(sock, server, MAIN, OTHER_PORT, tries=2) else "apdf"), clash
+        return ("adf" if query(sock, server, MAIN, OTHER_PORT, tries=FILTER_TRIES) else "apdf"), clash
 
 
 def classify_ports(peer, server):
@@ -198,9 +203,10 @@ def classify_hairpin(peer, server):
         for _ in range(2):
             with contextlib.suppress(OSError):
                 a.sendto(nonce, public)
-            if select.select([b], [], [], RESPONSE_TIMEOUT)[0]:
+            while select.select([b], [], [], RESPONSE_TIMEOUT)[0]:
                 with contextlib.suppress(OSError):
-                    return b.recvfrom(64)[0] == nonce
+                    if b.recv(64) == nonce:  # otherwise, a late response from the server
+                        return True
     return False
 
 
