@@ -41,7 +41,7 @@ if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules blocking_calls examples job_queue python readme)
 endif()
 
-# These assert on response times, so nothing else runs at the same time.
+# These saturate the CPUs, so nothing else runs at the same time.
 set(options_hostile_flood PROPERTIES RUN_SERIAL TRUE)
 set(options_hostile_local_api PROPERTIES RUN_SERIAL TRUE)
 # These are sensitive to load, so they run one at a time.

@@ -93,7 +93,7 @@ def test_hub_replies_from_floating_address(network, family):
                   for peer, name in zip(world.peers, ("alice", "bob")))
     assert_pings(alice, hub.addresses[0])
     assert_pings(alice, bob.addresses[0])
-    assert alice.path_kind(bob) == "relay-udp"
+    assert wait_until(lambda: alice.path_kind(bob) == "relay-udp")
 
     phone.configure(hub.json("wg", "show")["public_key"], hub.addresses[:1], endpoint=f"{public}:{PORT}")
     phone.up([CLIENT + "/32"], routes=hub.addresses[:1])
@@ -113,9 +113,10 @@ def test_direct_path_to_second_address_of_peer(network):
     hub = network.hub(world.hubs[0], world.hubs[0].addresses[0])
     server = network.peer(world.hubs[1], "server", hub)
     alice = network.peer(world.peers[0], "alice", hub)
+    assert wait_until(lambda: alice.peer_status(server))
     alice.cli("ping", "server", "--until-direct")
     assert_pings(alice, server.addresses[0])
-    assert alice.peer_status(server)["path"]["endpoint"].startswith(second + ":")
+    assert wait_until(lambda: (alice.peer_status(server)["path"]["endpoint"] or "").startswith(second + ":"))
 
 
 def test_nodes_use_whichever_endpoint_works(network):

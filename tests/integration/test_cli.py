@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import re
 import select
 import signal
 import socket
@@ -12,7 +13,7 @@ import time
 
 import pytest
 
-from support.polling import TIMEOUT
+from support.polling import TIMEOUT, wait_for
 
 USER, GROUP = 65534, 54321
 ESCAPE_SEQUENCES = "\x1b]0;owned\x07\x1b[2J"
@@ -83,27 +84,28 @@ def test_msg_sends_stdin_lines_immediately(alice, bob):
         sub.send_signal(signal.SIGINT)
 
 
-def test_waiting_commands_print_the_reason(alice):
-    for args, note, code, exit_code in (
-            ("msg nosuch x --timeout 2", "no peer named nosuch yet; waiting 2 s", "E_UNKNOWN_PEER", 5),
-            ("msg nosuch x --ack --timeout 2", "no peer named nosuch yet; waiting 2 s",
-             "E_UNKNOWN_PEER", 5),
-            ("req nosuch c x --timeout 2", "no peer named nosuch yet; waiting 2 s", "E_UNKNOWN_PEER", 5),
-            ("req bob nobody x --timeout 3", "no program on bob is listening on channel nobody yet; waiting",
-             "E_NOT_SERVED", 6),
-            ("msg bob x --ack --channel nobody --timeout 3",
-             "no program on bob is listening on channel nobody yet; waiting", "E_NO_SUBSCRIBER", 6),
-            (f"send {__file__} nosuch --timeout 3", "no peer named nosuch yet; waiting 2 s",
-             "E_UNKNOWN_PEER", 5),
-            (f"send {__file__} bob --timeout 3", "no receiver on bob yet; waiting 3 s",
-             "E_NO_SUBSCRIBER", 6),
-            ("wait --peer nosuch --timeout 2", "no peer named nosuch yet; waiting", "E_UNKNOWN_PEER", 5)):
-        with background(alice, *args.split(), stderr=subprocess.PIPE) as process:
-            first = read_line(process.stderr)
-            still_running = process.poll() is None
-            rest = process.stderr.read()
-        assert still_running and first.endswith(note + "\n"), f"{args}: {first}"
-        assert process.returncode == exit_code and code in rest, f"{args} {process.returncode} {rest}"
+UNKNOWN_PEER_NOTE = "no peer named nosuch yet; waiting"
+NO_LISTENER_NOTE = "no program on bob is listening on channel nobody yet; waiting"
+
+
+@pytest.mark.parametrize("args, note, timeout, code, exit_code", [
+    ("msg nosuch x", UNKNOWN_PEER_NOTE + r" \d+ s", 0.2, "E_UNKNOWN_PEER", 5),
+    ("msg nosuch x --ack", UNKNOWN_PEER_NOTE + " 60 s", 0.2, "E_UNKNOWN_PEER", 5),
+    ("req nosuch c x", UNKNOWN_PEER_NOTE + " 60 s", 0.2, "E_UNKNOWN_PEER", 5),
+    ("req bob nobody x", NO_LISTENER_NOTE, 3, "E_NOT_SERVED", 6),
+    ("msg bob x --ack --channel nobody", NO_LISTENER_NOTE, 3, "E_NO_SUBSCRIBER", 6),
+    (f"send {__file__} nosuch", UNKNOWN_PEER_NOTE + r" (5\d|60) s", 1, "E_UNKNOWN_PEER", 5),
+    (f"send {__file__} bob", r"no receiver on bob yet; waiting (5\d|60) s", 1, "E_NO_SUBSCRIBER", 6),
+    ("wait --peer nosuch", UNKNOWN_PEER_NOTE, 0.2, "E_UNKNOWN_PEER", 5),
+], ids=["msg", "ack", "req", "req-unserved", "ack-unserved", "send", "send-unserved", "wait"])
+def test_waiting_commands_print_the_reason(alice, args, note, timeout, code, exit_code):
+    with background(alice, *args.split(), "--timeout", "60", stderr=subprocess.PIPE) as process:
+        first = read_line(process.stderr)
+        process.kill()
+        rest = process.stderr.read()
+    assert re.search(note + "$", first) and code not in rest and process.returncode == -signal.SIGKILL, first + rest
+    result = alice.call(*args.split(), "--timeout", str(timeout))
+    assert result.returncode == exit_code and code in result.stderr, result
 
 
 def test_typo_in_allow_gets_a_suggestion(alice):
@@ -120,12 +122,12 @@ def test_peer_resolves_by_name_id_or_address(alice):
     peers = json.loads(alice.capture("peers", "--json")[1])["peers"]
     bob = next(row for row in peers if row["name"] == "bob")
     for name in ["BOB", bob["id"], *bob["addresses"]]:
-        code, _, err = alice.capture("ping", name, "-c", "1")
+        code, _, err = alice.capture("ping", name, "-c", "1", "-i", "30")  # the interval is also the timeout
         assert code == 0, f"ping {name}: {err}"
         code, _, err = alice.capture("status", name)
         assert code == 0, f"status {name}: {err}"
-    responses = alice.capture("query", "uptime", "--node", "BOB", "--timeout", "3", "--json")[1]
-    assert b'"from":"bob"' in responses, f"query --node BOB: {responses}"
+    query = ("query", "uptime", "--node", "BOB", "--timeout", "3", "--json")
+    wait_for("a query, which is best effort, reaches BOB", lambda: b'"from":"bob"' in alice.capture(*query)[1])
     alice.capture("kv", "put", "color", "blue", "--own")
     assert alice.capture("kv", "get", "color", "--node", "ALICE")[1] == b"blue"
 
@@ -169,7 +171,9 @@ def test_datagram_flood_does_not_displace_messages(alice, bob):
         alice.capture("msg", "bob", "ready", "--channel", "chat", "--ack")
         sub.stdout.readline()
         sub.send_signal(signal.SIGSTOP)
-        flood(alice, "bob", "chat", 24000)
+        for _ in range(24):
+            flood(alice, "bob", "chat", 1000)
+            alice.call("ping", "bob", "-c", "1")  # lets bob catch up, so that its socket does not drop the flood
         lines = "".join(f"n{n}\n" for n in range(200)).encode()
         code, _, err = alice.capture("msg", "bob", "-", "--channel", "chat", data=lines)
         assert code == 0, err
@@ -207,7 +211,7 @@ def test_stalled_subscriber_does_not_block_other_channels(alice, bob):
             before = written[0]
             time.sleep(1)
         assert written[0] < 200, "the sender must block"
-        code, _, err = alice.capture("msg", "bob", "hello", "--channel", "quick", "--ack", "--timeout", "10")
+        code, _, err = alice.capture("msg", "bob", "hello", "--channel", "quick", "--ack", "--timeout", "30")
         assert code == 0 and read_line(fast.stdout) == "alice quick hello\n", err
         for process in (msg, slow, fast):
             process.kill()

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from support.daemon import Daemon, disable_tun, join, start_hub
+from support.daemon import Daemon, disable_tun, join
 from support.polling import TIMEOUT, wait_until
 from support.ports import free_port
 
@@ -13,7 +13,12 @@ from support.ports import free_port
 @pytest.fixture(scope="module")
 def alice(ginnel, module_workdir):
     """A peer in a different network from that of the `hub` fixture."""
-    node = join(start_hub(ginnel, module_workdir), "alice")
+    hub, address = Daemon(ginnel, os.path.join(module_workdir, "hub")), f"127.0.0.1:{free_port()}"
+    # Two generated network names could be equal.
+    hub.run("init", "--hub", "--name", "hub-a", "--network", "other", "--listen", address, "--public", address)
+    disable_tun(hub)
+    hub.up()
+    node = join(hub, "alice")
     node.up(wait_online=True)
     return node
 

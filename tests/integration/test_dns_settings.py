@@ -94,7 +94,7 @@ def test_systemd_resolved(lab):
     wait_for("names are published", lambda: laptop.json("dns", "show")["published_in"] == "systemd-resolved")
     expect(host, "git.example.com", ["10.1.0.8"])
     expect(host, "secret.corp.example", "REFUSED")
-    assert reports_missing_route(laptop)
+    wait_for("the missing route is reported", lambda: reports_missing_route(laptop))
     for name in ("vpn.corp.example", "pages.git.example.com", "notcorp.example"):
         expect(host, name, [CAFE_ANSWER])
 

@@ -12,6 +12,7 @@ import socket
 import pytest
 
 from support.mesh import PORT, lab_network
+from support.polling import TIMEOUT, wait_for
 
 pytestmark = pytest.mark.netns
 
@@ -55,7 +56,7 @@ class PeerHost:
             "sh", "-c", script, "sh", *args)
         try:
             process = self.node.start(stdout=-1, stderr=-1, text=True)
-            out, err = process.communicate(timeout=20)
+            out, err = process.communicate(timeout=TIMEOUT)
         finally:
             self.node.command = before
         try:
@@ -233,8 +234,7 @@ def test_netcheck(host):
 
 
 def check_events_and_bugreport(node):
-    """Expects a daemon that has just started."""
-    node.cli("wait", "--timeout", "10")
+    """Expects a daemon that has just started and is online."""
     events = [json.loads(line) for line in node.cli("--json", "events").splitlines()]
     names = [event["event"] for event in events]
     assert names[0] == "started" and "hub_attached" in names, f"{events}"
@@ -253,6 +253,8 @@ def test_with_daemon(host):
     """The running daemon's own device, port and address range are not reported as conflicts."""
     host.node.up()
     try:
+        host.node.cli("wait", "--timeout", "15")
+        wait_for("the daemon has probed the hub", lambda: host.node.status()["self"]["nat"]["mapping"] == "none")
         assert_healthy(host)
         code, document = host.run_json("netcheck")
         assert code == 0 and document["nat"]["of"] == "daemon", f"exit {code}: {document}"

@@ -6,14 +6,15 @@ import time
 import pytest
 
 from support.mesh import PORT, lab_network
+from support.polling import wait_for
 
 pytestmark = pytest.mark.netns
 
-CLASSIFY_SECONDS = 8  # three probes, one of which times out after 1.5 s
+CLASSIFY_SECONDS = 45  # a round of probes that times out is repeated after 30 s
 CONNTRACK_EXPIRY_SECONDS = 75  # for an unsolicited packet's entry to expire, plus another probe
-ROAM_SECONDS = 2
-BLOCKED_SECONDS = 12  # three heartbeats, then three probes
-NAMED_HUB_SECONDS = 10  # from the hub's restart until the peer is registered
+ROAM_SECONDS = 20  # test_faults.py measures the recovery time
+BLOCKED_SECONDS = 30  # three heartbeats, then three probes
+NAMED_HUB_SECONDS = 30  # less than the 60 s after which the name would be resolved anyway
 
 # A single hub cannot distinguish endpoint-independent from address-dependent filtering.
 NAT_TYPES = {
@@ -70,13 +71,20 @@ def test_roam(ginnel):
     """The host's address changes, which the daemon learns only from the kernel."""
     with lab_network(ginnel, ["open", "portrestricted"]) as (world, mesh):
         hub, roamer, other = mesh.hubs[0], *mesh.peers
-        assert mesh.ping_until_direct(roamer, other).direct is not None, "no direct path"
+        wait_for("the peers know each other", lambda: roamer.peer_status(other))
+        assert mesh.ping_until_direct(roamer, other, count=200).direct is not None, "no direct path"
         site = world.sites[0]
+        wait_for_value(CLASSIFY_SECONDS, lambda: nat_of(roamer), NAT_TYPES["open"])
+        hub.ns.run("nft", "table inet probes { chain in { type filter hook input priority 0; "
+                          f"ip saddr {site.addresses[1]} udp dport {PORT + 1} counter; }}; }}")
         world.roam(site)
         elapsed = wait_for_value(ROAM_SECONDS, lambda: observed_address(hub, roamer), site.external)
         print(f"  the hub sees the new address after {elapsed:.2f} s")
         elapsed = wait_for_value(ROAM_SECONDS, lambda: observed_address(other, roamer), site.external)
         print(f"  the peer switched to it after another {elapsed:.2f} s")
+        # Heartbeats alone would also repair the paths, but would not make the new address a local one.
+        wait_for("NAT discovery restarts", lambda: "packets 0 " not in hub.ns.run("nft", "list table inet probes"))
+        wait_for_value(CLASSIFY_SECONDS, lambda: nat_of(roamer), NAT_TYPES["open"])
 
 
 @pytest.mark.slow

@@ -42,7 +42,7 @@ class RecordingCli:
     def __init__(self, program, directory):
         self.program, self.workdir = program, directory
         self.lines, self.failures, self.secrets = [], [], []
-        self.placeholders = [(re.escape(directory), "DIR")]
+        self.placeholders = [(re.escape(directory), "DIR"), (r"\b(process|pid) \d+", r"\1 PID")]
         self.environment = {k: v for k, v in os.environ.items() if not k.startswith("GINNEL_")}
         self.environment["PATH"] = os.path.dirname(program) + ":" + self.environment["PATH"]
 
@@ -170,8 +170,7 @@ def chown_to_nobody(path):
 def make_hub(cli, name="hub"):
     port = free_port()
     cli.placeholders += [(rf"\b{port}\b", "PORT"), (rf"\b{port + 1}\b", "PROBEPORT"),
-                         (r"\b[CS][0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "ID"),
-                         (r"\bprocess \d+", "process PID"), (r"\bpid \d+", "pid PID")]
+                         (r"\b[CS][0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b", "ID")]
     endpoint = f"127.0.0.1:{port}"
     cli.run("--dir", cli.path(name), "init", "--hub", "--name", name, "--cidr", "10.66.0.0/16",
             "--listen", endpoint,
@@ -291,11 +290,11 @@ def unknown_peer(cli):
         result = cli.call(*alice, "msg", "hub", "chat", "hello")
         cli.record([*alice, "msg", "hub", "chat", "hello"], result, result.stdout + result.stderr)
         cli.section("No subscriber")
-        cli.run(*alice, "ping", "hub", "-c", "1")
+        cli.run(*alice, "ping", "hub", "-c", "1", "-i", "30")
         cli.fails(*alice, "msg", "--ack", "--timeout", "2", "--channel", "news", "hub", "hello",
                   exit_code=6, code="E_NO_SUBSCRIBER")
         cli.section("Wait times out")
-        cli.fails(*alice, "wait", "--peer", "carol", "--timeout", "2", exit_code=5,
+        cli.fails(*alice, "wait", "--peer", "carol", "--timeout", "3", exit_code=5,
                   code="E_UNKNOWN_PEER")
         cli.section("Hub-only command on a peer")
         cli.fails(*alice, "invite", exit_code=1, code="E_NOT_A_HUB")

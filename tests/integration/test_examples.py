@@ -157,7 +157,7 @@ def read_counter(file):
     return (int(fields[0]), int(fields[1])) if len(fields) == 2 else (0, 0)  # a write is in progress
 
 
-def wait_for(condition, description, seconds=30):
+def wait_for(condition, description, seconds=90):
     deadline = time.monotonic() + seconds
     while not condition():
         assert time.monotonic() < deadline, description
@@ -194,7 +194,7 @@ def check_messaging(ginnel, ann, ben):
     wait_for(lambda: len(received) == 51, "not all messages arrived")
     assert received == [("ann", b"first")] + [("ann", all_bytes + bytes([n])) for n in range(50)]
     assert ben.send_acked("ann", "out", all_bytes, 20) == [] and inbox == [("ben", all_bytes)]
-    failed = ann.send_acked(["ben", "nobody"], "in", "x", 1)
+    failed = ann.send_acked(["ben", "nobody"], "in", "x", 3)
     assert [(f.peer, f.error.code) for f in failed] == [("nobody", ginnel.Code.UNKNOWN_PEER)], f"{failed}"
     ben.on_request("twice", lambda r: r.data * 2)
     ann.on_request("thrice", lambda r: r.data * 3)
@@ -377,7 +377,7 @@ def check_master(examples, ginnel, node):
         assert inbox == ["from afar", "from here"], inbox
 
 
-def poll_until(node, condition, description, seconds=30):
+def poll_until(node, condition, description, seconds=90):
     """Like wait_for, but also polls the node if it uses an external loop."""
     deadline = time.monotonic() + seconds
     while not condition():
@@ -487,9 +487,10 @@ def check_shared_data(ginnel, local, remote):
 
 
 def check_status(local, remote):
-    assert [(hub.name, hub.state) for hub in local.hubs()] == [("hub", "online")], local.hubs()
+    poll_until(local, lambda: [(hub.name, hub.state) for hub in local.hubs()] == [("hub", "online")], "no hub")
+    poll_until(local, lambda: "selected" in [attempt.result for attempt in local.why(remote.name)], "no path")
     attempts = local.why(remote.name)
-    assert "selected" in [attempt.result for attempt in attempts] and abs(attempts[0].at - time.time()) < 600, attempts
+    assert abs(attempts[0].at - time.time()) < 600, attempts
     peer = next(peer for peer in local.peers() if peer.name == remote.name)
     assert peer.endpoint and peer.mtu >= 1280 and peer.losses.not_sent == 0, peer
     updates, rack = [], str(time.monotonic())
@@ -498,4 +499,5 @@ def check_status(local, remote):
         local.change_tags(remove=["old"])
         poll_until(local, lambda: [m for m in updates if m.name == local.name and m.tags.get("rack") == rack and
                                    "old" not in m.tags], f"the tags were not propagated: {updates}")
-    assert {local.name, remote.name} <= {member.name for member in local.members()}, local.members()
+    poll_until(local, lambda: {local.name, remote.name} <= {member.name for member in local.members()},
+               "a member is missing")

@@ -3,6 +3,7 @@ import hashlib
 import json
 import os
 import pty
+import re
 import select
 import signal
 import subprocess
@@ -11,11 +12,11 @@ import time
 
 import pytest
 
-SEND_SECONDS = 60
+SEND_SECONDS = 120
 
 
 class Receiver:
-    """Runs `ginnel recv` in the background."""
+    """Runs `ginnel recv` in the background. `lines` is complete only after it has stopped."""
 
     def __init__(self, peer, directory, *options):
         self.workdir, self.lines = directory, []
@@ -64,7 +65,7 @@ def sha256(content):
 
 @pytest.fixture(scope="module")
 def content():
-    """Large enough to interrupt its transfer."""
+    """Much larger than the buffers between a sender and a receiver."""
     return os.urandom(1 << 20) * 64
 
 
@@ -78,9 +79,9 @@ def test_files_arrive(alice, bob, workdir):
         assert f"bob sub/folder/plain 300000 {sha256(contents['plain'])}" in out.decode(errors="replace"), out
         assert all(receiver.read("sub/folder/" + n) == contents[n] for n in names)
         assert sorted(os.listdir(receiver.path("sub/folder"))) == sorted(names), "temporary files were left behind"
-        assert (len(receiver.lines) == len(names)
-                and f"alice {receiver.path('sub/folder/plain')} 300000 {sha256(contents['plain'])}"
-                in receiver.lines), receiver.lines
+    assert (len(receiver.lines) == len(names)
+            and f"alice {receiver.path('sub/folder/plain')} 300000 {sha256(contents['plain'])}"
+            in receiver.lines), receiver.lines
     with Receiver(bob, os.path.join(workdir, "one"), "-n", "1", "--json") as receiver:
         code, out, err = alice.capture("send", "--json", paths[0], "bob")
         assert code == 0 and json.loads(out)["sha256"] == sha256(contents["plain"]), f"send --json: {err}"
@@ -115,10 +116,9 @@ def test_errors_are_reported(alice, bob, workdir):
     with Receiver(bob, os.path.join(workdir, "there"), "--allow", "carol") as receiver:
         code, _, err = alice.capture("send", path, path, "bob")
         assert code == 1 and err.count("[E_DENIED]") == 1, err
-    started_at = time.monotonic()
     code, _, err = alice.capture("send", "--timeout", "1", path, "bob")
-    elapsed = time.monotonic() - started_at
-    assert code == 6 and "[E_NO_SUBSCRIBER]" in err and elapsed < 4, f"{elapsed}: {err}"
+    assert code == 6 and "[E_NO_SUBSCRIBER]" in err, err
+    assert all(int(seconds) <= 1 for seconds in re.findall(r"waiting (\d+) s", err)), f"--timeout is ignored: {err}"
     code, _, err = alice.capture("send", "--timeout", "1", path, "nobody")
     assert code == 5 and "[E_UNKNOWN_PEER]" in err, err
     code, _, err = alice.capture("send", "bob", path)
@@ -146,6 +146,7 @@ def test_git_repository(alice, bob, workdir):
     for i in range(300):
         write_file(project, f"src/file-{i}", b"%d" % i)
     git(project, "init", "-q")
+    git(project, "config", "maintenance.auto", "false")  # it would change files in the background
     git(project, "add", ".")
     git(project, "commit", "-q", "-m", "first")
     with Receiver(bob, os.path.join(workdir, "projects")) as receiver:
@@ -164,21 +165,37 @@ def test_git_repository(alice, bob, workdir):
     assert len(receiver.lines) == 301, "expected one line for the directory and one per individual file"
 
 
+def suspend(process):
+    process.send_signal(signal.SIGSTOP)
+    assert process.returncode is None, f"{process.args} exited with {process.returncode}"
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 class Sender:
-    """Runs `ginnel send` in the background and monitors the partial file."""
+    """Runs `ginnel send` in the background, with the transfer suspended after a fifth of the file.
 
-    def __init__(self, alice, path, part):
-        self.part, self.size = part, os.path.getsize(path)
-        self.process = subprocess.Popen(alice.command("send", path, "bob"), stdout=subprocess.PIPE,
-                                        stderr=subprocess.PIPE)
+    Until then, the sender and the receiver take turns. A turn moves no more than the buffers between them hold,
+    so the transfer cannot complete, however long the turn lasts.
+    """
 
-    def wait_for(self, fraction):
+    def __init__(self, alice, path, receiver):
+        part, size = receiver.path(f".{os.path.basename(path)}.ginnel-part"), os.path.getsize(path)
+        suspend(receiver.process)
+        self.process = subprocess.Popen(alice.command("send", "--timeout", str(SEND_SECONDS), path, "bob"),
+                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         deadline = time.monotonic() + SEND_SECONDS
-        while time.monotonic() < deadline and self.process.poll() is None:
-            if os.path.exists(self.part) and os.path.getsize(self.part) > fraction * self.size:
-                return True
-            time.sleep(0.005)
-        return False
+        try:
+            while not os.path.exists(part) or os.path.getsize(part) < size // 5:
+                assert time.monotonic() < deadline, "the transfer made too little progress"
+                for process in (self.process, receiver.process):
+                    process.send_signal(signal.SIGCONT)
+                    time.sleep(0.02)
+                    suspend(process)
+        finally:
+            receiver.process.send_signal(signal.SIGCONT)
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
 
     def result(self):
         out, err = self.process.communicate(timeout=SEND_SECONDS)
@@ -188,31 +205,31 @@ class Sender:
 def test_resumes_after_daemon_crash(alice, bob, workdir, content):
     path = write_file(workdir, "large", content)
     with Receiver(bob, os.path.join(workdir, "killed")) as receiver:
-        sender = Sender(alice, path, receiver.path(".large.ginnel-part"))
-        assert sender.wait_for(0.2), "the transfer must be in progress"
+        sender = Sender(alice, path, receiver)
         bob.stop(signal.SIGKILL)
+        sender.resume()
         before = os.path.getsize(receiver.path(".large.ginnel-part"))
         bob.up(wait_online=True)
         code, out, err = sender.result()
         assert code == 0 and receiver.read("large") == content, err
         print(f"        {before} of {len(content)} bytes had arrived before the crash")
-        assert len(receiver.lines) == 1, receiver.lines
+    assert len(receiver.lines) == 1, receiver.lines
 
 
 def test_resumes_after_hub_and_receiver_crash(alice, bob, shared_hub, workdir, content):
     path = write_file(workdir, "larger", content)
     target = os.path.join(workdir, "hub-killed")
     first = Receiver(bob, target)
-    sender = Sender(alice, path, first.path(".larger.ginnel-part"))
-    assert sender.wait_for(0.2), "the transfer must be in progress"
+    sender = Sender(alice, path, first)
     shared_hub.stop(signal.SIGKILL)
     first.stop(signal.SIGKILL)
+    sender.resume()
     partial_size = os.path.getsize(first.path(".larger.ginnel-part"))
     shared_hub.up()
     with Receiver(bob, target) as receiver:
         code, out, err = sender.result()
         assert code == 0 and receiver.read("larger") == content, err
-        assert partial_size > 0.2 * len(content)
+        assert 0 < partial_size < len(content)
 
 
 def test_progress_bar_only_on_terminal(alice, bob, workdir):

@@ -110,7 +110,7 @@ def check_full_disk(machine, hub):
     hub.up()
     machine.eventually(hub.responds, "the node starts on a full disk")
     assert device_is_up()
-    assert "E_DISK" in hub.health_codes()
+    machine.eventually(lambda: "E_DISK" in hub.health_codes(), "the failed write is reported")
     check = hub.doctor()
     assert check["severity"] == "error" and STATE in check["text"], f"doctor: {check['text']}"
     machine.eventually(lambda: all(watcher.reports_hub_disk_error()), "the peer reports the hub's disk error")

@@ -12,11 +12,13 @@ import threading
 import time
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 import pytest
 
 from support.polling import wait_for
 from support.ports import free_port
+from support.process_stats import ProcessStats
 
 
 def run(ginnel, *args, stdin=None):
@@ -31,10 +33,12 @@ class Member:
         self.address = bind or f"127.0.0.1:{self.port}"
         self.dir = dir or os.path.join(workdir, name)
         self.events = []
-        self.process = subprocess.Popen(
-            [self.program, "gossip", "--bind", self.address, "--dir", self.dir, "--name", name, "--json",
-             "--preset", "local", *args],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.log = Path(self.dir + ".log")
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                [self.program, "gossip", "--bind", self.address, "--dir", self.dir, "--name", name, "--json",
+                 "--preset", "local", *args],
+                stdout=subprocess.PIPE, stderr=log, text=True)
         self.thread = threading.Thread(target=self.read, daemon=True)
         self.thread.start()
 
@@ -63,8 +67,8 @@ class Member:
 
     def expect_exit(self, code):
         actual = self.process.wait(30)
-        self.thread.join(5)
-        err = self.process.stderr.read()
+        self.thread.join(30)
+        err = self.log.read_text()
         assert actual == code, f"{self.name} exited with {actual}, expected {code}: {err}"
         return err
 
@@ -125,7 +129,7 @@ def test_events_and_commands(start_member, ginnel):
     a.expect_exit(0)
     rest = [json.loads(line)["event"] for line in follower.stdout]
     assert rest[-1] == "left", rest
-    assert follower.wait(5) == 3, "`events -f` must report that the member has stopped"
+    assert follower.wait(30) == 3, "`events -f` must report that the member has stopped"
 
 
 def test_serf_commands(start_member, workdir):
@@ -152,11 +156,12 @@ def test_serf_commands(start_member, workdir):
     a.wait_event("conflict", other=duplicate.address)
     assert a.members()["b2"]["address"] == b.address, "the original member must keep the name"
     wrong_app = start_member("none", "--app", "none", "--join", a.address)
-    failed = wrong_app.wait_event("join_failed")
-    assert failed["code"] == "E_WRONG_APP" and failed["text"].count("[") >= 1, f"{failed}"
+    failed = wrong_app.wait_event("join_failed", code="E_WRONG_APP")
+    assert failed["text"].count("[") >= 1, f"{failed}"
     wrong_app.process.send_signal(signal.SIGINT)
     wrong_app.expect_exit(0)
     b.process.kill()
+    b.process.wait()
     a.wait_event("suspect", by="a2")
     a.wait_event("fail", by="a2")
     assert a.members()["b2"]["state"] == "failed"
@@ -186,7 +191,7 @@ def test_keys(start_member, ginnel, workdir):
     assert a.wait_event("key", op="rm")["fingerprint"]
     assert not any(new in json.dumps(e) for e in a.events), "an event contains the key"
     plain = start_member("p", "--join", a.address)
-    assert plain.wait_event("join_failed")["code"] == "E_DENIED"
+    plain.wait_event("join_failed", code="E_DENIED")
     once = start_member("o", "--join", f"127.0.0.1:{free_port()}", "--join-once")
     once.expect_exit(6)
     assert once.find_events("join_failed")[0]["code"] == "E_UNREACHABLE"
@@ -215,11 +220,6 @@ def test_http(start_member):
             assert error.code in (404, 405), f"{path}: {error.code}"
 
 
-def cpu_seconds(pid):
-    fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def test_file_descriptor_exhaustion(start_member):
     """A member that runs out of descriptors does not busy-loop, and accepts joins again afterwards."""
     a = start_member("fd")
@@ -228,10 +228,7 @@ def test_file_descriptor_exhaustion(start_member):
     resource.prlimit(a.process.pid, resource.RLIMIT_NOFILE, (open_fds + 4, open_fds + 4))
     connections = [socket.create_connection(("127.0.0.1", a.port)) for _ in range(12)]
     time.sleep(0.3)
-    before = cpu_seconds(a.process.pid)
-    time.sleep(0.5)
-    used = cpu_seconds(a.process.pid) - before
-    assert used < 0.2, f"{used} s of CPU time in half a second"
+    assert ProcessStats(a.process.pid).cpu_usage(0.5) < 0.4
     for connection in connections:
         connection.close()
     b = start_member("fe", "--join", a.address)
@@ -255,14 +252,15 @@ def test_key_and_label_mismatches_are_logged(start_member, workdir):
     assert failed["code"] in ("E_DENIED", "E_TIMEOUT", "E_UNREACHABLE"), f"{failed}"
     other_label = start_member("lc", "--key-file", key_files[3], "--label", "red", "--join", a.address)
     other_label.wait_event("join_failed")
-    time.sleep(1.5)  # drops are logged once per second
+    for member, text in ((a, f"no matching key; our keys: {key_a}"),
+                         (a, 'wrong label; our label: "blue"'),
+                         (other_key, f"no matching key; our keys: {key_b}"),
+                         (other_label, "cannot decode the response")):
+        wait_for(f"{member.name} logs {text}", lambda: text in member.log.read_text())
     logs = {}
     for member in (other_key, other_label, a):
         member.process.send_signal(signal.SIGTERM)
         logs[member] = member.expect_exit(0)
-    assert f"no matching key; our keys: {key_a}" in logs[a], logs[a]
-    assert f"no matching key; our keys: {key_b}" in logs[other_key], logs[other_key]
-    assert 'wrong label; our label: "blue"' in logs[a], logs[a]
     # The joining member logs the keys and labels of both sides.
     outbound = [line for line in logs[other_key].splitlines() if "cannot decode the response" in line]
     assert outbound and key_a in outbound[0] and key_b in outbound[0] and a.address in outbound[0], \
@@ -302,9 +300,9 @@ def test_signals(start_member):
     a.wait_event("ready")
     b = start_member("sb", "--app", "serf", "--join", a.address)
     b.wait_event("joined")
-    b.process.send_signal(signal.SIGINT)
-    time.sleep(0.3)  # a graceful leave takes one second
-    b.process.send_signal(signal.SIGINT)
+    # Both arrive before the leave can complete. They differ, because equal pending signals are merged.
+    for signum in (signal.SIGSTOP, signal.SIGINT, signal.SIGTERM, signal.SIGCONT):
+        b.process.send_signal(signum)
     b.expect_exit(130)
     a.process.send_signal(signal.SIGINT)
     a.expect_exit(0)
@@ -355,10 +353,12 @@ def test_restart_at_new_address(start_member, workdir):
     b = start_member("mb", "--join", a.address)
     b.wait_event("joined")
     b.process.kill()
+    b.process.wait()
     restarted = start_member("mb", "--join", a.address, dir=os.path.join(workdir, "mb-again"))
     restarted.wait_event("joined")
     wait_for("the address is updated", lambda: a.members()["mb"]["address"] == restarted.address)
-    assert a.members()["mb"]["state"] == "alive" and restarted.process.poll() is None
+    wait_for("the member is alive", lambda: a.members()["mb"]["state"] == "alive")
+    assert restarted.process.poll() is None
 
 
 def test_usage(ginnel, workdir):

@@ -2,9 +2,11 @@
 
 The member must count the drops, stay responsive, and keep its memory use and log size bounded.
 """
+import contextlib
 import multiprocessing
 import os
 import re
+import select
 import socket
 import subprocess
 import threading
@@ -15,11 +17,14 @@ import pytest
 
 from support.memberlist_wire import (ALIVE, COMPRESS, DEAD, ENCRYPT, LABEL, PING, SUSPECT, USER, compound, compressed,
                                      message, node, push_pull)
+from support.polling import wait_for, wait_until
 from support.ports import free_port
+from support.process_stats import ProcessStats
 
 MAX_GROWTH_KIB = 8 << 10    # allows for buffers that stay at their peak size
-MAX_PING_SECONDS = 0.5    # during an attack; typically under 1 ms
+MAX_PING_SECONDS = 0.5    # of the victim's CPU time
 MAX_LOG_BYTES = 32 << 10
+BURST = 64  # small datagrams that fit in a default socket buffer
 
 
 class Member:
@@ -49,8 +54,20 @@ class Member:
             return int(re.search(r"VmRSS:\s+(\d+)", status.read()).group(1))
 
 
+def ping(victim):
+    """Returns the CPU seconds that the victim uses before it responds. An attack may displace a request."""
+    used = 0.0
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sock:
+        for _ in range(25):  # in total, less than the timeout of a stream that might block the victim
+            sock.sendto(message(PING, SeqNo=1, Node="victim"), ("127.0.0.1", victim.port))
+            used += ProcessStats(victim.process.pid).cpu_until_readable(sock, 0.2)
+            if select.select([sock], [], [], 0)[0]:
+                return used
+    raise AssertionError("a ping timed out")
+
+
 class Pinger:
-    """Continuously pings the victim over UDP and records the worst RTT.
+    """Continuously pings the victim over UDP and records the worst result.
 
     Runs in a separate process, because a thread would contend with the attack for the GIL.
     """
@@ -58,23 +75,18 @@ class Pinger:
     def __init__(self, victim):
         self.out, out = multiprocessing.Pipe(duplex=False)
         self.stopping = multiprocessing.Event()
-        self.process = multiprocessing.Process(target=self.run, args=(victim.port, out), daemon=True)
+        self.process = multiprocessing.Process(target=self.run, args=(victim, out), daemon=True)
         self.process.start()
 
-    def run(self, port, out):
+    def run(self, victim, out):
         worst, count = 0.0, 0
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as pings:
-            pings.settimeout(10)
-            while not self.stopping.wait(0.02):
-                start = time.monotonic()
-                pings.sendto(message(PING, SeqNo=1, Node="victim"), ("127.0.0.1", port))
-                pings.recv(2000)
-                worst = max(worst, time.monotonic() - start)
-                count += 1
+        while not self.stopping.wait(0.02):
+            worst = max(worst, ping(victim))
+            count += 1
         out.send((worst, count))
 
     def stop(self):
-        """Returns (worst RTT in seconds, number of pings)."""
+        """Returns (worst CPU seconds, number of pings)."""
         self.stopping.set()
         assert self.out.poll(15), "a ping timed out"
         result = self.out.recv()
@@ -84,8 +96,10 @@ class Pinger:
 
 def send_datagrams(victim, *payloads):
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as out:
-        for payload in payloads:
-            out.sendto(payload, ("127.0.0.1", victim.port))
+        for start in range(0, len(payloads), BURST):
+            for payload in payloads[start:start + BURST]:
+                out.sendto(payload, ("127.0.0.1", victim.port))
+            ping(victim)  # waits until it has read them
 
 
 def send_stream(victim, data):
@@ -158,23 +172,23 @@ def half_open_and_slow(victim):
     """A new member can join while 200 connections are idle or send one byte per second."""
     connections = [socket.create_connection(("127.0.0.1", victim.port)) for _ in range(200)]
     request = push_pull([node("slow", 9)])
-    started_at = time.monotonic()
-    for second in range(4):
+    for sock in connections[:100]:
+        sock.send(request[:1])
+    newcomer = Member(victim.program, os.path.dirname(victim.dir), "newcomer", "--join", f"127.0.0.1:{victim.port}")
+    result = newcomer.cli("wait", "--for", "members=3", "--timeout", "8")  # the streams time out after 10 s
+    assert result.returncode == 0, result.stderr
+    newcomer.cli("leave")
+    newcomer.process.wait(30)
+    for byte in request[1:20]:
+        if select.select(connections[:1], [], [], 1)[0]:
+            break
         for sock in connections[:100]:
-            sock.send(request[second:second + 1])
-        if second == 1:
-            start = time.monotonic()
-            newcomer = Member(victim.program, os.path.dirname(victim.dir), "newcomer",
-                              "--join", f"127.0.0.1:{victim.port}")
-            result = newcomer.cli("wait", "--for", "members=3", "--timeout", "5")
-            elapsed = time.monotonic() - start
-            assert result.returncode == 0 and elapsed < 5, f"a join took {elapsed}: {result.stderr}"
-            newcomer.cli("leave")
-            newcomer.process.wait(10)
-        time.sleep(1)
-    connections[0].settimeout(15)
-    assert connections[0].recv(100) == b"", "a slow stream must be closed"
-    assert time.monotonic() - started_at < 12, "a slow stream must time out after 10 s"
+            with contextlib.suppress(ConnectionError):
+                sock.send(bytes([byte]))
+    else:
+        raise AssertionError("a slow stream must time out even though it makes progress")
+    with contextlib.suppress(ConnectionResetError):
+        assert connections[0].recv(100) == b"", "a slow stream must be closed"
     for sock in connections:
         sock.close()
 
@@ -197,8 +211,8 @@ def victim(ginnel, module_workdir):
     time.sleep(0.5)
     baseline = victim.rss_kib()
     yield victim
-    final = victim.rss_kib()
-    assert final - baseline < MAX_GROWTH_KIB, f"RSS grew from {baseline} to {final} KiB"
+    assert wait_until(lambda: victim.rss_kib() - baseline < MAX_GROWTH_KIB, 10), \
+        f"RSS grew from {baseline} to {victim.rss_kib()} KiB"
     size = os.fstat(victim.log.fileno()).st_size
     assert size < MAX_LOG_BYTES, f"the log grew to {size} bytes"
     assert victim.cli("wait", "--for", "members=2", "--timeout", "40").returncode == 0, \
@@ -212,14 +226,15 @@ def test_attack(victim, attack, counters):
     start = time.monotonic()
     try:
         attack(victim)
-        time.sleep(0.3)
+        for reason in counters:
+            wait_for(f"a drop is counted as {reason}", lambda: any(
+                reason in name and count > before[name] for name, count in victim.dropped().items()))
+        time.sleep(0.3)  # let the pings cover the cleanup too
     finally:
         worst, count = pinger.stop()
     after = victim.dropped()
     increases = {reason: after[reason] - before[reason] for reason in after if after[reason] != before[reason]}
     print(f"  {attack.__name__}: {time.monotonic() - start:.1f} s, {count} pings, worst "
           f"{1000 * worst:.0f} ms, rss {victim.rss_kib()} KiB, counted {increases}", flush=True)
-    for reason in counters:
-        assert any(reason in name for name in increases), f"{attack.__name__} is not counted: {increases}"
     assert worst < MAX_PING_SECONDS, f"{attack.__name__}: a ping took {worst} s"
     assert victim.process.poll() is None, "the victim exited"

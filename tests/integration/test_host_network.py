@@ -13,7 +13,7 @@ from support.isolation import mount_namespace
 from support.mesh import NodeFailed
 from support.netns import call
 from support.polling import wait_for
-from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns, route_states
+from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns
 from support.resolved import Resolved
 from support.wireguard_go import WireGuardGo
 
@@ -41,6 +41,13 @@ def problems(node):
 def doctor_severity(node):
     checks = json.loads(node.cli("--json", "doctor", check=False))["checks"]
     return next(check["severity"] for check in checks if check["code"] == "E_FORWARDING")
+
+
+def unused_addresses_near_hub(lab):
+    """Returns at least two addresses in the /24 of the hub's overlay address, which is random."""
+    used = (lab.hub.addresses[0], lab.laptop.addresses[0])
+    candidates = (f"{used[0].rsplit('.', 1)[0]}.{host}" for host in range(250, 254))
+    return [address for address in candidates if address not in used]
 
 
 def delete_rules(ns):
@@ -99,7 +106,7 @@ def test_another_full_tunnel(lab, vpn_first):
     assert_reaches(lab.laptop.ns, PRINTER[0], WEB[0])
     assert "dev wg0" in lab.laptop.ns.run("ip", "route", "get", "100.100.1.1")
     lab.laptop.ns.ip([f"rule add priority 100 to {OFFICE[0]} table 51820"])
-    assert route_states(lab.laptop, OFFICE[0]) == {"hub": "blocked"}
+    lab.wait_for_state(OFFICE[0], "blocked")
     assert "to wg0 instead of ginnel0" in problems(lab.laptop)[0]["text"]
     assert "routed to wg0, outside the tunnel" in lab.laptop.cli("why", PRINTER[0])
 
@@ -126,7 +133,7 @@ def test_wg_client_gateway(lab):
     assert_reaches(lab.web, PRINTER[0])
     lab.hub.stop()
     lab.hub.up()
-    assert lab.hub.status()["health"] == [], "the node also starts after dnsmasq"
+    wait_for("the node also starts after dnsmasq", lambda: lab.hub.status()["health"] == [])
 
 
 def assert_fix_works(lab, text, program):
@@ -307,7 +314,7 @@ def test_subnets_from_the_lan(lab, lifetime):
     """They are reported, and with the kill switch they divert nothing."""
     laptop, member = lab.laptop, lab.hub.addresses[0]
     lab.route(*OFFICE)
-    neighbor = member.rsplit(".", 1)[0] + ".251/24"
+    neighbor = unused_addresses_near_hub(lab)[0] + "/24"
     laptop.ns.ip([f"address add {address} dev eth0 valid_lft {lifetime} preferred_lft 0"
                   for address in ("10.1.0.5/29", "fd01::5/64", neighbor)])
     for subnet in OFFICE:
@@ -327,8 +334,7 @@ def test_lan_starts_to_overlap_the_overlay(lab, length):
     """The LAN works, but can neither capture nor use the address of a member."""
     laptop, member = lab.laptop, lab.hub.addresses[0]
     own = laptop.addresses[0]
-    candidates = (f"{member.rsplit('.', 1)[0]}.{host}" for host in range(250, 254))
-    gateway, leased, *_ = (address for address in candidates if address not in (member, own))
+    gateway, leased, *_ = unused_addresses_near_hub(lab)
     link = lab.cafe.run("ip", "route", "get", LAPTOP[0]).split()[2]
     lab.cafe.ip([f"address add {gateway}/{length} dev {link}", f"address add {member} dev lo",
                  f"route add {own} via {leased}"])
@@ -337,7 +343,7 @@ def test_lan_starts_to_overlap_the_overlay(lab, length):
     assert observed_source(laptop.ns, lab.cafe, gateway) == leased
     assert observed_source(laptop.ns, lab.hub.ns, member) == own
     wait_for("the overlap is reported", lambda: "overlaps the overlay" in str(laptop.status()["health"]))
-    assert not problems(laptop)
+    wait_for("the routes are intact", lambda: not problems(laptop))
     with laptop.ns.socket(socket.AF_INET) as service:
         service.bind(("0.0.0.0", 5000))
         service.settimeout(TIMEOUT)
@@ -399,7 +405,7 @@ def test_kill_switch(lab):
     assert not lab.leaks(*WEB), "the firewall suffices"
     assert doctor_severity(laptop) == "warning"
     laptop.cli("down", "--unblock")
-    assert lab.leaks(*WEB) == WEB
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
     assert not laptop.ns.run("nft", "list", "ruleset")
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
 
@@ -469,7 +475,7 @@ def test_kill_switch_can_be_lifted_after_a_change_of_identity(lab):
     laptop.up()
     laptop.stop()
     laptop.cli("down", "--unblock")
-    assert lab.leaks(*WEB) == WEB
+    wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
 
 
 @pytest.mark.requires("dnsmasq")

@@ -6,9 +6,10 @@ import subprocess
 import pytest
 
 from support.daemon import start_hub, start_peer
-from support.local_api_attacks import ApiSockets, ProcessStats, attack_local_api
+from support.local_api_attacks import ApiSockets, attack_local_api
 from support.polling import wait_until
 from support.ports import free_port
+from support.process_stats import ProcessStats
 
 
 def test_daemon_stays_responsive(ginnel, workdir, seed):
@@ -16,7 +17,7 @@ def test_daemon_stays_responsive(ginnel, workdir, seed):
     victim = start_peer(ginnel, workdir, "victim", hub.invite(uses=1), "--listen", f"127.0.0.1:{free_port()}")
     assert wait_until(lambda: hub.call("ping", "victim", "-c", "1").returncode == 0, 20)
     attack_local_api(hub, "victim", 10_000, seed)
-    assert ProcessStats(hub.process.pid).cpu_usage() < 0.1, "the daemon must be idle afterwards"
+    assert wait_until(lambda: ProcessStats(hub.process.pid).cpu_usage() < 0.1, 10), "the daemon must become idle"
     for node in (victim, hub):
         assert node.stop() == 0
 

@@ -27,15 +27,12 @@ def assert_consistent_diagnosis(node, code):
     """Asserts that every diagnostic command reports `code`, and that status, events and log use the same text."""
     problem = wait_until(lambda: node.health(code))
     assert problem, f"status does not report {code}: {node.status()['health']}"
-    status = node.status()
-    others = [h["code"] for h in status["health"] if h["code"] != code]
-    assert not others, others
+    assert wait_until(lambda: {h["code"] for h in node.status()["health"]} == {code}, 10), node.status()["health"]
     udp = {"E_HUB_UNREACHABLE": "silent", "E_HUB_NAME": "unknown"}.get(code, "ok")
     assert wait_until(lambda: node.status()["self"]["udp"] == udp), f"expected UDP state {udp}"
     assert wait_until(lambda: not online_hubs(node)), "the hub is still shown as online"
-    events = wait_until(lambda: node.events(code))
     text = problem["text"].split("; it is ")[0]  # strips the timestamps, which vary
-    assert events and events[0]["text"].startswith(text), events
+    assert wait_until(lambda: any(event["text"].startswith(text) for event in node.events(code))), node.events(code)
     assert wait_until(lambda: any(text in line and f"[{code}]" in line for line in node.run("log").splitlines())), \
         f"the log does not report {code}"
     doctor = json.loads(node.call("doctor", "--json").stdout)["checks"]

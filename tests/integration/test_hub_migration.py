@@ -123,6 +123,7 @@ def test_nodes_learn_new_address_from_peers(ginnel, workdir):
         make_hub(hub, f"{hub.address}:{PORT}")
         join(hub, alice, bob, carol)
         for node in (alice, carol):
+            assert time_until(lambda node=node: node.peer_status(bob)) is not None
             node.cli("ping", "bob", "-c", "50", "-i", "0.2", "--until-direct")
             assert time_until(lambda node=node: state_db.read(node.dir, "peers")), \
                 f"{node.name} did not save its peer cache"
@@ -164,10 +165,12 @@ def test_relay_failover_loses_no_messages(ginnel, workdir):
                 if number == MESSAGES // 4:
                     active_relay.kill()
                 start = time.monotonic()
-                alice.cli("msg", "--ack", "bob", "--channel", "chat", f"number {number}", timeout=TIMEOUT)
+                alice.cli("msg", "--ack", "bob", "--channel", "chat", "--timeout", "40", f"number {number}",
+                          timeout=TIMEOUT)
                 slowest = max(slowest, time.monotonic() - start)
             received.seek(0)
             text = received.read()
         missing = [n for n in range(MESSAGES) if f"number {n}" not in text]
         assert not missing, f"lost after {via} was killed: {missing}; slowest delivery {slowest:.1f} s"
-        assert alice.peer_status(bob)["path"]["via"] not in ("", via), "the path must use the other hub"
+        assert time_until(lambda: alice.peer_status(bob)["path"]["via"] not in (None, "", via)) is not None, \
+            "the path must use the other hub"

@@ -93,7 +93,7 @@ def test_token_survives_hub_crash_during_join(ginnel, workdir):
         args = ("join", "--token-file", "-", "--name", name, "--no-tun")
         trigger = CrashTrigger(first, proxy, direction, count)
         result = node.call(*args, input=token)
-        assert trigger.is_dead, f"the hub is killed {when}"
+        assert wait_until(lambda: trigger.is_dead), f"the hub is killed {when}"
         if result.returncode:
             print("       ", result.stderr.strip())
             result = node.call(*args, input=token)

@@ -82,11 +82,12 @@ def test_tokens_are_revisions(network):
     fence, keys = network.lock(), network.etcd.keys()
     offset = int(base64.b64decode(keys["offset"]["value"]))
     assert fence == offset + int(keys["token"]["mod_revision"])
-    assert view(network.peer)["fence"] == offset + int(keys["master"]["mod_revision"])
+    wait_for("the Master's token is a revision", lambda: (key := network.etcd.keys().get("master"))
+             and view(network.peer).get("fence") == offset + int(key["mod_revision"]))
 
 
 def test_master_lists_no_voters(network):
-    assert view(network.peer)["backend"] == "etcd"
+    assert wait_for("there is a Master", lambda: view(network.peer))["backend"] == "etcd"
     assert "MEMBER" not in network.peer.cli("master")
 
 
@@ -169,7 +170,7 @@ def test_loss_of_quorum_and_then_of_all_data(network):
         member.kill()
     wait_for("there is no Master", lambda: not any(map(view, [*network.hubs, network.peer])))
     assert network.peer.start("lock", "--no-wait", "probe", "--", "true").wait(TIMEOUT) == 9
-    assert all("etcd at https://" in health(hub) for hub in network.hubs)
+    wait_for("both hubs warn", lambda: all("etcd at https://" in health(hub) for hub in network.hubs))
     network.etcd.destroy()
     network.restart(network.hubs, network.settings)
     network.etcd.start()

@@ -17,9 +17,9 @@ from support.gossip_lab import CONT, STOP, GinnelMember, GossipLab, Serf, step, 
 pytestmark = [pytest.mark.root, pytest.mark.requires("ip", "serf")]
 
 # A broadcast may miss a member, which then waits for its next push/pull (every 30 s, staggered).
-JOIN_SECONDS = 75
-SPREAD_SECONDS = 45
-DETECTION_SECONDS = 75  # a probe, the longest suspicion timeout with two confirmations, and gossip
+JOIN_SECONDS = 120
+SPREAD_SECONDS = 120
+DETECTION_SECONDS = 120  # a probe, the longest suspicion timeout with two confirmations, and gossip
 REJOIN_SECONDS = 300  # a reconnect is attempted every 15 s with probability 0.5
 PROTOCOLS = (2, 3, 4, 5)
 # The time between two changes, and the duration of churn before views are compared.
@@ -149,8 +149,8 @@ def test_plain(lab):
     ours[2].kill()
     dead = left | {"s4": "failed", "g2": "failed"}
     lab.converge(dead, DETECTION_SECONDS)
-    fail = ours[0].find_events("fail", "s4")
-    assert fail and fail[0]["by"], f"no event names the member that declared s4 failed: {fail}"
+    fail = wait_within("g0 reports the failure", SPREAD_SECONDS, lambda: ours[0].find_events("fail", "s4"))
+    assert fail[0]["by"], f"no event names the member that declared s4 failed: {fail}"
     step("kill -9 is seen as failed by both")
 
     serfs[0].rpc("force-leave", "g2")
@@ -217,7 +217,8 @@ def test_keys(lab):
                     lambda m=member: new in open(files[m]).read() and old not in open(files[m]).read())
         assert os.stat(files[member]).st_mode & 0o777 == 0o600, "the key file must stay private"
     assert json.load(open(files[ours[1]])) == [new], "the key file must stay in serf's format"
-    code, text = serfs[1].rpc("keys", "-list")
+    text = wait_within("all members respond to serf keys -list", 60,
+                       lambda: (result := serfs[1].rpc("keys", "-list"))[0] == 0 and result[1])
     assert new in text and old not in text, f"serf keys -list: {text}"
     entries = wait_within("key ls covers all six members", 60, lambda: cluster_wide_keys(ours[2]))
     assert len(entries) == 1, f"key ls: {entries}"
@@ -240,7 +241,7 @@ def test_keys(lab):
 def test_profiles(lab, profile):
     serfs, ours = mixed_cluster(lab, profile)
     everyone = alive(serfs + ours)
-    lab.converge(everyone, 90)
+    lab.converge(everyone, 2 * JOIN_SECONDS)  # the wan profile has half as many push/pulls
     serfs[2].kill()
     ours[2].kill()
     lab.converge(everyone | {"s4": "failed", "g2": "failed"}, 240)

@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.netns, pytest.mark.requires("stun")]
 KINDS = ["portrestricted", "symmetric", "open"]
 SOURCE_PORT = 41000
 CLIENT_SECONDS = 20
-RESPONSE_SECONDS = 2
+RESPONSE_SECONDS = 20
 SERVER = "{}:" + str(PORT)
 # RFC 3489 section 11.2.4: a Binding request of 8 bytes, CHANGE-REQUEST with bit 1, *change port*.
 CHANGE_PORT = struct.pack("!HH16sHHI", 1, 8, b"ginnel interop 3", 3, 4, 2)

@@ -36,7 +36,7 @@ ip -n "$name-b" link set e0 up
 
 WG_PROCESS_FOREGROUND=1 ip netns exec "$name-b" wireguard-go -f "$name" >"$work/log" 2>&1 &
 go_pid=$!
-for _ in $(seq 100); do
+for _ in $(seq 600); do
   [ ! -S "/var/run/wireguard/$name.sock" ] || break
   sleep 0.05
 done
@@ -54,12 +54,22 @@ expect() { # COUNTER MINIMUM
     failed=1
   fi
 }
+# A handshake that is sent to a closed port is repeated only after 5 s.
+wait_for_port() { # NAMESPACE PORT
+  for _ in $(seq 600); do
+    [ -z "$(ip netns exec "$1" ss -Hlnu "sport = :$2")" ] || return 0
+    sleep 0.05
+  done
+  echo "FAILED: nothing listens on port $2"
+  return 1
+}
 run_peer() { # initiate|respond SECONDS
   ip netns exec "$name-a" "$peer" "$1" "$work/ours.key" "$work/theirs.pub" "$work/psk" \
     51821 10.77.0.2:51820 "$2" >"$work/out"
 }
 
-run_peer initiate 3
+wait_for_port "$name-b" 51820
+run_peer initiate 5
 echo "we initiate: $(tr '\n' ' ' <"$work/out")"
 expect initiated 1
 expect replies 10
@@ -68,10 +78,10 @@ expect replies 10
 wg set "$name" peer "$(cat "$work/ours.pub")" remove
 wg set "$name" peer "$(cat "$work/ours.pub")" preshared-key "$work/psk" \
   allowed-ips 10.78.0.2/32 endpoint 10.77.0.1:51821
-run_peer respond 8 &
+run_peer respond 6 &
 peer_pid=$!
-sleep 0.3
-ip netns exec "$name-b" ping -c 20 -i 0.3 -W 1 10.78.0.2 >"$work/ping" 2>&1 || failed=1
+wait_for_port "$name-a" 51821
+ip netns exec "$name-b" ping -c 20 -i 0.05 -W 5 10.78.0.2 >"$work/ping" 2>&1 || failed=1
 wait "$peer_pid"
 echo "they initiate: $(tr '\n' ' ' <"$work/out")"
 grep 'packet loss' "$work/ping"

@@ -3,9 +3,10 @@
 // 1. Enrolls with the hub using --token, to attack it as an insider.
 // 2. Creates its own network and prints a token, with which the victim peer enrolls.
 // 3. Reads both daemons' PIDs from stdin once the victim has registered.
-// 4. Floods both, acting as a malicious hub toward the peer.
+// 4. Floods both, acting as a malicious hub toward the peer, at least until stdin is closed.
 //
 // Prints `token T`, `attached`, periodic `at N` progress lines and a final JSON summary.
+#include <poll.h>
 #include <unistd.h>
 
 #include <array>
@@ -195,6 +196,11 @@ Target make_peer_target(Seeds& seeds, Rng& rng) {
 
 // --- The flood
 
+bool is_stdin_open() {
+  pollfd input{STDIN_FILENO, 0, 0};
+  return ::poll(&input, 1, 0) <= 0;
+}
+
 class Flood {
  public:
   Flood(const Options& options, Seeds& seeds, std::vector<Target> targets, Rng& rng)
@@ -212,8 +218,11 @@ class Flood {
     bool is_warm = false;
     for (Target& target : targets_) target.last_progress = io::now();
     // The attacks disrupt most of the insider's pings, so extend the flood until two succeed.
+    // A fast host could also finish before the insider has reconnected.
     const auto needs_more = [&](const Target& target) {
-      return target.sent < (target.insider->counts().pongs < 2 ? 4 * half : half);
+      const auto& counts = target.insider->counts();
+      const bool is_covered = counts.pongs >= 2 && counts.incarnations >= 2;
+      return target.sent < (is_covered ? half : 16 * half) || is_stdin_open();
     };
     while (std::ranges::any_of(targets_, needs_more)) {
       for (Target& target : targets_) {
