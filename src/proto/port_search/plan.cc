@@ -28,6 +28,14 @@ struct Sweep {
   int stride = 0;
 };
 
+// A private address may belong to the peer in the hub's network and to a stranger in ours. A NAT
+// maps an ephemeral port to an unprivileged one (RFC 4787 REQ-3).
+bool is_public_mapping(const Endpoint& mapping) {
+  const Address& address = mapping.address;
+  return address.is_v4() && !address.is_private() && !address.is_loopback() &&
+         !address.is_link_local() && mapping.port >= kFirstPort;
+}
+
 Sweep choose_sweep(const PlanInput& input, Rng& rng) {
   const Allocation local = input.local.allocation, remote = input.remote.allocation;
   const bool is_opener = input.side == Side::kOpener;
@@ -62,6 +70,7 @@ wire::PortPattern infer_pattern(std::span<const Endpoint> mappings) {
 }
 
 std::vector<Flow> plan_flows(const PlanInput& input, Rng& rng) {
+  if (!is_public_mapping(input.remote.latest)) return {};
   const Sweep sweep = choose_sweep(input, rng);
   std::vector<Flow> out;
   int port = sweep.start;

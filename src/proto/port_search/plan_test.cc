@@ -31,13 +31,23 @@ TEST(PortPlan, InfersStepDespiteOtherFlows) {
 TEST(PortPlan, ScansDistinctUnprivilegedPorts) {
   for (const wire::PortPattern& remote : {wire::PortPattern{kRandom, 0, at_port(5000)},
                                           {kSequential, 1, at_port(65'530)},
-                                          {kSequential, -1, at_port(22)}}) {
+                                          {kSequential, -1, at_port(1030)}}) {
     const auto flows = flows_for({Side::kScanner, {}, remote});
     std::set<int> ports;
     for (const Flow& flow : flows) ports.insert(flow.remote.port);
     ASSERT_GE(ports.size(), 512u);
     EXPECT_EQ(ports.size(), flows.size());
     EXPECT_GE(*ports.begin(), 1024);
+  }
+}
+
+TEST(PortPlan, SparesLocalNetworksAndWellKnownPorts) {
+  const wire::PortPattern random{kRandom, 0, at_port(5000)};
+  for (const char* text : {"192.168.1.1:5000", "100.64.0.1:5000", "127.0.0.1:5000",
+                           "169.254.169.254:5000", "[2001:db8::1]:5000", "192.0.2.1:53"}) {
+    const Endpoint target = Endpoint::parse(text).value();
+    EXPECT_TRUE(flows_for({Side::kScanner, {}, {kRandom, 0, target}}).empty()) << text;
+    EXPECT_TRUE(flows_for({Side::kOpener, random, {kFixed, 0, target}}).empty()) << text;
   }
 }
 

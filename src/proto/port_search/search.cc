@@ -155,7 +155,7 @@ std::optional<Datagram> Search::poll_datagram(Instant now) {
   // A late timer earns no credit, and neither does the rest of an incomplete burst.
   if (++burst_sent_ == burst || queue_.size() == 1) {
     burst_sent_ = 0;
-    next_burst_ = now + Nanoseconds(1s) * burst / rate;
+    next_burst_ = now + Nanoseconds(1s) / std::min(rate, kBurstsPerSecond);
   }
   Datagram out = make_datagram(queue_.front());
   queue_.pop_front();

@@ -95,7 +95,8 @@ TEST(PortSearch, PeerCannotAvoidBackoffByTurningBusy) {
 }
 
 TEST(PortSearch, ConfiguredRateOnlyLowersTheLimit) {
-  for (const auto& [rate, expected] : {std::pair(10u, 10u), {100u, 100u}, {10'000u, 500u}}) {
+  for (const auto& [rate, expected] :
+       {std::pair(10u, 10u), {100u, 100u}, {499u, 450u}, {10'000u, 500u}}) {
     Scanner scanner(rate);
     scanner.prove();
     scanner.run_for(1s);

@@ -6,6 +6,7 @@
 //   ADDRESS_CHALLENGE  0  requester id 17   17  nonce u64le
 #pragma once
 #include <ginnel/id.h>
+#include <ginnel/result.h>
 
 #include "base/address.h"
 #include "proto/wire/frame.h"
