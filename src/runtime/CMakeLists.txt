@@ -14,7 +14,7 @@ ginnel_module(runtime
   TESTS host_name_test.cc hub_sources_test.cc keys_test.cc outbox_test.cc setup_test.cc
     engine/host_network_test.cc engine/hub_resolver_test.cc engine/state_writer_test.cc
     local_api/error_document_test.cc local_api/http_client_test.cc local_api/json_util_test.cc
-    portmap/lan_test.cc store/identity_store_test.cc)
+    engine/search_sockets_test.cc portmap/lan_test.cc store/identity_store_test.cc)
 target_compile_definitions(ginnel_runtime PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 ginnel_test(disk_faults_test SOURCES disk_faults_test.cc DEPS ginnel_runtime)
 

@@ -1,5 +1,6 @@
 #include "runtime/engine/search_sockets.h"
 
+#include "io/descriptor_limit.h"
 #include "io/underlay.h"
 
 namespace ginnel::runtime {
@@ -33,6 +34,7 @@ io::UdpSocket* SearchSockets::find_or_open(std::size_t index) {
   auto socket = io::UdpSocket::open(options_);
   if (!socket) return nullptr;
   const int fd = (*socket)->fd();
+  if (io::is_near_descriptor_limit(fd)) return nullptr;
   io::mark_as_underlay(fd);
   if (!loop_.watch(fd, {.read = true}, [this, index](io::Ready) { receive(index); }))
     return nullptr;

@@ -25,7 +25,7 @@ class SearchSockets {
   SearchSockets(const SearchSockets&) = delete;
   ~SearchSockets() { apply(node::CloseSearchSockets{}); }
 
-  // A datagram is lost if its socket cannot be opened.
+  // A datagram is lost if its socket cannot be opened, or if the process is short of descriptors.
   void execute(const node::SocketCommand& command);
 
  private:
