@@ -37,13 +37,15 @@ struct ProbeLog {
   std::size_t sockets_max = 0;
 };
 
+void block_direct(NatLab& lab, MachineId a, MachineId b) {
+  const std::array one{lab.wan_of(a)}, other{lab.wan_of(b)};
+  lab.world.net().block(lab.world.now(), one, other);
+  lab.world.net().block(lab.world.now(), other, one);
+}
+
 struct HardPair : NatLab {
   explicit HardPair(NatKind kind = kSymmetric) : hard(add(kind)), easy(add(kPortrestricted)) {}
-  void block() {
-    const std::array one{wan_of(hard)}, other{wan_of(easy)};
-    world.net().block(world.now(), one, other);
-    world.net().block(world.now(), other, one);
-  }
+  void block() { block_direct(*this, hard, easy); }
 
   MachineId hard, easy;
   ProbeLog opener{*this, hard}, scanner{*this, easy};
@@ -63,6 +65,7 @@ TEST(HardNat, NinetyFivePercentAreDirectWithinFifteenSeconds) {
     }
     EXPECT_GE(direct - before, 5u) << nat_name(a) << " x " << nat_name(b);
   }
+  RecordProperty("direct", std::to_string(direct) + " of " + std::to_string(runs));
   EXPECT_GE(direct * 100, runs * 95);
 }
 
@@ -99,7 +102,7 @@ TEST(HardNat, PathLosesNothingAndKeepsOneSocketUntilIdle) {
   EXPECT_EQ(lab.opener.sockets(), 1u);
   EXPECT_EQ(lab.scanner.sockets(), 1u);
   lab.world.start(lab.network.hubs().front());
-  lab.world.run_for(8min);
+  lab.world.run_for(14min);  // the path's idle timeout, then the socket's
   EXPECT_EQ(lab.opener.sockets() + lab.scanner.sockets(), 0u);
 }
 
@@ -124,11 +127,26 @@ TEST(HardNat, ServesPeersOneAtATimeWithinBudget) {
     ProbeLog log(lab, center);
     const std::array peers{lab.add(peer_kind), lab.add(peer_kind), lab.add(peer_kind)};
     for (const MachineId peer : peers) lab.start_traffic(center, peer);
-    for (const MachineId peer : peers) EXPECT_TRUE(lab.wait_direct(center, peer, 40s));
+    for (const MachineId peer : peers) EXPECT_TRUE(lab.wait_direct(center, peer, 90s));
     EXPECT_GT(log.times.size(), 500u);
     EXPECT_TRUE(log.is_within_rate());
     EXPECT_EQ(log.sockets_max, center_kind == kCgnatsym ? 256u : 3u);
   }
+}
+
+// EasyTier issue 289: searches with many peers filled a router's NAT table.
+TEST(HardNat, UnreachablePeersShareOneBudget) {
+  NatLab lab;
+  const MachineId center = lab.add(kPortrestricted);
+  ProbeLog log(lab, center);
+  for (int i = 0; i < 5; ++i) {
+    const MachineId peer = lab.add(kSymmetric);
+    block_direct(lab, center, peer);
+    lab.start_traffic(peer, center);
+  }
+  lab.world.run_for(90s);
+  EXPECT_EQ(log.starts.size(), 3u);
+  EXPECT_LE(log.times.size(), 3 * port_search::kBirthdayProbes);
 }
 
 TEST(HardNat, BacksOffAfterFailures) {

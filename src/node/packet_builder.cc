@@ -15,11 +15,12 @@ static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRela
 constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
 
 // If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
-// A port search would likewise keep itself running.
+// A port search would likewise keep itself running, as would reports of lost hole punching probes.
 bool has_session_traffic(ConstBytes packet) {
   wire::FrameReader frames(packet);
   while (const auto frame = frames.next()) {
     if (frame->type == wire::FrameType::kPortSearch) continue;
+    if (frame->type == wire::FrameType::kLossReport) continue;
     if (frame->type != wire::FrameType::kAck && !wire::is_relay_control(frame->type)) return true;
   }
   return false;

@@ -299,6 +299,7 @@ void FrameKinds::add(wire::FrameType type) {
     case FrameType::kMeasure:
     case FrameType::kMeasureAck:
     case FrameType::kPortSearch:
+    case FrameType::kLossReport:
     case FrameType::kCallMeMaybe:
     case FrameType::kProbe:
     case FrameType::kProbeResponse:

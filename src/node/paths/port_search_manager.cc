@@ -26,6 +26,8 @@ bool PortSearchManager::is_wanted(Instant now, const Session& session, Nanosecon
   if (!config_.punch || !config_.port_search || !session.id || !session.is_ready()) return false;
   if (!PathManager::has_agent(session) || session.path.agent->has_direct_path()) return false;
   if (punched_.size() >= kPunchedMax && !punched_.contains(*session.id)) return false;
+  // IP packets that are sent with link repair do not update last_used.
+  if (session.is_managed() && session.link()->last_push() > now - idle_max) return true;
   const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
   return std::max(session.last_used.value_or(received), received) > now - idle_max;
 }
@@ -159,8 +161,11 @@ void PortSearchManager::advance(Instant now) {
 void PortSearchManager::send_output(Instant now, Session& session) {
   while (auto datagram = search_->poll_datagram(now)) {
     const Endpoint to = datagram->flow.remote;
-    if (to == search_->options().stun_server || PathManager::is_acceptable(session, to))
-      commands_.emplace_back(*std::move(datagram));
+    if (to != search_->options().stun_server) {
+      if (!PathManager::is_acceptable(session, to)) continue;
+      spent_until_ = std::max(spent_until_, now) + kSustainedProbeInterval;
+    }
+    commands_.emplace_back(*std::move(datagram));
   }
   const auto frame = search_->poll_frame(now);
   if (!frame) return;
@@ -182,7 +187,8 @@ void PortSearchManager::finish(Instant now) {
     backoff = {now, std::clamp(3 * backoff.delay, kBackoffMin, kBackoffMax), !backoff.predict};
   }
   search_.reset();
-  next_start_ = now + kSearchGap;
+  const Nanoseconds allowance = kSustainedProbeInterval * int{port_search::kBirthdayProbes};
+  next_start_ = std::max(now + kSearchGap, spent_until_ - allowance);
   commands_.emplace_back(CloseSearchSockets{});
 }
 

@@ -17,6 +17,9 @@ class PortSearchManager : Component {
   // The pause after a search with a peer, which triples each time.
   static constexpr Nanoseconds kBackoffMin = 10s;
   static constexpr Nanoseconds kBackoffMax = 30min;
+  // Each probe may occupy a NAT entry. A node that is more than one birthday search ahead of this
+  // average pace starts no search with any peer.
+  static constexpr Nanoseconds kSustainedProbeInterval = 40ms;
 
   PortSearchManager(const NodeContext& context, const LocalEndpoints& local_endpoints,
                     const PathManager& paths, PacketBuilder& packets, Rng& rng)
@@ -72,6 +75,7 @@ class PortSearchManager : Component {
   Rng& rng_;
   std::unique_ptr<port_search::Search> search_;
   Instant next_start_;
+  Instant spent_until_;             // advances by kSustainedProbeInterval per probe
   std::map<Id, Backoff> backoffs_;  // outlives sessions, so that reconnecting does not reset it
   std::map<Id, Punched> punched_;
   Instant next_expiry_;
