@@ -129,7 +129,7 @@ def connect(pair):
         pair.failures.append(f"never connected: {' | '.join(result.lines[-3:])}")
     elif pair.must_be_direct and result.direct is None:
         pair.failures.append(f"not direct: {' | '.join(result.lines[-2:])}")
-    elif (result.code == 0) != (result.direct is not None):
+    elif (result.code == 0) != (result.kind in (*DIRECT, "direct-tcp")):
         pair.failures.append(f"ping --until-direct exited with {result.code} on a {result.kind} path")
 
 
