@@ -1,6 +1,8 @@
 // Path selection and peer relays with complete nodes: alice, bob, and a relay between them.
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+
 #include "dataplane/testing/packets.h"
 #include "sim/links/tcp_flow.h"
 #include "sim/network.h"
@@ -11,8 +13,15 @@ namespace {
 // The delay and loss of a LinkConfig apply in each direction.
 constexpr LinkConfig kGoodRoute{.delay = 20ms};
 constexpr LinkConfig kBadRoute{.delay = 120ms, .loss = 0.08};
+constexpr LinkConfig kNarrowRoute{.delay = 20ms, .rate_bits = 1'000'000, .queue_bytes = 16'000};
 constexpr LinkConfig kLeg{.delay = 15ms};
 constexpr LinkConfig kBlocked{.loss = 1};
+
+// `./dev soak paths` runs more seeds.
+auto seeds(int count) {
+  const char* const requested = std::getenv("GINNEL_TRIANGLE_SEEDS");
+  return ::testing::Range(0, requested ? std::stoi(requested) : count);
+}
 
 class Triangle : public ::testing::TestWithParam<int>, Workload {
  protected:
@@ -69,6 +78,11 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
         [this](ConstBytes packet) { send_ip(alice_, bob_, to_vector(packet)); },
         [this](ConstBytes packet) { send_ip(bob_, alice_, to_vector(packet)); });
     tcp_->start();
+  }
+  void start_transfer(const LinkConfig& direct) {
+    start(direct, {.delay = 15ms, .rate_bits = 1'000'000, .queue_bytes = 16'000});
+    run(2s);
+    start_tcp();
   }
   // Returns the goodput in bits per second.
   double tcp_rate(std::chrono::seconds time) {
@@ -150,10 +164,10 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
   int steps_ = 0, sent_ = 0, received_ = 0;
   std::map<MachineId, std::size_t> relayed_bytes_;  // by sender
 };
-INSTANTIATE_TEST_SUITE_P(Seeds, Triangle, ::testing::Range(0, 3));
+INSTANTIATE_TEST_SUITE_P(Seeds, Triangle, seeds(1));
 
 class TriangleTarget : public Triangle {};
-INSTANTIATE_TEST_SUITE_P(Seeds, TriangleTarget, ::testing::Range(0, 20));
+INSTANTIATE_TEST_SUITE_P(Seeds, TriangleTarget, seeds(3));
 
 TEST_P(TriangleTarget, MovesToRelayAndBack) {
   start(kBadRoute);
@@ -201,18 +215,48 @@ TEST_P(Triangle, OneWayStreamMovesWhenRouteDegrades) {
 }
 
 TEST_P(Triangle, TcpConnectionSurvivesBothSwitches) {
-  const LinkConfig good{.delay = 20ms, .rate_bits = 1'000'000, .queue_bytes = 16'000};
-  start(good, {.delay = 15ms, .rate_bits = 1'000'000, .queue_bytes = 16'000});
-  run(2s);
-  start_tcp();
+  start_transfer(kNarrowRoute);
   EXPECT_EQ(run(15s), 0);
   connect(alice_, bob_, {.delay = 120ms, .loss = 0.08, .rate_bits = 1'000'000});
   EXPECT_LE(record("to_relay", time_to_detour("hub")), 10);
   EXPECT_EQ(run(10s), 0);
   EXPECT_GT(tcp_rate(5s), 600e3);
-  connect(alice_, bob_, good);
+  connect(alice_, bob_, kNarrowRoute);
   EXPECT_LE(record("back", time_to("")), 60);
   EXPECT_GT(tcp_rate(10s), 600e3);
+}
+
+TEST_P(Triangle, TransferLeavesPathThatOnlyGainsDelay) {
+  start_transfer(kNarrowRoute);
+  EXPECT_EQ(run(15s), 0);
+  connect(alice_, bob_, {.delay = 120ms, .rate_bits = kNarrowRoute.rate_bits});
+  EXPECT_LE(record("delay_only", time_to_detour("hub")), 10);
+}
+
+TEST_P(Triangle, UnmanagedTransferLeavesDegradedPath) {
+  network_.set_repair(false);
+  start_transfer(kNarrowRoute);
+  EXPECT_EQ(run(15s), 0);
+  connect(alice_, bob_, kBadRoute);
+  EXPECT_LE(record("unmanaged", time_to_detour("hub")), 10);
+}
+
+TEST_P(Triangle, ManagedTransferIntoDeepBufferCausesNoDetour) {
+  start_transfer({.delay = 15ms, .rate_bits = 1'000'000, .queue_bytes = 100'000});
+  EXPECT_EQ(run(30s), 0);
+}
+
+// https://github.com/slackhq/nebula/pull/900
+TEST_P(Triangle, DirectPathThatKeepsFailingIsAvoidedUntilItRecovers) {
+  udp_per_step_ = 1;
+  start(kGoodRoute);
+  run(5s);
+  link(alice_, bob_).set_config({.delay = 20ms, .loss = 0.8});
+  run(40s);
+  EXPECT_EQ(run(90s), 0);
+  EXPECT_EQ(path_from(alice_).via, "hub");
+  connect(alice_, bob_, kGoodRoute);
+  EXPECT_LE(record("back", time_to("")), 60);
 }
 
 TEST_P(Triangle, OwnQueueCausesNoDetour) {
@@ -290,6 +334,17 @@ TEST_P(TriangleTarget, MovesToPeerRelay) {
   add_vps();
   EXPECT_LE(record("to_peer_relay", time_to_detour("vps")), 10);
   EXPECT_EQ(run(20s), 0);
+}
+
+// https://github.com/slackhq/nebula/issues/705
+TEST_P(Triangle, EndsMayBeRelaysThemselves) {
+  network_.set_peer_relay(node::PeerRelayConfig{});
+  start(kGoodRoute, {.delay = 150ms});
+  add_vps();
+  ASSERT_LE(time_to(""), 5);
+  EXPECT_EQ(run(20s), 0);
+  connect(alice_, bob_, {.delay = 120ms});
+  EXPECT_LE(time_to_detour("vps"), 10);
 }
 
 TEST_P(Triangle, PeerRelaysOnlyIfItOptsIn) {

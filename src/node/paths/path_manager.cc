@@ -4,6 +4,16 @@
 #include <map>
 
 namespace ginnel::node {
+namespace {
+
+// Returns 0 if IP packets bypass the congestion controller, which then cannot drain the queue.
+std::uint32_t drained_rtt_us(Instant now, const Session& session) {
+  const Instant ip_sent{session.traffic->last_sent_ns.load(std::memory_order_relaxed)};
+  if (!session.is_managed() && ip_sent > now - 1s) return 0;
+  return static_cast<std::uint32_t>(session.link()->path().stats().min_rtt / 1us);
+}
+
+}  // namespace
 
 bool PathManager::needs_agent(const Session& session) const {
   return session.id && !session.wg_client && !session.is_to_hub() &&
@@ -176,9 +186,11 @@ void PathManager::report_traffic(Instant now, Session& session) {
   if (!session.path.agent || !session.is_ready() || session.uses_path(kTcp)) return;
   const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
   session.path.agent->set_preference(config_.prefer);  // it may have been reloaded
-  session.path.agent->set_traffic(
-      now, std::max(session.last_used.value_or(received), received),
-      {send_limit(now, session), session.tx_total(), session.rx_total()});
+  path::Traffic traffic{send_limit(now, session), session.tx_total(), session.rx_total()};
+  if (traffic.limit != path::Traffic::Limit::kApplication)
+    traffic.min_rtt_us = drained_rtt_us(now, session);
+  session.path.agent->set_traffic(now, std::max(session.last_used.value_or(received), received),
+                                  traffic);
 }
 
 std::optional<Nanoseconds> PathManager::lead_over_route(const Session& session,

@@ -119,7 +119,7 @@ void PathAgent::select(Instant now, const std::optional<SelectedPath>& next) {
       if (CandidatePair* const pair = find_pair(next->endpoint); pair->is_validated())
         pair->mtu().start(now);
     }
-    if (next) comparator_.set_default(next->path, next->endpoint);
+    if (next) comparator_.set_default(now, next->path, next->endpoint);
   }
   update_active(now);
 }

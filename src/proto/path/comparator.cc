@@ -25,6 +25,7 @@ constexpr Margin kBetweenRelays{0.7, 5ms};
 constexpr int kChallengerSamplesMin = 8;
 constexpr int kRecoverySamplesMin = 5;
 constexpr int kIncumbentSamplesMin = 3;
+constexpr double kHeavyLoss = 0.2;
 constexpr Nanoseconds kSampleAgeMax = 1s;
 // The far end may learn of a new relay a little later, so the first probes are repeated quickly.
 constexpr int kFirstProbes = 8;
@@ -32,6 +33,8 @@ constexpr int kFirstProbes = 8;
 constexpr Nanoseconds kDwellTime = 10s;
 constexpr Nanoseconds kHoldMin = 15s;
 constexpr Nanoseconds kHoldMax = 15min;
+// A direct path that stays down for this long must not keep the session from trying TCP.
+constexpr Nanoseconds kBypassGrace = 60s;
 
 // Leaves the congestion controller time to start before DeliveryMeter's window begins.
 constexpr Nanoseconds kSaturationTime = 2 * DeliveryMeter::kWindow;
@@ -82,8 +85,9 @@ void PathComparator::set_relays(const std::vector<RelayPath>& relays) {
   if (detour_ && !paths_.contains(*detour_)) detour_.reset();
 }
 
-void PathComparator::set_default(PathId path, const Endpoint& endpoint) {
-  if (std::exchange(default_, path) != path) {
+void PathComparator::set_default(Instant now, PathId path, const Endpoint& endpoint) {
+  if (const PathId previous = std::exchange(default_, path); previous != path) {
+    if (previous == kSocket) direct_failed_at_ = now;
     // A detour that has only beaten other relays yields to a direct path.
     if (is_leader_ && path == kSocket && !is_bypassing_) detour_.reset();
     if (!detour_) paths_[path].estimator.forget_load();
@@ -187,7 +191,7 @@ bool PathComparator::handle_ack(Instant now, PathId path, const MeasureAck& ack)
   if (found == paths_.end() || !found->second.estimator.is_outstanding(ack.sequence)) return false;
   Entry& entry = found->second;
   if (path == current()) meter_.update(now, traffic_, ack.traffic);
-  entry.estimator.on_response(now, ack.sequence, meter_.offered());
+  entry.estimator.on_response(now, ack.sequence, load_on(now, path, ack.traffic));
   if (path == detour_) {
     record_capacity(now, entry, std::max(traffic_.limit, ack.traffic.limit));
   } else if (path == current()) {
@@ -198,6 +202,18 @@ bool PathComparator::handle_ack(Instant now, PathId path, const MeasureAck& ack)
   remote_preference_ = ack.preference;
   enforce_preference();
   return true;
+}
+
+Load PathComparator::load_on(Instant now, PathId path, const Traffic& remote) const {
+  Load load{.offered = meter_.offered()};
+  // Just after a switch, the other figures still describe the previous path.
+  if (path != current() || (switched_at_ && now - *switched_at_ < DeliveryMeter::kWindow))
+    return load;
+  load.delivered = meter_.delivered();
+  for (const Nanoseconds rtt : {1us * traffic_.min_rtt_us, 1us * remote.min_rtt_us}) {
+    if (rtt > 0ns) load.min_rtt = std::min(rtt, load.min_rtt.value_or(rtt));
+  }
+  return load;
 }
 
 // What a path carried before it degraded says nothing about it now.
@@ -266,6 +282,7 @@ bool PathComparator::has_direct_recovered(Instant now) const {
 }
 
 void PathComparator::decide(Instant now) {
+  if (default_ != kSocket && now - direct_failed_at_ > kBypassGrace) is_bypassing_ = false;
   if (detour_ && paths_.at(*detour_).estimator.is_silent()) return detour_failed(now);
   if (detour_ && now - *switched_at_ < kDwellTime) return;
   if (has_direct_recovered(now)) {
@@ -274,9 +291,10 @@ void PathComparator::decide(Instant now) {
   }
   const auto incumbent = quality_of(current());
   if (!incumbent) return;
-  // Behind our own queue, no further samples are to be expected.
-  if (incumbent->rtt_samples < kIncumbentSamplesMin && !paths_.at(current()).estimator.has_queue())
-    return;
+  // Behind our own queue or under heavy loss, no further samples are to be expected.
+  const bool is_starved =
+      paths_.at(current()).estimator.has_queue() || incumbent->loss_low() > kHeavyLoss;
+  if (incumbent->rtt_samples < kIncumbentSamplesMin && !is_starved) return;
   std::optional<PathId> best;
   for (const auto& [path, entry] : paths_) {
     if (!is_contender(now, path, entry)) continue;

@@ -38,7 +38,7 @@ class PathComparator {
   void set_preference(Preference value) { preference_ = value; }
   void set_relays(const std::vector<RelayPath>& relays);
   // `path` is kSocket or one of the relays.
-  void set_default(PathId path, const Endpoint& endpoint);
+  void set_default(Instant now, PathId path, const Endpoint& endpoint);
   // `used_at` is the time of the last application traffic in either direction.
   void set_traffic(Instant now, Instant used_at, const Traffic& traffic);
   // Ends the detour, and avoids its relay for a while.
@@ -52,7 +52,7 @@ class PathComparator {
   std::optional<Instant> next_timeout() const;
 
   const std::optional<PathId>& detour() const { return detour_; }
-  // Whether the detour avoids a direct path. It still does if that path has failed since.
+  // Whether the detour avoids a direct path. It still does for a minute after that path fails.
   bool is_bypassing() const { return detour_ && is_bypassing_; }
   bool is_active(Instant now) const { return now < active_until_; }
   // Whether there is traffic that another relay could serve better.
@@ -91,6 +91,7 @@ class PathComparator {
 
   Nanoseconds probe_interval(Instant now, PathId path, const Entry& entry) const;
   Measure make_measure(Instant now, PathId path, Entry& entry);
+  Load load_on(Instant now, PathId path, const Traffic& remote) const;
   void record_peak(Instant now, Entry& entry);
   void record_capacity(Instant now, Entry& entry, Traffic::Limit limit);
   bool carries_less(Instant now, const Entry& entry) const;
@@ -107,6 +108,7 @@ class PathComparator {
   bool is_bypassing_ = false;
   std::optional<Instant> switched_at_;
   HoldDown hold_;  // on leaving the direct path
+  Instant direct_failed_at_;
 
   Traffic traffic_;
   DeliveryMeter meter_;

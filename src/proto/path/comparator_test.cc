@@ -22,7 +22,7 @@ class ComparedPaths {
       : direct(direct_model), relayed(relay_model), rng_(Rng::from_seed(seed)) {
     for (PathComparator* end : {&leader, &follower}) {
       end->set_relays({RelayPath({.path = kDetourRelay}, 1500, 1)});
-      end->set_default(kSocket, {});
+      end->set_default(now, kSocket, {});
     }
   }
   // Returns the number of path changes.
@@ -70,6 +70,56 @@ TEST(PathCostFunction, AddsExpectedRetransmissionTime) {
   EXPECT_EQ(path_cost(60ms, 0), 60ms);
   EXPECT_EQ(path_cost(200ms, 0.5), 1400ms);
   EXPECT_LT(path_cost(0ms, 1), 10s);
+}
+
+// Answers two probes per second for five seconds, and returns the estimated RTT.
+class LoadedPath : public ::testing::Test {
+ protected:
+  void SetUp() override { estimate(40ms, {}); }
+  Nanoseconds estimate(Nanoseconds rtt, const Load& load) {
+    for (std::uint32_t sequence = 0; sequence < 10; ++sequence, now_ = now_ + 500ms) {
+      estimator_.on_sent(now_, sequence);
+      estimator_.on_response(now_ + rtt, sequence, load);
+    }
+    return estimator_.quality()->rtt;
+  }
+
+  QualityEstimator estimator_;
+  Instant now_;
+};
+
+TEST_F(LoadedPath, ControllerSeparatesQueueFromRouteChange) {
+  EXPECT_EQ(estimate(300ms, {1e6, 1e6, 40ms}), 40ms);
+  EXPECT_EQ(estimate(300ms, {1e6, 1e6, 240ms}), 240ms);
+}
+
+TEST_F(LoadedPath, DelayCountsOnceLoadIsFarBelowDeliveredRate) {
+  EXPECT_EQ(estimate(300ms, {.offered = 2e6, .delivered = 1e6}), 40ms);
+  EXPECT_EQ(estimate(300ms, {.offered = 9e5, .delivered = 9e5}), 40ms);
+  EXPECT_EQ(estimate(300ms, {.offered = 3e5, .delivered = 3e5}), 300ms);
+}
+
+TEST(PathComparison, HeavyLossCountsButSingleOutageDoesNot) {
+  for (std::uint64_t seed = 0; seed < 10; ++seed) {
+    ComparedPaths paths(seed, {40ms}, {60ms});
+    paths.run(10s);
+    paths.direct.loss = 1;
+    paths.run(10s);
+    paths.direct.loss = 0;
+    EXPECT_EQ(paths.run(40s), 0) << seed;
+    paths.direct.loss = 0.8;
+    EXPECT_EQ(paths.run(60s), 1) << seed;
+  }
+}
+
+TEST(PathComparison, StopsBypassingDirectPathThatStaysDown) {
+  ComparedPaths paths(1, {240ms}, {60ms});
+  paths.run(10s);
+  paths.leader.set_default(paths.now, kDetourRelay, {});
+  paths.run(50s);
+  EXPECT_TRUE(paths.leader.is_bypassing());
+  paths.run(20s);
+  EXPECT_FALSE(paths.leader.is_bypassing());
 }
 
 TEST(PathComparison, MarginDependsOnBothPreferences) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <span>
 #include <utility>
 
 namespace ginnel::path {
@@ -12,6 +13,10 @@ constexpr double kCostLossMax = 0.9;  // keeps the cost finite
 constexpr Nanoseconds kQueueDelayMin = 10ms;
 // Covers the traffic that link repair adds when a path becomes lossy.
 constexpr double kLoadTolerance = 1.5;
+// Our own queue keeps the bottleneck busy, so it cannot persist far below a rate once delivered.
+constexpr double kSafeUtilization = 0.6;
+// A long run of losses is an outage if it follows this many responses, and heavy loss otherwise.
+constexpr std::size_t kCleanSamples = 4;
 
 }  // namespace
 
@@ -27,11 +32,13 @@ double Quality::loss_low() const {
 }
 double Quality::loss_high() const { return std::pow(std::sqrt(lost) + 1, 2) / probes; }
 
-void QualityEstimator::TrustedLoad::update(Instant now, double load) {
-  trial_min = trial_start ? std::min(trial_min, load) : load;
+void QualityEstimator::TrustedLoad::update(Instant now, const Load& load, bool has_queue) {
+  value = std::max(value, kSafeUtilization * load.delivered);
+  if (has_queue) return;
+  trial_min = trial_start ? std::min(trial_min, load.offered) : load.offered;
   if (!trial_start) trial_start = now;
   if (now - *trial_start < kRttWindow) return;
-  value = std::max(value, trial_min);
+  value = std::max(value, kLoadTolerance * trial_min);
   trial_start.reset();
 }
 
@@ -51,20 +58,28 @@ bool QualityEstimator::is_outstanding(std::uint32_t sequence) const {
   return std::ranges::count(outstanding_, sequence, &Outstanding::sequence) > 0;
 }
 
-void QualityEstimator::on_response(Instant now, std::uint32_t sequence, double load) {
+void QualityEstimator::on_response(Instant now, std::uint32_t sequence, const Load& load) {
   const auto probe = std::ranges::find(outstanding_, sequence, &Outstanding::sequence);
   const Nanoseconds rtt = now - probe->sent;
   const auto lost = std::exchange(timed_out_, 0) + (probe - outstanding_.begin());
   outstanding_.erase(outstanding_.begin(), probe + 1);
 
   has_queue_ = !std::exchange(is_stale_, false) && rtt > quality_->rtt * 5 / 4 + kQueueDelayMin;
-  const bool may_be_ours = load > std::max(kLightLoad, kLoadTolerance * trusted_load_.value);
+  const bool may_be_ours =
+      !load.min_rtt && load.offered > std::max(kLightLoad, trusted_load_.value);
+  trusted_load_.update(now, load, has_queue_);
   if (has_queue_ && may_be_ours) return;
-  if (!has_queue_) trusted_load_.update(now, load);
+  // Link repair raises the offered load on a lossy path, but not the delivered rate.
+  const bool has_headroom = load.delivered < kSafeUtilization * trusted_load_.value;
   // Probes before the first response may have preceded the path.
-  if (quality_ && !may_be_ours && lost < kOutageProbes)
-    samples_.insert(samples_.end(), static_cast<std::size_t>(lost), Sample{now, std::nullopt});
-  samples_.push_back({now, rtt});
+  if (quality_ && (!may_be_ours || has_headroom)) {
+    const auto recent = std::span(samples_).last(std::min(samples_.size(), kCleanSamples));
+    const bool was_clean =
+        std::ranges::all_of(recent, [](const Sample& sample) { return sample.rtt.has_value(); });
+    const auto count = lost >= kOutageProbes && was_clean ? 1 : lost;
+    samples_.insert(samples_.end(), static_cast<std::size_t>(count), Sample{now, std::nullopt});
+  }
+  samples_.push_back({now, std::min(rtt, load.min_rtt.value_or(rtt))});
   summarize(now);
 }
 

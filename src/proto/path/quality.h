@@ -27,16 +27,24 @@ struct Quality {
   Nanoseconds cost() const { return path_cost(rtt, loss()); }
 };
 
-// Estimates the quality that a path has without the queue that this session builds on it. Delay and
-// loss are ignored while the load is well above any that the path has carried without a queue.
-// Loads are in bytes per second.
+// The session's traffic at the time of a response. Rates are in bytes per second.
+struct Load {
+  double offered = 0;    // on any path, since paths may share a bottleneck
+  double delivered = 0;  // by this path
+  // Set while a congestion controller limits the traffic on this path.
+  std::optional<Nanoseconds> min_rtt;
+};
+
+// Estimates the quality that a path has without the queue that this session builds on it. A
+// congestion controller drains that queue to measure its minimum RTT, which therefore caps the
+// samples. Without one, delay and loss are ignored while the load could have caused them.
 class QualityEstimator {
  public:
   static constexpr Nanoseconds kRttWindow = 4s;
   static constexpr Nanoseconds kLossWindow = 120s;
   static constexpr std::size_t kSamplesMax = 64;  // the oldest is evicted
   static constexpr Nanoseconds kProbeTimeout = 3s;
-  // This many consecutive losses are an outage, which does not count toward the loss rate.
+  // This many consecutive losses on a clean path are an outage, which counts as one loss.
   static constexpr int kOutageProbes = 5;
   // Assumed to cause no queue on any path.
   static constexpr double kLightLoad = 8000;
@@ -44,7 +52,7 @@ class QualityEstimator {
   void on_sent(Instant now, std::uint32_t sequence);
   bool is_outstanding(std::uint32_t sequence) const;
   // Requires is_outstanding(sequence). Earlier probes count as lost.
-  void on_response(Instant now, std::uint32_t sequence, double load);
+  void on_response(Instant now, std::uint32_t sequence, const Load& load);
   // Call when traffic moves to this path, since other paths have carried the load so far.
   void forget_load() { trusted_load_ = {}; }
 
@@ -64,12 +72,12 @@ class QualityEstimator {
     Instant at;
     std::optional<Nanoseconds> rtt;  // nullopt if lost
   };
-  // The highest load that was sustained for kRttWindow without a queue.
+  // The highest load that is not expected to build a queue.
   struct TrustedLoad {
     double value = 0;
     std::optional<Instant> trial_start;
     double trial_min = 0;
-    void update(Instant now, double load);
+    void update(Instant now, const Load& load, bool has_queue);
   };
   void summarize(Instant now);
 

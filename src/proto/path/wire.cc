@@ -9,7 +9,7 @@ namespace {
 constexpr std::uint8_t kPrimed = 1;
 constexpr std::uint8_t kReply = 2;
 constexpr std::uint8_t kNominate = 1;
-constexpr std::array<std::uint8_t, 10> kMeasurePadding{};
+constexpr std::array<std::uint8_t, 14> kMeasurePadding{};
 
 Endpoint read_endpoint(Reader& r) {
   Endpoint out;
@@ -138,6 +138,7 @@ Result<MeasureAck, Drop> MeasureAck::parse(ConstBytes body) {
   m.traffic.limit = static_cast<Traffic::Limit>(r.u8());
   m.traffic.sent_bytes = r.u64le();
   m.traffic.received_bytes = r.u64le();
+  m.traffic.min_rtt_us = r.u32le();
   if (!r.ok()) return Fail(Drop::kTooShort);
   if (!r.finished()) return Fail(Drop::kTrailing);
   if (m.preference > Preference::kDirect || m.traffic.limit > Traffic::Limit::kRelayRate)
@@ -149,7 +150,7 @@ std::size_t MeasureAck::write(Bytes out) const {
   Writer w(out);
   w.u32le(sequence).u8(static_cast<std::uint8_t>(preference));
   w.u8(static_cast<std::uint8_t>(traffic.limit));
-  w.u64le(traffic.sent_bytes).u64le(traffic.received_bytes);
+  w.u64le(traffic.sent_bytes).u64le(traffic.received_bytes).u32le(traffic.min_rtt_us);
   return w.ok() ? w.size() : 0;
 }
 

@@ -30,10 +30,10 @@
 //    +---------------+---------------+-------------+----------+----------------------+
 //
 // MEASURE (0x26) samples a path's quality: sequence u32, detour u8, carries_less u8, RTT u32 (us),
-// loss u16 (of 65535), and 10 zeros that make it as large as the response.
+// loss u16 (of 65535), and 14 zeros that make it as large as the response.
 //
 // MEASURE_ACK (0x27) is sent back over the same path: sequence u32, preference u8, limit u8,
-// sent bytes u64, received bytes u64.
+// sent bytes u64, received bytes u64, minimum RTT u32 (us).
 #pragma once
 #include <ginnel/result.h>
 
@@ -120,6 +120,8 @@ struct Traffic {
   Limit limit = Limit::kApplication;
   std::uint64_t sent_bytes = 0;
   std::uint64_t received_bytes = 0;
+  // From the congestion controller while it limits all that this end sends, otherwise 0.
+  std::uint32_t min_rtt_us = 0;
   friend bool operator==(const Traffic&, const Traffic&) = default;
 };
 
