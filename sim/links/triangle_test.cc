@@ -212,6 +212,8 @@ TEST_P(Triangle, OneWayStreamMovesWhenRouteDegrades) {
   connect(alice_, bob_, kBadRoute);
   EXPECT_LE(time_to_detour("hub"), 10);
   EXPECT_EQ(run(30s), 0);
+  connect(alice_, bob_, kGoodRoute);
+  EXPECT_LE(time_to(""), 60);
 }
 
 TEST_P(Triangle, TcpConnectionSurvivesBothSwitches) {

@@ -181,12 +181,10 @@ PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Sessio
     device_.start_handshake(now, session.handle);
     return {};
   }
-  // Packets that only serve gossip must not keep a direct path in use. A session stays managed
-  // while it has no traffic.
-  const bool carries_ip = session.is_managed() && link->last_push() > now - 1s;
-  return {.size = size,
-          .counts_as_activity =
-              session.last_used > now - 1s || carries_ip || Messaging::has_outstanding(session)};
+  // Packets that only serve gossip must not keep a direct path in use.
+  return {
+      .size = size,
+      .counts_as_activity = session.last_used > now - 1s || Messaging::has_outstanding(session)};
 }
 
 // Writes a packet of small frames, one large frame, or one IP packet. If the result exceeds the

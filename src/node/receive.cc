@@ -420,6 +420,7 @@ void Node::handle_tun_packet(Instant now, ConstBytes packet) {
   }
   if (!session || connector_.is_stopped(*session)) return;
   if (link_repair_.push(now, *session, packet.first(header->size), paths_.rtt(*session))) {
+    session->mark_used(now);
     return state_.sessions.wake(*session);
   }
   if (session->packets.size() >= kSessionPacketsMax) {

@@ -159,9 +159,9 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   }
   if (!session.repair->meter.is_due(now)) return;
   check_saturation(now, session, rtt);
-  const bool has_detour = session.path.agent && session.path.agent->comparator().detour();
-  const auto losses = session.repair->meter.sample(
-      now, session.key_pairs, overflow_at_, has_detour ? kTunables.meter.stray_loss_rate : 0);
+  const auto losses =
+      session.repair->meter.sample(now, session.key_pairs, overflow_at_,
+                                   session.has_detour() ? kTunables.meter.stray_loss_rate : 0);
   if (losses && session.hello.was_ever_accepted()) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);

@@ -26,8 +26,6 @@ bool PortSearchManager::is_wanted(Instant now, const Session& session, Nanosecon
   if (!config_.punch || !config_.port_search || !session.id || !session.is_ready()) return false;
   if (!PathManager::has_agent(session) || session.path.agent->has_direct_path()) return false;
   if (punched_.size() >= kPunchedMax && !punched_.contains(*session.id)) return false;
-  // IP packets that are sent with link repair do not update last_used.
-  if (session.is_managed() && session.link()->last_push() > now - idle_max) return true;
   const Instant received{session.traffic->last_received_ns.load(std::memory_order_relaxed)};
   return std::max(session.last_used.value_or(received), received) > now - idle_max;
 }

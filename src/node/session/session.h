@@ -145,6 +145,8 @@ struct Session {
     return RelaySlot{relay::Index(registration()->relay_index), registration()->relay_key};
   }
   bool is_direct() const { return route && is_underlay(route->path); }
+  // Returns true if a relay is in use because it measures better than the direct path.
+  bool has_detour() const { return path.agent && path.agent->comparator().detour(); }
   // Returns true if packets may be relayed through the peer. Only hubs may be behind another relay.
   bool can_relay() const { return registration() ? route.has_value() : relay.slot && is_direct(); }
   // Why either side of a hub session rejected the other.
