@@ -36,7 +36,8 @@ LinkExperiment::LinkExperiment(const LinkExperimentConfig& config)
       downlink(scheduler, config.reverse_link.value_or(config.link), config.seed * 2 + 1),
       near(scheduler, uplink, config.seed * 2),
       far(scheduler, downlink, config.seed * 2 + 1),
-      config_(config) {
+      config_(config),
+      rng_(Rng::from_seed(config.seed).fork("bare")) {
   near.connect(far);
   far.connect(near);
   near.deliver = [this](ConstBytes p) { deliver(p, false); };
@@ -70,6 +71,15 @@ std::unique_ptr<TcpFlow> LinkExperiment::make_tcp(std::uint16_t port, Route rout
 void LinkExperiment::send(Route route, ConstBytes packet, bool is_far) {
   if (route == Route::kCore) return void((is_far ? far : near).push(packet));
   if (route != Route::kBare) return nodes->push(packet, is_far);
+  if (config_.scheduling_jitter == 0ns) return send_bare(packet, is_far);
+  // A perfectly timed sender would lock onto a full queue and take every slot as it becomes free
+  // (Floyd and Jacobson, "On Traffic Phase Effects in Packet-Switched Gateways").
+  Instant& at = bare_busy_until_[is_far];
+  at = std::max(at, scheduler.now() + rng_.between(0ns, config_.scheduling_jitter));
+  scheduler.schedule(at, [this, is_far, p = to_vector(packet)] { send_bare(p, is_far); });
+}
+
+void LinkExperiment::send_bare(ConstBytes packet, bool is_far) {
   (is_far ? downlink : uplink).send(packet.size(), [this, is_far, p = to_vector(packet)] {
     deliver(p, !is_far);
   });

@@ -4,6 +4,7 @@
 //   experiment.run(10s);
 //   experiment.delivered_bytes();
 #pragma once
+#include <array>
 #include <list>
 #include <memory>
 #include <vector>
@@ -36,7 +37,7 @@ struct LinkExperimentConfig {
   CrossTraffic cross_traffic = CrossTraffic::kNone;
   Nanoseconds cross_traffic_start{0};
   int cross_tunnels = 1;             // kTunnel only; staggered by cross_traffic_start
-  Nanoseconds scheduling_jitter{0};  // of both hosts
+  Nanoseconds scheduling_jitter{0};  // of both hosts, and of competing TCP
   double tcp_window = TcpFlow::Config().window_max;  // bytes; kTcp only
   std::uint64_t seed = 1;
   Nanoseconds print_interval{0};  // for stats on stdout; 0 disables
@@ -69,6 +70,7 @@ class LinkExperiment {
  private:
   std::unique_ptr<TcpFlow> make_tcp(std::uint16_t port, Route route, bool uses_bbr);
   void send(Route route, ConstBytes packet, bool is_far);
+  void send_bare(ConstBytes packet, bool is_far);
   void feed_messages();
   void deliver(ConstBytes packet, bool is_far);
   void ping();
@@ -79,6 +81,8 @@ class LinkExperiment {
   void print(std::uint64_t delivered_before, std::uint64_t cross_before);
 
   LinkExperimentConfig config_;
+  Rng rng_;
+  std::array<Instant, 2> bare_busy_until_{};  // near and far
   std::unique_ptr<TcpFlow> tcp_;
   std::unique_ptr<TcpFlow> reverse_tcp_;
   std::unique_ptr<TcpFlow> cross_tcp_;
