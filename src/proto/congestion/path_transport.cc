@@ -108,7 +108,9 @@ std::optional<std::uint32_t> PathTransport::poll_feedback() {
 std::optional<Instant> PathTransport::next_ack() const {
   const std::optional<Instant> due = received_packets_.next_ack();
   if (!due) return std::nullopt;
-  return std::clamp(pacer_.free_at(), *due, *due + kParams.ack_hold_max);
+  const Nanoseconds packet_time(
+      static_cast<std::int64_t>(Params::kPacketBytes * 1e9 / controller_->pacing_rate()));
+  return std::clamp(pacer_.free_at(), *due, *due + std::max(kParams.ack_hold_max, packet_time));
 }
 
 void PathTransport::restart() {
@@ -139,16 +141,15 @@ std::optional<Instant> PathTransport::probe_time() const {
                           std::max(4 * rtt.rttvar(), kParams.timer_granularity) +
                           recovery::ReceivedPacketTracker::kMaxAckDelay;
   const Instant last = std::max(sent_packets_.last_sent(), waiting_since_);
-  // On such a path, the limits below would expire before any ACK can arrive.
-  if (pto_count_ == 0 && rtt.has_sample() && lowest_rtt_ >= kParams.pto_max)
-    return last + std::min(pto, 2 * lowest_rtt_);
   const Nanoseconds silence = last - waiting_since_;
   // Packets that waited out a pause inflate the RTT, and those behind them may have been dropped.
   const bool is_outage =
       pto_count_ >= kParams.outage_pto_count || last_counted_ < first_after_outage_;
   const bool is_recent_outage = is_outage && silence < kParams.outage_probe_duration;
-  return last + std::min(std::max(pto, silence / kParams.pto_backoff_divisor),
-                         is_recent_outage ? kParams.outage_pto_max : kParams.pto_max);
+  Nanoseconds limit = is_recent_outage ? kParams.outage_pto_max : kParams.pto_max;
+  // Probes that are sent before any ACK can arrive would make every round trip look like an outage.
+  if (pto_count_ == 0 && rtt.has_sample() && lowest_rtt_ >= limit) limit = 2 * lowest_rtt_;
+  return last + std::min(std::max(pto, silence / kParams.pto_backoff_divisor), limit);
 }
 
 std::optional<Instant> PathTransport::next_timeout() const {

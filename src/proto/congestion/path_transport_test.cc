@@ -170,6 +170,22 @@ TEST(PathTransport, ProbesOftenDuringShortOutage) {
   EXPECT_EQ(late_probes, 10);
 }
 
+TEST(PathTransport, FirstProbeAfterOutageWaitsForRtt) {
+  TransportPair pair{PathTransport(500ms), PathTransport()};
+  Instant now = kBegin;
+  recovery::PacketNumber last = pair.send(now);
+  for (int probe = 0; probe < 3; ++probe) {
+    now = pair.sender.next_timeout().value();
+    pair.sender.handle_timeout(now);
+    last = pair.send(now);
+  }
+  now = now + 500ms;
+  pair.receiver.on_packet_received(now, static_cast<std::uint32_t>(last));
+  pair.deliver_ack(now);
+  pair.send(now);
+  EXPECT_GT(pair.sender.next_timeout(), now + 500ms);
+}
+
 TEST(PathTransport, AckWaitsBrieflyForEarlierPackets) {
   const Instant now = kBegin + 1s;
   PathTransport path(1s);  // paces a packet every 11 ms
