@@ -189,28 +189,36 @@ TEST(Links, ProbingDoesNotThrottleConstantRateVideo) {
   EXPECT_LT(CbrFlow(experiment, 1228, 6666us).run(90s).lost, 0.003);
 }
 
-// In a short queue, BBRv1 crowds out every flow that responds to loss. There the tunnel must do
-// better than plain CUBIC.
+double share_against(CrossTraffic tcp, const LossyLinkConfig& link) {
+  LinkExperiment experiment({.link = link,
+                             .load = Load::kGreedy,
+                             .cross_traffic = tcp,
+                             .cross_traffic_start = 2s,
+                             .scheduling_jitter = 1ms});
+  experiment.run(15s);
+  return measure(experiment, 60s).share;
+}
+
 TEST(Links, NeitherStarvesNorIsStarvedByTcp) {
   for (const CrossTraffic tcp : {CrossTraffic::kCubic, CrossTraffic::kBbr}) {
-    for (const Nanoseconds queue : {15ms, 50ms, 300ms}) {
-      const auto share = [&](Route route, Load load) {
-        LinkExperiment experiment({.link = {.rate = 2.5e6, .queue = queue, .delay = 25ms},
-                                   .route = route,
-                                   .load = load,
-                                   .cross_traffic = tcp,
-                                   .cross_traffic_start = 2s,
-                                   .scheduling_jitter = 1ms});
-        experiment.run(15s);
-        return measure(experiment, 30s).share;
-      };
-      SCOPED_TRACE(::testing::Message() << static_cast<int>(tcp) << ", " << queue / 1ms);
-      const double own = share(Route::kCore, Load::kGreedy);
-      const bool is_crowded_out = tcp == CrossTraffic::kBbr && queue == 15ms;
-      EXPECT_GT(own, is_crowded_out ? share(Route::kBare, Load::kTcp) : 0.15);
-      EXPECT_LT(own, 0.85);
+    for (const LossyLinkConfig& link :
+         {LossyLinkConfig{.rate = 2.5e6, .queue = 15ms, .delay = 25ms},
+          {.rate = 2.5e6, .queue = 50ms, .delay = 50ms},
+          {.rate = 1.25e6, .queue = 50ms, .delay = 100ms},
+          {.rate = 1.25e6, .queue = 50ms, .delay = 25ms},
+          {.rate = 1.25e6, .queue = 300ms, .delay = 25ms}}) {
+      EXPECT_NEAR(share_against(tcp, link), 0.5, 0.3)
+          << static_cast<int>(tcp) << ", delay " << link.delay / 1ms << ", queue "
+          << link.queue / 1ms;
     }
   }
+}
+
+// Without a queue, any headroom for CUBIC is bandwidth that a lone tunnel would leave unused.
+TEST(Links, SharesPolicerWithTcp) {
+  const LossyLinkConfig link{.delay = 25ms, .policer = 2.5e6};
+  EXPECT_NEAR(share_against(CrossTraffic::kBbr, link), 0.5, 0.3);
+  EXPECT_NEAR(share_against(CrossTraffic::kCubic, link), 0.5, 0.38);
 }
 
 TEST(Links, ThreeTunnelsShareWithinTwoToOne) {
@@ -248,6 +256,17 @@ TEST(Links, AcksDoNotOverflowTinyQueue) {
   const Measurement result = measure(experiment, 60s);
   EXPECT_LT(result.dropped, 0.1);
   EXPECT_GT(result.mbits, 0.15);
+}
+
+// At 50 kbit/s, a packet takes 240 ms.
+TEST(Links, DoesNotFloodVerySlowLink) {
+  for (const Nanoseconds queue : {50ms, 300ms, 1000ms}) {
+    LinkExperiment experiment({.link = {.rate = 6250, .queue = queue, .delay = 150ms}});
+    experiment.run(20s);
+    const Measurement result = measure(experiment, 300s);
+    EXPECT_LT(result.dropped, 0.1) << queue / 1ms;
+    EXPECT_GT(result.mbits, 0.025) << queue / 1ms;
+  }
 }
 
 // Models a hub's uplink. Latecomers never see an empty queue; unless they probe for it, over half
@@ -291,6 +310,22 @@ TEST(Links, DistinguishesJitterFromQueuing) {
       {.link = {.rate = 2.5e6, .jitter = 50ms, .preserves_order = true, .loss = 0.1}});
   experiment.run(10s);
   EXPECT_GE(measure(experiment, 10s).mbits, 12);
+}
+
+// With these seeds, jitter makes the first losses look like an overflowing queue.
+TEST(Links, JitterWithRandomLossDoesNotCauseRepeatedBackoffs) {
+  for (const std::uint64_t seed : {7u, 18u, 66u, 77u}) {
+    LinkExperiment experiment(
+        {.link = {.rate = 2.5e6, .jitter = 50ms, .preserves_order = true, .loss = 0.1},
+         .load = Load::kNone,
+         .pings = seed % 2 == 1,
+         .tcp_window = 16e6,
+         .seed = seed});
+    experiment.run(5s);
+    experiment.tcp().start();
+    experiment.run(8s);
+    EXPECT_GE(measure(experiment, 8s).mbits, 10) << seed;
+  }
 }
 
 // Models Wi-Fi background scans (picoquic#1697).

@@ -14,11 +14,14 @@ void Bbr::on_outcome(const recovery::PacketOutcome& outcome) {
                     .was_slow = outcome.mark != 0,
                     .was_queue_full = is_queue_full()});
   policer_.add(outcome.is_lost);
+  if (is_queue_full() && state_ != State::kStartup && state_ != State::kDrain)
+    inflight_hi_.add(outcome.is_lost, recent_bw() * to_seconds(latest_rtt_));
 }
 
 void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in_flight) {
   const auto acked = static_cast<double>(sample.newly_acked);
   rounds_in_state_ += sample.is_round_start;
+  inflight_hi_.expire(now);
   // Deviation: TCP in the tunnel stalls whenever the path drops its bursts, so it can look
   // app-limited while it overloads the path. A queue or excess loss shows that the path is the
   // limit.
@@ -38,8 +41,7 @@ void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in
 
 void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
   if (sample.rate <= 0) return;
-  if (!policer_.was_last_interval_lossy()) backoffs_ = 0;
-  if (sample.is_round_start) random_loss_.on_round_end(now, backoffs_ >= kParams.futile_backoffs);
+  if (sample.is_round_start) random_loss_.on_round_end(now);
   // Deviation: packets lost at random count as delivered. They use the bottleneck too, so pacing at
   // the delivery rate would pay for the loss twice. The maximum filter already picks the luckiest
   // round, which at a low rate has no loss at all.
@@ -56,20 +58,22 @@ void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
   bw_latest_ = std::max(bw_latest_, bw);
   if (!sample.is_round_start) return;
   bw_previous_ = std::exchange(bw_latest_, bw);
-  if (policer_.on_round_end(loss) && full_bw_reached_) back_off(now, bw_previous_);
+  if (policer_.on_round_end(loss) && full_bw_reached_) handle_excess_loss(now, loss);
+}
+
+// Loss that continues after we have yielded is probably random, or due to a flow that ignores loss.
+// Yielding again each time would starve the path.
+void Bbr::handle_excess_loss(Instant now, double random_loss) {
+  if (inflight_hi_.is_set()) return inflight_hi_.suspend(now);
+  const bool is_heavy = policer_.last_loss() > random_loss + kParams.heavy_loss_thresh;
+  if (now >= policed_until_ || is_heavy || !has_queue()) back_off(now, bw_previous_);
 }
 
 // Deviation: the burst that a policer admits would otherwise keep max_bw above its rate. If the
 // loss was random after all, the slow packets that follow correct its estimate.
-void Bbr::back_off(Instant now, double delivery_rate) {
-  // The best sample of a round is up to one packet too high.
-  const double packet_rate = Params::kPacketBytes / to_seconds(round_time());
-  double bw = std::max(delivery_rate - packet_rate, kParams.beta * delivery_rate);
-  // Without a queue, a rate far below what the loss explains means that little was sent.
-  if (!has_queue()) bw = std::max(bw, kParams.beta * max_bw_.get() * (1 - policer_.last_loss()));
+void Bbr::back_off(Instant now, double bw) {
   max_bw_ = {};
   max_bw_.add(bw);
-  ++backoffs_;
   successful_probes_ = 0;
   if (state_ != State::kProbeRtt) enter(now, State::kBackoff);
 
@@ -77,10 +81,7 @@ void Bbr::back_off(Instant now, double delivery_rate) {
   const bool is_same_rate =
       std::abs(bw - std::exchange(policed_bw_, bw)) < kParams.policer_bw_ratio * bw;
   if (now < policed_until_) return;
-  const double seconds =
-      std::clamp(kParams.policer_probe_bytes / bw, to_seconds(kParams.policer_probe_wait),
-                 to_seconds(kParams.policer_probe_wait_max));
-  const Nanoseconds wait(static_cast<std::int64_t>(seconds * 1e9));
+  const Nanoseconds wait = kParams.policer_probe_wait;
   policed_until_ =
       now + (is_same_rate ? wait : std::min(wait, kParams.cruise_rounds * round_time()));
 }
@@ -98,9 +99,9 @@ void Bbr::check_full_bw_reached(Instant now, double loss) {
   } else if (high_rtt_rounds_ == 0) {  // otherwise the window is the limit
     ++full_bw_count_;
   }
-  const double random_loss = random_loss_.rate().value_or(kParams.startup_loss_thresh);
+  const double random_loss = random_loss_.rate().value_or(kParams.heavy_loss_thresh);
   const bool is_flooding =
-      policer_.was_last_interval_lossy() && loss > random_loss + kParams.startup_loss_thresh;
+      policer_.was_last_interval_lossy() && loss > random_loss + kParams.heavy_loss_thresh;
   if (full_bw_count_ < kParams.full_bw_rounds && !is_flooding) return;
   full_bw_reached_ = true;
   // Deviation: Drain would keep an inherited queue, because every RTT sample so far includes it.
@@ -135,7 +136,9 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
 
 void Bbr::update_state(Instant now, double in_flight) {
   const Nanoseconds elapsed = now - state_since_;
-  const bool is_drained = in_flight <= inflight(1);
+  // Deviation: with a queue or jitter, a phase of min_rtt would end before its effect is measured.
+  const bool is_full_length = elapsed >= std::max(round_time(), latest_rtt_);
+  const bool is_drained = in_flight <= std::max(bdp(), kParams.drained_cwnd);
   switch (state_) {
     case State::kStartup: return;
     case State::kDrain:
@@ -146,15 +149,13 @@ void Bbr::update_state(Instant now, double in_flight) {
       if (elapsed < kParams.cruise_rounds * round_time() || now < policed_until_) return;
       return enter(now, State::kProbeBwUp);
     case State::kProbeBwUp:
-      if (elapsed >= round_time() &&
-          (in_flight >= inflight(kParams.probe_up_gain) || rounds_in_state_ > 1))
+      if (is_full_length && (in_flight >= inflight(kParams.probe_up_gain) || rounds_in_state_ > 1))
         enter(now, State::kProbeBwDown);
       return;
     case State::kProbeBwDown:
     case State::kBackoff:
-      if (elapsed < round_time() || to_seconds(elapsed) * pacing_rate() < kParams.probe_down_bytes)
-        return;
-      if (is_drained || rounds_in_state_ > kParams.drain_rounds_max) finish_probe(now);
+      if (!is_full_length || to_seconds(elapsed) * pacing_rate() < kParams.probe_down_bytes) return;
+      if (is_drained || rounds_in_state_ > 1) finish_probe(now);
       return;
     case State::kProbeRtt:
       if (in_flight > probe_rtt_cwnd_ + kParams.urgent_bytes) return enter(now, State::kProbeRtt);
@@ -170,6 +171,13 @@ void Bbr::finish_probe(Instant now) {
   const bool has_grown =
       state_ != State::kBackoff && max_bw_.get() >= full_bw_ * kParams.probe_growth;
   successful_probes_ = has_grown ? successful_probes_ + 1 : 0;
+  // Only a flow with a small share gains much from a probe, and it need not make room for others.
+  if (has_grown) {
+    inflight_hi_.discard_samples();
+  } else if (inflight_hi_.set_if_overflowed(now, random_loss_.rate_with_room(),
+                                            inflight(kParams.policed_gain))) {
+    policer_ = {};  // the loss so far has had its response
+  }
   // On a congested path, the gain came at the expense of other flows.
   const bool is_congested = has_queue() || now < policed_until_ + kParams.policer_probe_wait;
   if (successful_probes_ < kParams.probes_before_startup || is_congested)
@@ -185,6 +193,7 @@ void Bbr::update_cwnd(double acked) {
   const double target =
       inflight(full_bw_reached_ ? kParams.cwnd_gain : kParams.startup_gain) + extra_acked;
   cwnd_ = std::min(cwnd_ + acked, full_bw_reached_ ? target : std::max(target, cwnd_));
+  cwnd_ = std::min(cwnd_, inflight_hi_.bytes());
 }
 
 void Bbr::enter(Instant now, State state) {
@@ -197,9 +206,9 @@ void Bbr::enter(Instant now, State state) {
 void Bbr::enter_probe_rtt(Instant now) {
   inherits_queue_ = false;
   // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
-  const double bdp = std::max(bw_latest_, bw_previous_) * to_seconds(round_time());
+  const double recent_bdp = recent_bw() * to_seconds(round_time());
   const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
-  probe_rtt_cwnd_ = std::max(gain * bdp, kParams.min_pipe_cwnd);
+  probe_rtt_cwnd_ = std::max(gain * recent_bdp, kParams.drained_cwnd);
   enter(now, State::kProbeRtt);
 }
 
@@ -216,12 +225,12 @@ bool Bbr::is_queue_full() const {
 double Bbr::pacing_gain() const {
   switch (state_) {
     case State::kStartup: return kParams.startup_gain;
-    case State::kBackoff:
     case State::kDrain: return kParams.drain_pacing_gain;
     case State::kProbeBwUp:
       // Deviation: a small flow gains more, so shares converge and its probes stand out from noise.
       return std::min(kParams.probe_up_gain + kParams.probe_extra / inflight(1),
                       kParams.probe_up_gain_max);
+    case State::kBackoff:
     case State::kProbeBwDown: return kParams.probe_down_gain;
     case State::kProbeBwCruise: return last_ack_at_ < policed_until_ ? kParams.policed_gain : 1;
     case State::kProbeRtt: break;
@@ -235,9 +244,7 @@ Nanoseconds Bbr::round_time() const {
          recovery::ReceivedPacketTracker::kMaxAckDelay;
 }
 
-double Bbr::inflight(double gain) const {
-  return std::max(gain * max_bw_.get() * to_seconds(round_time()), kParams.min_pipe_cwnd);
-}
+double Bbr::inflight(double gain) const { return std::max(gain * bdp(), kParams.min_pipe_cwnd); }
 
 double Bbr::pacing_rate() const {
   const double initial_bw =

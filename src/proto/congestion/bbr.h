@@ -61,7 +61,8 @@ class Bbr final : public CongestionController {
   };
 
   void update_max_bw(Instant now, const recovery::RateSample& sample);
-  void back_off(Instant now, double delivery_rate);
+  void handle_excess_loss(Instant now, double random_loss);
+  void back_off(Instant now, double bw);
   void update_ack_aggregation(Instant now, double acked);
   void check_full_bw_reached(Instant now, double loss);
   void update_min_rtt(Instant now, const recovery::RateSample& sample, double in_flight);
@@ -75,6 +76,8 @@ class Bbr final : public CongestionController {
   bool is_queue_full() const;
   double pacing_gain() const;
   Nanoseconds round_time() const;
+  double recent_bw() const { return std::max(bw_latest_, bw_previous_); }
+  double bdp() const { return max_bw_.get() * to_seconds(round_time()); }
   double inflight(double gain) const;  // `gain` times the BDP, in bytes
 
   State state_ = State::kStartup;
@@ -108,7 +111,7 @@ class Bbr final : public CongestionController {
   PolicerDetector policer_;
   Instant policed_until_{};
   double policed_bw_ = 0;  // at the last backoff
-  int backoffs_ = 0;       // since the last interval without excess loss
+  InflightHi inflight_hi_;
 };
 
 }  // namespace ginnel::congestion

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <numeric>
 #include <utility>
 
 #include "proto/congestion/params.h"
@@ -20,7 +19,7 @@ void RandomLossEstimator::add(const Packet& packet) {
   slow_overflows_ += packet.is_lost && packet.was_queue_full;
 }
 
-void RandomLossEstimator::on_round_end(Instant now, bool is_persistent) {
+void RandomLossEstimator::on_round_end(Instant now) {
   check_overestimate();
   if (slow_.packets < kParams.loss_sample_packets) return;
   const LossCount batch = std::exchange(slow_, {});
@@ -28,11 +27,8 @@ void RandomLossEstimator::on_round_end(Instant now, bool is_persistent) {
   const bool was_queue_full = std::exchange(slow_overflows_, 0) > batch.lost / 2;
   const Nanoseconds elapsed = now - std::exchange(updated_at_, now);
   double sample = std::min(batch.rate(), kParams.random_loss_max);
-  if (is_persistent) {
-    rate_ = std::midpoint(rate_.value_or(sample), sample);
-    return;
-  }
-  if (was_queue_full) sample = std::min(sample, std::max(rate_.value_or(0), kParams.loss_thresh));
+  // Jitter can look like a full queue, but then the other packets are lost just as often.
+  if (was_queue_full) sample = std::min(sample, std::max(rate_.value_or(0), rate_with_room()));
   const double gain = std::min(to_seconds(elapsed) / to_seconds(kParams.random_loss_memory),
                                kParams.random_loss_gain);
   rate_ = std::lerp(rate_.value_or(sample), sample, gain);
@@ -63,6 +59,32 @@ bool PolicerDetector::on_round_end(double random_loss) {
   last_loss_ = std::exchange(interval_, {}).rate();
   lossy_intervals_ = excess > 0 ? lossy_intervals_ + 1 : 0;
   return lossy_intervals_ > 0 && lossy_intervals_ % kParams.policer_intervals == 0;
+}
+
+void InflightHi::add(bool is_lost, double inflight) {
+  if (is_set()) return;
+  at_full_queue_.add(is_lost);
+  if (is_lost) inflight_at_loss_ = inflight;
+}
+
+bool InflightHi::set_if_overflowed(Instant now, double loss_with_room, double bytes_min) {
+  const LossCount count = std::exchange(at_full_queue_, {});
+  // On a lossy path, loss-based flows could not use the headroom.
+  if (now < until_ || loss_with_room >= kParams.loss_thresh) return false;
+  const double expected = count.packets * loss_with_room;
+  if (count.lost <= expected + kParams.excess_loss_sigmas * std::sqrt(expected + 1)) return false;
+  bytes_ = std::max((1 - kParams.headroom) * inflight_at_loss_, bytes_min);
+  until_ = now + kParams.inflight_hi_duration;
+  return true;
+}
+
+void InflightHi::expire(Instant now) {
+  if (now >= until_) bytes_.reset();
+}
+
+void InflightHi::suspend(Instant now) {
+  bytes_.reset();
+  until_ = now + kParams.policer_probe_wait;
 }
 
 }  // namespace ginnel::congestion

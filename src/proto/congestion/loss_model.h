@@ -1,5 +1,6 @@
 // Separates random loss, which the controller tolerates, from loss that its own rate causes.
 #pragma once
+#include <limits>
 #include <optional>
 
 #include "base/instant.h"
@@ -25,9 +26,10 @@ class RandomLossEstimator {
     bool was_queue_full = false;
   };
   void add(const Packet& packet);
-  // `is_persistent` means that backing off repeatedly has not reduced the loss.
-  void on_round_end(Instant now, bool is_persistent);
+  void on_round_end(Instant now);
   std::optional<double> rate() const { return rate_; }
+  // The recent loss of packets that met no full queue, at any sending rate.
+  double rate_with_room() const { return with_room_.rate(); }
   // For sizing FEC. Until there are enough slow packets to resolve a low loss rate, it uses all
   // packets that met no full queue, so it may include a policer's drops. 1 if there were none.
   double best_guess() const;
@@ -60,6 +62,33 @@ class PolicerDetector {
   LossCount interval_;
   int lossy_intervals_ = 0;
   double last_loss_ = 0;
+};
+
+// BBRv3's inflight_hi, less its headroom: a limit on the window after the queue has overflowed.
+// Without it, every probe overflows a short queue, and loss-based flows never recover.
+//
+// Deviation: any significant overflow sets the limit, because CUBIC starves at far less than 2%
+// loss. The limit then stays constant until it expires, because BBRv1 would keep pushing it down.
+class InflightHi {
+ public:
+  // Adds a packet that met a full queue while the path held `inflight` bytes of ours.
+  void add(bool is_lost, double inflight);
+  void discard_samples() { at_full_queue_ = {}; }
+  // Consumes the samples. If their loss is well above `loss_with_room`, sets a limit of at least
+  // `bytes_min` and returns true.
+  bool set_if_overflowed(Instant now, double loss_with_room, double bytes_min);
+  void expire(Instant now);
+  // Removes a limit that has not stopped the loss, and sets no new one for a while.
+  void suspend(Instant now);
+
+  bool is_set() const { return bytes_.has_value(); }
+  double bytes() const { return bytes_.value_or(std::numeric_limits<double>::infinity()); }
+
+ private:
+  LossCount at_full_queue_;
+  double inflight_at_loss_ = 0;
+  std::optional<double> bytes_;
+  Instant until_{};  // the end of the limit or of its suspension
 };
 
 }  // namespace ginnel::congestion

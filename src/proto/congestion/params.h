@@ -28,7 +28,7 @@ struct Params {
   double full_bw_growth = 1.25;             // BBRv1 BBRCheckFullPipe
   int full_bw_rounds = 3;                   // BBRv1 BBRCheckFullPipe
   int drain_rounds_max = 3;                 // BBRv3 CheckDrainDone
-  double startup_loss_thresh = 0.2;         // Linux bbr_lt_loss_thresh, beyond the random loss
+  double drained_cwnd = 2 * kPacketBytes;   // bytes; RFC 9002 kMinimumWindow; also for ProbeRTT
 
   // --- ProbeBW
   double cwnd_gain = 2;                     // BBRv1
@@ -55,19 +55,18 @@ struct Params {
   double burst_memory = 50;             // lost packets; Ginnel
   double random_loss_gain = 0.25;       // per sample, at most; Ginnel
   Nanoseconds random_loss_memory = 5s;  // Ginnel: longer than a competitor's Startup
-  int futile_backoffs = 5;              // Ginnel: after these, the remaining loss is random
   double max_filter_sigmas = 1.5;       // the expected maximum of ten normal samples
   double random_loss_max = 1. / 3;      // Ginnel: limits the compensation to a factor of 1.5
   double loss_thresh = 0.02;            // BBRv3 LossThresh, beyond the random loss
+  double heavy_loss_thresh = 0.2;       // Linux bbr_lt_loss_thresh, beyond the random loss
   double excess_loss_sigmas = 3;        // Ginnel: the random loss is only an estimate
   double loss_sample_packets = 32;      // Ginnel: the fewest that give a usable loss rate
   int policer_intervals = 2;            // Linux bbr_lt_bw_interval_done
   Nanoseconds policer_probe_wait = 2s;  // BBRv3 bw_probe_wait
-  double policer_probe_bytes = 200 * kPacketBytes;  // Ginnel: three times what a detection takes
-  Nanoseconds policer_probe_wait_max = 10s;         // Ginnel: BBRv1 RTpropFilterLen
   double policer_bw_ratio = 0.25;  // Ginnel: twice Linux bbr_lt_bw_ratio, for shorter intervals
-  double beta = 0.7;               // BBRv3 Beta
   double policed_gain = 0.9;       // BBRv3 ProbeBW_DOWN pacing gain
+  double headroom = 0.2;           // Ginnel: the share left to CUBIC; BBRv3 Headroom is 0.15
+  Nanoseconds inflight_hi_duration = 10s;  // Ginnel: long enough for CUBIC to regain its window
 
   // --- Pacing
   Nanoseconds send_quantum = 1ms;        // BBRv3 SetSendQuantum
@@ -75,7 +74,7 @@ struct Params {
   double pacing_rate_min = 3000;         // bytes per second; Ginnel: two packets
   std::size_t urgent_bytes = 16 * 1024;  // Ginnel: per round, beyond cwnd
   Nanoseconds urgent_debt_max = 200ms;  // Ginnel: how far urgent packets may run ahead of the pacer
-  Nanoseconds ack_hold_max = 25ms;      // RFC 9000 max_ack_delay
+  Nanoseconds ack_hold_max = 25ms;      // RFC 9000 max_ack_delay; or one packet's pacing interval
 
   // --- Probe timeout
   Nanoseconds timer_granularity = 4ms;  // RFC 9002 kGranularity, raised to a scheduler tick
