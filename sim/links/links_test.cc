@@ -573,6 +573,9 @@ TEST(Links, ZeroOverheadLimitDisablesFecAndDuplication) {
   EXPECT_GE(measure(experiment, 5s).mbits, 15);
 }
 
+// After a route change, the old route's queue drops the whole first flight.
+TEST(Links, LostFirstFlightDoesNotEndStartup) { EXPECT_EQ(run_schedule(90825), ""); }
+
 TEST(Links, SurvivesRandomLinkSchedules) {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) EXPECT_EQ(run_schedule(seed), "");
 }

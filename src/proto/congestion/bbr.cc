@@ -100,8 +100,9 @@ void Bbr::check_full_bw_reached(Instant now, double loss) {
     ++full_bw_count_;
   }
   const double random_loss = random_loss_.rate().value_or(kParams.heavy_loss_thresh);
-  const bool is_flooding =
-      policer_.was_last_interval_lossy() && loss > random_loss + kParams.heavy_loss_thresh;
+  // A flight that was almost entirely lost, to an old queue or a lower MTU, measured nothing.
+  const bool is_flooding = bdp() > kParams.min_pipe_cwnd && policer_.was_last_interval_lossy() &&
+                           loss > random_loss + kParams.heavy_loss_thresh;
   if (full_bw_count_ < kParams.full_bw_rounds && !is_flooding) return;
   full_bw_reached_ = true;
   // Deviation: Drain would keep an inherited queue, because every RTT sample so far includes it.
