@@ -72,6 +72,8 @@ void Bbr::handle_excess_loss(Instant now, double random_loss) {
 // Deviation: the burst that a policer admits would otherwise keep max_bw above its rate. If the
 // loss was random after all, the slow packets that follow correct its estimate.
 void Bbr::back_off(Instant now, double bw) {
+  // Without a queue, a rate far below what the loss explains means that little was sent.
+  if (!has_queue()) bw = std::max(bw, kParams.beta * max_bw_.get() * (1 - policer_.last_loss()));
   max_bw_ = {};
   max_bw_.add(bw);
   successful_probes_ = 0;

@@ -64,6 +64,7 @@ struct Params {
   int policer_intervals = 2;            // Linux bbr_lt_bw_interval_done
   Nanoseconds policer_probe_wait = 2s;  // BBRv3 bw_probe_wait
   double policer_bw_ratio = 0.25;  // Ginnel: twice Linux bbr_lt_bw_ratio, for shorter intervals
+  double beta = 0.7;               // BBRv3 Beta
   double policed_gain = 0.9;       // BBRv3 ProbeBW_DOWN pacing gain
   double headroom = 0.2;           // Ginnel: the share left to CUBIC; BBRv3 Headroom is 0.15
   Nanoseconds inflight_hi_duration = 10s;  // Ginnel: long enough for CUBIC to regain its window
