@@ -158,7 +158,7 @@ void Bbr::update_state(Instant now, double in_flight) {
     case State::kProbeBwDown:
     case State::kBackoff:
       if (!is_full_length || to_seconds(elapsed) * pacing_rate() < kParams.probe_down_bytes) return;
-      if (is_drained || rounds_in_state_ > 1) finish_probe(now);
+      if (is_drained || rounds_in_state_ > kParams.drain_rounds_max) finish_probe(now);
       return;
     case State::kProbeRtt:
       if (in_flight > probe_rtt_cwnd_ + kParams.urgent_bytes) return enter(now, State::kProbeRtt);
