@@ -369,7 +369,7 @@ TEST_F(NodeTest, RelaySlotOutlivesRegistrationBriefly) {
   const auto is_relayed_after = [&](Nanoseconds pause) {
     wire_.run(pause, [] { return false; });
     ByteVector copy = held;
-    return hub_->node->hub().relay(wire_.now(), copy).has_value();
+    return hub_->node->relay_server().forward(wire_.now(), copy).has_value();
   };
   EXPECT_TRUE(is_relayed_after(20s));
   EXPECT_FALSE(hub_->node->hub().find_registered(alice->node->self().id));
