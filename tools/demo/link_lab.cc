@@ -21,8 +21,9 @@ std::string router_of(const LinkLab::Site& site) { return site.host + "-router";
 }  // namespace
 
 Result<LinkLab, Error> LinkLab::build(std::string_view link, const Deadline& deadline) {
-  const std::array ends{End{"alice", "wan", {Address::v4(203, 0, 113, 20), kPrefixBits}},
-                        End{"hub", "wan", {*Address::parse(kLinkLabHubAddress), kPrefixBits}}};
+  const std::array ends{
+      End{"alice", "wan", {.address = Address::v4(203, 0, 113, 20), .length = kPrefixBits}},
+      End{"hub", "wan", {.address = *Address::parse(kLinkLabHubAddress), .length = kPrefixBits}}};
   LinkLab lab;
   for (const End& end : ends) {
     if (auto result = lab.add_namespace(end.host, deadline); !result) return Fail(result.error());
@@ -79,7 +80,7 @@ Result<void, Error> LinkLab::add_site(const Site& site, const Deadline& deadline
 
 Result<void, Error> LinkLab::add_route(const Route& route, const Deadline& deadline) {
   const auto& [a, b, link] = route;
-  const io::InterfaceAddress address{*Address::parse(kRouterAddress), 128};
+  const io::InterfaceAddress address{.address = *Address::parse(kRouterAddress)};
   auto result = add_site(a, deadline);
   if (result) result = add_site(b, deadline);
   if (result)
