@@ -390,10 +390,6 @@ constexpr std::array kPeerKeys = {
     Key{"wireguard.peer.tags", KeyType::kStringList, "", set_peer_tags},
 };
 
-constexpr std::array<std::string_view, 15> kSections = {
-    "node",  "network", "tun",    "dns", "routes",  "ports", "proxy", "portmap",
-    "punch", "link",    "gossip", "hub", "control", "http",  "log"};
-
 constexpr auto kKeyPaths = [] {
   std::array<std::string_view, kKeys.size()> out{};
   std::ranges::transform(kKeys, out.begin(), &Key::path);
@@ -410,7 +406,18 @@ bool all_strings(const Value& list) {
 std::span<const Key> keys() { return kKeys; }
 std::span<const Key> wireguard_peer_keys() { return kPeerKeys; }
 std::span<const std::string_view> key_paths() { return kKeyPaths; }
-std::span<const std::string_view> section_names() { return kSections; }
+
+std::span<const std::string_view> section_names() {
+  static const auto kSections = [] {
+    std::vector<std::string_view> out;
+    for (const std::string_view path : kKeyPaths) {
+      const std::string_view section = path.substr(0, path.find('.'));
+      if (std::ranges::find(out, section) == out.end()) out.push_back(section);
+    }
+    return out;
+  }();
+  return kSections;
+}
 
 const Key* find_key(std::string_view path) {
   const auto found = std::ranges::find(kKeys, path, &Key::path);
