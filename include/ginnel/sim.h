@@ -60,7 +60,7 @@ class Network {
   Node& operator[](std::string_view name);
 
   /// Configures the link between two nodes, adding them if necessary. Traffic is relayed through
-  /// "hub" initially and whenever the direct link is worse, so impair the links to the hub as well
+  /// "hub" initially and whenever the direct link is down, so impair the links to the hub as well
   /// to degrade all paths.
   void link(std::string_view a, std::string_view b, const LinkOptions& link);
 

@@ -78,6 +78,8 @@ Network::World::Member& Network::World::add(NodeSetup setup, Nat nat) {
   const std::string name = setup.name;
   setup.all_channels = false;
   setup.config.gossip = swim::Config::wan();
+  // Links to the hub are ideal by default, so its relay would bypass every impaired link.
+  setup.config.prefer = path::Preference::kDirect;
   const MachineId machine = world.add_machine(name, std::make_unique<NodeHost>(std::move(setup)));
   const AttachmentId attachment = sites.attach(machine, sites.add_site(kind_of(nat)));
   world.start(machine);

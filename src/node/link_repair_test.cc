@@ -13,10 +13,17 @@ class NodeLinkRepairTest : public NodeTest {
  protected:
   void SetUp() override {
     NodeTest::SetUp();
-    alice_ = join_and_start("alice");
-    bob_ = join_and_start("bob");
+    alice_ = start_direct("alice");
+    bob_ = start_direct("bob");
     ASSERT_TRUE(
         wire_.run(5s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
+  }
+  // Starts a node that stays on a lossy direct path instead of moving to the hub's relay.
+  std::shared_ptr<TestNode> start_direct(const std::string& name, bool with_tcp = false) {
+    auto [config, identity] = enroll(name);
+    config.prefer = path::Preference::kDirect;
+    config.tcp = with_tcp;
+    return start(std::move(config), std::move(identity), next_endpoint(), 5);
   }
   void set_loss(double ratio) {
     wire_.drop = [this, ratio](const Endpoint& from, const Endpoint& to) {
@@ -509,12 +516,8 @@ TEST_F(NodeLinkRepairTest, BurstLossOnInteractiveTrafficEnablesRepair) {
 }
 
 TEST_F(NodeLinkRepairTest, SmallPacketsDoNotTriggerUdpThrottleProbe) {
-  const auto with_tcp = [this](const std::string& name) {
-    auto [config, identity] = enroll(name);
-    config.tcp = true;
-    return start(std::move(config), std::move(identity), next_endpoint(), 5);
-  };
-  const auto carol = with_tcp("carol"), dave = with_tcp("dave");
+  const auto carol = start_direct("carol", /*with_tcp=*/true);
+  const auto dave = start_direct("dave", /*with_tcp=*/true);
   set_loss(0.25);
   const auto dials_for = [&](std::size_t payload, Nanoseconds time) {
     for (; time > 0ns; time -= 4ms) {
