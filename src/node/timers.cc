@@ -124,6 +124,7 @@ std::optional<Instant> Node::next_timeout() const {
                            relay_shaper_.next_timeout(),
                            dns_.next_timeout(),
                            port_searches_.next_timeout(),
+                           relay_server_.next_timeout(),
                            peer_relays_.next_timeout(),
                            state_.idle.next_timeout()}) {
     out = earlier(out, next);
