@@ -99,10 +99,8 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
     }
   }
   device_.set_endpoint(now, session.handle, route.path, route.endpoint);
-  if (session.id) {
-    // Dialing an offline hub changes no link report.
-    if (session.has_key_pair || !session.is_to_hub()) hub_client_.announce(now);
-  }
+  // Dialing an offline hub changes no link report.
+  if (session.id && (session.has_key_pair || !session.is_to_hub())) hub_client_.announce(now);
   out_.forwarding_changed();
 }
 
