@@ -28,7 +28,7 @@ struct Sweep {
   int stride = 0;
 };
 
-// A private address may belong to the peer in the hub's network and to a stranger in ours. A NAT
+// A private address may belong to the peer in the hub's network and to another host in ours. A NAT
 // maps an ephemeral port to an unprivileged one (RFC 4787 REQ-3).
 bool is_public_mapping(const Endpoint& mapping) {
   const Address& address = mapping.address;
