@@ -17,7 +17,6 @@ constexpr Nanoseconds kOpenTimeout = 10s;
 constexpr int kOpenRoundTrips = 8;
 // A closed stream counts toward the limit until the close is acknowledged, so retry briefly.
 constexpr Nanoseconds kCapacityRetryDelay = 50ms;
-constexpr Nanoseconds kCapacityRetryTime = 3s;
 constexpr TokenBucket kSaturatedLogLimit(1, 1min);
 
 // Maps stream errors to ones that make sense for a TCP connection.
@@ -114,7 +113,7 @@ void Forwarder::on_opened(std::uint64_t id, Result<Stream, Error> stream) {
   if (it == pending_.end()) return;  // already timed out; destroying `stream` closes it
   if (!stream) {
     const bool is_full = user_facing_code(stream.error().code) == Errc::kRefused;
-    if (is_full && it->second.deadline - io::now() > kOpenTimeout - kCapacityRetryTime)
+    if (is_full && it->second.deadline - io::now() > open_timeout() * 2 / 3)
       return loop_.set(it->second.alarm, io::now() + kCapacityRetryDelay);
     const bool served = stream.error().code != Errc::kNotServed;
     return reject(id, served ? stream.error() : not_served(options_));
