@@ -2,15 +2,9 @@
 
 #include <algorithm>
 
+#include "node/paths/relay_demand.h"
+
 namespace ginnel::node {
-namespace {
-
-bool wants_relays(Instant now, const Session& session) {
-  return PathManager::has_agent(session) && session.is_ready() &&
-         session.path.agent->comparator().wants_relays(now);
-}
-
-}  // namespace
 
 // --- The relay's side
 
@@ -85,7 +79,11 @@ void PeerRelays::handle_bound(Instant now, Session& relay, ConstBytes body) {
   Session* session = bound ? find(bound->peer) : nullptr;
   if (!session) return;
   const auto binding = std::ranges::find(session->relay.bindings, *relay.id, &RelayBinding::via);
-  if (binding == session->relay.bindings.end()) return;  // unsolicited
+  // Unsolicited responses could keep a binding alive, or rebuild the forwarding table continually.
+  if (binding == session->relay.bindings.end() || now < binding->renew_at ||
+      !wants_relays(now, *session))
+    return;
+  binding->renew_at = now + kRetryInterval / 2;
   const RelaySlot slot{relay::Index(bound->relay_index), bound->relay_key};
   if (std::exchange(relay.relay.slot, slot) != slot) out_.forwarding_changed();
   in_use_.insert(relay.handle);

@@ -128,8 +128,9 @@ MeasureAck PathComparator::handle_measure(Instant now, PathId path, const Measur
   const auto entry = paths_.find(path);
   if (is_leader_ || entry == paths_.end()) return ack;
   if (measure.rtt_us != 0) {
+    const auto rtt = std::min<Nanoseconds>(1us * measure.rtt_us, QualityEstimator::kProbeTimeout);
     entry->second.measurement =
-        Measurement{path, 1us * measure.rtt_us, measure.loss / 65535.0, measure.carries_less, now};
+        Measurement{path, rtt, measure.loss / 65535.0, measure.carries_less, now};
   }
   // Frames on a fast path overtake older ones. The timeout covers a leader that has restarted.
   const bool is_recent = followed_at_ && now - *followed_at_ < QualityEstimator::kProbeTimeout;

@@ -186,6 +186,12 @@ TEST(PathComparison, FollowerIgnoresOvertakenChoice) {
   EXPECT_FALSE(paths.follower.detour());
 }
 
+TEST(PathComparison, FollowerBoundsReportedRtt) {
+  ComparedPaths paths(1, {40ms}, {60ms});
+  paths.follower.handle_measure({}, kSocket, {.sequence = 1, .rtt_us = UINT32_MAX});
+  EXPECT_EQ(paths.follower.measurements({}).at(0).rtt, QualityEstimator::kProbeTimeout);
+}
+
 TEST(PathComparison, LeaderCannotOverrideDirectPreference) {
   ComparedPaths paths(1, {40ms}, {60ms});
   paths.follower.set_preference(Preference::kDirect);
