@@ -572,7 +572,7 @@ TEST_F(NodeLinkRepairTest, BenchmarkMeasuresLossAndEnablesRepair) {
   set_loss(0.05);
   send(2000);
   const wire::LossReport losses = remote.loss_snapshot(alice).since(before);
-  EXPECT_NEAR(losses.sent, 2000, 50);
+  EXPECT_NEAR(losses.sent, 2050, 50);  // includes path probes and other control packets
   EXPECT_NEAR(losses.lost, 100, 40);
   EXPECT_FALSE(local.resume(wire_.now(), bob, {losses.sent, 0}, 20ms)) << "nothing was lost";
   EXPECT_TRUE(local.resume(wire_.now(), bob, losses, 20ms));
