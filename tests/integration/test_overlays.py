@@ -2,18 +2,18 @@
 import contextlib
 import json
 import re
-import time
 
 import pytest
 
 from support.lab import World
 from support.mesh import PORT, Mesh
+from support.polling import wait_for, wait_until
+from support.probes import can_ping
 
 pytestmark = pytest.mark.netns
 
 PINGS = 100
 SECOND_PORT = PORT + 100
-TIMEOUT = 30
 
 
 @contextlib.contextmanager
@@ -27,22 +27,18 @@ def networks(ginnel, *ports):
                 node.hosts = meshes[0].node(node.name).hosts
         for mesh in meshes:
             stack.enter_context(mesh)
-        for peer in (peer for mesh in meshes for peer in mesh.peers):
-            assert not peer.failure, peer.failure
+            a, b = mesh.peers
+            assert not a.failure and not b.failure
+            wait_for("the short name is claimed", lambda: addresses_of(a, b.name))
         yield meshes
 
 
-def ping(node, address, count=PINGS):
-    return node.ns.run("ping", "-n", "-i0.02", "-W2", f"-c{count}", address, check=False)
-
-
-def loss_percent(node, address):
-    """Measures packet loss after a few pings have established the session."""
-    ping(node, address, 5)
-    output = ping(node, address)
-    found = re.search(r"([\d.]+)% packet loss", output)
-    assert found, output
-    return float(found[1])
+def lost_pings(node, address):
+    """Returns the sequence numbers of the pings that are lost once the session is established."""
+    wait_for(f"{address} responds", lambda: can_ping(node.ns, address))
+    # With a deadline, ping waits for late replies. The extra ones allow for reordering.
+    output = node.ns.run("ping", "-n", "-i0.02", "-w20", f"-c{PINGS + 5}", address, check=False)
+    return set(range(1, PINGS + 1)) - set(map(int, re.findall(r"bytes from .* icmp_seq=(\d+)", output)))
 
 
 def device_of(node):
@@ -58,23 +54,21 @@ def addresses_of(node, name):
         return {line.split()[0] for line in file if name in line.split()[1:]}
 
 
-def assert_eventually(condition, text):
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        assert time.monotonic() < deadline, text
-        time.sleep(0.05)
+def assert_becomes_healthy(node, ignored_code=None):
+    node.cli("wait", "--timeout", "15")
+    problems = lambda: [entry for entry in node.status()["health"] if entry["code"] != ignored_code]
+    assert wait_until(lambda: not problems()), problems()
 
 
 def check_first_network_keeps_short_names(first, second):
     a, b = first.peers
     second_a, second_b = second.peers
-    assert_eventually(lambda: second_a.status()["health"], f"{second_a.name} does not report the name conflict")
-    entry = second_a.status()["health"][0]
-    assert entry["code"] == "E_NAME_CLASH" and b.name in entry["text"], entry
-    assert a.status()["health"] == [], a.status()["health"]
-    assert addresses_of(a, b.name) == set(b.addresses)
+    entry = wait_for("the name conflict is reported", lambda: [
+        entry for entry in second_a.status()["health"] if entry["code"] == "E_NAME_CLASH" and b.name in entry["text"]])[0]
+    assert_becomes_healthy(a)
+    wait_for("the short name resolves", lambda: addresses_of(a, b.name) == set(b.addresses))
     fqdn = f"{b.name}.{second_a.status()['network']}.ginnel.internal"
-    assert addresses_of(second_a, fqdn) == set(second_b.addresses)
+    wait_for("the full name resolves", lambda: addresses_of(second_a, fqdn) == set(second_b.addresses))
     print(f"  {entry['text']}; {entry['fix']}")
 
 
@@ -89,9 +83,8 @@ def test_two_networks_coexist(ginnel):
             found = mesh.ping_until_direct(a, b)
             assert found.direct is not None, f"never direct: {found.lines[-2:]}"
             for address in b.addresses:
-                assert loss_percent(a, address) == 0, f"packets to {address} are lost: {a.cli('why', b.name)}"
-            health = [entry for entry in a.status()["health"] if entry["code"] != "E_NAME_CLASH"]
-            assert health == [], health
+                assert not lost_pings(a, address), f"packets to {address} are lost: {a.cli('why', b.name)}"
+            assert_becomes_healthy(a, ignored_code="E_NAME_CLASH")
         print(f"  {' and '.join(names)}: nothing is lost")
         check_first_network_keeps_short_names(first, second)
         restarted = second.peers[0]
@@ -114,13 +107,13 @@ def test_range_in_use(ginnel):
         a.up()
         health = [entry for entry in a.status()["health"] if entry["code"] == "E_ADDRESS_IN_USE"]
         assert len(health) == 1 and "IPv6-only" in health[0]["text"], a.status()["health"]
-        assert loss_percent(b, v6) == 0, "IPv6 packets are lost"
-        output = ping(b, v4, 3)
-        assert "Unreachable" in output, f"the IPv4 sender got no ICMP error: {output}"
+        assert not lost_pings(b, v6), "IPv6 packets are lost"
+        wait_for("the IPv4 sender gets an ICMP error",
+                 lambda: "Unreachable" in b.ns.run("ping", "-nc1", "-W2", v4, check=False))
         print(f"  {health[0]['text']}")
         a.ns.ip([f"address del {v6}/48 dev {device_of(a)}"])
-        assert_eventually(lambda: v6 in a.ns.run("ip", "address"), "the deleted address was not restored")
-        assert loss_percent(b, v6) == 0, "IPv6 packets are lost after the address was restored"
+        wait_for("the deleted address is restored", lambda: v6 in a.ns.run("ip", "address"))
+        assert not lost_pings(b, v6), "IPv6 packets are lost after the address was restored"
         assert v4 not in a.ns.run("ip", "address"), "the conflicting IPv4 address was added"
 
 
@@ -132,5 +125,5 @@ def test_wider_route(ginnel):
         a.ns.ip(["link add office0 type veth peer name office1", "link set office0 up",
                  "route add 10.0.0.0/8 dev office0"])
         a.up()
-        assert a.status()["health"] == [], a.status()["health"]
-        assert loss_percent(a, b.addresses[0]) == 0, "IPv4 packets are lost"
+        assert_becomes_healthy(a)
+        assert not lost_pings(a, b.addresses[0]), "IPv4 packets are lost"
