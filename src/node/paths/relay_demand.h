@@ -1,6 +1,6 @@
 // Tells the relay component which sessions need peer relays.
 #pragma once
-#include "node/session/session.h"
+#include "node/component.h"
 
 namespace ginnel::node {
 
