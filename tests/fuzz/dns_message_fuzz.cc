@@ -18,6 +18,7 @@ static daemon::NameTable make_names() {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static const daemon::NameTable names = make_names();
   (void)dns::parse_addresses(std::as_bytes(std::span(data, size)));
+  (void)dns::is_resolver_failure(std::as_bytes(std::span(data, size)));
   const auto query = dns::parse_query(std::as_bytes(std::span(data, size)));
   if (!query) return 0;
   GINNEL_ASSERT(names.split_resolvers(query->name).empty());
