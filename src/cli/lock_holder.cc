@@ -42,7 +42,7 @@ Outcome LockHolder::run(const LockJob& job, Descriptors fds) {
 
   LockHolder holder(job, fds, *reaper, *std::move(signals), wakeup);
   if (auto acquired = holder.acquire(); !acquired) return Fail(acquired.error());
-  const Outcome outcome = holder.supervise();
+  Outcome outcome = holder.supervise();
   if (holder.error_) return Fail(*holder.error_);
   holder.release();
   return outcome;

@@ -39,7 +39,8 @@ bool is_public_mapping(const Endpoint& mapping) {
 Sweep choose_sweep(const PlanInput& input, Rng& rng) {
   const Allocation local = input.local.allocation, remote = input.remote.allocation;
   const bool is_opener = input.side == Side::kOpener;
-  const int port = input.remote.latest.port, step = input.remote.step;
+  const int port = input.remote.latest.port;
+  const std::int8_t step = input.remote.step;
   // Baby-step giant-step (Klinec and Matyas, 2014). If other flows have advanced the opener's NAT
   // by a ports and the scanner's by b, the opener's flow a + 2b meets the scanner's flow a + b.
   if (local == Allocation::kSequential && remote == Allocation::kSequential) {

@@ -14,8 +14,10 @@ bool ReceivedPacketTracker::add(Instant now, std::uint32_t truncated) {
   if (!insert(number)) return false;
   if (is_largest) largest_received_at_ = now;
   if (!ack_deadline_) ack_deadline_ = std::max(now, last_ack_at_ + kMaxAckDelay);
-  if (unacked_ < kTunables.recovery.ack_threshold && ++unacked_ == kTunables.recovery.ack_threshold)
-    ack_deadline_ = now;
+  if (unacked_ < kTunables.recovery.ack_threshold) {
+    ++unacked_;
+    if (unacked_ == kTunables.recovery.ack_threshold) ack_deadline_ = now;
+  }
   return true;
 }
 
