@@ -45,10 +45,12 @@ const aclDenials = ({ refused = [] }) => refused.map(({ at, text }) =>
 const attemptList = ({ attempts = [] }) =>
   attempts.length > 0 && [h("h3", {}, "Path attempts"), h("ul", { class: "list" }, attempts.map(attempt))];
 
+const ageNote = ({ age }) => (age >= 5 ? `, measured ${duration(age)} ago` : "");
+
 const comparedPath = (path) => h("li", {},
   h("b", {}, path.via ? `via ${path.via}` : "direct"),
   h("p", {}, qualityText(path),
-    h("small", {}, `cost ${rttText(path.cost)}${path.carries_less ? ", lower throughput" : ""}`)),
+    h("small", {}, `cost ${rttText(path.cost)}${path.carries_less ? ", lower throughput" : ""}${ageNote(path)}`)),
   path.selected && stateBadge("selected"));
 
 const comparisonList = ({ comparison = [] }) => comparison.length > 1 &&

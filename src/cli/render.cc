@@ -385,15 +385,20 @@ std::string ping_loss_line(const Json& report) {
 
 std::string comparison_table(const Json& paths) {
   if (paths.size() < 2) return "";
-  Table table({"PATH", "RTT", "LOSS", "COST", "STATE"});
+  Table table({"PATH", "RTT", "LOSS", "COST", "AGE", "STATE"});
+  bool is_idle = true;
   for (const Json& path : paths) {
     const std::string via = string_at(path, "via");
     const char* const unused = child(path, "carries_less") == true ? "lower throughput" : "-";
+    const std::string age = age_text(number_at(path, "age").value_or(0));
+    if (age == "now") is_idle = false;
     table.add({via.empty() ? "direct" : "via " + via, rtt_text(path), loss_text(path),
-               milliseconds_text(number_at(path, "cost").value_or(0)),
+               milliseconds_text(number_at(path, "cost").value_or(0)), age,
                child(path, "selected") == true ? "in use" : unused});
   }
-  return "\n" + table.text();
+  return "\n" + table.text() +
+         (is_idle ? "  -> paths are measured only while there is traffic; run `ginnel ping`\n"
+                  : "");
 }
 
 }  // namespace

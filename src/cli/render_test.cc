@@ -60,6 +60,14 @@ TEST(Render, WhyComparesPaths) {
               testing::ContainsRegex(
                   "direct +240.*12.5% +417.*via hub.*lower throughput\nvia vps.*in use"));
 }
+TEST(Render, WhyShowsAgeOfMeasurements) {
+  Json report = parse_document(R"({"comparison":[{"age":40},{"via":"hub","age":90}]})");
+  const auto has_idle_note = testing::HasSubstr("only while there is traffic");
+  EXPECT_THAT(render_why(report, {}), testing::ContainsRegex("direct.* 40s .*via hub.* 1m "));
+  EXPECT_THAT(render_why(report, {}), has_idle_note);
+  report["comparison"][0]["age"] = 1;
+  EXPECT_THAT(render_why(report, {}), testing::Not(has_idle_note));
+}
 TEST(Render, WhyReportsUnresponsiveHub) {
   const Json report = {{"peer", {{"name", "paris"}}}, {"hub", {{"state", "suspect"}}}};
   EXPECT_THAT(render_why(report, {}), testing::HasSubstr("this hub is not responding"));

@@ -31,6 +31,7 @@ struct PathCost {
   Nanoseconds rtt{};
   double loss = 0;  // per round trip
   Nanoseconds cost{};
+  Nanoseconds age{};  // of the measurement
   bool is_selected = false;
   bool carries_less = false;  // avoided because of its throughput
 };

@@ -150,12 +150,12 @@ await check("peer details agree with why --json", async () => {
 });
 
 await check("peer details compare paths", async () => {
-  const comparison = [{ via: null, rtt: 0.24, loss: 0.15, cost: 0.459 },
+  const comparison = [{ via: null, rtt: 0.24, loss: 0.15, cost: 0.459, age: 40 },
     { via: "hub-a", rtt: 0.06, loss: 0, cost: 0.06, selected: true }];
   await page.route("**/v1/why/*", (route) => route.fulfill({ json: { comparison } }));
   await page.click("#peers button:text-is('ship')");
   await eventually(async () =>
-    match((await texts(".comparison li")).join(), /direct.*15% loss.*cost 459 ms.*via hub-a.*selected/s));
+    match((await texts(".comparison li")).join(), /direct.*15% loss.*cost 459 ms, measured .*via hub-a.*selected/s));
   await press("Escape");
   await page.unroute("**/v1/why/*");
 });

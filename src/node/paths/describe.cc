@@ -80,6 +80,7 @@ std::vector<PathCost> PathManager::comparison(Instant now, const Session& sessio
                    .rtt = path.rtt,
                    .loss = path.loss,
                    .cost = path::path_cost(path.rtt, path.loss),
+                   .age = now - path.at,
                    .is_selected = session.uses_path(path.path),
                    .carries_less = path.carries_less});
   }

@@ -127,10 +127,12 @@ MeasureAck PathComparator::handle_measure(Instant now, PathId path, const Measur
   const MeasureAck ack{measure.sequence, preference_, traffic_};
   const auto entry = paths_.find(path);
   if (is_leader_ || entry == paths_.end()) return ack;
+  // The frame reports the result of the previous probe, which may be from before an idle period.
+  const Instant measured_at = std::exchange(entry->second.probed_at, now).value_or(now);
   if (measure.rtt_us != 0) {
     const auto rtt = std::min<Nanoseconds>(1us * measure.rtt_us, QualityEstimator::kProbeTimeout);
     entry->second.measurement =
-        Measurement{path, rtt, measure.loss / 65535.0, measure.carries_less, now};
+        Measurement{path, rtt, measure.loss / 65535.0, measure.carries_less, measured_at};
   }
   // Frames on a fast path overtake older ones. The timeout covers a leader that has restarted.
   const bool is_recent = followed_at_ && now - *followed_at_ < QualityEstimator::kProbeTimeout;

@@ -74,7 +74,8 @@ class PathComparator {
   };
   struct Entry {
     Endpoint endpoint;
-    QualityEstimator estimator;  // leader only, like the members after `measurement`
+    std::optional<Instant> probed_at;  // follower only: the last MEASURE
+    QualityEstimator estimator;        // leader only, like the members after `measurement`
     std::optional<Measurement> measurement;
     HoldDown hold;
     int first_probes = 0;

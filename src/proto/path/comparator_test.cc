@@ -141,6 +141,14 @@ TEST(PathComparison, MarginDependsOnBothPreferences) {
   EXPECT_FALSE(detours(10ms, kFastest, kDirect));
 }
 
+TEST(PathComparison, FollowerDatesResultByPreviousProbe) {
+  ComparedPaths paths(1, {40ms}, {60ms});
+  const Instant later = paths.now + 60s;
+  paths.follower.handle_measure(paths.now, kDetourRelay, {.sequence = 1});
+  paths.follower.handle_measure(later, kDetourRelay, {.sequence = 2, .rtt_us = 60'000});
+  EXPECT_EQ(later - paths.follower.measurements(later).at(0).at, 60s);
+}
+
 TEST(PathComparison, LossAloneCausesStableDetour) {
   for (std::uint64_t seed = 0; seed < 10; ++seed) {
     ComparedPaths paths(seed, {60ms, 0.2}, {70ms});

@@ -154,6 +154,7 @@ json comparison_json(const std::vector<node::PathCost>& paths) {
                    {"rtt", seconds_or_null(path.rtt)},
                    {"loss", path.loss},
                    {"cost", seconds_or_null(path.cost)},
+                   {"age", seconds_or_null(path.age)},
                    {"selected", path.is_selected},
                    {"carries_less", path.carries_less}});
   }
