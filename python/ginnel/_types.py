@@ -26,7 +26,7 @@ class Peer(NamedTuple):
     - `path`: `none`, `lan`, `direct`, `punched`, `direct-tcp`, `relay-udp` or `relay-tcp`.
     - `rtt`: the round-trip time, or None if unknown.
     - `rx_bytes`, `tx_bytes`: the bytes received from and sent to the peer.
-    - `via`: the relaying hub; empty for a direct path.
+    - `via`: the relay; empty for a direct path.
     - `endpoint`: the remote `ADDR:PORT`; may be empty.
     - `reason`: an `R_*` code that explains why the path is not direct, or empty.
     - `loss`: the packet loss rate from 0 to 1, or None if unknown.

@@ -54,8 +54,8 @@ constexpr std::array kTopics = {
           "  direct     to the peer's own or mapped address\n"
           "  punched    through NAT hole punching\n"
           "  direct-tcp over TCP, when UDP is blocked or throttled\n"
-          "  relay-udp  relayed by a hub\n"
-          "  relay-tcp  relayed by a hub that this node reaches over TCP\n"
+          "  relay-udp  relayed by a hub or a peer relay\n"
+          "  relay-tcp  through a relay that this node reaches over TCP\n"
           "  none       no session yet, or all paths have failed\n\n"
           "Traffic is relayed at first, while direct paths are probed in the background.\n"
           "`ginnel why PEER` shows each attempt.\n"},

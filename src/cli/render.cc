@@ -327,7 +327,7 @@ std::string pacing_line(const std::string& state) {
   const std::map<std::string, std::string> reasons = {
       {"probing", "probing a high-RTT path for loss"},
       {"saturated", "this node saturates the path, so bursts would be dropped"},
-      {"hub_rate", "the relaying hub has a rate limit"}};
+      {"hub_rate", "the relay has a rate limit"}};
   const auto reason = reasons.find(state);
   return "repair: off, but outgoing packets are paced, small ones first: " +
          (reason == reasons.end() ? state : reason->second) + "\n";

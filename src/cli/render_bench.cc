@@ -106,11 +106,11 @@ std::string render_bench(const Json& results) {
                                    : "ginnel bench " + name + " --seconds 30\n";
   }
   if (const auto rate = number_at(results, "relay_rate")) {
-    out += "Traffic is relayed by a hub that limits this node to " + rate_text(*rate) +
-           "bit/s (hub.relay_rate).\n";
+    out += "The relay limits this node to " + rate_text(*rate) +
+           "bit/s (hub.relay_rate or relay.rate).\n";
   } else if (string_at(path, "kind").starts_with("relay-")) {
-    out += "Traffic is relayed by a hub, which may be slower than a direct path.  -> ginnel why " +
-           name + "\n";
+    out +=
+        "Traffic is relayed, which may be slower than a direct path.  -> ginnel why " + name + "\n";
   }
   return out;
 }

@@ -68,6 +68,10 @@ TEST(Render, WhyShowsAgeOfMeasurements) {
   report["comparison"][0]["age"] = 1;
   EXPECT_THAT(render_why(report, {}), testing::Not(has_idle_note));
 }
+TEST(Render, WhyDoesNotAssumeThatRelayIsHub) {
+  EXPECT_THAT(render_why(parse_document(R"({"repair":{"paced":"hub_rate"}})"), {}),
+              testing::HasSubstr("the relay has a rate limit"));
+}
 TEST(Render, WhyReportsUnresponsiveHub) {
   const Json report = {{"peer", {{"name", "paris"}}}, {"hub", {{"state", "suspect"}}}};
   EXPECT_THAT(render_why(report, {}), testing::HasSubstr("this hub is not responding"));

@@ -122,7 +122,7 @@ bool is_repaired(const json& peer) { return string_at(child(peer, "repair"), "mo
 void add_paths(MetricsText& out, EntriesByName peers) {
   std::erase_if(peers, [](const auto& peer) { return path_of(*peer.second) == "none"; });
   add_peer_metrics(out, peers);
-  out.family("peer_path_info", "Path type and relaying hub; always 1.");
+  out.family("peer_path_info", "Path type and relay; always 1.");
   for (const auto& [name, peer] : peers) {
     const std::string via = string_at(child(*peer, "path"), "via");
     out.add(1, {{"peer", name}, {"path", path_of(*peer)}, {"via", via}});
