@@ -72,6 +72,15 @@ TEST(Render, WhyDoesNotAssumeThatRelayIsHub) {
   EXPECT_THAT(render_why(parse_document(R"({"repair":{"paced":"hub_rate"}})"), {}),
               testing::HasSubstr("the relay has a rate limit"));
 }
+TEST(Render, WhyNamesEndThatPrefersDirect) {
+  const auto why = [](const char* end) {
+    const Json report = {{"peer", {{"name", "bob"}}}, {"pinned_by", end}};
+    return render_why(report, {});
+  };
+  EXPECT_THAT(why("self"), testing::HasSubstr("this node has paths.prefer"));
+  EXPECT_THAT(why("peer"), testing::HasSubstr("bob has paths.prefer"));
+  EXPECT_THAT(why("probably_peer"), testing::HasSubstr("bob, which may have paths.prefer"));
+}
 TEST(Render, WhyReportsUnresponsiveHub) {
   const Json report = {{"peer", {{"name", "paris"}}}, {"hub", {{"state", "suspect"}}}};
   EXPECT_THAT(render_why(report, {}), testing::HasSubstr("this hub is not responding"));

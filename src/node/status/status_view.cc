@@ -94,6 +94,18 @@ std::vector<PathCost> StatusView::path_comparison(Instant now, const Id& id) con
   return paths_.comparison(now, *session);
 }
 
+std::string StatusView::path_pinned_by(Instant now, const Id& id) const {
+  const Session* session = find(id);
+  if (!session || !session->path.agent || !session->uses_path(kSocket)) return "";
+  switch (session->path.agent->comparator().pinned_by(now)) {
+    case path::PinnedBy::kSelf: return "self";
+    case path::PinnedBy::kPeer: return "peer";
+    case path::PinnedBy::kProbablyPeer: return "probably_peer";
+    case path::PinnedBy::kNone: break;
+  }
+  return "";
+}
+
 PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* session) const {
   const std::optional<Instant> last_received = session ? session->last_activity() : std::nullopt;
   const bool rejected = session && session->rejection();  // rejections are not activity

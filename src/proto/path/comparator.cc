@@ -342,4 +342,20 @@ std::vector<Measurement> PathComparator::measurements(Instant now) const {
   return out;
 }
 
+PinnedBy PathComparator::pinned_by(Instant now) const {
+  const auto direct = paths_.find(kSocket);
+  if (current() != kSocket || direct == paths_.end()) return PinnedBy::kNone;
+  if (preference_ == Preference::kDirect) return PinnedBy::kSelf;
+  const auto& measured = direct->second.measurement;
+  if (!measured || now - measured->at > QualityEstimator::kLossWindow) return PinnedBy::kNone;
+  if (remote_preference_ == Preference::kDirect) return PinnedBy::kPeer;
+  if (is_leader_ || paths_.size() < 2) return PinnedBy::kNone;
+  for (const auto& [path, entry] : paths_) {
+    if (path != kSocket && entry.probed_at &&
+        measured->at - *entry.probed_at <= 2 * kSurveyInterval)
+      return PinnedBy::kNone;
+  }
+  return PinnedBy::kProbablyPeer;
+}
+
 }  // namespace ginnel::path

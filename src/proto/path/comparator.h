@@ -24,6 +24,10 @@ struct Measurement {
   Instant at;
 };
 
+// The end whose `paths.prefer` keeps a session on the direct path. MEASURE does not carry the
+// leader's preference, so the follower can only infer it from the absence of probes on the relays.
+enum class PinnedBy : std::uint8_t { kNone, kSelf, kPeer, kProbablyPeer };
+
 class PathComparator {
  public:
   // Measuring stops this long after the last traffic.
@@ -60,6 +64,7 @@ class PathComparator {
   // Returns how much lower the RTT of `path` is than that of the current path, if it is lower.
   std::optional<Nanoseconds> lead_of(PathId path) const;
   std::vector<Measurement> measurements(Instant now) const;
+  PinnedBy pinned_by(Instant now) const;
 
  private:
   // Exponential backoff that damps flapping, in the manner of RFC 2439.

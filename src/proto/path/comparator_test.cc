@@ -149,6 +149,20 @@ TEST(PathComparison, FollowerDatesResultByPreviousProbe) {
   EXPECT_EQ(later - paths.follower.measurements(later).at(0).at, 60s);
 }
 
+TEST(PathComparison, ReportsWhichEndPrefersDirect) {
+  using enum Preference;
+  ComparedPaths paths(1, {40ms}, {60ms});
+  const auto pinned_by = [&](Preference first, Preference second) {
+    paths.leader.set_preference(first);
+    paths.follower.set_preference(second);
+    paths.run(40s);
+    return std::pair(paths.leader.pinned_by(paths.now), paths.follower.pinned_by(paths.now));
+  };
+  EXPECT_EQ(pinned_by(kAuto, kDirect), std::pair(PinnedBy::kPeer, PinnedBy::kSelf));
+  EXPECT_EQ(pinned_by(kAuto, kAuto), std::pair(PinnedBy::kNone, PinnedBy::kNone));
+  EXPECT_EQ(pinned_by(kDirect, kAuto), std::pair(PinnedBy::kSelf, PinnedBy::kProbablyPeer));
+}
+
 TEST(PathComparison, LossAloneCausesStableDetour) {
   for (std::uint64_t seed = 0; seed < 10; ++seed) {
     ComparedPaths paths(seed, {60ms, 0.2}, {70ms});
