@@ -476,6 +476,12 @@ TEST_F(CommandTest, PingUntilDirectReportsReason) {
   EXPECT_EQ(result.exit, 6);
   EXPECT_THAT(result.err, HasSubstr("ping bob: no direct path: symmetric NAT [E_UNREACHABLE]"));
 }
+TEST_F(CommandTest, PingUntilDirectExplainsDetour) {
+  serve(lines({R"({"v":1,"path":{"kind":"relay-udp","reason":"R_RELAY_BETTER"},"rtt":0.01})"}));
+  const RunResult result = ginnel({"ping", "bob", "--until-direct"});
+  EXPECT_EQ(result.exit, 6);
+  EXPECT_THAT(result.err, HasSubstr("a direct path works, but the relay"));
+}
 TEST_F(CommandTest, PingCountIsBoundedWithoutTerminal) {
   serve([this](const local_api::Request& r, const local_api::Responder& responder) {
     record(r);

@@ -68,6 +68,12 @@ Outcome ping_result(const Arguments& arguments, const PingTotals& totals) {
     return kUnreachableExit;
   }
   if (totals.direct) return 0;
+  if (totals.reason == "R_RELAY_BETTER") {
+    return Fail(Error{Errc::kUnreachable,
+                      "ping " + arguments.positional[0] +
+                          ": a direct path works, but the relay has lower latency or loss",
+                      "to use the direct path anyway, set paths.prefer = \"direct\""});
+  }
   const std::string suffix = totals.reason.empty() ? "" : ": " + reason_text(totals.reason);
   return Fail(Error{Errc::kUnreachable,
                     "ping " + arguments.positional[0] + ": no direct path" + suffix,
