@@ -57,9 +57,14 @@ bool is_same_path(const PathInfo& a, const PathInfo& b) {
 Document path_event(const PeerInfo& peer, const PathInfo& before, NodeEvents::Time at) {
   // Same kind but a new address: the peer or its NAT mapping moved.
   const bool roamed = before.kind == peer.path.kind && !is_relayed(before);
-  const std::string text = peer.name + (roamed ? " roamed: " : ": ") + describe_path(before) +
-                           " -> " + describe_path(peer.path);
-  const std::string reason = is_relayed(peer.path) ? peer.path.reason : "";
+  std::string text = peer.name + (roamed ? " roamed: " : ": ") + describe_path(before) + " -> " +
+                     describe_path(peer.path);
+  std::string reason = is_relayed(peer.path) ? peer.path.reason : "";
+  if (is_relayed(before) && !is_relayed(peer.path)) {
+    reason = "R_OK";
+    text += before.reason == "R_RELAY_BETTER" ? "; the relay is no longer preferred"
+                                              : "; a direct path is available";
+  }
   Document out = event_header(roamed ? "roamed" : "path_changed", "info", reason, text, at);
   out["peer"] = peer_ref_json(peer);
   out["from"] = path_ref_json(before);

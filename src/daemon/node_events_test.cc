@@ -103,6 +103,20 @@ TEST(NodeEvents, PathChangeIncludesBothPathsAndReason) {
   EXPECT_EQ(changed[0]["code"], "R_SYMMETRIC_NAT");
   EXPECT_EQ(changed[0]["text"], "bob: punched 198.51.100.7:1 -> relay-udp hub-a");
 }
+TEST(NodeEvents, LeavingRelayIncludesReason) {
+  const auto leave = [](const char* reason) {
+    NodeEvents events;
+    PeerInfo relayed = bob(PathKind::kRelayUdp, "vps");
+    relayed.path.reason = reason;
+    events.update_peer(relayed, kAt);
+    return events.update_peer(bob(PathKind::kDirect, "192.0.2.7:1"), kAt).at(0);
+  };
+  EXPECT_EQ(leave("R_PROBING")["code"], "R_OK");
+  EXPECT_EQ(leave("R_PROBING")["text"],
+            "bob: relay-udp vps -> direct 192.0.2.7:1; a direct path is available");
+  EXPECT_EQ(leave("R_RELAY_BETTER")["text"],
+            "bob: relay-udp vps -> direct 192.0.2.7:1; the relay is no longer preferred");
+}
 TEST(NodeEvents, NewAddressOfSameKindIsRoaming) {
   NodeEvents events;
   events.update_peer(bob(PathKind::kDirect, "198.51.100.7:1"), kAt);
