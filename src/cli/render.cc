@@ -118,6 +118,14 @@ std::string self_line(const Json& self) {
   return out + "\n";
 }
 
+std::string peer_relay_line(const Json& service) {
+  if (!service.is_object()) return "";
+  const auto clients = static_cast<int>(number_at(service, "clients").value_or(0));
+  const auto rate = number_at(service, "rate");
+  return "peer relay for " + std::to_string(clients) + (clients == 1 ? " node, " : " nodes, ") +
+         (rate ? "limit " + rate_text(*rate) + "bit/s\n" : "no rate limit\n");
+}
+
 std::string exit_line(const Json& exit) {
   if (!exit.is_object()) return "";
   return "exit " + or_dash(string_at(exit, "via")) + "  " + string_at(exit, "state") +
@@ -201,6 +209,7 @@ std::string render_health(const Json& health, const Style& style) {
 std::string render_status(const Json& status, const Style& style) {
   std::string out =
       network_line(status) + self_line(child(status, "self")) + exit_line(child(status, "exit"));
+  out += peer_relay_line(child(child(status, "self"), "relay"));
   for (const Json& hub : child(status, "hubs")) out += move_line(hub);
   Table table = peer_table();
   for (const Json& peer : child(status, "peers")) add_peer(table, peer, style);

@@ -81,6 +81,11 @@ TEST(Render, WhyNamesEndThatPrefersDirect) {
   EXPECT_THAT(why("peer"), testing::HasSubstr("bob has paths.prefer"));
   EXPECT_THAT(why("probably_peer"), testing::HasSubstr("bob, which may have paths.prefer"));
 }
+TEST(Render, StatusDescribesPeerRelay) {
+  const Json status = parse_document(R"({"self":{"relay":{"clients":2,"rate":200000000}}})");
+  EXPECT_THAT(render_status(status, {}),
+              testing::HasSubstr("\npeer relay for 2 nodes, limit 200Mbit/s\n"));
+}
 TEST(Render, WhyReportsUnresponsiveHub) {
   const Json report = {{"peer", {{"name", "paris"}}}, {"hub", {{"state", "suspect"}}}};
   EXPECT_THAT(render_why(report, {}), testing::HasSubstr("this hub is not responding"));

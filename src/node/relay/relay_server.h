@@ -15,6 +15,7 @@ class RelayServer : Component {
 
   // The number of slots; 0 if this node does not relay.
   std::size_t capacity() const;
+  std::size_t slots_in_use() const { return slots_.size(); }
   // The aggregate limit in bytes per second.
   std::uint64_t rate() const;
 

@@ -64,6 +64,11 @@ json status_response(const node::Node& node, const DaemonInfo& info) {
   json out = status_json(node.status().snapshot(io::now()), info);
   out["routes"] = json::array();
   out["exit"] = nullptr;
+  if (const auto& server = node.relay_server(); !info.hub && server.capacity() > 0) {
+    out["self"]["relay"] = {
+        {"clients", server.slots_in_use()},
+        {"rate", server.rate() == relay::kUnlimited ? json() : json(server.rate() * 8)}};
+  }
   add_election_status(node, out);
   return out;
 }
