@@ -104,9 +104,11 @@ class FileTransferTest : public testing::Test {
   }
   // Byte counts after which successive streams break.
   std::deque<std::uint64_t> breaks_;
+  int open_timeouts_ = 0;  // how many attempts to open a stream time out
   OpenStream open() {
     return [this](Nanoseconds) -> Result<std::unique_ptr<ByteStream>, Error> {
       ++opened_;
+      if (open_timeouts_-- > 0) return Fail(Error{Errc::kTimeout, "no response", ""});
       if (!inbox_) return Fail(Error{Errc::kNotServed, "no listener on the channel", ""});
       auto pipe = std::make_shared<MemoryPipe>();
       if (!breaks_.empty()) {
@@ -248,6 +250,20 @@ TEST_F(FileTransferTest, DiscardsMismatchedPartialFile) {
 TEST_F(FileTransferTest, FailsWithoutReceiver) {
   source_dir_.write("a", "content");
   EXPECT_EQ(code(send("a", short_timeouts())), Errc::kNoSubscriber);
+}
+
+TEST_F(FileTransferTest, DistinguishesSlowPathFromMissingReceiver) {
+  source_dir_.write("a", "content");
+  open_timeouts_ = 2;
+  std::vector<std::string> notes;
+  auto observed = options();
+  observed.on_wait = [&](const std::string& reason, Nanoseconds) {
+    notes.push_back(reason);
+    if (notes.size() == 2) receive();
+  };
+  EXPECT_TRUE(send("a", observed));
+  EXPECT_EQ(notes,
+            (std::vector<std::string>{"no response from bob yet", "no receiver on bob yet"}));
 }
 
 TEST_F(FileTransferTest, TimesOutIfReceiverDisappears) {

@@ -73,9 +73,15 @@ Instant OutgoingFiles::deadline() const {
 }
 
 void OutgoingFiles::notify_waiting(const Error& reason) {
-  if (std::exchange(wait_reported_, true)) return;
+  // A timeout does not show whether there is a receiver, so the eventual response is reported too.
+  const bool is_silent = !has_connected_ && reason.code == Errc::kTimeout;
+  if (wait_reported_ && (is_silent || !silence_reported_)) return;
+  wait_reported_ = true;
+  silence_reported_ = is_silent;
   std::string text = options_.peer + " is unreachable";
-  if (!has_connected_) {
+  if (is_silent) {
+    text = "no response from " + options_.peer + " yet";
+  } else if (!has_connected_) {
     text = reason.code == Errc::kUnknownPeer ? reason.text + " yet"
                                              : "no receiver on " + options_.peer + " yet";
   }

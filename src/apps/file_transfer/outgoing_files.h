@@ -32,6 +32,7 @@ class OutgoingFiles {
     Nanoseconds give_up{};       // idle timeout after the first response
     std::function<bool()> interrupted = [] { return false; };
     // Called once per wait, with the reason and the maximum duration.
+    // Called again if a slow peer turns out to have no receiver.
     std::function<void(const std::string& reason, Nanoseconds remaining)> on_wait = [](auto&&...) {
     };
   };
@@ -107,8 +108,9 @@ class OutgoingFiles {
   std::deque<InFlight> in_flight_;
   std::size_t offered_ = 0;  // in-flight sources offered on this stream
   bool sender_rejected_ = false;
-  bool has_connected_ = false;  // a receiver has responded
-  bool wait_reported_ = false;  // on_wait was called for this wait
+  bool has_connected_ = false;     // a receiver has responded
+  bool wait_reported_ = false;     // on_wait was called for this wait
+  bool silence_reported_ = false;  // its reason was only a timeout
   Instant last_received_;
   std::uint64_t read_offset_ = 0;
   std::optional<std::uint64_t> resumed_;  // the file's initial start offset
