@@ -59,6 +59,9 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
     return world_.net().pair_link(wan(from), wan(to));
   }
   const Id& id(MachineId machine) { return network_.host(machine).id(); }
+  node::Session& session(MachineId at, MachineId peer) {
+    return *network_.node(at)->sessions().find(id(peer));
+  }
   PathInfo path_from(MachineId from) {
     const Id& peer = id(from == alice_ ? bob_ : alice_);
     return network_.node(from)->status().peer_info(world_.now(), peer).value().path;
@@ -393,6 +396,37 @@ TEST_P(Triangle, PeerRelayIsUsedAgainAfterRestart) {
   EXPECT_LE(time_to(""), 3);
   world_.start(vps_);
   EXPECT_LE(time_to_detour("vps"), 40);
+}
+
+TEST_P(Triangle, PeerRelayIsLeftAsSoonAsTheSessionWithItTakesADetour) {
+  start({.delay = 200ms}, {.delay = 200ms});
+  add_vps();
+  connect(alice_, vps_, {.delay = 60ms});
+  ASSERT_LE(time_to_detour("vps"), 60);
+  // The hub becomes the best path to the relay, but not to bob.
+  connect(alice_, hub_, {.delay = 5ms});
+  connect(vps_, hub_, {.delay = 5ms});
+  network_.node(alice_)->change_settings({.prefer = path::Preference::kFastest});
+  for (int ms = 0; ms < 60'000 && session(alice_, vps_).is_direct(); ++ms) {
+    ASSERT_EQ(path_from(alice_).via, "vps");
+    if (ms % 50 == 0) send_ip(alice_, ms % 100 == 0 ? bob_ : vps_, datagram_);
+    world_.run_for(1ms);
+  }
+  ASSERT_TRUE(session(alice_, vps_).has_detour());
+  EXPECT_NE(path_from(alice_).via, "vps");
+}
+
+TEST_P(Triangle, TransportChangeToPeerRelayReachesRelayedSessions) {
+  start({.delay = 120ms}, {.delay = 100ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  ASSERT_TRUE(network_.wait(10s, [&] { return received_ == sent_; }));
+  session(alice_, bob_).probing_packets = 1;  // a route change resets this
+  node::Session& via = session(alice_, vps_);
+  via.path.agent.reset();  // follow() ignores sessions that have an agent
+  network_.node(alice_)->transports().follow(world_.now(), via, {kTcp, via.route->endpoint});
+  ASSERT_TRUE(via.uses_path(kTcp));
+  EXPECT_EQ(session(alice_, bob_).probing_packets, 0);
 }
 
 TEST_P(Triangle, RevokedPeerRelayIsLeft) {

@@ -90,9 +90,10 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   const wireguard::Route route = transports_.select_route(session, proposed);
   if (session.route == route) return;
   const bool transport_changed = session.uses_path(kTcp) != (route.path == kTcp);
+  const bool was_peer_relay = session.relay.slot && session.can_relay();
   session.route = route;
   delegate_.handle_route_change(now, session);
-  if (transport_changed && session.is_to_hub()) {
+  if (transport_changed && (session.is_to_hub() || session.relay.slot)) {
     for (const auto& [handle, other] : sessions_.all()) {
       if (other->uses_path(to_route(RelayHop{session.handle, {}}).path))
         delegate_.handle_route_change(now, *other);
@@ -102,6 +103,12 @@ void SessionManager::set_route(Instant now, Session& session, const wireguard::R
   // Dialing an offline hub changes no link report.
   if (session.id && (session.has_key_pair || !session.is_to_hub())) hub_client_.announce(now);
   out_.forwarding_changed();
+  // This comes last because it changes the routes of other sessions.
+  if (was_peer_relay && !session.can_relay()) {
+    for (const auto& [handle, other] : sessions_.all()) {
+      if (!other->relay.bindings.empty()) paths_.refresh_relays(now, *other);
+    }
+  }
 }
 
 void SessionManager::enable_roaming(Session& session) {
