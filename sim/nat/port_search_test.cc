@@ -193,6 +193,18 @@ TEST(HardNat, SearchStopsWithTheTraffic) {
   EXPECT_LT(lab.scanner.times.back() - lab.scanner.times.front(), 6s);
 }
 
+TEST(HardNat, SearchCompletesAtTheLowestConfigurableRate) {
+  HardPair lab;
+  lab.block();
+  for (const MachineId end : {lab.hard, lab.easy})
+    lab.network.node(end)->change_settings({.port_search = true, .probes_per_second = 150});
+  lab.start_traffic(lab.hard, lab.easy);
+  // The opener probes from each socket before and after the scan.
+  const auto is_complete = [&] { return lab.opener.times.size() >= 2 * port_search::kSocketsMax; };
+  ASSERT_TRUE(lab.network.wait(60s, is_complete));
+  EXPECT_EQ(lab.opener.starts.size(), 1u);
+}
+
 TEST(HardNat, EitherSideCanSwitchItOff) {
   for (const bool at_opener : {true, false}) {
     HardPair lab;

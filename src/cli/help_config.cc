@@ -102,8 +102,8 @@ constexpr std::array kKeyDescriptions = {
                    "Whether to search for a symmetric NAT's ports when hole punching fails: true "
                    "or false. A firewall may report the search as a port scan."},
     KeyDescription{"punch.probes_per_second",
-                   "Rate limit for path discovery probes, from 1 to 10000. A port search has its "
-                   "own limit, which is the same but at most 500."},
+                   "Rate limit for path discovery probes, from 150 to 10000. A port search has "
+                   "its own limit, which is the same but at most 500."},
     KeyDescription{"paths.prefer",
                    "When a relay replaces a working direct path: auto (if its latency and loss are "
                    "much better), fastest (if they are measurably better) or direct (never). If "

@@ -110,14 +110,14 @@ TEST(Config, ReportsAllProblemsInFileOrder) {
                "nmae = \"x\"\n"
                "name = 7\n"
                "[punch]\n"
-               "probes_per_second = 0\n"
+               "probes_per_second = 149\n"
                "[tun]\n"
                "enable = \"yess\"\n"
                "[tunn]\n"),
       ElementsAre(
           "g.toml:2:1: unknown key \"nmae\" in [node] [E_CONFIG_KEY] did you mean \"name\"?",
           "g.toml:3:8: node.name must be a string, not an integer [E_CONFIG_VALUE]",
-          "g.toml:5:21: punch.probes_per_second 0 must be from 1 to 10000 [E_CONFIG_VALUE]",
+          "g.toml:5:21: punch.probes_per_second 149 must be from 150 to 10000 [E_CONFIG_VALUE]",
           "g.toml:7:10: tun.enable \"yess\" must be one of \"auto\", \"yes\", \"no\" "
           "[E_CONFIG_VALUE] did you mean \"yes\"?",
           "g.toml:8:2: unknown section [tunn] [E_CONFIG_KEY] did you mean \"tun\"?"));

@@ -223,7 +223,8 @@ AssignError set_overhead_max(Config& c, const Value& v) {
   return std::nullopt;
 }
 AssignError set_probes(Config& c, const Value& v) {
-  return assign_in_range(c.punch.probes_per_second, v.integer, 1, 10'000);
+  // At a lower rate, a birthday search outlasts the probing timeout, which the peer enforces too.
+  return assign_in_range(c.punch.probes_per_second, v.integer, 150, 10'000);
 }
 
 AssignError set_gossip_preset(Config& c, const Value& v) {
