@@ -33,6 +33,7 @@ void PunchedSockets::remove(const Endpoint& remote) {
   const auto removed = sockets_.extract(remote);
   if (!removed) return;
   ::epoll_ctl(fd(), EPOLL_CTL_DEL, removed.mapped()->fd(), nullptr);
+  removed_drops_ += removed.mapped()->drops();
   std::uint64_t mask = 0;
   for (const auto& entry : sockets_) mask |= port_bit(entry.first);
   port_mask_ = mask;
@@ -58,6 +59,13 @@ std::shared_ptr<UdpSocket> PunchedSockets::next_readable() const {
 std::span<const Received> PunchedSockets::receive(ReceiveBatch& batch) {
   const auto socket = next_readable();
   return socket ? socket->receive(batch) : std::span<const Received>();
+}
+
+std::uint32_t PunchedSockets::drops() const {
+  const std::lock_guard lock(mutex_);
+  std::uint32_t total = removed_drops_;
+  for (const auto& [remote, socket] : sockets_) total += socket->drops();
+  return total;
 }
 
 }  // namespace ginnel::io

@@ -24,6 +24,8 @@ class PunchedSockets {
   int fd() const { return epoll_.get(); }
   // Reads from one socket without blocking. The sockets take turns. One thread at a time.
   std::span<const Received> receive(ReceiveBatch& batch);
+  // The sum of UdpSocket::drops(), including sockets that have been removed.
+  std::uint32_t drops() const;
 
  private:
   explicit PunchedSockets(Fd epoll) : epoll_(std::move(epoll)) {}
@@ -34,6 +36,7 @@ class PunchedSockets {
   std::atomic<std::uint64_t> port_mask_{0};
   mutable std::mutex mutex_;
   std::map<Endpoint, std::shared_ptr<UdpSocket>> sockets_;  // guarded by mutex_
+  std::uint32_t removed_drops_ = 0;                         // guarded by mutex_
 };
 
 }  // namespace ginnel::io

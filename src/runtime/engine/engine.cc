@@ -274,7 +274,7 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
 void Engine::report_socket_drops(Instant now) {
   if (now < next_drop_check_) return;
   next_drop_check_ = now + kTunables.meter.sample_interval / 2;
-  node_->link_repair().set_socket_drops(now, main_->drops());
+  node_->link_repair().set_socket_drops(now, main_->drops() + punched_->drops());
 }
 
 void Engine::pump() {

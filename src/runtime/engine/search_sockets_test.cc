@@ -54,6 +54,17 @@ TEST_F(SearchSocketsTest, KeptSocketOutlivesTheSearch) {
   EXPECT_FALSE(punched_->find(peer_->local()));
 }
 
+TEST_F(SearchSocketsTest, CountsReceiveBufferDropsOfKeptSocket) {
+  probe(0);
+  sockets_.execute(node::KeepSocket{flow_from(0)});
+  EXPECT_EQ(punched_->drops(), 0u);
+  const Endpoint kept = punched_->find(peer_->local())->local();
+  for (int i = 0; i < 1'000'000 && punched_->drops() == 0; ++i) respond(kept);
+  EXPECT_GT(punched_->drops(), 0u);
+  sockets_.execute(node::ClosePunchedSocket{peer_->local()});
+  EXPECT_GT(punched_->drops(), 0u);
+}
+
 TEST_F(SearchSocketsTest, LeavesDescriptorsForTheApplication) {
   rlimit original{};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &original), 0);
