@@ -62,6 +62,11 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
   node::Session& session(MachineId at, MachineId peer) {
     return *network_.node(at)->sessions().find(id(peer));
   }
+  void inject(MachineId from, MachineId to, const auto& body) {
+    ByteVector frame(64);
+    frame.resize(wire::write_frame(body, frame));
+    session(from, to).frames.push_back(frame);
+  }
   PathInfo path_from(MachineId from) {
     const Id& peer = id(from == alice_ ? bob_ : alice_);
     return network_.node(from)->status().peer_info(world_.now(), peer).value().path;
@@ -359,11 +364,6 @@ TEST_P(Triangle, PeerRelaysOnlyIfItOptsIn) {
   world_.run_for(5s);
   // Neither a request nor an unsolicited offer has any effect.
   run(5s);
-  const auto inject = [&](MachineId from, MachineId to, const auto& body) {
-    ByteVector frame(64);
-    frame.resize(wire::write_frame(body, frame));
-    network_.node(from)->sessions().find(id(to))->frames.push_back(frame);
-  };
   inject(alice_, vps_, wire::RelayBind{id(bob_)});
   inject(vps_, alice_, wire::RelayBound{id(bob_), 1, 2, {}});
   EXPECT_EQ(run(20s), 0);
@@ -427,6 +427,22 @@ TEST_P(Triangle, TransportChangeToPeerRelayReachesRelayedSessions) {
   network_.node(alice_)->transports().follow(world_.now(), via, {kTcp, via.route->endpoint});
   ASSERT_TRUE(via.uses_path(kTcp));
   EXPECT_EQ(session(alice_, bob_).probing_packets, 0);
+}
+
+TEST_P(Triangle, RelayBoundIsIgnoredUntilRenewalIsDue) {
+  start({.delay = 120ms}, {.delay = 100ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  const auto binding = [&] { return session(alice_, bob_).relay.bindings.at(0); };
+  for (int i = 0; i < 100 && binding().renew_at < world_.now() + 4s; ++i) step();
+  const node::RelayBinding before = binding();
+  const auto slot = session(alice_, vps_).relay_slot();
+  inject(vps_, alice_, wire::RelayBound{id(bob_), 1, 2, {}});
+  network_.node(vps_)->relay_server().send_rate(id(alice_));  // wakes the session
+  run(2s);
+  ASSERT_TRUE(session(vps_, alice_).frames.empty());
+  EXPECT_TRUE(session(alice_, vps_).relay_slot() == slot);
+  EXPECT_TRUE(binding().expires_at == before.expires_at);
 }
 
 TEST_P(Triangle, RevokedPeerRelayIsLeft) {

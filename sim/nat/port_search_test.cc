@@ -205,6 +205,29 @@ TEST(HardNat, SearchCompletesAtTheLowestConfigurableRate) {
   EXPECT_EQ(lab.opener.starts.size(), 1u);
 }
 
+TEST(HardNat, KeepsNoSocketForTheEndpointOfAnotherPeer) {
+  NatLab lab;
+  const MachineId hard = lab.add(kSymseq), easy = lab.add(kPortrestricted), other = lab.add(kOpen);
+  lab.start_traffic(hard, other);
+  ASSERT_TRUE(lab.wait_direct(hard, other));
+  lab.stop_traffic();
+  lab.world.run_for(5s);
+  lab.network.host(hard).on_socket_command([&](const node::SocketCommand& command) {
+    EXPECT_FALSE(std::holds_alternative<node::KeepSocket>(command));
+    // The other peer appears to be at the endpoint that the search is about to find.
+    if (const auto* probe = std::get_if<port_search::Datagram>(&command)) {
+      node::Session* victim = lab.network.node(hard)->sessions().find(lab.network.host(other).id());
+      victim->route = wireguard::Route{kSocket, probe->flow.remote};
+    }
+  });
+  bool has_succeeded = false;
+  lab.network.host(easy).on_socket_command([&](const node::SocketCommand& command) {
+    if (std::holds_alternative<node::KeepSocket>(command)) has_succeeded = true;
+  });
+  lab.start_traffic(easy, hard);
+  EXPECT_TRUE(lab.network.wait(60s, [&] { return has_succeeded; }));
+}
+
 TEST(HardNat, EitherSideCanSwitchItOff) {
   for (const bool at_opener : {true, false}) {
     HardPair lab;
