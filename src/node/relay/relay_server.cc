@@ -65,23 +65,15 @@ void RelayServer::handle_timeout(Instant now) {
 
 void RelayServer::change_table(const dataplane::RelayChange& change) {
   if (config_.forwarding_threads) return emit(RelayChanged{change});
-  if (!table_) return;
-  const relay::Registration& client = change.attachment;
-  switch (change.kind) {
-    case dataplane::RelayChange::Kind::kAdd: return table_->add(client);
-    case dataplane::RelayChange::Kind::kMove:
-      return void(table_->set_endpoint(client.index, client.path, client.to));
-    case dataplane::RelayChange::Kind::kRemove: return table_->remove(client.index);
-    case dataplane::RelayChange::Kind::kRate: return table_->set_rate(change.rate);
-  }
+  if (table_) table_->apply(change);
 }
 
 // --- forwarding
 
 std::optional<Transmit> RelayServer::forward(Instant now, Bytes datagram) {
   if (!table_) return std::nullopt;
-  const auto out = table_->forward(now, datagram);
-  if (const auto advice = table_->poll_rate_update()) send_rate_advice(now, *advice);
+  const auto [out, advice] = table_->forward(now, datagram);
+  if (advice) send_rate_advice(now, *advice);
   return out ? std::optional(*out) : std::nullopt;
 }
 

@@ -1,9 +1,9 @@
 // The relay service of a hub or peer relay: assigns slots, forwards packets between them and
 // enforces the rate limit. The caller decides who gets a slot.
 #pragma once
+#include "dataplane/shared_relay.h"
 #include "node/component.h"
 #include "proto/relay/index_allocator.h"
-#include "proto/relay/relay_table.h"
 
 namespace ginnel::node {
 
@@ -44,7 +44,7 @@ class RelayServer : Component {
 
   Rng& rng_;
   std::optional<relay::IndexAllocator> indices_;
-  std::optional<relay::RelayTable> table_;
+  std::optional<dataplane::SharedRelay> table_;
   std::map<Id, RelaySlot> slots_;
   DeadlineQueue<Id> expiry_;
   Instant next_rate_notice_;
