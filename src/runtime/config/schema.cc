@@ -4,6 +4,7 @@
 #include <array>
 #include <vector>
 
+#include "proto/wireguard/key_pair.h"
 #include "runtime/config/etcd_keys.h"
 #include "runtime/config/http_keys.h"
 #include "runtime/config/port_keys.h"
@@ -191,8 +192,9 @@ AssignError set_tun_mtu(Config& c, const Value& v) {
 }
 AssignError set_tun_queues(Config& c, const Value& v) {
   if (v.type == ValueType::kString && v.text == "auto") return std::nullopt;
-  if (v.type != ValueType::kInteger || v.integer < 1 || v.integer > 4)
-    return "must be \"auto\" or a number from 1 to 4";
+  if (v.type != ValueType::kInteger || v.integer < 1 ||
+      v.integer > std::int64_t{wireguard::kQueuesMax})
+    return "must be \"auto\" or a number from 1 to " + std::to_string(wireguard::kQueuesMax);
   c.tun.queues = static_cast<std::size_t>(v.integer);
   return std::nullopt;
 }
