@@ -10,7 +10,7 @@
 
 namespace ginnel::dataplane {
 
-// A change that the control thread makes to a hub's relay.
+// A change that the control thread makes to the relay table.
 struct RelayChange {
   enum class Kind : std::uint8_t { kAdd, kMove, kRemove, kRate };
   Kind kind = Kind::kAdd;

@@ -34,7 +34,7 @@ class ForwardingControl {
   explicit ForwardingControl(Node& node) : node_(node) {}
   ForwardingControl(const ForwardingControl&) = delete;
 
-  // Constructor arguments for the plane's Receiver.
+  // Constructor arguments for the plane's SharedRelay.
   static std::size_t relay_capacity(const Node& node) { return node.relay_server().capacity(); }
   static std::uint64_t relay_rate(const Node& node) { return node.relay_server().rate(); }
 

@@ -198,15 +198,15 @@ struct TransportTunables {
 
   // Traffic through a rate-limited relay.
   struct Shaper {
-    // These three must sum to less than a hub's burst size of 25 ms.
+    // These three must sum to less than a relay's burst size of 25 ms.
     Nanoseconds burst_quantum = 1ms;      // empirical: limits timer overhead
     Nanoseconds catch_up = 10ms;          // credit after idling or a late timer; empirical
     Nanoseconds total_borrow_max = 10ms;  // across all sessions; empirical
     // Maximum delay that unqueued path probes can impose on other packets.
     Nanoseconds debt_max = 1s;         // empirical
     std::size_t quantum_bytes = 1500;  // one packet, as in deficit round robin
-    // A hub announces our fair share five times per second while we use it. Once that expires, the
-    // total rate applies.
+    // A relay announces our fair share five times per second while we use it. Once that expires,
+    // the total rate applies.
     Nanoseconds fair_share_lifetime = 1s;  // empirical
     // Throughput limit of the control thread, which handles shaped IP packets, in bytes per second.
     // At higher rates they use the fast path, and TCP finds the limit through loss.

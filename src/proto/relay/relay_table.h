@@ -1,4 +1,4 @@
-// A hub's relay forwarding table. forward() validates the header, hop count, source, tag, quota and
+// A relay's forwarding table. forward() validates the header, hop count, source, tag, quota and
 // destination, then retags the packet. Invalid packets are counted and silently dropped.
 //
 // Not thread-safe. Allocates only in the constructor.
@@ -15,7 +15,7 @@
 
 namespace ginnel::relay {
 
-// A node that is registered at this hub.
+// A node that has a slot at this relay.
 struct Registration {
   Index index;           // from IndexAllocator
   crypto::SipKey key{};  // per-session relay key

@@ -1,4 +1,4 @@
-// A receive thread: socket to TUN and, on a hub, socket to socket.
+// A receive thread: socket to TUN and, on a relay, socket to socket.
 //
 // 1. Process reinjected datagrams from the control thread.
 // 2. Receive, decrypt, validate and coalesce packets.
