@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/instant.h"
 #include "proto/path/wire.h"
 
 namespace ginnel::path {
