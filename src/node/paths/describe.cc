@@ -87,4 +87,9 @@ std::vector<PathCost> PathManager::comparison(Instant now, const Session& sessio
   return out;
 }
 
+path::PinnedBy PathManager::pinned_by(Instant now, const Session& session) {
+  if (!session.path.agent || !session.uses_path(kSocket)) return path::PinnedBy::kNone;
+  return session.path.agent->comparator().pinned_by(now);
+}
+
 }  // namespace ginnel::node

@@ -102,6 +102,8 @@ class PathManager : Component {
   // Each path that was tried, and the result.
   std::vector<Attempt> attempts(Instant now, const Session& session) const;
   std::vector<PathCost> comparison(Instant now, const Session& session) const;
+  // Returns the end whose `paths.prefer` keeps the session on the direct path.
+  static path::PinnedBy pinned_by(Instant now, const Session& session);
 
  private:
   std::vector<path::Relay> relays_of(const Session& session) const;

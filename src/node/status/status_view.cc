@@ -96,8 +96,8 @@ std::vector<PathCost> StatusView::path_comparison(Instant now, const Id& id) con
 
 std::string StatusView::path_pinned_by(Instant now, const Id& id) const {
   const Session* session = find(id);
-  if (!session || !session->path.agent || !session->uses_path(kSocket)) return "";
-  switch (session->path.agent->comparator().pinned_by(now)) {
+  if (!session) return "";
+  switch (PathManager::pinned_by(now, *session)) {
     case path::PinnedBy::kSelf: return "self";
     case path::PinnedBy::kPeer: return "peer";
     case path::PinnedBy::kProbablyPeer: return "probably_peer";
