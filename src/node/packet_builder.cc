@@ -82,8 +82,14 @@ void PacketBuilder::send_relayed(const Transmit& to, ConstBytes relayed) {
   if (wrapped) out_.send(*wrapped, slot, header->source.value());
 }
 
+bool PacketBuilder::has_sending_keys(Instant now, const Session& session) const {
+  const wireguard::KeyPair* keys = device_.current_key_pair(session.handle);
+  return keys && keys->can_send(now);
+}
+
 void PacketBuilder::seal_and_send(Instant now, Session& session, ConstBytes frame) {
-  if (!session.route || !device_.current_key_pair(session.handle)) return;
+  // The device would stage the frame, and send it on whichever route the next handshake takes.
+  if (!session.route || !has_sending_keys(now, session)) return;
   std::array<std::byte, 512> packet;
   const std::size_t headers = relay_overhead(*session.route) + wireguard::kDataHeaderBytes;
   std::ranges::copy(frame, Bytes(packet).subspan(headers).begin());
@@ -176,8 +182,7 @@ PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Sessio
           : link->write_copy_or_probe(now, out, paths_.overhead_to(*session.route));
   // With expired keys, treat it as lost. Otherwise probes would pile up behind the handshake, evict
   // staged data, and leave in one burst.
-  const wireguard::KeyPair* keys = device_.current_key_pair(session.handle);
-  if (size > 0 && !(keys && keys->can_send(now))) {
+  if (size > 0 && !has_sending_keys(now, session)) {
     device_.start_handshake(now, session.handle);
     return {};
   }

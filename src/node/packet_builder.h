@@ -40,6 +40,7 @@ class PacketBuilder : Component {
   /// Queues a packet that this hub relays. `to` may be behind another hub.
   void send_relayed(const Transmit& to, ConstBytes relayed);
   /// Bypasses the session's queue, so that the frame is sent even if the session closes next.
+  /// The frame leaves on the current route, or is dropped if the session's keys have expired.
   template <wire::FrameBody Body>
   void send_immediately(Instant now, Session& session, const Body& body) {
     std::array<std::byte, 256> frame{};
@@ -52,6 +53,7 @@ class PacketBuilder : Component {
     bool counts_as_activity = false;  // contains more than gossip
   };
 
+  bool has_sending_keys(Instant now, const Session& session) const;
   void seal_and_send(Instant now, Session& session, ConstBytes frame);
   std::optional<Transmit> poll_probe(Instant now, Session& session, Bytes slot);
   // `throttle_bulk`: a relay's rate limit is exhausted, so only sparse flows may send.
