@@ -66,13 +66,13 @@ void PathAgent::set_relays(Instant now, const std::vector<Relay>& relays) {
     next.push_back(same ? *known : RelayPath(relay, config_.mtu_bytes, rng_.u64()));
   }
   relays_ = std::move(next);
-  comparator_.set_relays(relays_);
+  comparator_.set_relays(now, relays_);
   reselect(now);
 }
 
 void PathAgent::relay_lost(Instant now, PathId path) {
   std::erase_if(relays_, [&](const RelayPath& relay) { return relay.relay().path == path; });
-  comparator_.set_relays(relays_);
+  comparator_.set_relays(now, relays_);
   reselect(now);
 }
 

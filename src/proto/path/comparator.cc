@@ -75,14 +75,17 @@ void PathComparator::enforce_preference() {
   if (default_ == kSocket && joint_preference() == Preference::kDirect) detour_.reset();
 }
 
-void PathComparator::set_relays(const std::vector<RelayPath>& relays) {
+void PathComparator::set_relays(Instant now, const std::vector<RelayPath>& relays) {
   std::erase_if(paths_, [&](const auto& entry) {
     const auto matches = [&](const RelayPath& relay) { return relay.relay().path == entry.first; };
     return entry.first != kSocket && std::ranges::none_of(relays, matches);
   });
   for (const RelayPath& relay : relays)
     paths_[relay.relay().path].endpoint = relay.relay().endpoint;
-  if (detour_ && !paths_.contains(*detour_)) detour_.reset();
+  std::erase_if(relay_holds_, [&](const auto& hold) { return hold.second.is_forgotten(now); });
+  if (!detour_ || paths_.contains(*detour_)) return;
+  if (is_active(now)) relay_holds_[*detour_].extend(now);
+  detour_.reset();
 }
 
 void PathComparator::set_default(Instant now, PathId path, const Endpoint& endpoint) {
@@ -104,14 +107,16 @@ void PathComparator::set_traffic(Instant now, Instant used_at, const Traffic& tr
 }
 
 void PathComparator::detour_failed(Instant now) {
-  paths_.at(*detour_).hold.extend(now);
+  relay_holds_[*detour_].extend(now);
   set_detour(now, std::nullopt);
 }
 
 void PathComparator::HoldDown::extend(Instant now) {
-  duration = now - until > kHoldMax ? kHoldMin : std::clamp(3 * duration, kHoldMin, kHoldMax);
+  duration = is_forgotten(now) ? kHoldMin : std::clamp(3 * duration, kHoldMin, kHoldMax);
   until = now + duration;
 }
+
+bool PathComparator::HoldDown::is_forgotten(Instant now) const { return now - until > kHoldMax; }
 
 void PathComparator::set_detour(Instant now, std::optional<PathId> path) {
   is_bypassing_ = is_bypassing() || default_ == kSocket;
@@ -260,7 +265,10 @@ bool PathComparator::carries_less(Instant now, const Entry& entry) const {
 
 // Returns true if further samples could prove the relay better than the current path.
 bool PathComparator::is_contender(Instant now, PathId path, const Entry& entry) const {
-  if (path == kSocket || path == current() || now < entry.hold.until) return false;
+  if (path == kSocket || path == current()) return false;
+  if (const auto hold = relay_holds_.find(path);
+      hold != relay_holds_.end() && now < hold->second.until)
+    return false;
   if (current() == kSocket && (now < hold_.until || joint_preference() == Preference::kDirect))
     return false;
   const auto incumbent = quality_of(current());

@@ -40,7 +40,7 @@ class PathComparator {
       : is_leader_(is_leader), preference_(preference) {}
 
   void set_preference(Preference value) { preference_ = value; }
-  void set_relays(const std::vector<RelayPath>& relays);
+  void set_relays(Instant now, const std::vector<RelayPath>& relays);
   // `path` is kSocket or one of the relays.
   void set_default(Instant now, PathId path, const Endpoint& endpoint);
   // `used_at` is the time of the last application traffic in either direction.
@@ -72,6 +72,7 @@ class PathComparator {
     Instant until;
     Nanoseconds duration{};
     void extend(Instant now);
+    bool is_forgotten(Instant now) const;
   };
   struct Throughput {
     double rate = 0;  // bytes per second
@@ -82,7 +83,6 @@ class PathComparator {
     std::optional<Instant> probed_at;  // follower only: the last MEASURE
     QualityEstimator estimator;        // leader only, like the members after `measurement`
     std::optional<Measurement> measurement;
-    HoldDown hold;
     int first_probes = 0;
     Throughput peak;  // while it was the default path
     Nanoseconds peak_cost{};
@@ -114,6 +114,8 @@ class PathComparator {
   bool is_bypassing_ = false;
   std::optional<Instant> switched_at_;
   HoldDown hold_;  // on leaving the direct path
+  // On returning to a relay. Kept apart from paths_, because an outage withdraws the relay.
+  std::map<PathId, HoldDown> relay_holds_;
   Instant direct_failed_at_;
 
   Traffic traffic_;

@@ -21,7 +21,7 @@ class ComparedPaths {
   ComparedPaths(std::uint64_t seed, Model direct_model, Model relay_model)
       : direct(direct_model), relayed(relay_model), rng_(Rng::from_seed(seed)) {
     for (PathComparator* end : {&leader, &follower}) {
-      end->set_relays({RelayPath({.path = kDetourRelay}, 1500, 1)});
+      end->set_relays(now, {RelayPath({.path = kDetourRelay}, 1500, 1)});
       end->set_default(now, kSocket, {});
     }
   }
