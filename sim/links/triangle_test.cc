@@ -291,6 +291,21 @@ TEST_P(Triangle, RelayBlockedOneWayIsLeftOnce) {
   EXPECT_EQ(run(90s), 0);
 }
 
+TEST_P(Triangle, PeerRelayThatKeepsFailingIsDamped) {
+  start({.delay = 120ms}, {.delay = 150ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  Link& from_leader = link(id(alice_) < id(bob_) ? alice_ : bob_, vps_);
+  int changes = 0;
+  for (int outage = 0; outage < 10; ++outage) {
+    from_leader.set_config(kBlocked);
+    changes += run(3s);
+    from_leader.set_config(kLeg);
+    changes += run(17s);
+  }
+  EXPECT_LE(changes, 12);  // 40 without damping
+}
+
 TEST_P(Triangle, DirectPathBlockedOneWayIsNotTakenForRecovered) {
   start(kBadRoute);
   ASSERT_LE(time_to_detour("hub"), 10);
@@ -344,6 +359,23 @@ TEST_P(TriangleTarget, MovesToPeerRelay) {
   add_vps();
   EXPECT_LE(record("to_peer_relay", time_to_detour("vps")), 10);
   EXPECT_EQ(run(20s), 0);
+}
+
+TEST_P(Triangle, PeerRelayIsLeftBeforeEitherSlotExpires) {
+  start({.delay = 120ms}, {.delay = 150ms});
+  add_vps();
+  ASSERT_LE(time_to_detour("vps"), 10);
+  chats_ = false;
+  for (int i = 0; i < 800; ++i) {
+    for (const auto& [from, to] : {std::pair(alice_, bob_), std::pair(bob_, alice_)}) {
+      if (path_from(from).via != "vps") continue;
+      ASSERT_TRUE(network_.node(vps_)->relay_server().find_slot(id(to)));
+      ASSERT_TRUE(session(to, vps_).relay_slot());
+    }
+    step();
+  }
+  chats_ = true;
+  EXPECT_LE(time_to_detour("vps"), 10);
 }
 
 // https://github.com/slackhq/nebula/issues/705

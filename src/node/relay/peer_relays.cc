@@ -98,6 +98,9 @@ void PeerRelays::handle_bound(Instant now, Session& relay, ConstBytes body) {
 bool PeerRelays::maintain(Instant now, Session& session) {
   std::erase_if(session.relay.bindings,
                 [&](const RelayBinding& binding) { return now >= binding.expires_at; });
+  for (RelayBinding& binding : session.relay.bindings) {
+    if (now >= binding.expires_at - kExpiryMargin) binding.peer_index = relay::Index(0);
+  }
   if (wants_relays(now, session)) request_bindings(now, session);
   paths_.refresh_relays(now, session);
   return !session.relay.bindings.empty();

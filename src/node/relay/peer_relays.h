@@ -19,6 +19,9 @@ class PeerRelays : Component {
   static constexpr Nanoseconds kRenewInterval = 5s;
   // Slots and bindings expire this long after their last renewal.
   static constexpr Nanoseconds kLifetime = 60s;
+  // A binding carries no new traffic this close to its expiry, because the other end's slot may
+  // have been renewed earlier.
+  static constexpr Nanoseconds kExpiryMargin = 2 * kRenewInterval;
 
   PeerRelays(const NodeContext& context, PathManager& paths, RelayServer& server)
       : Component(context), opener_(context.services.opener), paths_(paths), server_(server) {}
