@@ -17,6 +17,7 @@ FAILBACK_SECONDS = 5.0  # after the direct path is unblocked
 REREGISTER_SECONDS = 3.0
 RESTART_PEER_COUNT = 20
 MESSAGES = 10_000
+MESSAGE_RATE = 100  # per second, so that a fast host does not finish before the last fault
 STATUS_LAG_SECONDS = 1.0  # for path.kind to reflect a path switch
 DOWN_DETECTION_SECONDS = 5.0  # for a dead node to be reported as down
 CHECKER_SECONDS = 300  # for all acknowledged messages, including the faults
@@ -189,7 +190,7 @@ def checker_command(checker, seed, mesh, site, role, name, peer):
     """Returns the command line of a checker, which embeds its own node, in the site's namespace."""
     return site.peers[0].ns.command(
         checker, role, "--dir", os.path.join(mesh.workdir, f"checker-{name}"),
-        "--count", str(MESSAGES), "--seed", str(seed), name, peer)
+        "--count", str(MESSAGES), "--rate", str(MESSAGE_RATE), "--seed", str(seed), name, peer)
 
 
 def inject_faults(world, mesh, run):

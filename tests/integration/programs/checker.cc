@@ -2,7 +2,7 @@
 //
 //   GINNEL_TOKEN=… checker check bob alice        GINNEL_TOKEN=… checker send alice bob
 //
-// usage: checker send|check [--dir DIR] [--count N] [--seed S] [--window W] NAME PEER
+// usage: checker send|check [--dir DIR] [--count N] [--seed S] [--window W] [--rate R] NAME PEER
 //
 // Both ends derive each message's size (log-uniform, 1 B to 1 MiB) and content from the seed and
 // its sequence number. Test scripts parse this output:
@@ -43,6 +43,7 @@ struct Arguments {
   std::uint64_t count = 10'000;
   std::uint64_t seed = 1;
   std::uint64_t window = 32;  // maximum unacknowledged sends
+  std::uint64_t rate = 0;     // maximum messages per second; 0 is unlimited
 };
 
 std::optional<Arguments> parse_arguments(int argc, char** argv) {
@@ -66,6 +67,8 @@ std::optional<Arguments> parse_arguments(int argc, char** argv) {
       out.seed = std::strtoull(value.c_str(), nullptr, 0);
     else if (option == "--window")
       out.window = std::strtoull(value.c_str(), nullptr, 0);
+    else if (option == "--rate")
+      out.rate = std::strtoull(value.c_str(), nullptr, 0);
     else
       return std::nullopt;
   }
@@ -144,6 +147,7 @@ class Sender {
   };
 
   void send_one() {
+    if (arguments_.rate != 0) std::this_thread::sleep_for(1'000'000us / arguments_.rate);
     const auto data = make_message(arguments_.seed, next_++);
     bytes_ += data.size();
     in_flight_.push_back(
@@ -249,7 +253,8 @@ int main(int argc, char** argv) {
   const auto arguments = parse_arguments(argc, argv);
   if (!arguments) {
     std::fputs(
-        "usage: checker send|check [--dir DIR] [--count N] [--seed S] [--window W] NAME PEER\n",
+        "usage: checker send|check [--dir DIR] [--count N] [--seed S] [--window W] [--rate R] "
+        "NAME PEER\n",
         stderr);
     return 2;
   }
