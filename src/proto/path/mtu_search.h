@@ -1,10 +1,10 @@
 // Path MTU discovery with padded probes, searching downward from the interface MTU. While the path
 // is in use, the result is reconfirmed and larger sizes are retried periodically.
 //
-//   interface -> 1400 -> 1280 -> 576 -> lost: inconclusive, assume 1280
-//                                 | acked
-//                                 v
-//                               1240 -> … -> 576
+//   interface -> 1480 -> 1400 -> 1280 -> 576 -> lost: inconclusive, assume 1280
+//                                         | acked
+//                                         v
+//                                       1240 -> … -> 576
 #pragma once
 #include <algorithm>
 #include <array>
@@ -116,7 +116,9 @@ class MtuSearch {
   }
 
  private:
-  static constexpr std::array<std::size_t, 7> kSizes = {1400, 1280, 1240, 1200, 1120, 1000, 800};
+  // 1480 fits PPPoE, and a relay that forwards from IPv4 to IPv6.
+  static constexpr std::array<std::size_t, 8> kSizes = {1480, 1400, 1280, 1240,
+                                                        1200, 1120, 1000, 800};
 
   // A pause or an outage looks like a black hole, so the confirmed size is doubted only after a
   // small probe has gotten through.

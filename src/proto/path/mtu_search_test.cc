@@ -41,7 +41,8 @@ class Path {
 };
 
 TEST(MtuSearch, FindsLargestWorkingSize) {
-  for (const auto& [path_mtu, expected] : {std::pair(1500, 1500), {1420, 1400}, {1300, 1280}}) {
+  for (const auto& [path_mtu, expected] :
+       {std::pair(1500, 1500), {1492, 1480}, {1420, 1400}, {1300, 1280}}) {
     Path path(static_cast<std::size_t>(path_mtu));
     path.search.start(path.now);
     path.run();
@@ -198,12 +199,12 @@ TEST(MtuSearch, RarelySuspectsMtuAtTenPercentLoss) { EXPECT_LT(seconds_suspect(2
 TEST(MtuSearch, ToleratesHighRtt) { EXPECT_LT(seconds_suspect(600ms, 0), 1); }
 
 TEST(MtuSearch, PacketTooLargeStepsDownImmediately) {
-  Path path(1400);
+  Path path(1492);
   path.search.start(path.now);
   EXPECT_EQ(path.search.poll_due(path.now, {}), kInterface);
   path.search.on_packet_too_large(path.now, kInterface);
   path.run();
-  EXPECT_EQ(path.search.confirmed(), 1400u);
+  EXPECT_EQ(path.search.confirmed(), 1480u);
   EXPECT_EQ(path.probes, 1);
 }
 
