@@ -79,6 +79,7 @@ void PathAgent::relay_lost(Instant now, PathId path) {
 void PathAgent::network_changed(Instant now) {
   now_ = now;
   failures_ = 0;
+  must_announce_ = true;
   unvalidated_probes_.reset();
   for (CandidatePair& pair : pairs_) pair.mark_suspect(now);
   if (in_use() || now < demand_until_) start_round(now);

@@ -204,6 +204,7 @@ class PathAgent {
 
   // agent_punch.cc
   void maybe_start_round(Instant now);
+  bool is_lan_retry_due(Instant now) const;
   void start_round(Instant now);
   void init_round(Instant now);
   void merge_candidates(Instant now);
@@ -269,6 +270,9 @@ class PathAgent {
   std::vector<CandidatePair> pairs_;            // at most kPairsMax, one per remote endpoint
   std::vector<RelayPath> relays_;               // at most kRelaysMax, one per path id
   PunchRound round_;
+  // The network has changed. The peer learns LAN candidates only from CALL_ME_MAYBE, so one is due
+  // even if a direct path works.
+  bool must_announce_ = false;
   std::size_t failures_ = 0;              // consecutive failed rounds
   Reason failure_ = Reason::kNoResponse;  // cause of the last failure
   RateCap<kUnvalidatedProbesPerMinute> unvalidated_probes_{60s};

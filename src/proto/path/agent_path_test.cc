@@ -417,6 +417,51 @@ TEST(PathAgent, HarmlessNetworkChangeKeepsPath) {
   EXPECT_FALSE(std::ranges::any_of(world.a.events, moved));
 }
 
+// Both sites have a direct path through the internet, and can also be joined by a LAN.
+class TwoNetworks : public ::testing::Test, protected ConnectedWorld {
+ protected:
+  TwoNetworks() { direct_one_way = 5ms; }  // responses arrive before CALL_ME_MAYBE is due
+  void join_lan() {
+    has_shared_lan = true;
+    for (Site* site : {&a, &b}) {
+      site->extra = {{CandidateKind::kHost, lan_endpoint(*site)}};
+      site->agent->network_changed(now);
+      site->agent->set_local_subnets({site->subnet, kSharedLan});
+      site->agent->set_local_candidates(now, candidates_of(*site), site->nat_class);
+    }
+  }
+  PathKind kind_after_traffic(Nanoseconds time) {
+    send_traffic(a, 200ms, time);
+    return a.agent->kind();
+  }
+};
+
+TEST_F(TwoNetworks, NewLanReplacesWorkingDirectPath) {
+  ASSERT_EQ(kind_after_traffic(5s), PathKind::kPunched);
+  join_lan();
+  EXPECT_EQ(kind_after_traffic(2s), PathKind::kLan);
+}
+
+TEST_F(TwoNetworks, LanThatAppearedWhileIdleIsFoundWhenTrafficResumes) {
+  run_for(45s);
+  join_lan();
+  const std::size_t calls = a.calls + b.calls;
+  run_for(10s);
+  EXPECT_EQ(a.calls + b.calls, calls);
+  EXPECT_EQ(kind_after_traffic(2s), PathKind::kLan);
+}
+
+TEST_F(TwoNetworks, LanIsRetriedAfterLongOutage) {
+  join_lan();
+  ASSERT_EQ(kind_after_traffic(5s), PathKind::kLan);
+  has_shared_lan = false;
+  const std::size_t calls = a.calls;
+  ASSERT_EQ(kind_after_traffic(5min), PathKind::kPunched);
+  EXPECT_LE(a.calls - calls, 12u);
+  has_shared_lan = true;
+  EXPECT_EQ(kind_after_traffic(35s), PathKind::kLan);
+}
+
 TEST(PathAgent, ReplacesUnresponsiveRelay) {
   ProbeBudget budget({});
   PathAgent agent({}, {}, budget, Rng::from_seed(1));

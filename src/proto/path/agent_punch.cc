@@ -27,16 +27,26 @@ constexpr Nanoseconds kCallRetryInterval = 300ms;
 constexpr Nanoseconds kRoundDuration = 3s;
 // Delays between failed rounds.
 constexpr std::array<Nanoseconds, 5> kRetryBackoff = {1s, 5s, 15s, 60s, 60s};
+constexpr Nanoseconds kLanRetryInterval = 30s;
 // A small sealed probe at IP level: 48 bytes inside, 32 sealed, 28 or 48 of UDP and IP.
 constexpr std::size_t kProbeIpBytes = 128;
 
 }  // namespace
 
 void PathAgent::maybe_start_round(Instant now) {
-  const bool direct = selected_ && selected_->path == kSocket;
   const bool backing_off = timers_.is_set(Timer::kRetry) && failures_ > 0;
-  if (direct || round_.running || backing_off || now >= demand_until_) return;
-  start_round(now);
+  if (round_.running || backing_off || now >= demand_until_) return;
+  if (!has_direct_path() || must_announce_ || is_lan_retry_due(now)) start_round(now);
+}
+
+// Returns true if a LAN path that once worked has failed, and no other LAN path replaces it.
+bool PathAgent::is_lan_retry_due(Instant now) const {
+  return selected_->kind != PathKind::kLan &&
+         std::ranges::any_of(pairs_, [&](const CandidatePair& pair) {
+           return pair.state() == PairState::kFailed && pair.last_received() &&
+                  now - pair.since() >= kLanRetryInterval &&
+                  filter_.is_local(pair.remote().address);
+         });
 }
 
 void PathAgent::start_round(Instant now) {
@@ -126,7 +136,7 @@ void PathAgent::on_call_timer(Instant now) {
     send_call_me_maybe(true);
     return;
   }
-  if (round_.peer_ready || round_.calls_left == 0) return;
+  if ((round_.peer_ready && !must_announce_) || round_.calls_left == 0) return;
   --round_.calls_left;
   round_.call_sent = true;
   round_.sent_unprimed = !round_.primed;
@@ -164,6 +174,7 @@ Result<void, Drop> PathAgent::handle_call_me_maybe(Instant now, ConstBytes body)
   seen_calls_[next_seen_call_++ % seen_calls_.size()] = parsed->transaction;
   now_ = now;
   dormant_ = false;
+  must_announce_ = false;  // this is a reply, or gets one
   remote_nat_ = parsed->nat;
   signaled_candidates_ = filter_.accept(parsed->candidates);
   if (round_.running) {
@@ -226,6 +237,7 @@ bool PathAgent::consume_probe_budget(Instant now, const CandidatePair& pair) {
 
 void PathAgent::end_round(Instant now) {
   round_.running = false;
+  must_announce_ = false;
   timers_.stop(Timer::kCall);
   const bool direct = selected_ && selected_->path == kSocket;
   if (direct) {

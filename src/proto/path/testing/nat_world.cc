@@ -148,6 +148,11 @@ void World::send_direct(Site& site, const Transmit& transmit, ByteVector frame, 
     schedule(1ms, {&other, kSocket, site.host, std::move(frame), size});
     return;
   }
+  if (transmit.to == lan_endpoint(other)) {
+    if (has_shared_lan)
+      schedule(1ms, {&other, kSocket, lan_endpoint(site), std::move(frame), size});
+    return;
+  }
   Endpoint from = site.host;
   for (const auto& nat : site.nats) {
     if (--ttl <= 0) return;

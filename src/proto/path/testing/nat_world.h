@@ -79,6 +79,7 @@ struct World {
   Nanoseconds direct_one_way{25ms};
   bool blocked = false;  // black-holes the direct path
   bool relay_down = false;
+  bool has_shared_lan = false;  // kSharedLan connects second interfaces of both sites
   std::function<bool(const Site&, ConstBytes)> should_drop;
   std::function<Nanoseconds()> jitter;  // added to the direct one-way delay
   bool duplicate = false;               // each frame arrives twice
@@ -94,6 +95,9 @@ struct World {
   void send_traffic(Site& from, Nanoseconds interval, Nanoseconds time);
   Site& peer_of(const Site& site) { return &site == &a ? b : a; }
   std::vector<Candidate> candidates_of(Site& site);  // simulates STUN
+  Endpoint lan_endpoint(const Site& site) const {
+    return {Address::v4(10, 9, 0, &site == &a ? 1 : 2), site.host.port};
+  }
   // Injects an authenticated frame.
   void deliver(Site& to, PathId path, const Endpoint& from, ConstBytes frame, std::size_t size);
   std::size_t received = 0;  // data packets
@@ -117,6 +121,7 @@ struct World {
 };
 
 inline constexpr PathId kRelay{1};
+inline const Prefix kSharedLan = *Prefix::parse("10.9.0.0/24");
 inline const Endpoint kHub{Address::v4(203, 0, 113, 2), 7700};
 
 }  // namespace ginnel::path::testing
