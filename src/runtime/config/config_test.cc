@@ -194,6 +194,11 @@ TEST(Config, RejectsInvalidValues) {
     EXPECT_THAT(problems(text), ElementsAre(HasSubstr("E_CONFIG_VALUE"))) << text;
 }
 
+TEST(Config, RejectsPeerRelayRateOnHub) {
+  EXPECT_THAT(problems("[relay]\nrate = \"1mbit\"\n[hub]\n"),
+              ElementsAre(HasSubstr("hub.relay_rate")));
+}
+
 TEST(Config, ParsesWireguardPeersAndReportsMissingKeys) {
   const LoadedConfig loaded = load(
       "[[wireguard.peer]]\nname = \"phone\"\n"

@@ -46,6 +46,7 @@ class Loader {
  public:
   LoadedConfig run(const Value& root) {
     for (const Field& field : root.fields) read_top(field);
+    reject_peer_relay_rate_on_hub();
     list_settings();
     return std::move(out_);
   }
@@ -192,6 +193,14 @@ class Loader {
     std::vector<std::string_view> paths;
     for (const Key& k : known) paths.push_back(k.path);
     report(field.at, Errc::kConfigKey, "unknown key " + describe_key(path), suggest(path, paths));
+  }
+
+  // Ignoring the key would leave a metered hub unlimited.
+  void reject_peer_relay_rate_on_hub() {
+    const auto key = explicit_keys_.find("relay.rate");
+    if (!out_.config.hub || key == explicit_keys_.end()) return;
+    report(key->second->at, Errc::kConfigKey, "relay.rate does not apply to a hub",
+           "hub.relay_rate");
   }
 
   void list_settings() {
