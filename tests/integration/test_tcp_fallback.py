@@ -202,8 +202,8 @@ def test_slow_link_stays_on_udp(ginnel):
     with tcp_lab(ginnel, "portrestricted", "open") as lab:
         a, b = lab.join()
         lab.world.rate(lab.world.sites[0], 10)
-        time_until(lambda: iperf(a, b, b.addresses[0], 6, "-C", "cubic")
-                   and "R_TCP_NO_BETTER" in reasons(a, b) | reasons(b, a), "TCP is measured")
+        iperf(a, b, b.addresses[0], 90, "-C", "cubic")  # paced traffic is probed after a steady minute
+        assert "R_TCP_NO_BETTER" in reasons(a, b) | reasons(b, a)
         assert a.path_kind(b) in ("direct", "punched")
 
 
