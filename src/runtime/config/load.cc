@@ -206,7 +206,7 @@ class Loader {
   void list_settings() {
     for (const Key& key : keys()) {
       const std::string path(key.path);
-      if (path.starts_with("hub.") && !out_.config.hub) continue;
+      if (out_.config.hub ? path == "relay.rate" : path.starts_with("hub.")) continue;
       const auto it = explicit_keys_.find(path);
       if (it == explicit_keys_.end()) {
         out_.settings.push_back({path, std::string(key.default_value), "default"});
