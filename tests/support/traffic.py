@@ -17,6 +17,7 @@ PORT = 9777
 PACKET = struct.Struct("!IId")  # flow, sequence number, send time
 PAYLOAD_BYTES = 100
 DRAIN_SECONDS = 2.0  # how long to wait for packets in flight
+CATCH_UP_SECONDS = 0.1  # a sender that falls further behind delays its schedule instead of bursting
 BUFFER_BYTES = 8 << 20
 SO_RCVBUFFORCE = 33
 
@@ -93,6 +94,7 @@ class Exchange:
         packets = round(seconds / self.period) * count
         for i in range(packets):
             due = start + (i // count + (i % count) / count) * self.period
+            start += max(0.0, time.monotonic() - due - CATCH_UP_SECONDS)
             while events and time.monotonic() - start >= events[0][0]:
                 events.pop(0)[1]()
             while (wait := due - time.monotonic()) > 0:
