@@ -45,11 +45,12 @@ class LossyRelay:
     def run(self):
         while not self.stopped.is_set():
             for sock in select.select([self.front, self.back], [], [], 0.2)[0]:
-                with contextlib.suppress(ConnectionRefusedError):
+                # An ICMP error makes a socket readable, but a send may have cleared it since.
+                with contextlib.suppress(ConnectionRefusedError, BlockingIOError):
                     self.forward(sock)
 
     def forward(self, sock):
-        datagram, sender = sock.recvfrom(2048)
+        datagram, sender = sock.recvfrom(2048, socket.MSG_DONTWAIT)
         if sock is self.front:
             self.client = sender
         if self.random.random() < LOSS:
