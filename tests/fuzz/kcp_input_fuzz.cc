@@ -14,7 +14,7 @@ constexpr std::size_t kCommandsMax = 2000;
 class Session {
  public:
   explicit Session(std::uint8_t options)
-      : pair_(config(options), config(static_cast<std::uint8_t>(options >> 3)), {}, {}) {
+      : options_(options), pair_(config(options, 0), config(options, 3), {}, {}) {
     pair_.should_drop = [this](const Kcp&, ConstBytes bytes) { return intercept(bytes); };
   }
 
@@ -30,8 +30,11 @@ class Session {
       case 2: static_cast<void>(target.send(ByteVector(in.u16le() % 8192))); break;
       case 3: read(target); break;
       case 4: advance(Nanoseconds(std::chrono::milliseconds(in.u16le()))); break;
-      case 5: target.set_mtu(50 + in.u16le() % 1500); break;
-      case 6: lose_ = in.u8() % 4; break;
+      case 5:
+        target.set_mtu(50 + in.u16le() % 1500);
+        target.set_receive_bytes_max(kReceiveBytesMin);
+        break;
+      case 6: choose_losses(target, in.u8()); break;
       case 7: inject_crafted(target, in); break;
     }
     check(pair_.a);
@@ -40,15 +43,29 @@ class Session {
   }
 
  private:
-  static Config config(std::uint8_t options) {
+  // Each end has three bits of `all`. Bit 6 selects Mode::kExternal for both, and bit 7 then makes
+  // the second end send-only.
+  static Config config(std::uint8_t all, int shift) {
+    const int options = all >> shift;
     Config config = (options & 1) != 0 ? Config::compatible(Conv(7)).nodelay(1, 10, 2, 1)
                                        : Config{.conv = Conv(7)};
     config.framing = (options & 2) != 0 ? Framing::kMessage : Framing::kStream;
     if ((options & 4) != 0)
       config.initial_state.snd_nxt = config.initial_state.rcv_nxt = Sn(0xfffffff0);
+    if ((all & 0x40) != 0 && config.mode != Mode::kCompatible) {
+      config.mode = Mode::kExternal;
+      config.accepts_data = shift == 0 || (all & 0x80) == 0;
+    }
     config.receive_window_segments = 40;
     config.receive_bytes_max = kReceiveBytesMin;
     return config;
+  }
+  // In Mode::kExternal, also reports the outcome of a segment near the start of the send window.
+  void choose_losses(Kcp& target, std::uint8_t choice) {
+    lose_ = choice % 4;
+    if (config(options_, &target == &pair_.a ? 0 : 3).mode != Mode::kExternal) return;
+    target.handle_outcome((choice & 4) != 0 ? Cmd::kWins : Cmd::kPush,
+                          target.sender().una() + (choice >> 4u), (choice & 8) != 0);
   }
   void inject_raw(Kcp& target, ConstBytes bytes) {
     const ByteVector copy = to_vector(bytes);  // exact size, so ASan catches overreads
@@ -109,6 +126,7 @@ class Session {
     GINNEL_ASSERT(kcp.sender().rtt().rto() <= kRtoMax);
   }
 
+  std::uint8_t options_;
   testing::Pair pair_;
   std::size_t mutate_next_ = 0;
   std::uint8_t mutate_value_ = 0;
