@@ -37,7 +37,9 @@ void check_entries(ConstBytes body) {
 void check_route_advertisement(ConstBytes body) {
   const auto advertisement = parse_route_advertisement(body);
   check(advertisement, body);
-  if (advertisement) (void)verify_route_advertisement(*advertisement, crypto::NetworkPublic());
+  if (!advertisement) return;
+  (void)verify_route_advertisement(*advertisement, crypto::NetworkPublic());
+  for (const WgClient& client : advertisement->wg_clients) (void)client.id({}, Id());
 }
 
 // Verification against the all-zero key must fail.
@@ -115,7 +117,12 @@ void feed(Reader& reader, ConstBytes stream, std::size_t step, Deliver deliver) 
     stream = stream.subspan(consumed);
     GINNEL_ASSERT((reader.bytes_needed() == 0) == (reader.ready() || reader.failed()));
     GINNEL_ASSERT(!reader.ready() || reader.message_size() > 0);
-    if (reader.ready()) deliver(reader.take());
+    if (!reader.ready()) continue;
+    const std::size_t body_size = reader.peek_header().body_size();
+    auto message = reader.take();
+    GINNEL_ASSERT(message.body.size() == body_size);
+    deliver(message);
+    reader.reuse(std::move(message.body));
   }
 }
 
