@@ -164,12 +164,13 @@ TEST(HardNat, ScannerBacksOffEvenIfTheOpenerDoesNot) {
   HardPair lab;
   lab.block();
   lab.start_traffic(lab.hard, lab.easy);
-  for (int i = 0; i < 12; ++i) {
+  for (int i = 0; i < 40; ++i) {
     lab.world.run_for(15s);
     lab.world.crash(lab.hard);
     lab.world.start(lab.hard);
   }
-  EXPECT_EQ(lab.scanner.starts.size(), 4u);
+  // The node's probe budget alone would allow a search every minute.
+  EXPECT_EQ(lab.scanner.starts.size(), 5u);
 }
 
 TEST(HardNat, BriefTrafficStartsNoSearch) {
