@@ -13,6 +13,7 @@ import signal
 import sys
 import threading
 import time
+import uuid
 
 from support.ports import free_port
 
@@ -89,8 +90,11 @@ def in_handler(node, work):
         results.append(work())
         done.set()
 
-    subscription = node.on_message("test", handler)
-    node.send(node.name, "test", "go")
+    # Programs attached to one daemon all receive a channel's messages, and a canceled subscription
+    # leaves those in flight to the next one.
+    channel = uuid.uuid4().hex
+    subscription = node.on_message(channel, handler)
+    node.send(node.name, channel, "go")
     while not done.wait(0.0 if node._external else 1):
         if node._external:
             node.poll(0.01)
