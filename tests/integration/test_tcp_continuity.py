@@ -4,6 +4,7 @@ A known byte pattern flows in both directions at a steady rate, and must arrive 
 each fault stalls the connection, including TCP's own retransmission backoff.
 """
 import random
+import signal
 import socket
 import threading
 import time
@@ -19,7 +20,8 @@ BLOCK = random.Random(1).randbytes(10_007)  # a prime, so that no packet size di
 PERIOD = 0.01  # seconds between two writes of WRITE_BYTES: 8 Mbit/s each way
 WRITE_BYTES = 10_000
 QUIET_SECONDS = 3.0  # pause between faults
-RECOVERY_SECONDS = 30.0  # time limit after each fault, including TCP's backoff
+RECOVERY_SECONDS = 30.0  # time limit after each fault
+DRAIN_SECONDS = 1.0  # for the daemon to read its queues before it is stopped
 SMALL_MTU = 1300
 
 
@@ -86,11 +88,14 @@ def measure_stall(flows, inject):
     """Injects a fault, waits for recovery, and returns the longest stall of any flow in seconds."""
     for flow in flows:
         flow.gap = 0.0
+    start = time.monotonic()
     inject()
-    before, deadline = [flow.received for flow in flows], time.monotonic() + RECOVERY_SECONDS
+    # TCP doubles its timeout during an outage, so the next retransmission can take as long again.
+    limit = RECOVERY_SECONDS + time.monotonic() - start
+    before, deadline = [flow.received for flow in flows], time.monotonic() + limit
     while any(flow.received == previous for flow, previous in zip(flows, before)):
         assert not any(flow.error for flow in flows), " ".join(flow.error for flow in flows)
-        assert time.monotonic() < deadline, f"nothing arrives for {RECOVERY_SECONDS:.0f} s"
+        assert time.monotonic() < deadline, f"nothing arrives for {limit:.0f} s"
         time.sleep(0.01)
     time.sleep(QUIET_SECONDS)
     return max(flow.gap for flow in flows)
@@ -109,9 +114,20 @@ def swap_interface(site):
 
 
 def suspend(node, seconds):
-    node.process.send_signal(19)  # SIGSTOP
+    """Emulates a sleeping host, which neither receives nor sends.
+
+    Stopping only the daemon would leave the kernel to queue packets, and their late delivery would inflate the
+    connection's RTT estimate.
+    """
+    node.ns.run("nft", "-f", "-", text="""table inet asleep {
+        chain input { type filter hook input priority -300; policy drop; }
+        chain output { type filter hook output priority -300; oifname "ginnel0" drop; }
+    }""")
+    time.sleep(DRAIN_SECONDS)
+    node.process.send_signal(signal.SIGSTOP)
     time.sleep(seconds)
-    node.process.send_signal(18)  # SIGCONT
+    node.process.send_signal(signal.SIGCONT)
+    node.ns.run("nft", "delete", "table", "inet", "asleep")
 
 
 def faults(pause_seconds, world, mesh, a):
