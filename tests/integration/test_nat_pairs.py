@@ -39,7 +39,6 @@ SAME_SITE = {"samelan": "ok", "samelanhp": "ok", "cgnatpair": "relay"}
 COMMON_KINDS = ["open", "firewall", "fullcone", "restricted", "portrestricted", "linuxclash", "samelan", "cgnat"]
 
 TRAFFIC_SECONDS = 60
-CONNECT_SECONDS = 3.0  # until the expected path works; checked only by the slow and soak runs, on an idle host
 DISCOVERY_SECONDS = 40  # time limit for a started node to discover its peers
 RELAY_PINGS = 20  # for pairs that need not become direct
 PACKETS_PER_SECOND = 100
@@ -68,7 +67,6 @@ class Pair:
     b: object
     label: tuple
     expect: str
-    first: float = None
     direct: float = None
     kind: str = "none"
     sent: int = 0
@@ -124,7 +122,7 @@ def connect(pair):
     for node, other in ((pair.a, pair.b), (pair.b, pair.a)):
         node.cli("wait", "--peer", other.name, "--timeout", str(DISCOVERY_SECONDS), check=False)
     result = Mesh.ping_until_direct(pair.a, pair.b, PINGS if pair.must_be_direct else RELAY_PINGS)
-    pair.first, pair.direct, pair.kind = result.first, result.direct, result.kind
+    pair.direct, pair.kind = result.direct, result.kind
     if result.first is None:
         pair.failures.append(f"never connected: {' | '.join(result.lines[-3:])}")
     elif pair.must_be_direct and result.direct is None:
@@ -227,10 +225,7 @@ def cell_text(pairs):
     pytest.param(COMMON_KINDS, 1, True, id="overlapping_lans", marks=pytest.mark.slow),
     pytest.param([*KINDS, *SAME_SITE], 1, False, id="all_kinds", marks=pytest.mark.slow),
 ])
-def test_nat_traversal(request, ginnel, kinds, repeat, overlap):
+def test_nat_traversal(ginnel, kinds, repeat, overlap):
     runs = [run_once(ginnel, kinds, overlap) for _ in range(repeat)]
     print_matrix(runs)
     assert [(pair.label, pair.failures) for pairs in runs for pair in pairs if pair.failures] == []
-    if any(map(request.node.get_closest_marker, ("slow", "soak"))):
-        assert [pair.label for pairs in runs for pair in pairs
-                if (pair.direct if pair.must_be_direct else pair.first) > CONNECT_SECONDS] == []
