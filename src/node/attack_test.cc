@@ -247,6 +247,21 @@ TEST_F(Attack, RejectsDuplicateWhileOriginalResponds) {
   EXPECT_EQ(earlier->rejections(), std::vector{wire::RejectCode::kDuplicateIdentity});
 }
 
+TEST_F(Attack, RejectedCloneDoesNotDialCachedPeers) {
+  start_peers();
+  ASSERT_TRUE(wire_.run(60s, [&] { return alice_->disk.contains("peers"); }));
+  PersistentState disk;
+  disk.peers = alice_->disk["peers"];
+  const auto clone = start(alice_->config, alice_->identity.clone(), next_endpoint(), 6, disk);
+  clone->node->messages().subscribe("chat");
+  for (int i = 0; i < 40; ++i) {
+    ASSERT_TRUE(bob_->node->messages().send(wire_.now(), "alice", "chat", bytes_of("hello")));
+    run_for(2s);
+  }
+  EXPECT_EQ(alice_->messages.size(), 40u);
+  EXPECT_TRUE(clone->messages.empty());
+}
+
 TEST_F(Attack, RateLimitsRejectionWarnings) {
   start_peers();
   alice_->host->down = true;

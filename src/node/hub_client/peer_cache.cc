@@ -72,6 +72,10 @@ std::vector<StoredPeer> PeerCache::select_peers() const {
 }
 
 void PeerCache::dial_all(Instant now) {
+  // Peers cannot tell a clone from a restart, so a clone would take over the original's sessions.
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    if (hub->rejection() == wire::RejectCode::kDuplicateIdentity) return;
+  }
   for (const StoredPeer& peer : peers_) dial(now, peer);
 }
 
