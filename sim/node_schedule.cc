@@ -138,6 +138,7 @@ class NodeSchedule : public Workload {
     }
     const auto bob =
         network_.node(alice_)->status().peer_info(last_print_, network_.host(bob_).id());
+    if (bob) std::printf(" | inner MTU %zu", bob->path.mtu);
     if (bob && bob->repair.is_on) std::printf(" | repaired at %.2f Mb/s", bob->repair.rate * 8e-6);
     std::printf(" | %s\n", network_.describe(alice_, bob_).c_str());
   }

@@ -54,16 +54,16 @@ class MtuSearch {
   void stop() { next_.reset(); }
   // Call when the path carries data. Restarts probing if the result is stale.
   void on_used(Instant now) {
-    if (!settled_at_ || running()) return;
+    if (!reconfirm_at_ || running()) return;
     if (now - searched_at_ >= kSearchInterval) {
       start(now);
-    } else if (now - *settled_at_ >= kConfirmInterval) {
-      start_step(now, size_);  // reconfirm the last result
+    } else if (now >= *reconfirm_at_) {
+      start_step(now, size_);
     }
   }
   bool running() const { return next_.has_value(); }
   // Returns true once a search has completed.
-  bool is_settled() const { return settled_at_.has_value(); }
+  bool is_settled() const { return reconfirm_at_.has_value(); }
   std::optional<Instant> next() const { return next_; }
 
   // Returns the size to probe if a probe is due.
@@ -129,6 +129,7 @@ class MtuSearch {
     next_ = now + wait;
     if (++path_checks_ <= kTries) return kMtuMinBytes;
     settle(now, confirmed_);
+    reconfirm_at_ = now;  // inconclusive, so try again if there is still traffic
     return std::nullopt;
   }
   bool is_probe_size(std::size_t size) const {
@@ -147,7 +148,7 @@ class MtuSearch {
   }
   void settle(Instant now, std::size_t size) {
     size_ = size;
-    settled_at_ = now;
+    reconfirm_at_ = now + kConfirmInterval;
     stop();
   }
   // Loss at kMtuAssumedBytes means either an outage or a very small MTU. A minimum-size probe
@@ -159,7 +160,7 @@ class MtuSearch {
       return false;
     }
     const bool unknown = size_ <= kMtuAssumedBytes && confirmed_ == 0;
-    if (unknown) settled_at_.reset();
+    if (unknown) reconfirm_at_.reset();
     start_step(now, unknown ? kMtuMinBytes : next_smaller(size_));
     return true;
   }
@@ -170,8 +171,8 @@ class MtuSearch {
   std::uint8_t path_checks_ = 0;
   bool path_works_ = false;
   std::optional<Instant> next_;
-  std::optional<Instant> settled_at_;  // when the last search or check ended
-  Instant searched_at_;                // start of the last full search
+  std::optional<Instant> reconfirm_at_;  // set once a search has completed
+  Instant searched_at_;                  // start of the last full search
   std::size_t confirmed_ = 0;
 };
 

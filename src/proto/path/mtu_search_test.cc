@@ -89,6 +89,21 @@ TEST(MtuSearch, OutageKeepsConfirmedMtu) {
 }
 
 // Until the search settles, no MTU is reported and large packets are fragmented.
+// On a lossy path, all small probes can be lost while a black hole stalls the traffic.
+TEST(MtuSearch, RepeatsInconclusiveCheckOnNextUse) {
+  Path path(kInterface);
+  path.search.start(path.now);
+  path.run();
+  path.path_mtu = 0;
+  path.now = path.now + MtuSearch::kConfirmInterval;
+  path.search.on_used(path.now);
+  path.run();
+  path.path_mtu = 1280;
+  path.search.on_used(path.now);
+  path.run();
+  EXPECT_EQ(path.search.confirmed(), 1280u);
+}
+
 TEST(MtuSearch, StaysUnsettledUntilSmallMtuIsFound) {
   Path path(1124);
   path.search.start(path.now);
