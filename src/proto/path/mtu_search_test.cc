@@ -88,7 +88,6 @@ TEST(MtuSearch, OutageKeepsConfirmedMtu) {
   EXPECT_EQ(path.search.confirmed(), kInterface);
 }
 
-// Until the search settles, no MTU is reported and large packets are fragmented.
 // On a lossy path, all small probes can be lost while a black hole stalls the traffic.
 TEST(MtuSearch, RepeatsInconclusiveCheckOnNextUse) {
   Path path(kInterface);
@@ -104,6 +103,7 @@ TEST(MtuSearch, RepeatsInconclusiveCheckOnNextUse) {
   EXPECT_EQ(path.search.confirmed(), 1280u);
 }
 
+// Until the search settles, no MTU is reported and large packets are fragmented.
 TEST(MtuSearch, StaysUnsettledUntilSmallMtuIsFound) {
   Path path(1124);
   path.search.start(path.now);
