@@ -86,7 +86,8 @@ def test_flood(ginnel, artifact, workdir, seed, datagrams, requests):
     with ThreadPoolExecutor() as pool:
         future = pool.submit(join_during_flood, ginnel, workdir, token, flood)
         if requests:
-            attack_local_api(hub, "victim", requests, seed)
+            # The token and the insider identify the hub by its session key.
+            attack_local_api(hub, "victim", requests, seed, skip={"key/rotate"})
         result = future.result()
     exited = [listener for listener in listeners if listener.poll() is not None]
     assert not exited, (

@@ -281,8 +281,9 @@ class RequestFuzzer:
     # Routes that write files are chosen less often.
     PROBABILITY = {"invite": 0.02, "key/rotate": 0.002, "config/reload": 0.05, "tags": 0.02, "wg/export": 0.02}
 
-    def __init__(self, sockets, peer, seed):
+    def __init__(self, sockets, peer, seed, skip):
         self.sockets, self.rng = sockets, random.Random(seed)
+        self.routes = [route for route in ROUTES if route not in skip]
         self.valid = {"peer": peer, "peers": [peer], "channel": "c", "data": "x", "timeout": 0.01,
                       "count": 1, "event": "path", "for": "online", "key": "k", "name": "n",
                       "follow": False, "tags": {"a": "b"}, "data_b64": "eA=="}
@@ -317,7 +318,7 @@ class RequestFuzzer:
 
     def next(self):
         while True:
-            route = self.rng.choice(ROUTES)
+            route = self.rng.choice(self.routes)
             if self.rng.random() < self.PROBABILITY.get(route, 1):
                 return request(route, self.body(route))
 
@@ -361,10 +362,10 @@ def check_latency(description, latencies, error=""):
     return latencies
 
 
-def attack_local_api(node, peer, count, seed):
+def attack_local_api(node, peer, count, seed, skip=()):
     sockets, stats = ApiSockets(node.dir), ProcessStats(node.process.pid)
     probe = LatencyProbe(sockets, stats)
-    fuzzer = RequestFuzzer(sockets, peer, seed)
+    fuzzer = RequestFuzzer(sockets, peer, seed, skip)
     fuzzer.run(count)
     latencies = check_latency(f"{count} malformed requests", probe.take(), fuzzer.failure)
     print(json.dumps(fuzzer.counts))
