@@ -16,6 +16,8 @@ namespace {
 
 // As in ikcp_update, a clock jump of this size restarts the flush schedule.
 constexpr Milliseconds kClockJump{10000};
+// A duplicate this far behind rcv_nxt is not a deliberate copy of a small message.
+constexpr int kStaleDuplicateSegments = 16;
 
 }  // namespace
 
@@ -109,7 +111,11 @@ inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
       wins_pending_ = true;
     return is_new.error();
   }
-  if (!*is_new) ++counters_.duplicates;
+  if (*is_new) return std::nullopt;
+  ++counters_.duplicates;
+  // The peer has missed our ACKs. Send una, or it would retransmit everything else that we have.
+  if (config_.mode == Mode::kExternal && receiver_.nxt() - segment.sn >= kStaleDuplicateSegments)
+    wins_pending_ = true;
   return std::nullopt;
 }
 

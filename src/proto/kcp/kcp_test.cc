@@ -457,6 +457,26 @@ TEST_F(KcpExternal, OnlyWindowUpdatesMoveTheWindow) {
   EXPECT_EQ(deliver(), 72u);
 }
 
+TEST_F(KcpExternal, SkipsRetransmissionsWhenOnlyAcksWereLost) {
+  ASSERT_TRUE(sender.send(data));
+  const auto sent = poll(sender);
+  for (const ByteVector& bytes : sent) ASSERT_TRUE(receiver.handle_segments(kNow, bytes));
+  for (std::uint32_t sn = 0; sn < sent.size(); ++sn)
+    sender.handle_outcome(Cmd::kPush, Sn(sn), true);
+  ASSERT_TRUE(receiver.handle_segments(kNow, sent.front()));
+  const auto updates = poll(receiver);
+  ASSERT_EQ(updates.size(), 1u);
+  ASSERT_TRUE(sender.handle_segments(kNow, updates[0]));
+  EXPECT_TRUE(poll(sender).empty());
+}
+
+TEST_F(KcpExternal, IgnoresDuplicateOfRecentSegment) {
+  ASSERT_TRUE(sender.send(bytes_of("hello")));
+  const ByteVector packet = poll(sender).at(0);
+  for (int copy = 0; copy < 2; ++copy) ASSERT_TRUE(receiver.handle_segments(kNow, packet));
+  EXPECT_TRUE(poll(receiver).empty());
+}
+
 TEST_F(KcpExternal, BacksOffWhenSegmentIsNeverAccepted) {
   ASSERT_TRUE(sender.send(bytes_of("hello")));
   int transmissions = 0;
