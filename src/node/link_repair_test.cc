@@ -163,6 +163,25 @@ TEST_F(NodeLinkRepairTest, MtuDecreaseIsNotMistakenForPolicer) {
   EXPECT_GT(received() - before, 1'500'000u);
 }
 
+// The second decrease follows a search, and must be detected before the next periodic check.
+TEST_F(NodeLinkRepairTest, LostFlightTriggersMtuCheck) {
+  const auto mtu = [&] {
+    return alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->path.mtu;
+  };
+  const auto time_to_detect = [&](std::size_t mtu_bytes) {
+    const Instant start = wire_.now();
+    wire_.mtu_bytes = mtu_bytes;
+    for (const auto before = mtu(); mtu() == before && wire_.now() - start < 5s;)
+      send_messages_for(5ms, 5ms);
+    return wire_.now() - start;
+  };
+  set_bottleneck(500us);
+  send_messages_for(2s, 5ms);
+  ASSERT_LT(time_to_detect(1490), 5s);
+  send_messages_for(400ms, 5ms);
+  EXPECT_LT(time_to_detect(1300), path::MtuSearch::kConfirmInterval - 400ms);
+}
+
 // A hub follows a member's source address, which may be spoofed.
 TEST_F(NodeLinkRepairTest, DoesNotRetransmitToEveryNewAddress) {
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.03); };

@@ -184,10 +184,13 @@ bool Node::handle_stream_frame(Instant now, Session& session, const wire::Frame&
 }
 
 void Node::handle_outcomes(Instant now, Session& session) {
+  std::size_t lost = 0;
   while (const auto outcome = LinkRepairManager::poll_outcome(now, session)) {
+    lost += outcome->is_lost && !outcome->is_rejected;
     Messaging::handle_outcome(now, session, *outcome);
     cluster_.handle_outcome(now, session, *outcome);
   }
+  PathManager::handle_losses(now, session, lost);
 }
 
 SenderRole Node::sender_of(const Session& session) const {

@@ -103,6 +103,17 @@ void PathManager::handle_mtu_probe_reply(Instant now, Session& session, const wi
   publish_mtu(session);
 }
 
+// A black hole drops a whole flight, so check the MTU early (RFC 8899 section 4.3).
+void PathManager::handle_losses(Instant now, Session& session, std::size_t packets) {
+  constexpr std::size_t kBlackHolePackets = 8;
+  if (packets < kBlackHolePackets || !session.route) return;
+  if (session.path.agent) {
+    session.path.agent->expire_mtu(now, session.route->path, session.route->endpoint);
+  } else if (session.path.mtu_search) {
+    session.path.mtu_search->expire(now);
+  }
+}
+
 void PathManager::handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes) {
   const std::size_t mtu = datagram_bytes + (to.address.is_v4() ? 28 : 48);  // IP and UDP headers
   for (const auto& [handle, session] : sessions_.all()) {

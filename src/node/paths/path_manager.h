@@ -86,6 +86,8 @@ class PathManager : Component {
   // Writes a padded PING and returns its size, or 0 if none is due.
   std::size_t poll_mtu_probe(Instant now, Session& session, Bytes plaintext);
   void handle_mtu_probe_reply(Instant now, Session& session, const wire::Ping& echo);
+  // Call with the number of packets that were just declared lost together.
+  static void handle_losses(Instant now, Session& session, std::size_t packets);
   // Handles EMSGSIZE for a datagram sent to `to`.
   void handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes);
 

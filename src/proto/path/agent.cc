@@ -87,11 +87,20 @@ void PathAgent::network_changed(Instant now) {
 
 void PathAgent::packet_too_large(Instant now, PathId path, const Endpoint& endpoint,
                                  std::size_t mtu_bytes) {
+  if (MtuSearch* const mtu = find_mtu(path, endpoint)) mtu->on_packet_too_large(now, mtu_bytes);
+}
+
+void PathAgent::expire_mtu(Instant now, PathId path, const Endpoint& endpoint) {
+  if (MtuSearch* const mtu = find_mtu(path, endpoint)) mtu->expire(now);
+}
+
+MtuSearch* PathAgent::find_mtu(PathId path, const Endpoint& endpoint) {
   if (path != kSocket) {
-    if (RelayPath* const relay = find_relay(path)) relay->mtu().on_packet_too_large(now, mtu_bytes);
-  } else if (CandidatePair* const pair = find_pair(endpoint)) {
-    pair->mtu().on_packet_too_large(now, mtu_bytes);
+    RelayPath* const relay = find_relay(path);
+    return relay ? &relay->mtu() : nullptr;
   }
+  CandidatePair* const pair = find_pair(endpoint);
+  return pair ? &pair->mtu() : nullptr;
 }
 
 void PathAgent::request_direct(Instant now) {

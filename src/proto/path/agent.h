@@ -131,6 +131,8 @@ class PathAgent {
   // Reports that packets of `mtu_bytes` are being lost (EMSGSIZE, ICMP packet too big, or a black
   // hole).
   void packet_too_large(Instant now, PathId path, const Endpoint& endpoint, std::size_t mtu_bytes);
+  // Reconfirms the MTU of a path the next time that it carries data.
+  void expire_mtu(Instant now, PathId path, const Endpoint& endpoint);
   // Validates an endpoint that a port search has found.
   void add_punched(Instant now, const Endpoint& remote);
 
@@ -227,6 +229,7 @@ class PathAgent {
   const RelayPath* selected_relay() const;
   const MtuSearch* selected_mtu() const;
   RelayPath* find_relay(PathId path);
+  MtuSearch* find_mtu(PathId path, const Endpoint& endpoint);
   CandidatePair* add_pair(Instant now, const Candidate& candidate);
   // Returns true if the selected path failed.
   bool service_pair(Instant now, CandidatePair& pair);

@@ -61,6 +61,10 @@ class MtuSearch {
       start_step(now, size_);
     }
   }
+  // Marks the result as stale, so that the next use of the path reconfirms it.
+  void expire(Instant now) {
+    if (reconfirm_at_) reconfirm_at_ = now;
+  }
   bool running() const { return next_.has_value(); }
   // Returns true once a search has completed.
   bool is_settled() const { return reconfirm_at_.has_value(); }

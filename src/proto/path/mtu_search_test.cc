@@ -223,6 +223,17 @@ TEST(MtuSearch, PacketTooLargeStepsDownImmediately) {
   EXPECT_EQ(path.probes, 1);
 }
 
+TEST(MtuSearch, ExpiredResultIsReconfirmedOnNextUse) {
+  Path path(kInterface);
+  path.search.start(path.now);
+  path.run();
+  path.search.on_used(path.now);
+  EXPECT_FALSE(path.search.running());
+  path.search.expire(path.now);
+  path.search.on_used(path.now);
+  EXPECT_EQ(path.search.poll_due(path.now, {}), kInterface);
+}
+
 TEST(MtuSearch, RepeatedPacketTooLargeStepsDownOnce) {
   Path path(1400);
   path.search.start(path.now);
