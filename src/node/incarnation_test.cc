@@ -122,6 +122,18 @@ TEST_F(IncarnationTest, OriginalWinsOverCloneAndBothAreWarned) {
     EXPECT_GE(count_notices(*node, "E_DUPLICATE_IDENTITY"), 1);
 }
 
+TEST_F(IncarnationTest, OriginalWinsDespiteLostChallenge) {
+  const auto first = start_alice(at_);
+  ASSERT_TRUE(wire_.run(2s, [&] { return online(*first); }));
+  run_for(3s);
+  const auto copy = start_alice(next_endpoint());
+  wire_.drop = [&, until = wire_.now() + 250ms](const Endpoint&, const Endpoint& to) {
+    return to == at_ && wire_.now() < until;
+  };
+  EXPECT_FALSE(wire_.run(5s, [&] { return online(*copy); }));
+  EXPECT_GE(count_notices(*hub_, "E_DUPLICATE_IDENTITY"), 1);
+}
+
 TEST_F(IncarnationTest, CloneTakesOverWhenOriginalDies) {
   const auto first = start_alice(at_);
   ASSERT_TRUE(wire_.run(2s, [&] { return online(*first); }));

@@ -205,6 +205,7 @@ TEST_F(RevocationTest, ClientNeverExceedsOrOutlivesItsCreator) {
   EXPECT_TRUE(serves(hub_, "phone"));
   revoke(hub_, "admin");
   EXPECT_FALSE(serves(hub_, "phone"));
+  EXPECT_FALSE(hub_->node->wg_registry().has_records());
   EXPECT_EQ(rejection_at(hub_, invite(hub_), "phone"), RejectCode::kNameTaken);
 }
 

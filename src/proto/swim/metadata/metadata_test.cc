@@ -316,14 +316,15 @@ TEST(Metadata, CoexistsWithEventsAndUserMessages) {
 TEST(Metadata, ConditionalWriteNeverOverwritesUnseenValue) {
   AgentCluster a;
   start_cluster(a, 1);
-  // These need several messages.
-  for (const char* name : {"a", "b", "c"}) put(a, 0, key(name), std::string(kValueBytesMax, 'v'));
+  // These need several round trips.
+  for (char name = 'a'; name <= 'l'; ++name)
+    put(a, 0, key({name}), std::string(kValueBytesMax, 'v'));
   a.join(a.add(make_config()), 0);
   for (int ms = 0; ms < 2000 && !a[1].shared().is_synced(); ++ms) {
     ASSERT_EQ(a[1].put(a.now(), key("c"), {}, Version{}).error(), WriteError::kNotSynced);
     a.run(1ms);
   }
-  EXPECT_EQ(a[1].shared().store().size(), 3u);
+  EXPECT_EQ(a[1].shared().store().size(), 12u);
   EXPECT_EQ(a[1].put(a.now(), key("c"), {}, Version{}).error(), WriteError::kConflict);
   EXPECT_EQ(a.events_of<Resynced>(1).size(), 1u);
 }
