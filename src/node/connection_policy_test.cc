@@ -215,5 +215,22 @@ TEST_F(ConnectionPolicyTest, RejectsOldCertificateAfterRotation) {
   EXPECT_TRUE(alice->node->hub_client().has_all_hubs());
 }
 
+// The hub has only its registry, and not the new certificate.
+TEST_F(ConnectionPolicyTest, RestartedHubRejectsOldCertificate) {
+  const auto alice = join_and_start("alice");
+  ASSERT_TRUE(wire_.run(3s, [&] { return alice->node->hub_client().has_all_hubs(); }));
+  LocalIdentity stolen = alice->identity.clone();
+  rotate(*alice);
+  run_for(11s);
+  alice->host->down = hub_->host->down = true;
+  PersistentState stored;
+  stored.registry = hub_->disk["issued"];
+  hub_ = start_hub(identity_, 2, stored);
+  const auto thief = start(alice->config, std::move(stolen), next_endpoint(), 9);
+  run_for(10s);
+  EXPECT_FALSE(thief->node->hub_client().has_all_hubs());
+  EXPECT_TRUE(has_notice(*thief, "E_CERTIFICATE"));
+}
+
 }  // namespace
 }  // namespace ginnel::node
