@@ -113,13 +113,13 @@ class AcceptingServer : public Server {
     std::map<pid_t, std::size_t> count_by_pid;
     for (const auto& connection : candidates) ++count_by_pid[connection->pid()];
     // Eviction order: the longest-idle connection, the newest long-lived call beyond the protected
-    // number, new connections, then short calls. Ties go against the process with the most
-    // connections, so that it cannot lock out `ginnel status`.
+    // number, then new connections and short calls. Ties go against the process with the most
+    // connections, so that it cannot lock out `ginnel status`, and then against new connections.
     const auto eviction_rank = [&](const auto& connection) {
       const auto age = now - connection->since();
       const auto held = count_by_pid[connection->pid()];
       if (is_long_lived(connection)) return std::tuple(too_many_long_lived ? 2 : -1, held, -age);
-      if (!connection->waits_for_client()) return std::tuple(0, held, -age);
+      if (!connection->waits_for_client()) return std::tuple(1, held, -age);
       return std::tuple(age <= kNewConnectionGrace ? 1 : 3, held, age);
     };
     (*std::ranges::max_element(candidates, {}, eviction_rank))->close();

@@ -371,6 +371,35 @@ TEST_F(ApiServerTest, EvictsFromProcessWithMostConnections) {
   for (const int fd : {connected[0], connected[1], trigger[0], trigger[1]}) close(fd);
 }
 
+TEST_F(ApiServerTest, BurstOfCallsDoesNotEvictAnotherProcess) {
+  std::atomic<std::size_t> pending = 0;
+  serve([&, retained = std::make_shared<std::vector<Responder>>()](const Request& r,
+                                                                   const Responder& to) {
+    if (r.target == "/") return to.ok("");
+    retained->push_back(to);
+    ++pending;
+  });
+  int connected[2], trigger[2];
+  ASSERT_TRUE(pipe(connected) == 0 && pipe(trigger) == 0);
+  const pid_t other = fork_client([this] { return connect_raw(); }, connected[1], trigger[0]);
+  char byte = 0;
+  ASSERT_EQ(read(connected[0], &byte, 1), 1);
+  std::vector<int> held;
+  while (held.size() < kConnectionsMax - 1) {
+    held.push_back(connect_raw());
+    ASSERT_GT(write(held.back(), "GET /s HTTP/1.0\r\n\r\n", 19), 0);
+  }
+  while (pending < held.size()) std::this_thread::yield();
+  EXPECT_TRUE(client().call({"GET", "/"}));  // needs an eviction
+  ASSERT_EQ(write(trigger[1], "a", 1), 1);
+  int status = -1;
+  EXPECT_EQ(waitpid(other, &status, 0), other);
+  EXPECT_EQ(status, 0);
+  for (const int fd : held) close(fd);
+  for (const int fd : {connected[0], connected[1], trigger[0], trigger[1]}) close(fd);
+  server_.reset();
+}
+
 TEST_F(ApiServerTest, EvictsNewestStreamIfAllAreStreams) {
   serve([retained = std::make_shared<std::vector<Responder>>()](const Request& r,
                                                                 const Responder& to) {
