@@ -27,7 +27,8 @@ void add_scaled(Bytes target, Coefficient coefficient, ConstBytes source) {
   GINNEL_ASSERT(source.size() <= target.size());
   if (coefficient == 0 || source.empty()) return;
   std::array<unsigned char, kTableBytes> table;
-  gf_vect_mul_init(coefficient, table.data());
+  // Not gf_vect_mul_init(): since ISA-L 2.31, the table format depends on the CPU.
+  ec_init_tables(1, 1, &coefficient, table.data());
   auto* to = reinterpret_cast<unsigned char*>(target.data());
   ec_encode_data_update(static_cast<int>(source.size()), 1, 1, 0, table.data(), writable(source),
                         &to);
