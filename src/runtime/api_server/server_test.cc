@@ -341,62 +341,65 @@ TEST_F(ApiServerTest, EvictsLongestIdleConnection) {
   for (const int fd : held) close(fd);
 }
 
-// Forks a client that connects, then sends a request once `trigger` is readable. It exits with 0 if
-// it gets a response.
-pid_t fork_client(const std::function<int()>& connect, int connected, int trigger) {
-  const pid_t child = fork();
-  if (child != 0) return child;
-  const int fd = connect();
-  char byte = 0;
-  bool ok = write(connected, "c", 1) == 1 && read(trigger, &byte, 1) == 1;
-  ok = ok && write(fd, "GET / HTTP/1.0\r\n\r\n", 18) == 18 && read(fd, &byte, 1) == 1;
-  _exit(ok ? 0 : 1);
-}
+// An idle connection that belongs to another process.
+class ForkedClient {
+ public:
+  explicit ForkedClient(const std::function<int()>& connect) {
+    EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, control_), 0);
+    char byte = 0;
+    child_ = fork();
+    if (child_ == 0) {
+      const int fd = connect();
+      bool ok = write(control_[1], "c", 1) == 1 && read(control_[1], &byte, 1) == 1;
+      ok = ok && write(fd, "GET / HTTP/1.0\r\n\r\n", 18) == 18 && read(fd, &byte, 1) == 1;
+      _exit(ok ? 0 : 1);
+    }
+    close(control_[1]);
+    EXPECT_EQ(read(control_[0], &byte, 1), 1);
+  }
+  ForkedClient(const ForkedClient&) = delete;
+  ~ForkedClient() { close(control_[0]); }
+
+  // Sends a request and returns whether it got a response. Call exactly once.
+  bool call() {
+    int status = -1;
+    return write(control_[0], "a", 1) == 1 && waitpid(child_, &status, 0) == child_ && status == 0;
+  }
+
+ private:
+  int control_[2] = {-1, -1};
+  pid_t child_ = -1;
+};
 
 TEST_F(ApiServerTest, EvictsFromProcessWithMostConnections) {
   serve([](const Request& r, const Responder& responder) { responder.ok(r.body); });
-  int connected[2], trigger[2];
-  ASSERT_TRUE(pipe(connected) == 0 && pipe(trigger) == 0);
-  const pid_t other = fork_client([this] { return connect_raw(); }, connected[1], trigger[0]);
-  char byte = 0;
-  ASSERT_EQ(read(connected[0], &byte, 1), 1);
+  ForkedClient other([this] { return connect_raw(); });
   std::vector<int> held;
   for (std::size_t i = 0; i <= kConnectionsMax; ++i) held.push_back(connect_raw());
   EXPECT_EQ(read_all(held.front()), "");  // waits for the eviction
-  ASSERT_EQ(write(trigger[1], "a", 1), 1);
-  int status = -1;
-  EXPECT_EQ(waitpid(other, &status, 0), other);
-  EXPECT_EQ(status, 0);
+  EXPECT_TRUE(other.call());
   for (const int fd : held) close(fd);
-  for (const int fd : {connected[0], connected[1], trigger[0], trigger[1]}) close(fd);
 }
 
 TEST_F(ApiServerTest, BurstOfCallsDoesNotEvictAnotherProcess) {
-  std::atomic<std::size_t> pending = 0;
+  constexpr std::size_t kBurst = kConnectionsMax - 1;
+  std::promise<void> all_pending;
   serve([&, retained = std::make_shared<std::vector<Responder>>()](const Request& r,
                                                                    const Responder& to) {
     if (r.target == "/") return to.ok("");
     retained->push_back(to);
-    ++pending;
+    if (retained->size() == kBurst) all_pending.set_value();
   });
-  int connected[2], trigger[2];
-  ASSERT_TRUE(pipe(connected) == 0 && pipe(trigger) == 0);
-  const pid_t other = fork_client([this] { return connect_raw(); }, connected[1], trigger[0]);
-  char byte = 0;
-  ASSERT_EQ(read(connected[0], &byte, 1), 1);
+  ForkedClient other([this] { return connect_raw(); });
   std::vector<int> held;
-  while (held.size() < kConnectionsMax - 1) {
+  while (held.size() < kBurst) {
     held.push_back(connect_raw());
-    ASSERT_GT(write(held.back(), "GET /s HTTP/1.0\r\n\r\n", 19), 0);
+    EXPECT_GT(write(held.back(), "GET /s HTTP/1.0\r\n\r\n", 19), 0);
   }
-  while (pending < held.size()) std::this_thread::yield();
+  EXPECT_EQ(all_pending.get_future().wait_for(1min), std::future_status::ready);
   EXPECT_TRUE(client().call({"GET", "/"}));  // needs an eviction
-  ASSERT_EQ(write(trigger[1], "a", 1), 1);
-  int status = -1;
-  EXPECT_EQ(waitpid(other, &status, 0), other);
-  EXPECT_EQ(status, 0);
+  EXPECT_TRUE(other.call());
   for (const int fd : held) close(fd);
-  for (const int fd : {connected[0], connected[1], trigger[0], trigger[1]}) close(fd);
   server_.reset();
 }
 
