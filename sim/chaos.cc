@@ -90,6 +90,7 @@ class Chaos {
         bounds_(network_),
         faults_(world_) {
     world_.watch(bounds_);
+    traffic_.set_faults(faults_.plan());
     if (world_.fork("rekey").chance(kFastRekeyProbability)) network_.set_rekey_after(kFastRekey);
     // Half of the seeds enable gossip, which must not affect sessions or paths.
     if (world_.fork("gossip").chance(0.5)) network_.set_gossip(swim::Config::lan());

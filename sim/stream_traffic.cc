@@ -157,9 +157,13 @@ void StreamTraffic::check_server_abort(const ServerKey& key, const Server& serve
               server.last_received);
 }
 
-// Reports a violation unless the remote end has already closed or was silent for Config::retain.
+// Reports a violation unless the remote end has already closed or was silent for Config::retain, or
+// a clone may have replaced either end.
 void StreamTraffic::check_abort(const Pair& pair, bool remote_is_open, Instant last_received) {
   if (!remote_is_open || world_.now() - last_received >= node::Config().retain) return;
+  for (const MachineId end : {pair.first, pair.second}) {
+    if (faults_ && allows_takeover(*faults_, end, world_.now())) return;
+  }
   report_violation("stream aborted while both ends were reachable: " + describe(pair));
 }
 

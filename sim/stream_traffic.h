@@ -9,11 +9,12 @@
 //   streams.finish_all();            // all must close cleanly before World::finish()
 //
 // Checks that data arrives intact, in order and before EOF, and that a stream aborts only after a
-// crash or Config::retain of silence.
+// crash, a permitted takeover by a clone, or Config::retain of silence.
 #pragma once
 #include <map>
 #include <set>
 
+#include "sim/fault_plan.h"
 #include "sim/network.h"
 
 namespace ginnel::sim {
@@ -26,6 +27,8 @@ class StreamTraffic : public Checker {
 
   explicit StreamTraffic(World& world) : world_(world) {}
   void start(Network& network) { network_ = &network; }  // must outlive the last event
+  // Permits the aborts for which allows_takeover() holds. `faults` must outlive the last event.
+  void set_faults(const FaultPlan& faults) { faults_ = &faults; }
 
   // If `last` is set, finishes the stream after these bytes. No-op on a finishing stream.
   void send(MachineId from, MachineId to, std::size_t bytes, bool last = false);
@@ -78,6 +81,7 @@ class StreamTraffic : public Checker {
 
   World& world_;
   Network* network_ = nullptr;
+  const FaultPlan* faults_ = nullptr;
   std::map<Pair, Client> clients_;
   std::map<ServerKey, Server> servers_;
   std::uint64_t last_call_ = 0;

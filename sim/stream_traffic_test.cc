@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/fault_injector.h"
+
 namespace ginnel::sim {
 namespace {
 
@@ -79,6 +81,31 @@ TEST(StreamTraffic, AllowsAbortOnRestartAndReopens) {
   EXPECT_TRUE(env.network.wait(10s, [&] { return env.workload.streams.liveness_confirmed(); }));
   EXPECT_EQ(env.workload.streams.counts().aborted, 1u);
   EXPECT_FALSE(env.world.failed());
+}
+
+// Clones the peer during a stream, and returns whether the checker reports a violation.
+bool fails_with_clone(bool partition, bool knows_faults) {
+  StreamTrafficFixture env;
+  env.workload.streams.send(env.peer, env.hub, 100);
+  env.world.run_for(1s);
+  const Fault cut{.at = env.world.now(),
+                  .duration = 3s,
+                  .kind = FaultKind::kPartition,
+                  .group = env.world.machine(env.peer).attachments()};
+  FaultInjector injector(env.world, {{.at = env.world.now() + 1ms,
+                                      .duration = 5s,
+                                      .kind = FaultKind::kClone,
+                                      .subject = env.peer.value()}});
+  if (partition) injector.add({cut});
+  if (knows_faults) env.workload.streams.set_faults(injector.plan());
+  env.world.run_for(6s);
+  return env.world.failed();
+}
+
+TEST(StreamTraffic, AllowsAbortWhenCloneReplacesUnreachableNode) {
+  EXPECT_FALSE(fails_with_clone(/*partition=*/false, /*knows_faults=*/false));
+  EXPECT_TRUE(fails_with_clone(/*partition=*/true, /*knows_faults=*/false));
+  EXPECT_FALSE(fails_with_clone(/*partition=*/true, /*knows_faults=*/true));
 }
 
 }  // namespace

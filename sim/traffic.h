@@ -43,6 +43,7 @@ class Traffic : public Workload, public Checker {
 
   void start(Network& network);  // the network must outlive the last event of the traffic
   void stop();
+  void set_faults(const FaultPlan& faults) { streams_.set_faults(faults); }
   // Probes every ordered pair with an acknowledged message, a request and stream data, retrying
   // failures until `timeout`.
   void start_liveness_check(Nanoseconds timeout);
