@@ -157,6 +157,7 @@ FaultTargets collect_fault_targets(const World& world, const std::vector<Machine
   std::vector<AttachmentId> hub_sites;
   for (std::uint32_t i = 0; i < world.machines(); ++i) {
     const MachineId id{i};
+    if (world.machine(id).attachments().empty()) continue;  // e.g. a clone that was removed
     const bool is_hub = std::ranges::find(hubs, id) != hubs.end();
     (is_hub ? out.hubs : out.peers).push_back(id);
     for (const AttachmentId at : world.machine(id).attachments()) {

@@ -58,6 +58,17 @@ TEST(FaultPlan, AllowsTakeoverOnlyWhileCloneOverlapsAnOutage) {
   EXPECT_FALSE(allows(FaultKind::kClockJump, 8s, MachineId{1}, 11s));
 }
 
+TEST(FaultPlan, DoesNotTargetRemovedClones) {
+  TestNetwork env(1);
+  FaultInjector injector(env.world, {{.at = Instant{} + 1s,
+                                      .duration = 1s,
+                                      .kind = FaultKind::kClone,
+                                      .subject = env.peers[0].value()}});
+  env.world.run_for(3s);
+  ASSERT_EQ(injector.applied(FaultKind::kClone), 1U);
+  EXPECT_EQ(collect_fault_targets(env.world, {env.hub}).peers, env.peers);
+}
+
 TEST(FaultPlan, SchedulesOneFaultPerSlotEndingBeforeStop) {
   TestNetwork env(1);
   const FaultPlan plan = env.plan(6);
