@@ -12,8 +12,10 @@ namespace {
 
 class UndeliveredTest : public NodeTest {
  protected:
-  void start_peers() {
-    alice_ = join_and_start("alice");
+  void start_peers(Nanoseconds retain = Config().retain) {
+    auto [alice_config, alice_identity] = enroll("alice");
+    alice_config.retain = retain;
+    alice_ = start(std::move(alice_config), std::move(alice_identity), next_endpoint(), 5);
     auto [config, identity] = enroll("bob");
     bob_config_ = config;
     bob_identity_ = identity.clone();
@@ -81,6 +83,22 @@ TEST_F(UndeliveredTest, ReturnsInFlightMessagesOnceOnPeerRestart) {
   wire_.run(60s, [] { return false; });
   EXPECT_EQ(arrived("1") + arrived("2"), 0u);
   EXPECT_EQ(texts().size(), 2u);
+}
+
+TEST_F(UndeliveredTest, SendDuringHelloExchangeDoesNotHideEarlierLoss) {
+  start_peers(/*retain=*/1h);
+  const auto session = [&] { return alice_->node->sessions().find(bob_->node->self().id); };
+  set_outage(true);
+  ASSERT_TRUE(send("1"));
+  ASSERT_TRUE(wire_.run(10min, [&] { return !session()->has_key_pair; }));
+  restart_bob();
+  set_outage(false);
+  ASSERT_TRUE(wire_.run(2min, [&] { return !session()->is_ready(); }));
+  ASSERT_TRUE(send("2"));
+  wire_.run(60s, [] { return false; });
+  EXPECT_EQ(texts(), std::vector<std::string>{"1"});
+  EXPECT_EQ(arrived("1"), 0u);
+  EXPECT_EQ(arrived("2"), 1u);
 }
 
 TEST_F(UndeliveredTest, ReturnsMessagesAfterRetainAndNeverDeliversThem) {

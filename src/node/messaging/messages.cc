@@ -138,14 +138,17 @@ Result<void, Channels::SendError> Messages::send_to(Session& session,
 
 // Retains a copy until the peer's HELLO confirms its epoch; see flush_early().
 Result<void, Channels::SendError> Messages::queue_early(Session& session, EarlyMessage message) {
-  if (session.messages.channels &&
-      (session.messages.early.empty() || session.messages.early.back().enqueued)) {
-    if (auto sent = send_early(*session.messages.channels, message); !sent) return sent;
+  // If the epoch turns out to have changed, early messages are resent whereas older ones are
+  // reported as undelivered. They must therefore never share the KCP streams.
+  Channels* channels = session.messages.channels.get();
+  if (channels && (session.messages.early.empty() ? channels->outstanding_messages() == 0
+                                                  : session.messages.early.back().enqueued)) {
+    if (auto sent = send_early(*channels, message); !sent) return sent;
     message.enqueued = true;
   }
   session.messages.early_bytes += message.size();
   session.messages.early.push_back(std::move(message));
-  if (!session.messages.channels) open_early_channels(session);
+  if (!channels) open_early_channels(session);
   return {};
 }
 

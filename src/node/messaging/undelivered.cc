@@ -14,7 +14,7 @@ namespace ginnel::node {
 namespace {
 
 // Returns true if the KCP streams hold only copies of messages in the `early` queue. Such messages
-// must be reported only once.
+// must be reported only once. queue_early() ensures that they are not mixed with older ones.
 bool streams_hold_only_early(const Session& session) {
   return !session.messages.early.empty() && session.messages.early.front().enqueued;
 }
