@@ -158,12 +158,19 @@ void DeliveryChecker::receive_unexpected(const FlowId& id, Flow& f, std::uint64_
 }
 
 void DeliveryChecker::on_crash(const World&, MachineId machine) {
-  crashed_.insert(machine);
+  on_takeover(machine);
   for (auto& [id, f] : flows_) {
-    if (id.from != machine && id.to != machine) continue;
+    if (id.to == machine) f.delivered.move_to(f.redeliverable);
+    if (id.from != machine) continue;
     for (Message& message : f.in_flight) allow_loss(f, message);
-    if (id.to != machine) continue;
-    f.delivered.move_to(f.redeliverable);
+  }
+}
+
+void DeliveryChecker::on_takeover(MachineId receiver) {
+  crashed_.insert(receiver);
+  for (auto& [id, f] : flows_) {
+    if (id.to != receiver) continue;
+    for (Message& message : f.in_flight) allow_loss(f, message);
     f.receiver_restarted = f.guarantee == Guarantee::kPerIncarnation;
     f.last_before_crash = f.last_sequence;
   }

@@ -46,6 +46,9 @@ class DeliveryChecker : public Checker {
   void send_failed(MachineId from, MachineId to, std::string_view channel, ConstBytes bytes);
   void received(MachineId from, MachineId to, std::string_view channel, ConstBytes bytes);
 
+  // Records that a clone may have received the messages in flight to `receiver`.
+  void on_takeover(MachineId receiver);
+
   void on_crash(const World& world, MachineId machine) override;
   void finish(const World& world) override;
 

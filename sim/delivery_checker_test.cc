@@ -150,6 +150,15 @@ TEST(DeliveryChecker, UnrelatedCrashDoesNotAllowLoss) {
   EXPECT_EQ(env.finish().size(), 1U);
 }
 
+TEST(DeliveryChecker, TakeoverAllowsLossOnlyTowardTheReplacedNode) {
+  for (const bool is_receiver : {true, false}) {
+    DeliveryFixture env;
+    env.sent("one");
+    env.checker.on_takeover(is_receiver ? env.bob : env.alice);
+    EXPECT_EQ(env.finish().size(), is_receiver ? 0U : 1U);
+  }
+}
+
 TEST(DeliveryChecker, PerIncarnationAllowsLossUntilRestartIsDetected) {
   DeliveryFixture env;
   env.checker.set_guarantee("chat", DeliveryChecker::Guarantee::kPerIncarnation);

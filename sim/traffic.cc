@@ -98,6 +98,16 @@ void Traffic::stop() {
   streams_.finish_all();
 }
 
+void Traffic::set_faults(const FaultPlan& faults) {
+  faults_ = &faults;
+  streams_.set_faults(faults);
+}
+
+void Traffic::check_takeover(MachineId machine) {
+  if (faults_ && allows_takeover(*faults_, machine, world_.now()))
+    delivery_checker_.on_takeover(machine);
+}
+
 void Traffic::schedule(std::size_t index) {
   Pair& pair = pairs_[index];
   const Instant at = world_.now() + pair.rng.between(0ns, 2 * pair.gap);
@@ -226,6 +236,7 @@ std::vector<std::string> Traffic::pending_probes() const {
 
 void Traffic::on_message(MachineId at, MachineId from, const std::string& channel,
                          ConstBytes bytes) {
+  check_takeover(at);
   delivery_checker_.received(from, at, channel, bytes);
   const auto it = acked_.find(parse_message_number(bytes));
   if (it != acked_.end()) it->second.delivered = true;
@@ -303,6 +314,9 @@ void Traffic::on_reply(MachineId at, const node::RequestCompleted& result) {
 
 void Traffic::on_crash(const World&, MachineId machine) {
   std::erase_if(acked_, [&](const auto& entry) { return entry.second.from == machine; });
+  if (!faults_) return;
+  // The machine may be a clone, which takes the messages that it received with it.
+  for (const MachineId node : network_->nodes()) check_takeover(node);
 }
 
 void Traffic::on_undelivered(MachineId at, MachineId to, const std::string& channel,

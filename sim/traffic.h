@@ -43,7 +43,9 @@ class Traffic : public Workload, public Checker {
 
   void start(Network& network);  // the network must outlive the last event of the traffic
   void stop();
-  void set_faults(const FaultPlan& faults) { streams_.set_faults(faults); }
+  // Permits the effects of a takeover where allows_takeover() holds. `faults` must outlive the last
+  // event.
+  void set_faults(const FaultPlan& faults);
   // Probes every ordered pair with an acknowledged message, a request and stream data, retrying
   // failures until `timeout`.
   void start_liveness_check(Nanoseconds timeout);
@@ -104,6 +106,7 @@ class Traffic : public Workload, public Checker {
     bool delivered = false;  // to the receiving application
   };
 
+  void check_takeover(MachineId machine);
   void schedule(std::size_t pair);
   void send_random(Pair& pair);
   bool can_send(MachineId from, MachineId to);
@@ -124,6 +127,7 @@ class Traffic : public Workload, public Checker {
   NonceChecker nonce_checker_;
   StreamTraffic streams_;
   Network* network_ = nullptr;  // set by start
+  const FaultPlan* faults_ = nullptr;
   std::vector<Pair> pairs_;
   Rng reply_rng_;
   std::map<std::uint64_t, AckedSend> acked_;  // pending, by call ID
