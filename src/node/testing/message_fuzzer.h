@@ -15,6 +15,7 @@
 #include "proto/tcp_fallback/frames.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/datagram.h"
+#include "proto/wire/dns_settings.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/hub_records.h"
 #include "proto/wire/join.h"
