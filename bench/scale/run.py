@@ -30,14 +30,14 @@ def kib(size):
 
 def measure_simulated(options):
     command = [options.simulator, f"--peers={options.simulated}", "--seed=1"]
-    stats, within_bounds = collect_stats(command)
-    gossip, _ = collect_stats([*command, "--gossip"])  # The bounds apply only without gossip.
+    stats, converged = collect_stats(command)
+    gossip, _ = collect_stats([*command, "--gossip"])
     text = table([f"{options.simulated} simulated peers", "Result"], [
         ("Reconnection after a hub restart", f"{stats['back_s']:.2f} s"),
         ("Reconnection after the hub loses its peer table", f"{stats['back_without_state_s']:.2f} s"),
         ("Hub heap per peer, including gossip", kib(gossip["hub_bytes_per_peer"])),
         ("Update sent to each peer when a node joins", f"{stats['added_row_bytes']:.0f} bytes")])
-    return text if within_bounds else f"{text}\n\nThis run exceeded a bound checked by the simulator."
+    return text if converged else f"{text}\n\nThe simulated peers did not converge within 10 s."
 
 
 def measure_real(options):

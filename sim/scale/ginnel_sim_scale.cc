@@ -13,8 +13,8 @@ namespace {
 constexpr char kScaleUsage[] =
     "usage: ginnel-sim-scale [--peers=N] [--seed=S] [--gossip]\n"
     "Measure endpoint table traffic, restart recovery and memory use of a hub with N peers\n"
-    "(default 1000). Prints NAME VALUE lines and exits with 1 if a limit is exceeded.\n"
-    "--gossip enables gossip, as in the daemon, and disables the traffic limits.\n";
+    "(default 1000). Prints NAME VALUE lines and exits with 1 if they fail to converge.\n"
+    "--gossip enables gossip, as in the daemon.\n";
 
 std::optional<HubScaleOptions> parse_scale(int argc, char** argv) {
   HubScaleOptions out;
@@ -55,14 +55,9 @@ int run_scale(const HubScaleOptions& options) {
   print_recovery("back", result.recovery);
   print_recovery("back_without_state", result.recovery_without_state);
   std::printf("complete %d\n", result.complete ? 1 : 0);
-  // 300 KB for 1000 peers, including 1 KB of session setup.
-  const double snapshot_max = 1000 + 299.0 * static_cast<double>(options.peers);
-  const bool within_size_limits = result.changed_entry_bytes <= 400 &&
-                                  result.added_entry_bytes <= 400 &&
-                                  result.snapshot_bytes <= snapshot_max;
-  const bool passed = result.complete && (within_size_limits || options.gossip) &&
-                      result.hub_bytes_per_peer <= 8192 && recovered(result.recovery) &&
-                      recovered(result.recovery_without_state);
+  // The traffic and memory budgets are checked by hub_scale_test.cc.
+  const bool passed =
+      result.complete && recovered(result.recovery) && recovered(result.recovery_without_state);
   std::printf("%s\n", passed ? "ok" : "FAILED");
   return passed ? 0 : 1;
 }
