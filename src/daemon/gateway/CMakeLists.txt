@@ -1,6 +1,6 @@
 # The sans-I/O part is separate, so that the fuzz targets need not build the rest.
 ginnel_module(userspace_tcp
-  SOURCES packet_filter.cc stack_connection.cc tcp_stack.cc
+  SOURCES packet_filter.cc segment_guard.cc stack_connection.cc tcp_stack.cc
   DEPS ginnel_dataplane)
 target_link_libraries(ginnel_userspace_tcp PRIVATE PkgConfig::GINNEL_LWIP)
 

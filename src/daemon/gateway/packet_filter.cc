@@ -5,7 +5,8 @@
 namespace ginnel::gateway {
 namespace {
 
-constexpr std::byte kSynFlag{0x02};
+constexpr std::uint8_t kSynFlag = 0x02;
+constexpr std::uint8_t kEndOfOptions = 0, kNoOperation = 1;  // RFC 9293 section 3.2
 
 struct IcmpNumbers {
   std::uint8_t protocol, echo_request_type, unreachable_type, prohibited_code;
@@ -13,16 +14,33 @@ struct IcmpNumbers {
 constexpr IcmpNumbers kIcmp4{dataplane::kProtocolIcmp, 8, 3, 13};    // RFC 792, RFC 1812
 constexpr IcmpNumbers kIcmp6{dataplane::kProtocolIcmp6, 128, 1, 1};  // RFC 4443
 
+// lwIP reads past the end of the packet if the last option has no length.
+bool are_valid_options(ConstBytes options) {
+  Reader reader(options);
+  while (reader.remaining() > 0) {
+    const std::uint8_t kind = reader.u8();
+    if (kind == kEndOfOptions) break;
+    if (kind == kNoOperation) continue;
+    const std::size_t length = reader.u8();
+    if (length < 2) return false;
+    reader.take(length - 2);
+  }
+  return reader.ok();
+}
+
 PacketKind classify_tcp(ConstBytes segment, const Address& source) {
   const std::size_t header_bytes = dataplane::tcp_header_bytes(segment);
   if (header_bytes == 0) return Unwanted();
-  const bool is_syn = (segment[dataplane::kTcpFlagsOffset] & kSynFlag) == kSynFlag;
+  const auto flags = std::to_integer<std::uint8_t>(segment[dataplane::kTcpFlagsOffset]);
+  const ConstBytes options = segment.first(header_bytes).subspan(dataplane::kTcpHeaderBytes);
   // lwIP negotiates no options for later segments, yet it obeys an MSS option in any of them, and
   // then fails an assertion if it has queued a larger segment.
-  if (!is_syn && header_bytes > dataplane::kTcpHeaderBytes) return Unwanted();
+  if (!(flags & kSynFlag) && !options.empty()) return Unwanted();
+  if (!are_valid_options(options)) return Unwanted();
   Reader reader(segment);
   const Endpoint remote{source, reader.u16be()};
-  return TcpSegment{{reader.u16be(), remote}, reader.u32be(), is_syn};
+  const auto payload_bytes = static_cast<std::uint32_t>(segment.size() - header_bytes);
+  return TcpSegment{{reader.u16be(), remote}, reader.u32be(), reader.u32be(), flags, payload_bytes};
 }
 
 // `quote` is the start of the packet that caused the error. lwIP sends no IP options.

@@ -15,7 +15,11 @@ struct Flow {
 struct TcpSegment {
   Flow flow;
   std::uint32_t sequence = 0;
-  bool is_syn = false;
+  std::uint32_t acknowledged = 0;
+  std::uint8_t flags = 0;
+  std::uint32_t payload_bytes = 0;
+
+  bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
 };
 /// An ICMP "destination unreachable" message about a segment that this node sent.
 struct Unreachable {

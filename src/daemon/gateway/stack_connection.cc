@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include <lwip/tcp.h>
+#include <lwip/priv/tcp_priv.h>
 
 namespace ginnel::gateway {
 namespace {
@@ -52,6 +52,7 @@ Connection::IoResult StackConnection::read(Bytes out) {
 // this writes one segment at a time.
 Connection::IoResult StackConnection::write(ConstBytes bytes) {
   if (!pcb_) return {Status::kFailed};
+  if (is_connecting_) return {Status::kWouldBlock};  // the peer can still lower the MSS
   // lwIP derives the segment size from this value, and aborts if a peer makes that size shrink.
   pcb_->snd_wnd_max = UINT16_MAX;
   ConstBytes rest = bytes;
@@ -67,9 +68,16 @@ Connection::IoResult StackConnection::write(ConstBytes bytes) {
   return {Status::kOk, bytes.size() - rest.size()};
 }
 
+// The FIN gets its own segment. tcp_shutdown() would add it to the last unsent one, which truncates
+// the stream if that is a retransmission, or if lwIP later splits it to fit a small window.
 void StackConnection::shutdown_write() {
-  if (!pcb_ || std::exchange(fin_queued_, true)) return;
-  tcp_shutdown(pcb_, /*shut_rx=*/0, /*shut_tx=*/1);
+  if (!pcb_ || is_connecting_ || std::exchange(fin_queued_, true)) return;
+  if (tcp_enqueue_flags(pcb_, TCP_FIN) != ERR_OK) {
+    tcp_abort(release());
+    return handle_failure(ENOMEM);
+  }
+  pcb_->state = pcb_->state == CLOSE_WAIT ? LAST_ACK : FIN_WAIT_1;
+  tcp_output(pcb_);
   release_if_closed();
 }
 

@@ -7,6 +7,7 @@
 #include <lwip/priv/tcp_priv.h>
 
 #include "base/assert.h"
+#include "daemon/gateway/segment_guard.h"
 #include "daemon/gateway/stack_connection.h"
 #include "dataplane/checksum.h"
 
@@ -52,6 +53,23 @@ Entry* skip_entries(Entry* list, std::size_t count) {
 // Call before creating a connection. The list starts with the newest entry.
 void limit_time_wait() {
   while (tcp_pcb* old = skip_entries(tcp_tw_pcbs, TcpStack::kTimeWaitMax)) tcp_abort(old);
+}
+
+void guard_persist_timer(tcp_pcb& pcb) {
+  // If a window probe delivers the last byte, lwIP leaves the timer running, then aborts.
+  if (!pcb.unsent) pcb.persist_backoff = 0;
+  // The timer truncates the scaled window to 16 bits, and aborts if that leaves zero.
+  if (pcb.persist_backoff > 0) pcb.snd_wnd = std::min<tcpwnd_size_t>(pcb.snd_wnd, UINT16_MAX);
+}
+
+// A connection in CLOSING has no owner, and lwIP stops retransmitting if a peer acknowledges part
+// of a segment and shrinks its window. This applies the timeout that lwIP has for LAST-ACK.
+void expire_closing() {
+  for (tcp_pcb* next = tcp_active_pcbs; next;) {
+    tcp_pcb* const pcb = std::exchange(next, next->next);
+    if (pcb->state == CLOSING && tcp_ticks - pcb->tmr > 2 * TCP_MSL / TCP_SLOW_INTERVAL)
+      tcp_abort(pcb);
+  }
 }
 
 // lwIP ignores ICMP errors. Like Linux, let them end a connection attempt (RFC 5461 section 4).
@@ -182,20 +200,38 @@ bool TcpStack::bind_ephemeral_port(tcp_pcb* pcb) {
 
 void TcpStack::handle_packet(const dataplane::TunPacket& packet) {
   if (packet.segment_bytes(0) > kInputPacketBytesMax) return;
-  const PacketKind kind = classify(packet.bytes(), packet.ip(), addresses_);
-  if (const auto* segment = std::get_if<TcpSegment>(&kind)) handle_segment(packet, *segment);
-  if (const auto* error = std::get_if<Unreachable>(&kind)) handle_unreachable(*error);
-  if (std::holds_alternative<Stateless>(kind)) input_segments(packet);
+  if (packet.segments() > 1 && try_input_whole(packet)) return;
+  std::array<std::byte, kInputPacketBytesMax> buffer;
+  for (std::size_t i = 0; i < packet.segments(); ++i)
+    handle_single(ConstBytes(buffer).first(packet.write_segment(i, buffer)));
 }
 
 // Coalesced segments are cheaper to process as one. After a loss, however, the sender needs a
 // duplicate ACK for each of them (RFC 5681 section 3.2).
-void TcpStack::handle_segment(const dataplane::TunPacket& packet, const TcpSegment& segment) {
+bool TcpStack::try_input_whole(const dataplane::TunPacket& packet) {
+  const PacketKind kind = classify(packet.bytes(), packet.ip(), addresses_);
+  const auto* const segment = std::get_if<TcpSegment>(&kind);
+  if (!segment || packet.bytes().size() > UINT16_MAX) return false;
+  tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, segment->flow);
+  if (!pcb || pcb->ooseq || pcb->rcv_nxt != segment->sequence) return false;
+  if (guard_segment(*pcb, *segment)) input_whole(packet);
+  return true;
+}
+
+void TcpStack::handle_single(ConstBytes packet) {
+  const auto ip = dataplane::IpPacket::parse(packet);
+  if (!ip) return;
+  const PacketKind kind = classify(packet, *ip, addresses_);
+  if (const auto* segment = std::get_if<TcpSegment>(&kind)) handle_segment(packet, *segment);
+  if (const auto* error = std::get_if<Unreachable>(&kind)) handle_unreachable(*error);
+  if (std::holds_alternative<Stateless>(kind)) input(packet);
+}
+
+void TcpStack::handle_segment(ConstBytes packet, const TcpSegment& segment) {
   tcp_pcb* pcb = find_pcb(tcp_active_pcbs, segment.flow);
-  if (!pcb && segment.is_syn && !admit(segment.flow)) return;
-  const bool is_in_order = pcb && !pcb->ooseq && pcb->rcv_nxt == segment.sequence;
-  if (is_in_order && packet.segments() > 1) return input_whole(packet);
-  input_segments(packet);
+  if (!pcb && segment.has(TCP_SYN) && !admit(segment.flow)) return;
+  if (pcb && !guard_segment(*pcb, segment)) return;
+  input(packet);
   pcb = find_pcb(tcp_active_pcbs, segment.flow);
   if (pcb && skip_entries(pcb->ooseq, kOutOfOrderMax)) tcp_free_ooseq(pcb);
 }
@@ -215,10 +251,8 @@ bool TcpStack::admit(const Flow& flow) {
   return total < kInboundMax && from_address < kInboundPerAddressMax;
 }
 
-void TcpStack::input_segments(const dataplane::TunPacket& packet) {
-  for (std::size_t i = 0; i < packet.segments(); ++i)
-    input_packet(*interface_, packet.segment_bytes(i),
-                 [&](Bytes out) { packet.write_segment(i, out); });
+void TcpStack::input(ConstBytes packet) {
+  input_packet(*interface_, packet.size(), [&](Bytes out) { dataplane::copy_bytes(packet, out); });
 }
 
 // The coalescer has verified the segments, and left the pseudo-header's sum in the checksum field.
@@ -239,10 +273,8 @@ void TcpStack::output(const pbuf& packet) {
 
 // lwIP's other timers serve protocols that the packet filter excludes.
 void TcpStack::tick() {
-  // If a window probe delivers the last byte, lwIP leaves the persist timer running, then aborts.
-  for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
-    if (!pcb->unsent) pcb->persist_backoff = 0;
-  }
+  for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
+  expire_closing();
   tcp_tmr();
 }
 

@@ -67,9 +67,11 @@ class TcpStack {
  private:
   tcp_pcb* listen(std::uint16_t port);
   bool bind_ephemeral_port(tcp_pcb* pcb);
-  void handle_segment(const dataplane::TunPacket& packet, const TcpSegment& segment);
+  bool try_input_whole(const dataplane::TunPacket& packet);
+  void handle_single(ConstBytes packet);
+  void handle_segment(ConstBytes packet, const TcpSegment& segment);
   bool admit(const Flow& flow);
-  void input_segments(const dataplane::TunPacket& packet);
+  void input(ConstBytes packet);
   void input_whole(const dataplane::TunPacket& packet);
   void output(const pbuf& packet);
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "daemon/gateway/testing/hostile_peer.h"
 #include "daemon/gateway/testing/stack_peer.h"
 
 namespace ginnel::gateway::testing {
@@ -28,6 +29,21 @@ class TcpStackTest : public ::testing::Test, protected StackPeer {
     ++fin.acknowledged;
     exchange(fin);
     return fin;
+  }
+
+  void shrink_receive_window_to(std::uint32_t bytes) {
+    for (const std::uint32_t end = 65536 - bytes; next.sequence != end;) {
+      next.payload_bytes = std::min(end - next.sequence, 1000u);
+      next.sequence = exchange(next).value().acknowledged;
+    }
+  }
+  // Sends a segment at `offset` from `next`, and returns the offset that the stack acknowledges.
+  std::uint32_t send_at(std::uint32_t offset, std::size_t bytes, std::uint8_t flags = kAck) {
+    Segment segment = next;
+    segment.sequence += offset;
+    segment.payload_bytes = bytes;
+    segment.flags = flags;
+    return exchange(segment).value().acknowledged - next.sequence;
   }
 
   Segment next;
@@ -115,6 +131,119 @@ TEST_F(TcpStackTest, NeverSendsToLocalAddresses) {
   for (const Address& local : {kOwnAddress, Address::v4(127, 0, 0, 1)}) {
     EXPECT_FALSE(exchange({.from = {local, 1}, .flags = kSyn}));
     EXPECT_FALSE(stack.dial({local, 1}));
+  }
+}
+
+TEST_F(TcpStackTest, RejectsDataHalfTheSequenceSpaceAway) {
+  const auto connection = establish(next);
+  for (std::uint32_t offset = 0x7ffffffe; offset <= 0x80000002; ++offset)
+    EXPECT_EQ(send_at(offset, 1), 0u);
+  EXPECT_EQ(send_at(0, 1), 1u);
+}
+
+TEST_F(TcpStackTest, RejectsOutOfOrderDataThatExceedsTheWindow) {
+  const auto connection = establish(next);
+  shrink_receive_window_to(100);
+  send_at(1, 100);
+  EXPECT_EQ(send_at(0, 1), 1u);
+}
+
+TEST_F(TcpStackTest, DiscardsAnOutOfOrderFinThatDataFollows) {
+  const auto connection = establish(next);
+  shrink_receive_window_to(100);
+  send_at(50, 0, kFin | kAck);
+  EXPECT_EQ(send_at(0, 100), 100u);
+}
+
+TEST_F(TcpStackTest, ReassemblesDataAndAFinThatFillTheWindow) {
+  const auto connection = establish(next);
+  shrink_receive_window_to(100);
+  send_at(50, 49, kFin | kAck);
+  send_at(40, 59);
+  EXPECT_EQ(send_at(0, 40), 100u);
+}
+
+TEST_F(TcpStackTest, DoesNotAcceptAConnectionOnASynAck) {
+  next.acknowledged = exchange({.flags = kSyn}).value().sequence + 1;
+  next.flags = kSyn | kAck;
+  exchange(next);
+  EXPECT_FALSE(stack.poll_accepted());
+}
+
+TEST_F(TcpStackTest, KeepsTheMssWhenASynIsRetransmitted) {
+  exchange({.flags = kSyn, .mss = 1460});
+  next.acknowledged = exchange({.flags = kSyn, .mss = 1460}).value().sequence + 1;
+  next.sequence = 1;
+  exchange(next);
+  stack.poll_accepted().value().connection->write(buffer);
+  EXPECT_FALSE(dataplane::IpPacket::parse(stack.poll_packet().value())->is_fragment);
+}
+
+TEST_F(TcpStackTest, QueuesNoDataBeforeTheMssIsKnown) {
+  const auto connection = *stack.dial({kPeerAddress, 22});
+  EXPECT_EQ(connection->write(buffer).status, Connection::Status::kWouldBlock);
+}
+
+TEST_F(TcpStackTest, DropsASynWithATruncatedOption) {
+  EXPECT_FALSE(exchange({.flags = kSyn, .mss = 1200, .options = *from_hex("01010102")}));
+  const ByteVector linux_options = *from_hex("0402080a000000010000000001030307");
+  EXPECT_TRUE(exchange({.flags = kSyn, .mss = 1200, .options = linux_options}));
+}
+
+TEST_F(TcpStackTest, SendsNoFinBeforeTheLastByte) {
+  next.window = 10;
+  const auto connection = establish(next);
+  connection->write(ByteVector(100));
+  connection->shutdown_write();
+  while (!stack.has_packets()) stack.tick();
+  EXPECT_EQ(last_sent().value().flags & kFin, 0);
+  next.window = 1000;
+  next.acknowledged += 10;
+  EXPECT_EQ(exchange(next).value().flags & kFin, kFin);
+}
+
+TEST_F(TcpStackTest, ExpiresAStalledSimultaneousClose) {
+  const auto connection = establish(next);
+  connection->write(ByteVector(1000));
+  connection->shutdown_write();
+  next.acknowledged += 500;
+  next.window = 10;
+  send_at(0, 0, kFin | kAck);
+  run_for(60min);
+  EXPECT_FALSE(stack.needs_ticks());
+}
+
+TEST_F(TcpStackTest, SurvivesAScaledWindowDuringThePersistTimer) {
+  const Segment syn{.flags = kSyn, .options = *from_hex("01030301")};
+  next.acknowledged = exchange(syn).value().sequence + 1;
+  next.sequence = 1;
+  exchange(next);
+  const auto connection = stack.poll_accepted().value().connection;
+  connection->write(ByteVector(500));
+  next.acknowledged += 250;
+  next.window = 5;
+  exchange(next);
+  run_for(30s);
+  next.window = 1 << 15;
+  exchange(next);
+  run_for(30s);
+  next.acknowledged += 250;
+  exchange(next);
+  EXPECT_FALSE(connection->has_unacknowledged());
+}
+
+TEST_F(TcpStackTest, ReceivesTheLargestCoalescedPacket) {
+  const auto connection = establish(next);
+  next.payload_bytes = UINT16_MAX - 40;
+  inject_coalesced(next, 1200);
+  EXPECT_EQ(connection->read(buffer).size, next.payload_bytes);
+}
+
+TEST(TcpStackRandomTest, SurvivesAHostilePeer) {
+  ByteVector script(2000);
+  for (std::uint64_t seed = 0; seed < 5000; ++seed) {
+    Rng::from_seed(seed).fill(script);
+    HostilePeer(script).run();
   }
 }
 

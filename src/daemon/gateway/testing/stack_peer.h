@@ -7,8 +7,20 @@ namespace ginnel::gateway::testing {
 
 inline constexpr Address kOwnAddress = Address::v4(10, 66, 0, 1);
 inline constexpr Address kPeerAddress = Address::v4(10, 66, 0, 2);
+inline const Address kOwnAddress6 = *Address::parse("fd00::1");
+inline const Address kPeerAddress6 = *Address::parse("fd00::2");
 inline constexpr std::uint16_t kServedPort = 80;
 inline constexpr std::uint8_t kFin = 1, kSyn = 2, kRst = 4, kAck = 16;
+
+// Returns up to 64 KiB of a pattern in which each byte depends only on its sequence number.
+inline ConstBytes stream_bytes(std::uint32_t sequence, std::size_t size) {
+  static const ByteVector kPattern = [] {
+    ByteVector out(2 << 16);
+    for (std::size_t i = 0; i < out.size(); ++i) out[i] = static_cast<std::byte>(i ^ i >> 8);
+    return out;
+  }();
+  return ConstBytes(kPattern).subspan(sequence & 0xffff, size);
+}
 
 struct Segment {
   Endpoint from{kPeerAddress, 40000};
@@ -19,22 +31,23 @@ struct Segment {
   std::uint16_t window = UINT16_MAX;
   std::uint16_t mss = 0;  // 0 omits the option
   std::size_t payload_bytes = 0;
+  ByteVector options;  // follow the MSS option; a multiple of 4 bytes
 
   ByteVector packet() const {
-    ByteVector out((mss ? 44 : 40) + payload_bytes);
+    const bool is_v4 = from.address.is_v4();
+    const std::size_t header_bytes = (mss ? 24 : 20) + options.size();
+    ByteVector out((is_v4 ? 20 : 40) + header_bytes + payload_bytes);
     Writer writer(out);
-    for (const std::uint32_t word :
-         {0x45000000u, 0u, 0x40060000u, from.address.v4_value(), to.address.v4_value()})
-      writer.u32be(word);
-    writer.u16be(from.port);
-    writer.u16be(to.port);
-    writer.u32be(sequence);
-    writer.u32be(acknowledged);
-    writer.u8(mss ? 0x60 : 0x50);
-    writer.u8(flags);
-    writer.u16be(window);
-    writer.u32be(0);
+    if (is_v4) {
+      writer.u32be(0x45000000).u32be(0).u32be(0x40060000);
+    } else {
+      writer.u32be(0x60000000).u32be(0x0640);
+    }
+    writer.put(from.address.wire()).put(to.address.wire());
+    writer.u16be(from.port).u16be(to.port).u32be(sequence).u32be(acknowledged);
+    writer.u8(static_cast<std::uint8_t>(header_bytes << 2)).u8(flags).u16be(window).u32be(0);
     if (mss) writer.u32be(0x02040000u | mss);
+    writer.put(options).put(stream_bytes(sequence, payload_bytes));
     dataplane::testing::fix_lengths_and_checksums(out);
     return out;
   }
@@ -43,13 +56,17 @@ struct Segment {
 class StackPeer {
  public:
   StackPeer() {
-    stack.set_addresses({kOwnAddress, *Address::parse("fd00::1")});
+    stack.set_addresses({kOwnAddress, kOwnAddress6});
     stack.set_listening_ports({kServedPort});
   }
 
   void inject(ByteVector packet) {
     packet.insert(packet.begin(), dataplane::kVnetHeaderBytes, std::byte{0});
     if (const auto parsed = dataplane::TunPacket::parse(packet)) stack.handle_packet(*parsed);
+  }
+  void inject_coalesced(const Segment& segment, std::size_t gso_size) {
+    const ByteVector read = dataplane::testing::as_tun_read(segment.packet(), gso_size);
+    if (const auto parsed = dataplane::TunPacket::parse(read)) stack.handle_packet(*parsed);
   }
   // Returns the flags and sequence numbers of the last segment that the stack has sent.
   std::optional<Segment> last_sent() {
