@@ -3,6 +3,7 @@ ginnel_module(node
     forwarding_threads.cc node.cc node_state.cc packet_builder.cc peer_resolver.cc
     persistent_state.cc receive.cc route.cc timers.cc acl/acl_enforcer.cc
     acl/attribute_overrides.cc acl/network_rules.cc acl/policy_recovery.cc dns/network_dns.cc
+    discovery/channel_discovery.cc discovery/channel_log.cc discovery/subscriber_table.cc
     endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
     gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
     gossip/gossip_join.cc gossip/gossip_link.cc gossip/gossip_streams.cc gossip/local_tags.cc
@@ -22,7 +23,7 @@ ginnel_module(node
     master/election_manager.cc master/external_election.cc master/lock_client.cc
     master/lock_service.cc master/lock_table.cc master/pending_conf_changes.cc
     messaging/acl_enforcement.cc messaging/messages.cc messaging/messaging.cc messaging/pending.cc
-    gossip/channel_directory.cc messaging/pending_queue.cc messaging/request_router.cc
+    messaging/pending_queue.cc messaging/request_router.cc
     messaging/pings.cc messaging/requests.cc messaging/streams.cc messaging/subscriptions.cc
     messaging/undelivered.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
     paths/port_search_manager.cc
@@ -63,6 +64,7 @@ ginnel_module(node
     paths/path_manager_test.cc routes/route_manager_test.cc session/authorization_test.cc
     session/hello_exchange_test.cc session/peer_timeout_test.cc status/link_map_test.cc
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc)
+ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
 ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
 ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)
 set_source_files_properties(session/authorization_test.cc PROPERTIES

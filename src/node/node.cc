@@ -42,6 +42,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       certificate_(state_.context(), state_.identity, state_.self, state_.trust),
       deregistration_(state_.context(), state_.identity),
       cluster_(state_.context(), state_.identity, state_.trust),
+      discovery_(state_.context(), state_.directory, hub_),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
       wg_registry_(state_.context(), state_.trust, hub_, wg_clients_),
       routes_(state_.context(), state_.identity, state_.trust, local_endpoints_, wg_clients_,
@@ -76,7 +77,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .admission = &admission_,
                      .reclaimer = &reaper_,
                      .acl = &access_,
-                     .channels = &cluster_,
+                     .channels = &discovery_,
                      .shared_acl = &access_,
                      .revocations = &revocations_,
                      .registered = &hub_,
@@ -92,6 +93,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
                             (!state_.config.hub || hub_.members().entries().size() <= 1);
   cluster_.await_sync(now, is_only_node);
+  discovery_.start(now, stored.subscribers, is_only_node);
   wg_registry_.start(now, stored.wg_clients, std::exchange(state_.config.wg_clients, {}));
   routes_.start(now, stored.advertisements);
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
@@ -200,7 +202,10 @@ void Node::set_public_endpoints(Instant now, const std::vector<Endpoint>& endpoi
   hub_client_.announce(now);
 }
 
-void Node::handle_resume(Instant now) { reprobe_all_paths(now); }
+void Node::handle_resume(Instant now) {
+  discovery_.handle_resume(now);
+  reprobe_all_paths(now);
+}
 
 // After a network change, immediately contacts hubs and peers on every candidate path.
 void Node::reprobe_all_paths(Instant now) {
@@ -237,6 +242,7 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   routes_.schedule_reconcile(now);
   if (is_new) access_.handle_session_up(now, session);
   if (is_new) dns_.handle_session_up(now, session);
+  if (is_new) discovery_.handle_session_up(now, session);
   hub_.handle_session_up(now, session);
   hub_announcer_.handle_session_up(session);
   election_manager_.handle_session_ready(now, session);
@@ -268,6 +274,7 @@ void Node::handle_session_closing(Session& session, const Error& reason) {
 // --- ChangeObserver
 
 void Node::nodes_changed(Instant now) {
+  discovery_.schedule_review(now);
   cluster_.handle_nodes_changed(now);
   connector_.connect_to_all(now);
   routes_.schedule_reconcile(now);
@@ -275,10 +282,16 @@ void Node::nodes_changed(Instant now) {
 }
 
 void Node::hubs_changed(Instant now) {
+  discovery_.handle_hubs_changed(now);
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
   hub_announcer_.hubs_changed();
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());
+}
+
+void Node::registrations_changed(Instant now) {
+  discovery_.schedule_review(now);
+  cluster_.handle_nodes_changed(now);
 }
 
 void Node::master_changed(Instant now) {

@@ -10,6 +10,7 @@
 #pragma once
 #include "node/acl/acl_enforcer.h"
 #include "node/connector.h"
+#include "node/discovery/channel_discovery.h"
 #include "node/dns/network_dns.h"
 #include "node/endpoints/source_selector.h"
 #include "node/forwarding_table.h"
@@ -63,6 +64,7 @@ class Node final : ChangeObserver,
   Pings& pings() { return messaging_.pings(); }
   GossipCluster& cluster() { return cluster_; }
   const GossipCluster& cluster() const { return cluster_; }
+  ChannelDirectory& discovery() { return discovery_; }
   HubServer& hub() { return hub_; }
   const HubServer& hub() const { return hub_; }
   ElectionManager& election_manager() { return election_manager_; }
@@ -181,7 +183,7 @@ class Node final : ChangeObserver,
   void handle_session_closing(Session& session, const Error& reason) override;
   void nodes_changed(Instant now) override;
   void hubs_changed(Instant now) override;
-  void registrations_changed(Instant now) override { cluster_.handle_nodes_changed(now); }
+  void registrations_changed(Instant now) override;
   void cluster_left(Instant now) override { deregistration_.start(now); }
   void registry_changed(Instant now) override { admission_.schedule_store(now); }
   void master_changed(Instant now) override;
@@ -242,6 +244,7 @@ class Node final : ChangeObserver,
   CertificateManager certificate_;
   Deregistration deregistration_;
   GossipCluster cluster_;
+  ChannelDiscovery discovery_;
   WgClientManager wg_clients_;
   WgClientRegistry wg_registry_;
   RouteManager routes_;

@@ -57,6 +57,7 @@ PersistentState PersistentState::from_records(StoredRecords records) {
       .advertisements = take("advertisements"),
       .wg_clients = take("wg-clients"),
       .kv_manifest = take("kv-manifest"),
+      .subscribers = take("subscribers"),
       .policy_loss = take(kPolicyLossRecord),
       .election_status = static_cast<RecordStatus>(Reader(records[kElectionStatusRecord]).u8())};
 }

@@ -56,6 +56,7 @@ struct PersistentState {
   ByteVector advertisements{};  // RouteTable
   ByteVector wg_clients{};      // WgClientRegistry
   ByteVector kv_manifest{};     // hubs: swim::metadata::Manifest
+  ByteVector subscribers{};     // hubs: the Ids that ChannelDiscovery waits for
   ByteVector policy_loss{};     // PolicyLoss
   RecordStatus election_status = RecordStatus::kIntact;
 };

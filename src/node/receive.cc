@@ -234,7 +234,9 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kHello: return hello_.handle_hello(now, session, from, body);
     case FrameType::kJoin: return hub_.handle_join(now, session, body);
     case FrameType::kRejected: return hello_.handle_rejected(now, session, body);
-    case FrameType::kGoodbye: return hello_.handle_goodbye(now, session, body);
+    case FrameType::kGoodbye:
+      discovery_.handle_goodbye(now, session, body);
+      return hello_.handle_goodbye(now, session, body);
     case FrameType::kPing:
       if (const auto ping = wire::parse_ping(body)) {
         // Strip an MTU probe's padding so that the reply always fits.
@@ -370,6 +372,9 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kSnapshotRequest: return hub_.handle_snapshot_request(session);
     case ControlType::kRevocations: return revocations_.handle_revocations(now, session, body);
     case ControlType::kDnsSettings: return dns_.handle_settings(now, session, body);
+    case ControlType::kChannelList: return discovery_.handle_list(now, session, body);
+    case ControlType::kChannelSync: return discovery_.handle_sync(session, body);
+    case ControlType::kChannelSynced: return discovery_.handle_synced(now, session, body);
     case ControlType::kLinksRequest: return link_map_.handle_request(now, session);
     case ControlType::kLinks: return link_map_.handle_response(session, body);
     case ControlType::kRouteAdvertisement: return routes_.handle_advertisement(now, session, body);

@@ -102,10 +102,18 @@ class ChannelDirectory {
     Id id;
     bool is_suspect = false;
   };
-  /// Replaces this node's list. Returns false if it must be tried again later.
+  enum class Coverage {
+    kUnknown,  ///< Never complete since this node started, or known to lack a subscriber.
+    kStale,    ///< The hubs are unreachable, so changes are missed.
+    kCurrent,  ///< listeners() includes every established subscriber.
+  };
+  /// Replaces this node's list, in which a trailing `*` marks a prefix pattern. Returns false if it
+  /// must be tried again later.
   virtual bool advertise(Instant now, const std::vector<KcpStreamKey>& channels) = 0;
-  /// Returns the other members that advertise `channel` and have neither failed nor left.
+  /// Returns the other nodes that advertise `channel` or a matching pattern, unless they have left
+  /// or have long been unreachable. All of them are in the Directory.
   virtual std::vector<Listener> listeners(const KcpStreamKey& channel) const = 0;
+  virtual Coverage coverage(Instant now) const = 0;
 
  protected:
   ~ChannelDirectory() = default;

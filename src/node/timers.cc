@@ -33,6 +33,7 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
     state_.sessions.mark_idle(*next);
     session = find(*next);
     if (!session) continue;
+    discovery_.pump(*session);  // after the peer table; may wake the session again
     relay_shaper_.on_idle(now, *session);
     schedule_session(now, *session);
   }
@@ -76,6 +77,7 @@ void Node::handle_timeout(Instant now) {
   hub_.handle_timeout(now);
   access_.handle_timeout(now);
   dns_.handle_timeout(now);
+  discovery_.handle_timeout(now);
   messaging_.handle_timeout(now);
   cluster_.handle_timeout(now);
   hub_client_.refresh_stun_servers(now);
@@ -123,6 +125,7 @@ std::optional<Instant> Node::next_timeout() const {
                            routes_.next_timeout(),
                            relay_shaper_.next_timeout(),
                            dns_.next_timeout(),
+                           discovery_.next_timeout(),
                            port_searches_.next_timeout(),
                            relay_server_.next_timeout(),
                            peer_relays_.next_timeout(),

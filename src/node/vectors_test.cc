@@ -13,6 +13,7 @@
 #include "proto/recovery/ack_frame.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/tunnel_arq/fec_codec.h"
+#include "proto/wire/channel_list.h"
 #include "proto/wire/dns_settings.h"
 #include "proto/wire/hub_records.h"
 #include "proto/wire/link_map.h"
@@ -127,6 +128,14 @@ TEST(BodyVectors, RoutesAndDns) {
   dns.settings.split["corp.example"] = {{kExampleHost, 53}};
   dns.sign_with(network_secret());
   expect_vector("DNS_SETTINGS", parse_dns_settings, dns);
+}
+
+TEST(BodyVectors, Discovery) {
+  const ByteVector set = make_channel_set(
+      {{KcpStreamOpen::Kind::kMessages, "tele.*"}, {KcpStreamOpen::Kind::kRequests, "time"}});
+  expect_vector("CHANNEL_LIST", parse_channel_list, {node_id(), {}, set});
+  expect_vector("CHANNEL_SYNC", parse_channel_sync, {1});
+  expect_vector("CHANNEL_SYNCED", parse_channel_synced, {1, true});
 }
 
 TEST(BodyVectors, Election) {

@@ -1,5 +1,6 @@
 #include "base/assert.h"
 #include "proto/wire/acknowledgement.h"
+#include "proto/wire/channel_list.h"
 #include "proto/wire/hub_list.h"
 #include "proto/wire/hub_records.h"
 #include "proto/wire/kcp_stream.h"
@@ -68,6 +69,12 @@ void check_records(ConstBytes body) {
   }
 }
 
+void check_channel_list(ConstBytes body) {
+  const auto list = parse_channel_list(body);
+  check(list, body);
+  if (list) (void)ChannelMatcher({KcpStreamOpen::Kind::kMessages, "tele.cpu"}).matches(list->set);
+}
+
 void dispatch(ControlType type, ConstBytes body) {
   switch (type) {
     case ControlType::kPolicyCheck: return;  // compared, not parsed
@@ -96,6 +103,9 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kStreamReset: return check(parse_stream_reset(body), body);
     case ControlType::kLinksRequest: return check(parse_links_request(body), body);
     case ControlType::kRouteAdvertisement: return check_route_advertisement(body);
+    case ControlType::kChannelList: return check_channel_list(body);
+    case ControlType::kChannelSync: return check(parse_channel_sync(body), body);
+    case ControlType::kChannelSynced: return check(parse_channel_synced(body), body);
     case ControlType::kLinks: return check(parse_links(body), body);
     case ControlType::kLockRequest: return check(parse_lock_request(body), body);
     case ControlType::kLockResponse: return check(parse_lock_response(body), body);

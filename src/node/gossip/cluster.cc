@@ -123,7 +123,6 @@ void GossipCluster::session_down(const Id& id) {
 
 void GossipCluster::forget(Instant now, const std::string& name) {
   if (gossip_) gossip_->agent().forget(now, name);
-  advertisers_.erase(name);
 }
 
 void GossipCluster::handle_outcome(Instant now, const Session& session,
@@ -244,7 +243,6 @@ void GossipCluster::pump(Instant now) {
     if (Session* session = session_for(now, id)) wake(*session);
   }
   while (auto event = gossip_->poll_event()) {
-    if (track_advertiser(*event)) continue;
     if (std::holds_alternative<swim::LeaveCompleted>(*event)) observer_->cluster_left(now);
     emit(GossipEvent{*std::move(event)});
   }

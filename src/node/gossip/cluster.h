@@ -22,7 +22,7 @@ struct FrameKinds {
   void add(wire::FrameType type);
 };
 
-class GossipCluster final : Component, public ChannelDirectory {
+class GossipCluster final : Component {
  public:
   GossipCluster(const NodeContext& node, const LocalIdentity& identity, const TrustStore& trust)
       : Component(node),
@@ -53,11 +53,6 @@ class GossipCluster final : Component, public ChannelDirectory {
   // Leaves the cluster. swim::LeaveCompleted is emitted within 2 s.
   void leave(Instant now);
 
-  // --- ChannelDirectory (channel_directory.cc)
-
-  bool advertise(Instant now, const std::vector<KcpStreamKey>& channels) override;
-  std::vector<Listener> listeners(const KcpStreamKey& channel) const override;
-
   // --- node events
 
   void session_up(Instant now, const Session& session);
@@ -85,8 +80,6 @@ class GossipCluster final : Component, public ChannelDirectory {
 
  private:
   MemberInfo to_public_member(const swim::MemberInfo& member) const;
-  // Returns true if the event was about a channel list.
-  bool track_advertiser(const swim::AgentEvent& event);
   void refresh_targets(Instant now);
   std::vector<Id> dependents(Instant now);
   std::vector<Id> mesh_neighbors(Instant now) const;
@@ -107,8 +100,7 @@ class GossipCluster final : Component, public ChannelDirectory {
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
   std::optional<Instant> changes_due_;
-  std::map<Id, Instant> stranded_;     // when peers that no hub lists last gossiped with us
-  std::set<std::string> advertisers_;  // members with a channel list in the store
+  std::map<Id, Instant> stranded_;  // when peers that no hub lists last gossiped with us
 };
 
 }  // namespace ginnel::node

@@ -95,6 +95,10 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kKeyHolders, From::kMember, To::kHub, "KEY_HOLDERS"},  // signed by network key
     {ControlType::kLockRequest, From::kMember, To::kHub, "LOCK_REQUEST"},
     {ControlType::kLockResponse, From::kMember, To::kAnyNode, "LOCK_RESPONSE"},  // from the Master
+    {ControlType::kChannelList, From::kMember, To::kAnyNode,
+     "CHANNEL_LIST"},  // a peer may only send its own, and only to a hub
+    {ControlType::kChannelSync, From::kMember, To::kHub, "CHANNEL_SYNC"},
+    {ControlType::kChannelSynced, From::kOurHub, To::kAnyNode, "CHANNEL_SYNCED"},
 });
 
 bool satisfies(const SenderRole& sender, From from) {

@@ -60,6 +60,7 @@ struct FakeServices final : NameResolver,
   WgClientList no_clients;
   bool advertise(Instant, const std::vector<KcpStreamKey>&) override { return true; }
   std::vector<Listener> listeners(const KcpStreamKey&) const override { return {}; }
+  Coverage coverage(Instant) const override { return Coverage::kCurrent; }
   void nodes_changed(Instant) override {}
   void registrations_changed(Instant) override {}
   void hubs_changed(Instant) override {}

@@ -14,6 +14,7 @@
 #include "proto/raft/quorum_certificate.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/wire/acknowledgement.h"
+#include "proto/wire/channel_list.h"
 #include "proto/wire/datagram.h"
 #include "proto/wire/dns_settings.h"
 #include "proto/wire/fragment.h"
@@ -274,6 +275,12 @@ class MessageFuzzer {
     to.send(forged_name(params_.attacker, random_identity().id()));
   }
   void dns_settings(Impostor& to) { to.send(wire::SignedDnsSettings{.version = rng_.u64()}); }
+  void channel_list(Impostor& to) {
+    const ByteVector set = wire::make_channel_set({{KcpStreamKind::kMessages, "*"}});
+    to.send(wire::ChannelList{random_identity().id(), {}, set});
+  }
+  void channel_sync(Impostor& to) { to.send(wire::ChannelSync{1}); }
+  void channel_synced(Impostor& to) { to.send(wire::ChannelSynced{1, false}); }
   void policy_check(Impostor& to) { to.send(wire::ControlType::kPolicyCheck, ByteVector(24)); }
   void denied(Impostor& to) { to.send(acl::Denied{}); }
   void key_holders(Impostor& to) {

@@ -3,7 +3,7 @@ ginnel_module(wire
     fragment.cc frame.cc gossip.cc hello.cc hub_list.cc hub_records.cc identity.cc join.cc
     kcp_stream.cc key_binding.cc link_map.cc lock.cc loss_report.cc network_defaults.cc
     network_info.cc network_key.cc ping.cc port_search.cc registration.cc renewal.cc resync.cc
-    revocation.cc
+    revocation.cc channel_list.cc
     route_advertisement.cc shared_secret.cc signing.cc succession.cc table.cc token.cc
   DEPS ginnel_base ginnel_crypto
   TESTS certificate_test.cc chain_test.cc datagram_test.cc fragment_test.cc frame_test.cc
