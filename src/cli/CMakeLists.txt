@@ -25,15 +25,16 @@ endblock()
 ginnel_module(version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 
 ginnel_module(cli COLD
-  SOURCES allow_list.cc background.cc bugreport.cc command.cc completion.cc daemon.cc document.cc
+  SOURCES allow_list.cc attachment.cc background.cc bugreport.cc command.cc completion.cc daemon.cc document.cc
     filter.cc help.cc help_config.cc help_errors.cc help_topics.cc humanize.cc input.cc known_peers.cc
-    lock_guard.cc lock_holder.cc no_daemon.cc other_networks.cc parse.cc progress.cc qr_code.cc render.cc
-    render_bench.cc render_host.cc run.cc standard_streams.cc table.cc tag_args.cc tar.cc
+    lock_guard.cc lock_holder.cc message_writer.cc no_daemon.cc other_networks.cc parse.cc progress.cc
+    qr_code.cc render.cc render_bench.cc render_host.cc reply_jobs.cc
+    run.cc standard_streams.cc table.cc tag_args.cc tar.cc
     commands/acl.cc commands/admin.cc commands/backup.cc commands/bench.cc commands/cluster.cc
     commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc commands/dns.cc
     commands/files.cc commands/forward.cc commands/gossip.cc commands/hub_moved.cc commands/key.cc
     commands/lock.cc commands/map.cc commands/master.cc commands/messaging.cc commands/metadata.cc
-    commands/node_attributes.cc
+    commands/node_attributes.cc commands/pubsub.cc
     commands/nodes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
     top/top_view.cc commands/ip.cc commands/nc.cc

@@ -97,6 +97,7 @@ Command bench_command();              // in connectivity_commands()
 std::vector<Command> dns_commands();  // in connectivity_commands()
 std::vector<Command> diagnostic_commands();
 std::vector<Command> messaging_commands();
+std::vector<Command> pubsub_commands();
 std::vector<Command> request_commands();
 std::vector<Command> forward_commands();
 std::vector<Command> file_commands();

@@ -244,6 +244,7 @@ TEST_F(CommandTest, ExitsWith3WithoutDaemon) {
                                                        {"why", "bob"},
                                                        {"msg", "bob", "x"},
                                                        {"sub"},
+                                                       {"pub", "c", "x"},
                                                        {"req", "bob", "c", "x"},
                                                        {"reply", "c", "--", "cat"},
                                                        {"revoke", "bob"},
@@ -259,28 +260,7 @@ TEST_F(CommandTest, ExitsWith3WithoutDaemon) {
     EXPECT_EQ(result.out, "") << args[0];
   }
 }
-TEST_F(CommandTest, ReqPrintsRawReply) {
-  respond_with(R"({"v":1,"from":{"id":"C1","name":"bob"},"data_b64":"/wAK"})");
-  const RunResult result = ginnel({"req", "bob", "sum", "-"}, "1 2\n");
-  EXPECT_EQ(result.exit, 0);
-  EXPECT_EQ(result.out, std::string("\xff\0\n", 3));
-  EXPECT_EQ(request_log(),
-            "POST /v1/req "
-            R"({"peer":"bob","channel":"sum","timeout":10.0,"data":"1 2\n"})"
-            "\n");
-}
-
 TEST_F(CommandTest, SuggestsCorrectArgumentOrder) {
-  serve([](const local_api::Request& r, const local_api::Responder& responder) {
-    if (r.target == "/v1/peers") return responder.ok(R"({"v":1,"peers":[{"name":"bob"}]})");
-    const Error unknown{Errc::kUnknownPeer, "no peer named hello", ""};
-    if (r.target != "/v1/msg")
-      return responder.respond(local_api::http_status(unknown.code),
-                               local_api::error_document(unknown));
-    responder.ok(R"({"v":1,"failed":[{"peer":"hello","code":"E_UNKNOWN_PEER","text":"unknown"}]})");
-  });
-  EXPECT_THAT(ginnel({"msg", "hello", "bob"}).err, HasSubstr("ginnel msg bob hello\n"));
-  EXPECT_THAT(ginnel({"req", "sum", "bob", "1 2"}).err, HasSubstr("ginnel req bob sum …\n"));
   EXPECT_THAT(ginnel({"forward", "bob:80", "8080"}).err, HasSubstr("forward 8080 bob:80\n"));
 }
 
@@ -297,37 +277,6 @@ TEST_F(CommandTest, PositionalTokenSuggestsFlag) {
   const std::string file = (dir_ / "token").string();
   EXPECT_THAT(run_without_dir({"join", file}).err, HasSubstr("ginnel join --token-file " + file));
   EXPECT_THAT(run_without_dir({"join", "ginnel1-x"}).err, HasSubstr("save it to a file"));
-}
-
-TEST_F(CommandTest, ReqFailsWithoutOutputIfReplyFails) {
-  fail_with({Errc::kReplyFailed, "the request handler on bob failed", ""});
-  const RunResult result = ginnel({"req", "bob", "sum", "x"});
-  EXPECT_EQ(result.exit, 1);
-  EXPECT_EQ(result.out, "");
-  EXPECT_THAT(result.err, HasSubstr("[E_REPLY_FAILED]"));
-}
-
-TEST_F(CommandTest, ReplyRunsCommandPerRequest) {
-  // End the stream only after both replies, or `reply` would kill its commands.
-  serve([this, requests = std::make_shared<std::optional<local_api::Responder>>(), replies = 0](
-            const local_api::Request& r, const local_api::Responder& responder) mutable {
-    record(r);
-    if (r.target == "/v1/reply") {
-      responder.ok(R"({"v":1})");
-      if (++replies == 2) (*requests)->finish();
-      return;
-    }
-    *requests = responder;
-    responder.write_line(R"({"v":1,"request":7,"from":{"id":"C1","name":"al"},"data":"hi"})");
-    responder.write_line(R"({"v":1,"request":8,"from":{"id":"C1","name":"al"},"data":"no"})");
-  });
-  const RunResult result = ginnel({"reply", "c", "--", "sh", "-c",
-                                   "read x; test \"$x\" = hi || exit 1; echo $GINNEL_FROM_NAME"});
-  EXPECT_EQ(result.exit, 3) << "the daemon exited";
-  EXPECT_THAT(request_log(), StartsWith("POST /v1/replier {\"channel\":\"c\",\"jobs\":8}\n"));
-  EXPECT_THAT(request_log(), HasSubstr(R"({"request":7,"failed":false,"data_b64":"YWwK"})"));
-  EXPECT_THAT(request_log(), HasSubstr(R"({"request":8,"failed":true,"data_b64":""})"));
-  EXPECT_THAT(result.err, HasSubstr("sh: exit 1"));
 }
 
 TEST_F(CommandTest, UsageErrorsExitWith2) {
@@ -522,21 +471,6 @@ TEST_F(CommandTest, NodesShowsEnrollmentDetails) {
       "role=db,a=b\n");
 }
 
-TEST_F(CommandTest, MsgSendsOneMessage) {
-  respond_with(R"({"v":1,"failed":[]})");
-  const RunResult result = ginnel({"msg", "bob", "hi", "--channel", "c", "--ack"});
-  EXPECT_EQ(result.exit, 0);
-  EXPECT_EQ(result.out, "");
-  EXPECT_EQ(request_log(),
-            "GET /v1/kind\n"
-            "POST /v1/msg {\"peers\":[\"bob\"],\"channel\":\"c\",\"ack\":true,"
-            "\"data\":\"hi\"}\n");
-}
-TEST_F(CommandTest, MsgSendsStdinLineByLine) {
-  respond_with(R"({"v":1,"failed":[]})");
-  EXPECT_EQ(ginnel({"msg", "bob", "-"}, "one\n\nthree").exit, 0);
-  EXPECT_THAT(request_log(), testing::ContainsRegex("\"one\".*\n.*\"data\":\"\"}\n.*\"three\""));
-}
 TEST_F(CommandTest, MsgSendsAllOfStdinToGossipAgent) {
   serve([this](const local_api::Request& r, const local_api::Responder& to) {
     if (r.target == "/v1/kind") return to.ok(R"({"v":1,"kind":"gossip"})");
@@ -567,21 +501,9 @@ TEST_F(CommandTest, FailsIfOutputCannotBeWritten) {
   EXPECT_EQ(run_with_write_error({"version"}, EPIPE), "141 ") << "a broken pipe is silent";
   EXPECT_THAT(run_with_write_error({"key", "new"}, EPIPE), HasSubstr("the secret was discarded"));
 }
-TEST_F(CommandTest, EscapesUntrustedTextOnlyOnTerminal) {
-  const std::string line =
-      R"({"v":1,"from":{"name":"bob"},"channel":"c","data":"\u001b[2Jgone\nbob c forged"})";
-  serve([&](const local_api::Request&, const local_api::Responder& to) {
-    to.write_line(line);
-    to.finish();
-  });
-  EXPECT_EQ(ginnel({"sub"}).out, "bob c \x1b[2Jgone\nbob c forged\n");
-  terminal_ = true;
-  EXPECT_EQ(ginnel({"sub"}).out, "bob c \\u001b[2Jgone\\nbob c forged\n");
-  EXPECT_EQ(ginnel({"sub", "--json"}).out, line + "\n");
-}
 TEST_F(CommandTest, MsgToMultiplePeersListsFailures) {
   respond_with(
-      R"({"v":1,"failed":[{"peer":"eve","code":"E_UNKNOWN_PEER","text":"no such peer"}]})");
+      R"({"kind":"gossip","failed":[{"peer":"eve","code":"E_UNKNOWN_PEER","text":"no such peer"}]})");
   const RunResult result = ginnel({"msg", "bob", "eve", "hi"});
   EXPECT_EQ(result.exit, 6);
   EXPECT_EQ(result.out, "eve E_UNKNOWN_PEER no such peer\n");
@@ -592,26 +514,16 @@ TEST_F(CommandTest, MsgToMultiplePeersListsFailures) {
 }
 TEST_F(CommandTest, MsgToSinglePeerReturnsError) {
   respond_with(
-      R"({"v":1,"failed":[{"peer":"eve","code":"E_UNKNOWN_PEER","text":"no such peer"}]})");
+      R"({"kind":"gossip","failed":[{"peer":"eve","code":"E_UNKNOWN_PEER","text":"no such peer"}]})");
   const RunResult result = ginnel({"msg", "eve", "hi"});
   EXPECT_EQ(result.exit, 5);
   EXPECT_THAT(result.err, StartsWith("ginnel: msg eve: no such peer [E_UNKNOWN_PEER]\n"));
-}
-TEST_F(CommandTest, SubExitsAfterNMessages) {
-  serve(lines({R"({"v":1,"from":{"id":"C1","name":"bob"},"channel":"c","data":"hi"})",
-               R"({"v":1,"from":{"id":"C2","name":""},"channel":"c","data_b64":"/wA="})",
-               R"({"v":1,"from":{"id":"C3","name":"x"},"channel":"c","data":"never"})"}));
-  const RunResult result = ginnel({"sub", "c", "-n", "2"});
-  EXPECT_EQ(result.exit, 0);
-  EXPECT_EQ(result.out, std::string("bob c hi\nC2 c \xff\x00\n", 17));
 }
 TEST_F(CommandTest, StreamingCommandsReportDaemonExit) {
   write_enrollment();
   serve(lines({}));
   const std::vector<std::vector<std::string>> endless = {
-      {"events", "-f"},     {"log", "-f"},   {"sub"},
-      {"sub", "-n", "2"},   {"kv", "watch"}, {"reply", "c", "--", "cat"},
-      {"master", "--watch"}};
+      {"events", "-f"}, {"log", "-f"}, {"kv", "watch"}, {"master", "--watch"}};
   for (const auto& args : endless) {
     const RunResult result = ginnel(args);
     EXPECT_EQ(result.exit, 3) << args[0];

@@ -14,23 +14,25 @@ Result<local_api::Client, Error> connect(const Context& context, const Arguments
   auto client = local_api::Client::connect(control_socket_path(context, arguments));
   if (!client) return client;
   client->set_interrupt_fd(context.interrupt_fd);
-  client->on_missed([&](std::size_t lines) {
-    if (arguments.json) {
-      context.out << local_api::missed_document(lines) << "\n" << std::flush;
-    } else {
-      context.err << "ginnel: " << arguments.command << ": " << lines
-                  << " lines were dropped because this command fell behind\n"
-                  << std::flush;
-    }
-  });
-  // With --json, print no progress notes, because scripts expect a single document.
+  client->on_missed([&](std::size_t lines) { print_missed(context, arguments, lines); });
   if (arguments.json) return client;
   client->on_note([&, last_note = std::string()](std::string_view note) mutable {
-    if (std::exchange(last_note, note) == note) return;
-    context.err << "ginnel: " << arguments.command << ": " << ginnel::printable(note) << "\n"
-                << std::flush;
+    if (std::exchange(last_note, note) != note) print_note(context, arguments, note);
   });
   return client;
+}
+
+Error daemon_exited_error() { return {Errc::kNotRunning, "the daemon exited", "ginnel up"}; }
+
+void print_note(const Context& context, const Arguments& arguments, std::string_view note) {
+  if (arguments.json) return;
+  context.err << "ginnel: " + arguments.command + ": " + printable(note) + "\n" << std::flush;
+}
+
+void print_missed(const Context& context, const Arguments& arguments, std::size_t lines) {
+  if (arguments.json) context.out << local_api::missed_document(lines) << "\n" << std::flush;
+  print_note(context, arguments,
+             std::to_string(lines) + " lines were dropped because this command fell behind");
 }
 
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
@@ -58,7 +60,7 @@ Result<void, Error> follow(local_api::Client& client, const local_api::HttpReque
   bool keep_going = true;
   auto done =
       client.stream(query, [&](std::string_view line) { return keep_going = on_line(line); });
-  if (done && keep_going) return Fail(Error{Errc::kNotRunning, "the daemon exited", "ginnel up"});
+  if (done && keep_going) return Fail(daemon_exited_error());
   return done;
 }
 
@@ -144,6 +146,15 @@ Result<std::optional<double>, Error> seconds_flag(const Arguments& arguments, st
   return Fail(Error{Errc::kUsage,
                     std::string(flag) + " " + text + ": must be seconds or a duration such as 10s",
                     "ginnel " + std::string(command) + " --help"});
+}
+
+Result<std::optional<Nanoseconds>, Error> timeout_flag(const Arguments& arguments) {
+  using Seconds = std::chrono::duration<double>;
+  const auto seconds = seconds_flag(arguments, "--timeout", arguments.command);
+  if (!seconds) return Fail(seconds.error());
+  if (!*seconds) return std::optional<Nanoseconds>();
+  const Seconds capped = std::min<Seconds>(Seconds(**seconds), std::chrono::years(1));
+  return std::optional(std::chrono::duration_cast<Nanoseconds>(capped));
 }
 
 Result<std::optional<std::int64_t>, Error> integer_flag(const Arguments& arguments,

@@ -15,6 +15,12 @@ namespace ginnel::cli {
 // kPermission.
 Result<local_api::Client, Error> connect(const Context& context, const Arguments& arguments);
 
+Error daemon_exited_error();
+// Explains a wait on stderr, except with --json, where scripts expect a single document.
+void print_note(const Context& context, const Arguments& arguments, std::string_view note);
+// Reports a gap in the output of a streaming command.
+void print_missed(const Context& context, const Arguments& arguments, std::size_t lines);
+
 // Connects, sends one request and returns the response body.
 Result<std::string, Error> call_daemon(const Context& context, const Arguments& arguments,
                                        const local_api::HttpRequest& query);
@@ -83,6 +89,8 @@ Style style_of(const Context& context);
 // Parses a duration flag ("15", "2m") into seconds. Errors: kUsage.
 Result<std::optional<double>, Error> seconds_flag(const Arguments& arguments, std::string_view flag,
                                                   std::string_view command);
+// Parses --timeout, and caps it at a year. Errors: kUsage.
+Result<std::optional<Nanoseconds>, Error> timeout_flag(const Arguments& arguments);
 // Inclusive range for integer_flag(), which fails with kUsage outside it.
 struct Bounds {
   std::int64_t low = 0;

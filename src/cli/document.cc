@@ -11,6 +11,12 @@ std::string data_text(const Json& json) {
   return std::string(as_string_view(get_data(json).value_or(ByteVector())));
 }
 
+Json message_document(const Message& message) {
+  Json out = {{"v", 1}, {"from", {{"id", message.from().text()}, {"name", message.from_name()}}}};
+  put_data(out, message.data());
+  return out;
+}
+
 std::string warning_lines(const Json& json, const std::string& prefix) {
   std::string out;
   for (const std::string& text : strings_at(json, "warnings"))

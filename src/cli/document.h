@@ -1,5 +1,7 @@
 // JSON helpers for the CLI. Objects preserve key order.
 #pragma once
+#include <ginnel/message.h>
+
 #include <string>
 #include <string_view>
 
@@ -14,6 +16,8 @@ Json parse_document(std::string_view text);
 inline std::string dump(const Json& json) { return dump_compact(json); }
 // The document's payload as a string, or empty if it has none.
 std::string data_text(const Json& json);
+// The sender and payload of a message or reply.
+Json message_document(const Message& message);
 // One line, starting with `prefix`, for each string in the document's `warnings`.
 std::string warning_lines(const Json& json, const std::string& prefix);
 

@@ -30,6 +30,13 @@ TEST_F(FilterTest, NonzeroExitFails) {
   EXPECT_EQ(Filter({"/nonexistent/program"}, {}).run("").error().code, Errc::kFile);
 }
 
+TEST_F(FilterTest, KeepsExitStatusAndEndOfStandardError) {
+  Filter filter({"sh", "-c", "exec >&-; printf %2000s why >&2; exit 3"}, {});
+  EXPECT_FALSE(filter.run(""));
+  EXPECT_EQ(filter.exit_status(), 3);
+  EXPECT_EQ(filter.error_output(), std::string(Filter::kErrorOutputMax - 3, ' ') + "why");
+}
+
 TEST_F(FilterTest, ToleratesUnreadInput) {
   EXPECT_EQ(Filter({"echo", "done"}, {}).run(std::string(3'000'000, 'x')).value(), "done\n");
 }

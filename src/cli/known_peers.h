@@ -4,7 +4,6 @@
 
 #include "cli/command.h"
 #include "cli/document.h"
-#include "runtime/local_api/client.h"
 
 namespace ginnel::cli {
 
@@ -14,6 +13,20 @@ const Json* find_peer(const Json& document, std::string_view name);
 std::vector<const Json*> find_peers(const Json& document, std::string_view name);
 
 // Returns false if the daemon does not respond.
-bool is_known_peer(local_api::Client& client, std::string_view name);
+bool is_known_peer(const Context& context, const Arguments& arguments, std::string_view name);
+
+// What the daemon knows about a PEER argument.
+struct Resolution {
+  Result<Id, Error> id;
+  Nanoseconds timeout;      // how long an unknown name is worth waiting for
+  std::string wait_reason;  // why a call cannot succeed yet, or empty
+};
+// Errors: those of call_daemon().
+Result<Resolution, Error> resolve_peer(const Context& context, const Arguments& arguments,
+                                       std::string_view name);
+// Prints the reason, if there is one, why a call may take up to `timeout`.
+void print_wait_reason(const Context& context, const Arguments& arguments,
+                       const Resolution& resolution, Nanoseconds timeout);
+std::string no_listener_note(const std::string& peer, const std::string& channel);
 
 }  // namespace ginnel::cli

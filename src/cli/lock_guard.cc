@@ -9,7 +9,7 @@
 #include <fstream>
 #include <thread>
 
-#include "runtime/local_api/client.h"
+#include "io/system_error.h"
 #include "runtime/local_api/error_document.h"
 
 namespace ginnel::cli {
@@ -28,11 +28,9 @@ void rename_to_supervisor() {
 }
 
 // Returns the command's exit code, or writes an error document to `guard`.
-int run_supervisor(const LockJob& job, const io::Fd& connection, const io::Fd& guard) {
+int run_supervisor(const LockJob& job, const io::Fd& escrow, const io::Fd& guard) {
   rename_to_supervisor();
-  const Outcome outcome = LockHolder::run(job, {.daemon = connection.get(), .guard = guard.get()});
-  // Ends the renewals even if the guard is stopped and keeps its descriptor.
-  ::shutdown(connection.get(), SHUT_RDWR);
+  const Outcome outcome = LockHolder::run(job, {.escrow = escrow.get(), .guard = guard.get()});
   if (outcome) return *outcome;
   const std::string document = local_api::error_document(outcome.error());
   [[maybe_unused]] const ssize_t written = ::write(guard.get(), document.data(), document.size());
@@ -66,8 +64,11 @@ void kill_orphans(const io::Subreaper& reaper) {
 }  // namespace
 
 Outcome run_under_lock(const LockJob& job) {
-  const auto connection = local_api::connect_to_daemon(job.socket, SOCK_STREAM);
-  if (!connection) return Fail(connection.error());
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0, ends) != 0)
+    return Fail(io::system_error(errno, Errc::kInternal, "create a socket pair"));
+  const io::Fd escrow(ends[0]);
+  const io::Fd unread_end(ends[1]);
   const auto reaper = io::Subreaper::become();
   if (!reaper) return Fail(reaper.error());
   sigset_t signals;
@@ -76,7 +77,7 @@ Outcome run_under_lock(const LockJob& job) {
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 
   auto supervisor =
-      io::ChildProcess::fork([&](io::Fd guard) { return run_supervisor(job, *connection, guard); });
+      io::ChildProcess::fork([&](io::Fd guard) { return run_supervisor(job, escrow, guard); });
   if (!supervisor) return Fail(supervisor.error());
   const io::ExitStatus status = await_supervisor(*supervisor, *reaper, signals);
   if (status.signal != 0) {

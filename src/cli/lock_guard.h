@@ -11,7 +11,7 @@
 namespace ginnel::cli {
 
 /// Starts the supervisor, forwards signals to it and returns its result. The caller must be
-/// single-threaded. Errors: those of LockHolder::run, kNotRunning, kPermission.
+/// single-threaded. Errors: those of LockHolder::run.
 Outcome run_under_lock(const LockJob& job);
 
 }  // namespace ginnel::cli

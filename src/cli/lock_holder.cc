@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include <array>
+#include <cstring>
 
+#include "api/daemon_client/daemon_client.h"
 #include "cli/document.h"
 #include "io/clock.h"
 #include "io/system_error.h"
@@ -13,6 +15,11 @@
 
 namespace ginnel::cli {
 namespace {
+
+// When the reason for a wait is first looked up, and the limit to which the interval doubles.
+constexpr Nanoseconds kLockNoteDelay = 500ms;
+constexpr Nanoseconds kLockNoteIntervalMax = 60s;
+constexpr Nanoseconds kLockStatusTimeout = 1s;
 
 Error lease_lost_error() {
   return {Errc::kNotMaster, "lock lost: the daemon stopped renewing it", "ginnel status"};
@@ -25,7 +32,55 @@ bool is_ignored_hangup(int number) {
          action.sa_handler == SIG_IGN;
 }
 
+// A descriptor in an unread message stays open as long as the receiving socket does. The guard
+// therefore keeps the connection, and with it the lock, even while it is stopped.
+Result<void, Error> share_with_guard(int escrow, const io::Fd& connection) {
+  const int fd = connection.get();
+  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof fd)> control{};
+  msghdr message{};
+  message.msg_control = control.data();
+  message.msg_controllen = control.size();
+  auto* header = reinterpret_cast<cmsghdr*>(control.data());
+  header->cmsg_level = SOL_SOCKET;
+  header->cmsg_type = SCM_RIGHTS;
+  header->cmsg_len = CMSG_LEN(sizeof fd);
+  std::memcpy(CMSG_DATA(header), &fd, sizeof fd);
+  if (::sendmsg(escrow, &message, MSG_NOSIGNAL) >= 0) return {};
+  return Fail(io::system_error(errno, Errc::kInternal, "share the connection to the daemon"));
+}
+
+// Returns an empty string if the reason is unknown.
+std::string lock_wait_reason(const LockJob& job) {
+  auto client = local_api::Client::connect(job.socket);
+  if (!client) return "";
+  client->set_timeout(kLockStatusTimeout);
+  const auto master = client->call({"GET", "/v1/master"});
+  if (!master) return "";
+  if (string_at(parse_document(*master), "state") != "online") return "no Master is elected";
+  const auto response = client->call({"GET", "/v1/locks"});
+  if (!response) return "";
+  const Json document = parse_document(*response);
+  for (const Json& lock : child(document, "locks")) {
+    if (string_at(lock, "name") != job.name) continue;
+    const Json& holder = child(lock, "holder");
+    return holder.is_null() ? "the new Master is still in its grace period"
+                            : string_at(holder, "name") + " holds it";
+  }
+  return "";
+}
+
 }  // namespace
+
+LockHolder::LockHolder(const LockJob& job, Descriptors fds, io::Subreaper reaper,
+                       io::Signals signals, timer_t wakeup,
+                       std::unique_ptr<api::DaemonClient> backend)
+    : job_(job),
+      fds_(fds),
+      reaper_(reaper),
+      signals_(std::move(signals)),
+      wakeup_(wakeup),
+      backend_(*backend),
+      node_(std::move(backend)) {}
 
 Outcome LockHolder::run(const LockJob& job, Descriptors fds) {
   const auto reaper = io::Subreaper::become();
@@ -40,33 +95,81 @@ Outcome LockHolder::run(const LockJob& job, Descriptors fds) {
   if (::timer_create(CLOCK_BOOTTIME, &event, &wakeup) != 0)
     return Fail(io::system_error(errno, Errc::kInternal, "create a timer"));
 
-  LockHolder holder(job, fds, *reaper, *std::move(signals), wakeup);
-  if (auto acquired = holder.acquire(); !acquired) return Fail(acquired.error());
-  Outcome outcome = holder.supervise();
-  if (holder.error_) return Fail(*holder.error_);
-  holder.release();
+  auto backend = api::DaemonClient::attach(job.socket, Loop::kExternal);
+  if (!backend) return Fail(backend.error());
+  LockHolder holder(job, fds, *reaper, *std::move(signals), wakeup, *std::move(backend));
+  const auto acquired = holder.acquire();
+  Outcome outcome = acquired ? holder.supervise() : Fail(acquired.error());
+  if (holder.error_) outcome = Fail(*holder.error_);
+  holder.lock_.reset();
   return outcome;
 }
 
-// A grant that expired while this process was stopped does not count.
 Result<void, Error> LockHolder::acquire() {
-  const std::string request = local_api::format_request({"POST", "/v1/lock", job_.request}, true);
-  (void)::send(fds_.daemon, request.data(), request.size(), MSG_NOSIGNAL);
-  while (valid_until_ <= io::now()) {
+  const Instant start = io::now();
+  Instant explain_at = start + kLockNoteDelay;
+  request_lock(job_.timeout);
+  while (!error_ && !check_lease()) {
+    const Nanoseconds waited = io::now() - start;
+    if (lock_) {  // the grant expired while this process was stopped
+      lock_.reset();
+      request_lock(job_.timeout - waited);
+    } else if (!job_.should_wait && waited > job_.timeout) {  // try_lock() has no timeout
+      error_ = Error{Errc::kTimeout, "lock " + job_.name + " was not granted in time", ""};
+    } else if (explain_at <= io::now()) {
+      explain_wait("waiting for lock ");
+      explain_at = io::now() + std::min(waited, kLockNoteIntervalMax);
+    }
     wait();
     if (fds_.guard < 0) handle_signal(SIGTERM);
-    if (error_) return Fail(*error_);
   }
-  return {};
+  if (!error_) return share_with_guard(fds_.escrow, backend_.duplicate_connection());
+  if (error_->code == Errc::kWouldBlock || error_->code == Errc::kTimeout)
+    explain_wait("cannot acquire lock ");
+  return Fail(*error_);
+}
+
+void LockHolder::request_lock(Nanoseconds timeout) {
+  const auto on_lost = [this](const Error& reason) {
+    if (has_started_)
+      error_ = reason.code == Errc::kNotRunning ? lease_lost_error()
+                                                : Error{Errc::kNotMaster, reason.text, reason.hint};
+  };
+  const auto done = [this](Result<Lock, Error> lock) {
+    if (lock) {
+      lock_ = *std::move(lock);
+    } else {
+      error_ = lock.error();
+    }
+  };
+  if (job_.allow_provisional) {
+    // Node does not offer this, because a public Lock promises a single holder and a fencing token.
+    using Kind = broker::Call::Kind;
+    const Kind kind = job_.should_wait ? Kind::kProvisionalLock : Kind::kProvisionalTryLock;
+    backend_.client().lock({.kind = kind, .channel = job_.name, .timeout = timeout}, done, on_lost);
+  } else if (job_.should_wait) {
+    node_.lock(job_.name, timeout, on_lost, done);
+  } else {
+    node_.try_lock(job_.name, on_lost, done);
+  }
+}
+
+void LockHolder::explain_wait(const std::string& prefix) {
+  const std::string reason = lock_wait_reason(job_);
+  if (!reason.empty() && std::exchange(wait_reason_, reason) != reason)
+    job_.on_note(prefix + job_.name + ": " + reason);
 }
 
 // The command stays in the caller's process group, so the terminal and job control work as usual.
 // The supervisor leaves it, so that a signal to the group cannot kill both it and the guard.
 Outcome LockHolder::supervise() {
   arm_wakeup();
+  const std::uint64_t fence = lock_->fence();
+  const io::Environment environment = {{"GINNEL_LOCK", job_.name},
+                                       {"GINNEL_FENCE", fence == 0 ? "" : std::to_string(fence)}};
   const auto command =
       io::ChildProcess::spawn(job_.command, {.mode = io::ChildProcess::Mode::kForeground,
-                                             .environment = environment_,
+                                             .environment = environment,
                                              .before_exec = [] { ::setsid(); }});
   if (!command) return Fail(command.error());
   has_started_ = true;
@@ -78,15 +181,9 @@ Outcome LockHolder::supervise() {
     if (code || error_ || fds_.guard < 0) end_descendants();
     arm_wakeup();
     wait();
-    if (!error_ && valid_until_ <= io::now()) error_ = lease_lost_error();
+    if (!error_ && !check_lease()) error_ = lease_lost_error();
   }
   return code.value_or(1);
-}
-
-// If the daemon is gone, the lease expires on its own.
-void LockHolder::release() const {
-  auto client = local_api::Client::connect(job_.socket);
-  if (client) (void)client->call({"POST", "/v1/unlock", R"({"lock":)" + lock_id_ + "}"});
 }
 
 // Postpones the timer, so that it fires only if this process is stopped or starved: a SIGSTOP would
@@ -99,43 +196,19 @@ void LockHolder::arm_wakeup() const {
 
 void LockHolder::wait() {
   std::array<pollfd, 3> fds = {
-      {{fds_.guard, 0, 0}, {error_ ? -1 : fds_.daemon, POLLIN, 0}, {signals_.fd(), POLLIN, 0}}};
-  ::poll(fds.data(), fds.size(), has_started_ ? static_cast<int>(kSupervisorTick / 1ms) : -1);
+      {{fds_.guard, 0, 0}, {node_.fd(), POLLIN, 0}, {signals_.fd(), POLLIN, 0}}};
+  ::poll(fds.data(), fds.size(), static_cast<int>(kSupervisorTick / 1ms));
   if (fds[0].revents != 0) fds_.guard = -1;
-  receive();
+  (void)node_.poll();
   while (const auto number = signals_.next()) handle_signal(*number);
 }
 
-// Reads all pending renewals, so that the lease is checked against the latest one.
-void LockHolder::receive() {
-  std::array<char, 4096> bytes;
-  while (!error_) {
-    const ssize_t size = ::recv(fds_.daemon, bytes.data(), bytes.size(), MSG_DONTWAIT);
-    if (size < 0 && errno == EAGAIN) return;
-    if (size <= 0) {
-      error_ = has_started_ ? lease_lost_error()
-                            : Error{Errc::kNotRunning, "the daemon exited", "ginnel up"};
-      return;
-    }
-    reader_.feed({bytes.data(), static_cast<std::size_t>(size)});
-    while (const auto line = reader_.next()) handle_line(*line);
-    for (const std::string& note : reader_.take_notes()) job_.on_note(note);
-    if (reader_.error()) error_ = *reader_.error();
-  }
-}
-
-void LockHolder::handle_line(std::string_view line) {
-  const Json document = parse_document(line);
-  if (string_at(document, "state") != "held") {
-    const Json& error = child(document, "error");
-    error_ = Error{Errc::kNotMaster, string_at(error, "text"), string_at(error, "hint")};
-    return;
-  }
-  valid_until_ = Instant{document.value("until", std::int64_t{0})};
-  lock_id_ = child(document, "lock").dump();
-  const Json& fence = child(document, "fence");
-  environment_ = {{"GINNEL_LOCK", string_at(document, "name")},
-                  {"GINNEL_FENCE", fence.is_null() ? "" : fence.dump()}};
+// Reads the clock first, so that held_at_ never lies beyond the end of the lease.
+bool LockHolder::check_lease() {
+  const Instant now = io::now();
+  if (!lock_ || !lock_->is_held()) return false;
+  held_at_ = now;
+  return true;
 }
 
 void LockHolder::handle_signal(int number) {
@@ -148,7 +221,7 @@ void LockHolder::handle_signal(int number) {
 void LockHolder::end_descendants() {
   const Instant now = io::now();
   const bool is_first = !kill_at_;
-  if (is_first) kill_at_ = std::min(now, valid_until_) + kKillGracePeriod;
+  if (is_first) kill_at_ = held_at_ + kKillGracePeriod;
   if (*kill_at_ <= now) {
     reaper_.signal_descendants(SIGKILL);
   } else if (is_first) {

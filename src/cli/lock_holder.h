@@ -4,6 +4,8 @@
 // When the command exits, the lock is lost or the guard dies, all descendants get SIGTERM and then
 // SIGKILL, before another node can acquire the lock. SIGINT, SIGTERM and SIGHUP are forwarded.
 #pragma once
+#include <ginnel/node.h>
+
 #include <ctime>
 #include <filesystem>
 #include <functional>
@@ -13,7 +15,10 @@
 #include "cli/command.h"
 #include "io/signals.h"
 #include "io/subreaper.h"
-#include "runtime/local_api/http_client.h"
+
+namespace ginnel::api {
+class DaemonClient;
+}
 
 namespace ginnel::cli {
 
@@ -24,7 +29,10 @@ inline constexpr Nanoseconds kSupervisorTick = 100ms;
 
 struct LockJob {
   std::filesystem::path socket;
-  std::string request;  // the body of POST /v1/lock
+  std::string name;
+  bool should_wait = true;
+  bool allow_provisional = false;
+  Nanoseconds timeout{};
   std::vector<std::string> command;
   std::function<void(std::string_view)> on_note;  // receives progress notes while waiting
 };
@@ -32,27 +40,26 @@ struct LockJob {
 class LockHolder {
  public:
   struct Descriptors {
-    int daemon = -1;  // a new connection
+    int escrow = -1;  // a Unix socket whose other end the guard keeps open
     int guard = -1;   // the write end of a pipe that the guard reads
   };
 
   /// Needs a process of its own. Returns the command's exit code. Errors: kWouldBlock, kTimeout,
   /// kNoQuorum, kCancelled, kFile, kInternal (the command was not started), kNotMaster (the lock
-  /// was lost).
+  /// was lost), and those of Node::attach().
   static Outcome run(const LockJob& job, Descriptors fds);
 
  private:
   LockHolder(const LockJob& job, Descriptors fds, io::Subreaper reaper, io::Signals signals,
-             timer_t wakeup)
-      : job_(job), fds_(fds), reaper_(reaper), signals_(std::move(signals)), wakeup_(wakeup) {}
+             timer_t wakeup, std::unique_ptr<api::DaemonClient> backend);
 
   Result<void, Error> acquire();
+  void request_lock(Nanoseconds timeout);
+  void explain_wait(const std::string& prefix);
   Outcome supervise();
-  void release() const;
   void arm_wakeup() const;
   void wait();
-  void receive();
-  void handle_line(std::string_view line);
+  bool check_lease();
   void handle_signal(int number);
   void end_descendants();
 
@@ -61,13 +68,14 @@ class LockHolder {
   const io::Subreaper reaper_;
   io::Signals signals_;
   const timer_t wakeup_;
-  local_api::ResponseReader reader_;
-  std::string lock_id_;  // assigned by the daemon
-  io::Environment environment_;
-  Instant valid_until_;
+  std::string wait_reason_;  // the last one printed
+  Instant held_at_;          // when the lease was last seen to be valid
   bool has_started_ = false;
   std::optional<Error> error_;      // why the lock was not acquired, or was lost
   std::optional<Instant> kill_at_;  // set once SIGTERM has been sent
+  std::optional<Lock> lock_;
+  api::DaemonClient& backend_;  // owned by node_
+  Node node_;                   // last, because closing it runs callbacks
 };
 
 }  // namespace ginnel::cli

@@ -14,11 +14,6 @@ std::optional<std::string> wait_reason(const node::Node& node, Instant now, std:
   return std::string(peer) + " is down";
 }
 
-std::string no_listener_text(const node::AwaitingListener& waiting) {
-  return "no program on " + waiting.peer_text + " is listening on channel " + waiting.channel +
-         " yet; waiting";
-}
-
 std::string waiting_text(const std::string& reason, Nanoseconds remaining) {
   const auto seconds = std::chrono::ceil<std::chrono::seconds>(remaining).count();
   return reason + "; waiting " + std::to_string(seconds) + " s";

@@ -15,7 +15,6 @@ inline constexpr Nanoseconds kWaitNoticeDelay = 1s;
 
 // Returns why a call to `peer` cannot succeed yet (for example "bob is down"), if known.
 std::optional<std::string> wait_reason(const node::Node& node, Instant now, std::string_view peer);
-std::string no_listener_text(const node::AwaitingListener& waiting);
 
 // Formats a note such as "REASON; waiting 10 s".
 std::string waiting_text(const std::string& reason, Nanoseconds remaining);

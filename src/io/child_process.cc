@@ -98,7 +98,8 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
   };
   const bool supervised = options.mode == Mode::kSupervised;
   const bool has_pipes = !supervised && options.mode != Mode::kForeground;
-  ChildPipe exec_error, input, output, barrier;
+  ChildPipe exec_error, input, output, errors, barrier;
+  if (options.on_stderr && !errors.open()) return failure(errno);
   if (options.before_exec && !barrier.open()) return failure(errno);
   if (has_pipes && (!input.open() || !output.open())) return failure(errno);
   if (!exec_error.open()) return failure(errno);
@@ -120,6 +121,7 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
       redirect_stream(STDIN_FILENO, input.reader);
       redirect_stream(STDOUT_FILENO, output.writer);
     }
+    if (errors.writer) redirect_stream(STDERR_FILENO, errors.writer);
     if (options.mode == Mode::kCapture) {
       redirect_stream(STDERR_FILENO, output.writer);
       // Asio does not set FD_CLOEXEC, so a long-lived child would keep our listening ports open.
@@ -139,6 +141,8 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
   }
   if (supervised && child.has_group_) child.start_watchdog();
   child.pidfd_ = Fd(static_cast<int>(::syscall(SYS_pidfd_open, child.pid_, 0)));
+  child.stderr_ = std::move(errors.reader);
+  child.on_stderr_ = options.on_stderr;
   child.input_ = std::move(input.writer);
   child.output_ = std::move(output.reader);
   return child;
@@ -179,15 +183,24 @@ std::optional<std::string> ChildProcess::communicate(std::string_view input,
                                                      std::size_t output_bytes_max) {
   Fd writer = std::move(input_);
   Fd reader = std::move(output_);
+  Fd errors = std::move(stderr_);
   if (writer) ::fcntl(writer.get(), F_SETFL, O_NONBLOCK);
   std::string output;
   std::array<char, 64 << 10> buffer;
-  while (reader) {
+  const auto read_from = [&](Fd& pipe) {
+    const ssize_t size =
+        retry_on_eintr([&] { return ::read(pipe.get(), buffer.data(), buffer.size()); });
+    if (size <= 0) pipe.close();
+    return std::string_view(buffer.data(), size > 0 ? static_cast<std::size_t>(size) : 0);
+  };
+  while (reader || errors) {
     if (input.empty()) writer.close();
     // poll() checks in order, so all output of a child that has exited is visible in the same call.
-    std::array<pollfd, 3> fds = {
-        {{pidfd_.get(), POLLIN, 0}, {writer.get(), POLLOUT, 0}, {reader.get(), POLLIN, 0}}};
-    const auto& [exited, writable, readable] = fds;
+    std::array<pollfd, 4> fds = {{{pidfd_.get(), POLLIN, 0},
+                                  {writer.get(), POLLOUT, 0},
+                                  {reader.get(), POLLIN, 0},
+                                  {errors.get(), POLLIN, 0}}};
+    const auto& [exited, writable, readable, has_errors] = fds;
     if (retry_on_eintr([&] { return ::poll(fds.data(), fds.size(), -1); }) < 0) break;
     if (writable.revents != 0) {
       const ssize_t written = ::write(writer.get(), input.data(), input.size());
@@ -195,13 +208,10 @@ std::optional<std::string> ChildProcess::communicate(std::string_view input,
       // EPIPE is not an error: the child need not read all of its input.
       if (written < 0 && errno != EAGAIN && errno != EINTR) writer.close();
     }
+    if (has_errors.revents != 0) on_stderr_(read_from(errors));
     // A background process that the child started may keep the pipe open.
     if (readable.revents == 0 && exited.revents != 0) break;
-    if (readable.revents == 0) continue;
-    const ssize_t size =
-        retry_on_eintr([&] { return ::read(reader.get(), buffer.data(), buffer.size()); });
-    if (size <= 0) break;
-    output.append(buffer.data(), static_cast<std::size_t>(size));
+    if (readable.revents != 0) output += read_from(reader);
     if (output.size() > output_bytes_max) return std::nullopt;
   }
   return output;

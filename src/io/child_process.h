@@ -53,6 +53,8 @@ class ChildProcess {
     std::function<void()> before_exec{};
     /// A CAP_* number that the child inherits if the caller has it, even as a file capability.
     std::optional<int> capability{};
+    /// With kFilter, receives stderr during communicate(), instead of it being inherited.
+    std::function<void(std::string_view)> on_stderr{};
   };
 
   /// Executes `arguments[0]`, searching PATH, with no signals blocked and SIGPIPE at its default.
@@ -91,6 +93,8 @@ class ChildProcess {
   Fd pidfd_;
   Fd input_;
   Fd output_;
+  Fd stderr_;
+  std::function<void(std::string_view)> on_stderr_;
   pid_t watchdog_ = -1;
   Fd watchdog_pipe_;  // closing it makes the watchdog kill the process group
 };

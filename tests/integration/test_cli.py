@@ -5,7 +5,6 @@ import os
 import re
 import select
 import signal
-import socket
 import subprocess
 import tempfile
 import threading
@@ -13,6 +12,8 @@ import time
 
 import pytest
 
+from support import broker_frames
+from support.local_api_attacks import ApiSockets
 from support.polling import TIMEOUT, wait_for
 
 USER, GROUP = 65534, 54321
@@ -154,15 +155,10 @@ def test_stalled_subscriber_loses_no_messages(alice, bob):
 
 
 def flood(peer, to, channel, count):
-    """Sends datagrams that expand sixfold in JSON, which encodes each byte as \\u0001."""
-    body = json.dumps({"peers": [to] * 20, "channel": channel, "data": "\x01" * 1000, "wait": False,
-                       "datagram": True}).encode()
-    head = f"POST /v1/msg HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n".encode()
-    with socket.socket(socket.AF_UNIX) as control:
-        control.connect(os.path.join(peer.dir, "ginnel.sock"))
+    with broker_frames.upgrade(ApiSockets(peer.dir).open()) as connection:
         for _ in range(count // 20):
-            control.send(head + body)
-            control.recv(65536)
+            connection.sendall(broker_frames.call(broker_frames.DATAGRAM, to, channel, b"x" * 1000) * 20)
+            connection.recv(65536)
 
 
 def test_datagram_flood_does_not_displace_messages(alice, bob):

@@ -307,8 +307,8 @@ def unknown_peer(cli):
 def malformed_requests(cli):
     """The local API rejects malformed requests and keeps serving. Not recorded in the transcript."""
     for path, body in [("invite", '{"hub":"x"}'), ("invite", '{"uses":"x"}'), ("invite", "[]"),
-                       ("ping", '{"peer":"alice","count":"x"}'), ("ping", "{"), ("msg", "{}"),
-                       ("msg", '{"peers":["alice"],"data":"x","ack":7}'), ("nothing", "{}")]:
+                       ("ping", '{"peer":"alice","count":"x"}'), ("ping", "{"), ("hub/moved", "{}"),
+                       ("events", '{"follow":7}'), ("nothing", "{}")]:
         with socket.socket(socket.AF_UNIX) as client:
             client.settimeout(20)
             client.connect(os.path.join(cli.path("hub"), "ginnel.sock"))

@@ -106,6 +106,16 @@ def test_no_descendant_outlives_the_lock(shared_hub, ginnel, workdir):
         assert job.process.wait(TIMEOUT) == status, job.name
 
 
+def test_stopped_guard_keeps_the_lock_without_its_supervisor(shared_hub):
+    job = Job(shared_hub, "orphans")
+    supervisor = job.supervisor()
+    os.kill(job.guard, SIGSTOP)
+    os.kill(supervisor, SIGKILL)
+    successor = shared_hub.call("lock", "--timeout", "12", "orphans", "--", "true")  # longer than the lease
+    os.kill(job.guard, SIGCONT)
+    assert job.process.wait(TIMEOUT) == 9 and "E_TIMEOUT" in successor.stderr
+
+
 def test_ctrl_c_reaches_the_command(shared_hub):
     job = Job(shared_hub, "ctrl-c", True, "trap 'exit 5' INT; echo $PPID > $0; read line < /dev/tty")
     job.supervisor()

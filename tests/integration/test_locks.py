@@ -4,7 +4,9 @@ import os
 import signal
 import subprocess
 
+from support import broker_frames
 from support.daemon import join
+from support.local_api_attacks import ApiSockets, read_response, request
 from support.polling import TIMEOUT, wait_until
 
 # Starts a background child, writes the fencing token and both PIDs to the file $1,
@@ -79,3 +81,17 @@ def test_lock_lifecycle(hub, workdir):
         "losing the daemon terminates the command and its child"
     assert Holder(bob, workdir, "last").fence() > third.fence(), "the lock is released"
     open(os.path.join(workdir, "last.end"), "w", encoding="ascii").close()
+
+
+def test_lock_belongs_to_its_connection(hub, workdir):
+    holder = Holder(hub, workdir, "holder")
+    holder.fence()
+    sockets = ApiSockets(hub.dir)
+    with sockets.open() as http, broker_frames.upgrade(sockets.open()) as attached:
+        for number in [*range(20), *range(1 << 52, (1 << 52) + 20)]:  # the holder's and the broker's numbering
+            http.sendall(request("unlock", {"lock": number}))
+            assert read_response(http).status != 200
+            attached.sendall(broker_frames.unlock(number) + broker_frames.call(broker_frames.SYNC))
+            assert attached.recv(4096)
+    assert "E_WOULD_BLOCK" in hub.call("lock", "--no-wait", "backup", "--", "true").stderr
+    assert holder.finish() == 7

@@ -6,6 +6,8 @@ import signal
 import subprocess
 import time
 
+from support import broker_frames
+from support.local_api_attacks import ApiSockets
 from support.polling import TIMEOUT, wait_for
 
 
@@ -69,6 +71,36 @@ def test_jobs_run_concurrently(alice, bob, workdir):
     assert changes.count(1) == 8, "each request runs exactly once"
 
 
+def test_backlog_does_not_starve_another_requester(shared_hub, alice, bob):
+    """The node with the lower Id sends a new request for each reply, so that 20 are always outstanding."""
+    lower, higher = sorted((alice, bob), key=lambda node: node.status()["self"]["id"])
+    request = broker_frames.call(broker_frames.REQUEST, "hub", "fair", seconds=50)
+    with Replier(shared_hub, "fair", "sleep 0.02", "--jobs", "1"), \
+            broker_frames.upgrade(ApiSockets(lower.dir).open()) as backlog, backlog.makefile("rb") as replies:
+        lower.run("req", "hub", "fair", "")
+        backlog.sendall(request * 20)
+        with subprocess.Popen(higher.command("req", "hub", "fair", "", "--timeout", "20")) as requester:
+            while requester.poll() is None:
+                assert replies.read(int.from_bytes(replies.read(4), "little"))
+                backlog.sendall(request)
+    assert requester.returncode == 0
+
+
+def test_sigterm_fails_no_request(alice, bob, workdir):
+    marker = os.path.join(workdir, "draining")
+    job = f"touch {marker}; while [ -e {marker} ]; do sleep 0.05; done; echo old"
+    with Replier(bob, "drain", job, "--jobs", "1") as old:
+        requesters = [subprocess.Popen(alice.command("req", "bob", "drain", "", "--timeout", "50"), stdout=subprocess.PIPE)
+                      for _ in range(3)]
+        wait_for("the job starts", lambda: os.path.exists(marker))
+        old.process.terminate()
+        with Replier(bob, "drain", "echo new"):
+            wait_for("the waiting requests move", lambda: [process.poll() for process in requesters].count(0) == 2)
+        os.remove(marker)
+        assert old.process.wait(TIMEOUT) == 0
+    assert sorted(process.communicate(timeout=TIMEOUT)[0] for process in requesters) == [b"new\n", b"new\n", b"old\n"]
+
+
 def test_killed_replier_fails_pending_requests(alice, bob, workdir):
     marker = os.path.join(workdir, "started")
     with Replier(bob, "once", f"touch {marker}; sleep 30") as replier:
@@ -87,7 +119,7 @@ def test_losses_are_counted(alice, bob):
         alice.run("req", "bob", "warmup", "x")
     bob.stop(signal.SIGKILL)
     code, _, err = alice.capture("msg", "bob", "into the void")
-    assert code == 0, err
+    assert code == 0 and "unconfirmed" in err, err
     time.sleep(1)
     bob.up(wait_online=True)
     deadline = time.monotonic() + 40

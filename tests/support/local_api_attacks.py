@@ -14,6 +14,7 @@ import socket
 import struct
 import time
 
+from support import broker_frames as frames
 from support.polling import wait_until
 from support.process_stats import ProcessStats
 
@@ -22,13 +23,13 @@ MEDIAN_LATENCY_MAX = 0.05
 LATENCY_MAX = 1.0
 GROWTH_MIB_MAX = 32
 
-ROUTES = ("invite", "revoke", "key/rotate", "wg/export", "msg", "sub", "ping", "events", "log", "wait",
-          "config/reload", "stream", "streams", "req", "replier", "reply", "watch", "tags", "event",
+ROUTES = ("invite", "revoke", "key/rotate", "wg/export", "ping", "events", "log", "wait",
+          "config/reload", "stream", "streams", "watch", "tags", "event",
           "query", "kv/get", "kv/put", "kv/del", "kv/ls", "kv/watch", "meta/publish", "meta/read")
 BODY_MAX = 23 << 20
 KEYS = ("peer", "peers", "channel", "data", "data_b64", "timeout", "ttl", "uses", "tags", "hub", "name",
-        "count", "size", "interval", "until_direct", "follow", "last", "for", "event", "jobs",
-        "request", "failed", "denied", "ack", "wait", "datagram", "set", "del", "via", "public_key",
+        "count", "size", "interval", "until_direct", "follow", "last", "for", "event",
+        "ack", "set", "del", "via", "public_key",
         "endpoint", "key", "own", "node", "expected_version", "prefix", "markers", "nodes", "coalesce")
 
 
@@ -165,11 +166,11 @@ class Attacks:
 
     def attack_nested(self):
         """deeply nested JSON"""
-        return expect(400, self.send(request("msg", b"[" * BODY_MAX)))
+        return expect(400, self.send(request("event", b"[" * BODY_MAX)))
 
     def attack_values(self):
         """a body of a million values"""
-        return expect(400, self.send(request("msg", b'{"peers":[' + b"0," * (1 << 20) + b"0]}")))
+        return expect(400, self.send(request("event", b'{"peers":[' + b"0," * (1 << 20) + b"0]}")))
 
     def attack_endless_header(self):
         """oversized headers"""
@@ -177,8 +178,8 @@ class Attacks:
 
     def attack_endless_body(self):
         """a huge Content-Length, and a chunked body"""
-        return expect(413, self.send(request_head("msg", 1 << 60))) or expect(
-            411, self.send(b"POST /v1/msg HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+        return expect(413, self.send(request_head("event", 1 << 60))) or expect(
+            411, self.send(b"POST /v1/event HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
                            + b"1\r\n \r\n" * 9999))
 
     def attack_no_http(self):
@@ -195,7 +196,7 @@ class Attacks:
         for _ in range(100):
             connections.append(self.sockets.open(0.01))
             try:
-                connections[-1].sendall(request_head("msg", BODY_MAX + 1) + b" " * BODY_MAX)
+                connections[-1].sendall(request_head("event", BODY_MAX + 1) + b" " * BODY_MAX)
             except (TimeoutError, OSError):
                 pass  # the daemon limits concurrent large requests
         close(connections)
@@ -204,14 +205,14 @@ class Attacks:
         """300 unread response streams during 100 MB of messages"""
         connections = [self.sockets.open() for _ in range(300)]
         for number, connection in enumerate(connections):
-            route = ("sub", "events", "log", "watch")[number % 4]
+            route = ("events", "log")[number % 2]
             try:
                 connection.sendall(request(route, {"follow": True, "event": "path"}))
             except OSError:
                 pass  # evicted by a newer connection
-        message = request("msg", {"peers": [self.peer], "wait": False, "data": "x" * 100_000})
-        for _ in range(1000):
-            self.send(message)
+        with frames.upgrade(self.sockets.open()) as sender:
+            for _ in range(1000):
+                sender.sendall(frames.call(frames.ACKED, self.peer, "c", b"x" * 100_000, 1000))
         close(connections)
 
     def attack_pings(self):
@@ -219,10 +220,10 @@ class Attacks:
         body = {"peer": self.peer, "interval": 0, "size": 1000}
         close(self.hold(200, request("ping", body), 1))
 
-    def attack_unearned_acks(self):
-        """a subscriber that acknowledges messages it never received"""
+    def attack_input_during_stream(self):
+        """a client that keeps writing during a streaming response"""
         with self.sockets.open() as connection:
-            connection.sendall(request("sub", {}))
+            connection.sendall(request("events", {"follow": True}))
             try:
                 for _ in range(10000):
                     connection.sendall(b"\n" * 10000)
@@ -239,14 +240,19 @@ class Attacks:
                 pass
             connection.close()
 
+    def attack_vanishing_programs(self):
+        """1000 attached programs that disconnect with calls and subscriptions open"""
+        calls = [frames.call(kind, "nobody", "c", b"x" * 1000, 10**6) for kind in (frames.ACKED, frames.REQUEST)]
+        subscriptions = [frames.subscribe(kind, "c") for kind in (frames.MESSAGES, frames.REQUESTS)]
+        for _ in range(1000):
+            with frames.upgrade(self.sockets.open()) as connection:
+                connection.sendall(b"".join(calls + subscriptions))
+
     def attack_vanishing_clients(self):
         """5000 clients that disconnect without reading the response"""
-        bodies = [("msg", {"peers": ["nobody"], "ack": True, "timeout": 1e9, "data": "x" * 1000}),
-                  ("msg", {"peers": ["nobody"], "timeout": 1e9, "data": "x" * 1000}),
-                  ("req", {"peer": "nobody", "channel": "c", "timeout": 1e9, "data": "x"}),
-                  ("stream", {"peer": "nobody", "channel": "c", "timeout": 1e9}),
+        bodies = [("stream", {"peer": "nobody", "channel": "c", "timeout": 1e9}),
                   ("wait", {"peer": "nobody"}), ("wait", {"for": "members=9999"}),
-                  ("sub", {"channel": "c"}), ("streams", {"channel": "c"}), ("replier", {"channel": "c"}),
+                  ("streams", {"channel": "c"}),
                   ("ping", {"peer": self.peer}), ("watch", {"event": "path"}), ("events", {"follow": True})]
         for number in range(5000):
             with self.sockets.open() as connection:

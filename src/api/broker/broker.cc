@@ -137,9 +137,15 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
     case Kind::kSubscribers:
     case Kind::kResponders: session.sink(list_listeners(call)); break;
     case Kind::kLock:
-    case Kind::kTryLock: {
+    case Kind::kTryLock:
+    case Kind::kProvisionalLock:
+    case Kind::kProvisionalTryLock: {
       if (session.locks.contains(call.call)) return false;
-      node::LockOptions options{.name = call.channel, .try_only = call.kind == Kind::kTryLock};
+      node::LockOptions options{
+          .name = call.channel,
+          .try_only = call.kind == Kind::kTryLock || call.kind == Kind::kProvisionalTryLock,
+          .allow_provisional =
+              call.kind == Kind::kProvisionalLock || call.kind == Kind::kProvisionalTryLock};
       if (!options.try_only) options.timeout = call.timeout;
       session.locks[call.call] = track(session, call);
       core_.locks().acquire(now, session.locks[call.call], std::move(options));

@@ -26,7 +26,6 @@ class Broker {
   // Returns false if the client has violated the protocol.
   bool execute(Instant now, ClientId id, const Command& command);
   void handle(Instant now, const node::Event& event);
-  Distributor& distributor() { return distributor_; }
 
  private:
   struct Session final : Subscriber {

@@ -66,6 +66,8 @@ struct Call {
     kResponders,
     kLock,  // `channel` is its name; Granted is repeated while it is held
     kTryLock,
+    kProvisionalLock,  // also accepts an unfenced grant from a provisional Master
+    kProvisionalTryLock,
     kCount
   };
   std::uint64_t call = 0;

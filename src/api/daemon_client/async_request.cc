@@ -66,10 +66,4 @@ std::optional<std::string> AsyncRequest::next() {
   return text;
 }
 
-void AsyncRequest::ack_line() const {
-  // Ignore send failures. A full socket means that the daemon has stopped reading, and the response
-  // stream will report that error.
-  [[maybe_unused]] const ssize_t sent = ::send(fd(), "\n", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
-}
-
 }  // namespace ginnel::api

@@ -42,8 +42,6 @@ class AsyncRequest {
   const std::optional<Error>& error() const { return error_; }
   // Returns and resets the number of lines dropped before the last one returned by next().
   std::size_t take_missed() { return reader_.take_missed(); }
-  // Acknowledges that the application has handled one line.
-  void ack_line() const;
 
  private:
   explicit AsyncRequest(io::Fd fd) : fd_(std::move(fd)) {}

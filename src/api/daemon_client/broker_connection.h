@@ -17,6 +17,7 @@ class BrokerConnection {
 
   // Connects if necessary, and sends the client's commands.
   void transmit();
+  int fd() const { return socket_ ? socket_->fd() : -1; }
 
  private:
   // How often to reconnect, and to check for calls and leases that a hung daemon has let expire.

@@ -1,5 +1,7 @@
 #include "api/daemon_client/daemon_client.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 
 #include "api/daemon_client/json_codec.h"
@@ -34,6 +36,12 @@ DaemonClient::DaemonClient(std::shared_ptr<Shared> shared, Nanoseconds linger)
   shared_->loop->run([this](ClientLoop::Inner& loop) {
     connection_.emplace(*loop.events, loop.link->socket(), client());
   });
+}
+
+io::Fd DaemonClient::duplicate_connection() {
+  io::Fd out;
+  executor()->call([&] { out = io::Fd(::fcntl(connection_->fd(), F_DUPFD_CLOEXEC, 0)); });
+  return out;
 }
 
 void DaemonClient::disconnect(Nanoseconds) {

@@ -28,6 +28,10 @@ class DaemonClient final : public api::Backend {
                                                              Nanoseconds linger = kDefaultLinger);
   ~DaemonClient() override { close(); }
 
+  // Returns a descriptor that keeps the current connection open, or none if the daemon is gone. It
+  // must not be read or written.
+  io::Fd duplicate_connection();
+
   Id id() const override { return id_; }
   std::string name() const override { return name_; }
 

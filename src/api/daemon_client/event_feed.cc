@@ -32,7 +32,6 @@ void EventFeed::handle_alarm() {
   watch_or_retry(AsyncRequest::send(loop_.link->socket(), query_));
 }
 
-// A line is acknowledged after its handler returns, even if the handler canceled the subscription.
 void EventFeed::receive() {
   const auto stream = stream_;
   stream->receive();
@@ -44,7 +43,6 @@ void EventFeed::receive() {
     loop_.invoke_handler([&] {
       if (document.is_object()) on_line_(document);
     });
-    stream->ack_line();
   }
   if (stream_ != stream || !stream->error()) return;
   if (stream->has_started()) backoff_ = kBackoffInitial;

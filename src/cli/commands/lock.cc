@@ -1,7 +1,6 @@
 // lock, locks.
 #include <sys/stat.h>
 
-#include "base/printable.h"
 #include "cli/daemon.h"
 #include "cli/lock_guard.h"
 #include "cli/table.h"
@@ -12,20 +11,17 @@ namespace {
 constexpr std::size_t kLockArgsMax = 1024;
 
 Outcome run_lock(Context& context, const Arguments& arguments) {
-  const auto timeout = seconds_flag(arguments, "--timeout", "lock");
+  const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
-  Json request = {{"name", arguments.positional[0]}, {"wait", !arguments.has("--no-wait")}};
-  if (arguments.has("--allow-provisional")) request["provisional"] = true;
-  if (*timeout) request["timeout"] = **timeout;
   ::umask(context.file_mask);  // inherited by the command
-  const auto print_note = [&](std::string_view note) {
-    if (arguments.json) return;
-    context.err << "ginnel: lock: " << ginnel::printable(note) << "\n" << std::flush;
-  };
-  return run_under_lock({.socket = control_socket_path(context, arguments),
-                         .request = dump(request),
-                         .command = {arguments.positional.begin() + 1, arguments.positional.end()},
-                         .on_note = print_note});
+  return run_under_lock(
+      {.socket = control_socket_path(context, arguments),
+       .name = arguments.positional[0],
+       .should_wait = !arguments.has("--no-wait"),
+       .allow_provisional = arguments.has("--allow-provisional"),
+       .timeout = timeout->value_or(std::chrono::years(1)),
+       .command = {arguments.positional.begin() + 1, arguments.positional.end()},
+       .on_note = [&](std::string_view note) { print_note(context, arguments, note); }});
 }
 
 std::string render_locks(const Json& document) {

@@ -1,13 +1,17 @@
-// msg, sub.
+// msg.
 #include <ginnel/error.h>
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <string>
 
+#include "base/peer_spec.h"
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
+#include "cli/message_writer.h"
+#include "cli/run.h"
+#include "daemon/wait_reason.h"
+#include "io/clock.h"
 #include "runtime/local_api/error_document.h"
 
 namespace ginnel::cli {
@@ -15,76 +19,224 @@ namespace {
 
 constexpr int kSomeFailed = 6;
 constexpr std::size_t kPeersMax = 1024;
+constexpr Nanoseconds kAckTimeoutDefault = 10s;
+// Without --ack, how long the command waits for the outcome before leaving it to the daemon.
+constexpr Nanoseconds kConfirmationWait = 1s;
 // Extra time for the daemon to report its own timeout.
-constexpr std::chrono::seconds kResponseMargin{5};
+constexpr Nanoseconds kResponseMargin = 5s;
 
-struct Sender {
-  Context& context;
-  const Arguments& arguments;
-  local_api::Client& client;
-  std::vector<std::string> peers;
-  std::optional<double> timeout;  // seconds
-
-  // Returns true if sending succeeded for every peer.
-  Result<bool, Error> send(std::string_view data) const;
-  void print_channel_hint(const Json& failed) const;
-};
-
-Error error_of(const Json& failed, const std::string& peer) {
-  const std::string code = string_at(failed, "code");
-  const Errc known = local_api::errc_from_name(code).value_or(Errc::kInternal);
-  std::string hint = string_at(failed, "hint");
-  if (hint.empty()) hint = known == Errc::kUsage ? "ginnel msg --help" : "ginnel status " + peer;
-  return {known, "msg " + peer + ": " + string_at(failed, "text"), hint};
+std::vector<std::string> recipient_names(const Arguments& arguments) {
+  return {arguments.positional.begin(), arguments.positional.end() - 1};
 }
 
-// Catches `msg bob chat hello` (missing --channel) and `msg bob hello world` (missing quotes).
-void Sender::print_channel_hint(const Json& failed) const {
-  if (peers.empty()) return;  // --all
-  const std::string& last = peers.back();
-  const bool unknown = std::ranges::any_of(failed, [&](const Json& row) {
-    return string_at(row, "peer") == last &&
-           string_at(row, "code") == code_name(Errc::kUnknownPeer);
-  });
-  if (unknown && !arguments.has("--channel"))
-    context.err << "  -> if " << last << " is a channel, use --channel " << last
-                << "; if it is part of the message, quote the whole message\n";
+Error recipient_error(Failed failed) {
+  Error& error = failed.error;
+  error.text = "msg " + failed.peer + ": " + error.text;
+  if (error.hint.empty())
+    error.hint = error.code == Errc::kUsage ? "ginnel msg --help" : "ginnel status " + failed.peer;
+  return error;
 }
 
-Result<bool, Error> Sender::send(std::string_view data) const {
-  const std::string channel = arguments.get("--channel");
-  Json body = {{"peers", peers},
-               {"channel", channel.empty() ? "default" : channel},
-               {"ack", arguments.has("--ack")}};
-  if (timeout) body["timeout"] = *timeout;
-  if (arguments.has("--udp")) body["udp"] = true;
-  if (arguments.has("--all")) body["all"] = true;
-  put_data(body, bytes_of(data));
-  const auto response = client.call({"POST", "/v1/msg", dump(body)});
-  if (!response) return Fail(response.error());
-  const Json document = parse_document(*response);
-  const Json& failed = child(document, "failed");
-  // With a single peer, a failure is the command's error. With several, failures are listed on
-  // stdout.
+// With a single peer, a failure is the command's error. With several, failures are listed on
+// stdout.
+Outcome report_failures(Context& context, const Arguments& arguments,
+                        const std::vector<Failed>& failed, Json document = {{"v", 1}}) {
+  const std::vector<std::string> peers = recipient_names(arguments);
+  const std::string& data = arguments.positional.back();
   if (peers.size() == 1 && !failed.empty()) {
-    Error error = error_of(failed[0], peers[0]);
-    if (error.code == Errc::kUnknownPeer && is_known_peer(client, data))
-      error.hint = "the peer comes first: ginnel msg " + std::string(data) + " " + peers[0];
+    Error error = recipient_error(failed[0]);
+    if (error.code == Errc::kUnknownPeer && is_known_peer(context, arguments, data))
+      error.hint = "the peer comes first: ginnel msg " + data + " " + peers[0];
     return Fail(std::move(error));
   }
-  if (arguments.json) {
-    context.out << sanitize_text(context, *response) << "\n";
-  } else {
-    for (const Json& row : failed) {
-      const std::string text = string_at(row, "peer") + " " + string_at(row, "code") + " " +
-                               string_at(row, "text") + "\n";
-      context.out << sanitize_text(context, text);
-    }
-    print_channel_hint(failed);
+  document["failed"] = Json::array();
+  std::string text;
+  for (const auto& [peer, error] : failed) {
+    document["failed"].push_back(Json(local_api::failed_json(peer, error)));
+    text += peer + " " + std::string(code_name(error.code)) + " " + error.text + "\n";
   }
-  context.out.flush();
-  return failed.empty();
+  context.out << sanitize_text(context, arguments.json ? dump(document) + "\n" : text)
+              << std::flush;
+  // Catches `msg bob chat hello` (missing --channel) and `msg bob hello world` (missing quotes).
+  const bool is_last_unknown =
+      !peers.empty() && std::ranges::any_of(failed, [&](const Failed& row) {
+        return row.peer == peers.back() && row.error.code == Errc::kUnknownPeer;
+      });
+  if (is_last_unknown && !arguments.json && !arguments.has("--channel")) {
+    context.err << "  -> if " << peers.back() << " is a channel, use --channel " << peers.back()
+                << "; if it is part of the message, quote the whole message\n";
+  }
+  return failed.empty() ? 0 : kSomeFailed;
 }
+
+// A gossip member is not a node, so the library cannot attach to it. All of stdin is one message.
+Outcome send_from_member(Context& context, const Arguments& arguments, local_api::Client& client,
+                         std::optional<Nanoseconds> timeout) {
+  std::string data = arguments.positional.back();
+  if (data == "-") data.assign(std::istreambuf_iterator(context.in), {});
+  Json body = {{"peers", recipient_names(arguments)},
+               {"udp", arguments.has("--udp")},
+               {"all", arguments.has("--all")}};
+  put_data(body, bytes_of(data));
+  if (timeout) body["timeout"] = to_seconds(*timeout);
+  const auto response = client.call({"POST", "/v1/msg", dump(body)});
+  if (!response) return Fail(response.error());
+  const auto document = nlohmann::json::parse(*response, nullptr, false);
+  std::vector<Failed> failed;
+  for (const auto& row : child(document, "failed"))
+    failed.push_back({string_at(row, "peer"), local_api::error_from_json(row)});
+  return report_failures(context, arguments, failed);
+}
+
+// Sends the messages of one `msg` command through a node.
+class Sender {
+ public:
+  Sender(Context& context, const Arguments& arguments, Attachment& attachment,
+         std::optional<Nanoseconds> timeout)
+      : context_(context),
+        arguments_(arguments),
+        attachment_(attachment),
+        timeout_(timeout),
+        writer_(context, arguments, attachment, channel_, timeout) {}
+
+  Outcome send_one(std::string_view data) {
+    if (auto sent = send(data); !sent) return Fail(sent.error());
+    if (auto confirmed = await_confirmation(); !confirmed) return Fail(confirmed.error());
+    return report();
+  }
+
+  Outcome send_lines() {
+    int status = 0;
+    for (std::string line; std::getline(context_.in, line);) {
+      if (auto sent = send(line); !sent) return Fail(sent.error());
+      // A pipeline outlasts an outage or restart of its receiver.
+      for (Failed& loss : writer_.take_losses()) {
+        status = kSomeFailed;
+        if (peers_.size() > 1 || loss.error.code == Errc::kDenied) {
+          failed_.push_back(std::move(loss));
+        } else {
+          context_.err << error_text(recipient_error(loss), arguments_.json) << std::flush;
+        }
+      }
+      const Outcome reported = report();
+      if (!reported) return reported;
+      status = std::max(status, *reported);
+    }
+    if (auto confirmed = await_confirmation(); !confirmed) return Fail(confirmed.error());
+    if (failed_.empty() && !is_unconfirmed_) return status;
+    const Outcome reported = report();
+    return reported ? std::max(status, *reported) : reported;
+  }
+
+ private:
+  // Failures that concern one peer go to failed_.
+  Result<void, Error> send(std::string_view data) {
+    if (wants_ack_) return send_acked(data);
+    const Instant start = io::now();
+    for (std::vector<std::string> waiting = peers_; !waiting.empty();) {
+      for (const std::string& peer : std::exchange(waiting, {})) {
+        const auto resolution = resolve(peer);
+        if (!resolution) return Fail(resolution.error());
+        if (resolution->id) {
+          if (auto queued = queue(peer, data); !queued) return queued;
+        } else if (io::now() - start < resolution->timeout) {
+          waiting.push_back(peer);
+        } else {
+          failed_.push_back({peer, resolution->id.error()});
+        }
+      }
+      if (!waiting.empty()) std::this_thread::sleep_for(kWaitSlice);
+    }
+    return {};
+  }
+
+  Result<void, Error> queue(const std::string& peer, std::string_view data) {
+    const auto queued = writer_.write(peer, data);
+    if (queued) return {};
+    failed_.push_back({peer, queued.error()});
+    return attachment_.check();
+  }
+
+  Result<void, Error> send_acked(std::string_view data) {
+    std::vector<std::string> peers;
+    for (const std::string& peer : peers_) {
+      const auto resolution = resolve(peer);
+      if (!resolution) return Fail(resolution.error());
+      if (resolution->id || resolution->id.error().code != Errc::kUsage) {
+        peers.push_back(peer);
+      } else {
+        failed_.push_back({peer, resolution->id.error()});
+      }
+    }
+    auto result = attachment_.node().send_acked(peers, channel_, bytes_of(data),
+                                                timeout_.value_or(kAckTimeoutDefault));
+    if (auto waited = attachment_.await(result, daemon::kWaitNoticeDelay); !waited) return waited;
+    if (!result.is_ready()) note_missing_subscribers();
+    if (auto waited = attachment_.await(result); !waited) return waited;
+    std::ranges::move(result.get(), std::back_inserter(failed_));
+    return failed_.empty() ? Result<void, Error>() : attachment_.check();
+  }
+
+  // Rejects this node itself: the library allows it, but on the command line it means that the user
+  // is on the wrong host. The Master alias is exempt, since the same command may run on every node.
+  Result<Resolution, Error> resolve(const std::string& peer) {
+    const auto known = resolutions_.find(peer);
+    if (known != resolutions_.end() && known->second.id) return known->second;
+    auto out = resolve_peer(context_, arguments_, peer);
+    if (!out) return out;
+    if (out->id && *out->id == attachment_.node().id() && peer != kMasterAlias) {
+      out->id = Fail(Error{Errc::kUsage, peer + " is the local node",
+                           "run `ginnel peers` to list other nodes"});
+    }
+    out->timeout = wants_ack_ ? timeout_.value_or(kAckTimeoutDefault)
+                              : std::min(out->timeout, timeout_.value_or(out->timeout));
+    if (known == resolutions_.end() && (wants_ack_ || !out->id))
+      print_wait_reason(context_, arguments_, *out, out->timeout);
+    resolutions_.insert_or_assign(peer, *out);
+    return out;
+  }
+
+  void note_missing_subscribers() {
+    const auto subscribers = attachment_.node().subscribers(channel_);
+    if (!subscribers) return;
+    for (const auto& [peer, resolution] : resolutions_) {
+      const bool is_online = resolution.id && resolution.wait_reason.empty();
+      if (is_online && std::ranges::count(*subscribers, *resolution.id) == 0)
+        print_note(context_, arguments_, no_listener_note(peer, channel_));
+    }
+  }
+
+  Result<void, Error> await_confirmation() {
+    if (wants_ack_) return {};
+    const auto is_settled = writer_.flush(kConfirmationWait);
+    if (!is_settled) return Fail(is_settled.error());
+    std::ranges::move(writer_.take_losses(), std::back_inserter(failed_));
+    is_unconfirmed_ = !*is_settled;
+    return {};
+  }
+
+  Outcome report() {
+    Json document = {{"v", 1}};
+    if (is_unconfirmed_) {
+      document["unconfirmed"] = true;
+      print_note(context_, arguments_, "queued, but delivery is unconfirmed; --ack waits for it");
+    }
+    return report_failures(context_, arguments_, std::exchange(failed_, {}), std::move(document));
+  }
+
+  Context& context_;
+  const Arguments& arguments_;
+  Attachment& attachment_;
+  const std::optional<Nanoseconds> timeout_;
+  const std::vector<std::string> peers_ = recipient_names(arguments_);
+  const std::string channel_ =
+      arguments_.has("--channel") ? arguments_.get("--channel") : "default";
+  const bool wants_ack_ = arguments_.has("--ack");
+  MessageWriter writer_;
+  std::map<std::string, Resolution> resolutions_;
+  std::vector<Failed> failed_;  // not yet reported
+  bool is_unconfirmed_ = false;
+};
 
 // Rejects flags that apply only to the other kind of daemon.
 Result<void, Error> check_flags(const Arguments& arguments, DaemonKind kind) {
@@ -110,72 +262,19 @@ Outcome run_msg(Context& context, const Arguments& arguments) {
     return Fail(
         Error{Errc::kUsage, "msg --all: cannot be combined with peer names", "ginnel msg --help"});
   }
-  const auto timeout = seconds_flag(arguments, "--timeout", "msg");
+  const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
-  constexpr std::array<std::string_view, 4> kKindSpecificFlags = {"--udp", "--all", "--ack",
-                                                                  "--channel"};
-  const bool has_specific_flag = std::ranges::any_of(
-      kKindSpecificFlags, [&](std::string_view flag) { return arguments.has(flag); });
-  const bool needs_kind = has_specific_flag || arguments.positional.back() == "-";
-  const DaemonKind kind = needs_kind ? daemon_kind(*client) : DaemonKind::kNode;
+  if (*timeout) client->set_timeout(**timeout + kResponseMargin);
+  const DaemonKind kind = daemon_kind(*client);
   if (auto checked = check_flags(arguments, kind); !checked) return Fail(checked.error());
-  Sender sender{context, arguments, *client, arguments.positional, *timeout};
-  const std::string data = sender.peers.back();
-  sender.peers.pop_back();
-  // Without --timeout, the daemon bounds waits for ACKs and unknown peers, but a full send window
-  // blocks indefinitely.
-  if (sender.timeout) {
-    client->set_timeout(std::chrono::duration_cast<std::chrono::nanoseconds>(
-                            std::chrono::duration<double>(*sender.timeout)) +
-                        kResponseMargin);
-  }
-  bool all_sent = true;
-  if (data != "-") {
-    const auto sent = sender.send(data);
-    if (!sent) return Fail(sent.error());
-    all_sent = *sent;
-  } else if (kind == DaemonKind::kGossip) {  // all of stdin is one message
-    const auto sent = sender.send(std::string(std::istreambuf_iterator(context.in), {}));
-    if (!sent) return Fail(sent.error());
-    all_sent = *sent;
-  } else {
-    // One message per line, in order.
-    for (std::string line; std::getline(context.in, line);) {
-      const auto sent = sender.send(line);
-      if (!sent) return Fail(sent.error());
-      all_sent = all_sent && *sent;
-    }
-  }
-  return all_sent ? 0 : kSomeFailed;
-}
-
-std::string message_text(const Json& line) {
-  const Json& from = child(line, "from");
-  const std::string name = string_at(from, "name");
-  return (name.empty() ? string_at(from, "id") : name) + " " + string_at(line, "channel") + " " +
-         data_text(line);
-}
-
-Outcome run_sub(Context& context, const Arguments& arguments) {
-  const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
-  if (!count) return Fail(count.error());
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
-  const Json body = {
-      {"channel", arguments.positional.empty() ? Json() : Json(arguments.positional[0])},
-      {"count", *count ? Json(**count) : Json()}};
-  client->set_output_fd(context.output_fd);
-  std::int64_t remaining = count->value_or(-1);
-  const auto done = follow(*client, {"POST", "/v1/sub", dump(body)}, [&](std::string_view text) {
-    if (!print_line(context, arguments, text, message_text))
-      return false;  // leave it unacknowledged
-    client->ack_line();
-    return --remaining != 0;
-  });
-  if (!done) return Fail(done.error());
-  return 0;
+  if (kind == DaemonKind::kGossip) return send_from_member(context, arguments, *client, *timeout);
+  auto attachment = Attachment::open(context, arguments);
+  if (!attachment) return Fail(attachment.error());
+  Sender sender(context, arguments, *attachment, *timeout);
+  const std::string& data = arguments.positional.back();
+  return data == "-" ? sender.send_lines() : sender.send_one(data);
 }
 
 std::vector<Command> message_commands() {
@@ -198,16 +297,6 @@ std::vector<Command> message_commands() {
        kPeersMax,
        run_msg,
        "--all"},
-      {"sub",
-       "[CHANNEL]",
-       "Print incoming messages, one per line",
-       {"ginnel sub", "ginnel sub log --json", "ginnel sub -n 1"},
-       {{"Subscribe",
-         {{"--number", "N", "exit after N messages", "until interrupted", "", false, 'n'}}}},
-       {1, 3, 4, 130},
-       0,
-       1,
-       run_sub},
   };
 }
 
@@ -215,6 +304,7 @@ std::vector<Command> message_commands() {
 
 std::vector<Command> messaging_commands() {
   std::vector<Command> out = message_commands();
+  std::ranges::move(pubsub_commands(), std::back_inserter(out));
   std::ranges::move(request_commands(), std::back_inserter(out));
   std::ranges::move(forward_commands(), std::back_inserter(out));
   std::ranges::move(file_commands(), std::back_inserter(out));

@@ -3,30 +3,23 @@
 #include <sys/stat.h>
 
 #include <array>
-#include <chrono>
-#include <condition_variable>
-#include <iterator>
-#include <mutex>
-#include <set>
-#include <span>
 #include <string>
-#include <thread>
 
 #include "cli/allow_list.h"
+#include "cli/attachment.h"
 #include "cli/daemon.h"
-#include "cli/filter.h"
 #include "cli/known_peers.h"
-#include "crypto/base64.h"
+#include "cli/reply_jobs.h"
+#include "io/clock.h"
+#include "io/signals.h"
 
 namespace ginnel::cli {
 namespace {
 
-constexpr double kDefaultRequestSeconds = 10;  // seconds
-// Extra time for the daemon to report its own timeout.
-constexpr std::chrono::seconds kReplyMargin{5};
+constexpr Nanoseconds kRequestTimeoutDefault = 10s;
 constexpr std::size_t kRequestBytesMax = std::size_t{16} << 20;
 constexpr std::int64_t kJobsDefault = 8;
-constexpr std::int64_t kJobsMax = 256;  // the daemon's limit
+constexpr std::int64_t kJobsMax = 256;
 constexpr std::size_t kReplyArgsMax = 1024;
 
 Result<std::string, Error> request_data(Context& context, const std::string& arg) {
@@ -42,128 +35,89 @@ Result<std::string, Error> request_data(Context& context, const std::string& arg
   return out;
 }
 
+// The first attempt does not wait for a responder, so that the user learns why the second does.
+Result<Message, Error> send_request(const Context& context, const Arguments& arguments,
+                                    std::string_view data, Nanoseconds timeout) {
+  const std::string& peer = arguments.positional[0];
+  const std::string& channel = arguments.positional[1];
+  auto attachment = Attachment::open(context, arguments);
+  if (!attachment) return Fail(attachment.error());
+  if (const auto resolution = resolve_peer(context, arguments, peer))
+    print_wait_reason(context, arguments, *resolution, timeout);
+  const Instant deadline = io::now() + timeout;
+  const auto attempt = [&](IfUnserved unserved) -> Result<Message, Error> {
+    auto result = attachment->node().request(peer, channel, data, deadline - io::now(), unserved);
+    if (auto waited = attachment->await(result); !waited) return Fail(waited.error());
+    return result.get();
+  };
+  auto reply = attempt(IfUnserved::kFail);
+  if (reply || reply.error().code != Errc::kNotServed || deadline <= io::now()) return reply;
+  print_note(context, arguments, no_listener_note(peer, channel));
+  return attempt(IfUnserved::kWait);
+}
+
 Outcome run_req(Context& context, const Arguments& arguments) {
-  const auto timeout = seconds_flag(arguments, "--timeout", "req");
+  const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
   const auto data = request_data(context, arguments.positional[2]);
   if (!data) return Fail(data.error());
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
-  const double seconds = timeout->value_or(kDefaultRequestSeconds);
-  client->set_timeout(
-      std::chrono::duration_cast<std::chrono::nanoseconds>(std::chrono::duration<double>(seconds)) +
-      kReplyMargin);
-  Json body = {{"peer", arguments.positional[0]},
-               {"channel", arguments.positional[1]},
-               {"timeout", seconds}};
-  put_data(body, bytes_of(*data));
-  const auto response = client->call({"POST", "/v1/req", dump(body)});
-  if (!response) {
-    Error error = response.error();
+  const auto reply =
+      send_request(context, arguments, *data, timeout->value_or(kRequestTimeoutDefault));
+  if (!reply) {
+    Error error = reply.error();
     const std::string& channel = arguments.positional[1];
-    if (error.code == Errc::kUnknownPeer && is_known_peer(*client, channel))
+    if (error.code == Errc::kUnknownPeer && is_known_peer(context, arguments, channel))
       error.hint =
           "the peer comes first: ginnel req " + channel + " " + arguments.positional[0] + " …";
     return Fail(std::move(error));
   }
   // No newline is added, so piped output is byte-exact.
-  const std::string output =
-      arguments.json ? *response + "\n" : data_text(parse_document(*response));
+  const std::string output = arguments.json ? dump(message_document(*reply)) + "\n" : reply->text();
   context.out << sanitize_text(context, output);
   return 0;
 }
 
-// Runs the command for each request on its own thread. The daemon limits concurrency to --jobs.
-class Jobs {
- public:
-  Jobs(Context& context, const Arguments& arguments, std::vector<PeerSpec> allow)
-      : context_(context), arguments_(arguments), allow_(std::move(allow)) {}
-  ~Jobs() {
-    std::unique_lock lock(mutex_);
-    for (Filter* filter : running_) filter->stop();
-    finished_.wait(lock, [&] { return threads_ == 0; });
+// Waits for the running commands, unless a second signal arrives.
+Outcome drain_jobs(ReplyJobs& jobs, Attachment& attachment, io::Signals& signals) {
+  (void)signals.next();
+  while (!jobs.is_drained()) {
+    const auto signaled = attachment.wait({{signals.fd(), POLLIN, 0}}, kWaitSlice);
+    if (!signaled) return Fail(signaled.error());
+    if (*signaled) return Fail(Error{Errc::kCancelled, "interrupted", ""});
   }
-
-  void start(Json request) {
-    {
-      const std::lock_guard lock(mutex_);
-      ++threads_;
-    }
-    std::thread([this, request = std::move(request)] {
-      handle_request(request);
-      const std::lock_guard lock(mutex_);
-      --threads_;
-      finished_.notify_all();
-    }).detach();
-  }
-
- private:
-  void handle_request(const Json& request) {
-    const Json& from = child(request, "from");
-    PeerInfo peer;
-    peer.id = Id::parse(string_at(from, "id")).value_or(Id());
-    peer.name = string_at(from, "name");
-    for (const std::string& id : strings_at(from, "former_ids"))
-      peer.former_ids.push_back(Id::parse(id).value_or(Id()));
-    if (!apps::is_allowed(allow_, peer))
-      return send_reply(
-          {{"request", child(request, "request")}, {"denied", true}, {"data_b64", ""}});
-    Filter filter(
-        {arguments_.positional.begin() + 1, arguments_.positional.end()},
-        {{"GINNEL_FROM_ID", string_at(from, "id")}, {"GINNEL_FROM_NAME", string_at(from, "name")}});
-    {
-      const std::lock_guard lock(mutex_);
-      running_.insert(&filter);
-    }
-    const auto output = filter.run(data_text(request));
-    {
-      const std::lock_guard lock(mutex_);
-      running_.erase(&filter);
-    }
-    if (!output) report_error(output.error());
-    send_reply({{"request", child(request, "request")},
-                {"failed", !output},
-                {"data_b64", output ? crypto::to_base64(std::as_bytes(std::span(*output))) : ""}});
-  }
-  // Needs a new connection, because the main one is streaming requests.
-  void send_reply(const Json& body) {
-    const auto done = call_daemon(context_, arguments_, {"POST", "/v1/reply", dump(body)});
-    // kClosed only means that the requester gave up.
-    if (!done && done.error().code != Errc::kClosed) report_error(done.error());
-  }
-  void report_error(const Error& error) {
-    const std::lock_guard lock(mutex_);
-    context_.err << "ginnel: reply: " << error.text << " [" << code_name(error.code) << "]\n"
-                 << std::flush;
-  }
-
-  Context& context_;
-  const Arguments& arguments_;
-  const std::vector<PeerSpec> allow_;
-  std::mutex mutex_;  // guards the members below, and standard error
-  std::condition_variable finished_;
-  std::size_t threads_ = 0;
-  std::set<Filter*> running_;
-};
+  if (auto flushed = attachment.node().flush(kDefaultLinger); !flushed)
+    return Fail(flushed.error());
+  return 0;
+}
 
 Outcome run_reply(Context& context, const Arguments& arguments) {
-  const auto jobs = integer_flag(arguments, "--jobs", {1, kJobsMax});
-  if (!jobs) return Fail(jobs.error());
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
-  auto allow = allowed_peers(context, arguments);
+  const auto jobs_max = integer_flag(arguments, "--jobs", {1, kJobsMax});
+  if (!jobs_max) return Fail(jobs_max.error());
+  auto attachment = Attachment::open(context, arguments);
+  if (!attachment) return Fail(attachment.error());
+  const auto allow = allowed_peers(context, arguments);
   if (!allow) return Fail(allow.error());
-  const Json body = {{"channel", arguments.positional[0]}, {"jobs", jobs->value_or(kJobsDefault)}};
+  auto signals = io::Signals::block({SIGTERM});
+  if (!signals) return Fail(signals.error());
   ::umask(context.file_mask);  // inherited by the commands
-  Jobs running(context, arguments, *std::move(allow));
-  const auto done =
-      follow(*client, {"POST", "/v1/replier", dump(body)}, [&](std::string_view line) {
-        running.start(parse_document(line));
-        client->ack_line();
-        return true;
-      });
-  if (!done) return Fail(done.error());
-  return 0;
+  Node& node = attachment->node();
+  apps::AllowedIds allowed(*allow, node);
+  ReplyJobs jobs({arguments.positional.begin() + 1, arguments.positional.end()},
+                 static_cast<std::size_t>(jobs_max->value_or(kJobsDefault)), context.err);
+  Subscription requests = node.on_request(arguments.positional[0], [&](const Request& request) {
+    PeerInfo sender;  // may be this node, which is not in the peer list
+    sender.id = request.from();
+    sender.name = request.from_name();
+    if (apps::is_allowed(*allow, sender) || allowed.contains(sender.id))
+      return jobs.handle(request);
+    (void)request.fail(Errc::kDenied);
+  });
+  if (!requests.status()) return Fail(requests.status().error());
+  const auto terminated = attachment->wait({{signals->fd(), POLLIN, 0}});
+  jobs.stop_accepting();
+  requests.cancel();
+  if (!terminated) return Fail(terminated.error());
+  return drain_jobs(jobs, *attachment, *signals);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/daemon.h"
+#include "daemon/wait_reason.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "runtime/local_api/error_document.h"
@@ -19,9 +20,6 @@ ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
       cluster_(members_),
       broker_(daemon.node()),
       attach_(daemon.loop(), broker_),
-      messages_(daemon),
-      subscriptions_(daemon, broker_.distributor()),
-      requests_(daemon),
       streams_(daemon, socket),
       pings_(daemon),
       waits_(daemon),
@@ -63,12 +61,10 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
   // WgClientApi must precede RegistryApi: both handle /v1/revoke.
   if (handled_by(routes_) || handled_by(wg_clients_)) return;
   // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
-  if (handle_builtin(request, body, responder) || handled_by(messages_) ||
-      handled_by(subscriptions_) || handled_by(acl_) || handled_by(requests_) ||
-      handled_by(streams_) || handled_by(pings_) || handled_by(waits_) || handled_by(watch_) ||
-      handled_by(registry_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
-      handled_by(bench_) || handled_by(attach_) || handled_by(dns_) || handled_by(connect_) ||
-      handled_by(cluster_)) {
+  if (handle_builtin(request, body, responder) || handled_by(acl_) || handled_by(streams_) ||
+      handled_by(pings_) || handled_by(waits_) || handled_by(watch_) || handled_by(registry_) ||
+      handled_by(master_) || handled_by(map_) || handled_by(locks_) || handled_by(bench_) ||
+      handled_by(attach_) || handled_by(dns_) || handled_by(connect_) || handled_by(cluster_)) {
     return;
   }
   responder.fail({Errc::kUsage,
@@ -79,11 +75,15 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
 bool ApiRouter::handle_builtin(const local_api::Request& request, const json& body,
                                const Responder& responder) {
   constexpr std::string_view kWhy = "GET /v1/why/";
+  constexpr std::string_view kResolve = "GET /v1/resolve/";
   const std::string call = request.method + " " + request.target;
   if (call == "GET /v1/kind") return responder.ok(R"({"v":1,"kind":"node"})"), true;
   if (call == "GET /v1/status") return status(responder), true;
   if (call == "GET /v1/peers") return peers(responder), true;
   if (call == "GET /v1/hubs") return hubs(responder), true;
+  if (call.starts_with(kResolve)) {
+    return resolve(local_api::percent_decoded(call.substr(kResolve.size())), responder), true;
+  }
   if (call.starts_with(kWhy)) {
     return explain_path(local_api::percent_decoded(call.substr(kWhy.size())), responder), true;
   }
@@ -100,10 +100,8 @@ bool ApiRouter::handle_builtin(const local_api::Request& request, const json& bo
 
 void ApiRouter::handle(const node::Event& event) {
   if (bench_.handle(event) || wg_clients_.handle(event)) return;
-  requests_.handle(event);
   streams_.handle(event);
   watch_.handle(event);
-  messages_.handle(event);
   broker_.handle(io::now(), event);
   pings_.handle(event);
   master_.handle(event);
@@ -135,6 +133,18 @@ void ApiRouter::peers(const Responder& responder) {
 
 void ApiRouter::hubs(const Responder& responder) {
   responder.ok(dump(hubs_response(daemon_.node())));
+}
+
+void ApiRouter::resolve(const std::string& peer, const Responder& responder) {
+  const node::Node& core = daemon_.node();
+  const auto id = core.resolve(peer);
+  json out =
+      id ? json{{"v", 1}, {"id", id->text()}} : json::parse(local_api::error_document(id.error()));
+  if (peer != node::kAnyAlias && !core.is_unresolvable(peer)) {
+    if (!id) out["timeout"] = to_seconds(daemon_.config().network.resolve_timeout);
+    if (const auto reason = wait_reason(core, io::now(), peer)) out["wait_reason"] = *reason;
+  }
+  responder.ok(dump(out));
 }
 
 void ApiRouter::explain_path(const std::string& peer, const Responder& responder) {

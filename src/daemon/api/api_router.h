@@ -11,13 +11,10 @@
 #include "daemon/api/lock_api.h"
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
-#include "daemon/api/message_api.h"
 #include "daemon/api/ping_api.h"
 #include "daemon/api/registry_api.h"
-#include "daemon/api/request_api.h"
 #include "daemon/api/route_api.h"
 #include "daemon/api/stream_api.h"
-#include "daemon/api/subscription_api.h"
 #include "daemon/api/wait_api.h"
 #include "daemon/api/watch_api.h"
 #include "daemon/api/wg_client_api.h"
@@ -52,6 +49,7 @@ class ApiRouter {
   void status(const Responder& responder);
   void peers(const Responder& responder);
   void hubs(const Responder& responder);
+  void resolve(const std::string& peer, const Responder& responder);
   void explain_path(const std::string& peer, const Responder& responder);
   void relocate_hubs(const json& body, const Responder& responder);
   void reload(const Responder& responder);
@@ -68,9 +66,6 @@ class ApiRouter {
   gossip::ClusterApi cluster_;
   broker::Broker broker_;
   AttachApi attach_;
-  MessageApi messages_;
-  SubscriptionApi subscriptions_;
-  RequestApi requests_;
   StreamApi streams_;
   PingApi pings_;
   WaitApi waits_;

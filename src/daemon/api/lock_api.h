@@ -1,4 +1,5 @@
-// Local API endpoints for distributed locks. Event loop thread only.
+// Serves `GET /v1/locks`. Locks are acquired and released through the Broker. Event loop thread
+// only.
 #pragma once
 #include <map>
 #include <nlohmann/json.hpp>
@@ -22,23 +23,11 @@ class LockApi {
  private:
   using json = nlohmann::json;
   using Responder = local_api::Responder;
-  struct Holder {
-    Responder responder;
-    std::string name;
-    bool try_only = false;
-    bool acquired = false;  // the client was notified
-  };
 
-  void lock(const json& body, const Responder& responder);
-  void unlock(const json& body, const Responder& responder);
   void list(const Responder& responder);
-  void handle(const node::LockGranted& granted);
-  void handle(const node::LockWaiting& waiting);
-  void handle(const node::LockEnded& ended);
   void handle(const node::LocksListed& listed);
 
   Daemon& daemon_;
-  std::map<std::uint64_t, Holder> holders_;  // by call ID; bounded by the Master
   std::map<std::uint64_t, Responder> pending_lists_;
 };
 

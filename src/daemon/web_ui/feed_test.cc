@@ -21,9 +21,7 @@ struct Viewer : local_api::Exchange {
   void note(std::string) override {}
   void respond(int, std::string, std::string_view) override {}
   void begin() override {}
-  void drop_line() override {}
   void on_cancelled(std::function<void()>) override {}
-  void on_acked(std::function<void(std::size_t)>) override {}
 
   auto count_status(const std::string& status) const {
     return std::ranges::count(lines, "event: status\ndata: " + status + "\n");

@@ -23,8 +23,6 @@ class Tap final : public local_api::Exchange {
   }
   void note(std::string) override {}
   void begin() override {}
-  void drop_line() override {}
-  void on_acked(std::function<void(std::size_t)>) override {}
 
  private:
   std::optional<local_api::Responder> client_;

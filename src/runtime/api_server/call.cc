@@ -67,8 +67,7 @@ bool Call::try_reserve(std::size_t bytes) {
   const ServerOptions& options = service_->options;
   const std::size_t unread = unread_bytes_ += bytes;
   const std::size_t total_unread = service_->unread_bytes += bytes;
-  const bool within_ack_window = !ack_handler_ || unacked_lines_ < options.stream_lines_max;
-  if (within_ack_window && unread <= options.stream_bytes_max &&
+  if (unread <= options.stream_bytes_max &&
       total_unread + unread <= kTotalStreamBufferFactor * options.stream_bytes_max) {
     return true;
   }
@@ -87,7 +86,7 @@ void Call::post_line(std::string line) {
   post([line = std::move(line)](Connection& c) { c.send_line(line); });
 }
 
-// Sends the number of missed lines. The client does not acknowledge this marker.
+// Sends the number of missed lines.
 void Call::post_missed() {
   std::string line = missed_document(std::exchange(missed_lines_, 0)) + "\n";
   unread_bytes_ += line.size();
@@ -98,9 +97,7 @@ void Call::post_missed() {
 // Reports the number of missed lines once the client has caught up.
 void Call::maybe_report_missed() {
   const std::lock_guard lock(mutex_);
-  const bool within_ack_window =
-      !ack_handler_ || unacked_lines_ <= service_->options.stream_lines_max / 2;
-  const bool caught_up = phase_ == Phase::kStreaming && unread_bytes_ == 0 && within_ack_window;
+  const bool caught_up = phase_ == Phase::kStreaming && unread_bytes_ == 0;
   if (missed_lines_ > 0 && caught_up) post_missed();
 }
 
@@ -113,7 +110,6 @@ bool Call::write_line(std::string line) {
     ++missed_lines_;
     return false;
   }
-  ++unacked_lines_;
   post_line(std::move(line));
   return true;
 }
@@ -126,17 +122,8 @@ bool Call::try_write_line(std::string line) {
   if (!try_reserve(line.size())) return false;
   phase_ = Phase::kStreaming;
   if (missed_lines_ > 0) post_missed();
-  ++unacked_lines_;
   post_line(std::move(line));
   return true;
-}
-
-void Call::drop_line() {
-  {
-    const std::lock_guard lock(mutex_);
-    ++missed_lines_;
-  }
-  maybe_report_missed();  // the client may have read everything already
 }
 
 void Call::finish() {
@@ -158,33 +145,14 @@ void Call::on_cancelled(std::function<void()> handler) {
   handler();
 }
 
-void Call::on_acked(std::function<void(std::size_t)> handler) {
-  const std::lock_guard lock(mutex_);
-  ack_handler_ = std::move(handler);
-}
-
 void Call::cancel() {
   std::function<void()> handler;
   {
     const std::lock_guard lock(mutex_);
     if (cancelled_.exchange(true)) return;
     handler = std::exchange(cancel_handler_, nullptr);
-    ack_handler_ = nullptr;
   }
   if (handler) handler();
-}
-
-bool Call::acknowledge(std::size_t lines) {
-  std::function<void(std::size_t)> handler;
-  {
-    const std::lock_guard lock(mutex_);
-    if (lines > unacked_lines_) return false;
-    unacked_lines_ -= lines;
-    handler = ack_handler_;
-  }
-  if (handler) handler(lines);
-  maybe_report_missed();
-  return true;
 }
 
 }  // namespace ginnel::local_api

@@ -23,16 +23,12 @@ class Call : public Exchange {
   void upgrade(const std::function<void(io::Fd)>& adopt) override;
   bool write_line(std::string line) override;
   bool try_write_line(std::string line) override;
-  void drop_line() override;
   void finish() override;
   bool cancelled() const override { return cancelled_; }
   void on_cancelled(std::function<void()> handler) override;
-  void on_acked(std::function<void(std::size_t)> handler) override;
 
   // Called by the connection on the server thread.
   void cancel();
-  // Returns false if the client acknowledged more lines than it was sent.
-  bool acknowledge(std::size_t lines);
   void on_written(std::size_t bytes);
 
  private:
@@ -51,10 +47,8 @@ class Call : public Exchange {
   std::atomic<std::size_t> unread_bytes_ = 0;  // not yet written to the socket
   std::mutex mutex_;                           // guards the members below; never held in a handler
   Phase phase_ = Phase::kOpen;
-  std::size_t unacked_lines_ = 0;
   std::size_t missed_lines_ = 0;  // dropped because the client is slow
   std::function<void()> cancel_handler_;
-  std::function<void(std::size_t)> ack_handler_;
 };
 
 }  // namespace ginnel::local_api

@@ -149,10 +149,7 @@ void Connection::on_client_bytes(error_code error, std::size_t size) {
   if (error) return close();
   buffer_.commit(size);
   if (phase_ == Phase::kStreaming) {
-    const auto call = call_.lock();
-    if (call && !call->acknowledge(buffer_.size())) return close();
-    buffer_.clear();
-    watch_client();
+    close();
   } else if (phase_ == Phase::kIdle) {
     read_request();
   } else if (!responding_) {
@@ -209,7 +206,7 @@ void Connection::send_note(const std::string& text) {
   push({"HTTP/1.1 102 Processing\r\n" + std::string(kNoteHeader) + ": " + text + "\r\n\r\n"});
 }
 
-// The connection closes after a stream, so incoming bytes are always ACKs, never a new request.
+// The connection closes after a stream, so the client has nothing more to send.
 void Connection::begin_stream() {
   if (phase_ != Phase::kHandling) return;
   phase_ = Phase::kStreaming;

@@ -1,8 +1,8 @@
 // One client connection, served on the server thread.
 //
 //  1. Reads a request (large bodies need a permit) and passes it to the handler with a Call.
-//  2. Keeps reading while the handler runs. EOF cancels the call. During a stream, each byte
-//     from the client acknowledges one line.
+//  2. Keeps reading while the handler runs. EOF cancels the call. So does any input during a
+//  stream.
 //  3. Writes the response and waits for the next request. Closes after a stream, or if the
 //     client pipelines requests.
 //

@@ -18,11 +18,9 @@ class RecordingExchange : public Exchange {
     return true;
   }
   bool try_write_line(std::string line) override { return write_line(std::move(line)); }
-  void drop_line() override {}
   void finish() override { finished = true; }
   bool cancelled() const override { return disconnected; }
   void on_cancelled(std::function<void()> handler) override { cancel = std::move(handler); }
-  void on_acked(std::function<void(std::size_t)>) override {}
 
   std::vector<std::string> lines;
   std::function<void()> cancel;

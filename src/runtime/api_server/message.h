@@ -43,11 +43,9 @@ class Exchange {
   }
   virtual bool write_line(std::string line) = 0;
   virtual bool try_write_line(std::string line) = 0;
-  virtual void drop_line() = 0;
   virtual void finish() = 0;
   virtual bool cancelled() const = 0;
   virtual void on_cancelled(std::function<void()> handler) = 0;
-  virtual void on_acked(std::function<void(std::size_t lines)> handler) = 0;
 };
 
 // Sends one response or a stream of lines. If the last copy is destroyed without responding, the
@@ -81,8 +79,6 @@ class Responder {
   // Like write_line(), but a failure does not count as a missed line: the caller is expected to
   // retry.
   bool try_write_line(std::string line) const { return exchange_->try_write_line(std::move(line)); }
-  // Counts a line as missed, as if write_line() had failed.
-  void drop_line() const { exchange_->drop_line(); }
   // Ends the stream.
   void finish() const { exchange_->finish(); }
 
@@ -91,11 +87,6 @@ class Responder {
   // Calls `handler` once on the server thread, or immediately if already cancelled.
   void on_cancelled(std::function<void()> handler) const {
     exchange_->on_cancelled(std::move(handler));
-  }
-  // Calls `handler` on the server thread when the client acknowledges more lines. `ginnel sub` does
-  // so after printing each one.
-  void on_acked(std::function<void(std::size_t lines)> handler) const {
-    exchange_->on_acked(std::move(handler));
   }
 
  private:

@@ -35,15 +35,12 @@ inline constexpr std::ptrdiff_t kProtectedLongCalls = 32;
 inline constexpr std::size_t kStreamBytesMax = std::size_t{32} << 20;
 // Unread bytes across all streams, as a multiple of kStreamBytesMax.
 inline constexpr std::size_t kTotalStreamBufferFactor = 4;
-// Unacknowledged lines per stream (see Responder::on_acked). Further lines are dropped.
-inline constexpr std::size_t kStreamLinesMax = std::size_t{1} << 18;
 
 struct ServerOptions {
   // Time allowed for the client to send a request or read a response.
   std::chrono::milliseconds io_timeout{15'000};
   std::chrono::milliseconds idle_timeout{60'000};
   std::size_t stream_bytes_max = kStreamBytesMax;
-  std::size_t stream_lines_max = kStreamLinesMax;
   std::size_t body_bytes_max = kRequestBodyMax;
   std::string stream_type = "application/x-ndjson";
   // Extra headers added to every response.

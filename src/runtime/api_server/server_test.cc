@@ -72,7 +72,7 @@ TEST_F(ApiServerTest, RespondsToRequest) {
   Client c = client();
   const std::string uid = std::to_string(getuid());
   EXPECT_EQ(c.call({"GET", "/v1/status"}).value(), "GET /v1/status  " + uid);
-  EXPECT_EQ(c.call({"POST", "/v1/msg", "{}"}).value(), "POST /v1/msg {} " + uid);
+  EXPECT_EQ(c.call({"POST", "/v1/ping", "{}"}).value(), "POST /v1/ping {} " + uid);
 }
 
 TEST_F(ApiServerTest, ReusesConnection) {
@@ -138,7 +138,7 @@ TEST_F(ApiServerTest, StreamsLinesInOrder) {
   });
   int next = 0;
   Client c = client();
-  ASSERT_TRUE(c.stream({"POST", "/v1/sub"},
+  ASSERT_TRUE(c.stream({"POST", "/v1/events"},
                        [&](std::string_view line) { return line == std::to_string(next++); }));
   EXPECT_EQ(next, 1000);
 }
@@ -168,34 +168,12 @@ TEST_F(ApiServerTest, DisconnectCancelsCall) {
   });
   {
     Client c = client();
-    ASSERT_TRUE(c.stream({"POST", "/v1/sub"}, [](std::string_view) { return false; }));
+    ASSERT_TRUE(c.stream({"POST", "/v1/events"}, [](std::string_view) { return false; }));
   }
   ASSERT_EQ(disconnected.get_future().wait_for(10s), std::future_status::ready);
   EXPECT_TRUE(retained.at(0).cancelled());
   EXPECT_FALSE(retained.at(0).write_line("second"));
   retained.clear();
-}
-
-TEST_F(ApiServerTest, ReportsAcknowledgedLines) {
-  std::mutex mutex;
-  std::size_t acked = 0;
-  serve([&](const Request&, const Responder& r) {
-    r.on_acked([&, r](std::size_t lines) {
-      const std::lock_guard lock(mutex);
-      acked += lines;
-      if (acked == 3) r.finish();
-    });
-    for (const char* line : {"a", "b", "c"}) r.write_line(line);
-  });
-  Client c = client();
-  std::string seen;
-  ASSERT_TRUE(c.stream({"POST", "/v1/sub"}, [&](std::string_view line) {
-    seen += line;
-    c.ack_line();
-    return true;
-  }));
-  EXPECT_EQ(seen, "abc");
-  EXPECT_EQ(acked, 3u);
 }
 
 TEST_F(ApiServerTest, RejectsOversizedRequest) {
@@ -252,7 +230,7 @@ TEST_F(ApiServerTest, SlowReaderGetsMissedLineCount) {
     EXPECT_TRUE(retained.at(0).write_line("after"));
   });
   ASSERT_TRUE(c.stream(
-      {"POST", "/v1/sub"},
+      {"POST", "/v1/events"},
       [&](std::string_view line) {
         if (line == "after") return false;
         ++read;
@@ -267,14 +245,12 @@ TEST_F(ApiServerTest, SlowReaderGetsMissedLineCount) {
   server_.reset();
 }
 
-// Models a reliable message queued behind dropped datagrams.
 TEST_F(ApiServerTest, RetriedLineFollowsMissedLineCount) {
   std::promise<Responder> open;
   serve(
       [&](const Request&, const Responder& r) {
         while (r.write_line(std::string(10'000, 'x'))) {
         }
-        r.drop_line();
         EXPECT_FALSE(r.try_write_line(std::string(900'000, 'y'))) << "the buffer should be full";
         open.set_value(r);
       },
@@ -284,7 +260,7 @@ TEST_F(ApiServerTest, RetriedLineFollowsMissedLineCount) {
   std::vector<std::string> after;
   c.on_missed([&](std::size_t lines) { missed += lines; });
   std::optional<Responder> responder;
-  ASSERT_TRUE(c.stream({"POST", "/v1/sub"}, [&](std::string_view line) {
+  ASSERT_TRUE(c.stream({"POST", "/v1/events"}, [&](std::string_view line) {
     if (!responder) responder = open.get_future().get();
     if (line[0] == 'x' && after.empty() && responder->try_write_line("message"))
       after.emplace_back();
@@ -293,7 +269,7 @@ TEST_F(ApiServerTest, RetriedLineFollowsMissedLineCount) {
     return false;
   }));
   EXPECT_EQ(after.back(), "message");
-  EXPECT_EQ(missed, 2u);
+  EXPECT_EQ(missed, 1u);
   server_.reset();
 }
 
@@ -480,7 +456,7 @@ TEST_F(ApiServerTest, DisconnectAfterPipeliningCancelsCall) {
   server_.reset();
 }
 
-TEST_F(ApiServerTest, ExcessAcksCloseConnection) {
+TEST_F(ApiServerTest, InputDuringStreamClosesConnection) {
   std::promise<void> disconnected;
   std::vector<Responder> retained;
   serve([&](const Request&, const Responder& r) {
@@ -496,22 +472,6 @@ TEST_F(ApiServerTest, ExcessAcksCloseConnection) {
   EXPECT_EQ(disconnected.get_future().wait_for(10s), std::future_status::ready);
   close(fd);
   server_.reset();
-}
-
-TEST_F(ApiServerTest, LimitsUnacknowledgedLines) {
-  std::atomic<std::size_t> written = 0;
-  serve(
-      [&](const Request&, const Responder& r) {
-        r.on_acked([](std::size_t) {});
-        while (r.write_line("x")) ++written;
-        r.finish();
-      },
-      {.stream_lines_max = 1000});
-  const int fd = connect_raw();
-  ASSERT_GT(write(fd, "GET / HTTP/1.1\r\nHost: g\r\n\r\n", 27), 0);
-  read_all(fd);
-  EXPECT_EQ(written, 1000u);
-  close(fd);
 }
 
 TEST_F(ApiServerTest, BoundsTotalStreamBuffering) {

@@ -82,12 +82,6 @@ Result<void, Error> Client::stream(const HttpRequest& request,
   }
 }
 
-void Client::ack_line() {
-  // Ignore the result: a full socket means that the daemon has stopped reading, and the stream will
-  // report that error.
-  [[maybe_unused]] const ssize_t sent = ::send(fd_.get(), "\n", 1, MSG_NOSIGNAL);
-}
-
 Result<io::Fd, Error> Client::upgrade(const HttpRequest& request) {
   if (auto sent = send(request); !sent) return Fail(sent.error());
   std::string text;

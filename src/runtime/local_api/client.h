@@ -2,7 +2,7 @@
 //
 //   auto client = Client::connect(paths.socket).value();
 //   auto status = client.call({"GET", "/v1/status"});
-//   client.stream({"POST", "/v1/sub", body}, [](std::string_view line) { return true; });
+//   client.stream({"POST", "/v1/log", body}, [](std::string_view line) { return true; });
 //
 // Error responses are returned as the daemon's original Error.
 #pragma once
@@ -53,8 +53,6 @@ class Client {
   Result<void, Error> stream(const HttpRequest& request,
                              const std::function<bool(std::string_view)>& on_line,
                              const std::function<void()>& on_open = {});
-  // Call from `on_line` to acknowledge the line.
-  void ack_line();
 
   // Sends a request that switches protocols, and returns the socket, positioned after the response
   // head. Errors: see call().

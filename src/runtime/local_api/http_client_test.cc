@@ -16,8 +16,8 @@ Lines read_all(ResponseReader& reader) {
 }
 
 TEST(FormatRequest, WritesHeadersAndBody) {
-  EXPECT_EQ(format_request({"POST", "/v1/sub", "{}"}),
-            "POST /v1/sub HTTP/1.1\r\nHost: ginnel\r\nContent-Type: application/json\r\n"
+  EXPECT_EQ(format_request({"POST", "/v1/log", "{}"}),
+            "POST /v1/log HTTP/1.1\r\nHost: ginnel\r\nContent-Type: application/json\r\n"
             "Content-Length: 2\r\n\r\n{}");
   EXPECT_NE(format_request({"GET", "/"}, true).find("\r\nGinnel-Notes: yes\r\n"),
             std::string::npos);

@@ -1,0 +1,40 @@
+#include "cli/attachment.h"
+
+#include <cerrno>
+
+#include "api/daemon_client/daemon_client.h"
+#include "cli/daemon.h"
+
+namespace ginnel::cli {
+
+Result<Attachment, Error> Attachment::open(const Context& context, const Arguments& arguments,
+                                           Loop loop) {
+  auto backend = api::DaemonClient::attach(control_socket_path(context, arguments), loop);
+  if (!backend) return Fail(backend.error());
+  io::Fd connection = (*backend)->duplicate_connection();
+  if (!connection) return Fail(daemon_exited_error());
+  return Attachment(Node(*std::move(backend)), std::move(connection), context.interrupt_fd);
+}
+
+Result<std::optional<std::size_t>, Error> Attachment::wait(
+    std::initializer_list<pollfd> fds, std::optional<Nanoseconds> timeout) const {
+  std::vector<pollfd> all = {{interrupt_fd_, POLLIN, 0}, {connection_.get(), POLLRDHUP, 0}};
+  const std::size_t first = all.size();
+  all.insert(all.end(), fds);
+  const int timeout_ms = timeout ? static_cast<int>(*timeout / 1ms) : -1;
+  while (::poll(all.data(), all.size(), timeout_ms) < 0 && errno == EINTR) {
+  }
+  if (all[0].revents != 0) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+  if (all[1].revents != 0) return Fail(daemon_exited_error());
+  for (std::size_t i = 0; i < fds.size(); ++i) {
+    if (all[first + i].revents != 0) return std::optional(i);
+  }
+  return std::optional<std::size_t>();
+}
+
+Result<void, Error> Attachment::check() const {
+  if (const auto ready = wait({}, 0ns); !ready) return Fail(ready.error());
+  return {};
+}
+
+}  // namespace ginnel::cli

@@ -1,0 +1,54 @@
+// A library Node that is attached to the daemon, with the waits that commands need around it.
+#pragma once
+#include <ginnel/node.h>
+#include <poll.h>
+
+#include <initializer_list>
+
+#include "base/instant.h"
+#include "cli/command.h"
+#include "io/fd.h"
+
+namespace ginnel::cli {
+
+// The library's blocking calls cannot be interrupted, so commands make them in slices this long.
+inline constexpr Nanoseconds kWaitSlice = 50ms;
+
+class Attachment {
+ public:
+  // Errors: those of Node::attach().
+  static Result<Attachment, Error> open(const Context& context, const Arguments& arguments,
+                                        Loop loop = Loop::kManaged);
+  Attachment(Attachment&&) = default;
+  // Does not linger or warn: each command flushes and reports its own messages.
+  ~Attachment() { (void)node_.close(0ns); }
+
+  Node& node() { return node_; }
+
+  // Returns the index of the first of `fds` that is ready, or nullopt after the timeout. Errors:
+  // kCancelled (Ctrl-C), kNotRunning (the daemon exited).
+  Result<std::optional<std::size_t>, Error> wait(std::initializer_list<pollfd> fds,
+                                                 std::optional<Nanoseconds> timeout = {}) const;
+  // Returns the errors of wait() without blocking.
+  Result<void, Error> check() const;
+  // Waits until `future` is ready or `timeout` has passed. Errors: those of wait().
+  template <class T>
+  Result<void, Error> await(const Future<T>& future,
+                            Nanoseconds timeout = Nanoseconds::max()) const {
+    for (; timeout > 0ns; timeout -= kWaitSlice) {
+      if (future.wait_for(kWaitSlice) == std::future_status::ready) break;
+      if (auto checked = check(); !checked) return checked;
+    }
+    return {};
+  }
+
+ private:
+  Attachment(Node node, io::Fd connection, int interrupt_fd)
+      : node_(std::move(node)), connection_(std::move(connection)), interrupt_fd_(interrupt_fd) {}
+
+  Node node_;
+  io::Fd connection_;  // reveals the daemon's exit, after which the library would reconnect
+  int interrupt_fd_;
+};
+
+}  // namespace ginnel::cli

@@ -1,0 +1,180 @@
+// pub, sub.
+#include <climits>
+
+#include "base/printable.h"
+#include "base/rfc3339.h"
+#include "cli/daemon.h"
+#include "cli/message_writer.h"
+#include "cli/run.h"
+#include "io/clock.h"
+#include "io/signals.h"
+
+namespace ginnel::cli {
+namespace {
+
+// A loss does not stop the input, because the other subscribers still need it.
+Outcome run_pub(Context& context, const Arguments& arguments) {
+  const auto timeout = timeout_flag(arguments);
+  if (!timeout) return Fail(timeout.error());
+  auto attachment = Attachment::open(context, arguments);
+  if (!attachment) return Fail(attachment.error());
+  MessageWriter writer(context, arguments, *attachment, arguments.positional[0], *timeout);
+  int status = 0;
+  const auto report_losses = [&] {
+    for (Failed& loss : writer.take_losses()) {
+      loss.error.text.insert(0, "pub: ");
+      context.err << error_text(loss.error, arguments.json) << std::flush;
+      status = exit_code(loss.error.code);
+    }
+  };
+  Result<void, Error> written;
+  if (arguments.positional[1] != "-") {
+    written = writer.write(std::nullopt, arguments.positional[1]);
+  } else {
+    for (std::string line; written && std::getline(context.in, line);) {
+      written = writer.write(std::nullopt, line);
+      report_losses();
+    }
+  }
+  if (!written) return Fail(written.error());
+  const auto is_settled = writer.flush(*timeout);
+  report_losses();
+  if (!is_settled) return Fail(is_settled.error());
+  if (!*is_settled)
+    return Fail(
+        Error{Errc::kTimeout, "delivery was not confirmed in time, but may still succeed", ""});
+  if (arguments.json && status == 0) context.out << dump({{"v", 1}}) << "\n";
+  return status;
+}
+
+// Acknowledges a message only after its whole line has been written. Canceling the subscription
+// returns the messages that are queued behind it to the daemon.
+class MessagePrinter {
+ public:
+  // `attachment` must use Loop::kExternal.
+  MessagePrinter(Context& context, const Arguments& arguments, Attachment& attachment,
+                 const io::Signals& signals)
+      : context_(context), arguments_(arguments), attachment_(attachment), signals_(signals) {}
+
+  Outcome run(std::string_view channel, std::optional<std::int64_t> count) {
+    Node& node = attachment_.node();
+    subscription_ = node.on_message(channel, [&](const Message& message) {
+      Delivery delivery = message.defer();
+      report_missed();
+      if (!write(format(message))) return;
+      delivery.complete();
+      if (count && --*count == 0) finish(0);
+    });
+    if (!subscription_.status()) return Fail(subscription_.status().error());
+    do {
+      if (const auto polled = node.poll(); !polled) finish(Fail(polled.error()));
+      report_missed();
+    } while (!outcome_ && wait_for({node.fd(), POLLIN, 0}));
+    return *outcome_;
+  }
+
+ private:
+  std::string format(const Message& message) const {
+    std::string line;
+    if (arguments_.json) {
+      Json document = message_document(message);
+      document["at"] = rfc3339(io::wall());
+      document["channel"] = message.channel();
+      line = dump(document);
+    } else {
+      line = message.from_name().empty() ? message.from().text() : std::string(message.from_name());
+      line += " " + std::string(message.channel()) + " " + message.text();
+    }
+    return (context_.terminal ? printable(line) : line) + "\n";
+  }
+
+  // A writable pipe has space for PIPE_BUF bytes, so a stalled reader cannot delay a signal.
+  bool write(std::string_view text) {
+    while (!text.empty() && context_.out) {
+      if (context_.output_fd >= 0 && !wait_for({context_.output_fd, POLLOUT, 0})) return false;
+      const std::string_view part = text.substr(0, PIPE_BUF);
+      context_.out << part << std::flush;
+      text.remove_prefix(part.size());
+    }
+    if (!context_.out) finish(1);  // cli::run() reports the cause
+    return static_cast<bool>(context_.out);
+  }
+
+  // Returns false if the command has to end first. A signal does not interrupt a line that can be
+  // written.
+  bool wait_for(pollfd wanted) {
+    const pollfd terminated{signals_.fd(), POLLIN, 0};
+    const pollfd output_closed{context_.output_fd, 0, 0};
+    const bool is_output = wanted.fd == context_.output_fd;
+    if (is_output && ::poll(&wanted, 1, 0) > 0) return true;
+    const auto ready = attachment_.wait({terminated, output_closed, wanted});
+    if (ready && *ready == 2u) return true;
+    finish(Fail(ready ? Error{Errc::kCancelled, "interrupted", ""} : ready.error()));
+    return false;
+  }
+
+  void report_missed() {
+    const std::uint64_t missed = subscription_.missed() - reported_missed_;
+    if (missed > 0) print_missed(context_, arguments_, static_cast<std::size_t>(missed));
+    reported_missed_ += missed;
+  }
+
+  void finish(Outcome outcome) {
+    outcome_ = std::move(outcome);
+    subscription_.cancel();
+  }
+
+  Context& context_;
+  const Arguments& arguments_;
+  Attachment& attachment_;
+  const io::Signals& signals_;
+  std::uint64_t reported_missed_ = 0;
+  std::optional<Outcome> outcome_;
+  Subscription subscription_;
+};
+
+Outcome run_sub(Context& context, const Arguments& arguments) {
+  const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
+  if (!count) return Fail(count.error());
+  auto attachment = Attachment::open(context, arguments, Loop::kExternal);
+  if (!attachment) return Fail(attachment.error());
+  // SIGTERM stays pending, and ends the process when this function returns.
+  const auto signals = io::Signals::block({SIGTERM});
+  if (!signals) return Fail(signals.error());
+  const std::string channel = arguments.positional.empty() ? "*" : arguments.positional[0];
+  Outcome outcome = MessagePrinter(context, arguments, *attachment, *signals).run(channel, *count);
+  (void)attachment->node().close();
+  return outcome;
+}
+
+}  // namespace
+
+std::vector<Command> pubsub_commands() {
+  return {
+      {"pub",
+       "CHANNEL DATA|-",
+       "Send a message to all subscribers of a channel",
+       {"ginnel pub news hello", "tail -f log | ginnel pub log -"},
+       {{"Publish", {{"--timeout", "S", "wait up to S seconds for a slow subscriber", "forever"}}}},
+       {1, 3, 4, 6, 130},
+       2,
+       2,
+       run_pub,
+       {},
+       {},
+       "Exits with 0 only if there was a subscriber and every subscribing node has handled every "
+       "message. With -, each line of standard input is one message."},
+      {"sub",
+       "[CHANNEL]",
+       "Print incoming messages, one per line",
+       {"ginnel sub", "ginnel sub 'log.*' --json", "ginnel sub -n 1"},
+       {{"Subscribe",
+         {{"--number", "N", "exit after N messages", "until interrupted", "", false, 'n'}}}},
+       {1, 3, 4, 130},
+       0,
+       1,
+       run_sub},
+  };
+}
+
+}  // namespace ginnel::cli

@@ -1,0 +1,69 @@
+#include "cli/message_writer.h"
+
+#include "cli/daemon.h"
+#include "daemon/wait_reason.h"
+#include "io/clock.h"
+
+namespace ginnel::cli {
+
+MessageWriter::MessageWriter(const Context& context, const Arguments& arguments,
+                             Attachment& attachment, std::string channel,
+                             std::optional<Nanoseconds> timeout)
+    : context_(context),
+      arguments_(arguments),
+      attachment_(attachment),
+      channel_(std::move(channel)),
+      timeout_(timeout) {
+  undelivered_ = attachment.node().on_undelivered([this](const Undelivered& message) {
+    const std::lock_guard lock(mutex_);
+    Loss& loss = losses_[std::string(message.peer_text)];
+    loss.error = message.error;
+    ++loss.count;
+  });
+}
+
+Result<void, Error> MessageWriter::write(const std::optional<std::string>& peer,
+                                         std::string_view data) {
+  Node& node = attachment_.node();
+  const Instant start = io::now();
+  while (true) {
+    if (auto checked = attachment_.check(); !checked) return checked;
+    auto queued = peer ? node.send(*peer, channel_, data, kWaitSlice)
+                       : node.publish(channel_, data, kWaitSlice);
+    if (queued || queued.error().code != Errc::kTimeout) return queued;
+    const Nanoseconds waited = io::now() - start;
+    if (timeout_ && waited >= *timeout_) return queued;
+    if (waited >= daemon::kWaitNoticeDelay && !std::exchange(has_noted_backpressure_, true)) {
+      print_note(context_, arguments_,
+                 peer.value_or("a subscriber") +
+                     " has not consumed earlier messages; waiting for buffer space");
+    }
+  }
+}
+
+Result<bool, Error> MessageWriter::flush(std::optional<Nanoseconds> timeout) {
+  Node& node = attachment_.node();
+  // The daemon executes calls in order, so it has all messages once it has answered this one.
+  if (const auto answer = node.subscribers(channel_); !answer) return Fail(answer.error());
+  const Instant start = io::now();
+  bool is_settled = false;
+  do {
+    if (auto checked = attachment_.check(); !checked) return Fail(checked.error());
+    const auto flushed = node.flush(kWaitSlice);
+    is_settled = flushed || flushed.error().code != Errc::kTimeout;
+  } while (!is_settled && (!timeout || io::now() - start < *timeout));
+  node.drain(Nanoseconds::max());  // waits for the handler that records losses
+  return is_settled;
+}
+
+std::vector<Failed> MessageWriter::take_losses() {
+  const std::lock_guard lock(mutex_);
+  std::vector<Failed> out;
+  for (auto& [peer, loss] : std::exchange(losses_, {})) {
+    if (loss.count > 1) loss.error.text += " (" + std::to_string(loss.count) + " messages)";
+    out.push_back({peer, std::move(loss.error)});
+  }
+  return out;
+}
+
+}  // namespace ginnel::cli
