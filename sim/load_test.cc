@@ -144,8 +144,9 @@ Nanoseconds chat_p99(std::optional<Nanoseconds> pause) {
   env.network.host(env.bob).on_event([&](Instant, const node::Event& event) {
     const auto* ready = std::get_if<node::MessageReady>(&event);
     if (!ready || (pause && ready->channel == "work")) return;
-    while (const auto message = bob.messages().take(ready->from, ready->channel)) {
-      env.recorder.on_message(env.bob, env.alice, ready->channel, message->data);
+    while (const auto message = bob.receiver().take(env.world.now(), ready->from, ready->channel)) {
+      env.recorder.on_message(env.bob, env.alice, ready->channel, message->first_message());
+      bob.receiver().acknowledge(*message);
     }
   });
   Instant next = env.world.now();
@@ -154,7 +155,7 @@ Nanoseconds chat_p99(std::optional<Nanoseconds> pause) {
     if (!env.send("work", 4000)) ++rejected;
     if (!pause || env.world.now() < next) return;
     next = env.world.now() + *pause;
-    (void)bob.messages().take(alice, "work");
+    (void)bob.receiver().take(env.world.now(), alice, "work");
     env.world.poke(env.bob);
   });
   EXPECT_EQ(rejected > 0, pause.has_value());  // backpressure was applied

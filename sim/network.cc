@@ -95,7 +95,8 @@ void Network::handle(MachineId at, Instant, const node::Event& event) {
   } else if (const auto* undelivered = std::get_if<node::Undelivered>(&event)) {
     const auto to = by_id_.find(undelivered->peer);
     if (to != by_id_.end())
-      workload_.on_undelivered(at, to->second, undelivered->channel, undelivered->data);
+      workload_.on_undelivered(at, to->second, undelivered->channel,
+                               wire::first_message(*undelivered->batch));
   } else if (is_stream_event(event)) {
     workload_.on_stream_event(at, event);
   }
@@ -105,9 +106,9 @@ void Network::deliver_messages(MachineId at, const node::MessageReady& ready) {
   node::Node& node = *this->node(at);
   const auto from = by_id_.find(ready.from);
   GINNEL_ASSERT(from != by_id_.end());
-  while (const auto message = node.messages().take(ready.from, ready.channel)) {
-    workload_.on_message(at, from->second, ready.channel, message->data);
-    node.messages().acknowledge(ready.from, message->id);
+  while (const auto message = node.receiver().take(world_.now(), ready.from, ready.channel)) {
+    workload_.on_message(at, from->second, ready.channel, message->first_message());
+    node.receiver().acknowledge(*message);
   }
 }
 
@@ -115,8 +116,9 @@ void Network::deliver_requests(MachineId at, const node::RequestReady& ready) {
   node::Node& node = *this->node(at);
   const auto from = by_id_.find(ready.from);
   GINNEL_ASSERT(from != by_id_.end());
-  while (const auto request = node.requests().take(ready.from, ready.channel)) {
-    workload_.on_request(at, from->second, ready.channel, request->id, request->data);
+  while (const auto request = node.receiver().take(world_.now(), ready.from, ready.channel,
+                                                   node::KcpStreamKind::kRequests)) {
+    workload_.on_request(at, from->second, *request);
   }
 }
 
@@ -133,7 +135,7 @@ bool Network::send_acked(MachineId from, MachineId to, std::uint64_t call, std::
                          ConstBytes bytes, Nanoseconds timeout) {
   node::Node* node = this->node(from);
   if (!node) return false;
-  node->messages().send_acked(world_.now(), call, {host(to).id().text()}, channel, bytes, timeout);
+  node->messages().send_acked(world_.now(), call, host(to).id().text(), channel, bytes, timeout);
   world_.poke(from);
   return true;
 }
@@ -142,19 +144,16 @@ bool Network::request(MachineId from, MachineId to, std::uint64_t call, std::str
                       ConstBytes bytes, Nanoseconds timeout) {
   node::Node* node = this->node(from);
   if (!node) return false;
-  node->requests().send(world_.now(), call, host(to).id().text(), channel, bytes, timeout);
+  node->messages().request(world_.now(), call, host(to).id().text(), channel, bytes, timeout);
   world_.poke(from);
   return true;
 }
 
-Result<void, Error> Network::reply(MachineId at, MachineId to, std::uint64_t request,
-                                   ConstBytes bytes) {
+void Network::reply(MachineId at, const node::IncomingRecord& request, ConstBytes bytes) {
   node::Node* node = this->node(at);
-  if (!node) return Fail(Error{Errc::kClosed, "node is not running", ""});
-  auto out =
-      node->requests().reply(world_.now(), host(to).id(), request, wire::ReplyCode::kOk, bytes);
+  if (!node) return;
+  node->messages().reply(world_.now(), request, {.data = bytes});
   world_.poke(at);
-  return out;
 }
 
 bool Network::send_packet(MachineId from, ConstBytes packet) {

@@ -127,8 +127,9 @@ void NodeHost::start_node(const Clock& clock) {
   if (setup_.config.forwarding_threads) {
     dataplane_ = std::make_unique<VirtualDataplane>(*node_, machine_->rng());
   }
-  if (setup_.all_channels) node_->messages().subscribe_all();
-  for (const std::string& channel : setup_.request_channels) node_->requests().subscribe(channel);
+  if (setup_.all_channels) node_->receiver().subscribe("*");
+  for (const std::string& channel : setup_.request_channels)
+    node_->receiver().subscribe(channel, node::KcpStreamKind::kRequests);
   for (const std::string& channel : setup_.stream_channels) node_->streams().subscribe(channel);
   sync_interfaces(clock.now);
 }

@@ -284,26 +284,24 @@ std::vector<std::string> Traffic::stream_channels() const {
   return {std::string(StreamTraffic::kChannel)};
 }
 
-void Traffic::on_request(MachineId at, MachineId from, const std::string& channel, std::uint64_t id,
-                         ConstBytes bytes) {
+void Traffic::on_request(MachineId at, MachineId from, const node::IncomingRecord& request) {
+  const std::string& channel = request.flow.key.channel;
+  const ConstBytes bytes = request.data;
   ByteVector response = request_checker_.delivered(at, from, parse_message_number(bytes), bytes);
   const bool late = channel != kLivenessChannel && reply_rng_.chance(0.02);
   const Nanoseconds time =
       late ? 2 * options_.call_timeout : reply_rng_.between(0ns, options_.reply_time_max);
-  world_.call_at(world_.now() + time, [this, at, from, id, response = std::move(response)](World&) {
-    reply(at, from, id, response);
+  world_.call_at(world_.now() + time, [this, at, request, response = std::move(response)](World&) {
+    reply(at, request, response);
   });
 }
 
-// Retries while suspended or backpressured. Other errors, such as an expired request, are ignored.
-void Traffic::reply(MachineId at, MachineId to, std::uint64_t request, const ByteVector& bytes) {
+// Retries while suspended.
+void Traffic::reply(MachineId at, const node::IncomingRecord& request, const ByteVector& bytes) {
   const bool asleep = world_.machine(at).is_up() && !world_.machine(at).is_running();
-  if (!asleep) {
-    const auto result = network_->reply(at, to, request, bytes);
-    if (result || result.error().code != Errc::kWouldBlock) return;
-  }
+  if (!asleep) return network_->reply(at, request, bytes);
   world_.call_at(world_.now() + kReplyRetryDelay,
-                 [this, at, to, request, bytes](World&) { reply(at, to, request, bytes); });
+                 [this, at, request, bytes](World&) { reply(at, request, bytes); });
 }
 
 void Traffic::on_reply(MachineId at, const node::RequestCompleted& result) {

@@ -81,6 +81,8 @@ struct GINNEL_EXPORT Error {
   Errc code = Errc::kInternal;  ///< Identifies the error for programs.
   std::string text;             ///< What failed, and why.
   std::string hint;             ///< Suggested fix; may be empty.
+  /// With kReplyFailed, the code that the responder passed to Request::fail(), or else 0.
+  std::uint32_t application_code = 0;
 
   /// Throws this error as a BadResult.
   [[noreturn]] void raise() const;

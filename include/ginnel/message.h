@@ -5,8 +5,9 @@
 #include <ginnel/export.h>
 #include <ginnel/id.h>
 
-#include <atomic>
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -23,28 +24,48 @@ namespace ginnel {
 /// It may be moved to any thread and may outlive the node.
 class [[nodiscard]] Delivery {
  public:
+  /// For internal use.
+  enum class Outcome { kCompleted, kFailed, kDeclined };
+  /// For internal use: the messages that arrived together.
+  class Batch {
+   public:
+    /// Records the outcome of one deferred message.
+    virtual void settle(std::uint32_t index, Outcome outcome) = 0;
+
+   protected:
+    ~Batch() = default;
+  };
+
   Delivery() = default;
-  /// For internal use. The message is settled when the last owner of `failed` releases it.
-  explicit Delivery(std::shared_ptr<std::atomic<bool>> failed) : failed_(std::move(failed)) {}
+  /// For internal use.
+  Delivery(std::shared_ptr<Batch> batch, std::uint32_t index)
+      : batch_(std::move(batch)), index_(index) {}
   /// Move constructor.
   Delivery(Delivery&&) noexcept = default;
   /// Fails this delivery and takes over `other`.
   Delivery& operator=(Delivery&& other) noexcept {
     fail();
-    failed_ = std::move(other.failed_);
+    batch_ = std::move(other.batch_);
+    index_ = other.index_;
     return *this;
   }
   ~Delivery() { fail(); }
 
-  /// Acknowledges the message. Later calls do nothing.
-  void complete() { failed_.reset(); }
-  /// Acts as if the handler had thrown an exception. Later calls do nothing.
-  void fail() {
-    if (const auto failed = std::exchange(failed_, nullptr)) *failed = true;
-  }
+  /// Acknowledges the message. After any of these three calls, later ones do nothing.
+  void complete() { settle(Outcome::kCompleted); }
+  /// Acts as if the handler had thrown an exception.
+  void fail() { settle(Outcome::kFailed); }
+  /// Returns the message unprocessed. To leave it for the channel's next subscriber, cancel the
+  /// subscription first and decline all later messages of that sender too. Otherwise the sender is
+  /// told that it was not delivered, and that those which arrived with it may not have been.
+  void decline() { settle(Outcome::kDeclined); }
 
  private:
-  std::shared_ptr<std::atomic<bool>> failed_;
+  void settle(Outcome outcome) {
+    if (const auto batch = std::exchange(batch_, nullptr)) batch->settle(index_, outcome);
+  }
+  std::shared_ptr<Batch> batch_;
+  std::uint32_t index_ = 0;
 };
 
 /// A received message. Its views are valid only until the handler returns, unless it was created by
@@ -61,13 +82,14 @@ class GINNEL_EXPORT Message {
     out.owned_ = owned;
     return out;
   }
-  /// Creates a message that borrows its contents. The last two arguments are for internal use.
+  /// Creates a message that borrows its contents. The last three arguments are for internal use.
   Message(const Id& from, std::string_view from_name, std::string_view channel,
           std::span<const std::byte> data, const std::function<Delivery()>* defer_fn = nullptr,
-          bool acked = false)
+          bool acked = false, std::string_view id = {})
       : from_(from),
         from_name_(from_name),
         channel_(channel),
+        id_(id),
         data_(data),
         defer_(defer_fn),
         wants_ack_(acked) {}
@@ -84,15 +106,19 @@ class GINNEL_EXPORT Message {
   std::string text() const { return {reinterpret_cast<const char*>(data_.data()), data_.size()}; }
   /// Returns true if the message was sent with Node::send_acked().
   bool wants_ack() const { return wants_ack_; }
+  /// Returns the id of a durable message, which is the same in every redelivery. It is empty for
+  /// other messages.
+  std::string_view id() const { return id_; }
   /// Postpones the acknowledgment until Delivery::complete(). Meanwhile, later messages are
-  /// delivered, but this one counts against the channel's 1 MiB receive queue. Call it only inside
-  /// an on_message() handler. It does not extend the lifetime of the views.
+  /// delivered, but this one occupies its sender's window, and Node::close() waits for it. Call it
+  /// only inside an on_message() handler. It does not extend the lifetime of the views.
   Delivery defer() const { return defer_ ? (*defer_)() : Delivery(); }
 
  private:
   Id from_;
   std::string_view from_name_;
   std::string_view channel_;
+  std::string_view id_;
   struct Owned {
     std::string from_name;
     std::string channel;
@@ -109,17 +135,24 @@ class GINNEL_EXPORT Message {
 /// Thread-safe: if several threads reply, exactly one succeeds.
 class GINNEL_EXPORT Request : public Message {
  public:
-  /// Sends `data` as the reply, or fails the request if `code` is set.
-  using ReplyFn =
-      std::function<Result<void, Error>(std::optional<Errc> code, std::span<const std::byte> data)>;
+  /// Sends `data` as the reply, or fails the request if `error` is set.
+  using ReplyFn = std::function<Result<void, Error>(const std::optional<Error>& error,
+                                                    std::span<const std::byte> data)>;
+  /// Implements remaining().
+  using RemainingFn = std::function<std::chrono::nanoseconds()>;
   /// For internal use.
-  Request(Message message, ReplyFn reply_fn)
-      : Message(std::move(message)), state_(std::make_shared<State>(std::move(reply_fn))) {}
+  Request(Message message, ReplyFn reply_fn, RemainingFn remaining_fn)
+      : Message(std::move(message)),
+        state_(std::make_shared<State>(std::move(reply_fn), std::move(remaining_fn))) {}
+
+  /// Returns the time left to reply before the requester's timeout, or zero. It allows for the
+  /// network delay and does not depend on wall clocks. Use it as the timeout of nested requests.
+  std::chrono::nanoseconds remaining() const { return state_->remaining(); }
 
   /// Queues the reply and returns.
   ///
-  /// Errors: kWouldBlock (16 MiB of replies to this peer are queued; see Node::on_writable()) and
-  /// kTooLarge (16 MiB or more), which leave the request pending; kClosed (already answered, or the
+  /// Errors: kWouldBlock (the send window is full; see Node::on_writable()) and
+  /// kTooLarge (over 16 MiB), which leave the request pending; kClosed (already answered, or the
   /// node is closed).
   Result<void, Error> reply(std::span<const std::byte> data) const {
     return state_->respond(std::nullopt, data);
@@ -128,20 +161,30 @@ class GINNEL_EXPORT Request : public Message {
   Result<void, Error> reply(std::string_view text) const {
     return reply(std::as_bytes(std::span(text)));
   }
-  /// Fails the request. The requester receives `code` if it is kDenied or kNotServed, and
-  /// kReplyFailed otherwise. After kNotServed, the requester may send the request again.
+  /// Fails the request. The requester receives `code` if it is kDenied, kNotServed or kRefused
+  /// (overloaded), and kReplyFailed otherwise. The last two mean that the request had no effect, so
+  /// it may be sent again.
   Result<void, Error> fail(Errc code = Errc::kReplyFailed) const {
-    return state_->respond(code, {});
+    return state_->respond(Error{code, {}, {}}, {});
+  }
+  /// Fails the request with kReplyFailed. The requester receives Error::application_code, and the
+  /// first 1,024 bytes of `text`, without control characters, as Error::text.
+  Result<void, Error> fail(std::uint32_t application_code, std::string_view text) const {
+    return state_->respond(Error{Errc::kReplyFailed, std::string(text), {}, application_code}, {});
   }
 
  private:
   struct State {
-    explicit State(ReplyFn reply_fn) : send(std::move(reply_fn)) {}
-    ~State() { (void)respond(Errc::kReplyFailed, {}); }
-    Result<void, Error> respond(std::optional<Errc> code, std::span<const std::byte> data) {
+    State(ReplyFn reply_fn, RemainingFn remaining_fn)
+        : send(std::move(reply_fn)), remaining(std::move(remaining_fn)) {}
+    ~State() {
+      if (send) (void)respond(Error{Errc::kReplyFailed, {}, {}}, {});
+    }
+    Result<void, Error> respond(const std::optional<Error>& error,
+                                std::span<const std::byte> data) {
       const std::lock_guard lock(mutex);
       if (!send) return Fail(Error{Errc::kClosed, "the request was already answered", ""});
-      auto out = send(code, data);
+      auto out = send(error, data);
       const bool can_retry =
           !out && (out.error().code == Errc::kWouldBlock || out.error().code == Errc::kTooLarge);
       if (!can_retry) send = nullptr;
@@ -149,6 +192,7 @@ class GINNEL_EXPORT Request : public Message {
     }
     std::mutex mutex;
     ReplyFn send;  ///< Empty once answered.
+    const RemainingFn remaining;
   };
   std::shared_ptr<State> state_;
 };
@@ -158,8 +202,8 @@ class GINNEL_EXPORT Request : public Message {
 struct Undelivered {
   /// How far delivery progressed.
   enum class Outcome {
-    kNotSent,  ///< No part of the message left this node.
-    kUnknown,  ///< The message may have arrived.
+    kNotSent,  ///< No application has received the message, and none will.
+    kUnknown,  ///< The message may have arrived, or may still arrive.
   };
   Outcome outcome = Outcome::kNotSent;  ///< Whether it may have arrived.
   Id peer;                              ///< Nil if the name did not resolve.

@@ -61,14 +61,16 @@ enum class Loop {
 
 /// What a request does if its channel has no responder.
 enum class IfUnserved {
-  kFail,  ///< Fail with kNotServed within one round trip.
+  kFail,  ///< Fail with kNotServed within one round trip, but see kAnyResponder.
   kWait,  ///< Retry until the timeout. Such requests may be reordered.
 };
 
-/// A peer name for Node::request() that selects one responder of the channel, possibly this node.
+/// A peer name for Node::request() and Node::send_acked() that selects one responder or subscriber
+/// of the channel, possibly this node.
 ///
-/// The live responder with the fewest unanswered requests from this node is chosen. If it no longer
-/// serves the channel, the next one is tried. A request that may have been handled is never resent.
+/// The live one with the fewest unanswered calls from this node is chosen. If it no longer serves
+/// the channel or is overloaded, the next one is tried. If there is none, the call waits up to 3 s
+/// for one that is just starting. A call that may have been handled is never resent.
 inline constexpr std::string_view kAnyResponder = "@any";
 
 /// The default for how long closing a node waits for queued messages.
@@ -78,7 +80,8 @@ inline constexpr std::chrono::seconds kDefaultLinger{10};
 struct CloseReport {
   /// Messages that failed or remained unconfirmed, except failures that flush() has reported.
   std::size_t undelivered = 0;
-  /// Received messages that no handler saw, except those from send_acked(). Also logged.
+  /// Received messages that no handler saw, except those from send_acked(). They go to the
+  /// node's next subscriber or back to their senders, unless another program has handled them.
   std::size_t unhandled = 0;
 };
 
@@ -174,11 +177,15 @@ class GINNEL_EXPORT Node {
   /// further handlers run.
   ~Node();
 
-  /// Waits up to `linger` (default: Options::linger) for queued messages and replies, and reports
-  /// the remaining messages to on_undelivered(). Then fails pending calls with kClosed, waits for
-  /// the running handler and leaves the network, which takes up to 3 s.
+  /// Drains the node within `linger` (default: Options::linger):
   ///
-  /// Up to half of `linger` is spent in drain().
+  /// 1. It takes no new requests, and waits for the messages that it has sent.
+  /// 2. It takes no new messages, and gives the handlers half of the remaining time for those that
+  ///    have arrived. The others are returned; see CloseReport::unhandled.
+  /// 3. It waits for unanswered requests, deferred messages and the resulting replies.
+  ///
+  /// Then reports unconfirmed messages to on_undelivered(), fails pending calls with kClosed, waits
+  /// for the running handler and leaves the network, which takes up to 3 s.
   ///
   /// Errors: kUsage (called from a handler), kClosed (already closed).
   Result<CloseReport, Error> close(std::optional<std::chrono::nanoseconds> linger = std::nullopt);
@@ -209,9 +216,11 @@ class GINNEL_EXPORT Node {
   /// with kWouldBlock, and on_writable() signals when to retry. An empty window accepts a message
   /// of any valid size.
   ///
-  /// Later failures are reported to on_undelivered() and flush(): the access rules deny the
-  /// message, the name stays unknown for network.resolve_timeout (10 s), or the peer restarts,
-  /// leaves or is unresponsive for network.retain (30 s).
+  /// The message occupies the window until a handler at the peer has returned from it. Otherwise it
+  /// is reported to on_undelivered() and flush(): the access rules deny it, the name stays unknown
+  /// for network.resolve_timeout (10 s), the peer crashes or is revoked, or it is unreachable or
+  /// has no subscriber for network.retain (30 s). An orderly restart within that time loses
+  /// nothing.
   ///
   /// Errors: kWouldBlock, kTimeout, kTooLarge (over 16 MiB), kUsage (invalid peer or channel),
   /// kClosed. A failed call has no effect.
@@ -222,7 +231,9 @@ class GINNEL_EXPORT Node {
                            std::chrono::nanoseconds timeout = {});
 
   /// Like send(), to each node in subscribers(). The slowest one sets the rate. The message is not
-  /// retained for later subscribers, and it is not an error if there are none.
+  /// retained for later subscribers. If there are none, on_undelivered() and flush() report
+  /// kNoSubscriber. While the node cannot know them, the message waits for up to network.retain
+  /// and is then reported with kHubUnreachable.
   ///
   /// A subscriber that stalls the others for 3 s is skipped until it catches up, and its messages
   /// are reported to on_undelivered() with kLimit.
@@ -232,15 +243,17 @@ class GINNEL_EXPORT Node {
   Result<void, Error> publish(std::string_view channel, std::string_view text,
                               std::chrono::nanoseconds timeout = {});
   /// Returns the live nodes, including this one, that have an on_message() handler for `channel`
-  /// and that the access rules let this node reach. Changes spread by gossip, within seconds.
+  /// and that the access rules let this node reach. Changes spread within seconds.
+  /// Blocks for up to 10 s while the node cannot know them.
   ///
-  /// Errors: kUsage (invalid channel), kClosed.
+  /// Errors: kHubUnreachable, kUsage (invalid channel), kClosed.
   Result<std::vector<Id>, Error> subscribers(std::string_view channel) const;
   /// Like subscribers(), for on_request() handlers.
   Result<std::vector<Id>, Error> responders(std::string_view channel) const;
 
-  /// Waits until the destination nodes have received all messages and replies queued so far. Use
-  /// send_acked() to learn whether an application has processed a message.
+  /// Waits until the receiving applications have handled all messages queued so far, and the
+  /// replies have been sent. A handler that fails has still handled its message; use send_acked()
+  /// to learn of that.
   ///
   /// Errors: kTimeout (the messages stay queued), kClosed, or the error of a message that has
   /// failed since the previous flush().
@@ -259,9 +272,11 @@ class GINNEL_EXPORT Node {
   /// Sends a request, which completes with a reply or an error within `timeout`. The remote
   /// application receives it at most once. `peer` may be this node, `@master` or kAnyResponder.
   ///
-  /// Errors: kTimeout, kNotServed (no responder), kReplyFailed, kDenied, kUnknownPeer,
-  /// kUnreachable (the peer restarted or left, possibly after handling the request), kTooLarge,
-  /// kWouldBlock (4096 requests to this peer in flight), kUsage, kClosed.
+  /// Errors: kTimeout, kNotServed (no responder), kRefused (shed under overload, without being
+  /// run), kReplyFailed, kDenied, kUnknownPeer, kHubUnreachable (responders unknown),
+  /// kUnreachable (the peer crashed or was silent for network.retain, possibly after handling the
+  /// request), kTooLarge, kWouldBlock (the 32 MiB window is full; see on_writable()), kUsage,
+  /// kClosed.
   Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
                                          std::span<const std::byte> data,
                                          std::chrono::nanoseconds timeout,
@@ -328,9 +343,16 @@ class GINNEL_EXPORT Node {
   /// Subscribes to messages on a channel. As with all on_* methods, the handler is called only
   /// while the returned Subscription is alive. Subscription::status() reports a failure to
   /// subscribe.
+  ///
+  /// A `channel` that ends in `*`, such as `tele.*`, matches all channels with that prefix. Senders
+  /// take turns. Messages that a canceled subscription has not handled go to the next one.
   Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler);
-  /// Subscribes to requests on a channel. Only the first registered handler receives them. A node
-  /// dispatches up to 1024 unanswered requests and queues the rest.
+  /// Subscribes to requests on a channel or prefix. Of this program's handlers, only the one with
+  /// the longest match receives them, and the first among equals.
+  ///
+  /// The handler never gets an expired request. While others are waiting, one that is unlikely to
+  /// finish in time fails with kRefused. If you queue requests yourself, check
+  /// Request::remaining().
   Subscription on_request(std::string_view channel, std::function<void(const Request&)> handler);
   /// Accepts incoming streams on a channel. Only the first registered handler receives them.
   Subscription on_stream(std::string_view channel, std::function<void(Stream)> handler);
@@ -340,8 +362,9 @@ class GINNEL_EXPORT Node {
   Subscription on_path(std::function<void(const PeerInfo&)> handler);
   /// Reports members that join, change, become suspect, fail or leave.
   Subscription on_member(std::function<void(const MemberInfo&)> handler);
-  /// Reports when a channel becomes writable again after send(), publish() or Request::reply()
-  /// returned kWouldBlock. `peer` is nil for publish(), or if the name has not been resolved.
+  /// Reports when a channel becomes writable again after any sending call
+  /// has failed with kWouldBlock. `peer` is nil for publish(), or if the name has not been
+  /// resolved.
   Subscription on_writable(std::function<void(const Id& peer, std::string_view channel)> handler);
 
   /// Returns the status of all known peers.

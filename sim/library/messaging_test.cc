@@ -133,8 +133,9 @@ TEST_F(SimulatedMessaging, BusyChannelsDoNotStarveNewChannel) {
 TEST_F(SimulatedMessaging, UnreadChannelsDoNotBlockOthers) {
   for (int i = 0; i < 500; ++i) a_.send("b", std::to_string(i), "x").value();
   a_.send("b", "count", "x").value();
-  a_.flush(10s).value();
+  net_.run_for(10s);
   EXPECT_EQ(received_, 1u);
+  EXPECT_EQ(a_.flush(30s).error().code, Errc::kNoSubscriber);
 }
 
 TEST_F(SimulatedMessaging, PublishReachesOnlyCurrentSubscribers) {
@@ -145,8 +146,8 @@ TEST_F(SimulatedMessaging, PublishReachesOnlyCurrentSubscribers) {
   a_.publish("count", "both").value();
   a_.flush(10s).value();
   subscription.cancel();
-  a_.publish("count", "sent to c, which discards it").value();
-  a_.flush(10s).value();
+  a_.publish("count", "sent to c, which rejects it").value();
+  EXPECT_EQ(a_.flush(10s).error().code, Errc::kNoSubscriber);
   ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 1; }));
   subscription = c.on_message("count", [&](const Message&) { ++at_c; });
   net_.run_for(1s);
@@ -181,8 +182,9 @@ TEST_F(SimulatedMessaging, CloseCountsUnhandledMessages) {
   count_ = b_.on_message("count", [this](const Message&) { count_.cancel(); });
   for (const char* channel : {"count", "count", "count", "unread"})
     a_.send("b", channel, "x").value();
-  a_.flush(10s).value();
+  EXPECT_EQ(a_.flush(10s).error().code, Errc::kTimeout);
   EXPECT_EQ(b_.close().value().unhandled, 3u);
+  EXPECT_GE(a_.close().value().undelivered, 3u);
 }
 
 TEST_F(SimulatedMessaging, AnyResponderBalancesAndSkipsDeadPeers) {
@@ -209,6 +211,26 @@ TEST_F(SimulatedMessaging, AnyResponderAvoidsABusyOne) {
   const auto at_b = serve(b_);
   ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
   EXPECT_EQ(ask_any(5).count("b"), 5u);
+}
+
+TEST_F(SimulatedMessaging, FailedReplyCarriesTheApplicationsError) {
+  const auto responder = b_.on_request("work", [](const Request& r) {
+    EXPECT_GT(r.remaining(), 900ms);
+    EXPECT_LT(r.remaining(), 990ms);
+    r.fail(404, "no such sensor").value();
+  });
+  const Error error = a_.request("b", "work", "", 1s).get().error();
+  EXPECT_EQ(error.code, Errc::kReplyFailed);
+  EXPECT_EQ(error.application_code, 404u);
+  EXPECT_EQ(error.text, "no such sensor");
+}
+
+TEST_F(SimulatedMessaging, CallsToASilentPeerLeaveSpaceForOthers) {
+  set_links("c", {.loss = 1});
+  const std::string large(std::size_t{8} << 20, 'x');
+  for (int i = 0; i < 16; ++i) (void)a_.request("c", "work", large, 1h);
+  EXPECT_EQ(a_.request("c", "work", large, 1h).get().error().code, Errc::kWouldBlock);
+  EXPECT_TRUE(a_.send_acked({"b"}, "count", {}, 1s).get().empty());
 }
 
 TEST_F(SimulatedMessaging, MasterCanRequestFromItself) {

@@ -341,12 +341,13 @@ struct ReplyRecorder {
   bool full = false;
   Request request() {
     return {Message({}, "alice", "sum", {}),
-            [this](std::optional<Errc> code, ConstBytes data) -> Result<void, Error> {
+            [this](const std::optional<Error>& error, ConstBytes data) -> Result<void, Error> {
               if (full) return Fail(Error{Errc::kWouldBlock, "", ""});
-              replies.push_back(code ? std::string(code_name(*code))
-                                     : std::string(as_string_view(data)));
+              replies.push_back(error ? std::string(code_name(error->code))
+                                      : std::string(as_string_view(data)));
               return {};
-            }};
+            },
+            [] { return 1s; }};
   }
 };
 
@@ -406,6 +407,53 @@ TEST_F(ApiTest, MessagesQueuedAtCancelGoToTheNextSubscriber) {
   EXPECT_EQ(got, (std::vector<std::string>{"solo: 2", "solo: 3"}));
 }
 
+TEST_F(ApiTest, DeclinedMessagesGoToTheNextSubscriberFirst) {
+  std::vector<Delivery> deferred;
+  auto first = node_->on_message("chat", [&](const Message& m) { deferred.push_back(m.defer()); });
+  for (const char* text : {"1", "2"}) ASSERT_TRUE(node_->send("solo", "chat", text));
+  EXPECT_EQ(node_->flush(1s).error().code, Errc::kTimeout);
+  first.cancel();
+  std::vector<std::string> got;
+  const auto next = record_messages(got, "chat");
+  ASSERT_TRUE(send("solo", "chat", "3"));
+  deferred.at(0).complete();
+  deferred.at(1).decline();
+  EXPECT_TRUE(node_->flush(1s));
+  EXPECT_EQ(got, (std::vector<std::string>{"solo: 2", "solo: 3"}));
+}
+
+TEST_F(ApiTest, MessageDeclinedOutOfOrderIsReported) {
+  const auto chat = node_->on_message("chat", [](const Message& m) {
+    if (m.text() == "1") m.defer().decline();
+  });
+  for (const char* text : {"1", "2"}) ASSERT_TRUE(node_->send("solo", "chat", text));
+  EXPECT_EQ(node_->flush(1s).error().code, Errc::kReplyFailed);
+}
+
+TEST_F(ApiTest, PrefixSubscriptionSeesTheRealChannel) {
+  std::vector<std::string> channels;
+  const auto tele =
+      node_->on_message("tele.*", [&](const Message& m) { channels.emplace_back(m.channel()); });
+  for (const char* channel : {"tele.cpu", "tele", "tele.", "telex"})
+    ASSERT_TRUE(send("solo", channel, "x"));
+  EXPECT_EQ(channels, (std::vector<std::string>{"tele.cpu", "tele."}));
+  EXPECT_EQ(node_->publish("tele.*", "x").error().code, Errc::kUsage);
+}
+
+TEST_F(ApiTest, LongestPrefixGetsTheRequest) {
+  std::vector<Subscription> responders;
+  for (const char* pattern : {"*", "db.get", "db.*"})
+    responders.push_back(node_->on_request(pattern, [=](auto& r) { r.reply(pattern).value(); }));
+  EXPECT_EQ(node_->request("solo", "db.get", "", 1s).get().value().text(), "db.get");
+  EXPECT_EQ(node_->request("solo", "db.put", "", 1s).get().value().text(), "db.*");
+  EXPECT_EQ(node_->request("solo", "other", "", 1s).get().value().text(), "*");
+}
+
+TEST_F(ApiTest, PublishWithoutSubscribersIsReported) {
+  ASSERT_TRUE(node_->publish("news", "x"));
+  EXPECT_EQ(node_->flush(1s).error().code, Errc::kNoSubscriber);
+}
+
 TEST_F(ApiTest, DestructorWarnsAboutUnreportedMessages) {
   std::string warning;
   state_->on_warning([&](const std::string& text) { warning = text; });
@@ -459,7 +507,7 @@ TEST_F(ClientTest, StalledChannelsLeaveSpaceForOthers) {
   for (int channel = 0; channel < 100; ++channel) {
     while (send(std::to_string(channel), kSize)) accepted += kSize;
   }
-  EXPECT_LT(accepted, SendQueue::kTotalBytesMax);
+  EXPECT_LT(accepted, broker::kProgramBytesMax);
   EXPECT_TRUE(send("healthy", kSize));
 }
 
@@ -503,7 +551,7 @@ TEST_F(ClientTest, SubscriptionBeyondTheLimitReportsIt) {
   const auto add = [&] {
     return queue->subscribe({.channel = std::to_string(all.size())}, [](const Message&) {});
   };
-  while (all.size() < broker::kTopicsMax) ASSERT_TRUE(all.emplace_back(add()).status());
+  while (all.size() < broker::kSubscriptionsMax) ASSERT_TRUE(all.emplace_back(add()).status());
   const Subscription excess = add();
   ASSERT_FALSE(excess.status());
   EXPECT_EQ(excess.status().error().code, Errc::kLimit);

@@ -43,14 +43,10 @@ class Backend {
     const Instant deadline = executor_->now() + std::clamp(linger.value_or(linger_), 0ns, kWaitMax);
     const auto failures = client_.close(deadline);
     disconnect(deadline - executor_->now());
-    unhandled_ += client_.count_unhandled();
-    if (unhandled_ > 0)
-      executor_->warn("E_CLOSED: the node was closed with unhandled messages: " +
-                      std::to_string(unhandled_));
     return failures;
   }
   // See CloseReport::unhandled. Valid after close().
-  std::size_t unhandled() const { return unhandled_; }
+  virtual std::size_t unhandled() const { return client_.unhandled(); }
 
   virtual Id id() const = 0;
   virtual std::string name() const = 0;
@@ -91,7 +87,6 @@ class Backend {
       : executor_(std::move(executor)),
         linger_(linger),
         client_(executor_, [this] { transmit(); }) {}
-  void add_unhandled(std::size_t count) { unhandled_ += count; }
 
  private:
   // Passes the client's commands on. Runs on the I/O thread.
@@ -102,7 +97,6 @@ class Backend {
   const std::shared_ptr<Executor> executor_;
   const Nanoseconds linger_;
   Client client_;
-  std::size_t unhandled_ = 0;
   std::atomic<bool> closed_{false};
 };
 

@@ -19,6 +19,8 @@ using Callback = std::function<void(T)>;
 
 // The node ends a try_lock() itself, well within this time.
 constexpr Nanoseconds kTryLockTimeout = 30s;
+// How long subscribers() and responders() wait for the node to learn them.
+constexpr Nanoseconds kDiscoveryTimeout = 10s;
 static_assert(kAnyResponder == node::kAnyAlias);
 
 // Adapts a callback-style call to a Future. The promise is shared because callbacks must be
@@ -106,7 +108,15 @@ CancelWait start_lock(api::Backend* backend, std::string_view name,
 Result<std::vector<Id>, Error> list_nodes(api::Backend* backend, CallKind kind,
                                           std::string_view channel) {
   if (!backend) return Fail(moved_from_error());
-  const auto list = backend->client().query({.kind = kind, .channel = std::string(channel)});
+  const broker::Call call{.kind = kind, .channel = std::string(channel)};
+  auto list = backend->client().query(call);
+  for (Nanoseconds left = kDiscoveryTimeout;
+       left > 0ns && !list && list.error().code == Errc::kHubUnreachable;
+       left -= api::kConditionPollInterval) {
+    backend->executor()->wait_until([] { return false; }, api::kConditionPollInterval,
+                                    api::Executor::Handlers::kHold);
+    list = backend->client().query(call);
+  }
   if (!list) return Fail(list.error());
   std::vector<Id> out;
   for (Reader r(*list); const auto id = Id::parse(as_string_view(r.take(Id::kTextSize)));)
@@ -338,8 +348,7 @@ void Node::try_lock(std::string_view name, Lock::OnLost on_lost,
 
 Subscription Node::on_stream(std::string_view channel, std::function<void(Stream)> handler) {
   if (!impl_ || !handler) return rejected_subscription(impl_.get());
-  if (!broker::is_valid_channel(channel))
-    return Subscription(node::to_error(node::Channels::SendError::kBadChannel));
+  if (!broker::is_valid_channel(channel)) return Subscription(node::bad_channel_error());
   return api::relay<Stream>(impl_->executor(), std::move(handler), [&](auto on_io) {
     return impl_->on_stream(channel, std::move(on_io));
   });

@@ -48,15 +48,15 @@ void NodeImpl::transmit() {
 }
 
 void NodeImpl::disconnect(Nanoseconds linger) {
-  driver().with_core([this](node::Node&, Instant now) {
+  driver().with_core([this](node::Node& core, Instant now) {
     broker_->disconnect(now, client_id_);
+    // The node now holds what the client has returned, except published messages.
+    unhandled_ = std::max(core.receiver().stop(now), client().unhandled());
     shared_->dispatcher.fail_all();
   });
   driver().wait_until(
       [](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
       std::min(linger, kControlLinger));
-  driver().with_core(
-      [this](node::Node& core, Instant) { add_unhandled(core.messages().discard_unread()); });
   driver().close();
   shared_->dispatcher.fail_all();  // those that other threads started meanwhile
 }

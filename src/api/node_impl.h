@@ -20,6 +20,7 @@ class NodeImpl final : public Backend {
   NodeImpl(const NodeImpl&) = delete;
   NodeImpl& operator=(const NodeImpl&) = delete;
 
+  std::size_t unhandled() const override { return unhandled_; }
   Id id() const override { return id_; }
   std::string name() const override { return name_; }
 
@@ -68,6 +69,7 @@ class NodeImpl final : public Backend {
   std::shared_ptr<Shared> shared_;
   std::optional<broker::Broker> broker_;
   broker::Broker::ClientId client_id_ = 0;
+  std::size_t unhandled_ = 0;
   Id id_;
   std::string name_;
 };

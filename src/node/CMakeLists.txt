@@ -22,10 +22,10 @@ ginnel_module(node
     link/link_repair_manager.cc link/peer_link.cc link/relay_shaper.cc
     master/election_manager.cc master/external_election.cc master/lock_client.cc
     master/lock_service.cc master/lock_table.cc master/pending_conf_changes.cc
-    messaging/acl_enforcement.cc messaging/messages.cc messaging/messaging.cc messaging/pending.cc
-    messaging/pending_queue.cc messaging/request_router.cc
-    messaging/pings.cc messaging/requests.cc messaging/streams.cc messaging/subscriptions.cc
-    messaging/undelivered.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
+    messaging/acl_enforcement.cc messaging/message_receiver.cc messaging/message_sender.cc
+    messaging/messaging.cc messaging/outcomes.cc messaging/pings.cc
+    messaging/publishing.cc messaging/record_table.cc messaging/streams.cc
+    messaging/subscriptions.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
     paths/port_search_manager.cc
     paths/round_trip.cc relay/peer_relays.cc relay/relay_server.cc
     routes/route_advertiser.cc routes/route_manager.cc routes/route_policy.cc

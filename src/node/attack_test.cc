@@ -21,8 +21,8 @@ class Attack : public NodeTest {
     bob_ = join_and_start("bob");
     ASSERT_TRUE(
         wire_.run(3s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
-    bob_->node->messages().subscribe("chat");
-    alice_->node->messages().subscribe("chat");
+    bob_->node->receiver().subscribe("chat");
+    alice_->node->receiver().subscribe("chat");
   }
   PeerInfo peer_info(const TestNode& observer, const std::string& name) {
     return observer.node->status()
@@ -140,7 +140,7 @@ TEST_F(Attack, DuplicateIdentityCausesNoMessageLoss) {
   start_peers();
   const Endpoint elsewhere{Address::v4(198, 51, 100, 77), 4000};
   const auto later = start(alice_->config, alice_->identity.clone(), elsewhere, 6);
-  later->node->messages().subscribe("chat");
+  later->node->receiver().subscribe("chat");
   run_for(10s);
   for (int i = 0; i < 10; ++i) {
     ASSERT_TRUE(
@@ -227,9 +227,9 @@ TEST_F(Attack, StalledLargeMessagesDoNotStarveOtherPeers) {
     Writer w(begin);
     encode(wire::KcpStreamOpen{.channel = "c" + std::to_string(stream)}, w);
     encode(wire::MessageHeader{static_cast<std::uint32_t>(size), 0}, w);
-    LazyKcp kcp(stream);
-    ASSERT_TRUE(kcp.activate().send(w.written()));
-    body.resize(4 + kcp.active()->poll_transmit(wire_.now(), Bytes(body).subspan(4))->size);
+    Writer segment(Bytes(body).subspan(4));
+    kcp::write_header(segment, {.conv = kcp::Conv(stream)}, w.size());
+    body.resize(4 + segment.put(w.written()).size());
     mallory->send(wire::FrameType::kKcp, body);
   }
   run_for(1s);
@@ -253,7 +253,7 @@ TEST_F(Attack, RejectedCloneDoesNotDialCachedPeers) {
   PersistentState disk;
   disk.peers = alice_->disk["peers"];
   const auto clone = start(alice_->config, alice_->identity.clone(), next_endpoint(), 6, disk);
-  clone->node->messages().subscribe("chat");
+  clone->node->receiver().subscribe("chat");
   for (int i = 0; i < 40; ++i) {
     ASSERT_TRUE(bob_->node->messages().send(wire_.now(), "alice", "chat", bytes_of("hello")));
     run_for(2s);

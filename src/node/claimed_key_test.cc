@@ -71,7 +71,7 @@ class ClaimedKey : public NodeTest {
 // Bob receives the malicious hub's table first.
 TEST_F(ClaimedKey, PeerTableEntryDoesNotShadowOwner) {
   const auto alice = join_and_start("alice");
-  alice->node->messages().subscribe("chat");
+  alice->node->receiver().subscribe("chat");
   auto [config, identity] = enroll("bob");
   config.hubs.push_back({crypto::derive_public_key(evil_.session), {kClaimingHubAt}});
   const auto bob = start(std::move(config), std::move(identity), next_endpoint(), 5);

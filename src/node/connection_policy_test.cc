@@ -36,7 +36,7 @@ class ConnectionPolicyTest : public NodeTest {
   }
   // Alice sends one message every 100 ms; each must arrive at Bob once and in order.
   void expect_flow(TestNode& alice, TestNode& bob, int count, int rotate_at, TestNode& node) {
-    bob.node->messages().subscribe("flow");
+    bob.node->receiver().subscribe("flow");
     for (int i = 0; i < count; ++i) {
       if (i == rotate_at) rotate(node);
       const std::string text = std::to_string(i);
@@ -60,7 +60,7 @@ TEST_F(ConnectionPolicyTest, HubEnforcesAllowlistChanges) {
   };
   ASSERT_TRUE(wire_.run(3s, [&] { return registered() && sees_online(*alice, "bob"); }));
   const Id alice_id = alice->node->self().id, bob_id = bob->node->self().id;
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(hub_->node->messages().send(wire_.now(), "bob", "chat", bytes_of("before")));
   EXPECT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
   hub_->node->set_allowed(wire_.now(), std::vector{alice_id});
@@ -84,7 +84,7 @@ TEST_F(ConnectionPolicyTest, EmptyAllowlistPermitsOnlyHub) {
   const auto alice = join_and_start("alice");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*hub_, "bob") && sees_online(*alice, "bob"); }));
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hi")));
   run_for(5s);
   EXPECT_TRUE(bob->messages.empty());
@@ -120,8 +120,8 @@ TEST_F(ConnectionPolicyTest, SuspendsAndResumesTrafficWithHub) {
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  alice->node->messages().subscribe("chat");
-  bob->node->messages().subscribe("chat");
+  alice->node->receiver().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("before")));
   ASSERT_TRUE(bob->node->messages().send(wire_.now(), "alice", "chat", bytes_of("before")));
   ASSERT_TRUE(

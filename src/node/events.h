@@ -22,11 +22,6 @@ struct MessageReady {
   Id from;
   std::string channel;
 };
-// A previously full channel has buffer space again.
-struct ChannelWritable {
-  Id peer;
-  std::string channel;
-};
 // The result of an acknowledged send for one destination.
 struct AckCompleted {
   std::uint64_t call = 0;
@@ -34,27 +29,18 @@ struct AckCompleted {
   std::string peer_text;       // as given by the caller
   std::optional<Error> error;  // unset if an application received the message
 };
-// An acknowledged send or request reached a node with no listener on its channel. It waits for one
-// until its deadline.
-struct AwaitingListener {
-  std::uint64_t call = 0;
-  std::string peer_text;  // as given by the caller
-  std::string channel;
-};
-// An unacknowledged send failed: the message was not sent, or its delivery is unknown.
+// Messages that no application has confirmed.
 struct Undelivered {
   Id peer;                // nil if the name did not resolve
-  std::string peer_text;  // as given by the caller, or the formatted Id
+  std::string peer_text;  // as given by the caller, or a subscriber's Id
   std::string channel;
-  ByteVector data;
-  bool sent = false;  // at least partially transmitted
+  std::shared_ptr<const ByteVector> batch;
+  bool sent = false;  // they may have been handled
   Error error;
-  // Nonzero for send_batch(). `data` is then a batch too, because an event for each small message
-  // would take many times the memory of the send window.
   std::uint64_t call = 0;
-  std::size_t count = 1;  // messages in `data`
+  std::size_t count = 1;  // messages in `batch`
 };
-// Each message of a batch has reached its destination node or was reported as Undelivered.
+// Each message of a batch was handled or reported as Undelivered, or a reply has left the node.
 struct BatchSettled {
   std::uint64_t call = 0;
 };
@@ -200,13 +186,13 @@ struct Notice {
 };
 
 using EventVariant =
-    std::variant<MessageReady, BatchSettled, ChannelWritable, AckCompleted, Undelivered,
-                 RequestReady, RequestCompleted, DatagramReceived, PongReceived, PeerChanged,
-                 HubChanged, TunPacket, StoreRequest, ForwardingChanged, RelayChanged,
-                 KeyPairReleased, GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated,
-                 StreamOpened, StreamIncoming, StreamReadable, StreamWritable, AwaitingListener,
-                 Deregistered, MasterChanged, LinksReceived, LockGranted, LockWaiting, LockEnded,
-                 LocksListed, ConfirmationNeeded, DnsChanged>;
+    std::variant<MessageReady, BatchSettled, AckCompleted, Undelivered, RequestReady,
+                 RequestCompleted, DatagramReceived, PongReceived, PeerChanged, HubChanged,
+                 TunPacket, StoreRequest, ForwardingChanged, RelayChanged, KeyPairReleased,
+                 GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,
+                 StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
+                 LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
+                 ConfirmationNeeded, DnsChanged>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -27,7 +27,7 @@ class FarHubTest : public NodeTest {
     alice_config.hubs = {{hub_->node->self().session_key, {kHubEndpoint}}};
     alice_ = start(std::move(alice_config), std::move(alice_identity), alice_at, 5);
     bob_ = start(std::move(bob_config), std::move(bob_identity), bob_at, 5);
-    for (const auto& node : {alice_, bob_}) node->node->messages().subscribe("chat");
+    for (const auto& node : {alice_, bob_}) node->node->receiver().subscribe("chat");
   }
   bool delivers(TestNode& from, const std::string& to, TestNode& at, const std::string& text) {
     if (!from.node->messages().send(wire_.now(), to, "chat", bytes_of(text))) return false;

@@ -34,8 +34,8 @@ class HostileMember : public NodeTest {
     bob_ = join_and_start("bob");
     ASSERT_TRUE(
         wire_.run(5s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
-    for (const auto& node : {alice_, bob_}) node->node->messages().subscribe("chat");
-    bob_->node->requests().subscribe("sum");
+    for (const auto& node : {alice_, bob_}) node->node->receiver().subscribe("chat");
+    bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
     wire_.tap = [this](const Endpoint&, const Endpoint& to, ConstBytes) {
       to_victim_ += to == kVictim ? 1u : 0u;
     };
@@ -98,17 +98,17 @@ class HostileMember : public NodeTest {
   void send_normal_traffic(int round) {
     const auto now = wire_.now();
     const auto call = static_cast<std::uint64_t>(round) * 3;
-    alice_->node->messages().send_acked(now, call, {"bob"}, "chat", bytes_of(std::to_string(round)),
+    alice_->node->messages().send_acked(now, call, "bob", "chat", bytes_of(std::to_string(round)),
                                         10s);
-    alice_->node->messages().send_acked(now, call + 1, {"bob"}, "has no subscriber", {}, 10s);
-    alice_->node->requests().send(now, call + 2, "bob", "sum", bytes_of("1+1"), 10s);
+    alice_->node->messages().send_acked(now, call + 1, "bob", "has no subscriber", {}, 10s);
+    alice_->node->messages().request(now, call + 2, "bob", "sum", bytes_of("1+1"), 10s);
     serve_requests();
   }
   void serve_requests() {
     const Id from = alice_->node->self().id;
-    while (const auto request = bob_->node->requests().take(from, "sum")) {
-      EXPECT_TRUE(bob_->node->requests().reply(wire_.now(), from, request->id, wire::ReplyCode::kOk,
-                                               bytes_of("2")));
+    while (const auto request =
+               bob_->node->receiver().take(wire_.now(), from, "sum", KcpStreamKind::kRequests)) {
+      bob_->node->messages().reply(wire_.now(), *request, {.data = bytes_of("2")});
     }
   }
 

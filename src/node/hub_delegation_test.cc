@@ -25,7 +25,7 @@ class DelegatedHubTest : public NodeTest {
     bob_ = join_and_start("bob");
     ASSERT_TRUE(
         wire_.run(5s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
-    for (const auto& node : {alice_, bob_}) node->node->messages().subscribe("chat");
+    for (const auto& node : {alice_, bob_}) node->node->receiver().subscribe("chat");
     ASSERT_TRUE(bob_->node->messages().send(wire_.now(), "alice", "chat", bytes_of("first")));
     ASSERT_TRUE(wire_.run(5s, [&] { return !alice_->messages.empty(); }));
   }
@@ -127,7 +127,7 @@ TEST_F(DelegatedHubTest, CannotEvictPeerWithShortLivedCertificate) {
   auto [config, identity] = enroll("carol");
   config.hubs.push_back({crypto::derive_public_key(evil_.session), {kMalloryEndpoint}});
   const auto carol = start(std::move(config), std::move(identity), next_endpoint(), 5);
-  carol->node->messages().subscribe("chat");
+  carol->node->receiver().subscribe("chat");
   const auto hub = start_impostor(evil_, *carol, kMalloryEndpoint);
   hub->act_as_hub();
   hub->send_hello(evil_.chain, 9);

@@ -77,7 +77,7 @@ TEST_F(MovedHubTest, NewAddressSpreadsBetweenPeers) {
 
 TEST_F(MovedHubTest, PeerSessionsSurvive) {
   ASSERT_TRUE(wire_.run(20s, [&] { return !is_registered(*alice_) && !is_registered(*bob_); }));
-  bob_->node->messages().subscribe("orphans");
+  bob_->node->receiver().subscribe("orphans");
   ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "orphans", bytes_of("still here")));
   EXPECT_TRUE(wire_.run(
       1s, [&] { return !bob_->messages.empty() && bob_->messages.back().second == "still here"; }));

@@ -167,8 +167,8 @@ TEST_F(IncarnationTest, OriginalRecoversAfterCloneStops) {
   const auto first = start_alice(at_);
   ASSERT_TRUE(wire_.run(2s, [&] { return online(*first) && sees_online(*hub_, "alice"); }));
   const auto exchange_messages = [&](TestNode& alice, const std::string& text) {
-    alice.node->messages().subscribe("chat");
-    hub_->node->messages().subscribe("chat");
+    alice.node->receiver().subscribe("chat");
+    hub_->node->receiver().subscribe("chat");
     EXPECT_TRUE(alice.node->messages().send(wire_.now(), "hub", "chat", bytes_of(text)));
     EXPECT_TRUE(hub_->node->messages().send(wire_.now(), "alice", "chat", bytes_of(text)));
     const auto received = [&](const TestNode& node) {

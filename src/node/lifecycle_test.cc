@@ -79,7 +79,7 @@ class LifecycleTest : public NodeTest {
   }
   bool delivers(const Host& from, const Host& to) {
     to->messages.clear();
-    to->node->messages().subscribe("chat");
+    to->node->receiver().subscribe("chat");
     return from->node->messages().send(wire_.now(), to->node->self().name, "chat",
                                        bytes_of("hi")) &&
            wire_.run(10s, [&] { return !to->messages.empty(); });

@@ -41,7 +41,7 @@ class NodeLinkRepairTest : public NodeTest {
   }
   // Sends large messages from Alice to Bob and returns her repair stats.
   RepairInfo send_messages_for(Nanoseconds time, Nanoseconds interval) {
-    bob_->node->messages().subscribe("bulk");
+    bob_->node->receiver().subscribe("bulk");
     for (; time > 0ns; time -= interval) {
       (void)alice_->node->messages().send(wire_.now(), "bob", "bulk", ByteVector(16'000));
       wire_.run(interval, [] { return false; });
@@ -51,7 +51,7 @@ class NodeLinkRepairTest : public NodeTest {
   }
   // Returns how long a message from Alice takes to reach Bob.
   Nanoseconds time_message(std::size_t bytes) {
-    bob_->node->messages().subscribe("timed");
+    bob_->node->receiver().subscribe("timed");
     bob_->messages.clear();
     bob_->events.clear();
     const Instant start = wire_.now();
@@ -427,7 +427,7 @@ TEST_F(NodeLinkRepairTest, DeliversFirstMessageOverRepairedLink) {
   set_loss(0.05);
   send(1000);
   ASSERT_TRUE(alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair.is_on);
-  bob_->node->messages().subscribe("chat");
+  bob_->node->receiver().subscribe("chat");
   ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hello")));
   EXPECT_TRUE(wire_.run(5s, [&] { return !bob_->messages.empty(); }));
 }
@@ -494,7 +494,7 @@ TEST_F(NodeLinkRepairTest, BriefOutageDoesNotEnableRepair) {
 
 // Without redundancy, one message in ten would wait for an RTO.
 TEST_F(NodeLinkRepairTest, SmallMessagesRarelyWaitForRetransmission) {
-  bob_->node->messages().subscribe("chat");
+  bob_->node->receiver().subscribe("chat");
   set_loss(0.1);
   send(1000);
   std::size_t late = 0;
@@ -509,7 +509,7 @@ TEST_F(NodeLinkRepairTest, SmallMessagesRarelyWaitForRetransmission) {
 }
 
 TEST_F(NodeLinkRepairTest, MessagesSaturateLossyPath) {
-  bob_->node->messages().subscribe("bulk");
+  bob_->node->receiver().subscribe("bulk");
   set_loss(0.03);
   std::size_t accepted = 0, arrived = 0;
   const ByteVector data(16'000);
@@ -525,7 +525,7 @@ TEST_F(NodeLinkRepairTest, MessagesSaturateLossyPath) {
 }
 
 TEST_F(NodeLinkRepairTest, BurstLossOnInteractiveTrafficEnablesRepair) {
-  bob_->node->messages().subscribe("keys");
+  bob_->node->receiver().subscribe("keys");
   for (int key = 1; key <= 500; ++key) {
     set_loss(key % 120 == 0 ? 1 : 0);
     ASSERT_TRUE(alice_->node->messages().send(wire_.now(), "bob", "keys", bytes_of("a")));

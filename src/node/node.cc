@@ -227,8 +227,7 @@ void Node::handle_nat_changes(Instant now) {
 void Node::handle_peer_accepted(Instant now, Session& session,
                                 const HelloHandler::Accepted& hello) {
   const bool is_new = !hello.was_ready || hello.has_restarted;
-  const auto channels =
-      messaging_.begin_incarnation(now, session, hello.epoch, hello.has_restarted);
+  const auto channels = messaging_.begin_incarnation(now, session, hello.epoch);
   if (channels == Messaging::ChannelsState::kNew) {
     hub_.unfollow(*session.id);
     link_repair_.reset_session(now, session);
@@ -295,7 +294,7 @@ void Node::registrations_changed(Instant now) {
 }
 
 void Node::master_changed(Instant now) {
-  messaging_.messages().handle_master_change();
+  messaging_.sender().handle_master_change();
   messaging_.resume(now);
   locks_.master_changed(now);
 }

@@ -54,9 +54,10 @@ class Node final : ChangeObserver,
        Rng rng, Instant now, Wall wall);
 
   // --- Application API
-  Messages& messages() { return messaging_.messages(); }
-  const Messages& messages() const { return messaging_.messages(); }
-  Requests& requests() { return messaging_.requests(); }
+  MessageSender& messages() { return messaging_.sender(); }
+  const MessageSender& messages() const { return messaging_.sender(); }
+  MessageReceiver& receiver() { return messaging_.receiver(); }
+  const Subscriptions& subscriptions() const { return messaging_.subscriptions(); }
   Streams& streams() { return messaging_.streams(); }
   const Streams& streams() const { return messaging_.streams(); }
   // Cancels a pending acknowledged send, request or stream open. No completion event is emitted.

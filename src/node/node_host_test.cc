@@ -64,7 +64,7 @@ TEST_F(NodeHostTest, WorksWith576ByteMtu) {
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(
       wire_.run(5s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   const ByteVector data(20'000, std::byte{7});
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", data));
   EXPECT_TRUE(wire_.run(10s, [&] { return !bob->messages.empty(); }));
@@ -178,7 +178,7 @@ TEST_F(NodeHostTest, SwitchesRelayedHubToConfiguredEndpoint) {
   wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
     return (from == a && to.address == b.address) || (from == b && to.address == a.address);
   };
-  alice->node->messages().subscribe("chat");
+  alice->node->receiver().subscribe("chat");
   ASSERT_TRUE(bob->node->messages().send(wire_.now(), "alice", "chat", bytes_of("hi")));
   ASSERT_TRUE(wire_.run(3s, [&] { return !alice->messages.empty(); }));
   const auto path = [&] {

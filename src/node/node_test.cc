@@ -163,7 +163,7 @@ TEST_F(NodeTest, FirstMessageArrivesWithinOneAndAHalfRtts) {
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
   wire_.run(3s, [] { return false; });
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   const Instant start = wire_.now();
   ASSERT_TRUE(alice->node->messages().send(start, "bob", "chat", bytes_of("hello")));
   ASSERT_TRUE(wire_.run(2s, [&] { return !bob->messages.empty(); }));
@@ -175,7 +175,7 @@ TEST_F(NodeTest, MessagesArriveInOrderExactlyOnce) {
   const auto alice = join_and_start("alice");
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "bob"); }));
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   int sent = 0;
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
   ASSERT_TRUE(wire_.run(300s, [&] {
@@ -194,10 +194,11 @@ TEST_F(NodeTest, AckedSendCompletesOnceConsumed) {
   const auto alice = join_and_start("alice");
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "bob"); }));
-  alice->node->messages().send_acked(wire_.now(), 1, {"bob", "nobody"}, "jobs", bytes_of("x"), 4s);
+  for (const char* peer : {"bob", "nobody"})
+    alice->node->messages().send_acked(wire_.now(), 1, peer, "jobs", bytes_of("x"), 4s);
   wire_.run(1s, [] { return false; });
   EXPECT_TRUE(alice->acks.empty());
-  bob->node->messages().subscribe("jobs");
+  bob->node->receiver().subscribe("jobs");
   ASSERT_TRUE(wire_.run(2s, [&] { return !alice->acks.empty(); }));
   EXPECT_FALSE(alice->acks.front().error);
   ASSERT_TRUE(wire_.run(5s, [&] { return alice->acks.size() == 2; }));
@@ -209,26 +210,19 @@ TEST_F(NodeTest, AckedSendsStayOrderedUnderBackpressure) {
   const auto alice = join_and_start("alice");
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "bob"); }));
-  bob->node->messages().subscribe("jobs");
+  bob->node->receiver().subscribe("jobs");
   const std::string id = alice->node->resolve("bob")->text();
   const std::size_t sizes[] = {700'000, 600'000, 1, 500'000, 2, 1'048'576, 3};
   std::uint64_t call = 0;
   for (const std::size_t size : sizes) {
     const std::string text(size, static_cast<char>('0' + call));
     const std::string peer = call % 2 == 0 ? "bob" : id;  // alternate name and Id
-    alice->node->messages().send_acked(wire_.now(), ++call, {peer}, "jobs", bytes_of(text), 30s);
+    alice->node->messages().send_acked(wire_.now(), ++call, peer, "jobs", bytes_of(text), 30s);
   }
   const auto plain = alice->node->messages().send(wire_.now(), "bob", "jobs", bytes_of("!"));
   ASSERT_FALSE(plain);
   EXPECT_EQ(plain.error().code, Errc::kWouldBlock);
-  const auto saw_writable = [&] {
-    return std::ranges::any_of(alice->events, [](const Event& e) {
-      const auto* writable = std::get_if<ChannelWritable>(&e);
-      return writable && writable->channel == "jobs";
-    });
-  };
   ASSERT_TRUE(wire_.run(30s, [&] { return alice->acks.size() == 7; }));
-  EXPECT_TRUE(saw_writable());
   ASSERT_EQ(bob->messages.size(), 7u);
   for (std::size_t i = 0; i < 7; ++i) {
     EXPECT_FALSE(alice->acks[i].error);
@@ -240,12 +234,13 @@ TEST_F(NodeTest, CanceledAckedSendIsNotSent) {
   const auto alice = join_and_start("alice");
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "hub"); }));
   for (const std::uint64_t call : {1, 2}) {
-    alice->node->messages().send_acked(wire_.now(), call, {"bob", "carol"}, "chat",
-                                       bytes_of(std::to_string(call)), 1h);
+    for (const char* peer : {"bob", "carol"})
+      alice->node->messages().send_acked(wire_.now(), call, peer, "chat",
+                                         bytes_of(std::to_string(call)), 1h);
   }
   alice->node->cancel(1);
   const auto bob = join_and_start("bob");
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(wire_.run(5s, [&] { return !alice->acks.empty(); }));
   EXPECT_EQ(bob->messages, (std::vector<std::pair<std::string, std::string>>{{"alice", "2"}}));
 }
@@ -254,10 +249,10 @@ TEST_F(NodeTest, MixedSendsToUnresolvedNameStayOrdered) {
   const auto alice = join_and_start("alice");
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "hub"); }));
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("0")));
-  alice->node->messages().send_acked(wire_.now(), 1, {"bob"}, "chat", bytes_of("1"), 10s);
+  alice->node->messages().send_acked(wire_.now(), 1, "bob", "chat", bytes_of("1"), 10s);
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("2")));
   const auto bob = join_and_start("bob");
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(wire_.run(5s, [&] { return bob->messages.size() == 3; }));
   for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(bob->messages[i].second, std::to_string(i));
 }
@@ -269,7 +264,7 @@ TEST_F(NodeTest, DeliversMessagesSentDuringReconnect) {
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   alice->node->change_settings({.retain = 1h});  // outlast the outage
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("0")));
   ASSERT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
@@ -300,7 +295,7 @@ TEST_F(NodeTest, ResumesImmediatelyAfterOutage) {
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("0")));
   ASSERT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
   wire_.drop = [](const Endpoint&, const Endpoint&) { return true; };
@@ -319,11 +314,11 @@ TEST_F(NodeTest, AckedSendWithoutSubscriberFailsAndIsDiscarded) {
   const auto alice = join_and_start("alice");
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "bob"); }));
-  alice->node->messages().send_acked(wire_.now(), 1, {"bob"}, "jobs", bytes_of("x"), 2s);
+  alice->node->messages().send_acked(wire_.now(), 1, "bob", "jobs", bytes_of("x"), 2s);
   ASSERT_TRUE(wire_.run(5s, [&] { return !alice->acks.empty(); }));
   EXPECT_EQ(alice->acks.front().error->code, Errc::kNoSubscriber);
   wire_.run(1s, [] { return false; });
-  bob->node->messages().subscribe("jobs");
+  bob->node->receiver().subscribe("jobs");
   wire_.run(1s, [] { return false; });
   EXPECT_TRUE(bob->messages.empty());
 }
@@ -333,7 +328,7 @@ TEST_F(NodeTest, QueuesMessageUntilNameResolves) {
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*alice, "hub"); }));
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("early")));
   const auto bob = join_and_start("bob");
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   EXPECT_TRUE(wire_.run(5s, [&] { return !bob->messages.empty(); }));
 }
 
@@ -395,7 +390,7 @@ TEST_F(NodeTest, EvictsRevokedPeerWithinFiveSeconds) {
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("one")));
   ASSERT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
   ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "alice"));

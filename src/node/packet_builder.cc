@@ -189,7 +189,7 @@ PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Sessio
   // Packets that only serve gossip must not keep a direct path in use.
   return {
       .size = size,
-      .counts_as_activity = session.last_used > now - 1s || Messaging::has_outstanding(session)};
+      .counts_as_activity = session.last_used > now - 1s || session.messages.has_unacknowledged()};
 }
 
 // Writes a packet of small frames, one large frame, or one IP packet. If the result exceeds the

@@ -15,47 +15,11 @@ class NodeQuotaTest : public NodeTest {
       return sees_online(*alice_, "bob") && sees_online(*alice_, "carol");
     };
     ASSERT_TRUE(wire_.run(5s, all_know));
-    bob_->node->messages().subscribe("news");
     silent_->host->down = true;
-  }
-  void send(const std::string& peer, ConstBytes data) {
-    alice_->node->messages().send_acked(wire_.now(), 1, {peer}, "news", data, 600s);
-  }
-  std::vector<const AckCompleted*> completed(const std::string& peer) {
-    wire_.run(0s, [] { return true; });
-    std::vector<const AckCompleted*> out;
-    for (const AckCompleted& result : alice_->acks) {
-      if (result.peer_text == peer) out.push_back(&result);
-    }
-    return out;
-  }
-  void expect_bob_unaffected() {
-    const auto rejected = completed("carol");
-    ASSERT_FALSE(rejected.empty());
-    EXPECT_EQ(rejected.front()->error->code, Errc::kWouldBlock);
-    EXPECT_EQ(rejected.front()->error->text, "too many messages queued for carol");
-    send("bob", bytes_of("hello"));
-    ASSERT_TRUE(wire_.run(10s, [&] { return !completed("bob").empty(); }));
-    EXPECT_FALSE(completed("bob").front()->error);
   }
 
   std::shared_ptr<TestNode> alice_, bob_, silent_;
 };
-
-TEST_F(NodeQuotaTest, SilentPeerCannotExhaustAckedSends) {
-  start_peers();
-  for (std::size_t i = 0; i <= kAckedSendsPerPeerMax; ++i) send("carol", bytes_of("x"));
-  EXPECT_EQ(completed("carol").size(), 1u);
-  expect_bob_unaffected();
-}
-
-TEST_F(NodeQuotaTest, SilentPeerCannotExhaustSendBuffer) {
-  start_peers();
-  const ByteVector large(std::size_t{8} << 20);
-  for (int i = 0; i < 8; ++i) send("carol", large);
-  EXPECT_LE(alice_->node->messages().outstanding(), kPendingBytesPerPeerMax + kPeerBytesMax);
-  expect_bob_unaffected();
-}
 
 TEST(Outputs, RelayFloodDropsOnlyFloodersDatagrams) {
   Outputs out(false);

@@ -179,14 +179,13 @@ bool Node::handle_stream_frame(Instant now, Session& session, const wire::Frame&
   const bool is_accepted = messaging_.handle_packet(now, session, frame.type, frame.body);
   const wireguard::PeerHandle handle = session.handle;
   handle_stream_events(now, session);
-  const Session* live = find(handle);
-  return is_accepted && live && !Messaging::is_denied(*live, frame);
+  return is_accepted && find(handle);
 }
 
 void Node::handle_outcomes(Instant now, Session& session) {
   std::size_t lost = 0;
   while (const auto outcome = LinkRepairManager::poll_outcome(now, session)) {
-    lost += outcome->is_lost && !outcome->is_rejected;
+    lost += outcome->is_lost;
     Messaging::handle_outcome(now, session, *outcome);
     cluster_.handle_outcome(now, session, *outcome);
   }
@@ -302,7 +301,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kPortSearch: return port_searches_.handle_search(now, session, body);
     case FrameType::kAddressCheck: return port_searches_.handle_address_check(now, session, body);
     case FrameType::kAddressChallenge: return port_searches_.handle_address_challenge(now, body);
-    case FrameType::kDatagram: return messaging_.messages().handle_datagram(session, body);
+    case FrameType::kDatagram: return messaging_.receiver().handle_datagram(session, body);
     case FrameType::kFragment: return handle_fragment(now, session, from, body);
     case FrameType::kElection: return election_manager_.handle_election(now, session, body);
     default: return;
@@ -346,7 +345,7 @@ void Node::handle_stream_events(Instant now, Session& session) {
     if (!event) return;
     if (const auto* arrived = std::get_if<MessageArrived>(&*event)) {
       state_.idle.record_use(now);
-      messaging_.handle_arrived(*live, arrived->kcp_stream);
+      messaging_.handle_arrived(now, *live, arrived->kcp_stream);
     } else if (const auto* opened = std::get_if<KcpStreamOpened>(&*event)) {
       messaging_.streams().handle_opened(*live, opened->kcp_stream);
     } else if (const auto* writable = std::get_if<KcpStreamWritable>(&*event)) {
@@ -411,7 +410,7 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kHubsRequest:
       if (wire::parse_hubs_request(body)) hub_announcer_.handle_request(now, session);
       return;
-    default: return messaging_.handle_control(session, type, body);
+    default: return messaging_.handle_control(now, session, type, body);
   }
 }
 

@@ -23,7 +23,7 @@ class RelayRateTest : public NodeTest {
     };
     for (const char* name : {"alice", "bob", "carol"}) {
       peers_[name] = join_and_start(name);
-      peers_[name]->node->messages().subscribe("bulk");
+      peers_[name]->node->receiver().subscribe("bulk");
     }
     wire_.run(3s, [] { return false; });
   }
@@ -156,7 +156,7 @@ TEST_F(RelayRateTest, LargeChecksDoNotExhaustLowRate) {
 TEST_F(RelayRateTest, SmallMessageBypassesBulkTraffic) {
   run_for(2s, [&] { saturate("alice", "bob"); });
   ASSERT_TRUE(peers_["alice"]->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hi")));
-  peers_["bob"]->node->messages().subscribe("chat");
+  peers_["bob"]->node->receiver().subscribe("chat");
   const auto& got = peers_["bob"]->messages;
   EXPECT_TRUE(wire_.run(2 * kOneWayDelay + 1ms, [&] {
     return std::ranges::count(got, std::pair<std::string, std::string>("alice", "hi")) > 0;

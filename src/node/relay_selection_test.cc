@@ -23,7 +23,7 @@ class RelaySelectionTest : public NodeTest {
     wire_.extra_delay = [this](const Endpoint& from, const Endpoint& to) {
       return from.address == far_ || to.address == far_ ? 60ms : 0ms;
     };
-    bob_->node->messages().subscribe("chat");
+    bob_->node->receiver().subscribe("chat");
     ASSERT_TRUE(wire_.run(30s, [&] { return has_both(*alice_) && has_both(*bob_); }));
   }
   bool has_both(const TestNode& node) const {
@@ -31,7 +31,7 @@ class RelaySelectionTest : public NodeTest {
            node.node->status().snapshot(wire_.now()).hubs.size() == 2;
   }
   void send() {
-    alice_->node->messages().send_acked(wire_.now(), ++sent_, {"bob"}, "chat", bytes_of("hello"),
+    alice_->node->messages().send_acked(wire_.now(), ++sent_, "bob", "chat", bytes_of("hello"),
                                         60s);
   }
   std::string hub_in_use() const {

@@ -18,21 +18,21 @@ class RequestsTest : public NodeTest {
         wire_.run(3s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
   }
   void send_request(std::uint64_t call, std::string_view text, Nanoseconds timeout = 10s) {
-    alice_->node->requests().send(wire_.now(), call, "bob", "sum", bytes_of(text), timeout,
-                                  WhenUnserved::kWait);
+    alice_->node->messages().request(wire_.now(), call, "bob", "sum", bytes_of(text), timeout,
+                                     WhenUnserved::kWait);
   }
   // Dequeues Bob's pending requests.
-  std::vector<ReceivedMessage> take_requests() {
-    std::vector<ReceivedMessage> out;
+  std::vector<IncomingRecord> take_requests() {
+    std::vector<IncomingRecord> out;
     const Id from = alice_->node->self().id;
-    while (auto request = bob_->node->requests().take(from, "sum")) out.push_back(*request);
+    while (auto request =
+               bob_->node->receiver().take(wire_.now(), from, "sum", KcpStreamKind::kRequests))
+      out.push_back(*request);
     return out;
   }
-  bool reply(const ReceivedMessage& request, std::string_view text,
+  void reply(const IncomingRecord& request, std::string_view text,
              ReplyCode code = ReplyCode::kOk) {
-    return bob_->node->requests()
-        .reply(wire_.now(), alice_->node->self().id, request.id, code, bytes_of(text))
-        .has_value();
+    bob_->node->messages().reply(wire_.now(), request, {code, bytes_of(text)});
   }
   const RequestCompleted* completed(std::uint64_t call) const {
     const RequestCompleted* out = nullptr;
@@ -56,47 +56,35 @@ class RequestsTest : public NodeTest {
 
 TEST_F(RequestsTest, MatchesRepliesToRequests) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one");
   send_request(2, "two");
-  std::vector<ReceivedMessage> got;
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(2s, [&] {
-    for (ReceivedMessage& request : take_requests()) got.push_back(std::move(request));
+    for (IncomingRecord& request : take_requests()) got.push_back(std::move(request));
     return got.size() == 2;
   }));
   EXPECT_EQ(as_string_view(got[0].data), "one");
-  EXPECT_TRUE(reply(got[1], "2"));  // in any order
-  EXPECT_TRUE(reply(got[0], "1"));
+  reply(got[1], "2");  // in any order
+  reply(got[0], "1");
   ASSERT_TRUE(run(2s, [&] { return completed(1) && completed(2); }));
   EXPECT_EQ(as_string_view(*completed(1)->reply), "1");
   EXPECT_EQ(as_string_view(*completed(2)->reply), "2");
   EXPECT_EQ(completed(1)->peer, bob_->node->self().id);
 }
 
-TEST_F(RequestsTest, RepeatedIdDoesNotBypassTheOpenRequestLimit) {
-  start_peers();
-  bob_->node->requests().subscribe("sum");
-  const auto bytes = std::make_shared<ByteVector>();
-  for (std::size_t i = 0; i <= kOpenRequestsPerPeerMax; ++i) wire::append_message(*bytes, 0, {});
-  Messages& messages = alice_->node->messages();
-  messages.send_batch(wire_.now(), "bob", {KcpStreamKind::kRequests, "sum"},
-                      messages.make_batch(1, bytes));
-  run(2s);
-  EXPECT_EQ(take_requests().size(), 1u);
-}
-
 TEST_F(RequestsTest, PropagatesResponderErrors) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one");
   send_request(2, "two");
-  std::vector<ReceivedMessage> got;
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(2s, [&] {
-    for (ReceivedMessage& request : take_requests()) got.push_back(std::move(request));
+    for (IncomingRecord& request : take_requests()) got.push_back(std::move(request));
     return got.size() == 2;
   }));
-  EXPECT_TRUE(reply(got[0], "", ReplyCode::kFailed));
-  EXPECT_TRUE(reply(got[1], "", ReplyCode::kDenied));
+  reply(got[0], "", ReplyCode::kFailed);
+  reply(got[1], "", ReplyCode::kDenied);
   ASSERT_TRUE(run(2s, [&] { return completed(1) && completed(2); }));
   EXPECT_EQ(completed(1)->reply.error().code, Errc::kReplyFailed);
   EXPECT_EQ(completed(2)->reply.error().code, Errc::kDenied);
@@ -110,63 +98,50 @@ TEST_F(RequestsTest, UnservedRequestExpiresAndIsDiscarded) {
   ASSERT_TRUE(run(200ms, [&] { return completed(1) != nullptr; }));
   EXPECT_EQ(completed(1)->reply.error().code, Errc::kNotServed);
   run(1s);
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   run(5s);
   EXPECT_TRUE(take_requests().empty());
 }
 
 TEST_F(RequestsTest, IgnoresReplyAfterTimeout) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one", 2s);
-  std::vector<ReceivedMessage> got;
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(1s, [&] { return !(got = take_requests()).empty(); }));
   run(3s);
   EXPECT_EQ(completed(1)->reply.error().code, Errc::kTimeout);
-  (void)reply(got[0], "late");
+  reply(got[0], "late");
   run(3s);
   EXPECT_FALSE(completed(1)->reply);
-}
-
-TEST_F(RequestsTest, RejectsSecondReply) {
-  start_peers();
-  bob_->node->requests().subscribe("sum");
-  send_request(1, "one");
-  std::vector<ReceivedMessage> got;
-  ASSERT_TRUE(run(1s, [&] { return !(got = take_requests()).empty(); }));
-  EXPECT_TRUE(reply(got[0], "1"));
-  EXPECT_FALSE(reply(got[0], "again"));
-  run(2s);
-  EXPECT_EQ(as_string_view(*completed(1)->reply), "1");
 }
 
 // Requests and replies may be as large as the messages of a channel.
 TEST_F(RequestsTest, TransfersLargePayloadsIntact) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   ByteVector large(3 << 20);
   for (std::size_t i = 0; i < large.size(); ++i) large[i] = static_cast<std::byte>(i * 31 % 251);
-  alice_->node->requests().send(wire_.now(), 1, "bob", "sum", large, 600s);
-  std::vector<ReceivedMessage> got;
+  alice_->node->messages().request(wire_.now(), 1, "bob", "sum", large, 600s);
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(120s, [&] { return !(got = take_requests()).empty(); }));
-  EXPECT_EQ(got[0].data, large);
-  EXPECT_TRUE(bob_->node->requests().reply(wire_.now(), alice_->node->self().id, got[0].id,
-                                           ReplyCode::kOk, got[0].data));
+  EXPECT_TRUE(equal(got[0].data, large));
+  reply(got[0], as_string_view(large));
   ASSERT_TRUE(run(120s, [&] { return completed(1) != nullptr; }));
   EXPECT_EQ(*completed(1)->reply, large);
 }
 
 TEST_F(RequestsTest, QueuesRepliesUnderBackpressure) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   for (std::uint64_t call = 1; call <= 8; ++call) send_request(call, "x", 300s);
-  std::vector<ReceivedMessage> got;
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(2s, [&] {
-    for (ReceivedMessage& request : take_requests()) got.push_back(std::move(request));
+    for (IncomingRecord& request : take_requests()) got.push_back(std::move(request));
     return got.size() == 8;
   }));
   const std::string large(700'000, 'y');
-  for (const ReceivedMessage& request : got) EXPECT_TRUE(reply(request, large));
+  for (const IncomingRecord& request : got) reply(request, large);
   ASSERT_TRUE(run(120s, [&] { return completed(8) != nullptr; }));
   run(1s);
   for (std::uint64_t call = 1; call <= 8; ++call) {
@@ -177,19 +152,27 @@ TEST_F(RequestsTest, QueuesRepliesUnderBackpressure) {
 
 TEST_F(RequestsTest, BoundsQueuedRepliesPerPeer) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
-  for (std::uint64_t call = 1; call <= 20; ++call) send_request(call, "x", 300s);
-  std::vector<ReceivedMessage> got;
-  ASSERT_TRUE(run(5s, [&] {
-    for (ReceivedMessage& request : take_requests()) got.push_back(std::move(request));
-    return got.size() == 20;
-  }));
-  const Endpoint alice_at = alice_->host->endpoint;
-  wire_.drop = [&](const Endpoint&, const Endpoint& to) { return to == alice_at; };
-  const std::string large(std::size_t{4} << 20, 'y');
-  const auto is_queued = [&](const ReceivedMessage& request) { return reply(request, large); };
-  EXPECT_LT(std::ranges::count_if(got, is_queued), 10);
-  EXPECT_LE(bob_->node->messages().outstanding(), kPendingBytesPerPeerMax + kPeerBytesMax);
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
+  send_request(1, "x");
+  std::vector<IncomingRecord> got;
+  ASSERT_TRUE(run(5s, [&] { return !(got = take_requests()).empty(); }));
+  reply(got[0], std::string(std::size_t{8} << 20, 'y'));  // fills the KCP stream
+  for (std::size_t i = 0; i < kQueuedRepliesMax; ++i) reply(got[0], "y");
+  const std::size_t full = bob_->node->messages().outstanding();
+  reply(got[0], "y");
+  EXPECT_EQ(bob_->node->messages().outstanding(), full);
+}
+
+TEST_F(RequestsTest, DeadlineIncludesTheTimeSpentInTheKcpStream) {
+  start_peers();
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
+  const Instant deadline = wire_.now() + 10s;
+  send_request(1, "expired", 2s);
+  send_request(2, "current", 10s);
+  run(5s);
+  const auto got = take_requests();
+  ASSERT_EQ(got.size(), 1u);
+  EXPECT_LT(std::chrono::abs(*got[0].deadline - deadline), 100ms);
 }
 
 TEST_F(RequestsTest, QueuesRequestUntilNameResolves) {
@@ -197,59 +180,39 @@ TEST_F(RequestsTest, QueuesRequestUntilNameResolves) {
   send_request(1, "one", 20s);
   run(3s);
   bob_ = join_and_start("bob");
-  bob_->node->requests().subscribe("sum");
-  std::vector<ReceivedMessage> got;
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(15s, [&] { return !(got = take_requests()).empty(); }));
-  EXPECT_TRUE(reply(got[0], "1"));
+  reply(got[0], "1");
   EXPECT_TRUE(run(2s, [&] { return completed(1) && completed(1)->reply; }));
 }
 
-// The reverse path is down for longer than `retain`, so the request is resent.
+// The reverse path is down for longer than `retain`.
 TEST_F(RequestsTest, DeliversRequestAtMostOnce) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(9, "first");
-  std::vector<ReceivedMessage> first;
+  std::vector<IncomingRecord> first;
   ASSERT_TRUE(run(1s, [&] { return !(first = take_requests()).empty(); }));
-  EXPECT_TRUE(reply(first[0], "ok"));
+  reply(first[0], "ok");
   ASSERT_TRUE(run(5s, [&] { return completed(9) != nullptr; }));
   const Endpoint alice_at = alice_->host->endpoint;
   wire_.drop = [&](const Endpoint&, const Endpoint& to) { return to == alice_at; };
   send_request(1, "one", 300s);
-  std::vector<ReceivedMessage> got;
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(5s, [&] { return !(got = take_requests()).empty(); }));
   run(100s);
   wire_.drop = nullptr;
   run(60s);
   EXPECT_TRUE(take_requests().empty());
-  EXPECT_TRUE(reply(got[0], "1"));
-  EXPECT_TRUE(run(60s, [&] { return completed(1) && completed(1)->reply; }));
-}
-
-TEST_F(RequestsTest, BoundsOpenRequestsPerPeer) {
-  start_peers();
-  const auto carol = join_and_start("carol");
-  bob_->node->requests().subscribe("sum");
-  for (std::uint64_t call = 1; call <= kOpenRequestsPerPeerMax + 1; ++call)
-    send_request(call, "x", 600s);
-  std::vector<ReceivedMessage> got;
-  run(20s, [&] {
-    for (ReceivedMessage& request : take_requests()) got.push_back(std::move(request));
-    return got.size() > kOpenRequestsPerPeerMax;
-  });
-  ASSERT_EQ(got.size(), kOpenRequestsPerPeerMax);
-  carol->node->requests().send(wire_.now(), 1, "bob", "sum", bytes_of("y"), 600s);
-  EXPECT_TRUE(run(
-      20s, [&] { return bob_->node->requests().take(carol->node->self().id, "sum").has_value(); }));
-  EXPECT_TRUE(reply(got[0], "1"));
-  EXPECT_TRUE(run(5s, [&] { return !take_requests().empty(); }));
+  EXPECT_EQ(completed(1)->reply.error().code, Errc::kUnreachable);
 }
 
 TEST_F(RequestsTest, PendingRequestsFailWhenPeerLeaves) {
   start_peers();
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one", 100s);
-  std::vector<ReceivedMessage> got;
+  std::vector<IncomingRecord> got;
   ASSERT_TRUE(run(1s, [&] { return !(got = take_requests()).empty(); }));
   run(5s);  // now the path is direct
   bob_->node->leave(wire_.now());
@@ -263,7 +226,7 @@ TEST_F(RequestsTest, CanceledRequestIsNeitherDeliveredNorCompleted) {
   run(1s);
   alice_->node->cancel(1);
   run(1s);
-  bob_->node->requests().subscribe("sum");
+  bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   run(100s);
   EXPECT_TRUE(take_requests().empty());
   EXPECT_EQ(completed(1), nullptr);

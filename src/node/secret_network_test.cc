@@ -65,7 +65,7 @@ TEST_F(SecretNetwork, MembersConnectWithoutToken) {
   const auto bob = start_peer("bob");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  bob->node->messages().subscribe("chat");
+  bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hi")));
   EXPECT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
 }

@@ -149,7 +149,7 @@ TEST_F(StreamsTest, BlockedWriterGetsWritableEvent) {
 
 TEST_F(StreamsTest, StalledReaderBlocksOnlyItsStream) {
   serve_and_open();
-  bob_->node->messages().subscribe("chat");
+  bob_->node->receiver().subscribe("chat");
   const ByteVector data = pattern(0, kStreamChunkBytes);
   std::size_t written = 0;
   run(20s, [&] {

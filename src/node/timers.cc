@@ -47,7 +47,7 @@ void Node::resume_blocked_senders(Instant now) {
     messaging_.handle_budget_freed(*session);
     handle_stream_events(now, *session);
   }
-  messaging_.messages().resume(now);
+  messaging_.sender().resume(now);
 }
 
 void Node::handle_idle_change(Instant now) {
@@ -152,8 +152,8 @@ void Node::schedule_session(Instant now, Session& session) {
   paths_.report_traffic(now, session);
   peer_relays_.review(now, session);
   port_searches_.review(now, session);
-  Messaging::update_peer_timeout(now, session);
-  if (session.last_used > now - 1s && Messaging::has_outstanding(session))
+  messaging_.update_peer_timeout(now, session);
+  if (session.last_used > now - 1s && session.messages.has_unacknowledged())
     state_.idle.record_use(now);  // messages are in flight
   state_.sessions.set_deadline(session, next_deadline(session));
 }

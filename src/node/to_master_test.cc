@@ -16,8 +16,7 @@ class SendToMasterTest : public NodeTest {
   }
   void send(TestNode& node, Nanoseconds timeout = 10s) {
     node.acks.clear();
-    node.node->messages().send_acked(wire_.now(), 1, {"@master"}, "jobs", bytes_of("work"),
-                                     timeout);
+    node.node->messages().send_acked(wire_.now(), 1, "@master", "jobs", bytes_of("work"), timeout);
   }
   bool knows_master(const TestNode& node) { return node.node->resolve("@master").has_value(); }
 
@@ -26,7 +25,7 @@ class SendToMasterTest : public NodeTest {
 
 TEST_F(SendToMasterTest, DeliversFromPeerAndFromMasterItself) {
   const auto alice = join_and_start("alice");
-  hub_->node->messages().subscribe("jobs");
+  hub_->node->receiver().subscribe("jobs");
   ASSERT_TRUE(wire_.run(5s, [&] { return knows_master(*alice); }));
   for (TestNode* node : {alice.get(), hub_.get()}) {
     send(*node);

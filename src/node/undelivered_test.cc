@@ -23,7 +23,7 @@ class UndeliveredTest : public NodeTest {
     bob_ = start(std::move(config), std::move(identity), bob_at_, 5);
     ASSERT_TRUE(
         wire_.run(3s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
-    bob_->node->messages().subscribe("chat");
+    bob_->node->receiver().subscribe("chat");
     ASSERT_TRUE(send("0"));
     ASSERT_TRUE(wire_.run(2s, [&] { return bob_->messages.size() == 1; }));
     wire_.run(5s, [] { return false; });  // wait for the ACK and a direct path
@@ -45,7 +45,7 @@ class UndeliveredTest : public NodeTest {
   std::vector<std::string> texts() const {
     std::vector<std::string> out;
     for (const Undelivered& returned : undelivered())
-      out.emplace_back(as_string_view(returned.data));
+      out.emplace_back(as_string_view(wire::first_message(*returned.batch)));
     return out;
   }
   std::size_t arrived(const std::string& text) const {
@@ -56,7 +56,7 @@ class UndeliveredTest : public NodeTest {
   void restart_bob() {
     bob_->host->down = true;
     bob_ = start(bob_config_, bob_identity_.clone(), bob_at_, 6);
-    bob_->node->messages().subscribe("chat");
+    bob_->node->receiver().subscribe("chat");
   }
 
   std::shared_ptr<TestNode> alice_, bob_;
@@ -116,17 +116,52 @@ TEST_F(UndeliveredTest, ReturnsMessagesAfterRetainAndNeverDeliversThem) {
   EXPECT_EQ(texts(), std::vector<std::string>{"1"});
 }
 
-TEST_F(UndeliveredTest, AckedSendOutlivesRetain) {
+TEST_F(UndeliveredTest, AckedSendEndsWhenThePeerTimesOut) {
   start_peers();
   set_outage(true);
-  alice_->node->messages().send_acked(wire_.now(), 1, {"bob"}, "chat", bytes_of("acked"), 300s);
-  wire_.run(100s, [] { return false; });
+  alice_->node->messages().send_acked(wire_.now(), 1, "bob", "chat", bytes_of("acked"), 300s);
+  wire_.run(29s, [] { return false; });
   EXPECT_TRUE(alice_->acks.empty());
-  set_outage(false);
-  ASSERT_TRUE(wire_.run(120s, [&] { return alice_->acks.size() == 1; }));
-  EXPECT_FALSE(alice_->acks[0].error);
-  wire_.run(60s, [] { return false; });
-  EXPECT_EQ(arrived("acked"), 1u);
+  ASSERT_TRUE(wire_.run(5s, [&] { return alice_->acks.size() == 1; }));
+  EXPECT_EQ(alice_->acks[0].error.value().code, Errc::kUnreachable);
+  EXPECT_TRUE(texts().empty());
+}
+
+TEST_F(UndeliveredTest, ReturnsMessageThatReachedOnlyTheNodeOfACrashedPeer) {
+  start_peers();
+  bob_->node->receiver().unsubscribe("chat");
+  ASSERT_TRUE(send("1"));
+  wire_.run(20s, [] { return false; });
+  EXPECT_TRUE(texts().empty());
+  bob_->host->down = true;
+  ASSERT_TRUE(wire_.run(32s, [&] { return texts().size() == 1; }));
+  EXPECT_EQ(undelivered()[0].error.code, Errc::kUnreachable);
+}
+
+TEST_F(UndeliveredTest, ReturnsMessageThatFindsNoSubscriber) {
+  start_peers();
+  bob_->node->receiver().unsubscribe("chat");
+  ASSERT_TRUE(send("1"));
+  ASSERT_TRUE(wire_.run(32s, [&] { return texts().size() == 1; }));
+  EXPECT_EQ(undelivered()[0].error.code, Errc::kNoSubscriber);
+  EXPECT_FALSE(undelivered()[0].sent);
+}
+
+TEST_F(UndeliveredTest, OrderlyRestartLosesNothing) {
+  start_peers();
+  bob_->node->receiver().unsubscribe("chat");
+  ASSERT_TRUE(send("held"));
+  wire_.run(1s, [] { return false; });
+  EXPECT_EQ(bob_->node->receiver().stop(wire_.now()), 1u);
+  ASSERT_TRUE(send("in flight"));
+  wire_.run(1s, [] { return false; });
+  bob_->node->leave(wire_.now());
+  wire_.run(0s, [] { return true; });
+  bob_->host->down = true;
+  wire_.run(5s, [] { return false; });
+  restart_bob();
+  ASSERT_TRUE(wire_.run(10s, [&] { return bob_->messages.size() == 2; }));
+  EXPECT_EQ(bob_->messages[0].second, "held");
   EXPECT_TRUE(texts().empty());
 }
 
@@ -135,12 +170,12 @@ TEST_F(UndeliveredTest, LostAckDoesNotCauseRedelivery) {
   start_peers();
   const Endpoint alice_at = alice_->host->endpoint;
   wire_.drop = [&](const Endpoint&, const Endpoint& to) { return to == alice_at; };
-  alice_->node->messages().send_acked(wire_.now(), 1, {"bob"}, "chat", bytes_of("acked"), 300s);
+  alice_->node->messages().send_acked(wire_.now(), 1, "bob", "chat", bytes_of("acked"), 300s);
   ASSERT_TRUE(wire_.run(5s, [&] { return arrived("acked") == 1; }));
   wire_.run(100s, [] { return false; });
   set_outage(false);
   ASSERT_TRUE(wire_.run(150s, [&] { return alice_->acks.size() == 1; }));
-  EXPECT_FALSE(alice_->acks[0].error);
+  EXPECT_EQ(alice_->acks[0].error.value().code, Errc::kUnreachable);
   wire_.run(30s, [] { return false; });
   EXPECT_EQ(arrived("acked"), 1u);
 }

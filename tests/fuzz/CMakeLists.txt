@@ -38,6 +38,7 @@ ginnel_fuzz(gossip_datagrams DEPS ginnel::base)
 target_sources(gossip_datagrams_fuzz PRIVATE
   ${PROJECT_SOURCE_DIR}/src/runtime/gossip/datagram_framing.cc)
 ginnel_fuzz(http_parser DEPS ginnel::base ginnel::http)
+ginnel_fuzz(channels DEPS ginnel::channels)
 ginnel_fuzz(kcp_input DEPS ginnel::kcp)
 ginnel_fuzz(kcpgo_datagrams DEPS ginnel::kcpgo)
 ginnel_fuzz(link_trace DEPS ginnel::base)

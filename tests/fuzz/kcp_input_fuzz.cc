@@ -13,8 +13,7 @@ constexpr std::size_t kCommandsMax = 2000;
 
 class Session {
  public:
-  explicit Session(std::uint8_t options)
-      : options_(options), pair_(config(options, 0), config(options, 3), {}, {}) {
+  explicit Session(std::uint8_t options) : pair_(config(options, 0), config(options, 3), {}, {}) {
     pair_.should_drop = [this](const Kcp&, ConstBytes bytes) { return intercept(bytes); };
   }
 
@@ -34,7 +33,7 @@ class Session {
         target.set_mtu(50 + in.u16le() % 1500);
         target.set_receive_bytes_max(kReceiveBytesMin);
         break;
-      case 6: choose_losses(target, in.u8()); break;
+      case 6: lose_ = in.u8() % 4u; break;
       case 7: inject_crafted(target, in); break;
     }
     check(pair_.a);
@@ -43,8 +42,7 @@ class Session {
   }
 
  private:
-  // Each end has three bits of `all`. Bit 6 selects Mode::kExternal for both, and bit 7 then makes
-  // the second end send-only.
+  // Each end has three bits of `all`.
   static Config config(std::uint8_t all, int shift) {
     const int options = all >> shift;
     Config config = (options & 1) != 0 ? Config::compatible(Conv(7)).nodelay(1, 10, 2, 1)
@@ -52,20 +50,9 @@ class Session {
     config.framing = (options & 2) != 0 ? Framing::kMessage : Framing::kStream;
     if ((options & 4) != 0)
       config.initial_state.snd_nxt = config.initial_state.rcv_nxt = Sn(0xfffffff0);
-    if ((all & 0x40) != 0 && config.mode != Mode::kCompatible) {
-      config.mode = Mode::kExternal;
-      config.accepts_data = shift == 0 || (all & 0x80) == 0;
-    }
     config.receive_window_segments = 40;
     config.receive_bytes_max = kReceiveBytesMin;
     return config;
-  }
-  // In Mode::kExternal, also reports the outcome of a segment near the start of the send window.
-  void choose_losses(Kcp& target, std::uint8_t choice) {
-    lose_ = choice % 4;
-    if (config(options_, &target == &pair_.a ? 0 : 3).mode != Mode::kExternal) return;
-    target.handle_outcome((choice & 4) != 0 ? Cmd::kWins : Cmd::kPush,
-                          target.sender().una() + (choice >> 4u), (choice & 8) != 0);
   }
   void inject_raw(Kcp& target, ConstBytes bytes) {
     const ByteVector copy = to_vector(bytes);  // exact size, so ASan catches overreads
@@ -96,11 +83,7 @@ class Session {
   void advance(Nanoseconds duration) {
     std::size_t steps = 0;
     pair_.run(duration, [&] { return ++steps > 200; });
-    for (Kcp* kcp : {&pair_.a, &pair_.b}) {  // as an idle KCP stream does
-      if (const auto start = kcp->idle_state())
-        GINNEL_ASSERT(start->snd_nxt == kcp->sender().una());
-      static_cast<void>(kcp->release());
-    }
+    for (Kcp* kcp : {&pair_.a, &pair_.b}) static_cast<void>(kcp->release());
   }
   // Optionally queues a corrupted copy. Returns true to drop the datagram.
   bool intercept(ConstBytes bytes) {
@@ -126,7 +109,6 @@ class Session {
     GINNEL_ASSERT(kcp.sender().rtt().rto() <= kRtoMax);
   }
 
-  std::uint8_t options_;
   testing::Pair pair_;
   std::size_t mutate_next_ = 0;
   std::uint8_t mutate_value_ = 0;

@@ -3,13 +3,14 @@
 #include "proto/wire/channel_list.h"
 #include "proto/wire/hub_list.h"
 #include "proto/wire/hub_records.h"
-#include "proto/wire/kcp_stream.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/network_key.h"
+#include "proto/wire/record.h"
 #include "proto/wire/renewal.h"
 #include "proto/wire/resync.h"
 #include "proto/wire/route_advertisement.h"
+#include "proto/wire/signing.h"
 #include "proto/wire/table.h"
 
 namespace {
@@ -96,6 +97,7 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kRenewed: return check(parse_renewed(body), body);
     case ControlType::kMessageAck: return check(parse_message_ack(body), body);
     case ControlType::kMessageNack: return check(parse_message_nack(body), body);
+    case ControlType::kGoAway: return check(parse_go_away(body), body);
     case ControlType::kHubs: return check(parse_hubs(body), body);
     case ControlType::kHubsRequest: return check(parse_hubs_request(body), body);
     case ControlType::kIssuer: return check(parse_issuer(body), body);
@@ -118,6 +120,15 @@ void dispatch(ControlType type, ConstBytes body) {
   }
 }
 
+void check_record(ConstBytes body) {
+  const Reply reply = parse_reply(body);
+  GINNEL_ASSERT(equal(parse_reply(encode_reply(reply)).data, reply.data));
+  const auto record = parse_record(body);
+  if (!record) return;
+  GINNEL_ASSERT(equal(to_bytes(record->header), body.first(body.size() - record->payload.size())));
+  GINNEL_ASSERT(record->header.deadline_ms || count_messages(record->payload) > 0);
+}
+
 // Feeds `stream` in chunks of `step` bytes. The reader must make progress or fail.
 template <class Reader, class Deliver>
 void feed(Reader& reader, ConstBytes stream, std::size_t step, Deliver deliver) {
@@ -128,11 +139,9 @@ void feed(Reader& reader, ConstBytes stream, std::size_t step, Deliver deliver) 
     GINNEL_ASSERT((reader.bytes_needed() == 0) == (reader.ready() || reader.failed()));
     GINNEL_ASSERT(!reader.ready() || reader.message_size() > 0);
     if (!reader.ready()) continue;
-    const std::size_t body_size = reader.peek_header().body_size();
     auto message = reader.take();
-    GINNEL_ASSERT(message.body.size() == body_size);
+    GINNEL_ASSERT(message.body.size() == message.header.body_size());
     deliver(message);
-    reader.reuse(std::move(message.body));
   }
 }
 
@@ -152,6 +161,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     KcpStreamReader kcp_reader;
     feed(kcp_reader, stream, step, [](const MessageReader::Message& message) {
       GINNEL_ASSERT(message.body.size() == message.header.size);
+      check_record(message.body);
     });
   }
   return 0;

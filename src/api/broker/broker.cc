@@ -3,35 +3,12 @@
 namespace ginnel::broker {
 namespace {
 
-// Unconsumed bytes on all channels of a client.
-constexpr std::size_t kUnconsumedBytesMax = std::size_t{64} << 20;
-// How far a client may fall behind a faster subscriber before it misses messages.
-constexpr std::size_t kLagBytesMax = std::size_t{32} << 20;
-constexpr std::size_t kDatagramWindowBytes = std::size_t{4} << 20;
-// Unsettled bytes of disconnected clients.
-constexpr std::size_t kOrphanedBytesMax = std::size_t{96} << 20;
+Error node_full_error() {
+  return {Errc::kLimit, "the programs on this node have queued 256 MiB of messages",
+          "check for receivers that have stopped reading"};
+}
 
 }  // namespace
-
-bool Broker::Session::has_capacity(const Topic& topic) const {
-  return unconsumed.usage(topic) < kReceiveWindowBytes &&
-         unconsumed.total_usage() < kUnconsumedBytesMax;
-}
-
-void Broker::Session::deliver(const Deliver& delivery) {
-  const Topic& topic = delivery.topic;
-  ConstBytes batch = *delivery.batch;
-  const std::size_t limit =
-      topic.kind == Topic::Kind::kDatagrams ? kDatagramWindowBytes : kLagBytesMax;
-  if (unconsumed.usage(topic) >= limit || unconsumed.total_usage() >= kUnconsumedBytesMax) {
-    missed[topic.channel] += wire::count_messages(batch);
-    return;
-  }
-  if (topic.kind == Topic::Kind::kRequests)
-    requests.emplace(delivery.from, wire::pop_message(batch)->id);
-  unconsumed.add(topic, delivery.cost());
-  sink(delivery);
-}
 
 Broker::ClientId Broker::connect(Sink sink) {
   Session& session = sessions_[++next_id_];
@@ -41,37 +18,31 @@ Broker::ClientId Broker::connect(Sink sink) {
 
 void Broker::disconnect(Instant now, ClientId id) {
   Session& session = sessions_.at(id);
-  for (const Topic& topic : session.topics) distributor_.remove(topic, session);
+  distributor_.disconnect(now, id);
   for (const auto& [call, core_call] : session.locks) core_.locks().abandon(now, core_call);
-  for (const auto& [from, request] : session.requests) {
-    ByteVector reply;
-    wire::append_message(reply, request,
-                         std::array{static_cast<std::byte>(wire::ReplyCode::kFailed)});
-    core_.requests().reply(now, from,
-                           core_.messages().make_batch(0, make_payload(std::move(reply))));
-  }
   std::erase_if(calls_, [&](const auto& entry) {
-    if (entry.second.client == id) core_.cancel(entry.first);
-    return entry.second.client == id;
+    if (entry.second.client != id) return false;
+    core_.cancel(entry.first);
+    unsettled_bytes_ -= entry.second.cost;
+    return true;
   });
+  for (const auto& [call, batch] : batches_) {
+    if (batch.origin.client == id) orphaned_batches_.insert(call);
+  }
   sessions_.erase(id);
-  trim_orphaned_batches();
 }
 
-// A receiver that never reads would otherwise let successive runs of one program use up
-// kUnsettledBytesMax permanently. Keeps the newest batches.
-void Broker::trim_orphaned_batches() {
-  std::set<std::uint64_t> excess;
-  std::size_t bytes = 0;
-  for (auto it = batches_.rbegin(); it != batches_.rend(); ++it) {
-    if (sessions_.contains(it->second.origin.client)) continue;
-    bytes += it->second.cost;
-    if (bytes > kOrphanedBytesMax) excess.insert(it->first);
+// Evicts, because a receiver that never reads would otherwise let successive runs of one program
+// fill the node permanently.
+bool Broker::reserve(std::size_t cost, std::size_t limit) {
+  while (unsettled_bytes_ + cost > limit) {
+    if (orphaned_batches_.empty()) return false;
+    const std::uint64_t oldest = *orphaned_batches_.begin();
+    core_.messages().cancel(oldest, node_full_error());
+    settle(oldest);
   }
-  if (excess.empty()) return;
-  core_.messages().cancel_batches(
-      excess, {Errc::kLimit, "programs that have exited left 96 MiB of messages queued",
-               "check for receivers that have stopped reading"});
+  unsettled_bytes_ += cost;
+  return true;
 }
 
 // --- Commands
@@ -82,36 +53,41 @@ bool Broker::execute(Instant now, ClientId id, const Command& command) {
 }
 
 bool Broker::apply(Instant now, Session& session, const Send& send) {
-  const std::size_t cost = send.batch->size() + kBatchOverheadBytes;
-  const bool is_reply = send.kind == Send::Kind::kReply;
-  // Replies cannot be rejected, so they have headroom that only a misbehaving client exhausts.
-  if (unsettled_bytes_ + cost > (is_reply ? 2 : 1) * kUnsettledBytesMax) {
-    if (!is_reply) reject_batch(session, send);
-    return !is_reply;
+  using Kind = node::Outgoing::Kind;
+  const std::size_t cost = send.batch->size() + wire::kRecordOverheadBytes;
+  node::Outgoing outgoing{send.kind == Send::Kind::kPublish ? Kind::kPublished : Kind::kBatch,
+                          ++next_id_, send.peer, send.channel, send.batch};
+  if (send.kind == Send::Kind::kReply) {
+    // Replies cannot be rejected, so they have headroom that only a misbehaving client exhausts.
+    const auto request = distributor_.take_request(now, session.id, send.delivery);
+    if (!request || !reserve(cost, 2 * kUnsettledBytesMax)) return false;
+    outgoing = node::Outgoing::reply(*request, send.batch, outgoing.call);
+  } else if (!reserve(cost, kUnsettledBytesMax)) {
+    session.sink(Undelivered{{}, send.peer, send.channel, false, node_full_error(), send.batch});
+    session.sink(Settled{send.call, {}});
+    return true;
   }
-  unsettled_bytes_ += cost;
-  batches_.emplace(++next_id_, Batch{{session.id, send.call}, cost, send.peer});
-  node::Messages& messages = core_.messages();
-  const node::BatchPtr batch = messages.make_batch(next_id_, send.batch);
-  const node::KcpStreamKey key{node::KcpStreamKind::kMessages, send.channel};
-  if (is_reply) {
-    ConstBytes bytes = *send.batch;
-    const Id to = Id::parse(send.peer).value_or(Id());
-    if (session.requests.erase({to, wire::pop_message(bytes)->id}) != 0)
-      core_.requests().reply(now, to, batch);
-  } else if (send.kind == Send::Kind::kPublish) {
-    messages.publish(now, key, batch);
-  } else {
-    messages.send_batch(now, send.peer, key, batch);
-  }
+  batches_.emplace(outgoing.call, Batch{{session.id, send.call, cost}, send.peer});
+  core_.messages().submit(now, std::move(outgoing));
   return true;
 }
 
-void Broker::reject_batch(Session& session, const Send& send) {
-  const Error error{Errc::kLimit, "the programs on this node have queued 256 MiB of messages",
-                    "check for receivers that have stopped reading"};
-  session.sink(Undelivered{{}, send.peer, send.channel, false, error, send.batch});
-  session.sink(Settled{send.call, {}});
+void Broker::start_call(Instant now, Session& session, const Call& call) {
+  using Kind = node::Outgoing::Kind;
+  const std::size_t cost = call.data->size() + kCallOverheadBytes;
+  if (!reserve(cost, kUnsettledBytesMax))
+    return session.sink(Completed{call.call, node_full_error()});
+  calls_.emplace(++next_id_, Origin{session.id, call.call, cost});
+  const bool waits = call.kind == Call::Kind::kWaitingRequest;
+  core_.messages().submit(
+      now, {.kind = call.kind == Call::Kind::kAcked ? Kind::kAcked : Kind::kRequest,
+            .call = next_id_,
+            .peer_text = call.peer,
+            .channel = call.channel,
+            .payload = call.data,
+            .deadline = now + call.timeout,
+            .unserved = waits ? node::WhenUnserved::kWait : node::WhenUnserved::kFail,
+            .durable_id = call.message_id});
 }
 
 bool Broker::apply(Instant now, Session& session, const Call& call) {
@@ -120,22 +96,15 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
   switch (call.kind) {
     case Kind::kSync: session.sink(Completed{call.call}); break;
     case Kind::kAcked:
-      core_.messages().send_acked(now, track(session, call), {call.peer}, call.channel, *call.data,
-                                  call.timeout);
-      break;
     case Kind::kRequest:
-    case Kind::kWaitingRequest:
-      core_.requests().send(
-          now, track(session, call), call.peer, call.channel, *call.data, call.timeout,
-          call.kind == Kind::kRequest ? node::WhenUnserved::kFail : node::WhenUnserved::kWait);
-      break;
+    case Kind::kWaitingRequest: start_call(now, session, call); break;
     case Kind::kDatagram: {
       const auto sent = core_.messages().send_datagram(now, call.peer, call.channel, *call.data);
       session.sink(Completed{call.call, sent ? std::nullopt : std::optional(sent.error())});
       break;
     }
     case Kind::kSubscribers:
-    case Kind::kResponders: session.sink(list_listeners(call)); break;
+    case Kind::kResponders: session.sink(list_listeners(now, call)); break;
     case Kind::kLock:
     case Kind::kTryLock:
     case Kind::kProvisionalLock:
@@ -161,45 +130,27 @@ std::uint64_t Broker::track(const Session& session, const Call& call) {
   return next_id_;
 }
 
-Completed Broker::list_listeners(const Call& call) const {
+Completed Broker::list_listeners(Instant now, const Call& call) const {
   const auto kind = call.kind == Call::Kind::kResponders ? node::KcpStreamKind::kRequests
                                                          : node::KcpStreamKind::kMessages;
+  const auto listeners = core_.subscriptions().known_listeners(now, {kind, call.channel});
+  if (!listeners) return {call.call, listeners.error()};
   std::string ids;
-  for (const Id& id : core_.messages().listeners({kind, call.channel})) ids += id.text();
+  for (const Id& id : *listeners) ids += id.text();
   return {.call = call.call, .data = to_vector(bytes_of(ids))};
 }
 
 bool Broker::apply(Instant, Session& session, const Subscribe& subscribe) {
-  const Topic& topic = subscribe.topic;
-  if (topic.channel == node::kWgClientChannel) return false;
-  if (subscribe.is_active) {
-    if (session.topics.insert(topic).second) distributor_.add(topic, session);
-  } else if (session.topics.erase(topic) != 0) {
-    distributor_.remove(topic, session);
-    if (topic.kind == Topic::Kind::kMessages) session.missed.erase(topic.channel);
-  }
-  return session.topics.size() <= kTopicsMax;
+  return distributor_.subscribe(session.id, subscribe);
 }
 
-bool Broker::apply(Instant now, Session& session, const Consumed& consumed) {
-  if (consumed.cost > session.unconsumed.usage(consumed.topic)) return false;
-  const bool was_full = session.unconsumed.total_usage() >= kUnconsumedBytesMax;
-  session.unconsumed.remove(consumed.topic, static_cast<std::size_t>(consumed.cost));
-  for (const auto& [channel, count] : std::exchange(session.missed, {}))
-    session.sink(Missed{channel, count});
-  if (was_full) distributor_.resume_all(now);
-  distributor_.resume(now, consumed.topic);
+bool Broker::apply(Instant, Session& session, const Unsubscribe& unsubscribe) {
+  distributor_.unsubscribe(session.id, unsubscribe.subscription);
   return true;
 }
 
-bool Broker::apply(Instant, Session&, const Acknowledge& acknowledge) {
-  if (acknowledge.failed) {
-    core_.messages().reject(acknowledge.from, acknowledge.message,
-                            wire::MessageNack::Code::kHandlerFailed);
-  } else {
-    core_.messages().acknowledge(acknowledge.from, acknowledge.message);
-  }
-  return true;
+bool Broker::apply(Instant now, Session& session, const Settle& settle) {
+  return distributor_.settle(now, session.id, settle);
 }
 
 bool Broker::apply(Instant now, Session& session, const Unlock& unlock) {
@@ -222,10 +173,8 @@ void Broker::handle(Instant now, const node::Event& event) {
   } else if (const auto* lost = std::get_if<node::Undelivered>(&event)) {
     const auto it = batches_.find(lost->call);
     if (it == batches_.end()) return;
-    const Batch& batch = it->second;
-    notify(batch.origin.client,
-           Undelivered{lost->peer, batch.peer_text.empty() ? lost->peer_text : batch.peer_text,
-                       lost->channel, lost->sent, lost->error, make_payload(lost->data)});
+    notify(it->second.origin.client, Undelivered{lost->peer, lost->peer_text, lost->channel,
+                                                 lost->sent, lost->error, lost->batch});
   } else if (const auto* acked = std::get_if<node::AckCompleted>(&event)) {
     complete({acked->call, acked->error});
   } else if (const auto* request = std::get_if<node::RequestCompleted>(&event)) {
@@ -247,7 +196,8 @@ void Broker::settle(std::uint64_t call) {
   const auto entry = batches_.extract(call);
   if (entry.empty()) return;
   const Batch& batch = entry.mapped();
-  unsettled_bytes_ -= batch.cost;
+  unsettled_bytes_ -= batch.origin.cost;
+  orphaned_batches_.erase(call);
   const Id peer = batch.peer_text.empty() ? Id() : core_.resolve(batch.peer_text).value_or(Id());
   notify(batch.origin.client, Settled{batch.origin.call, peer});
 }
@@ -256,6 +206,7 @@ void Broker::settle(std::uint64_t call) {
 void Broker::complete(Completed result) {
   const auto entry = calls_.extract(result.call);
   if (entry.empty()) return;
+  unsettled_bytes_ -= entry.mapped().cost;
   Session& session = sessions_.at(entry.mapped().client);
   result.call = entry.mapped().call;
   const auto lock = session.locks.find(result.call);

@@ -3,6 +3,20 @@
 #include <algorithm>
 
 namespace ginnel::broker {
+namespace {
+
+using node::KcpStreamKind;
+using Outcome = Settle::Outcome;
+
+// Marks the flow of a channel's datagrams, which must not use up the window of its messages.
+constexpr std::uint64_t kDatagramFlow = 1;
+
+std::size_t delivery_cost(const node::IncomingRecord& record) {
+  return record.buffer->size() +
+         (record.is_call() ? kCallOverheadBytes : wire::kRecordOverheadBytes);
+}
+
+}  // namespace
 
 std::string peer_name(const node::Node& core, Instant now, const Id& id) {
   if (id == core.self().id) return core.self().name;
@@ -11,105 +25,210 @@ std::string peer_name(const node::Node& core, Instant now, const Id& id) {
   return info ? info->name : std::string();
 }
 
-void Distributor::add(const Topic& topic, Subscriber& subscriber) {
-  subscribers_[topic].push_back(&subscriber);
-  if (topic.kind == Topic::Kind::kRequests) return core_.requests().subscribe(topic.channel);
-  if (topic.channel.empty()) return core_.messages().subscribe_all();
-  core_.messages().subscribe(topic.channel);
+// --- Subscriptions
+
+bool Distributor::subscribe(ClientId client, const Subscribe& command) {
+  auto& subscribers = clients_[client].subscribers;
+  const node::KcpStreamKey pattern{
+      command.topic.is_requests() ? KcpStreamKind::kRequests : KcpStreamKind::kMessages,
+      command.topic.channel};
+  if (subscribers.contains(command.subscription)) return true;  // repeated after a reconnection
+  if (subscribers.size() == kSubscriptionsMax || pattern.channel == node::kWgClientChannel)
+    return false;
+  subscribers[command.subscription] = {client, command.subscription, pattern};
+  subscribers_[pattern].push_back(&subscribers[command.subscription]);
+  core_.receiver().subscribe(pattern.channel, pattern.kind);
+  return true;
 }
 
-void Distributor::remove(const Topic& topic, Subscriber& subscriber) {
-  std::erase(subscribers_.at(topic), &subscriber);
-  if (subscribers_.at(topic).empty()) subscribers_.erase(topic);
-  std::erase_if(waiting_, [&](const auto& entry) { return subscribers_of(entry.first).empty(); });
-  if (topic.kind == Topic::Kind::kRequests) return core_.requests().unsubscribe(topic.channel);
-  if (topic.channel.empty()) return core_.messages().unsubscribe_all();
-  core_.messages().unsubscribe(topic.channel);
-}
-
-std::vector<Subscriber*> Distributor::subscribers_of(const Topic& topic) const {
-  std::vector<Subscriber*> out;
-  for (const auto it : {subscribers_.find(topic), subscribers_.find({topic.kind, ""})}) {
-    if (it != subscribers_.end()) out.insert(out.end(), it->second.begin(), it->second.end());
+void Distributor::unsubscribe(ClientId client, std::uint64_t subscription) {
+  Client& state = clients_[client];
+  const auto entry = state.subscribers.extract(subscription);
+  if (entry.empty()) return;
+  const node::KcpStreamKey& pattern = entry.mapped().pattern;
+  state.with_missed.erase(subscription);
+  std::erase(subscribers_[pattern], &entry.mapped());
+  if (subscribers_[pattern].empty()) subscribers_.erase(pattern);
+  core_.receiver().unsubscribe(pattern.channel, pattern.kind);
+  if (pattern.kind == KcpStreamKind::kRequests || entry.mapped().open_deliveries == 0) return;
+  for (const auto& [flow, bytes] : state.windows.owners()) {
+    if (flow.key.kind == pattern.kind && !subscribers_.matches(flow.key))
+      flows_.at(flow).is_draining = true;
   }
+}
+
+void Distributor::disconnect(Instant now, ClientId client) {
+  const Client& state = clients_[client];
+  while (!state.subscribers.empty()) unsubscribe(client, state.subscribers.begin()->first);
+  while (!state.deliveries.empty())
+    settle(now, client, {state.deliveries.begin()->first, Outcome::kAborted});
+  clients_.erase(client);
+}
+
+std::vector<Distributor::Subscriber*> Distributor::subscribers_of(
+    const node::KcpStreamKey& key) const {
+  std::vector<Subscriber*> out;
+  subscribers_.for_each_match(
+      key, [&](const auto& list) { out.insert(out.end(), list.begin(), list.end()); });
   return out;
 }
 
+// --- Delivery
+
 void Distributor::handle(Instant now, const node::Event& event) {
   if (const auto* message = std::get_if<node::MessageReady>(&event)) {
-    handle_ready(now, {Topic::Kind::kMessages, message->channel}, message->from);
+    resume(now, {message->from, {KcpStreamKind::kMessages, message->channel}});
   } else if (const auto* request = std::get_if<node::RequestReady>(&event)) {
-    handle_ready(now, {Topic::Kind::kRequests, request->channel}, request->from);
+    resume(now, {request->from, {KcpStreamKind::kRequests, request->channel}});
   } else if (const auto* datagram = std::get_if<node::DatagramReceived>(&event)) {
-    ByteVector batch;
-    wire::append_message(batch, 0, datagram->data);
-    const Deliver delivery{{Topic::Kind::kDatagrams, datagram->channel},
-                           datagram->from,
-                           peer_name(core_, now, datagram->from),
-                           make_payload(std::move(batch))};
-    for (Subscriber* subscriber : subscribers_of({Topic::Kind::kMessages, datagram->channel})) {
-      subscriber->deliver(delivery);
-    }
+    deliver_datagram(now, *datagram);
   }
 }
 
-void Distributor::handle_ready(Instant now, const Topic& topic, const Id& from) {
-  waiting_[topic].ready.insert(from);
-  resume(now, topic);
+bool Distributor::has_capacity(const Subscriber& subscriber, const node::Flow& flow,
+                               std::size_t window) const {
+  const auto& windows = clients_.at(subscriber.client).windows;
+  return fits_window({windows.usage(flow), windows.total_usage()}, window, 1);
 }
 
-void Distributor::resume(Instant now, const Topic& topic) {
-  const auto waiting = waiting_.find(topic);
-  if (waiting == waiting_.end()) return;
-  Senders& senders = waiting->second;
-  const auto subscribers = subscribers_of(topic);
-  const auto has_capacity = [&](const Subscriber* s) { return s->has_capacity(topic); };
-  while (!senders.ready.empty() && std::ranges::any_of(subscribers, has_capacity)) {
-    const auto next = senders.ready.upper_bound(senders.last_served);
-    const Id from = senders.last_served =
-        next == senders.ready.end() ? *senders.ready.begin() : *next;
-    ByteVector batch = take(topic, from);
-    if (batch.empty()) {
-      senders.ready.erase(from);
-      continue;
-    }
-    const Deliver delivery{topic, from, peer_name(core_, now, from),
-                           make_payload(std::move(batch))};
-    if (topic.kind == Topic::Kind::kRequests) {
-      deliver_request(delivery);
-    } else {
-      for (Subscriber* subscriber : subscribers) subscriber->deliver(delivery);
-    }
-  }
-  if (senders.ready.empty() || subscribers.empty()) waiting_.erase(waiting);
-}
-
-// Starts at a different channel each time, since they may compete for one subscriber's capacity.
-void Distributor::resume_all(Instant now) {
-  std::vector<Topic> topics;
-  for (const auto& [topic, senders] : waiting_) topics.push_back(topic);
-  ++rotation_;
-  for (std::size_t i = 0; i < topics.size(); ++i)
-    resume(now, topics[(i + rotation_) % topics.size()]);
-}
-
-ByteVector Distributor::take(const Topic& topic, const Id& from) {
-  if (topic.kind == Topic::Kind::kMessages)
-    return core_.messages().take_batch(from, topic.channel, kBatchBytes);
-  ByteVector batch;
-  if (const auto request = core_.requests().take(from, topic.channel))
-    wire::append_message(batch, request->id, request->data);
-  return batch;
-}
-
-// Chooses the least busy responder, and moves it to the back so that equals take turns.
-void Distributor::deliver_request(const Deliver& delivery) {
-  auto& responders = subscribers_.at(delivery.topic);
-  const auto best = std::ranges::min_element(responders, {}, [&](const Subscriber* responder) {
-    return std::pair(!responder->has_capacity(delivery.topic), responder->open_requests());
+// Chooses the least busy program, with turns among equals, and its best matching subscription.
+Distributor::Subscriber* Distributor::choose_responder(const std::vector<Subscriber*>& responders,
+                                                       const node::Flow& flow) const {
+  return *std::ranges::min_element(responders, {}, [&](const Subscriber* responder) {
+    const bool is_best_match =
+        *std::ranges::find(responders, responder->client, &Subscriber::client) == responder;
+    return std::tuple(!is_best_match, !has_capacity(*responder, flow, kCallWindowBytes),
+                      responder->open_deliveries, responder->last_delivery);
   });
-  std::rotate(best, best + 1, responders.end());
-  responders.back()->deliver(delivery);
+}
+
+void Distributor::resume(Instant now, const node::Flow& flow) {
+  const auto subscribers = subscribers_of(flow.key);
+  const bool is_request = flow.key.kind == KcpStreamKind::kRequests;
+  const auto is_ready = [&](const Subscriber* subscriber) {
+    return has_capacity(*subscriber, flow, is_request ? kCallWindowBytes : kMessageWindowBytes);
+  };
+  const auto state = flows_.find(flow);
+  const bool is_draining = state != flows_.end() && state->second.is_draining;
+  if (state != flows_.end()) state->second.is_blocked = false;
+  if (subscribers.empty()) return;
+  while (!is_draining && std::ranges::any_of(subscribers, is_ready)) {
+    auto record = core_.receiver().take(now, flow.peer, flow.key.channel, flow.key.kind);
+    if (!record) return;
+    deliver(now, {*std::move(record)},
+            is_request ? std::vector{choose_responder(subscribers, flow)} : subscribers);
+  }
+  if (flows_.contains(flow)) flows_.at(flow).is_blocked = true;
+}
+
+void Distributor::deliver_datagram(Instant now, const node::DatagramReceived& datagram) {
+  const auto batch = std::make_shared<ByteVector>();
+  wire::append_message(*batch, datagram.data);
+  const node::Flow flow{datagram.from, {KcpStreamKind::kMessages, datagram.channel, kDatagramFlow}};
+  deliver(now, {.record = {.flow = flow, .buffer = batch, .data = *batch}, .needs_receipt = false},
+          subscribers_of({KcpStreamKind::kMessages, datagram.channel}));
+}
+
+void Distributor::deliver(Instant now, OpenRecord next,
+                          const std::vector<Subscriber*>& subscribers) {
+  const auto open = std::make_shared<OpenRecord>(std::move(next));
+  const node::IncomingRecord& record = open->record;
+  // Decided in advance, since the subscriptions of one program share its window.
+  auto recipients = subscribers;
+  std::erase_if(recipients, [&](Subscriber* subscriber) {
+    const std::size_t lag_max = open->needs_receipt ? kCallWindowBytes : kMessageWindowBytes;
+    if (has_capacity(*subscriber, record.flow, lag_max)) return false;
+    subscriber->missed += record.is_call() ? 1 : wire::count_messages(record.data);
+    clients_.at(subscriber->client).with_missed.insert(subscriber->id);
+    return true;
+  });
+  if (recipients.empty()) return;
+  ++flows_[record.flow].open_records;
+  // One subscriber's acknowledgment must not let the message expire for another.
+  const bool may_expire = record.is_call() && recipients.size() == 1;
+  for (Subscriber* subscriber : recipients) {
+    Client& client = clients_.at(subscriber->client);
+    subscriber->last_delivery = ++last_delivery_;
+    ++subscriber->open_deliveries;
+    open->pending.push_back(subscriber->client);
+    client.deliveries.emplace(last_delivery_, OpenDelivery{open, subscriber->id});
+    client.windows.add(record.flow, delivery_cost(record));
+    notify_(subscriber->client,
+            Deliver{.delivery = last_delivery_,
+                    .subscription = subscriber->id,
+                    .from = record.flow.peer,
+                    .from_name = peer_name(core_, now, record.flow.peer),
+                    .channel = record.flow.key.channel,
+                    .is_call = record.is_call(),
+                    .deadline = may_expire ? *record.deadline : now + kTimeoutMax,
+                    .message_id = record.durable_id,
+                    .buffer = record.buffer,
+                    .offset = record.buffer->size() - record.data.size()});
+  }
+}
+
+// --- Settlement
+
+std::optional<node::IncomingRecord> Distributor::take_request(Instant now, ClientId client,
+                                                              std::uint64_t delivery) {
+  const auto& deliveries = clients_[client].deliveries;
+  const auto it = deliveries.find(delivery);
+  if (it == deliveries.end() || !it->second.open->record.is_request()) return std::nullopt;
+  const auto open = it->second.open;
+  open->needs_receipt = false;
+  settle(now, client, {delivery});
+  return std::move(open->record);
+}
+
+bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
+  Client& state = clients_[client];
+  const auto entry = state.deliveries.extract(command.delivery);
+  if (entry.empty()) return false;
+  OpenRecord& open = *entry.mapped().open;
+  const node::Flow& flow = open.record.flow;
+  const bool was_full = state.windows.total_usage() >= kProgramBytesMax;
+  state.windows.remove(flow, delivery_cost(open.record));
+  const auto subscriber = state.subscribers.find(entry.mapped().subscription);
+  if (subscriber != state.subscribers.end()) --subscriber->second.open_deliveries;
+  for (const std::uint64_t id : std::exchange(state.with_missed, {}))
+    notify_(client, Missed{id, std::exchange(state.subscribers.at(id).missed, 0)});
+
+  open.pending.erase(std::ranges::find(open.pending, client));
+  open.result.outcome = std::max(open.result.outcome, command.outcome);
+  open.result.handled = std::max(open.result.handled, command.handled);
+  const bool is_program_done =
+      open.result.outcome >= Outcome::kHandled && std::ranges::count(open.pending, client) == 0;
+  if ((is_program_done || open.pending.empty()) && std::exchange(open.needs_receipt, false))
+    send_receipt(now, open);
+
+  FlowState& flow_state = flows_.at(flow);
+  const bool is_blocked = flow_state.is_blocked;
+  if (open.pending.empty() && --flow_state.open_records == 0) flows_.erase(flow);
+  if (was_full) {
+    core_.receiver().schedule_review();  // other flows are waiting too
+  } else if (is_blocked) {
+    resume(now, flow);
+  }
+  return true;
+}
+
+void Distributor::send_receipt(Instant now, const OpenRecord& open) {
+  using Code = wire::MessageNack::Code;
+  node::MessageReceiver& receiver = core_.receiver();
+  const Outcome outcome = open.result.outcome;
+  if (outcome == Outcome::kHandled) return receiver.acknowledge(open.record);
+  if (outcome == Outcome::kFailed) return receiver.reject(open.record, Code::kHandlerFailed);
+  node::IncomingRecord rest = open.record;
+  if (!rest.is_call()) {
+    rest.data = wire::skip_messages(rest.data, open.result.handled);
+    rest.handled += static_cast<std::uint32_t>(open.result.handled);
+    if (rest.data.empty()) return receiver.acknowledge(rest);
+  }
+  if (outcome == Outcome::kAborted) return receiver.reject(rest, Code::kAborted);
+  if (rest.is_call() && *rest.deadline <= now) return;  // its sender has timed out
+  if (rest.is_request() || flows_.at(rest.flow).is_draining)
+    return receiver.put_back(now, std::move(rest));
+  receiver.reject(rest, Code::kNoSubscriber);  // later messages may have been handled
 }
 
 }  // namespace ginnel::broker

@@ -1,59 +1,85 @@
-// Passes a node's incoming messages to all local subscribers of their channel, and each request to
-// one of them.
+// Passes each incoming message to all matching subscriptions of the Broker's clients, and each
+// request to one of them. Keeps the record until they have settled it, and then tells the node.
 //
-// While no subscriber has capacity, data stays in its KCP stream, which closes that channel's
-// receive window. The fastest subscriber sets the rate. Senders are served round-robin.
+// The fastest program sets the rate. While none has window space for a flow, its records stay in
+// their KCP stream.
 #pragma once
-#include <map>
-#include <set>
+#include <functional>
 
 #include "api/broker/protocol.h"
 #include "node/node.h"
 
 namespace ginnel::broker {
 
+using ClientId = std::uint64_t;
+
 std::string peer_name(const node::Node& core, Instant now, const Id& id);
-
-// Its methods must not call the Distributor.
-class Subscriber {
- public:
-  virtual bool has_capacity(const Topic& topic) const = 0;
-  // May drop the batch only if there is no capacity.
-  virtual void deliver(const Deliver& delivery) = 0;
-  virtual std::size_t open_requests() const { return 0; }
-
- protected:
-  ~Subscriber() = default;
-};
 
 class Distributor {
  public:
-  explicit Distributor(node::Node& core) : core_(core) {}
+  // Must not call the Distributor.
+  using Notify = std::function<void(ClientId, Notification)>;
+  Distributor(node::Node& core, Notify notify) : core_(core), notify_(std::move(notify)) {}
 
-  // An empty channel name subscribes to the messages of all channels.
-  void add(const Topic& topic, Subscriber& subscriber);
-  void remove(const Topic& topic, Subscriber& subscriber);
+  // These return false if the client has violated the protocol.
+  bool subscribe(ClientId client, const Subscribe& command);
+  bool settle(Instant now, ClientId client, const Settle& command);
+  void unsubscribe(ClientId client, std::uint64_t subscription);
+  // Ends the delivery of a request. The caller must send the reply.
+  std::optional<node::IncomingRecord> take_request(Instant now, ClientId client,
+                                                   std::uint64_t delivery);
+  // Tells the senders that the outcome of the client's deliveries is unknown.
+  void disconnect(Instant now, ClientId client);
   void handle(Instant now, const node::Event& event);
-  // Call when a subscriber has gained capacity.
-  void resume(Instant now, const Topic& topic);
-  void resume_all(Instant now);
 
  private:
-  static constexpr std::size_t kBatchBytes = std::size_t{64} << 10;
-
-  struct Senders {
-    std::set<Id> ready;
-    Id last_served;
+  struct Subscriber {
+    ClientId client = 0;
+    std::uint64_t id = 0;
+    node::KcpStreamKey pattern;
+    std::size_t open_deliveries = 0;
+    std::uint64_t last_delivery = 0;
+    std::uint64_t missed = 0;  // not yet reported
   };
-  std::vector<Subscriber*> subscribers_of(const Topic& topic) const;
-  void handle_ready(Instant now, const Topic& topic, const Id& from);
-  ByteVector take(const Topic& topic, const Id& from);
-  void deliver_request(const Deliver& delivery);
+  struct OpenRecord {
+    node::IncomingRecord record;
+    std::vector<ClientId> pending = {};  // once per delivery
+    Settle result = {.outcome = Settle::Outcome::kDeclined};
+    bool needs_receipt = true;
+  };
+  struct OpenDelivery {
+    std::shared_ptr<OpenRecord> open;
+    std::uint64_t subscription = 0;
+  };
+  struct Client {
+    std::map<std::uint64_t, Subscriber> subscribers;
+    std::map<std::uint64_t, OpenDelivery> deliveries;
+    PerPeerQuota<node::Flow> windows{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
+    std::set<std::uint64_t> with_missed;
+  };
+  struct FlowState {
+    std::size_t open_records = 0;
+    bool is_blocked = false;  // more records may be waiting
+    // Set when the last subscription ends with records open. The flow then pauses until they are
+    // settled, so that the next subscriber gets the unhandled ones first.
+    bool is_draining = false;
+  };
+
+  std::vector<Subscriber*> subscribers_of(const node::KcpStreamKey& key) const;
+  bool has_capacity(const Subscriber& subscriber, const node::Flow& flow, std::size_t window) const;
+  Subscriber* choose_responder(const std::vector<Subscriber*>& responders,
+                               const node::Flow& flow) const;
+  void resume(Instant now, const node::Flow& flow);
+  void deliver(Instant now, OpenRecord next, const std::vector<Subscriber*>& subscribers);
+  void deliver_datagram(Instant now, const node::DatagramReceived& datagram);
+  void send_receipt(Instant now, const OpenRecord& open);
 
   node::Node& core_;
-  std::map<Topic, std::vector<Subscriber*>> subscribers_;
-  std::map<Topic, Senders> waiting_;
-  std::size_t rotation_ = 0;
+  const Notify notify_;
+  std::map<ClientId, Client> clients_;
+  node::PatternMap<std::vector<Subscriber*>> subscribers_;
+  std::map<node::Flow, FlowState> flows_;  // those with open records
+  std::uint64_t last_delivery_ = 0;
 };
 
 }  // namespace ginnel::broker

@@ -12,14 +12,16 @@ concept Is = std::same_as<std::remove_const_t<T>, Type>;
 
 // The fields of each structure in wire order, for both directions.
 auto fields(Is<Topic> auto& v) { return std::tie(v.kind, v.channel); }
-auto fields(Is<Error> auto& v) { return std::tie(v.code, v.text, v.hint); }
-auto fields(Is<Send> auto& v) { return std::tie(v.call, v.kind, v.peer, v.channel, v.batch); }
-auto fields(Is<Call> auto& v) {
-  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data);
+auto fields(Is<Error> auto& v) { return std::tie(v.code, v.text, v.hint, v.application_code); }
+auto fields(Is<Send> auto& v) {
+  return std::tie(v.call, v.kind, v.peer, v.channel, v.batch, v.delivery);
 }
-auto fields(Is<Subscribe> auto& v) { return std::tie(v.topic, v.is_active); }
-auto fields(Is<Consumed> auto& v) { return std::tie(v.topic, v.cost); }
-auto fields(Is<Acknowledge> auto& v) { return std::tie(v.from, v.message, v.failed); }
+auto fields(Is<Call> auto& v) {
+  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.message_id);
+}
+auto fields(Is<Subscribe> auto& v) { return std::tie(v.subscription, v.topic); }
+auto fields(Is<Unsubscribe> auto& v) { return std::tie(v.subscription); }
+auto fields(Is<Settle> auto& v) { return std::tie(v.delivery, v.outcome, v.handled); }
 auto fields(Is<Unlock> auto& v) { return std::tie(v.call, v.let_expire); }
 auto fields(Is<Settled> auto& v) { return std::tie(v.call, v.peer); }
 auto fields(Is<Undelivered> auto& v) {
@@ -28,8 +30,11 @@ auto fields(Is<Undelivered> auto& v) {
 auto fields(Is<Completed> auto& v) {
   return std::tie(v.call, v.error, v.peer, v.peer_name, v.data);
 }
-auto fields(Is<Deliver> auto& v) { return std::tie(v.topic, v.from, v.from_name, v.batch); }
-auto fields(Is<Missed> auto& v) { return std::tie(v.channel, v.count); }
+auto fields(Is<Deliver> auto& v) {
+  return std::tie(v.delivery, v.subscription, v.from, v.from_name, v.channel, v.is_call, v.deadline,
+                  v.message_id, v.buffer, v.offset);
+}
+auto fields(Is<Missed> auto& v) { return std::tie(v.subscription, v.count); }
 auto fields(Is<Granted> auto& v) { return std::tie(v.call, v.fence, v.until); }
 
 template <class T>
@@ -55,6 +60,7 @@ class Encoder {
   }
   void put(bool value) { grow(1).u8(value); }
   void put(Enumeration auto value) { grow(1).u8(static_cast<std::uint8_t>(value)); }
+  void put(std::uint32_t value) { grow(4).u32le(value); }
   void put(std::uint64_t value) { grow(8).u64le(value); }
   void put(Nanoseconds value) { put(static_cast<std::uint64_t>(value.count())); }
   void put(Instant value) { put(static_cast<std::uint64_t>(value.ns)); }
@@ -100,6 +106,7 @@ class Decoder {
     kind = static_cast<Kind>(below(Kind::kCount));
   }
   void get(Errc& code) { code = static_cast<Errc>(below(static_cast<int>(Errc::kInternal) + 1)); }
+  void get(std::uint32_t& value) { value = r_.u32le(); }
   void get(std::uint64_t& value) { value = r_.u64le(); }
   void get(Nanoseconds& value) { value = Nanoseconds(static_cast<std::int64_t>(r_.u64le())); }
   void get(Instant& value) { value.ns = static_cast<std::int64_t>(r_.u64le()); }
@@ -122,26 +129,24 @@ class Decoder {
   Reader r_;
 };
 
-// A batch is copied into a KCP stream that other clients share, so its framing must be exact.
 bool is_valid(const Send& send) {
-  const bool is_reply = send.kind == Send::Kind::kReply;
-  const std::uint64_t id = send.kind == Send::Kind::kPublish ? wire::kPublishedMessageId : 0;
-  ConstBytes rest = *send.batch;
-  std::size_t count = 0;
-  for (; const auto message = wire::pop_message(rest); ++count) {
-    if (!is_reply && message->id != id) return false;
-  }
-  const bool may_have_several = !is_reply && send.batch->size() <= kSendBatchBytes;
-  return rest.empty() && (count == 1 || (count > 1 && may_have_several)) &&
-         is_valid_channel(send.channel) && send.peer.size() <= kPeerTextBytesMax;
+  const bool has_valid_payload = send.kind == Send::Kind::kReply
+                                     ? send.batch->size() <= wire::kMessageBytesMax + 1
+                                     : wire::is_valid_batch(*send.batch);
+  return has_valid_payload && is_valid_channel(send.channel) &&
+         send.peer.size() <= (send.kind == Send::Kind::kPublish ? 0 : kPeerTextBytesMax);
 }
 bool is_valid(const Call& call) {
   return call.timeout >= 0ns && call.timeout <= kTimeoutMax &&
-         call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax;
+         call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax &&
+         !(call.sends_record() && call.channel.empty()) &&
+         call.data->size() <= wire::kMessageBytesMax &&
+         call.message_id.size() <= wire::kDurableIdBytesMax;
 }
-bool is_valid(const Subscribe& subscribe) {
-  return subscribe.topic.kind != Topic::Kind::kDatagrams &&
-         is_valid_channel(subscribe.topic.channel);
+bool is_valid(const Subscribe& subscribe) { return is_valid_channel(subscribe.topic.channel); }
+bool is_valid(const Deliver& delivery) {
+  return delivery.offset <= delivery.buffer->size() &&
+         (delivery.is_call || wire::is_valid_batch(delivery.data()));
 }
 bool is_valid(const auto&) { return true; }
 

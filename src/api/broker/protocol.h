@@ -12,22 +12,42 @@
 #include <variant>
 
 #include "base/instant.h"
-#include "proto/wire/message_batch.h"
+#include "proto/wire/record.h"
 
 namespace ginnel::broker {
 
-inline constexpr int kProtocolVersion = 1;
+inline constexpr int kProtocolVersion = 2;
 inline constexpr std::size_t kPeerTextBytesMax = 255;
-// Subscribed channels per client.
-inline constexpr std::size_t kTopicsMax = 16'384;
-// Only a batch with a single message may be larger.
-inline constexpr std::size_t kSendBatchBytes = std::size_t{32} << 10;
-// Charged against each window in addition to the size of a batch.
-inline constexpr std::size_t kBatchOverheadBytes = 512;
-// Delivered but unconsumed bytes at which a channel applies backpressure.
-inline constexpr std::size_t kReceiveWindowBytes = std::size_t{1} << 20;
+// Per client.
+inline constexpr std::size_t kSubscriptionsMax = 16'384;
 // Caps timeouts so that adding them to the clock cannot overflow.
 inline constexpr Nanoseconds kTimeoutMax = std::chrono::hours(24 * 365);
+
+// --- Flow control
+//
+// A record occupies a window of its sending program, and later one of its receiving program, until
+// it has been handled. Both sides use the same windows, per peer and channel.
+
+inline constexpr std::size_t kMessageWindowBytes = std::size_t{4} << 20;
+// Calls and replies are not written one after another, so their callers cannot easily wait.
+inline constexpr std::size_t kCallWindowBytes = std::size_t{32} << 20;
+// For all windows of a program, in each direction. Beyond half of this, each one shrinks to
+// kReducedWindowBytes, so that stalled channels leave space for the others.
+inline constexpr std::size_t kProgramBytesMax = std::size_t{96} << 20;
+inline constexpr std::size_t kReducedWindowBytes = std::size_t{64} << 10;
+// Like wire::kRecordOverheadBytes, for a call.
+inline constexpr std::size_t kCallOverheadBytes = 2048;
+
+struct WindowUsage {
+  std::size_t window_bytes = 0;
+  std::size_t program_bytes = 0;
+};
+// An empty window accepts a record of any size.
+constexpr bool fits_window(WindowUsage usage, std::size_t window, std::size_t size) {
+  if (usage.program_bytes > kProgramBytesMax / 2) window = kReducedWindowBytes;
+  return usage.program_bytes + size <= kProgramBytesMax &&
+         (usage.window_bytes == 0 || usage.window_bytes + size <= window);
+}
 
 // Shared between threads, and never modified once it has been handed over.
 using Payload = std::shared_ptr<const ByteVector>;
@@ -36,11 +56,10 @@ inline Payload make_payload(ByteVector bytes) {
 }
 
 struct Topic {
-  // A subscription to kMessages includes kDatagrams, which have their own window.
-  enum class Kind : std::uint8_t { kMessages, kRequests, kDatagrams, kCount };
+  enum class Kind : std::uint8_t { kMessages, kRequests, kCount };  // kMessages includes datagrams
   Kind kind = Kind::kMessages;
-  std::string channel;
-  friend auto operator<=>(const Topic&, const Topic&) = default;
+  std::string channel;  // or a prefix followed by `*`
+  bool is_requests() const { return kind == Kind::kRequests; }
 };
 
 // --- Commands
@@ -52,7 +71,8 @@ struct Send {
   Kind kind = Kind::kMessages;
   std::string peer;
   std::string channel;
-  Payload batch;
+  Payload batch;               // or an encoded reply
+  std::uint64_t delivery = 0;  // which a reply settles
 };
 // Answered by Completed.
 struct Call {
@@ -76,26 +96,34 @@ struct Call {
   std::string channel = {};
   Nanoseconds timeout{};
   Payload data = make_payload({});
+  std::string message_id = {};  // see Message::id()
+
+  bool sends_record() const {
+    return kind == Kind::kAcked || kind == Kind::kRequest || kind == Kind::kWaitingRequest;
+  }
 };
+// The client chooses `subscription`.
 struct Subscribe {
+  std::uint64_t subscription = 0;
   Topic topic;
-  bool is_active = true;
 };
-// Returns the cost of a Deliver to the window.
-struct Consumed {
-  Topic topic;
-  std::uint64_t cost = 0;
+// Deliveries that are already on their way must still be settled.
+struct Unsubscribe {
+  std::uint64_t subscription = 0;
 };
-struct Acknowledge {
-  Id from;
-  std::uint64_t message = 0;
-  bool failed = false;
+// Ends a Deliver.
+struct Settle {
+  // If several subscriptions got the record, the greatest value counts.
+  enum class Outcome : std::uint8_t { kDeclined, kAborted, kHandled, kFailed, kCount };
+  std::uint64_t delivery = 0;
+  Outcome outcome = Outcome::kHandled;
+  std::uint64_t handled = 0;  // the leading messages of a batch, to which `outcome` does not apply
 };
 struct Unlock {
   std::uint64_t call = 0;
   bool let_expire = false;  // the holder may still be working
 };
-using Command = std::variant<Send, Call, Subscribe, Consumed, Acknowledge, Unlock>;
+using Command = std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock>;
 
 // --- Notifications
 
@@ -119,19 +147,20 @@ struct Completed {
   ByteVector data = {};
 };
 struct Deliver {
-  Topic topic;
+  std::uint64_t delivery = 0;
+  std::uint64_t subscription = 0;
   Id from;
   std::string from_name;
-  Payload batch;
-
-  // A window holds at most 64 requests, so that one channel cannot use up a peer's open requests.
-  std::size_t cost() const {
-    return batch->size() +
-           (topic.kind == Topic::Kind::kRequests ? kReceiveWindowBytes / 64 : kBatchOverheadBytes);
-  }
+  std::string channel;
+  bool is_call = false;  // a request or an acknowledged message, rather than a batch
+  Instant deadline;
+  std::string message_id;
+  Payload buffer;
+  std::uint64_t offset = 0;
+  ConstBytes data() const { return ConstBytes(*buffer).subspan(static_cast<std::size_t>(offset)); }
 };
 struct Missed {
-  std::string channel;
+  std::uint64_t subscription = 0;
   std::uint64_t count = 0;
 };
 struct Granted {

@@ -35,6 +35,7 @@ std::uint64_t CallTable::add(broker::Call call, Entry entry) {
 }
 
 std::optional<CallTable::Entry> CallTable::take(std::uint64_t call) {
+  out_->finish_call(call);
   const std::lock_guard guard(mutex_);
   auto entry = entries_.extract(call);
   return entry.empty() ? std::nullopt : std::optional(std::move(entry.mapped()));
@@ -47,6 +48,7 @@ void CallTable::handle(broker::Completed result) {
 void CallTable::give_up(std::uint64_t call, const Error& reason) {
   const auto entry = take(call);
   if (!entry) return;
+  out_->drop_call(call);
   if (entry->lock) out_->push(broker::Unlock{call, true});
   entry->done({call, reason});
 }
@@ -70,7 +72,10 @@ void CallTable::abort(const Error& reason) {
   std::unique_lock guard(mutex_);
   const auto entries = std::exchange(entries_, {});
   guard.unlock();
-  for (const auto& [call, entry] : entries) entry.done({call, reason});
+  for (const auto& [call, entry] : entries) {
+    out_->finish_call(call);
+    entry.done({call, reason});
+  }
 }
 
 bool CallTable::empty() const {

@@ -18,6 +18,10 @@ std::optional<Error> check_arguments(std::string_view peer, std::string_view cha
   return std::nullopt;
 }
 
+Error prefix_destination_error() {
+  return {Errc::kUsage, "a name that ends in * is a prefix, which only a subscription can use", ""};
+}
+
 // Collects the results of one send_acked().
 struct AckedResults {
   std::vector<std::optional<Failed>> results;  // each is written by one thread
@@ -45,6 +49,7 @@ Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
 Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
                                  std::string_view channel, ConstBytes data, Nanoseconds timeout) {
   if (auto error = check_arguments(peer, channel, data.size())) return Fail(*std::move(error));
+  if (channel.ends_with('*')) return Fail(prefix_destination_error());
   Result<void, Error> result;
   const auto attempt = [&] {
     result = out_->send(kind, peer, channel, data);
@@ -81,6 +86,8 @@ void Client::start(broker::Call call, CallTable::Done done) {
     if (auto error = check_arguments(call.peer, call.channel, call.data->size()))
       return done({0, std::move(error)});
   }
+  if (call.sends_record() && call.channel.ends_with('*'))
+    return done({0, prefix_destination_error()});
   calls_->start(std::move(call), std::move(done));
 }
 
@@ -140,14 +147,16 @@ bool Client::drain(Nanoseconds timeout) {
 
 SendQueue::Failures Client::close(Instant deadline) {
   const auto remaining = [&] { return deadline - executor_->now(); };
-  // Keep receiving at first, or two nodes that close at once could wait for each other.
+  const auto is_settled = [&] { return in_->is_settled() && executor_->is_idle(); };
+  in_->withdraw(broker::Topic::Kind::kRequests);
+  // Keep receiving messages at first, or two nodes that close at once would wait for each other.
   out_->wait_settled(remaining());
-  in_->decline_requests();
-  drain(remaining() / 2);  // leaves time for what the handlers send
+  in_->withdraw(broker::Topic::Kind::kMessages);
+  (void)query({});  // no delivery follows
+  executor_->wait_until(is_settled, remaining() / 2, Executor::Handlers::kRun);
   in_->close();
-  // The running handler may still reply or acknowledge.
-  executor_->wait_until([&] { return executor_->is_idle(); }, remaining(),
-                        Executor::Handlers::kRun);
+  // What handlers have started may still finish, and there must be time to send their replies.
+  executor_->wait_until(is_settled, remaining() * 3 / 4, Executor::Handlers::kRun);
   out_->wait_settled(remaining());
   (void)query({});
   executor_->call([this] {

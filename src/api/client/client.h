@@ -34,7 +34,7 @@ class Client {
   SendQueue::Failures close(Instant deadline);
   // See Node::drain().
   bool drain(Nanoseconds timeout);
-  std::size_t count_unhandled() { return in_->count_unhandled(); }
+  std::size_t unhandled() const { return in_->unhandled(); }
 
   // --- I/O thread
 

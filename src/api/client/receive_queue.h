@@ -1,9 +1,12 @@
-// The batches of messages and requests on their way from the I/O thread to their handlers.
+// The messages and requests on their way from the I/O thread to their handlers.
 //
-// The Broker bounds each channel's queue: it delivers more only when batches have been consumed.
-// Thread-safe.
+// Subscriptions take turns, and so do the senders of each subscription. The Broker bounds the
+// queue: it delivers more only when deliveries have been settled. Thread-safe.
 #pragma once
 #include <ginnel/message.h>
+
+#include <list>
+#include <set>
 
 #include "api/client/send_queue.h"
 
@@ -11,9 +14,6 @@ namespace ginnel::api {
 
 class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
  public:
-  // Messages whose subscription was canceled are kept for the next one, up to this total.
-  static constexpr std::size_t kParkedBytesMax = std::size_t{32} << 20;
-
   ReceiveQueue(std::shared_ptr<Executor> executor, std::shared_ptr<SendQueue> out)
       : executor_(std::move(executor)), out_(std::move(out)) {}
 
@@ -23,41 +23,50 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   void resubscribe();
   void handle(broker::Deliver delivery);
   void handle(const broker::Missed& missed);
-  // Starts no more handlers. Queued requests are returned to their senders as not served.
-  void close() { closed_ = true; }
-  // Like close(), for requests only.
-  void decline_requests() { declines_requests_ = true; }
-  // Counts the queued messages whose senders assume delivery. No handler may be running.
-  std::size_t count_unhandled();
+
+  // Asks the node for no further deliveries of this kind. Those on their way are still handled.
+  void withdraw(broker::Topic::Kind kind);
+  // Starts no more handlers, and returns the queued deliveries to the node.
+  void close();
+  // Returns true if every delivery has been handled, including deferred messages and requests.
+  bool is_settled() const { return totals_->unsettled == 0; }
+  // Counts the messages in batches that were returned after close().
+  std::size_t unhandled() const { return totals_->unhandled; }
 
  private:
-  struct Batch;
-  struct PendingAck;
-  using Listeners = std::vector<std::shared_ptr<Listener<Message>>>;
-  struct Channel {
-    Listeners listeners;
-    std::list<std::shared_ptr<Batch>> batches;
-    bool is_scheduled = false;  // if set, only the handler thread may erase the channel
-    std::size_t parked_bytes = 0;
+  struct Totals {
+    std::atomic<bool> is_closed{false};
+    std::atomic<std::size_t> unsettled{0};
+    std::atomic<std::size_t> unhandled{0};
   };
-  using Channels = std::map<broker::Topic, Channel>;
+  class Incoming;
+  using Queue = std::list<std::shared_ptr<Incoming>>;
+  using Queues = std::map<std::pair<Id, std::string>, Queue>;  // by sender and channel
+  struct Subscriber {
+    broker::Topic topic;
+    std::shared_ptr<Listener<Message>> listener;
+    Queues queues = {};  // none is empty
+    Queues::key_type last_served = {};
+    bool is_scheduled = false;
+    Nanoseconds service_time{};  // smoothed, for requests; handler thread only
+  };
   using Guard = std::unique_lock<std::mutex>;
 
-  void unsubscribe(const broker::Topic& topic, const std::shared_ptr<Listener<Message>>& listener);
-  void schedule(Guard& lock, Channels::iterator channel);
-  void run(Channels::iterator channel);
-  void park(Guard& lock, Channels::iterator channel);
-  void deliver_messages(const std::shared_ptr<Batch>& batch, const Listeners& listeners);
-  void deliver_request(Batch& batch, const Listeners& listeners);
+  void unsubscribe(std::uint64_t id);
+  void schedule(Guard& lock, const std::shared_ptr<Subscriber>& subscriber);
+  void run(const std::shared_ptr<Subscriber>& subscriber);
+  bool deliver_messages(Subscriber& subscriber, const std::shared_ptr<Incoming>& incoming);
+  void deliver_request(Subscriber& subscriber, const std::shared_ptr<Incoming>& incoming,
+                       bool has_backlog);
 
   const std::shared_ptr<Executor> executor_;
   const std::shared_ptr<SendQueue> out_;
-  std::atomic<bool> closed_{false};
-  std::atomic<bool> declines_requests_{false};
+  const std::shared_ptr<Totals> totals_ = std::make_shared<Totals>();  // deliveries may outlive us
+
   std::mutex mutex_;  // guards the members below; may be held while calling out_
-  Channels channels_;
-  std::size_t subscribed_ = 0;  // channels with listeners
-  std::size_t parked_bytes_ = 0;
+  std::map<std::uint64_t, std::shared_ptr<Subscriber>> subscribers_;
+  std::uint64_t last_id_ = 0;
+  std::set<broker::Topic::Kind> withdrawn_;
 };
 
 }  // namespace ginnel::api

@@ -26,31 +26,30 @@ Result<void, Error> SendQueue::send(Kind kind, std::string_view peer, std::strin
                                     ConstBytes data) {
   auto lock = lock_if_open();
   if (!lock) return Fail(lock.error());
-  const std::size_t size = wire::kMessageHeaderBytes + data.size();
+  const std::size_t size = wire::kLengthPrefixBytes + data.size();
   const auto window = find_window(kind, peer, channel);
   if (!fits(window, size)) return Fail(block(window, size));
-  wire::append_message(batch_for(window, size),
-                       kind == Kind::kPublish ? wire::kPublishedMessageId : 0, data);
+  wire::append_message(batch_for(window, size), data);
   wake(*lock);
   return {};
 }
 
 // A failure is always accepted, since nothing would retry it.
-Result<void, Error> SendQueue::reply(const Id& to, std::string_view channel, std::uint64_t request,
-                                     wire::ReplyCode code, ConstBytes data) {
+Result<void, Error> SendQueue::reply(const broker::Deliver& request, std::uint64_t connection,
+                                     const wire::Reply& reply) {
+  const bool is_success = reply.code == wire::ReplyCode::kOk;
   if (executor_->is_forked()) return Fail(node_closed_error());
-  if (data.size() >= wire::kMessageBytesMax)
-    return Fail(Error{Errc::kTooLarge, "reply must be smaller than 16 MiB", ""});
+  if (is_success && reply.data.size() > wire::kMessageBytesMax)
+    return Fail(Error{Errc::kTooLarge, "reply exceeds 16 MiB", ""});
   Guard lock(mutex_);
   if (error_) return Fail(*error_);
-  const std::size_t size = wire::kMessageHeaderBytes + 1 + data.size();
-  const auto window = find_window(Kind::kReply, to.text(), channel);
-  window->second.peer = to;
-  if (code == wire::ReplyCode::kOk && !fits(window, size)) return Fail(block(window, size));
-  ByteVector& batch = batch_for(window, size);
-  wire::append_message_header(batch, request, 1 + data.size());
-  batch.push_back(static_cast<std::byte>(code));
-  batch.insert(batch.end(), data.begin(), data.end());
+  if (connection != connection_)
+    return Fail(Error{Errc::kClosed, "the daemon has restarted since the request arrived", ""});
+  const auto window = find_window(Kind::kReply, request.from.text(), request.channel);
+  window->second.peer = request.from;
+  const std::size_t size = 1 + reply.data.size();
+  if (is_success && !fits(window, size)) return Fail(block(window, size));
+  add_batch(window, broker::make_payload(wire::encode_reply(reply)), request.delivery);
   wake(lock);
   return {};
 }
@@ -62,11 +61,11 @@ SendQueue::Windows::iterator SendQueue::find_window(Kind kind, std::string_view 
 }
 
 bool SendQueue::fits(Windows::iterator window, std::size_t size) const {
-  std::size_t limit =
-      std::get<Kind>(window->first) == Kind::kReply ? kReplyWindowBytes : kWindowBytes;
-  if (total_bytes_ > kTotalBytesMax / 2) limit = kReducedWindowBytes;
-  const std::size_t used = window->second.bytes;
-  return total_bytes_ + size <= kTotalBytesMax && (used == 0 || used + size <= limit);
+  const Kind kind = std::get<Kind>(window->first);
+  const bool is_for_calls = kind == Kind::kReply || kind == kCallKind;
+  return broker::fits_window({window->second.bytes, total_bytes_},
+                             is_for_calls ? broker::kCallWindowBytes : broker::kMessageWindowBytes,
+                             size);
 }
 
 Error SendQueue::block(Windows::iterator window, std::size_t size) {
@@ -74,28 +73,43 @@ Error SendQueue::block(Windows::iterator window, std::size_t size) {
   if (wanted == 0) blocked_.push_back(window);
   wanted = wanted == 0 ? size : std::min(wanted, size);
   return {Errc::kWouldBlock,
-          total_bytes_ + size > kTotalBytesMax ? "96 MiB of messages are queued on all channels"
-                                               : "the channel's send window is full",
+          total_bytes_ + size > broker::kProgramBytesMax
+              ? "96 MiB of messages are queued on all channels"
+              : "the channel's send window is full",
           "wait until it is writable"};
 }
 
 // Charges `size` bytes to the window, and returns the batch to append them to.
 ByteVector& SendQueue::batch_for(Windows::iterator window, std::size_t size) {
-  const auto& [kind, peer, channel] = window->first;
   Window& state = window->second;
-  const bool is_open = state.last_call > sealed_ && kind != Kind::kReply;
-  if (!is_open || state.last_batch->size() + size > broker::kSendBatchBytes) {
+  const bool is_open = state.last_call > sealed_;
+  if (!is_open || state.last_batch->size() + size > wire::kBatchBytesMax) {
     const auto bytes = std::make_shared<ByteVector>();
-    bytes->reserve(is_open ? std::max(size, broker::kSendBatchBytes) : size);
-    state.last_call = ++last_call_;
+    bytes->reserve(is_open ? std::max(size, wire::kBatchBytesMax) : size);
+    add_batch(window, bytes);
+    state.last_call = last_call_;
     state.last_batch = bytes.get();
-    batches_.emplace_hint(batches_.end(), last_call_, Batch{window, bytes});
-    commands_.emplace_back(broker::Send{last_call_, kind, peer, channel, bytes});
-    size += broker::kBatchOverheadBytes;
   }
-  state.bytes += size;
-  total_bytes_ += size;
+  charge(window, size);
   return *state.last_batch;
+}
+
+void SendQueue::add_batch(Windows::iterator window, broker::Payload bytes, std::uint64_t delivery) {
+  const auto& [kind, peer, channel] = window->first;
+  charge(window, bytes->size() + wire::kRecordOverheadBytes);
+  batches_.emplace_hint(batches_.end(), ++last_call_, Batch{window, bytes});
+  commands_.emplace_back(broker::Send{last_call_, kind, peer, channel, std::move(bytes), delivery});
+}
+
+void SendQueue::charge(Windows::iterator window, std::size_t cost) {
+  window->second.bytes += cost;
+  total_bytes_ += cost;
+}
+
+void SendQueue::release(Windows::iterator window, std::size_t cost) {
+  total_bytes_ -= cost;
+  window->second.bytes -= cost;
+  if (window->second.bytes == 0 && window->second.wanted == 0) windows_.erase(window);
 }
 
 // --- Other commands
@@ -103,34 +117,41 @@ ByteVector& SendQueue::batch_for(Windows::iterator window, std::size_t size) {
 Result<void, Error> SendQueue::call(broker::Call command) {
   auto lock = lock_if_open();
   if (!lock) return Fail(lock.error());
-  const std::size_t cost = command.data->size() + broker::kBatchOverheadBytes;
-  if (call_bytes_ + cost > kTotalBytesMax) {
-    return Fail(Error{Errc::kWouldBlock, "96 MiB of requests and acknowledged messages are queued",
-                      "wait for some to complete"});
+  if (command.sends_record()) {
+    const std::size_t cost = command.data->size() + broker::kCallOverheadBytes;
+    const auto window = find_window(kCallKind, command.peer, command.channel);
+    if (!fits(window, cost)) return Fail(block(window, cost));
+    charge(window, cost);
+    call_costs_.emplace(command.call, std::pair(window, cost));
+    sealed_ = last_call_;  // later messages must not overtake this one
   }
-  call_bytes_ += cost;
-  sealed_ = last_call_;  // later messages must not overtake this one
   commands_.emplace_back(std::move(command));
   wake(*lock);
   return {};
 }
 
-void SendQueue::push(broker::Command command) {
-  if (executor_->is_forked()) return;
+void SendQueue::finish_call(std::uint64_t call) {
   Guard lock(mutex_);
-  if (error_) return;
-  commands_.push_back(std::move(command));
-  wake(lock);
+  const auto entry = call_costs_.extract(call);
+  if (entry.empty()) return;
+  release(entry.mapped().first, entry.mapped().second);
+  unblock(lock);
 }
 
-// Small amounts are not worth a wakeup, and travel with the next command.
-void SendQueue::push_consumed(broker::Consumed consumed, std::uint64_t connection) {
+void SendQueue::drop_call(std::uint64_t call) {
+  const Guard lock(mutex_);
+  std::erase_if(commands_, [&](const broker::Command& command) {
+    const auto* queued = std::get_if<broker::Call>(&command);
+    return queued && queued->call == call;
+  });
+}
+
+void SendQueue::push(broker::Command command, std::optional<std::uint64_t> connection) {
   if (executor_->is_forked()) return;
   Guard lock(mutex_);
-  if (error_ || connection != connection_) return;
-  consumed_bytes_ += consumed.cost;
-  commands_.emplace_back(std::move(consumed));
-  if (consumed_bytes_ >= broker::kReceiveWindowBytes / 4) wake(lock);
+  if (error_ || connection.value_or(connection_) != connection_) return;
+  commands_.push_back(std::move(command));
+  wake(lock);
 }
 
 std::uint64_t SendQueue::connection() const {
@@ -142,7 +163,6 @@ std::vector<broker::Command> SendQueue::take() {
   const Guard lock(mutex_);
   is_awake_ = false;
   sealed_ = last_call_;
-  consumed_bytes_ = call_bytes_ = 0;
   return std::exchange(commands_, {});
 }
 
@@ -152,12 +172,9 @@ void SendQueue::handle(const broker::Settled& settled) {
   Guard lock(mutex_);
   const auto batch = batches_.extract(settled.call);
   if (batch.empty()) return;
-  const std::size_t cost = batch.mapped().bytes->size() + broker::kBatchOverheadBytes;
-  Window& window = batch.mapped().window->second;
-  total_bytes_ -= cost;
-  window.bytes -= cost;
-  window.peer = settled.peer;
-  if (window.bytes == 0 && window.wanted == 0) windows_.erase(batch.mapped().window);
+  const auto& [window, bytes] = batch.mapped();
+  window->second.peer = settled.peer;
+  release(window, bytes->size() + wire::kRecordOverheadBytes);
   const bool is_awaited = settled.call <= awaited_;
   unblock(lock);
   if (is_awaited) executor_->notify();
@@ -184,8 +201,7 @@ void SendQueue::handle(const broker::Undelivered& report) {
   ConstBytes rest = *report.batch;
   while (const auto message = wire::pop_message(rest)) {
     ++added.count;
-    if (!undelivered_.post(1 + message->data.size() / 1024, report, message->data))
-      ++added.unreported;
+    if (!undelivered_.post(1 + message->size() / 1024, report, *message)) ++added.unreported;
   }
   const Guard lock(mutex_);
   failed_ += added.count;

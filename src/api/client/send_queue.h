@@ -15,14 +15,6 @@ class SendQueue {
  public:
   using Kind = broker::Send::Kind;
 
-  // Per peer and channel.
-  static constexpr std::size_t kWindowBytes = std::size_t{4} << 20;
-  static constexpr std::size_t kReplyWindowBytes = std::size_t{16} << 20;
-  // For all windows. Beyond half of this, each one shrinks to kReducedWindowBytes, so that stalled
-  // channels leave space for the others.
-  static constexpr std::size_t kTotalBytesMax = std::size_t{96} << 20;
-  static constexpr std::size_t kReducedWindowBytes = std::size_t{64} << 10;
-
   // `transmit` runs on the I/O thread. It reconnects if necessary, and passes on take().
   SendQueue(std::shared_ptr<Executor> executor, Executor::Task transmit)
       : executor_(std::move(executor)), transmit_(std::move(transmit)) {}
@@ -32,13 +24,16 @@ class SendQueue {
   // Errors: kWouldBlock, or the reason for abort().
   Result<void, Error> send(Kind kind, std::string_view peer, std::string_view channel,
                            ConstBytes data);
-  Result<void, Error> reply(const Id& to, std::string_view channel, std::uint64_t request,
-                            wire::ReplyCode code, ConstBytes data);
+  // `connection` is the one on which the request arrived.
+  Result<void, Error> reply(const broker::Deliver& request, std::uint64_t connection,
+                            const wire::Reply& reply);
+  // A call that sends a record occupies its window until finish_call().
   Result<void, Error> call(broker::Call command);
-  // For commands that are meaningless once the connection is lost.
-  void push(broker::Command command);
-  // Ignored if `connection` has ended.
-  void push_consumed(broker::Consumed consumed, std::uint64_t connection);
+  void finish_call(std::uint64_t call);
+  // Removes a call that a hung daemon has not taken yet.
+  void drop_call(std::uint64_t call);
+  // For commands that are meaningless once the connection, by default the current one, is lost.
+  void push(broker::Command command, std::optional<std::uint64_t> connection = {});
   std::uint64_t connection() const;
   // Hands the queued commands over before returning.
   void transmit_now() { executor_->call(transmit_); }
@@ -67,6 +62,8 @@ class SendQueue {
 
  private:
   using Guard = std::unique_lock<std::mutex>;
+  // Calls have windows of their own.
+  static constexpr Kind kCallKind = Kind::kCount;
   using WindowKey = std::tuple<Kind, std::string, std::string>;  // peer and channel
   struct Window {
     std::size_t bytes = 0;
@@ -91,6 +88,9 @@ class SendQueue {
   bool fits(Windows::iterator window, std::size_t size) const;
   Error block(Windows::iterator window, std::size_t size);
   ByteVector& batch_for(Windows::iterator window, std::size_t size);
+  void add_batch(Windows::iterator window, broker::Payload bytes, std::uint64_t delivery = 0);
+  void charge(Windows::iterator window, std::size_t cost);
+  void release(Windows::iterator window, std::size_t cost);
   void unblock(Guard& lock);
   void wake(Guard& lock);
 
@@ -103,12 +103,11 @@ class SendQueue {
   std::optional<Error> error_;
   std::uint64_t connection_ = 0;
   std::vector<broker::Command> commands_;
-  std::size_t call_bytes_ = 0;        // in commands_
-  std::uint64_t consumed_bytes_ = 0;  // likewise
   bool is_awake_ = false;
   Windows windows_;  // only those that are occupied or blocked
   std::vector<Windows::iterator> blocked_;
   std::map<std::uint64_t, Batch> batches_;  // by call
+  std::map<std::uint64_t, std::pair<Windows::iterator, std::size_t>> call_costs_;
   std::size_t total_bytes_ = 0;
   std::uint64_t last_call_ = 0;
   std::uint64_t sealed_ = 0;   // batches up to this call accept no more messages

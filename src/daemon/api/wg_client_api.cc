@@ -45,7 +45,7 @@ void respond_with(const local_api::Responder& responder, const Result<json, Erro
 }  // namespace
 
 WgClientApi::WgClientApi(Daemon& daemon) : daemon_(daemon) {
-  daemon_.node().requests().subscribe(kWgClientChannel);
+  daemon_.node().receiver().subscribe(kWgClientChannel, node::KcpStreamKind::kRequests);
 }
 
 bool WgClientApi::handle_request(const local_api::Request& request, const json& body,
@@ -75,8 +75,8 @@ void WgClientApi::forward_to(const Id& node, const char* command, json body,
   body["command"] = command;
   const std::uint64_t call = daemon_.next_call_id();
   pending_.emplace(call, responder);
-  daemon_.node().requests().send(io::now(), call, node.text(), kWgClientChannel,
-                                 bytes_of(dump(body)), kWgClientCallTimeout);
+  daemon_.node().messages().request(io::now(), call, node.text(), kWgClientChannel,
+                                    bytes_of(dump(body)), kWgClientCallTimeout);
 }
 
 bool WgClientApi::handle(const node::Event& event) {
@@ -87,13 +87,13 @@ bool WgClientApi::handle(const node::Event& event) {
   }
   const auto* ready = std::get_if<node::RequestReady>(&event);
   if (!ready || ready->channel != kWgClientChannel) return false;
-  node::Requests& requests = daemon_.node().requests();
-  while (const auto request = requests.take(ready->from, kWgClientChannel)) {
+  node::Node& core = daemon_.node();
+  while (const auto request = core.receiver().take(io::now(), ready->from, kWgClientChannel,
+                                                   node::KcpStreamKind::kRequests)) {
     const ApiResult handle_request = serve(ready->from, request->data);
     const std::string reply =
         handle_request ? dump(*handle_request) : local_api::error_document(handle_request.error());
-    (void)requests.reply(io::now(), ready->from, request->id, wire::ReplyCode::kOk,
-                         bytes_of(reply));
+    core.messages().reply(io::now(), *request, {.data = bytes_of(reply)});
   }
   return true;
 }

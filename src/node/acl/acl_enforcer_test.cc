@@ -17,7 +17,7 @@ class AclEnforcerTest : public NodeTest {
     NodeTest::SetUp();
     alice_ = join_and_start("alice");
     bob_ = join_and_start("bob");
-    bob_->node->messages().subscribe("chat");
+    bob_->node->receiver().subscribe("chat");
     run_for(3s);
   }
   void run_for(Nanoseconds time) {
@@ -273,10 +273,10 @@ TEST_F(AclEnforcerTest, FiltersRepairedPackets) {
 }
 
 TEST_F(AclEnforcerTest, NewRuleDropsQueuedMessage) {
-  alice_->node->messages().send_acked(now(), 1, {"bob"}, "later", bytes_of("hello"), 60s);
+  alice_->node->messages().send_acked(now(), 1, "bob", "later", bytes_of("hello"), 60s);
   run_for(2s);
   set(kPingOnly);
-  bob_->node->messages().subscribe("later");
+  bob_->node->receiver().subscribe("later");
   run_for(1s);
   EXPECT_TRUE(bob_->messages.empty());
   ASSERT_EQ(alice_->acks.size(), 1u);
@@ -289,7 +289,7 @@ TEST_F(AclEnforcerTest, DeniedMessagesDoNotCountAsPathLoss) {
     run_for(2s);
     return alice_->node->sessions().find(bob_->node->self().id)->repair->lost;
   };
-  bob_->node->messages().subscribe("chat");
+  bob_->node->receiver().subscribe("chat");
   const std::uint32_t before = losses_after_send();
   bob_->node->access().set_local_rules(kPingOnly);
   EXPECT_EQ(losses_after_send(), before);

@@ -234,7 +234,7 @@ TEST_F(Discovery, SuspendedNodeCatchesUpBeforeItIsCurrentAgain) {
 TEST_F(Discovery, SubscribersStayListedThroughHoursWithoutHubs) {
   const Host alice = join_and_start("alice"), bob = subscriber("bob");
   const auto is_missing = [&] { return listed(alice).empty() || listed(hub_).empty(); };
-  bob->node->messages().subscribe("news");
+  bob->node->receiver().subscribe("news");
   run_for(2min);  // fills the peer cache
   cut(hub_);
   EXPECT_FALSE(wire_.run(3h, is_missing));
@@ -250,7 +250,7 @@ TEST_F(Discovery, SubscribersStayListedThroughHoursWithoutHubs) {
 
 TEST_F(Discovery, SubscriberWithoutHubsStaysListedWhileItResponds) {
   const Host alice = join_and_start("alice"), bob = join_and_start("bob");
-  bob->node->messages().subscribe("news");
+  bob->node->receiver().subscribe("news");
   for (int i = 0; i < 30; ++i) {
     run_for(5s);
     if (i == 3) cut(bob, hub_);
@@ -337,7 +337,7 @@ TEST_F(Discovery, WorksWithASharedSecret) {
   Config config;
   config.overlay_v4 = kOverlay;
   config.hubs = {{std::nullopt, {kHubEndpoint}, "hub.example:7700"}};
-  start(config, member("bob", Role::kPeer), next_endpoint(), 5)->node->messages().subscribe("news");
+  start(config, member("bob", Role::kPeer), next_endpoint(), 5)->node->receiver().subscribe("news");
   run_for(2s);
   EXPECT_EQ(first_current(start(config, member("alice", Role::kPeer), next_endpoint(), 5)),
             Names{"bob"});

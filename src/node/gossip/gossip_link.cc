@@ -101,10 +101,7 @@ std::size_t GossipLink::poll_kcp(Instant now, Channels::Packet& packet, Bytes ou
   if (!channels_ || out.empty()) return 0;
   packet.frame_bytes = Channels::kSmallFrameBytes;  // gossip is never offered a full-sized packet
   const std::size_t size = channels_->poll_frame(now, packet, out.subspan(1));
-  if (size == 0) {
-    channels_->release_idle();  // frees memory; a hub has many idle links
-    return 0;
-  }
+  if (size == 0) return 0;
   Reader inner(out.subspan(1));
   const bool back = inner.u8() == static_cast<std::uint8_t>(FrameType::kKcpWindow);
   const std::uint16_t length = inner.u16le();

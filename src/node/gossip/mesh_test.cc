@@ -74,7 +74,7 @@ TEST_F(MeshTest, GossipAloneDoesNotTriggerHolePunching) {
   EXPECT_EQ(direct_, 0);
   EXPECT_TRUE(converge(nodes, 1s));
   ASSERT_TRUE(nodes[1]->node->messages().send(wire_.now(), "p2", "chat", bytes_of("hello")));
-  nodes[2]->node->messages().subscribe("chat");
+  nodes[2]->node->receiver().subscribe("chat");
   EXPECT_TRUE(wire_.run(5s, [&] { return !nodes[2]->messages.empty() && direct_ > 0; }));
 }
 
@@ -163,7 +163,7 @@ TEST_F(MeshTest, LongPartitionHeals) {
 TEST_F(MeshTest, NeighborStandsInForUnreachableHub) {
   const Nodes nodes = start_peers(3);
   ASSERT_TRUE(converge(nodes));
-  nodes[2]->node->messages().subscribe("chat");
+  nodes[2]->node->receiver().subscribe("chat");
   ASSERT_TRUE(nodes[1]->node->messages().send(wire_.now(), "p2", "chat", bytes_of("hello")));
   wire_.run(3s, [] { return false; });
   const Endpoint stranded = nodes[1]->host->endpoint, neighbor = nodes[2]->host->endpoint;

@@ -232,7 +232,7 @@ void HubServer::pump_table(Instant now, Session& session) {
   if (!config_.hub || !session.id || !session.has_streams()) return;
   while (SessionTable::control_outstanding(session) < kFollowerBacklogBytes) {
     const auto message = peer_table_.next_for(*session.id, now);
-    if (!message) return SessionTable::shrink_control(session);
+    if (!message) return;
     if (!sessions_.send_control(session, message->type, message->body)) return;
     peer_table_.advance(*session.id);
   }

@@ -90,7 +90,7 @@ PeerLink& LinkRepairManager::use_link(Instant now, Session& session,
 std::optional<recovery::PacketOutcome> LinkRepairManager::poll_outcome(Instant now,
                                                                        Session& session) {
   const auto outcome = session.link() ? session.link()->poll_outcome(now) : std::nullopt;
-  if (!outcome || outcome->is_rejected) return outcome;
+  if (!outcome) return outcome;
   ++session.repair->sent;
   session.repair->lost += outcome->is_lost;
   if (outcome->is_lost) session.repair->last_loss = now;

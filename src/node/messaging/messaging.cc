@@ -1,19 +1,18 @@
 #include "node/messaging/messaging.h"
 
-#include "proto/wire/signing.h"
+#include "node/ping_ids.h"
 
 namespace ginnel::node {
 
 void Messaging::cancel(std::uint64_t call) {
-  router_.cancel(call);
-  messages_.cancel(call);
+  sender_.cancel(call);
   streams_.cancel(call);
 }
 
 // --- Session lifecycle
 
 Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& session,
-                                                      std::uint64_t peer_epoch, bool is_newer) {
+                                                      std::uint64_t peer_epoch) {
   const bool had_channels = session.messages.channels != nullptr;
   if (!had_channels)
     session.messages.channels =
@@ -22,44 +21,42 @@ Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& sess
       !session.messages.channels || session.messages.channels->peer_epoch() != peer_epoch;
   if (is_new_epoch) {
     const Error restarted{Errc::kUnreachable, "the peer restarted; delivery status is unknown", ""};
-    if (is_newer) messages_.fail_unanswered(session, restarted);
-    end_incarnation(session, restarted);
+    end_incarnation(session, MessageSender::PeerLoss::kRestarted, restarted);
     const Channels::Options epochs{session.hello.own_epoch(), peer_epoch};
     session.messages.channels = std::make_unique<Channels>(epochs, budget_);
-    for (EarlyMessage& message : session.messages.early) message.enqueued = false;
   }
   if (!had_channels) session.messages.channels->declare_all_lost(now);
-  messages_.flush_early(session);
+  if (!had_channels && !is_new_epoch) receiver_.schedule_review();
+  receiver_.handle_session_ready(session);
+  sender_.handle_epoch_confirmed(now, *session.id);
   streams_.retry_pending_opens(now);
   return is_new_epoch   ? ChannelsState::kNew
          : had_channels ? ChannelsState::kUnchanged
                         : ChannelsState::kResumed;
 }
 
-std::unique_ptr<Channels> Messaging::end_incarnation(Session& session, const Error& reason) {
-  if (!session.messages.channels) return nullptr;
-  if (session.id) requests_.drop_peer(*session.id);
-  streams_.fail_all(session, reason);
-  messages_.fail_in_flight(session, reason);
+std::unique_ptr<Channels> Messaging::end_incarnation(Session& session, MessageSender::PeerLoss loss,
+                                                     const Error& reason) {
+  if (session.has_streams()) streams_.fail_all(session, reason);
+  sender_.handle_peer_loss(session, loss, reason);
+  session.messages.is_peer_stopping = false;
   return std::exchange(session.messages.channels, nullptr);
 }
 
 void Messaging::suspend(Session& session, const Error& reason) {
-  suspended_.put(*session.id, end_incarnation(session, reason));
+  receiver_.handle_evicted(*session.id);
+  suspended_.put(*session.id,
+                 end_incarnation(session, MessageSender::PeerLoss::kSessionClosed, reason));
 }
 
 void Messaging::move_channels(Instant now, Session& from, Session& to) {
   if (!to.messages.channels) to.messages.channels = std::move(from.messages.channels);
   if (to.messages.channels) to.messages.channels->declare_all_lost(now);
-  if (!to.messages.early.empty()) return;
-  to.messages.early = std::exchange(from.messages.early, {});
-  to.messages.early_bytes = std::exchange(from.messages.early_bytes, 0);
+  to.messages.is_peer_stopping = from.messages.is_peer_stopping;
 }
 
 void Messaging::end_session(Session& session, const Error& reason) {
-  end_incarnation(session, reason);
-  messages_.fail_early(session, reason);
-  messages_.fail_unanswered(session, reason);
+  end_incarnation(session, MessageSender::PeerLoss::kSessionClosed, reason);
 }
 
 // --- Packet I/O
@@ -67,11 +64,7 @@ void Messaging::end_session(Session& session, const Error& reason) {
 bool Messaging::handle_packet(Instant now, Session& session, wire::FrameType type,
                               ConstBytes body) {
   if (!session.has_streams()) return type != wire::FrameType::kKcp;
-  auto handled = session.messages.channels->handle_kcp(now, type, body);
-  if (!handled && handled.error() == Channels::Drop::kTooManyStreams &&
-      messages_.evict_unsubscribed(now, session)) {
-    handled = session.messages.channels->handle_kcp(now, type, body);
-  }
+  const auto handled = session.messages.channels->handle_kcp(now, type, body);
   if (!handled) ++sessions_.losses_of(session).kcp_packets;
   // Data of a reset stream is acknowledged, or aborting a transfer would look like congestion.
   return handled || type != wire::FrameType::kKcp ||
@@ -112,45 +105,59 @@ std::optional<Instant> Messaging::next_deadline(const Session& session) {
 
 void Messaging::pump(Instant now) {
   subscriptions_.advertise(now);
-  messages_.pump(now);
-  router_.pump(now);
+  receiver_.pump(now);
+  sender_.pump(now);
+  // A receipt can make the sender try this node again.
+  while (const auto receipt = receiver_.poll_local_receipt()) {
+    handle_receipt(now, self_.id, receipt->type, receipt->body);
+    sender_.pump(now);
+  }
 }
 
 void Messaging::resume(Instant now) {
   streams_.retry_pending_opens(now);
-  messages_.resume(now);
+  sender_.resume(now);
 }
 
-void Messaging::handle_arrived(Session& session, const KcpStreamKey& kcp_stream) {
+void Messaging::handle_arrived(Instant now, Session& session, const KcpStreamKey& kcp_stream) {
   if (!session.id) return;
   if (kcp_stream.is_stream()) return streams_.handle_ready(session, kcp_stream, true);
-  if (kcp_stream.kind == KcpStreamKind::kReplies)
-    return requests_.handle_replies(session, kcp_stream);
-  messages_.handle_arrived(session, kcp_stream);
+  if (kcp_stream.kind != KcpStreamKind::kReplies)
+    return receiver_.handle_arrived(now, {*session.id, kcp_stream});
+  while (const auto reply = session.messages.channels->take(kcp_stream))
+    sender_.handle_reply(now, *session.id, reply->id, reply->data);
+  wake(session);
 }
 
 void Messaging::handle_writable(Instant now, Session& session, const KcpStreamKey& kcp_stream) {
   if (kcp_stream.is_stream()) return streams_.handle_ready(session, kcp_stream, false);
-  messages_.handle_writable(session, kcp_stream);
-  resume(now);
+  if (session.id) sender_.resume(now, *session.id);
 }
 
-void Messaging::handle_control(Session& session, wire::ControlType type, ConstBytes body) {
+void Messaging::handle_receipt(Instant now, const Id& from, wire::ControlType type,
+                               ConstBytes body) {
+  if (type == wire::ControlType::kMessageAck) {
+    if (const auto ack = wire::parse_message_ack(body)) sender_.handle_ack(from, ack->message_id);
+  } else if (const auto nack = wire::parse_message_nack(body)) {
+    sender_.handle_nack(now, from, *nack);
+  }
+}
+
+void Messaging::handle_control(Instant now, Session& session, wire::ControlType type,
+                               ConstBytes body) {
   using wire::ControlType;
   if (!session.id) return;
   switch (type) {
     case ControlType::kMessageAck:
-      if (const auto ack = wire::parse_message_ack(body)) {
-        messages_.handle_ack(*session.id, ack->message_id);
-      }
-      return;
-    case ControlType::kMessageNack:
-      if (const auto nack = wire::parse_message_nack(body)) {
-        messages_.handle_nack(*session.id, *nack);
+    case ControlType::kMessageNack: return handle_receipt(now, *session.id, type, body);
+    case ControlType::kGoAway:
+      if (const auto go_away = wire::parse_go_away(body)) {
+        sender_.handle_go_away(now, session, go_away->last_message_id);
       }
       return;
     case ControlType::kCancel:
       if (const auto cancel = wire::parse_cancel(body)) {
+        receiver_.handle_cancel(*session.id, cancel->message_id);
         session.messages.channels->cancel(cancel->message_id);
       }
       return;
@@ -183,22 +190,29 @@ void Messaging::handle_budget_freed(Session& session) {
 
 // --- Timeouts
 
-bool Messaging::has_outstanding(const Session& session) {
-  return !session.messages.early.empty() ||
-         (session.messages.channels && session.messages.channels->outstanding_messages() > 0);
+bool Messaging::awaits_peer(const Session& session) const {
+  return session.messages.has_unacknowledged() ||
+         (session.id && (sender_.has_records_for(*session.id) || streams_.has_open(*session.id)));
 }
 
 void Messaging::update_peer_timeout(Instant now, Session& session) {
-  const bool has_pending = has_outstanding(session);
-  if (has_pending != session.messages.peer_timeout.next_tick().has_value()) {
-    session.messages.peer_timeout.tick(now, session.last_activity(), has_pending);
-  }
+  SessionMessages& state = session.messages;
+  state.awaits_peer = awaits_peer(session);
+  if (state.awaits_peer != state.peer_timeout.next_tick().has_value())
+    state.peer_timeout.tick(now, session.last_activity(), state.awaits_peer);
 }
 
-// A peer times out after Config::retain without traffic while data is outstanding.
+// A peer times out after Config::retain of silence while an application depends on it. With nothing
+// to retransmit, only a probe distinguishes a dead peer from a quiet one.
 void Messaging::check_peer_timeout(Instant now, Session& session) {
-  session.messages.peer_timeout.tick(now, session.last_activity(), has_outstanding(session));
-  if (session.messages.peer_timeout.elapsed() >= config_.retain) handle_peer_timeout(session);
+  PeerTimeout& timeout = session.messages.peer_timeout;
+  if (now < *timeout.next_tick()) return;
+  timeout.tick(now, session.last_activity(), awaits_peer(session));
+  if (timeout.elapsed() >= config_.retain) return handle_peer_timeout(session);
+  const bool needs_probe = timeout.next_tick() && session.is_ready() &&
+                           !session.messages.has_unacknowledged() &&
+                           timeout.elapsed() + PeerTimeout::kTickInterval >= config_.retain / 6;
+  if (needs_probe) sessions_.push_frame(session, wire::Ping{.id = kLivenessProbeId});
 }
 
 void Messaging::handle_peer_timeout(Session& session) {
@@ -208,12 +222,11 @@ void Messaging::handle_peer_timeout(Session& session) {
                      "ginnel why " + name};
   session.messages.peer_timeout.stop();
   streams_.fail_all(session, reason);
-  messages_.handle_peer_timeout(session, reason);
+  sender_.handle_peer_loss(session, MessageSender::PeerLoss::kTimedOut, reason);
 }
 
 void Messaging::handle_timeout(Instant now) {
-  if (messages_.has_pending()) resume(now);
-  messages_.handle_timeout(now);
+  sender_.handle_timeout(now);
   streams_.handle_timeout(now);
   pump(now);
 }

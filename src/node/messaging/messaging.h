@@ -1,8 +1,8 @@
 // The node's messaging component: messages, requests and streams, carried on each session's KCP
 // streams (channels/).
 #pragma once
+#include "node/messaging/message_sender.h"
 #include "node/messaging/pings.h"
-#include "node/messaging/requests.h"
 #include "node/messaging/streams.h"
 #include "node/messaging/suspended_channels.h"
 
@@ -17,17 +17,17 @@ class Messaging : Component {
   Messaging(const NodeContext& node, std::uint64_t epoch)
       : Component(node),
         ids_(epoch),
-        subscriptions_(node, loopback_),
-        messages_(node, ids_, subscriptions_, loopback_, budget_),
-        router_(node, subscriptions_, messages_),
-        requests_(node, subscriptions_, messages_, router_),
+        subscriptions_(node),
+        receiver_(node, subscriptions_, suspended_),
+        sender_(node, ids_, subscriptions_, receiver_, suspended_, budget_),
         streams_(node, ids_, subscriptions_),
         pings_(node) {}
 
-  Messages& messages() { return messages_; }
-  const Messages& messages() const { return messages_; }
+  MessageSender& sender() { return sender_; }
+  const MessageSender& sender() const { return sender_; }
+  MessageReceiver& receiver() { return receiver_; }
+  const Subscriptions& subscriptions() const { return subscriptions_; }
   Pings& pings() { return pings_; }
-  Requests& requests() { return requests_; }
   Streams& streams() { return streams_; }
   const Streams& streams() const { return streams_; }
   // Cancels an acknowledged send, request or stream open without emitting an event.
@@ -36,12 +36,8 @@ class Messaging : Component {
   // --- Session lifecycle
 
   enum class ChannelsState : std::uint8_t { kUnchanged, kResumed, kNew };
-  // Called when the peer's HELLO is accepted. `is_newer` is true if its epoch increased.
-  ChannelsState begin_incarnation(Instant now, Session& session, std::uint64_t peer_epoch,
-                                  bool is_newer);
-  // Reports unconfirmed messages as undelivered and detaches the channels. They can be reused only
-  // if neither epoch changes; see suspend().
-  std::unique_ptr<Channels> end_incarnation(Session& session, const Error& reason);
+  // Called when the peer's HELLO is accepted.
+  ChannelsState begin_incarnation(Instant now, Session& session, std::uint64_t peer_epoch);
   // Sets aside the channels of a rejected peer, which may be accepted again without restarting.
   void suspend(Session& session, const Error& reason);
   // Called when the same peer incarnation switches to another session.
@@ -52,11 +48,6 @@ class Messaging : Component {
 
   // Handles KCP and KCP_WINDOW frames. Returns false if data was dropped.
   bool handle_packet(Instant now, Session& session, wire::FrameType type, ConstBytes body);
-  // See Channels::is_denied().
-  static bool is_denied(const Session& session, const wire::Frame& frame) {
-    return frame.type == wire::FrameType::kKcp && session.has_streams() &&
-           session.messages.channels->is_denied(frame.body);
-  }
   static void handle_outcome(Instant now, Session& session, const recovery::PacketOutcome& outcome);
   // Only the first frame may fill `buffer`; more are appended while the packet is small.
   std::size_t write_frames(Instant now, Session& session, Channels::Packet& packet, Bytes buffer);
@@ -77,38 +68,40 @@ class Messaging : Component {
   void resume(Instant now);
   // Terminates the streams and queued messages that a changed ACL denies.
   void enforce_acl();
-  void handle_arrived(Session& session, const KcpStreamKey& kcp_stream);
+  void handle_arrived(Instant now, Session& session, const KcpStreamKey& kcp_stream);
   void handle_writable(Instant now, Session& session, const KcpStreamKey& kcp_stream);
-  void handle_control(Session& session, wire::ControlType type, ConstBytes body);
+  void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
   // Returns true once after the exhausted budget gains space. The caller then calls
   // handle_budget_freed() for each session.
   bool take_freed_budget() { return budget_.take_freed(); }
   std::vector<wireguard::PeerHandle> sessions_with_channels() const;
   void handle_budget_freed(Session& session);
 
-  // Returns true if messages to the peer are unacknowledged.
-  static bool has_outstanding(const Session& session);
-  static void update_peer_timeout(Instant now, Session& session);
+  void update_peer_timeout(Instant now, Session& session);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return earlier(earlier(messages_.next_timeout(), streams_.next_timeout()),
-                   earlier(router_.next_timeout(), subscriptions_.next_timeout()));
+    return earlier(earlier(sender_.next_timeout(), streams_.next_timeout()),
+                   earlier(receiver_.next_timeout(), subscriptions_.next_timeout()));
   }
 
  private:
+  // Reports unconfirmed messages and detaches the channels. They can be reused only if neither
+  // epoch changes; see suspend().
+  std::unique_ptr<Channels> end_incarnation(Session& session, MessageSender::PeerLoss loss,
+                                            const Error& reason);
+  void handle_receipt(Instant now, const Id& from, wire::ControlType type, ConstBytes body);
+  bool awaits_peer(const Session& session) const;
   void check_peer_timeout(Instant now, Session& session);
   void handle_peer_timeout(Session& session);
 
   MemoryBudget budget_{kNodeBudgetBytes};
-  Loopback loopback_{budget_};
   MessageIds ids_;
   Subscriptions subscriptions_;
-  Messages messages_;
-  RequestRouter router_;
-  Requests requests_;
+  SuspendedChannels suspended_;
+  MessageReceiver receiver_;
+  MessageSender sender_;
   Streams streams_;
   Pings pings_;
-  SuspendedChannels suspended_;
 };
 
 }  // namespace ginnel::node

@@ -48,6 +48,12 @@ class Streams : Component {
   // Emits events for the stream's current readiness.
   void emit_readiness(const StreamId& id);
 
+  // Returns true if a stream still depends on the peer.
+  bool has_open(const Id& peer) const {
+    return std::ranges::any_of(entries_for_peer(streams_, peer),
+                               [](const auto& entry) { return !entry.second.is_terminated(); });
+  }
+
   // --- Node events
 
   // Call when a name resolves or a session is established.

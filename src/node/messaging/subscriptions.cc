@@ -2,46 +2,29 @@
 
 namespace ginnel::node {
 
-void Subscriptions::notify(const Id& from, const KcpStreamKey& kcp_stream) {
-  if (kcp_stream.kind == KcpStreamKind::kRequests)
-    return emit(RequestReady{from, kcp_stream.channel});
-  emit(MessageReady{from, kcp_stream.channel});
+Error unknown_listeners_error(const std::string& channel) {
+  return {Errc::kHubUnreachable, "no hub has reported which nodes listen on channel " + channel,
+          "ginnel status"};
 }
 
-void Subscriptions::add(const KcpStreamKey& kcp_stream) {
-  ++counts_[kcp_stream];
-  if (kcp_stream.is_stream()) return;  // incoming streams are not queued
-  has_changed_ = true;
-  if (loopback_.peek(kcp_stream)) notify(self_.id, kcp_stream);
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (session->id && session->messages.channels &&
-        session->messages.channels->has_message(kcp_stream)) {
-      notify(*session->id, kcp_stream);
-    }
-  }
+void Subscriptions::add(const KcpStreamKey& pattern) {
+  ++counts_[pattern];
+  has_changed_ |= !pattern.is_stream();
 }
 
-void Subscriptions::remove(const KcpStreamKey& kcp_stream) {
-  const auto it = counts_.find(kcp_stream);
-  if (it != counts_.end() && --it->second == 0) counts_.erase(it);
-  has_changed_ = true;
+void Subscriptions::remove(const KcpStreamKey& pattern) {
+  if (counts_[pattern]-- <= 1) counts_.erase(pattern);
+  has_changed_ |= !pattern.is_stream();
 }
 
-void Subscriptions::add_all() {
-  ++wildcard_count_;
-  notify_queued(KcpStreamKind::kMessages);
-}
-
-void Subscriptions::notify_queued(KcpStreamKind kind) {
-  for (const KcpStreamKey& kcp_stream : loopback_.readable()) {
-    if (kcp_stream.kind == kind && contains(kcp_stream)) notify(self_.id, kcp_stream);
-  }
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (!session->id || !session->messages.channels) continue;
-    for (const KcpStreamKey& kcp_stream : session->messages.channels->readable_streams()) {
-      if (kcp_stream.kind == kind && contains(kcp_stream)) notify(*session->id, kcp_stream);
-    }
-  }
+Result<std::vector<Id>, Error> Subscriptions::known_listeners(
+    Instant now, const KcpStreamKey& kcp_stream) const {
+  using Coverage = ChannelDirectory::Coverage;
+  std::vector<Id> out;
+  for (const auto& listener : listeners(kcp_stream)) out.push_back(listener.id);
+  const Coverage known = coverage(now);
+  if (known == Coverage::kCurrent || (known == Coverage::kStale && !out.empty())) return out;
+  return Fail(unknown_listeners_error(kcp_stream.channel));
 }
 
 std::vector<ChannelDirectory::Listener> Subscriptions::listeners(
@@ -51,7 +34,7 @@ std::vector<ChannelDirectory::Listener> Subscriptions::listeners(
     return !directory_.find(listener.id) || !admission_->is_allowed(listener.id) ||
            acl_->check_stream(self_.id, listener.id, kcp_stream);
   });
-  if (counts_.contains(kcp_stream)) out.push_back({self_.id});
+  if (contains(kcp_stream)) out.push_back({self_.id});
   return out;
 }
 
@@ -62,7 +45,7 @@ void Subscriptions::advertise(Instant now) {
   quiet_until_.reset();
   if (!has_changed_) return;
   std::vector<KcpStreamKey> keys;
-  for (const auto& [key, count] : counts_) {
+  for (const auto& [key, count] : counts_.entries()) {
     if (!key.is_stream() && key.channel != kWgClientChannel) keys.push_back(key);
   }
   has_changed_ = !channels_->advertise(now, keys);

@@ -3,37 +3,27 @@
 #include <map>
 
 #include "node/component.h"
-#include "node/messaging/loopback.h"
+#include "node/messaging/pattern_map.h"
 
 namespace ginnel::node {
 
 class Subscriptions : Component {
  public:
-  Subscriptions(const NodeContext& node, const Loopback& loopback)
+  explicit Subscriptions(const NodeContext& node)
       : Component(node),
         admission_(node.services.admission),
         acl_(node.services.acl),
-        channels_(node.services.channels),
-        loopback_(loopback) {}
+        channels_(node.services.channels) {}
 
-  // Immediately emits events for matching messages that are already queued.
-  void add(const KcpStreamKey& kcp_stream);
-  void remove(const KcpStreamKey& kcp_stream);
-  // Subscribes to the messages of every channel.
-  void add_all();
-  void remove_all() { --wildcard_count_; }
-  bool contains(const KcpStreamKey& kcp_stream) const {
-    const bool is_wildcard = kcp_stream.kind == KcpStreamKind::kMessages && wildcard_count_ > 0;
-    return is_wildcard || counts_.contains(kcp_stream);
-  }
-
-  // Emits MessageReady or RequestReady.
-  void notify(const Id& from, const KcpStreamKey& kcp_stream);
-  // Calls notify() for all subscribed channels of this kind with queued messages.
-  void notify_queued(KcpStreamKind kind);
+  void add(const KcpStreamKey& pattern);
+  void remove(const KcpStreamKey& pattern);
+  bool contains(const KcpStreamKey& kcp_stream) const { return counts_.matches(kcp_stream); }
 
   // Returns the live nodes, including this one, that listen on the channel and may be sent to.
   std::vector<ChannelDirectory::Listener> listeners(const KcpStreamKey& kcp_stream) const;
+  // Like listeners(), but fails with kHubUnreachable if the result would be a guess.
+  Result<std::vector<Id>, Error> known_listeners(Instant now, const KcpStreamKey& kcp_stream) const;
+  ChannelDirectory::Coverage coverage(Instant now) const { return channels_->coverage(now); }
   // Advertises changed subscriptions, at a limited rate.
   void advertise(Instant now);
   std::optional<Instant> next_timeout() const { return quiet_until_; }
@@ -42,11 +32,11 @@ class Subscriptions : Component {
   Service<AdmissionPolicy> admission_;
   Service<ChannelAcl> acl_;
   Service<ChannelDirectory> channels_;
-  const Loopback& loopback_;
   bool has_changed_ = false;  // since the last advertisement
   std::optional<Instant> quiet_until_;
-  std::map<KcpStreamKey, std::uint32_t> counts_;
-  std::uint32_t wildcard_count_ = 0;
+  PatternMap<std::uint32_t> counts_;
 };
+
+Error unknown_listeners_error(const std::string& channel);
 
 }  // namespace ginnel::node

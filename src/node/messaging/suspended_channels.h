@@ -22,6 +22,10 @@ class SuspendedChannels {
     if (entries_.size() >= kMax) entries_.pop_front();
     entries_.emplace_back(id, std::move(channels));
   }
+  Channels* find(const Id& id) const {
+    const auto it = std::ranges::find(entries_, id, &Entry::first);
+    return it == entries_.end() ? nullptr : it->second.get();
+  }
   std::unique_ptr<Channels> take(const Id& id, const Channels::Options& epochs) {
     const auto it = std::ranges::find(entries_, id, &Entry::first);
     if (it == entries_.end()) return nullptr;

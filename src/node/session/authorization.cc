@@ -76,6 +76,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kRenewRejected, From::kOurHub, To::kAnyNode, "RENEW_REJECTED"},
     {ControlType::kMessageAck, From::kMember, To::kAnyNode, "MESSAGE_ACK"},
     {ControlType::kMessageNack, From::kMember, To::kAnyNode, "MESSAGE_NACK"},
+    {ControlType::kGoAway, From::kMember, To::kAnyNode, "GOAWAY"},
     {ControlType::kCancel, From::kMember, To::kAnyNode, "CANCEL"},
     {ControlType::kHubs, From::kMember, To::kAnyNode, "HUBS"},  // each record is signed by its hub
     {ControlType::kHubsRequest, From::kMember, To::kAnyNode, "HUBS_REQUEST"},

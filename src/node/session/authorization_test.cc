@@ -205,13 +205,13 @@ TEST_F(AuthorizationTest, PeerCertificateDoesNotEstablishHubLink) {
 // Bob has no subscriber, so any ACK would be Mallory's.
 TEST_F(AuthorizationTest, IgnoresAckFromThirdParty) {
   start_peers();
-  alice_->node->messages().send_acked(wire_.now(), 1, {"bob"}, "chat", bytes_of("hello"), 5s);
-  alice_->node->requests().send(wire_.now(), 2, "bob", "ask", bytes_of("hello?"), 5s);
+  alice_->node->messages().send_acked(wire_.now(), 1, "bob", "chat", bytes_of("hello"), 5s);
+  alice_->node->messages().request(wire_.now(), 2, "bob", "ask", bytes_of("hello?"), 5s);
   run_for(1s);
   const std::uint64_t first = std::uint64_t{5} << 32 | 1;  // first message id of epoch 5
   for (std::uint64_t id = first; id < first + 50; ++id) {
     mallory_->send(wire::MessageAck{id});
-    mallory_->send(wire::MessageNack{id, wire::MessageNack::Code::kRejected});
+    mallory_->send(wire::MessageNack{id, wire::MessageNack::Code::kDenied});
   }
   run_for(4s);
   EXPECT_TRUE(mallory_->is_done());
@@ -225,7 +225,7 @@ TEST_F(AuthorizationTest, IgnoresAckFromThirdParty) {
 TEST_F(AuthorizationTest, MessageAckDoesNotCompleteRequest) {
   start_peers();
   bob_->host->down = true;
-  alice_->node->requests().send(wire_.now(), 2, "mallory", "ask", bytes_of("hello?"), 5s);
+  alice_->node->messages().request(wire_.now(), 2, "mallory", "ask", bytes_of("hello?"), 5s);
   const std::uint64_t first = std::uint64_t{5} << 32 | 1;
   for (std::uint64_t id = first; id < first + 50; ++id) mallory_->send(wire::MessageAck{id});
   run_for(4s);

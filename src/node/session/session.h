@@ -30,16 +30,6 @@ namespace ginnel::node {
 inline constexpr std::size_t kSessionFramesMax = 64;
 inline constexpr std::size_t kSessionPacketsMax = 128;
 
-// An application message retained until the peer's HELLO confirms its incarnation.
-struct EarlyMessage {
-  KcpStreamKey stream_key;
-  std::uint64_t id = 0;  // 0 if no ACK is wanted
-  ByteVector data;
-  bool enqueued = false;  // already queued under the presumed epoch
-  BatchPtr batch = {};    // replaces `id` and `data`
-  std::size_t size() const { return batch ? batch->bytes->size() : data.size(); }
-};
-
 // Returns true if the rejection lasts until an operator intervenes.
 inline bool is_persistent_rejection(wire::RejectCode code) {
   return code == wire::RejectCode::kRevoked || code == wire::RejectCode::kNotAllowed;
@@ -48,9 +38,14 @@ inline bool is_persistent_rejection(wire::RejectCode code) {
 // Owned by Messaging.
 struct SessionMessages {
   std::unique_ptr<Channels> channels;  // set once both epochs are known
-  std::list<EarlyMessage> early;       // enqueued ones first
-  std::size_t early_bytes = 0;
   PeerTimeout peer_timeout;
+  bool awaits_peer = false;       // records or streams depend on the peer
+  bool is_peer_stopping = false;  // it has sent GOAWAY
+
+  bool has_unacknowledged() const { return channels && channels->outstanding_messages() > 0; }
+  bool is_peer_silent() const {
+    return has_unacknowledged() && peer_timeout.elapsed() >= PeerTimeout::kTickInterval;
+  }
 };
 
 // Rotates through a hub's candidate endpoints.
@@ -164,7 +159,9 @@ struct Session {
   bool is_repair_suspended(Instant now) const { return repair && now < repair->suspended_until; }
   // Returns true if the KCP streams exist.
   bool has_streams() const { return messages.channels != nullptr; }
-  bool has_pending_data() const { return !messages.early.empty() || !packets.empty(); }
+  bool has_pending_data() const {
+    return (messages.awaits_peer && !is_ready()) || !packets.empty();
+  }
   // Returns the RTT to a hub, or nullopt for a peer, whose RTT is measured by its path agent.
   std::optional<Nanoseconds> rtt() const { return hub.link ? hub.link->rtt() : std::nullopt; }
   std::optional<Nanoseconds> min_rtt() const {

@@ -117,10 +117,6 @@ std::size_t SessionTable::control_outstanding(const Session& session) {
   return session.has_streams() ? session.messages.channels->control_outstanding() : 0;
 }
 
-void SessionTable::shrink_control(Session& session) {
-  if (session.has_streams()) session.messages.channels->release_idle_control();
-}
-
 bool SessionTable::push_frame(Session& session, ByteVector frame) {
   if (frame.empty() || session.frames.size() >= kSessionFramesMax) {
     ++losses_of(session).frames;

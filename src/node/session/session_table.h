@@ -85,8 +85,6 @@ class SessionTable {
   bool send_control(Session& session, wire::ControlType type, ConstBytes body);
   // Unacknowledged bytes on the control stream.
   static std::size_t control_outstanding(const Session& session);
-  // Releases an idle control stream's memory.
-  static void shrink_control(Session& session);
 
   // --- Frames and loss counters
   // Queues an encoded frame. Returns false if the queue is full or `frame` is empty.

@@ -72,6 +72,7 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"RENEW_REJECTED", &MessageFuzzer::not_renewed},
       {"MESSAGE_ACK", &MessageFuzzer::taken},
       {"MESSAGE_NACK", &MessageFuzzer::not_taken},
+      {"GOAWAY", &MessageFuzzer::go_away},
       {"CANCEL", &MessageFuzzer::cancel},
       {"HUBS", &MessageFuzzer::hubs},
       {"HUBS_REQUEST", &MessageFuzzer::hubs_wanted},

@@ -191,11 +191,12 @@ class NodeTest : public ::testing::Test {
       test_node.disk[store->name] = store->bytes;
       test_node.node->handle_stored(store->ticket);
     } else if (auto* ready = std::get_if<MessageReady>(&event)) {
-      while (auto message = test_node.node->messages().take(ready->from, ready->channel)) {
+      while (auto message =
+                 test_node.node->receiver().take(wire_.now(), ready->from, ready->channel)) {
         const auto info = test_node.node->status().peer_info(wire_.now(), ready->from);
         test_node.messages.emplace_back(info ? info->name : "?",
-                                        std::string(as_string_view(message->data)));
-        test_node.node->messages().acknowledge(ready->from, message->id);
+                                        std::string(as_string_view(message->first_message())));
+        test_node.node->receiver().acknowledge(*message);
       }
     } else if (auto* ack = std::get_if<AckCompleted>(&event)) {
       test_node.acks.push_back(*ack);

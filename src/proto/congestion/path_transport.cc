@@ -87,7 +87,6 @@ void PathTransport::count_outcomes() {
     // What an outage dropped says nothing about the path afterward.
     if (outcome.number < first_after_outage_) continue;
     last_counted_ = outcome.number;
-    if (outcome.is_rejected) continue;
     controller_->on_outcome(outcome);
     loss_.add(outcome.is_lost, kParams.loss_memory);
     if (!outcome.is_lost) continue;

@@ -58,8 +58,6 @@ class PathTransport {
   void on_packet_sent(Instant now, std::size_t bytes, bool is_app_limited);
   // On error, the state is unchanged.
   Result<void, recovery::Drop> handle_ack(Instant now, ConstBytes body);
-  // See SentPacketTracker::mark_rejected().
-  void mark_rejected(recovery::PacketNumber number) { sent_packets_.mark_rejected(number); }
   // Reports each packet once. A packet reported as lost may still arrive if it was reordered.
   std::optional<recovery::PacketOutcome> poll_outcome() { return sent_packets_.poll_outcome(); }
   // Returns a value from the peer's send_feedback(), carried by the last ACK frame.

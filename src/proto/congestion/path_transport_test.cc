@@ -72,18 +72,6 @@ TEST(PathTransport, DetectsLossByPacketThreshold) {
   EXPECT_EQ(pair.outcomes(true), std::vector<recovery::PacketNumber>{1});
 }
 
-TEST(PathTransport, RejectedPacketIsLostButNotCounted) {
-  TransportPair pair;
-  for (int i = 0; i < 4; ++i) pair.send(kBegin);
-  pair.sender.mark_rejected(1);
-  for (const std::uint32_t number : {2u, 3u, 4u})
-    pair.receiver.on_packet_received(kBegin + 50ms, number);
-  pair.deliver_ack(kBegin + 50ms);
-  EXPECT_EQ(pair.outcomes(true), std::vector<recovery::PacketNumber>{1});
-  EXPECT_EQ(pair.sender.stats().packets_lost, 0u);
-  EXPECT_EQ(pair.sender.stats().loss, 0);
-}
-
 TEST(PathTransport, FirstProbeWaitsForHighRttButNotForPause) {
   const auto probe_delay = [](Nanoseconds initial_rtt) {
     TransportPair pair{PathTransport(initial_rtt), PathTransport()};

@@ -68,10 +68,4 @@ Ack AckList::pop() {
   return ack;
 }
 
-void AckList::shrink() {
-  if (!empty()) return;
-  ranges_ = std::vector<Range>();
-  sent_ = ready_ = 0;
-}
-
 }  // namespace ginnel::kcp

@@ -33,8 +33,6 @@ class AckList {
   // Requires has_ready().
   Ack pop();
 
-  // Frees the storage if the list is empty.
-  void shrink();
   bool empty() const { return size_ == 0; }
   std::size_t size() const { return size_; }
   std::size_t memory_bytes() const { return ranges_.capacity() * sizeof(Range); }

@@ -42,11 +42,8 @@ TEST(KcpAckList, ContiguousAckAfterFlushWaitsForNextFlush) {
   acks.flush_all();
   acks.push({Sn(3), Timestamp(7)});
   EXPECT_EQ(pop_all(acks), (Numbers{5, 1, 2}));
-  acks.shrink();
   acks.flush_all();
   EXPECT_EQ(pop_all(acks), Numbers{3});
-  acks.shrink();
-  EXPECT_EQ(acks.memory_bytes(), 0u);
 }
 
 TEST(KcpAckList, BoundsMemoryUnderDuplicateFlood) {

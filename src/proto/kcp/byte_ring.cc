@@ -48,10 +48,6 @@ void ByteRing::drop_until(std::uint64_t offset) {
   begin_ = offset;
 }
 
-void ByteRing::shrink() {
-  if (storage_.size() > 4 * std::max(size(), kBytesMin)) resize(2 * size());
-}
-
 void ByteRing::resize(std::size_t capacity) {
   Buffer storage(std::min(std::max(capacity, kBytesMin), bytes_max_));
   copy(begin_, storage.bytes().first(size()));

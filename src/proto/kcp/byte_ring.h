@@ -18,8 +18,6 @@ class ByteRing {
   // Fills `out` from `offset`; begin() <= offset, offset + out.size() <= end().
   void copy(std::uint64_t offset, Bytes out) const;
   void drop_until(std::uint64_t offset);
-  // Frees memory if less than a quarter is in use.
-  void shrink();
   // Frees the memory. The ring must be empty.
   void release() { storage_ = {}, front_ = 0; }
 

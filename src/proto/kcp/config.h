@@ -14,9 +14,6 @@ using Milliseconds = std::chrono::milliseconds;
 enum class Mode {
   kPrompt,      // sends data and ACKs immediately
   kCompatible,  // like ikcp.c: output waits for the periodic flush
-  // Between Ginnel nodes: sends no ACK segments and has no retransmission timer. The transport
-  // below reports the outcome of each segment, and WINS segments move the window.
-  kExternal,
 };
 
 enum class Framing {
@@ -45,13 +42,10 @@ inline constexpr std::size_t kFragmentsMax = 127;
 // Assumed until the peer advertises its window (IKCP_WND_RCV).
 inline constexpr std::uint16_t kRemoteWindowInitial = 128;
 
-// The defaults start a new conversation. Use Kcp::idle_state() to resume a suspended one.
+// The first sequence numbers. Other implementations always start at 0.
 struct InitialState {
   Sn snd_nxt;
   Sn rcv_nxt;
-  std::uint32_t peer_una_lag = 0;  // snd_nxt minus the una that came with remote_window
-  std::uint16_t remote_window = kRemoteWindowInitial;
-  std::uint16_t advertised_window = kRemoteWindowInitial;  // from rcv_nxt
 };
 
 // Out-of-range values are clamped to the limits above.
@@ -60,7 +54,6 @@ struct Config {
   InitialState initial_state;
   Mode mode = Mode::kPrompt;
   Framing framing = Framing::kStream;
-  bool accepts_data = true;      // if false, PUSH segments are dropped
   std::size_t mtu_bytes = 1400;  // datagram size, including KCP headers
   std::uint32_t send_window_segments = 1024;
   std::uint32_t receive_window_segments = 1024;

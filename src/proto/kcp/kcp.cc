@@ -16,8 +16,6 @@ namespace {
 
 // As in ikcp_update, a clock jump of this size restarts the flush schedule.
 constexpr Milliseconds kClockJump{10000};
-// A duplicate this far behind rcv_nxt is not a deliberate copy of a small message.
-constexpr int kStaleDuplicateSegments = 16;
 
 }  // namespace
 
@@ -26,24 +24,11 @@ Kcp::Kcp(const Config& config)
       mtu_bytes_(config_.mtu_bytes),
       datagram_bytes_max_(mtu_bytes_),
       sender_(config_),
-      receiver_(config_),
-      advertised_end_(receiver_.nxt() + config.initial_state.advertised_window) {}
+      receiver_(config_) {}
 
 bool Kcp::release() {
   const bool sender_released = sender_.release();
   return receiver_.release() || sender_released;
-}
-
-std::optional<InitialState> Kcp::idle_state() const {
-  const bool has_pending_control =
-      wins_pending_ || wins_ready_ || wask_ready_ || needs_window_update();
-  if (config_.mode == Mode::kCompatible || has_pending_control) return std::nullopt;
-  if (!sender_.is_quiescent() || !receiver_.is_quiescent()) return std::nullopt;
-  return InitialState{.snd_nxt = sender_.nxt(),
-                      .rcv_nxt = receiver_.nxt(),
-                      .peer_una_lag = sender_.nxt().value() - sender_.peer_una().value(),
-                      .remote_window = static_cast<std::uint16_t>(sender_.remote_window()),
-                      .advertised_window = advertised_window()};
 }
 
 [[gnu::flatten]] std::size_t Kcp::read_next(Bytes out) {
@@ -103,7 +88,6 @@ inline std::optional<Drop> Kcp::handle_segment(Instant now, const Segment& segme
 }
 
 inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
-  if (!config_.accepts_data) return Drop::kSendOnly;
   const auto is_new = receiver_.on_push(segment);
   if (!is_new) {
     // Unlike ikcp.c, advertise the shrunken window, or the peer would retransmit forever.
@@ -111,11 +95,7 @@ inline std::optional<Drop> Kcp::handle_push(const Segment& segment) {
       wins_pending_ = true;
     return is_new.error();
   }
-  if (*is_new) return std::nullopt;
-  ++counters_.duplicates;
-  // The peer has missed our ACKs. Send una, or it would retransmit everything else that we have.
-  if (config_.mode == Mode::kExternal && receiver_.nxt() - segment.sn >= kStaleDuplicateSegments)
-    wins_pending_ = true;
+  if (!*is_new) ++counters_.duplicates;
   return std::nullopt;
 }
 
@@ -144,13 +124,6 @@ void Kcp::handle_timeout(Instant at) {
   flush_at_ = *flush_at_ + config_.interval;
   if (now >= *flush_at_) flush_at_ = now + config_.interval;
   flush(now);
-}
-
-void Kcp::handle_outcome(Cmd cmd, Sn sn, bool is_lost) {
-  if (cmd == Cmd::kPush) sender_.on_outcome(sn, is_lost);
-  if (cmd == Cmd::kWins && is_lost) wins_pending_ = true;
-  flush_pending_ = true;
-  if (sender_.take_writable()) emit(Event::kWritable);
 }
 
 [[gnu::noinline]] void Kcp::flush(Instant now) {
@@ -208,27 +181,15 @@ Segment Kcp::header(Cmd cmd) const {
   }
 }
 
-std::uint16_t Kcp::advertised_window() const {
-  return static_cast<std::uint16_t>(std::max<std::int64_t>(advertised_end_ - receiver_.nxt(), 0));
-}
-
-// Without ACK segments, the window is advertised whenever the peer's idea of it is off by a
-// quarter.
-bool Kcp::needs_window_update() const {
-  return config_.mode == Mode::kExternal && config_.accepts_data &&
-         4 * std::abs(receiver_.window() - advertised_window()) > receiver_.window();
-}
-
 // ts and sn are unused here. We send zeros; ikcp.c leaves the values of its last ACK.
 void Kcp::write_probes(Writer& writer) {
   if (wask_ready_ && fits(writer, 0)) {
     write_header(writer, header(Cmd::kWask), 0);
     wask_ready_ = false;
   }
-  if ((wins_ready_ || needs_window_update()) && fits(writer, 0)) {
+  if (wins_ready_ && fits(writer, 0)) {
     write_header(writer, header(Cmd::kWins), 0);
     wins_ready_ = false;
-    advertised_end_ = receiver_.nxt() + receiver_.window();
   }
 }
 

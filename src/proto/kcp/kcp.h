@@ -58,13 +58,6 @@ class Kcp {
   std::size_t message_bytes_max() const { return sender_.message_bytes_max(); }
   // Frees the buffers that are empty. Returns true if any memory was freed.
   bool release();
-  // Trims excess capacity that Receiver::memory_bytes() does not account for. May copy all buffered
-  // data, so avoid calling it per datagram.
-  void shrink() { sender_.shrink(), receiver_.acks().shrink(); }
-
-  // If both directions are idle, returns the state from which a new Kcp can resume the
-  // conversation. Unpolled events are not included. Not for Mode::kCompatible.
-  std::optional<InitialState> idle_state() const;
 
   // Changes the receive buffer limit, e.g. when conversations share a memory budget. Sends a window
   // update if this reopens the window.
@@ -78,9 +71,6 @@ class Kcp {
   // effect. See Drop for whether later ones do.
   Result<void, Drop> handle_segments(Instant now, ConstBytes datagram);
   void handle_timeout(Instant now);
-  // Mode::kExternal: reports that a transmitted segment was lost, or that the peer's
-  // handle_segments() accepted it.
-  void handle_outcome(Cmd cmd, Sn sn, bool is_lost);
 
   // Writes one datagram. `slot` should hold datagram_bytes_max() bytes; a segment that does not fit
   // stays queued. Only Transmit::size is set, as the caller chooses the path.
@@ -111,8 +101,6 @@ class Kcp {
   void finish_input();
   void flush(Instant now);
   bool is_idle() const;
-  std::uint16_t advertised_window() const;
-  bool needs_window_update() const;
   bool fits(const Writer& writer, std::size_t payload_bytes) const;
   Segment header(Cmd cmd) const;
   void write_acks(Writer& writer);
@@ -129,7 +117,6 @@ class Kcp {
   std::optional<Instant> flush_at_;  // kCompatible only; set by the first timeout
   bool flush_pending_ = false;       // unused in kCompatible
   bool data_paused_ = false;
-  Sn advertised_end_;          // of the window in the last WINS
   bool wins_pending_ = false;  // WINS is due at the next flush
   bool wask_ready_ = false;
   bool wins_ready_ = false;

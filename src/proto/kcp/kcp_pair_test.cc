@@ -241,51 +241,6 @@ TEST(KcpPrompt, AcknowledgesInExactlyOneRtt) {
   EXPECT_EQ(pair.datagrams, 2u);
 }
 
-// KCP streams recreate their Kcp from its idle state between messages, so delayed and duplicate
-// packets can reach the new instance.
-TEST(KcpPrompt, ResumesFromIdleState) {
-  const Link link{.delay = 15ms, .jitter = 30ms, .loss = 0.2, .duplicate = 0.3};
-  const Config config = prompt_config();
-  Pair pair(config, config, link, link, 11);
-  StreamVerifier forward(pair.a, pair.b, 0);
-  StreamVerifier reverse(pair.b, pair.a, 0);
-  int restarts = 0;
-  const auto restart_if_idle = [&](Kcp& kcp) {
-    Config next = config;
-    const auto start = kcp.idle_state();
-    if (!start) return;
-    next.initial_state = *start;
-    std::destroy_at(&kcp);
-    std::construct_at(&kcp, next);
-    ++restarts;
-  };
-  pair.on_step = [&] {
-    forward.step(), reverse.step(), restart_if_idle(pair.a), restart_if_idle(pair.b);
-  };
-  for (std::uint64_t round = 1; round <= 300; ++round) {
-    forward.extend(round * 37 % 5000);
-    if (round % 3 == 0) reverse.extend(100);
-    ASSERT_TRUE(pair.run(60s, [&] { return forward.done() && reverse.done(); })) << round;
-  }
-  EXPECT_GT(restarts, 300);
-  EXPECT_GT(pair.a.sender().rtt().srtt(), 20ms) << "the RTT estimate must be preserved";
-}
-
-TEST(KcpPrompt, HasNoIdleStateWhileDataIsPending) {
-  Pair pair(prompt_config(), prompt_config(), {}, {});
-  EXPECT_TRUE(pair.a.idle_state());
-  ASSERT_TRUE(pair.a.send(bytes_of("hello")));
-  EXPECT_FALSE(pair.a.idle_state());
-  EXPECT_TRUE(pair.run(1s, [&] { return pair.a.sender().bytes() == 0; }));
-  EXPECT_TRUE(pair.a.idle_state());
-  EXPECT_FALSE(pair.b.idle_state()) << "unread data is buffered";
-  std::array<std::byte, 5> out{};
-  ASSERT_TRUE(pair.b.read(out));
-  EXPECT_TRUE(pair.b.idle_state());
-  EXPECT_EQ(pair.b.idle_state()->rcv_nxt, Sn(1));
-  EXPECT_FALSE(Kcp(compatible_config()).idle_state());
-}
-
 TEST(KcpPrompt, EmitsWritableOnceWhenBufferDrains) {
   Config config = prompt_config();
   config.send_bytes_max = 100'000;

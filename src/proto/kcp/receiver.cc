@@ -21,7 +21,6 @@ constexpr std::size_t kSlotsPerSegment = 64;
 constexpr std::size_t kBlockCost = 96;
 
 std::size_t acks_max(const Config& config) {
-  if (config.mode == Mode::kExternal) return 0;
   return std::max<std::size_t>(kAcksMin, 2 * config.receive_window_segments);
 }
 
@@ -158,8 +157,6 @@ void Receiver::release_head() {
   head_read_ = 0;
   ++head_;
 }
-
-bool Receiver::is_quiescent() const { return empty() && acks_.empty() && !reopened_; }
 
 bool Receiver::release() {
   if (segments_.capacity() == 0 || !empty()) return false;

@@ -55,8 +55,6 @@ class Receiver {
     return payloads_.memory_bytes() + segments_.capacity() * sizeof(InSegment);
   }
   std::uint32_t readable_segments() const { return static_cast<std::uint32_t>(nxt_ - head_); }
-  // Whether all received data has been read and acknowledged.
-  bool is_quiescent() const;
   // Frees the buffers if they are empty. Returns true if any memory was freed.
   bool release();
   // Returns true once after a zero window reopens (IKCP_ASK_TELL).

@@ -19,9 +19,6 @@ constexpr Milliseconds kRttMax = kRtoMax;
 constexpr Milliseconds kPromptBackoffMax{2000};
 // After this many losses a segment is sent twice, since it is about to stall the window.
 constexpr std::uint32_t kDuplicateAfterLosses = 3;
-// A segment that is lost this often is probably being rejected. The sender then treats the window
-// as closed, so that it retries only when the peer answers a probe.
-constexpr std::uint32_t kRejectedAfterLosses = 8;
 
 std::size_t segments_for(std::size_t bytes, std::size_t mss) {
   return bytes <= mss ? 1 : (bytes + mss - 1) / mss;
@@ -42,8 +39,7 @@ Sender::Sender(const Config& config)
       unsent_(config.initial_state.snd_nxt),
       nxt_(config.initial_state.snd_nxt),
       end_(config.initial_state.snd_nxt),
-      remote_window_(config.initial_state.remote_window),
-      largest_peer_una_(minus(una_, config.initial_state.peer_una_lag)) {}
+      largest_peer_una_(una_) {}
 
 // --- send ---
 
@@ -110,14 +106,6 @@ bool Sender::release() {
   return true;
 }
 
-void Sender::shrink() {
-  due_.shrink_to_fit();
-  segments_.shrink(una_, static_cast<std::size_t>(end_ - una_));
-  bytes_.shrink();
-}
-
-bool Sender::is_quiescent() const { return una_ == end_ && !writable_threshold_; }
-
 bool Sender::has_free_slots(std::size_t count) const {
   return static_cast<std::size_t>(end_ - una_) + count <= segments_max_;
 }
@@ -179,18 +167,6 @@ bool Sender::on_ack(Instant now, Sn sn, Timestamp ts) {
   return true;
 }
 
-void Sender::on_outcome(Sn sn, bool is_lost) {
-  if (!is_in_flight(sn) || !segments_.is_marked(sn)) return;
-  if (!is_lost) {
-    acknowledge(sn);
-    release_acknowledged();
-  } else if (!segments_.at(sn).due) {
-    if (segments_.at(sn).xmit >= kRejectedAfterLosses) remote_window_ = 0;
-    queue_retransmit(sn);
-    ++counters_.fast_resends;
-  }
-}
-
 void Sender::finish_input() {
   if (newest_ack_ && config_.mode == Mode::kCompatible)
     fast_ack_.on_ack(newest_ack_->sn, newest_ack_->ts);
@@ -203,7 +179,6 @@ void Sender::acknowledge(Sn sn) {
   OutSegment& segment = segments_.at(sn);
   segments_.unmark(sn);
   segment.due = false;
-  if (is_external()) return;
   if (is_prompt()) return rack_.remove(sn);
   heap_.remove(sn);
   fast_ack_.remove(sn);
@@ -232,8 +207,8 @@ bool Sender::flush(Instant now) {
   // has no periodic flush, so it initializes cwnd up front.
   if (config_.mode == Mode::kPrompt) congestion_.open(static_cast<std::uint32_t>(mss_));
   const bool should_probe = config_.mode == Mode::kCompatible || una_ != end_;
-  const bool probe = probe_.flush(now, window_start() + remote_window_ <= una_ && should_probe);
-  const Sn limit = window_start() + window();
+  const bool probe = probe_.flush(now, remote_window_ == 0 && should_probe);
+  const Sn limit = una_ + window();
   if (nxt_ < limit) nxt_ = end_ < limit ? end_ : limit;
   detect_losses(now);
   congestion_.open(static_cast<std::uint32_t>(mss_));
@@ -249,7 +224,7 @@ void Sender::detect_losses(Instant now) {
   due_.erase(due_.begin(), due_.begin() + static_cast<std::ptrdiff_t>(due_next_));
   due_next_ = 0;
   const SenderCounters before = counters_;
-  if (!is_external()) is_prompt() ? detect_losses_rack(now) : detect_losses_fastack(now);
+  is_prompt() ? detect_losses_rack(now) : detect_losses_fastack(now);
   if (std::exchange(is_due_unsorted_, false)) sort_due();
   const auto mss = static_cast<std::uint32_t>(mss_);
   if (counters_.fast_resends != before.fast_resends) {
@@ -322,7 +297,7 @@ void Sender::on_sent(Instant now, Sn sn) {
   segment.due = false;
   segment.sent_at = now;
   ++segment.xmit;
-  if (!is_external()) is_prompt() ? rack_.on_sent(sn) : arm_rto(sn, is_first);
+  is_prompt() ? rack_.on_sent(sn) : arm_rto(sn, is_first);
   if (segment.xmit < config_.dead_link || dead_link_reported_) return;
   dead_link_ = dead_link_reported_ = true;
 }

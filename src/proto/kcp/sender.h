@@ -76,33 +76,22 @@ class Sender {
   // Records the transmission of next_to_send().
   void on_sent(Instant now, Sn sn);
 
-  // See Kcp::handle_outcome().
-  void on_outcome(Sn sn, bool is_lost);
-
   std::optional<Instant> next_timeout() const {
     return earlier(is_prompt() ? rack_.next_timeout(timeout()) : heap_.next_timeout(),
                    probe_.next_timeout());
   }
   // Whether flush() is a no-op until the next send or input.
   bool is_idle() const { return una_ == end_ && remote_window_ > 0; }
-  // Whether a new sender could take over.
-  bool is_quiescent() const;
   bool take_writable();   // true once when space becomes available
   bool take_dead_link();  // true once after `dead_link` sends of a segment
 
   Sn una() const { return una_; }
   Sn nxt() const { return nxt_; }
-  Sn peer_una() const { return largest_peer_una_; }
   std::uint32_t remote_window() const { return remote_window_; }
   std::size_t bytes() const { return bytes_.size(); }  // buffered until acknowledged
-  std::size_t unsent_bytes() const {
-    if (unsent_ == end_) return 0;
-    return static_cast<std::size_t>(bytes_.end() - segments_.at(unsent_).offset);
-  }
   std::size_t free_space() const { return bytes_.free_space(); }
   // Frees the buffers if all data is acknowledged. Returns true if any memory was freed.
   bool release();
-  void shrink();
   const RttEstimator& rtt() const { return rtt_; }
   const CongestionWindow& congestion() const { return congestion_; }
   const SenderCounters& counters() const { return counters_; }
@@ -115,9 +104,6 @@ class Sender {
   void append_segment(ConstBytes bytes, std::size_t frg);
   bool has_free_slots(std::size_t count) const;
   void set_writable_threshold(std::size_t bytes, std::size_t segments);
-  bool is_in_flight(Sn sn) const {
-    return sn.value() - una_.value() < unsent_.value() - una_.value();
-  }
   void acknowledge(Sn sn);
   void acknowledge_before(Sn sn, SnBits bits);
   void release_acknowledged();
@@ -126,11 +112,8 @@ class Sender {
   // ikcp.c retransmits beyond a shrunken window. The peer drops such segments, so with RACK they
   // would be retransmitted forever.
   bool fits_window(Sn sn) const {
-    return config_.mode == Mode::kCompatible || sn < window_start() + remote_window_;
+    return config_.mode == Mode::kCompatible || sn < una_ + remote_window_;
   }
-  bool is_external() const { return config_.mode == Mode::kExternal; }
-  // With external ACKs, una_ advances without any news about the peer's window.
-  Sn window_start() const { return is_external() ? largest_peer_una_ : una_; }
   void detect_losses(Instant now);
   void detect_losses_rack(Instant now);
   void detect_losses_fastack(Instant now);
@@ -162,7 +145,7 @@ class Sender {
   bool is_due_unsorted_ = false;
   Milliseconds backoff_rto_{0};  // kPrompt only
 
-  std::uint32_t remote_window_;
+  std::uint32_t remote_window_ = kRemoteWindowInitial;
   Sn largest_peer_una_;  // used to ignore stale wnd values
 
   // Per-datagram state.

@@ -41,7 +41,6 @@ enum class Drop : std::uint8_t {
   kOutOfWindow,  // sn is beyond the receive window
   kBufferFull,
   kTooManyFragments,  // the message exceeds the receive window
-  kSendOnly,          // PUSH to a send-only endpoint
   kCount,
 };
 

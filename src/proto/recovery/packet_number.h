@@ -11,8 +11,7 @@ using PacketNumber = std::uint64_t;
 struct PacketOutcome {
   PacketNumber number = 0;
   bool is_lost = false;
-  std::uint8_t mark = 0;     // as passed to SentPacketTracker::on_packet_sent()
-  bool is_rejected = false;  // lost at the peer, which says nothing about the path
+  std::uint8_t mark = 0;  // as passed to SentPacketTracker::on_packet_sent()
 };
 
 // Returns the number closest to `expected` with the given low bits (RFC 9000 appendix A.3).

@@ -89,11 +89,8 @@ void SentPacketTracker::resolve(PacketNumber number, bool is_lost) {
   Packet& packet = at(number);
   packet.in_flight = false;
   bytes_in_flight_ -= packet.bytes_in_flight;
-  if (is_lost && !packet.is_rejected) lost_ += packet.bytes_in_flight;
-  outcomes_.push_back({.number = number,
-                       .is_lost = is_lost,
-                       .mark = packet.mark,
-                       .is_rejected = is_lost && packet.is_rejected});
+  if (is_lost) lost_ += packet.bytes_in_flight;
+  outcomes_.push_back({.number = number, .is_lost = is_lost, .mark = packet.mark});
 }
 
 // A negative `ack_delay` means that the largest acknowledged packet is not new, so there is no RTT
@@ -163,8 +160,7 @@ void SentPacketTracker::detect_losses(Instant now) {
         largest_acked_ - oldest_ >= kTunables.recovery.packet_threshold &&
         at(largest_acked_).sent_at - packet.sent_at >= reorder_window_;
     if (!exceeds_threshold && now - packet.sent_at < loss_delay()) return;
-    if (!packet.is_rejected)
-      last_lost_[static_cast<std::size_t>(packets_lost_++ % last_lost_.size())] = oldest_;
+    last_lost_[static_cast<std::size_t>(packets_lost_++ % last_lost_.size())] = oldest_;
     resolve(oldest_, true);
   }
   while (oldest_ < next_number_ && !at(oldest_).in_flight) ++oldest_;

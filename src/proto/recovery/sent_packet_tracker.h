@@ -43,7 +43,6 @@ class SentPacketTracker {
     std::uint8_t mark = 0;              // see CongestionController::mark()
     bool is_app_limited = false;
     bool in_flight = false;
-    bool is_rejected = false;
   };
 
   explicit SentPacketTracker(PacketNumber first, std::optional<Nanoseconds> rtt = std::nullopt)
@@ -63,11 +62,6 @@ class SentPacketTracker {
   void detect_losses(Instant now);
   // When the time threshold expires for the oldest packet.
   std::optional<Instant> loss_time() const;
-  // Records that the peer will not acknowledge a packet even if it arrives. It is still declared
-  // lost, but not counted. Ignores packets that are not in flight.
-  void mark_rejected(PacketNumber number) {
-    if (number >= oldest_ && number < next_number_) at(number).is_rejected = true;
-  }
   // Declares all in-flight packets lost, and resets the RTT and reordering estimates.
   void declare_all_lost();
 

@@ -17,13 +17,22 @@ Result<MessageNack, Drop> parse_message_nack(ConstBytes body) {
   Reader r(body);
   const std::uint64_t id = r.u64le();
   const std::uint8_t code = r.u8();
+  const std::uint32_t handled = r.u32le();
   if (id == 0 || code < 1 || code > 6) return parse_error(r);
-  return finish(r, MessageNack{id, static_cast<MessageNack::Code>(code)});
+  return finish(r, MessageNack{id, static_cast<MessageNack::Code>(code), handled});
 }
 
 void encode(const MessageNack& message, Writer& w) {
-  w.u64le(message.message_id).u8(static_cast<std::uint8_t>(message.code));
+  w.u64le(message.message_id).u8(static_cast<std::uint8_t>(message.code)).u32le(message.handled);
 }
+
+Result<GoAway, Drop> parse_go_away(ConstBytes body) {
+  Reader r(body);
+  const GoAway out{r.u64le()};
+  return finish(r, out);
+}
+
+void encode(const GoAway& message, Writer& w) { w.u64le(message.last_message_id); }
 
 Result<Cancel, Drop> parse_cancel(ConstBytes body) {
   Reader r(body);

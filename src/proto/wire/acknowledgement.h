@@ -1,7 +1,8 @@
 // Application-level acknowledgements, cancellation and stream resets.
 //
 //   MESSAGE_ACK       0  message id u64le
-//   MESSAGE_NACK      0  message id u64le    8  code u8
+//   MESSAGE_NACK      0  message id u64le    8  code u8    9  handled u32le
+//   GOAWAY            0  last message id u64le
 //   CANCEL            0  message id u64le
 //   KCP_STREAM_RESET  0  KCP stream u32le
 //   STREAM_RESET      0  stream u64le        8  opened by u8    9  code u8
@@ -10,7 +11,7 @@
 
 namespace ginnel::wire {
 
-// The message was delivered to an application.
+// An application has handled all messages of the record (record.h).
 struct MessageAck {
   static constexpr ControlType kControlType = ControlType::kMessageAck;
   static constexpr std::size_t kBytesMax = 8;
@@ -22,26 +23,39 @@ struct MessageAck {
 Result<MessageAck, Drop> parse_message_ack(ConstBytes body);
 void encode(const MessageAck& message, Writer& w);
 
-// The message was not delivered and will not be.
+// The record was not handled completely.
 struct MessageNack {
   static constexpr ControlType kControlType = ControlType::kMessageNack;
-  static constexpr std::size_t kBytesMax = 9;
+  static constexpr std::size_t kBytesMax = 13;
   enum class Code : std::uint8_t {
-    kNoSubscriber = 1,  // final for a request; a message waits for a subscriber
-    kRejected = 2,
-    kTooLarge = 3,  // too large for the receiver
-    kStopping = 4,  // the receiver is shutting down
+    kNoSubscriber = 1,
+    kDenied = 2,
+    kAwaitingSubscriber = 3,  // the only code that is not final
+    kStopping = 4,            // the receiver is shutting down
     kHandlerFailed = 5,
-    kKcpStreamDenied = 6,  // `message_id` is the number of a KCP stream
+    kAborted = 6,  // an application had the record, and its outcome is unknown
   };
 
   std::uint64_t message_id = 0;
   Code code = Code::kNoSubscriber;
+  std::uint32_t handled = 0;  // the leading messages of a batch, to which `code` does not apply
   friend bool operator==(const MessageNack&, const MessageNack&) = default;
 };
 // Errors: kBadField (id 0, unknown code).
 Result<MessageNack, Drop> parse_message_nack(ConstBytes body);
 void encode(const MessageNack& message, Writer& w);
+
+// The receiver is shutting down. No application has received, or will receive, a record with a
+// greater ID. Source: RFC 9113 §6.8.
+struct GoAway {
+  static constexpr ControlType kControlType = ControlType::kGoAway;
+  static constexpr std::size_t kBytesMax = 8;
+
+  std::uint64_t last_message_id = 0;
+  friend bool operator==(const GoAway&, const GoAway&) = default;
+};
+Result<GoAway, Drop> parse_go_away(ConstBytes body);
+void encode(const GoAway& message, Writer& w);
 
 // Asks the receiver to discard a message that it has not yet delivered.
 struct Cancel {

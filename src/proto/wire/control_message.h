@@ -26,6 +26,7 @@ enum class ControlType : std::uint8_t {
   kIssuer = 0x0d,
   kRenewRejected = 0x0e,
   kCancel = 0x0f,
+  kGoAway = 0x18,
   kKcpStreamReset = 0x19,
   kStreamReset = 0x1a,
   kResyncResponse = 0x1b,

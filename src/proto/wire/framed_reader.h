@@ -5,8 +5,8 @@
 //     if (reader.ready()) deliver(reader.take());
 //   }
 //
-// Memory grows with the bytes received, not with the announced length. Only one message is
-// buffered, which applies backpressure to the sender.
+// By default, memory grows with the bytes received, not with the announced length. Only one message
+// is buffered, which applies backpressure to the sender.
 #pragma once
 #include <ginnel/result.h>
 
@@ -57,17 +57,17 @@ class FramedReader {
   }
   // Total size of the current message including its header; 0 until the header is complete.
   std::size_t message_size() const { return header_ ? Header::kBytes + header_->body_size() : 0; }
+  // Allocates the announced size of the current body, for a caller that has accounted for it.
+  void reserve_body() {
+    if (header_) body_.reserve(header_->body_size());
+  }
+  // Undoes reserve_body().
+  void shrink_body() { body_.shrink_to_fit(); }
   // Requires ready().
-  const Header& peek_header() const { return *header_; }
   Message take() {
     Message out{*std::exchange(header_, std::nullopt), std::exchange(body_, {})};
     header_size_ = 0;
     return out;
-  }
-  // Provides the buffer for the next body. Call it before any of that body has been fed.
-  void reuse(ByteVector body) {
-    body_ = std::move(body);
-    body_.clear();
   }
   // The fatal parse error, if any.
   std::optional<Drop> drop() const { return drop_; }

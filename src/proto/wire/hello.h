@@ -18,7 +18,7 @@
 
 namespace ginnel::wire {
 
-inline constexpr std::uint8_t kWireVersion = 1;
+inline constexpr std::uint8_t kWireVersion = 2;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 // Borrows from the frame it was parsed from.

@@ -82,7 +82,7 @@ TEST(Hello, NegotiatesHighestCommonVersion) {
 
 TEST(Hello, RejectsEmptyVersionRange) {
   Hello hello;
-  hello.version_min = 2;
+  hello.version_min = kWireVersion + 1;
   EXPECT_EQ(parse_hello(encoded(hello)).error(), Drop::kBadField);
 }
 

@@ -14,11 +14,11 @@ namespace ginnel::wire {
 
 inline constexpr std::size_t kChannelBytesMax = 64;
 inline constexpr std::size_t kMessageBytesMax = std::size_t{16} << 20;
+// The largest body on a KCP stream: an application's message and its metadata.
+inline constexpr std::size_t kRecordBytesMax = kMessageBytesMax + 256;
 inline constexpr std::size_t kMessageHeaderBytes = 12;
 inline constexpr std::uint8_t kPriorityMax = 7;  // lowest priority
 inline constexpr std::uint32_t kControlKcpStream = 0;
-// Marks a published message, which is neither acknowledged nor kept for a later subscriber.
-inline constexpr std::uint64_t kPublishedMessageId = ~std::uint64_t{0};
 
 constexpr bool is_valid_channel(std::string_view name) {
   return !name.empty() && name.size() <= kChannelBytesMax;
@@ -48,7 +48,7 @@ void encode(const KcpStreamOpen& open, Writer& w);
 struct MessageHeader {
   static constexpr std::size_t kBytes = kMessageHeaderBytes;
 
-  std::uint32_t size = 0;        // payload size, at most kMessageBytesMax
+  std::uint32_t size = 0;        // payload size, at most kRecordBytesMax
   std::uint64_t message_id = 0;  // 0 if no ACK is requested
 
   // Errors: kTooLong.
@@ -56,14 +56,6 @@ struct MessageHeader {
   std::size_t body_size() const { return size; }
 };
 void encode(const MessageHeader& header, Writer& w);
-
-// The first byte of a reply's data.
-enum class ReplyCode : std::uint8_t {
-  kOk = 0,         // the response follows
-  kFailed = 1,     // the handler failed
-  kDenied = 2,     // the handler denied the request
-  kNotServed = 3,  // the responder went away without handling it
-};
 
 using MessageReader = FramedReader<MessageHeader>;
 
@@ -74,14 +66,13 @@ class KcpStreamReader {
   std::size_t feed(ConstBytes bytes);
   bool ready() const { return messages_.ready(); }
   MessageReader::Message take() { return messages_.take(); }
-  void reuse(ByteVector body) { messages_.reuse(std::move(body)); }
   std::size_t bytes_needed() const {
     if (failed()) return 0;
     return is_open() ? messages_.bytes_needed() : pending_open_->reader.bytes_needed();
   }
   std::size_t message_size() const { return messages_.message_size(); }
-  // Requires ready().
-  const MessageHeader& peek_header() const { return messages_.peek_header(); }
+  void reserve_body() { messages_.reserve_body(); }
+  void shrink_body() { messages_.shrink_body(); }
   // Returns the OPEN header once, after it has been received.
   std::optional<KcpStreamOpen> take_open() {
     if (!pending_open_ || !pending_open_->open) return std::nullopt;

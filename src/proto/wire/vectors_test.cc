@@ -206,7 +206,8 @@ TEST_F(Vectors, ControlMessages) {
   expect_message("RENEW", renew);
   expect_message("RENEW_REJECTED", RenewRejected{RejectCode::kRevoked});
   expect_message("MESSAGE_ACK", MessageAck{7});
-  expect_message("MESSAGE_NACK", MessageNack{8, MessageNack::Code::kNoSubscriber});
+  expect_message("MESSAGE_NACK", MessageNack{8, MessageNack::Code::kNoSubscriber, 2});
+  expect_message("GOAWAY", GoAway{8});
   expect_message("CANCEL", Cancel{8});
   expect_message("KCP_STREAM_RESET", KcpStreamReset{7});
   expect_message("STREAM_RESET", StreamReset{7, false, StreamReset::Code::kNotServed});

@@ -437,6 +437,7 @@ Result<config::ReloadPlan, Error> Engine::reload() {
 
 void Engine::leave() {
   if (std::exchange(leaving_, true)) return loop_->stop();
+  node_->receiver().stop(io::now());
   node_->cluster().leave(io::now());
   pump();
 }

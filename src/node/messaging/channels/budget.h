@@ -17,12 +17,30 @@
 
 namespace ginnel::node {
 
+// Default limit on unacknowledged bytes per channel.
+inline constexpr std::size_t kChannelWindowBytes = std::size_t{1} << 20;
+// Limit on high-BDP paths: 100 Mbit/s at 300 ms.
+inline constexpr std::size_t kChannelWindowMax = std::size_t{4} << 20;
+// Limit on lossy paths, where each lost transmission blocks later data for another RTT: six RTTs at
+// 100 Mbit/s and 200 ms.
+inline constexpr std::size_t kLossyWindowMax = std::size_t{16} << 20;
+// Default KCP packet size. Fits the minimum MTU (1280 - IPv6 40 - UDP 8 - relay 16 - WireGuard 32 -
+// frame header 3 - epochs 4 - NUMBERED 7) even with WireGuard's 16-byte padding.
+inline constexpr std::size_t kBaseKcpPacketBytes = 1153;
+// Limit on the span of unacknowledged sequence numbers. Segments beyond it are dropped.
+inline constexpr std::uint16_t kWindowSegmentsMax = 16384;
+// Charged per queued message or stored segment in addition to its size.
+inline constexpr std::size_t kQueueEntryOverheadBytes = 96;
+
 inline constexpr std::size_t kLargestMessageBytes =
-    wire::kMessageBytesMax + wire::kMessageHeaderBytes;
+    wire::kRecordBytesMax + wire::kMessageHeaderBytes;
 // Available to each peer in each direction, even when the node's budget is exhausted.
 inline constexpr std::size_t kPeerGuaranteedBytes = std::size_t{256} << 10;
 // Per-peer limit in each direction. Fits the largest message alongside unconsumed small ones.
 inline constexpr std::size_t kPeerBytesMax = kLargestMessageBytes + kPeerGuaranteedBytes;
+// Replies may exceed kPeerBytesMax by this much. The quota may be full of messages for a handler
+// that is waiting for a reply.
+inline constexpr std::size_t kReplyReserveBytes = std::size_t{4} << 20;
 // Limits on unread KCP segments per peer and per node, at which receive windows close.
 // kPeerGuaranteedBytes applies here too.
 inline constexpr std::size_t kPeerWindowBytes = std::size_t{16} << 20;
@@ -85,15 +103,16 @@ class PeerBudget {
   explicit PeerBudget(MemoryBudget& node_budget) : node_budget_(node_budget) {}
 
   // Returns false without charging if there is no space; see MemoryBudget::take_freed(). Up to
-  // `guaranteed` bytes are always accepted.
-  bool try_charge_send(std::size_t bytes, std::size_t guaranteed = 0) {
-    if (bytes > std::max(send_available(), guaranteed)) return reject();
+  // `guaranteed` bytes are always accepted. `extra_quota` raises the limit for this peer.
+  bool try_charge_send(std::size_t bytes, std::size_t guaranteed = 0, std::size_t extra_quota = 0) {
+    if (bytes > std::max(send_available(extra_quota), guaranteed)) return reject();
     send_bytes_ += bytes;
     node_budget_.charge_send(bytes);
     return true;
   }
-  bool try_charge_receive(std::size_t bytes) {
-    if (bytes > available(receive_bytes_, kPeerBytesMax, node_budget_.receive_available()))
+  bool try_charge_receive(std::size_t bytes, std::size_t extra_quota = 0) {
+    if (bytes >
+        available(receive_bytes_, kPeerBytesMax + extra_quota, node_budget_.receive_available()))
       return reject();
     receive_bytes_ += bytes;
     node_budget_.charge_receive(bytes);
@@ -107,8 +126,8 @@ class PeerBudget {
     receive_bytes_ -= bytes;
     node_budget_.release_receive(bytes);
   }
-  std::size_t send_available() const {
-    return available(send_bytes_, kPeerBytesMax, node_budget_.send_available());
+  std::size_t send_available(std::size_t extra_quota = 0) const {
+    return available(send_bytes_, kPeerBytesMax + extra_quota, node_budget_.send_available());
   }
   void charge_window(std::size_t bytes) {
     window_bytes_ += bytes;
@@ -136,8 +155,8 @@ class PeerBudget {
   }
 
   MemoryBudget& node_budget_;
-  std::size_t send_bytes_ = 0;     // at most kPeerBytesMax plus the per-stream guarantees
-  std::size_t receive_bytes_ = 0;  // at most kPeerBytesMax
+  std::size_t send_bytes_ = 0;     // at most the quota plus the per-stream guarantees
+  std::size_t receive_bytes_ = 0;  // at most the quota
   std::size_t window_bytes_ = 0;
 };
 

@@ -75,14 +75,12 @@ class BudgetTest : public ::testing::Test {
     Writer w(bytes);
     encode(wire::KcpStreamOpen{.channel = channel}, w);
     encode(wire::MessageHeader{static_cast<std::uint32_t>(size), 0}, w);
-    LazyKcp kcp(kcp_stream);
-    ASSERT_TRUE(kcp.activate().send(w.written()));
-    ByteVector body(4 + kBaseKcpPacketBytes);
-    const auto packet = kcp.active()->poll_transmit(now_, Bytes(body).subspan(4));
-    ASSERT_TRUE(packet);
-    Writer(body).u16le(static_cast<std::uint16_t>(peer.local.peer_epoch())).u16le(1);
-    EXPECT_TRUE(
-        peer.local.handle_kcp(now_, FrameType::kKcp, ConstBytes(body).first(4 + packet->size)));
+    ByteVector body(4 + kcp::kHeaderBytes + w.size());
+    Writer frame(body);
+    frame.u16le(static_cast<std::uint16_t>(peer.local.peer_epoch())).u16le(1);
+    kcp::write_header(frame, {.conv = kcp::Conv(kcp_stream)}, w.size());
+    frame.put(w.written());
+    EXPECT_TRUE(peer.local.handle_kcp(now_, FrameType::kKcp, body));
   }
   // Leaves the short final segment of each stream unacknowledged.
   void acknowledge_full_segments(Peer& peer) {
@@ -95,6 +93,7 @@ class BudgetTest : public ::testing::Test {
       kcp::Segment ack = *kcp::parse_segment(r);
       if (ack.payload.size() < kBaseKcpPacketBytes - kcp::kHeaderBytes) continue;
       ack.cmd = kcp::Cmd::kWins;
+      ack.wnd = kWindowSegmentsMax;
       peer.local.handle_outcome(now_, {.number = packet.number});
       ByteVector body(4 + kcp::kHeaderBytes);
       Writer w(body);
@@ -190,9 +189,46 @@ TEST_F(BudgetTest, SmallMessagesPassWhenBudgetIsReserved) {
 
 TEST_F(BudgetTest, ReleasesStalledReservation) {
   Peer& mallory = add_peer();
-  send_header_only(mallory, 1, wire::kMessageBytesMax);
+  send_header_only(mallory, 1, wire::kRecordBytesMax);
   EXPECT_EQ(node_.used(), kLargestMessageBytes);
   EXPECT_TRUE(run(3 * kStallTimeout, [&] { return node_.used() <= wire::kMessageHeaderBytes; }));
+}
+
+TEST_F(BudgetTest, StalledMessageFreesItsBuffer) {
+  Peer& mallory = add_peer();
+  ASSERT_TRUE(mallory.remote.send("chat", 0, ByteVector(wire::kMessageBytesMax)));
+  mallory.never_acks = true;  // the sender stops at the initial window
+  const std::size_t before = ginnel::testing::heap_bytes();
+  run(3 * kStallTimeout, [] { return false; });
+  EXPECT_LT(ginnel::testing::heap_bytes(), before + kChannelWindowBytes);
+}
+
+TEST_F(BudgetTest, StalledChannelsDoNotBlockReplies) {
+  Peer& bob = add_peer();
+  consuming_ = false;
+  const Payload payload = std::make_shared<ByteVector>(300'000);
+  run(2s, [&] {
+    for (std::size_t i = 0; i < kChannelsMax; ++i)
+      (void)bob.remote.send({.channel = std::to_string(i)}, 0, {}, payload);
+    return false;
+  });
+  ASSERT_EQ(bob.remote.send("more", 0, {}).error(), Channels::SendError::kTooManyStreams);
+  const KcpStreamKey replies{KcpStreamKind::kReplies, "chat"};
+  ASSERT_TRUE(bob.remote.send(replies, 1, ByteVector(kReplyReserveBytes / 2)));
+  EXPECT_TRUE(run(10s, [&] { return bob.local.has_message(replies); }));
+}
+
+TEST_F(BudgetTest, FullStreamTableAdmitsOnlyReplies) {
+  Peer& bob = add_peer();
+  consuming_ = false;
+  for (std::size_t i = 0; i <= kIncomingMax; ++i) {
+    ASSERT_TRUE(bob.remote.send(std::to_string(i), 0, {}));
+    step();
+  }
+  const KcpStreamKey replies{KcpStreamKind::kReplies, "chat"};
+  ASSERT_TRUE(bob.remote.send(replies, 1, {}));
+  EXPECT_TRUE(run(1s, [&] { return bob.local.has_message(replies); }));
+  EXPECT_EQ(bob.local.readable_streams().size(), kIncomingMax + 1);
 }
 
 TEST_F(BudgetTest, PeerThatNeverAcksDoesNotBlockOthers) {
@@ -227,12 +263,9 @@ TEST_F(BudgetTest, LimitsReceiveWindowsPerPeer) {
   EXPECT_TRUE(run(60s, [&] { return bob.consumed == wire::kMessageBytesMax; }));
 }
 
-// After 250 bytes, a segment far ahead grows the segment table to the full window.
-TEST_F(BudgetTest, LimitsSegmentTablesPerPeer) {
-  constexpr std::uint32_t kFarAhead = 16'000;
-  constexpr std::size_t kSlotBytes = 32;
+TEST_F(BudgetTest, LimitsTinyOutOfOrderSegmentsPerPeer) {
   Peer& mallory = add_peer();
-  std::size_t tables = 0;
+  const std::size_t before = ginnel::testing::heap_bytes();
   ByteVector body(4 + 24 + 1);
   const auto push = [&](std::uint32_t kcp_stream, std::uint32_t sn) {
     Writer w(body);
@@ -240,12 +273,12 @@ TEST_F(BudgetTest, LimitsSegmentTablesPerPeer) {
     w.u32le(kcp_stream).u8(81).u8(0).u16le(1024).u32le(0).u32le(sn).u32le(0).u32le(1);
     return mallory.local.handle_kcp(now_, FrameType::kKcp, body).has_value();
   };
-  for (std::uint32_t kcp_stream = 1; kcp_stream <= kChannelsMax + kStreamsMax; ++kcp_stream) {
-    for (std::uint32_t sn = 1; sn <= 250; ++sn) push(kcp_stream, sn);
-    tables += push(kcp_stream, kFarAhead);
+  for (std::uint32_t kcp_stream = 1; kcp_stream <= 20; ++kcp_stream) {
+    for (std::uint32_t sn = 1; sn < kWindowSegmentsMax; ++sn) push(kcp_stream, sn);
   }
-  EXPECT_GT(tables, 0u);
-  EXPECT_LE(tables * kFarAhead * kSlotBytes, kPeerWindowBytes);
+  // The allocator rounds each block up.
+  EXPECT_LE(ginnel::testing::heap_bytes() - before, kPeerWindowBytes * 5 / 4);
+  EXPECT_TRUE(push(20, 0)) << "a gap must always be fillable";
 }
 
 // From kcptun#722: connections whose server has stopped reading.
@@ -275,7 +308,7 @@ TEST_F(BudgetTest, UnreadStreamsGoIdleWithoutBlockingOthers) {
   }
 }
 
-TEST_F(BudgetTest, DrainedStreamReleasesSegmentTable) {
+TEST_F(BudgetTest, DrainedStreamReleasesWindow) {
   Peer& bob = add_peer();
   const std::size_t space = node_.window_available();
   consuming_ = false;
@@ -285,7 +318,7 @@ TEST_F(BudgetTest, DrainedStreamReleasesSegmentTable) {
   consuming_ = true;
   while (bob.local.take("bulk")) {
   }
-  EXPECT_GE(node_.window_available(), space - kStreamGuaranteedBytes);
+  EXPECT_EQ(node_.window_available(), space);
 }
 
 // 64 stream windows exceed the per-peer quota.

@@ -9,11 +9,11 @@ namespace {
 
 using wire::FrameType;
 
-bool uses_ack_reserve(wire::ControlType type) {
-  using wire::ControlType;
-  return type == ControlType::kMessageAck || type == ControlType::kMessageNack ||
-         type == ControlType::kCancel || type == ControlType::kKcpStreamReset ||
-         type == ControlType::kStreamReset;
+std::size_t control_limit(wire::ControlType type) {
+  using enum wire::ControlType;
+  if (type == kMessageAck || type == kMessageNack) return SIZE_MAX;
+  const bool uses_reserve = type == kCancel || type == kKcpStreamReset || type == kStreamReset;
+  return kControlWindowBytes + (uses_reserve ? kAckReserveBytes : 0);
 }
 
 }  // namespace
@@ -28,12 +28,12 @@ KcpSendStream* Channels::find_stream(const KcpStreamKey& key) const {
 
 KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   if (KcpSendStream* existing = find_stream(key)) return existing;
-  const std::size_t channel_count = out_.size() - byte_stream_count_;
-  if (key.is_stream() ? byte_stream_count_ >= kStreamsMax
-                      : channel_count >= kChannelsMax && !close_idle_channel())
+  Pool& pool = pool_of(key);
+  if (key.is_stream() ? pool.size >= kStreamsMax
+                      : pool.size >= kChannelsMax && !close_idle_channel(pool))
     return nullptr;
   invalidate_caches();
-  if (key.is_stream()) ++byte_stream_count_;
+  ++pool.size;
   const std::uint32_t number = next_stream_number_++;
   std::array<std::byte, wire::KcpStreamOpen::kBytesMax> bytes{};
   Writer w(bytes);
@@ -43,46 +43,43 @@ KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   return out_.emplace(number, std::move(kcp_stream)).first->second.get();
 }
 
-bool Channels::close_idle_channel() {
-  const auto idle = std::ranges::find_if(out_, [](const auto& entry) {
-    return !entry.second->key().is_stream() && entry.second->is_idle();
+Channels::Pool& Channels::pool_of(const KcpStreamKey& key) {
+  if (key.is_stream()) return byte_stream_pool_;
+  return key.kind == KcpStreamKind::kReplies ? reply_pool_ : channel_pool_;
+}
+
+bool Channels::close_idle_channel(Pool& pool) {
+  const auto idle = std::ranges::find_if(out_, [&](const auto& entry) {
+    return &pool_of(entry.second->key()) == &pool && entry.second->is_idle();
   });
-  awaits_idle_channel_ = idle == out_.end();
-  if (!awaits_idle_channel_) reset_stream(idle->first);
-  return !awaits_idle_channel_;
+  pool.awaits_idle = idle == out_.end();
+  if (!pool.awaits_idle) reset_stream(idle->first);
+  return !pool.awaits_idle;
 }
 
 void Channels::emit_writable(const KcpSendStream& kcp_stream) {
-  if (!kcp_stream.key().is_stream()) awaits_idle_channel_ = false;
+  pool_of(kcp_stream.key()).awaits_idle = false;
   events_.push_back(KcpStreamWritable{kcp_stream.key()});
 }
 
-Result<void, Channels::SendError> Channels::push(const KcpStreamKey& key, std::size_t size,
-                                                 const auto&... message) {
+Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, std::uint64_t id,
+                                                 ConstBytes prefix, const Payload& payload) {
   if (!wire::is_valid_channel(key.channel)) {
     return Fail(SendError::kBadChannel);
   }
+  const std::size_t body_size = prefix.size() + (payload ? payload->size() : 0);
+  const std::size_t size = wire::kMessageHeaderBytes + body_size;
   if (size > kLargestMessageBytes) return Fail(SendError::kTooLarge);
   // While a channel waits for a stream, the others pause. Otherwise none might ever become idle.
-  const bool is_paused = awaits_idle_channel_ && !key.is_stream();
-  KcpSendStream* kcp_stream = is_paused ? nullptr : find_or_open_stream(key);
+  KcpSendStream* kcp_stream = pool_of(key).awaits_idle ? nullptr : find_or_open_stream(key);
   if (!kcp_stream) return Fail(SendError::kTooManyStreams);
   invalidate_caches();
-  if (kcp_stream->can_accept(size) && kcp_stream->push(message...)) return {};
-  kcp_stream->mark_blocked(size);
-  return Fail(SendError::kWouldBlock);
-}
-
-Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, std::uint64_t id,
-                                                 ConstBytes data) {
   std::array<std::byte, wire::kMessageHeaderBytes> header{};
   Writer w(header);
-  encode(wire::MessageHeader{static_cast<std::uint32_t>(data.size()), id}, w);
-  return push(key, header.size() + data.size(), header, data);
-}
-
-Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, const BatchPtr& batch) {
-  return push(key, batch->bytes->size(), batch);
+  encode(wire::MessageHeader{static_cast<std::uint32_t>(body_size), id}, w);
+  if (kcp_stream->can_accept(size) && kcp_stream->push(header, prefix, payload)) return {};
+  kcp_stream->mark_blocked(size);
+  return Fail(SendError::kWouldBlock);
 }
 
 bool Channels::open_stream(const KcpStreamKey& key) { return find_or_open_stream(key) != nullptr; }
@@ -102,7 +99,7 @@ void Channels::reset_stream(std::uint32_t number) {
   const auto it = out_.find(number);
   (void)send_control(wire::ControlType::kKcpStreamReset,
                      wire::to_bytes(wire::KcpStreamReset{number}));
-  if (it->second->key().is_stream()) --byte_stream_count_;
+  --pool_of(it->second->key()).size;
   out_by_key_.erase(it->second->key());
   out_.erase(it);
 }
@@ -125,8 +122,7 @@ bool Channels::send_control(wire::ControlType type, ConstBytes body) {
   invalidate_caches();
   std::array<std::byte, wire::kControlHeaderBytes> header{};
   Writer(header).u8(static_cast<std::uint8_t>(type)).u32le(static_cast<std::uint32_t>(body.size()));
-  const std::size_t limit = kControlWindowBytes + (uses_ack_reserve(type) ? kAckReserveBytes : 0);
-  if (control_outstanding() + header.size() + body.size() > limit) return false;
+  if (control_outstanding() + header.size() + body.size() > control_limit(type)) return false;
   return control().out.push(header, body);
 }
 
@@ -140,26 +136,22 @@ Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, C
     return Fail(Drop::kEpochMismatch);
   }
   invalidate_caches();
-  if (now >= next_shrink_) shrink_buffers(now);
-  return type == FrameType::kKcpWindow ? handle_window_packet(now, *packet)
-                                       : handle_data_packet(now, *packet);
+  for (Reader segments(packet->segments); segments.remaining() > 0;) {
+    const auto segment = kcp::parse_segment(segments);
+    if (!segment || segment->conv.value() != packet->kcp_stream) return Fail(Drop::kRejected);
+    const auto handled = type == FrameType::kKcpWindow ? handle_window_segment(*segment)
+                                                       : handle_data_segment(now, *segment);
+    if (!handled) return handled;
+  }
+  return {};
 }
 
-bool Channels::is_denied(ConstBytes body) const {
-  Reader r(body);
-  (void)r.u32le();  // the epochs
-  const auto packet = wire::parse_kcp_packet(r.rest());
-  const auto found = packet ? in_.find(packet->kcp_stream) : in_.end();
-  return found != in_.end() && found->second->state == Incoming::State::kDenied;
-}
-
-Result<void, Channels::Drop> Channels::handle_window_packet(Instant now,
-                                                            const wire::KcpPacket& packet) {
-  KcpSendStream* kcp_stream = find_outgoing(packet.kcp_stream);
+Result<void, Channels::Drop> Channels::handle_window_segment(const kcp::Segment& segment) {
+  KcpSendStream* kcp_stream = find_outgoing(segment.conv.value());
   if (!kcp_stream) return Fail(Drop::kUnknownStream);
-  const auto handled = kcp_stream->kcp().activate().handle_segments(now, packet.segments);
+  if (!kcp_stream->handle_segment(segment)) return Fail(Drop::kRejected);
   after_ack(*kcp_stream);
-  return handled ? Result<void, Drop>{} : Fail(Drop::kRejected);
+  return {};
 }
 
 KcpSendStream* Channels::find_outgoing(std::uint32_t number) {
@@ -170,10 +162,8 @@ KcpSendStream* Channels::find_outgoing(std::uint32_t number) {
 
 // May erase the stream.
 void Channels::after_ack(KcpSendStream& kcp_stream) {
-  const bool is_control = kcp_stream.number() == wire::kControlKcpStream;
-  kcp_stream.pump();
-  const bool is_idle_channel = !is_control && !kcp_stream.key().is_stream() && kcp_stream.is_idle();
-  if (kcp_stream.take_writable() || (awaits_idle_channel_ && is_idle_channel))
+  if (kcp_stream.number() == wire::kControlKcpStream) return;
+  if (kcp_stream.take_writable() || (pool_of(kcp_stream.key()).awaits_idle && kcp_stream.is_idle()))
     emit_writable(kcp_stream);
   if (kcp_stream.is_drained()) {
     events_.push_back(KcpStreamDrained{kcp_stream.key()});
@@ -181,84 +171,43 @@ void Channels::after_ack(KcpSendStream& kcp_stream) {
   }
 }
 
-std::vector<AbandonedMessage> Channels::abandon_unacked(std::optional<std::uint64_t> only) {
-  invalidate_caches();
-  std::vector<AbandonedMessage> out;
-  for (auto& [number, kcp_stream] : out_) {
-    if (only ? number != *only : kcp_stream->outstanding() == 0) continue;
-    if (kcp_stream->key().is_stream()) continue;
-    for (UnackedMessage& message : kcp_stream->take_unacked())
-      out.push_back({kcp_stream->key(), std::move(message)});
-    (void)send_control(wire::ControlType::kKcpStreamReset,
-                       wire::to_bytes(wire::KcpStreamReset{number}));
-    if (kcp_stream->is_blocked() || awaits_idle_channel_) emit_writable(*kcp_stream);
-    out_by_key_.erase(kcp_stream->key());
+std::vector<std::uint64_t> Channels::abandon_unacked() {
+  std::vector<std::uint64_t> unsent;
+  for (auto it = out_.begin(); it != out_.end();) {
+    const KcpSendStream& kcp_stream = *(it++)->second;
+    if (kcp_stream.outstanding() == 0 || kcp_stream.key().is_stream()) continue;
+    if (kcp_stream.key().kind != KcpStreamKind::kReplies) kcp_stream.append_unsent_ids(unsent);
+    if (kcp_stream.is_blocked() || pool_of(kcp_stream.key()).awaits_idle) emit_writable(kcp_stream);
+    reset_stream(kcp_stream.number());
   }
-  std::erase_if(out_,
-                [&](const auto& entry) { return !out_by_key_.contains(entry.second->key()); });
-  return out;
+  return unsent;
 }
 
 void Channels::handle_timeout(Instant now) {
   if (const auto due = next_timeout(); !due || *due > now) return;
   invalidate_caches();
   if (stall_check_at_ && *stall_check_at_ <= now) release_stalled(now);
-  const auto expire = [&](LazyKcp& kcp) {
-    const auto at = kcp.next_timeout();
-    if (at && *at <= now) kcp.active()->handle_timeout(now);
-  };
-  if (control_) {
-    expire(control_->out.kcp());
-    expire(control_->in.kcp());
-  }
-  for (auto& [number, kcp_stream] : out_) expire(kcp_stream->kcp());
-  for (auto& [number, kcp_stream] : in_) expire(kcp_stream->kcp());
+  if (control_) control_->out.handle_timeout(now);
+  for (auto& [number, kcp_stream] : out_) kcp_stream->handle_timeout(now);
 }
 
 void Channels::handle_budget_freed() {
   invalidate_caches();
   for_each_incoming([&](Incoming& kcp_stream) {
-    if (kcp_stream.is_ready()) return kcp_stream.update_window();
+    const bool was_ready = kcp_stream.is_ready();
     kcp_stream.pull();
-    if (kcp_stream.is_ready()) after_receive(kcp_stream);  // O(streams)
+    if (!was_ready && kcp_stream.is_ready()) after_receive(kcp_stream);  // O(streams)
   });
   for (auto& [number, kcp_stream] : out_) {
     if (kcp_stream->take_writable()) emit_writable(*kcp_stream);
   }
 }
 
-// Frees spare buffer capacity, which is not charged to any budget. Waiting for streams to go idle
-// is not enough, because a peer can keep them all active.
-void Channels::shrink_buffers(Instant now) {
-  constexpr Nanoseconds kShrinkInterval = 100ms;
-  next_shrink_ = now + kShrinkInterval;
-  if (control_) control_->out.kcp().shrink(), control_->in.kcp().shrink();
-  for (const auto& [number, kcp_stream] : out_) kcp_stream->kcp().shrink();
-  for (const auto& [number, kcp_stream] : in_) kcp_stream->kcp().shrink();
-}
-
-void Channels::release_idle() {
-  release_idle_control();
-  for (const auto& [number, kcp_stream] : out_) kcp_stream->kcp().release_if_idle();
-  for (const auto& [number, kcp_stream] : in_) kcp_stream->kcp().release_if_idle();
-}
-
-void Channels::release_idle_control() {
-  if (!control_) return;
-  control_->out.kcp().release_if_idle();
-  control_->in.kcp().release_if_idle();
-}
-
 std::optional<Instant> Channels::next_timeout() const {
   if (cached_timeout_) return *cached_timeout_;
   auto out = stall_check_at_;
-  if (control_) {
-    out = earlier(out,
-                  earlier(control_->out.kcp().next_timeout(), control_->in.kcp().next_timeout()));
-  }
-  for (const auto& [number, kcp_stream] : out_)
-    out = earlier(out, kcp_stream->kcp().next_timeout());
-  for (const auto& [number, kcp_stream] : in_) out = earlier(out, kcp_stream->kcp().next_timeout());
+  if (control_) out = earlier(out, control_->out.next_timeout());
+  for (const auto& [number, kcp_stream] : out_) out = earlier(out, kcp_stream->next_timeout());
   cached_timeout_ = out;
   return out;
 }
@@ -267,14 +216,6 @@ std::optional<Channels::Event> Channels::poll_event() {
   if (events_.empty()) return std::nullopt;
   Event out = std::move(events_.front());
   events_.pop_front();
-  return out;
-}
-
-std::vector<KcpStreamKey> Channels::blocked() const {
-  std::vector<KcpStreamKey> out;
-  for (const auto& [number, kcp_stream] : out_) {
-    if (kcp_stream->is_blocked()) out.push_back(kcp_stream->key());
-  }
   return out;
 }
 

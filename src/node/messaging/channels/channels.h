@@ -21,10 +21,10 @@
 #include <set>
 #include <variant>
 
-#include "node/messaging/channels/delivered_ids.h"
 #include "node/messaging/channels/kcp_receive_stream.h"
 #include "node/messaging/channels/kcp_send_stream.h"
 #include "node/messaging/channels/seen_kcp_streams.h"
+#include "node/messaging/channels/sent_segments.h"
 #include "proto/congestion/send_permit.h"
 #include "proto/recovery/packet_number.h"
 #include "proto/wire/frame.h"
@@ -32,20 +32,20 @@
 namespace ginnel::node {
 
 // KCP streams for channels, per direction. A further channel replaces an idle one, or waits for
-// one.
+// one. Replies have as many again, so that stalled channels cannot block them.
 inline constexpr std::size_t kChannelsMax = 64;
 // Byte streams between two nodes, opened by either side, in addition to kChannelsMax.
 inline constexpr std::size_t kStreamsMax = 256;
-// Further incoming KCP streams are not acknowledged until another one ends.
+// Further incoming KCP streams are not acknowledged until another one ends. Replies have
+// kChannelsMax more.
 inline constexpr std::size_t kIncomingMax = kChannelsMax + kStreamsMax;
 // Cancellations remembered for messages not yet at the head of their channel. Beyond this the
 // lowest ID is evicted, and its message is delivered after all.
 inline constexpr std::size_t kCancelledMax = 1024;
 // Window of the control stream. A hub that would exceed it sends a snapshot later instead.
 inline constexpr std::size_t kControlWindowBytes = std::size_t{1} << 20;
-// Extra control window reserved for message ACKs, so that a large table transfer cannot displace
-// them. If it also fills up, the ACK is dropped and the message times out. A sender has at most
-// 4096 in flight.
+// Extra control window for cancellations and resets, so that a large table transfer cannot displace
+// them.
 inline constexpr std::size_t kAckReserveBytes = std::size_t{256} << 10;
 
 // Sending pauses while this many segments await their outcome. The congestion window is no bound,
@@ -79,13 +79,8 @@ struct ControlArrived {
   ByteVector body;
 };
 
-struct AbandonedMessage {
-  KcpStreamKey kcp_stream;
-  UnackedMessage message;
-};
-
 struct ReceivedMessage {
-  std::uint64_t id = 0;  // 0 if no acknowledgment is requested
+  std::uint64_t id = 0;
   ByteVector data;
 };
 
@@ -113,7 +108,7 @@ class Channels {
   };
   enum class SendError : std::uint8_t {
     kWouldBlock,      // wait for KcpStreamWritable
-    kTooLarge,        // exceeds kMessageBytesMax
+    kTooLarge,        // exceeds wire::kRecordBytesMax
     kBadChannel,      // the name is empty or longer than 64 bytes
     kTooManyStreams,  // all are busy; wait for any KcpStreamWritable
   };
@@ -123,19 +118,23 @@ class Channels {
     kTooManyStreams,
     kUnknownStream,  // window update for a stream we do not own
     kStreamReset,    // the sender has reset the stream
-    kDenied,         // see deny()
-    kRejected,       // KCP rejected the packet
+    kRejected,       // a segment is invalid or does not fit the window
   };
 
   // `budget` must outlive the channels.
   Channels(const Options& options, MemoryBudget& budget);
 
   // Accepts the whole message or nothing. `id` must be unique or 0.
-  Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes data);
+  Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes data) {
+    return send(key, id, data, nullptr);
+  }
   Result<void, SendError> send(std::string_view channel, std::uint64_t id, ConstBytes data) {
     return send({KcpStreamKind::kMessages, std::string(channel)}, id, data);
   }
-  Result<void, SendError> send(const KcpStreamKey& key, const BatchPtr& batch);
+  // The body is a copy of `prefix` followed by `payload`, which may be null. The payload is
+  // referenced until the message is acknowledged or abandoned.
+  Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes prefix,
+                               const Payload& payload);
   // Opens our direction of a byte stream. Returns false at kStreamsMax.
   bool open_stream(const KcpStreamKey& key);
   // Emits KcpStreamDrained once all data is acknowledged.
@@ -149,14 +148,11 @@ class Channels {
   std::size_t send_capacity(const KcpStreamKey& key) const;
   // Unacknowledged payload bytes of an outgoing stream.
   std::size_t outstanding_data(const KcpStreamKey& key) const;
-  // Returns false if the control window is full.
+  // Returns false if the control window is full. kMessageAck and kMessageNack are always accepted:
+  // the caller bounds them by not taking messages while the window is full.
   bool send_control(wire::ControlType type, ConstBytes body);
   // Unacknowledged bytes on the control stream.
   std::size_t control_outstanding() const { return control_ ? control_->out.outstanding() : 0; }
-  // Frees the memory of idle streams. release_idle_control() covers only the control stream and is
-  // O(1).
-  void release_idle();
-  void release_idle_control();
 
   // Handles the body of a KCP or KCP_WINDOW frame. If a KCP frame is dropped, its packet must not
   // be acknowledged.
@@ -174,42 +170,31 @@ class Channels {
   std::optional<Event> poll_event();
 
   // Returns true if a complete message is ready to take().
-  bool has_message(const KcpStreamKey& key) const { return peek(key).has_value(); }
+  bool has_message(const KcpStreamKey& key) const;
   std::optional<ReceivedMessage> take(const KcpStreamKey& key);
   std::optional<ReceivedMessage> take(std::string_view channel) {
     return take({KcpStreamKind::kMessages, std::string(channel)});
   }
-  // Takes messages as a batch, until it has at least `limit` bytes.
-  ByteVector take_batch(const KcpStreamKey& key, std::size_t limit);
-  // The channels whose stream was reset but still holds unread messages, oldest first.
-  std::vector<KcpStreamKey> closed_channels() const;
   std::set<KcpStreamKey> readable_streams() const;
-  // Returns the ID of the next complete message.
-  std::optional<std::uint64_t> peek(const KcpStreamKey& key) const;
-  // Sends the application-level ACK. It is repeated if a duplicate arrives.
-  void acknowledge(std::uint64_t id);
   // Handles a sender's cancellation: the message is dropped when it reaches the head of its
   // channel.
   void cancel(std::uint64_t id);
 
-  // Resets the streams with unacknowledged messages and returns those messages. If the peer
-  // recovers, it delivers only the ones it had already received.
-  // If `only` is set, affects only the stream with that number.
-  std::vector<AbandonedMessage> abandon_unacked(std::optional<std::uint64_t> only = {});
-  // The packets in flight with data of an outgoing stream, once per segment.
-  std::vector<recovery::PacketNumber> packets_in_flight(std::uint64_t kcp_stream) const;
-  // Discards a channel's incoming streams and tells the sender.
-  void deny(const KcpStreamKey& key);
-  // Whether the body of a KCP frame belongs to a denied stream. If so, its packet must not be
-  // acknowledged, so that the sender still has the messages to report.
-  bool is_denied(ConstBytes body) const;
+  // Resets the channels with unacknowledged messages. If the peer recovers, it delivers only the
+  // ones it had already received. Returns the IDs of the messages and requests of which no byte was
+  // transmitted.
+  std::vector<std::uint64_t> abandon_unacked();
   // Handles the reset of an incoming stream.
   void handle_reset(std::uint32_t number);
 
+  // Converts a kcp::to_timestamp() of the peer's clock, within 24 days of its latest data segment,
+  // to our clock. The result is late by that segment's transit time.
+  Instant to_local(std::uint32_t peer_ms) const;
+
+  // The greatest ID of a message or request that take() has returned.
+  std::uint64_t last_taken() const { return last_taken_; }
   std::uint64_t own_epoch() const { return options_.own_epoch; }
   std::uint64_t peer_epoch() const { return options_.peer_epoch; }
-  // Streams that are owed a KcpStreamWritable event.
-  std::vector<KcpStreamKey> blocked() const;
   // Unacknowledged bytes, with and without control messages.
   std::size_t outstanding() const { return control_outstanding() + outstanding_messages(); }
   std::size_t outstanding_messages() const;
@@ -220,55 +205,39 @@ class Channels {
   static std::uint16_t low16(std::uint64_t epoch) { return static_cast<std::uint16_t>(epoch); }
 
   struct Incoming : DataReceiveStream {
-    enum class State : std::uint8_t {
-      kOpen,
-      kReset,   // complete messages remain readable
-      kDenied,  // holds nothing, and drops data until the sender resets it
-    };
-
     using DataReceiveStream::DataReceiveStream;
-    bool is_reset() const { return state == State::kReset; }
 
     std::optional<KcpStreamKey> key{};  // set after OPEN has arrived
-    State state = State::kOpen;
+    bool is_reset = false;              // complete messages remain readable
   };
   using IncomingMap = std::map<std::uint32_t, std::unique_ptr<Incoming>>;
 
   // Both directions of the control stream.
   struct Control {
-    // This budget is never exhausted, because the limits on the control window and the message size
-    // apply first.
+    // Never exhausted: sending is exempt, and the limit on the message size applies first.
     MemoryBudget parent_budget{2 * kControlWindowBytes, 0};
     PeerBudget budget{parent_budget};
     KcpSendStream out{wire::kControlKcpStream, {}, {}, budget};
     ControlReceiveStream in{wire::kControlKcpStream, budget,
                             kControlWindowBytes + kAckReserveBytes};
   };
-  struct SentSegment {
-    std::uint32_t kcp_stream = 0;
-    kcp::Cmd cmd{};
-    kcp::Sn sn;
-  };
-  struct MessageIdSets {
-    std::set<std::uint64_t> cancelled;  // at most kCancelledMax
-    DeliveredIds delivered;
+  // Outgoing streams that share a limit on their number.
+  struct Pool {
+    std::uint16_t size = 0;
+    bool awaits_idle = false;  // a channel is waiting for a stream
   };
 
   Control& control() {
     if (!control_) control_ = std::make_unique<Control>();
     return *control_;
   }
-  MessageIdSets& ids() {
-    if (!ids_) ids_ = std::make_unique<MessageIdSets>();
-    return *ids_;
-  }
-  Result<void, SendError> push(const KcpStreamKey& key, std::size_t size, const auto&... message);
-  bool close_idle_channel();
+  Pool& pool_of(const KcpStreamKey& key);
+  bool close_idle_channel(Pool& pool);
   void emit_writable(const KcpSendStream& kcp_stream);
   KcpSendStream* find_or_open_stream(const KcpStreamKey& key);
   KcpSendStream* find_stream(const KcpStreamKey& key) const;
   void reset_stream(std::uint32_t number);
-  Incoming* find_or_add_incoming(std::uint32_t number);
+  bool has_room_for(const kcp::Segment& first) const;
   Incoming* oldest_incoming(const KcpStreamKey& key) const;
   // `visit` may erase streams.
   template <class Visit>
@@ -283,9 +252,8 @@ class Channels {
   bool should_discard(const Incoming& kcp_stream);
   void update_readable(KcpStreamKey key);
   void emit_arrived(const KcpStreamKey& key);
-  void shrink_buffers(Instant now);
-  Result<void, Drop> handle_window_packet(Instant now, const wire::KcpPacket& packet);
-  Result<void, Drop> handle_data_packet(Instant now, const wire::KcpPacket& packet);
+  Result<void, Drop> handle_window_segment(const kcp::Segment& segment);
+  Result<void, Drop> handle_data_segment(Instant now, const kcp::Segment& segment);
   void pump_control();
   void release_stalled(Instant now);
   void after_receive(Incoming& kcp_stream);
@@ -294,40 +262,40 @@ class Channels {
   void after_ack(KcpSendStream& kcp_stream);
   bool has_unsent() const;
   void repeat_latest();
-  std::size_t poll_window_updates(Instant now, Packet& packet, Bytes buffer);
-  std::size_t poll_data(Instant now, Packet& packet, Bytes buffer);
-  std::size_t poll_stream(Instant now, Packet& packet, KcpSendStream& kcp_stream, Bytes buffer);
-  std::size_t poll_streams(Instant now, Packet& packet, Bytes buffer, bool bulk);
+  std::optional<kcp::Segment> poll_segment(Instant now, const Packet& packet, Writer& out);
+  std::optional<kcp::Segment> poll_streams(Instant now, const Packet& packet, Writer& out,
+                                           bool bulk);
   void invalidate_caches() {
     cached_timeout_.reset();
     outstanding_.reset();
     nothing_to_send_ = false;
   }
-  std::size_t write_frame(Instant now, Packet& packet, const LazyKcp& kcp, wire::FrameType type,
-                          Bytes buffer);
 
   const Options options_;
   PeerBudget budget_;                 // must outlive the streams
   std::unique_ptr<Control> control_;  // created lazily
   std::map<std::uint32_t, std::unique_ptr<KcpSendStream>> out_;
   std::map<KcpStreamKey, std::uint32_t> out_by_key_;
-  std::uint32_t byte_stream_count_ = 0;   // in out_
+  Pool channel_pool_;
+  Pool reply_pool_;
+  Pool byte_stream_pool_;
   std::uint32_t next_stream_number_ = 1;  // never reused
   IncomingMap in_;
   SeenKcpStreams seen_;
-  std::multimap<recovery::PacketNumber, SentSegment> in_flight_;  // see kSegmentsInFlightMax
+  SentSegments in_flight_;  // see kSegmentsInFlightMax
   // Round-robin positions in out_, for sparse and bulk streams.
   std::array<std::uint32_t, 2> last_served_{};
   std::uint32_t frames_sent_ = 0;              // excluding control frames
   mutable std::uint32_t cached_incoming_ = 0;  // last oldest_incoming() result, or 0
   std::optional<Instant> stall_check_at_;      // set while a message may be partial
-  std::unique_ptr<MessageIdSets> ids_;         // created lazily
+  std::set<std::uint64_t> cancelled_;          // at most kCancelledMax
+  kcp::Timestamp peer_time_;                   // of the latest data segment
+  Instant peer_time_at_;                       // its arrival
   std::list<Event> events_;                    // an empty deque would use more memory
-  Instant next_shrink_{};
+  std::uint64_t last_taken_ = 0;
   // Cached because the node polls all sessions often and few of them change.
   mutable std::optional<std::optional<Instant>> cached_timeout_;
   mutable std::optional<std::size_t> outstanding_;  // outstanding_messages()
-  bool awaits_idle_channel_ = false;
   bool nothing_to_send_ = false;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // existing segments keep their size
 };

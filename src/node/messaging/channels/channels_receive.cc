@@ -1,43 +1,54 @@
 // Receive side of Channels: reassembles KCP segments into messages.
 #include "node/messaging/channels/channels.h"
-#include "proto/wire/acknowledgement.h"
-#include "proto/wire/signing.h"
 
 namespace ginnel::node {
 
-Result<void, Channels::Drop> Channels::handle_data_packet(Instant now,
-                                                          const wire::KcpPacket& packet) {
-  if (packet.kcp_stream == wire::kControlKcpStream) {
-    const auto handled = control().in.kcp().activate().handle_segments(now, packet.segments);
+Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
+                                                           const kcp::Segment& segment) {
+  if (segment.cmd == kcp::Cmd::kPush) {
+    peer_time_ = segment.ts;
+    peer_time_at_ = now;
+  }
+  const std::uint32_t number = segment.conv.value();
+  if (number == wire::kControlKcpStream) {
+    if (!control().in.handle_segment(segment)) return Fail(Drop::kRejected);
     pump_control();
-    return handled ? Result<void, Drop>{} : Fail(Drop::kRejected);
+    return {};
   }
-  if (seen_.contains(packet.kcp_stream) && !in_.contains(packet.kcp_stream))
-    return Fail(Drop::kStreamReset);
-  Incoming* kcp_stream = find_or_add_incoming(packet.kcp_stream);
-  if (!kcp_stream) return Fail(Drop::kTooManyStreams);
-  if (kcp_stream->state == Incoming::State::kDenied) return Fail(Drop::kDenied);
-  if (kcp_stream->is_reset()) return Fail(Drop::kStreamReset);
-  kcp::Kcp& kcp = kcp_stream->kcp().activate();
-  kcp_stream->update_window();
-  const auto handled = kcp.handle_segments(now, packet.segments);
-  after_receive(*kcp_stream);  // may erase the stream
-  if (const auto it = in_.find(packet.kcp_stream);
-      it != in_.end() && it->second->has_partial_message()) {
-    stall_check_at_ = stall_check_at_.value_or(now + kStallTimeout);
+  auto found = in_.find(number);
+  if (found == in_.end()) {
+    if (seen_.contains(number)) return Fail(Drop::kStreamReset);
+    if (!has_room_for(segment) || !seen_.add(number)) return Fail(Drop::kTooManyStreams);
+    found = in_.emplace(number, std::make_unique<Incoming>(number, budget_)).first;
   }
-  return handled ? Result<void, Drop>{} : Fail(Drop::kRejected);
+  Incoming& kcp_stream = *found->second;
+  if (kcp_stream.is_reset) return Fail(Drop::kStreamReset);
+  const bool was_ready = kcp_stream.is_ready();
+  if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
+  if (!stall_check_at_ && kcp_stream.has_partial_message()) stall_check_at_ = now + kStallTimeout;
+  if (!kcp_stream.key || kcp_stream.is_ready() != was_ready) after_receive(kcp_stream);
+  return {};
 }
 
-Channels::Incoming* Channels::find_or_add_incoming(std::uint32_t number) {
-  if (const auto found = in_.find(number); found != in_.end()) return found->second.get();
-  if (in_.size() >= kIncomingMax || !seen_.add(number)) return nullptr;
-  return in_.emplace(number, std::make_unique<Incoming>(number, budget_)).first->second.get();
+Instant Channels::to_local(std::uint32_t peer_ms) const {
+  return peer_time_at_ + std::chrono::milliseconds(kcp::Timestamp(peer_ms) - peer_time_);
+}
+
+// Whether a new stream may start with this segment. The kind is the first byte of a stream.
+bool Channels::has_room_for(const kcp::Segment& first) const {
+  if (in_.size() < kIncomingMax) return true;
+  if (in_.size() >= kIncomingMax + kChannelsMax) return false;
+  if (first.sn == kcp::Sn(0) &&
+      KcpStreamKind{Reader(first.payload).u8()} == KcpStreamKind::kReplies)
+    return true;
+  const auto is_other = [](const auto& entry) {
+    return !entry.second->key || entry.second->key->kind != KcpStreamKind::kReplies;
+  };
+  return std::ranges::count_if(in_, is_other) < std::ptrdiff_t{kIncomingMax};
 }
 
 void Channels::pump_control() {
   ControlReceiveStream& kcp_stream = control_->in;
-  kcp_stream.pull();
   while (kcp_stream.is_ready()) {
     auto message = kcp_stream.take();
     events_.push_back(ControlArrived{message.header.type, std::move(message.body)});
@@ -52,28 +63,18 @@ void Channels::release_stalled(Instant now) {
   }
 }
 
+// May erase the stream.
 void Channels::after_receive(Incoming& kcp_stream) {
-  kcp_stream.pull();
   if (const auto open = kcp_stream.decoder().take_open()) handle_open(kcp_stream, *open);
   while (kcp_stream.is_ready() && should_discard(kcp_stream)) (void)kcp_stream.take();
   if (kcp_stream.key) update_readable(*kcp_stream.key);
 }
 
-// Returns true if the next message was canceled, or is a duplicate resent after a stream reset.
-// Replies are exempt because they carry our own IDs.
+// Returns true if the next message was canceled. Replies are exempt because they carry our own IDs.
 bool Channels::should_discard(const Incoming& kcp_stream) {
-  const std::uint64_t id = kcp_stream.decoder().peek_header().message_id;
+  const std::uint64_t id = kcp_stream.peek().header.message_id;
   if (id == 0 || kcp_stream.key->kind == KcpStreamKind::kReplies) return false;
-  if (!ids_) return false;
-  if (ids_->cancelled.erase(id) > 0) return true;
-  if (!ids_->delivered.contains(id)) return false;
-  if (ids_->delivered.is_acked(id)) acknowledge(id);
-  return true;
-}
-
-void Channels::acknowledge(std::uint64_t id) {
-  ids().delivered.mark_acked(id);
-  (void)send_control(wire::ControlType::kMessageAck, wire::to_bytes(wire::MessageAck{id}));
+  return cancelled_.erase(id) > 0;
 }
 
 // A new stream on a channel implies that the previous one was reset, even if the reset has not
@@ -81,12 +82,14 @@ void Channels::acknowledge(std::uint64_t id) {
 void Channels::handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open) {
   kcp_stream.key = KcpStreamKey{open.kind, open.channel, open.stream};
   cached_incoming_ = 0;
+  if (open.kind == KcpStreamKind::kReplies) {
+    kcp_stream.use_reply_reserve();
+    kcp_stream.pull();
+  }
   if (kcp_stream.key->is_stream()) return events_.push_back(KcpStreamOpened{*kcp_stream.key});
   for (auto& [number, other] : in_) {
-    if (other->key == kcp_stream.key && number < kcp_stream.number())
-      other->state = Incoming::State::kReset;
-    if (other->key == kcp_stream.key && number > kcp_stream.number())
-      kcp_stream.state = Incoming::State::kReset;
+    if (other->key == kcp_stream.key && number < kcp_stream.number()) other->is_reset = true;
+    if (other->key == kcp_stream.key && number > kcp_stream.number()) kcp_stream.is_reset = true;
   }
 }
 
@@ -108,7 +111,7 @@ Channels::Incoming* Channels::oldest_incoming(const KcpStreamKey& key) const {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the original may be erased
 void Channels::update_readable(const KcpStreamKey key) {
   for (Incoming* first = oldest_incoming(key); first; first = oldest_incoming(key)) {
-    if (!first->is_reset() || first->has_complete_message()) {
+    if (!first->is_reset || first->has_complete_message()) {
       if (first->take_ready_event()) emit_arrived(key);
       return;
     }
@@ -131,8 +134,8 @@ void Channels::handle_reset(std::uint32_t number) {
   const auto key = found->second->key;
   if (!key) {
     in_.erase(found);
-  } else if (!found->second->is_reset()) {
-    found->second->state = Incoming::State::kReset;
+  } else if (!found->second->is_reset) {
+    found->second->is_reset = true;
     update_readable(*key);
   }
 }
@@ -140,22 +143,6 @@ void Channels::handle_reset(std::uint32_t number) {
 void Channels::discard_stream(const KcpStreamKey& key) {
   invalidate_caches();
   std::erase_if(in_, [&](const auto& entry) { return entry.second->key == key; });
-}
-
-void Channels::deny(const KcpStreamKey& key) {
-  std::vector<std::uint32_t> still_open;
-  std::erase_if(in_, [&](const auto& entry) {
-    const wire::MessageNack nack{entry.first, wire::MessageNack::Code::kKcpStreamDenied};
-    if (entry.second->key != key || !send_control(nack.kControlType, wire::to_bytes(nack)))
-      return false;
-    if (!entry.second->is_reset()) still_open.push_back(entry.first);
-    return true;
-  });
-  // Acknowledging further data would report denied messages as delivered.
-  for (const std::uint32_t number : still_open) {
-    in_[number] = std::make_unique<Incoming>(number, budget_);
-    in_[number]->state = Incoming::State::kDenied;
-  }
 }
 
 std::set<KcpStreamKey> Channels::readable_streams() const {
@@ -167,20 +154,18 @@ std::set<KcpStreamKey> Channels::readable_streams() const {
   return out;
 }
 
-std::optional<std::uint64_t> Channels::peek(const KcpStreamKey& key) const {
+bool Channels::has_message(const KcpStreamKey& key) const {
   const Incoming* kcp_stream = oldest_incoming(key);
-  if (!kcp_stream || !kcp_stream->is_ready()) return std::nullopt;
-  return kcp_stream->decoder().peek_header().message_id;
+  return kcp_stream && kcp_stream->is_ready();
 }
 
 void Channels::cancel(std::uint64_t id) {
   invalidate_caches();
-  auto& cancelled = ids().cancelled;
-  if (cancelled.size() >= kCancelledMax) cancelled.erase(cancelled.begin());
-  cancelled.insert(id);
+  if (cancelled_.size() >= kCancelledMax) cancelled_.erase(cancelled_.begin());
+  cancelled_.insert(id);
   // If the message is not at the head of a stream, it is dropped when it gets there.
   for (const auto& [number, kcp_stream] : in_) {
-    if (kcp_stream->is_ready() && kcp_stream->decoder().peek_header().message_id == id &&
+    if (kcp_stream->is_ready() && kcp_stream->peek().header.message_id == id &&
         should_discard(*kcp_stream)) {
       (void)kcp_stream->take();
       return after_receive(*kcp_stream);
@@ -193,35 +178,10 @@ std::optional<ReceivedMessage> Channels::take(const KcpStreamKey& key) {
   if (!kcp_stream || !kcp_stream->is_ready()) return std::nullopt;
   invalidate_caches();
   auto message = kcp_stream->take();
-  const std::uint64_t id =
-      message.header.message_id == wire::kPublishedMessageId ? 0 : message.header.message_id;
-  if (id != 0 && key.kind != KcpStreamKind::kReplies) ids().delivered.add(id);
+  if (key.kind != KcpStreamKind::kReplies)
+    last_taken_ = std::max(last_taken_, message.header.message_id);
   after_receive(*kcp_stream);  // may erase the stream
-  return ReceivedMessage{id, std::move(message.body)};
-}
-
-ByteVector Channels::take_batch(const KcpStreamKey& key, std::size_t limit) {
-  ByteVector batch;
-  invalidate_caches();
-  while (batch.size() < limit && has_message(key)) {
-    Incoming& kcp_stream = *oldest_incoming(key);
-    kcp_stream.take_plain(batch, limit);
-    after_receive(kcp_stream);  // may erase the stream
-    if (batch.size() >= limit) break;
-    if (const auto message = take(key)) wire::append_message(batch, message->id, message->data);
-  }
-  return batch;
-}
-
-std::vector<KcpStreamKey> Channels::closed_channels() const {
-  std::vector<KcpStreamKey> out;
-  for (const auto& [number, kcp_stream] : in_) {
-    if (kcp_stream->is_reset() && kcp_stream->is_ready() &&
-        kcp_stream->key->kind == KcpStreamKind::kMessages) {
-      out.push_back(*kcp_stream->key);
-    }
-  }
-  return out;
+  return ReceivedMessage{message.header.message_id, std::move(message.body)};
 }
 
 }  // namespace ginnel::node

@@ -91,7 +91,6 @@ class ChannelsTest : public ::testing::Test {
       if (from->budget.take_freed()) from->channels->handle_budget_freed();
       record_events(*from);
       send_frames(*from, *to);
-      if (release_idle_) from->channels->release_idle();
       next = earlier(next, earlier(from->channels->next_timeout(), from->path.next_timeout(now_)));
     }
     if (!in_flight_.empty()) next = earlier(next, in_flight_.begin()->first.first);
@@ -173,7 +172,6 @@ class ChannelsTest : public ::testing::Test {
   }
 
   Link link_;
-  bool release_idle_ = false;  // call release_idle() on every step
   Rng rng_ = Rng::from_seed(5);
   Instant now_;
   std::uint64_t serial_ = 0;
@@ -205,8 +203,7 @@ TEST_F(ChannelsTest, DeliversExactlyOnceInOrderOverLossyLink) {
   for (std::size_t i = 0; i < sent.size(); ++i) EXPECT_EQ(received_[i].second, sent[i]) << i;
 }
 
-TEST_F(ChannelsTest, ReleasingIdleStreamsPreservesDelivery) {
-  release_idle_ = true;
+TEST_F(ChannelsTest, StreamsResumeAfterGoingIdle) {
   link_ = {.delay = 20ms, .jitter = 60ms, .loss = 0.2, .duplicate = 0.2};
   consume_all_at_b();
   for (int i = 0; i < 300; ++i) {
@@ -225,17 +222,69 @@ TEST_F(ChannelsTest, ReleasingIdleStreamsPreservesDelivery) {
   }
 }
 
+TEST_F(ChannelsTest, SlowReaderReceivesMixedSizesIntact) {
+  link_ = {.delay = 5ms, .jitter = 2ms, .loss = 0.03, .duplicate = 0.03};
+  const std::size_t window_before = b_->budget.window_available();
+  std::list<ByteVector> sent;
+  for (int round = 0; round < 1500; ++round) {
+    ByteVector data(static_cast<std::size_t>(rng_.below(1u << rng_.below(18))));
+    rng_.fill(data);
+    const auto split = static_cast<std::size_t>(rng_.below(data.size() + 1));
+    const Payload payload =
+        std::make_shared<ByteVector>(to_vector(ConstBytes(data).subspan(split)));
+    if (round < 600 && a_->channels->send(kChat, 0, ConstBytes(data).first(split), payload))
+      sent.push_back(data);
+    run(10ms);
+    while (rng_.chance(0.45) && b_->channels->has_message(kChat)) {
+      ASSERT_FALSE(sent.empty());
+      ASSERT_EQ(b_->channels->take(kChat)->data, sent.front());
+      sent.pop_front();
+    }
+  }
+  EXPECT_TRUE(sent.empty());
+  EXPECT_EQ(a_->budget.used() + b_->budget.used(), 0u);
+  EXPECT_EQ(b_->budget.window_available(), window_before);
+}
+
 TEST_F(ChannelsTest, EmitsOneEventPerMessageAndPreservesId) {
   ASSERT_TRUE(send("chat", bytes_of("one"), 41));
   ASSERT_TRUE(send("chat", bytes_of("two"), 42));
   run(1s);
   ASSERT_EQ(b_->arrived, std::vector<std::string>{"chat"});
-  EXPECT_EQ(b_->channels->peek(kChat), 41u);
+  EXPECT_TRUE(b_->channels->has_message(kChat));
   EXPECT_EQ(b_->channels->take("chat")->id, 41u);
   record_events(*b_);
   EXPECT_EQ(b_->arrived.size(), 2u);
   EXPECT_EQ(b_->channels->take("chat")->id, 42u);
   EXPECT_FALSE(b_->channels->take("chat"));
+}
+
+TEST_F(ChannelsTest, ReferencesPayloadUntilAcknowledgedOrAbandoned) {
+  const Payload payload = std::make_shared<ByteVector>(filled(5000, 'x'));
+  ASSERT_TRUE(a_->channels->send(kChat, 1, bytes_of("prefix"), payload));
+  EXPECT_EQ(payload.use_count(), 2);
+  run(1s);
+  EXPECT_EQ(payload.use_count(), 1);
+  EXPECT_EQ(as_string_view(b_->channels->take(kChat).value().data),
+            "prefix" + std::string(5000, 'x'));
+  ASSERT_TRUE(a_->channels->send(kChat, 2, {}, payload));
+  (void)a_->channels->abandon_unacked();
+  EXPECT_EQ(payload.use_count(), 1);
+}
+
+TEST_F(ChannelsTest, ConvertsPeerTimeUsingLatestTransmission) {
+  const Instant wrap = Instant{} + std::chrono::milliseconds(std::int64_t{1} << 32);
+  ASSERT_TRUE(send("chat", bytes_of("x")));
+  ByteVector frame(kFrameBufferBytes);
+  Channels::Packet packet;
+  ASSERT_GT(a_->channels->poll_frame(wrap + -9s, packet, frame), 0u);
+  a_->channels->declare_all_lost(wrap + -1s);
+  frame.resize(a_->channels->poll_frame(wrap + -1s, packet, frame));
+  now_ = now_ + 100s;
+  ASSERT_TRUE(b_->channels->handle_kcp(now_, FrameType::kKcp,
+                                       ConstBytes(frame).subspan(wire::kFrameHeaderBytes)));
+  EXPECT_EQ(b_->channels->to_local(2000) - now_, 3s);
+  EXPECT_EQ(b_->channels->to_local(0u - 5000u) - now_, -4s);
 }
 
 // After a 20 s outage probes are a second apart. An immediate one reveals the losses in one RTT.
@@ -252,21 +301,21 @@ TEST_F(ChannelsTest, RetransmitsImmediatelyOnPathChange) {
 
 TEST_F(ChannelsTest, EmptyChannelAcceptsOneMaxSizeMessage) {
   consume_all_at_b();
-  const ByteVector largest = filled(wire::kMessageBytesMax, 3);
+  const ByteVector largest = filled(wire::kRecordBytesMax, 3);
   ASSERT_TRUE(send("bulk", largest));
   const auto more = a_->channels->send("bulk", 0, bytes_of("x"));
   ASSERT_FALSE(more);
   EXPECT_EQ(more.error(), Channels::SendError::kWouldBlock);
   ASSERT_TRUE(run(120s, [&] { return received_.size() == 1; }));
   EXPECT_EQ(received_[0].second, largest);
-  const auto larger = a_->channels->send("bulk", 0, filled(wire::kMessageBytesMax + 1, 3));
+  const auto larger = a_->channels->send("bulk", 0, filled(wire::kRecordBytesMax + 1, 3));
   ASSERT_FALSE(larger);
   EXPECT_EQ(larger.error(), Channels::SendError::kTooLarge);
 }
 
 TEST_F(ChannelsTest, BulkMessageDoesNotDelayOtherChannel) {
   consume_all_at_b();
-  ASSERT_TRUE(send("bulk", filled(wire::kMessageBytesMax, 3)));
+  ASSERT_TRUE(send("bulk", filled(wire::kRecordBytesMax, 3)));
   run(100ms);
   ASSERT_TRUE(received_.empty());
   ASSERT_TRUE(send("chat", bytes_of("now")));
@@ -502,34 +551,19 @@ TEST_F(ChannelsTest, DropsPacketForPreviousReceiverEpoch) {
   EXPECT_EQ(b_->drops.front(), Channels::Drop::kEpochMismatch);
 }
 
-TEST_F(ChannelsTest, ListsBlockedStreams) {
-  while (send("chat", filled(100'000, 1))) {
-  }
-  EXPECT_EQ(a_->channels->blocked(), std::vector<KcpStreamKey>{kChat});
-}
-
 // --- abandoning messages ---
 
-// Returns (text, was sent) for each message.
-std::vector<std::pair<std::string, bool>> texts(const std::vector<AbandonedMessage>& list) {
-  std::vector<std::pair<std::string, bool>> out;
-  for (const AbandonedMessage& abandoned : list) {
-    out.emplace_back(as_string_view(abandoned.message.data), abandoned.message.sent);
-  }
-  return out;
-}
-
-TEST_F(ChannelsTest, AbandonReturnsMessagesInOrderWithSentFlag) {
+TEST_F(ChannelsTest, AbandonReturnsUntransmittedMessagesAndRequests) {
   consume_all_at_b();
   ASSERT_TRUE(send("chat", bytes_of("arrives")));
   ASSERT_TRUE(run(1s, [&] { return received_.size() == 1; }));
   link_.loss = 1;
-  ASSERT_TRUE(send("chat", bytes_of("sent and lost")));
+  ASSERT_TRUE(send("chat", bytes_of("sent and lost"), 1));
   run(1s);
-  ASSERT_TRUE(send("chat", bytes_of("never sent")));
-  const auto abandoned = texts(a_->channels->abandon_unacked());
-  EXPECT_EQ(abandoned, (std::vector<std::pair<std::string, bool>>{{"sent and lost", true},
-                                                                  {"never sent", false}}));
+  ASSERT_TRUE(send("chat", bytes_of("never sent"), 2));
+  ASSERT_TRUE(a_->channels->send({KcpStreamKind::kRequests, "chat"}, 3, {}));
+  ASSERT_TRUE(a_->channels->send({KcpStreamKind::kReplies, "chat"}, 4, {}));
+  EXPECT_EQ(a_->channels->abandon_unacked(), (std::vector<std::uint64_t>{2, 3}));
   EXPECT_EQ(a_->budget.used(), 0u);
   EXPECT_TRUE(a_->channels->abandon_unacked().empty());
 }
@@ -540,7 +574,7 @@ TEST_F(ChannelsTest, ContinuesOnNewStreamAfterAbandon) {
   link_.loss = 1;
   ASSERT_TRUE(send("chat", filled(300'000, 1)));
   run(20s);
-  EXPECT_EQ(a_->channels->abandon_unacked().size(), 1u);
+  EXPECT_TRUE(a_->channels->abandon_unacked().empty());
   link_.loss = 0;
   ASSERT_TRUE(send("chat", bytes_of("after")));
   ASSERT_TRUE(run(10s, [&] { return received_.size() == 1; }));
@@ -557,7 +591,7 @@ TEST_F(ChannelsTest, PreservesOrderAcrossStreamReset) {
   link_.loss = 1;
   ASSERT_TRUE(send("chat", bytes_of("lost")));
   run(1s);
-  EXPECT_EQ(a_->channels->abandon_unacked().size(), 1u);
+  EXPECT_TRUE(a_->channels->abandon_unacked().empty());
   link_.loss = 0;
   ASSERT_TRUE(send("chat", bytes_of("three")));
   run(10s);
@@ -574,24 +608,13 @@ TEST_F(ChannelsTest, DelayedPacketDoesNotReopenResetStream) {
   step();
   const auto delayed = std::exchange(in_flight_, {});
   ASSERT_FALSE(delayed.empty());
-  EXPECT_EQ(a_->channels->abandon_unacked().size(), 1u);
+  EXPECT_TRUE(a_->channels->abandon_unacked().empty());
   run(1s);
   for (const auto& [at, packet] : delayed) in_flight_.emplace(std::pair(now_, ++serial_), packet);
   run(1s);
   EXPECT_TRUE(received_.empty());
   ASSERT_FALSE(b_->drops.empty());
   EXPECT_EQ(b_->drops.front(), Channels::Drop::kStreamReset);
-}
-
-TEST_F(ChannelsTest, DistinguishesDeniedStreamFromResetStream) {
-  ASSERT_TRUE(send("chat", bytes_of("one")));
-  run(1s);
-  ASSERT_TRUE(send("chat", bytes_of("two")));
-  step();
-  b_->channels->deny(kChat);
-  run(1s);
-  ASSERT_FALSE(b_->drops.empty());
-  EXPECT_EQ(b_->drops.front(), Channels::Drop::kDenied);
 }
 
 TEST_F(ChannelsTest, RepeatedResetsDoNotExhaustStreams) {
@@ -672,6 +695,73 @@ TEST_F(ChannelsTest, AckFitsWhenControlWindowIsFull) {
   EXPECT_EQ(b_->control.back().first, ControlType::kMessageAck);
 }
 
+TEST_F(ChannelsTest, NeverDropsAcksOrNacks) {
+  while (a_->channels->control_outstanding() < 3 * kControlWindowBytes) {
+    ASSERT_TRUE(a_->channels->send_control(ControlType::kMessageAck, filled(1000, 1)));
+    ASSERT_TRUE(a_->channels->send_control(ControlType::kMessageNack, filled(1000, 1)));
+  }
+}
+
+// --- segments ---
+
+class SegmentsTest : public ChannelsTest {
+ protected:
+  // Returns all frames that `from` may send, as packet 0.
+  std::vector<ByteVector> poll(Side& from) {
+    std::vector<ByteVector> frames;
+    ByteVector buffer(kFrameBufferBytes);
+    Channels::Packet packet;
+    while (const std::size_t size = from.channels->poll_frame(now_, packet, buffer))
+      frames.push_back(to_vector(ConstBytes(buffer).first(size)));
+    return frames;
+  }
+  std::size_t receive(Side& to, const std::vector<ByteVector>& frames) {
+    for (const ConstBytes frame : frames) {
+      EXPECT_TRUE(to.channels->handle_kcp(now_, static_cast<FrameType>(frame[0]),
+                                          frame.subspan(wire::kFrameHeaderBytes)));
+    }
+    return frames.size();
+  }
+};
+
+TEST_F(SegmentsTest, OnlyWindowUpdatesMoveTheWindow) {
+  ASSERT_TRUE(send("chat", filled(199 * (kBaseKcpPacketBytes - kcp::kHeaderBytes), 1)));
+  EXPECT_EQ(receive(*b_, poll(*a_)), 128u);
+  a_->channels->handle_outcome(now_, {.number = 0});
+  EXPECT_TRUE(poll(*a_).empty());
+  EXPECT_EQ(poll(*b_).size(), 1u);
+  b_->channels->declare_all_lost(now_);
+  receive(*a_, poll(*b_));
+  EXPECT_EQ(poll(*a_).size(), 72u);
+}
+
+TEST_F(SegmentsTest, SkipsRetransmissionsWhenOnlyAcksWereLost) {
+  ASSERT_TRUE(send("chat", filled(100'000, 1)));
+  const auto sent = poll(*a_);
+  receive(*b_, sent);
+  poll(*b_);
+  a_->channels->declare_all_lost(now_);
+  receive(*b_, {sent.back()});
+  EXPECT_TRUE(poll(*b_).empty()) << "a recent duplicate may be deliberate";
+  receive(*b_, {sent.front()});
+  receive(*a_, poll(*b_));
+  EXPECT_TRUE(poll(*a_).empty());
+}
+
+TEST_F(SegmentsTest, BacksOffWhenSegmentIsNeverAccepted) {
+  ASSERT_TRUE(send("chat", bytes_of("hello")));
+  int transmissions = 0;
+  for (; transmissions < 100 && !poll(*a_).empty(); ++transmissions)
+    a_->channels->declare_all_lost(now_);
+  EXPECT_EQ(transmissions, 8);
+  now_ = a_->channels->next_timeout().value();
+  a_->channels->handle_timeout(now_);
+  receive(*b_, poll(*a_));
+  receive(*a_, poll(*b_));
+  receive(*b_, poll(*a_));
+  EXPECT_TRUE(b_->channels->has_message(kChat));
+}
+
 // --- hostile or broken peers ---
 
 TEST_F(ChannelsTest, RejectsInvalidFrames) {
@@ -683,18 +773,16 @@ TEST_F(ChannelsTest, RejectsInvalidFrames) {
   EXPECT_EQ(take(FrameType::kKcp, filled(28, 0)).error(), Channels::Drop::kEpochMismatch);
   ByteVector body = filled(28, 0);
   Writer(body).u16le(7).u16le(9).u32le(5);
+  body[8] = static_cast<std::byte>(kcp::Cmd::kWins);
   EXPECT_EQ(take(FrameType::kKcpWindow, body).error(), Channels::Drop::kUnknownStream);
   EXPECT_EQ(take(FrameType::kKcp, body).error(), Channels::Drop::kRejected);
 }
 
 TEST_F(ChannelsTest, AcksButDiscardsMalformedStream) {
-  LazyKcp remote_kcp(1);
-  kcp::Kcp& kcp_stream = remote_kcp.activate();
-  ASSERT_TRUE(kcp_stream.send(filled(100'000, 0xff)));
-  std::array<std::byte, kBaseKcpPacketBytes> packet{};
-  while (const auto sent = kcp_stream.poll_transmit(now_, packet)) {
-    ByteVector body(4 + sent->size);
-    Writer(body).u16le(7).u16le(9).put(ConstBytes(packet).first(sent->size));
+  for (std::uint32_t sn = 0; sn < 100; ++sn) {
+    ByteVector body = filled(4 + kcp::kHeaderBytes + 1000, 0xff);
+    Writer w(body);
+    kcp::write_header(w.u16le(7).u16le(9), {.conv = kcp::Conv(1), .sn = kcp::Sn(sn)}, 1000);
     EXPECT_TRUE(b_->channels->handle_kcp(now_, FrameType::kKcp, body));
   }
   EXPECT_TRUE(b_->channels->readable_streams().empty());

@@ -1,172 +1,112 @@
-// The receiving end of a KCP stream; reassembles segments into messages. An unconsumed message
-// fills the KCP window, which applies backpressure.
+// The receiving end of a KCP stream; reassembles segments into messages. Unread messages fill the
+// window, which applies backpressure.
 //
 // `Decoder` frames the byte stream: KcpStreamReader for channels, ControlReader for the control
-// stream.
+// stream. Data is copied from the packet into the message's final buffer. A segment is stored only
+// if it is out of order or its message has no buffer yet.
 //
 // The budget is charged for a whole message as soon as its header is read. Charging incrementally
 // could deadlock, with partial messages filling the budget. A stalled message gives up the
 // reservation for its missing bytes until more arrive. The most recently charged message can always
-// complete.
+// complete. Messages behind an unread one are charged to the window instead.
 #pragma once
+#include <list>
+#include <map>
+
 #include "node/messaging/channels/budget.h"
-#include "node/messaging/channels/kcp_send_stream.h"
-#include "node/messaging/channels/lazy_kcp.h"
+#include "proto/kcp/config.h"
 #include "proto/wire/control_message.h"
-#include "proto/wire/kcp_stream.h"
 
 namespace ginnel::node {
 
 template <class Decoder>
 class KcpReceiveStream {
  public:
+  using Message = decltype(std::declval<Decoder>().take());
+
   // `window_max` caps the window if the sender is known to have a lower limit.
   KcpReceiveStream(std::uint32_t number, PeerBudget& budget,
                    std::uint32_t window_max = kLossyWindowMax)
-      : number_(number),
-        window_max_(window_max),
-        budget_(budget),
-        kcp_(number, LazyKcp::Direction::kReceiving) {}
-  ~KcpReceiveStream() {
-    budget_.release_receive(charged_);
-    budget_.release_window(window_bytes_);
-  }
+      : number_(number), window_max_(window_max), budget_(budget) {}
+  ~KcpReceiveStream();
   KcpReceiveStream(const KcpReceiveStream&) = delete;
   KcpReceiveStream& operator=(const KcpReceiveStream&) = delete;
 
+  // Handles PUSH or WASK. Returns false if the segment was dropped and must not be acknowledged.
+  bool handle_segment(const kcp::Segment& segment);
+  // Decodes stored segments as far as the budget allows, and updates the window.
+  void pull();
+  // Call periodically. Releases the reservation for the missing bytes if there was no progress
+  // since the last call. They are charged again before reading resumes.
+  void release_stalled();
+  void use_reply_reserve() { extra_quota_ = kReplyReserveBytes; }
+
+  void request_window_update() { owes_window_update_ = true; }
+  // Writes a WINS segment if one is due and fits, and returns its header.
+  std::optional<kcp::Segment> poll_segment(Writer& out);
+
+  bool is_ready() const { return !ready_.empty(); }
+  // Both require is_ready().
+  const Message& peek() const { return ready_.front().message; }
+  Message take();
+  // Returns true once for each message that became the next to take().
+  bool take_ready_event() { return is_ready() && !std::exchange(notified_, true); }
+
   std::uint32_t number() const { return number_; }
-  LazyKcp& kcp() { return kcp_; }
-  const LazyKcp& kcp() const { return kcp_; }
   Decoder& decoder() { return decoder_; }
-  const Decoder& decoder() const { return decoder_; }
-
-  bool is_ready() const { return decoder_.ready(); }
-  bool is_failed() const { return decoder_.failed(); }
-  // Requires is_ready().
-  auto take() {
-    budget_.release_receive(std::exchange(charged_, 0));
-    notified_ = false;
-    auto out = decoder_.take();
-    pull();
-    return out;
-  }
-
-  // Moves the leading messages that need no acknowledgment to `batch`, until it has `limit` bytes.
-  // Unlike take(), it neither allocates nor updates the window for each one.
-  void take_plain(ByteVector& batch, std::size_t limit) {
-    while (is_ready() && batch.size() < limit) {
-      const std::uint64_t id = decoder_.peek_header().message_id;
-      if (id != 0 && id != wire::kPublishedMessageId) break;
-      budget_.release_receive(std::exchange(charged_, 0));
-      notified_ = false;
-      auto message = decoder_.take();
-      if (batch.empty()) {
-        batch.reserve(wire::kMessageHeaderBytes + message.body.size() +
-                      std::min(readable(), limit));
-      }
-      wire::append_message(batch, 0, message.body);
-      if (!read_more() || !reserve_message()) break;
-      // The buffer must not be larger than what was charged for.
-      if (message.body.capacity() <= charged_) decoder_.reuse(std::move(message.body));
-      read_message();
-    }
-  }
-
   // Returns true if a complete message is buffered, even if it is waiting for budget.
   bool has_complete_message() const {
-    if (is_ready()) return true;
-    const bool reading = decoder_.message_size() > 0 && !is_failed();
-    return reading && readable() >= decoder_.bytes_needed();
+    return is_ready() ||
+           (decoder_.message_size() > 0 && undecoded_bytes_ >= decoder_.bytes_needed());
   }
-
   bool has_partial_message() const {
     return decoder_.message_size() > 0 && decoder_.bytes_needed() > 0;
   }
-  // Call periodically. Releases the reservation for the missing bytes if there was no progress
-  // since the last call. They are charged again before reading resumes.
-  void release_stalled() {
-    const std::size_t missing = decoder_.bytes_needed();
-    if (std::exchange(missing_before_, missing) != missing || !has_partial_message()) return;
-    const std::size_t received = decoder_.message_size() - missing;
-    if (charged_ > received) budget_.release_receive(std::exchange(charged_, received) - received);
-  }
-
-  // Reads from KCP until the next message is complete or the node's budget is used up.
-  void pull() {
-    read_message();
-    if (decoder_.failed()) discard();
-    update_window();
-  }
-  // Charges for buffered segments and resizes the window to the peer's remaining quota. Also call
-  // it before handling segments, since other streams share the quota. A closed window always has
-  // unread bytes, so pull() reopens it.
-  void update_window() {
-    kcp::Kcp* kcp = kcp_.active();
-    if (kcp && kcp->receiver().memory_bytes() > kStreamGuaranteedBytes) kcp->release();  // if empty
-    const std::size_t window_bytes = kcp ? kcp->receiver().memory_bytes() : 0;
-    if (window_bytes > window_bytes_) budget_.charge_window(window_bytes - window_bytes_);
-    if (window_bytes < window_bytes_) budget_.release_window(window_bytes_ - window_bytes);
-    window_bytes_ = window_bytes;
-    if (kcp) kcp->set_receive_bytes_max(window_for(kcp->receiver()));
-  }
-  // Returns true once for each message that became ready.
-  bool take_ready_event() {
-    if (!decoder_.ready() || notified_) return false;
-    return notified_ = true;
-  }
 
  private:
-  static constexpr std::size_t kReadBytes = 16 * 1024;
+  struct Charge {
+    std::uint32_t bytes = 0;
+    bool is_window = false;
+  };
+  struct ReadyMessage {
+    Message message;
+    Charge charge;
+  };
 
-  std::size_t window_for(const kcp::Receiver& receiver) const {
-    const std::size_t available = budget_.window_available();
-    if (available < kStreamGuaranteedBytes) return kStreamGuaranteedBytes;
-    const bool under_pressure = available + window_bytes_ < kPeerWindowBytes / 2;
-    if (under_pressure && readable() >= kStreamBacklogBytes) return kStreamBacklogBytes;
-    const std::size_t max_bytes = receiver.has_holes() ? kLossyWindowMax : kChannelWindowMax;
-    return std::min({receiver.buffered_bytes() + available, max_bytes, std::size_t{window_max_}});
-  }
-  std::size_t readable() const {
-    return kcp_.active() ? kcp_.active()->next_size().value_or(0) : 0;
-  }
-  void read_message() {
-    while (!decoder_.ready() && !decoder_.failed() && reserve_message() && read_more()) {
-    }
-  }
-  bool reserve_message() {
-    const std::size_t total = decoder_.message_size();
-    if (total <= charged_) return true;
-    if (!budget_.try_charge_receive(total - charged_)) return false;
-    charged_ = total;
-    return true;
-  }
-  // Never reads past the current header or message, since the next one is not charged yet.
-  bool read_more() {
-    if (readable() == 0) return false;
-    std::array<std::byte, kReadBytes> bytes;
-    const auto got =
-        kcp_.active()->read(Bytes(bytes).first(std::min(decoder_.bytes_needed(), kReadBytes)));
-    if (!got) return false;
-    decoder_.feed(ConstBytes(bytes).first(*got));
-    return *got > 0;
-  }
-  // After a framing error, data is still acknowledged but discarded.
-  void discard() {
-    std::array<std::byte, 4096> sink{};
-    while (readable() > 0 && kcp_.active()->read(sink)) {
-    }
-    budget_.release_receive(std::exchange(charged_, 0));
-  }
+  kcp::Sn una() const { return kcp::Sn(static_cast<std::uint32_t>(next_)); }
+  bool handle_push(const kcp::Segment& segment);
+  void store(std::uint64_t index, ConstBytes bytes);
+  ConstBytes decode(ConstBytes bytes);
+  bool charge_message();
+  void release(Charge charge);
+  std::size_t decoded_bytes() const;
+  std::size_t backlog_bytes() const;
+  std::size_t buffer_limit() const;
+  std::uint16_t window() const;
 
   const std::uint32_t number_;
   const std::uint32_t window_max_;  // bytes
   PeerBudget& budget_;
-  LazyKcp kcp_;
+  std::list<ReadyMessage> ready_;
   Decoder decoder_;
-  std::size_t charged_ = 0;         // for the current message
-  std::size_t window_bytes_ = 0;    // charged for KCP's window
-  std::size_t missing_before_ = 0;  // as of the last release_stalled()
+  Charge charge_;  // for the message in decoder_
+  // Keyed by index, which is a sequence number that does not wrap.
+  std::map<std::uint64_t, ByteVector> stored_;
+  std::uint64_t next_ = 0;  // index of the first missing segment
+  std::uint64_t advertised_end_ = kcp::kRemoteWindowInitial;
+  std::size_t ready_bytes_ = 0;      // charged for ready_
+  std::size_t stored_cost_ = 0;      // charged for stored_
+  std::size_t in_order_cost_ = 0;    // the part of stored_cost_ before next_
+  std::size_t undecoded_bytes_ = 0;  // data in stored_ before next_
+  std::size_t front_offset_ = 0;     // decoded bytes of the first stored segment
+  std::size_t missing_before_ = 0;   // as of the last release_stalled()
+  std::size_t segment_bytes_max_ = kBaseKcpPacketBytes - kcp::kHeaderBytes;  // largest so far
+  std::uint32_t extra_quota_ = 0;
+  bool owes_window_update_ = false;
   bool notified_ = false;
 };
+
+extern template class KcpReceiveStream<wire::KcpStreamReader>;
+extern template class KcpReceiveStream<wire::ControlReader>;
 
 }  // namespace ginnel::node

@@ -1,0 +1,219 @@
+#include "node/messaging/message_receiver.h"
+
+#include "proto/wire/datagram.h"
+#include "proto/wire/signing.h"
+
+namespace ginnel::node {
+namespace {
+
+std::size_t held_cost(const IncomingRecord& record) {
+  return record.buffer->size() + wire::kRecordOverheadBytes;
+}
+
+}  // namespace
+
+void MessageReceiver::subscribe(std::string_view pattern, KcpStreamKind kind) {
+  subscriptions_.add({kind, std::string(pattern)});
+  schedule_review();
+}
+
+void MessageReceiver::unsubscribe(std::string_view pattern, KcpStreamKind kind) {
+  subscriptions_.remove({kind, std::string(pattern)});
+  schedule_review();
+}
+
+// --- Arrival
+
+void MessageReceiver::handle_arrived(Instant now, const Flow& flow) {
+  if (reject_if_blocked(now, flow)) return;
+  if (!subscriptions_.contains(flow.key)) {
+    while (auto record = read(now, flow)) hold(now, *std::move(record));
+  } else if (flow.key.kind == KcpStreamKind::kRequests) {
+    emit(RequestReady{flow.peer, flow.key.channel});
+  } else {
+    emit(MessageReady{flow.peer, flow.key.channel});
+  }
+}
+
+void MessageReceiver::put_back(Instant now, IncomingRecord record) {
+  if (is_stopping_) return reject(record, Code::kStopping);
+  const Flow flow = record.flow;
+  hold(now, std::move(record));
+  handle_arrived(now, flow);
+}
+
+void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
+  const auto datagram = wire::parse_datagram(body);
+  if (!datagram) return;
+  const KcpStreamKey key{KcpStreamKind::kMessages, std::string(datagram->channel)};
+  if (acl_->check_stream(*session.id, self_.id, key)) return;
+  emit(DatagramReceived{*session.id, key.channel, to_vector(datagram->data)});
+}
+
+// Empties the flow and returns true if no application may receive from it.
+bool MessageReceiver::reject_if_blocked(Instant now, const Flow& flow) {
+  if (!is_stopping_ && !acl_->check_stream(flow.peer, self_.id, flow.key)) return false;
+  while (const auto record = next(now, flow))
+    reject(*record, is_stopping_ ? Code::kStopping : Code::kDenied);
+  return true;
+}
+
+// --- Taking
+
+std::optional<IncomingRecord> MessageReceiver::take(Instant now, const Id& from,
+                                                    std::string_view channel, KcpStreamKind kind) {
+  const Flow flow{from, {kind, std::string(channel)}};
+  if (reject_if_blocked(now, flow)) return std::nullopt;
+  while (auto record = next(now, flow)) {
+    if (record->is_call() && *record->deadline <= now) continue;  // its sender has timed out
+    return record;
+  }
+  return std::nullopt;
+}
+
+std::optional<IncomingRecord> MessageReceiver::next(Instant now, const Flow& flow) {
+  const auto ids = held_ids_.find(flow);
+  return ids == held_ids_.end() ? read(now, flow) : release({flow.peer, *ids->second.begin()});
+}
+
+// Returns the next valid record of the flow's KCP stream.
+std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flow) {
+  Session* session = find(flow.peer);
+  if (!session || !session->has_streams()) return std::nullopt;
+  Channels& channels = *session->messages.channels;
+  // Receipts are never dropped, so a peer that does not acknowledge them must not cause more.
+  if (channels.control_outstanding() >= kControlWindowBytes) {
+    review_later(now);
+    return std::nullopt;
+  }
+  while (auto message = channels.take(flow.key)) {
+    wake(*session);
+    const auto buffer = std::make_shared<const ByteVector>(std::move(message->data));
+    const auto record = wire::parse_record(*buffer);
+    if (!record || message->id == 0) continue;
+    const wire::RecordHeader& header = record->header;
+    IncomingRecord out{.flow = flow,
+                       .id = message->id,
+                       .is_transient = header.is_transient,
+                       .durable_id = std::string(header.durable_id),
+                       .buffer = buffer,
+                       .data = record->payload};
+    if (header.deadline_ms) out.deadline = channels.to_local(*header.deadline_ms);
+    if (out.is_call() || !out.is_request()) return out;
+  }
+  return std::nullopt;
+}
+
+// --- Held records
+
+void MessageReceiver::hold(Instant now, IncomingRecord record) {
+  const HeldKey key{record.flow.peer, record.id};
+  if (held_.contains(key)) return;
+  const bool is_subscribed = subscriptions_.contains(record.flow.key);
+  // The send windows already bound this node's own records.
+  const bool fits = key.first == self_.id || held_bytes_.has_capacity(key.first, held_cost(record));
+  if (!fits || (record.is_transient && !is_subscribed)) return reject(record, Code::kNoSubscriber);
+  if (record.is_call() && !is_subscribed) reject(record, Code::kAwaitingSubscriber);
+  held_bytes_.add(key.first, held_cost(record));
+  held_ids_[record.flow].insert(record.id);
+  const Instant expires_at =
+      record.is_transient ? now : record.deadline.value_or(now + config_.retain);
+  held_.emplace(key, Held{std::move(record), expires_at});
+  review_later(now);
+}
+
+std::optional<IncomingRecord> MessageReceiver::release(const HeldKey& key) {
+  auto entry = held_.extract(key);
+  if (entry.empty()) return std::nullopt;
+  IncomingRecord& record = entry.mapped().record;
+  held_bytes_.remove(key.first, held_cost(record));
+  const auto ids = held_ids_.find(record.flow);
+  ids->second.erase(record.id);
+  if (ids->second.empty()) held_ids_.erase(ids);
+  return std::move(record);
+}
+
+void MessageReceiver::pump(Instant now) {
+  if (std::exchange(needs_review_, false) || (review_at_ && *review_at_ <= now)) review(now);
+}
+
+void MessageReceiver::review(Instant now) {
+  review_at_.reset();
+  std::set<Flow> flows;
+  for (const auto& [flow, ids] : held_ids_) flows.insert(flow);
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!session->id || !session->has_streams()) continue;
+    for (const KcpStreamKey& key : session->messages.channels->readable_streams()) {
+      if (!key.is_stream() && key.kind != KcpStreamKind::kReplies)
+        flows.insert({*session->id, key});
+    }
+  }
+  // Starts at a different flow each time, since they may compete for an application's window.
+  auto flow = flows.upper_bound(first_reviewed_);
+  for (std::size_t i = 0; i < flows.size(); ++i, ++flow) {
+    if (flow == flows.end()) flow = flows.begin();
+    if (i == 0) first_reviewed_ = *flow;
+    handle_arrived(now, *flow);
+  }
+  for (auto it = held_.begin(); it != held_.end();) {
+    const auto& [key, held] = *it++;
+    if (held.expires_at <= now && !subscriptions_.contains(held.record.flow.key))
+      reject(*release(key), Code::kNoSubscriber);
+  }
+  if (!held_.empty()) review_later(now);
+}
+
+void MessageReceiver::handle_evicted(const Id& peer) {
+  for (auto it = held_.lower_bound({peer, 0}); it != held_.end() && it->first.first == peer;)
+    reject(*release((it++)->first), Code::kDenied);
+}
+
+// --- Receipts
+
+void MessageReceiver::send_receipt(const Id& to, const auto& receipt) {
+  ByteVector body = wire::to_bytes(receipt);
+  if (to == self_.id) {
+    local_receipts_.push_back({receipt.kControlType, std::move(body)});
+  } else if (Session* session = find(to); session && session->has_streams()) {
+    sessions_.send_control(*session, receipt.kControlType, body);
+  } else if (Channels* channels = suspended_.find(to)) {
+    channels->send_control(receipt.kControlType, body);
+  }
+}
+
+void MessageReceiver::acknowledge(const IncomingRecord& record) {
+  send_receipt(record.flow.peer, wire::MessageAck{record.id});
+}
+
+void MessageReceiver::reject(const IncomingRecord& record, Code code) {
+  send_receipt(record.flow.peer, wire::MessageNack{record.id, code, record.handled});
+}
+
+std::optional<ControlArrived> MessageReceiver::poll_local_receipt() {
+  if (local_receipts_.empty()) return std::nullopt;
+  ControlArrived out = std::move(local_receipts_.front());
+  local_receipts_.pop_front();
+  return out;
+}
+
+// --- Shutdown
+
+std::size_t MessageReceiver::stop(Instant now) {
+  if (is_stopping_) return 0;
+  review(now);
+  std::size_t count = 0;
+  for (const auto& [key, held] : held_) {
+    if (!held.record.is_call()) count += wire::count_messages(held.record.data);
+  }
+  is_stopping_ = true;
+  for (const auto& [handle, session] : sessions_.all()) handle_session_ready(*session);
+  review(now);
+  return count;
+}
+
+void MessageReceiver::handle_session_ready(const Session& session) {
+  if (is_stopping_ && session.id && session.has_streams())
+    send_receipt(*session.id, wire::GoAway{session.messages.channels->last_taken()});
+}
+
+}  // namespace ginnel::node

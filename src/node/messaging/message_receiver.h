@@ -1,0 +1,118 @@
+// Hands incoming records (proto/wire/record.h) to the node's applications, and tells each sender
+// what became of them.
+//
+//   receiver.subscribe("jobs");
+//   while (auto record = receiver.take(now, from, "jobs"))  // after MessageReady
+//     receiver.acknowledge(*record);                        // once it has been handled
+//
+// On a subscribed channel, a record stays in its KCP stream until it is taken. It is *held* here
+// if it has no subscriber yet, was put back, or comes from this node.
+#pragma once
+#include <set>
+
+#include "base/per_peer_quota.h"
+#include "node/messaging/subscriptions.h"
+#include "node/messaging/suspended_channels.h"
+#include "proto/wire/acknowledgement.h"
+#include "proto/wire/record.h"
+
+namespace ginnel::node {
+
+// One direction of one channel with one peer. Order and flow control apply to each flow.
+struct Flow {
+  Id peer;
+  KcpStreamKey key;
+  friend auto operator<=>(const Flow&, const Flow&) = default;
+};
+
+struct IncomingRecord {
+  Flow flow;
+  std::uint64_t id = 0;
+  bool is_transient = false;        // see wire::RecordHeader
+  std::optional<Instant> deadline;  // set for a call
+  std::string durable_id;
+  Payload buffer;
+  ConstBytes data;            // a suffix of `buffer`: a call's payload, or the unhandled messages
+  std::uint32_t handled = 0;  // messages before `data`
+
+  bool is_call() const { return deadline.has_value(); }
+  bool is_request() const { return flow.key.kind == KcpStreamKind::kRequests; }
+  ConstBytes first_message() const { return is_call() ? data : wire::first_message(data); }
+};
+
+class MessageReceiver : Component {
+ public:
+  using Code = wire::MessageNack::Code;
+  // Further records are returned to their senders with kNoSubscriber.
+  static constexpr std::size_t kHeldBytesMax = std::size_t{96} << 20;
+  static constexpr std::size_t kHeldBytesPerPeerMax = kHeldBytesMax / 3;
+
+  MessageReceiver(const NodeContext& node, Subscriptions& subscriptions,
+                  SuspendedChannels& suspended)
+      : Component(node),
+        acl_(node.services.acl),
+        subscriptions_(subscriptions),
+        suspended_(suspended) {}
+
+  // --- Applications
+
+  // MessageReady and RequestReady are emitted only for subscribed channels; see PatternMap.
+  void subscribe(std::string_view pattern, KcpStreamKind kind = KcpStreamKind::kMessages);
+  void unsubscribe(std::string_view pattern, KcpStreamKind kind = KcpStreamKind::kMessages);
+  // Each record must be acknowledged, rejected or put back. A reply acknowledges a request.
+  std::optional<IncomingRecord> take(Instant now, const Id& from, std::string_view channel,
+                                     KcpStreamKind kind = KcpStreamKind::kMessages);
+  void acknowledge(const IncomingRecord& record);
+  void reject(const IncomingRecord& record, Code code);
+  // Queues the record, ahead of those with greater IDs.
+  void put_back(Instant now, IncomingRecord record);
+  // Returns all waiting and future records to their senders. The result is the number of messages
+  // in the batches that were waiting.
+  std::size_t stop(Instant now);
+
+  // --- Node events
+
+  void handle_arrived(Instant now, const Flow& flow);
+  void handle_cancel(const Id& from, std::uint64_t id) { (void)release({from, id}); }
+  void handle_datagram(const Session& session, ConstBytes body);
+  void handle_session_ready(const Session& session);
+  // Rejects the held records of a peer that is no longer trusted.
+  void handle_evicted(const Id& peer);
+  // Checks the waiting records against the subscriptions and access rules in the next pump().
+  void schedule_review() { needs_review_ = true; }
+  void pump(Instant now);
+  std::optional<Instant> next_timeout() const { return review_at_; }
+  // Returns the next receipt for a record that this node sent to itself.
+  std::optional<ControlArrived> poll_local_receipt();
+
+ private:
+  static constexpr Nanoseconds kReviewInterval = 1s;
+  using HeldKey = std::pair<Id, std::uint64_t>;
+  struct Held {
+    IncomingRecord record;
+    Instant expires_at;  // applies only while there is no subscriber
+  };
+
+  std::optional<IncomingRecord> read(Instant now, const Flow& flow);
+  std::optional<IncomingRecord> next(Instant now, const Flow& flow);
+  bool reject_if_blocked(Instant now, const Flow& flow);
+  void hold(Instant now, IncomingRecord record);
+  std::optional<IncomingRecord> release(const HeldKey& key);
+  void review(Instant now);
+  void review_later(Instant now) { review_at_ = review_at_.value_or(now + kReviewInterval); }
+  void send_receipt(const Id& to, const auto& receipt);
+
+  Service<ChannelAcl> acl_;
+  Subscriptions& subscriptions_;
+  SuspendedChannels& suspended_;
+  std::map<HeldKey, Held> held_;
+  std::map<Flow, std::set<std::uint64_t>> held_ids_;  // none is empty
+  PerPeerQuota<Id> held_bytes_{{.total = kHeldBytesMax, .per_owner = kHeldBytesPerPeerMax}};
+  std::list<ControlArrived> local_receipts_;
+  std::optional<Instant> review_at_;
+  Flow first_reviewed_;
+  bool needs_review_ = false;
+  bool is_stopping_ = false;
+};
+
+}  // namespace ginnel::node

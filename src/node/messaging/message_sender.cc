@@ -1,0 +1,311 @@
+// 1. route() finds the record's destination, or makes it wait for one.
+// 2. enqueue() adds it to its flow.
+// 3. transmit() passes it to the flow's KCP stream.
+#include "node/messaging/message_sender.h"
+
+#include "proto/kcp/clock.h"
+#include "proto/wire/datagram.h"
+
+namespace ginnel::node {
+namespace {
+
+// A call to kAnyAlias waits this long for a listener, since a restarted one must first be
+// discovered.
+constexpr Nanoseconds kDiscoveryGrace = 3s;
+// It moves to another listener if it is still unsent after this time.
+constexpr Nanoseconds kListenerConnectTimeout = 500ms;
+// Keeps a deadline within the range of KCP's timestamps.
+constexpr Nanoseconds kWireTimeoutMax = std::chrono::days(20);
+
+Payload copy_payload(ConstBytes data) { return std::make_shared<ByteVector>(to_vector(data)); }
+
+}  // namespace
+
+Error bad_channel_error() { return {Errc::kUsage, "channel name must be 1 to 64 bytes", ""}; }
+
+void MessageSender::submit(Instant now, Outgoing outgoing) {
+  std::shared_ptr<void> settlement;
+  if (!outgoing.is_call() && outgoing.call != 0) {
+    // Owns the payload too, so that a reply's KCP stream can hold both through one pointer.
+    settlement = {nullptr, [settled = settled_, call = outgoing.call,
+                            owned = outgoing.payload](void*) { settled->push_back(call); }};
+    if (outgoing.kind == Kind::kReply) outgoing.payload = {settlement, outgoing.payload.get()};
+  }
+  route_detached(now);  // older records go first
+  start(now, std::move(outgoing), std::move(settlement));
+}
+
+Result<void, Error> MessageSender::send(Instant now, std::string_view peer,
+                                        std::string_view channel, ConstBytes data) {
+  const auto batch = std::make_shared<ByteVector>();
+  Outgoing outgoing{Kind::kBatch, 0, std::string(peer), std::string(channel), batch};
+  const auto* flow = table_.find_flow(names_->resolve(peer).value_or(Id()), outgoing.key());
+  if (flow && !flow->queued.empty())
+    return Fail(Error{Errc::kWouldBlock, "the channel's send window is full", ""});
+  wire::append_message(*batch, data);
+  submit(now, std::move(outgoing));
+  return {};
+}
+
+void MessageSender::send_acked(Instant now, std::uint64_t call, std::string_view peer,
+                               std::string_view channel, ConstBytes data, Nanoseconds timeout) {
+  submit(now, {Kind::kAcked, call, std::string(peer), std::string(channel), copy_payload(data),
+               now + timeout});
+}
+
+void MessageSender::request(Instant now, std::uint64_t call, std::string_view peer,
+                            std::string_view channel, ConstBytes data, Nanoseconds timeout,
+                            WhenUnserved unserved) {
+  submit(now, {Kind::kRequest, call, std::string(peer), std::string(channel), copy_payload(data),
+               now + timeout, unserved});
+}
+
+void MessageSender::reply(Instant now, const IncomingRecord& request, const wire::Reply& reply) {
+  submit(now, Outgoing::reply(request, std::make_shared<ByteVector>(wire::encode_reply(reply))));
+}
+
+Result<void, Error> MessageSender::send_datagram(Instant now, std::string_view peer,
+                                                 std::string_view channel, ConstBytes data) {
+  if (!wire::is_valid_channel(channel)) return Fail(bad_channel_error());
+  if (data.size() > kDatagramBytesMax) {
+    return Fail(
+        Error{Errc::kTooLarge, "datagram exceeds 1024 bytes", "send it as a message instead"});
+  }
+  const auto id = names_->resolve(peer);
+  if (!id) return Fail(id.error());
+  const KcpStreamKey key{KcpStreamKind::kMessages, std::string(channel)};
+  if (auto denial = acl_->check_stream(self_.id, *id, key)) return Fail(*std::move(denial));
+  Session* session = opener_->ensure_session(now, *id);
+  if (session && sessions_.push_frame(*session, wire::Datagram{channel, data})) return {};
+  return Fail(Error{Errc::kUnreachable, "send queue is full or there is no path to the peer", ""});
+}
+
+std::size_t MessageSender::outstanding() const {
+  std::size_t out = 0;
+  for (const auto& [id, record] : table_.all()) {
+    if (record.state != State::kSent) out += record.payload->size();
+  }
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (session->has_streams()) out += session->messages.channels->outstanding();
+  }
+  return out;
+}
+
+// --- Routing
+
+void MessageSender::start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement) {
+  Record& record = table_.add({std::move(outgoing), ids_.allocate()});
+  record.settlement = std::move(settlement);
+  if (record.is_to_any()) record.retry_until = now + kDiscoveryGrace;
+  if (record.unserved == WhenUnserved::kWait) record.retry_until = record.deadline;
+  if (record.kind == Kind::kReply) return queue_reply(now, record);
+  route(now, record);
+}
+
+void MessageSender::route_detached(Instant now) {
+  for (const std::uint64_t id : std::exchange(to_reroute_, {})) {
+    Record* record = table_.find(id);
+    if (record && record->state == State::kDetached) route(now, *record);
+  }
+}
+
+void MessageSender::route(Instant now, Record& record) {
+  const bool is_next =
+      !table_.has_unrouted() || !table_.first_unrouted(record.peer_text, record.key());
+  if (is_next && try_route(now, record)) return;
+  table_.set_state(record, State::kUnrouted);
+  const Nanoseconds timeout = record.is_to_subscribers() ? config_.retain : config_.resolve_timeout;
+  timers_.set(record.id, record.is_call() ? record.deadline : now + timeout);
+  check_later(now);
+}
+
+// Returns false, leaving the record unchanged, if it must wait.
+bool MessageSender::try_route(Instant now, Record& record) {
+  if (record.is_to_subscribers()) return try_publish(now, record);
+  if (record.is_to_any()) return try_route_to_any(now, record);
+  const auto peer = names_->resolve(record.peer_text);
+  // An unknown peer may register in time, but an ambiguous name stays ambiguous.
+  if (!peer && !names_->is_unresolvable(record.peer_text)) return false;
+  if (const auto error = peer ? acl_->check_stream(self_.id, *peer, record.key()) : peer.error()) {
+    fail(record, *error);
+    return true;
+  }
+  if (*peer != self_.id && !opener_->ensure_session(now, *peer)) return false;
+  enqueue(now, record, *peer);
+  return true;
+}
+
+// Least outstanding calls, with round-robin among equals. A node that may be dead is chosen only if
+// there is no other.
+bool MessageSender::try_route_to_any(Instant now, Record& record) {
+  const KcpStreamKey key = record.key();
+  auto candidates = subscriptions_.listeners(key);
+  if (candidates.empty() && subscriptions_.coverage(now) != ChannelDirectory::Coverage::kCurrent)
+    return false;
+  std::erase_if(candidates, [&](const auto& node) { return record.rejected_by.contains(node.id); });
+  if (candidates.empty()) {
+    if (!record.rejection) record.rejection = no_listener_error("any reachable node", key);
+    back_off(now, record);
+    return true;
+  }
+  if (last_chosen_.size() > directory_.peers().size() + 1) last_chosen_.clear();
+  const auto rank = [&](const ChannelDirectory::Listener& node) {
+    const auto* flow = table_.find_flow(node.id, key);
+    return std::tuple(is_unresponsive(node.id, record), node.is_suspect,
+                      flow ? flow->queued.size() + flow->sent.size() : 0, last_chosen_[node.id]);
+  };
+  const Id best = std::ranges::min_element(candidates, {}, rank)->id;
+  last_chosen_[best] = ids_.allocate();
+  if (best != self_.id) opener_->ensure_session(now, best);
+  enqueue(now, record, best);
+  return true;
+}
+
+// The hubs, or our own unacknowledged data, may reveal a failure before gossip does.
+bool MessageSender::is_unresponsive(const Id& id, const Record& record) const {
+  if (id == self_.id) return false;
+  const Session* session = find(id);
+  if (record.needs_ready_peer && !(session && session->is_ready())) return true;
+  if (session && (session->messages.is_peer_stopping || session->messages.is_peer_silent()))
+    return true;
+  const Peer* peer = directory_.find(id);
+  return peer && !peer->hubs.empty() && !peer->is_online();
+}
+
+// A reply that is dropped here makes its request fail or time out.
+void MessageSender::queue_reply(Instant now, Record& record) {
+  const Id peer = record.peer;
+  if (peer == self_.id) handle_reply(now, peer, record.reply_to, *record.payload);
+  const Session* session = find(peer);
+  const auto* queued = table_.find_peer(peer);
+  if (!session || !session->has_streams() || (queued && queued->replies >= kQueuedRepliesMax))
+    return erase(record);
+  opener_->ensure_session(now, peer);
+  enqueue(now, record, peer);
+}
+
+// --- Transmission
+
+void MessageSender::enqueue(Instant now, Record& record, const Id& peer) {
+  record.peer = peer;
+  if (record.is_call()) {
+    timers_.set(record.id, record.deadline);
+  } else {
+    timers_.stop(record.id);
+  }
+  const auto* flow = table_.find_flow(peer, record.key());
+  if ((!flow || flow->queued.empty()) && transmit(now, record)) return;
+  table_.set_state(record, State::kQueued);
+  if (!record.is_to_any()) return;
+  const Nanoseconds wait = std::max((record.deadline - now) / 4, record.backoff);
+  timers_.set(record.id, std::min(record.deadline, now + std::min(wait, kListenerConnectTimeout)));
+}
+
+Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& record) {
+  if (record.peer == self_.id) {
+    send_to_self(now, record);
+    return {};
+  }
+  Session* session = find(record.peer);
+  Channels* channels = session ? channels_for(*session, record) : nullptr;
+  if (!channels) return Fail(Channels::SendError::kWouldBlock);
+  if (record.kind == Kind::kReply) {
+    const auto sent = channels->send(record.key(), record.reply_to, {}, record.payload);
+    if (sent) erase(record);
+    return sent;
+  }
+  wire::RecordHeader header{.is_transient = record.is_transient(), .durable_id = record.durable_id};
+  if (record.is_call()) {
+    // The receiver's view of our clock lags by one network delay, and its response takes another.
+    const Nanoseconds timeout = std::min(record.deadline - now, kWireTimeoutMax);
+    const Nanoseconds rtt = session->link() ? session->link()->path().smoothed_rtt() : 0ns;
+    header.deadline_ms =
+        kcp::to_timestamp(now + timeout - std::min(rtt, timeout / 2) + 1ms).value();
+  }
+  std::array<std::byte, wire::RecordHeader::kBytesMax> prefix;
+  Writer w(prefix);
+  encode(header, w);
+  const auto sent = channels->send(record.key(), record.id, w.written(), record.payload);
+  if (!sent) return sent;
+  record.is_early = !session->is_ready();
+  record.rejection.reset();
+  table_.set_state(record, State::kSent);
+  return {};
+}
+
+void MessageSender::send_to_self(Instant now, Record& record) {
+  record.rejection.reset();
+  table_.set_state(record, State::kSent);
+  receiver_.put_back(now,
+                     {.flow = {self_.id, record.key()},
+                      .id = record.id,
+                      .is_transient = record.is_transient(),
+                      .deadline = record.is_call() ? std::optional(record.deadline) : std::nullopt,
+                      .durable_id = record.durable_id,
+                      .buffer = record.payload,
+                      .data = *record.payload});
+}
+
+// Returns null if the record must wait. Uses the epoch from the hubs' records to open KCP streams
+// before the peer's HELLO, so that the first message goes out in the first packet.
+Channels* MessageSender::channels_for(Session& session, const Record& record) {
+  session.messages.awaits_peer = true;
+  wake(session);
+  if (session.messages.is_peer_stopping && record.kind != Kind::kReply) return nullptr;
+  if (record.is_to_any() && !session.is_ready()) return nullptr;  // it can still go elsewhere
+  if (session.has_streams()) return session.messages.channels.get();
+  const Peer* peer = directory_.find(record.peer);
+  if (!peer) return nullptr;
+  std::uint64_t epoch = session.hello.peer_epoch();
+  for (const auto& [hub, entry] : peer->hubs) epoch = std::max(epoch, entry.epoch);
+  if (epoch == 0 || suspended_.find(record.peer)) return nullptr;
+  session.messages.channels =
+      std::make_unique<Channels>(Channels::Options{session.hello.own_epoch(), epoch}, budget_);
+  return session.messages.channels.get();
+}
+
+// Offers the first record of each flow, longest-waiting first.
+void MessageSender::resume(Instant now, const Id& peer) {
+  std::uint64_t id = 0;
+  while (const auto* records = table_.find_peer(peer)) {
+    const auto head = records->heads.upper_bound(id);
+    if (head == records->heads.end()) return;
+    id = *head;
+    Record& record = *table_.find(id);
+    if (const auto denial = acl_->check_stream(self_.id, peer, record.key())) {
+      fail(record, *denial);
+    } else if (const auto sent = transmit(now, record);
+               !sent && sent.error() == Channels::SendError::kTooManyStreams) {
+      if (records->replies == 0) return;  // only replies have KCP streams of their own
+    }
+  }
+}
+
+void MessageSender::resume(Instant now) {
+  route_detached(now);
+  for (Record* record : table_.unrouted_heads()) {
+    const std::string peer_text = record->peer_text;
+    const KcpStreamKey key = record->key();
+    while (record && try_route(now, *record)) record = table_.first_unrouted(peer_text, key);
+  }
+  for (const Id& peer : table_.peers()) resume(now, peer);
+}
+
+void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
+  for (Record* record : table_.of_peer(peer)) record->is_early = false;
+  route_detached(now);
+  resume(now, peer);
+  should_resume_ |= table_.has_unrouted();
+}
+
+void MessageSender::pump(Instant now) {
+  if (table_.has_unrouted()) {
+    const auto coverage = subscriptions_.coverage(now);
+    should_resume_ |= std::exchange(coverage_, coverage) != coverage;
+  }
+  if (std::exchange(should_resume_, false)) resume(now);
+  for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
+  settled_->clear();
+}
+
+}  // namespace ginnel::node

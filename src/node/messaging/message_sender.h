@@ -1,0 +1,149 @@
+// Sends messages, requests and replies. A record stays here until the receiving application has
+// handled it, and every other way out of the table produces a report.
+//
+// Implemented in message_sender.cc (routing and transmission), outcomes.cc (receipts, failures and
+// timeouts) and publishing.cc.
+#pragma once
+#include "base/timers.h"
+#include "node/messaging/message_ids.h"
+#include "node/messaging/record_table.h"
+
+namespace ginnel::node {
+
+// A datagram of this size fits into one packet on every path.
+inline constexpr std::size_t kDatagramBytesMax = 1024;
+// A peer may send requests and never read the replies. Further replies to it are dropped.
+inline constexpr std::size_t kQueuedRepliesMax = 16'384;
+
+class MessageSender : Component {
+ public:
+  MessageSender(const NodeContext& node, MessageIds& ids, const Subscriptions& subscriptions,
+                MessageReceiver& receiver, const SuspendedChannels& suspended, MemoryBudget& budget)
+      : Component(node),
+        names_(node.services.names),
+        opener_(node.services.opener),
+        acl_(node.services.acl),
+        ids_(ids),
+        subscriptions_(subscriptions),
+        receiver_(receiver),
+        suspended_(suspended),
+        budget_(budget) {}
+
+  // --- Applications
+
+  // A call ends with one AckCompleted or RequestCompleted, by its deadline. Anything else ends with
+  // BatchSettled, unless `call` is 0, after an Undelivered for all messages that were not
+  // confirmed. The caller validates the channel and payload, and limits its unfinished records.
+  void submit(Instant now, Outgoing outgoing);
+  // Ends the records of `call` with `reason`, or without an event if there is none.
+  void cancel(std::uint64_t call, const std::optional<Error>& reason = {});
+
+  // Shorthands for submit() that copy `data`. send() fails with kWouldBlock while earlier messages
+  // wait for space in the KCP stream.
+  Result<void, Error> send(Instant now, std::string_view peer, std::string_view channel,
+                           ConstBytes data);
+  void send_acked(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
+                  ConstBytes data, Nanoseconds timeout);
+  void request(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
+               ConstBytes data, Nanoseconds timeout, WhenUnserved unserved = WhenUnserved::kFail);
+  void reply(Instant now, const IncomingRecord& request, const wire::Reply& reply);
+
+  // Errors: kTooLarge, kUsage (channel name), kUnknownPeer, kUnreachable (queue full or no path).
+  Result<void, Error> send_datagram(Instant now, std::string_view peer, std::string_view channel,
+                                    ConstBytes data);
+  // Returns the bytes that are queued or not acknowledged by their destination nodes, including
+  // receipts and other control messages.
+  std::size_t outstanding() const;
+  bool has_records_for(const Id& peer) const { return table_.find_peer(peer) != nullptr; }
+
+  // --- Node events
+
+  void handle_ack(const Id& from, std::uint64_t id);
+  void handle_nack(Instant now, const Id& from, const wire::MessageNack& nack);
+  void handle_reply(Instant now, const Id& from, std::uint64_t id, ConstBytes body);
+  void handle_go_away(Instant now, Session& session, std::uint64_t last_id);
+  void handle_master_change();
+
+  // The peer's HELLO has confirmed the epoch of the session's KCP streams.
+  void handle_epoch_confirmed(Instant now, const Id& peer);
+  enum class PeerLoss : std::uint8_t { kRestarted, kTimedOut, kSessionClosed };
+  // Resets the KCP streams and fails the records that the peer may have received.
+  void handle_peer_loss(Session& session, PeerLoss loss, const Error& reason);
+
+  // Retries the waiting records, after a name resolves or buffer space is freed.
+  void resume(Instant now);
+  void resume(Instant now, const Id& peer);
+  // Completes deferred work. Call it before transmitting.
+  void pump(Instant now);
+  void handle_timeout(Instant now);
+  std::optional<Instant> next_timeout() const { return earlier(timers_.next(), check_at_); }
+
+ private:
+  using Record = OutgoingRecord;
+  using Kind = Outgoing::Kind;
+  using State = Record::State;
+  enum class Fate : std::uint8_t { kNotHandled, kUnknown };
+  static constexpr Nanoseconds kCheckInterval = 1s;
+  // The progress of a subscriber that has unconfirmed batches.
+  struct SubscriberProgress {
+    Instant last_progress;
+    std::uint64_t oldest = 0;
+    std::size_t unacknowledged_bytes = 0;
+    std::uint64_t cut_off_until = 0;  // the subscriber is skipped while this record exists
+  };
+
+  void start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement);
+  void route_detached(Instant now);
+  void route(Instant now, Record& record);
+  bool try_route(Instant now, Record& record);
+  bool try_route_to_any(Instant now, Record& record);
+  bool is_unresponsive(const Id& id, const Record& record) const;
+  void queue_reply(Instant now, Record& record);
+  void enqueue(Instant now, Record& record, const Id& peer);
+  Result<void, Channels::SendError> transmit(Instant now, Record& record);
+  void send_to_self(Instant now, Record& record);
+  Channels* channels_for(Session& session, const Record& record);
+  void check_later(Instant now) { check_at_ = check_at_.value_or(now + kCheckInterval); }
+
+  Record* find_sent(const Id& peer, std::uint64_t id);
+  void handle_rejection(Instant now, Record& record, const Error& reason);
+  void handle_stopping(Instant now, Record& record);
+  void back_off(Instant now, Record& record);
+  void reroute(Record& record);
+  void withdraw(const Record& record);
+  void handle_timer(Instant now, Record& record);
+  Error timeout_error(const Record& record) const;
+  void fail(Record& record, const Error& reason);
+  void fail(Record& record, const Error& reason, Fate fate);
+  void report(const Outgoing& batch, const Error& reason, Fate fate);
+  void erase(Record& record);
+
+  bool try_publish(Instant now, Record& record);
+  bool check_subscriber(Instant now, const Flow& flow, SubscriberProgress& progress);
+  std::uint64_t cut_off(const std::vector<Record*>& backlog);
+
+  Service<NameResolver> names_;
+  Service<SessionOpener> opener_;
+  Service<ChannelAcl> acl_;
+  MessageIds& ids_;
+  const Subscriptions& subscriptions_;
+  MessageReceiver& receiver_;
+  const SuspendedChannels& suspended_;
+  MemoryBudget& budget_;
+  // The calls of settled batches. Shared because sessions, which hold replies, outlive this object.
+  std::shared_ptr<std::vector<std::uint64_t>> settled_ =
+      std::make_shared<std::vector<std::uint64_t>>();
+  RecordTable table_;
+  DeadlineQueue<std::uint64_t> timers_;  // by record
+  std::set<std::uint64_t> to_reroute_;
+  std::map<Flow, SubscriberProgress> subscribers_;
+  std::map<Id, std::uint64_t> last_chosen_;  // increases with each choice for kAnyAlias
+  std::optional<Instant> check_at_;
+  ChannelDirectory::Coverage coverage_{};  // as of the last pump()
+  bool should_resume_ = false;
+};
+
+Error bad_channel_error();
+Error no_listener_error(const std::string& peer, const KcpStreamKey& key);
+
+}  // namespace ginnel::node

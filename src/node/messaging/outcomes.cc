@@ -1,0 +1,281 @@
+// How an outgoing record ends. It is sent again only if no application can have received it.
+#include "base/peer_spec.h"
+#include "base/printable.h"
+#include "node/messaging/message_sender.h"
+#include "proto/wire/signing.h"
+
+namespace ginnel::node {
+namespace {
+
+constexpr Nanoseconds kCallBackoffMax = 500ms;
+
+std::string destination_name(const OutgoingRecord& record) {
+  return record.is_to_any() ? record.peer.text() : record.peer_text;
+}
+
+}  // namespace
+
+Error no_listener_error(const std::string& peer, const KcpStreamKey& key) {
+  if (key.kind == KcpStreamKind::kRequests) {
+    return {Errc::kNotServed,
+            "no program on " + peer + " handles requests on channel " + key.channel,
+            "on that node, run: ginnel reply " + key.channel};
+  }
+  return {Errc::kNoSubscriber, "no program on " + peer + " is subscribed to channel " + key.channel,
+          "on that node, run: ginnel sub " + key.channel};
+}
+
+// --- Receipts and replies
+
+// Only the addressee may respond, since IDs are guessable.
+OutgoingRecord* MessageSender::find_sent(const Id& peer, std::uint64_t id) {
+  Record* record = table_.find(id);
+  return record && record->state == State::kSent && record->peer == peer ? record : nullptr;
+}
+
+void MessageSender::handle_ack(const Id& from, std::uint64_t id) {
+  Record* record = find_sent(from, id);
+  if (!record || record->kind == Kind::kRequest) return;
+  if (record->is_call()) emit(AckCompleted{record->call, from, record->peer_text, {}});
+  erase(*record);
+}
+
+void MessageSender::handle_nack(Instant now, const Id& from, const wire::MessageNack& nack) {
+  using Code = wire::MessageNack::Code;
+  Record* record = find_sent(from, nack.message_id);
+  if (!record) return;
+  if (nack.handled > 0 && !record->is_call()) {
+    const ConstBytes rest = wire::skip_messages(*record->payload, nack.handled);
+    if (rest.empty()) return erase(*record);
+    record->payload = std::make_shared<ByteVector>(to_vector(rest));
+  }
+  const std::string name = destination_name(*record);
+  switch (nack.code) {
+    case Code::kAwaitingSubscriber:
+      record->rejection = no_listener_error(name, record->key());
+      return;
+    case Code::kNoSubscriber:
+      return handle_rejection(now, *record, no_listener_error(name, record->key()));
+    case Code::kDenied:
+      return handle_rejection(
+          now, *record,
+          {Errc::kDenied, "the access rules on " + name + " deny channel/" + record->channel,
+           "ginnel why " + name});
+    case Code::kStopping: return handle_stopping(now, *record);
+    case Code::kHandlerFailed:
+      return fail(*record, {Errc::kReplyFailed, "the message handler on " + name + " failed", ""});
+    case Code::kAborted:
+      return fail(*record, {Errc::kReplyFailed,
+                            "the program on " + name + " stopped; delivery status is unknown", ""});
+  }
+}
+
+void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, ConstBytes body) {
+  using Code = wire::ReplyCode;
+  Record* record = find_sent(from, id);
+  if (!record || record->kind != Kind::kRequest) return;  // late or unsolicited
+  const wire::Reply reply = wire::parse_reply(body);
+  const std::string name = destination_name(*record);
+  switch (reply.code) {
+    case Code::kOk:
+      emit(RequestCompleted{record->call, from, record->peer_text, to_vector(reply.data)});
+      return erase(*record);
+    case Code::kNotServed:
+      return handle_rejection(now, *record, no_listener_error(name, record->key()));
+    case Code::kOverloaded:
+      return handle_rejection(now, *record,
+                              {Errc::kRefused, name + " is overloaded and did not run the request",
+                               "send fewer requests, or add responders"});
+    case Code::kDenied: return fail(*record, {Errc::kDenied, name + " denied the request", ""});
+    case Code::kFailed:
+      return fail(*record, {Errc::kReplyFailed,
+                            reply.data.empty() ? "the request handler on " + name + " failed"
+                                               : printable(as_string_view(reply.data)),
+                            "", reply.application_code});
+  }
+}
+
+// --- Records that were not handled
+
+void MessageSender::handle_rejection(Instant now, Record& record, const Error& reason) {
+  if (!record.is_call()) return fail(record, reason, Fate::kNotHandled);
+  record.rejection = reason;
+  if (!record.is_to_any()) return back_off(now, record);
+  record.rejected_by.insert(record.peer);
+  reroute(record);
+}
+
+// Retries a call that found no listener, or fails it with its last rejection.
+void MessageSender::back_off(Instant now, Record& record) {
+  const Errc code = record.rejection->code;
+  if (now >= record.retry_until || code == Errc::kDenied || code == Errc::kRefused)
+    return fail(record, *record.rejection);
+  table_.set_state(record, State::kDetached);
+  record.rejected_by.clear();
+  // An attempt just before the deadline would turn a definite failure into a timeout.
+  const bool has_time = now + record.backoff * 3 / 2 < record.deadline;
+  timers_.set(record.id, has_time ? now + record.backoff : record.deadline);
+  record.backoff = std::min(2 * record.backoff, kCallBackoffMax);
+}
+
+// Deferred, since routing may open a session while one is being closed.
+void MessageSender::reroute(Record& record) {
+  table_.set_state(record, State::kDetached);
+  to_reroute_.insert(record.id);
+  should_resume_ = true;
+}
+
+void MessageSender::handle_go_away(Instant now, Session& session, std::uint64_t last_id) {
+  if (std::exchange(session.messages.is_peer_stopping, true)) return;
+  for (Record* record : table_.of_peer(*session.id)) {
+    if (record->kind != Kind::kReply && (record->state == State::kQueued || record->id > last_id))
+      handle_stopping(now, *record);
+  }
+}
+
+// Messages wait for the peer to restart, like those that are sent after it has left.
+void MessageSender::handle_stopping(Instant now, Record& record) {
+  const Session* session = find(record.peer);
+  if (session && session->messages.is_peer_stopping && !record.is_transient())
+    return table_.set_state(record, State::kQueued);
+  handle_rejection(now, record, no_listener_error(destination_name(record), record.key()));
+}
+
+// --- Lost peers
+
+void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Error& reason) {
+  if (!session.id || find(*session.id) != &session) return;
+  if (session.has_streams()) {
+    for (const std::uint64_t id : session.messages.channels->abandon_unacked()) {
+      if (Record* unsent = find_sent(*session.id, id)) table_.set_state(*unsent, State::kQueued);
+    }
+  }
+  for (Record* record : table_.of_peer(*session.id)) {
+    // A restarted peer ignores what was addressed to its previous epoch.
+    const bool is_unsent =
+        record->state == State::kQueued || (loss == PeerLoss::kRestarted && record->is_early);
+    const bool may_wait = loss == PeerLoss::kRestarted ||
+                          (loss == PeerLoss::kTimedOut ? record->is_call()
+                                                       : session.messages.is_peer_stopping &&
+                                                             record->kind != Kind::kPublished);
+    if (is_unsent && record->kind != Kind::kReply && (may_wait || record->is_to_any())) {
+      reroute(*record);
+    } else {
+      fail(*record, reason);
+    }
+  }
+}
+
+void MessageSender::handle_master_change() {
+  const auto master = names_->resolve(kMasterAlias);
+  if (!master) return;  // the same hub may be reelected
+  for (const Id& peer : table_.peers()) {
+    if (peer == *master) continue;
+    for (Record* record : table_.of_peer(peer)) {
+      if (record->peer_text != kMasterAlias) continue;
+      if (record->state == State::kQueued) {
+        reroute(*record);
+      } else if (record->is_call()) {
+        withdraw(*record);
+        fail(*record, {Errc::kNotMaster,
+                       "the Master changed; the previous one may have received the message",
+                       "resend it if duplicates are acceptable"});
+      }
+    }
+  }
+}
+
+// --- Cancellation and timeouts
+
+void MessageSender::cancel(std::uint64_t call, const std::optional<Error>& reason) {
+  for (Record* record : table_.of_call(call)) {
+    withdraw(*record);
+    reason ? fail(*record, *reason) : erase(*record);
+  }
+}
+
+// Asks the receiver to drop the record if no application has taken it yet.
+void MessageSender::withdraw(const Record& record) {
+  if (record.state != State::kSent) return;
+  if (record.peer == self_.id) return receiver_.handle_cancel(self_.id, record.id);
+  const wire::Cancel cancel{record.id};
+  if (Session* session = find(record.peer))
+    sessions_.send_control(*session, cancel.kControlType, wire::to_bytes(cancel));
+}
+
+void MessageSender::handle_timeout(Instant now) {
+  if (check_at_ && *check_at_ <= now) {
+    check_at_.reset();
+    resume(now);
+    for (auto it = subscribers_.begin(); it != subscribers_.end();)
+      it = check_subscriber(now, it->first, it->second) ? std::next(it) : subscribers_.erase(it);
+    if (table_.has_unrouted() || !subscribers_.empty()) check_later(now);
+  }
+  while (const auto id = timers_.take_expired(now)) handle_timer(now, *table_.find(*id));
+}
+
+void MessageSender::handle_timer(Instant now, Record& record) {
+  if (!record.is_call() || record.deadline <= now) {
+    if (record.peer == self_.id) withdraw(record);  // other receivers know the deadline
+    return fail(record, timeout_error(record));
+  }
+  if (record.state == State::kSent) return timers_.set(record.id, record.deadline);
+  record.needs_ready_peer = record.state == State::kQueued;
+  reroute(record);
+}
+
+Error MessageSender::timeout_error(const Record& record) const {
+  if (record.rejection) return *record.rejection;
+  const std::string name = destination_name(record);
+  if (record.state == State::kUnrouted) {
+    if (record.is_to_any() || record.is_to_subscribers())
+      return unknown_listeners_error(record.channel);
+    if (const auto peer = names_->resolve(name); !peer) return peer.error();
+    if (!record.is_call()) return {Errc::kUnreachable, "no path to " + name, ""};
+  }
+  const Session* session = find(record.peer);
+  if (record.peer != self_.id && (!session || !session->has_key_pair)) {
+    return {Errc::kTimeout, name + " did not respond in time",
+            "for details, run: ginnel why " + name};
+  }
+  if (record.kind == Kind::kRequest) return {Errc::kTimeout, name + " did not reply in time", ""};
+  return {Errc::kTimeout, "no program on " + name + " consumed the message in time",
+          "on that node, run: ginnel sub " + record.channel};
+}
+
+// --- Reports
+
+void MessageSender::fail(Record& record, const Error& reason) {
+  fail(record, reason, record.state == State::kSent ? Fate::kUnknown : Fate::kNotHandled);
+}
+
+void MessageSender::fail(Record& record, const Error& reason, Fate fate) {
+  if (record.kind == Kind::kAcked) {
+    emit(AckCompleted{record.call, record.peer, record.peer_text, reason});
+  } else if (record.kind == Kind::kRequest) {
+    emit(RequestCompleted{record.call, record.peer, record.peer_text, Fail(reason)});
+  } else if (record.kind != Kind::kReply && !record.is_reported) {
+    report(record, reason, fate);
+  }
+  erase(record);
+}
+
+void MessageSender::report(const Outgoing& batch, const Error& reason, Fate fate) {
+  const Id peer = batch.peer.is_nil() && !batch.is_to_subscribers()
+                      ? names_->resolve(batch.peer_text).value_or(Id())
+                      : batch.peer;
+  const bool may_arrive = fate == Fate::kUnknown;
+  const std::size_t count = wire::count_messages(*batch.payload);
+  Losses& losses = sessions_.losses_of(peer);
+  (may_arrive ? losses.messages_unknown : losses.messages_not_sent) += count;
+  emit(Undelivered{peer, batch.peer_text, batch.channel, batch.payload, may_arrive, reason,
+                   batch.call, count});
+}
+
+void MessageSender::erase(Record& record) {
+  should_resume_ |= record.state == State::kQueued;  // the next record may fit
+  timers_.stop(record.id);
+  table_.erase(record);
+}
+
+}  // namespace ginnel::node

@@ -1,0 +1,109 @@
+// The outgoing records whose outcome is not known yet. Each is in one of these states:
+//
+//   kUnrouted --> kQueued --> kSent     and kDetached between attempts
+//
+// IDs increase, so they also give the order within each queue. Only the head of a queue is retried,
+// so a long backlog costs no time.
+#pragma once
+#include "node/messaging/message_receiver.h"
+
+namespace ginnel::node {
+
+// The peer name that selects any one responder or subscriber.
+inline constexpr std::string_view kAnyAlias = "@any";
+
+enum class WhenUnserved : std::uint8_t { kFail, kWait };
+
+// What an application asks to send.
+struct Outgoing {
+  enum class Kind : std::uint8_t { kBatch, kPublished, kAcked, kRequest, kReply };
+  Kind kind = Kind::kBatch;
+  std::uint64_t call = 0;  // tags the resulting events
+  std::string peer_text;   // empty for kPublished
+  std::string channel;
+  Payload payload;        // a batch, the data of a call, or an encoded reply
+  Instant deadline = {};  // of a call
+  WhenUnserved unserved = WhenUnserved::kFail;
+  std::string durable_id = {};
+  std::uint64_t reply_to = 0;
+  Id peer = {};  // of a reply, or else of the latest attempt
+
+  static Outgoing reply(const IncomingRecord& request, Payload encoded, std::uint64_t call = 0);
+  bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }
+  bool is_to_any() const { return is_call() && peer_text == kAnyAlias; }
+  bool is_to_subscribers() const { return kind == Kind::kPublished && peer_text.empty(); }
+  // See wire::RecordHeader.
+  bool is_transient() const {
+    return kind == Kind::kPublished || kind == Kind::kRequest || is_to_any();
+  }
+  KcpStreamKey key() const;
+};
+
+struct OutgoingRecord : Outgoing {
+  enum class State : std::uint8_t {
+    kDetached,
+    kUnrouted,  // its destination is not known
+    kQueued,    // waits for a session or for space in its KCP stream
+    kSent,      // waits for a receipt or a reply
+  };
+  std::uint64_t id = 0;
+  State state = State::kDetached;
+  // Shared by the copies of a published batch. Releasing the last one causes BatchSettled.
+  std::shared_ptr<void> settlement = {};
+  bool is_early = false;     // sent before the peer's epoch was confirmed
+  bool is_reported = false;  // as undelivered; see MessageSender::cut_off()
+
+  // For calls.
+  Instant retry_until = {};
+  Nanoseconds backoff = 20ms;
+  bool needs_ready_peer = false;
+  std::set<Id> rejected_by = {};        // since the last backoff
+  std::optional<Error> rejection = {};  // the result if the call times out now
+};
+
+class RecordTable {
+ public:
+  using Ids = std::set<std::uint64_t>;
+  using State = OutgoingRecord::State;
+  struct FlowRecords {
+    Ids queued, sent;
+  };
+  struct PeerRecords {
+    std::map<KcpStreamKey, FlowRecords> flows;  // none is empty
+    Ids heads;                                  // the first queued record of each flow
+    std::size_t replies = 0;
+  };
+
+  // References to a record stay valid until it is erased.
+  OutgoingRecord& add(OutgoingRecord record);
+  void erase(OutgoingRecord& record);
+  // kQueued and kSent use `record.peer`, which must not change in those states.
+  void set_state(OutgoingRecord& record, State state);
+
+  OutgoingRecord* find(std::uint64_t id);
+  const PeerRecords* find_peer(const Id& peer) const;
+  FlowRecords* find_flow(const Id& peer, const KcpStreamKey& key);
+  // Returns the first unrouted record with this peer name and channel.
+  OutgoingRecord* first_unrouted(const std::string& peer_text, const KcpStreamKey& key);
+
+  // These return snapshots, so the caller may change or erase the record at hand.
+  std::vector<OutgoingRecord*> unrouted_heads();
+  std::vector<OutgoingRecord*> of_peer(const Id& peer);
+  std::vector<OutgoingRecord*> of_flow(const FlowRecords& flow);
+  std::vector<OutgoingRecord*> of_call(std::uint64_t call);
+
+  std::vector<Id> peers() const;
+  bool has_unrouted() const { return !unrouted_.empty(); }
+  const std::map<std::uint64_t, OutgoingRecord>& all() const { return records_; }
+
+ private:
+  void link(const OutgoingRecord& record, State state);
+  void unlink(const OutgoingRecord& record, State state);
+
+  std::map<std::uint64_t, OutgoingRecord> records_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> by_call_;  // call, ID
+  std::map<std::pair<std::string, KcpStreamKey>, Ids> unrouted_;
+  std::map<Id, PeerRecords> peers_;
+};
+
+}  // namespace ginnel::node

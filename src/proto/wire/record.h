@@ -1,0 +1,86 @@
+// A record is the unit that a receiver confirms: a batch of messages, or one *call*, which is an
+// acknowledged message or a request. Records and replies are the messages of a KCP stream
+// (kcp_stream.h).
+//
+//   batch   0  flags u8    1  {length u32le, data}…
+//   call    0  flags u8    1  deadline u32le    5  durable id text8    …  data
+//   reply   0  code u8     1  data; after kFailed: application code u32le, text
+//
+// A batch passes between threads, processes and nodes as one buffer, so the cost of each step is
+// shared by its messages.
+#pragma once
+#include "base/reader.h"
+#include "proto/wire/kcp_stream.h"
+
+namespace ginnel::wire {
+
+inline constexpr std::size_t kLengthPrefixBytes = 4;
+// Only a batch with a single message may be larger.
+inline constexpr std::size_t kBatchBytesMax = std::size_t{32} << 10;
+inline constexpr std::size_t kDurableIdBytesMax = 64;
+inline constexpr std::size_t kErrorTextBytesMax = 1024;
+// Charged against each limit in addition to the size of a record.
+inline constexpr std::size_t kRecordOverheadBytes = 512;
+
+struct RecordHeader {
+  static constexpr std::size_t kBytesMax = 6 + kDurableIdBytesMax;
+
+  bool is_transient = false;  // rejected, rather than held, if there is no subscriber
+  std::optional<std::uint32_t> deadline_ms;  // set for a call; on the clock of KCP's timestamps
+  std::string_view durable_id;
+};
+void encode(const RecordHeader& header, Writer& w);
+
+struct Record {
+  RecordHeader header;
+  ConstBytes payload;
+};
+// Errors: kBadField (unknown flags, invalid batch), kTooShort, kTooLong.
+Result<Record, Drop> parse_record(ConstBytes body);
+
+// --- Batches
+
+inline void append_message(ByteVector& batch, ConstBytes data) {
+  std::array<std::byte, kLengthPrefixBytes> length;
+  Writer(length).u32le(static_cast<std::uint32_t>(data.size()));
+  batch.insert(batch.end(), length.begin(), length.end());
+  batch.insert(batch.end(), data.begin(), data.end());
+}
+
+// Removes the first message. Returns nullopt, leaving `batch` unchanged, if there is no valid one.
+inline std::optional<ConstBytes> pop_message(ConstBytes& batch) {
+  Reader r(batch);
+  const ConstBytes data = r.take(r.u32le());
+  if (!r.ok() || data.size() > kMessageBytesMax) return std::nullopt;
+  batch = r.rest();
+  return data;
+}
+
+inline ConstBytes first_message(ConstBytes batch) {
+  return pop_message(batch).value_or(ConstBytes());
+}
+// Returns what follows the first `count` messages.
+ConstBytes skip_messages(ConstBytes batch, std::uint64_t count);
+std::size_t count_messages(ConstBytes batch);
+bool is_valid_batch(ConstBytes batch);
+
+// --- Replies
+
+enum class ReplyCode : std::uint8_t {
+  kOk = 0,
+  kFailed = 1,
+  kDenied = 2,
+  kNotServed = 3,   // not handled
+  kOverloaded = 4,  // not handled
+};
+
+struct Reply {
+  ReplyCode code = ReplyCode::kOk;
+  ConstBytes data = {};  // after kFailed, a text, which is cut to kErrorTextBytesMax
+  std::uint32_t application_code = 0;
+};
+ByteVector encode_reply(const Reply& reply);
+// Anything invalid counts as kFailed.
+Reply parse_reply(ConstBytes body);
+
+}  // namespace ginnel::wire
