@@ -28,7 +28,7 @@ static void handle_request(void* user, const ginnel_message* message, ginnel_req
   snprintf(text, sizeof text, "%.*s", (int)message->data_size, (const char*)message->data);
   for (sum = strtol(cursor, &end, 10); end != cursor; sum += strtol(cursor, &end, 10)) cursor = end;
   if (*end) {
-    ginnel_reject(request, GINNEL_E_REPLY_FAILED, NULL);
+    ginnel_fail(request, 1, "expected integers", NULL);
   } else {
     snprintf(text, sizeof text, "%ld", sum);
     ginnel_reply(request, text, strlen(text), NULL);

@@ -16,7 +16,7 @@ void handle_request(const ginnel::Request& request) {
   std::istringstream numbers(request.text());
   long sum = 0;
   for (long number = 0; numbers >> number;) sum += number;
-  if (!numbers.eof()) return (void)request.fail();  // the client gets kReplyFailed
+  if (!numbers.eof()) return (void)request.fail(1, "expected integers");
   (void)request.reply(std::to_string(sum));
 }
 

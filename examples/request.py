@@ -13,7 +13,7 @@ def add(request):
     try:
         return str(sum(int(number) for number in request.text.split()))
     except ValueError:
-        request.fail()
+        raise ginnel.ApplicationError(1, "expected integers") from None
 
 
 def main(name, peer=None, *numbers):

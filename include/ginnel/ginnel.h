@@ -26,6 +26,7 @@
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/id.h>
+#include <ginnel/inbox.h>
 #include <ginnel/lock.h>
 #include <ginnel/message.h>
 #include <ginnel/node.h>

@@ -126,9 +126,11 @@ typedef struct ginnel_error {
   char name[32];  /**< For example "E_HUB_UNREACHABLE". */
   char text[512]; /**< What failed, and why; truncated to fit. */
   char hint[256]; /**< Suggested fix; may be empty. */
+  /** With GINNEL_E_REPLY_FAILED, the code that the responder passed to ginnel_fail, or else 0. */
+  uint32_t application_code;
 } ginnel_error;
 /** Initializer for a ginnel_error. */
-#define GINNEL_ERROR_INIT {sizeof(ginnel_error), 0, {0}, {0}, {0}}
+#define GINNEL_ERROR_INIT {sizeof(ginnel_error), 0, {0}, {0}, {0}, 0}
 
 /** Returns the name of a code as a static string, such as "E_USAGE". Returns "OK" for 0 and
  * "E_INTERNAL" for unknown codes. */
@@ -193,14 +195,17 @@ GINNEL_EXPORT ginnel_node* ginnel_attach(const char* dir, ginnel_error* error);
 /** Like ginnel_attach, with a choice of ginnel_loop. */
 GINNEL_EXPORT ginnel_node* ginnel_attach_loop(const char* dir, int loop, ginnel_error* error);
 /** Waits until the callbacks have processed all received messages. Returns 0 on timeout or inside a
- * callback. Closing does this too and logs the number of unhandled messages, but it does not notify
- * inboxes, whose remaining batches can still be taken. */
+ * callback. Closing does this too. */
 GINNEL_EXPORT int ginnel_drain(ginnel_node* node, int64_t timeout_ms);
 /** Closes the node without freeing it, so other threads may still be using it. Waits up to
- * `linger_ms` for queued messages, and stores the number of undelivered ones in `*undelivered`
- * unless that is NULL. Fails with GINNEL_E_USAGE inside a callback. */
+ * `linger_ms` for sent messages to be handled, for received ones and for unanswered requests.
+ * Stores the number of undelivered messages in `*undelivered` unless that is NULL. Fails with
+ * GINNEL_E_USAGE inside a callback. */
 GINNEL_EXPORT int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
                                   ginnel_error* error);
+/** After ginnel_shutdown, returns the number of received messages that the program never saw. They
+ * go to the node's next subscriber or back to their senders. */
+GINNEL_EXPORT size_t ginnel_unhandled(const ginnel_node* node);
 /** Closes and frees the node. Waits up to ginnel_options.linger_ms for queued messages, and up to
  * 3 s to notify the other nodes. Other handles remain valid and must still be freed. Inside a
  * callback, returns immediately and closes in the background; no further callbacks run. */
@@ -252,13 +257,16 @@ GINNEL_EXPORT int ginnel_send(ginnel_node* node, const char* peer, const char* c
 GINNEL_EXPORT int ginnel_send_wait(ginnel_node* node, const char* peer, const char* channel,
                                    const void* data, size_t size, int64_t timeout_ms,
                                    ginnel_error* error);
-/** Like ginnel_send_wait, or ginnel_send if the timeout is 0, to all current subscribers. */
+/** Like ginnel_send_wait, or ginnel_send if the timeout is 0, to all current subscribers.
+ * ginnel_on_undelivered and ginnel_flush report GINNEL_E_NO_SUBSCRIBER if there are none, and
+ * GINNEL_E_HUB_UNREACHABLE if the node cannot learn them within network.retain. */
 GINNEL_EXPORT int ginnel_publish(ginnel_node* node, const char* channel, const void* data,
                                  size_t size, int64_t timeout_ms, ginnel_error* error);
-/** Waits until the destination nodes have received everything queued so far. Returns
+/** Waits until the receiving applications have handled everything queued so far. Returns
  * GINNEL_E_TIMEOUT, or the error of a message that has failed since the previous flush. */
 GINNEL_EXPORT int ginnel_flush(ginnel_node* node, int64_t timeout_ms, ginnel_error* error);
-/** Calls `callback` synchronously with the Id of each live node that subscribes to `channel`. */
+/** Calls `callback` synchronously with the Id of each live node that subscribes to `channel`.
+ * Blocks for up to 10 s while they are unknown, then fails with GINNEL_E_HUB_UNREACHABLE. */
 GINNEL_EXPORT int ginnel_subscribers(ginnel_node* node, const char* channel,
                                      ginnel_text_fn callback, void* user, ginnel_error* error);
 /** Like ginnel_subscribers, for the nodes that respond to requests. */
@@ -280,7 +288,7 @@ typedef struct ginnel_failed {
 typedef void (*ginnel_acked_fn)(void* user, const ginnel_failed* failed, size_t count);
 /** Sends a message to one or more peers with application-level acknowledgment. `done` is called
  * once, no later than the timeout. If `done` is NULL, blocks and returns the error of the first
- * peer that failed. */
+ * peer that failed. The peer GINNEL_ANY selects one subscriber. */
 GINNEL_EXPORT int ginnel_send_acked(ginnel_node* node, const char* const* peers, size_t peer_count,
                                     const char* channel, const void* data, size_t size,
                                     int64_t timeout_ms, ginnel_acked_fn done, void* user,
@@ -298,18 +306,37 @@ typedef struct ginnel_message {
   const char* channel;   /**< Channel name. */
   const void* data;      /**< Payload. */
   size_t data_size;      /**< Size of `data` in bytes. */
+  const char* id;        /**< The same in every redelivery of a durable message; otherwise empty. */
 } ginnel_message;
 /** Handler for ginnel_on_message(). */
 typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
-/** Calls `handler` for each message on this channel, until ginnel_unsubscribe. */
+/** Calls `handler` for each message on this channel, until ginnel_unsubscribe. A `channel` that
+ * ends in `*` matches all channels with that prefix. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
                                                      ginnel_message_fn handler, void* user,
                                                      ginnel_error* error);
 
-/** A subscription whose messages the application takes in batches and may process later, on any
- * thread. Free it with ginnel_inbox_free(). */
+/** A message that is still being processed. Free it with ginnel_delivery_free(). It may be used
+ * by any one thread at a time, and may outlive the node. */
+typedef struct ginnel_delivery ginnel_delivery;
+/** Postpones the acknowledgment of `message`, which must be the very pointer that the running
+ * ginnel_on_message handler received. Meanwhile the message occupies its sender's window, and
+ * closing waits for it. Its contents are still only valid until the handler returns. */
+GINNEL_EXPORT ginnel_delivery* ginnel_defer(const ginnel_message* message);
+/** Acknowledges a deferred message. */
+GINNEL_EXPORT void ginnel_delivery_complete(ginnel_delivery* delivery);
+/** Returns a deferred message unprocessed. To leave it for the next subscriber, unsubscribe first
+ * and decline that sender's later messages too. Otherwise its sender gets an error. */
+GINNEL_EXPORT void ginnel_delivery_decline(ginnel_delivery* delivery);
+/** Frees a delivery. Unless it was completed or declined, the message counts as seen, and an
+ * acknowledged send fails with GINNEL_E_REPLY_FAILED. */
+GINNEL_EXPORT void ginnel_delivery_free(ginnel_delivery* delivery);
+
+/** A subscription from which any one thread at a time takes messages or requests when it is ready
+ * for them. Senders take turns, and expired calls are skipped. Closing the node waits for it to be
+ * read, so stop it first if it will not be. Free it with ginnel_inbox_free(). */
 typedef struct ginnel_inbox ginnel_inbox;
-/** Consecutive messages from one sender. A message from ginnel_send_acked has a batch to itself. */
+/** Consecutive messages of one sender and channel. An acknowledged message has its own batch. */
 typedef struct ginnel_batch {
   size_t size;           /**< Size of this struct. */
   const char* from;      /**< The sender's Id. */
@@ -318,32 +345,42 @@ typedef struct ginnel_batch {
   size_t data_size;      /**< Size of `data` in bytes. */
   const uint32_t* ends;  /**< The offset in `data` at which each payload ends. */
   size_t count;          /**< Number of messages; at least 1. */
+  const char* channel;   /**< Channel name. */
+  const char* id;        /**< See ginnel_message.id. */
 } ginnel_batch;
-/** Signals new messages. Return nonzero to be called again after other pending callbacks. */
+/** Signals the first arrival, and then the first one after each take that returned NULL.
+ * Return nonzero to be called again after other pending callbacks. */
 typedef int (*ginnel_inbox_fn)(void* user);
-/** Subscribes to `channel`. A message occupies the channel's receive window, and is not
- * acknowledged, until its batch is freed. */
+/** Subscribes to messages on a channel or prefix. */
 GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* channel,
                                               ginnel_inbox_fn ready, void* user,
                                               ginnel_error* error);
-/** Returns the oldest batch, or NULL if there is none. Never blocks. */
-GINNEL_EXPORT ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
-/** Acknowledges and frees a batch. If `failed` is nonzero, an acknowledged send fails with
- * GINNEL_E_REPLY_FAILED instead. */
-GINNEL_EXPORT void ginnel_batch_free(ginnel_batch* batch, int failed);
+/** Returns a batch that is valid until the next call, or NULL if there is none or the previous one
+ * has not been settled. Never blocks. */
+GINNEL_EXPORT const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
+/** Confirms the first `seen` messages of the current batch to their sender, and puts the others
+ * back. If `failed` is nonzero, an acknowledged send fails with GINNEL_E_REPLY_FAILED. Settle every
+ * few milliseconds, so that other senders get their turn. */
+GINNEL_EXPORT void ginnel_inbox_settle(ginnel_inbox* inbox, size_t seen, int failed);
+/** Like ginnel_inbox_open, for requests. */
+GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open_requests(ginnel_node* node, const char* channel,
+                                                       ginnel_inbox_fn ready, void* user,
+                                                       ginnel_error* error);
+/** Returns a request that the caller must free, or NULL. Never blocks. Once requests miss their
+ * deadlines, the number that are taken and unanswered is limited for a while. */
+GINNEL_EXPORT ginnel_request* ginnel_inbox_take_request(ginnel_inbox* inbox);
 /** Like ginnel_missed, for an inbox. */
 GINNEL_EXPORT uint64_t ginnel_inbox_missed(const ginnel_inbox* inbox);
-/** Schedules a call of `ready`, even if there are no new messages. */
-GINNEL_EXPORT void ginnel_inbox_wake(ginnel_inbox* inbox);
-/** Like ginnel_unsubscribe, but the remaining batches can still be taken. */
+/** Like ginnel_unsubscribe, but the current batch can still be settled. Unseen messages then go to
+ * the next subscriber or back to their senders. */
 GINNEL_EXPORT void ginnel_inbox_stop(ginnel_inbox* inbox);
-/** Stops and frees an inbox. Batches that were not taken fail. */
+/** Stops and frees an inbox. An unsettled batch counts as seen and failed. */
 GINNEL_EXPORT void ginnel_inbox_free(ginnel_inbox* inbox);
 
 /** How far delivery of a message progressed. */
 typedef enum ginnel_outcome {
-  GINNEL_NOT_SENT = 0, /**< No part of the message left this node. */
-  GINNEL_UNKNOWN = 1   /**< Sent at least in part; may have arrived. */
+  GINNEL_NOT_SENT = 0, /**< No application has received the message, and none will. */
+  GINNEL_UNKNOWN = 1   /**< The message may have arrived, or may still arrive. */
 } ginnel_outcome;
 /** A message whose delivery was not confirmed. */
 typedef struct ginnel_undelivered {
@@ -379,7 +416,7 @@ GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription* subscription);
 /** @name Requests
  * @{ */
 
-/** Peer name that addresses one live responder of the request's channel, balancing the load. */
+/** Peer name that addresses one live responder or subscriber of the channel, balancing the load. */
 #define GINNEL_ANY "@any"
 /** Request flag: wait for a responder instead of failing with GINNEL_E_NOT_SERVED. */
 #define GINNEL_WAIT_FOR_RESPONDER 1
@@ -394,7 +431,9 @@ GINNEL_EXPORT int ginnel_send_request(ginnel_node* node, const char* peer, const
 /** The handler owns `request`. It may reply to it and free it at any time, from any thread. */
 typedef void (*ginnel_request_fn)(void* user, const ginnel_message* message,
                                   ginnel_request* request);
-/** Subscribes to requests on this channel. Only the first registered handler receives them. */
+/** Subscribes to requests on a channel or prefix. Only the handler with the longest match receives
+ * them, and the first among equals. Under overload, requests that are unlikely to finish in time
+ * fail with GINNEL_E_REFUSED without being run. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_request(ginnel_node* node, const char* channel,
                                                      ginnel_request_fn handler, void* user,
                                                      ginnel_error* error);
@@ -402,9 +441,17 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_request(ginnel_node* node, const ch
  * pending. */
 GINNEL_EXPORT int ginnel_reply(ginnel_request* request, const void* data, size_t size,
                                ginnel_error* error);
-/** Fails a request. The requester receives `code` if it is GINNEL_E_DENIED or GINNEL_E_NOT_SERVED,
- * and GINNEL_E_REPLY_FAILED otherwise. */
+/** Fails a request. The requester receives `code` if it is GINNEL_E_DENIED, GINNEL_E_NOT_SERVED or
+ * GINNEL_E_REFUSED (overloaded), and GINNEL_E_REPLY_FAILED otherwise. */
 GINNEL_EXPORT int ginnel_reject(ginnel_request* request, int code, ginnel_error* error);
+/** Fails a request with GINNEL_E_REPLY_FAILED. The requester receives `application_code` and
+ * `text`, without control characters, in its ginnel_error. */
+GINNEL_EXPORT int ginnel_fail(ginnel_request* request, uint32_t application_code, const char* text,
+                              ginnel_error* error);
+/** Returns the contents of a request, which are valid until it is freed. */
+GINNEL_EXPORT const ginnel_message* ginnel_request_message(const ginnel_request* request);
+/** Returns the time left to reply before the requester's timeout, or 0. */
+GINNEL_EXPORT int64_t ginnel_request_remaining_ms(const ginnel_request* request);
 /** Frees a request. If it is still pending, it fails with GINNEL_E_REPLY_FAILED. */
 GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
 

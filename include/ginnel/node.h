@@ -35,6 +35,7 @@
 #include <ginnel/export.h>
 #include <ginnel/future.h>
 #include <ginnel/id.h>
+#include <ginnel/inbox.h>
 #include <ginnel/lock.h>
 #include <ginnel/log.h>
 #include <ginnel/message.h>
@@ -347,6 +348,11 @@ class GINNEL_EXPORT Node {
   /// A `channel` that ends in `*`, such as `tele.*`, matches all channels with that prefix. Senders
   /// take turns. Messages that a canceled subscription has not handled go to the next one.
   Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler);
+  /// Like on_message() or on_request(), but the application takes what has arrived from an Inbox.
+  ///
+  /// Errors: kUsage (invalid channel or empty function), kLimit, kClosed.
+  Result<std::unique_ptr<Inbox>, Error> open_inbox(Inbox::Kind kind, std::string_view channel,
+                                                   Inbox::ReadyFn ready);
   /// Subscribes to requests on a channel or prefix. Of this program's handlers, only the one with
   /// the longest match receives them, and the first among equals.
   ///

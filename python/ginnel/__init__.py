@@ -13,6 +13,7 @@ These conventions apply throughout:
 
 - A `peer` is a node name, an Id string, or `"@master"` for the current Master. A `channel` is a name of
   1 to 64 bytes. `data` is a bytes-like object, or a string that is encoded as UTF-8.
+- To subscribe to the messages or requests of all channels with a prefix, end it in `*`, as in `"tele.*"`.
 - Durations are in seconds, and timestamps are seconds since the Unix epoch.
 - Failures raise `GinnelError`. "Fails with `Code.TIMEOUT`" refers to its `code` attribute.
 - Nodes are thread-safe. Handlers run serially on the node's handler thread, in order within each
@@ -23,7 +24,7 @@ These conventions apply throughout:
   whenever `Node.fileno()` is readable.
 - After `os.fork()`, calls in the child fail with `Code.CLOSED`. The parent is unaffected.
 """
-from ._call import Code, GinnelError
+from ._call import ApplicationError, Code, GinnelError
 from ._lock import Lock
 from ._memberlist import Delegate, GossipMember, Memberlist
 from ._message import Message, Request, Subscription
@@ -35,4 +36,4 @@ from ._types import Attempt, Failed, Hub, Losses, Master, Member, Peer, Undelive
 # The API reference follows this order.
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "Metadata", "Value", "Peer",
            "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered", "GinnelError", "Code",
-           "Memberlist", "Delegate", "GossipMember", "token_from_env", "version"]
+           "ApplicationError", "Memberlist", "Delegate", "GossipMember", "token_from_env", "version"]

@@ -7,11 +7,13 @@ import contextlib
 import inspect
 import itertools
 import threading
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Hashable
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Hashable, MutableSet
 from typing import Any, Generic
 
-from ._call import Code, GinnelError, Handler, T
-from ._message import Inbox, Message, Request, Subscription
+from ._call import ApplicationError, CFunction, Code, GinnelError, Handler, T
+from ._message import TURN_SECONDS, Inbox, Message, Request, Subscription
+from ._native import lib
 from ._node import Node
 
 # Events that a Receiver holds, which covers a full key-value store twice. Further ones count as missed.
@@ -99,8 +101,7 @@ class Receiver(Generic[T]):
 
     _subscription: Subscription
 
-    def __init__(self, registry: set[Receiver[Any]]) -> None:
-        self._registry = registry
+    def __init__(self) -> None:
         self._changed = asyncio.Event()
         self._canceled = False
         self._in_with_block = False
@@ -114,16 +115,11 @@ class Receiver(Generic[T]):
 
     def cancel(self) -> None:
         """Unsubscribes, and cancels running handlers other than the calling one."""
-        for task in self._stop():
-            task.cancel()
-        self._registry.discard(self)
-
-    def _stop(self) -> set[asyncio.Task[None]]:
-        """Unsubscribes, and returns the running handlers other than the calling one."""
         self._canceled = True
         self._subscription.cancel()
         self._changed.set()
-        return self._tasks - {asyncio.current_task()}
+        for task in self._tasks - {asyncio.current_task()}:
+            task.cancel()
 
     def __enter__(self) -> Receiver[T]:
         self._in_with_block = True
@@ -133,12 +129,15 @@ class Receiver(Generic[T]):
         self.cancel()
 
     def __aiter__(self) -> AsyncIterator[T]:
-        if self._in_with_block:
-            return self
         return _Iteration(self)
 
     async def __anext__(self) -> T:
         raise NotImplementedError
+
+    def _end_iteration(self) -> None:
+        """An unread subscription would block its senders."""
+        if not self._canceled and not self._in_with_block:
+            self.cancel()
 
     async def _wait(self) -> None:
         self._changed.clear()
@@ -155,14 +154,14 @@ class Receiver(Generic[T]):
         async def accept() -> None:
             async for item in self:
                 self._spawn(handle(item))
-                del item  # an abandoned request or stream ends with its last reference
+                del item  # an abandoned stream ends with its last reference
 
         self._spawn(accept())
         return self
 
 
 class _Iteration(AsyncIterator[T]):
-    """Cancels a receiver when its `async for` loop is left, since an unread subscription would block its senders.
+    """Notifies a receiver when its `async for` loop is left.
 
     An asynchronous generator would be finalized only later, possibly after the next subscription has started.
     """
@@ -175,16 +174,16 @@ class _Iteration(AsyncIterator[T]):
 
     def __del__(self) -> None:
         with contextlib.suppress(RuntimeError):  # no loop is running
-            if not self._receiver._canceled and asyncio.get_running_loop() is self._loop:
-                self._receiver.cancel()
+            if asyncio.get_running_loop() is self._loop:
+                self._receiver._end_iteration()
 
 
 class EventReceiver(Receiver[T]):
     """Queues the events of a subscription. An event replaces a queued one with the same `key`."""
 
-    def __init__(self, registry: set[Receiver[Any]], subscribe: Callable[[Handler[Any]], Subscription],
+    def __init__(self, registry: MutableSet[Receiver[Any]], subscribe: Callable[[Handler[Any]], Subscription],
                  key: Callable[[T], Hashable] | None = None, convert: Callable[[Any], T] = lambda event: event) -> None:
-        super().__init__(registry)
+        super().__init__()
         self._key, self._convert, self._numbers = key, convert, itertools.count()
         self._events: collections.OrderedDict[Hashable, T] = collections.OrderedDict()
         self._subscription = subscribe(threadsafe(self._add))
@@ -211,82 +210,142 @@ class EventReceiver(Receiver[T]):
         return self._events.popitem(last=False)[1]
 
 
-class RequestReceiver(EventReceiver[Request]):
-    """Declines the requests that the application never saw, so that requesters can try another responder."""
+class InboxReceiver(Receiver[T]):
+    """Takes an item from the library only when the application is about to see it."""
 
-    def _add(self, event: Request) -> None:
-        if self._canceled:
-            self._decline(event)
-        else:
-            super()._add(event)
+    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, open_inbox: CFunction, channel: str) -> None:
+        super().__init__()
+        self._reader: asyncio.Task[Any] | None = None
+        wake = threadsafe(self._changed.set)
 
-    def _stop(self) -> set[asyncio.Task[None]]:
-        running = super()._stop()
-        while self._events:
-            self._decline(self._events.popitem()[1])
-        return running
+        def ready() -> bool:
+            wake()
+            return False
 
-    @staticmethod
-    def _decline(request: Request) -> None:
-        with contextlib.suppress(GinnelError):  # the node has been closed
-            request.fail(Code.NOT_SERVED)
-
-
-class MessageReceiver(Receiver[Message]):
-    """Leaves messages in the library until they are read, so that a slow task slows the senders."""
-
-    def __init__(self, registry: set[Receiver[Any]], node: Node, channel: str) -> None:
-        super().__init__(registry)
-        self._is_waiting = False
-        self._wake = threadsafe(self._changed.set)
-        self._subscription = self._inbox = Inbox(node, channel, self._on_ready)
+        self._subscription = self._inbox = Inbox(node, open_inbox, channel, ready)
         registry.add(self)
 
-    def _is_busy(self) -> bool:
-        """Whether a handler other than the calling one has messages to process."""
-        return bool(self._tasks - {asyncio.current_task()}) and (not self._is_waiting or self._changed.is_set())
+    def prepare_close(self) -> None:
+        """Keeps the subscription only if a task other than the closing one will go on reading it."""
+        if any(task and not task.done() for task in {self._reader, *self._tasks} - {asyncio.current_task()}):
+            self._inbox.is_read_during_close = True
+        else:
+            self.abandon()
 
-    def _on_ready(self) -> bool:
-        self._wake()
-        return False
+    def abandon(self) -> None:
+        """Like cancel(), without waiting for the current message to be processed."""
+        self.cancel()
+        self._inbox.fail()
+
+    def _end_iteration(self) -> None:
+        self._reader = None
+        super()._end_iteration()
+
+    def _spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        self._inbox.owner = self  # a handler stays subscribed even if the application drops its receiver
+        super()._spawn(coroutine)
+
+    def __del__(self) -> None:
+        if hasattr(self, "_inbox"):  # subscribing may have failed
+            self._inbox.abandon()
+
+
+class RequestReceiver(InboxReceiver[Request]):
+    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str) -> None:
+        super().__init__(registry, node, lib.ginnel_inbox_open_requests, channel)
+        self._running: dict[object, Request] = {}  # by task
+
+    def prepare_close(self) -> None:
+        super().prepare_close()
+        if request := self._running.get(asyncio.current_task()):  # closing cannot wait for the handler that calls it
+            request._fail_if_pending()
+            self._tasks -= {asyncio.current_task()}
+
+    async def __anext__(self) -> Request:
+        self._reader = asyncio.current_task()
+        await asyncio.sleep(0)  # a busy channel must not starve other tasks
+        while not self._canceled:
+            if request := self._inbox.take_request():
+                return request
+            await self._wait()
+        raise StopAsyncIteration
+
+    async def run(self, respond: Callable[[Request], Awaitable[None]]) -> None:
+        """Handles one request, and starts a task for the next. Thus no request waits for its task to start."""
+        if not (request := await anext(self, None)):
+            return
+        self._spawn(self.run(respond))
+        task, timeout = asyncio.current_task(), asyncio.timeout(None)
+        self._running[task] = request
+
+        def expire(request: Request) -> None:
+            if not request._is_answered:  # a handler may go on working after its reply
+                timeout.reschedule(0)
+
+        timer = asyncio.get_running_loop().call_later(request.remaining(), expire, request)
+        try:
+            async with timeout:
+                await respond(request)
+        except ApplicationError as error:
+            request._fail_if_pending(error)
+        except BaseException as error:
+            request._fail_if_pending()
+            if not isinstance(error, Exception):
+                raise
+            if not (timeout.expired() and isinstance(error, TimeoutError)):
+                report(error)
+        finally:
+            timer.cancel()
+            del self._running[task]
+
+
+class MessageReceiver(InboxReceiver[Message]):
+    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str) -> None:
+        super().__init__(registry, node, lib.ginnel_inbox_open, channel)
+        self._is_iterating = False  # if so, the loop settles the current message
+        self._turn_end = 0.0
 
     def cancel(self) -> None:
         super().cancel()
-        if not self._tasks:
-            self._inbox.failed = True
-            self._inbox.settle()
+        if not self._is_iterating:
+            self._inbox.fail()
 
     def __exit__(self, exc_type: object, *_: object) -> None:
-        if exc_type is None and not self._tasks:
+        if exc_type is None and not self._is_iterating:
             self._inbox.settle()
         self.cancel()
 
+    def __aiter__(self) -> AsyncIterator[Message]:
+        self._is_iterating = True
+        return super().__aiter__()
+
+    def _end_iteration(self) -> None:
+        self._is_iterating = False
+        self._inbox.fail()  # an iterator cannot distinguish `break` from an exception
+        super()._end_iteration()
+
     async def __anext__(self) -> Message:
-        while not self._canceled:
+        if not self._canceled and time.monotonic() < self._turn_end:
             for message in self._inbox.messages:
                 return message
-            self._inbox.settle()
-            await asyncio.sleep(0)  # a busy channel must not starve other tasks
-            while not self._canceled and not self._inbox.advance():
-                self._is_waiting = True
-                await self._wait()
-                self._is_waiting = False
+        self._inbox.settle()
+        self._reader = asyncio.current_task()
+        await asyncio.sleep(0)  # a busy channel must not starve other tasks
+        while not self._canceled:
+            if self._inbox.take_batch():
+                self._turn_end = time.monotonic() + TURN_SECONDS
+                return next(self._inbox.messages)
+            await self._wait()
         raise StopAsyncIteration
 
     async def run(self, handler: Handler[Message]) -> None:
         """Calls `handler` for one message at a time."""
-        try:
-            async for message in self:
-                try:
-                    if (result := handler(message)) is not None:
-                        await resolve(result)
-                except (Exception, asyncio.CancelledError) as error:
-                    if is_own_cancellation(error):
-                        raise
-                    self._inbox.failed = True
-                    report(error)
-        except BaseException:
-            self._inbox.failed = True
-            raise
-        finally:
-            self._inbox.settle()
+        async for message in self:
+            try:
+                if (result := handler(message)) is not None:
+                    await resolve(result)
+            except (Exception, asyncio.CancelledError) as error:
+                if is_own_cancellation(error):
+                    raise
+                self._inbox.fail()
+                report(error)

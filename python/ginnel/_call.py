@@ -91,11 +91,13 @@ class GinnelError(Exception):
     - `name`: the name of the code, such as `"E_TIMEOUT"`.
     - `text`: what failed, and why.
     - `hint`: a suggested fix; may be empty.
+    - `application_code`: with `Code.REPLY_FAILED`, the code of the responder's `ApplicationError`, or else 0.
     """
 
-    def __init__(self, code: Code, name: str, text: str, hint: str) -> None:
+    def __init__(self, code: Code, name: str, text: str, hint: str, application_code: int = 0) -> None:
         super().__init__(f"{text} [{name}]" + (f"\n  {hint}" if hint else ""))
         self.code, self.name, self.text, self.hint = code, name, text, hint
+        self.application_code = application_code
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Lets the error cross process boundaries, as in `multiprocessing`."""
@@ -105,7 +107,21 @@ class GinnelError(Exception):
     def _from_c(cls, error: _native.Error) -> GinnelError:
         number = error.code
         code = Code(number) if number in Code._value2member_map_ else Code.INTERNAL
-        return cls(code, error.name.decode(), decode(error.text), decode(error.hint))
+        return cls(code, error.name.decode(), decode(error.text), decode(error.hint), error.application_code)
+
+
+class ApplicationError(Exception):
+    """Fails a request when its handler raises it, or when it is passed to `Request.fail()`.
+
+    The requester gets a `GinnelError` with `Code.REPLY_FAILED`, `code` (32 bits, unsigned) as its
+    `application_code`, and the first 511 bytes of `text`, without control characters.
+    """
+
+    def __init__(self, code: int, text: str = "") -> None:
+        if not 0 <= code < 1 << 32:
+            raise ValueError("an application code must be an unsigned 32-bit integer")
+        super().__init__(code, text)
+        self.code, self.text = code, text
 
 
 # Python handles signals only between C calls, so blocking calls are split into slices of this length.

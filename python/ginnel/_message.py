@@ -1,27 +1,23 @@
 """Received messages and the subscriptions that deliver them."""
 from __future__ import annotations
 
-import collections
 import contextlib
 import threading
 import time
 import traceback
-import warnings
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from . import _native
-from ._call import (Code, Data, GinnelError, Handler, c_callback, c_string, check, copy_data, create_handle, decode,
-                    reject_async, retired_callbacks, to_bytes)
+from ._call import (ApplicationError, CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, copy_data,
+                    create_handle, decode, reject_async, retired_callbacks, to_bytes)
 from ._native import lib
 
 if TYPE_CHECKING:
     from ._node import Node
 
-# A message handler yields to the node's other handlers after this time.
+# A message handler yields to other senders and handlers after this time.
 TURN_SECONDS = 0.002
-# Unread messages occupy the program's 64 MiB receive window, and the library may keep another 32 MiB.
-BACKLOG_BYTES_MAX = 16 << 20
 
 
 def message_fields(view: Any) -> tuple[str, str, str, bytes]:
@@ -35,15 +31,17 @@ class Message:
     - `from_id`, `from_name`: the sender's identity. `from_name` may be empty.
     - `channel`: the channel on which it arrived.
     - `data`: the payload as bytes.
+    - `id`: the id of a durable message, which is the same in every redelivery. Empty for other messages.
     """
 
-    __slots__ = ("from_id", "from_name", "channel", "data")
+    __slots__ = ("from_id", "from_name", "channel", "data", "id")
 
-    def __init__(self, from_id: str, from_name: str, channel: str, data: bytes) -> None:
+    def __init__(self, from_id: str, from_name: str, channel: str, data: bytes, id: str = "") -> None:
         self.from_id = from_id
         self.from_name = from_name
         self.channel = channel
         self.data = data
+        self.id = id
 
     def __repr__(self) -> str:
         data = repr(self.data[:64]) + ("..." if len(self.data) > 64 else "")
@@ -62,24 +60,38 @@ class Request(Message):
     A request that is garbage-collected without a reply fails with `Code.REPLY_FAILED`.
     """
 
-    __slots__ = ("_handle",)
+    __slots__ = ("_handle", "_is_answered")
 
     def __init__(self, view: Any, handle: int) -> None:
         super().__init__(*message_fields(view))
         self._handle = handle
+        self._is_answered = False
+
+    def remaining(self) -> float:
+        """Returns the seconds left to reply before the requester's timeout, or 0. Use it for nested requests."""
+        return lib.ginnel_request_remaining_ms(self._handle) / 1000
 
     def reply(self, data: Data) -> None:
         """Sends the reply. After `Code.WOULD_BLOCK` or `Code.TOO_LARGE`, the request is still pending."""
         raw = to_bytes(data)
         check(lib.ginnel_reply, self._handle, raw, len(raw))
+        self._is_answered = True
 
-    def fail(self, code: Code | None = None) -> None:
+    def fail(self, reason: Code | ApplicationError = Code.REPLY_FAILED) -> None:
         """Rejects the request.
 
-        The requester receives `code` if it is `Code.DENIED` or `Code.NOT_SERVED`, and `Code.REPLY_FAILED` otherwise.
+        The requester receives `Code.DENIED`, `Code.NOT_SERVED` and `Code.REFUSED` (overloaded) as they are, and
+        `Code.REPLY_FAILED` otherwise. Use `NOT_SERVED` and `REFUSED` only if the request may be sent again.
         """
-        number = Code.REPLY_FAILED if code is None else code
-        check(lib.ginnel_reject, self._handle, int(number))
+        if isinstance(reason, ApplicationError):
+            check(lib.ginnel_fail, self._handle, reason.code, reason.text.replace("\0", "").encode(errors="replace"))
+        else:
+            check(lib.ginnel_reject, self._handle, int(Code(reason)))
+        self._is_answered = True
+
+    def _fail_if_pending(self, reason: Code | ApplicationError = Code.REPLY_FAILED) -> None:
+        with contextlib.suppress(GinnelError):
+            self.fail(reason)
 
     def __del__(self) -> None:
         if lib is not None:
@@ -103,6 +115,7 @@ class ReplyQueue:
         self._waiting.append((request, data))
         if not self._writable:
             self._writable = node.on_writable(self._retry)
+            self._writable._is_needed_by_close = True
             self._retry()  # the window may have opened before the subscription
 
     def _retry(self, *_: str) -> None:
@@ -130,6 +143,7 @@ class Subscription:
     """
 
     _count_missed = lib.ginnel_missed
+    _is_needed_by_close = False  # stays active while the node closes in the background
 
     def __init__(self, node: Node, handle: int, function: object) -> None:
         self._node, self._callback = node, function
@@ -160,131 +174,70 @@ class Subscription:
         self.cancel()
 
 
-class Batch(NamedTuple):
-    """Unread messages, with the C batch that acknowledges them, if any."""
-
-    handle: Any
-    messages: Iterator[Message]
-    length: int
-    data_bytes: int
-
-
-def _window_cost(batches: list[Batch]) -> int:
-    """The library charges up to 512 extra bytes per message, until the channel's 1 MiB window is full."""
-    return sum(batch.data_bytes for batch in batches) + min(512 * sum(batch.length for batch in batches), 1 << 20)
-
-
-class Backlog:
-    """Keeps the messages that canceled subscriptions left unread, for the next subscription to each channel."""
-
-    def __init__(self) -> None:
-        self._lock = threading.RLock()
-        self._channels: dict[str, list[Batch]] = {}
-        self._size = 0
-        self._unhandled = 0  # dropped by closing
-        self._closed = False
-
-    def put(self, channel: str, batches: list[Batch]) -> None:
-        with self._lock:
-            batches = self.take(channel) + batches
-            size = _window_cost(batches)
-            if not self._closed and self._size + size <= BACKLOG_BYTES_MAX:
-                self._channels[channel] = batches
-                self._size += size
-                return
-            if self._closed:
-                self._unhandled += sum(batch.length for batch in batches)
-        _fail(batches)
-        if not self._closed:
-            warnings.warn("E_LIMIT: canceled subscriptions have left 16 MiB of messages unread; dropping those on "
-                          f"channel {channel}", RuntimeWarning)
-
-    def take(self, channel: str) -> list[Batch]:
-        with self._lock:
-            batches = self._channels.pop(channel, [])
-            self._size -= _window_cost(batches)
-            return batches
-
-    def close(self) -> None:
-        with self._lock:
-            self._closed = True
-            for channel in list(self._channels):
-                self.put(channel, [])  # now drops and counts them
-
-    def warn_unhandled(self) -> None:
-        with self._lock:
-            count, self._unhandled = self._unhandled, 0
-        if count:
-            warnings.warn(f"the node was closed with {count} unhandled messages", RuntimeWarning)
-
-
-def _fail(batches: list[Batch]) -> None:
-    for batch in batches:
-        lib.ginnel_batch_free(batch.handle, True)
-
-
 class Inbox(Subscription):
-    """Takes a channel's messages from the library in batches, since a C callback costs microseconds."""
+    """Leaves messages or requests in the library, which schedules, sheds and returns them, until they are read.
+
+    Messages are taken in batches, since a C call costs microseconds.
+    """
 
     _count_missed = lib.ginnel_inbox_missed
+    _allocation: int | None = None  # outlives cancel(), since the current batch is settled later
 
-    def __init__(self, node: Node, channel: str, ready: Callable[[], bool]) -> None:
-        self._channel = channel
-        self._batch: Any = None
-        self.failed = False  # whether a message of the current batch could not be processed
+    def __init__(self, node: Node, open_inbox: CFunction, channel: str, ready: Callable[[], bool]) -> None:
+        self._count = 0  # of the current batch; 0 once it is settled
+        self._unseen: Iterator[int] = iter(())  # the end offsets of `messages`
         self.messages: Iterator[Message] = iter(())  # the rest of the current batch
-        self._opened = threading.Event()  # `ready` may be called before the handle is returned
-        callback = c_callback(_native.InboxFn, lambda: (self._opened.is_set() or self._opened.wait()) and ready())
+        self.failed = False  # whether the current message could not be processed
+        self.is_read_during_close = False
+        self.owner: object = None  # kept alive by the node
+        opened = threading.Event()  # `ready` may be called before the handle is returned
+        callback = c_callback(_native.InboxFn, lambda: (opened.is_set() or opened.wait()) and ready())
         try:
-            handle = create_handle(lib.ginnel_inbox_open, node._checked_handle(), c_string(channel), callback, None)
-            self._inherited = collections.deque(node._backlog.take(channel))
-            if self._inherited:
-                lib.ginnel_inbox_wake(handle)
-            super().__init__(node, handle, callback)
+            self._allocation = create_handle(open_inbox, node._checked_handle(), c_string(channel), callback, None)
+            super().__init__(node, self._allocation, callback)
         finally:
-            self._opened.set()
+            opened.set()
 
-    def settle(self) -> None:
-        """Acknowledges the current batch, or fails it."""
-        batch, self._batch = self._batch, None
-        if batch:
-            lib.ginnel_batch_free(batch, self.failed)
+    def take_request(self) -> Request | None:
+        handle = lib.ginnel_inbox_take_request(self._handle)
+        return Request(lib.ginnel_request_message(handle), handle) if handle else None
 
-    def advance(self) -> bool:
-        """Settles the current batch and loads the next one. Returns False if there is none."""
-        self.settle()
-        self.failed = False
-        if not (batch := self._take(self._handle)):
+    def take_batch(self) -> bool:
+        """Loads `messages`, after the previous batch has been settled. Returns False if there are none."""
+        if not (view := lib.ginnel_inbox_take(self._handle)):
             return False
-        self._batch, self.messages = batch.handle, batch.messages
+        batch = view[0]
+        sender, name, channel, id = decode(batch.from_), decode(batch.from_name), decode(batch.channel), decode(batch.id)
+        data, ends = copy_data(batch), batch.ends[:batch.count]
+        self._unseen, self._count, self.failed = iter(ends), len(ends), False
+        self.messages = (Message(sender, name, channel, data[start:end], id) for start, end in zip([0] + ends, self._unseen))
         return True
 
-    def _take(self, inbox: int | None) -> Batch | None:
-        if self._inherited:
-            return self._inherited.popleft()
-        if not (handle := lib.ginnel_inbox_take(inbox)):
-            return None
-        batch = handle[0]
-        sender, name, channel = decode(batch.from_), decode(batch.from_name), self._channel
-        data, ends = copy_data(batch), batch.ends[:batch.count]
-        messages = (Message(sender, name, channel, data[start:end]) for start, end in zip([0] + ends, ends))
-        return Batch(handle, messages, len(ends), len(data))
+    def settle(self) -> None:
+        """Confirms what has been read from `messages`, and puts the rest back."""
+        count, self._count = self._count, 0
+        if count:
+            lib.ginnel_inbox_settle(self._allocation, count - len(list(self._unseen)), self.failed)
+
+    def fail(self) -> None:
+        """Like settle(), when the processing of the current message has not finished."""
+        self.failed = True
+        self.settle()
+
+    def abandon(self) -> None:
+        self.cancel()
+        self.fail()
 
     def _free(self, handle: int) -> None:
         lib.ginnel_inbox_stop(handle)
-        unread = []
-        if rest := list(self.messages):
-            unread.append(Batch(None, iter(rest), len(rest), sum(len(message.data) for message in rest)))
-        while batch := self._take(handle):
-            unread.append(batch)
-        lib.ginnel_inbox_free(handle)
-        if not unread:
-            return
-        if any(isinstance(other, Inbox) and other._handle and other._channel == self._channel
-               for other in list(self._node._subscriptions)):
-            _fail(unread)  # delivering them later would duplicate or reorder messages
-        else:
-            self._node._backlog.put(self._channel, unread)
+
+    def __del__(self) -> None:
+        if lib is not None and self._allocation:
+            lib.ginnel_inbox_stop(self._allocation)
+            # This also covers a batch whose loading was interrupted, of which nothing has been seen.
+            lib.ginnel_inbox_settle(self._allocation, self._count - len(list(self._unseen)), True)
+            allocation, self._allocation, self._handle = self._allocation, None, None
+            lib.ginnel_inbox_free(allocation)
 
 
 class MessageSubscription(Inbox):
@@ -293,15 +246,14 @@ class MessageSubscription(Inbox):
     def __init__(self, node: Node, channel: str, handler: Handler[Message]) -> None:
         reject_async(handler)
         self._handler = handler
-        super().__init__(node, channel, self._run_turn)
+        super().__init__(node, lib.ginnel_inbox_open, channel, self._run_turn)
+        self.is_read_during_close = True
 
     def _run_turn(self) -> bool:
         """Returns True if messages may remain."""
         handler, clock = self._handler, time.monotonic
         deadline = clock() + TURN_SECONDS
-        if not self._handle:
-            return False
-        while True:
+        while self.take_batch():
             for message in self.messages:
                 try:
                     if (result := handler(message)) is not None:
@@ -310,8 +262,7 @@ class MessageSubscription(Inbox):
                     self.failed = True
                     traceback.print_exc()
                 if not self._handle or clock() > deadline:
-                    # Only a batch of one is acknowledged, so the others can be settled early.
                     self.settle()
                     return True
-            if not self.advance():
-                return False
+            self.settle()
+        return False

@@ -10,7 +10,7 @@ LogFn = c.CFUNCTYPE(None, P, c.c_int, c.c_char_p)
 
 class Error(c.Structure):
     _fields_ = [("size", S), ("code", c.c_int), ("name", c.c_char * 32), ("text", c.c_char * 512),
-                ("hint", c.c_char * 256)]
+                ("hint", c.c_char * 256), ("application_code", c.c_uint32)]
 
 
 class Options(c.Structure):
@@ -32,7 +32,7 @@ class Failed(c.Structure):
 
 class Message(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p),
-                ("channel", c.c_char_p), ("data", P), ("data_size", S)]
+                ("channel", c.c_char_p), ("data", P), ("data_size", S), ("id", c.c_char_p)]
 
 
 class Undelivered(c.Structure):
@@ -78,7 +78,7 @@ class Master(c.Structure):
 
 class Batch(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p), ("data", P), ("data_size", S),
-                ("ends", c.POINTER(c.c_uint32)), ("count", S)]
+                ("ends", c.POINTER(c.c_uint32)), ("count", S), ("channel", c.c_char_p), ("id", c.c_char_p)]
 
 
 class Result(c.Structure):
@@ -175,6 +175,9 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_on_request": (P, [P, T, RequestFn, P, E]),
     "ginnel_reply": (c.c_int, [P, T, S, E]),
     "ginnel_reject": (c.c_int, [P, c.c_int, E]),
+    "ginnel_fail": (c.c_int, [P, c.c_uint32, T, E]),
+    "ginnel_request_message": (c.POINTER(Message), [P]),
+    "ginnel_request_remaining_ms": (I64, [P]),
     "ginnel_request_free": (None, [P]),
     "ginnel_open_stream": (P, [P, T, T, I64, E]),
     "ginnel_open_stream_async": (c.c_int, [P, T, T, I64, OpenedFn, P, E]),
@@ -217,7 +220,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_next_deadline_ms": (I64, [P]),
     "ginnel_poll": (c.c_int, [P, I64, E]),
     "ginnel_create": (P, [c.POINTER(Options), E]),
-    "ginnel_drain": (c.c_int, [P, I64]),
+    "ginnel_unhandled": (S, [P]),
     "ginnel_shutdown": (c.c_int, [P, I64, c.POINTER(S), E]),
     "ginnel_invite": (c.c_int, [P, c.POINTER(Invitation), TextFn, P, E]),
     "ginnel_revoke": (c.c_int, [P, T, E]),
@@ -228,11 +231,12 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_responders": (c.c_int, [P, T, TextFn, P, E]),
     "ginnel_inbox_open": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take": (c.POINTER(Batch), [P]),
-    "ginnel_inbox_wake": (None, [P]),
+    "ginnel_inbox_settle": (None, [P, S, c.c_int]),
+    "ginnel_inbox_open_requests": (P, [P, T, InboxFn, P, E]),
+    "ginnel_inbox_take_request": (P, [P]),
     "ginnel_inbox_stop": (None, [P]),
     "ginnel_inbox_missed": (c.c_uint64, [P]),
     "ginnel_inbox_free": (None, [P]),
-    "ginnel_batch_free": (None, [P, c.c_int]),
     "ginnel_kv_wait_synced": (c.c_int, [P, I64, E]),
     "ginnel_lock_acquire_async": (c.c_int, [P, T, I64, LostFn, c.POINTER(P), LockedFn, P, E]),
     "ginnel_lock_release": (None, [P]),

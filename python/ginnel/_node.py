@@ -2,24 +2,22 @@
 from __future__ import annotations
 
 import atexit
-import contextlib
 import ctypes as c
 import itertools
 import os
 import threading
-import time
 import warnings
 import weakref
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from . import _native, _types
-from ._call import (SLICE_SECONDS, CFunction, Data, GinnelError, Handler, LogHandler, StrPath, T, c_callback, c_string,
-                    check, check_in_slices, closed_error, collect, create_handle, decode, get_string, log_callback,
-                    milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes, to_string_array,
-                    wait_in_slices)
+from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Data, GinnelError, Handler, LogHandler, StrPath, T,
+                    c_callback, c_string, check, check_in_slices, closed_error, collect, create_handle, decode, get_string,
+                    log_callback, milliseconds, reject_async, retired_callbacks, run_interruptibly, to_bytes,
+                    to_string_array, wait_in_slices)
 from ._lock import Lock, LockWait, lost_callback
-from ._message import Backlog, Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
+from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
 from ._native import lib
 from ._shared import Kv, Metadata
 from ._stream import Stream
@@ -33,6 +31,7 @@ def _close_all() -> None:
     """Closes all nodes at interpreter exit, which stops their handlers and notifies their peers."""
     for node in list(_open_nodes):
         node.__exit__()
+        node._mark_closed()  # in case an interrupted close() is still running
 
 
 def _invalidate_after_fork() -> None:
@@ -61,7 +60,6 @@ class Node:
         self._external, self._linger, self._log = external, linger, log
         self._stopped = threading.Event()
         self._subscriptions: set[Subscription] = set()
-        self._backlog = Backlog()
         self._pending_calls: dict[object, object] = {}  # keeps C callbacks alive until their calls complete
         self._replies = ReplyQueue()
         _open_nodes.add(self)
@@ -132,50 +130,43 @@ class Node:
     def close(self, linger: float | None = None) -> int:
         """Closes the node, and returns the number of messages that were not delivered.
 
-        Waits up to `linger` (default: as given to `join()`) for queued messages, reports the rest to
-        `on_undelivered()`, and takes up to 3 seconds to notify the other nodes. Inside a handler, returns 0
-        immediately and closes in the background. If the count cannot be returned, as at the end of a `with`
-        block, a nonzero count causes a `RuntimeWarning`.
+        Waits up to `linger` (default: as given to `join()`) for sent messages to be handled, for received ones
+        and for unanswered requests. Reports unconfirmed messages to `on_undelivered()`, and takes up to 3 seconds
+        to notify the other nodes. Inside a handler, returns 0 immediately and closes in the background. If the
+        count cannot be returned, as at the end of a `with` block, a nonzero count causes a `RuntimeWarning`.
 
-        Handlers get up to half of `linger` for the messages already received. Any remainder causes a warning.
+        Handlers get half of the time for the messages already received. The others go to the node's next
+        subscriber or back to their senders, and a `RuntimeWarning` gives their number.
         """
         handle = self._handle
         if not handle:
             return 0
+        for subscription in list(self._subscriptions):
+            if isinstance(subscription, Inbox) and not subscription.is_read_during_close:
+                subscription.abandon()
         if not lib.ginnel_in_callback(handle):
-            return self._blocking(lambda: self._shut_down(handle, self._drain(handle, linger)))
-        self._mark_closed()
+            return self._blocking(lambda: self._shut_down(handle, linger), _warn_undelivered)
+        self._mark_closed(in_background=not self._external)
         if self._external:
             self._free()  # deferred by poll() until the handler returns
-            self._backlog.warn_unhandled()
         else:
-            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger))).start()
+            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger)), daemon=False).start()
         return 0
 
-    def _drain(self, handle: int | None, linger: float | None) -> float:
-        """Lets handlers process the received messages, and returns the remaining linger time."""
-        linger, start = self._linger if linger is None else linger, time.monotonic()
-        if any(isinstance(subscription, MessageSubscription) for subscription in list(self._subscriptions)):
-            lib.ginnel_drain(handle, milliseconds(linger / 2))
-        return max(0, linger - (time.monotonic() - start))
-
     def _shut_down(self, handle: int | None, linger: float | None) -> int:
-        self._backlog.close()
-        for subscription in list(self._subscriptions):
-            if isinstance(subscription, MessageSubscription):
-                subscription.cancel()  # waits for a running handler, so that its message is acknowledged
         undelivered = c.c_size_t()
-        # This fails only if another thread has closed the node.
-        lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger), undelivered, None)
+        if lib.ginnel_shutdown(handle, milliseconds(self._linger if linger is None else linger), undelivered, None):
+            return 0  # another thread is closing the node, and still needs the handlers
         self._mark_closed()
-        self._backlog.warn_unhandled()
+        if unhandled := lib.ginnel_unhandled(handle):
+            warnings.warn(f"the node was closed with {unhandled} unhandled messages", RuntimeWarning)
         return undelivered.value
 
-    def _mark_closed(self) -> None:
+    def _mark_closed(self, in_background: bool = False) -> None:
         self._handle = None
-        self._backlog.close()
         for subscription in list(self._subscriptions):
-            subscription.cancel()
+            if not (in_background and subscription._is_needed_by_close):
+                subscription.cancel()
         self._stopped.set()
 
     def _free(self) -> None:
@@ -241,25 +232,32 @@ class Node:
                             raw, len(raw))
 
     def publish(self, channel: str, data: Data, timeout: float | None = 0) -> None:
-        """Like `send()`, to each node in `subscribers()`. It is not an error if there are none."""
+        """Like `send()`, to each node in `subscribers()`.
+
+        `on_undelivered()` and `flush()` report `Code.NO_SUBSCRIBER` if there are none, and `Code.HUB_UNREACHABLE`
+        if the node cannot learn them within `network.retain`.
+        """
         raw = data if type(data) is bytes else to_bytes(data)
         if "\0" in channel or lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), 0, None):
             check_in_slices(timeout, lib.ginnel_publish, self._checked_handle(), c_string(channel), raw, len(raw))
 
     def flush(self, timeout: float | None = None) -> None:
-        """Waits until the destination nodes have received everything queued so far.
+        """Waits until the receiving applications have handled everything queued so far.
 
         Fails with `Code.TIMEOUT`, or with the error of a message that has failed since the previous flush.
         """
         self._blocking(lambda: check(lib.ginnel_flush, self._checked_handle(), milliseconds(timeout)))
 
     def subscribers(self, channel: str) -> list[str]:
-        """Returns the Ids of the live nodes that receive messages on `channel`. Changes take seconds to spread."""
-        return self._collect(_native.TextFn, decode, lib.ginnel_subscribers, c_string(channel))
+        """Returns the Ids of the live nodes that receive messages on `channel`. Changes take seconds to spread.
+
+        Blocks for up to 10 seconds while the node cannot know them, and then fails with `Code.HUB_UNREACHABLE`.
+        """
+        return self._blocking(lambda: self._collect(_native.TextFn, decode, lib.ginnel_subscribers, c_string(channel)))
 
     def responders(self, channel: str) -> list[str]:
         """Like `subscribers()`, for the nodes that respond to requests."""
-        return self._collect(_native.TextFn, decode, lib.ginnel_responders, c_string(channel))
+        return self._blocking(lambda: self._collect(_native.TextFn, decode, lib.ginnel_responders, c_string(channel)))
 
     def send_datagram(self, peer: str, channel: str, data: Data) -> None:
         """Sends an unreliable datagram of up to `max_datagram(peer)` bytes, delivered at most once."""
@@ -275,7 +273,7 @@ class Node:
                    timeout: float | None = 10) -> list[Failed]:
         """Sends a message to one or more peers, and waits for their handlers to process it.
 
-        Returns the failures, so an empty list means success.
+        Returns the failures, so an empty list means success. The peer `"@any"` selects one of `subscribers()`.
         """
         return self._wait(lambda result: _types.to_failures(result.failed, result.failed_count),
                           lib.ginnel_send_acked_future, *_peer_array(peers), *_call_arguments(channel, data, timeout))
@@ -291,7 +289,8 @@ class Node:
         """Sends a request and returns the reply, or fails with `Code.TIMEOUT`.
 
         The peer `"@any"` selects one of `responders()`, balancing the load. If there is no responder, fails
-        with `Code.NOT_SERVED` unless `wait_for_responder` is set.
+        with `Code.NOT_SERVED` unless `wait_for_responder` is set. `Code.REFUSED` means that an overloaded
+        responder did not run the request.
         """
         return self._wait(lambda result: Message(*message_fields(_succeeded(result).reply)), lib.ginnel_request_future,
                           c_string(peer), *_call_arguments(channel, data, timeout), wait_for_responder)
@@ -315,15 +314,20 @@ class Node:
                          lib.ginnel_open_stream_async, c_string(peer), c_string(channel), milliseconds(timeout))
 
     def on_message(self, channel: str, handler: Handler[Message]) -> Subscription:
-        """Calls `handler(Message)` for each message on `channel`. If it raises, an acknowledged send fails."""
+        """Calls `handler(Message)` for each message on `channel`. If it raises, an acknowledged send fails.
+
+        Senders take turns. Messages that a canceled subscription has not seen go to the next one.
+        """
         return MessageSubscription(self, channel, handler)
 
     def on_request(self, channel: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Calls `handler(Request)` for each request on `channel`.
 
         The handler either returns the reply data, or returns None and uses `Request.reply()` or
-        `Request.fail()`. If it raises an exception, the request fails. A returned reply is queued while the
-        send window is full.
+        `Request.fail()`. If it raises an exception, the request fails; see `ApplicationError`. A returned reply
+        is queued while the send window is full.
+
+        Under overload, requests that are unlikely to finish in time fail with `Code.REFUSED` without being run.
         """
         reject_async(handler)
 
@@ -333,9 +337,10 @@ class Node:
                 if (result := handler(request)) is not None:
                     reject_async(result)
                     self._replies.send(self, request, to_bytes(result))
+            except ApplicationError as error:
+                request._fail_if_pending(error)
             except BaseException:
-                with contextlib.suppress(GinnelError):  # the handler may have replied already
-                    request.fail()
+                request._fail_if_pending()
                 raise
 
         function = c_callback(_native.RequestFn, dispatch)
@@ -353,7 +358,9 @@ class Node:
     def on_undelivered(self, handler: Handler[Undelivered]) -> Subscription:
         """Calls `handler(Undelivered)` for each message that `send()` accepted but could not deliver."""
         function = c_callback(_native.UndeliveredFn, handler, _types.to_undelivered)
-        return self._subscribe(lib.ginnel_on_undelivered, function)
+        subscription = self._subscribe(lib.ginnel_on_undelivered, function)
+        subscription._is_needed_by_close = True
+        return subscription
 
     def on_writable(self, handler: Callable[[str, str], object]) -> Subscription:
         """Calls `handler(peer_id, channel)` when a channel becomes writable after `Code.WOULD_BLOCK`."""

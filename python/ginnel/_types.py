@@ -138,7 +138,7 @@ class Master(NamedTuple):
 class Undelivered(NamedTuple):
     """A message that `Node.send()` accepted but could not deliver.
 
-    - `sent`: true if it was sent at least in part, and so may have arrived.
+    - `sent`: true if it may have arrived. Otherwise no application has received it, and none will.
     - `peer`, `channel`, `data`: the destination and payload.
     - `error`: the cause, as a `GinnelError`.
     """

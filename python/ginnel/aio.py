@@ -17,14 +17,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import time
 import weakref
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableSet
 from typing import Any, Generic, ParamSpec
 
 from . import _node, _stream
-from ._aio_bridge import (EventReceiver, MessageReceiver, Receiver, RequestReceiver, completion, in_thread, report,
-                          resolve, threadsafe, when_ready)
+from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver, completion,
+                          in_thread, report, resolve, threadsafe, when_ready)
 from ._call import Code, Data, GinnelError, Handler, reject_async, to_bytes
 from ._lock import Lock
 from ._message import Message, Request
@@ -36,6 +35,11 @@ __all__ = ["Node", "Receiver", "Stream", "Kv", "Metadata"]
 _P = ParamSpec("_P")
 _CHUNK_BYTES = 1 << 16
 _SENDS_PER_TURN = 64
+
+
+def _delivery_failure(flush: asyncio.Task[GinnelError | None]) -> GinnelError | None:
+    error = None if flush.cancelled() else flush.result()
+    return error if error and error.code not in (Code.TIMEOUT, Code.CLOSED) else None
 
 
 class _Factory(Generic[_P]):
@@ -64,7 +68,8 @@ class Node:
         if node.fileno() >= 0:
             raise ValueError("ginnel.aio does not support external=True")
         self._node = node
-        self._receivers: set[Receiver[Any]] = set()
+        self._receivers: MutableSet[Receiver[Any]] = weakref.WeakSet()
+        self._canceled_flushes: list[asyncio.Task[GinnelError | None]] = []
         self._streams: weakref.WeakSet[Stream] = weakref.WeakSet()
         self._writable = asyncio.Event()
         self._sends = 0
@@ -75,38 +80,24 @@ class Node:
     async def close(self, linger: float | None = None) -> int:
         """Closes the node, and returns the number of undelivered messages.
 
-        Waits up to `linger` in total for running message and request handlers and for queued messages. Cancels
-        the remaining handlers.
+        Drains like `ginnel.Node.close()`: handlers, and `async for` loops in other tasks, go on with what has
+        arrived. Handlers that are still running after three quarters of `linger` are canceled.
         """
         linger = self._node._linger if linger is None else linger
-        deadline = time.monotonic() + linger
+        inboxes = [receiver for receiver in self._receivers if isinstance(receiver, InboxReceiver)]
+        for inbox in inboxes:
+            inbox.prepare_close()
+        # The rest of the time is for telling the senders exactly what was not seen.
+        timers = [asyncio.get_running_loop().call_later(linger * 3 / 4, inbox.abandon)
+                  for inbox in inboxes if not inbox._canceled]
         try:
-            await self._finish_handlers(linger)
+            undelivered = await in_thread(lambda: self._node.close(linger), _node._warn_undelivered)
+            while await self._canceled_flush_failure():
+                undelivered += 1
+            return undelivered
         finally:
-            undelivered = await self._shut_down(max(0, deadline - time.monotonic()))
-        return undelivered
-
-    async def _finish_handlers(self, timeout: float) -> None:
-        def receivers() -> list[Receiver[Any]]:
-            return [receiver for receiver in self._receivers if isinstance(receiver, (MessageReceiver, RequestReceiver))]
-
-        try:
-            start = time.monotonic()
-            while time.monotonic() - start < timeout / 2:
-                await asyncio.sleep(0.01)
-                if not any(isinstance(receiver, MessageReceiver) and receiver._is_busy() for receiver in self._receivers):
-                    break
-            timeout = max(0, timeout - (time.monotonic() - start))
-            if running := [task for receiver in receivers() for task in receiver._stop()]:
-                await asyncio.wait(running, timeout=timeout)
-        finally:
-            for receiver in receivers():
-                receiver.cancel()  # this thread reads the inboxes, so the closing one must not free them
-
-    async def _shut_down(self, linger: float) -> int:
-        try:
-            return await in_thread(lambda: self._node.close(linger))
-        finally:
+            for timer in timers:
+                timer.cancel()
             self._writable.set()
             for receiver in list(self._receivers):
                 receiver.cancel()
@@ -124,7 +115,7 @@ class Node:
         await self._enqueue(lambda: self._node.send(peer, channel, data))
 
     async def publish(self, channel: str, data: Data) -> None:
-        """Like `send()`, to all current subscribers."""
+        """Like `send()`, to all current subscribers. See `ginnel.Node.publish()`."""
         await self._enqueue(lambda: self._node.publish(channel, data))
 
     def send_datagram(self, peer: str, channel: str, data: Data) -> None:
@@ -162,15 +153,16 @@ class Node:
     def messages(self, channel: str) -> Receiver[Message]:
         """Subscribes to messages.
 
-        A message is acknowledged when the next one is requested, or when the receiver's `with` block ends
-        without an exception. Without that block, `break` fails the current message.
+        A message is confirmed to its sender when the next one is requested, so after the loop body has finished.
+        Leaving the loop with an exception, `break` or `return` fails an acknowledged message; to stop after it, call
+        `Receiver.cancel()` instead. With `anext()`, ending the `with` block without an exception confirms it too.
+        Unseen messages go to the next subscriber.
         """
         return MessageReceiver(self._receivers, self._node, channel)
 
     def requests(self, channel: str) -> Receiver[Request]:
         """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
-        subscribe: Any = self._node.on_request
-        return RequestReceiver(self._receivers, lambda add: subscribe(channel, add))
+        return RequestReceiver(self._receivers, self._node, channel)
 
     def streams(self, channel: str) -> Receiver[Stream]:
         """Accepts incoming streams."""
@@ -184,21 +176,20 @@ class Node:
 
     def on_request(self, channel: str,
                    handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
-        """Runs `handler` in a new task for each request. It replies as in `ginnel.Node.on_request()`."""
+        """Runs `handler` in a new task for each request. It replies as in `ginnel.Node.on_request()`.
+
+        A handler that has not replied by the request's deadline is canceled; use `asyncio.shield()` for work that
+        must finish. If that keeps happening, fewer handlers run at once and the excess requests are refused.
+        """
 
         async def respond(request: Request) -> None:
-            try:
-                reply: Any = await resolve(handler(request))
-                if reply is not None:
-                    await when_ready(self._writable, lambda: request.reply(reply))
-            except BaseException as error:
-                with contextlib.suppress(GinnelError):  # the handler may have replied already
-                    request.fail()
-                if not isinstance(error, Exception):
-                    raise
-                report(error)
+            reply: Any = await resolve(handler(request))
+            if reply is not None:
+                await when_ready(self._writable, lambda: request.reply(reply))
 
-        return self.requests(channel)._serve(respond)
+        receiver = RequestReceiver(self._receivers, self._node, channel)
+        receiver._spawn(receiver.run(respond))
+        return receiver
 
     def on_stream(self, channel: str, handler: Callable[[Stream], Awaitable[object]]) -> Receiver[Stream]:
         """Runs `handler` in a new task for each stream, and then closes the stream, or resets it on failure."""
@@ -245,8 +236,34 @@ class Node:
         return await in_thread(lambda: self._node.wait_online(timeout))
 
     async def flush(self, timeout: float | None = None) -> None:
-        """See `ginnel.Node.flush()`."""
-        await in_thread(lambda: self._node.flush(timeout))
+        """See `ginnel.Node.flush()`. If it is canceled, the next `flush()` or `close()` reports its failure."""
+
+        async def flush() -> GinnelError | None:
+            try:
+                await in_thread(lambda: self._node.flush(timeout))
+            except GinnelError as error:
+                return error
+            return None
+
+        task = asyncio.create_task(flush())
+        try:
+            error = await asyncio.shield(task)
+        except asyncio.CancelledError:
+            self._canceled_flushes = [flush for flush in (*self._canceled_flushes, task)
+                                      if not flush.done() or _delivery_failure(flush)]
+            raise
+        if error := error or await self._canceled_flush_failure():
+            raise error
+
+    async def _canceled_flush_failure(self) -> GinnelError | None:
+        """The library reports a failure only once, possibly to the thread of a canceled flush()."""
+        for task in list(self._canceled_flushes):
+            await asyncio.wait([task])
+            if task in self._canceled_flushes:
+                self._canceled_flushes.remove(task)
+                if error := _delivery_failure(task):
+                    return error
+        return None
 
     async def max_datagram(self, peer: str) -> int:
         """See `ginnel.Node.max_datagram()`."""
@@ -393,7 +410,7 @@ class Stream:
 class Kv:
     """The replicated key-value store. See `ginnel.Kv`."""
 
-    def __init__(self, node: _node.Node, receivers: set[Receiver[Any]]) -> None:
+    def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]]) -> None:
         self._kv, self._receivers = node.kv, receivers
 
     async def wait_synced(self, timeout: float | None = None) -> None:
@@ -424,7 +441,7 @@ class Kv:
 class Metadata:
     """The network-wide value. See `ginnel.Metadata`."""
 
-    def __init__(self, node: _node.Node, receivers: set[Receiver[Any]]) -> None:
+    def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]]) -> None:
         self._metadata, self._receivers = node.metadata, receivers
 
     async def publish(self, data: Data, expected_version: str = "") -> str:

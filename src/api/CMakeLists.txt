@@ -6,10 +6,10 @@ ginnel_module(broker
 # The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api
   SOURCES dispatcher.cc executor.cc inline_executor.cc lock.cc node.cc node_impl.cc node_stream.cc
-    shared_data.cc stream.cc client/call_table.cc client/client.cc client/receive_queue.cc
-    client/send_queue.cc
+    shared_data.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
+    client/receive_queue.cc client/send_queue.cc
   DEPS ginnel_broker
-  TESTS api_test.cc)
+  TESTS api_test.cc client/load_shedder_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
 ginnel_module(backends COLD

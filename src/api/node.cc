@@ -274,6 +274,14 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
   return request(peer, channel, bytes_of(text), timeout, unserved);
 }
 
+Result<std::unique_ptr<Inbox>, Error> Node::open_inbox(Inbox::Kind kind, std::string_view channel,
+                                                       Inbox::ReadyFn ready) {
+  if (!impl_ || !ready) return Fail(rejected_subscription(impl_.get()).status().error());
+  const auto topic = kind == Inbox::Kind::kRequests ? broker::Topic::Kind::kRequests
+                                                    : broker::Topic::Kind::kMessages;
+  return impl_->client().open_inbox({topic, std::string(channel)}, std::move(ready));
+}
+
 Subscription Node::on_request(std::string_view channel,
                               std::function<void(const Request&)> handler) {
   if (!impl_ || !handler) return rejected_subscription(impl_.get());

@@ -7,6 +7,8 @@ import pickle
 import queue
 import signal
 import socket
+import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -180,7 +182,7 @@ def test_publish_flush_and_blocking_request_in_handler(origin, peer):
         for payload in payloads:
             origin.publish("news", payload, timeout=None)
         origin.flush(TIMEOUT)
-        wait_for("all messages, in order", lambda: received == payloads)
+        assert received == payloads
 
 
 def test_backlog_does_not_starve_other_handlers(origin, peer):
@@ -192,6 +194,7 @@ def test_backlog_does_not_starve_other_handlers(origin, peer):
         wait_for("the first messages", lambda: len(handled) > 3)
         assert int(origin.request("peer", "progress", "", TIMEOUT).text) < 200
         finished.set()
+        origin.flush(TIMEOUT)
 
 
 def test_close_reports_undelivered_messages(api, workdir):
@@ -257,11 +260,11 @@ def test_next_subscription_gets_the_unread_messages(origin, peer):
     subscription = peer.on_message("handover", first)
     for number in range(1000):
         origin.send("peer", "handover", str(number))
-    origin.flush(TIMEOUT)
     queued.set()
     assert canceled.wait(TIMEOUT)
     with peer.on_message("handover", lambda message: received.append(int(message.text))):
-        wait_for("the rest", lambda: received == list(range(1000)))
+        origin.flush(TIMEOUT)
+        assert received == list(range(1000))
 
 
 def test_leaving_async_for_unsubscribes_and_keeps_the_rest(run_async):
@@ -294,7 +297,7 @@ def test_async_close_finishes_running_handlers(api, run_async, origin, workdir):
         async with await api.aio.Node.join(origin.invite(), "leaving", f"{workdir}/leaving") as worker:
             worker.on_request("work", work)
             worker.on_message("work", work)
-            worker.requests("unread")
+            _idle = worker.requests("unread")
             unread = asyncio.create_task(node.request("leaving", "unread", "", TIMEOUT))
             calls = asyncio.gather(*(call("leaving", "work", "", TIMEOUT) for call in (node.request, node.send_acked)))
             await started.wait()
@@ -327,6 +330,8 @@ def test_async_send_loop_yields(run_async):
         for _ in range(500):
             await node.publish("unheard", "")
         assert other.done()
+        with fails_with("E_NO_SUBSCRIBER"):
+            await node.flush(TIMEOUT)
 
     assert run_async(test) == []
 
@@ -415,11 +420,220 @@ def test_close_handles_or_reports_received_messages(api, workdir, recwarn, linge
         node.on_message("chat", lambda message: (time.sleep(0.02), handled.append(message)))
         for _ in range(50):
             node.send("solo", "chat", "x")
-        node.flush(TIMEOUT)
         wait_for("the first messages", lambda: len(handled) >= 5)
-    reports = [str(warning.message) for warning in recwarn if "unhandled" in str(warning.message)]
+    reports = [str(warning.message) for warning in recwarn if "undelivered" in str(warning.message)]
     assert len(handled) == 50 or linger == 0
     assert bool(reports) == (len(handled) < 50)
+
+
+def test_prefix_subscriptions_and_any_subscriber(origin, peer):
+    received = []
+    with peer.on_message("tele.*", lambda message: received.append((message.channel, message.id))):
+        for channel in ("tele.a", "tele.b"):
+            origin.send("peer", channel, "")
+        assert origin.send_acked("@any", "tele.c", "", TIMEOUT) == []
+        origin.flush(TIMEOUT)
+    assert sorted(received) == [("tele.a", ""), ("tele.b", ""), ("tele.c", "")]
+
+
+def test_application_errors_and_deadlines(api, run_async, peer):
+    def respond(request):
+        assert 0 < request.remaining() <= 101
+        if request.channel == "shop.busy":
+            return request.fail(api.Code.REFUSED)
+        raise api.ApplicationError(0xFFFF_FFFF, "sold out")
+
+    async def test(node):
+        for responder in (node, peer):
+            with responder.on_request("shop.*", respond):
+                with pytest.raises(api.GinnelError) as caught:
+                    await node.request(responder.name, "shop.buy", "", 100)
+                error = caught.value
+                assert (error.name, error.application_code, error.text) == ("E_REPLY_FAILED", 0xFFFF_FFFF, "sold out")
+                with fails_with("E_REFUSED"):
+                    await node.request(responder.name, "shop.busy", "", 100)
+
+    assert run_async(test) == []
+
+
+@pytest.mark.parametrize("ending", ["break", "exception", "task cancellation", "cancel"])
+def test_only_a_finished_loop_body_acknowledges(run_async, ending):
+    async def consume(receiver):
+        with receiver, contextlib.suppress(ValueError):
+            async for _ in receiver:
+                if ending == "break":
+                    break
+                if ending == "exception":
+                    raise ValueError
+                (receiver if ending == "cancel" else asyncio.current_task()).cancel()
+                await asyncio.sleep(0)
+
+    async def test(node):
+        consumer = asyncio.create_task(consume(node.messages("body")))
+        failures = [failed.error.name for failed in await node.send_acked("async", "body", "", TIMEOUT)]
+        assert failures == ([] if ending == "cancel" else ["E_REPLY_FAILED"])
+        await asyncio.wait([consumer])
+
+    assert run_async(test) == []
+
+
+def test_dropped_receiver_returns_exactly_the_unseen_messages(run_async):
+    async def test(node):
+        receiver, rest = node.messages("dropped"), []
+        for text in "abc":
+            await node.send("async", "dropped", text)
+        assert (await anext(receiver)).text == "a"
+        with fails_with("E_TIMEOUT"):
+            await node.flush(0.1)
+        del receiver
+        with node.on_message("dropped", lambda message: rest.append(message.text)):
+            await node.flush(TIMEOUT)
+        assert rest == ["b", "c"]
+
+    assert run_async(test) == []
+
+
+def test_senders_take_turns(origin, peer):
+    senders, served = [], threading.Event()
+
+    def consume(message):
+        senders.append(message.from_name)
+        if message.from_name == "peer":
+            served.set()
+        elif len(senders) == 3:
+            peer.send("peer", "shared", "")
+        served.wait(0.02)
+
+    with peer.on_message("shared", consume):
+        for _ in range(400):
+            origin.send("peer", "shared", "")
+        origin.flush(TIMEOUT)
+    assert senders.index("peer") < 200
+
+
+def test_expired_calls_are_not_run(run_async):
+    async def test(node):
+        with node.messages("late") as messages, node.requests("late") as requests:
+            assert [failed.error.name for failed in await node.send_acked("async", "late", "old", 0.1)] == ["E_TIMEOUT"]
+            with fails_with("E_TIMEOUT"):
+                await node.request("async", "late", "old", 0.1)
+            calls = asyncio.gather(*(call("async", "late", "new", TIMEOUT) for call in (node.request, node.send_acked)))
+            message, request = await anext(messages), await anext(requests)
+            request.reply("")
+        assert (message.text, request.text, (await calls)[1]) == ("new", "new", [])
+
+    assert run_async(test) == []
+
+
+def test_async_handler_is_canceled_at_its_deadline_unless_it_has_replied(run_async):
+    async def test(node):
+        canceled = asyncio.Queue()
+
+        async def respond(request):
+            if request.text == "answered":
+                request.reply("")
+            try:
+                await asyncio.Future()
+            finally:
+                canceled.put_nowait(request.text)
+
+        with node.on_request("stuck", respond):
+            await node.request("async", "stuck", "answered", 1)
+            with fails_with("E_TIMEOUT"):
+                await node.request("async", "stuck", "unanswered", 1)
+            assert await canceled.get() == "unanswered"
+
+    assert run_async(test) == []
+
+
+def test_canceled_flush_does_not_hide_a_failure(run_async):
+    async def test(node):
+        with node.messages("held") as messages:
+            await node.send("async", "held", "")
+            await node.publish("unheard", "")
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(node.flush(), 0.1)
+            await anext(messages)
+        await asyncio.sleep(0.3)  # lets the canceled call finish first
+        with fails_with("E_NO_SUBSCRIBER"):
+            await node.flush(TIMEOUT)
+
+    assert run_async(test) == []
+
+
+def test_rolling_restart_of_async_responders(api, run_async, origin, workdir):
+    async def start(name):
+        worker = await api.aio.Node.join(origin.invite(), name, f"{workdir}/{name}")
+        worker.on_request("rolling", lambda _: asyncio.sleep(0.05, name))
+        return worker
+
+    async def test(node):
+        workers, replies = {name: await start(name) for name in ("roll-a", "roll-b")}, set()
+
+        async def call():
+            while True:
+                replies.add((await node.request("@any", "rolling", "", TIMEOUT)).text)
+
+        async with asyncio.TaskGroup() as tasks:
+            callers = [tasks.create_task(call()) for _ in range(8)]
+            for name in workers:
+                while len(replies) < 2:
+                    await asyncio.sleep(0.01)
+                assert await workers[name].close() == 0
+                replies.clear()
+                workers[name] = await start(name)
+            for caller in callers:
+                caller.cancel()
+        await asyncio.gather(*(worker.close() for worker in workers.values()))
+
+    assert run_async(test) == []
+
+
+EXITING_READER = """
+import asyncio, sys
+from ginnel import aio
+
+async def main(token, name, directory):
+    global node, receiver
+    node = await aio.Node.join(token, name, directory, linger=3600)
+    receiver = node.messages("exit")
+    print(flush=True)
+    for _ in range(3):
+        await anext(receiver)
+    if name == "closing":
+        await node.close()
+
+asyncio.run(main(*sys.argv[1:]))
+"""
+
+
+@pytest.mark.parametrize("name", ["closing", "exiting"])
+def test_unread_messages_survive_a_restart_without_lingering(api, artifact, origin, workdir, exit_stack, name):
+    reader = exit_stack.enter_context(subprocess.Popen(
+        [sys.executable, "-c", EXITING_READER, origin.invite(), name, f"{workdir}/reader"],
+        env={**os.environ, "PYTHONPATH": str(artifact("python"))}, stdout=subprocess.PIPE))
+    exit_stack.callback(reader.kill)
+    reader.stdout.readline()
+    for number in range(100):
+        origin.send(name, "exit", str(number))
+    assert reader.wait(TIMEOUT) == 0
+    rest = []
+    with api.Node.open(dir=f"{workdir}/reader") as node:
+        node.on_message("exit", lambda message: rest.append(int(message.text)))
+        origin.flush(TIMEOUT)
+    assert rest == list(range(3, 100))
+
+
+@pytest.mark.filterwarnings("ignore:the node was closed")
+def test_close_inside_a_handler_still_reports_undelivered_messages(api, workdir):
+    lost, node = queue.Queue(), api.Node.create("solo", workdir, ANY_PORT)
+    node.on_undelivered(lost.put)
+    node.on_message("quit", lambda _: node.close(0.5))
+    node.send("nobody", "chat", "lost")
+    threads = set(threading.enumerate())
+    node.send("solo", "quit", "")
+    assert lost.get(timeout=TIMEOUT).data == b"lost"
+    wait_for("the closing thread", lambda: all(thread.daemon for thread in set(threading.enumerate()) - threads))
 
 
 def test_memberlist(api):

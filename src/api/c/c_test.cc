@@ -83,6 +83,32 @@ TEST_F(CAbiTest, DoesNotWritePastErrorSize) {
   EXPECT_EQ(error_.size, offsetof(ginnel_error, text));
 }
 
+TEST_F(CAbiTest, DeferredMessageIsConfirmedOnlyWhenCompleted) {
+  options_.name = "solo";
+  options_.listen = "127.0.0.1:0";
+  options_.loop = GINNEL_LOOP_EXTERNAL;
+  ginnel_node* node = ginnel_create(&options_, &error_);
+  ASSERT_NE(node, nullptr) << error_.text;
+  ginnel_delivery* delivery = nullptr;
+  const auto defer = [](void* user, const ginnel_message* message) {
+    EXPECT_STREQ(message->channel, "tele.wind");
+    EXPECT_STREQ(message->id, "");
+    *static_cast<ginnel_delivery**>(user) = ginnel_defer(message);
+  };
+  ginnel_subscription* subscription = ginnel_on_message(node, "tele.*", defer, &delivery, &error_);
+  for (const bool completes : {true, false}) {
+    delivery = nullptr;
+    ASSERT_EQ(ginnel_send(node, "solo", "tele.wind", "x", 1, &error_), GINNEL_OK);
+    for (int i = 0; i < 1000 && !delivery; ++i) ginnel_poll(node, 10, &error_);
+    EXPECT_EQ(ginnel_flush(node, 50, &error_), GINNEL_E_TIMEOUT);
+    (completes ? ginnel_delivery_complete : ginnel_delivery_decline)(delivery);
+    ginnel_delivery_free(delivery);
+    EXPECT_EQ(ginnel_flush(node, 10'000, &error_), completes ? GINNEL_OK : GINNEL_E_NO_SUBSCRIBER);
+  }
+  ginnel_unsubscribe(subscription);
+  ginnel_close(node);
+}
+
 TEST(CAbi, EveryErrcMapsToUniqueCode) {
   for (int i = 0; i <= static_cast<int>(ginnel::Errc::kInternal); ++i) {
     const std::string expected(ginnel::code_name(static_cast<ginnel::Errc>(i)));

@@ -52,6 +52,7 @@ ginnel_error to_c_error(const Error& error) {
   copy_truncated(out.name, code_name(error.code));
   copy_truncated(out.text, error.text);
   copy_truncated(out.hint, error.hint);
+  out.application_code = error.application_code;
   return out;
 }
 

@@ -14,12 +14,10 @@ struct ginnel_node {
   bool external = false;  // GINNEL_LOOP_EXTERNAL
   // Set once closing starts, for handles that outlive the node.
   std::shared_ptr<std::atomic<bool>> closed = std::make_shared<std::atomic<bool>>(false);
+  std::atomic<std::size_t> unhandled = 0;  // set by ginnel_shutdown
 };
 struct ginnel_subscription {
   ginnel::Subscription subscription;
-};
-struct ginnel_request {
-  ginnel::Request request;
 };
 
 namespace ginnel::c {
@@ -105,18 +103,20 @@ constexpr std::chrono::milliseconds kWaitSlice{200};
 // Waits for work or `deadline`, then runs one iteration of an external loop.
 void poll_once(Node& node, std::chrono::steady_clock::time_point deadline);
 
-// A ginnel_message that owns NUL-terminated copies of its strings.
-class MessageView {
+// A ginnel_message that owns NUL-terminated copies of its strings, and borrows the message.
+class MessageView : public ginnel_message {
  public:
   explicit MessageView(const Message& message);
-  const ginnel_message* get() const { return &view_; }
+  const ginnel_message* get() const { return this; }
+  Delivery defer() const { return message_.defer(); }
   MessageView(const MessageView&) = delete;
 
  private:
+  const Message& message_;
   std::string from_;
   std::string from_name_;
   std::string channel_;
-  ginnel_message view_{};
+  std::string id_;
 };
 
 // An array of ginnel_failed that owns its contents.
@@ -133,3 +133,8 @@ class FailuresView {
 };
 
 }  // namespace ginnel::c
+
+struct ginnel_request {
+  ginnel::Request request;
+  ginnel::c::MessageView message{request};
+};

@@ -1,6 +1,10 @@
 // C API: messages and requests.
 #include "api/c/handles.h"
 
+struct ginnel_delivery {
+  ginnel::Delivery delivery;
+};
+
 namespace ginnel::c {
 
 FailuresView::FailuresView(std::vector<Failed> failures) : failures_(std::move(failures)) {
@@ -12,11 +16,15 @@ FailuresView::FailuresView(std::vector<Failed> failures) : failures_(std::move(f
 }
 
 MessageView::MessageView(const Message& message)
-    : from_(message.from().text()),
+    : message_(message),
+      from_(message.from().text()),
       from_name_(message.from_name()),
       channel_(message.channel()),
-      view_{sizeof view_,     from_.c_str(),         from_name_.c_str(),
-            channel_.c_str(), message.data().data(), message.data().size()} {}
+      id_(message.id()) {
+  ginnel_message& view = *this;
+  view = {sizeof view,           from_.c_str(),         from_name_.c_str(), channel_.c_str(),
+          message.data().data(), message.data().size(), id_.c_str()};
+}
 
 }  // namespace ginnel::c
 
@@ -129,6 +137,20 @@ ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
   });
 }
 
+ginnel_delivery* ginnel_defer(const ginnel_message* message) {
+  return message ? new ginnel_delivery{static_cast<const MessageView*>(message)->defer()} : nullptr;
+}
+
+void ginnel_delivery_complete(ginnel_delivery* delivery) {
+  if (delivery) delivery->delivery.complete();
+}
+
+void ginnel_delivery_decline(ginnel_delivery* delivery) {
+  if (delivery) delivery->delivery.decline();
+}
+
+void ginnel_delivery_free(ginnel_delivery* delivery) { delete delivery; }
+
 ginnel_subscription* ginnel_on_undelivered(ginnel_node* node, ginnel_undelivered_fn handler,
                                            void* user, ginnel_error* error) {
   return subscribe(node && handler, error, [&] {
@@ -185,6 +207,21 @@ int ginnel_reject(ginnel_request* request, int code, ginnel_error* error) {
     if (!request) return usage_error(error, "request is NULL");
     return set_result(error, request->request.fail(to_errc(code)));
   });
+}
+
+int ginnel_fail(ginnel_request* request, uint32_t application_code, const char* text,
+                ginnel_error* error) {
+  return call(request, error,
+              [&] { return request->request.fail(application_code, text_or_empty(text)); });
+}
+
+const ginnel_message* ginnel_request_message(const ginnel_request* request) {
+  return request ? request->message.get() : nullptr;
+}
+
+int64_t ginnel_request_remaining_ms(const ginnel_request* request) {
+  if (!request) return 0;
+  return std::chrono::ceil<std::chrono::milliseconds>(request->request.remaining()).count();
 }
 
 void ginnel_request_free(ginnel_request* request) { delete request; }

@@ -147,8 +147,11 @@ int ginnel_shutdown(ginnel_node* node, int64_t linger_ms, size_t* undelivered,
       node, error, [&] { return node->node.close(to_timeout(linger_ms)); },
       [&](const ginnel::CloseReport& report) {
         if (undelivered) *undelivered = report.undelivered;
+        node->unhandled = report.unhandled;
       });
 }
+
+size_t ginnel_unhandled(const ginnel_node* node) { return node ? node->unhandled.load() : 0; }
 
 int ginnel_drain(ginnel_node* node, int64_t timeout_ms) {
   bool drained = false;

@@ -118,6 +118,14 @@ CancelWait Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLos
   return calls_->lock(std::move(call), std::move(done), std::move(on_lost));
 }
 
+Result<std::unique_ptr<Inbox>, Error> Client::open_inbox(const broker::Topic& topic,
+                                                         Inbox::ReadyFn ready) {
+  if (auto error = check_arguments({}, topic.channel, 0)) return Fail(*std::move(error));
+  auto inbox = in_->open_inbox(topic, std::move(ready));
+  (void)query({});
+  return inbox;
+}
+
 Subscription Client::subscribe(const broker::Topic& topic, Listener<Message>::Handler handler) {
   if (auto error = check_arguments({}, topic.channel, 0)) return Subscription(*std::move(error));
   Subscription subscription = in_->subscribe(topic, std::move(handler));

@@ -25,6 +25,8 @@ class Client {
   // Blocks, so it is only for calls that the Broker answers immediately.
   Result<ByteVector, Error> query(broker::Call call);
   CancelWait lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost);
+  Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,
+                                                   Inbox::ReadyFn ready);
   // Returns once the node has the subscription.
   Subscription subscribe(const broker::Topic& topic, Listener<Message>::Handler handler);
   const std::shared_ptr<SendQueue>& outgoing() const { return out_; }

@@ -3,6 +3,10 @@
 namespace ginnel::api {
 namespace {
 
+// An inbox batch ends at either limit, which bounds the cost of copying what is put back.
+constexpr std::size_t kInboxBatchBytes = 64 << 10;
+constexpr std::size_t kInboxBatchMessages = 512;
+
 wire::Reply to_reply(const std::optional<Error>& error, ConstBytes data) {
   if (!error) return {wire::ReplyCode::kOk, data};
   switch (error->code) {
@@ -35,8 +39,9 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     --totals_->unsettled;
   }
 
-  // --- Handler thread
+  // --- Handler thread, or an inbox that holds the queue's mutex
 
+  ConstBytes rest() const { return rest_; }
   bool has_next() const { return delivery.is_call ? handled_ == 0 : !rest_.empty(); }
   ConstBytes next() const { return delivery.is_call ? rest_ : wire::first_message(rest_); }
   std::uint32_t next_index() const { return handled_; }
@@ -90,8 +95,15 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
 
 Subscription ReceiveQueue::subscribe(const broker::Topic& topic,
                                      Listener<Message>::Handler handler) {
-  if (executor_->is_muted()) return Subscription(node_closed_error());
   const auto listener = Listener<Message>::make(executor_, std::move(handler));
+  return add(std::make_shared<Subscriber>(Subscriber{topic, listener}), listener);
+}
+
+Subscription ReceiveQueue::add(const std::shared_ptr<Subscriber>& subscriber,
+                               const auto& listener) {
+  if (executor_->is_muted()) return Subscription(node_closed_error());
+  const broker::Topic& topic = subscriber->topic;
+  subscriber->missed = listener->missed();
   const Guard lock(mutex_);
   if (withdrawn_.contains(topic.kind)) return Subscription(node_closed_error());
   if (subscribers_.size() == broker::kSubscriptionsMax) {
@@ -99,7 +111,7 @@ Subscription ReceiveQueue::subscribe(const broker::Topic& topic,
                               "cancel those that are no longer needed, or use a prefix"});
   }
   const std::uint64_t id = ++last_id_;
-  subscribers_.emplace(id, std::make_shared<Subscriber>(Subscriber{topic, listener}));
+  subscribers_.emplace(id, subscriber);
   out_->push(broker::Subscribe{id, topic});
   return Subscription(
       [weak = weak_from_this(), id, listener] {
@@ -156,7 +168,7 @@ void ReceiveQueue::handle(broker::Deliver delivery) {
 void ReceiveQueue::handle(const broker::Missed& missed) {
   const Guard lock(mutex_);
   if (const auto it = subscribers_.find(missed.subscription); it != subscribers_.end())
-    *it->second->listener->missed() += missed.count;
+    *it->second->missed += missed.count;
 }
 
 // Gives the subscriber a turn if it has deliveries. May unlock.
@@ -167,31 +179,58 @@ void ReceiveQueue::schedule(Guard& lock, const std::shared_ptr<Subscriber>& subs
                       [self = shared_from_this(), subscriber] { self->run(subscriber); });
 }
 
+// --- Choosing the next delivery, with the mutex held
+
+ReceiveQueue::Queue& ReceiveQueue::Subscriber::next_queue() {
+  auto queue = queues.upper_bound(last_served);
+  if (queue == queues.end()) queue = queues.begin();
+  last_served = queue->first;
+  return queue->second;
+}
+
+void ReceiveQueue::Subscriber::pop() {
+  const auto queue = queues.find(last_served);
+  if (queue == queues.end()) return;
+  queue->second.pop_front();
+  if (queue->second.empty()) queues.erase(queue);
+}
+
+// A refused request does not use up its sender's turn.
+std::optional<ReceiveQueue::Admitted> ReceiveQueue::admit_request(Subscriber& subscriber) {
+  const Instant now = executor_->now();
+  const auto last_served = subscriber.last_served;
+  while (!subscriber.queues.empty() && subscriber.shedder.has_capacity(now)) {
+    const auto incoming = subscriber.next_queue().front();
+    subscriber.pop();
+    const auto admission = subscriber.shedder.admit(
+        now, {incoming->arrived_at, incoming->delivery.deadline, !subscriber.queues.empty()});
+    if (admission) return Admitted{incoming, *admission};
+    (void)incoming->reply({wire::ReplyCode::kOverloaded});
+    subscriber.last_served = last_served;
+  }
+  return std::nullopt;
+}
+
 // --- Handler thread
 
 void ReceiveQueue::run(const std::shared_ptr<Subscriber>& subscriber) {
-  Guard lock(mutex_);
-  Queues& queues = subscriber->queues;
-  if (queues.empty()) return;  // it was canceled or closed, and is never refilled
-  auto queue = queues.upper_bound(subscriber->last_served);
-  if (queue == queues.end()) queue = queues.begin();
-  subscriber->last_served = queue->first;
-  const auto incoming = queue->second.front();
-  const bool has_backlog = queues.size() > 1 || queue->second.size() > 1;
-  lock.unlock();
-
-  bool is_done = true;
-  if (subscriber->topic.is_requests()) {
-    deliver_request(*subscriber, incoming, has_backlog);
-  } else {
-    is_done = deliver_messages(*subscriber, incoming);
+  if (subscriber->ready) {
+    subscriber->ready->call();
+    return;
   }
-  if (executor_->is_forked()) return;
-
-  lock.lock();
-  if (queues.empty()) return;
-  if (is_done) queue->second.pop_front();
-  if (queue->second.empty()) queues.erase(queue);
+  Guard lock(mutex_);
+  if (subscriber->queues.empty()) return;  // it was canceled or closed, and is never refilled
+  if (subscriber->topic.is_requests()) {
+    deliver_request(lock, *subscriber);
+    if (executor_->is_forked()) return;
+  } else {
+    const auto incoming = subscriber->next_queue().front();
+    lock.unlock();
+    const bool is_done = deliver_messages(*subscriber, incoming);
+    if (executor_->is_forked()) return;
+    lock.lock();
+    if (is_done) subscriber->pop();
+  }
   subscriber->is_scheduled = false;
   schedule(lock, subscriber);
 }
@@ -216,33 +255,168 @@ bool ReceiveQueue::deliver_messages(Subscriber& subscriber,
   return !incoming->has_next();
 }
 
-// Dropping only expired requests is not enough: under overload, each one would start just before
-// its deadline and finish just after it. A request that is unlikely to finish in time therefore
-// yields to the others that are waiting.
-void ReceiveQueue::deliver_request(Subscriber& subscriber,
-                                   const std::shared_ptr<Incoming>& incoming, bool has_backlog) {
-  const broker::Deliver& delivery = incoming->delivery;
-  const Instant start = executor_->now();
-  const Nanoseconds waited = start - incoming->arrived_at;
-  // The first term is capped so that one slow request does not make us shed fresh ones.
-  const Nanoseconds needed = std::min(2 * subscriber.service_time, 8 * waited) + waited / 8;
-  if (delivery.deadline <= start + (has_backlog ? needed : 0ns)) {
-    (void)incoming->reply({wire::ReplyCode::kOverloaded});
-    return;
-  }
-  const Request request(
-      Message::owning(delivery.from, delivery.from_name, delivery.channel,
-                      to_vector(delivery.data())),
-      [incoming](const std::optional<Error>& error, ConstBytes data) {
+// Unlocks while the handler runs.
+void ReceiveQueue::deliver_request(Guard& lock, Subscriber& subscriber) {
+  const auto admitted = admit_request(subscriber);
+  if (!admitted) return;
+  lock.unlock();
+  const Request request = make_request(
+      admitted->incoming->delivery,
+      [incoming = admitted->incoming](const std::optional<Error>& error, ConstBytes data) {
         return incoming->reply(to_reply(error, data));
-      },
-      [executor = executor_, deadline = delivery.deadline] {
-        return std::max(deadline - executor->now(), 0ns);
       });
   const HandlerResult result = subscriber.listener->call(request);
   if (result == HandlerResult::kThrew) (void)request.fail();
   if (result == HandlerResult::kCanceled) (void)request.fail(Errc::kNotServed);
-  subscriber.service_time += (executor_->now() - start - subscriber.service_time) / 4;
+  if (executor_->is_forked()) return;
+  lock.lock();
+  subscriber.shedder.finish(executor_->now(), admitted->admission);
+}
+
+Request ReceiveQueue::make_request(const broker::Deliver& delivery, Request::ReplyFn reply) const {
+  return {Message::owning(delivery.from, delivery.from_name, delivery.channel,
+                          to_vector(delivery.data())),
+          std::move(reply), [executor = executor_, deadline = delivery.deadline] {
+            return std::max(deadline - executor->now(), 0ns);
+          }};
+}
+
+// --- Inboxes
+
+// Has no queue of its own. A batch is a copy of messages that stay queued until they are settled.
+class ReceiveQueue::InboxImpl final : public Inbox {
+ public:
+  InboxImpl(std::shared_ptr<ReceiveQueue> queue, std::shared_ptr<Subscriber> subscriber,
+            Subscription subscription)
+      : queue_(std::move(queue)),
+        subscriber_(std::move(subscriber)),
+        subscription_(std::move(subscription)) {}
+  ~InboxImpl() override {
+    cancel();
+    settle(SIZE_MAX, Outcome::kFailed);
+  }
+
+  std::optional<Batch> take() override {
+    if (queue_->executor_->is_forked() || subscriber_->topic.is_requests()) return std::nullopt;
+    const Guard lock(queue_->mutex_);
+    while (taken_.empty() && !subscriber_->queues.empty()) {
+      const Queue& next = subscriber_->next_queue();
+      if (next.front()->has_next() && next.front()->delivery.deadline > queue_->executor_->now())
+        return copy_batch(next);
+      subscriber_->pop();
+    }
+    subscriber_->is_scheduled = false;
+    return std::nullopt;
+  }
+
+  void settle(std::size_t seen, Outcome outcome) override {
+    if (queue_->executor_->is_forked()) return;
+    Guard lock(queue_->mutex_);
+    seen = std::min(seen, taken_messages_);
+    for (const auto& incoming : taken_) {
+      if (seen == 0) break;
+      if (outcome == Outcome::kFailed) incoming->settle(0, Delivery::Outcome::kFailed);
+      for (; seen > 0 && incoming->has_next(); --seen) incoming->advance();
+      if (!incoming->has_next()) subscriber_->pop();
+    }
+    taken_.clear();
+    queue_->schedule(lock, subscriber_);
+  }
+
+  std::optional<Request> take_request() override {
+    if (queue_->executor_->is_forked() || !subscriber_->topic.is_requests()) return std::nullopt;
+    Guard lock(queue_->mutex_);
+    const auto admitted = queue_->admit_request(*subscriber_);
+    if (!admitted) {
+      subscriber_->is_scheduled = false;
+      return std::nullopt;
+    }
+    lock.unlock();
+    return queue_->make_request(
+        admitted->incoming->delivery,
+        std::bind_front(&RunningRequest::reply,
+                        std::make_shared<RunningRequest>(*this, *admitted)));
+  }
+
+  void cancel() override {
+    if (!is_canceled_.exchange(true)) subscription_.cancel();
+  }
+  std::uint64_t missed() const override { return *subscriber_->missed; }
+
+ private:
+  // Lives until its request is answered.
+  class RunningRequest {
+   public:
+    RunningRequest(const InboxImpl& inbox, Admitted request)
+        : queue_(inbox.queue_), subscriber_(inbox.subscriber_), request_(std::move(request)) {}
+    RunningRequest(const RunningRequest&) = delete;
+    ~RunningRequest() {
+      if (queue_->executor_->is_forked()) return;
+      Guard lock(queue_->mutex_);
+      subscriber_->shedder.finish(queue_->executor_->now(), request_.admission);
+      queue_->schedule(lock, subscriber_);
+    }
+    Result<void, Error> reply(const std::optional<Error>& error, ConstBytes data) {
+      // To the requester, a handler that gives up at the deadline is a timeout.
+      if (error && request_.admission.deadline <= queue_->executor_->now()) return {};
+      return request_.incoming->reply(to_reply(error, data));
+    }
+
+   private:
+    const std::shared_ptr<ReceiveQueue> queue_;
+    const std::shared_ptr<Subscriber> subscriber_;
+    const Admitted request_;
+  };
+
+  Batch copy_batch(const Queue& deliveries) {
+    const broker::Deliver& first = deliveries.front()->delivery;
+    Batch batch{first.from, first.from_name, first.channel, first.message_id, {}, {}};
+    const auto append = [&](ConstBytes message) {
+      batch.data.insert(batch.data.end(), message.begin(), message.end());
+      batch.ends.push_back(static_cast<std::uint32_t>(batch.data.size()));
+    };
+    const auto fits = [&](ConstBytes rest) {
+      return batch.ends.empty() ||
+             (batch.ends.size() < kInboxBatchMessages &&
+              batch.data.size() + wire::first_message(rest).size() <= kInboxBatchBytes);
+    };
+    if (first.is_call) {
+      taken_.push_back(deliveries.front());
+      append(first.data());
+    }
+    for (const auto& incoming : deliveries) {
+      ConstBytes rest = incoming->rest();
+      if (incoming->delivery.is_call || !fits(rest)) break;
+      taken_.push_back(incoming);
+      for (; !rest.empty() && fits(rest); wire::pop_message(rest))
+        append(wire::first_message(rest));
+      if (!rest.empty()) break;
+    }
+    taken_messages_ = batch.ends.size();
+    return batch;
+  }
+
+  const std::shared_ptr<ReceiveQueue> queue_;
+  const std::shared_ptr<Subscriber> subscriber_;
+  Subscription subscription_;
+  std::atomic<bool> is_canceled_{false};
+  // The current batch, guarded by the queue's mutex.
+  std::vector<std::shared_ptr<Incoming>> taken_;
+  std::size_t taken_messages_ = 0;
+};
+
+Result<std::unique_ptr<Inbox>, Error> ReceiveQueue::open_inbox(const broker::Topic& topic,
+                                                               Inbox::ReadyFn ready) {
+  const auto subscriber = std::make_shared<Subscriber>(Subscriber{topic});
+  subscriber->ready =
+      Listener<>::make(executor_, [weak = std::weak_ptr(subscriber), ready = std::move(ready)] {
+        const auto self = weak.lock();
+        if (self && ready()) self->ready->post(1);
+      });
+  Subscription subscription = add(subscriber, subscriber->ready);
+  if (!subscription.status()) return Fail(subscription.status().error());
+  return std::unique_ptr<Inbox>(
+      std::make_unique<InboxImpl>(shared_from_this(), subscriber, std::move(subscription)));
 }
 
 }  // namespace ginnel::api

@@ -1,13 +1,15 @@
-// The messages and requests on their way from the I/O thread to their handlers.
+// The messages and requests on their way from the I/O thread to their handlers or inboxes.
 //
 // Subscriptions take turns, and so do the senders of each subscription. The Broker bounds the
 // queue: it delivers more only when deliveries have been settled. Thread-safe.
 #pragma once
+#include <ginnel/inbox.h>
 #include <ginnel/message.h>
 
 #include <list>
 #include <set>
 
+#include "api/client/load_shedder.h"
 #include "api/client/send_queue.h"
 
 namespace ginnel::api {
@@ -19,6 +21,8 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
 
   // For a topic of requests, the handler's argument is a Request.
   Subscription subscribe(const broker::Topic& topic, Listener<Message>::Handler handler);
+  Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,
+                                                   Inbox::ReadyFn ready);
   // Repeats all subscriptions on a new connection.
   void resubscribe();
   void handle(broker::Deliver delivery);
@@ -40,24 +44,37 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
     std::atomic<std::size_t> unhandled{0};
   };
   class Incoming;
+  class InboxImpl;
   using Queue = std::list<std::shared_ptr<Incoming>>;
   using Queues = std::map<std::pair<Id, std::string>, Queue>;  // by sender and channel
   struct Subscriber {
     broker::Topic topic;
-    std::shared_ptr<Listener<Message>> listener;
+    std::shared_ptr<Listener<Message>> listener = {};  // null for an inbox
+    std::shared_ptr<Listener<>> ready = {};            // only for an inbox
+    std::shared_ptr<Subscription::Count> missed = {};
     Queues queues = {};  // none is empty
     Queues::key_type last_served = {};
-    bool is_scheduled = false;
-    Nanoseconds service_time{};  // smoothed, for requests; handler thread only
+    bool is_scheduled = false;  // an inbox stays scheduled until it finds nothing to take
+    LoadShedder shedder = {};
+
+    Queue& next_queue();
+    // Removes the first delivery of the last served queue, unless the queues have been cleared.
+    void pop();
+  };
+  struct Admitted {
+    std::shared_ptr<Incoming> incoming;
+    LoadShedder::Admission admission;
   };
   using Guard = std::unique_lock<std::mutex>;
 
+  Subscription add(const std::shared_ptr<Subscriber>& subscriber, const auto& listener);
   void unsubscribe(std::uint64_t id);
   void schedule(Guard& lock, const std::shared_ptr<Subscriber>& subscriber);
   void run(const std::shared_ptr<Subscriber>& subscriber);
   bool deliver_messages(Subscriber& subscriber, const std::shared_ptr<Incoming>& incoming);
-  void deliver_request(Subscriber& subscriber, const std::shared_ptr<Incoming>& incoming,
-                       bool has_backlog);
+  void deliver_request(Guard& lock, Subscriber& subscriber);
+  std::optional<Admitted> admit_request(Subscriber& subscriber);
+  Request make_request(const broker::Deliver& delivery, Request::ReplyFn reply) const;
 
   const std::shared_ptr<Executor> executor_;
   const std::shared_ptr<SendQueue> out_;
