@@ -39,7 +39,9 @@ Result<void, Error> MessageSender::send(Instant now, std::string_view peer,
                                         std::string_view channel, ConstBytes data) {
   const auto batch = std::make_shared<ByteVector>();
   Outgoing outgoing{Kind::kBatch, 0, std::string(peer), std::string(channel), batch};
-  const auto* flow = table_.find_flow(names_->resolve(peer).value_or(Id()), outgoing.key());
+  const auto id = names_->resolve(peer);
+  if (!id && names_->is_unresolvable(peer)) return Fail(id.error());
+  const auto* flow = table_.find_flow(id.value_or(Id()), outgoing.key());
   if (flow && !flow->queued.empty())
     return Fail(Error{Errc::kWouldBlock, "the channel's send window is full", ""});
   wire::append_message(*batch, data);
@@ -161,7 +163,7 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
   return true;
 }
 
-// The hubs, or our own unacknowledged data, may reveal a failure before gossip does.
+// The hubs, or our own unacknowledged data, may reveal a failure before discovery does.
 bool MessageSender::is_unresponsive(const Id& id, const Record& record) const {
   if (id == self_.id) return false;
   const Session* session = find(id);

@@ -144,21 +144,22 @@ void MessageSender::handle_stopping(Instant now, Record& record) {
 // --- Lost peers
 
 void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Error& reason) {
-  if (!session.id || find(*session.id) != &session) return;
+  if (!session.id) return;
+  if (const Session* current = find(*session.id); current && current != &session) return;
   if (session.has_streams()) {
     for (const std::uint64_t id : session.messages.channels->abandon_unacked()) {
       if (Record* unsent = find_sent(*session.id, id)) table_.set_state(*unsent, State::kQueued);
     }
   }
+  const bool has_left = loss == PeerLoss::kSessionClosed && session.messages.is_peer_stopping;
   for (Record* record : table_.of_peer(*session.id)) {
     // A restarted peer ignores what was addressed to its previous epoch.
     const bool is_unsent =
         record->state == State::kQueued || (loss == PeerLoss::kRestarted && record->is_early);
-    const bool may_wait = loss == PeerLoss::kRestarted ||
-                          (loss == PeerLoss::kTimedOut ? record->is_call()
-                                                       : session.messages.is_peer_stopping &&
-                                                             record->kind != Kind::kPublished);
-    if (is_unsent && record->kind != Kind::kReply && (may_wait || record->is_to_any())) {
+    const bool may_wait = loss == PeerLoss::kRestarted || record->is_to_any() ||
+                          record->unserved == WhenUnserved::kWait ||
+                          (has_left && !record->is_transient());
+    if (is_unsent && may_wait && record->kind != Kind::kReply) {
       reroute(*record);
     } else {
       fail(*record, reason);

@@ -4,7 +4,7 @@ namespace ginnel::node {
 
 Error unknown_listeners_error(const std::string& channel) {
   return {Errc::kHubUnreachable, "no hub has reported which nodes listen on channel " + channel,
-          "ginnel status"};
+          "check the hubs and this host's clock: ginnel doctor"};
 }
 
 void Subscriptions::add(const KcpStreamKey& pattern) {
