@@ -51,9 +51,10 @@ std::optional<kcp::Segment> Channels::poll_segment(Instant now, const Packet& pa
 std::optional<kcp::Segment> Channels::poll_streams(Instant now, const Packet& packet, Writer& out,
                                                    bool bulk) {
   if (bulk && !packet.permit.allows_bulk) return std::nullopt;
-  // Sparse streams use small packets, so that an undetected MTU drop does not stall them.
+  // Sparse streams use small packets, so that an undetected MTU drop does not stall them. So do
+  // probes, whose ACK then reveals the lost flight.
   const std::size_t packet_bytes =
-      bulk ? packet.frame_bytes - kFramePrefixBytes : kBaseKcpPacketBytes;
+      bulk && !packet.is_probe ? packet.frame_bytes - kFramePrefixBytes : kBaseKcpPacketBytes;
   std::uint32_t& last_served = last_served_[bulk ? 1 : 0];
   auto next = out_.upper_bound(last_served);
   for (std::size_t i = 0; i < out_.size(); ++i, ++next) {
