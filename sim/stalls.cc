@@ -12,7 +12,7 @@ constexpr std::array<std::string_view, kStallFaults> kNames = {
     "NAT address",  "hub restart",    "sender sleeps",  "receiver sleeps", "MTU drop"};
 
 constexpr Nanoseconds kSendInterval = 10ms;  // 100 messages a second
-// A lower rate, so that a minute's backlog stays under kAckedSendsMax.
+// A lower rate keeps a minute's backlog small.
 constexpr Nanoseconds kSuspendedSendInterval = 20ms;
 constexpr std::size_t kMessageBytes = 1200;
 constexpr Nanoseconds kWarmUpTime = 10s;
@@ -87,6 +87,8 @@ void StallExperiment::on_message(MachineId, MachineId, const std::string&, Const
 }
 
 bool StallExperiment::build() {
+  // Otherwise a sleeping receiver would count as gone.
+  network_.configure([](node::Config& config) { config.retain = kSendTimeout; });
   hub_ = network_.add_hub("hub", sites_, site(NatKind::kOpen));
   world_.run_for(100ms);
   alice_ = network_.add_peer("alice", sites_, site(kind()));
