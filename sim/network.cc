@@ -64,6 +64,7 @@ MachineId Network::add(NodeSetup setup, SiteBuilder& sites, const Site& site,
   setup.config.port_search = true;
   if (rekey_after_) setup.config.rekey_after = *rekey_after_;
   setup.config.peer_relay = peer_relay_;
+  setup.all_channels = is_subscribed_;
   setup.request_channels = workload_.request_channels();
   setup.stream_channels = workload_.stream_channels();
   if (edit_config_) edit_config_(setup.config);

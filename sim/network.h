@@ -48,6 +48,8 @@ class Network {
   // Applies to nodes added later. nullopt disables gossip.
   void set_gossip(std::optional<swim::Config> gossip) { gossip_ = std::move(gossip); }
 
+  // Whether nodes added later subscribe to all messages.
+  void set_subscribed(bool enabled) { is_subscribed_ = enabled; }
   // link.repair. Applies to nodes added later.
   void set_repair(bool enabled) { repair_ = enabled; }
   // Bytes per second. Applies to hubs added later.
@@ -103,6 +105,7 @@ class Network {
   Workload& workload_;
   double dataplane_ratio_;
   bool repair_ = true;
+  bool is_subscribed_ = true;
   std::uint64_t relay_rate_ = relay::kUnlimited;
   std::optional<swim::Config> gossip_;
   std::optional<node::PeerRelayConfig> peer_relay_;

@@ -30,6 +30,7 @@ class HubScale {
         sites_(world_),
         network_(world_, workload_, 0) {
     network_.set_gossip(options.gossip);
+    network_.set_subscribed(false);
   }
 
   HubScaleResult run() {
