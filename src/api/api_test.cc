@@ -430,6 +430,29 @@ TEST_F(ApiTest, MessageDeclinedOutOfOrderIsReported) {
   EXPECT_EQ(node_->flush(1s).error().code, Errc::kReplyFailed);
 }
 
+// The handler takes 50 ms, during which two more messages arrive.
+TEST_F(ApiTest, OverloadedSubscriberFinishesAckedMessagesInTime) {
+  std::vector<Instant> deadlines;
+  std::size_t timely = 0, late = 0, refused = 0;
+  const auto offer = [&] {
+    deadlines.push_back(state_->time + 990ms);
+    node_->send_acked({"solo"}, "work", bytes_of(std::to_string(deadlines.size() - 1)), 990ms,
+                      [&](const std::vector<Failed>& failed) {
+                        refused += !failed.empty() && failed[0].error.code == Errc::kRefused;
+                      });
+  };
+  const auto worker = node_->on_message("work", [&](const Message& m) {
+    state_->time = state_->time + 50ms;
+    ++(state_->time <= deadlines.at(std::stoul(m.text())) ? timely : late);
+    for (int i = 0; i < 2 && deadlines.size() < 400; ++i) offer();
+  });
+  offer();
+  state_->pump();
+  EXPECT_GE(timely, 200u);
+  EXPECT_LE(late, 1u);
+  EXPECT_GT(refused, 100u);
+}
+
 TEST_F(ApiTest, PrefixSubscriptionSeesTheRealChannel) {
   std::vector<std::string> channels;
   const auto tele =

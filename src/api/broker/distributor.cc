@@ -218,6 +218,7 @@ void Distributor::send_receipt(Instant now, const OpenRecord& open) {
   const Outcome outcome = open.result.outcome;
   if (outcome == Outcome::kHandled) return receiver.acknowledge(open.record);
   if (outcome == Outcome::kFailed) return receiver.reject(open.record, Code::kHandlerFailed);
+  if (outcome == Outcome::kShed) return receiver.reject(open.record, Code::kOverloaded);
   node::IncomingRecord rest = open.record;
   if (!rest.is_call()) {
     rest.data = wire::skip_messages(rest.data, open.result.handled);

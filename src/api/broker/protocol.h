@@ -114,7 +114,7 @@ struct Unsubscribe {
 // Ends a Deliver.
 struct Settle {
   // If several subscriptions got the record, the greatest value counts.
-  enum class Outcome : std::uint8_t { kDeclined, kAborted, kHandled, kFailed, kCount };
+  enum class Outcome : std::uint8_t { kDeclined, kShed, kAborted, kHandled, kFailed, kCount };
   std::uint64_t delivery = 0;
   Outcome outcome = Outcome::kHandled;
   std::uint64_t handled = 0;  // the leading messages of a batch, to which `outcome` does not apply

@@ -45,6 +45,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   bool has_next() const { return delivery.is_call ? handled_ == 0 : !rest_.empty(); }
   ConstBytes next() const { return delivery.is_call ? rest_ : wire::first_message(rest_); }
   std::uint32_t next_index() const { return handled_; }
+  void shed() { is_shed_ = true; }
   void advance() {
     ++handled_;
     if (!delivery.is_call) wire::pop_message(rest_);
@@ -73,6 +74,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
  private:
   broker::Settle::Outcome outcome() const {
     using Outcome = broker::Settle::Outcome;
+    if (is_shed_) return Outcome::kShed;
     // Only the end of a batch can be returned.
     if (declined_ > 0 && first_declined_ + declined_ != handled_) return Outcome::kAborted;
     if (declined_ > 0 || has_next()) return Outcome::kDeclined;
@@ -85,6 +87,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   ConstBytes rest_ = delivery.data();
   std::uint32_t handled_ = 0;
   bool is_answered_ = false;
+  bool is_shed_ = false;
   std::mutex mutex_;  // guards the members below
   std::uint32_t first_declined_ = UINT32_MAX;
   std::uint32_t declined_ = 0;
@@ -211,6 +214,29 @@ std::optional<ReceiveQueue::Admitted> ReceiveQueue::admit_request(Subscriber& su
   return std::nullopt;
 }
 
+// Returns the queue whose first delivery is next, or null. finish_messages() must follow.
+ReceiveQueue::Queue* ReceiveQueue::Subscriber::admit_messages(Instant now) {
+  const auto previous = last_served;
+  while (!queues.empty()) {
+    Queue& queue = next_queue();
+    Incoming& incoming = *queue.front();
+    const broker::Deliver& delivery = incoming.delivery;
+    if (!delivery.is_call) return &queue;
+    // A durable message would come back, out of order, so it is dropped only once it has expired.
+    const bool may_yield = delivery.message_id.empty() && (queues.size() > 1 || queue.size() > 1);
+    running = shedder.admit(now, {incoming.arrived_at, delivery.deadline, may_yield});
+    if (running) return &queue;
+    if (now < delivery.deadline) incoming.shed();
+    pop();
+    last_served = previous;
+  }
+  return nullptr;
+}
+
+void ReceiveQueue::Subscriber::finish_messages(Instant now) {
+  if (const auto admission = std::exchange(running, std::nullopt)) shedder.finish(now, *admission);
+}
+
 // --- Handler thread
 
 void ReceiveQueue::run(const std::shared_ptr<Subscriber>& subscriber) {
@@ -223,12 +249,13 @@ void ReceiveQueue::run(const std::shared_ptr<Subscriber>& subscriber) {
   if (subscriber->topic.is_requests()) {
     deliver_request(lock, *subscriber);
     if (executor_->is_forked()) return;
-  } else {
-    const auto incoming = subscriber->next_queue().front();
+  } else if (const Queue* queue = subscriber->admit_messages(executor_->now())) {
+    const auto incoming = queue->front();
     lock.unlock();
     const bool is_done = deliver_messages(*subscriber, incoming);
     if (executor_->is_forked()) return;
     lock.lock();
+    subscriber->finish_messages(executor_->now());
     if (is_done) subscriber->pop();
   }
   subscriber->is_scheduled = false;
@@ -240,7 +267,6 @@ bool ReceiveQueue::deliver_messages(Subscriber& subscriber,
                                     const std::shared_ptr<Incoming>& incoming) {
   const broker::Deliver& delivery = incoming->delivery;
   const Instant start = executor_->now();
-  if (delivery.deadline <= start) return true;
   const std::function<Delivery()> defer = [&] {
     return Delivery(incoming, incoming->next_index());
   };
@@ -299,11 +325,9 @@ class ReceiveQueue::InboxImpl final : public Inbox {
   std::optional<Batch> take() override {
     if (queue_->executor_->is_forked() || subscriber_->topic.is_requests()) return std::nullopt;
     const Guard lock(queue_->mutex_);
-    while (taken_.empty() && !subscriber_->queues.empty()) {
-      const Queue& next = subscriber_->next_queue();
-      if (next.front()->has_next() && next.front()->delivery.deadline > queue_->executor_->now())
-        return copy_batch(next);
-      subscriber_->pop();
+    if (taken_.empty()) {
+      if (const Queue* next = subscriber_->admit_messages(queue_->executor_->now()))
+        return copy_batch(*next);
     }
     subscriber_->is_scheduled = false;
     return std::nullopt;
@@ -320,6 +344,7 @@ class ReceiveQueue::InboxImpl final : public Inbox {
       if (!incoming->has_next()) subscriber_->pop();
     }
     taken_.clear();
+    subscriber_->finish_messages(queue_->executor_->now());
     queue_->schedule(lock, subscriber_);
   }
 

@@ -56,10 +56,13 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
     Queues::key_type last_served = {};
     bool is_scheduled = false;  // an inbox stays scheduled until it finds nothing to take
     LoadShedder shedder = {};
+    std::optional<LoadShedder::Admission> running = {};  // an acknowledged message
 
     Queue& next_queue();
     // Removes the first delivery of the last served queue, unless the queues have been cleared.
     void pop();
+    Queue* admit_messages(Instant now);
+    void finish_messages(Instant now);
   };
   struct Admitted {
     std::shared_ptr<Incoming> incoming;

@@ -13,6 +13,11 @@ std::string destination_name(const OutgoingRecord& record) {
   return record.is_to_any() ? record.peer.text() : record.peer_text;
 }
 
+Error overloaded_error(const std::string& peer) {
+  return {Errc::kRefused, peer + " is overloaded and did not run the handler",
+          "send less, or add receivers"};
+}
+
 }  // namespace
 
 Error no_listener_error(const std::string& peer, const KcpStreamKey& key) {
@@ -61,6 +66,7 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
           now, *record,
           {Errc::kDenied, "the access rules on " + name + " deny channel/" + record->channel,
            "ginnel why " + name});
+    case Code::kOverloaded: return handle_rejection(now, *record, overloaded_error(name));
     case Code::kStopping: return handle_stopping(now, *record);
     case Code::kHandlerFailed:
       return fail(*record, {Errc::kReplyFailed, "the message handler on " + name + " failed", ""});
@@ -82,10 +88,7 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
       return erase(*record);
     case Code::kNotServed:
       return handle_rejection(now, *record, no_listener_error(name, record->key()));
-    case Code::kOverloaded:
-      return handle_rejection(now, *record,
-                              {Errc::kRefused, name + " is overloaded and did not run the request",
-                               "send fewer requests, or add responders"});
+    case Code::kOverloaded: return handle_rejection(now, *record, overloaded_error(name));
     case Code::kDenied: return fail(*record, {Errc::kDenied, name + " denied the request", ""});
     case Code::kFailed:
       return fail(*record, {Errc::kReplyFailed,

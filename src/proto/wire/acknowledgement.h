@@ -34,6 +34,7 @@ struct MessageNack {
     kStopping = 4,            // the receiver is shutting down
     kHandlerFailed = 5,
     kAborted = 6,  // an application had the record, and its outcome is unknown
+    kOverloaded = 7,
   };
 
   std::uint64_t message_id = 0;
