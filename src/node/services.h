@@ -107,9 +107,8 @@ class ChannelDirectory {
     kStale,    ///< The hubs are unreachable, so changes are missed.
     kCurrent,  ///< listeners() includes every established subscriber.
   };
-  /// Replaces this node's list, in which a trailing `*` marks a prefix pattern. Returns false if it
-  /// must be tried again later.
-  virtual bool advertise(Instant now, const std::vector<KcpStreamKey>& channels) = 0;
+  /// Replaces this node's list, in which a trailing `*` marks a prefix pattern.
+  virtual void advertise(Instant now, const std::vector<KcpStreamKey>& channels) = 0;
   /// Returns the other nodes that advertise `channel` or a matching pattern, unless they have left
   /// or have long been unreachable. All of them are in the Directory.
   virtual std::vector<Listener> listeners(const KcpStreamKey& channel) const = 0;

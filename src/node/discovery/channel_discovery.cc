@@ -24,11 +24,11 @@ void ChannelDiscovery::start(Instant now, ConstBytes stored, bool is_only_node) 
   review_at_ = now;
 }
 
-bool ChannelDiscovery::advertise(Instant now, const std::vector<KcpStreamKey>& channels) {
+void ChannelDiscovery::advertise(Instant now, const std::vector<KcpStreamKey>& channels) {
   std::vector<wire::ChannelName> names;
   for (const KcpStreamKey& key : channels) names.push_back({key.kind, key.channel});
   SharedBytes set(wire::make_channel_set(names));
-  if (set == own_) return true;
+  if (set == own_) return;
   own_ = std::move(set);
   for (auto& [id, hub] : hubs_) hub.has_sent_set = false;
   for (const auto& [handle, session] : sessions_.hubs()) wake(*session);
@@ -36,7 +36,6 @@ bool ChannelDiscovery::advertise(Instant now, const std::vector<KcpStreamKey>& c
     log_.set(self_.id, own_);
     schedule_review(now);
   }
-  return true;
 }
 
 // --- Coverage

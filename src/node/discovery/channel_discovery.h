@@ -22,7 +22,7 @@ class ChannelDiscovery final : Component, public ChannelDirectory {
 
   // --- ChannelDirectory
 
-  bool advertise(Instant now, const std::vector<KcpStreamKey>& channels) override;
+  void advertise(Instant now, const std::vector<KcpStreamKey>& channels) override;
   std::vector<Listener> listeners(const KcpStreamKey& channel) const override {
     return table_.listeners(channel);
   }

@@ -40,7 +40,6 @@ std::vector<ChannelDirectory::Listener> Subscriptions::listeners(
 
 void Subscriptions::advertise(Instant now) {
   constexpr Nanoseconds kAdvertiseInterval = 200ms;
-  constexpr Nanoseconds kAdvertiseRetry = 5s;
   if (quiet_until_ && now < *quiet_until_) return;
   quiet_until_.reset();
   if (!has_changed_) return;
@@ -48,8 +47,9 @@ void Subscriptions::advertise(Instant now) {
   for (const auto& [key, count] : counts_.entries()) {
     if (!key.is_stream() && key.channel != kWgClientChannel) keys.push_back(key);
   }
-  has_changed_ = !channels_->advertise(now, keys);
-  quiet_until_ = now + (has_changed_ ? kAdvertiseRetry : kAdvertiseInterval);
+  has_changed_ = false;
+  channels_->advertise(now, keys);
+  quiet_until_ = now + kAdvertiseInterval;
 }
 
 }  // namespace ginnel::node

@@ -58,7 +58,7 @@ struct FakeServices final : NameResolver,
   bool is_registered(const Id&) const override { return false; }
   const WgClientList& clients() const override { return no_clients; }
   WgClientList no_clients;
-  bool advertise(Instant, const std::vector<KcpStreamKey>&) override { return true; }
+  void advertise(Instant, const std::vector<KcpStreamKey>&) override {}
   std::vector<Listener> listeners(const KcpStreamKey&) const override { return {}; }
   Coverage coverage(Instant) const override { return Coverage::kCurrent; }
   void nodes_changed(Instant) override {}
