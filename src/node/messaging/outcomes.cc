@@ -157,12 +157,14 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
   const bool has_left = loss == PeerLoss::kSessionClosed && session.messages.is_peer_stopping;
   for (Record* record : table_.of_peer(*session.id)) {
     // A restarted peer ignores what was addressed to its previous epoch.
+    const bool is_ignored = loss == PeerLoss::kRestarted && record->is_early;
     const bool is_unsent =
-        record->state == State::kQueued || (loss == PeerLoss::kRestarted && record->is_early);
-    const bool may_wait = loss == PeerLoss::kRestarted || record->is_to_any() ||
-                          record->unserved == WhenUnserved::kWait ||
+        record->kind != Kind::kReply && (record->state == State::kQueued || is_ignored);
+    const bool may_wait = record->is_to_any() || record->unserved == WhenUnserved::kWait ||
                           (has_left && !record->is_transient());
-    if (is_unsent && may_wait && record->kind != Kind::kReply) {
+    if (is_unsent && loss == PeerLoss::kRestarted) {
+      table_.set_state(*record, State::kQueued);
+    } else if (is_unsent && may_wait) {
       reroute(*record);
     } else {
       fail(*record, reason);
