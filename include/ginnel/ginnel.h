@@ -24,6 +24,7 @@
 /// - error.h, result.h: error handling
 /// - id.h: node identifiers
 #pragma once
+#include <ginnel/connection.h>
 #include <ginnel/error.h>
 #include <ginnel/id.h>
 #include <ginnel/inbox.h>

@@ -469,7 +469,9 @@ GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
  *
  * Streams survive path changes, roaming and hub outages. Calls fail with GINNEL_E_CANCELLED after
  * a reset by the peer, GINNEL_E_UNREACHABLE if the peer restarted, left or timed out, and
- * GINNEL_E_CLOSED after a local reset or once the node is closed.
+ * GINNEL_E_CLOSED after a local reset or once the node is closed. Data that this node has
+ * acknowledged is read before a remote failure, and truncation is never an end of stream.
+ * ginnel_flush and ginnel_close wait for written data, even that of freed streams.
  * @{ */
 
 /** Opens a stream and blocks until a ginnel_on_stream handler on the peer accepts it. */
@@ -495,8 +497,8 @@ GINNEL_EXPORT size_t ginnel_stream_peer(const ginnel_stream* stream, char* out, 
 /** Copies the channel name to `out`, like ginnel_id(). */
 GINNEL_EXPORT size_t ginnel_stream_channel(const ginnel_stream* stream, char* out, size_t size);
 
-/** Writes all of `data`, waiting up to `timeout_ms` for space in the send window (1 MiB, or up to 4
- * MiB on high-RTT paths). Returns GINNEL_E_WOULD_BLOCK on timeout. If `written` is not NULL, it
+/** Writes all of `data`, waiting up to `timeout_ms` for space in the send window.
+ * Returns GINNEL_E_WOULD_BLOCK on timeout. If `written` is not NULL, it
  * receives the number of bytes accepted, even on error. */
 GINNEL_EXPORT int ginnel_stream_write(ginnel_stream* stream, const void* data, size_t size,
                                       int64_t timeout_ms, size_t* written, ginnel_error* error);
@@ -506,7 +508,7 @@ GINNEL_EXPORT int ginnel_stream_read(ginnel_stream* stream, void* buffer, size_t
                                      int64_t timeout_ms, size_t* count, ginnel_error* error);
 /** Half-closes the stream. Written data is still delivered, and reading remains possible. */
 GINNEL_EXPORT int ginnel_stream_finish(ginnel_stream* stream, ginnel_error* error);
-/** Aborts both directions. Data the peer has not yet read is discarded. */
+/** Aborts both directions. Unread and unacknowledged data is discarded. */
 GINNEL_EXPORT void ginnel_stream_reset(ginnel_stream* stream);
 /** Returns the number of written bytes not yet acknowledged by the peer's node. */
 GINNEL_EXPORT size_t ginnel_stream_unacknowledged(const ginnel_stream* stream);
@@ -523,7 +525,7 @@ GINNEL_EXPORT void ginnel_stream_on_readable(ginnel_stream* stream, ginnel_ready
 GINNEL_EXPORT void ginnel_stream_on_writable(ginnel_stream* stream, ginnel_ready_fn handler,
                                              void* user);
 
-/** Frees the stream, resetting it unless both sides have finished and all data was read. Valid
+/** Frees the stream, resetting it unless ginnel_stream_finish was called. Valid
  * after ginnel_close, but not while another thread is in a call on this stream; use
  * ginnel_stream_reset to interrupt such calls. */
 GINNEL_EXPORT void ginnel_stream_free(ginnel_stream* stream);
@@ -763,6 +765,14 @@ GINNEL_EXPORT int ginnel_members(ginnel_node* node, ginnel_member_fn callback, v
 /** Reports members that join, change, become suspect, fail or leave. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_member(ginnel_node* node, ginnel_member_fn handler,
                                                     void* user, ginnel_error* error);
+/** `state` is "online" (registered with a hub, or a hub itself), "offline" (no hub is reachable, or
+ * an attached node has lost its daemon) or "revoked". */
+typedef void (*ginnel_connection_fn)(void* user, const char* state);
+/** Reports the current state of the connection to the network shortly after this call, and then
+ * every change. */
+GINNEL_EXPORT ginnel_subscription* ginnel_on_connection(ginnel_node* node,
+                                                        ginnel_connection_fn handler, void* user,
+                                                        ginnel_error* error);
 /** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) this node's member tags. Tags
  * persist across restarts. Either list may be NULL. */
 GINNEL_EXPORT int ginnel_change_tags(ginnel_node* node, const char* const* set,

@@ -31,6 +31,7 @@
 ///   while (::poll(&pfd, 1, -1) >= 0) node.poll().value();
 /// @endcode
 #pragma once
+#include <ginnel/connection.h>
 #include <ginnel/error.h>
 #include <ginnel/export.h>
 #include <ginnel/future.h>
@@ -80,9 +81,11 @@ inline constexpr std::chrono::seconds kDefaultLinger{10};
 /// The result of Node::close().
 struct CloseReport {
   /// Messages that failed or remained unconfirmed, except failures that flush() has reported.
+  /// A stream with undelivered data counts as one.
   std::size_t undelivered = 0;
   /// Received messages that no handler saw, except those from send_acked(). They go to the
   /// node's next subscriber or back to their senders, unless another program has handled them.
+  /// Each stream that was closed or destroyed with unread data counts as one, and is logged.
   std::size_t unhandled = 0;
 };
 
@@ -155,13 +158,13 @@ class GINNEL_EXPORT Node {
   /// Like join(), but never enrolls: the state directory must already have an identity.
   static Result<Node, Error> open(const Options& options);
   /// Connects to the daemon whose state directory is `dir` (by default the CLI's) and uses its
-  /// node. The API is the same. Messages, requests and locks share one pipelined connection.
+  /// node. The API is the same. Messages, requests, streams, watches and locks share a connection.
   /// Subscribing and status queries block until the daemon responds, even with Loop::kExternal.
   ///
-  /// If the daemon exits, unconfirmed messages are reported to on_undelivered(), locks are lost and
-  /// calls fail with kNotRunning. Subscriptions resume when it is back. If several programs
-  /// subscribe to a channel, one that is 32 MiB behind the fastest misses messages (see
-  /// Subscription::missed()).
+  /// If the daemon exits, unconfirmed messages are reported to on_undelivered(), locks are lost,
+  /// streams fail with kUnreachable and calls fail with kNotRunning. Subscriptions resume when it
+  /// is back. If several programs subscribe to a channel, one that is 32 MiB behind the fastest
+  /// misses messages (see Subscription::missed()).
   ///
   /// Errors: kNotRunning, kPermission (another user's daemon), kTimeout, kLimit.
   static Result<Node, Error> attach(std::string_view dir = {}, Loop loop = Loop::kManaged,
@@ -184,6 +187,7 @@ class GINNEL_EXPORT Node {
   /// 2. It takes no new messages, and gives the handlers half of the remaining time for those that
   ///    have arrived. The others are returned; see CloseReport::unhandled.
   /// 3. It waits for unanswered requests, deferred messages and the resulting replies.
+  /// 4. It waits until the data written to streams is acknowledged, and resets unfinished streams.
   ///
   /// Then reports unconfirmed messages to on_undelivered(), fails pending calls with kClosed, waits
   /// for the running handler and leaves the network, which takes up to 3 s.
@@ -254,10 +258,11 @@ class GINNEL_EXPORT Node {
 
   /// Waits until the receiving applications have handled all messages queued so far, and the
   /// replies have been sent. A handler that fails has still handled its message; use send_acked()
-  /// to learn of that.
+  /// to learn of that. Also waits until the data written to streams, and their finish(), is
+  /// acknowledged by the readers' nodes. If a reader then leaves it unread, a later flush() fails.
   ///
-  /// Errors: kTimeout (the messages stay queued), kClosed, or the error of a message that has
-  /// failed since the previous flush().
+  /// Errors: kTimeout (the messages stay queued), kClosed, or the error of a message or stream that
+  /// has failed since the previous flush().
   Result<void, Error> flush(std::chrono::nanoseconds timeout);
 
   /// Sends a message to one or more peers with application-level acknowledgment. The result lists
@@ -296,7 +301,7 @@ class GINNEL_EXPORT Node {
   ///
   /// Errors: kTimeout, kNotServed (no stream handler on this channel), kRefused (the peer is at its
   /// limit), kUnknownPeer, kWouldBlock (256 streams open or 1024 opening), kUsage (invalid channel,
-  /// or `peer` is this node), kClosed.
+  /// or `peer` is this node), kLimit (1024 streams are still held at either end), kClosed.
   Future<Result<Stream, Error>> open_stream(std::string_view peer, std::string_view channel,
                                             std::chrono::nanoseconds timeout);
   /// Callback version. `done` runs on the handler thread.
@@ -364,6 +369,9 @@ class GINNEL_EXPORT Node {
   Subscription on_stream(std::string_view channel, std::function<void(Stream)> handler);
   /// Reports messages that send() accepted but could not deliver. See also flush().
   Subscription on_undelivered(std::function<void(const Undelivered&)> handler);
+  /// Reports the current state of the connection to the network shortly after this call, and then
+  /// every change. While the node is offline, existing direct paths to peers may still work.
+  Subscription on_connection(std::function<void(ConnectionState)> handler);
   /// Reports every change of the path to a peer.
   Subscription on_path(std::function<void(const PeerInfo&)> handler);
   /// Reports members that join, change, become suspect, fail or leave.

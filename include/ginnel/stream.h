@@ -7,12 +7,15 @@
 ///   stream.finish();      // the peer sees end of stream after the last byte
 /// @endcode
 ///
-/// Stream is a shared handle with the same thread safety as Node. Destroying the last copy resets
-/// the stream unless both directions are finished and fully read.
+/// Stream is a shared handle with the same thread safety as Node. If the last copy is destroyed
+/// after finish(), the written data is still delivered, and further writes by the peer fail.
+/// Otherwise the stream is reset. Node::flush() and Node::close() wait for written data and report
+/// its loss, whether or not a handle remains.
 ///
 /// Streams survive path changes, roaming and hub outages. They fail if the peer restarts, leaves,
-/// or is unresponsive for network.retain while data is pending. Handlers and their captures, which
-/// may include the stream itself, stay alive until the stream ends.
+/// or is unresponsive for network.retain. The data that this node has acknowledged stays readable,
+/// followed by the end of stream if it is complete, and by the error otherwise. Handlers and their
+/// captures, which may include the stream itself, stay alive until both directions have ended.
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>
@@ -26,14 +29,14 @@
 namespace ginnel {
 
 namespace api {
-class StreamBackend;
+struct StreamHandle;
 }
 
 /// A shared handle to a byte stream. See stream.h.
 class GINNEL_EXPORT Stream {
  public:
   /// For internal use; call Node::open_stream().
-  explicit Stream(std::shared_ptr<api::StreamBackend> impl);
+  explicit Stream(std::shared_ptr<api::StreamHandle> impl);
   /// Creates another handle to the same stream.
   Stream(const Stream&);
   /// Move constructor.
@@ -49,11 +52,12 @@ class GINNEL_EXPORT Stream {
   /// Returns the channel on which the stream was opened.
   std::string channel() const;
 
-  /// Writes without blocking and returns the number of bytes accepted (at least one). The send
-  /// window is 1 MiB, or up to 4 MiB on high-RTT paths.
+  /// Writes without blocking and returns the number of bytes accepted (at least one). An empty
+  /// write only checks for an error.
   ///
   /// Errors: kWouldBlock (wait for on_writable()), kClosed (finished or reset locally, or node
-  /// closed), kCancelled (reset by the peer), kUnreachable (the peer restarted, left or timed out).
+  /// closed), kCancelled (reset or closed by the peer), kUnreachable (the peer restarted, left or
+  /// timed out, or the daemon was lost), kDenied (the access rules changed), kLimit.
   Result<std::size_t, Error> write(std::span<const std::byte> data);
   /// Returns the number of bytes read, or 0 at end of stream.
   ///
@@ -63,7 +67,7 @@ class GINNEL_EXPORT Stream {
   ///
   /// Errors: those of write().
   Result<void, Error> finish();
-  /// Aborts both directions. Data the peer has not yet read is discarded.
+  /// Aborts both directions. Unread and unacknowledged data is discarded.
   void reset();
 
   /// Sets the readiness handler, replacing the previous one. It runs on the handler thread when the
@@ -77,11 +81,12 @@ class GINNEL_EXPORT Stream {
   /// run until it returns.
   bool in_handler() const;
 
-  /// Returns the number of written bytes not yet acknowledged by the peer's node.
+  /// Returns the number of written bytes not yet acknowledged by the peer's node. It decreases in
+  /// steps, and stops doing so if the stream fails. To wait for it, use Node::flush().
   std::size_t unacknowledged() const;
 
  private:
-  std::shared_ptr<api::StreamBackend> impl_;
+  std::shared_ptr<api::StreamHandle> impl_;
 };
 
 }  // namespace ginnel

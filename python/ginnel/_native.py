@@ -108,6 +108,7 @@ RequestFn = c.CFUNCTYPE(None, P, c.POINTER(Message), P)
 PeerFn = c.CFUNCTYPE(None, P, c.POINTER(Peer))
 AttemptFn = c.CFUNCTYPE(None, P, c.POINTER(Attempt))
 HubFn = c.CFUNCTYPE(None, P, c.POINTER(Hub))
+ConnectionFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MemberFn = c.CFUNCTYPE(None, P, c.POINTER(Member))
 OpenedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
 StreamFn = c.CFUNCTYPE(None, P, P)
@@ -216,6 +217,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_hubs": (c.c_int, [P, HubFn, P, E]),
     "ginnel_members": (c.c_int, [P, MemberFn, P, E]),
     "ginnel_on_member": (P, [P, MemberFn, P, E]),
+    "ginnel_on_connection": (P, [P, ConnectionFn, P, E]),
     "ginnel_change_tags": (c.c_int, [P, c.POINTER(T), c.POINTER(T), E]),
     "ginnel_run": (None, [P]),
     "ginnel_in_callback": (c.c_int, [P]),

@@ -448,6 +448,15 @@ class Node:
         function = c_callback(_native.PeerFn, handler, _types.to_peer)
         return self._subscribe(lib.ginnel_on_path, function)
 
+    def on_connection(self, handler: Handler[str]) -> Subscription:
+        """Calls `handler(state)` with the current state of the connection to the network, and after each change.
+
+        The state is `"online"` (registered with a hub, or a hub itself), `"offline"` (no hub is reachable, or an
+        attached node has lost its daemon) or `"revoked"`.
+        """
+        function = c_callback(_native.ConnectionFn, handler, bytes.decode)
+        return self._subscribe(lib.ginnel_on_connection, function)
+
     def on_member(self, handler: Handler[Member]) -> Subscription:
         """Calls `handler(Member)` when a member joins, changes, becomes suspect, fails or leaves."""
         function = c_callback(_native.MemberFn, handler, _types.to_member)

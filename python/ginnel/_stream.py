@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import ctypes as c
 import io
+import warnings
 from collections.abc import Callable
 from typing import Any
 
@@ -10,6 +11,10 @@ from . import _native
 from ._call import (CFunction, Code, GinnelError, c_callback, check, closed_error, get_string, retired_callbacks,
                     to_bytes, wait_in_slices)
 from ._native import lib
+
+
+def warn_unread(channel: str) -> None:
+    warnings.warn(f"a stream on channel {channel!r} was closed with unread data", RuntimeWarning, stacklevel=3)
 
 
 class _Handle:
@@ -100,25 +105,30 @@ class Stream(io.RawIOBase):
         check(lib.ginnel_stream_finish, self._checked_handle())
 
     def reset(self) -> None:
-        """Aborts both directions. Data that the peer has not yet read is discarded."""
+        """Aborts both directions. Unread and unacknowledged data is discarded."""
         handle, self._handle = self._handle, None
         if handle:
             lib.ginnel_stream_reset(handle)
         super().close()
 
     def close(self, timeout: float | None = 10.0) -> None:
-        """Half-closes the stream, then discards incoming data until the peer finishes too.
+        """Half-closes the stream, and waits up to `timeout` seconds for the peer to finish too.
 
-        `timeout` applies to each read. If this call fails, the peer may not have read all the data.
+        Written data is still delivered after a timeout, and `Node.flush()` reports its loss. If there is data
+        left to read, it is discarded with a `RuntimeWarning`, and further writes by the peer fail.
         """
         try:
             if self._handle:
                 self.finish()
                 self.timeout = timeout
-                while self.read(65536):
-                    pass
+                if self.read(1):
+                    warn_unread(self.channel)
         finally:
-            self.reset()
+            self._release()
+
+    def _release(self) -> None:
+        self._handle = None
+        super().close()
 
     def __exit__(self, exc_type: object, *_: object) -> None:
         if exc_type is None:
@@ -127,7 +137,7 @@ class Stream(io.RawIOBase):
             self.reset()  # the peer must not mistake truncated data for a complete stream
 
     def __del__(self) -> None:
-        """Overrides the inherited finalizer, which would block in close(). An unclosed stream is reset."""
+        """Overrides the inherited finalizer, which would block in close(). An unfinished stream is reset."""
 
     def on_readable(self, handler: Callable[[], object]) -> None:
         """Calls `handler()` when the stream becomes readable, ends or fails.

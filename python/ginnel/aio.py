@@ -207,6 +207,10 @@ class Node:
         """Reports messages that `send()` accepted but could not deliver."""
         return EventReceiver(self._receivers, self._node.on_undelivered)
 
+    def watch_connection(self) -> Receiver[str]:
+        """Reports the current state and then each change. See `ginnel.Node.on_connection()`."""
+        return EventReceiver(self._receivers, self._node.on_connection)
+
     def watch_members(self) -> Receiver[Member]:
         """Reports the latest state of each member that changes."""
         return EventReceiver(self._receivers, self._node.on_member, lambda member: member.name)
@@ -370,14 +374,16 @@ class Stream:
         self._writable.set()
 
     async def close(self, timeout: float | None = 10) -> None:
-        """Finishes, and discards incoming data until the peer finishes too. Raises `TimeoutError` if it stalls."""
+        """See `ginnel.Stream.close()`. Raises `TimeoutError` if the peer does not finish in time."""
         try:
             if not self._raw.closed:
                 self.finish()
-                while await asyncio.wait_for(self.read(_CHUNK_BYTES), timeout):
-                    pass
+                if await asyncio.wait_for(self.read(1), timeout):
+                    _stream.warn_unread(self.channel)
         finally:
-            self.reset()
+            self._raw._release()
+            self._readable.set()
+            self._writable.set()
 
     async def __aenter__(self) -> Stream:
         return self

@@ -1,26 +1,24 @@
 # Serves library clients on a node, in their own process or in the daemon. Sans-I/O.
 ginnel_module(broker
-  SOURCES broker/broker.cc broker/distributor.cc broker/protocol.cc
+  SOURCES broker/broker.cc broker/distributor.cc broker/protocol.cc broker/stream_broker.cc
+    broker/watch_broker.cc
   DEPS ginnel::base ginnel_node)
 
 # The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api
-  SOURCES dispatcher.cc executor.cc inline_executor.cc lock.cc node.cc node_impl.cc node_stream.cc
+  SOURCES executor.cc inline_executor.cc lock.cc node.cc node_impl.cc
     shared_data.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
-    client/receive_queue.cc client/send_queue.cc
+    client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
   DEPS ginnel_broker
   TESTS api_test.cc client/load_shedder_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
 ginnel_module(backends COLD
-  SOURCES daemon_client/async_request.cc daemon_client/broker_connection.cc
-    daemon_client/client_shared_data.cc daemon_client/client_status.cc
-    daemon_client/client_stream.cc daemon_client/client_subscriptions.cc
-    daemon_client/daemon_client.cc daemon_client/event_feed.cc daemon_client/json_codec.cc
-    daemon_client/pending_call.cc daemon_client/rpc_client.cc embedded/embedded_driver.cc
+  SOURCES daemon_client/broker_connection.cc daemon_client/client_shared_data.cc
+    daemon_client/client_status.cc daemon_client/daemon_client.cc daemon_client/json_codec.cc
+    daemon_client/rpc_client.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
-  DEPS ginnel_api ginnel_runtime ginnel_status
-  TESTS daemon_client/async_request_test.cc)
+  DEPS ginnel_api ginnel_runtime ginnel_status)
 ginnel_test(library_test SOURCES embedded/library_test.cc DEPS ginnel_backends ginnel_memberlist)
 
 ginnel_module(memberlist COLD

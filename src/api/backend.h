@@ -1,8 +1,8 @@
 // The implementation behind a public Node: an in-process core (NodeImpl) or a client of the local
 // daemon (api/daemon_client).
 //
-// Messages, requests and locks go through client(). The handlers and callbacks that are passed to a
-// backend run on the I/O thread; Node moves them to the handler thread (see listener.h).
+// Messages, requests, streams, watches and locks go through client(). The virtual methods cover
+// administration and status.
 //
 // Thread-safe, except with an external loop.
 #pragma once
@@ -15,13 +15,6 @@
 #include "base/instant.h"
 
 namespace ginnel::api {
-
-using PathHandler = std::function<void(const PeerInfo&)>;
-using MemberHandler = std::function<void(const MemberInfo&)>;
-// Runs once, with kClosed if the node is closed first.
-using StreamDone = std::function<void(Result<Stream, Error>)>;
-using StreamCallback = std::function<void(Stream)>;
-using MasterHandler = std::function<void(const std::optional<MasterInfo>&)>;
 
 // Identifies a shared data value.
 struct SharedKey {
@@ -51,14 +44,7 @@ class Backend {
   virtual Id id() const = 0;
   virtual std::string name() const = 0;
 
-  virtual void open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                           StreamDone done) = 0;
-  virtual Subscription on_stream(std::string_view channel, StreamCallback handler) = 0;
-  virtual Subscription on_path(PathHandler handler) = 0;
-  virtual Subscription on_member(MemberHandler handler) = 0;
-
   virtual std::optional<MasterInfo> master() = 0;
-  virtual Subscription on_master(MasterHandler handler) = 0;
 
   virtual Result<std::string, Error> invite(const Invitation& invitation) = 0;
   virtual Result<void, Error> revoke(std::string_view peer) = 0;
@@ -77,7 +63,6 @@ class Backend {
   virtual Result<std::optional<SharedValue>, Error> get(const SharedKey& key) = 0;
   virtual Result<std::vector<std::string>, Error> keys(std::string_view prefix) = 0;
   virtual Result<void, Error> wait_synced(Nanoseconds timeout) = 0;
-  virtual Subscription on_shared(const SharedKey& prefix, SharedHandler handler) = 0;
   virtual std::optional<PathInfo> path(std::string_view peer) = 0;
   virtual std::vector<Attempt> reason(std::string_view peer) = 0;
   virtual bool wait_online(Nanoseconds timeout) = 0;

@@ -110,23 +110,4 @@ class ListenerList {
   std::vector<std::weak_ptr<Listener<Args...>>> listeners_;
 };
 
-// Calls `subscribe` with a function for the I/O thread, which passes each event to `handler` on the
-// handler thread.
-template <class Event>
-Subscription relay(const std::shared_ptr<Executor>& executor,
-                   typename Listener<Event>::Handler handler, const auto& subscribe) {
-  if (executor->is_muted()) return Subscription(node_closed_error());
-  const auto listener = Listener<Event>::make(executor, std::move(handler));
-  // The event is moved, so that the I/O thread never holds the last handle of a Stream.
-  const auto source = std::make_shared<Subscription>(
-      subscribe([listener](Event event) { listener->post(1, std::move(event)); }));
-  if (!source->status()) return std::move(*source);
-  return Subscription(
-      [listener, source] {
-        source->cancel();
-        listener->close();
-      },
-      [count = listener->missed(), source] { return *count + source->missed(); });
-}
-
 }  // namespace ginnel::api

@@ -86,9 +86,19 @@ void start_request(api::Backend* backend, std::string_view peer, std::string_vie
 }
 
 void start_stream(api::Backend* backend, std::string_view peer, std::string_view channel,
-                  Nanoseconds timeout, api::StreamDone done) {
+                  Nanoseconds timeout, Callback<Result<Stream, Error>> done) {
   if (!backend) return done(Fail(moved_from_error()));
-  backend->open_stream(peer, channel, timeout, std::move(done));
+  backend->client().open_stream(peer, channel, timeout, std::move(done));
+}
+
+template <class Event>
+Subscription watch_events(api::Backend* backend, broker::Watch::Kind kind,
+                          Callback<Event> handler) {
+  if (!backend || !handler) return rejected_subscription(backend);
+  return backend->client().watch_events(
+      kind, [handler = std::move(handler)](const broker::WatchEvent::Value& value) {
+        if (const auto* event = std::get_if<std::remove_cvref_t<Event>>(&value)) handler(*event);
+      });
 }
 
 // `timeout` is nullopt for try_lock().
@@ -165,7 +175,7 @@ Result<CloseReport, Error> Node::close(std::optional<std::chrono::nanoseconds> l
   }
   const auto failures = impl_->executor()->is_forked() ? std::nullopt : impl_->close(linger);
   if (!failures) return Fail(api::node_closed_error());
-  return CloseReport{failures->count, impl_->unhandled()};
+  return CloseReport{failures->count, impl_->unhandled() + impl_->client().unread_streams()};
 }
 
 bool Node::drain(std::chrono::nanoseconds timeout) {
@@ -208,8 +218,7 @@ Result<std::vector<Id>, Error> Node::responders(std::string_view channel) const 
 
 Result<void, Error> Node::flush(std::chrono::nanoseconds timeout) {
   if (!impl_) return Fail(moved_from_error());
-  const auto queue = impl_->client().outgoing();  // a handler may destroy the node
-  return queue->flush(timeout);
+  return impl_->client().flush(timeout);
 }
 
 Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& peers,
@@ -311,10 +320,7 @@ std::optional<MasterInfo> Node::master() const {
 }
 
 Subscription Node::on_master(std::function<void(const std::optional<MasterInfo>&)> handler) {
-  if (!impl_ || !handler) return rejected_subscription(impl_.get());
-  return api::relay<std::optional<MasterInfo>>(
-      impl_->executor(), std::move(handler),
-      [&](auto on_io) { return impl_->on_master(std::move(on_io)); });
+  return watch_events(impl_.get(), broker::Watch::Kind::kMaster, std::move(handler));
 }
 
 Future<Result<void, Error>> Node::send_master(std::string_view channel,
@@ -356,10 +362,7 @@ void Node::try_lock(std::string_view name, Lock::OnLost on_lost,
 
 Subscription Node::on_stream(std::string_view channel, std::function<void(Stream)> handler) {
   if (!impl_ || !handler) return rejected_subscription(impl_.get());
-  if (!broker::is_valid_channel(channel)) return Subscription(node::bad_channel_error());
-  return api::relay<Stream>(impl_->executor(), std::move(handler), [&](auto on_io) {
-    return impl_->on_stream(channel, std::move(on_io));
-  });
+  return impl_->client().listen(channel, std::move(handler));
 }
 
 Subscription Node::on_undelivered(std::function<void(const Undelivered&)> handler) {
@@ -372,16 +375,16 @@ Subscription Node::on_undelivered(std::function<void(const Undelivered&)> handle
       });
 }
 
+Subscription Node::on_connection(std::function<void(ConnectionState)> handler) {
+  return watch_events(impl_.get(), broker::Watch::Kind::kConnection, std::move(handler));
+}
+
 Subscription Node::on_path(std::function<void(const PeerInfo&)> handler) {
-  if (!impl_ || !handler) return rejected_subscription(impl_.get());
-  return api::relay<PeerInfo>(impl_->executor(), std::move(handler),
-                              [&](auto on_io) { return impl_->on_path(std::move(on_io)); });
+  return watch_events(impl_.get(), broker::Watch::Kind::kPaths, std::move(handler));
 }
 
 Subscription Node::on_member(std::function<void(const MemberInfo&)> handler) {
-  if (!impl_ || !handler) return rejected_subscription(impl_.get());
-  return api::relay<MemberInfo>(impl_->executor(), std::move(handler),
-                                [&](auto on_io) { return impl_->on_member(std::move(on_io)); });
+  return watch_events(impl_.get(), broker::Watch::Kind::kMembers, std::move(handler));
 }
 
 Subscription Node::on_writable(

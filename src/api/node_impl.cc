@@ -23,14 +23,12 @@ bool is_online(const node::Node& core, Instant now) {
 }  // namespace
 
 NodeImpl::NodeImpl(std::unique_ptr<Driver> driver, Nanoseconds linger)
-    : Backend(driver->executor(), linger), shared_(std::make_shared<Shared>()) {
-  shared_->driver = std::move(driver);
-  shared_->driver->start([this](node::Node& core, Instant now, const node::Event& event) {
+    : Backend(driver->executor(), linger), driver_(std::move(driver)) {
+  driver_->start([this](node::Node&, Instant now, const node::Event& event) {
     if (broker_) broker_->handle(now, event);
-    shared_->dispatcher.handle(core, now, event);
     if (std::holds_alternative<node::HubChanged>(event)) executor()->notify();
   });
-  shared_->driver->with_core([this](node::Node& core, Instant) {
+  driver_->with_core([this](node::Node& core, Instant) {
     id_ = core.self().id;
     name_ = core.self().name;
     client_id_ = broker_.emplace(core).connect(
@@ -52,73 +50,17 @@ void NodeImpl::disconnect(Nanoseconds linger) {
     broker_->disconnect(now, client_id_);
     // The node now holds what the client has returned, except published messages.
     unhandled_ = std::max(core.receiver().stop(now), client().unhandled());
-    shared_->dispatcher.fail_all();
   });
   driver().wait_until(
       [](const node::Node& core, Instant) { return core.messages().outstanding() == 0; },
       std::min(linger, kControlLinger));
   driver().close();
-  shared_->dispatcher.fail_all();  // those that other threads started meanwhile
-}
-
-template <class Add>
-Subscription NodeImpl::subscribe(Add add) {
-  std::uint64_t handler_id = 0;
-  driver().with_core(
-      [&](node::Node& core, Instant) { handler_id = add(shared_->dispatcher, core); });
-  return Subscription([weak = std::weak_ptr<Shared>(shared_), handler_id] {
-    const auto shared = weak.lock();
-    if (!shared) return;
-    shared->driver->with_core(
-        [&](node::Node& core, Instant) { shared->dispatcher.remove(core, handler_id); });
-  });
-}
-
-void NodeImpl::open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                           StreamDone done) {
-  timeout = std::min(timeout, kWaitMax);
-  auto opened = [weak = std::weak_ptr<Shared>(shared_), channel = std::string(channel),
-                 done](Result<node::StreamId, Error> stream) {
-    if (!stream) return done(Fail(stream.error()));
-    done(Stream(std::make_shared<NodeStream>(weak, *stream, channel)));
-  };
-  const bool ran = driver().with_core([&](node::Node& core, Instant now) {
-    shared_->dispatcher.open_stream(core, now, peer, channel, timeout, std::move(opened));
-  });
-  if (!ran) done(Fail(node_closed_error()));
-}
-
-Subscription NodeImpl::on_stream(std::string_view channel, StreamCallback handler) {
-  auto on_incoming = [weak = std::weak_ptr<Shared>(shared_), channel = std::string(channel),
-                      handler = std::move(handler)](const node::StreamId& id) {
-    handler(Stream(std::make_shared<NodeStream>(weak, id, channel)));
-  };
-  return subscribe([&](Dispatcher& dispatcher, node::Node& core) {
-    return dispatcher.add_stream(core, channel, std::move(on_incoming));
-  });
-}
-
-Subscription NodeImpl::on_path(PathHandler handler) {
-  return subscribe(
-      [&](Dispatcher& dispatcher, node::Node&) { return dispatcher.add_path(std::move(handler)); });
-}
-
-Subscription NodeImpl::on_member(MemberHandler handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node&) {
-    return dispatcher.add_member(std::move(handler));
-  });
 }
 
 std::optional<MasterInfo> NodeImpl::master() {
   std::optional<MasterInfo> out;
-  driver().with_core([&](node::Node& core, Instant now) { out = master_info(core, now); });
+  driver().with_core([&](node::Node& core, Instant now) { out = broker::master_info(core, now); });
   return out;
-}
-
-Subscription NodeImpl::on_master(MasterHandler handler) {
-  return subscribe([&](Dispatcher& dispatcher, node::Node& core) {
-    return dispatcher.add_master(core, std::move(handler));
-  });
 }
 
 Result<std::string, Error> NodeImpl::invite(const Invitation& invitation) {

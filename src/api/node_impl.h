@@ -1,14 +1,12 @@
-// Backend for an in-process node: a driver, with a broker and a dispatcher for its events.
+// Backend for an in-process node: a driver, with a broker for its events.
 //
-// Thread-safe. The core and dispatcher are only accessed on the I/O thread.
+// Thread-safe. The core and broker are only accessed on the I/O thread.
 #pragma once
 #include <ginnel/node.h>
 
 #include "api/backend.h"
 #include "api/broker/broker.h"
-#include "api/dispatcher.h"
 #include "api/driver.h"
-#include "api/node_stream.h"
 
 namespace ginnel::api {
 
@@ -24,14 +22,7 @@ class NodeImpl final : public Backend {
   Id id() const override { return id_; }
   std::string name() const override { return name_; }
 
-  void open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                   StreamDone done) override;
-  Subscription on_stream(std::string_view channel, StreamCallback handler) override;
-  Subscription on_path(PathHandler handler) override;
-  Subscription on_member(MemberHandler handler) override;
-
   std::optional<MasterInfo> master() override;
-  Subscription on_master(MasterHandler handler) override;
 
   Result<std::string, Error> invite(const Invitation& invitation) override;
   Result<void, Error> revoke(std::string_view peer) override;
@@ -49,24 +40,19 @@ class NodeImpl final : public Backend {
   Result<std::optional<SharedValue>, Error> get(const SharedKey& key) override;
   Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
   Result<void, Error> wait_synced(Nanoseconds timeout) override;
-  Subscription on_shared(const SharedKey& prefix, SharedHandler handler) override;
   std::optional<PathInfo> path(std::string_view peer) override;
   std::vector<Attempt> reason(std::string_view peer) override;
   bool wait_online(Nanoseconds timeout) override;
 
  private:
-  using Shared = SharedNodeState;
   void transmit() override;
   void disconnect(Nanoseconds linger) override;
-  Driver& driver() { return *shared_->driver; }
-  template <class Add>
-  Subscription subscribe(Add add);
+  Driver& driver() { return *driver_; }
   template <class Write>
   Result<std::string, Error> write_shared(const SharedKey& key, std::string_view expected_version,
                                           Write write);
 
-  // Shared because a Subscription may be destroyed after, or concurrently with, its node.
-  std::shared_ptr<Shared> shared_;
+  const std::unique_ptr<Driver> driver_;
   std::optional<broker::Broker> broker_;
   broker::Broker::ClientId client_id_ = 0;
   std::size_t unhandled_ = 0;

@@ -2,8 +2,6 @@
 #include <ginnel/shared_data.h>
 
 #include "api/node_impl.h"
-#include "api/watch_queue.h"
-#include "proto/swim/metadata/watch.h"
 #include "proto/swim/metadata/write_error.h"
 
 namespace ginnel {
@@ -108,24 +106,6 @@ Result<std::vector<std::string>, Error> NodeImpl::keys(std::string_view prefix) 
   });
 }
 
-Subscription NodeImpl::on_shared(const SharedKey& prefix, SharedHandler handler) {
-  using swim::metadata::Watch;
-  auto report = [watch = Watch(to_store_key(prefix), Watch::Match::kPrefix),
-                 deliver = std::move(handler)](const swim::metadata::Store& store,
-                                               const Key* changed) mutable {
-    changed ? watch.mark(*changed) : watch.rescan();
-    while (auto update = watch.peek(store)) {
-      watch.pop(*update);
-      deliver({update->key.name, std::move(update->value), update->version.text(),
-               update->version.writer, update->deleted});
-    }
-  };
-  return subscribe([&](Dispatcher& dispatcher, node::Node& core) {
-    if (const swim::Agent* agent = core.cluster().agent()) report(agent->shared().store(), nullptr);
-    return dispatcher.add_shared(std::move(report));
-  });
-}
-
 }  // namespace api
 
 namespace {
@@ -133,18 +113,11 @@ namespace {
 Error no_backend_error() { return {Errc::kClosed, "the node was moved from", ""}; }
 std::span<const std::byte> bytes(std::string_view text) { return std::as_bytes(std::span(text)); }
 
-Subscription start_watch(api::Backend* backend, const api::SharedKey& prefix,
+Subscription start_watch(api::Backend* backend, broker::Watch::Kind kind, std::string_view prefix,
                          SharedHandler handler) {
-  if (!backend || backend->executor()->is_muted()) return Subscription(api::node_closed_error());
+  if (!backend) return Subscription(api::node_closed_error());
   if (!handler) return Subscription(Error{Errc::kUsage, "the handler is empty", ""});
-  const auto queue = std::make_shared<api::WatchQueue>(backend->executor(), std::move(handler));
-  const auto source = std::make_shared<Subscription>(
-      backend->on_shared(prefix, [queue](const SharedValue& value) { queue->push(value); }));
-  if (!source->status()) return std::move(*source);
-  return Subscription([queue, source] {
-    source->cancel();
-    queue->close();
-  });
+  return backend->client().watch_values(kind, prefix, std::move(handler));
 }
 
 }  // namespace
@@ -166,7 +139,7 @@ Result<std::optional<SharedValue>, Error> Metadata::read() const {
 }
 
 Subscription Metadata::watch(SharedHandler handler) {
-  return start_watch(backend_, {.is_metadata = true}, std::move(handler));
+  return start_watch(backend_, broker::Watch::Kind::kMetadata, {}, std::move(handler));
 }
 
 Result<std::string, Error> Kv::put(std::string_view key, std::span<const std::byte> value,
@@ -201,7 +174,7 @@ Result<void, Error> Kv::wait_synced(std::chrono::nanoseconds timeout) const {
 }
 
 Subscription Kv::watch(std::string_view prefix, SharedHandler handler) {
-  return start_watch(backend_, {.name = std::string(prefix)}, std::move(handler));
+  return start_watch(backend_, broker::Watch::Kind::kKv, prefix, std::move(handler));
 }
 
 }  // namespace ginnel

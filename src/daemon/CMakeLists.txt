@@ -6,8 +6,8 @@ ginnel_module(daemon COLD
     run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
-    api/registry_api.cc api/route_api.cc api/stream_api.cc
-    api/wait_api.cc api/watch_api.cc api/wg_client_api.cc api_access.cc
+    api/registry_api.cc api/route_api.cc
+    api/wait_api.cc api/wg_client_api.cc api_access.cc
     api/attach_api.cc api/dns_api.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc

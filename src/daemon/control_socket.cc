@@ -47,7 +47,7 @@ Result<void, Error> ControlSocket::listen() {
   // permissions.
   if (auto created = io::make_directory(path_.parent_path(), 0755); !created)
     return Fail(created.error());
-  api_ = std::make_unique<ApiRouter>(daemon_, path_);
+  api_ = std::make_unique<ApiRouter>(daemon_);
   auto server = local_api::Server::listen(
       path_, [this, &loop = daemon_.loop()](const local_api::Request& request,
                                             const local_api::Responder& responder) {
@@ -75,9 +75,7 @@ Result<void, Error> ControlSocket::grant_group_access() const {
       perms::none) {
     if (auto done = io::restrict_to_groups(directory, groups, X_OK); !done) return done;
   }
-  if (auto done = io::restrict_to_groups(path_, groups, R_OK | W_OK); !done) return done;
-  return io::restrict_to_groups(runtime::stream_socket::socket_path_for(path_),
-                                roles_.groups_with(ApiRole::kApplication), R_OK | W_OK);
+  return io::restrict_to_groups(path_, groups, R_OK | W_OK);
 }
 
 void ControlSocket::handle_request(const local_api::Request& request,

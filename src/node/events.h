@@ -77,7 +77,7 @@ struct StreamIncoming {
 struct StreamReadable {
   StreamId id;
 };
-// A blocked write can now make progress or return an error.
+// A blocked write may now succeed or return an error, or Streams::progress() has changed.
 struct StreamWritable {
   StreamId id;
 };

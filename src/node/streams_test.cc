@@ -249,6 +249,23 @@ TEST_F(StreamsTest, RestartedPeerOpensStreamWhileOldOneIsHeld) {
   EXPECT_TRUE(transfer(*alice_, a_, *bob_, b_, 1000, 5s));
 }
 
+TEST_F(StreamsTest, AcknowledgedDataOutlivesWriterRestart) {
+  serve_and_open();
+  const ByteVector data = pattern(0, 300'000);
+  ASSERT_EQ(alice_->node->streams().write(a_, data).value(), data.size());
+  ASSERT_TRUE(alice_->node->streams().finish(a_));
+  ASSERT_TRUE(
+      run(5s, [&] { return alice_->node->streams().progress(a_).acknowledged > data.size(); }));
+  const StreamId former = b_;
+  alice_->host->down = true;
+  alice_ = start(alice_->config, alice_->identity.clone(), alice_->host->endpoint, 6);
+  ASSERT_TRUE(run(10s, [&] { return sees_online(*alice_, "bob"); }));
+  open();
+  EXPECT_TRUE(bob_->node->streams().progress(former).error);
+  EXPECT_EQ(read_all(*bob_->node, former), data);
+  EXPECT_TRUE(at_eof(*bob_->node, former));
+}
+
 TEST_F(StreamsTest, PeerTimeoutAbortsBothEnds) {
   serve_and_open();
   bob_->host->down = true;

@@ -1,4 +1,4 @@
-"""A hostile local process attacks a daemon's control and stream sockets."""
+"""A hostile local process attacks a daemon's control socket."""
 import os
 import shutil
 import subprocess

@@ -17,6 +17,8 @@ MODES = ["embedded", "external", "attached", "attached-external"]
 # "n*" covers the numbered channels and those that are named after a node.
 CHANNELS = ["order", "slow", "jobs", "inner", "outer", "mutex", "bulk", "other", "throw", "defer", "close", "n*"]
 SETTLED, UNDELIVERED, COMPLETED = range(3)  # frame types
+STREAM_COMMAND = 6
+LISTEN, WRITE, CONSUMED, CLOSE = range(4)
 
 
 @pytest.fixture(scope="module")
@@ -24,7 +26,7 @@ def start_suite(shared_hub, artifact, module_workdir):
     """A function that runs the selected tests on two new nodes."""
     rules = os.path.join(module_workdir, "rules.toml")
     with open(rules, "w", encoding="utf-8") as file:
-        services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["lock/*"])
+        services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["lock/*", "kv/*"])
         file.write(f'[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = {services}\n')
     shared_hub.run("acl", "set", rules)
     shared_hub.run("acl", "confirm")
@@ -142,7 +144,52 @@ def test_half_closed_client_does_not_make_the_daemon_spin(shared_hub, exit_stack
     wait_for("the daemon to become idle", is_asleep)
 
 
+def stream_command(kind, number, fields):
+    return sized(struct.pack("<BBQ", STREAM_COMMAND, kind, number) + fields)
+
+
+def test_stream_belongs_to_its_connection(shared_hub, artifact, exit_stack, monkeypatch):
+    monkeypatch.syspath_prepend(artifact("python"))
+    import ginnel
+    writer = exit_stack.enter_context(ginnel.Node.open(dir=join(shared_hub, "writer").dir))
+    owner, intruder = (attach(shared_hub, exit_stack)[0] for _ in range(2))
+    owner.sendall(stream_command(LISTEN, 1, sized(b"bulk") + b"\x01") + call(1))
+    read_until(owner, COMPLETED)
+    stream = writer.open_stream("hub", "bulk", TIMEOUT)
+    stream.timeout = TIMEOUT
+    number, = struct.unpack_from("<Q", owner.recv(4096), 6)
+    intruder.sendall(stream_command(WRITE, number, sized(b"forged")) + stream_command(CLOSE, number, bytes(9)) + call(1))
+    assert read_until(intruder, COMPLETED) == []
+    owner.sendall(stream_command(WRITE, number, sized(b"genuine")))
+    assert stream.read(100) == b"genuine"
+
+    stream.write("never read")
+    writer.flush(TIMEOUT)
+    owner.close()  # as if the program had been killed
+    for report in (stream.read, lambda: writer.flush(TIMEOUT)):
+        with pytest.raises(ginnel.GinnelError) as failure:
+            report()
+        assert failure.value.code == ginnel.Code.CANCELLED
+
+
+def test_watch_commands(shared_hub):
+    node = join(shared_hub, "watcher")
+    node.up(wait_online=True)
+    node.run("kv", "put", "w/1", "one")
+    stored = json.loads(node.run("kv", "get", "w/1", "--json"))
+    assert json.loads(node.run("kv", "watch", "w/", "-n", "1", "--json")) == stored | {"event": "put"}
+    with subprocess.Popen(node.command("kv", "watch", "w/"), stdout=subprocess.PIPE, text=True) as watch:
+        try:
+            assert watch.stdout.readline() == "put w/1 one\n"
+            node.run("kv", "del", "w/1")
+            assert watch.stdout.readline() == "del w/1\n"
+        finally:
+            node.stop()
+        assert watch.wait(TIMEOUT) == 3
+
+
 VIOLATIONS = {
+    "stream listener on the reserved channel": stream_command(LISTEN, 1, sized(b"ginnel.wg") + b"\x01"),
     "oversized frame": b"\xff\xff\xff\xff",
     "unknown type": sized(b"\x63"),
     "truncated message in a batch": sized(bytes(10) + sized(b"hub") + sized(b"c") + sized(struct.pack("<IQ", 9, 0))),

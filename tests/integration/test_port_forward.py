@@ -3,7 +3,6 @@ import concurrent.futures
 import contextlib
 import fcntl
 import hashlib
-import json
 import os
 import resource
 import select
@@ -192,38 +191,26 @@ def test_a_connection_waits_for_descriptors(alice, bob, echo):
             assert warned and connection.recv(1) == b"x", forward.output
 
 
-def post(node, path, **body):
-    """Sends a local API request, and returns the connection and the start of the response."""
-    control, text = socket.socket(socket.AF_UNIX), json.dumps(body)
-    control.connect(os.path.join(node.dir, "ginnel.sock"))
-    control.sendall(f"POST /v1/{path} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
-    return control, control.recv(65536).decode()
-
-
-def open_stream(node, channel):
-    """Returns a stream socket to bob, or the daemon's error response. Closing the socket resets the stream."""
-    control, response = post(node, "stream", peer="bob", channel=channel)
-    control.close()
-    ticket = json.loads(response[response.index("{"):]).get("stream")
-    if not ticket:
-        return response
-    stream = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    stream.connect(os.path.join(node.dir, "ginnel.streams"))
-    stream.send(b"T" + ticket.encode())
-    return stream
+@pytest.fixture(scope="module")
+def api(artifact):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(artifact("python"))
+        import ginnel
+        yield ginnel
 
 
 # The reset takes 20 s to arrive, so this starts first and the other tests run in the meantime.
 @pytest.fixture(scope="module", autouse=True)
-def stalled_connection(alice, bob):
+def stalled_connection(api, alice, bob):
     """The server side of a connection whose client node filled all buffers and then restarted."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         with Command(bob, "serve", str(port)):
-            with open_stream(alice, f"tcp:{port}") as stream, contextlib.suppress(TimeoutError):
-                stream.settimeout(1)
-                for _ in range(2000):
-                    stream.send(b"D" + bytes(32768))
+            with api.Node.attach(alice.dir) as client:
+                stream = client.open_stream("bob", f"tcp:{port}")
+                stream.timeout = 3
+                assert stream.write(bytes(64 << 20)) < 64 << 20
+                stream.reset()
             alice.stop()
             alice.up(wait_online=True)
             alice.capture("wait", "--peer", "bob", "--timeout", "20")
@@ -375,15 +362,14 @@ def test_lingering_connections_count_toward_the_limit(alice, bob, size):
         assert count == 320, f"a peer leaves at most 320 connections in `serve`: {count} {forward.output}"
 
 
-def test_unaccepted_streams_count_toward_the_limit(alice, bob):
-    with post(bob, "streams", channel="stuck")[0]:
-        for count in range(1000):
-            response = open_stream(alice, "stuck")
-            if isinstance(response, str):
-                break
-            response.close()
-        assert count > 256 and "E_REFUSED" in str(response), \
-            f"a peer cannot fill the daemon with streams that it has reset: {count} {response}"
+def test_unaccepted_streams_count_toward_the_limit(api, alice, bob):
+    with api.Node.attach(alice.dir) as client, api.Node.attach(bob.dir, external=True) as never_polled, \
+            never_polled.on_stream("stuck", lambda stream: None):
+        with pytest.raises(api.GinnelError) as refusal:
+            for count in range(1000):
+                client.open_stream("bob", "stuck").reset()
+        assert count > 256 and refusal.value.code == api.Code.REFUSED, \
+            f"a peer cannot fill the daemon with streams that it has reset: {count} {refusal.value}"
 
 
 def test_reset_reaches_a_server_that_does_not_read(stalled_connection):

@@ -393,6 +393,51 @@ def test_async_streams(run_async, peer):
     assert run_async(test) == []
 
 
+def test_stream_is_delivered_after_close_times_out(run_async, origin, peer):
+    payload, incoming = os.urandom(2 << 20), queue.Queue()
+
+    async def test(node):
+        stream = await node.open_stream("peer", "slow")
+        await stream.write(payload)
+        with pytest.raises(TimeoutError):
+            await stream.close(0)
+
+    with peer.on_stream("slow", incoming.put):
+        assert run_async(test) == []
+        writer = origin.open_stream("peer", "slow")
+        writer.write(payload)
+        with fails_with("E_WOULD_BLOCK"):
+            writer.close(0)
+        for _ in range(2):
+            with incoming.get(timeout=TIMEOUT) as reader:
+                assert reader.read() == payload
+
+
+def test_closing_a_stream_with_unread_data_is_reported(api, origin, peer):
+    incoming = queue.Queue()
+    with peer.on_stream("unread", incoming.put):
+        writer = origin.open_stream("peer", "unread")
+        writer.write("unread")
+        with pytest.warns(RuntimeWarning, match="unread data"):
+            incoming.get(timeout=TIMEOUT).close()
+        with fails_with("E_CANCELLED"):
+            wait_for("the report", lambda: origin.flush(TIMEOUT))
+
+
+def test_connection_events(api, run_async, origin, workdir):
+    async def test(node):
+        await node.wait_online(TIMEOUT)
+        with node.watch_connection() as changes:
+            assert await anext(changes) == "online"
+
+    assert run_async(test) == []
+    states = []
+    with api.Node.join(origin.invite(), "doomed", f"{workdir}/doomed") as node, node.on_connection(states.append):
+        wait_for("the connection", lambda: states[-1:] == ["online"])
+        origin.revoke("doomed")
+        wait_for("the revocation", lambda: states[-1] == "revoked")
+
+
 def test_canceled_lock_wait_does_not_keep_the_lock(run_async, peer):
     async def test(node):
         with await asyncio.to_thread(peer.lock, "one", TIMEOUT) as first, pytest.raises(TimeoutError):

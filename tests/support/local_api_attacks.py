@@ -1,4 +1,4 @@
-"""Attacks a daemon's control and stream sockets, as a hostile local process would.
+"""Attacks a daemon's control socket, as a hostile local process would.
 
 Sends malformed requests, then tries to exhaust resources. Meanwhile `status` must stay responsive for
 other clients, and the daemon must not leak memory or file descriptors.
@@ -24,34 +24,26 @@ LATENCY_MAX = 1.0
 GROWTH_MIB_MAX = 32
 
 ROUTES = ("invite", "revoke", "key/rotate", "wg/export", "ping", "events", "log", "wait",
-          "config/reload", "stream", "streams", "watch", "tags", "event",
+          "config/reload", "served", "tags", "event",
           "query", "kv/get", "kv/put", "kv/del", "kv/ls", "kv/watch", "meta/publish", "meta/read")
 BODY_MAX = 23 << 20
 KEYS = ("peer", "peers", "channel", "data", "data_b64", "timeout", "ttl", "uses", "tags", "hub", "name",
         "count", "size", "interval", "until_direct", "follow", "last", "for", "event",
         "ack", "set", "del", "via", "public_key",
-        "endpoint", "key", "own", "node", "expected_version", "prefix", "markers", "nodes", "coalesce")
+        "endpoint", "key", "own", "node", "expected_version", "prefix", "nodes", "coalesce")
 
 
 class ApiSockets:
-    """A daemon's two Unix sockets."""
+    """A daemon's control socket."""
 
     def __init__(self, state_dir):
         self.control = os.path.join(state_dir, "ginnel.sock")
-        self.streams = os.path.join(state_dir, "ginnel.streams")
 
     def open(self, timeout=20.0):
-        return self._connect(self.control, socket.SOCK_STREAM, timeout)
-
-    def open_streams(self):
-        return self._connect(self.streams, socket.SOCK_SEQPACKET, 20)
-
-    @staticmethod
-    def _connect(path, kind, timeout):
-        sock = socket.socket(socket.AF_UNIX, kind)
+        sock = socket.socket(socket.AF_UNIX)
         # After settimeout(), connect() would fail at once while the listen backlog is full.
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, struct.pack("ll", 20, 0))
-        sock.connect(path)
+        sock.connect(self.control)
         sock.settimeout(timeout)
         return sock
 
@@ -250,27 +242,13 @@ class Attacks:
 
     def attack_vanishing_clients(self):
         """5000 clients that disconnect without reading the response"""
-        bodies = [("stream", {"peer": "nobody", "channel": "c", "timeout": 1e9}),
-                  ("wait", {"peer": "nobody"}), ("wait", {"for": "members=9999"}),
-                  ("streams", {"channel": "c"}),
-                  ("ping", {"peer": self.peer}), ("watch", {"event": "path"}), ("events", {"follow": True})]
+        bodies = [("wait", {"peer": "nobody"}), ("wait", {"for": "members=9999"}),
+                  ("ping", {"peer": self.peer}), ("master/watch", {}), ("events", {"follow": True})]
         for number in range(5000):
             with self.sockets.open() as connection:
                 connection.sendall(request(*bodies[number % len(bodies)]))
                 if number % 2:
                     time.sleep(0.0002)  # give the daemon time to read the request
-
-    def attack_stream_socket(self):
-        """1100 connections to the stream socket without a ticket"""
-        connections = [self.sockets.open_streams() for _ in range(1100)]
-        for number, connection in enumerate(connections):
-            try:
-                if number % 2:
-                    connection.send(random.randbytes(random.randrange(1, 40000)))
-            except OSError:
-                pass
-        time.sleep(0.3)
-        close(connections)
 
 
 def expect(status, received):

@@ -30,6 +30,8 @@ void Broker::disconnect(Instant now, ClientId id) {
     if (batch.origin.client == id) orphaned_batches_.insert(call);
   }
   sessions_.erase(id);
+  streams_.disconnect(id);
+  watches_.disconnect(id);
 }
 
 // Evicts, because a receiver that never reads would otherwise let successive runs of one program
@@ -120,6 +122,7 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
       core_.locks().acquire(now, session.locks[call.call], std::move(options));
       break;
     }
+    case Kind::kOpenStream: streams_.open(now, session.id, call); break;
     case Kind::kCount: return false;
   }
   return true;
@@ -165,6 +168,14 @@ bool Broker::apply(Instant now, Session& session, const Unlock& unlock) {
   return true;
 }
 
+bool Broker::apply(Instant, Session& session, const StreamCommand& command) {
+  return streams_.execute(session.id, command);
+}
+
+bool Broker::apply(Instant now, Session& session, const Watch& watch) {
+  return watches_.execute(now, session.id, watch);
+}
+
 // --- Events
 
 void Broker::handle(Instant now, const node::Event& event) {
@@ -189,6 +200,8 @@ void Broker::handle(Instant now, const node::Event& event) {
     complete({ended->call, ended->reason});
   } else {
     distributor_.handle(now, event);
+    streams_.handle(event);
+    watches_.handle(now, event);
   }
 }
 

@@ -6,6 +6,8 @@
 #include <functional>
 
 #include "api/broker/distributor.h"
+#include "api/broker/stream_broker.h"
+#include "api/broker/watch_broker.h"
 
 namespace ginnel::broker {
 
@@ -30,6 +32,7 @@ class Broker {
   // Returns false if the client has violated the protocol.
   bool execute(Instant now, ClientId id, const Command& command);
   void handle(Instant now, const node::Event& event);
+  const StreamBroker& streams() const { return streams_; }
 
  private:
   struct Session {
@@ -53,6 +56,8 @@ class Broker {
   bool apply(Instant now, Session& session, const Unsubscribe& unsubscribe);
   bool apply(Instant now, Session& session, const Settle& settle);
   bool apply(Instant now, Session& session, const Unlock& unlock);
+  bool apply(Instant now, Session& session, const StreamCommand& command);
+  bool apply(Instant now, Session& session, const Watch& watch);
   void start_call(Instant now, Session& session, const Call& call);
   std::uint64_t track(const Session& session, const Call& call);
   Completed list_listeners(Instant now, const Call& call) const;
@@ -63,6 +68,8 @@ class Broker {
 
   node::Node& core_;
   Distributor distributor_;
+  StreamBroker streams_{core_, std::bind_front(&Broker::notify, this)};
+  WatchBroker watches_{core_, std::bind_front(&Broker::notify, this)};
   std::map<ClientId, Session> sessions_;
   std::map<std::uint64_t, Origin> calls_;  // by the core's call
   std::map<std::uint64_t, Batch> batches_;

@@ -1,5 +1,6 @@
 #include "api/broker/protocol.h"
 
+#include <bit>
 #include <tuple>
 
 namespace ginnel::broker {
@@ -37,6 +38,48 @@ auto fields(Is<Deliver> auto& v) {
 auto fields(Is<Missed> auto& v) { return std::tie(v.subscription, v.count); }
 auto fields(Is<Granted> auto& v) { return std::tie(v.call, v.fence, v.until); }
 
+auto fields(Is<StreamListen> auto& v) { return std::tie(v.listener, v.channel, v.is_active); }
+auto fields(Is<StreamWrite> auto& v) { return std::tie(v.stream, v.data); }
+auto fields(Is<StreamConsumed> auto& v) { return std::tie(v.stream, v.bytes_read); }
+auto fields(Is<StreamClose> auto& v) { return std::tie(v.stream, v.bytes_read, v.is_reset); }
+auto fields(Is<StreamAccepted> auto& v) { return std::tie(v.stream, v.listener, v.peer); }
+auto fields(Is<StreamData> auto& v) { return std::tie(v.stream, v.data, v.error); }
+auto fields(Is<StreamStatus> auto& v) {
+  return std::tie(v.stream, v.credit, v.acknowledged, v.peer_read, v.error);
+}
+auto fields(Is<StreamRemoved> auto& v) { return std::tie(v.stream); }
+auto fields(Is<Watch> auto& v) { return std::tie(v.watch, v.kind, v.prefix, v.is_active); }
+auto fields(Is<WatchEvent> auto& v) { return std::tie(v.watch, v.value); }
+auto fields(Is<PathInfo> auto& v) {
+  return std::tie(v.kind, v.via, v.endpoint, v.reason, v.rtt, v.loss, v.mtu);
+}
+auto fields(Is<RepairInfo> auto& v) {
+  return std::tie(v.is_on, v.rate, v.loss, v.overhead, v.repaired, v.is_recommended, v.pacing,
+                  v.is_paused);
+}
+auto fields(Is<Losses> auto& v) {
+  return std::tie(v.messages_not_sent, v.messages_unknown, v.kcp_packets, v.ip_packets, v.frames);
+}
+auto fields(Is<PeerInfo> auto& v) {
+  return std::tie(v.id, v.name, v.addresses, v.state, v.path, v.repair, v.rx_bytes, v.tx_bytes,
+                  v.last_seen, v.losses, v.former_ids);
+}
+auto fields(Is<MemberInfo> auto& v) {
+  return std::tie(v.id, v.name, v.address, v.state, v.tags, v.suspected_by);
+}
+auto fields(Is<MasterInfo> auto& v) { return std::tie(v.id, v.name, v.fence, v.here); }
+auto fields(Is<SharedValue> auto& v) {
+  return std::tie(v.key, v.data, v.version, v.writer, v.deleted);
+}
+
+// The last enumerator of each public enumeration. The protocol's own ones have a kCount.
+constexpr std::tuple kLastEnumerators{Errc::kInternal,    PathKind::kDirectTcp,
+                                      PeerState::kDown,   Pacing::kHubRate,
+                                      MemberState::kLeft, ConnectionState::kRevoked};
+
+using SystemTime = std::chrono::system_clock::time_point;
+using TagMap = std::map<std::string, std::string>;
+
 template <class T>
 concept HasFields = requires(T& value) { fields(value); };
 template <class T>
@@ -48,8 +91,8 @@ class Encoder {
 
   void frame(const auto& variant) {
     const std::size_t start = out_.size();
-    grow(5).u32le(0).u8(static_cast<std::uint8_t>(variant.index()));
-    std::visit([this](const auto& value) { this->put(value); }, variant);
+    grow(4).u32le(0);
+    put(variant);
     Writer(Bytes(out_).subspan(start)).u32le(static_cast<std::uint32_t>(out_.size() - start - 4));
   }
 
@@ -71,9 +114,30 @@ class Encoder {
   }
   void put(const std::string& text) { put(bytes_of(text)); }
   void put(const Payload& payload) { put(*payload); }
-  void put(const std::optional<Error>& error) {
-    put(error.has_value());
-    if (error) put(*error);
+  void put(const ByteVector& bytes) { put(ConstBytes(bytes)); }
+  void put(double value) { put(std::bit_cast<std::uint64_t>(value)); }
+  void put(SystemTime value) { put(Nanoseconds(value.time_since_epoch())); }
+  template <class T>
+  void put(const std::optional<T>& value) {
+    put(value.has_value());
+    if (value) put(*value);
+  }
+  template <class T>
+  void put(const std::vector<T>& items) {
+    grow(4).u32le(static_cast<std::uint32_t>(items.size()));
+    for (const T& item : items) put(item);
+  }
+  void put(const TagMap& tags) {
+    grow(4).u32le(static_cast<std::uint32_t>(tags.size()));
+    for (const auto& [name, value] : tags) {
+      put(name);
+      put(value);
+    }
+  }
+  template <class... Types>
+  void put(const std::variant<Types...>& variant) {
+    grow(1).u8(static_cast<std::uint8_t>(variant.index()));
+    std::visit([this](const auto& value) { this->put(value); }, variant);
   }
   void put(const HasFields auto& value) {
     std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
@@ -86,11 +150,8 @@ class Decoder {
  public:
   explicit Decoder(ConstBytes body) : r_(body) {}
 
-  template <class... Types>
-  bool frame(std::variant<Types...>& variant) {
-    const std::size_t type = below(sizeof...(Types));
-    std::size_t index = 0;
-    ((index++ == type ? get(variant.template emplace<Types>()) : void()), ...);
+  bool frame(auto& variant) {
+    get(variant);
     return r_.finished();
   }
 
@@ -103,9 +164,12 @@ class Decoder {
   void get(bool& value) { value = below(2) != 0; }
   template <Enumeration Kind>
   void get(Kind& kind) {
-    kind = static_cast<Kind>(below(Kind::kCount));
+    if constexpr (requires { Kind::kCount; }) {
+      kind = static_cast<Kind>(below(Kind::kCount));
+    } else {
+      kind = static_cast<Kind>(below(static_cast<int>(std::get<Kind>(kLastEnumerators)) + 1));
+    }
   }
-  void get(Errc& code) { code = static_cast<Errc>(below(static_cast<int>(Errc::kInternal) + 1)); }
   void get(std::uint32_t& value) { value = r_.u32le(); }
   void get(std::uint64_t& value) { value = r_.u64le(); }
   void get(Nanoseconds& value) { value = Nanoseconds(static_cast<std::int64_t>(r_.u64le())); }
@@ -118,8 +182,31 @@ class Decoder {
   void get(ByteVector& bytes) { bytes = to_vector(r_.take(r_.u32le())); }
   void get(std::string& text) { text = as_string_view(r_.take(r_.u32le())); }
   void get(Payload& payload) { payload = make_payload(to_vector(r_.take(r_.u32le()))); }
-  void get(std::optional<Error>& error) {
-    if (below(2) != 0) get(error.emplace());
+  void get(double& value) { value = std::bit_cast<double>(r_.u64le()); }
+  void get(SystemTime& value) {
+    value = SystemTime(Nanoseconds(static_cast<std::int64_t>(r_.u64le())));
+  }
+  template <class T>
+  void get(std::optional<T>& value) {
+    if (below(2) != 0) get(value.emplace());
+  }
+  template <class T>
+  void get(std::vector<T>& items) {
+    for (std::uint32_t count = r_.u32le(); count > 0 && r_.ok(); --count) get(items.emplace_back());
+  }
+  void get(TagMap& tags) {
+    for (std::uint32_t count = r_.u32le(); count > 0 && r_.ok(); --count) {
+      std::string name;
+      get(name);
+      if (!tags.empty() && name <= tags.rbegin()->first) r_.fail();
+      get(tags[name]);
+    }
+  }
+  template <class... Types>
+  void get(std::variant<Types...>& variant) {
+    const std::size_t type = below(sizeof...(Types));
+    std::size_t index = 0;
+    ((index++ == type ? get(variant.template emplace<Types>()) : void()), ...);
   }
   template <HasFields Structure>
   void get(Structure& value) {

@@ -11,6 +11,8 @@
 #include <memory>
 #include <variant>
 
+#include "api/broker/stream_protocol.h"
+#include "api/broker/watch_protocol.h"
 #include "base/instant.h"
 #include "proto/wire/record.h"
 
@@ -88,6 +90,7 @@ struct Call {
     kTryLock,
     kProvisionalLock,  // also accepts an unfenced grant from a provisional Master
     kProvisionalTryLock,
+    kOpenStream,
     kCount
   };
   std::uint64_t call = 0;
@@ -123,7 +126,8 @@ struct Unlock {
   std::uint64_t call = 0;
   bool let_expire = false;  // the holder may still be working
 };
-using Command = std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock>;
+using Command =
+    std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Unlock, StreamCommand, Watch>;
 
 // --- Notifications
 
@@ -168,7 +172,8 @@ struct Granted {
   std::uint64_t fence = 0;
   Instant until;
 };
-using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted>;
+using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted,
+                                  StreamNotification, WatchEvent>;
 
 // --- Framing
 

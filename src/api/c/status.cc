@@ -117,6 +117,15 @@ int ginnel_members(ginnel_node* node, ginnel_member_fn callback, void* user, gin
   return for_each_entry(node, callback, user, error, [&] { return node->node.members(); });
 }
 
+ginnel_subscription* ginnel_on_connection(ginnel_node* node, ginnel_connection_fn handler,
+                                          void* user, ginnel_error* error) {
+  return subscribe(node && handler, error, [&] {
+    return node->node.on_connection([handler, user](ginnel::ConnectionState state) {
+      handler(user, connection_state_name(state).data());  // string literal
+    });
+  });
+}
+
 ginnel_subscription* ginnel_on_path(ginnel_node* node, ginnel_peer_fn handler, void* user,
                                     ginnel_error* error) {
   return subscribe(node && handler, error, [&] {

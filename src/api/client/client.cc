@@ -128,9 +128,48 @@ Result<std::unique_ptr<Inbox>, Error> Client::open_inbox(const broker::Topic& to
 
 Subscription Client::subscribe(const broker::Topic& topic, Listener<Message>::Handler handler) {
   if (auto error = check_arguments({}, topic.channel, 0)) return Subscription(*std::move(error));
-  Subscription subscription = in_->subscribe(topic, std::move(handler));
+  return confirm(in_->subscribe(topic, std::move(handler)));
+}
+
+Subscription Client::listen(std::string_view channel, Listener<Stream>::Handler handler) {
+  if (auto error = check_arguments({}, channel, 0)) return Subscription(*std::move(error));
+  return confirm(streams_->listen(channel, std::move(handler)));
+}
+
+Subscription Client::watch_events(WatchTable::Kind kind,
+                                  Listener<WatchTable::Value>::Handler handler) {
+  return confirm(watches_->watch_events(kind, std::move(handler)));
+}
+
+Subscription Client::watch_values(WatchTable::Kind kind, std::string_view prefix,
+                                  SharedHandler handler) {
+  return confirm(watches_->watch_values(kind, prefix, std::move(handler)));
+}
+
+Subscription Client::confirm(Subscription subscription) {
   (void)query({});  // if the daemon is down, the subscription starts when it is back
   return subscription;
+}
+
+void Client::open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
+                         std::function<void(Result<Stream, Error>)> done) {
+  const std::string name(channel);
+  start({0, broker::Call::Kind::kOpenStream, std::string(peer), name, timeout},
+        [streams = streams_, name, done = std::move(done)](const broker::Completed& result) {
+          if (result.error) return done(Fail(*result.error));
+          done(streams->adopt(result.call, result.peer, name));
+        });
+}
+
+Result<void, Error> Client::flush(Nanoseconds timeout) {
+  // These are copies because a handler may destroy the node.
+  const auto [executor, messages, streams] = std::tuple(executor_, out_, streams_);
+  const Instant deadline = executor->now() + std::clamp(timeout, 0ns, kWaitMax);
+  const bool is_settled = streams->wait_settled(timeout);
+  if (auto flushed = messages->flush(deadline - executor->now()); !flushed) return flushed;
+  if (is_settled) return streams->take_failure();
+  return Fail(
+      Error{Errc::kTimeout, "some stream data has not been acknowledged yet", "it remains queued"});
 }
 
 void Client::silence() {
@@ -156,6 +195,7 @@ bool Client::drain(Nanoseconds timeout) {
 SendQueue::Failures Client::close(Instant deadline) {
   const auto remaining = [&] { return deadline - executor_->now(); };
   const auto is_settled = [&] { return in_->is_settled() && executor_->is_idle(); };
+  streams_->stop_listening();
   in_->withdraw(broker::Topic::Kind::kRequests);
   // Keep receiving messages at first, or two nodes that close at once would wait for each other.
   out_->wait_settled(remaining());
@@ -166,12 +206,19 @@ SendQueue::Failures Client::close(Instant deadline) {
   // What handlers have started may still finish, and there must be time to send their replies.
   executor_->wait_until(is_settled, remaining() * 3 / 4, Executor::Handlers::kRun);
   out_->wait_settled(remaining());
+  streams_->wait_settled(remaining());
+  streams_->close_all();
   (void)query({});
   executor_->call([this] {
     handle_disconnect(node_closed_error());
     closed_ = true;
   });
-  return out_->failures();
+  if (unread_streams() > 0)
+    executor_->warn("streams closed with unread data: " + std::to_string(unread_streams()));
+  SendQueue::Failures failures = out_->failures();
+  failures.count += streams_->losses().undelivered;
+  failures.unreported += streams_->losses().unreported;
+  return failures;
 }
 
 void Client::handle(broker::Notification notification) {
@@ -184,6 +231,10 @@ void Client::handle(broker::Notification notification) {
         } else if constexpr (std::same_as<Type, broker::Deliver> ||
                              std::same_as<Type, broker::Missed>) {
           in_->handle(std::move(value));
+        } else if constexpr (std::same_as<Type, broker::StreamNotification>) {
+          streams_->handle(std::move(value));
+        } else if constexpr (std::same_as<Type, broker::WatchEvent>) {
+          watches_->handle(value);
         } else {
           calls_->handle(std::move(value));
         }
@@ -194,11 +245,15 @@ void Client::handle(broker::Notification notification) {
 void Client::handle_disconnect(const Error& reason) {
   out_->abort(reason);
   calls_->abort(reason);
+  streams_->abort(reason);
+  watches_->handle_disconnect(reason);
 }
 
 void Client::handle_reconnect() {
   out_->reopen();
   in_->resubscribe();
+  streams_->resubscribe();
+  watches_->resubscribe();
 }
 
 }  // namespace ginnel::api

@@ -7,6 +7,8 @@
 
 #include "api/client/call_table.h"
 #include "api/client/receive_queue.h"
+#include "api/client/stream_table.h"
+#include "api/client/watch_table.h"
 
 namespace ginnel::api {
 
@@ -27,8 +29,14 @@ class Client {
   CancelWait lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost);
   Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,
                                                    Inbox::ReadyFn ready);
-  // Returns once the node has the subscription.
+  // These return once the node has the subscription.
   Subscription subscribe(const broker::Topic& topic, Listener<Message>::Handler handler);
+  Subscription listen(std::string_view channel, Listener<Stream>::Handler handler);
+  Subscription watch_events(WatchTable::Kind kind, Listener<WatchTable::Value>::Handler handler);
+  Subscription watch_values(WatchTable::Kind kind, std::string_view prefix, SharedHandler handler);
+  void open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
+                   std::function<void(Result<Stream, Error>)> done);
+  Result<void, Error> flush(Nanoseconds timeout);
   const std::shared_ptr<SendQueue>& outgoing() const { return out_; }
 
   // Stops all handlers and fails the pending calls, before returning to the running handler.
@@ -37,6 +45,7 @@ class Client {
   // See Node::drain().
   bool drain(Nanoseconds timeout);
   std::size_t unhandled() const { return in_->unhandled(); }
+  std::size_t unread_streams() const { return streams_->losses().unread; }
 
   // --- I/O thread
 
@@ -46,11 +55,15 @@ class Client {
   CallTable& calls() { return *calls_; }
 
  private:
+  Subscription confirm(Subscription subscription);
+
   const std::shared_ptr<Executor> executor_;
   // Shared with requests, subscriptions and locks, which may outlive the node.
   const std::shared_ptr<SendQueue> out_;
   const std::shared_ptr<ReceiveQueue> in_;
   const std::shared_ptr<CallTable> calls_;
+  const std::shared_ptr<StreamTable> streams_ = std::make_shared<StreamTable>(executor_, out_);
+  const std::shared_ptr<WatchTable> watches_ = std::make_shared<WatchTable>(executor_, out_);
   bool closed_ = false;  // I/O thread only
 };
 

@@ -1,6 +1,5 @@
 // Shared data through the daemon's /v1/meta and /v1/kv endpoints.
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "api/daemon_client/daemon_client.h"
 #include "api/daemon_client/json_codec.h"
@@ -33,42 +32,9 @@ Result<std::string, Error> parse_version(const Result<json, Error>& response) {
 }
 
 SharedValue parse_shared_value(const json& entry) {
-  SharedValue out{string_at(entry, "key"), get_data(entry).value_or(ByteVector()),
-                  string_at(entry, "version"), string_at(entry, "writer")};
-  out.deleted = string_at(entry, "event") == "del";
-  return out;
+  return {string_at(entry, "key"), get_data(entry).value_or(ByteVector()),
+          string_at(entry, "version"), string_at(entry, "writer")};
 }
-
-// Each connection starts with all current values. This filter turns them into the changes that
-// were missed since the previous connection.
-class ResyncFilter {
- public:
-  explicit ResyncFilter(SharedHandler handler) : handler_(std::move(handler)) {}
-
-  void handle(const json& line) {
-    const std::string event = string_at(line, "event");
-    if (event == "reset") {
-      for (const auto& [key, version] : versions_) unconfirmed_.insert(key);
-    } else if (event == "synced") {
-      while (!unconfirmed_.empty()) report({*unconfirmed_.begin(), {}, "0", "", true});
-    } else {
-      report(parse_shared_value(line));
-    }
-  }
-
- private:
-  void report(const SharedValue& value) {
-    unconfirmed_.erase(value.key);
-    const bool changed = value.deleted
-                             ? versions_.erase(value.key) != 0
-                             : std::exchange(versions_[value.key], value.version) != value.version;
-    if (changed) handler_(value);
-  }
-
-  SharedHandler handler_;
-  std::map<std::string, std::string> versions_;  // as reported, by key
-  std::set<std::string> unconfirmed_;            // not yet seen on this connection
-};
 
 }  // namespace
 
@@ -78,8 +44,8 @@ Result<std::string, Error> DaemonClient::put(const api::SharedKey& key, ConstByt
   put_data(body, data);
   auto text = serialize_body(body);
   if (!text) return Fail(invalid_key_error());
-  return parse_version(shared_->link->call(
-      shared_data_request(key.is_metadata, "put", "publish", *std::move(text))));
+  return parse_version(
+      rpc_.call(shared_data_request(key.is_metadata, "put", "publish", *std::move(text))));
 }
 
 Result<std::string, Error> DaemonClient::erase(const api::SharedKey& key,
@@ -87,14 +53,14 @@ Result<std::string, Error> DaemonClient::erase(const api::SharedKey& key,
   auto text = serialize_body(shared_key_body(key, expected_version));
   if (!text) return Fail(invalid_key_error());
   return parse_version(
-      shared_->link->call(shared_data_request(key.is_metadata, "del", "del", *std::move(text))));
+      rpc_.call(shared_data_request(key.is_metadata, "del", "del", *std::move(text))));
 }
 
 Result<std::optional<SharedValue>, Error> DaemonClient::get(const api::SharedKey& key) {
   auto text = serialize_body(shared_key_body(key, {}));
   if (!text) return Fail(invalid_key_error());
   const auto response =
-      shared_->link->call(shared_data_request(key.is_metadata, "get", "read", *std::move(text)));
+      rpc_.call(shared_data_request(key.is_metadata, "get", "read", *std::move(text)));
   if (response) return std::optional(parse_shared_value(*response));
   if (response.error().code == Errc::kUnknownKey) return std::optional<SharedValue>();
   return Fail(response.error());
@@ -103,8 +69,7 @@ Result<std::optional<SharedValue>, Error> DaemonClient::get(const api::SharedKey
 Result<std::vector<std::string>, Error> DaemonClient::keys(std::string_view prefix) {
   auto text = serialize_body(json{{"key", prefix}});
   if (!text) return Fail(invalid_key_error());
-  const auto response =
-      shared_->link->call(shared_data_request(false, "ls", "ls", *std::move(text)));
+  const auto response = rpc_.call(shared_data_request(false, "ls", "ls", *std::move(text)));
   if (!response) return Fail(response.error());
   return parse_list(*response, "keys", [](const json& entry) { return string_at(entry, "key"); });
 }
@@ -112,22 +77,10 @@ Result<std::vector<std::string>, Error> DaemonClient::keys(std::string_view pref
 Result<void, Error> DaemonClient::wait_synced(Nanoseconds timeout) {
   timeout = std::clamp(timeout, 0ns, kWaitMax);
   const json body{{"timeout", to_seconds(timeout)}};
-  const auto response = shared_->link->call_unordered({"POST", "/v1/kv/sync", body.dump()},
-                                                      timeout + CallTable::kTimeoutGrace);
+  const auto response =
+      rpc_.call_unordered({"POST", "/v1/kv/sync", body.dump()}, timeout + CallTable::kTimeoutGrace);
   if (!response) return Fail(response.error());
   return {};
-}
-
-Subscription DaemonClient::on_shared(const api::SharedKey& prefix, SharedHandler handler) {
-  json body = shared_key_body(prefix, {});
-  body["markers"] = true;
-  if (!prefix.is_metadata) body["prefix"] = true;
-  auto text = serialize_body(body);
-  if (!text) return Subscription(invalid_key_error());
-  return subscribe(shared_data_request(prefix.is_metadata, "watch", "watch", *std::move(text)),
-                   [filter = ResyncFilter(std::move(handler))](const json& line) mutable {
-                     filter.handle(line);
-                   });
 }
 
 }  // namespace ginnel::api

@@ -21,22 +21,21 @@ auto parse_list_response(const Result<json, Error>& response, const char* key, P
 }  // namespace
 
 std::optional<MasterInfo> DaemonClient::master() {
-  const auto response = shared_->link->call({"GET", "/v1/master"});
+  const auto response = rpc_.call({"GET", "/v1/master"});
   return response ? parse_master_info(*response) : std::nullopt;
 }
 
 std::vector<PeerInfo> DaemonClient::peers() {
-  return parse_list_response(shared_->link->call({"GET", "/v1/peers"}), "peers", parse_peer_info);
+  return parse_list_response(rpc_.call({"GET", "/v1/peers"}), "peers", parse_peer_info);
 }
 
 std::vector<HubInfo> DaemonClient::hubs() {
-  return parse_list_response(shared_->link->call({"GET", "/v1/hubs"}), "hubs", parse_hub_info);
+  return parse_list_response(rpc_.call({"GET", "/v1/hubs"}), "hubs", parse_hub_info);
 }
 
 // The daemon omits member Ids, so look them up by name in the peer list.
 std::vector<MemberInfo> DaemonClient::members() {
-  auto out = parse_list_response(shared_->link->call({"GET", "/v1/members"}), "members",
-                                 parse_member_info);
+  auto out = parse_list_response(rpc_.call({"GET", "/v1/members"}), "members", parse_member_info);
   const auto known = peers();
   for (MemberInfo& member : out) {
     if (member.name == name_) member.id = id_;
@@ -57,7 +56,7 @@ Result<void, Error> DaemonClient::change_tags(const std::map<std::string, std::s
                                               const std::vector<std::string>& del) {
   const auto text = serialize_body(json{{"set", set}, {"del", del}});
   if (!text) return Fail(Error{Errc::kUsage, "tags: a key or value is not valid UTF-8", ""});
-  const auto response = shared_->link->call({"POST", "/v1/tags", *text});
+  const auto response = rpc_.call({"POST", "/v1/tags", *text});
   if (!response) return Fail(response.error());
   return {};
 }
@@ -71,9 +70,8 @@ std::optional<PathInfo> DaemonClient::path(std::string_view peer) {
 }
 
 std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
-  return parse_list_response(
-      shared_->link->call({"GET", "/v1/why/" + local_api::percent_encoded(peer)}), "attempts",
-      parse_attempt);
+  return parse_list_response(rpc_.call({"GET", "/v1/why/" + local_api::percent_encoded(peer)}),
+                             "attempts", parse_attempt);
 }
 
 Result<std::string, Error> DaemonClient::invite(const Invitation& invitation) {
@@ -86,7 +84,7 @@ Result<std::string, Error> DaemonClient::invite(const Invitation& invitation) {
                                   {"ephemeral", invitation.ephemeral},
                                   {"replace", invitation.replace}});
   if (!text) return Fail(invalid_utf8_error());
-  const auto response = shared_->link->call({"POST", "/v1/invite", *std::move(text)});
+  const auto response = rpc_.call({"POST", "/v1/invite", *std::move(text)});
   if (!response) return Fail(response.error());
   return string_at(*response, "token");
 }
@@ -94,7 +92,7 @@ Result<std::string, Error> DaemonClient::invite(const Invitation& invitation) {
 Result<void, Error> DaemonClient::revoke(std::string_view peer) {
   auto text = serialize_body(json{{"peer", peer}});
   if (!text) return Fail(invalid_utf8_error());
-  const auto response = shared_->link->call({"POST", "/v1/revoke", *std::move(text)});
+  const auto response = rpc_.call({"POST", "/v1/revoke", *std::move(text)});
   if (!response) return Fail(response.error());
   return {};
 }
@@ -104,7 +102,7 @@ bool DaemonClient::wait_online(Nanoseconds timeout) {
   timeout = std::min(timeout, kWaitMax);
   const json body{{"for", "online"}, {"timeout", to_seconds(timeout)}};
   const local_api::HttpRequest query{"POST", "/v1/wait", body.dump()};
-  return shared_->link->call_unordered(query, timeout + CallTable::kTimeoutGrace).has_value();
+  return rpc_.call_unordered(query, timeout + CallTable::kTimeoutGrace).has_value();
 }
 
 }  // namespace ginnel::api

@@ -215,7 +215,7 @@ std::optional<Error> misplaced_peer(const Node& node, const std::vector<std::str
 Outcome run_send(Context& context, const Arguments& arguments) {
   auto options = send_options(context, arguments);
   if (!options) return Fail(options.error());
-  auto node = Node::attach(arguments.dir);
+  auto node = Node::attach(arguments.dir, Loop::kManaged, /*linger=*/0s);
   if (!node) return Fail(node.error());
   if (auto error = misplaced_peer(*node, arguments.positional)) return Fail(*std::move(error));
   if (const auto checked = check_domain(context, arguments, options->peer); !checked)
@@ -278,7 +278,7 @@ std::string received_text(const apps::ReceivedFile& file, const std::string& nam
 Outcome run_recv(Context& context, const Arguments& arguments) {
   const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
   if (!count) return Fail(count.error());
-  auto node = Node::attach(arguments.dir);
+  auto node = Node::attach(arguments.dir, Loop::kManaged, /*linger=*/0s);
   if (!node) return Fail(node.error());
   const auto allow = allowed_peers(context, arguments);
   if (!allow) return Fail(allow.error());

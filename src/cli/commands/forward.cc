@@ -67,7 +67,8 @@ struct ForwardRuntime {
 Result<std::unique_ptr<ForwardRuntime>, Error> start_forward_runtime(const Context& context,
                                                                      const Arguments& arguments) {
   io::raise_descriptor_limit();
-  auto node = api::DaemonClient::attach(control_socket_path(context, arguments));
+  auto node = api::DaemonClient::attach(control_socket_path(context, arguments), Loop::kManaged,
+                                        /*linger=*/0s);
   if (!node) return Fail(node.error());
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());

@@ -1,8 +1,11 @@
 // kv and meta: data replicated to all cluster members.
 #include <iterator>
 
+#include "base/rfc3339.h"
+#include "cli/attachment.h"
 #include "cli/daemon.h"
 #include "cli/table.h"
+#include "proto/swim/metadata/version.h"
 
 namespace ginnel::cli {
 namespace {
@@ -88,6 +91,41 @@ std::string change_text(const Json& line) {
   return string_at(line, "event") == "del" ? head : head + " " + single_line_value(line);
 }
 
+Json change_document(const SharedValue& value) {
+  const auto version = swim::metadata::Version::parse(value.version);
+  Json out = {{"v", 1},
+              {"event", value.deleted ? "del" : "put"},
+              {"version", value.version},
+              {"writer", value.writer},
+              {"time", rfc3339(Wall{version ? static_cast<std::int64_t>(version->time) : 0})}};
+  if (!value.key.empty()) out["key"] = value.key;
+  if (!value.deleted) put_data(out, value.data);
+  return out;
+}
+
+// Runs until `on_line` returns false. Without a key in `body`, watches the metadata value.
+Outcome watch_attached(Context& context, const Arguments& arguments, const Json& body,
+                       const std::function<bool(std::string_view)>& on_line) {
+  auto attachment = Attachment::open(context, arguments, Loop::kExternal);
+  if (!attachment) return Fail(attachment.error());
+  Node& node = attachment->node();
+  bool is_wanted = true;
+  const auto handler = [&](const SharedValue& value) {
+    is_wanted = is_wanted && on_line(dump(change_document(value)));
+  };
+  const Subscription subscription = body.contains("key")
+                                        ? node.kv().watch(string_at(body, "key"), handler)
+                                        : node.metadata().watch(handler);
+  if (!subscription.status()) return Fail(subscription.status().error());
+  while (true) {
+    if (const auto polled = node.poll(); !polled) return Fail(polled.error());
+    if (!is_wanted) return 0;
+    const auto ready = attachment->wait({{context.output_fd, 0, 0}, {node.fd(), POLLIN, 0}});
+    if (!ready) return Fail(ready.error());
+    if (*ready == 0u) return Fail(Error{Errc::kCancelled, "interrupted", ""});
+  }
+}
+
 Outcome watch(Context& context, const Arguments& arguments, const char* path, const Json& body) {
   const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
   if (!count) return Fail(count.error());
@@ -98,9 +136,13 @@ Outcome watch(Context& context, const Arguments& arguments, const char* path, co
                 << std::flush;
   client->set_output_fd(context.output_fd);
   std::int64_t remaining = count->value_or(-1);
-  const auto done = follow(*client, {"POST", path, dump(body)}, [&](std::string_view text) {
+  const auto on_line = [&](std::string_view text) {
     return print_line(context, arguments, text, change_text) && --remaining != 0;
-  });
+  };
+  // The library covers neither the standalone agent nor the keys that a member owns.
+  if (!body.contains("node") && daemon_kind(*client) == DaemonKind::kNode)
+    return watch_attached(context, arguments, body, on_line);
+  const auto done = follow(*client, {"POST", path, dump(body)}, on_line);
   if (!done) return Fail(done.error());
   return 0;
 }

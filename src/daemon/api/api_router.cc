@@ -14,16 +14,14 @@
 
 namespace ginnel::daemon {
 
-ApiRouter::ApiRouter(Daemon& daemon, const std::filesystem::path& socket)
+ApiRouter::ApiRouter(Daemon& daemon)
     : daemon_(daemon),
       members_(daemon.node(), daemon.loop(), daemon.event_lines()),
       cluster_(members_),
       broker_(daemon.node()),
       attach_(daemon.loop(), broker_),
-      streams_(daemon, socket),
       pings_(daemon),
       waits_(daemon),
-      watch_(daemon),
       routes_(daemon),
       wg_clients_(daemon),
       registry_(daemon),
@@ -61,10 +59,10 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
   // WgClientApi must precede RegistryApi: both handle /v1/revoke.
   if (handled_by(routes_) || handled_by(wg_clients_)) return;
   // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
-  if (handle_builtin(request, body, responder) || handled_by(acl_) || handled_by(streams_) ||
-      handled_by(pings_) || handled_by(waits_) || handled_by(watch_) || handled_by(registry_) ||
-      handled_by(master_) || handled_by(map_) || handled_by(locks_) || handled_by(bench_) ||
-      handled_by(attach_) || handled_by(dns_) || handled_by(connect_) || handled_by(cluster_)) {
+  if (handle_builtin(request, body, responder) || handled_by(acl_) || handled_by(pings_) ||
+      handled_by(waits_) || handled_by(registry_) || handled_by(master_) || handled_by(map_) ||
+      handled_by(locks_) || handled_by(bench_) || handled_by(attach_) || handled_by(dns_) ||
+      handled_by(connect_) || handled_by(cluster_)) {
     return;
   }
   responder.fail({Errc::kUsage,
@@ -88,6 +86,7 @@ bool ApiRouter::handle_builtin(const local_api::Request& request, const json& bo
     return explain_path(local_api::percent_decoded(call.substr(kWhy.size())), responder), true;
   }
   if (call == "GET /v1/wg/show") return wg_show(responder), true;
+  if (call == "POST /v1/served") return report_served(body, responder), true;
   if (call == "POST /v1/key/rotate") return rotate_key(responder), true;
   if (call == "POST /v1/events") return stream_lines(daemon_.event_lines(), body, responder), true;
   if (call == "POST /v1/log") return stream_lines(daemon_.log_lines(), body, responder), true;
@@ -100,8 +99,6 @@ bool ApiRouter::handle_builtin(const local_api::Request& request, const json& bo
 
 void ApiRouter::handle(const node::Event& event) {
   if (bench_.handle(event) || wg_clients_.handle(event)) return;
-  streams_.handle(event);
-  watch_.handle(event);
   broker_.handle(io::now(), event);
   pings_.handle(event);
   master_.handle(event);
@@ -246,6 +243,11 @@ void ApiRouter::on_deregistered(const node::Deregistered& ended) {
       responder.ok(R"({"v":1})");
     }
   }
+}
+
+void ApiRouter::report_served(const json& body, const Responder& responder) {
+  const bool is_served = broker_.streams().is_served(string_at(body, "channel"));
+  responder.ok(dump({{"v", 1}, {"served", is_served}}));
 }
 
 void ApiRouter::wg_show(const Responder& responder) {

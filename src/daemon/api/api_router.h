@@ -14,9 +14,7 @@
 #include "daemon/api/ping_api.h"
 #include "daemon/api/registry_api.h"
 #include "daemon/api/route_api.h"
-#include "daemon/api/stream_api.h"
 #include "daemon/api/wait_api.h"
-#include "daemon/api/watch_api.h"
 #include "daemon/api/wg_client_api.h"
 #include "daemon/api_access.h"
 #include "daemon/node_cluster.h"
@@ -31,8 +29,7 @@ class Daemon;
 
 class ApiRouter {
  public:
-  // `socket` is the control socket path. The stream socket is created next to it.
-  ApiRouter(Daemon& daemon, const std::filesystem::path& socket);
+  explicit ApiRouter(Daemon& daemon);
 
   void handle_request(ApiRole role, const local_api::Request& request,
                       const local_api::Responder& responder);
@@ -59,6 +56,7 @@ class ApiRouter {
   void forget(const Responder& responder);
   void on_deregistered(const node::Deregistered& ended);
   void wg_show(const Responder& responder);
+  void report_served(const json& body, const Responder& responder);
   void stream_lines(const local_api::LineRing& ring, const json& body, const Responder& responder);
 
   Daemon& daemon_;
@@ -66,10 +64,8 @@ class ApiRouter {
   gossip::ClusterApi cluster_;
   broker::Broker broker_;
   AttachApi attach_;
-  StreamApi streams_;
   PingApi pings_;
   WaitApi waits_;
-  WatchApi watch_;
   RouteApi routes_;
   WgClientApi wg_clients_;
   RegistryApi registry_;

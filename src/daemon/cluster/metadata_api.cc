@@ -157,8 +157,6 @@ void MetadataApi::list(const Body& body, const Responder& responder) const {
   responder.ok(dump({{"v", 1}, {"keys", std::move(keys)}}));
 }
 
-// With `markers`, a "reset" and a "synced" line enclose the current values, so that a client that
-// reconnects can tell which keys were deleted in the meantime.
 void MetadataApi::watch(const Body& body, const Responder& responder) {
   if (watchers_.size() == kWatchersMax) {
     std::erase_if(watchers_, [](const Watcher& w) { return w.responder.cancelled(); });
@@ -168,10 +166,8 @@ void MetadataApi::watch(const Body& body, const Responder& responder) {
         {Errc::kWouldBlock, "watch: too many watchers (limit 256)", "stop another watcher"});
   }
   responder.begin();
-  const bool markers = body.flag("markers");
-  if (markers && !responder.try_write_line(R"({"v":1,"event":"reset"})")) return responder.finish();
   const auto match = body.flag("prefix") ? Watch::Match::kPrefix : Watch::Match::kExact;
-  watchers_.push_back({responder, Watch(body.key(), match), markers});
+  watchers_.push_back({responder, Watch(body.key(), match)});
   resume();
 }
 
@@ -196,12 +192,7 @@ bool MetadataApi::flush(Watcher& watcher) const {
     if (!watcher.responder.try_write_line(dump(line))) return false;
     watcher.watch.pop(*update);
   }
-  if (!watcher.owes_marker || !agent_.shared().is_synced()) return true;
-  // The events of the sync may still be queued.
-  watcher.watch.rescan();
-  watcher.owes_marker = watcher.watch.peek(agent_.shared().store()) ||
-                        !watcher.responder.try_write_line(R"({"v":1,"event":"synced"})");
-  return !watcher.owes_marker;
+  return true;
 }
 
 // Continues whatever was waiting for the first sync, a change or buffer space.

@@ -29,7 +29,6 @@ class MetadataApi {
   struct Watcher {
     local_api::Responder responder;
     swim::metadata::Watch watch;
-    bool owes_marker = false;  // the "synced" line
     Instant retry_at{};
   };
   struct HeldRequest {

@@ -10,19 +10,18 @@
 #include "daemon/dns/hosts_file.h"
 #include "daemon/host_network/host_journal.h"
 #include "io/fd.h"
-#include "runtime/streams/packet.h"
 
 namespace ginnel::diagnostics {
 namespace {
 
 // A socket file with no listener fails immediately with ECONNREFUSED.
-bool is_stale_socket(const std::filesystem::path& path, int type) {
+bool is_stale_socket(const std::filesystem::path& path) {
   sockaddr_un name{};
   name.sun_family = AF_UNIX;
   const std::string text = path.string();
   if (text.size() >= sizeof name.sun_path) return false;
   std::memcpy(name.sun_path, text.data(), text.size());
-  const io::Fd fd(::socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  const io::Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   return fd && ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&name), sizeof name) != 0 &&
          errno == ECONNREFUSED;
 }
@@ -46,12 +45,8 @@ std::vector<std::string> remove_leftovers(const store::StatePaths& paths) {
   }
   if (daemon::HostJournal::undo_leftovers(paths.state, daemon::KillSwitch::kKeep))
     out.push_back("reverted the forwarding settings and routing rules of a killed node");
-  const auto streams = runtime::stream_socket::socket_path_for(paths.socket);
-  for (const auto& [path, type] :
-       {std::pair(paths.socket, SOCK_STREAM), std::pair(streams, SOCK_SEQPACKET)}) {
-    if (is_stale_socket(path, type) && ::unlink(path.c_str()) == 0)
-      out.push_back("removed stale socket " + path.string());
-  }
+  if (is_stale_socket(paths.socket) && ::unlink(paths.socket.c_str()) == 0)
+    out.push_back("removed stale socket " + paths.socket.string());
   return out;
 }
 

@@ -62,8 +62,6 @@ class ElectionManager : Component {
   }
   // The Master as of the last MasterChanged. Errors: kNoQuorum, kSharedSecret.
   Result<Id, Error> current_master() const;
-  // Emits MasterChanged again, so that new subscribers learn the current Master.
-  void reemit_master_changed() { emit(MasterChanged{}); }
   // Returns the term if this hub is Master.
   std::optional<raft::Term> master_term(Instant now) const;
   // Obtains a fresh range of fencing tokens. Returns false unless Master.

@@ -16,8 +16,7 @@ void Streams::enforce_acl() {
   for (auto next = streams_.begin(); next != streams_.end();) {
     const StreamId id = next->first;
     Stream& stream = (next++)->second;
-    const auto rejection =
-        stream.is_terminated() ? std::nullopt : reset_if_denied(id, stream.channel);
+    const auto rejection = stream.is_open() ? reset_if_denied(id, stream.channel) : std::nullopt;
     if (!rejection) continue;
     if (const auto opening = find_pending_open(id); opening != pending_opens_.end()) {
       complete_open(opening->first, Fail(*rejection));

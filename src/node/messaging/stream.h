@@ -15,20 +15,39 @@ inline constexpr std::size_t kPendingOpensMax = 1024;
 // Prevents an unresponsive peer from starving the others.
 inline constexpr std::size_t kPendingOpensPerPeerMax = kPendingOpensMax / 2;
 
+// Unread data of failed streams. Data beyond this is dropped, so the reader gets the error sooner.
+inline constexpr std::size_t kSalvagedBytesMax = std::size_t{96} << 20;
+inline constexpr std::size_t kSalvagedBytesPerPeerMax = std::size_t{32} << 20;
+
+// What has become of the data that was written to a stream.
+struct StreamProgress {
+  std::uint64_t acknowledged = 0;  // bytes; the FIN counts as one
+  // Set once the peer's application reads no more: the bytes that it is known to have read.
+  std::optional<std::uint64_t> peer_read;
+  std::optional<Error> error;  // both directions have failed; implies `peer_read`
+};
+
 // A stream that is open or waiting to be accepted by either side.
-struct Stream {
+struct Stream : StreamProgress {
+  explicit Stream(std::string name) : channel(std::move(name)) {}
+
   std::string channel;
-  ByteVector head;              // the message being read
+  ByteVector head;              // the message being read; after a failure, all unread data
   std::size_t read_offset = 0;  // into `head`
-  bool eof = false;             // the peer's FIN was read
-  bool finished = false;        // closed for writing
-  bool fin_pending = false;     // the FIN is waiting for window space
-  bool released = false;        // kept only to send the FIN
-  bool notify_reader = true;    // emit StreamReadable on new data
-  bool notify_writer = false;
-  std::optional<Error> error;  // set after a reset
+  std::size_t salvaged = 0;     // bytes of `head` that count toward kSalvagedBytesMax
+  std::uint64_t bytes_read = 0;
+  std::uint64_t bytes_written = 0;
+  bool eof = false;           // the peer's FIN follows `head`
+  bool stopped = false;       // closed for reading
+  bool finished = false;      // closed for writing
+  bool fin_pending = false;   // the FIN is waiting for window space
+  bool released = false;      // kept only until the FIN is acknowledged
+  bool notify_reader = true;  // emit StreamReadable on new data
 
   bool is_terminated() const { return error || (eof && finished); }
+  // Whether anything is still expected from the peer.
+  bool is_open() const { return !error && !(peer_read && (eof || stopped)); }
+  bool is_sending() const { return !peer_read && acknowledged <= bytes_written; }
 };
 
 template <class Entry>

@@ -2,7 +2,8 @@
 // accepts by opening the reverse direction, or rejects with STREAM_RESET.
 //
 // Data is sent in messages of up to kStreamChunkBytes, and an empty message is the FIN. A sender
-// releases its KCP stream once the FIN is acknowledged. STREAM_RESET aborts both directions.
+// releases its KCP stream once the FIN is acknowledged. A reader ends its direction with
+// STREAM_RESET, which carries the number of bytes that its application has read.
 #include "node/messaging/streams.h"
 
 #include <algorithm>
@@ -34,6 +35,7 @@ Error reset_error(Code code, const std::string& channel) {
     case Code::kDenied:
       return {Errc::kDenied, "denied by the peer's access rules",
               "run `ginnel acl show` on the peer"};
+    case Code::kStopped: return {Errc::kCancelled, "the peer has closed the stream", ""};
     case Code::kApplication: break;
   }
   return {Errc::kCancelled, "the peer reset the stream", ""};
@@ -97,7 +99,7 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
                  "close unused streams"};
   }
   pending.id = id;
-  streams_.emplace(id, Stream{.channel = pending.channel});
+  streams_.emplace(id, Stream(pending.channel));
   return std::nullopt;
 }
 
@@ -146,7 +148,7 @@ void Streams::handle_opened(Session& session, const KcpStreamKey& kcp_stream) {
       [](const auto& entry) { return !entry.second.is_terminated() || entry.second.released; });
   if (open >= std::ptrdiff_t{kIncomingMax})
     return send_reset(id, kcp_stream.channel, Code::kRejected);
-  if (!streams_.try_emplace(id, Stream{.channel = kcp_stream.channel}).second) return;
+  if (!streams_.try_emplace(id, Stream(kcp_stream.channel)).second) return;
   emit(StreamIncoming{id, kcp_stream.channel});
 }
 
@@ -170,7 +172,7 @@ void Streams::unsubscribe(std::string_view channel) {
 bool Streams::accept(const StreamId& id) {
   const auto it = streams_.find(id);
   Session* session = find(id.peer);
-  if (it != streams_.end() && !it->second.error && session && session->messages.channels) {
+  if (it != streams_.end() && !it->second.peer_read && session && session->messages.channels) {
     wake(*session);
     if (session->messages.channels->open_stream(outgoing_key(id, it->second.channel))) return true;
   }
@@ -182,6 +184,7 @@ void Streams::reject(const StreamId& id, Code code) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
   if (!it->second.error) send_reset(id, it->second.channel, code);
+  discard_head(id, it->second);
   streams_.erase(it);
 }
 
@@ -205,12 +208,14 @@ std::optional<Instant> Streams::next_timeout() const {
 
 // --- Application interface
 
-Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data) {
+Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
+                                          const Payload& owner) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return Fail(stream_closed_error());
   Stream& stream = it->second;
   if (stream.error) return Fail(*stream.error);
   if (stream.finished) return Fail(Error{Errc::kClosed, "the stream is closed for writing", ""});
+  if (stream.peer_read) return Fail(reset_error(Code::kStopped, stream.channel));
   Session* session = find(id.peer);
   if (!session || !session->messages.channels) return Fail(stream_closed_error());
   const KcpStreamKey kcp_stream = outgoing_key(id, stream.channel);
@@ -219,53 +224,74 @@ Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data) {
     const std::size_t capacity =
         std::max<std::size_t>(session->messages.channels->send_capacity(kcp_stream), 1);
     const ConstBytes chunk = data.first(std::min({data.size(), kStreamChunkBytes, capacity}));
-    if (!session->messages.channels->send(kcp_stream, 0, chunk)) break;
+    const auto sent = owner && owner->size() == chunk.size()
+                          ? session->messages.channels->send(kcp_stream, 0, {}, owner)
+                          : session->messages.channels->send(kcp_stream, 0, chunk);
+    if (!sent) break;
     data = data.subspan(chunk.size());
   }
   wake(*session);
-  if (total > 0 && data.size() == total) {
-    stream.notify_writer = true;
-    return Fail(would_block());
-  }
+  if (total > 0 && data.size() == total) return Fail(would_block());
+  stream.bytes_written += total - data.size();
   return total - data.size();
 }
 
-// Moves the next message into `head`. Returns false if there is none.
-bool Streams::load_head(const StreamId& id, Stream& stream) {
-  Session* session = find(id.peer);
-  if (stream.eof || stream.error || !session || !session->messages.channels) return false;
-  auto next = session->messages.channels->take(incoming_key(id, stream.channel));
-  wake(*session);  // the receive window may have opened
-  if (!next) return false;
+// Returns the unread part of `head`, first loading the next message if necessary.
+Result<ConstBytes, Error> Streams::peek(const StreamId& id, Stream& stream) {
+  if (stream.read_offset < stream.head.size())
+    return ConstBytes(stream.head).subspan(stream.read_offset);
+  discard_head(id, stream);
+  if (stream.eof) return ConstBytes();
+  if (stream.error) return Fail(*stream.error);
+  if (stream.stopped) return Fail(stream_closed_error());
+  std::optional<ReceivedMessage> next;
+  if (Session* session = find(id.peer); session && session->messages.channels) {
+    next = session->messages.channels->take(incoming_key(id, stream.channel));
+    wake(*session);  // the receive window may have opened
+  }
+  if (!next) {
+    stream.notify_reader = true;
+    return Fail(would_block());
+  }
   if (next->data.size() > kStreamChunkBytes) {  // enforced because no memory budget covers `head`
-    send_reset(id, stream.channel, Code::kApplication);
-    fail_stream(id, stream, {Errc::kTooLarge, "the peer sent an oversized stream chunk", ""});
-    return false;
+    const Error error{Errc::kTooLarge, "the peer sent an oversized stream chunk", ""};
+    reset(id, stream.bytes_read, error);
+    return Fail(error);
   }
   stream.eof = next->data.empty();
   stream.head = std::move(next->data);
-  stream.read_offset = 0;
-  return !stream.eof;
+  return ConstBytes(stream.head);
 }
 
 Result<std::size_t, Error> Streams::read(const StreamId& id, Bytes buffer) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return Fail(stream_closed_error());
   Stream& stream = it->second;
-  if (stream.error) return Fail(*stream.error);
   std::size_t read = 0;
   while (read < buffer.size()) {
-    if (stream.read_offset == stream.head.size() && !load_head(id, stream)) break;
-    const ConstBytes rest = ConstBytes(stream.head).subspan(stream.read_offset);
-    const std::size_t n = std::min(rest.size(), buffer.size() - read);
-    std::copy_n(rest.begin(), n, buffer.subspan(read).begin());
+    const auto rest = peek(id, stream);
+    if (!rest && read == 0) return Fail(rest.error());
+    if (!rest || rest->empty()) break;
+    const std::size_t n = std::min(rest->size(), buffer.size() - read);
+    std::copy_n(rest->begin(), n, buffer.subspan(read).begin());
     stream.read_offset += n;
+    stream.bytes_read += n;
     read += n;
   }
-  if (read > 0 || stream.eof || buffer.empty()) return read;
-  if (stream.error) return Fail(*stream.error);
-  stream.notify_reader = true;
-  return Fail(would_block());
+  return read;
+}
+
+Result<ByteVector, Error> Streams::take(const StreamId& id) {
+  const auto it = streams_.find(id);
+  if (it == streams_.end()) return Fail(stream_closed_error());
+  Stream& stream = it->second;
+  const auto rest = peek(id, stream);
+  if (!rest) return Fail(rest.error());
+  const std::size_t size = std::min(rest->size(), kStreamChunkBytes);
+  stream.bytes_read += size;
+  if (size == stream.head.size()) return std::exchange(stream.head, {});
+  stream.read_offset += size;
+  return to_vector(rest->first(size));
 }
 
 Result<void, Error> Streams::finish(const StreamId& id) {
@@ -274,7 +300,7 @@ Result<void, Error> Streams::finish(const StreamId& id) {
   if (it->second.error) return Fail(*it->second.error);
   if (it->second.finished) return {};
   it->second.finished = true;
-  send_fin(id, it->second);
+  if (!it->second.peer_read) send_fin(id, it->second);
   return {};
 }
 
@@ -287,22 +313,34 @@ void Streams::send_fin(const StreamId& id, Stream& stream) {
   wake(*session);
 }
 
-void Streams::reset(const StreamId& id) {
-  const auto it = streams_.find(id);
-  if (it == streams_.end() || it->second.is_terminated()) return;
-  send_reset(id, it->second.channel, Code::kApplication);
-  fail_stream(id, it->second, stream_closed_error());
-}
-
-void Streams::release(const StreamId& id) {
-  reset(id);
+void Streams::stop_reading(const StreamId& id, std::uint64_t unread) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
-  if (it->second.fin_pending) {
-    it->second.released = true;  // keep until the FIN is sent
-  } else {
-    streams_.erase(it);
-  }
+  Stream& stream = it->second;
+  discard_head(id, stream);
+  if (!std::exchange(stream.stopped, true) && !stream.error)
+    send_reset(id, stream.channel, Code::kStopped, stream.bytes_read - unread);
+}
+
+void Streams::reset(const StreamId& id, std::uint64_t unread, const std::optional<Error>& reason) {
+  const auto it = streams_.find(id);
+  if (it == streams_.end()) return;
+  Stream& stream = it->second;
+  discard_head(id, stream);
+  stream.eof = false;
+  if (stream.error) return;
+  const std::uint64_t bytes_read = stream.stopped ? 0 : stream.bytes_read - unread;
+  send_reset(id, stream.channel, Code::kApplication, bytes_read);
+  fail_stream(id, stream, reason.value_or(stream_closed_error()));
+}
+
+void Streams::release(const StreamId& id, std::uint64_t unread) {
+  const auto it = streams_.find(id);
+  if (it == streams_.end() || it->second.released) return;
+  Stream& stream = it->second;
+  stream.finished ? stop_reading(id, unread) : reset(id, unread);
+  stream.released = true;
+  if (!stream.is_sending()) streams_.erase(it);
 }
 
 std::size_t Streams::unacknowledged(const StreamId& id) const {
@@ -317,21 +355,9 @@ bool Streams::is_terminated(const StreamId& id) const {
   return it == streams_.end() || it->second.is_terminated();
 }
 
-void Streams::emit_readiness(const StreamId& id) {
-  const auto it = streams_.find(id);
-  const Session* session = find(id.peer);
-  if (it == streams_.end()) return;
-  Stream& stream = it->second;
-  const bool has_channels = session && session->messages.channels;
-  const bool readable = stream.is_terminated() || stream.eof ||
-                        stream.read_offset < stream.head.size() || !has_channels ||
-                        session->messages.channels->has_message(incoming_key(id, stream.channel));
-  const bool writable =
-      stream.error || !has_channels ||
-      session->messages.channels->send_capacity(outgoing_key(id, stream.channel)) > 0;
-  stream.notify_reader = !readable;
-  if (readable) emit(StreamReadable{id});
-  if (writable) emit(StreamWritable{id});
+bool Streams::has_open(const Id& peer) const {
+  return std::ranges::any_of(entries_for_peer(streams_, peer),
+                             [](const auto& entry) { return entry.second.is_open(); });
 }
 
 // --- Events
@@ -342,16 +368,22 @@ void Streams::handle_data(const StreamId& id) {
   emit(StreamReadable{id});
 }
 
-void Streams::handle_writable(const StreamId& id) {
+void Streams::handle_writable(const Channels& channels, const StreamId& id) {
   const auto it = streams_.find(id);
-  if (it == streams_.end()) return;
+  if (it == streams_.end() || !it->second.is_sending()) return;
   Stream& stream = it->second;
   if (stream.fin_pending) send_fin(id, stream);
-  if (stream.released && !stream.fin_pending) {
-    streams_.erase(it);
-  } else if (std::exchange(stream.notify_writer, false)) {
-    emit(StreamWritable{id});
-  }
+  const KcpStreamKey kcp_stream = outgoing_key(id, stream.channel);
+  const bool is_fin_acked = stream.finished && !channels.has_outgoing(kcp_stream);
+  stream.acknowledged =
+      stream.bytes_written - channels.outstanding_data(kcp_stream) + (is_fin_acked ? 1 : 0);
+  report_progress(id, stream);
+}
+
+// May erase the stream.
+void Streams::report_progress(const StreamId& id, const Stream& stream) {
+  if (!stream.released) return emit(StreamWritable{id});
+  if (!stream.is_sending()) streams_.erase(id);
 }
 
 void Streams::handle_ready(Session& session, const KcpStreamKey& kcp_stream, bool incoming) {
@@ -359,60 +391,83 @@ void Streams::handle_ready(Session& session, const KcpStreamKey& kcp_stream, boo
   const StreamId id{*session.id, (kcp_stream.kind == KcpStreamKind::kStream) != incoming,
                     kcp_stream.stream};
   if (incoming) return handle_data(id);
-  handle_writable(id);
+  handle_writable(*session.messages.channels, id);
 }
 
 void Streams::handle_reset(Session& session, const wire::StreamReset& message) {
   if (!session.id) return;
   const StreamId id{*session.id, !message.opened_by_sender, message.stream};
   const auto it = streams_.find(id);
-  if (it == streams_.end()) return;  // already closed
-  const std::string channel = it->second.channel;
-  session.messages.channels->abort_stream(outgoing_key(id, channel));
-  session.messages.channels->discard_stream(incoming_key(id, channel));
+  if (it == streams_.end() || it->second.error) return;  // already closed
+  Stream& stream = it->second;
+  session.messages.channels->abort_stream(outgoing_key(id, stream.channel));
+  if (!stream.peer_read) stream.peer_read = std::min(message.bytes_read, stream.bytes_written);
+  stream.acknowledged = std::max(stream.acknowledged, *stream.peer_read);
+  if (message.code == Code::kStopped) return report_progress(id, stream);
+  const Error reason = reset_error(message.code, stream.channel);
   const auto pending = find_pending_open(id);
-  if (pending != pending_opens_.end()) {
-    return complete_open(pending->first, Fail(reset_error(message.code, channel)));
-  }
-  fail_stream(id, it->second, reset_error(message.code, channel));
+  if (pending == pending_opens_.end()) salvage(*session.messages.channels, id, stream);
+  session.messages.channels->discard_stream(incoming_key(id, stream.channel));
+  if (pending != pending_opens_.end()) return complete_open(pending->first, Fail(reason));
+  fail_stream(id, stream, reason);
 }
 
 // --- Teardown
 
-void Streams::send_reset(const StreamId& id, const std::string& channel, Code code) {
+void Streams::send_reset(const StreamId& id, const std::string& channel, Code code,
+                         std::uint64_t bytes_read) {
   Session* session = find(id.peer);
   if (!session || !session->messages.channels) return;
-  session->messages.channels->abort_stream(outgoing_key(id, channel));
+  if (code != Code::kStopped) session->messages.channels->abort_stream(outgoing_key(id, channel));
   session->messages.channels->discard_stream(incoming_key(id, channel));
   (void)session->messages.channels->send_control(
       wire::ControlType::kStreamReset,
-      wire::to_bytes(wire::StreamReset{id.number, id.locally_initiated, code}));
+      wire::to_bytes(wire::StreamReset{id.number, id.locally_initiated, code, bytes_read}));
   wake(*session);
 }
 
-void Streams::fail_stream(const StreamId& id, Stream& stream, const Error& reason) {
-  if (stream.released) {
-    streams_.erase(id);
-    return;
+// Moves the received data out of a KCP stream that is about to be destroyed. The writer has seen it
+// acknowledged, so the reader must still get it.
+void Streams::salvage(Channels& channels, const StreamId& id, Stream& stream) {
+  while (!stream.eof && !stream.stopped) {
+    const auto next = channels.take(incoming_key(id, stream.channel));
+    if (!next || !salvaged_.has_capacity(id.peer, next->data.size())) break;
+    salvaged_.add(id.peer, next->data.size());
+    stream.salvaged += next->data.size();
+    stream.head.insert(stream.head.end(), next->data.begin(), next->data.end());
+    stream.eof = next->data.empty();
   }
-  stream.fin_pending = false;  // the KCP stream is gone
-  if (stream.is_terminated()) return;
-  stream.error = reason;
-  stream.head.clear();
+  stream.head.shrink_to_fit();
+}
+
+void Streams::discard_head(const StreamId& id, Stream& stream) {
+  salvaged_.remove(id.peer, std::exchange(stream.salvaged, 0));
+  stream.head = ByteVector();
   stream.read_offset = 0;
-  emit(StreamReadable{id});
-  emit(StreamWritable{id});
+}
+
+// May erase the stream.
+void Streams::fail_stream(const StreamId& id, Stream& stream, const Error& reason) {
+  const bool is_complete =
+      stream.eof && stream.finished && stream.peer_read == stream.bytes_written;
+  if (!is_complete) stream.error = reason;
+  stream.peer_read = stream.peer_read.value_or(0);
+  if (!stream.released) emit(StreamReadable{id});
+  report_progress(id, stream);
 }
 
 void Streams::fail_all(const Session& session, const Error& reason) {
   if (!session.id) return;
   std::vector<StreamId> ids;
-  for (const auto& [id, stream] : entries_for_peer(streams_, *session.id)) ids.push_back(id);
+  for (const auto& [id, stream] : entries_for_peer(streams_, *session.id)) {
+    if (stream.is_open()) ids.push_back(id);
+  }
   for (const StreamId& id : ids) {
     Stream& stream = streams_.at(id);
-    if (!stream.is_terminated() || stream.fin_pending)
-      send_reset(id, stream.channel, Code::kPeerTimeout);
     const auto pending = find_pending_open(id);
+    if (pending == pending_opens_.end() && session.messages.channels)
+      salvage(*session.messages.channels, id, stream);
+    send_reset(id, stream.channel, Code::kPeerTimeout);
     if (pending != pending_opens_.end()) {
       pending->second.id.reset();
       streams_.erase(id);

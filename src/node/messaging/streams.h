@@ -5,6 +5,7 @@
 //   streams.finish(id);
 //   streams.release(id);
 #pragma once
+#include "base/per_peer_quota.h"
 #include "node/messaging/message_ids.h"
 #include "node/messaging/stream.h"
 #include "node/messaging/subscriptions.h"
@@ -36,23 +37,25 @@ class Streams : Component {
   bool accept(const StreamId& id);
   void reject(const StreamId& id, wire::StreamReset::Code code);
   // Same semantics as ginnel::Stream. After kWouldBlock, wait for StreamWritable or StreamReadable.
-  Result<std::size_t, Error> write(const StreamId& id, ConstBytes data);
+  // `owner` may hold `data`, which is then shared rather than copied if it makes up one chunk.
+  Result<std::size_t, Error> write(const StreamId& id, ConstBytes data, const Payload& owner = {});
   Result<std::size_t, Error> read(const StreamId& id, Bytes buffer);
+  // Like read(), but avoids the copy. Returns up to kStreamChunkBytes, or nothing at the end.
+  Result<ByteVector, Error> take(const StreamId& id);
   Result<void, Error> finish(const StreamId& id);
-  void reset(const StreamId& id);
-  // Drops the application's handle, resetting the stream if it is still open.
-  void release(const StreamId& id);
+  // The next three notify the peer of how much the application has read. `unread` is the number of
+  // bytes that the caller has read from the stream but not passed on to the application.
+  void stop_reading(const StreamId& id, std::uint64_t unread = 0);
+  void reset(const StreamId& id, std::uint64_t unread = 0, const std::optional<Error>& reason = {});
+  // Drops the application's handle. Resets the stream unless finish() was called.
+  void release(const StreamId& id, std::uint64_t unread = 0);
+  // The stream must not have been released.
+  const StreamProgress& progress(const StreamId& id) const { return streams_.at(id); }
   std::size_t unacknowledged(const StreamId& id) const;
   // Returns true after a reset, or once both sides have finished and all data was read.
   bool is_terminated(const StreamId& id) const;
-  // Emits events for the stream's current readiness.
-  void emit_readiness(const StreamId& id);
-
-  // Returns true if a stream still depends on the peer.
-  bool has_open(const Id& peer) const {
-    return std::ranges::any_of(entries_for_peer(streams_, peer),
-                               [](const auto& entry) { return !entry.second.is_terminated(); });
-  }
+  // Returns true if a stream waits for the peer, whose liveness must then be probed.
+  bool has_open(const Id& peer) const;
 
   // --- Node events
 
@@ -76,11 +79,15 @@ class Streams : Component {
   std::optional<Error> try_open(Instant now, PendingOpen& pending);
   PendingOpens::iterator find_pending_open(const StreamId& id);
   void handle_accepted(const StreamId& id, const KcpStreamKey& kcp_stream);
-  bool load_head(const StreamId& id, Stream& stream);
+  Result<ConstBytes, Error> peek(const StreamId& id, Stream& stream);
   void send_fin(const StreamId& id, Stream& stream);
   void handle_data(const StreamId& id);
-  void handle_writable(const StreamId& id);
-  void send_reset(const StreamId& id, const std::string& channel, wire::StreamReset::Code code);
+  void handle_writable(const Channels& channels, const StreamId& id);
+  void report_progress(const StreamId& id, const Stream& stream);
+  void send_reset(const StreamId& id, const std::string& channel, wire::StreamReset::Code code,
+                  std::uint64_t bytes_read = 0);
+  void salvage(Channels& channels, const StreamId& id, Stream& stream);
+  void discard_head(const StreamId& id, Stream& stream);
   std::optional<Error> reset_if_denied(const StreamId& id, const std::string& channel);
   void fail_stream(const StreamId& id, Stream& stream, const Error& reason);
 
@@ -91,6 +98,7 @@ class Streams : Component {
   Subscriptions& subscriptions_;
   std::map<StreamId, Stream> streams_;  // kStreamsMax per peer, plus unreleased ones
   PendingOpens pending_opens_;          // by call
+  PerPeerQuota<Id> salvaged_{{.total = kSalvagedBytesMax, .per_owner = kSalvagedBytesPerPeerMax}};
 };
 
 }  // namespace ginnel::node

@@ -57,14 +57,17 @@ Result<StreamReset, Drop> parse_stream_reset(ConstBytes body) {
   const std::uint64_t stream = r.u64le();
   const std::uint8_t opener = r.u8();  // 0 = sender, 1 = receiver
   const std::uint8_t code = r.u8();
-  if (stream == 0 || opener > 1 || code < 1 || code > 5) return parse_error(r);
-  return finish(r, StreamReset{stream, opener == 0, static_cast<StreamReset::Code>(code)});
+  const std::uint64_t bytes_read = r.u64le();
+  if (stream == 0 || opener > 1 || code < 1 || code > 6) return parse_error(r);
+  return finish(r,
+                StreamReset{stream, opener == 0, static_cast<StreamReset::Code>(code), bytes_read});
 }
 
 void encode(const StreamReset& message, Writer& w) {
   w.u64le(message.stream)
       .u8(message.opened_by_sender ? 0 : 1)
-      .u8(static_cast<std::uint8_t>(message.code));
+      .u8(static_cast<std::uint8_t>(message.code))
+      .u64le(message.bytes_read);
 }
 
 }  // namespace ginnel::wire

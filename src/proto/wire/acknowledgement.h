@@ -5,7 +5,7 @@
 //   GOAWAY            0  last message id u64le
 //   CANCEL            0  message id u64le
 //   KCP_STREAM_RESET  0  KCP stream u32le
-//   STREAM_RESET      0  stream u64le        8  opened by u8    9  code u8
+//   STREAM_RESET      0  stream u64le        8  opened by u8    9  code u8    10  bytes read u64le
 #pragma once
 #include "proto/wire/control_message.h"
 
@@ -81,21 +81,23 @@ struct KcpStreamReset {
 Result<KcpStreamReset, Drop> parse_kcp_stream_reset(ConstBytes body);
 void encode(const KcpStreamReset& message, Writer& w);
 
-// Aborts a stream in both directions, discarding data in flight.
+// Aborts a stream, discarding data in flight. All codes except kStopped affect both directions.
 struct StreamReset {
   static constexpr ControlType kControlType = ControlType::kStreamReset;
-  static constexpr std::size_t kBytesMax = 10;
+  static constexpr std::size_t kBytesMax = 18;
   enum class Code : std::uint8_t {
     kApplication = 1,  // reset or abandoned by the application
     kNotServed = 2,    // no listener on this channel
     kRejected = 3,     // stream limit reached
     kPeerTimeout = 4,
-    kDenied = 5,  // by access rules
+    kDenied = 5,   // by access rules
+    kStopped = 6,  // the sender reads no more, but its own data still follows
   };
 
   std::uint64_t stream = 0;       // nonzero
   bool opened_by_sender = false;  // the sender of this reset opened the stream
   Code code = Code::kApplication;
+  std::uint64_t bytes_read = 0;  // by the sender's application; a lower bound
   friend bool operator==(const StreamReset&, const StreamReset&) = default;
 };
 // Errors: kBadField (stream 0, unknown opener or code).

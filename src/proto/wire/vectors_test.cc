@@ -210,7 +210,7 @@ TEST_F(Vectors, ControlMessages) {
   expect_message("GOAWAY", GoAway{8});
   expect_message("CANCEL", Cancel{8});
   expect_message("KCP_STREAM_RESET", KcpStreamReset{7});
-  expect_message("STREAM_RESET", StreamReset{7, false, StreamReset::Code::kNotServed});
+  expect_message("STREAM_RESET", StreamReset{7, false, StreamReset::Code::kStopped, 9});
   expect_message("HUBS_REQUEST", HubsRequest{});
   expect_message("HUBS", Hubs{{{hub_chain_, hub_info_}}});
 }

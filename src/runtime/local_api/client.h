@@ -20,7 +20,7 @@
 
 namespace ginnel::local_api {
 
-// Connects to a daemon's Unix socket. `type` is SOCK_STREAM or SOCK_SEQPACKET. Errors: kNotRunning,
+// Connects to a daemon's Unix socket. `type` is passed to socket(2). Errors: kNotRunning,
 // kPermission, kFile (out of file descriptors).
 Result<io::Fd, Error> connect_to_daemon(const std::filesystem::path& path, int type);
 

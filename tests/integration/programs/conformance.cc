@@ -60,6 +60,33 @@ class Conformance : public ::testing::Test {
   Subscription count(Node& at, std::string_view channel) {
     return at.on_message(channel, [this](const Message&) { ++counted_; });
   }
+  // Returns the ends at `from` and at `to`.
+  static std::pair<Stream, Stream> connect(Node& from, Node& to) {
+    std::promise<Stream> accepted;
+    auto incoming = accepted.get_future();
+    const auto acceptor = to.on_stream("bulk", [&](Stream s) { accepted.set_value(std::move(s)); });
+    Stream outgoing = await(from.open_stream(to.name(), "bulk", kTimeout)).value();
+    EXPECT_TRUE(eventually([&] { return incoming.wait_for(0s) == std::future_status::ready; }));
+    return {std::move(outgoing), incoming.get()};
+  }
+  static void write(Stream& stream, std::size_t size) {
+    const std::vector<std::byte> data(size);
+    EXPECT_TRUE(eventually([&] {
+      size -= stream.write(std::span(data).first(size)).value_or(0);
+      return size == 0;
+    }));
+  }
+  // Returns the number of bytes and the result of the last read, as in "10 ok".
+  static std::string read_to_end(Stream& stream) {
+    std::vector<std::byte> buffer(1 << 20);
+    std::size_t total = 0;
+    eventually([&] {
+      const auto size = stream.read(buffer);
+      total += size.value_or(0);
+      return size ? *size == 0 : size.error().code != Errc::kWouldBlock;
+    });
+    return std::to_string(total) + " " + code_of(stream.read(buffer));
+  }
 
   const std::string self_ = node->name();
   const std::string other_ = peer->name();
@@ -223,8 +250,10 @@ TEST_F(Conformance, InvalidCallsReportTheirOwnError) {
   EXPECT_EQ(code_of(node->send(other_, "order", std::string((16 << 20) + 1, 'x'))), "E_TOO_LARGE");
   EXPECT_EQ(code_of(node->request(other_, "other", "", 1h).get()), "E_NOT_SERVED");
   std::vector<Subscription> watches;
-  while (watches.size() < 65) watches.push_back(node->on_path([](const PeerInfo&) {}));
-  EXPECT_EQ(code_of(watches.back().status()), mode.starts_with("attached") ? "E_LIMIT" : "ok");
+  while (watches.size() < 1025) watches.push_back(node->on_path([](const PeerInfo&) {}));
+  EXPECT_EQ(code_of(watches[1023].status()), "ok");
+  EXPECT_EQ(code_of(watches[1024].status()), "E_LIMIT");
+  EXPECT_EQ(code_of(node->on_stream("ginnel.wg", [](const Stream&) {}).status()), "E_USAGE");
 }
 
 TEST_F(Conformance, RequestToItself) {
@@ -265,6 +294,57 @@ TEST_F(Conformance, DatagramsAndStreams) {
   ASSERT_TRUE(eventually([&] { return is_readable.load(); }));
   std::array<std::byte, 1> buffer;
   EXPECT_EQ(stream.read(buffer).value(), 0u);
+}
+
+TEST_F(Conformance, StreamsOutliveTheirWriter) {
+  auto [finished, complete] = connect(*node, *peer);
+  auto [unfinished, truncated] = connect(*node, *peer);
+  write(finished, 2'000'000);
+  write(unfinished, 2'000'000);
+  Stream(std::move(finished)).finish().value();
+  EXPECT_EQ(node->close(kTimeout).value().undelivered, 0u);
+  open();
+  EXPECT_EQ(read_to_end(complete), "2000000 ok");
+  EXPECT_TRUE(read_to_end(truncated).starts_with("2000000 E_"));
+}
+
+TEST_F(Conformance, UnreadStreamIsReportedAtBothEnds) {
+  std::pair ends = connect(*peer, *node);
+  write(ends.first, 10);
+  ASSERT_TRUE(eventually([&] { return ends.first.unacknowledged() == 0; }));
+  EXPECT_EQ(node->close(kTimeout).value().unhandled, 1u);
+  open();
+  EXPECT_TRUE(eventually([&] { return !ends.first.write({}); }));
+  EXPECT_FALSE(peer->flush(kTimeout));
+}
+
+TEST_F(Conformance, StreamThatReachesNoHandlerFails) {
+  std::promise<void> resume;
+  auto acceptor = peer->on_stream("bulk", [&](const Stream&) { ++counted_; });
+  peer->post([resumed = resume.get_future().share()] { resumed.wait(); });
+  Stream stream = node->open_stream(other_, "bulk", kTimeout).get().value();
+  write(stream, 10);
+  Stream(std::move(stream)).finish().value();
+  acceptor.cancel();
+  resume.set_value();
+  EXPECT_TRUE(eventually([&] { return code_of(node->flush(kTimeout)) == "E_CANCELLED"; }));
+  EXPECT_EQ(counted_, 0);
+}
+
+TEST_F(Conformance, WatchesReportTheCurrentStateAndChanges) {
+  // Together, these values exceed the window of a watch.
+  for (const char* key : {"/1", "/2", "/3"})
+    node->kv().put(self_ + key, std::string(150'000, 'x')).value();
+  std::atomic<bool> is_online = false, has_master = false, has_tag = false;
+  const auto values = node->kv().watch(self_ + "/", [&](const SharedValue&) { ++counted_; });
+  const auto connection = node->on_connection(
+      [&](ConnectionState state) { is_online = state == ConnectionState::kOnline; });
+  const auto master = node->on_master([&](const auto& info) { has_master = info.has_value(); });
+  const auto members = node->on_member([&](const MemberInfo& member) {
+    if (member.id == peer->id() && member.tags.contains("rack")) has_tag = true;
+  });
+  peer->change_tags({{"rack", "7"}}).value();
+  EXPECT_TRUE(eventually([&] { return counted_ == 3 && is_online && has_master && has_tag; }));
 }
 
 TEST_F(Conformance, CloseDeliversOrReports) {
@@ -362,6 +442,24 @@ TEST_F(Restart, ReportsLossesAndResumesSubscriptions) {
   EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
   EXPECT_FALSE(lock.is_held());
   EXPECT_TRUE(eventually([&] { return await(peer->request(self_, "outer", "", 1s)).has_value(); }));
+}
+
+TEST_F(Restart, FailsStreamsAndReportsTheConnection) {
+  ASSERT_TRUE(node->wait_online(kTimeout));
+  const auto connection = node->on_connection([&](ConnectionState state) {
+    EXPECT_EQ(state, counted_++ == 1 ? ConnectionState::kOffline : ConnectionState::kOnline);
+  });
+  const auto acceptor = node->on_stream("other", [](Stream stream) { stream.finish().value(); });
+  auto [local, remote] = connect(*node, *peer);
+  const std::vector<std::byte> data(1 << 20);
+  while (local.write(data) && code_of(node->flush(1s)) != "E_TIMEOUT") {
+  }
+  std::cout << "restart the daemon" << std::endl;
+  EXPECT_EQ(code_of(node->flush(kTimeout)), "E_UNREACHABLE");
+  EXPECT_EQ(read_to_end(local), "0 E_UNREACHABLE");
+  EXPECT_TRUE(eventually([&] { return counted_ == 3; }));
+  EXPECT_TRUE(await(peer->open_stream(self_, "other", kTimeout)));
+  EXPECT_TRUE(read_to_end(remote).ends_with("E_UNREACHABLE"));
 }
 
 }  // namespace

@@ -165,6 +165,7 @@ void Channels::after_ack(KcpSendStream& kcp_stream) {
   if (kcp_stream.number() == wire::kControlKcpStream) return;
   if (kcp_stream.take_writable() || (pool_of(kcp_stream.key()).awaits_idle && kcp_stream.is_idle()))
     emit_writable(kcp_stream);
+  if (kcp_stream.key().is_stream() && kcp_stream.take_progress()) emit_writable(kcp_stream);
   if (kcp_stream.is_drained()) {
     events_.push_back(KcpStreamDrained{kcp_stream.key()});
     reset_stream(kcp_stream.number());

@@ -63,6 +63,7 @@ inline constexpr Nanoseconds kStallTimeout = 10s;
 struct MessageArrived {
   KcpStreamKey kcp_stream;
 };
+// A blocked send may now succeed, or more of a byte stream was acknowledged.
 struct KcpStreamWritable {
   KcpStreamKey kcp_stream;
 };
@@ -139,6 +140,8 @@ class Channels {
   bool open_stream(const KcpStreamKey& key);
   // Emits KcpStreamDrained once all data is acknowledged.
   void close_stream(const KcpStreamKey& key);
+  // Returns false once an outgoing stream was drained or reset.
+  bool has_outgoing(const KcpStreamKey& key) const { return out_by_key_.contains(key); }
   // Resets an outgoing stream, dropping in-flight data.
   void abort_stream(const KcpStreamKey& key);
   // Drops all further data of an incoming stream. The caller must notify the peer, or it

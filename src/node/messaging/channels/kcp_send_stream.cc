@@ -203,6 +203,14 @@ void KcpSendStream::append_unsent_ids(std::vector<std::uint64_t>& ids) const {
   }
 }
 
+bool KcpSendStream::take_progress() {
+  constexpr std::uint64_t kStepBytes = 64 << 10;
+  const std::uint64_t acked = write_offset_ - outstanding_;
+  if (acked < reported_offset_ + (outstanding_ == 0 ? 1 : kStepBytes)) return false;
+  reported_offset_ = acked;
+  return true;
+}
+
 bool KcpSendStream::take_writable() {
   // Wait until half of the minimum window is free, to avoid waking the writer for every segment.
   if (!blocked_ || !can_accept(*blocked_)) return false;

@@ -78,6 +78,8 @@ class KcpSendStream {
   // Records a failed send. take_writable() returns true once when `bytes` would fit.
   void mark_blocked(std::size_t bytes) { blocked_ = std::min(blocked_.value_or(bytes), bytes); }
   bool take_writable();
+  // Returns true once for each 64 KiB that is acknowledged, and once when everything is.
+  bool take_progress();
   bool is_blocked() const { return blocked_.has_value(); }
   bool is_idle() const { return outstanding_ == 0 && !is_blocked(); }
   // Appends the IDs of the messages of which no byte was transmitted.
@@ -130,9 +132,10 @@ class KcpSendStream {
   kcp::Sn window_end_{kcp::kRemoteWindowInitial};
   kcp::WindowProbe probe_{kcp::Config{.probe_limit = 2s}};
   std::size_t outstanding_ = 0;
-  std::size_t charged_ = 0;             // budget held by queued_
-  std::optional<std::size_t> blocked_;  // size of the smallest blocked message
-  std::uint32_t path_window_ = 0;       // from set_bdp()
+  std::size_t charged_ = 0;                        // budget held by queued_
+  std::optional<std::size_t> blocked_;             // size of the smallest blocked message
+  std::uint64_t reported_offset_ = write_offset_;  // see take_progress()
+  std::uint32_t path_window_ = 0;                  // from set_bdp()
   bool owes_probe_ = false;
   bool closed_ = false;
 };

@@ -1,0 +1,203 @@
+// The guarantees of streams and connection events from startup to shutdown, in virtual time.
+#include <ginnel/sim.h>
+#include <gtest/gtest.h>
+
+#include <array>
+
+namespace ginnel {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Node "a" writes and node "b" reads.
+class SimulatedStreams : public ::testing::Test {
+ protected:
+  // More than the library buffers, and less than the reader's node acknowledges.
+  static constexpr std::size_t kBacklogBytes = 2'000'000;
+
+  void SetUp() override {
+    set_links({.rtt = 20ms});
+    acceptor_ = b_.on_stream("logs", [this](Stream stream) { reader_ = std::move(stream); });
+    open();
+  }
+  void open() {
+    writer_ = a_.open_stream("b", "logs", 10s).get().value();
+    written_ = read_ = 0;
+  }
+  void set_links(const sim::LinkOptions& link) {
+    for (const char* other : {"b", "hub"}) net_.link("a", other, link);
+  }
+  static std::byte pattern(std::size_t offset) { return static_cast<std::byte>(offset % 251); }
+  void write(std::size_t size) {
+    std::vector<std::byte> data(size);
+    for (std::byte& byte : data) byte = pattern(written_++);
+    std::span<const std::byte> rest = data;
+    ASSERT_TRUE(net_.run_until([&] {
+      rest = rest.subspan(writer_->write(rest).value_or(0));
+      return rest.empty();
+    }));
+  }
+  // Returns "EOF" or the name of the error.
+  std::string read_to_end() {
+    std::array<std::byte, 50'000> buffer;
+    Result<std::size_t, Error> size = std::size_t{0};
+    bool is_intact = true;
+    net_.run_until([&] {
+      size = reader_->read(buffer);
+      for (const std::byte byte : std::span(buffer).first(size.value_or(0)))
+        is_intact &= byte == pattern(read_++);
+      return size ? *size == 0 : size.error().code != Errc::kWouldBlock;
+    });
+    EXPECT_TRUE(is_intact);
+    return size ? "EOF" : std::string(code_name(size.error().code));
+  }
+  std::string flush(std::chrono::nanoseconds timeout = 60s) {
+    const auto flushed = a_.flush(timeout);
+    return flushed ? "ok" : std::string(code_name(flushed.error().code));
+  }
+
+  sim::Network net_;
+  Node& a_ = net_["a"];
+  Node& b_ = net_["b"];
+  std::optional<Stream> writer_, reader_;
+  std::size_t written_ = 0, read_ = 0;
+  Subscription acceptor_;
+};
+
+TEST_F(SimulatedStreams, SlowReaderGetsEverythingAfterTheWriterHasLeft) {
+  write(kBacklogBytes);
+  writer_->finish().value();
+  ASSERT_TRUE(net_.run_until([&] { return writer_->unacknowledged() == 0; }));
+  EXPECT_EQ(a_.close().value().undelivered, 0u);
+  net_.run_for(2min);
+  EXPECT_TRUE(reader_->finish());
+  EXPECT_EQ(read_to_end(), "EOF");
+  EXPECT_EQ(read_, written_);
+  EXPECT_EQ(b_.close().value().unhandled, 0u);
+}
+
+TEST_F(SimulatedStreams, CloseLingersForADroppedHandle) {
+  set_links({.loss = .05, .rtt = 20ms, .bits_per_second = 1'000'000});
+  write(500'000);
+  writer_->finish().value();
+  writer_.reset();
+  EXPECT_EQ(flush(1s), "E_TIMEOUT");
+  EXPECT_EQ(a_.close(60s).value().undelivered, 0u);
+  EXPECT_EQ(read_to_end(), "EOF");
+  EXPECT_EQ(read_, written_);
+}
+
+TEST_F(SimulatedStreams, UnfinishedStreamEndsWithAnErrorAfterItsData) {
+  write(kBacklogBytes);
+  EXPECT_EQ(flush(), "ok");
+  writer_.reset();
+  net_.run_for(1s);
+  EXPECT_EQ(read_to_end(), "E_CANCELLED");
+  EXPECT_EQ(read_, written_);
+}
+
+TEST_F(SimulatedStreams, ExpiredLingerIsReportedAtBothEnds) {
+  set_links({.rtt = 20ms, .bits_per_second = 1'000'000});
+  write(900'000);
+  writer_->finish().value();
+  EXPECT_EQ(a_.close(1s).value().undelivered, 1u);
+  EXPECT_EQ(read_to_end(), "E_UNREACHABLE");
+  EXPECT_LT(read_, written_);
+}
+
+TEST_F(SimulatedStreams, UnreadDataIsReportedAtBothEnds) {
+  write(10);
+  writer_->finish().value();
+  writer_.reset();
+  EXPECT_EQ(flush(), "ok");
+  EXPECT_EQ(b_.close().value().unhandled, 1u);
+  EXPECT_EQ(flush(), "E_CANCELLED");
+  EXPECT_EQ(flush(), "ok");
+}
+
+TEST_F(SimulatedStreams, ReaderNeedNotWaitForTheEnd) {
+  write(10);
+  EXPECT_EQ(flush(), "ok");
+  std::array<std::byte, 10> buffer;
+  EXPECT_EQ(reader_->read(buffer).value(), 10u);
+  reader_.reset();
+  net_.run_for(1s);
+  EXPECT_EQ(flush(), "ok");
+  EXPECT_EQ(b_.close().value().unhandled, 0u);
+}
+
+TEST_F(SimulatedStreams, WritingToAClosedStreamFails) {
+  reader_->finish().value();
+  reader_.reset();
+  write(10);
+  EXPECT_EQ(flush(), "E_CANCELLED");
+  EXPECT_EQ(writer_->write({}).error().code, Errc::kCancelled);
+  EXPECT_FALSE(writer_->finish());
+}
+
+TEST_F(SimulatedStreams, IdleReaderFailsOnlyWhenItsWriterIsGone) {
+  net_.run_for(5min);
+  write(10);
+  EXPECT_EQ(flush(), "ok");
+  set_links({.loss = 1});
+  EXPECT_EQ(read_to_end(), "E_UNREACHABLE");
+  EXPECT_EQ(read_, written_);
+}
+
+TEST_F(SimulatedStreams, OneWayStreamsReleaseTheirSlots) {
+  set_links({.rtt = 2ms});
+  for (int i = 0; i < 1100; ++i, open()) {
+    write(10);
+    writer_->finish().value();
+    writer_.reset();
+    ASSERT_EQ(read_to_end(), "EOF");
+  }
+  EXPECT_EQ(flush(), "ok");
+}
+
+TEST_F(SimulatedStreams, FailureDestroysAHandlerThatHoldsItsStream) {
+  const auto capture = std::make_shared<int>();
+  reader_->on_readable([capture, stream = *reader_] {});
+  reader_.reset();
+  write(kBacklogBytes);
+  EXPECT_EQ(flush(), "ok");
+  EXPECT_EQ(capture.use_count(), 2);
+  writer_->reset();
+  EXPECT_TRUE(net_.run_until([&] { return capture.use_count() == 1; }));
+}
+
+class SimulatedConnection : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(net_["a"].wait_online(10s));
+    watch_ = net_["a"].on_connection([this](ConnectionState state) {
+      states_.append(connection_state_name(state)).append(" ");
+    });
+  }
+  void set_loss(double loss) {
+    net_.link("a", "hub", {.loss = loss});
+    net_.run_for(3min);
+  }
+
+  sim::Network net_;
+  std::string states_;
+  Subscription watch_;
+};
+
+TEST_F(SimulatedConnection, ReportsTheCurrentStateAndEachChange) {
+  set_loss(1);
+  set_loss(0);
+  net_["hub"].revoke("a").value();
+  net_.run_for(30min);
+  EXPECT_EQ(states_, "online offline online revoked ");
+}
+
+TEST_F(SimulatedConnection, ReportsARevocationDuringAnOutage) {
+  set_loss(1);
+  net_["hub"].revoke("a").value();
+  set_loss(0);
+  EXPECT_EQ(states_, "online offline revoked ");
+}
+
+}  // namespace
+}  // namespace ginnel

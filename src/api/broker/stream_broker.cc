@@ -1,0 +1,228 @@
+#include "api/broker/stream_broker.h"
+
+namespace ginnel::broker {
+
+// --- Opening
+
+void StreamBroker::open(Instant now, ClientId client, const Call& call) {
+  opening_.emplace(++next_id_, Key{client, call.call});
+  core_.streams().open(now, next_id_, call.peer, call.channel, call.timeout);
+}
+
+void StreamBroker::handle_opened(const node::StreamOpened& opened) {
+  const auto opening = opening_.extract(opened.call);
+  if (opening.empty()) {
+    if (opened.stream) core_.streams().release(*opened.stream);  // its client has disconnected
+    return;
+  }
+  const Key key = opening.mapped();
+  if (!opened.stream) return notify_(key.client, Completed{key.number, opened.stream.error()});
+  if (!held_.has_capacity(opened.stream->peer) || entries_.contains(key)) {
+    core_.streams().release(*opened.stream);
+    const Error error{Errc::kLimit, "too many streams are held", "close them at both ends"};
+    return notify_(key.client, Completed{key.number, error});
+  }
+  Entry& entry = add(key, *opened.stream);
+  notify_(key.client, Completed{.call = key.number, .peer = entry.id.peer});
+  deliver(entry);
+  transmit(entry);
+}
+
+void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
+  using Code = wire::StreamReset::Code;
+  const node::StreamId& id = incoming.id;
+  if (!is_served(incoming.channel)) return core_.streams().reject(id, Code::kNotServed);
+  const Key listener = listeners_.lower_bound(incoming.channel)->second;
+  const Key key{listener.client, ++next_id_};
+  // Unlike the node's own limit, this one includes streams that the peer has reset.
+  const bool has_capacity =
+      held_.has_capacity(id.peer) && held_.usage(id.peer) < node::kIncomingMax;
+  if (!has_capacity || entries_.contains(key)) return core_.streams().reject(id, Code::kRejected);
+  if (!core_.streams().accept(id)) return;
+  notify_(key.client, StreamAccepted{key.number, listener.number, id.peer});
+  deliver(add(key, id));
+}
+
+StreamBroker::Entry& StreamBroker::add(const Key& key, const node::StreamId& id) {
+  held_.add(id.peer);
+  keys_.emplace(id, key);
+  return entries_.emplace(key, Entry{key, id}).first->second;
+}
+
+// --- Commands
+
+bool StreamBroker::apply(ClientId client, const auto& command) {
+  const auto it = entries_.find({client, command.stream});
+  return it == entries_.end() || it->second.is_closed || apply(it->second, command);
+}
+
+bool StreamBroker::execute(ClientId client, const StreamCommand& command) {
+  return std::visit([&](const auto& value) { return this->apply(client, value); }, command);
+}
+
+bool StreamBroker::apply(ClientId client, const StreamListen& listen) {
+  if (!wire::is_valid_channel(listen.channel) || listen.channel == node::kWgClientChannel)
+    return false;
+  const Key key{client, listen.listener};
+  const auto [first, last] = listeners_.equal_range(listen.channel);
+  const auto it = std::find_if(first, last, [&](const auto& entry) { return entry.second == key; });
+  if (listen.is_active && it == last) {
+    if (!listener_quota_.has_capacity(client)) return false;
+    listener_quota_.add(client);
+    listeners_.emplace(listen.channel, key);
+    core_.streams().subscribe(listen.channel);
+  } else if (!listen.is_active && it != last) {
+    listener_quota_.remove(client);
+    listeners_.erase(it);
+    core_.streams().unsubscribe(listen.channel);
+  }
+  return true;
+}
+
+bool StreamBroker::apply(Entry& entry, const StreamWrite& write) {
+  const std::size_t size = write.data->size();
+  // A client charges the window chunk by chunk, so its last write may exceed it.
+  if (entry.is_finished || entry.backlog_cost + size > 2 * kStreamWindowBytes) return false;
+  entry.is_finished = size == 0;
+  entry.backlog.push_back(write);
+  entry.backlog_cost += write.cost();
+  backlog_cost_ += write.cost();
+  if (entry.backlog.size() == 1) transmit(entry);
+  if (entry.backlog.empty() || backlog_cost_ <= kBacklogBytesMax) return true;
+  core_.streams().reset(
+      entry.id, entry.delivered - entry.consumed,
+      Error{Errc::kLimit, "the programs on this node have queued 256 MiB on streams",
+            "check for receivers that have stopped reading"});
+  transmit(entry);
+  return true;
+}
+
+bool StreamBroker::apply(Entry& entry, const StreamConsumed& consumed) {
+  if (!consume(entry, consumed.bytes_read)) return false;
+  deliver(entry);
+  return true;
+}
+
+bool StreamBroker::apply(Entry& entry, const StreamClose& close) {
+  if (!consume(entry, close.bytes_read)) return false;
+  entry.is_closed = true;
+  std::uint64_t unread = entry.delivered - entry.consumed;
+  // One more chunk shows the client that it has left data unread.
+  if (auto chunk = core_.streams().take(entry.id); chunk && !chunk->empty()) {
+    unread += chunk->size();
+    notify_(entry.key.client, StreamData{entry.key.number, *std::move(chunk)});
+  }
+  (void)consume(entry, entry.delivered);
+  if (close.is_reset || !entry.is_finished) {
+    core_.streams().reset(entry.id, unread);
+    remove(entry);
+  } else {
+    core_.streams().stop_reading(entry.id, unread);
+    transmit(entry);
+  }
+  return true;
+}
+
+bool StreamBroker::consume(Entry& entry, std::uint64_t bytes_read) {
+  if (bytes_read < entry.consumed || bytes_read > entry.delivered) return false;
+  unconsumed_.remove(entry.key.client, static_cast<std::size_t>(bytes_read - entry.consumed));
+  entry.consumed = bytes_read;
+  return true;
+}
+
+// --- Data
+
+void StreamBroker::handle(const node::Event& event) {
+  if (const auto* opened = std::get_if<node::StreamOpened>(&event)) {
+    handle_opened(*opened);
+  } else if (const auto* incoming = std::get_if<node::StreamIncoming>(&event)) {
+    handle_incoming(*incoming);
+  } else if (const auto* readable = std::get_if<node::StreamReadable>(&event)) {
+    if (Entry* entry = find(readable->id); entry && !entry->is_closed) deliver(*entry);
+  } else if (const auto* writable = std::get_if<node::StreamWritable>(&event)) {
+    if (Entry* entry = find(writable->id)) transmit(*entry);
+  }
+}
+
+StreamBroker::Entry* StreamBroker::find(const node::StreamId& id) {
+  const auto it = keys_.find(id);
+  return it == keys_.end() ? nullptr : &entries_.at(it->second);
+}
+
+void StreamBroker::deliver(Entry& entry) {
+  const Key key = entry.key;
+  const auto has_window = [&] {
+    const std::size_t buffered = unconsumed_.usage(key.client);
+    // The client releases the handlers of a failed stream only when it has received the rest.
+    return entry.delivered - entry.consumed < stream_window(buffered) ||
+           (buffered < kStreamBufferBytesMax && core_.streams().is_terminated(entry.id));
+  };
+  while (!entry.is_end_delivered && has_window()) {
+    auto chunk = core_.streams().take(entry.id);
+    if (!chunk && chunk.error().code == Errc::kWouldBlock) return;
+    entry.is_end_delivered = !chunk || chunk->empty();
+    if (!chunk) return notify_(key.client, StreamData{key.number, {}, chunk.error()});
+    entry.delivered += chunk->size();
+    unconsumed_.add(key.client, chunk->size());
+    notify_(key.client, StreamData{key.number, *std::move(chunk)});
+  }
+  if (entry.is_end_delivered && entry.consumed == entry.delivered)
+    core_.streams().stop_reading(entry.id);
+}
+
+// Writes to a failed stream are discarded. The status reports their loss.
+void StreamBroker::write_backlog(Entry& entry) {
+  for (; !entry.backlog.empty(); entry.backlog.pop_front()) {
+    const StreamWrite& write = entry.backlog.front();
+    const ConstBytes data = *write.data;
+    if (data.empty()) (void)core_.streams().finish(entry.id);
+    while (entry.backlog_offset < data.size()) {
+      const auto accepted =
+          core_.streams().write(entry.id, data.subspan(entry.backlog_offset), write.data);
+      if (!accepted && accepted.error().code == Errc::kWouldBlock) return;
+      if (!accepted) break;
+      entry.backlog_offset += *accepted;
+    }
+    entry.backlog_offset = 0;
+    entry.backlog_cost -= write.cost();
+    backlog_cost_ -= write.cost();
+    entry.credit += write.cost();
+  }
+}
+
+void StreamBroker::transmit(Entry& entry) {
+  write_backlog(entry);
+  const node::StreamProgress& progress = core_.streams().progress(entry.id);
+  notify_(entry.key.client, StreamStatus{entry.key.number, entry.credit, progress.acknowledged,
+                                         progress.peer_read, progress.error});
+  if (entry.is_closed && progress.peer_read) remove(entry);
+}
+
+// --- Teardown
+
+void StreamBroker::remove(Entry& entry) {
+  const Key key = entry.key;
+  core_.streams().release(entry.id, entry.delivered - entry.consumed);
+  (void)consume(entry, entry.delivered);
+  backlog_cost_ -= entry.backlog_cost;
+  held_.remove(entry.id.peer);
+  keys_.erase(entry.id);
+  entries_.erase(key);
+  notify_(key.client, StreamRemoved{key.number});
+}
+
+void StreamBroker::disconnect(ClientId client) {
+  std::erase_if(listeners_, [&](const auto& entry) {
+    if (entry.second.client == client) core_.streams().unsubscribe(entry.first);
+    return entry.second.client == client;
+  });
+  listener_quota_.remove(client, listener_quota_.usage(client));
+  std::erase_if(opening_, [&](const auto& entry) {
+    if (entry.second.client == client) core_.streams().cancel(entry.first);
+    return entry.second.client == client;
+  });
+  const auto last = entries_.lower_bound({client + 1, 0});
+  for (auto it = entries_.lower_bound({client, 0}); it != last;) remove((it++)->second);
+}
+
+}  // namespace ginnel::broker

@@ -1,0 +1,84 @@
+// The Broker's byte streams. Moves data between the node's streams and their clients, within one
+// window in each direction. A stream can be reached only through the client that owns it.
+#pragma once
+#include <functional>
+#include <list>
+
+#include "api/broker/protocol.h"
+#include "base/per_peer_quota.h"
+#include "node/node.h"
+
+namespace ginnel::broker {
+
+class StreamBroker {
+ public:
+  using ClientId = std::uint64_t;
+  using Notify = std::function<void(ClientId, Notification)>;
+
+  // A stream counts until both applications have closed it. Further opens fail with kLimit.
+  static constexpr std::size_t kHeldMax = 16'384;
+  static constexpr std::size_t kHeldPerPeerMax = 1024;
+  // Writes of all clients that the node has yet to accept. A further one fails its stream.
+  static constexpr std::size_t kBacklogBytesMax = std::size_t{256} << 20;
+
+  StreamBroker(node::Node& core, Notify notify) : core_(core), notify_(std::move(notify)) {}
+
+  void open(Instant now, ClientId client, const Call& call);
+  // Returns false if the client has violated the protocol.
+  bool execute(ClientId client, const StreamCommand& command);
+  // Resets the client's streams, except that the node still sends those that it has in full.
+  void disconnect(ClientId client);
+  void handle(const node::Event& event);
+  bool is_served(const std::string& channel) const { return listeners_.contains(channel); }
+
+ private:
+  struct Key {
+    ClientId client = 0;
+    std::uint64_t number = 0;
+    friend auto operator<=>(const Key&, const Key&) = default;
+  };
+  struct Entry {
+    Key key;
+    node::StreamId id;
+    std::list<StreamWrite> backlog = {};
+    std::size_t backlog_offset = 0;  // into its first write
+    std::size_t backlog_cost = 0;
+    std::uint64_t credit = 0;
+    std::uint64_t delivered = 0;
+    std::uint64_t consumed = 0;
+    bool is_finished = false;  // by the client
+    bool is_closed = false;    // likewise
+    bool is_end_delivered = false;
+  };
+
+  bool apply(ClientId client, const StreamListen& listen);
+  bool apply(ClientId client, const auto& command);
+  bool apply(Entry& entry, const StreamWrite& write);
+  bool apply(Entry& entry, const StreamConsumed& consumed);
+  bool apply(Entry& entry, const StreamClose& close);
+  void handle_opened(const node::StreamOpened& opened);
+  void handle_incoming(const node::StreamIncoming& incoming);
+  Entry& add(const Key& key, const node::StreamId& id);
+  Entry* find(const node::StreamId& id);
+  bool consume(Entry& entry, std::uint64_t bytes_read);
+  void deliver(Entry& entry);
+  void write_backlog(Entry& entry);
+  // Both may destroy the entry.
+  void transmit(Entry& entry);
+  void remove(Entry& entry);
+
+  node::Node& core_;
+  const Notify notify_;
+  std::multimap<std::string, Key> listeners_;  // by channel, earliest first
+  PerPeerQuota<ClientId> listener_quota_{{.total = SIZE_MAX, .per_owner = kSubscriptionsMax}};
+  std::map<std::uint64_t, Key> opening_;  // by the core's call; bounded by the core
+  std::map<Key, Entry> entries_;
+  std::map<node::StreamId, Key> keys_;
+  PerPeerQuota<Id> held_{{.total = kHeldMax, .per_owner = kHeldPerPeerMax}};
+  PerPeerQuota<ClientId> unconsumed_{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
+  std::size_t backlog_cost_ = 0;
+  // Distinct from the calls of clients, and from those of the core's other users.
+  std::uint64_t next_id_ = std::uint64_t{1} << 56;
+};
+
+}  // namespace ginnel::broker

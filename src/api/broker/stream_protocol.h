@@ -1,0 +1,80 @@
+// The commands and notifications of byte streams (see protocol.h).
+//
+// Stream numbers are local to a connection. An outgoing stream has the number of the call that
+// opened it, and the Broker numbers incoming ones. All counters are totals since the stream opened.
+#pragma once
+#include <ginnel/error.h>
+#include <ginnel/id.h>
+
+#include <memory>
+#include <optional>
+#include <variant>
+
+#include "base/bytes.h"
+
+namespace ginnel::broker {
+
+// How far a writer may be ahead of its node, and the node ahead of a reader.
+inline constexpr std::size_t kStreamWindowBytes = std::size_t{1} << 20;
+// While the streams of a client buffer this much in one direction, their windows are reduced, so
+// that stalled streams neither exhaust memory nor stop the others.
+inline constexpr std::size_t kStreamBufferBytesMax = std::size_t{32} << 20;
+inline constexpr std::size_t kReducedStreamWindowBytes = std::size_t{16} << 10;
+inline constexpr std::size_t stream_window(std::size_t buffered_bytes) {
+  return buffered_bytes < kStreamBufferBytesMax ? kStreamWindowBytes : kReducedStreamWindowBytes;
+}
+
+// --- Commands
+
+// The earliest listener on a channel gets its incoming streams.
+struct StreamListen {
+  std::uint64_t listener = 0;
+  std::string channel;
+  bool is_active = true;
+};
+struct StreamWrite {
+  static constexpr std::size_t kOverheadBytes = 128;
+
+  std::uint64_t stream = 0;
+  std::shared_ptr<const ByteVector> data;  // empty for the FIN
+
+  std::size_t cost() const { return data->size() + kOverheadBytes; }
+};
+struct StreamConsumed {
+  std::uint64_t stream = 0;
+  std::uint64_t bytes_read = 0;
+};
+// The last command for a stream. Answered by StreamRemoved once the fate of its data is known.
+struct StreamClose {
+  std::uint64_t stream = 0;
+  std::uint64_t bytes_read = 0;
+  bool is_reset = false;  // implied unless the FIN was written
+};
+using StreamCommand = std::variant<StreamListen, StreamWrite, StreamConsumed, StreamClose>;
+
+// --- Notifications
+
+struct StreamAccepted {
+  std::uint64_t stream = 0;
+  std::uint64_t listener = 0;
+  Id peer;
+};
+struct StreamData {
+  std::uint64_t stream = 0;
+  ByteVector data = {};             // empty at the end
+  std::optional<Error> error = {};  // the end is a truncation
+};
+// The state of the outgoing direction.
+struct StreamStatus {
+  std::uint64_t stream = 0;
+  std::uint64_t credit = 0;                     // the cost of the writes that left the window
+  std::uint64_t acknowledged = 0;               // bytes; the FIN counts as one
+  std::optional<std::uint64_t> peer_read = {};  // set once the peer reads no more
+  std::optional<Error> error = {};
+};
+struct StreamRemoved {
+  std::uint64_t stream = 0;
+};
+using StreamNotification = std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved>;
+
+}  // namespace ginnel::broker

@@ -1,0 +1,39 @@
+// The command and notification for status events and shared data (see protocol.h).
+#pragma once
+#include <ginnel/connection.h>
+#include <ginnel/lock.h>
+#include <ginnel/shared_data.h>
+#include <ginnel/types.h>
+
+#include <variant>
+
+namespace ginnel::broker {
+
+// Per client. Further subscriptions fail with kLimit.
+inline constexpr std::size_t kWatchesMax = 1024;
+inline constexpr std::size_t kWatchPrefixBytesMax = 512;
+
+// Starts a watch, resumes it after WatchMarker::kPaused, or ends it.
+struct Watch {
+  enum class Kind : std::uint8_t { kPaths, kMembers, kMaster, kConnection, kMetadata, kKv, kCount };
+  std::uint64_t watch = 0;  // chosen by the client
+  Kind kind = Kind::kPaths;
+  std::string prefix = {};  // for kKv
+  bool is_active = true;
+};
+
+// Only in watches of shared data.
+enum class WatchMarker : std::uint8_t {
+  kSynced,  // all values that existed at the start have been reported
+  kPaused,  // the window is used up
+  kCount
+};
+
+struct WatchEvent {
+  using Value = std::variant<PeerInfo, MemberInfo, std::optional<MasterInfo>, ConnectionState,
+                             SharedValue, WatchMarker>;
+  std::uint64_t watch = 0;
+  Value value;
+};
+
+}  // namespace ginnel::broker

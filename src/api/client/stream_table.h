@@ -1,0 +1,107 @@
+// A client's byte streams and stream listeners. A stream stays in the table after its last handle
+// is destroyed, until the fate of its data is known, so that flush() and close() cover it.
+//
+// Thread-safe. Application code never runs under the mutex.
+#pragma once
+#include <ginnel/stream.h>
+
+#include <set>
+
+#include "api/client/send_queue.h"
+
+namespace ginnel::api {
+
+class StreamTable : public std::enable_shared_from_this<StreamTable> {
+ public:
+  struct State;
+  enum class Direction : std::uint8_t { kRead, kWrite };
+  // Counts of streams.
+  struct Losses {
+    std::size_t undelivered = 0;  // since the last take_failure()
+    std::size_t unreported = 0;   // those of them for which no call returned an error
+    std::size_t unread = 0;
+  };
+
+  StreamTable(std::shared_ptr<Executor> executor, std::shared_ptr<SendQueue> out)
+      : executor_(std::move(executor)), out_(std::move(out)) {}
+
+  // --- Application threads
+
+  // Errors: kLimit, kClosed.
+  Subscription listen(std::string_view channel, Listener<Stream>::Handler handler);
+  // See ginnel::Stream.
+  Result<std::size_t, Error> write(State& stream, ConstBytes data);
+  Result<std::size_t, Error> read(State& stream, Bytes buffer);
+  Result<void, Error> finish(State& stream);
+  void reset(State& stream);
+  void set_handler(State& stream, Direction direction, std::function<void()> handler);
+  std::size_t unacknowledged(const State& stream) const;
+  bool in_handler() const { return executor_->in_handler(); }
+  // Called when the last handle is destroyed.
+  void release(State& stream);
+
+  // Waits until everything that was written so far has been acknowledged or has failed.
+  bool wait_settled(Nanoseconds timeout);
+  // Fails if a stream has lost written data since the previous call.
+  Result<void, Error> take_failure();
+  void stop_listening();
+  // Closes each stream as if its last handle had been destroyed.
+  void close_all();
+  Losses losses() const;
+
+  // --- I/O thread
+
+  // Returns the first handle of a stream that the Broker has opened.
+  Stream adopt(std::uint64_t number, const Id& peer, std::string channel);
+  void handle(broker::StreamNotification notification);
+  // Fails all streams. kClosed is permanent.
+  void abort(const Error& reason);
+  void resubscribe();
+
+ private:
+  using Guard = std::unique_lock<std::mutex>;
+  struct Acceptor {
+    std::string channel;
+    std::shared_ptr<Listener<Stream>> listener;
+  };
+
+  void remove_acceptor(std::uint64_t number);
+  void accept(const broker::StreamAccepted& accepted);
+  // These require the mutex.
+  void apply(State& stream, broker::StreamData& received);
+  void apply(State& stream, const broker::StreamStatus& status);
+  void apply(State& stream, const broker::StreamRemoved& removed);
+  void push_write(State& stream, ConstBytes data);
+  void credit_writes(State& stream, std::uint64_t credit);
+  void report_consumed(State& stream);
+  void close(State& stream, const Error& reason);
+  void record_undelivered(State& stream, const Error& reason);
+  void record_unread(State& stream);
+  Error reveal(State& stream, const Error& error);
+  void signal(State& stream);
+
+  const std::shared_ptr<Executor> executor_;
+  const std::shared_ptr<SendQueue> out_;
+  mutable std::mutex mutex_;  // guards the members below and each State
+  std::map<std::uint64_t, Acceptor> acceptors_;
+  std::uint64_t last_acceptor_ = 0;
+  std::map<std::uint64_t, std::shared_ptr<State>> streams_;  // bounded by the Broker
+  std::set<State*> detached_;  // held streams of lost connections that had unread data
+  std::size_t backlog_ = 0;    // in all write windows
+  Losses losses_;
+  std::uint64_t flushes_ = 0;  // calls of take_failure() that failed
+  Error last_failure_;
+  bool is_closed_ = false;
+};
+
+// Shared by the copies of a Stream, which may outlive the node.
+struct StreamHandle {
+  ~StreamHandle() { table->release(*state); }
+
+  const std::shared_ptr<StreamTable> table;
+  const std::shared_ptr<StreamTable::State> state;
+  const Id peer;
+  const std::string channel;
+};
+
+}  // namespace ginnel::api
