@@ -13,7 +13,18 @@ Result<Attachment, Error> Attachment::open(const Context& context, const Argumen
   if (!backend) return Fail(backend.error());
   io::Fd connection = (*backend)->duplicate_connection();
   if (!connection) return Fail(daemon_exited_error());
-  return Attachment(Node(*std::move(backend)), std::move(connection), context.interrupt_fd);
+  return Attachment(*std::move(backend), std::move(connection), context.interrupt_fd);
+}
+
+Attachment::Attachment(std::unique_ptr<api::Backend> backend, io::Fd connection, int interrupt_fd)
+    : backend_(*backend),
+      node_(std::move(backend)),
+      connection_(std::move(connection)),
+      interrupt_fd_(interrupt_fd) {}
+
+Result<void, Error> Attachment::sync() {
+  if (const auto answer = backend_.client().query({}); !answer) return Fail(answer.error());
+  return {};
 }
 
 Result<std::optional<std::size_t>, Error> Attachment::wait(

@@ -25,6 +25,8 @@ class Attachment {
 
   Node& node() { return node_; }
 
+  // Returns once the daemon has all queued messages. Errors: kNotRunning, kTimeout.
+  Result<void, Error> sync();
   // Returns the index of the first of `fds` that is ready, or nullopt after the timeout. Errors:
   // kCancelled (Ctrl-C), kNotRunning (the daemon exited).
   Result<std::optional<std::size_t>, Error> wait(std::initializer_list<pollfd> fds,
@@ -43,9 +45,9 @@ class Attachment {
   }
 
  private:
-  Attachment(Node node, io::Fd connection, int interrupt_fd)
-      : node_(std::move(node)), connection_(std::move(connection)), interrupt_fd_(interrupt_fd) {}
+  Attachment(std::unique_ptr<api::Backend> backend, io::Fd connection, int interrupt_fd);
 
+  api::Backend& backend_;  // owned by node_
   Node node_;
   io::Fd connection_;  // reveals the daemon's exit, after which the library would reconnect
   int interrupt_fd_;

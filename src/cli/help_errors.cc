@@ -71,7 +71,8 @@ constexpr std::array kParagraphs = {
               "Nothing was sent. Run `ginnel why PEER` to see each attempt."},
     Paragraph{Errc::kNoSubscriber,
               "The peer is reachable, but no program there subscribes to this channel. Start one, "
-              "such as `ginnel sub CHANNEL`, or increase --timeout to wait for it."},
+              "such as `ginnel sub CHANNEL`, or increase --timeout to wait for it. From `pub`: no "
+              "node subscribes to the channel, or one has just stopped."},
     Paragraph{Errc::kTimeout,
               "The operation timed out and may or may not have taken effect. A late message is "
               "still delivered at most once. Increase --timeout, or run `ginnel why PEER`."},
@@ -114,9 +115,9 @@ constexpr std::array kParagraphs = {
               "The gossip cluster runs a different application protocol, which would misinterpret "
               "this message. `event` and `query` require members started with --app serf or --app "
               "ginnel. `kv` and `meta` require --app ginnel."},
-    Paragraph{
-        Errc::kReplyFailed,
-        "The program handling the request failed. Check the stderr of `ginnel reply` on the peer."},
+    Paragraph{Errc::kReplyFailed,
+              "The program handling the request failed. With `ginnel reply`, the code is the exit "
+              "status of its command, and the text is the end of its stderr."},
     Paragraph{Errc::kDenied,
               "The receiver does not allow this peer or file path. If an ACL is the cause, `ginnel "
               "why PEER` and `ginnel acl test` identify it. From `join`, the message includes the "
@@ -131,7 +132,8 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kRefused,
               "The peer serves this port but refused the connection: the target program is not "
               "running, `serve --allow` excludes this node, or too many streams are open. From "
-              "`bench`: the peer is running another benchmark or has reached its rate limit."},
+              "`bench`: the peer is running another benchmark or has reached its rate limit. From "
+              "`req`: the responder is overloaded and did not run the request."},
     Paragraph{Errc::kWouldBlock,
               "The send window is full because the peer is consuming messages too slowly. Nothing "
               "was lost. Wait and send again."},

@@ -43,8 +43,7 @@ Result<void, Error> MessageWriter::write(const std::optional<std::string>& peer,
 
 Result<bool, Error> MessageWriter::flush(std::optional<Nanoseconds> timeout) {
   Node& node = attachment_.node();
-  // The daemon executes calls in order, so it has all messages once it has answered this one.
-  if (const auto answer = node.subscribers(channel_); !answer) return Fail(answer.error());
+  if (auto synced = attachment_.sync(); !synced) return Fail(synced.error());
   const Instant start = io::now();
   bool is_settled = false;
   do {

@@ -33,15 +33,17 @@ def test_swapped_arguments_get_a_hint(alice, bob):
     assert "ginnel req bob sum …\n" in alice.call("req", "sum", "bob", "1 2", "--timeout", "0.1").stderr
 
 
-def test_unwritten_message_is_not_acknowledged(alice, bob, start):
+def test_unwritten_messages_go_to_the_next_subscriber(alice, bob, start):
+    assert "unconfirmed" in alice.capture("msg", "bob", "-", "--channel", "next", data=b"1\n2\n3\n")[2]
+    assert bob.run("sub", "next", "-n", "1") == "alice next 1\n"
     with open("/dev/full", "wb") as full:
-        sub = start(bob, "sub", "full", stdout=full)
-    assert "E_REPLY_FAILED" in alice.call("msg", "bob", "x", "--channel", "full", "--ack").stderr
+        sub = start(bob, "sub", "next", stdout=full)
     assert sub.wait(TIMEOUT) != 0 and b"No space left" in sub.stderr.read()
+    assert bob.run("sub", "-n", "2") == "alice next 2\nalice next 3\n"
 
 
 @pytest.mark.parametrize("signum, status", [(signal.SIGTERM, -signal.SIGTERM), (signal.SIGINT, 130), (None, 141)])
-def test_blocked_output_fails_the_message(alice, bob, start, signum, status):
+def test_blocked_output_does_not_acknowledge_the_message(alice, bob, start, signum, status):
     sub = start(bob, "sub", "blocked")
     sender = start(alice, "msg", "bob", "x" * 100_000, "--channel", "blocked", "--ack", "--timeout", "50")
     assert select.select([sub.stdout], [], [], TIMEOUT)[0]
@@ -50,7 +52,9 @@ def test_blocked_output_fails_the_message(alice, bob, start, signum, status):
     else:
         sub.stdout.close()
     assert sub.wait(TIMEOUT) == status
-    assert sender.wait(TIMEOUT) == 1 and b"E_REPLY_FAILED" in sender.stderr.read()
+    assert sender.poll() is None
+    assert bob.run("sub", "blocked", "-n", "1").count("x") == 100_000
+    assert sender.wait(TIMEOUT) == 0
 
 
 def test_commands_exit_with_the_daemon(shared_hub, start):
@@ -65,6 +69,19 @@ def test_commands_exit_with_the_daemon(shared_hub, start):
 
 
 def test_pub_reaches_all_subscribers(shared_hub, alice, bob, start):
-    subs = [start(node, "sub", "all", "-n", "1") for node in (shared_hub, bob)]
+    subs = [start(node, "sub", "al*", "-n", "1") for node in (shared_hub, bob)]
     wait_for("both have a message", lambda: alice.call("pub", "all", "hi") and None not in [s.poll() for s in subs])
     assert [sub.stdout.read() for sub in subs] == [b"alice all hi\n"] * 2
+
+
+def test_pub_fails_without_a_subscriber(alice):
+    result = alice.call("pub", "nobody", "x")
+    assert result.returncode == 6 and "E_NO_SUBSCRIBER" in result.stderr
+
+
+def test_pub_reports_messages_beyond_the_subscribers_count(alice, bob, start):
+    sub = start(bob, "sub", "few", "-n", "3")
+    wait_for("the subscriber is known", lambda: alice.call("pub", "few", "1").returncode == 0)
+    code, _, err = alice.capture("pub", "few", "-", data=b"2\n3\n4\n")
+    assert code == 6 and "E_NO_SUBSCRIBER" in err
+    assert sub.stdout.read().split()[2::3] == [b"1", b"2", b"3"]

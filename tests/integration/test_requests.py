@@ -46,7 +46,8 @@ def test_failures_are_reported(alice, bob):
         assert code == 1 and "[E_DENIED]" in err and not os.path.exists(marker), err
     with Replier(bob, "bad", "echo half; echo why >&2; exit 3"):
         code, out, err = alice.capture("req", "bob", "bad", "x")
-        assert code == 1 and out == b"" and "[E_REPLY_FAILED]" in err, err
+        assert code == 1 and out == b"" and "why (code 3) [E_REPLY_FAILED]" in err, err
+        assert json.loads(alice.call("req", "bob", "bad", "x", "--json").stderr)["error"]["application_code"] == 3
     started = time.monotonic()
     code, out, err = alice.capture("req", "bob", "nobody", "x", "--timeout", "2")
     elapsed = time.monotonic() - started
@@ -84,6 +85,35 @@ def test_backlog_does_not_starve_another_requester(shared_hub, alice, bob):
                 assert replies.read(int.from_bytes(replies.read(4), "little"))
                 backlog.sendall(request)
     assert requester.returncode == 0
+
+
+def test_command_sees_channel_and_remaining_time(alice, bob):
+    with Replier(bob, "env.*", "echo $GINNEL_CHANNEL $GINNEL_REMAINING"):
+        channel, remaining = alice.run("req", "bob", "env.x", "", "--timeout", "1000").split()
+    assert channel == "env.x" and 1000 - TIMEOUT < float(remaining) < 1000
+
+
+def test_expired_request_is_not_run(alice, bob, workdir):
+    log = os.path.join(workdir, "ran")
+    with Replier(bob, "late", f"cat >> {log}; until [ -e {log}.go ]; do sleep 0.05; done; cat {log}", "--jobs", "1"):
+        first = subprocess.Popen(alice.command("req", "bob", "late", "1", "--timeout", "50"), stdout=subprocess.DEVNULL)
+        wait_for("the job starts", lambda: os.path.exists(log))
+        assert "E_TIMEOUT" in alice.call("req", "bob", "late", "2", "--timeout", "1").stderr
+        time.sleep(1)  # the responder cannot know how long the request was in transit
+        open(log + ".go", "wb").close()
+        assert first.wait(TIMEOUT) == 0
+        assert alice.run("req", "bob", "late", "3") == "13"
+
+
+def test_busy_replier_refuses_a_request_that_cannot_finish(alice, bob, workdir):
+    marker = os.path.join(workdir, "busy")
+    with Replier(bob, "busy", "sh", "--jobs", "2"):
+        blocker = subprocess.Popen(alice.command("req", "bob", "busy", f"touch {marker}; sleep 99", "--timeout", "99"))
+        wait_for("the job starts", lambda: os.path.exists(marker))
+        for _ in range(5):
+            alice.run("req", "bob", "busy", "sleep 1")
+        assert "E_REFUSED" in alice.call("req", "bob", "busy", "sleep 1", "--timeout", "1").stderr
+    assert blocker.wait(TIMEOUT) == 1
 
 
 def test_sigterm_fails_no_request(alice, bob, workdir):

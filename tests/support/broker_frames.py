@@ -7,7 +7,7 @@ MESSAGES, REQUESTS = range(2)  # topic kinds
 
 
 def upgrade(connection):
-    body = json.dumps({"version": 1})
+    body = json.dumps({"version": 2})
     connection.sendall(f"POST /v1/attach HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
     assert connection.recv(4096).startswith(b"HTTP/1.1 101")
     return connection
@@ -19,11 +19,11 @@ def sized(data):
 
 def call(kind, peer="", channel="", data=b"", seconds=0):
     return sized(struct.pack("<BQB", 1, 0, kind) + sized(peer.encode()) + sized(channel.encode())
-                 + struct.pack("<Q", seconds * 10**9) + sized(data))
+                 + struct.pack("<Q", seconds * 10**9) + sized(data) + sized(b""))
 
 
 def subscribe(kind, channel):
-    return sized(bytes([2, kind]) + sized(channel.encode()) + b"\1")
+    return sized(struct.pack("<BQB", 2, 1 + kind, kind) + sized(channel.encode()))
 
 
 def unlock(number):

@@ -197,6 +197,8 @@ class Sender {
   }
 
   void note_missing_subscribers() {
+    // Without a hub, subscribers() could block for longer than the message's timeout.
+    if (!attachment_.node().wait_online(0ns)) return;
     const auto subscribers = attachment_.node().subscribers(channel_);
     if (!subscribers) return;
     for (const auto& [peer, resolution] : resolutions_) {

@@ -47,8 +47,8 @@ Outcome run_pub(Context& context, const Arguments& arguments) {
   return status;
 }
 
-// Acknowledges a message only after its whole line has been written. Canceling the subscription
-// returns the messages that are queued behind it to the daemon.
+// Acknowledges a message only after its whole line has been written. When the command ends, the
+// other messages go back to the daemon, for the next subscriber or to be reported to their senders.
 class MessagePrinter {
  public:
   // `attachment` must use Loop::kExternal.
@@ -61,7 +61,7 @@ class MessagePrinter {
     subscription_ = node.on_message(channel, [&](const Message& message) {
       Delivery delivery = message.defer();
       report_missed();
-      if (!write(format(message))) return;
+      if (!write(format(message))) return delivery.decline();
       delivery.complete();
       if (count && --*count == 0) finish(0);
     });

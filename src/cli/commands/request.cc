@@ -69,6 +69,8 @@ Outcome run_req(Context& context, const Arguments& arguments) {
     if (error.code == Errc::kUnknownPeer && is_known_peer(context, arguments, channel))
       error.hint =
           "the peer comes first: ginnel req " + channel + " " + arguments.positional[0] + " …";
+    if (error.application_code != 0 && !arguments.json)
+      error.text += " (code " + std::to_string(error.application_code) + ")";
     return Fail(std::move(error));
   }
   // No newline is added, so piped output is byte-exact.
@@ -146,7 +148,12 @@ std::vector<Command> request_commands() {
        {1, 3, 4, 130},
        2,
        kReplyArgsMax,
-       run_reply},
+       run_reply,
+       {},
+       {},
+       "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in GINNEL_REMAINING, "
+       "the seconds left to reply. If it fails, the requester gets its exit status and the last "
+       "1 KiB of its standard error. On SIGTERM, running commands are allowed to finish."},
   };
 }
 

@@ -19,6 +19,7 @@ std::string error_document(const Error& error) {
                         {"text", error.text},
                         {"hint", error.hint},
                         {"exit", exit_code(error.code)}};
+  if (error.application_code != 0) inner["application_code"] = error.application_code;
   const ordered_json out = {{"v", 1}, {"error", std::move(inner)}};
   return dump_compact(out);
 }
