@@ -1,14 +1,13 @@
 #include "runtime/store/database.h"
 
-#include <sqlite3.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <memory>
 
 #include "crypto/hash.h"
 #include "io/file.h"
 #include "io/system_error.h"
+#include "runtime/store/sqlite_connection.h"
 
 namespace ginnel::store {
 namespace {
@@ -17,80 +16,6 @@ namespace {
 // detect a row that has vanished or changed its name.
 constexpr const char* kCreateTables =
     "CREATE TABLE records (name TEXT PRIMARY KEY, value BLOB NOT NULL, checksum BLOB NOT NULL)";
-
-// Like Reader and Writer, a connection keeps its first error and ignores later calls. Destroying it
-// rolls back an open transaction.
-class SqliteConnection {
- public:
-  explicit SqliteConnection(const char* file, int busy_timeout_ms = Database::kBusyTimeoutMs) {
-    check(sqlite3_open_v2(file, &db_, SQLITE_OPEN_READWRITE, nullptr));
-    if (ok()) check(sqlite3_busy_timeout(db_, busy_timeout_ms));
-  }
-  SqliteConnection(const SqliteConnection&) = delete;
-  SqliteConnection& operator=(const SqliteConnection&) = delete;
-  ~SqliteConnection() {
-    sqlite3_finalize(statement_);
-    sqlite3_close(db_);
-  }
-
-  // Starts a statement and ends the previous one. `parameters` must stay valid until its last row.
-  void query(const std::string& sql, std::initializer_list<ConstBytes> parameters = {}) {
-    sqlite3_finalize(statement_);
-    statement_ = nullptr;
-    if (ok()) check(sqlite3_prepare_v2(db_, sql.c_str(), -1, &statement_, nullptr));
-    int index = 0;
-    for (const ConstBytes bytes : parameters) {
-      if (!ok()) return;
-      ++index;
-      check(bytes.empty()
-                ? sqlite3_bind_zeroblob(statement_, index, 0)
-                : sqlite3_bind_blob64(statement_, index, bytes.data(), bytes.size(), nullptr));
-    }
-  }
-  bool next_row() { return ok() && check(sqlite3_step(statement_)) == SQLITE_ROW; }
-  // Valid until the next row.
-  ConstBytes column(int index) const {
-    const auto* data = static_cast<const std::byte*>(sqlite3_column_blob(statement_, index));
-    return {data, static_cast<std::size_t>(sqlite3_column_bytes(statement_, index))};
-  }
-  // Runs a statement and returns its first value, if any, as text.
-  std::string execute(const std::string& sql, std::initializer_list<ConstBytes> parameters = {}) {
-    query(sql, parameters);
-    return next_row() ? std::string(as_string_view(column(0))) : std::string();
-  }
-  // Returns the bytes of a file that holds this database.
-  ByteVector serialize() {
-    sqlite3_int64 size = 0;
-    const std::unique_ptr<unsigned char, void (*)(void*)> image(
-        ok() ? sqlite3_serialize(db_, "main", &size, 0) : nullptr, sqlite3_free);
-    if (image)
-      return to_vector(std::as_bytes(std::span(image.get(), static_cast<std::size_t>(size))));
-    check(SQLITE_NOMEM);
-    return {};
-  }
-
-  bool ok() const { return status_ == SQLITE_OK; }
-  // Our statements are fixed, so SQLITE_ERROR means that the stored schema is damaged.
-  bool is_malformed() const {
-    return status_ == SQLITE_CORRUPT || status_ == SQLITE_NOTADB || status_ == SQLITE_ERROR;
-  }
-  Error error(const std::string& operation) const {
-    if (errno_ != 0) return io::system_error(errno_, Errc::kFile, operation);
-    return {Errc::kFile, operation + ": " + sqlite3_errstr(status_), ""};
-  }
-
- private:
-  int check(int status) {
-    if (!ok() || status == SQLITE_ROW || status == SQLITE_DONE) return status;
-    if (status == SQLITE_IOERR || status == SQLITE_CANTOPEN) errno_ = sqlite3_system_errno(db_);
-    return status_ = status;
-  }
-
-  sqlite3* db_ = nullptr;
-  sqlite3_stmt* statement_ = nullptr;
-  int status_ = SQLITE_OK;
-  int errno_ = 0;
-};
 
 // SQLite verifies the structure of its file, but not the values in it.
 crypto::Digest record_checksum(std::string_view name, ConstBytes value) {
@@ -121,7 +46,7 @@ bool Database::exists() const { return ::access(path_.c_str(), F_OK) == 0 || err
 Result<Snapshot, Error> Database::snapshot() const {
   Snapshot out;
   if (!exists()) return out;
-  SqliteConnection db(path_.c_str());
+  SqliteConnection db(path_.c_str(), kBusyTimeoutMs);
   db.execute("BEGIN");
   if (auto checked = check_schema(db, path_); !checked) return Fail(checked.error());
   const bool is_consistent = db.execute("PRAGMA integrity_check(1)") == "ok";
@@ -142,7 +67,7 @@ Result<Snapshot, Error> Database::snapshot() const {
 Result<std::optional<ByteVector>, Error> Database::get(std::string_view name) const {
   std::optional<ByteVector> out;
   if (!exists()) return out;
-  SqliteConnection db(path_.c_str());
+  SqliteConnection db(path_.c_str(), kBusyTimeoutMs);
   if (auto checked = check_schema(db, path_); !checked) return Fail(checked.error());
   db.query("SELECT value, checksum FROM records WHERE name = CAST(? AS TEXT)", {bytes_of(name)});
   if (db.next_row()) out = to_vector(db.column(0));
