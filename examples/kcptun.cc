@@ -103,7 +103,7 @@ class Connection {
   std::uint64_t restored() const { return session_.counters().recovered; }
 
  private:
-  // Implements the Outbox concept for drain().
+  // Implements the DatagramSink concept for drain().
   struct Socket {
     int fd;
     std::array<std::byte, kDatagramBytesMax> buffer{};

@@ -34,8 +34,8 @@ struct TooBig {
   std::size_t mtu_bytes = 0;  // of the link
 };
 
-// Receives a host's datagrams. It models ginnel::Outbox, so that drain() of base/drain.h can use
-// it.
+// Receives a host's datagrams. It models ginnel::DatagramSink, so that drain() of base/drain.h can
+// use it.
 class SendBatch {
  public:
   virtual ~SendBatch() = default;

@@ -9,7 +9,7 @@
 namespace ginnel::sim {
 namespace {
 
-static_assert(ginnel::Outbox<SendBatch&>);  // required by base/drain.h
+static_assert(ginnel::DatagramSink<SendBatch&>);  // required by base/drain.h
 
 constexpr std::uint16_t kTestPort = 7700;
 

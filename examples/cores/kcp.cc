@@ -15,7 +15,7 @@ class Wire {
  public:
   explicit Wire(Rng rng) : rng_(std::move(rng)) {}
 
-  // Implements the Outbox concept for drain().
+  // Implements the DatagramSink concept for drain().
   Bytes slot() { return buffer_; }
   void commit(const Transmit& transmit) {
     ++sent;

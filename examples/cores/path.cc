@@ -36,8 +36,8 @@ struct Packet {
 };
 using PacketQueue = std::multimap<Instant, Packet>;
 
-// Outbox for drain(), with a delay of 50 ms relayed or 25 ms direct. A real node would encrypt
-// these frames.
+// DatagramSink for drain(), with a delay of 50 ms relayed or 25 ms direct. A real node would
+// encrypt these frames.
 struct Wire {
   Site& from;
   Site& to;

@@ -97,7 +97,7 @@ class GossipNet {
     std::vector<Packet> inbound;   // queued while paused
     std::vector<Packet> outbound;  // stream packets queued while blocked
   };
-  // Implements the Outbox concept for drain().
+  // Implements the DatagramSink concept for drain().
   struct Outbox {
     GossipNet& net;
     std::uint32_t from;

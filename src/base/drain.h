@@ -8,17 +8,17 @@
 
 namespace ginnel {
 
-// A datagram sink. slot() returns the buffer for the next datagram, or an empty span if the socket
+// slot() returns the buffer for the next datagram, or an empty span if the socket
 // is full.
 template <class O>
-concept Outbox = requires(O& outbox, const Transmit& transmit) {
+concept DatagramSink = requires(O& outbox, const Transmit& transmit) {
   { outbox.slot() } -> std::convertible_to<std::span<std::byte>>;
   outbox.commit(transmit);
 };
 
 // Stops polling for datagrams when the outbox is full, leaving the rest in the core's bounded
 // queue.
-template <TimedCore C, Outbox O, class OnEvent>
+template <TimedCore C, DatagramSink O, class OnEvent>
 void drain_output(C& core, Instant now, O& outbox, OnEvent&& deliver) {
   for (std::span<std::byte> slot = outbox.slot(); !slot.empty(); slot = outbox.slot()) {
     const auto transmit = core.poll_transmit(now, slot);
@@ -29,7 +29,7 @@ void drain_output(C& core, Instant now, O& outbox, OnEvent&& deliver) {
 }
 
 // Like drain_output(), but also returns the core's next timeout.
-template <TimedCore C, Outbox O, class OnEvent>
+template <TimedCore C, DatagramSink O, class OnEvent>
 std::optional<Instant> drain(C& core, Instant now, O& outbox, OnEvent&& deliver) {
   drain_output(core, now, outbox, std::forward<OnEvent>(deliver));
   return core.next_timeout();

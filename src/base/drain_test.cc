@@ -49,7 +49,7 @@ struct SmallOutbox {
   }
   void commit(const Transmit& t) { sent.push_back(t); }
 };
-static_assert(Outbox<SmallOutbox>);
+static_assert(DatagramSink<SmallOutbox>);
 
 TEST(Drain, RetainsDatagramsWhenOutboxIsFull) {
   FakeCore core;

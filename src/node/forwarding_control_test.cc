@@ -32,7 +32,7 @@ struct FakePlane {
   std::vector<ByteVector> injected;
 };
 
-struct OneSlot {  // an Outbox
+struct OneSlot {  // a DatagramSink
   std::array<std::byte, 2048> buffer{};
   ByteVector last{};
   Bytes slot() { return buffer; }

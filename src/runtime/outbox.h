@@ -1,5 +1,5 @@
-// An Outbox that sends a core's datagrams on the appropriate socket, grouping equal-sized datagrams
-// to one destination with UDP_SEGMENT. Datagrams for a null `probe` or `tcp` are dropped.
+// A DatagramSink that sends a core's datagrams on the appropriate socket, grouping equal-sized
+// datagrams to one destination with UDP_SEGMENT. Datagrams for a null `probe` or `tcp` are dropped.
 //
 //   SocketOutbox outbox(main, probe);
 //   drain(node, now, outbox, deliver);

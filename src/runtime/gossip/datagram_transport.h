@@ -1,5 +1,5 @@
 // Interface for a member's datagram I/O, over UDP (udp_datagrams.h) or TCP (tcp_datagrams.h).
-// Models ginnel::Outbox. Loop thread only.
+// Models ginnel::DatagramSink. Loop thread only.
 #pragma once
 #include <functional>
 
@@ -38,6 +38,6 @@ class DatagramTransport {
   Stats stats_;
 };
 
-static_assert(ginnel::Outbox<DatagramTransport>);
+static_assert(ginnel::DatagramSink<DatagramTransport>);
 
 }  // namespace ginnel::gossip

@@ -44,7 +44,7 @@ class MemberDriver {
   SeedJoiner& seeds() { return *seeds_; }
   const Endpoint& advertise() const { return agent_->swim().config().advertise; }
 
-  /// The transport's datagram output, as required by the Outbox concept.
+  /// The transport's datagram output, as required by the DatagramSink concept.
   virtual Bytes slot() = 0;
   virtual void commit(const Transmit& transmit) = 0;
 
