@@ -35,6 +35,7 @@ nav:
       - guides/messages.md
       - guides/library.md
       - guides/job-queue.md
+      - guides/durable-send.md
       - guides/gossip.md
       - guides/serf.md
   - Reference:

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
+#include <deque>
 #include <iostream>
 #include <thread>
 
@@ -20,6 +21,8 @@ using Seconds = std::chrono::duration<double>;
 constexpr std::chrono::milliseconds kTimeout = 30s;
 constexpr auto kSlowHandlerTime = 2us;
 constexpr std::size_t kSmallBytes = 64;
+// Durable sends that may wait for their commit at one time.
+constexpr std::size_t kDurablePipeline = 2048;
 
 void require(bool ok, const char* operation) {
   if (!ok) throw std::runtime_error(std::string(operation) + " failed");
@@ -48,6 +51,8 @@ class System {
   virtual void send(std::string_view data) = 0;  // to server 0
   virtual void publish(std::string_view data) = 0;
   virtual void send_to_slow_handler(std::string_view) { require(false, "slow handler"); }
+  virtual void send_durable(std::string_view) { require(false, "durable send"); }
+  virtual void flush_durable() {}
   virtual std::string request(std::size_t server, std::string_view data) = 0;
 
  protected:
@@ -57,7 +62,10 @@ class System {
 class Ginnel final : public System {
  public:
   Ginnel(const std::string& mode, const std::string& dir)
-      : mode_(mode), first_server_(mode + "-0"), node_(open(mode, dir).value()) {}
+      : mode_(mode),
+        first_server_(mode + "-0"),
+        outbox_path_(dir + "/outbox.db"),
+        node_(open(mode, dir).value()) {}
 
   void serve(std::size_t) override {
     const auto fast = node_.on_message(mode_, [this](const ginnel::Message&) { counter_.add(); });
@@ -72,6 +80,7 @@ class Ginnel final : public System {
     node_.run();
   }
   void connect(std::size_t servers) override {
+    outbox_ = node_.open_outbox({.path = outbox_path_}).value();
     const auto deadline = Clock::now() + kTimeout;
     for (std::size_t i = 0; i < servers; ++i) {
       do {
@@ -89,6 +98,14 @@ class Ginnel final : public System {
   void send_to_slow_handler(std::string_view data) override {
     node_.send(first_server_, "slow", data, kTimeout).value();
   }
+  void send_durable(std::string_view data) override {
+    commits_.push_back(outbox_->send(first_server_, mode_, data));
+    if (commits_.size() == kDurablePipeline) wait_for_commit();
+  }
+  void flush_durable() override {
+    while (!commits_.empty()) wait_for_commit();
+    outbox_->flush(kTimeout).value();
+  }
   std::string request(std::size_t server, std::string_view data) override {
     return node_.request(name(server), "count", data, kTimeout).get().value().text();
   }
@@ -99,10 +116,17 @@ class Ginnel final : public System {
     return mode == "attached" ? ginnel::Node::attach(dir) : ginnel::Node::open({.dir = dir});
   }
   std::string name(std::size_t server) const { return mode_ + "-" + std::to_string(server); }
+  void wait_for_commit() {
+    commits_.front().get().value();
+    commits_.pop_front();
+  }
 
   std::string mode_;
   std::string first_server_;
+  std::string outbox_path_;
   ginnel::Node node_;
+  std::optional<ginnel::Outbox> outbox_;
+  std::deque<ginnel::Future<ginnel::Result<std::string, ginnel::Error>>> commits_;
 };
 
 // Fan-out uses one PUSH socket per server, which, unlike PUB, never drops messages.
@@ -251,14 +275,17 @@ class Client {
     if (command == "request") return median_rtt(data, Seconds(limit)).count();
     const bool is_slow = command == "slow";
     const bool to_all = command == "publish";
-    const auto send = is_slow  ? &System::send_to_slow_handler
-                      : to_all ? &System::publish
-                               : &System::send;
+    const bool is_durable = command == "durable";
+    const auto send = is_slow      ? &System::send_to_slow_handler
+                      : is_durable ? &System::send_durable
+                      : to_all     ? &System::publish
+                                   : &System::send;
     const auto start = Clock::now();
     std::uint64_t count = 0;
     while ((is_slow ? static_cast<double>(count) : Seconds(Clock::now() - start).count()) < limit) {
       for (int i = 0; i < 100; ++i, ++count) (system_.*send)(data);
     }
+    if (is_durable) system_.flush_durable();
     const std::size_t receivers = to_all ? sent_.size() : 1;
     for (std::size_t i = 0; i < receivers; ++i) sent_[i] += count;
     wait_for_delivery();

@@ -6,6 +6,7 @@ A client then reads lines of `COMMAND BYTES LIMIT` and answers each with a numbe
 
   send, publish  deliveries per second over LIMIT seconds, timed until every message was received
   request        the median round trip in seconds, over LIMIT seconds
+  durable        like send, through an outbox under /var/tmp, timed until that is empty again
   slow           like send, for LIMIT messages to a slow handler
 
 The systems take turns within each round, so that a change in the machine's load affects them all.
@@ -33,12 +34,14 @@ STEP_SECONDS = 90
 SYSTEMS = {"embedded": "Ginnel, embedded", "attached": "Ginnel, daemon client", "python": "Ginnel, Python",
            "zeromq": "ZeroMQ with CURVE", "pyzmq": "pyzmq with CURVE", "nats": "NATS, unencrypted"}
 FANOUT_SYSTEMS, FANOUT = ("embedded", "zeromq", "nats"), 8
-Test = collections.namedtuple("Test", "title command size scale")
+Test = collections.namedtuple("Test", "title command size scale systems", defaults=[SYSTEMS])
 TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "1k": Test("1 KiB, k msg/s", "send", 1024, 1e-3),
          "64k": Test("64 KiB, MB/s", "send", 65536, 65536e-6),
          "request": Test("Median request, µs", "request", 64, 1e6),
-         "fanout": Test("64 B to 8 peers, k deliveries/s", "publish", 64, 1e-3)}
+         "fanout": Test("64 B to 8 peers, k deliveries/s", "publish", 64, 1e-3, FANOUT_SYSTEMS),
+         "durable": Test("Durable 256 B, k msg/s", "durable", 256, 1e-3, ("embedded", "attached"))}
+DURABLE_TARGET = 20  # k msg/s
 # (system, baseline): the minimum ratio for each test, or the maximum for requests.
 TARGETS = {("embedded", "zeromq"): {"64": 1.5, "1k": 1, "64k": 0.8, "fanout": 1.5},
            ("embedded", "nats"): {"request": 1},
@@ -62,7 +65,8 @@ class Testbed:
 
     def __init__(self, build, stack):
         self.build, self.stack = build, stack
-        self.workdir = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-bench-")))
+        # /tmp may be in memory, where an outbox would sync for free.
+        self.workdir = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-bench-", dir="/var/tmp")))
         self.clients, self.servers = (Namespace(f"gbm{os.getpid()}-{side}") for side in "cs")
         for ns in (self.clients, self.servers):
             call("ip", "netns", "add", ns.name)
@@ -133,7 +137,7 @@ def measure(clients, tests, rounds, seconds):
     for name in tests * rounds:
         test = TESTS[name]
         for system, client in clients.items():
-            if name != "fanout" or system in FANOUT_SYSTEMS:
+            if system in test.systems:
                 print(test.command, test.size, seconds, file=client.stdin, flush=True)
                 samples[system, name].append(float(read_line(client)) * test.scale)
                 print(f"{system}: {test.title}: {samples[system, name][-1]:,.0f}", file=sys.stderr)
@@ -147,6 +151,10 @@ def target_rows(results):
                 ratio = results[system, test] / results[baseline, test]
                 sign, met = ("≤", ratio <= target) if test == "request" else ("≥", ratio >= target)
                 yield [f"{system} / {baseline}", test, f"{ratio:.2f}", f"{sign} {target}", "yes" if met else "no"]
+    for (system, test), rate in results.items():
+        if test == "durable":
+            yield [f"{system} / {DURABLE_TARGET} k msg/s", test, f"{rate / DURABLE_TARGET:.2f}", "≥ 1",
+                   "yes" if rate >= DURABLE_TARGET else "no"]
 
 
 def parse_arguments():

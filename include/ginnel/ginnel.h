@@ -17,6 +17,7 @@
 ///
 /// - node.h: join a network, send, receive and query status
 /// - message.h: messages and requests
+/// - outbox.h: durable send
 /// - stream.h: bidirectional byte streams
 /// - lock.h: distributed locks and the Master
 /// - shared_data.h: replicated key-value store
@@ -31,6 +32,7 @@
 #include <ginnel/lock.h>
 #include <ginnel/message.h>
 #include <ginnel/node.h>
+#include <ginnel/outbox.h>
 #include <ginnel/result.h>
 #include <ginnel/shared_data.h>
 #include <ginnel/stream.h>

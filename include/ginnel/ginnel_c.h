@@ -642,6 +642,76 @@ GINNEL_EXPORT void ginnel_lock_release(ginnel_lock* lock);
 GINNEL_EXPORT void ginnel_lock_free(ginnel_lock* lock);
 
 /** @} */
+/** @name Durable send
+ * An outbox stores messages on disk until the receiving application has handled them. Each arrives
+ * at least once, always with the same id. See outbox.h for the guarantees and errors. An outbox has
+ * a thread for disk I/O, even with GINNEL_LOOP_EXTERNAL.
+ * @{ */
+
+/** The buffer size for the id of a durable message, including the NUL. */
+#define GINNEL_MESSAGE_ID_SIZE 65
+/** A TTL that never ends. */
+#define GINNEL_NO_TTL (-1)
+
+/** An outbox. It may outlive its node, which closes it. Free it with ginnel_outbox_free(). */
+typedef struct ginnel_outbox ginnel_outbox;
+/** A message whose TTL ended without an acknowledgment. It may have arrived nevertheless. */
+typedef struct ginnel_expired {
+  size_t size;               /**< Size of this struct. */
+  const char* id;            /**< As returned by ginnel_outbox_send(). */
+  const char* peer;          /**< As given by the sender. */
+  const char* channel;       /**< Channel name. */
+  const void* data;          /**< Payload. */
+  size_t data_size;          /**< Size of `data` in bytes. */
+  const ginnel_error* error; /**< The latest failure for this peer and channel. */
+} ginnel_expired;
+/** The callback owns `expired`, and may free it later on any thread. Further reports may wait for
+ * that. */
+typedef void (*ginnel_expired_fn)(void* user, ginnel_expired* expired);
+/** Frees a report and deletes its message. If `failed` is nonzero, it is reported again instead. */
+GINNEL_EXPORT void ginnel_expired_free(ginnel_expired* expired, int failed);
+
+/** Options for ginnel_outbox_open(). */
+typedef struct ginnel_outbox_options {
+  size_t size;                  /**< Size of this struct. */
+  const char* path;             /**< Default: outbox.db in an embedded node's state directory. */
+  uint64_t max_bytes;           /**< The capacity. Default: 256 MiB. */
+  ginnel_expired_fn on_expired; /**< Required for messages with a TTL. */
+  void* user;                   /**< Passed to `on_expired`. */
+} ginnel_outbox_options;
+/** Initializer for a ginnel_outbox_options that selects all defaults. */
+#define GINNEL_OUTBOX_OPTIONS_INIT {sizeof(ginnel_outbox_options), NULL, 0, NULL, NULL}
+/** Opens or creates an outbox, and resumes the delivery of its messages. `options` may be NULL. */
+GINNEL_EXPORT ginnel_outbox* ginnel_outbox_open(ginnel_node* node,
+                                                const ginnel_outbox_options* options,
+                                                ginnel_error* error);
+/** Blocks until the message has been synced to disk. `peer` may be `@any`. `ttl_ms` is positive or
+ * GINNEL_NO_TTL. `id` is NULL or has GINNEL_MESSAGE_ID_SIZE bytes. Fails with GINNEL_E_LIMIT if the
+ * outbox is full, and with GINNEL_E_FILE if the disk is full or has failed. */
+GINNEL_EXPORT int ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
+                                     const void* data, size_t size, int64_t ttl_ms, char* id,
+                                     ginnel_error* error);
+/** Exactly one of `id` and `error` is NULL. */
+typedef void (*ginnel_stored_fn)(void* user, const char* id, const ginnel_error* error);
+/** Like ginnel_outbox_send, but calls `done` once with the result. Pending calls share a commit.
+ * Blocks only while 16 MiB of messages wait for the disk. */
+GINNEL_EXPORT int ginnel_outbox_send_async(ginnel_outbox* outbox, const char* peer,
+                                           const char* channel, const void* data, size_t size,
+                                           int64_t ttl_ms, ginnel_stored_fn done, void* user,
+                                           ginnel_error* error);
+/** Waits until each message sent so far has been acknowledged or reported as expired. After
+ * GINNEL_E_TIMEOUT, the messages stay stored. */
+GINNEL_EXPORT int ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms,
+                                      ginnel_error* error);
+/** Returns the number of stored messages. */
+GINNEL_EXPORT size_t ginnel_outbox_pending(const ginnel_outbox* outbox);
+/** Waits for a running `on_expired`, commits pending calls and releases the file. Does not wait for
+ * delivery. Other threads may still use the handle, and get GINNEL_E_CLOSED. */
+GINNEL_EXPORT void ginnel_outbox_close(ginnel_outbox* outbox);
+/** Closes and frees an outbox. */
+GINNEL_EXPORT void ginnel_outbox_free(ginnel_outbox* outbox);
+
+/** @} */
 /** @name Futures
  * A future's result does not pass through the handler thread, so a callback may wait for it.
  * @{ */

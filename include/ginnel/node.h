@@ -40,6 +40,7 @@
 #include <ginnel/lock.h>
 #include <ginnel/log.h>
 #include <ginnel/message.h>
+#include <ginnel/outbox.h>
 #include <ginnel/shared_data.h>
 #include <ginnel/stream.h>
 #include <ginnel/subscription.h>
@@ -274,6 +275,13 @@ class GINNEL_EXPORT Node {
   void send_acked(const std::vector<std::string>& peers, std::string_view channel,
                   std::span<const std::byte> data, std::chrono::nanoseconds timeout,
                   std::function<void(std::vector<Failed>)> done);
+
+  /// Opens or creates an outbox for durable sends (see outbox.h), verifies the whole file, and
+  /// resumes the delivery of its messages. Not available on a simulated node.
+  ///
+  /// Errors: kAlreadyRunning (the file is open elsewhere), kFile (also if it is corrupt),
+  /// kPermission, kVersion, kUsage (this node has no default path), kClosed.
+  Result<Outbox, Error> open_outbox(const OutboxOptions& options = {});
 
   /// Sends a request, which completes with a reply or an error within `timeout`. The remote
   /// application receives it at most once. `peer` may be this node, `@master` or kAnyResponder.

@@ -40,6 +40,11 @@ class Undelivered(c.Structure):
                 ("data", P), ("data_size", S), ("error", c.POINTER(Error))]
 
 
+class Expired(c.Structure):
+    _fields_ = [("size", S), ("id", c.c_char_p), ("peer", c.c_char_p), ("channel", c.c_char_p),
+                ("data", P), ("data_size", S), ("error", c.POINTER(Error))]
+
+
 class Peer(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("name", c.c_char_p), ("address", c.c_char_p),
                 ("state", c.c_char_p), ("path", c.c_char_p), ("rtt_seconds", c.c_double),
@@ -118,6 +123,8 @@ TextFn = c.CFUNCTYPE(None, P, c.c_char_p)
 MasterFn = c.CFUNCTYPE(None, P, c.POINTER(Master))
 LostFn = c.CFUNCTYPE(None, P, c.POINTER(Error))
 LockedFn = c.CFUNCTYPE(None, P, P, c.POINTER(Error))
+ExpiredFn = c.CFUNCTYPE(None, P, c.POINTER(Expired))
+StoredFn = c.CFUNCTYPE(None, P, c.c_char_p, c.POINTER(Error))
 InboxFn = c.CFUNCTYPE(c.c_int, P)
 DataFn = c.CFUNCTYPE(None, P, P, S)
 GossipMemberFn = c.CFUNCTYPE(None, P, c.POINTER(GossipMember))
@@ -134,6 +141,10 @@ HOOKS: dict[str, Any] = {
     "ack_payload": c.CFUNCTYPE(None, P, c.POINTER(Bytes)),
     "on_ping": c.CFUNCTYPE(None, P, c.POINTER(GossipMember), c.c_double, P, S),
 }
+
+
+class OutboxOptions(c.Structure):
+    _fields_ = [("size", S), ("path", c.c_char_p), ("max_bytes", c.c_uint64), ("on_expired", ExpiredFn), ("user", P)]
 
 
 class Delegate(c.Structure):
@@ -252,6 +263,14 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_open_stream_future": (P, [P, T, T, I64, E]),
     "ginnel_future_wait": (c.POINTER(Result), [P, I64]),
     "ginnel_future_free": (None, [P]),
+    "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions), E]),
+    "ginnel_outbox_send": (c.c_int, [P, T, T, T, S, I64, P, E]),
+    "ginnel_outbox_send_async": (c.c_int, [P, T, T, T, S, I64, StoredFn, P, E]),
+    "ginnel_outbox_flush": (c.c_int, [P, I64, E]),
+    "ginnel_outbox_pending": (S, [P]),
+    "ginnel_outbox_close": (None, [P]),
+    "ginnel_outbox_free": (None, [P]),
+    "ginnel_expired_free": (None, [P, c.c_int]),
     "ginnel_memberlist_create": (P, [c.POINTER(MemberlistOptions), E]),
     "ginnel_memberlist_free": (None, [P]),
     "ginnel_memberlist_join": (c.c_int, [P, c.POINTER(T), I64, c.POINTER(S), E]),
@@ -284,6 +303,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
 }
 ABI_VERSION = 1
 VERSION_SIZE = 320
+MESSAGE_ID_SIZE = 65
 
 
 def _find_library() -> str:

@@ -19,6 +19,7 @@ from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Data, GinnelErro
 from ._lock import Lock, LockWait, lost_callback
 from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
 from ._native import lib
+from ._outbox import Expired, Outbox, report_to
 from ._shared import Kv, Metadata
 from ._stream import Stream
 from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
@@ -60,6 +61,7 @@ class Node:
         self._external, self._linger, self._log = external, linger, log
         self._stopped = threading.Event()
         self._subscriptions: set[Subscription] = set()
+        self._outboxes: set[Outbox] = set()  # they keep sending without other references
         self._pending_calls: dict[object, object] = {}  # keeps C callbacks alive until their calls complete
         self._replies = ReplyQueue()
         _open_nodes.add(self)
@@ -367,6 +369,20 @@ class Node:
         reject_async(handler)
         function = c_callback(_native.WritableFn, lambda peer, channel: handler(peer.decode(), decode(channel)))
         return self._subscribe(lib.ginnel_on_writable, function)
+
+    def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
+                    on_expired: Handler[Expired] | None = None) -> Outbox:
+        """Opens or creates an `Outbox` for durable sends, and resumes the delivery of its messages.
+
+        - `path`: the SQLite file. Defaults to `outbox.db` in `dir`. Attached and ephemeral nodes need a path.
+        - `max_bytes`: the capacity. Defaults to 256 MiB.
+        - `on_expired`: a handler for each `Expired` message, which may run before this call returns. The message
+          is deleted once it has returned, and reported again if it raises. Without it, no message expires.
+
+        Starts a thread for disk I/O, even with `external=True`. Fails with `Code.ALREADY_RUNNING` if the file is
+        open elsewhere, and with `Code.FILE` if it is corrupt.
+        """
+        return Outbox(self, path, max_bytes, report_to(on_expired) if on_expired else None)
 
     def master(self) -> Master | None:
         """Returns the current `Master`, or None if there is none."""

@@ -21,16 +21,16 @@ import weakref
 from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableSet
 from typing import Any, Generic, ParamSpec
 
-from . import _node, _stream
+from . import _node, _outbox, _stream
 from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver, completion,
-                          in_thread, report, resolve, threadsafe, when_ready)
-from ._call import Code, Data, GinnelError, Handler, reject_async, to_bytes
+                          in_thread, is_own_cancellation, report, resolve, threadsafe, when_ready)
+from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
 from ._lock import Lock
 from ._message import Message, Request
 from ._shared import Value
 from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
 
-__all__ = ["Node", "Receiver", "Stream", "Kv", "Metadata"]
+__all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "Metadata"]
 
 _P = ParamSpec("_P")
 _CHUNK_BYTES = 1 << 16
@@ -71,6 +71,7 @@ class Node:
         self._receivers: MutableSet[Receiver[Any]] = weakref.WeakSet()
         self._canceled_flushes: list[asyncio.Task[GinnelError | None]] = []
         self._streams: weakref.WeakSet[Stream] = weakref.WeakSet()
+        self._expiry_runners: weakref.WeakSet[_ExpiryRunner] = weakref.WeakSet()
         self._writable = asyncio.Event()
         self._sends = 0
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
@@ -101,6 +102,8 @@ class Node:
             self._writable.set()
             for receiver in list(self._receivers):
                 receiver.cancel()
+            for runner in list(self._expiry_runners):
+                runner.cancel()
             for stream in list(self._streams):
                 stream.reset()
 
@@ -137,6 +140,17 @@ class Node:
         """See `ginnel.Node.open_stream()`."""
         return self._adopt(await completion(
             lambda done: self._node.start_open_stream(peer, channel, timeout, done=done), _stream.Stream.reset))
+
+    async def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
+                          on_expired: Handler[_outbox.Expired] | None = None) -> Outbox:
+        """See `ginnel.Node.open_outbox()`. `on_expired` runs for one message at a time, after this call returns."""
+        runner = _ExpiryRunner()
+        add = threadsafe(runner.add) if on_expired else None
+        raw = await in_thread(lambda: _outbox.Outbox(self._node, path, max_bytes, add), _outbox.Outbox.close)
+        if on_expired:
+            self._expiry_runners.add(runner)
+            runner.start(on_expired)
+        return Outbox(raw, runner)
 
     async def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
         """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
@@ -411,6 +425,68 @@ class Stream:
         data = bytes(self._buffer[:size])
         del self._buffer[:size]
         return data
+
+
+class _ExpiryRunner:
+    """Runs an outbox's expiry handler. The library bounds the number of unfinished reports."""
+
+    def __init__(self) -> None:
+        self._reports: asyncio.Queue[_outbox.ExpiryReport] = asyncio.Queue()
+        self._task: asyncio.Task[None] | None = None
+        self.add = self._reports.put_nowait
+
+    def start(self, handler: Handler[_outbox.Expired]) -> None:
+        self._task = asyncio.create_task(self._run(handler))
+
+    def cancel(self) -> None:
+        task, self._task = self._task, None
+        if task and task is not asyncio.current_task():
+            task.cancel()
+
+    async def _run(self, handler: Handler[_outbox.Expired]) -> None:
+        while self._task:
+            pending = await self._reports.get()
+            try:
+                with pending as expired:
+                    await resolve(handler(expired))
+            except (Exception, asyncio.CancelledError) as error:
+                if is_own_cancellation(error):
+                    raise
+                report(error)
+
+
+class Outbox:
+    """A persistent queue of outgoing messages; see `ginnel.Outbox`. Leaving an `async with` block closes it."""
+
+    def __init__(self, raw: _outbox.Outbox, runner: _ExpiryRunner) -> None:
+        self._raw, self._runner = raw, runner
+
+    async def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> str:
+        """See `ginnel.Outbox.send()`. A canceled call may have stored the message.
+
+        If concurrent calls hold over 16 MiB, a further one blocks the event loop for one commit.
+        """
+        return await completion(lambda done: self._raw.start_send(peer, channel, data, ttl, done=done))
+
+    async def flush(self, timeout: float | None = None) -> None:
+        """See `ginnel.Outbox.flush()`."""
+        await in_thread(lambda: self._raw.flush(timeout))
+
+    @property
+    def pending(self) -> int:
+        """The number of stored messages."""
+        return self._raw.pending
+
+    async def close(self) -> None:
+        """See `ginnel.Outbox.close()`. Cancels a running expiry handler, whose message then stays stored."""
+        self._runner.cancel()
+        await in_thread(self._raw.close)
+
+    async def __aenter__(self) -> Outbox:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
 
 
 class Kv:

@@ -28,3 +28,4 @@ ginnel_module(memberlist COLD
   TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
 
 add_subdirectory(c)
+add_subdirectory(outbox)

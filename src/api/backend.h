@@ -24,6 +24,13 @@ struct SharedKey {
 
 class Backend {
  public:
+  // An object with its own thread that uses the client, such as an outbox.
+  class Dependent {
+   public:
+    virtual ~Dependent() = default;
+    virtual void close() = 0;
+  };
+
   virtual ~Backend() = default;
 
   const std::shared_ptr<Executor>& executor() const { return executor_; }
@@ -35,11 +42,31 @@ class Backend {
     executor_->stop();
     const Instant deadline = executor_->now() + std::clamp(linger.value_or(linger_), 0ns, kWaitMax);
     const auto failures = client_.close(deadline);
+    close_dependents();  // handlers could use them until now
     disconnect(deadline - executor_->now());
     return failures;
   }
   // See CloseReport::unhandled. Valid after close().
   virtual std::size_t unhandled() const { return client_.unhandled(); }
+
+  // Returns false if the node is closed.
+  bool add_dependent(std::weak_ptr<Dependent> dependent) {
+    const std::lock_guard lock(dependents_mutex_);
+    std::erase_if(dependents_, [](const auto& weak) { return weak.expired(); });
+    dependents_.push_back(std::move(dependent));
+    return !closed_;
+  }
+  void close_dependents() {
+    std::unique_lock lock(dependents_mutex_);
+    const auto dependents = std::exchange(dependents_, {});
+    lock.unlock();
+    for (const auto& weak : dependents) {
+      if (const auto dependent = weak.lock()) dependent->close();
+    }
+  }
+  // The state directory, or an empty string unless the node is embedded and permanent.
+  const std::string& directory() const { return directory_; }
+  void set_directory(std::string path) { directory_ = std::move(path); }
 
   virtual Id id() const = 0;
   virtual std::string name() const = 0;
@@ -83,6 +110,9 @@ class Backend {
   const Nanoseconds linger_;
   Client client_;
   std::atomic<bool> closed_{false};
+  std::mutex dependents_mutex_;
+  std::vector<std::weak_ptr<Dependent>> dependents_;
+  std::string directory_;
 };
 
 }  // namespace ginnel::api

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "api/backend.h"
+#include "api/completion.h"
 #include "base/peer_spec.h"
 #include "node/node.h"
 
@@ -14,43 +15,16 @@ namespace {
 Error moved_from_error() { return {Errc::kClosed, "this Node was moved from", ""}; }
 
 using CallKind = broker::Call::Kind;
-template <class T>
-using Callback = std::function<void(T)>;
+using api::Callback;
+using api::failure;
+using api::make_future;
+using api::on_handler_thread;
 
 // The node ends a try_lock() itself, well within this time.
 constexpr Nanoseconds kTryLockTimeout = 30s;
 // How long subscribers() and responders() wait for the node to learn them.
 constexpr Nanoseconds kDiscoveryTimeout = 10s;
 static_assert(kAnyResponder == node::kAnyAlias);
-
-// Adapts a callback-style call to a Future. The promise is shared because callbacks must be
-// copyable.
-template <class T, class Start>
-Future<T> make_future(const api::Backend* backend, std::function<T(Error)> on_error, Start start) {
-  const auto promise = std::make_shared<std::promise<T>>();
-  auto result = promise->get_future();
-  const auto executor = backend ? backend->executor() : nullptr;
-  start([promise](T value) { promise->set_value(std::move(value)); });
-  return {std::move(result), [executor] { return executor->future_step(); }, std::move(on_error)};
-}
-
-// Returns a callback for the I/O thread. `done` is called and destroyed on the handler thread.
-template <class T>
-Callback<T> on_handler_thread(const api::Backend* backend, Callback<T> done) {
-  if (!done) return [](const T&) {};
-  if (!backend) return done;
-  return [executor = backend->executor(),
-          callback = std::make_shared<Callback<T>>(std::move(done))](T value) {
-    executor->dispatch(executor.get(), [callback, result = std::make_shared<T>(std::move(value))] {
-      std::exchange(*callback, nullptr)(std::move(*result));
-    });
-  };
-}
-
-template <class T>
-Result<T, Error> failure(Error error) {
-  return Fail(std::move(error));
-}
 
 std::vector<Failed> all_failed(const std::vector<std::string>& peers, const Error& error) {
   std::vector<Failed> out;
@@ -160,6 +134,7 @@ Node::~Node() {
     // Leaked on purpose: its threads and descriptors belong to the parent.
     [[maybe_unused]] const api::Backend* leaked = impl_.release();
   } else if (executor->in_handler()) {
+    impl_->close_dependents();
     impl_->client().silence();
     executor->defer([backend = std::shared_ptr(std::move(impl_))] { close_and_warn(*backend); });
   } else {

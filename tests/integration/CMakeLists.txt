@@ -38,7 +38,7 @@ if(GINNEL_SANITIZE)
   list(REMOVE_ITEM modules compatibility hub_diagnosis lifecycle network_key unset_clock)
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
-  list(REMOVE_ITEM modules blocking_calls examples job_queue python readme)
+  list(REMOVE_ITEM modules blocking_calls examples job_queue outbox python readme telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.

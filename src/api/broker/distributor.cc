@@ -225,7 +225,10 @@ void Distributor::send_receipt(Instant now, const OpenRecord& open) {
     rest.handled += static_cast<std::uint32_t>(open.result.handled);
     if (rest.data.empty()) return receiver.acknowledge(rest);
   }
-  if (outcome == Outcome::kAborted) return receiver.reject(rest, Code::kAborted);
+  // A durable message may be handled twice, so it keeps its position for the next subscriber.
+  const bool may_repeat =
+      !rest.durable_id.empty() && !rest.is_request() && flows_.at(rest.flow).is_draining;
+  if (outcome == Outcome::kAborted && !may_repeat) return receiver.reject(rest, Code::kAborted);
   if (rest.is_call() && *rest.deadline <= now) return;  // its sender has timed out
   if (rest.is_request() || flows_.at(rest.flow).is_draining)
     return receiver.put_back(now, std::move(rest));

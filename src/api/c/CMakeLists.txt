@@ -1,7 +1,7 @@
 ginnel_module(c_api COLD
-  SOURCES codes.cc futures.cc inbox.cc locks.cc memberlist.cc messages.cc node.cc shared.cc status.cc
-    streams.cc
-  DEPS ginnel_backends ginnel_memberlist)
+  SOURCES codes.cc futures.cc inbox.cc locks.cc memberlist.cc messages.cc node.cc outbox.cc shared.cc
+    status.cc streams.cc
+  DEPS ginnel_backends ginnel_memberlist ginnel_outbox)
 target_compile_definitions(ginnel_c_api PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
 ginnel_test(c_test SOURCES c_test.cc DEPS ginnel::ginnel)

@@ -40,6 +40,12 @@ struct AckedResults {
 
 }  // namespace
 
+std::optional<Error> check_message(std::string_view peer, std::string_view channel,
+                                   std::size_t bytes) {
+  return channel.ends_with('*') ? prefix_destination_error()
+                                : check_arguments(peer, channel, bytes);
+}
+
 Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
     : executor_(std::move(executor)),
       out_(std::make_shared<SendQueue>(executor_, std::move(transmit))),
@@ -48,8 +54,7 @@ Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
 
 Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
                                  std::string_view channel, ConstBytes data, Nanoseconds timeout) {
-  if (auto error = check_arguments(peer, channel, data.size())) return Fail(*std::move(error));
-  if (channel.ends_with('*')) return Fail(prefix_destination_error());
+  if (auto error = check_message(peer, channel, data.size())) return Fail(*std::move(error));
   Result<void, Error> result;
   const auto attempt = [&] {
     result = out_->send(kind, peer, channel, data);

@@ -12,6 +12,10 @@
 
 namespace ginnel::api {
 
+// Returns the error that sending such a message would cause immediately.
+std::optional<Error> check_message(std::string_view peer, std::string_view channel,
+                                   std::size_t bytes);
+
 class Client {
  public:
   // See SendQueue for `transmit`.

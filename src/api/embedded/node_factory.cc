@@ -172,6 +172,7 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
     listen->port = settings.node.listen->port;
   if (listen) settings.node.listen = listen;
   state.receive_buffer_bytes = options.receive_buffer_bytes;
+  const bool is_ephemeral = state.store.is_discarding();
   auto driver = EmbeddedDriver::open(std::move(state), options.loop);
   if (!driver) return Fail(driver.error());
   if (options.control_socket) {
@@ -179,7 +180,10 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
       return Fail(opened.error());
   }
   if (options.log) (*driver)->open_log(options.log);
-  return Node(std::make_unique<api::NodeImpl>(*std::move(driver), options.linger));
+  auto backend = std::make_unique<api::NodeImpl>(*std::move(driver), options.linger);
+  if (std::error_code ignored; !is_ephemeral)
+    backend->set_directory(std::filesystem::absolute(paths.state, ignored).parent_path());
+  return Node(std::move(backend));
 }
 
 // `set_up` creates a missing identity, and may be null.

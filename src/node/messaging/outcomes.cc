@@ -155,6 +155,7 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
     }
   }
   const bool has_left = loss == PeerLoss::kSessionClosed && session.messages.is_peer_stopping;
+  bool has_failed = false;
   for (Record* record : table_.of_peer(*session.id)) {
     // A restarted peer ignores what was addressed to its previous epoch.
     const bool is_ignored = loss == PeerLoss::kRestarted && record->is_early;
@@ -162,11 +163,14 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
         record->kind != Kind::kReply && (record->state == State::kQueued || is_ignored);
     const bool may_wait = record->is_to_any() || record->unserved == WhenUnserved::kWait ||
                           (has_left && !record->is_transient());
-    if (is_unsent && loss == PeerLoss::kRestarted) {
+    // A durable message must not overtake a failed one. Its outbox resends both in order.
+    const bool may_keep = is_unsent && !(has_failed && !record->durable_id.empty());
+    if (may_keep && loss == PeerLoss::kRestarted) {
       table_.set_state(*record, State::kQueued);
-    } else if (is_unsent && may_wait) {
+    } else if (may_keep && may_wait) {
       reroute(*record);
     } else {
+      has_failed = true;
       fail(*record, reason);
     }
   }

@@ -1,0 +1,101 @@
+/// @file
+/// Durable send: messages are stored on disk until the receiving application has handled them.
+///
+/// @code
+///   auto outbox = node.open_outbox().value();
+///   outbox.send("collector", "readings", "21.5").get().value();  // survives kill -9 from here on
+/// @endcode
+///
+/// The receiver uses Node::on_message(). A message arrives at least once, always with the same
+/// Message::id(). Messages to the same named peer and channel are sent in order. If the
+/// receiver's handler fails, that message is retried with backoff while later ones proceed.
+///
+/// The threading rules are those of the Node. Each outbox has a thread for disk I/O, even with
+/// Loop::kExternal. That thread runs no handlers.
+#pragma once
+#include <ginnel/future.h>
+#include <ginnel/message.h>
+
+#include <chrono>
+#include <cstdint>
+
+namespace ginnel {
+
+/// A message whose TTL ended without an acknowledgment. It may have arrived nevertheless. The views
+/// and `defer` are valid only until the handler returns.
+struct Expired {
+  std::string_view id;              ///< As returned by Outbox::send().
+  std::string_view peer;            ///< As given by the sender.
+  std::string_view channel;         ///< Channel name.
+  std::span<const std::byte> data;  ///< Payload.
+  Error error;  ///< The latest failure for this peer and channel, or else kTimeout.
+  /// Keeps the message in the outbox until Delivery::complete(). Later reports may wait for that.
+  std::function<Delivery()> defer;
+};
+
+/// Options for Node::open_outbox().
+struct OutboxOptions {
+  /// The SQLite file. Default: outbox.db in Options::dir. Attached and ephemeral nodes need a path.
+  std::string path = {};
+  /// The capacity. A message counts as its payload, its peer and channel names and 128 bytes.
+  std::uint64_t max_bytes = std::uint64_t{256} << 20;
+  /// Receives expired messages on the handler thread, possibly before open_outbox() returns. A
+  /// message is deleted after the handler has returned, and is reported again after an exception or
+  /// a crash. Without a handler, no message expires.
+  std::function<void(const Expired&)> on_expired = {};
+};
+
+namespace api {
+class OutboxWorker;
+}
+
+/// A persistent queue of outgoing messages; see outbox.h. It may outlive its node, which closes it.
+class GINNEL_EXPORT Outbox {
+ public:
+  /// How long delivery is attempted, including time when the outbox is closed. nullopt: no limit.
+  using Ttl = std::optional<std::chrono::nanoseconds>;
+
+  /// For internal use; call Node::open_outbox().
+  explicit Outbox(std::shared_ptr<api::OutboxWorker> worker);
+  /// Move constructor.
+  Outbox(Outbox&&) noexcept;
+  /// Closes this outbox and takes over `other`.
+  Outbox& operator=(Outbox&& other) noexcept;
+  /// Calls close().
+  ~Outbox();
+
+  /// Stores a message for `peer`, which is a name, an Id string, `@master` or `@any` (one
+  /// subscriber). The result is its id, once it has been synced to disk. Calls that are pending at
+  /// the same time share a commit. Blocks only while 16 MiB of messages wait for the disk.
+  ///
+  /// Errors: kLimit (the outbox is full), kFile (the disk is full or has failed, or the file is
+  /// corrupt), kTooLarge (over 16 MiB), kUsage (invalid peer, channel or TTL, or a TTL without
+  /// OutboxOptions::on_expired), kClosed.
+  [[nodiscard]] Future<Result<std::string, Error>> send(std::string_view peer,
+                                                        std::string_view channel,
+                                                        std::span<const std::byte> data,
+                                                        Ttl ttl = {});
+  /// Overload for text.
+  [[nodiscard]] Future<Result<std::string, Error>> send(std::string_view peer,
+                                                        std::string_view channel,
+                                                        std::string_view text, Ttl ttl = {});
+  /// Callback version. `done` runs on the handler thread.
+  void send(std::string_view peer, std::string_view channel, std::span<const std::byte> data,
+            Ttl ttl, std::function<void(Result<std::string, Error>)> done);
+
+  /// Waits until each message sent so far, even by an earlier process, has been acknowledged or
+  /// reported to OutboxOptions::on_expired.
+  ///
+  /// Errors: kTimeout (the messages stay stored; the text has the latest failure), kFile, kClosed.
+  Result<void, Error> flush(std::chrono::nanoseconds timeout);
+  /// Returns the number of stored messages. After close(), returns the number left in the file.
+  std::size_t pending() const;
+  /// Waits for a running expiry handler, commits pending calls and releases the file. Does not wait
+  /// for delivery, which resumes when the file is opened again. Later calls do nothing.
+  void close();
+
+ private:
+  std::shared_ptr<api::OutboxWorker> worker_;
+};
+
+}  // namespace ginnel

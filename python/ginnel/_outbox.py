@@ -1,0 +1,130 @@
+"""Durable send."""
+from __future__ import annotations
+
+import ctypes as c
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from . import _native
+from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, check, copy_data, create_handle, decode,
+                    milliseconds, reject_async, retired_callbacks, to_bytes)
+from ._native import lib
+
+if TYPE_CHECKING:
+    from ._node import Node
+
+
+class Expired(NamedTuple):
+    """A durable message whose TTL ended without an acknowledgment. It may have arrived nevertheless.
+
+    - `id`: as returned by `Outbox.send()`.
+    - `peer`, `channel`, `data`: the destination and payload.
+    - `error`: the latest failure for this peer and channel, as a `GinnelError`.
+    """
+
+    id: str
+    peer: str
+    channel: str
+    data: bytes
+    error: GinnelError
+
+
+class ExpiryReport:
+    """Owns a C report. Its message is deleted only if a `with` block ends without an exception."""
+
+    def __init__(self, view: Any) -> None:
+        self._view = view
+
+    def __enter__(self) -> Expired:
+        item = self._view[0]
+        return Expired(decode(item.id), decode(item.peer), decode(item.channel), copy_data(item),
+                       GinnelError._from_c(item.error[0]))
+
+    def __exit__(self, exc_type: object, *_: object) -> None:
+        view, self._view = self._view, None
+        lib.ginnel_expired_free(view, exc_type is not None)
+
+    def __del__(self) -> None:
+        if lib is not None:
+            lib.ginnel_expired_free(self._view, True)
+
+
+def report_to(handler: Handler[Expired]) -> Handler[ExpiryReport]:
+    reject_async(handler)
+
+    def report(pending: ExpiryReport) -> None:
+        with pending as expired:
+            reject_async(handler(expired))
+
+    return report
+
+
+class Outbox:
+    """A persistent queue of outgoing messages, returned by `Node.open_outbox()`.
+
+    A message arrives at `Node.on_message()` at least once, always with the same `Message.id`. The outbox keeps
+    sending until it is closed, its `with` block ends or the node closes. It is thread-safe if its node is.
+    """
+
+    _handle: int | None = None  # freed last, since other threads may be inside a call
+
+    def __init__(self, node: Node, path: StrPath | None, max_bytes: int | None,
+                 report: Handler[ExpiryReport] | None) -> None:
+        if max_bytes is not None and not 0 < max_bytes < 1 << 64:
+            raise ValueError("max_bytes must be positive")
+        self._node = node
+        self._callback = c_callback(_native.ExpiredFn, report, ExpiryReport) if report else _native.ExpiredFn(0)
+        options = _native.OutboxOptions(c.sizeof(_native.OutboxOptions), c_string(path), max_bytes or 0, self._callback)
+        self._handle = create_handle(lib.ginnel_outbox_open, node._checked_handle(), options)
+        node._outboxes.add(self)
+
+    def send(self, peer: str, channel: str, data: Data, ttl: float | None = None) -> str:
+        """Stores a message of up to 16 MiB, and returns its id once it has been synced to disk.
+
+        `peer` may be `"@any"` for one subscriber. Delivery is attempted for `ttl` seconds (None: no limit), which
+        requires an `on_expired` handler. Concurrent calls share a commit.
+
+        Fails with `Code.LIMIT` if the outbox is full, and with `Code.FILE` if the disk is full or has failed.
+        """
+        out = c.create_string_buffer(_native.MESSAGE_ID_SIZE)
+        check(lib.ginnel_outbox_send, *self._arguments(peer, channel, data, ttl), out)
+        return out.value.decode()
+
+    def start_send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *,
+                   done: Handler[str | GinnelError]) -> None:
+        """Like `send()`, but later calls `done` as a handler. Blocks only while 16 MiB wait for the disk."""
+        self._node._start_call(
+            _native.StoredFn, done, lambda id, error: decode(id) if id else GinnelError._from_c(error[0]),
+            lambda _, *arguments: lib.ginnel_outbox_send_async(*arguments), *self._arguments(peer, channel, data, ttl))
+
+    def flush(self, timeout: float | None = None) -> None:
+        """Waits until each message sent so far has been acknowledged or reported as expired.
+
+        Fails with `Code.TIMEOUT`, whose text has the latest delivery failure. The messages then stay stored.
+        """
+        self._node._blocking(lambda: check(lib.ginnel_outbox_flush, self._handle, milliseconds(timeout)))
+
+    @property
+    def pending(self) -> int:
+        """The number of stored messages."""
+        return lib.ginnel_outbox_pending(self._handle)
+
+    def close(self) -> None:
+        """Commits pending calls and releases the file. Delivery resumes when it is opened again."""
+        lib.ginnel_outbox_close(self._handle)
+        self._node._outboxes.discard(self)
+
+    def __enter__(self) -> Outbox:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __del__(self) -> None:
+        if lib is not None and self._handle:
+            handle, self._handle = self._handle, None
+            lib.ginnel_outbox_free(handle)
+            retired_callbacks.append(self._callback)
+
+    def _arguments(self, peer: str, channel: str, data: Data, ttl: float | None) -> tuple[object, ...]:
+        raw = to_bytes(data)
+        return self._handle, c_string(peer), c_string(channel), raw, len(raw), milliseconds(ttl)

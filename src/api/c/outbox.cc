@@ -1,0 +1,115 @@
+// C API: durable send.
+#include "api/c/handles.h"
+
+namespace ginnel::c {
+namespace {
+
+// Owns what its base points to.
+class ExpiredView : public ginnel_expired {
+ public:
+  explicit ExpiredView(const Expired& expired)
+      : id_(expired.id),
+        peer_(expired.peer),
+        channel_(expired.channel),
+        data_(expired.data.begin(), expired.data.end()),
+        error_(to_c_error(expired.error)),
+        delivery_(expired.defer()) {
+    ginnel_expired& view = *this;
+    view = {sizeof view,  id_.c_str(),  peer_.c_str(), channel_.c_str(),
+            data_.data(), data_.size(), &error_};
+  }
+  void complete() { delivery_.complete(); }
+
+ private:
+  const std::string id_, peer_, channel_;
+  const std::vector<std::byte> data_;
+  const ginnel_error error_;
+  Delivery delivery_;
+};
+
+OutboxOptions to_outbox_options(const ginnel_outbox_options& options) {
+  OutboxOptions out{.path = text_or_empty(options.path)};
+  if (options.max_bytes != 0) out.max_bytes = options.max_bytes;
+  if (options.on_expired) {
+    out.on_expired = [handler = options.on_expired, user = options.user](const Expired& expired) {
+      handler(user, new ExpiredView(expired));
+    };
+  }
+  return out;
+}
+
+Outbox::Ttl to_ttl(std::int64_t milliseconds) {
+  using std::chrono::nanoseconds;
+  constexpr std::int64_t kMax = nanoseconds::max() / std::chrono::milliseconds(1);
+  if (milliseconds < 0) return std::nullopt;
+  return std::chrono::milliseconds(std::min(milliseconds, kMax));
+}
+
+}  // namespace
+}  // namespace ginnel::c
+
+struct ginnel_outbox {
+  ginnel::Outbox outbox;
+};
+
+using namespace ginnel::c;
+
+extern "C" {
+
+ginnel_outbox* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options* options,
+                                  ginnel_error* error) {
+  ginnel_outbox_options known{};
+  const bool is_valid = !options || copy_versioned_struct(options, sizeof known, known);
+  ginnel_outbox* out = nullptr;
+  call(
+      node && is_valid, error, [&] { return node->node.open_outbox(to_outbox_options(known)); },
+      [&](ginnel::Outbox outbox) { out = new ginnel_outbox{std::move(outbox)}; });
+  return out;
+}
+
+int ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
+                       const void* data, size_t size, int64_t ttl_ms, char* id,
+                       ginnel_error* error) {
+  return call(
+      outbox && peer && channel, error,
+      [&] { return outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms)).get(); },
+      [&](const std::string& text) { copy_text(text, id, GINNEL_MESSAGE_ID_SIZE); });
+}
+
+int ginnel_outbox_send_async(ginnel_outbox* outbox, const char* peer, const char* channel,
+                             const void* data, size_t size, int64_t ttl_ms, ginnel_stored_fn done,
+                             void* user, ginnel_error* error) {
+  return catch_exceptions(error, [&]() -> int {
+    if (!outbox || !peer || !channel || !done)
+      return usage_error(error, "outbox, peer, channel and done are required");
+    const auto report = [done, user](const ginnel::Result<std::string, ginnel::Error>& id) {
+      if (id) return done(user, id->c_str(), nullptr);
+      const ginnel_error failed = to_c_error(id.error());
+      done(user, nullptr, &failed);
+    };
+    outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms), report);
+    return GINNEL_OK;
+  });
+}
+
+int ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms, ginnel_error* error) {
+  return call(outbox != nullptr, error,
+              [&] { return outbox->outbox.flush(to_timeout(timeout_ms)); });
+}
+
+size_t ginnel_outbox_pending(const ginnel_outbox* outbox) {
+  return outbox ? outbox->outbox.pending() : 0;
+}
+
+void ginnel_outbox_close(ginnel_outbox* outbox) {
+  if (outbox) outbox->outbox.close();
+}
+
+void ginnel_outbox_free(ginnel_outbox* outbox) { delete outbox; }
+
+void ginnel_expired_free(ginnel_expired* expired, int failed) {
+  const std::unique_ptr<ExpiredView> view(static_cast<ExpiredView*>(expired));
+  if (view && failed == 0) view->complete();
+}
+
+}  // extern "C"

@@ -1,0 +1,359 @@
+// Runs the scheduler on a real SQLite file, with modeled receivers and in virtual time.
+#include <gtest/gtest.h>
+
+#include "api/outbox/scheduler/scheduler.h"
+#include "api/outbox/sqlite_storage.h"
+#include "api/outbox/testing/temporary_file.h"
+
+namespace ginnel::outbox {
+namespace {
+
+// The sending process, its disk and its receivers. Checks the safety properties at each step.
+class Model final : private Storage {
+ public:
+  struct Receiver {
+    bool is_online = true;
+    Nanoseconds failure_delay = 1ms;  // while offline
+    Nanoseconds handler_time = 0ns;
+    double rejection_ratio = 0;
+    Instant busy_until;
+    std::size_t attempts = 0;
+    std::size_t newest = 0;  // the highest Record::number that it has seen
+  };
+  struct Record {
+    std::size_t number = 0;
+    Instant deadline;
+    bool is_poison = false;
+    int seen = 0, handled = 0, reported = 0;
+  };
+
+  explicit Model(std::uint64_t seed = 1) : rng(Rng::from_seed(seed)) { open(); }
+
+  // Without a final commit, like kill -9.
+  void crash() {
+    scheduler_.reset();
+    storage_.reset();
+    events_.clear();
+    in_flight_bytes = 0;
+  }
+  void open() {
+    storage_ = SqliteStorage::open(file.path()).value();
+    sequence_ = storage_->recovered().newest;
+    scheduler_.emplace(now, wall(), static_cast<Storage&>(*this), options, rng.fork("run"));
+  }
+  void restart(Nanoseconds downtime = 0s) {
+    crash();
+    now = now + downtime;
+    open();
+  }
+  // Fails what is in flight, as a restart of the receiver does.
+  void disconnect(const std::string& peer) {
+    receivers[peer].is_online = false;
+    ++epochs_[peer];
+  }
+
+  // Returns the result of the last message.
+  SendResult send(const std::string& peer, std::size_t count = 1,
+                  std::optional<Nanoseconds> ttl = {}, std::size_t bytes = 8) {
+    std::vector<Submission> submissions;
+    while (submissions.size() < count)
+      submissions.push_back({{++sequence_, {peer, "c"}, ByteVector(bytes)}, ttl});
+    const auto results = scheduler_->commit(now, wall(), std::move(submissions));
+    for (const SendResult& id : results) {
+      if (!id) continue;
+      const Record record{records.size() + 1, now + ttl.value_or(24h * 365 * 200)};
+      EXPECT_TRUE(records.emplace(*id, record).second) << "the id was used before";
+    }
+    EXPECT_LE(usage().bytes, options.bytes_max);
+    return results.back();
+  }
+
+  void run(Nanoseconds duration) {
+    for (const Instant end = now + duration;;) {
+      while (!events_.empty() && events_.begin()->first <= now)
+        events_.extract(events_.begin()).mapped()();
+      scheduler_->handle_timeout(now, wall());
+      for (std::vector<Attempt> burst; !(burst = scheduler_->poll_burst(now)).empty();) {
+        for (const Attempt& attempt : burst) transmit(attempt);
+      }
+      for (const Expiry& expiry : scheduler_->poll_expired(now)) report(expiry.entry);
+      if (now == end) return;
+      const Instant next = events_.empty() ? end : std::min(end, events_.begin()->first);
+      now = std::max(now, *earlier(next, scheduler_->next_timeout()));
+    }
+  }
+
+  const Usage& usage() const override { return storage_->usage(); }
+  std::size_t pending() const { return usage().messages; }
+
+  const TemporaryFile file;
+  Rng rng;
+  Scheduler::Options options{.bytes_max = 1 << 30, .reports_expiry = true};
+  Instant now;
+  Nanoseconds wall_offset = 24h * 365 * 50;
+  bool may_expire_early = false;
+  double report_failure_ratio = 0;
+  std::optional<std::size_t> full_disk_removals_max;  // per commit; unset if the disk has space
+  std::map<std::string, Receiver> receivers;
+  std::map<std::string, Record> records;  // by id
+  std::size_t in_flight_bytes = 0;
+  std::size_t commits = 0;
+
+ private:
+  Wall wall() const { return Wall{now.ns} + wall_offset; }
+
+  // A receiver handles a queued message even if the attempt has timed out.
+  void transmit(const Attempt& attempt) {
+    const std::string peer = attempt.entry.to.peer;
+    Receiver& receiver = receivers[peer];
+    Record& record = records.at(attempt.entry.id);
+    ++receiver.attempts;
+    in_flight_bytes += attempt.entry.cost();
+    const auto finish = [this, sequence = attempt.entry.sequence,
+                         cost = attempt.entry.cost()](std::optional<Errc> code) {
+      in_flight_bytes -= cost;
+      scheduler_->handle_result(now, sequence, code ? std::optional(Error{*code}) : std::nullopt);
+    };
+    if (!receiver.is_online) {
+      events_.emplace(now + std::min(receiver.failure_delay, attempt.timeout),
+                      [=] { finish(Errc::kUnreachable); });
+      return;
+    }
+    receiver.busy_until = std::max(receiver.busy_until, now + 20ms) + receiver.handler_time;
+    const bool is_late = receiver.busy_until > now + attempt.timeout;
+    if (is_late) events_.emplace(now + attempt.timeout, [=] { finish(Errc::kTimeout); });
+    events_.emplace(receiver.busy_until, [=, this, &receiver, &record, epoch = epochs_[peer]] {
+      const auto code = epoch == epochs_[peer] ? handle(receiver, record) : Errc::kUnreachable;
+      if (!is_late) finish(code);
+    });
+  }
+  std::optional<Errc> handle(Receiver& receiver, Record& record) {
+    // A message that one run skipped as expired may be valid by the wrong clock of the next.
+    if (record.seen++ == 0 && (!may_expire_early || record.deadline - now > 24h * 365)) {
+      EXPECT_GT(record.number, receiver.newest) << "reordered";
+    }
+    receiver.newest = std::max(receiver.newest, record.number);
+    if (record.is_poison || rng.chance(receiver.rejection_ratio)) return Errc::kReplyFailed;
+    ++record.handled;
+    return std::nullopt;
+  }
+  void report(const Entry& entry) {
+    Record& record = records.at(entry.id);
+    EXPECT_TRUE(may_expire_early || record.deadline <= now + 100ms);
+    events_.emplace(now + 5ms, [this, &record, sequence = entry.sequence] {
+      const bool was_handled = !rng.chance(report_failure_ratio);
+      record.reported += was_handled;
+      scheduler_->handle_report(now, sequence, was_handled);
+    });
+  }
+
+  Result<void, Error> commit(std::span<const Entry> added, const Costs& removed,
+                             const ClockReading& clock) override {
+    if (full_disk_removals_max && (!added.empty() || removed.size() > *full_disk_removals_max))
+      return Fail(Error{Errc::kFile});
+    for (const Entry& entry : added) ids_[entry.sequence] = entry.id;
+    for (const auto& [sequence, cost] : removed) {
+      const Record& record = records.at(ids_.at(sequence));
+      EXPECT_GT(record.handled + record.reported, 0) << "lost message " << record.number;
+    }
+    ++commits;
+    return storage_->commit(added, removed, clock);
+  }
+  void scan(const Destination& to, Sequence after, Age age, const Visitor& visit) override {
+    storage_->scan(to, after, age, visit);
+  }
+  void scan_by_expiry(ExpiryKey after, const Visitor& visit) override {
+    storage_->scan_by_expiry(after, visit);
+  }
+  const Recovered& recovered() const override { return storage_->recovered(); }
+  const std::optional<Error>& failure() const override { return storage_->failure(); }
+
+  std::unique_ptr<SqliteStorage> storage_;
+  std::optional<Scheduler> scheduler_;
+  Sequence sequence_ = 0;
+  std::map<Sequence, std::string> ids_;
+  std::map<std::string, int> epochs_;
+  std::multimap<Instant, std::function<void()>> events_;
+};
+
+void take_random_step(Model& model) {
+  Rng& rng = model.rng;
+  const std::string peer(1, "abc"[rng.index(3)]);
+  Model::Receiver& receiver = model.receivers[peer];
+  switch (rng.index(14)) {
+    case 0: model.restart(rng.between(0s, 30s)); break;
+    case 1: model.disconnect(peer); break;
+    case 2: model.disconnect(peer); [[fallthrough]];
+    case 3: receiver.is_online = true; break;
+    case 4: receiver.handler_time = rng.chance(0.3) ? rng.between(0s, 2s) : 1ms; break;
+    case 5: receiver.rejection_ratio = rng.chance(0.4) ? rng.uniform() : 0; break;
+    case 6: model.report_failure_ratio = rng.chance(0.4) ? rng.uniform() : 0; break;
+    case 7:
+      model.full_disk_removals_max = rng.chance(0.3) ? std::optional(rng.index(3)) : std::nullopt;
+      break;
+    case 8:
+      if (model.may_expire_early) model.wall_offset = rng.between(0s, 24h * 365 * 100);
+      break;
+    case 9:
+    case 10: (void)model.send(peer, 1 + rng.index(20), rng.between(1ms, 1min)); break;
+    default: (void)model.send(peer, 1 + rng.index(40), {}, rng.index(300));
+  }
+  model.run(rng.between(0s, rng.chance(0.2) ? 20s : 50ms));
+}
+
+class OutboxSeed : public ::testing::TestWithParam<int> {};
+INSTANTIATE_TEST_SUITE_P(Random, OutboxSeed, ::testing::Range(0, 24));
+
+TEST_P(OutboxSeed, EveryAcceptedMessageIsHandledOrReported) {
+  Model model(GetParam());
+  model.may_expire_early = GetParam() % 2 == 1;
+  model.options.bytes_max = 100'000;
+  model.restart();
+  for (int step = 0; step < 300; ++step) {
+    take_random_step(model);
+    if (step != 150 || GetParam() % 3 != 0) continue;
+    for (auto& [peer, receiver] : model.receivers) {
+      model.disconnect(peer);
+      receiver.failure_delay = 30s;
+    }
+    model.run(24h);
+  }
+  model.full_disk_removals_max.reset();
+  model.report_failure_ratio = 0;
+  for (auto& [peer, receiver] : model.receivers)
+    receiver = {.busy_until = receiver.busy_until, .newest = receiver.newest};
+  model.run(10min);
+  EXPECT_EQ(model.pending(), 0u);
+  EXPECT_EQ(model.usage().bytes, 0u);
+  EXPECT_GT(model.records.size(), 300u);
+  for (const auto& [id, record] : model.records) ASSERT_GT(record.handled + record.reported, 0);
+}
+
+TEST(OutboxModel, BacksOffDuringADayOfflineAndResumesPromptly) {
+  Model model;
+  model.disconnect("a");
+  ASSERT_TRUE(model.send("a", 5000));
+  model.run(24h);
+  EXPECT_EQ(model.commits, 1u);
+  EXPECT_LT(model.receivers["a"].attempts, std::size_t{24h / (kBackoffMax / 2)});
+  model.receivers["a"].is_online = true;
+  model.run(kBackoffMax + 1s);
+  EXPECT_EQ(model.pending(), 0u);
+}
+
+TEST(OutboxModel, SlowReceiverGetsFewDuplicates) {
+  for (const auto& [handler_time, duplicates] : {std::pair(1s, 0u), {50s, 0u}, {600s, 6u}}) {
+    Model model;
+    model.receivers["a"].handler_time = handler_time;
+    ASSERT_TRUE(model.send("a", 500));
+    model.run(520 * handler_time);
+    EXPECT_EQ(model.pending(), 0u);
+    EXPECT_LE(model.receivers["a"].attempts, 500 + duplicates);
+  }
+}
+
+TEST(OutboxModel, SuddenSlowdownRepeatsAtMostOneBurst) {
+  Model model;
+  ASSERT_TRUE(model.send("a", 5000));
+  model.run(210ms);
+  model.receivers["a"].handler_time = 1s;
+  model.run(2h);
+  EXPECT_EQ(model.pending(), 0u);
+  EXPECT_LE(model.receivers["a"].attempts, 5000 + kBurstMessagesMax);
+}
+
+TEST(OutboxModel, PoisonMessageBlocksNothingAndBacksOff) {
+  Model model;
+  Model::Record& poison = model.records.at(model.send("a").value());
+  poison.is_poison = true;
+  for (int second = 0; second < 600; ++second) {
+    ASSERT_TRUE(model.send("a", 3));
+    model.run(1s);
+    ASSERT_EQ(model.pending(), 1u);
+  }
+  EXPECT_LT(poison.seen, 600s / kSweepBackoffMax + 12);
+  poison.is_poison = false;
+  model.run(kSweepBackoffMax + 1s);
+  EXPECT_EQ(model.pending(), 0u);
+}
+
+TEST(OutboxModel, DeadDestinationsUseBoundedMemoryAndBlockNoOthers) {
+  Model model;
+  for (int i = 0; i < 36; ++i) {
+    model.receivers[std::to_string(i)] = {.is_online = false, .failure_delay = 30s};
+    ASSERT_TRUE(model.send(std::to_string(i), 1, {}, 1 << 20));
+  }
+  model.run(1s);
+  EXPECT_LT(model.in_flight_bytes, kInFlightBytesBudget + (1 << 20));
+  ASSERT_TRUE(model.send("small", 10));
+  ASSERT_TRUE(model.send("large", 1, {}, 1 << 20));
+  model.run(1s);
+  EXPECT_EQ(model.pending(), 37u);
+  model.run(30s);
+  EXPECT_EQ(model.pending(), 36u);
+}
+
+TEST(OutboxModel, DestinationLimitCountsOnlyThoseWithMessages) {
+  Model model;
+  for (std::size_t i = 0; i < kDestinationsMax; ++i) ASSERT_TRUE(model.send(std::to_string(i)));
+  EXPECT_FALSE(model.send("another"));
+  EXPECT_TRUE(model.send("0"));
+  model.run(1s);
+  EXPECT_TRUE(model.send("another"));
+}
+
+TEST(OutboxModel, TtlCountsDowntimeButNotClockSteps) {
+  for (const Nanoseconds step : {24h * 365 * 40, -24h * 365 * 40}) {
+    Model model;
+    model.disconnect("a");
+    const Model::Record& record = model.records.at(model.send("a", 1, 1h).value());
+    model.wall_offset += step;
+    model.run(10min);
+    model.restart(40min);
+    model.run(10min - 1s);
+    EXPECT_EQ(record.reported, 0);
+    model.run(2s);
+    EXPECT_EQ(record.reported, 1);
+    EXPECT_EQ(model.pending(), 0u);
+  }
+}
+
+TEST(OutboxModel, NothingExpiresWithoutAHandler) {
+  Model model;
+  const Model::Record& record = model.records.at(model.send("a", 1, 1s).value());
+  model.options.reports_expiry = false;
+  model.restart(1h);
+  model.run(1s);
+  EXPECT_EQ(record.handled, 1);
+  EXPECT_EQ(record.reported, 0);
+}
+
+TEST(OutboxModel, DeliversOnceEvenIfNothingCanBeWritten) {
+  Model model;
+  ASSERT_TRUE(model.send("a", 100));
+  model.full_disk_removals_max = 0;
+  model.run(1min);
+  for (const auto& [id, record] : model.records) EXPECT_EQ(record.handled, 1);
+  model.full_disk_removals_max = 3;
+  model.run(kRepeatDelay);
+  EXPECT_EQ(model.pending(), 0u);
+}
+
+TEST(OutboxModel, IdsStayUniqueAfterARestoreOrDeletion) {
+  Model model;
+  ASSERT_TRUE(model.send("a", 10));
+  const ByteVector backup = io::read_file(model.file.path()).value();
+  ASSERT_TRUE(model.send("a", 10));
+  model.crash();
+  ASSERT_TRUE(io::write_file(model.file.path(), backup));
+  model.open();
+  ASSERT_TRUE(model.send("a", 10));
+  EXPECT_EQ(model.pending(), 20u);
+  std::filesystem::remove(model.file.path());
+  model.restart();
+  ASSERT_TRUE(model.send("a", 10));
+  EXPECT_EQ(model.records.size(), 40u);
+}
+
+}  // namespace
+}  // namespace ginnel::outbox

@@ -1,0 +1,243 @@
+#include "api/outbox/scheduler/scheduler.h"
+
+#include "base/assert.h"
+
+namespace ginnel::outbox {
+namespace {
+
+// A larger step of the wall clock is saved, so that the next run does not count it as downtime.
+constexpr Age kClockStepMax = 10s;
+// Caps a wait so that adding it to the clock cannot overflow.
+constexpr Age kExpiryWaitMax = 24h * 365 * 100;
+
+Age to_milliseconds(Wall wall) { return std::chrono::floor<Age>(Nanoseconds(wall.ns)); }
+
+Age age_after_downtime(const std::optional<ClockReading>& saved, Wall wall) {
+  return saved ? saved->age + std::max(to_milliseconds(wall) - saved->wall, 0ms) : 0ms;
+}
+
+}  // namespace
+
+Scheduler::Scheduler(Instant now, Wall wall, Storage& storage, const Options& options, Rng rng)
+    : storage_(storage),
+      options_(options),
+      rng_(std::move(rng)),
+      opened_at_(now),
+      age_at_open_(age_after_downtime(storage.recovered().clock, wall)),
+      clock_(storage.recovered().clock.value_or(read_clock(now, wall))) {
+  for (const Destination& to : storage.recovered().destinations)
+    schedule(destinations_.try_emplace(to).first);
+}
+
+Age Scheduler::age(Instant now) const {
+  return age_at_open_ + std::chrono::floor<Age>(now - opened_at_);
+}
+
+ClockReading Scheduler::read_clock(Instant now, Wall wall) const {
+  return {age(now), to_milliseconds(wall)};
+}
+
+// --- Commits
+
+std::vector<SendResult> Scheduler::commit(Instant now, Wall wall,
+                                          std::vector<Submission> submissions) {
+  if (destinations_.size() + submissions.size() > kDestinationsMax)
+    std::erase_if(destinations_, [](const auto& item) { return item.second.is_idle(); });
+  std::vector<SendResult> results;
+  std::vector<Entry> added;
+  std::uint64_t used_bytes = storage_.usage().bytes;
+  for (auto& [entry, ttl] : submissions) {
+    if (auto error = admit(entry, used_bytes)) {
+      results.emplace_back(Fail(*std::move(error)));
+      continue;
+    }
+    // A counter would repeat after the file was deleted or restored from a backup.
+    entry.id = to_hex(bytes_of(rng_.array<16>()));
+    if (ttl) entry.expires = age(now) + std::max(std::chrono::floor<Age>(*ttl), 1ms);
+    next_expiry_ = std::min(next_expiry_, entry.expires);
+    used_bytes += entry.cost();
+    results.emplace_back(entry.id);
+    added.push_back(std::move(entry));
+  }
+  if (added.empty() && !submissions.empty()) return results;
+  clock_ = read_clock(now, wall);
+  if (const auto written = write(now, added); !written)
+    std::ranges::fill(results, SendResult(Fail(written.error())));
+  return results;
+}
+
+std::optional<Error> Scheduler::admit(const Entry& entry, std::uint64_t used_bytes) {
+  if (used_bytes + entry.cost() > options_.bytes_max) {
+    return Error{Errc::kLimit,
+                 "the outbox is full (limit " + std::to_string(options_.bytes_max) + " bytes)",
+                 "wait for messages to be delivered, or raise max_bytes"};
+  }
+  if (destinations_.size() >= kDestinationsMax && !destinations_.contains(entry.to)) {
+    return Error{Errc::kLimit, "the outbox has messages for 4096 pairs of peer and channel",
+                 "wait for messages to be delivered"};
+  }
+  const auto destination = destinations_.try_emplace(entry.to).first;
+  destination->second.handle_added();
+  schedule(destination);
+  return std::nullopt;
+}
+
+Result<void, Error> Scheduler::write(Instant now, std::span<const Entry> added) {
+  auto written = storage_.commit(added, settled_, clock_);
+  if (written) settled_.clear();
+  if (!settled_.empty()) {
+    remove_in_parts();
+    if (!added.empty()) written = storage_.commit(added, {}, clock_);
+  }
+  remove_at_ = settled_.empty() ? std::nullopt : std::optional(now + kRepeatDelay);
+  if (storage_.usage().messages == 0) last_error_.reset();
+  return written;
+}
+
+// On a full disk, only a transaction that fits the storage's reserve succeeds.
+void Scheduler::remove_in_parts() {
+  for (auto count = std::ssize(settled_); count > 0;
+       count = std::min(count, std::ssize(settled_))) {
+    const auto end = std::next(settled_.begin(), count);
+    if (const auto removed = storage_.commit({}, Costs(settled_.begin(), end), clock_)) {
+      settled_.erase(settled_.begin(), end);
+    } else {
+      last_error_ = removed.error();
+      count /= 2;
+    }
+  }
+}
+
+void Scheduler::settle(Instant now, Sequence sequence, std::size_t cost) {
+  settled_.emplace(sequence, cost);
+  if (!remove_at_) remove_at_ = now + kRemovalDelay;
+}
+
+void Scheduler::handle_timeout(Instant now, Wall wall) {
+  const ClockReading clock = read_clock(now, wall);
+  const Age step = (clock.wall - clock_.wall) - (clock.age - clock_.age);
+  if ((remove_at_ && *remove_at_ <= now) || std::chrono::abs(step) > kClockStepMax)
+    commit(now, wall, {});
+}
+
+std::optional<Instant> Scheduler::next_timeout() const {
+  if (storage_.failure()) return std::nullopt;
+  if (is_paused()) return remove_at_;
+  const auto next = earlier(remove_at_, ready_.next());
+  const Age report_at = std::min(next_expiry_, repeat_reports_at_);
+  if (!options_.reports_expiry || !reporting_.empty() || report_at == kNever) return next;
+  return earlier(next, opened_at_ + std::clamp(report_at - age_at_open_, 0ms, kExpiryWaitMax));
+}
+
+// --- Sending
+
+void Scheduler::schedule(Destinations::iterator destination) {
+  const auto& [to, retry] = *destination;
+  const auto at = retry.next_timeout();
+  if (at && at != ready_.deadline(to) && !over_budget_.deadline(to)) ready_.set(to, *at);
+}
+
+std::vector<Attempt> Scheduler::poll_burst(Instant now) {
+  while (!is_paused()) {
+    auto to =
+        in_flight_bytes_ < kInFlightBytesBudget ? over_budget_.take_expired(now) : std::nullopt;
+    if (!to) to = ready_.take_expired(now);
+    if (!to) break;
+    if (auto burst = start_burst(now, destinations_.find(*to)); !burst.empty()) return burst;
+  }
+  return {};
+}
+
+std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator destination) {
+  RetryState& retry = destination->second;
+  const RetryState::Range range = retry.select_range(now);
+  // Taking half of the remaining budget leaves some for the others if this destination stalls.
+  const std::size_t unused =
+      kInFlightMessagesBudget - std::min(in_flight_.size(), kInFlightMessagesBudget);
+  const std::size_t messages_max = std::min(range.messages, unused / 2);
+  const std::size_t bytes_max = std::min(in_flight_bytes_ + kBurstBytes, kInFlightBytesBudget);
+  const Age time = options_.reports_expiry ? age(now) : Age::min();
+
+  std::vector<Attempt> burst;
+  bool is_over_budget = false;
+  storage_.scan(destination->first, range.after, time, [&](Entry entry) {
+    if (entry.sequence > range.last) return false;
+    if (settled_.contains(entry.sequence)) return true;
+    is_over_budget = in_flight_bytes_ >= kInFlightBytesBudget && entry.cost() > kSmallMessageBytes;
+    if (is_over_budget) return false;
+    Age timeout = std::chrono::ceil<Age>(retry.attempt_timeout());
+    if (options_.reports_expiry) timeout = std::min(timeout, entry.expires - time);
+    in_flight_.emplace(entry.sequence, InFlight{destination, entry.cost()});
+    in_flight_bytes_ += entry.cost();
+    burst.push_back({std::move(entry), timeout});
+    return burst.size() < messages_max && in_flight_bytes_ < bytes_max;
+  });
+
+  if (!burst.empty()) {
+    retry.handle_sent(now, burst.size(), burst.back().entry.sequence);
+  } else if (is_over_budget) {
+    over_budget_.set(destination->first, now);
+  } else {
+    retry.handle_range_empty(now);
+    schedule(destination);
+  }
+  return burst;
+}
+
+void Scheduler::handle_result(Instant now, Sequence sequence, const std::optional<Error>& error) {
+  const auto attempt = in_flight_.extract(sequence);
+  GINNEL_ASSERT(!attempt.empty());
+  const auto [destination, cost] = attempt.mapped();
+  in_flight_bytes_ -= cost;
+  if (error) {
+    last_error_ = error;
+  } else {
+    settle(now, sequence, cost);
+  }
+  destination->second.handle_result(now, sequence, error, rng_);
+  schedule(destination);
+}
+
+// --- Expiry
+
+std::vector<Expiry> Scheduler::poll_expired(Instant now) {
+  if (!options_.reports_expiry || !reporting_.empty() || is_paused()) return {};
+  const Age time = age(now);
+  if (next_expiry_ > time) {
+    if (repeat_reports_at_ > time) return {};
+    repeat_reports_at_ = kNever;
+    reported_ = {};
+  }
+  std::vector<Expiry> expired;
+  std::size_t bytes = 0;
+  next_expiry_ = kNever;
+  storage_.scan_by_expiry(reported_, [&](Entry entry) {
+    if (entry.expires > time || bytes >= kBurstBytes) {
+      next_expiry_ = entry.expires;
+      return false;
+    }
+    reported_ = {entry.expires, entry.sequence};
+    if (settled_.contains(entry.sequence)) return true;
+    bytes += entry.cost();
+    reporting_.emplace(entry.sequence, entry.cost());
+    Error error = expiry_error(entry.to);
+    expired.push_back({std::move(entry), std::move(error)});
+    return true;
+  });
+  return expired;
+}
+
+Error Scheduler::expiry_error(const Destination& to) const {
+  const auto it = destinations_.find(to);
+  if (it != destinations_.end() && it->second.last_error()) return *it->second.last_error();
+  return {Errc::kTimeout, to.peer + " did not acknowledge the message within its TTL", ""};
+}
+
+void Scheduler::handle_report(Instant now, Sequence sequence, bool was_handled) {
+  const auto report = reporting_.extract(sequence);
+  GINNEL_ASSERT(!report.empty());
+  if (was_handled) return settle(now, sequence, report.mapped());
+  repeat_reports_at_ = std::min(repeat_reports_at_, age(now + kRepeatDelay));
+}
+
+}  // namespace ginnel::outbox

@@ -1,0 +1,109 @@
+// The state machine of an outbox: admission, retries and expiry (docs/design/messaging.md).
+//
+// A message is *settled* once it was acknowledged or its expiry was reported, and only settled
+// messages are removed. Payloads stay in the Storage until they are due.
+//
+// Sans-I/O apart from calls to that interface. Not thread-safe.
+#pragma once
+#include "api/outbox/scheduler/retry_state.h"
+#include "base/timers.h"
+
+namespace ginnel::outbox {
+
+// Pairs of peer and channel with pending messages. A message to a further one fails with kLimit.
+inline constexpr std::size_t kDestinationsMax = 4096;
+// The message that reaches this size ends a burst or a group of expiry reports.
+inline constexpr std::size_t kBurstBytes = std::size_t{1} << 20;
+// Shared by all destinations. Beyond either budget, bursts have one message. Beyond the second, a
+// message waits its turn if it costs more than kSmallMessageBytes.
+inline constexpr std::size_t kInFlightMessagesBudget = 2 * kBurstMessagesMax;
+inline constexpr std::size_t kInFlightBytesBudget = std::size_t{32} << 20;
+inline constexpr std::size_t kSmallMessageBytes = 4096;
+// Settled messages that could not be removed yet. At the limit, sending and reporting pause.
+inline constexpr std::size_t kSettledMax = std::size_t{1} << 18;
+// How long a removal waits to share a commit.
+inline constexpr Nanoseconds kRemovalDelay = 10ms;
+// The delay before a failed removal or expiry report is repeated.
+inline constexpr Nanoseconds kRepeatDelay = 5s;
+
+struct Submission {
+  Entry entry;  // the scheduler sets `id` and `expires`
+  std::optional<Nanoseconds> ttl = {};
+};
+struct Attempt {
+  Entry entry;
+  Nanoseconds timeout;
+};
+struct Expiry {
+  Entry entry;
+  Error error;
+};
+using SendResult = Result<std::string, Error>;
+
+class Scheduler {
+ public:
+  struct Options {
+    std::uint64_t bytes_max = 0;
+    bool reports_expiry = false;  // if not, TTLs are ignored
+  };
+
+  Scheduler(Instant now, Wall wall, Storage& storage, const Options& options, Rng rng);
+
+  // Stores the submissions and removes settled messages in one transaction. Returns each one's id.
+  // Sequence numbers must increase, starting above Recovered::newest.
+  std::vector<SendResult> commit(Instant now, Wall wall, std::vector<Submission> submissions);
+  void handle_timeout(Instant now, Wall wall);
+  // Each Attempt and each Expiry needs exactly one of these calls.
+  void handle_result(Instant now, Sequence sequence, const std::optional<Error>& error);
+  void handle_report(Instant now, Sequence sequence, bool was_handled);
+
+  // Returns messages to send in order to one destination. Call it until it returns none.
+  std::vector<Attempt> poll_burst(Instant now);
+  std::vector<Expiry> poll_expired(Instant now);
+
+  std::optional<Instant> next_timeout() const;
+  // The latest failure to deliver or remove a message since the outbox was last empty.
+  const std::optional<Error>& last_error() const { return last_error_; }
+
+ private:
+  using Destinations = std::map<Destination, RetryState>;
+  struct InFlight {
+    Destinations::iterator destination;
+    std::size_t cost = 0;
+  };
+
+  Age age(Instant now) const;
+  ClockReading read_clock(Instant now, Wall wall) const;
+  std::optional<Error> admit(const Entry& entry, std::uint64_t used_bytes);
+  Result<void, Error> write(Instant now, std::span<const Entry> added);
+  void remove_in_parts();
+  void settle(Instant now, Sequence sequence, std::size_t cost);
+  void schedule(Destinations::iterator destination);
+  std::vector<Attempt> start_burst(Instant now, Destinations::iterator destination);
+  Error expiry_error(const Destination& to) const;
+  bool is_paused() const { return settled_.size() >= kSettledMax || storage_.failure(); }
+
+  Storage& storage_;
+  const Options options_;
+  Rng rng_;
+  const Instant opened_at_;
+  const Age age_at_open_;
+  ClockReading clock_;  // of the last commit
+
+  Destinations destinations_;
+  DeadlineQueue<Destination> ready_;
+  DeadlineQueue<Destination> over_budget_;  // by the start of their wait; not in ready_
+  std::map<Sequence, InFlight> in_flight_;
+  std::size_t in_flight_bytes_ = 0;
+
+  Costs reporting_;
+  ExpiryKey reported_{};  // entries up to this one have been passed to the handler
+  Age next_expiry_{};     // a lower bound for the others
+  Age repeat_reports_at_ = kNever;
+
+  Costs settled_;
+  std::optional<Instant> remove_at_;
+  std::optional<Error> last_error_;
+};
+
+}  // namespace ginnel::outbox

@@ -1,0 +1,83 @@
+// The persistent part of an outbox, as the Scheduler sees it.
+#pragma once
+#include <ginnel/error.h>
+
+#include <functional>
+#include <map>
+#include <set>
+
+#include "base/bytes.h"
+#include "base/instant.h"
+
+namespace ginnel::outbox {
+
+// Orders the messages of one outbox. Positive, and never reused while the outbox is open.
+using Sequence = std::int64_t;
+// The time since the outbox was created. It follows the monotonic clock while the outbox is open.
+using Age = std::chrono::milliseconds;
+inline constexpr Age kNever = Age::max();
+// Charged for each message in addition to its payload and names.
+inline constexpr std::size_t kEntryOverheadBytes = 128;
+
+struct Destination {
+  std::string peer;
+  std::string channel;
+  friend auto operator<=>(const Destination&, const Destination&) = default;
+};
+
+struct Entry {
+  Sequence sequence = 0;
+  Destination to;
+  ByteVector data;
+  std::string id = {};
+  Age expires = kNever;
+
+  std::size_t cost() const {
+    return data.size() + to.peer.size() + to.channel.size() + kEntryOverheadBytes;
+  }
+};
+
+// Simultaneous readings of both clocks, from which the next run estimates the downtime.
+struct ClockReading {
+  Age age{};
+  std::chrono::milliseconds wall{};
+};
+
+struct Usage {
+  std::size_t messages = 0;
+  std::uint64_t bytes = 0;  // the sum of Entry::cost()
+  std::optional<Sequence> oldest;
+};
+
+// What the storage held when it was opened.
+struct Recovered {
+  std::set<Destination> destinations;
+  Sequence newest = 0;
+  std::optional<ClockReading> clock;
+};
+
+using Costs = std::map<Sequence, std::size_t>;
+using ExpiryKey = std::pair<Age, Sequence>;
+
+class Storage {
+ public:
+  // Returns false to end the scan. It must not call the storage.
+  using Visitor = std::function<bool(Entry)>;
+
+  virtual ~Storage() = default;
+
+  // Durably applies all changes or none. Ignores the removal of an absent entry.
+  virtual Result<void, Error> commit(std::span<const Entry> added, const Costs& removed,
+                                     const ClockReading& clock) = 0;
+  // Visits the entries for `to` that have not expired at `age`, in order.
+  virtual void scan(const Destination& to, Sequence after, Age age, const Visitor& visit) = 0;
+  // Visits the entries that have a TTL, in order of expiry.
+  virtual void scan_by_expiry(ExpiryKey after, const Visitor& visit) = 0;
+
+  virtual const Recovered& recovered() const = 0;
+  virtual const Usage& usage() const = 0;
+  // Set by corruption or an I/O error. From then on, commits fail and scans find nothing.
+  virtual const std::optional<Error>& failure() const = 0;
+};
+
+}  // namespace ginnel::outbox

@@ -1,0 +1,208 @@
+#include "api/outbox/sqlite_storage.h"
+
+#include <fcntl.h>
+
+#include "crypto/siphash.h"
+
+namespace ginnel::outbox {
+namespace {
+
+constexpr const char* kSchemaVersion = "1";
+constexpr const char* kApplicationId = "1196314434";  // "GNOB"
+// The journal keeps this much disk space, so that messages can be removed when the disk is full.
+constexpr off_t kJournalReserveBytes = off_t{1} << 20;
+
+// A query must repeat the condition to use the partial index.
+std::string where_expiring() { return " WHERE expires < " + std::to_string(kNever.count()); }
+
+std::string journal_path(const std::filesystem::path& path) { return path.string() + "-journal"; }
+
+// SQLite verifies the structure of its file, but not the values in it.
+std::int64_t checksum(std::initializer_list<std::int64_t> numbers,
+                      std::initializer_list<ConstBytes> strings = {}) {
+  constexpr std::uint64_t kMultiplier = 0x9e3779b97f4a7c15;  // odd, so that no change cancels out
+  std::uint64_t sum = 1;
+  for (const std::int64_t number : numbers)
+    sum = sum * kMultiplier + static_cast<std::uint64_t>(number);
+  for (const ConstBytes bytes : strings) sum = sum * kMultiplier + crypto::siphash({}, bytes);
+  return static_cast<std::int64_t>(sum);
+}
+
+std::int64_t checksum(const Entry& entry) {
+  return checksum(
+      {entry.sequence, entry.expires.count()},
+      {bytes_of(entry.to.peer), bytes_of(entry.to.channel), bytes_of(entry.id), entry.data});
+}
+
+// The file appears atomically, so an empty one is evidence of damage.
+Result<void, Error> create_if_missing(const std::filesystem::path& path) {
+  if (::access(path.c_str(), F_OK) == 0 || errno != ENOENT) return {};
+  store::SqliteConnection db(":memory:");
+  db.execute(std::string("PRAGMA application_id = ") + kApplicationId);
+  db.execute(std::string("PRAGMA user_version = ") + kSchemaVersion);
+  db.execute("CREATE TABLE clock (age INTEGER, wall INTEGER, checksum INTEGER)");
+  db.execute(
+      "CREATE TABLE messages (sequence INTEGER PRIMARY KEY, peer BLOB, channel BLOB, id BLOB, "
+      "expires INTEGER, checksum INTEGER, data BLOB)");
+  db.execute("CREATE INDEX by_destination ON messages (peer, channel)");
+  db.execute("CREATE INDEX by_expiry ON messages (expires)" + where_expiring());
+  const ByteVector image = db.serialize();
+  if (!db.ok()) return Fail(db.error("create " + path.string()));
+  // SQLite would apply a deleted file's journal to the new one.
+  if (::unlink(journal_path(path).c_str()) != 0 && errno != ENOENT)
+    return Fail(io::system_error(errno, Errc::kFile, "create " + path.string()));
+  return io::write_file(path, image, {.mode = 0600});
+}
+
+}  // namespace
+
+Result<std::unique_ptr<SqliteStorage>, Error> SqliteStorage::open(
+    const std::filesystem::path& path) {
+  std::error_code error;
+  auto file = std::filesystem::absolute(path, error);
+  if (!error) file = std::filesystem::weakly_canonical(file, error);
+  if (error) return Fail(io::system_error(error.value(), Errc::kFile, "open " + path.string()));
+  // A process loses SQLite's own lock if it closes any descriptor of the file, as a backup does.
+  auto lock = io::LockFile::acquire(file.string() + "-lock");
+  if (!lock && lock.error().code == Errc::kAlreadyRunning) {
+    return Fail(Error{Errc::kAlreadyRunning, "the outbox " + file.string() + " is already open",
+                      "give each outbox its own path"});
+  }
+  if (!lock) return Fail(lock.error());
+  if (const auto created = create_if_missing(file); !created) return Fail(created.error());
+  std::unique_ptr<SqliteStorage> out(new SqliteStorage(file, *std::move(lock)));
+  if (const auto recovered = out->recover(); !recovered) return Fail(recovered.error());
+  (void)out->reserve_journal();  // only new messages depend on it
+  return out;
+}
+
+SqliteStorage::SqliteStorage(std::filesystem::path path, io::LockFile lock)
+    : path_(std::move(path)),
+      lock_(std::move(lock)),
+      fork_guard_([fd = lock_.fd()] { ::close(fd); }),
+      db_(path_.c_str()) {}
+
+Result<void, Error> SqliteStorage::recover() {
+  db_.execute("PRAGMA locking_mode = EXCLUSIVE");
+  const std::string application = db_.execute("PRAGMA application_id");
+  const std::string version = db_.execute("PRAGMA user_version");
+  if (!db_.ok()) return Fail(database_error("open"));
+  if (application != kApplicationId) return Fail(corrupt_error());
+  if (version != kSchemaVersion) {
+    return Fail(Error{Errc::kVersion,
+                      path_.string() + " has schema version " + version + ", not " + kSchemaVersion,
+                      "drain it with the version of ginnel that wrote it"});
+  }
+  db_.execute("PRAGMA journal_mode = PERSIST");
+  db_.execute("PRAGMA synchronous = FULL");
+  db_.execute("PRAGMA secure_delete = FAST");  // ON would copy whole payloads to the journal
+  if (db_.execute("PRAGMA integrity_check(1)") != "ok" && db_.ok()) return Fail(corrupt_error());
+
+  db_.query("SELECT age, wall, checksum FROM clock WHERE rowid = 1");
+  if (db_.next_row()) {
+    if (db_.integer(2) != checksum({db_.integer(0), db_.integer(1)})) return Fail(corrupt_error());
+    recovered_.clock = {Age(db_.integer(0)), Age(db_.integer(1))};
+  }
+  db_.query("SELECT * FROM messages ORDER BY sequence");
+  visit_rows([this](const Entry& entry) {
+    if (usage_.messages++ == 0) usage_.oldest = entry.sequence;
+    usage_.bytes += entry.cost();
+    recovered_.destinations.insert(entry.to);
+    recovered_.newest = entry.sequence;
+    return true;
+  });
+  if (failure_) return Fail(*failure_);
+  return {};
+}
+
+// SQLite ignores a journal that starts with zeros, and in PERSIST mode never shrinks it.
+Result<void, Error> SqliteStorage::reserve_journal() {
+  if (has_reserve_) return {};
+  const io::Fd journal = io::open_or_create(journal_path(path_), O_RDWR, 0600);
+  const int error = journal ? ::posix_fallocate(journal.get(), 0, kJournalReserveBytes) : errno;
+  has_reserve_ = error == 0 || error == EOPNOTSUPP;
+  if (has_reserve_) return {};
+  return Fail(io::system_error(error, Errc::kFile, "write " + journal_path(path_)));
+}
+
+Result<void, Error> SqliteStorage::commit(std::span<const Entry> added, const Costs& removed,
+                                          const ClockReading& clock) {
+  if (failure_) return Fail(*failure_);
+  if (!added.empty()) {
+    if (db_.has_moved()) {
+      return Fail(Error{Errc::kFile, path_.string() + " was moved or deleted while it was open",
+                        "flush the outbox, then open it again"});
+    }
+    if (auto reserved = reserve_journal(); !reserved) return reserved;
+  }
+  Usage usage = usage_;
+  db_.execute("BEGIN IMMEDIATE");
+  for (const auto& [sequence, cost] : removed) {
+    db_.execute("DELETE FROM messages WHERE sequence = ?", {sequence});
+    if (!db_.ok() || !db_.has_changed_rows()) continue;
+    --usage.messages;
+    usage.bytes -= cost;
+  }
+  for (const Entry& entry : added) {
+    db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, ?)",
+                {entry.sequence, bytes_of(entry.to.peer), bytes_of(entry.to.channel),
+                 bytes_of(entry.id), entry.expires.count(), checksum(entry), entry.data});
+    ++usage.messages;
+    usage.bytes += entry.cost();
+  }
+  db_.execute(
+      "REPLACE INTO clock (rowid, age, wall, checksum) VALUES (1, ?, ?, ?)",
+      {clock.age.count(), clock.wall.count(), checksum({clock.age.count(), clock.wall.count()})});
+  db_.query("SELECT sequence FROM messages ORDER BY sequence LIMIT 1");
+  usage.oldest = db_.next_row() ? std::optional(db_.integer(0)) : std::nullopt;
+  db_.execute("COMMIT");
+  if (db_.ok()) {
+    usage_ = usage;
+    return {};
+  }
+  // After any other error, such as a failed fsync, the contents of the file are unknown.
+  const Error error = database_error("write");
+  if (!db_.is_disk_full()) failure_ = error;
+  db_.roll_back();
+  return Fail(error);
+}
+
+void SqliteStorage::scan(const Destination& to, Sequence after, Age age, const Visitor& visit) {
+  db_.query(
+      "SELECT * FROM messages WHERE peer = ? AND channel = ? AND sequence > ? AND expires > ? "
+      "ORDER BY sequence",
+      {bytes_of(to.peer), bytes_of(to.channel), after, age.count()});
+  visit_rows(visit);
+}
+
+void SqliteStorage::scan_by_expiry(ExpiryKey after, const Visitor& visit) {
+  db_.query("SELECT * FROM messages" + where_expiring() +
+                " AND (expires, sequence) > (?, ?) ORDER BY expires, sequence",
+            {after.first.count(), after.second});
+  visit_rows(visit);
+}
+
+void SqliteStorage::visit_rows(const Visitor& visit) {
+  const auto text = [this](int index) { return std::string(as_string_view(db_.column(index))); };
+  while (!failure_ && db_.next_row()) {
+    Entry entry{.sequence = db_.integer(0),
+                .to = {text(1), text(2)},
+                .data = to_vector(db_.column(6)),
+                .id = text(3),
+                .expires = Age(db_.integer(4))};
+    if (db_.integer(5) != checksum(entry)) failure_ = corrupt_error();
+    if (failure_ || !visit(std::move(entry))) return;
+  }
+  if (!failure_ && !db_.ok()) failure_ = database_error("read");
+}
+
+Error SqliteStorage::corrupt_error() const {
+  return {Errc::kFile, path_.string() + " is corrupt or is not an outbox",
+          "move it away to start an empty outbox; `sqlite3 FILE .recover` prints what is left"};
+}
+
+Error SqliteStorage::database_error(const std::string& operation) const {
+  return db_.is_malformed() ? corrupt_error() : db_.error(operation + " " + path_.string());
+}
+
+}  // namespace ginnel::outbox

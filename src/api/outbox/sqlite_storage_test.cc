@@ -1,0 +1,81 @@
+#include "api/outbox/sqlite_storage.h"
+
+#include <gmock/gmock.h>
+
+#include "api/outbox/testing/temporary_file.h"
+#include "base/rng.h"
+
+namespace ginnel::outbox {
+namespace {
+
+std::vector<Entry> sample_entries() {
+  std::vector<Entry> out;
+  for (Sequence i = 1; i <= 60; ++i)
+    out.push_back(
+        {i, {"bob", "c"}, ByteVector(i * i - 1, std::byte(i)), std::to_string(i), Age(i)});
+  return out;
+}
+
+TEST(SqliteStorage, CannotBeOpenedTwiceUnderAnyName) {
+  const TemporaryFile file;
+  auto first = SqliteStorage::open(file.path()).value();
+  std::filesystem::create_symlink(file.path(), file.path() + ".link");
+  for (const std::string& path : {file.path(), file.path() + ".link"}) {
+    const auto second = SqliteStorage::open(path);
+    ASSERT_FALSE(second);
+    EXPECT_EQ(second.error().code, Errc::kAlreadyRunning);
+  }
+  first.reset();
+  EXPECT_TRUE(SqliteStorage::open(file.path()));
+}
+
+TEST(SqliteStorage, DeletedFileDrainsButAcceptsNothing) {
+  const TemporaryFile file;
+  const auto storage = SqliteStorage::open(file.path()).value();
+  const auto entries = sample_entries();
+  ASSERT_TRUE(storage->commit(std::span(entries).first(1), {}, {}));
+  std::filesystem::remove(file.path());
+  EXPECT_FALSE(storage->commit(std::span(entries).last(1), {}, {}));
+  EXPECT_TRUE(storage->commit({}, {{1, entries[0].cost()}}, {}));
+  EXPECT_EQ(storage->usage().bytes, 0u);
+}
+
+TEST(SqliteStorage, TruncatedFileIsCorrupt) {
+  const TemporaryFile file;
+  ASSERT_TRUE(SqliteStorage::open(file.path()).value()->commit(sample_entries(), {}, {}));
+  for (const std::uintmax_t size : {40960, 4096, 50, 0}) {
+    std::filesystem::resize_file(file.path(), size);
+    const auto storage = SqliteStorage::open(file.path());
+    ASSERT_FALSE(storage) << size;
+    EXPECT_THAT(storage.error().text, ::testing::HasSubstr("is corrupt"));
+  }
+}
+
+TEST(SqliteStorage, FlippedBitIsReportedOrHarmless) {
+  const TemporaryFile file;
+  const auto entries = sample_entries();
+  ASSERT_TRUE(SqliteStorage::open(file.path()).value()->commit(entries, {}, {}));
+  const ByteVector intact = io::read_file(file.path()).value();
+  Rng rng = Rng::from_seed(1);
+  for (int round = 0; round < 500; ++round) {
+    ByteVector image = intact;
+    std::size_t offset = rng.index(image.size());
+    if (round % 2 == 0) offset = offset / 4096 * 4096 + rng.index(16);  // a page header
+    image[offset] ^= std::byte(1 << rng.index(8));
+    ASSERT_TRUE(io::write_file(file.path(), image));
+    const auto storage = SqliteStorage::open(file.path());
+    if (!storage) continue;
+    std::size_t count = 0;
+    (*storage)->scan({"bob", "c"}, 0, 0ms, [&](const Entry& entry) {
+      const Entry& expected = entries.at(count++);
+      EXPECT_TRUE(entry.data == expected.data && entry.id == expected.id &&
+                  entry.expires == expected.expires)
+          << offset;
+      return true;
+    });
+    EXPECT_TRUE(count == entries.size() || (*storage)->failure()) << offset;
+  }
+}
+
+}  // namespace
+}  // namespace ginnel::outbox

@@ -1,0 +1,225 @@
+#include "api/outbox/worker.h"
+
+#include "io/clock.h"
+#include "io/signals_blocked.h"
+
+namespace ginnel::api {
+namespace {
+
+// Limits how long a suspend of the host or a step of the wall clock goes unnoticed.
+constexpr Nanoseconds kWorkerSleepMax = 5s;
+
+}  // namespace
+
+// Passes the outcome of an expiry report on, once the handler and its Delivery objects are done.
+struct OutboxWorker::Report final : Delivery::Batch {
+  Report(std::shared_ptr<OutboxWorker> owner, Sequence number)
+      : worker(std::move(owner)), sequence(number) {}
+  ~Report() {
+    if (worker->executor_->is_forked()) return;
+    const std::lock_guard lock(worker->mutex_);
+    worker->feedback_.reports.emplace_back(sequence, !failed);
+    worker->has_input_.notify_one();
+  }
+  void settle(std::uint32_t, Delivery::Outcome outcome) override {
+    if (outcome != Delivery::Outcome::kCompleted) failed = true;
+  }
+
+  const std::shared_ptr<OutboxWorker> worker;
+  const Sequence sequence;
+  std::atomic<bool> failed{false};
+};
+
+OutboxWorker::OutboxWorker(Backend& backend, const OutboxOptions& options)
+    : executor_(backend.executor()),
+      has_external_loop_(executor_->fd() >= 0),
+      client_(backend.client()),
+      options_{.bytes_max = options.max_bytes, .reports_expiry = options.on_expired != nullptr},
+      on_expired_(Listener<Expired>::make(executor_, options.on_expired)) {}
+
+void OutboxWorker::start(std::unique_ptr<outbox::Storage> storage, Rng rng) {
+  next_sequence_ = storage->recovered().newest + 1;
+  oldest_ = storage->usage().oldest.value_or(next_sequence_);
+  pending_ = storage->usage().messages;
+  thread_ = io::thread_without_signals(
+      [self = shared_from_this(), owned = std::move(storage), random = std::move(rng)]() mutable {
+        self->run(*owned, std::move(random));
+      });
+}
+
+// --- Application threads
+
+void OutboxWorker::submit(std::string_view peer, std::string_view channel, ConstBytes data,
+                          Outbox::Ttl ttl, Done done) {
+  if (executor_->is_forked()) return done(Fail(outbox_closed_error()));
+  if (auto error = check_message(peer, channel, data.size())) return done(Fail(*std::move(error)));
+  if (peer.empty()) return done(Fail(Error{Errc::kUsage, "the peer name is empty", ""}));
+  if (ttl && *ttl <= 0ns) return done(Fail(Error{Errc::kUsage, "a TTL must be positive", ""}));
+  if (ttl && !options_.reports_expiry) {
+    return done(Fail(Error{Errc::kUsage, "a message with a TTL needs an expiry handler",
+                           "set on_expired when opening the outbox"}));
+  }
+  outbox::Entry entry{.to = {std::string(peer), std::string(channel)}, .data = to_vector(data)};
+  std::unique_lock lock(mutex_);
+  has_space_.wait(lock, [this] { return queued_bytes_ < kQueuedBytesMax; });
+  if (is_closed_) {
+    lock.unlock();
+    return done(Fail(outbox_closed_error()));
+  }
+  entry.sequence = next_sequence_++;
+  queued_bytes_ += entry.cost();
+  queue_.emplace_back(outbox::Submission{std::move(entry), ttl}, std::move(done));
+  lock.unlock();
+  has_input_.notify_one();
+}
+
+Result<void, Error> OutboxWorker::flush(Nanoseconds timeout) {
+  if (executor_->is_forked()) return Fail(outbox_closed_error());
+  std::unique_lock lock(mutex_);
+  const Sequence end = next_sequence_;
+  lock.unlock();
+  const auto has_ended = [&] {
+    const std::lock_guard inner(mutex_);
+    return oldest_ >= end || failure_ || is_closed_;
+  };
+  executor_->wait_until(has_ended, timeout, Executor::Handlers::kRun);
+  lock.lock();
+  if (failure_) return Fail(*failure_);
+  if (is_closed_) return Fail(outbox_closed_error());
+  if (oldest_ >= end) return {};
+  std::string text = "messages remain in the outbox";
+  if (last_error_) text += ": " + last_error_->text;
+  return Fail(Error{Errc::kTimeout, text, "they stay stored and are retried"});
+}
+
+void OutboxWorker::close() {
+  if (executor_->is_forked()) return;
+  on_expired_->close();
+  {
+    const std::lock_guard lock(mutex_);
+    is_closed_ = true;
+  }
+  has_input_.notify_one();
+  const std::lock_guard lock(thread_mutex_);
+  if (thread_.joinable()) thread_.join();
+}
+
+// --- Worker thread
+
+void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
+  outbox::Scheduler scheduler(io::now(), io::wall(), storage, options_, std::move(rng));
+  for (bool is_last = false; !is_last;) {
+    Input input = wait_for_input(scheduler.next_timeout());
+    is_last = input.is_last;
+    const Instant now = io::now();
+    for (const auto& [sequence, error] : input.feedback.results)
+      scheduler.handle_result(now, sequence, error);
+    for (const auto& [sequence, was_handled] : input.feedback.reports)
+      scheduler.handle_report(now, sequence, was_handled);
+    if (!is_last) hand_out(scheduler);  // the network works during the commit
+
+    std::vector<outbox::SendResult> results;
+    if (!input.submissions.empty() || is_last)
+      results = scheduler.commit(io::now(), io::wall(), std::move(input.submissions));
+    scheduler.handle_timeout(io::now(), io::wall());
+    publish(storage, scheduler, input.next_sequence);
+    for (std::size_t i = 0; i < results.size(); ++i) input.callbacks[i](std::move(results[i]));
+    executor_->notify();
+    if (has_external_loop_) executor_->post([] {});  // an external loop waits in epoll
+  }
+}
+
+// Takes no more than a burst can carry, so that a fast producer does not starve delivery.
+OutboxWorker::Input OutboxWorker::wait_for_input(std::optional<Instant> deadline) {
+  const Nanoseconds sleep =
+      deadline ? std::min(*deadline - io::now(), kWorkerSleepMax) : kWorkerSleepMax;
+  std::unique_lock lock(mutex_);
+  has_input_.wait_for(lock, std::max(sleep, 0ns), [this] {
+    return is_closed_ || !queue_.empty() || !feedback_.results.empty() ||
+           !feedback_.reports.empty();
+  });
+  Input input{.feedback = std::exchange(feedback_, {}), .is_last = is_closed_ && queue_.empty()};
+  std::size_t bytes = 0;
+  while (!queue_.empty() && input.submissions.size() < outbox::kBurstMessagesMax &&
+         bytes < outbox::kBurstBytes) {
+    auto& [submission, done] = queue_.front();
+    bytes += submission.entry.cost();
+    input.submissions.push_back(std::move(submission));
+    input.callbacks.push_back(std::move(done));
+    queue_.pop_front();
+  }
+  queued_bytes_ -= bytes;
+  input.next_sequence = next_sequence_ - std::ssize(queue_);
+  has_space_.notify_all();
+  return input;
+}
+
+void OutboxWorker::hand_out(outbox::Scheduler& scheduler) {
+  const Instant now = io::now();
+  for (auto burst = scheduler.poll_burst(now); !burst.empty(); burst = scheduler.poll_burst(now))
+    executor_->post([self = shared_from_this(), attempts = std::move(burst)]() mutable {
+      self->transmit(attempts);
+    });
+  for (outbox::Expiry& expiry : scheduler.poll_expired(now))
+    executor_->dispatch(
+        this, [self = shared_from_this(), event = std::move(expiry)] { self->report(event); });
+}
+
+void OutboxWorker::publish(const outbox::Storage& storage, const outbox::Scheduler& scheduler,
+                           Sequence next_sequence) {
+  const std::lock_guard lock(mutex_);
+  pending_ = storage.usage().messages;
+  oldest_ = storage.usage().oldest.value_or(next_sequence);
+  last_error_ = scheduler.last_error();
+  if (failure_ || !storage.failure()) return;
+  failure_ = storage.failure();
+  executor_->post([executor = executor_, text = failure_->text] {
+    executor->warn("E_FILE: the outbox has stopped: " + text);
+  });
+}
+
+// --- I/O thread
+
+// If a call fails immediately, so does the rest of the burst, which would otherwise overtake it.
+void OutboxWorker::transmit(std::vector<outbox::Attempt>& burst) {
+  const auto failure = std::make_shared<std::optional<Error>>();
+  for (outbox::Attempt& attempt : burst) {
+    outbox::Entry& entry = attempt.entry;
+    if (*failure) {
+      add_result(entry.sequence, *failure);
+      continue;
+    }
+    client_.start(
+        {.kind = broker::Call::Kind::kAcked,
+         .peer = std::move(entry.to.peer),
+         .channel = std::move(entry.to.channel),
+         .timeout = attempt.timeout,
+         .data = broker::make_payload(std::move(entry.data)),
+         .message_id = std::move(entry.id)},
+        [self = shared_from_this(), failure, sequence = entry.sequence](broker::Completed result) {
+          if (result.error) *failure = result.error;
+          self->add_result(sequence, std::move(result.error));
+        });
+  }
+}
+
+void OutboxWorker::add_result(Sequence sequence, std::optional<Error> error) {
+  const std::lock_guard lock(mutex_);
+  feedback_.results.emplace_back(sequence, std::move(error));
+  // Posted, so that all results of this loop iteration share one wakeup.
+  if (feedback_.results.size() == 1)
+    executor_->post([self = shared_from_this()] { self->has_input_.notify_one(); });
+}
+
+// --- Handler thread
+
+void OutboxWorker::report(const outbox::Expiry& expiry) {
+  const outbox::Entry& entry = expiry.entry;
+  const auto outcome = std::make_shared<Report>(shared_from_this(), entry.sequence);
+  const auto defer = [&outcome] { return Delivery(outcome, 0); };
+  const HandlerResult result = on_expired_->call(
+      {entry.id, entry.to.peer, entry.to.channel, entry.data, expiry.error, defer});
+  if (result != HandlerResult::kReturned) outcome->failed = true;
+}
+
+}  // namespace ginnel::api

@@ -1,0 +1,88 @@
+// Runs an outbox's Scheduler and Storage on their own thread:
+//
+//   application -- submissions --> worker -- bursts --> I/O thread -- results --> worker
+//                                         -- expired messages --> handler thread --'
+//
+// The worker never waits for another thread, so any of them may wait for it. Thread-safe.
+#pragma once
+#include <ginnel/outbox.h>
+
+#include <condition_variable>
+#include <thread>
+
+#include "api/backend.h"
+#include "api/outbox/scheduler/scheduler.h"
+
+namespace ginnel::api {
+
+inline Error outbox_closed_error() { return {Errc::kClosed, "the outbox was closed", ""}; }
+
+class OutboxWorker final : public Backend::Dependent,
+                           public std::enable_shared_from_this<OutboxWorker> {
+ public:
+  // Runs once, on the worker or the calling thread, so it must not call application code.
+  using Done = std::function<void(outbox::SendResult)>;
+  // Uncommitted bytes at which submit() waits for the disk.
+  static constexpr std::size_t kQueuedBytesMax = std::size_t{16} << 20;
+
+  OutboxWorker(Backend& backend, const OutboxOptions& options);
+  // The thread keeps this object alive until close(). In a forked child, it is never destroyed.
+  void start(std::unique_ptr<outbox::Storage> storage, Rng rng);
+
+  void submit(std::string_view peer, std::string_view channel, ConstBytes data, Outbox::Ttl ttl,
+              Done done);
+  Result<void, Error> flush(Nanoseconds timeout);
+  std::size_t pending() const { return pending_; }
+  void close() override;
+  const std::shared_ptr<Executor>& executor() const { return executor_; }
+
+ private:
+  using Sequence = outbox::Sequence;
+  struct Report;
+  // Both are bounded by what the scheduler has handed out.
+  struct Feedback {
+    std::vector<std::pair<Sequence, std::optional<Error>>> results;
+    std::vector<std::pair<Sequence, bool>> reports;
+  };
+  struct Input {
+    Feedback feedback;
+    std::vector<outbox::Submission> submissions;
+    std::vector<Done> callbacks;
+    Sequence next_sequence = 0;  // follows the submissions
+    bool is_last = false;
+  };
+
+  // --- Worker thread
+  void run(outbox::Storage& storage, Rng rng);
+  Input wait_for_input(std::optional<Instant> deadline);
+  void hand_out(outbox::Scheduler& scheduler);
+  void publish(const outbox::Storage& storage, const outbox::Scheduler& scheduler,
+               Sequence next_sequence);
+  // --- I/O thread
+  void transmit(std::vector<outbox::Attempt>& burst);
+  void add_result(Sequence sequence, std::optional<Error> error);
+  // --- Handler thread
+  void report(const outbox::Expiry& expiry);
+
+  const std::shared_ptr<Executor> executor_;
+  const bool has_external_loop_;
+  Client& client_;  // used only on the I/O thread, which it outlives
+  const outbox::Scheduler::Options options_;
+  const std::shared_ptr<Listener<Expired>> on_expired_;
+  std::atomic<std::size_t> pending_{0};
+  std::mutex thread_mutex_;
+  std::thread thread_;
+
+  std::mutex mutex_;  // guards the members below
+  std::condition_variable has_input_, has_space_;
+  std::deque<std::pair<outbox::Submission, Done>> queue_;
+  std::size_t queued_bytes_ = 0;
+  Feedback feedback_;
+  Sequence next_sequence_ = 0;
+  Sequence oldest_ = 0;  // all earlier messages have left the outbox
+  std::optional<Error> last_error_;
+  std::optional<Error> failure_;  // of the storage
+  bool is_closed_ = false;
+};
+
+}  // namespace ginnel::api

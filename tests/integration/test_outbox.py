@@ -1,0 +1,322 @@
+"""Durable send through the Python module, and thus through the C and C++ APIs."""
+import asyncio
+import contextlib
+import itertools
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from support.daemon import join
+from support.polling import TIMEOUT, wait_for
+from support.program import Program
+
+NAMES = (f"name{number}" for number in itertools.count())
+
+
+@pytest.fixture(scope="module")
+def api(artifact):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(artifact("python"))
+        import ginnel.aio
+        yield ginnel
+
+
+@pytest.fixture(scope="module")
+def sink(api, shared_hub):
+    with api.Node.open(dir=join(shared_hub, "sink").dir) as node:
+        yield node
+
+
+@pytest.fixture(scope="module", params=["embedded", "embedded-external", "attached", "attached-external"])
+def node(request, api, shared_hub, bob):
+    external = request.param.endswith("external")
+    with (api.Node.attach(bob.dir, external) if request.param.startswith("attached")
+          else api.Node.open(dir=join(shared_hub, request.param).dir, external=external)) as opened:
+        yield opened
+
+
+@pytest.fixture
+def path(workdir):
+    return Path(workdir, "outbox.db")
+
+
+@pytest.fixture
+def channel():
+    return next(NAMES)
+
+
+@pytest.fixture
+def start_script(artifact, exit_stack):
+    def start(source, *arguments):
+        program = Program([sys.executable, "-c", source, *arguments], dict(os.environ, PYTHONPATH=artifact("python")))
+        exit_stack.callback(program.wait, 0)
+        return program
+    return start
+
+
+@contextlib.contextmanager
+def fails_with(name, text=None):
+    with pytest.raises(Exception, match=text) as caught:
+        yield
+    assert getattr(caught.value, "name", None) == name, repr(caught.value)
+
+
+def record_ids(receiver, channel):
+    ids = []
+    receiver.on_message(channel, lambda message: ids.append(message.id))
+    return ids
+
+
+def deduplicated(items):
+    return list(dict.fromkeys(items))
+
+
+def test_pipelined_sends_arrive_in_order(node, sink, path, channel):
+    received, results = record_ids(sink, channel), []
+    with node.open_outbox(path) as outbox:
+        for _ in range(2000):
+            outbox.start_send("sink", channel, "x", done=results.append)
+        last = outbox.send("sink", channel, "")
+        outbox.flush(TIMEOUT)
+        assert outbox.pending == 0 and len(set(received)) == 2001
+    wait_for("all callbacks", lambda: node.fileno() >= 0 and node.poll(0.1) or len(results) == 2000)
+    assert received == [*results, last]
+
+
+@pytest.mark.parametrize("peer", ["sink", "@any"])
+def test_reopening_resumes_delivery(node, sink, path, channel, peer):
+    with node.open_outbox(path) as outbox:
+        ids = {outbox.send(peer, channel, "x") for _ in range(5)}
+        with fails_with("E_TIMEOUT"):
+            outbox.flush(0.1)
+    with node.open_outbox(path) as outbox:
+        assert outbox.pending == 5
+        received = record_ids(sink, channel)
+        outbox.flush(TIMEOUT)
+    assert set(received) == ids
+
+
+def test_failed_message_is_retried_without_blocking_later_ones(node, sink, path, channel):
+    attempts = []
+
+    def handle(message):
+        attempts.append((message.id, message.text))
+        if not any(text == "antidote" for _, text in attempts):
+            raise ValueError("expected by the test")
+
+    with node.open_outbox(path) as outbox, sink.on_message(channel, handle):
+        sent = [(outbox.send("sink", channel, text), text) for text in ("poison", "antidote")]
+        outbox.flush(TIMEOUT)
+    assert deduplicated(attempts) == sent and attempts[-1] == sent[0]
+
+
+def test_expired_message_stays_until_a_handler_succeeds(node, path):
+    reports = []
+
+    def fail(expired):
+        reports.append(expired)
+        raise ValueError("expected by the test")
+
+    with node.open_outbox(path, on_expired=fail) as outbox:
+        sent = outbox.send("nobody", "c", "late", ttl=0.05)
+        while not reports:
+            with fails_with("E_TIMEOUT"):
+                outbox.flush(0.2)
+    assert outbox.pending == 1
+    with node.open_outbox(path, on_expired=reports.append) as outbox:
+        outbox.flush(TIMEOUT)
+    assert [report[:4] for report in reports] == 2 * [(sent, "nobody", "c", b"late")]
+
+
+def test_errors(node, path):
+    with node.open_outbox(path, max_bytes=1000) as outbox:
+        outbox.send("nobody", "c", bytes(500))
+        with fails_with("E_LIMIT", "outbox is full"):
+            outbox.send("nobody", "c", bytes(500))
+        with fails_with("E_TOO_LARGE"):
+            outbox.send("nobody", "c", bytes(2**24 + 1))
+        for peer, channel, ttl in ("", "c", None), ("sink", "c*", None), ("sink", "c", 0), ("sink", "c", 1):
+            with fails_with("E_USAGE"):
+                outbox.send(peer, channel, "", ttl)
+        with fails_with("E_ALREADY_RUNNING"):
+            node.open_outbox(path)
+    with fails_with("E_CLOSED"):
+        outbox.send("sink", "c", "")
+    path.write_bytes(path.read_bytes().replace(b"nobody", b"nobodx"))
+    with fails_with("E_FILE", "corrupt"):
+        node.open_outbox(path)
+
+
+def test_largest_message(sink, api, bob, path, channel):
+    sizes = []
+    with api.Node.attach(bob.dir) as sender, sink.on_message(channel, lambda message: sizes.append(len(message.data))):
+        outbox = sender.open_outbox(path)
+        outbox.send("sink", channel, bytes(2**24))
+        outbox.flush(TIMEOUT)
+    assert sizes == [2**24]
+
+
+def test_closing_the_node_commits_and_releases_the_outbox(api, bob, sink, path):
+    results = []
+    with api.Node.attach(bob.dir, linger=TIMEOUT) as sender:
+        with fails_with("E_USAGE"):
+            sender.open_outbox()
+        outbox = sender.open_outbox(path)
+        outbox.send("nobody", "c", "x")
+        for _ in range(99):
+            outbox.start_send("nobody", "c", "x", done=results.append)
+        start = time.monotonic()
+    assert time.monotonic() - start < TIMEOUT / 3, "stored messages need no linger"
+    assert [type(result) for result in results] == 99 * [str]
+    with fails_with("E_CLOSED"):
+        outbox.flush()
+    with sink.open_outbox(path) as reopened:
+        assert reopened.pending == 100
+
+
+@pytest.mark.root
+def test_full_disk_rejects_messages_and_drains(sink, workdir, private_mounts, channel):
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6m", "none", workdir], check=True)
+    path, ids = f"{workdir}/outbox.db", []
+    with sink.open_outbox(path) as outbox, fails_with("E_FILE", "disk is full"):
+        while True:
+            ids.append(outbox.send("sink", channel, bytes(3000 if ids else 2 << 20)))
+    subprocess.run(["cp", "/dev/zero", f"{workdir}/filler"], stderr=subprocess.DEVNULL)
+    assert os.statvfs(workdir).f_bavail == 0
+    with sink.open_outbox(path) as outbox:
+        assert outbox.pending == len(ids) > 500
+        received = record_ids(sink, channel)
+        outbox.flush(TIMEOUT)
+        ids.append(outbox.send("sink", channel, bytes(3000)))
+        outbox.flush(TIMEOUT)
+    assert deduplicated(received) == ids
+
+
+SENDER = r"""
+import os, sys, threading, ginnel
+outbox, slots = ginnel.Node.open(dir=sys.argv[1]).open_outbox(), threading.Semaphore(100)
+def done(result):
+    os.write(1, f"{result}\n".encode())
+    slots.release()
+while slots.acquire():
+    outbox.start_send("sink", sys.argv[2], bytes(256), done=done)
+"""
+
+
+def test_killed_sender_loses_nothing(api, shared_hub, sink, start_script, channel):
+    directory, received, stored = join(shared_hub, next(NAMES)).dir, record_ids(sink, channel), []
+    for _ in range(4):
+        sender = start_script(SENDER, directory, channel)
+        wait_for("stored messages", lambda: len(sender.lines) > 500)
+        with fails_with("E_ALREADY_RUNNING"):
+            sink.open_outbox(f"{directory}/outbox.db")
+        assert sender.wait(0) == -signal.SIGKILL
+        stored += sender.lines
+    with api.Node.open(dir=directory) as restarted:
+        restarted.open_outbox().flush(TIMEOUT)
+    assert list(filter(set(stored).__contains__, deduplicated(received))) == stored
+
+
+RECEIVER = r"""
+import itertools, os, signal, sys, ginnel
+node, count = getattr(ginnel.Node, sys.argv[1])(dir=sys.argv[2]), itertools.count()
+def handle(message):
+    if next(count) == int(sys.argv[4]):
+        os.kill(os.getpid(), signal.SIGKILL)
+    os.write(1, f"{message.id}\n".encode())
+node.on_message(sys.argv[3], handle)
+node.run()
+"""
+
+
+@pytest.mark.parametrize("factory", ["open", "attach"])
+def test_killed_receiver_gets_everything_in_order(api, shared_hub, bob, start_script, channel, factory):
+    target, ids, received = bob if factory == "attach" else join(shared_hub, next(NAMES)), [], []
+    with api.Node.open(dir=join(shared_hub, next(NAMES)).dir, external=True) as sender, sender.open_outbox() as outbox:
+        for number in range(600):  # small ones first, so that the bursts outgrow the congestion window
+            outbox.start_send(target.name, channel, bytes(1 if number < 70 else 16000), done=ids.append)
+        for fatal_message in 63, 127, 100:
+            receiver = start_script(RECEIVER, factory, target.dir, channel, str(fatal_message))
+            deadline = time.monotonic() + TIMEOUT
+            while receiver.process.poll() is None and time.monotonic() < deadline:
+                sender.poll()
+                time.sleep(0.01)  # so that part of a burst is still unsent when the receiver dies
+            assert receiver.wait() == -signal.SIGKILL and len(receiver.lines) == fatal_message, receiver.errors
+            received += receiver.lines
+        receiver = start_script(RECEIVER, factory, target.dir, channel, "-1")
+        outbox.flush(TIMEOUT)
+    receiver.wait(0)
+    assert deduplicated(received + receiver.lines) == ids
+
+
+def test_attached_outbox_outlasts_its_daemon(api, shared_hub, sink, path, channel, exit_stack):
+    daemon, received = join(shared_hub, next(NAMES)), record_ids(sink, channel)
+    daemon.up()
+    exit_stack.callback(daemon.shut_down)
+    with api.Node.attach(daemon.dir) as sender, sender.open_outbox(path) as outbox:
+        ids = [outbox.send("sink", channel, "before") for _ in range(10)]
+        daemon.stop(signal.SIGKILL)
+        ids += [outbox.send("sink", channel, "during") for _ in range(10)]
+        daemon.up()
+        outbox.flush(TIMEOUT)
+    assert deduplicated(received) == ids
+
+
+FORKER = r"""
+import os, signal, sys, ginnel
+node = ginnel.Node.attach(sys.argv[1])
+outbox = node.open_outbox(sys.argv[2])
+if (child := os.fork()) == 0:
+    try:
+        outbox.send("nobody", "c", "x")
+    except ginnel.GinnelError as error:
+        print(error.name, flush=True)
+    os.kill(os.getpid(), signal.SIGSTOP)
+    outbox.close()
+    sys.exit()
+os.waitpid(child, os.WUNTRACED)
+try:
+    outbox.close()
+    print(node.open_outbox(sys.argv[2]).pending)
+finally:
+    os.kill(child, signal.SIGCONT)
+print(os.waitpid(child, 0)[1])
+"""
+
+
+def test_forked_child_neither_uses_nor_holds_the_file(bob, start_script, path):
+    program = start_script(FORKER, bob.dir, path)
+    program.assert_success()
+    assert program.lines == ["E_CLOSED", "0", "0"]
+
+
+def test_asyncio(api, bob, sink, path, channel):
+    received, ids = record_ids(sink, channel), []
+
+    async def main():
+        stuck = asyncio.Event()
+
+        async def redirect(expired):
+            if expired.data == b"stuck":
+                stuck.set()
+                await asyncio.Event().wait()
+            ids.append(await outbox.send("sink", channel, expired.data))
+
+        async with await api.aio.Node.attach(bob.dir) as sender:
+            outbox = await sender.open_outbox(path, on_expired=redirect)
+            ids.extend(await asyncio.gather(*(outbox.send("sink", channel, "x") for _ in range(200))))
+            await outbox.send("nobody", "c", "late", ttl=0.01)
+            await outbox.flush()
+            assert len(ids) == 201
+            await outbox.flush()
+            await outbox.send("nobody", "c", "stuck", ttl=0.01)
+            await stuck.wait()
+        assert outbox.pending == 1
+
+    asyncio.run(asyncio.wait_for(main(), TIMEOUT))
+    assert received == ids
