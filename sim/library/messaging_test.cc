@@ -2,6 +2,8 @@
 #include <ginnel/sim.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <list>
 #include <set>
 
 #include "base/testing/heap.h"
@@ -223,6 +225,23 @@ TEST_F(SimulatedMessaging, FailedReplyCarriesTheApplicationsError) {
   EXPECT_EQ(error.code, Errc::kReplyFailed);
   EXPECT_EQ(error.application_code, 404u);
   EXPECT_EQ(error.text, "no such sensor");
+}
+
+// A worker answers one request every 50 ms, from a queue of its own, at twice that load.
+TEST_F(SimulatedMessaging, OverloadedWorkerQueueKeepsItsGoodput) {
+  std::list<Request> queue;
+  const auto responder = b_.on_request("work", [&](const Request& r) { queue.push_back(r); });
+  std::vector<Future<Result<Message, Error>>> replies;
+  for (int tick = 0; tick < 1200; ++tick) {
+    replies.push_back(a_.request("b", "work", "", 1s));
+    net_.run_for(25ms);
+    if (tick % 2 == 0 || queue.empty()) continue;
+    queue.front().reply("").value();
+    queue.pop_front();
+  }
+  // In the last 20 s.
+  const auto succeeded = [](auto& reply) { return reply.get().has_value(); };
+  EXPECT_GE(std::count_if(replies.begin() + 400, replies.end(), succeeded), 360);
 }
 
 TEST_F(SimulatedMessaging, CallsToASilentPeerLeaveSpaceForOthers) {

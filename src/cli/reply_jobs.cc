@@ -1,12 +1,10 @@
 #include "cli/reply_jobs.h"
 
-#include <algorithm>
 #include <ostream>
 #include <thread>
 
 #include "base/bytes.h"
 #include "cli/attachment.h"
-#include "io/clock.h"
 
 namespace ginnel::cli {
 
@@ -21,7 +19,6 @@ void ReplyJobs::handle(const Request& request) {
   std::unique_lock lock(mutex_);
   if (!is_accepting_) return (void)request.fail(Errc::kNotServed);
   const Nanoseconds remaining = request.remaining();
-  if (should_shed(remaining)) return (void)request.fail(Errc::kRefused);
   const io::Environment variables = {{"GINNEL_FROM_ID", request.from().text()},
                                      {"GINNEL_FROM_NAME", std::string(request.from_name())},
                                      {"GINNEL_CHANNEL", std::string(request.channel())},
@@ -29,24 +26,13 @@ void ReplyJobs::handle(const Request& request) {
   std::list<Filter> added;  // takes no slot if the thread cannot be created
   added.emplace_back(command_, variables);
   std::thread([this, request, job = added.begin()] {
-    const Instant start = io::now();
     run(*job, request);
     const std::lock_guard finished(mutex_);
-    durations_[finished_++ % durations_.size()] = io::now() - start;
     running_.erase(job);
     changed_.notify_all();
   }).detach();
   running_.splice(running_.end(), added);
   changed_.wait(lock, [&] { return running_.size() < jobs_max_ || !is_accepting_; });
-}
-
-// The library times handle(), which takes only a fraction of a job's duration if jobs run in
-// parallel. Under overload, it would therefore still start each job too late.
-bool ReplyJobs::should_shed(Nanoseconds remaining) const {
-  auto sorted = durations_;
-  std::ranges::sort(sorted);
-  const bool is_busy = 2 * running_.size() >= jobs_max_;
-  return remaining < 1ms || (is_busy && remaining < sorted[sorted.size() / 2] * 5 / 4);
 }
 
 void ReplyJobs::stop_accepting() {

@@ -2,7 +2,6 @@
 #pragma once
 #include <ginnel/message.h>
 
-#include <array>
 #include <condition_variable>
 #include <list>
 #include <mutex>
@@ -27,7 +26,6 @@ class ReplyJobs {
   bool is_drained();
 
  private:
-  bool should_shed(Nanoseconds remaining) const;
   void run(Filter& filter, const Request& request);
   void report(const Error& error);
 
@@ -39,8 +37,6 @@ class ReplyJobs {
   std::mutex mutex_;  // guards the members below
   std::condition_variable changed_;
   std::list<Filter> running_;
-  std::array<Nanoseconds, 9> durations_{};  // of the most recent jobs
-  std::size_t finished_ = 0;
   bool is_accepting_ = true;
 };
 

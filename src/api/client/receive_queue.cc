@@ -94,6 +94,33 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   bool has_failed_ = false;
 };
 
+// Lives until its request is answered.
+class ReceiveQueue::RunningRequest {
+ public:
+  RunningRequest(std::shared_ptr<ReceiveQueue> queue, std::shared_ptr<Subscriber> subscriber,
+                 Admitted request)
+      : queue_(std::move(queue)),
+        subscriber_(std::move(subscriber)),
+        request_(std::move(request)) {}
+  RunningRequest(const RunningRequest&) = delete;
+  ~RunningRequest() {
+    if (queue_->executor_->is_forked()) return;
+    Guard lock(queue_->mutex_);
+    subscriber_->shedder.finish(queue_->executor_->now(), request_.admission);
+    queue_->schedule(lock, subscriber_);
+  }
+  Result<void, Error> reply(const std::optional<Error>& error, ConstBytes data) {
+    // To the requester, a handler that gives up at the deadline is a timeout.
+    if (error && request_.admission.deadline <= queue_->executor_->now()) return {};
+    return request_.incoming->reply(to_reply(error, data));
+  }
+
+ private:
+  const std::shared_ptr<ReceiveQueue> queue_;
+  const std::shared_ptr<Subscriber> subscriber_;
+  const Admitted request_;
+};
+
 // --- Subscriptions
 
 Subscription ReceiveQueue::subscribe(const broker::Topic& topic,
@@ -244,12 +271,9 @@ void ReceiveQueue::run(const std::shared_ptr<Subscriber>& subscriber) {
     subscriber->ready->call();
     return;
   }
+  if (subscriber->topic.is_requests()) return deliver_request(subscriber);
   Guard lock(mutex_);
-  if (subscriber->queues.empty()) return;  // it was canceled or closed, and is never refilled
-  if (subscriber->topic.is_requests()) {
-    deliver_request(lock, *subscriber);
-    if (executor_->is_forked()) return;
-  } else if (const Queue* queue = subscriber->admit_messages(executor_->now())) {
+  if (const Queue* queue = subscriber->admit_messages(executor_->now())) {
     const auto incoming = queue->front();
     lock.unlock();
     const bool is_done = deliver_messages(*subscriber, incoming);
@@ -281,30 +305,35 @@ bool ReceiveQueue::deliver_messages(Subscriber& subscriber,
   return !incoming->has_next();
 }
 
-// Unlocks while the handler runs.
-void ReceiveQueue::deliver_request(Guard& lock, Subscriber& subscriber) {
-  const auto admitted = admit_request(subscriber);
-  if (!admitted) return;
-  lock.unlock();
-  const Request request = make_request(
-      admitted->incoming->delivery,
-      [incoming = admitted->incoming](const std::optional<Error>& error, ConstBytes data) {
-        return incoming->reply(to_reply(error, data));
-      });
-  const HandlerResult result = subscriber.listener->call(request);
-  if (result == HandlerResult::kThrew) (void)request.fail();
-  if (result == HandlerResult::kCanceled) (void)request.fail(Errc::kNotServed);
+void ReceiveQueue::deliver_request(const std::shared_ptr<Subscriber>& subscriber) {
+  const auto request = take_request(subscriber);
+  if (!request) return;
+  const HandlerResult result = subscriber->listener->call(*request);
+  if (result == HandlerResult::kThrew) (void)request->fail();
+  if (result == HandlerResult::kCanceled) (void)request->fail(Errc::kNotServed);
   if (executor_->is_forked()) return;
-  lock.lock();
-  subscriber.shedder.finish(executor_->now(), admitted->admission);
+  Guard lock(mutex_);
+  subscriber->is_scheduled = false;
+  schedule(lock, subscriber);
 }
 
-Request ReceiveQueue::make_request(const broker::Deliver& delivery, Request::ReplyFn reply) const {
-  return {Message::owning(delivery.from, delivery.from_name, delivery.channel,
-                          to_vector(delivery.data())),
-          std::move(reply), [executor = executor_, deadline = delivery.deadline] {
-            return std::max(deadline - executor->now(), 0ns);
-          }};
+// If there is none, the next arrival or reply schedules the subscriber again.
+std::optional<Request> ReceiveQueue::take_request(const std::shared_ptr<Subscriber>& subscriber) {
+  Guard lock(mutex_);
+  const auto admitted = admit_request(*subscriber);
+  if (!admitted) {
+    subscriber->is_scheduled = false;
+    return std::nullopt;
+  }
+  lock.unlock();
+  const broker::Deliver& delivery = admitted->incoming->delivery;
+  const auto running = std::make_shared<RunningRequest>(shared_from_this(), subscriber, *admitted);
+  return Request(Message::owning(delivery.from, delivery.from_name, delivery.channel,
+                                 to_vector(delivery.data())),
+                 std::bind_front(&RunningRequest::reply, running),
+                 [executor = executor_, deadline = delivery.deadline] {
+                   return std::max(deadline - executor->now(), 0ns);
+                 });
 }
 
 // --- Inboxes
@@ -350,17 +379,7 @@ class ReceiveQueue::InboxImpl final : public Inbox {
 
   std::optional<Request> take_request() override {
     if (queue_->executor_->is_forked() || !subscriber_->topic.is_requests()) return std::nullopt;
-    Guard lock(queue_->mutex_);
-    const auto admitted = queue_->admit_request(*subscriber_);
-    if (!admitted) {
-      subscriber_->is_scheduled = false;
-      return std::nullopt;
-    }
-    lock.unlock();
-    return queue_->make_request(
-        admitted->incoming->delivery,
-        std::bind_front(&RunningRequest::reply,
-                        std::make_shared<RunningRequest>(*this, *admitted)));
+    return queue_->take_request(subscriber_);
   }
 
   void cancel() override {
@@ -369,30 +388,6 @@ class ReceiveQueue::InboxImpl final : public Inbox {
   std::uint64_t missed() const override { return *subscriber_->missed; }
 
  private:
-  // Lives until its request is answered.
-  class RunningRequest {
-   public:
-    RunningRequest(const InboxImpl& inbox, Admitted request)
-        : queue_(inbox.queue_), subscriber_(inbox.subscriber_), request_(std::move(request)) {}
-    RunningRequest(const RunningRequest&) = delete;
-    ~RunningRequest() {
-      if (queue_->executor_->is_forked()) return;
-      Guard lock(queue_->mutex_);
-      subscriber_->shedder.finish(queue_->executor_->now(), request_.admission);
-      queue_->schedule(lock, subscriber_);
-    }
-    Result<void, Error> reply(const std::optional<Error>& error, ConstBytes data) {
-      // To the requester, a handler that gives up at the deadline is a timeout.
-      if (error && request_.admission.deadline <= queue_->executor_->now()) return {};
-      return request_.incoming->reply(to_reply(error, data));
-    }
-
-   private:
-    const std::shared_ptr<ReceiveQueue> queue_;
-    const std::shared_ptr<Subscriber> subscriber_;
-    const Admitted request_;
-  };
-
   Batch copy_batch(const Queue& deliveries) {
     const broker::Deliver& first = deliveries.front()->delivery;
     Batch batch{first.from, first.from_name, first.channel, first.message_id, {}, {}};

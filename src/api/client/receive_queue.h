@@ -44,6 +44,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
     std::atomic<std::size_t> unhandled{0};
   };
   class Incoming;
+  class RunningRequest;
   class InboxImpl;
   using Queue = std::list<std::shared_ptr<Incoming>>;
   using Queues = std::map<std::pair<Id, std::string>, Queue>;  // by sender and channel
@@ -75,9 +76,9 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   void schedule(Guard& lock, const std::shared_ptr<Subscriber>& subscriber);
   void run(const std::shared_ptr<Subscriber>& subscriber);
   bool deliver_messages(Subscriber& subscriber, const std::shared_ptr<Incoming>& incoming);
-  void deliver_request(Guard& lock, Subscriber& subscriber);
+  void deliver_request(const std::shared_ptr<Subscriber>& subscriber);
   std::optional<Admitted> admit_request(Subscriber& subscriber);
-  Request make_request(const broker::Deliver& delivery, Request::ReplyFn reply) const;
+  std::optional<Request> take_request(const std::shared_ptr<Subscriber>& subscriber);
 
   const std::shared_ptr<Executor> executor_;
   const std::shared_ptr<SendQueue> out_;
