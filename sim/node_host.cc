@@ -121,6 +121,7 @@ void NodeHost::start_node(const Clock& clock) {
   stored.election = disk_["election"];
   stored.master = disk_["master"];
   stored.holders = disk_["key-holders"];
+  if (setup_.restores_all_records) stored = node::PersistentState::from_records(disk_);
   node_ = std::make_unique<node::Node>(setup_.config, setup_.identity.clone(), stored,
                                        next_epoch(clock), machine_->rng(), clock.now, clock.wall);
   wall_offset_ = wall_offset(clock);

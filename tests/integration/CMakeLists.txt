@@ -6,6 +6,15 @@ add_executable(conformance programs/conformance.cc)
 target_link_libraries(conformance PRIVATE ginnel::ginnel GTest::gtest)
 ginnel_disable_optimization(conformance)
 
+add_executable(invariant_worker programs/invariant/worker.cc programs/invariant/worker_main.cc)
+target_link_libraries(invariant_worker PRIVATE ginnel::ginnel)
+ginnel_disable_optimization(invariant_worker)
+
+add_executable(invariant_sim programs/invariant/sim_main.cc programs/invariant/sim_process.cc
+  programs/invariant/worker.cc)
+target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_api)
+ginnel_disable_optimization(invariant_sim)
+
 add_library(skewed_clock MODULE programs/skewed_clock.c)
 
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc
@@ -38,7 +47,7 @@ if(GINNEL_SANITIZE)
   list(REMOVE_ITEM modules compatibility hub_diagnosis lifecycle network_key unset_clock)
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
-  list(REMOVE_ITEM modules blocking_calls examples job_queue outbox python readme telemetry)
+  list(REMOVE_ITEM modules blocking_calls examples invariant job_queue outbox python readme telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.
@@ -53,6 +62,8 @@ set(options_tcp_continuity ${quiet})
 set(options_examples PROPERTIES COST 1000)
 set(options_tcp_fallback PROPERTIES COST 1000)
 set(options_host_network TIMEOUT 900 PROPERTIES COST 1000)
+set(options_invariant TIMEOUT 900 ${quiet} COST 1000)
+set(options_invariant_sim TIMEOUT 900 PROPERTIES PROCESSORS 2)
 set(options_readme TIMEOUT 600)
 list(APPEND options_guides TIMEOUT 1200)
 

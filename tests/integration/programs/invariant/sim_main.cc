@@ -1,0 +1,154 @@
+// Runs Workers in virtual time, under the control of tests/support/invariant/sim_cluster.py. Reads
+// commands from standard input, and writes the workers' events to standard output.
+//
+// usage: invariant_sim SEED RETAIN_SECONDS
+#include <iostream>
+#include <sstream>
+
+#include "node/identity/bootstrap.h"
+#include "sim/node_host.h"
+#include "sim/site_builder.h"
+#include "sim_process.h"
+
+namespace ginnel::invariant {
+namespace {
+
+template <class T>
+T next(std::istream& words) {
+  T out{};
+  words >> out;
+  return out;
+}
+
+class Simulation {
+ public:
+  Simulation(std::uint64_t seed, Nanoseconds retain)
+      : world_({.seed = seed, .trace_entries = 0, .hash_payloads = false}),
+        sites_(world_),
+        rng_(world_.fork("invariant")),
+        retain_(retain) {}
+
+  void execute(std::istream& words) {
+    const auto verb = next<std::string>(words);
+    if (verb == "run") {
+      world_.run_for(std::chrono::microseconds(next<std::int64_t>(words)));
+      std::cout << "now " << world_.now().ns << std::endl;
+    } else if (verb == "add") {
+      add(next<std::string>(words));
+    } else if (verb == "allow") {
+      allow(words);
+    } else if (verb == "revoke") {
+      (void)hub().hub().revoke(world_.now(), next<std::string>(words), /*lift=*/false).value();
+      poke_hub();
+    } else {
+      control(members_.at(next<std::string>(words)), verb, words);
+    }
+  }
+
+ private:
+  struct Member {
+    sim::MachineId machine;
+    sim::AttachmentId attachment;
+    std::vector<std::shared_ptr<SimProcess>> processes = {};  // only the last can be alive
+  };
+
+  void control(Member& member, const std::string& verb, std::istream& words) {
+    if (verb == "start") {
+      member.processes.push_back(
+          std::make_shared<SimProcess>(world_, member.machine, next<std::string>(words)));
+      member.processes.back()->launch();
+    } else if (verb == "command") {
+      member.processes.back()->push_command({std::istreambuf_iterator<char>(words), {}});
+    } else if (verb == "kill") {
+      member.processes.back()->kill();
+    } else if (verb == "clock") {
+      const Wall target = world_.wall() + std::chrono::seconds(next<std::int64_t>(words));
+      world_.jump_wall(member.machine, target - world_.clock(member.machine).wall);
+    } else if (verb == "loss") {
+      set_loss(member, next<double>(words));
+    } else {
+      throw std::invalid_argument("unknown command " + verb);
+    }
+  }
+
+  // Enrolls a node and stops it. The first one must be "hub", which keeps running.
+  void add(const std::string& name) {
+    const bool is_hub = members_.empty();
+    sim::NodeSetup setup = is_hub ? hub_setup() : peer_setup(name);
+    setup.all_channels = false;
+    setup.restores_all_records = true;
+    setup.config.gossip = swim::Config::wan();
+    setup.config.retain = retain_;
+    const auto machine =
+        world_.add_machine(name, std::make_unique<sim::NodeHost>(std::move(setup)));
+    const auto nat =
+        is_hub || rng_.chance(.5) ? sim::NatKind::kOpen : sim::NatKind::kPortrestricted;
+    const Member member{machine, sites_.attach(machine, sites_.add_site(nat))};
+    members_.emplace(name, member);
+    set_loss(member, 0);
+    world_.start(machine);
+    while (!world_.host<sim::NodeHost>(machine).node()) world_.step();
+    if (!is_hub) world_.crash(machine);
+  }
+
+  sim::NodeSetup hub_setup() {
+    const Prefix overlay = *Prefix::parse("10.66.0.0/16");
+    sim::NodeSetup setup{.name = "hub", .identity = {}, .token = {}, .config = {}};
+    setup.identity = *node::create_network({setup.name, overlay}, rng_, world_.wall());
+    setup.config.hub = node::HubConfig{.public_endpoint = {}, .probe_port = sim::kHubPort + 1};
+    setup.config.network_name = "home";
+    setup.config.overlay_v4 = overlay;
+    network_ = setup.identity.network;
+    return setup;
+  }
+
+  sim::NodeSetup peer_setup(const std::string& name) {
+    std::string token = hub().hub().invite(world_.now(), {}).value();
+    poke_hub();
+    return {.name = name,
+            .identity = node::make_identity(Role::kPeer, network_, rng_),
+            .token = std::move(token),
+            .config = {}};
+  }
+
+  void set_loss(const Member& member, double loss) {
+    const sim::LinkConfig link{.delay = 5ms, .jitter = 1ms, .loss = loss, .burst = {}};
+    sim::Attachment& attachment = world_.net().attachment(member.attachment);
+    attachment.up.set_config(link);
+    attachment.down.set_config(link);
+  }
+
+  // Replaces the rules, so that only the listed nodes can be reached.
+  void allow(std::istream& names) {
+    acl::Rule rule{.from = {*acl::PrincipalSelector::parse("*")},
+                   .to = {},
+                   .what = {*acl::Service::parse("*")}};
+    for (std::string name; names >> name;) rule.to.push_back(*acl::PrincipalSelector::parse(name));
+    hub().access().network().set(world_.now(), {rule}, 0s).value();
+    poke_hub();
+  }
+
+  node::Node& hub() { return *world_.host<sim::NodeHost>(members_.at("hub").machine).node(); }
+  void poke_hub() { world_.poke(members_.at("hub").machine); }
+
+  sim::World world_;
+  sim::SiteBuilder sites_;
+  Rng rng_;
+  const Nanoseconds retain_;
+  crypto::NetworkPublic network_;
+  std::map<std::string, Member> members_;
+};
+
+}  // namespace
+}  // namespace ginnel::invariant
+
+int main(int argc, char** argv) {
+  if (argc != 3) return 2;
+  ginnel::invariant::Simulation simulation(std::stoull(argv[1]),
+                                           std::chrono::seconds(std::stoi(argv[2])));
+  for (std::string line; std::getline(std::cin, line);) {
+    std::istringstream words(line);
+    simulation.execute(words);
+  }
+  std::_Exit(0);  // the objects of killed processes must not be destroyed
+}

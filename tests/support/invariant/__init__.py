@@ -1,0 +1,1 @@
+"""The test of the messaging invariant. See docs/design/testing.md."""
