@@ -27,6 +27,7 @@ Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& sess
   }
   if (!had_channels) session.messages.channels->declare_all_lost(now);
   if (!had_channels && !is_new_epoch) receiver_.schedule_review();
+  session.messages.first_early_frame.reset();
   receiver_.handle_session_ready(session);
   sender_.handle_epoch_confirmed(now, *session.id);
   streams_.retry_pending_opens(now);
@@ -81,6 +82,8 @@ std::size_t Messaging::write_frames(Instant now, Session& session, Channels::Pac
   if (!session.has_streams() || !can_use_streams(session, directory_)) return 0;
   Channels& channels = *session.messages.channels;
   std::size_t size = channels.poll_frame(now, packet, buffer);
+  if (size > 0 && !session.is_ready() && !session.messages.first_early_frame)
+    session.messages.first_early_frame = now;
   buffer = buffer.first(std::min(buffer.size(), Channels::kSmallFrameBytes));
   for (std::size_t n = size; n > 0 && size < buffer.size(); size += n) {
     n = channels.poll_frame(now, packet, buffer.subspan(size));

@@ -156,11 +156,14 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
   }
   const bool has_left = loss == PeerLoss::kSessionClosed && session.messages.is_peer_stopping;
   bool has_failed = false;
+  // A restarted peer ignores what was addressed to its previous epoch. However, the previous
+  // incarnation may have received what was sent before the new one's handshake.
+  const auto first_early = session.messages.first_early_frame;
+  const bool ignored_early =
+      loss == PeerLoss::kRestarted && (!first_early || session.key_pair_created <= *first_early);
   for (Record* record : table_.of_peer(*session.id)) {
-    // A restarted peer ignores what was addressed to its previous epoch.
-    const bool is_ignored = loss == PeerLoss::kRestarted && record->is_early;
-    const bool is_unsent =
-        record->kind != Kind::kReply && (record->state == State::kQueued || is_ignored);
+    const bool is_unsent = record->kind != Kind::kReply &&
+                           (record->state == State::kQueued || (ignored_early && record->is_early));
     const bool may_wait = record->is_to_any() || record->unserved == WhenUnserved::kWait ||
                           (has_left && !record->is_transient());
     // A durable message must not overtake a failed one. Its outbox resends both in order.
