@@ -91,6 +91,15 @@ def test_first_packet_is_not_repeated_to_a_restarted_peer(cluster, verb, channel
     cluster.check()
 
 
+def test_no_subscriber_is_reported_only_if_none_got_the_message(cluster):
+    assert cluster.results([cluster.command("a", "send_acked", "b", seconds=2)]) == {"E_NO_SUBSCRIBER"}
+    message = cluster.command("a", "send_acked", "b", seconds=2)
+    cluster.sleep(1)
+    cluster.subscribe("b", "data", delay=2)
+    assert cluster.results([message]) == {"E_TIMEOUT"}
+    cluster.check()
+
+
 @pytest.mark.parametrize("slow_clock", [None, "new", "b"])
 def test_first_publication_reaches_an_established_subscriber(cluster, slow_clock):
     if slow_clock:

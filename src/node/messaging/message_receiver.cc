@@ -10,6 +10,15 @@ std::size_t held_cost(const IncomingRecord& record) {
   return record.buffer->size() + wire::kRecordOverheadBytes;
 }
 
+// A call is rejected before its deadline, since a timeout would leave its outcome unknown.
+Nanoseconds hold_time(Instant now, const IncomingRecord& record, Nanoseconds retain) {
+  constexpr Nanoseconds kRejectionLeadMax = 500ms;
+  if (record.is_transient) return 0ns;
+  if (!record.is_call()) return retain;
+  const Nanoseconds remaining = std::max(*record.deadline - now, 0ns);
+  return remaining - std::min(remaining / 4, kRejectionLeadMax);
+}
+
 }  // namespace
 
 void MessageReceiver::subscribe(std::string_view pattern, KcpStreamKind kind) {
@@ -113,11 +122,10 @@ void MessageReceiver::hold(Instant now, IncomingRecord record) {
   // The send windows already bound this node's own records.
   const bool fits = key.first == self_.id || held_bytes_.has_capacity(key.first, held_cost(record));
   if (!fits || (record.is_transient && !is_subscribed)) return reject(record, Code::kNoSubscriber);
-  if (record.is_call() && !is_subscribed) reject(record, Code::kAwaitingSubscriber);
   held_bytes_.add(key.first, held_cost(record));
   held_ids_[record.flow].insert(record.id);
-  const Instant expires_at =
-      record.is_transient ? now : record.deadline.value_or(now + config_.retain);
+  const Instant expires_at = now + hold_time(now, record, config_.retain);
+  expiries_.set(key, expires_at);
   held_.emplace(key, Held{std::move(record), expires_at});
   review_later(now);
 }
@@ -125,6 +133,7 @@ void MessageReceiver::hold(Instant now, IncomingRecord record) {
 std::optional<IncomingRecord> MessageReceiver::release(const HeldKey& key) {
   auto entry = held_.extract(key);
   if (entry.empty()) return std::nullopt;
+  expiries_.stop(key);
   IncomingRecord& record = entry.mapped().record;
   held_bytes_.remove(key.first, held_cost(record));
   const auto ids = held_ids_.find(record.flow);
@@ -135,6 +144,12 @@ std::optional<IncomingRecord> MessageReceiver::release(const HeldKey& key) {
 
 void MessageReceiver::pump(Instant now) {
   if (std::exchange(needs_review_, false) || (review_at_ && *review_at_ <= now)) review(now);
+  while (const auto key = expiries_.take_expired(now)) expire_if_unsubscribed(*key);
+}
+
+void MessageReceiver::expire_if_unsubscribed(const HeldKey& key) {
+  if (!subscriptions_.contains(held_.at(key).record.flow.key))
+    reject(*release(key), Code::kNoSubscriber);
 }
 
 void MessageReceiver::review(Instant now) {
@@ -157,8 +172,7 @@ void MessageReceiver::review(Instant now) {
   }
   for (auto it = held_.begin(); it != held_.end();) {
     const auto& [key, held] = *it++;
-    if (held.expires_at <= now && !subscriptions_.contains(held.record.flow.key))
-      reject(*release(key), Code::kNoSubscriber);
+    if (held.expires_at <= now) expire_if_unsubscribed(key);
   }
   if (!held_.empty()) review_later(now);
 }

@@ -11,6 +11,7 @@
 #include <set>
 
 #include "base/per_peer_quota.h"
+#include "base/timers.h"
 #include "node/messaging/subscriptions.h"
 #include "node/messaging/suspended_channels.h"
 #include "proto/wire/acknowledgement.h"
@@ -81,7 +82,7 @@ class MessageReceiver : Component {
   // Checks the waiting records against the subscriptions and access rules in the next pump().
   void schedule_review() { needs_review_ = true; }
   void pump(Instant now);
-  std::optional<Instant> next_timeout() const { return review_at_; }
+  std::optional<Instant> next_timeout() const { return earlier(review_at_, expiries_.next()); }
   // Returns the next receipt for a record that this node sent to itself.
   std::optional<ControlArrived> poll_local_receipt();
 
@@ -98,6 +99,7 @@ class MessageReceiver : Component {
   bool reject_if_blocked(Instant now, const Flow& flow);
   void hold(Instant now, IncomingRecord record);
   std::optional<IncomingRecord> release(const HeldKey& key);
+  void expire_if_unsubscribed(const HeldKey& key);
   void review(Instant now);
   void review_later(Instant now) { review_at_ = review_at_.value_or(now + kReviewInterval); }
   void send_receipt(const Id& to, const auto& receipt);
@@ -106,6 +108,7 @@ class MessageReceiver : Component {
   Subscriptions& subscriptions_;
   SuspendedChannels& suspended_;
   std::map<HeldKey, Held> held_;
+  DeadlineQueue<HeldKey> expiries_;
   std::map<Flow, std::set<std::uint64_t>> held_ids_;  // none is empty
   PerPeerQuota<Id> held_bytes_{{.total = kHeldBytesMax, .per_owner = kHeldBytesPerPeerMax}};
   std::list<ControlArrived> local_receipts_;

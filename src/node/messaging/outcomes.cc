@@ -56,9 +56,6 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
   }
   const std::string name = destination_name(*record);
   switch (nack.code) {
-    case Code::kAwaitingSubscriber:
-      record->rejection = no_listener_error(name, record->key());
-      return;
     case Code::kNoSubscriber:
       return handle_rejection(now, *record, no_listener_error(name, record->key()));
     case Code::kDenied:

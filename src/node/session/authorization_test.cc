@@ -205,7 +205,7 @@ TEST_F(AuthorizationTest, PeerCertificateDoesNotEstablishHubLink) {
 // Bob has no subscriber, so any ACK would be Mallory's.
 TEST_F(AuthorizationTest, IgnoresAckFromThirdParty) {
   start_peers();
-  alice_->node->messages().send_acked(wire_.now(), 1, "bob", "chat", bytes_of("hello"), 5s);
+  alice_->node->messages().send_acked(wire_.now(), 1, "bob", "chat", bytes_of("hello"), 6s);
   alice_->node->messages().request(wire_.now(), 2, "bob", "ask", bytes_of("hello?"), 5s);
   run_for(1s);
   const std::uint64_t first = std::uint64_t{5} << 32 | 1;  // first message id of epoch 5

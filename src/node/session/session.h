@@ -40,8 +40,8 @@ struct SessionMessages {
   std::unique_ptr<Channels> channels;  // set once both epochs are known
   PeerTimeout peer_timeout;
   std::optional<Instant> first_early_frame;  // sent while waiting for the peer's HELLO
-  bool awaits_peer = false;       // records or streams depend on the peer
-  bool is_peer_stopping = false;  // it has sent GOAWAY
+  bool awaits_peer = false;                  // records or streams depend on the peer
+  bool is_peer_stopping = false;             // it has sent GOAWAY
 
   bool has_unacknowledged() const { return channels && channels->outstanding_messages() > 0; }
   bool is_peer_silent() const {

@@ -346,7 +346,7 @@ class MessageFuzzer {
   void not_renewed(Impostor& to) { to.send(wire::RenewRejected{}); }
   void taken(Impostor& to) { to.send(wire::MessageAck{message_id()}); }
   void not_taken(Impostor& to) {
-    to.send(wire::MessageNack{message_id(), wire::MessageNack::Code(rng_.below(7) + 1),
+    to.send(wire::MessageNack{message_id(), wire::MessageNack::Code(rng_.below(6) + 1),
                               static_cast<std::uint32_t>(rng_.below(3))});
   }
   void go_away(Impostor& to) { to.send(wire::GoAway{message_id()}); }

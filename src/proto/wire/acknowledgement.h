@@ -30,11 +30,10 @@ struct MessageNack {
   enum class Code : std::uint8_t {
     kNoSubscriber = 1,
     kDenied = 2,
-    kAwaitingSubscriber = 3,  // the only code that is not final
-    kStopping = 4,            // the receiver is shutting down
+    kOverloaded = 3,
+    kStopping = 4,  // the receiver is shutting down
     kHandlerFailed = 5,
     kAborted = 6,  // an application had the record, and its outcome is unknown
-    kOverloaded = 7,
   };
 
   std::uint64_t message_id = 0;
