@@ -65,12 +65,13 @@ def test_waits_end_if_the_peer_responds_only_with_rejections(cluster, cause):
     if cause == "revocation":
         cluster.revoke("a")
     else:
-        cluster.kill("b")
         cluster.set_clock("b", -2 * CERTIFICATE_AGE)
-        cluster.start("b")
+    cluster.close("b")
+    cluster.sleep(5)
+    cluster.start("b")
     messages = scenarios.offer(cluster, 1, lambda: cluster.command("a", "send", "b"), seconds=90)
     cluster.sleep(cluster.limits.retain + 5)
-    assert all(message.first("undelivered") for message in messages[1:])
+    assert all(message.first("undelivered") for message in messages)
     cluster.check()
 
 

@@ -3,6 +3,14 @@
 #include "node/ping_ids.h"
 
 namespace ginnel::node {
+namespace {
+
+// If either side rejects the other, handshakes and HELLOs keep arriving, but no data can pass.
+std::optional<Instant> last_useful_activity(const Session& session) {
+  return session.hello.is_complete() ? session.last_activity() : std::nullopt;
+}
+
+}  // namespace
 
 void Messaging::cancel(std::uint64_t call) {
   sender_.cancel(call);
@@ -202,7 +210,7 @@ void Messaging::update_peer_timeout(Instant now, Session& session) {
   SessionMessages& state = session.messages;
   state.awaits_peer = awaits_peer(session);
   if (state.awaits_peer != state.peer_timeout.next_tick().has_value())
-    state.peer_timeout.tick(now, session.last_activity(), state.awaits_peer);
+    state.peer_timeout.tick(now, last_useful_activity(session), state.awaits_peer);
 }
 
 // A peer times out after Config::retain of silence while an application depends on it. With nothing
@@ -210,7 +218,7 @@ void Messaging::update_peer_timeout(Instant now, Session& session) {
 void Messaging::check_peer_timeout(Instant now, Session& session) {
   PeerTimeout& timeout = session.messages.peer_timeout;
   if (now < *timeout.next_tick()) return;
-  timeout.tick(now, session.last_activity(), awaits_peer(session));
+  timeout.tick(now, last_useful_activity(session), awaits_peer(session));
   if (timeout.elapsed() >= config_.retain) return handle_peer_timeout(session);
   const bool needs_probe = timeout.next_tick() && session.is_ready() &&
                            !session.messages.has_unacknowledged() &&
