@@ -130,6 +130,7 @@ void Node::deregister(Instant now) {
 }
 
 void Node::leave(Instant now) {
+  has_left_ = true;
   for (const auto& [handle, session] : state_.sessions.all()) {
     if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
   }

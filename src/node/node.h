@@ -107,7 +107,8 @@ class Node final : ChangeObserver,
   // Permanently retires this identity and releases its name and address. Emits Deregistered within
   // 7 s; call leave() afterwards.
   void deregister(Instant now);
-  // Queues GOODBYE for all hubs and peers. The caller must still drain poll_transmit().
+  // Queues GOODBYE for all hubs and peers, and stops accepting handshakes. The caller must still
+  // drain poll_transmit().
   void leave(Instant now);
 
   // --- Driver API
@@ -264,6 +265,7 @@ class Node final : ChangeObserver,
   Evictor evictor_;
   NodeReaper reaper_;
   RevocationDistributor revocations_;
+  bool has_left_ = false;
 };
 static_assert(ProtocolCore<Node>);
 

@@ -82,6 +82,9 @@ bool Node::unwrap_relayed(Instant now, const Session& via, std::size_t relays, B
 
 void Node::handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                             const Address& local) {
+  // A peer that reconnects after our GOODBYE has messages for our next incarnation.
+  const auto type = static_cast<wireguard::MessageType>(Reader(bytes).u32le());
+  if (has_left_ && type != wireguard::MessageType::kData) return;
   sources_.handle_unauthenticated({path, from}, local, bytes);
   const auto opened = state_.device.open(now, path, from, bytes);
   session_manager_.handle_device_events(now);
