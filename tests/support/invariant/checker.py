@@ -22,6 +22,9 @@ class Limits(NamedTuple):
 
 def unfinished(history):
     """The violations that may still go away while the programs run."""
+    for command in history.commands:
+        if command.verb == "send_durable" and command.result == "OK" and is_overdue(history, command):
+            yield "a durable message was neither handled nor reported as expired", command
     for program in history.programs.values():
         if program.was_killed:
             continue
@@ -32,6 +35,11 @@ def unfinished(history):
                 yield f"{command.verb} has not ended", command
             elif is_accepted(command) and not command.first("received") and not command.first("undelivered"):
                 yield f"{command.verb} was neither delivered nor reported", command
+
+
+def is_overdue(history, durable):
+    may_stay = history.is_removed(durable.program.node) or history.is_removed(durable.target) and not durable.seconds
+    return not (may_stay or durable.first("handled") or durable.first("expired"))
 
 
 def is_accepted(command):
@@ -55,10 +63,16 @@ def check_arrivals(history, command):
     nodes = [arrival.program.node for arrival in arrivals]
     if command.first("corrupt"):
         yield "corrupt payload", command
-    if len(nodes) > (len(set(nodes)) if command.verb == "publish" else 1):
+    if command.verb == "send_durable":
+        stored = command.all("done") if command.result == "OK" else []
+        if len({event.details[-1] for event in stored + arrivals}) > 1:
+            yield "a durable message changed its id", command
+        if command.first("expired") and not command.seconds:
+            yield "a durable message expired without a TTL", command
+    elif len(nodes) > (len(set(nodes)) if command.verb == "publish" else 1):
         yield f"{command.verb} was delivered twice", command
     for arrival in arrivals:
-        node, (channel, sender) = arrival.program.node, arrival.details
+        node, (channel, sender) = arrival.program.node, arrival.details[:2]
         is_destination = command.target in ("-", "@any", node) or (command.target, node) == ("@master", "hub")
         if not is_destination or channel != command.channel or history.node_names[sender] != command.program.node:
             yield "wrong destination, channel or sender", command

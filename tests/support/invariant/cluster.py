@@ -9,7 +9,7 @@ from support.invariant.history import Fault, History
 
 SUBSCRIBE_VERBS = {"data": "on_message", "news": "on_message", "work": "on_request", "pipe": "on_stream"}
 CHANNELS = {"send": "data", "send_acked": "data", "send_master": "data", "publish": "news", "request": "work",
-            "request_waiting": "work", "stream": "pipe"}
+            "request_waiting": "work", "stream": "pipe", "send_durable": "data"}
 # Clocks jump ahead by this many seconds after enrollment. A slow clock would reject younger certificates.
 CERTIFICATE_AGE = 3600
 
@@ -21,10 +21,13 @@ class Cluster(abc.ABC):
         self.nodes, self.limits, self.history = list(nodes), limits, History()
         self.programs = {}  # the latest on each node
         self.daemons = {}  # of the nodes whose workers attach
+        self.outboxes = {}  # paths, for the nodes that have a disk
 
     def start(self, node):
         self.programs[node] = self.history.add_program(node)
         self._launch(self.programs[node])
+        if node in self.outboxes:
+            self.command(node, "open_outbox", self.outboxes[node])
 
     def command(self, node, verb, target="-", *, channel=None, size=32, seconds=0):
         """Queues a command. The returned object collects its events during sleep()."""

@@ -14,7 +14,10 @@ An event is the line `SECONDS PROGRAM KIND ID DETAILS...`, where a RESULT is OK,
     undelivered ID RESULT OUTCOME PEER  from on_undelivered; OUTCOME is not_sent or unknown
     opened ID, finished ID              the writer has opened or finished its stream
     accepted 0, read ID RESULT BYTES    the reader has started or ended; ID is 0 if too little arrived
+    expired ID                          from an outbox
     corrupt ID                          the payload is wrong
+
+For `send_durable`, the time is the TTL, or 0 for none, and `done` and `received` end with the message's id.
 """
 from __future__ import annotations
 
@@ -128,6 +131,9 @@ class History:
             self.commands[int(number) - 1].events.append(Event(self._position, float(time), program, kind, details))
         if kind == "read":
             program.open_readers -= 1
+
+    def is_removed(self, node):
+        return self.has_fault(node, math.inf, math.inf, ("down", "revoked"))
 
     def has_fault(self, node, start, end, kinds):
         return any(fault.node == node and fault.kind in kinds and fault.start <= end and start <= fault.end

@@ -38,6 +38,7 @@ class ProcessCluster(Cluster):
             state.run("config", "set", "network.retain", f"{retain}s")
             state.environment = {"LD_PRELOAD": artifact("lib/libskewed_clock.so"), "GINNEL_SKEW": f"{state.dir}.skew"}
             self.set_clock(node, 0)
+            self.outboxes[node] = f"{state.dir}.outbox"
             if self._modes[node].startswith("attached"):
                 self.daemons[node] = state
                 state.up()

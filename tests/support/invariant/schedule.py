@@ -53,13 +53,15 @@ class Schedule:
         queued = sum(not command.events for command in program.commands[-QUEUED_COMMANDS_MAX:])
         if not program.is_running or queued == QUEUED_COMMANDS_MAX:
             return
-        verb = self.choose(VERB_WEIGHTS)
+        verb = self.choose(VERB_WEIGHTS | {"send_durable": 8 if node in self.cluster.outboxes else 0})
         target = self.random.choice([peer for peer in self.cluster.nodes if peer != node or verb != "stream"])
-        if verb in CONFIRMED and self.random.random() < 0.3:
+        if verb in (*CONFIRMED, "send_durable") and self.random.random() < 0.3:
             target = "@any"
         target = {"publish": "-", "flush": "-", "send_master": "@master"}.get(verb, target)
         blocks = verb in ("flush", "send_master")
         timeouts = (0.05,) if verb in QUEUED else (0.05, 1) if blocks else (0.05, 1, 5, 2 * self.cluster.limits.retain)
+        if verb == "send_durable":
+            timeouts = (0, 0, 2)
         for _ in range(1 if blocks or verb == "stream" else self.choose({1: 90, 5: 8, 30: 2})):
             size = self.choose(STREAM_SIZE_WEIGHTS if verb == "stream" else SIZE_WEIGHTS)
             command = self.cluster.command(node, verb, target, size=size, seconds=self.random.choice(timeouts))

@@ -27,6 +27,10 @@ Header parse_header(std::string_view payload) {
   return out;
 }
 
+std::size_t id_of(std::span<const std::byte> payload) {
+  return parse_header({reinterpret_cast<const char*>(payload.data()), payload.size()}).id;
+}
+
 std::string result_name(const auto& result) {
   return std::string(result ? "OK" : code_name(result.error().code));
 }
@@ -37,10 +41,8 @@ bool would_block(const auto& result) { return !result && result.error().code == 
 
 Worker::Worker(Node& node, Environment& environment) : node_(node), environment_(environment) {
   undelivered_ = node_.on_undelivered([this](const Undelivered& lost) {
-    const std::string_view payload(reinterpret_cast<const char*>(lost.data.data()),
-                                   lost.data.size());
     const bool was_sent = lost.outcome == Undelivered::Outcome::kUnknown;
-    record("undelivered", parse_header(payload).id,
+    record("undelivered", id_of(lost.data),
            std::string(code_name(lost.error.code)) + (was_sent ? " unknown " : " not_sent ") +
                std::string(lost.peer_text));
   });
@@ -64,6 +66,8 @@ void Worker::execute(const std::string& line) {
     record("done", command.id, "OK");
   } else if (command.verb == "flush") {
     record("done", command.id, result_name(node_.flush(command.time)));
+  } else if (command.verb == "open_outbox") {
+    open_outbox(command);
   } else if (command.verb == "close") {
     close(command);
   } else {
@@ -95,6 +99,11 @@ void Worker::send(const Command& command) {
     };
     node_.request(command.target, command.channel, data, command.time, check_reply,
                   command.verb == "request" ? IfUnserved::kFail : IfUnserved::kWait);
+  } else if (command.verb == "send_durable") {
+    const Outbox::Ttl ttl = command.time.count() > 0 ? Outbox::Ttl(command.time) : std::nullopt;
+    outbox_->send(
+        command.target, command.channel, data, ttl,
+        [done](const Result<std::string, Error>& id) { done(id ? "OK " + *id : result_name(id)); });
   } else if (command.verb == "stream") {
     node_.open_stream(command.target, command.channel, command.time,
                       std::bind_front(&Worker::handle_opened, this, command));
@@ -114,6 +123,14 @@ void Worker::subscribe(const Command& command) {
     subscription = node_.on_stream(command.channel, bind(&Worker::handle_stream));
   }
   record("done", command.id, result_name(subscription.status()));
+}
+
+void Worker::open_outbox(const Command& command) {
+  const auto on_expired = [this](const Expired& expired) {
+    record("expired", id_of(expired.data));
+  };
+  outbox_ = node_.open_outbox({.path = command.target, .on_expired = on_expired}).value();
+  record("done", command.id, "OK");
 }
 
 void Worker::close(const Command& command) {
@@ -138,7 +155,9 @@ void Worker::process(const Command& subscription, const Message& message,
   const std::string payload = message.text();
   const Header header = parse_header(payload);
   if (payload != make_payload(header.id, header.size)) record("corrupt", header.id);
-  record("received", header.id, std::string(message.channel()) + " " + message.from().text());
+  record("received", header.id,
+         std::string(message.channel()) + " " + message.from().text() + " " +
+             std::string(message.id()));
   // This may outlive the worker and the node.
   const auto finish = [&environment = environment_, header, respond = std::move(respond)] {
     environment.record("handled " + std::to_string(header.id));

@@ -48,6 +48,7 @@ class Worker {
 
   void send(const Command& command);
   void subscribe(const Command& command);
+  void open_outbox(const Command& command);
   void close(const Command& command);
 
   void handle_message(const Command& subscription, const Message& message);
@@ -66,6 +67,7 @@ class Worker {
   Node& node_;
   Environment& environment_;
   Subscription undelivered_;
+  std::optional<Outbox> outbox_;
   std::map<std::string, Subscription> subscriptions_;         // by channel
   std::map<std::size_t, std::shared_ptr<Transfer>> writers_;  // used by handlers only
   bool is_closed_ = false;

@@ -16,7 +16,7 @@ from ginnel import aio
 
 PROGRAM, MODE, DIR = sys.argv[1:]
 READ_BYTES = 64 << 10
-CONCURRENT_VERBS = ("send_acked", "send_master", "request", "request_waiting", "stream")
+CONCURRENT_VERBS = ("send_acked", "send_durable", "send_master", "request", "request_waiting", "stream")
 
 
 class Command(NamedTuple):
@@ -55,7 +55,7 @@ def record_arrival(message):
     number, size = parse_header(message.data)
     if message.data != make_payload(number, size):
         record("corrupt", number)
-    record("received", number, message.channel, message.from_id)
+    record("received", number, message.channel, message.from_id, message.id or "")
     return number
 
 
@@ -115,7 +115,7 @@ class Worker:
 
     def __init__(self, blocking_node, tasks):
         self.blocking_node, self.node, self.tasks = blocking_node, aio.Node(blocking_node), tasks
-        self.subscriptions, self.calls = {}, {}
+        self.subscriptions, self.calls, self.outbox = {}, {}, None
         tasks.create_task(record_undelivered(self.node.undelivered()))
         record("started", 0, self.node.id)
 
@@ -151,6 +151,13 @@ class Worker:
 
     send_master = send_acked
     request_waiting = request
+
+    async def open_outbox(self, command):
+        self.outbox = await self.node.open_outbox(
+            command.target, on_expired=lambda expired: record("expired", parse_header(expired.data)[0]))
+
+    async def send_durable(self, command):
+        return "OK " + await self.outbox.send(command.target, command.channel, command.payload, command.seconds or None)
 
     async def stream(self, command):
         async with await self.node.open_stream(command.target, command.channel, command.seconds) as stream:
