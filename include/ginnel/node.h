@@ -219,8 +219,8 @@ class GINNEL_EXPORT Node {
   /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.
   ///
   /// If their send window (4 MiB) is full, waits up to `timeout` for space. With no timeout, fails
-  /// with kWouldBlock, and on_writable() signals when to retry. An empty window accepts a message
-  /// of any valid size.
+  /// with kWouldBlock, and on_writable() signals when to retry. Until then, the window accepts a
+  /// message of any valid size.
   ///
   /// The message occupies the window until a handler at the peer has returned from it. Otherwise it
   /// is reported to on_undelivered() and flush(): the access rules deny it, the name stays unknown

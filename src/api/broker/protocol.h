@@ -44,11 +44,10 @@ struct WindowUsage {
   std::size_t window_bytes = 0;
   std::size_t program_bytes = 0;
 };
-// An empty window accepts a record of any size.
+// A window that is not full accepts a record of any size, or small ones could starve a large one.
 constexpr bool fits_window(WindowUsage usage, std::size_t window, std::size_t size) {
   if (usage.program_bytes > kProgramBytesMax / 2) window = kReducedWindowBytes;
-  return usage.program_bytes + size <= kProgramBytesMax &&
-         (usage.window_bytes == 0 || usage.window_bytes + size <= window);
+  return usage.program_bytes + size <= kProgramBytesMax && usage.window_bytes < window;
 }
 
 // Shared between threads, and never modified once it has been handed over.

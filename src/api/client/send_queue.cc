@@ -60,10 +60,10 @@ SendQueue::Windows::iterator SendQueue::find_window(Kind kind, std::string_view 
   return it != windows_.end() ? it : windows_.try_emplace(WindowKey(kind, peer, channel)).first;
 }
 
-bool SendQueue::fits(Windows::iterator window, std::size_t size) const {
+bool SendQueue::fits(Windows::iterator window, std::size_t size, std::size_t margin) const {
   const Kind kind = std::get<Kind>(window->first);
   const bool is_for_calls = kind == Kind::kReply || kind == kCallKind;
-  return broker::fits_window({window->second.bytes, total_bytes_},
+  return broker::fits_window({window->second.bytes + margin, total_bytes_},
                              is_for_calls ? broker::kCallWindowBytes : broker::kMessageWindowBytes,
                              size);
 }
@@ -185,7 +185,7 @@ void SendQueue::unblock(Guard& lock) {
   std::vector<std::pair<Id, std::string>> writable;
   std::erase_if(blocked_, [&](Windows::iterator window) {
     Window& state = window->second;
-    if (!fits(window, state.wanted + state.bytes / 8)) return false;
+    if (!fits(window, state.wanted, state.bytes / 8)) return false;
     writable.emplace_back(state.peer, std::get<2>(window->first));
     state.wanted = 0;
     if (state.bytes == 0) windows_.erase(window);

@@ -85,7 +85,7 @@ class SendQueue {
 
   Result<Guard, Error> lock_if_open();
   Windows::iterator find_window(Kind kind, std::string_view peer, std::string_view channel);
-  bool fits(Windows::iterator window, std::size_t size) const;
+  bool fits(Windows::iterator window, std::size_t size, std::size_t margin = 0) const;
   Error block(Windows::iterator window, std::size_t size);
   ByteVector& batch_for(Windows::iterator window, std::size_t size);
   void add_batch(Windows::iterator window, broker::Payload bytes, std::uint64_t delivery = 0);
