@@ -285,6 +285,9 @@ class Channels {
   std::uint32_t next_stream_number_ = 1;  // never reused
   IncomingMap in_;
   SeenKcpStreams seen_;
+  // The first missing segment of each discarded stream. It is never acknowledged, so the sender
+  // cannot take further data for delivered before it learns of the reset.
+  std::map<std::uint32_t, kcp::Sn> discarded_;
   SentSegments in_flight_;  // see kSegmentsInFlightMax
   // Round-robin positions in out_, for sparse and bulk streams.
   std::array<std::uint32_t, 2> last_served_{};

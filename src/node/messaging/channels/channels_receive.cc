@@ -17,6 +17,9 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   }
   auto found = in_.find(number);
   if (found == in_.end()) {
+    if (const auto gap = discarded_.find(number);
+        gap != discarded_.end() && gap->second == segment.sn)
+      return Fail(Drop::kRejected);
     if (seen_.contains(number)) return Fail(Drop::kStreamReset);
     if (!has_room_for(segment) || !seen_.add(number)) return Fail(Drop::kTooManyStreams);
     found = in_.emplace(number, std::make_unique<Incoming>(number, budget_)).first;
@@ -128,6 +131,7 @@ void Channels::handle_reset(std::uint32_t number) {
   invalidate_caches();
   const auto found = in_.find(number);
   if (found == in_.end()) {
+    discarded_.erase(number);
     (void)seen_.add(number);  // keep late packets from opening it
     return;
   }
@@ -142,7 +146,13 @@ void Channels::handle_reset(std::uint32_t number) {
 
 void Channels::discard_stream(const KcpStreamKey& key) {
   invalidate_caches();
-  std::erase_if(in_, [&](const auto& entry) { return entry.second->key == key; });
+  std::erase_if(in_, [&](const auto& entry) {
+    const auto& [number, kcp_stream] = entry;
+    if (kcp_stream->key != key) return false;
+    if (!kcp_stream->is_reset) discarded_.emplace(number, kcp_stream->una());
+    if (discarded_.size() > kIncomingMax) discarded_.erase(discarded_.begin());
+    return true;
+  });
 }
 
 std::set<KcpStreamKey> Channels::readable_streams() const {

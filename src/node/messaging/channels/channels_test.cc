@@ -804,5 +804,16 @@ TEST_F(ChannelsTest, UnacknowledgedWindowUpdatesAreBounded) {
   EXPECT_TRUE(is_answered());
 }
 
+TEST_F(ChannelsTest, DiscardedStreamWithholdsOneAcknowledgment) {
+  const KcpStreamKey key{KcpStreamKind::kStream, "logs", 1};
+  ASSERT_TRUE(a_->channels->open_stream(key));
+  run(1s);
+  b_->channels->discard_stream(key);
+  ASSERT_TRUE(a_->channels->send(key, 0, filled(5000, 1)));
+  run(15ms);
+  EXPECT_EQ(std::ranges::count(b_->drops, Channels::Drop::kRejected), 1);
+  EXPECT_GT(std::ranges::count(b_->drops, Channels::Drop::kStreamReset), 0);
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -53,6 +53,7 @@ class KcpReceiveStream {
   bool take_ready_event() { return is_ready() && !std::exchange(notified_, true); }
 
   std::uint32_t number() const { return number_; }
+  kcp::Sn una() const { return kcp::Sn(static_cast<std::uint32_t>(next_)); }
   Decoder& decoder() { return decoder_; }
   // Returns true if a complete message is buffered, even if it is waiting for budget.
   bool has_complete_message() const {
@@ -73,7 +74,6 @@ class KcpReceiveStream {
     Charge charge;
   };
 
-  kcp::Sn una() const { return kcp::Sn(static_cast<std::uint32_t>(next_)); }
   bool handle_push(const kcp::Segment& segment);
   void store(std::uint64_t index, ConstBytes bytes);
   ConstBytes decode(ConstBytes bytes);
