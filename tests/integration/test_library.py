@@ -71,7 +71,7 @@ def test_daemon_restart(start_suite):
     start_suite("attached", "Restart").result()
 
 
-def attach(daemon, stack, version=1):
+def attach(daemon, stack, version=2):
     """Returns the socket and the daemon's response to the upgrade."""
     client = stack.enter_context(socket.socket(socket.AF_UNIX))
     client.settimeout(TIMEOUT)
@@ -86,7 +86,7 @@ def sized(data):
 
 
 def call(number, kind=0, channel=b""):
-    return sized(struct.pack("<BQB", 1, number, kind) + sized(b"hub") + sized(channel) + bytes(8) + sized(b""))
+    return sized(struct.pack("<BQB", 1, number, kind) + sized(b"hub") + sized(channel) + bytes(8) + sized(b"") * 2)
 
 
 def test_calls_are_pipelined(shared_hub, exit_stack):
@@ -99,7 +99,7 @@ def test_calls_are_pipelined(shared_hub, exit_stack):
 
 
 def send(peer, batch):
-    return sized(bytes(10) + sized(peer.encode()) + sized(b"bulk") + sized(batch))
+    return sized(bytes(10) + sized(peer.encode()) + sized(b"bulk") + sized(batch) + bytes(8))
 
 
 def read_until(client, last_type):
@@ -113,7 +113,7 @@ def read_until(client, last_type):
 
 def test_failed_batch_is_reported_in_one_frame(shared_hub, exit_stack):
     client, _ = attach(shared_hub, exit_stack)
-    batch = struct.pack("<IQ", 0, 0) * 2000
+    batch = sized(b"") * 2000
     client.sendall(send("nobody", batch))
     reports = read_until(client, SETTLED)
     assert len(reports) == 1 and reports[0].endswith(sized(batch))
@@ -124,7 +124,7 @@ def test_exited_programs_do_not_exhaust_the_send_queue(shared_hub, exit_stack):
     node.up()
     exit_stack.callback(node.stop)
     size = 15 << 20
-    commands = send("unread", struct.pack("<IQ", size, 0) + bytes(size)) + call(1)
+    commands = send("unread", sized(bytes(size))) + call(1)
     for _ in range(20):
         with attach(node, exit_stack)[0] as client:
             client.sendall(commands)
@@ -192,10 +192,10 @@ VIOLATIONS = {
     "stream listener on the reserved channel": stream_command(LISTEN, 1, sized(b"ginnel.wg") + b"\x01"),
     "oversized frame": b"\xff\xff\xff\xff",
     "unknown type": sized(b"\x63"),
-    "truncated message in a batch": sized(bytes(10) + sized(b"hub") + sized(b"c") + sized(struct.pack("<IQ", 9, 0))),
-    "credit for nothing": sized(b"\x03\x00" + sized(b"c") + struct.pack("<Q", 1)),
+    "truncated message in a batch": send("hub", struct.pack("<I", 9)),
+    "settlement of nothing": sized(struct.pack("<BQBQ", 4, 1, 0, 0)),
     "request on the reserved channel": call(1, 2, b"ginnel.wg"),
-    "responder on the reserved channel": sized(b"\x02\x01" + sized(b"ginnel.wg") + b"\x01"),
+    "responder on the reserved channel": sized(struct.pack("<BQB", 2, 1, 1) + sized(b"ginnel.wg")),
 }
 
 
@@ -208,6 +208,6 @@ def test_violation_ends_the_connection(shared_hub, exit_stack, name):
 
 
 def test_rejections_have_their_own_errors(shared_hub, exit_stack):
-    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=2)[1]
+    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=1)[1]
     responses = [attach(shared_hub, exit_stack)[1] for _ in range(129)]
     assert responses[127].startswith(b"HTTP/1.1 101") and b"E_LIMIT" in responses[128]

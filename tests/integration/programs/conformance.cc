@@ -188,8 +188,7 @@ TEST_F(Conformance, StalledConsumerBlocksOnlyItsChannel) {
     const auto writable =
         sender.on_writable([&](const Id&, std::string_view) { is_writable = true; });
     while (sent < 1000 && code_of(sender.send(name, "bulk", chunk, 10ms)) != "E_TIMEOUT") ++sent;
-    EXPECT_LT(sent, 400);
-    EXPECT_LT(counted_, 20);
+    EXPECT_LE(sent, 64);  // one window covers the whole way
     const auto responder = echo(*to, "other");
     EXPECT_EQ(code_of(await(sender.request(name, "other", "", kTimeout))), "ok");
     to->post([&] {
@@ -197,6 +196,7 @@ TEST_F(Conformance, StalledConsumerBlocksOnlyItsChannel) {
       held.clear();
     });
     ASSERT_TRUE(eventually([&] { return counted_ == sent && is_writable; }));
+    EXPECT_TRUE(to->drain(kTimeout));  // the task refers to this scope
   }
 }
 
@@ -272,6 +272,7 @@ TEST_F(Conformance, PublishAndAnyResponderFollowTheAccessRules) {
   ASSERT_TRUE(eventually([&] { return node->subscribers(self_).value().size() == 2; }));
   EXPECT_TRUE(node->subscribers("forbidden").value().empty());
   node->publish("forbidden", "x").value();
+  EXPECT_EQ(code_of(node->flush(kTimeout)), "E_NO_SUBSCRIBER");
   node->publish(self_, "x").value();
   node->flush(kTimeout).value();
   EXPECT_EQ(node->request(kAnyResponder, self_, "", kTimeout).get().value().from(), peer->id());
