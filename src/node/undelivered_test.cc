@@ -147,6 +147,18 @@ TEST_F(UndeliveredTest, ReturnsMessageThatFindsNoSubscriber) {
   EXPECT_FALSE(undelivered()[0].sent);
 }
 
+TEST_F(UndeliveredTest, MessageToAnOfflinePeerArrivesWhenItStarts) {
+  start_peers();
+  bob_->node->leave(wire_.now());
+  wire_.run(0s, [] { return true; });
+  bob_->host->down = true;
+  ASSERT_TRUE(wire_.run(5s, [&] { return !sees_online(*alice_, "bob"); }));
+  ASSERT_TRUE(send("1"));
+  wire_.run(5s, [] { return false; });
+  restart_bob();
+  EXPECT_TRUE(wire_.run(3s, [&] { return arrived("1") == 1; }));
+}
+
 TEST_F(UndeliveredTest, OrderlyRestartLosesNothing) {
   start_peers();
   bob_->node->receiver().unsubscribe("chat");

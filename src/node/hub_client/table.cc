@@ -36,6 +36,7 @@ void HubClient::handle_table(Instant now, Session& hub, wire::ControlType type, 
       apply_entry(now, *hub.id, std::get<EntryUpdated>(*change));
     }
   }
+  resume_waiting_sessions(now);  // their peers may have come online
   observer_->nodes_changed(now);
 }
 

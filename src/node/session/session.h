@@ -160,9 +160,7 @@ struct Session {
   bool is_repair_suspended(Instant now) const { return repair && now < repair->suspended_until; }
   // Returns true if the KCP streams exist.
   bool has_streams() const { return messages.channels != nullptr; }
-  bool has_pending_data() const {
-    return (messages.awaits_peer && !is_ready()) || !packets.empty();
-  }
+  bool has_pending_data() const { return messages.awaits_peer || !packets.empty(); }
   // Returns the RTT to a hub, or nullopt for a peer, whose RTT is measured by its path agent.
   std::optional<Nanoseconds> rtt() const { return hub.link ? hub.link->rtt() : std::nullopt; }
   std::optional<Nanoseconds> min_rtt() const {
