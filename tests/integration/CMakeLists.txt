@@ -12,7 +12,7 @@ ginnel_disable_optimization(invariant_worker)
 
 add_executable(invariant_sim programs/invariant/sim_main.cc programs/invariant/sim_process.cc
   programs/invariant/worker.cc)
-target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_api)
+target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_outbox)
 ginnel_disable_optimization(invariant_sim)
 
 add_library(skewed_clock MODULE programs/skewed_clock.c)
