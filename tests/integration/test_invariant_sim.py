@@ -6,7 +6,6 @@ import time
 import pytest
 
 from support.invariant import scenarios
-from support.invariant.cluster import CERTIFICATE_AGE
 from support.invariant.schedule import Schedule
 from support.invariant.sim_cluster import SimCluster
 
@@ -58,18 +57,13 @@ def test_backlog_is_reported_if_the_receiver_never_returns(cluster):
     assert messages[-1].first("undelivered").details[1] == "not_sent"
 
 
-@pytest.mark.parametrize("cause", ["revocation", "clock"])
-def test_waits_end_if_the_peer_responds_only_with_rejections(cluster, cause):
-    cluster.subscribe("b", "data")
-    scenarios.connect(cluster, "a", "send_acked", "b")
-    if cause == "revocation":
-        cluster.revoke("a")
-    else:
-        cluster.set_clock("b", -2 * CERTIFICATE_AGE)
-    cluster.close("b")
-    cluster.sleep(5)
-    cluster.start("b")
-    messages = scenarios.offer(cluster, 1, lambda: cluster.command("a", "send", "b"), seconds=90)
+@pytest.mark.parametrize("peer", ["hub", "b"])
+def test_waits_end_if_the_peer_responds_only_with_rejections(cluster, peer):
+    cluster.subscribe(peer, "data")
+    scenarios.offer(cluster, 1, lambda: cluster.command("a", "send", peer), seconds=10)
+    cluster.revoke("a")
+    cluster.sleep(1)
+    messages = scenarios.offer(cluster, 1, lambda: cluster.command("a", "send", peer), seconds=90)
     cluster.sleep(cluster.limits.retain + 5)
     assert all(message.first("undelivered") for message in messages)
     cluster.check()

@@ -131,6 +131,20 @@ def check_flushes(program):
             covered = []
 
 
+def check_flushed_streams(history, program, limits):
+    """Once a finished stream has been flushed, only a fault on the reader's side can truncate it."""
+    flushes = [command for command in program.commands
+               if command.verb in ("flush", "close") and command.result not in (None, "E_TIMEOUT")]
+    for stream in program.commands:
+        finished, read = stream.first("finished"), stream.first("read")
+        if not finished or not read or read.details[0] == "OK" or stream.result == "CANCELED":
+            continue
+        flush = next((command for command in flushes if precedes(finished, command.first("done"))), None)
+        if flush and flush.result == "OK" and precedes(finished, flush.first("call")) and not history.has_fault(
+                stream.target, finished.time - limits.lateness, read.time, ("down", "daemon", "unsubscribed from pipe")):
+            yield f"{flush.verb} succeeded without delivering a stream", (stream, flush)
+
+
 def subscription_periods(program, channel):
     """Yields (start, end) for each of the program's subscriptions to messages on the channel."""
     start = None
@@ -186,6 +200,7 @@ def violations(history, limits):
     for program in history.programs.values():
         yield from check_order(program)
         yield from check_flushes(program)
+        yield from check_flushed_streams(history, program, limits)
     yield from check_publications(history, limits)
 
 
