@@ -2,14 +2,26 @@
 
 #include <algorithm>
 
+#include "base/reader.h"
+#include "base/writer.h"
 #include "node/identity/certificate_manager.h"
 
 namespace ginnel::node {
 namespace {
 
-wireguard::Config device_config(const Config& config, const HandshakeHistory& history) {
+// A crash loses the timestamps of one store interval, and peers would reject lower ones as replays.
+// The clock soon passes them unless it has gone back, in which case they must be skipped.
+wireguard::Timestamp skip_unsaved(wireguard::Timestamp saved, Wall wall) {
+  constexpr Nanoseconds kUnsavedMax = HandshakeHistory::kStoreInterval + 1s;
+  if (saved <= wireguard::Timestamp::from_wall(wall + kUnsavedMax)) return saved;
+  const std::uint64_t seconds = Reader(ginnel::bytes_of(saved.bytes)).u64be();
+  Writer(std::as_writable_bytes(std::span(saved.bytes))).u64be(seconds + kUnsavedMax / 1s);
+  return saved;
+}
+
+wireguard::Config device_config(const Config& config, const HandshakeHistory& history, Wall wall) {
   wireguard::Config out;
-  out.last_timestamp_sent = history.last_sent();
+  out.last_timestamp_sent = skip_unsaved(history.last_sent(), wall);
   out.rekey_after_time = config.rekey_after;
   if (config.forwarding_threads) out.sweep_interval = 1s;
   if (config.rekey_after < out.reject_after_time / 2) {
@@ -31,7 +43,7 @@ NodeState::NodeState(Config node_config, LocalIdentity local_identity,
       directory(config.network_name),
       trust(identity.network),
       handshakes(HandshakeHistory::parse(stored.handshakes).value_or(HandshakeHistory())),
-      device(device_config(config, handshakes), identity.session.clone(), rng.fork("wg"), now,
+      device(device_config(config, handshakes, wall), identity.session.clone(), rng.fork("wg"), now,
              wall),
       sessions(epoch) {
   if (auto pins = Pins::parse(stored.pins)) trust.pins() = *std::move(pins);

@@ -91,6 +91,10 @@ void Node::handle_timeout(Instant now) {
   election_manager_.handle_timeout(now);
   locks_.handle_timeout(now);
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
+  // Saving the current time keeps all unsaved timestamps within one store interval of the saved
+  // one.
+  if (const auto store_at = state_.handshakes.next_timeout(); store_at && *store_at <= now)
+    state_.handshakes.record_sent(now, wireguard::Timestamp::from_wall(state_.clock.at(now)));
   if (state_.handshakes.take_due(now)) state_.out.store("handshakes", state_.handshakes.write());
   connector_.handle_timeout(now);
   deregistration_.handle_timeout(now);

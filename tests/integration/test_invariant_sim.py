@@ -86,6 +86,23 @@ def test_first_packet_is_not_repeated_to_a_restarted_peer(cluster, verb, channel
     cluster.check()
 
 
+def test_node_reconnects_after_a_crash_with_a_fast_clock(cluster):
+    """The crash loses the timestamp of the second handshake, and the clock has gone back since."""
+    cluster.subscribe("hub", "data")
+    cluster.set_clock("new", 600)
+    cluster.start("new")
+    cluster.sleep(2)
+    cluster.set_loss("hub", 1)
+    cluster.sleep(5)
+    cluster.set_loss("hub", 0)
+    cluster.sleep(2)
+    cluster.kill("new")
+    cluster.set_clock("new", 0)
+    cluster.start("new")
+    assert cluster.results([cluster.command("new", "send_acked", "hub", seconds=5)]) == {"OK"}
+    cluster.check()
+
+
 def test_no_subscriber_is_reported_only_if_none_got_the_message(cluster):
     assert cluster.results([cluster.command("a", "send_acked", "b", seconds=2)]) == {"E_NO_SUBSCRIBER"}
     message = cluster.command("a", "send_acked", "b", seconds=2)
