@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -99,6 +100,34 @@ def test_reopening_resumes_delivery(node, sink, path, channel, peer):
         received = record_ids(sink, channel)
         outbox.flush(TIMEOUT)
     assert set(received) == ids
+
+
+def test_hung_subscriber_does_not_block_any(api, shared_hub, node, sink, path, channel):
+    received, held, release = record_ids(sink, channel), [], threading.Event()
+
+    def hang(message):
+        held.append(message.id)
+        release.wait()
+
+    def polled(condition):
+        if node.fileno() >= 0:
+            node.poll(0.1)
+        return condition
+
+    with api.Node.open(dir=join(shared_hub, next(NAMES)).dir) as hung, node.open_outbox(path) as outbox:
+        hung.on_message(channel, hang)
+        wait_for("both subscribers", lambda: polled(len(node.subscribers(channel)) == 2))
+        try:
+            ids = set()
+            while not held:
+                ids.add(outbox.send("@any", channel, "x"))
+                assert len(ids) < 10000
+            later = {outbox.send("@any", channel, "x") for _ in range(100)}
+            wait_for("the healthy subscriber", lambda: polled(len(later.intersection(received)) >= 50))
+        finally:
+            release.set()
+        outbox.flush(TIMEOUT)
+    assert {*received, *held} == ids | later
 
 
 def test_failed_message_is_retried_without_blocking_later_ones(node, sink, path, channel):

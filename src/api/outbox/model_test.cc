@@ -18,11 +18,14 @@ class Model final : private Storage {
     double rejection_ratio = 0;
     Instant busy_until;
     std::size_t attempts = 0;
-    std::size_t newest = 0;  // the highest Record::number that it has seen
+    std::size_t unanswered = 0;
+    bool has_timed_out = false;  // in its latest call
+    std::size_t newest = 0;      // the highest Record::number that it has seen
   };
   struct Record {
     std::size_t number = 0;
     Instant deadline;
+    bool is_ordered = true;
     bool is_poison = false;
     int seen = 0, handled = 0, reported = 0;
   };
@@ -35,6 +38,7 @@ class Model final : private Storage {
     storage_.reset();
     events_.clear();
     in_flight_bytes = 0;
+    for (auto& [peer, receiver] : receivers) receiver.unanswered = 0;
   }
   void open() {
     storage_ = SqliteStorage::open(file.path()).value();
@@ -61,7 +65,7 @@ class Model final : private Storage {
     const auto results = scheduler_->commit(now, wall(), std::move(submissions));
     for (const SendResult& id : results) {
       if (!id) continue;
-      const Record record{records.size() + 1, now + ttl.value_or(24h * 365 * 200)};
+      const Record record{records.size() + 1, now + ttl.value_or(24h * 365 * 200), peer != "@any"};
       EXPECT_TRUE(records.emplace(*id, record).second) << "the id was used before";
     }
     EXPECT_LE(usage().bytes, options.bytes_max);
@@ -102,16 +106,27 @@ class Model final : private Storage {
  private:
   Wall wall() const { return Wall{now.ns} + wall_offset; }
 
+  // Chooses among all receivers as the node does.
+  std::string resolve(const std::string& peer) const {
+    if (peer != "@any") return peer;
+    const auto load = [](const auto& item) {
+      return std::tuple(!item.second.is_online, item.second.has_timed_out, item.second.unanswered);
+    };
+    return std::ranges::min_element(receivers, {}, load)->first;
+  }
   // A receiver handles a queued message even if the attempt has timed out.
   void transmit(const Attempt& attempt) {
-    const std::string peer = attempt.entry.to.peer;
+    const std::string peer = resolve(attempt.entry.to.peer);
     Receiver& receiver = receivers[peer];
     Record& record = records.at(attempt.entry.id);
     ++receiver.attempts;
+    ++receiver.unanswered;
     in_flight_bytes += attempt.entry.cost();
-    const auto finish = [this, sequence = attempt.entry.sequence,
+    const auto finish = [this, &receiver, sequence = attempt.entry.sequence,
                          cost = attempt.entry.cost()](std::optional<Errc> code) {
       in_flight_bytes -= cost;
+      --receiver.unanswered;
+      receiver.has_timed_out = code == Errc::kTimeout;
       scheduler_->handle_result(now, sequence, code ? std::optional(Error{*code}) : std::nullopt);
     };
     if (!receiver.is_online) {
@@ -129,10 +144,11 @@ class Model final : private Storage {
   }
   std::optional<Errc> handle(Receiver& receiver, Record& record) {
     // A message that one run skipped as expired may be valid by the wrong clock of the next.
-    if (record.seen++ == 0 && (!may_expire_early || record.deadline - now > 24h * 365)) {
+    if (record.seen++ == 0 && record.is_ordered &&
+        (!may_expire_early || record.deadline - now > 24h * 365)) {
       EXPECT_GT(record.number, receiver.newest) << "reordered";
     }
-    receiver.newest = std::max(receiver.newest, record.number);
+    if (record.is_ordered) receiver.newest = std::max(receiver.newest, record.number);
     if (record.is_poison || rng.chance(receiver.rejection_ratio)) return Errc::kReplyFailed;
     ++record.handled;
     return std::nullopt;
@@ -180,6 +196,7 @@ void take_random_step(Model& model) {
   Rng& rng = model.rng;
   const std::string peer(1, "abc"[rng.index(3)]);
   Model::Receiver& receiver = model.receivers[peer];
+  const std::string to = rng.chance(0.25) ? "@any" : peer;
   switch (rng.index(14)) {
     case 0: model.restart(rng.between(0s, 30s)); break;
     case 1: model.disconnect(peer); break;
@@ -195,8 +212,8 @@ void take_random_step(Model& model) {
       if (model.may_expire_early) model.wall_offset = rng.between(0s, 24h * 365 * 100);
       break;
     case 9:
-    case 10: (void)model.send(peer, 1 + rng.index(20), rng.between(1ms, 1min)); break;
-    default: (void)model.send(peer, 1 + rng.index(40), {}, rng.index(300));
+    case 10: (void)model.send(to, 1 + rng.index(20), rng.between(1ms, 1min)); break;
+    default: (void)model.send(to, 1 + rng.index(40), {}, rng.index(300));
   }
   model.run(rng.between(0s, rng.chance(0.2) ? 20s : 50ms));
 }
@@ -221,7 +238,9 @@ TEST_P(OutboxSeed, EveryAcceptedMessageIsHandledOrReported) {
   model.full_disk_removals_max.reset();
   model.report_failure_ratio = 0;
   for (auto& [peer, receiver] : model.receivers)
-    receiver = {.busy_until = receiver.busy_until, .newest = receiver.newest};
+    receiver = {.busy_until = receiver.busy_until,
+                .unanswered = receiver.unanswered,
+                .newest = receiver.newest};
   model.run(10min);
   EXPECT_EQ(model.pending(), 0u);
   EXPECT_EQ(model.usage().bytes, 0u);
@@ -274,6 +293,67 @@ TEST(OutboxModel, PoisonMessageBlocksNothingAndBacksOff) {
   EXPECT_LT(poison.seen, 600s / kSweepBackoffMax + 12);
   poison.is_poison = false;
   model.run(kSweepBackoffMax + 1s);
+  EXPECT_EQ(model.pending(), 0u);
+}
+
+TEST(OutboxAny, FirstAttemptAtAHungSubscriberBlocksNoOthers) {
+  for (const std::size_t bytes : {8, 1 << 20}) {
+    Model model;
+    model.receivers = {{"a", {.handler_time = 24h}}, {"b", {}}};
+    ASSERT_TRUE(model.send("@any", 20, {}, bytes));
+    model.run(1s);
+    EXPECT_EQ(model.pending(), model.receivers["a"].unanswered);
+    EXPECT_LE(model.pending(), 4u);
+    model.run(kAttemptTimeoutMin);
+    EXPECT_EQ(model.pending(), 0u);
+    EXPECT_EQ(model.receivers["b"].attempts, 20u);
+  }
+}
+
+TEST(OutboxAny, SubscriberThatHangsWithHalfOfALargeWindowBlocksNoOthers) {
+  for (const Nanoseconds handler_time : {0ms, 20ms}) {
+    Model model;
+    model.receivers = {{"a", {}}, {"b", {}}};
+    ASSERT_TRUE(model.send("@any", 3000));
+    model.run(1s);
+    model.receivers["a"].handler_time = 24h;
+    model.receivers["b"].handler_time = handler_time;
+    ASSERT_TRUE(model.send("@any", 2000));
+    model.run(1500 * handler_time + 1s);
+    EXPECT_EQ(model.receivers["a"].unanswered, kBurstMessagesMax / 2);
+    EXPECT_EQ(model.pending(), kBurstMessagesMax / 2);
+    model.run(kAttemptTimeoutMin);
+    EXPECT_EQ(model.pending(), 0u);
+    for (const auto& [id, record] : model.records) ASSERT_EQ(record.handled, 1);
+  }
+}
+
+TEST(OutboxAny, SlowSubscriberGetsFewDuplicates) {
+  for (const auto& [handler_time, duplicates] : {std::pair(1s, 0u), {50s, 12u}, {600s, 48u}}) {
+    Model model;
+    model.receivers["a"].handler_time = handler_time;
+    ASSERT_TRUE(model.send("@any", 500));
+    model.run(550 * handler_time);
+    EXPECT_EQ(model.pending(), 0u);
+    EXPECT_LE(model.receivers["a"].attempts, 500 + duplicates);
+  }
+}
+
+TEST(OutboxAny, BacksOffWhileOfflineOrRejectedAndResumes) {
+  Model model;
+  Model::Receiver& receiver = model.receivers["a"];
+  receiver.is_online = false;
+  ASSERT_TRUE(model.send("@any", 3000));
+  model.run(1h);
+  EXPECT_LT(receiver.attempts, 4 * std::size_t{1h / (kBackoffMax / 2)});
+  receiver.is_online = true;
+  receiver.rejection_ratio = 1;
+  model.run(1min);
+  receiver.attempts = 0;
+  model.run(4 * kSweepBackoffMax);
+  EXPECT_LE(receiver.attempts, 5 * kBurstMessagesMax);
+  receiver.rejection_ratio = 0;
+  model.run(2 * kSweepBackoffMax + 5s);
   EXPECT_EQ(model.pending(), 0u);
 }
 

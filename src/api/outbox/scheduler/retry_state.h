@@ -3,9 +3,6 @@
 //
 //   | rejected by the handler | not yet answered
 //        ^ sweep_             ^ head_
-//
-// Messages leave in bursts, one burst at a time. With a sliding window, a new message could reach a
-// restarted receiver while the failure of an older one was still on its way here.
 #pragma once
 #include "api/outbox/scheduler/storage.h"
 #include "base/rng.h"
@@ -33,43 +30,21 @@ class RetryState {
     std::size_t messages = 0;
   };
 
+  virtual ~RetryState() = default;
+
   // Call it once next_timeout() has passed, followed by handle_sent() or handle_range_empty().
-  Range select_range(Instant now);
-  void handle_sent(Instant now, std::size_t messages, Sequence last);
-  void handle_range_empty(Instant now);
-  void handle_added() { has_unsent_ = true; }
-  void handle_result(Instant now, Sequence sequence, const std::optional<Error>& error, Rng& rng);
+  // Takes half of the messages in `unused_budget`, which leaves some for the others if it stalls.
+  virtual Range select_range(Instant now, std::size_t unused_budget) = 0;
+  virtual void handle_sent(Instant now, const Costs& sent) = 0;
+  virtual void handle_range_empty(Instant now) = 0;
+  virtual void handle_added() = 0;
+  virtual void handle_result(Instant now, Sequence sequence, const std::optional<Error>& error,
+                             Rng& rng) = 0;
 
-  std::optional<Instant> next_timeout() const;
-  bool is_idle() const { return burst_.unanswered == 0 && !has_unsent_ && !sweep_at_; }
-  Nanoseconds attempt_timeout() const { return attempt_timeout_; }
-  const std::optional<Error>& last_error() const { return last_error_; }
-
- private:
-  struct Burst {
-    Instant started;
-    std::size_t messages = 0;
-    std::size_t unanswered = 0;
-    std::size_t rejected = 0;
-    bool has_failed = false;  // for a reason other than the handler
-  };
-
-  Sequence& cursor() { return is_sweeping_ ? sweep_ : head_; }
-  void finish_burst(Instant now, Rng& rng);
-  void postpone_sweep(Instant now);
-
-  Sequence head_ = 0;
-  Sequence sweep_ = 0;
-  bool has_unsent_ = true;  // there may be messages after head_
-  bool is_sweeping_ = false;
-  Burst burst_;
-  std::size_t window_ = 1;  // messages
-  Instant ready_at_;
-  std::optional<Instant> sweep_at_;  // set while there may be messages up to head_
-  Nanoseconds backoff_ = kBackoffMin;
-  Nanoseconds sweep_backoff_ = kBackoffMin;
-  Nanoseconds attempt_timeout_ = kAttemptTimeoutMin;
-  std::optional<Error> last_error_;
+  virtual std::optional<Instant> next_timeout() const = 0;
+  virtual bool is_idle() const = 0;
+  virtual Nanoseconds attempt_timeout() const = 0;
+  virtual const std::optional<Error>& last_error() const = 0;
 };
 
 }  // namespace ginnel::outbox

@@ -1,10 +1,13 @@
 #include "api/outbox/scheduler/scheduler.h"
 
+#include "api/outbox/scheduler/ordered_retry.h"
+#include "api/outbox/scheduler/unordered_retry.h"
 #include "base/assert.h"
 
 namespace ginnel::outbox {
 namespace {
 
+constexpr std::string_view kAnySubscriber = "@any";
 // A larger step of the wall clock is saved, so that the next run does not count it as downtime.
 constexpr Age kClockStepMax = 10s;
 // Caps a wait so that adding it to the clock cannot overflow.
@@ -25,8 +28,7 @@ Scheduler::Scheduler(Instant now, Wall wall, Storage& storage, const Options& op
       opened_at_(now),
       age_at_open_(age_after_downtime(storage.recovered().clock, wall)),
       clock_(storage.recovered().clock.value_or(read_clock(now, wall))) {
-  for (const Destination& to : storage.recovered().destinations)
-    schedule(destinations_.try_emplace(to).first);
+  for (const Destination& to : storage.recovered().destinations) schedule(find_or_add(to));
 }
 
 Age Scheduler::age(Instant now) const {
@@ -42,7 +44,7 @@ ClockReading Scheduler::read_clock(Instant now, Wall wall) const {
 std::vector<SendResult> Scheduler::commit(Instant now, Wall wall,
                                           std::vector<Submission> submissions) {
   if (destinations_.size() + submissions.size() > kDestinationsMax)
-    std::erase_if(destinations_, [](const auto& item) { return item.second.is_idle(); });
+    std::erase_if(destinations_, [](const auto& item) { return item.second->is_idle(); });
   std::vector<SendResult> results;
   std::vector<Entry> added;
   std::uint64_t used_bytes = storage_.usage().bytes;
@@ -76,8 +78,8 @@ std::optional<Error> Scheduler::admit(const Entry& entry, std::uint64_t used_byt
     return Error{Errc::kLimit, "the outbox has messages for 4096 pairs of peer and channel",
                  "wait for messages to be delivered"};
   }
-  const auto destination = destinations_.try_emplace(entry.to).first;
-  destination->second.handle_added();
+  const auto destination = find_or_add(entry.to);
+  destination->second->handle_added();
   schedule(destination);
   return std::nullopt;
 }
@@ -131,9 +133,16 @@ std::optional<Instant> Scheduler::next_timeout() const {
 
 // --- Sending
 
+Scheduler::Destinations::iterator Scheduler::find_or_add(const Destination& to) {
+  if (const auto it = destinations_.find(to); it != destinations_.end()) return it;
+  if (to.peer == kAnySubscriber)
+    return destinations_.emplace(to, std::make_unique<UnorderedRetry>()).first;
+  return destinations_.emplace(to, std::make_unique<OrderedRetry>()).first;
+}
+
 void Scheduler::schedule(Destinations::iterator destination) {
   const auto& [to, retry] = *destination;
-  const auto at = retry.next_timeout();
+  const auto at = retry->next_timeout();
   if (at && at != ready_.deadline(to) && !over_budget_.deadline(to)) ready_.set(to, *at);
 }
 
@@ -149,38 +158,43 @@ std::vector<Attempt> Scheduler::poll_burst(Instant now) {
 }
 
 std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator destination) {
-  RetryState& retry = destination->second;
-  const RetryState::Range range = retry.select_range(now);
-  // Taking half of the remaining budget leaves some for the others if this destination stalls.
+  RetryState& retry = *destination->second;
+  // A result may have closed the window or started a backoff since this was scheduled.
+  if (const auto at = retry.next_timeout(); !at || *at > now) {
+    schedule(destination);
+    return {};
+  }
   const std::size_t unused =
       kInFlightMessagesBudget - std::min(in_flight_.size(), kInFlightMessagesBudget);
-  const std::size_t messages_max = std::min(range.messages, unused / 2);
+  const RetryState::Range range = retry.select_range(now, unused);
   const std::size_t bytes_max = std::min(in_flight_bytes_ + kBurstBytes, kInFlightBytesBudget);
   const Age time = options_.reports_expiry ? age(now) : Age::min();
 
   std::vector<Attempt> burst;
+  Costs sent;
   bool is_over_budget = false;
   storage_.scan(destination->first, range.after, time, [&](Entry entry) {
     if (entry.sequence > range.last) return false;
-    if (settled_.contains(entry.sequence)) return true;
+    if (settled_.contains(entry.sequence) || in_flight_.contains(entry.sequence)) return true;
     is_over_budget = in_flight_bytes_ >= kInFlightBytesBudget && entry.cost() > kSmallMessageBytes;
     if (is_over_budget) return false;
     Age timeout = std::chrono::ceil<Age>(retry.attempt_timeout());
     if (options_.reports_expiry) timeout = std::min(timeout, entry.expires - time);
     in_flight_.emplace(entry.sequence, InFlight{destination, entry.cost()});
     in_flight_bytes_ += entry.cost();
+    sent.emplace(entry.sequence, entry.cost());
     burst.push_back({std::move(entry), timeout});
-    return burst.size() < messages_max && in_flight_bytes_ < bytes_max;
+    return burst.size() < range.messages && in_flight_bytes_ < bytes_max;
   });
 
   if (!burst.empty()) {
-    retry.handle_sent(now, burst.size(), burst.back().entry.sequence);
+    retry.handle_sent(now, sent);
   } else if (is_over_budget) {
     over_budget_.set(destination->first, now);
   } else {
     retry.handle_range_empty(now);
-    schedule(destination);
   }
+  schedule(destination);
   return burst;
 }
 
@@ -194,7 +208,7 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const std::optiona
   } else {
     settle(now, sequence, cost);
   }
-  destination->second.handle_result(now, sequence, error, rng_);
+  destination->second->handle_result(now, sequence, error, rng_);
   schedule(destination);
 }
 
@@ -229,7 +243,7 @@ std::vector<Expiry> Scheduler::poll_expired(Instant now) {
 
 Error Scheduler::expiry_error(const Destination& to) const {
   const auto it = destinations_.find(to);
-  if (it != destinations_.end() && it->second.last_error()) return *it->second.last_error();
+  if (it != destinations_.end() && it->second->last_error()) return *it->second->last_error();
   return {Errc::kTimeout, to.peer + " did not acknowledge the message within its TTL", ""};
 }
 

@@ -5,6 +5,8 @@
 //
 // Sans-I/O apart from calls to that interface. Not thread-safe.
 #pragma once
+#include <memory>
+
 #include "api/outbox/scheduler/retry_state.h"
 #include "base/timers.h"
 
@@ -15,7 +17,7 @@ inline constexpr std::size_t kDestinationsMax = 4096;
 // The message that reaches this size ends a burst or a group of expiry reports.
 inline constexpr std::size_t kBurstBytes = std::size_t{1} << 20;
 // Shared by all destinations. Beyond either budget, bursts have one message. Beyond the second, a
-// message waits its turn if it costs more than kSmallMessageBytes.
+// message waits its turn if it costs more than kSmallMessageBytes. `@any` keeps its minimum window.
 inline constexpr std::size_t kInFlightMessagesBudget = 2 * kBurstMessagesMax;
 inline constexpr std::size_t kInFlightBytesBudget = std::size_t{32} << 20;
 inline constexpr std::size_t kSmallMessageBytes = 4096;
@@ -66,7 +68,7 @@ class Scheduler {
   const std::optional<Error>& last_error() const { return last_error_; }
 
  private:
-  using Destinations = std::map<Destination, RetryState>;
+  using Destinations = std::map<Destination, std::unique_ptr<RetryState>>;
   struct InFlight {
     Destinations::iterator destination;
     std::size_t cost = 0;
@@ -78,6 +80,7 @@ class Scheduler {
   Result<void, Error> write(Instant now, std::span<const Entry> added);
   void remove_in_parts();
   void settle(Instant now, Sequence sequence, std::size_t cost);
+  Destinations::iterator find_or_add(const Destination& to);
   void schedule(Destinations::iterator destination);
   std::vector<Attempt> start_burst(Instant now, Destinations::iterator destination);
   Error expiry_error(const Destination& to) const;

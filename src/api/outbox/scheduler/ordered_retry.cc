@@ -1,21 +1,22 @@
-#include "api/outbox/scheduler/retry_state.h"
+#include "api/outbox/scheduler/ordered_retry.h"
 
 #include <limits>
 
 namespace ginnel::outbox {
 
 // Rejected and unsent messages take turns.
-RetryState::Range RetryState::select_range(Instant now) {
+OrderedRetry::Range OrderedRetry::select_range(Instant now, std::size_t unused_budget) {
   is_sweeping_ = sweep_at_ && *sweep_at_ <= now && !(is_sweeping_ && has_unsent_);
-  return {cursor(), is_sweeping_ ? head_ : std::numeric_limits<Sequence>::max(), window_};
+  return {cursor(), is_sweeping_ ? head_ : std::numeric_limits<Sequence>::max(),
+          std::min(window_, unused_budget / 2)};
 }
 
-void RetryState::handle_sent(Instant now, std::size_t messages, Sequence last) {
-  burst_ = {.started = now, .messages = messages, .unanswered = messages};
-  cursor() = last;
+void OrderedRetry::handle_sent(Instant now, const Costs& sent) {
+  burst_ = {.started = now, .messages = sent.size(), .unanswered = sent.size()};
+  cursor() = sent.rbegin()->first;
 }
 
-void RetryState::handle_range_empty(Instant now) {
+void OrderedRetry::handle_range_empty(Instant now) {
   ready_at_ = now;
   if (!is_sweeping_) {
     has_unsent_ = false;
@@ -25,8 +26,8 @@ void RetryState::handle_range_empty(Instant now) {
   }
 }
 
-void RetryState::handle_result(Instant now, Sequence sequence, const std::optional<Error>& error,
-                               Rng& rng) {
+void OrderedRetry::handle_result(Instant now, Sequence sequence, const std::optional<Error>& error,
+                                 Rng& rng) {
   if (error) {
     last_error_ = error;
     if (error->code == Errc::kReplyFailed) {
@@ -39,7 +40,7 @@ void RetryState::handle_result(Instant now, Sequence sequence, const std::option
   if (--burst_.unanswered == 0) finish_burst(now, rng);
 }
 
-void RetryState::finish_burst(Instant now, Rng& rng) {
+void OrderedRetry::finish_burst(Instant now, Rng& rng) {
   const Nanoseconds duration = now - burst_.started;
   if (is_sweeping_ ? 2 * burst_.rejected > burst_.messages : burst_.rejected > 0 && !sweep_at_)
     postpone_sweep(now);
@@ -61,12 +62,12 @@ void RetryState::finish_burst(Instant now, Rng& rng) {
   if (!sweep_at_) last_error_.reset();
 }
 
-void RetryState::postpone_sweep(Instant now) {
+void OrderedRetry::postpone_sweep(Instant now) {
   sweep_at_ = now + sweep_backoff_;
   sweep_backoff_ = std::min(2 * sweep_backoff_, kSweepBackoffMax);
 }
 
-std::optional<Instant> RetryState::next_timeout() const {
+std::optional<Instant> OrderedRetry::next_timeout() const {
   if (burst_.unanswered > 0 || is_idle()) return std::nullopt;
   return has_unsent_ ? ready_at_ : std::max(ready_at_, *sweep_at_);
 }
