@@ -328,6 +328,20 @@ TEST(OutboxAny, SubscriberThatHangsWithHalfOfALargeWindowBlocksNoOthers) {
   }
 }
 
+TEST(OutboxAny, StuckMessagesDoNotFillAWindowThatAFailureHasShrunk) {
+  Model model;
+  model.receivers = {{"a", {}}, {"b", {}}};
+  ASSERT_TRUE(model.send("@any", 1000));
+  model.run(1s);
+  model.receivers["a"].handler_time = 24h;
+  ASSERT_TRUE(model.send("@any", 200));
+  model.run(1ms);
+  model.disconnect("b");
+  model.receivers["b"].is_online = true;
+  model.run(2s);
+  EXPECT_EQ(model.pending(), 100u);
+}
+
 TEST(OutboxAny, SlowSubscriberGetsFewDuplicates) {
   for (const auto& [handler_time, duplicates] : {std::pair(1s, 0u), {50s, 12u}, {600s, 48u}}) {
     Model model;
