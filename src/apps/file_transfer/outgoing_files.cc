@@ -48,8 +48,8 @@ Error OutgoingFiles::timeout_error(const std::string& reason) const {
             "on that node: ginnel recv"};
   }
   return {Errc::kTimeout,
-          options_.peer + " was unreachable for " + config::format_duration(options_.give_up) +
-              ": " + reason,
+          "the receiver on " + options_.peer + " was unreachable for " +
+              config::format_duration(options_.give_up) + ": " + reason,
           "run the same command again to resume"};
 }
 
@@ -78,7 +78,7 @@ void OutgoingFiles::notify_waiting(const Error& reason) {
   if (wait_reported_ && (is_silent || !silence_reported_)) return;
   wait_reported_ = true;
   silence_reported_ = is_silent;
-  std::string text = options_.peer + " is unreachable";
+  std::string text = "lost the connection to the receiver on " + options_.peer;
   if (is_silent) {
     text = "no response from " + options_.peer + " yet";
   } else if (!has_connected_) {
