@@ -8,6 +8,7 @@ import inspect
 import itertools
 import threading
 import time
+import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Hashable, MutableSet
 from typing import Any, Generic
 
@@ -18,6 +19,7 @@ from ._node import Node
 
 # Events that a Receiver holds, which covers a full key-value store twice. Further ones count as missed.
 EVENTS_MAX = 1 << 18
+_SENDS_PER_TURN = 64
 
 
 def threadsafe(function: Callable[..., object]) -> Callable[..., None]:
@@ -74,6 +76,32 @@ async def when_ready(ready: asyncio.Event, attempt: Callable[[], T]) -> T:
                 raise
         ready.clear()
         await ready.wait()
+
+
+class SendQueues:
+    """Keeps sends to one destination in order while they wait for its window."""
+
+    def __init__(self, writable: asyncio.Event) -> None:
+        self._writable, self._count = writable, 0
+        self._queues: weakref.WeakValueDictionary[Hashable, asyncio.Lock] = weakref.WeakValueDictionary()
+
+    async def submit(self, destination: Hashable, attempt: Callable[[], None]) -> None:
+        if (self._queues and destination in self._queues) or not self._try(attempt):
+            async with self._queues.setdefault(destination, asyncio.Lock()):  # acquired in FIFO order
+                await when_ready(self._writable, attempt)
+        self._count += 1
+        if self._count % _SENDS_PER_TURN == 0:
+            await asyncio.sleep(0)  # a send loop that never fills the window must not starve other tasks
+
+    @staticmethod
+    def _try(attempt: Callable[[], None]) -> bool:
+        try:
+            attempt()
+        except GinnelError as error:
+            if error.code != Code.WOULD_BLOCK:
+                raise
+            return False
+        return True
 
 
 async def resolve(result: T | Awaitable[T]) -> T:
@@ -237,6 +265,11 @@ class InboxReceiver(Receiver[T]):
         self.cancel()
         self._inbox.fail()
 
+    def interrupt(self) -> None:
+        """Like abandon(), when another task may still be processing the current message."""
+        self._inbox.aborted = True
+        self.abandon()
+
     def _end_iteration(self) -> None:
         self._reader = None
         super()._end_iteration()
@@ -313,6 +346,8 @@ class MessageReceiver(InboxReceiver[Message]):
     def __exit__(self, exc_type: object, *_: object) -> None:
         if exc_type is None and not self._is_iterating:
             self._inbox.settle()
+        elif exc_type is asyncio.CancelledError and not self._is_iterating:
+            self._inbox.aborted = True
         self.cancel()
 
     def __aiter__(self) -> AsyncIterator[Message]:
@@ -321,6 +356,8 @@ class MessageReceiver(InboxReceiver[Message]):
 
     def _end_iteration(self) -> None:
         self._is_iterating = False
+        if self._reader and self._reader.cancelling():
+            self._inbox.aborted = True
         self._inbox.fail()  # an iterator cannot distinguish `break` from an exception
         super()._end_iteration()
 

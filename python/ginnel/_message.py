@@ -180,6 +180,7 @@ class Inbox(Subscription):
     Messages are taken in batches, since a C call costs microseconds.
     """
 
+    _ABORTED = 2  # for ginnel_inbox_settle()
     _count_missed = lib.ginnel_inbox_missed
     _allocation: int | None = None  # outlives cancel(), since the current batch is settled later
 
@@ -188,6 +189,7 @@ class Inbox(Subscription):
         self._unseen: Iterator[int] = iter(())  # the end offsets of `messages`
         self.messages: Iterator[Message] = iter(())  # the rest of the current batch
         self.failed = False  # whether the current message could not be processed
+        self.aborted = False  # whether its processing was interrupted, so that the outcome is unknown
         self.is_read_during_close = False
         self.owner: object = None  # kept alive by the node
         opened = threading.Event()  # `ready` may be called before the handle is returned
@@ -209,7 +211,7 @@ class Inbox(Subscription):
         batch = view[0]
         sender, name, channel, id = decode(batch.from_), decode(batch.from_name), decode(batch.channel), decode(batch.id)
         data, ends = copy_data(batch), batch.ends[:batch.count]
-        self._unseen, self._count, self.failed = iter(ends), len(ends), False
+        self._unseen, self._count, self.failed, self.aborted = iter(ends), len(ends), False, False
         self.messages = (Message(sender, name, channel, data[start:end], id) for start, end in zip([0] + ends, self._unseen))
         return True
 
@@ -217,7 +219,8 @@ class Inbox(Subscription):
         """Confirms what has been read from `messages`, and puts the rest back."""
         count, self._count = self._count, 0
         if count:
-            lib.ginnel_inbox_settle(self._allocation, count - len(list(self._unseen)), self.failed)
+            outcome = self._ABORTED if self.aborted else self.failed
+            lib.ginnel_inbox_settle(self._allocation, count - len(list(self._unseen)), outcome)
 
     def fail(self) -> None:
         """Like settle(), when the processing of the current message has not finished."""

@@ -22,19 +22,18 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableSet
 from typing import Any, Generic, ParamSpec
 
 from . import _node, _outbox, _stream
-from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver, completion,
-                          in_thread, is_own_cancellation, report, resolve, threadsafe, when_ready)
+from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver, SendQueues,
+                          completion, in_thread, is_own_cancellation, report, resolve, threadsafe, when_ready)
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
 from ._lock import Lock
 from ._message import Message, Request
 from ._shared import Value
+from ._stream import CHUNK_BYTES
 from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
 
 __all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "Metadata"]
 
 _P = ParamSpec("_P")
-_CHUNK_BYTES = 1 << 16
-_SENDS_PER_TURN = 64
 
 
 def _delivery_failure(flush: asyncio.Task[GinnelError | None]) -> GinnelError | None:
@@ -73,7 +72,7 @@ class Node:
         self._streams: weakref.WeakSet[Stream] = weakref.WeakSet()
         self._expiry_runners: weakref.WeakSet[_ExpiryRunner] = weakref.WeakSet()
         self._writable = asyncio.Event()
-        self._sends = 0
+        self._sends = SendQueues(self._writable)
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
         self.id, self.name = node.id, node.name
         self.kv, self.metadata = Kv(node, self._receivers), Metadata(node, self._receivers)
@@ -89,7 +88,7 @@ class Node:
         for inbox in inboxes:
             inbox.prepare_close()
         # The rest of the time is for telling the senders exactly what was not seen.
-        timers = [asyncio.get_running_loop().call_later(linger * 3 / 4, inbox.abandon)
+        timers = [asyncio.get_running_loop().call_later(linger * 3 / 4, inbox.interrupt)
                   for inbox in inboxes if not inbox._canceled]
         try:
             undelivered = await in_thread(lambda: self._node.close(linger), _node._warn_undelivered)
@@ -114,12 +113,15 @@ class Node:
         _node._warn_undelivered(await self.close())
 
     async def send(self, peer: str, channel: str, data: Data) -> None:
-        """Queues a message, waiting while the send window is full. A canceled call may have queued it."""
-        await self._enqueue(lambda: self._node.send(peer, channel, data))
+        """Queues a message, waiting while the send window is full. A canceled call may have queued it.
+
+        Concurrent calls with the same `peer` and `channel` arguments keep the order in which they started.
+        """
+        await self._sends.submit((peer, channel), lambda: self._node.send(peer, channel, data))
 
     async def publish(self, channel: str, data: Data) -> None:
         """Like `send()`, to all current subscribers. See `ginnel.Node.publish()`."""
-        await self._enqueue(lambda: self._node.publish(channel, data))
+        await self._sends.submit(channel, lambda: self._node.publish(channel, data))
 
     def send_datagram(self, peer: str, channel: str, data: Data) -> None:
         """See `ginnel.Node.send_datagram()`."""
@@ -170,7 +172,8 @@ class Node:
         A message is confirmed to its sender when the next one is requested, so after the loop body has finished.
         Leaving the loop with an exception, `break` or `return` fails an acknowledged message; to stop after it, call
         `Receiver.cancel()` instead. With `anext()`, ending the `with` block without an exception confirms it too.
-        Unseen messages go to the next subscriber.
+        If the task is canceled first, the sender is told that the outcome is unknown. Unseen messages go to the next
+        subscriber.
         """
         return MessageReceiver(self._receivers, self._node, channel)
 
@@ -183,7 +186,10 @@ class Node:
         return EventReceiver(self._receivers, lambda add: self._node.on_stream(channel, add), convert=self._adopt)
 
     def on_message(self, channel: str, handler: Handler[Message]) -> Receiver[Message]:
-        """Runs `handler` for one message at a time. A message is acknowledged once the handler has succeeded."""
+        """Runs `handler` for one message at a time. A message is acknowledged once the handler has succeeded.
+
+        If `close()` or `Receiver.cancel()` cancels the handler, the sender is told that the outcome is unknown.
+        """
         receiver = MessageReceiver(self._receivers, self._node, channel)
         receiver._spawn(receiver.run(handler))
         return receiver
@@ -319,16 +325,6 @@ class Node:
         """See `ginnel.Node.change_tags()`."""
         await in_thread(lambda: self._node.change_tags(set, remove))
 
-    async def _enqueue(self, attempt: Callable[[], None]) -> None:
-        """Yields periodically, so that a send loop that never fills the window cannot starve other tasks.
-
-        That happens after queuing, so that concurrent sends keep their order.
-        """
-        await when_ready(self._writable, attempt)
-        self._sends += 1
-        if self._sends % _SENDS_PER_TURN == 0:
-            await asyncio.sleep(0)
-
     def _adopt(self, raw: _stream.Stream) -> Stream:
         stream = Stream(raw)
         self._streams.add(stream)
@@ -339,6 +335,7 @@ class Stream:
     """A byte stream for one reading and one writing task, with the attributes `peer` and `channel`.
 
     `async for` yields lines. Leaving an `async with` block closes the stream, or resets it after an exception.
+    A canceled read consumes nothing.
     """
 
     def __init__(self, raw: _stream.Stream) -> None:
@@ -372,20 +369,30 @@ class Stream:
         return self._take(end + 1)
 
     async def write(self, data: Data) -> None:
-        """Writes all of `data`, waiting while the send window is full."""
+        """Writes all of `data`, waiting while the send window is full.
+
+        Cancellation resets the stream, and later calls fail with `Code.CLOSED`.
+        """
         rest = memoryview(to_bytes(data))
-        while rest:
-            rest = rest[await when_ready(self._writable, lambda: self._raw.write(rest[:_CHUNK_BYTES])):]
+        try:
+            with self._raw._writing():
+                while rest:
+                    rest = rest[await when_ready(self._writable, lambda: self._raw.write_some(rest[:CHUNK_BYTES])):]
+        except asyncio.CancelledError:
+            self._wake()
+            raise
 
     def finish(self) -> None:
         """See `ginnel.Stream.finish()`."""
-        self._raw.finish()
+        try:
+            self._raw.finish()
+        finally:
+            self._wake()
 
     def reset(self) -> None:
         """See `ginnel.Stream.reset()`."""
         self._raw.reset()
-        self._readable.set()
-        self._writable.set()
+        self._wake()
 
     async def close(self, timeout: float | None = 10) -> None:
         """See `ginnel.Stream.close()`. Raises `TimeoutError` if the peer does not finish in time."""
@@ -394,10 +401,11 @@ class Stream:
                 self.finish()
                 if await asyncio.wait_for(self.read(1), timeout):
                     _stream.warn_unread(self.channel)
+        except TimeoutError:
+            raise TimeoutError(_stream.CLOSE_TIMEOUT_TEXT) from None
         finally:
             self._raw._release()
-            self._readable.set()
-            self._writable.set()
+            self._wake()
 
     async def __aenter__(self) -> Stream:
         return self
@@ -416,8 +424,13 @@ class Stream:
             return line
         raise StopAsyncIteration
 
+    def _wake(self) -> None:
+        """Lets waiting tasks notice that the stream has ended locally."""
+        self._readable.set()
+        self._writable.set()
+
     async def _fill(self) -> bool:
-        chunk = await when_ready(self._readable, lambda: self._raw.read(_CHUNK_BYTES))
+        chunk = await when_ready(self._readable, lambda: self._raw.read(CHUNK_BYTES))
         self._buffer += chunk or b""
         return bool(chunk)
 

@@ -434,7 +434,7 @@ def check_nonblocking_io_and_reset(ginnel, local, remote):
         with pytest.raises(ginnel.GinnelError) as blocked:  # the server is not reading
             while written < 64_000_000:  # more than the largest windows of both ends
                 writable.clear()
-                written += client.write(bytes(4_000_000))
+                written += client.write_some(bytes(4_000_000))
         assert blocked.value.code == ginnel.Code.WOULD_BLOCK and written > 0
         while written > 0:
             written -= len(server.read(65536))

@@ -406,7 +406,7 @@ def test_stream_is_delivered_after_close_times_out(run_async, origin, peer):
         assert run_async(test) == []
         writer = origin.open_stream("peer", "slow")
         writer.write(payload)
-        with fails_with("E_WOULD_BLOCK"):
+        with fails_with("E_TIMEOUT"):
             writer.close(0)
         for _ in range(2):
             with incoming.get(timeout=TIMEOUT) as reader:
@@ -422,6 +422,153 @@ def test_closing_a_stream_with_unread_data_is_reported(api, origin, peer):
             incoming.get(timeout=TIMEOUT).close()
         with fails_with("E_CANCELLED"):
             wait_for("the report", lambda: origin.flush(TIMEOUT))
+
+
+@pytest.fixture
+def stream_pair(origin, peer):
+    incoming = queue.Queue()
+    with peer.on_stream("pair", incoming.put):
+        writer, reader = origin.open_stream("peer", "pair"), incoming.get(timeout=TIMEOUT)
+    writer.timeout = reader.timeout = TIMEOUT
+    yield writer, reader
+    writer.reset()
+    reader.reset()
+
+
+@pytest.mark.parametrize("timeout", [0, 0.1])
+def test_stream_write_is_never_short(stream_pair, timeout):
+    writer, reader = stream_pair
+    writer.timeout = timeout
+    with fails_with("E_TIMEOUT"):
+        writer.write(bytes(64 << 20))
+    with fails_with("E_CLOSED"):
+        writer.close()
+    with fails_with("E_CANCELLED"):
+        reader.read()
+
+
+@pytest.mark.parametrize("method, expected", [("read", b"one\ntwo"), ("readline", b"one\n"),
+                                              ("readlines", [b"one\n", b"two"])])
+def test_stream_read_keeps_its_data_after_a_timeout(stream_pair, method, expected):
+    writer, reader = stream_pair
+    first, rest = ("on", "e\ntwo") if method == "readline" else ("one\nt", "wo")
+    writer.write("." + first)
+    assert reader.read(1) == b"."
+    reader.timeout = 0.05
+    with fails_with("E_WOULD_BLOCK"):
+        getattr(reader, method)()
+    writer.write(rest)
+    writer.finish()
+    reader.timeout = TIMEOUT
+    assert getattr(reader, method)() == expected
+
+
+@pytest.mark.parametrize("mode", ["w", "wb", "rwb"])
+def test_stream_flushes_its_files(stream_pair, mode):
+    writer, reader = stream_pair
+    reader.finish()
+    with writer:
+        file = writer.makefile(mode)
+        file.write(b"hello" if "b" in mode else "hello")
+    assert reader.read() == b"hello"
+
+
+def test_stream_file_does_not_skip_data(stream_pair):
+    writer, reader = stream_pair
+    file, reader.timeout = reader.makefile(), 0.05
+    writer.write("partial")
+    for error in ("E_WOULD_BLOCK", "E_USAGE"):
+        with fails_with(error):
+            file.readline()
+    with pytest.raises(ValueError):
+        reader.makefile("rw")
+
+
+def test_stream_is_reset_by_an_exception(stream_pair):
+    writer, reader = stream_pair
+    with pytest.raises(KeyError), writer, writer.makefile("w") as file:
+        file.write("partial")
+        raise KeyError
+    with fails_with("E_CANCELLED"):
+        reader.read()
+
+
+@pytest.mark.parametrize("ending", ["canceled write", "pending write", "exception"])
+def test_truncated_async_stream_does_not_look_complete(api, run_async, peer, ending):
+    async def test(node):
+        with pytest.raises(KeyError if ending == "exception" else api.GinnelError):
+            async with await node.open_stream("peer", "cut") as stream:
+                readers.append(await asyncio.to_thread(incoming.get, timeout=TIMEOUT))
+                readers[0].finish()
+                write = asyncio.create_task(stream.write(bytes(64 << 20)))
+                await asyncio.sleep(0)
+                if ending == "exception":
+                    raise KeyError
+                if ending == "canceled write":
+                    write.cancel()
+                    await asyncio.wait([write])
+        with pytest.raises((api.GinnelError, asyncio.CancelledError)):
+            await write
+
+    incoming, readers = queue.Queue(), []
+    with peer.on_stream("cut", incoming.put):
+        assert run_async(test) == []
+    with fails_with("E_CANCELLED"):
+        readers[0].read()
+
+
+def test_canceled_async_stream_read_keeps_its_data(api, run_async, stream_pair):
+    async def test(_):
+        writer, reader = map(api.aio.Stream, stream_pair)
+        for read in (reader.read, reader.readline, lambda: reader.readexactly(9)):
+            await writer.write("x")
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(read(), 0.05)
+        writer.finish()
+        assert await reader.read() == b"xxx"
+
+    assert run_async(test) == []
+
+
+def test_concurrent_async_sends_keep_their_order(run_async):
+    async def test(node):
+        with node.messages("fifo") as messages, node.messages("free") as others:
+            sends = [asyncio.create_task(node.send("async", "fifo", bytes([number]) + bytes(number % 2 * 300_000)))
+                     for number in range(100)]
+            await asyncio.sleep(0)
+            assert sends.pop(97).cancel()
+            await node.send("async", "free", "")
+            await anext(others)
+            assert [(await anext(messages)).data[0] for _ in sends] == [*range(97), 98, 99]
+
+    assert run_async(test) == []
+
+
+@pytest.mark.parametrize("ending", ["handler-cancel", "handler-close", "loop-cancel", "loop-close"])
+def test_interrupted_async_handler_is_not_confirmed(api, run_async, origin, workdir, ending):
+    async def test(node):
+        started = asyncio.Event()
+
+        async def hang(_):
+            started.set()
+            await asyncio.Future()
+
+        async def iterate(receiver):
+            async for message in receiver:
+                await hang(message)
+
+        async with await api.aio.Node.join(origin.invite(), ending, f"{workdir}/worker") as worker:
+            consumer = (worker.on_message("hang", hang) if ending.startswith("handler")
+                        else asyncio.create_task(iterate(worker.messages("hang"))))
+            await node.send(ending, "hang", "")
+            await started.wait()
+            if ending.endswith("close"):
+                await worker.close(1)
+            consumer.cancel()
+            with pytest.raises(api.GinnelError, match="status is unknown"):
+                await node.flush(TIMEOUT)
+
+    assert run_async(test) == []
 
 
 def test_connection_events(api, run_async, origin, workdir):
