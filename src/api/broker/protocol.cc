@@ -226,7 +226,7 @@ bool is_valid(const Send& send) {
 bool is_valid(const Call& call) {
   return call.timeout >= 0ns && call.timeout <= kTimeoutMax &&
          call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax &&
-         !(call.sends_record() && call.channel.empty()) &&
+         !(call.sends_record() && !is_valid_channel(call.channel)) &&
          call.data->size() <= wire::kMessageBytesMax &&
          call.message_id.size() <= wire::kDurableIdBytesMax;
 }

@@ -8,7 +8,8 @@ namespace {
 std::optional<Error> check_arguments(std::string_view peer, std::string_view channel,
                                      std::size_t bytes) {
   if (!broker::is_valid_channel(channel))
-    return Error{Errc::kUsage, "a channel or lock name must be 1 to 64 bytes", ""};
+    return Error{Errc::kUsage, "a channel or lock name must be 1 to 64 bytes",
+                 "control characters are not allowed"};
   if (channel == node::kWgClientChannel)
     return Error{Errc::kUsage, "the name " + std::string(channel) + " is reserved", ""};
   if (peer.size() > broker::kPeerTextBytesMax)

@@ -11,6 +11,7 @@ Result<Datagram, Drop> parse_datagram(ConstBytes body) {
   out.channel = as_string_view(read_text8(r));
   if (out.channel.empty()) return parse_error(r);
   if (out.channel.size() > kChannelBytesMax) return Fail(Drop::kTooLong);
+  if (has_control_character(out.channel)) return parse_error(r);
   out.data = r.rest();
   return out;
 }

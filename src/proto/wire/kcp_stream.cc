@@ -18,6 +18,7 @@ Result<KcpStreamOpen, Drop> parse_kcp_stream_open(ConstBytes bytes) {
   }
   if (out.priority > kPriorityMax || out.channel.empty()) return parse_error(r);
   if (out.channel.size() > kChannelBytesMax) return Fail(Drop::kTooLong);
+  if (has_control_character(out.channel)) return parse_error(r);
   return finish(r, std::move(out));
 }
 

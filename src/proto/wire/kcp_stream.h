@@ -3,6 +3,7 @@
 //   OPEN     0  kind u8    1  priority u8    2  channel text8    …  stream id u64le (streams only)
 //   message  0  length u32le    4  message id u64le    12  data
 #pragma once
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,8 +21,12 @@ inline constexpr std::size_t kMessageHeaderBytes = 12;
 inline constexpr std::uint8_t kPriorityMax = 7;  // lowest priority
 inline constexpr std::uint32_t kControlKcpStream = 0;
 
+// Names reach C strings and terminals, where a control character could disguise them.
+constexpr bool has_control_character(std::string_view name) {
+  return std::ranges::any_of(name, [](unsigned char c) { return c < 0x20 || c == 0x7f; });
+}
 constexpr bool is_valid_channel(std::string_view name) {
-  return !name.empty() && name.size() <= kChannelBytesMax;
+  return !name.empty() && name.size() <= kChannelBytesMax && !has_control_character(name);
 }
 
 struct KcpStreamOpen {

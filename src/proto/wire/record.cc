@@ -32,6 +32,7 @@ Result<Record, Drop> parse_record(ConstBytes body) {
     out.header.durable_id = as_string_view(read_text8(r));
   }
   if (!r.ok() || flags > (kCallFlag | kTransientFlag)) return parse_error(r);
+  if (has_control_character(out.header.durable_id)) return Fail(Drop::kBadField);
   out.payload = r.rest();
   if (!out.header.deadline_ms) {
     if (!is_valid_batch(out.payload)) return Fail(Drop::kBadField);

@@ -30,6 +30,12 @@ TEST(Record, BatchMustBeNonemptyCompleteAndSmall) {
   EXPECT_FALSE(parse_record(body));
 }
 
+TEST(Record, NamesWithControlCharactersAreRejected) {
+  const std::string disguised("admin\0x", 7);
+  EXPECT_FALSE(parse_record(to_bytes(RecordHeader{false, 1, disguised})));
+  EXPECT_FALSE(parse_kcp_stream_open(to_bytes(KcpStreamOpen{.channel = disguised})));
+}
+
 TEST(Record, FailedReplyHasACodeAndABoundedText) {
   const ByteVector body = encode_reply({ReplyCode::kFailed, ByteVector(5000), 404});
   EXPECT_EQ(parse_reply(body).application_code, 404u);
