@@ -131,6 +131,19 @@ def test_exited_programs_do_not_exhaust_the_send_queue(shared_hub, exit_stack):
             assert UNDELIVERED not in [frame[0] for frame in read_until(client, COMPLETED)]
 
 
+def test_many_subscriptions_do_not_multiply_the_daemons_memory(shared_hub, exit_stack):
+    node = join(shared_hub, "copies")
+    node.up()
+    exit_stack.callback(node.stop)
+    client, _ = attach(node, exit_stack)
+    client.sendall(b"".join(sized(struct.pack("<BQB", 2, number, 0) + sized(b"bulk")) for number in range(2000)))
+    client.sendall(send("copies", sized(bytes(1 << 20))))
+    while client.recv(1 << 20):
+        pass
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    assert int(status.split("VmHWM:")[1].split()[0]) < 1 << 20, "KiB"
+
+
 def test_half_closed_client_does_not_make_the_daemon_spin(shared_hub, exit_stack):
     def is_asleep():
         tasks = pathlib.Path(f"/proc/{shared_hub.process.pid}/task").glob("*/stat")

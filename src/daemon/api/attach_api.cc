@@ -36,10 +36,8 @@ void AttachApi::adopt(io::Fd socket, uid_t uid) {
       clients_.insert(clients_.end(), Attached{local_api::BufferedSocket(std::move(socket)), uid});
   client->socket.output() = to_vector(bytes_of(
       "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ginnel\r\n\r\n"));
-  client->id = broker_.connect([this, client](const broker::Notification& notification) {
-    broker::append_frame(client->socket.output(), notification);
-    schedule_flush();
-  });
+  client->id = broker_.connect(
+      [this, client](const broker::Notification& notification) { enqueue(*client, notification); });
   const auto watched =
       loop_.watch(client->socket.fd(), {.read = true}, [this, client](io::Ready ready) {
         if (ready.read && !receive(*client)) return drop(client);
@@ -47,6 +45,16 @@ void AttachApi::adopt(io::Fd socket, uid_t uid) {
       });
   if (!watched) return drop(client);
   send(*client);
+}
+
+// One message can become a copy for each of many subscriptions before flush() gets to run.
+void AttachApi::enqueue(Attached& client, const broker::Notification& notification) {
+  schedule_flush();
+  client.has_overflowed |= enqueued_bytes_ > kBufferedBytesMax;
+  if (client.has_overflowed) return;
+  const std::size_t before = client.socket.unsent();
+  broker::append_frame(client.socket.output(), notification);
+  enqueued_bytes_ += client.socket.unsent() - before;
 }
 
 bool AttachApi::receive(Attached& client) {
@@ -76,6 +84,10 @@ void AttachApi::schedule_flush() {
 
 void AttachApi::flush() {
   is_flush_scheduled_ = false;
+  enqueued_bytes_ = 0;
+  for (auto next = clients_.begin(); next != clients_.end();) {
+    if (const Handle client = next++; client->has_overflowed) evict(client);
+  }
   std::size_t buffered = 0;
   for (Attached& client : clients_) {
     if (!client.is_blocked && client.socket.unsent() > 0) send(client);
@@ -83,10 +95,14 @@ void AttachApi::flush() {
   }
   while (buffered > kBufferedBytesMax) {
     const Handle fullest = std::ranges::max_element(clients_, {}, &Attached::buffered);
-    spdlog::warn("disconnecting a stalled program of user {} [E_LIMIT]", fullest->uid);
-    buffered -= fullest->buffered();
-    drop(fullest);
+    buffered -= std::min(buffered, fullest->buffered());
+    evict(fullest);
   }
+}
+
+void AttachApi::evict(Handle client) {
+  spdlog::warn("disconnecting a stalled program of user {} [E_LIMIT]", client->uid);
+  drop(client);
 }
 
 void AttachApi::drop(Handle client) {

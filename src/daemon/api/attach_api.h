@@ -33,22 +33,26 @@ class AttachApi {
     local_api::BufferedSocket socket;
     uid_t uid;
     broker::Broker::ClientId id = 0;
-    bool is_blocked = false;  // the socket is full
+    bool is_blocked = false;      // the socket is full
+    bool has_overflowed = false;  // it has missed a notification
     std::size_t buffered() const { return socket.unsent() + socket.input().size(); }
   };
   using Handle = std::list<Attached>::iterator;
 
   void adopt(io::Fd socket, uid_t uid);
+  void enqueue(Attached& client, const broker::Notification& notification);
   bool receive(Attached& client);
   void send(Attached& client);
   void schedule_flush();
   void flush();
+  void evict(Handle client);
   void drop(Handle client);
 
   io::EventLoop& loop_;
   broker::Broker& broker_;
   std::list<Attached> clients_;
   PerPeerQuota<uid_t> quota_{{.total = kClientsMax, .per_owner = kClientsPerUserMax}};
+  std::size_t enqueued_bytes_ = 0;  // since the last flush()
   bool is_flush_scheduled_ = false;
 };
 
