@@ -77,6 +77,23 @@ def deduplicated(items):
     return list(dict.fromkeys(items))
 
 
+def test_observer_does_not_hide_a_failed_handler(api, sink, bob, path, channel):
+    attempts = []
+
+    def fail_once(message):
+        attempts.append(message.id)
+        wait_for("the observer to see it", lambda: observed)
+        if len(attempts) == 1:
+            raise RuntimeError("expected by the test")
+
+    with api.Node.attach(bob.dir) as observer, api.Node.attach(bob.dir) as collector, sink.open_outbox(path) as outbox:
+        observed = record_ids(observer, "*")
+        collector.on_message(channel, fail_once)
+        sent = outbox.send("bob", channel, "job")
+        outbox.flush(TIMEOUT)
+    assert attempts == [sent, sent]
+
+
 def test_pipelined_sends_arrive_in_order(node, sink, path, channel):
     received, results = record_ids(sink, channel), []
     with node.open_outbox(path) as outbox:

@@ -143,6 +143,7 @@ void Distributor::deliver(Instant now, OpenRecord next,
     return true;
   });
   if (recipients.empty()) return;
+  open->is_incomplete = recipients.size() < subscribers.size();
   ++flows_[record.flow].open_records;
   // One subscriber's acknowledgment must not let the message expire for another.
   const bool may_expire = record.is_call() && recipients.size() == 1;
@@ -194,10 +195,15 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
     notify_(client, Missed{id, std::exchange(state.subscribers.at(id).missed, 0)});
 
   open.pending.erase(std::ranges::find(open.pending, client));
+  // A program that merely observes a durable message must not hide the failure of another.
+  const bool needs_all = !open.record.durable_id.empty();
   open.result.outcome = std::max(open.result.outcome, command.outcome);
+  open.is_incomplete |= command.outcome != Outcome::kHandled;
+  if (needs_all && open.is_incomplete && open.result.outcome == Outcome::kHandled)
+    open.result.outcome = Outcome::kAborted;
   open.result.handled = std::max(open.result.handled, command.handled);
-  const bool is_program_done =
-      open.result.outcome >= Outcome::kHandled && std::ranges::count(open.pending, client) == 0;
+  const bool is_program_done = !needs_all && open.result.outcome >= Outcome::kHandled &&
+                               std::ranges::count(open.pending, client) == 0;
   if ((is_program_done || open.pending.empty()) && std::exchange(open.needs_receipt, false))
     send_receipt(now, open);
 

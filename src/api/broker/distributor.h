@@ -46,6 +46,7 @@ class Distributor {
     std::vector<ClientId> pending = {};  // once per delivery
     Settle result = {.outcome = Settle::Outcome::kDeclined};
     bool needs_receipt = true;
+    bool is_incomplete = false;  // some subscription has not handled it
   };
   struct OpenDelivery {
     std::shared_ptr<OpenRecord> open;
