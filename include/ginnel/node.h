@@ -366,8 +366,8 @@ class GINNEL_EXPORT Node {
   /// Errors: kUsage (invalid channel or empty function), kLimit, kClosed.
   Result<std::unique_ptr<Inbox>, Error> open_inbox(Inbox::Kind kind, std::string_view channel,
                                                    Inbox::ReadyFn ready);
-  /// Subscribes to requests on a channel or prefix. Of this program's handlers, only the one with
-  /// the longest match receives them, and the first among equals.
+  /// Subscribes to requests on a channel or prefix. The node's handlers with the longest match
+  /// share them.
   ///
   /// The handler never gets an expired request. While others are waiting, one that is unlikely to
   /// finish in time fails with kRefused. If you queue requests yourself, check

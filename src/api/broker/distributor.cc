@@ -68,8 +68,11 @@ void Distributor::disconnect(Instant now, ClientId client) {
 std::vector<Distributor::Subscriber*> Distributor::subscribers_of(
     const node::KcpStreamKey& key) const {
   std::vector<Subscriber*> out;
-  subscribers_.for_each_match(
-      key, [&](const auto& list) { out.insert(out.end(), list.begin(), list.end()); });
+  subscribers_.for_each_match(key, [&](const auto& list) {
+    // Only the longest match gets requests.
+    if (out.empty() || key.kind != KcpStreamKind::kRequests)
+      out.insert(out.end(), list.begin(), list.end());
+  });
   return out;
 }
 
@@ -91,14 +94,12 @@ bool Distributor::has_capacity(const Subscriber& subscriber, const node::Flow& f
   return fits_window({windows.usage(flow), windows.total_usage()}, window, 1);
 }
 
-// Chooses the least busy program, with turns among equals, and its best matching subscription.
+// Chooses the least busy responder. Equals take turns.
 Distributor::Subscriber* Distributor::choose_responder(const std::vector<Subscriber*>& responders,
                                                        const node::Flow& flow) const {
   return *std::ranges::min_element(responders, {}, [&](const Subscriber* responder) {
-    const bool is_best_match =
-        *std::ranges::find(responders, responder->client, &Subscriber::client) == responder;
-    return std::tuple(!is_best_match, !has_capacity(*responder, flow, kCallWindowBytes),
-                      responder->open_deliveries, responder->last_delivery);
+    return std::tuple(!has_capacity(*responder, flow, kCallWindowBytes), responder->open_deliveries,
+                      responder->last_delivery);
   });
 }
 
