@@ -252,6 +252,28 @@ TEST_F(SimulatedMessaging, CallsToASilentPeerLeaveSpaceForOthers) {
   EXPECT_TRUE(a_.send_acked({"b"}, "count", {}, 1s).get().empty());
 }
 
+TEST_F(SimulatedMessaging, QueuedRequestsOfARevokedPeerDoNotRun) {
+  Node& hub = net_["hub"];
+  const auto inbox = hub.open_inbox(Inbox::Kind::kRequests, "work", [] { return false; }).value();
+  for (int i = 0; i < 3; ++i) (void)a_.request("hub", "work", "", 1h);
+  net_.run_for(1s);
+  EXPECT_TRUE(inbox->take_request());
+  hub.revoke("a").value();
+  net_.run_for(1s);
+  EXPECT_FALSE(inbox->take_request());
+}
+
+TEST_F(SimulatedMessaging, SenderGetsOneTurnForAllChannelsOfAPrefix) {
+  const auto inbox =
+      net_["hub"].open_inbox(Inbox::Kind::kRequests, "job.*", [] { return false; }).value();
+  for (int i = 0; i < 10; ++i) {
+    for (Node* sender : {&a_, &b_})
+      (void)sender->request("hub", "job." + std::to_string(i), "", 1h);
+  }
+  net_.run_for(1s);
+  EXPECT_NE(inbox->take_request().value().from(), inbox->take_request().value().from());
+}
+
 TEST_F(SimulatedMessaging, MasterCanRequestFromItself) {
   const auto responder = serve(net_["hub"]);
   EXPECT_EQ(net_["hub"].request("@master", "work", "", 30s).get().value().text(), "hub");

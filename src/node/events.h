@@ -44,6 +44,10 @@ struct Undelivered {
 struct BatchSettled {
   std::uint64_t call = 0;
 };
+// Records that applications have taken may no longer be allowed.
+struct AccessReduced {
+  std::optional<Id> evicted;  // unset if the access rules have changed
+};
 // A request is available on the channel.
 struct RequestReady {
   Id from;
@@ -186,7 +190,7 @@ struct Notice {
 };
 
 using EventVariant =
-    std::variant<MessageReady, BatchSettled, AckCompleted, Undelivered, RequestReady,
+    std::variant<MessageReady, BatchSettled, AccessReduced, AckCompleted, Undelivered, RequestReady,
                  RequestCompleted, DatagramReceived, PongReceived, PeerChanged, HubChanged,
                  TunPacket, StoreRequest, ForwardingChanged, RelayChanged, KeyPairReleased,
                  GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,

@@ -85,6 +85,26 @@ void Distributor::handle(Instant now, const node::Event& event) {
     resume(now, {request->from, {KcpStreamKind::kRequests, request->channel}});
   } else if (const auto* datagram = std::get_if<node::DatagramReceived>(&event)) {
     deliver_datagram(now, *datagram);
+  } else if (const auto* reduced = std::get_if<node::AccessReduced>(&event)) {
+    retract_denied(*reduced);
+  }
+}
+
+void Distributor::retract_denied(const node::AccessReduced& change) {
+  std::set<node::Flow> denied;
+  for (const auto& [flow, state] : flows_) {
+    if (change.evicted ? flow.peer == *change.evicted : !core_.receiver().is_allowed(flow))
+      denied.insert(flow);
+  }
+  for (const auto& [id, client] : clients_) {
+    std::set<Retract> retractions;
+    for (const auto& [number, delivery] : client.deliveries) {
+      const node::Flow& flow = delivery.open->record.flow;
+      if (!denied.contains(flow)) continue;
+      delivery.open->is_denied = true;
+      retractions.insert({delivery.subscription, flow.peer, flow.key.channel});
+    }
+    for (const Retract& retraction : retractions) notify_(id, retraction);
   }
 }
 
@@ -232,6 +252,8 @@ void Distributor::send_receipt(Instant now, const OpenRecord& open) {
     rest.handled += static_cast<std::uint32_t>(open.result.handled);
     if (rest.data.empty()) return receiver.acknowledge(rest);
   }
+  if (open.is_denied)
+    return receiver.reject(rest, outcome == Outcome::kAborted ? Code::kAborted : Code::kDenied);
   // A durable message may be handled twice, so it keeps its position for the next subscriber.
   const bool may_repeat =
       !rest.durable_id.empty() && !rest.is_request() && flows_.at(rest.flow).is_draining;

@@ -46,6 +46,7 @@ class Distributor {
     std::vector<ClientId> pending = {};  // once per delivery
     Settle result = {.outcome = Settle::Outcome::kDeclined};
     bool needs_receipt = true;
+    bool is_denied = false;
     bool is_incomplete = false;  // some subscription has not handled it
   };
   struct OpenDelivery {
@@ -73,6 +74,7 @@ class Distributor {
   void resume(Instant now, const node::Flow& flow);
   void deliver(Instant now, OpenRecord next, const std::vector<Subscriber*>& subscribers);
   void deliver_datagram(Instant now, const node::DatagramReceived& datagram);
+  void retract_denied(const node::AccessReduced& change);
   void send_receipt(Instant now, const OpenRecord& open);
 
   node::Node& core_;

@@ -35,6 +35,7 @@ auto fields(Is<Deliver> auto& v) {
   return std::tie(v.delivery, v.subscription, v.from, v.from_name, v.channel, v.is_call, v.deadline,
                   v.message_id, v.buffer, v.offset);
 }
+auto fields(Is<Retract> auto& v) { return std::tie(v.subscription, v.from, v.channel); }
 auto fields(Is<Missed> auto& v) { return std::tie(v.subscription, v.count); }
 auto fields(Is<Granted> auto& v) { return std::tie(v.call, v.fence, v.until); }
 

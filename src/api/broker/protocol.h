@@ -162,6 +162,13 @@ struct Deliver {
   std::uint64_t offset = 0;
   ConstBytes data() const { return ConstBytes(*buffer).subspan(static_cast<std::size_t>(offset)); }
 };
+// The sender has lost its access, so the client must decline its queued deliveries.
+struct Retract {
+  std::uint64_t subscription = 0;
+  Id from;
+  std::string channel;
+  friend auto operator<=>(const Retract&, const Retract&) = default;
+};
 struct Missed {
   std::uint64_t subscription = 0;
   std::uint64_t count = 0;
@@ -172,7 +179,7 @@ struct Granted {
   Instant until;
 };
 using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted,
-                                  StreamNotification, WatchEvent>;
+                                  StreamNotification, WatchEvent, Retract>;
 
 // --- Framing
 

@@ -235,7 +235,8 @@ void Client::handle(broker::Notification notification) {
                       std::same_as<Type, broker::Undelivered>) {
           out_->handle(value);
         } else if constexpr (std::same_as<Type, broker::Deliver> ||
-                             std::same_as<Type, broker::Missed>) {
+                             std::same_as<Type, broker::Missed> ||
+                             std::same_as<Type, broker::Retract>) {
           in_->handle(std::move(value));
         } else if constexpr (std::same_as<Type, broker::StreamNotification>) {
           streams_->handle(std::move(value));

@@ -70,6 +70,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
 
   const broker::Deliver delivery;
   const Instant arrived_at;
+  bool is_retracted = false;  // guarded by the queue's mutex
 
  private:
   broker::Settle::Outcome outcome() const {
@@ -191,8 +192,16 @@ void ReceiveQueue::handle(broker::Deliver delivery) {
   const auto it = subscribers_.find(incoming->delivery.subscription);
   if (it == subscribers_.end() || totals_->is_closed) return;
   const auto subscriber = it->second;
-  subscriber->queues[{incoming->delivery.from, incoming->delivery.channel}].push_back(incoming);
+  subscriber->queues[incoming->delivery.from].push_back(incoming);
   schedule(lock, subscriber);
+}
+
+void ReceiveQueue::handle(const broker::Retract& retract) {
+  const Guard lock(mutex_);
+  const auto it = subscribers_.find(retract.subscription);
+  if (it == subscribers_.end() || !it->second->queues.contains(retract.from)) return;
+  for (const auto& incoming : it->second->queues.at(retract.from))
+    incoming->is_retracted |= incoming->delivery.channel == retract.channel;
 }
 
 void ReceiveQueue::handle(const broker::Missed& missed) {
@@ -232,6 +241,7 @@ std::optional<ReceiveQueue::Admitted> ReceiveQueue::admit_request(Subscriber& su
   while (!subscriber.queues.empty() && subscriber.shedder.has_capacity(now)) {
     const auto incoming = subscriber.next_queue().front();
     subscriber.pop();
+    if (incoming->is_retracted) continue;
     const auto admission = subscriber.shedder.admit(
         now, {incoming->arrived_at, incoming->delivery.deadline, !subscriber.queues.empty()});
     if (admission) return Admitted{incoming, *admission};
@@ -248,6 +258,10 @@ ReceiveQueue::Queue* ReceiveQueue::Subscriber::admit_messages(Instant now) {
     Queue& queue = next_queue();
     Incoming& incoming = *queue.front();
     const broker::Deliver& delivery = incoming.delivery;
+    if (incoming.is_retracted) {
+      pop();
+      continue;
+    }
     if (!delivery.is_call) return &queue;
     // A durable message would come back, out of order, so it is dropped only once it has expired.
     const bool may_yield = delivery.message_id.empty() && (queues.size() > 1 || queue.size() > 1);
@@ -406,7 +420,9 @@ class ReceiveQueue::InboxImpl final : public Inbox {
     }
     for (const auto& incoming : deliveries) {
       ConstBytes rest = incoming->rest();
-      if (incoming->delivery.is_call || !fits(rest)) break;
+      if (incoming->delivery.is_call || incoming->delivery.channel != first.channel ||
+          incoming->is_retracted || !fits(rest))
+        break;
       taken_.push_back(incoming);
       for (; !rest.empty() && fits(rest); wire::pop_message(rest))
         append(wire::first_message(rest));

@@ -26,6 +26,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   // Repeats all subscriptions on a new connection.
   void resubscribe();
   void handle(broker::Deliver delivery);
+  void handle(const broker::Retract& retract);
   void handle(const broker::Missed& missed);
 
   // Asks the node for no further deliveries of this kind. Those on their way are still handled.
@@ -47,7 +48,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   class RunningRequest;
   class InboxImpl;
   using Queue = std::list<std::shared_ptr<Incoming>>;
-  using Queues = std::map<std::pair<Id, std::string>, Queue>;  // by sender and channel
+  using Queues = std::map<Id, Queue>;  // by sender
   struct Subscriber {
     broker::Topic topic;
     std::shared_ptr<Listener<Message>> listener = {};  // null for an inbox

@@ -29,6 +29,7 @@ void Streams::enforce_acl() {
 void Messaging::enforce_acl() {
   streams_.enforce_acl();
   receiver_.schedule_review();
+  emit(AccessReduced{});
 }
 
 }  // namespace ginnel::node

@@ -61,7 +61,7 @@ void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
 
 // Empties the flow and returns true if no application may receive from it.
 bool MessageReceiver::reject_if_blocked(Instant now, const Flow& flow) {
-  if (!is_stopping_ && !acl_->check_stream(flow.peer, self_.id, flow.key)) return false;
+  if (!is_stopping_ && is_allowed(flow)) return false;
   while (const auto record = next(now, flow))
     reject(*record, is_stopping_ ? Code::kStopping : Code::kDenied);
   return true;
@@ -178,6 +178,7 @@ void MessageReceiver::review(Instant now) {
 }
 
 void MessageReceiver::handle_evicted(const Id& peer) {
+  emit(AccessReduced{peer});
   for (auto it = held_.lower_bound({peer, 0}); it != held_.end() && it->first.first == peer;)
     reject(*release((it++)->first), Code::kDenied);
 }

@@ -63,6 +63,7 @@ class MessageReceiver : Component {
   // Each record must be acknowledged, rejected or put back. A reply acknowledges a request.
   std::optional<IncomingRecord> take(Instant now, const Id& from, std::string_view channel,
                                      KcpStreamKind kind = KcpStreamKind::kMessages);
+  bool is_allowed(const Flow& flow) { return !acl_->check_stream(flow.peer, self_.id, flow.key); }
   void acknowledge(const IncomingRecord& record);
   void reject(const IncomingRecord& record, Code code);
   // Queues the record, ahead of those with greater IDs.
