@@ -358,6 +358,8 @@ GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* cha
 /** Returns a batch that is valid until the next call, or NULL if there is none or the previous one
  * has not been settled. Never blocks. */
 GINNEL_EXPORT const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
+/** For ginnel_inbox_settle: the last seen message was interrupted, so its outcome is unknown. */
+#define GINNEL_INBOX_ABORTED 2
 /** Confirms the first `seen` messages of the current batch to their sender, and puts the others
  * back. If `failed` is nonzero, an acknowledged send fails with GINNEL_E_REPLY_FAILED. Settle every
  * few milliseconds, so that other senders get their turn. */

@@ -25,8 +25,12 @@ class GINNEL_EXPORT Inbox {
     std::vector<std::byte> data;      ///< The concatenated payloads.
     std::vector<std::uint32_t> ends;  ///< The offset in `data` at which each payload ends.
   };
-  /// Whether an acknowledged message was processed successfully.
-  enum class Outcome { kCompleted, kFailed };
+  /// How the processing of the last seen message ended.
+  enum class Outcome {
+    kCompleted,  ///< Successfully.
+    kFailed,     ///< With an error, which fails an acknowledged message.
+    kAborted,    ///< It was interrupted. The sender is told that the outcome is unknown.
+  };
 
   /// Cancels the subscription. An unsettled batch counts as seen and failed.
   virtual ~Inbox() = default;

@@ -51,6 +51,7 @@ const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox) {
 
 void ginnel_inbox_settle(ginnel_inbox* inbox, size_t seen, int failed) {
   if (!inbox) return;
+  if (failed == GINNEL_INBOX_ABORTED) return inbox->inbox->settle(seen, Inbox::Outcome::kAborted);
   inbox->inbox->settle(seen, failed != 0 ? Inbox::Outcome::kFailed : Inbox::Outcome::kCompleted);
 }
 

@@ -45,7 +45,11 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   bool has_next() const { return delivery.is_call ? handled_ == 0 : !rest_.empty(); }
   ConstBytes next() const { return delivery.is_call ? rest_ : wire::first_message(rest_); }
   std::uint32_t next_index() const { return handled_; }
-  void shed() { is_shed_ = true; }
+  void shed() { forced_outcome_ = broker::Settle::Outcome::kShed; }
+  void abort_last() {
+    --handled_;
+    forced_outcome_ = broker::Settle::Outcome::kAborted;
+  }
   void advance() {
     ++handled_;
     if (!delivery.is_call) wire::pop_message(rest_);
@@ -75,7 +79,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
  private:
   broker::Settle::Outcome outcome() const {
     using Outcome = broker::Settle::Outcome;
-    if (is_shed_) return Outcome::kShed;
+    if (forced_outcome_) return *forced_outcome_;
     // Only the end of a batch can be returned.
     if (declined_ > 0 && first_declined_ + declined_ != handled_) return Outcome::kAborted;
     if (declined_ > 0 || has_next()) return Outcome::kDeclined;
@@ -88,7 +92,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   ConstBytes rest_ = delivery.data();
   std::uint32_t handled_ = 0;
   bool is_answered_ = false;
-  bool is_shed_ = false;
+  std::optional<broker::Settle::Outcome> forced_outcome_;
   std::mutex mutex_;  // guards the members below
   std::uint32_t first_declined_ = UINT32_MAX;
   std::uint32_t declined_ = 0;
@@ -384,7 +388,9 @@ class ReceiveQueue::InboxImpl final : public Inbox {
       if (seen == 0) break;
       if (outcome == Outcome::kFailed) incoming->settle(0, Delivery::Outcome::kFailed);
       for (; seen > 0 && incoming->has_next(); --seen) incoming->advance();
-      if (!incoming->has_next()) subscriber_->pop();
+      const bool is_aborted = seen == 0 && outcome == Outcome::kAborted;
+      if (is_aborted) incoming->abort_last();
+      if (is_aborted || !incoming->has_next()) subscriber_->pop();
     }
     taken_.clear();
     subscriber_->finish_messages(queue_->executor_->now());
