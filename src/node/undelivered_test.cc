@@ -159,6 +159,21 @@ TEST_F(UndeliveredTest, MessageToAnOfflinePeerArrivesWhenItStarts) {
   EXPECT_TRUE(wire_.run(3s, [&] { return arrived("1") == 1; }));
 }
 
+TEST_F(UndeliveredTest, SenderRestartKeepsHeldMessagesInOrderAndDropsHeldCalls) {
+  start_peers();
+  ASSERT_TRUE(bob_->node->messages().send(wire_.now(), "alice", "later", bytes_of("first")));
+  bob_->node->messages().send_acked(wire_.now(), 1, "alice", "later", bytes_of("call"), 1h);
+  wire_.run(1s, [] { return false; });
+  bob_->host->down = true;
+  bob_ = start(bob_config_, bob_identity_.clone(), bob_at_, 1 << 21);  // its IDs wrap around
+  ASSERT_TRUE(bob_->node->messages().send(wire_.now(), "alice", "later", bytes_of("second")));
+  wire_.run(10s, [] { return false; });
+  alice_->node->receiver().subscribe("later");
+  wire_.run(1s, [] { return false; });
+  ASSERT_EQ(alice_->messages.size(), 2u);
+  EXPECT_EQ(alice_->messages[0].second, "first");
+}
+
 TEST_F(UndeliveredTest, OrderlyRestartLosesNothing) {
   start_peers();
   bob_->node->receiver().unsubscribe("chat");

@@ -82,7 +82,8 @@ std::optional<IncomingRecord> MessageReceiver::take(Instant now, const Id& from,
 
 std::optional<IncomingRecord> MessageReceiver::next(Instant now, const Flow& flow) {
   const auto ids = held_ids_.find(flow);
-  return ids == held_ids_.end() ? read(now, flow) : release({flow.peer, *ids->second.begin()});
+  return ids == held_ids_.end() ? read(now, flow)
+                                : release({flow.peer, ids->second.begin()->second});
 }
 
 // Returns the next valid record of the flow's KCP stream.
@@ -106,7 +107,8 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
                        .is_transient = header.is_transient,
                        .durable_id = std::string(header.durable_id),
                        .buffer = buffer,
-                       .data = record->payload};
+                       .data = record->payload,
+                       .arrival = ++arrivals_};
     if (header.deadline_ms) out.deadline = channels.to_local(*header.deadline_ms);
     if (out.is_call() || !out.is_request()) return out;
   }
@@ -120,10 +122,12 @@ void MessageReceiver::hold(Instant now, IncomingRecord record) {
   if (held_.contains(key)) return;
   const bool is_subscribed = subscriptions_.contains(record.flow.key);
   // The send windows already bound this node's own records.
-  const bool fits = key.first == self_.id || held_bytes_.has_capacity(key.first, held_cost(record));
+  const bool fits = key.first == self_.id ||
+                    held_bytes_.usage(key.first) + held_cost(record) <= kPeerGuaranteedBytes ||
+                    held_bytes_.has_capacity(key.first, held_cost(record));
   if (!fits || (record.is_transient && !is_subscribed)) return reject(record, Code::kNoSubscriber);
   held_bytes_.add(key.first, held_cost(record));
-  held_ids_[record.flow].insert(record.id);
+  held_ids_[record.flow].emplace(record.arrival, record.id);
   const Instant expires_at = now + hold_time(now, record, config_.retain);
   expiries_.set(key, expires_at);
   held_.emplace(key, Held{std::move(record), expires_at});
@@ -137,7 +141,7 @@ std::optional<IncomingRecord> MessageReceiver::release(const HeldKey& key) {
   IncomingRecord& record = entry.mapped().record;
   held_bytes_.remove(key.first, held_cost(record));
   const auto ids = held_ids_.find(record.flow);
-  ids->second.erase(record.id);
+  ids->second.erase(record.arrival);
   if (ids->second.empty()) held_ids_.erase(ids);
   return std::move(record);
 }
@@ -175,6 +179,13 @@ void MessageReceiver::review(Instant now) {
     if (held.expires_at <= now) expire_if_unsubscribed(key);
   }
   if (!held_.empty()) review_later(now);
+}
+
+void MessageReceiver::handle_peer_gone(const Id& peer) {
+  for (auto it = held_.lower_bound({peer, 0}); it != held_.end() && it->first.first == peer;) {
+    const auto& [key, held] = *it++;
+    if (held.record.is_call()) (void)release(key);
+  }
 }
 
 void MessageReceiver::handle_evicted(const Id& peer) {

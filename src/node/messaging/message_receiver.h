@@ -35,6 +35,7 @@ struct IncomingRecord {
   Payload buffer;
   ConstBytes data;            // a suffix of `buffer`: a call's payload, or the unhandled messages
   std::uint32_t handled = 0;  // messages before `data`
+  std::uint64_t arrival = 0;  // gives the order within a flow, also across restarts of the sender
 
   bool is_call() const { return deadline.has_value(); }
   bool is_request() const { return flow.key.kind == KcpStreamKind::kRequests; }
@@ -66,7 +67,7 @@ class MessageReceiver : Component {
   bool is_allowed(const Flow& flow) { return !acl_->check_stream(flow.peer, self_.id, flow.key); }
   void acknowledge(const IncomingRecord& record);
   void reject(const IncomingRecord& record, Code code);
-  // Queues the record, ahead of those with greater IDs.
+  // Queues the record, ahead of those that arrived later.
   void put_back(Instant now, IncomingRecord record);
   // Returns all waiting and future records to their senders. The result is the number of messages
   // in the batches that were waiting.
@@ -78,6 +79,8 @@ class MessageReceiver : Component {
   void handle_cancel(const Id& from, std::uint64_t id) { (void)release({from, id}); }
   void handle_datagram(const Session& session, ConstBytes body);
   void handle_session_ready(const Session& session);
+  // Drops the held calls of a peer that no longer waits for them.
+  void handle_peer_gone(const Id& peer);
   // Rejects the held records of a peer that is no longer trusted.
   void handle_evicted(const Id& peer);
   // Checks the waiting records against the subscriptions and access rules in the next pump().
@@ -110,7 +113,8 @@ class MessageReceiver : Component {
   SuspendedChannels& suspended_;
   std::map<HeldKey, Held> held_;
   DeadlineQueue<HeldKey> expiries_;
-  std::map<Flow, std::set<std::uint64_t>> held_ids_;  // none is empty
+  std::map<Flow, std::map<std::uint64_t, std::uint64_t>> held_ids_;  // by arrival; none is empty
+  std::uint64_t arrivals_ = 0;
   PerPeerQuota<Id> held_bytes_{{.total = kHeldBytesMax, .per_owner = kHeldBytesPerPeerMax}};
   std::list<ControlArrived> local_receipts_;
   std::optional<Instant> review_at_;

@@ -245,7 +245,8 @@ void MessageSender::send_to_self(Instant now, Record& record) {
                       .deadline = record.is_call() ? std::optional(record.deadline) : std::nullopt,
                       .durable_id = record.durable_id,
                       .buffer = record.payload,
-                      .data = *record.payload});
+                      .data = *record.payload,
+                      .arrival = record.id});
 }
 
 // Returns null if the record must wait. Uses the epoch from the hubs' records to open KCP streams

@@ -47,6 +47,7 @@ Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& sess
 std::unique_ptr<Channels> Messaging::end_incarnation(Session& session, MessageSender::PeerLoss loss,
                                                      const Error& reason) {
   if (session.has_streams()) streams_.fail_all(session, reason);
+  if (session.has_streams() && session.id) receiver_.handle_peer_gone(*session.id);
   sender_.handle_peer_loss(session, loss, reason);
   session.messages.is_peer_stopping = false;
   return std::exchange(session.messages.channels, nullptr);

@@ -12,7 +12,8 @@ using wire::FrameType;
 std::size_t control_limit(wire::ControlType type) {
   using enum wire::ControlType;
   if (type == kMessageAck || type == kMessageNack) return SIZE_MAX;
-  const bool uses_reserve = type == kCancel || type == kKcpStreamReset || type == kStreamReset;
+  const bool uses_reserve =
+      type == kCancel || type == kGoAway || type == kKcpStreamReset || type == kStreamReset;
   return kControlWindowBytes + (uses_reserve ? kAckReserveBytes : 0);
 }
 
