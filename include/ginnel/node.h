@@ -184,10 +184,10 @@ class GINNEL_EXPORT Node {
 
   /// Drains the node within `linger` (default: Options::linger):
   ///
-  /// 1. It takes no new requests, and waits for the messages that it has sent.
+  /// 1. It takes no new requests, and waits up to a third of the time for its own messages.
   /// 2. It takes no new messages, and gives the handlers half of the remaining time for those that
   ///    have arrived. The others are returned; see CloseReport::unhandled.
-  /// 3. It waits for unanswered requests, deferred messages and the resulting replies.
+  /// 3. It waits for unanswered requests, deferred messages and everything that it has sent.
   /// 4. It waits until the data written to streams is acknowledged, and resets unfinished streams.
   ///
   /// Then reports unconfirmed messages to on_undelivered(), fails pending calls with kClosed, waits

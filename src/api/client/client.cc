@@ -204,7 +204,7 @@ SendQueue::Failures Client::close(Instant deadline) {
   streams_->stop_listening();
   in_->withdraw(broker::Topic::Kind::kRequests);
   // Keep receiving messages at first, or two nodes that close at once would wait for each other.
-  out_->wait_settled(remaining());
+  out_->wait_settled(remaining() / 3);
   in_->withdraw(broker::Topic::Kind::kMessages);
   (void)query({});  // no delivery follows
   executor_->wait_until(is_settled, remaining() / 2, Executor::Handlers::kRun);
