@@ -274,6 +274,21 @@ TEST_F(SimulatedMessaging, SenderGetsOneTurnForAllChannelsOfAPrefix) {
   EXPECT_NE(inbox->take_request().value().from(), inbox->take_request().value().from());
 }
 
+TEST_F(SimulatedMessaging, AnyResponderAvoidsAHungProgram) {
+  std::vector<Request> stuck;
+  const auto hung = net_["c"].on_request("work", [&](const Request& r) { stuck.push_back(r); });
+  const auto at_b = serve(b_);
+  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  EXPECT_EQ(ask_any(20).count("b"), 19u);
+}
+
+TEST_F(SimulatedMessaging, RequestWithoutTimeIsNotSent) {
+  const auto responder = b_.on_request("work", [&](const Request&) { ++received_; });
+  EXPECT_EQ(a_.request("b", "work", "", 0s).get().error().code, Errc::kTimeout);
+  net_.run_for(1s);
+  EXPECT_EQ(received_, 0u);
+}
+
 TEST_F(SimulatedMessaging, MasterCanRequestFromItself) {
   const auto responder = serve(net_["hub"]);
   EXPECT_EQ(net_["hub"].request("@master", "work", "", 30s).get().value().text(), "hub");

@@ -1,5 +1,7 @@
 #include "api/client/client.h"
 
+#include <ginnel/node.h>
+
 #include "node/routes/wg_client_list.h"
 
 namespace ginnel::api {
@@ -56,6 +58,10 @@ Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
 Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
                                  std::string_view channel, ConstBytes data, Nanoseconds timeout) {
   if (auto error = check_message(peer, channel, data.size())) return Fail(*std::move(error));
+  if (peer == kAnyResponder) {
+    return Fail(Error{Errc::kUsage, "only a request or an acknowledged message can go to @any",
+                      "use send_acked(), or --ack"});
+  }
   Result<void, Error> result;
   const auto attempt = [&] {
     result = out_->send(kind, peer, channel, data);

@@ -98,6 +98,9 @@ std::size_t MessageSender::outstanding() const {
 void MessageSender::start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement) {
   Record& record = table_.add({std::move(outgoing), ids_.allocate()});
   record.settlement = std::move(settlement);
+  record.started_at = now;
+  if (record.is_call() && record.deadline <= now)
+    return fail(record, {Errc::kTimeout, "the timeout is zero, so nothing was sent", ""});
   if (record.is_to_any()) record.retry_until = now + kDiscoveryGrace;
   if (record.unserved == WhenUnserved::kWait) record.retry_until = record.deadline;
   if (record.kind == Kind::kReply) return queue_reply(now, record);
@@ -150,14 +153,15 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     back_off(now, record);
     return true;
   }
-  if (last_chosen_.size() > directory_.peers().size() + 1) last_chosen_.clear();
+  if (listeners_.size() > directory_.peers().size() + 1) listeners_.clear();
   const auto rank = [&](const ChannelDirectory::Listener& node) {
     const auto* flow = table_.find_flow(node.id, key);
-    return std::tuple(is_unresponsive(node.id, record), node.is_suspect,
-                      flow ? flow->queued.size() + flow->sent.size() : 0, last_chosen_[node.id]);
+    return std::tuple(
+        is_unresponsive(node.id, record), node.is_suspect, now < listeners_[node.id].avoid_until,
+        flow ? flow->queued.size() + flow->sent.size() : 0, listeners_[node.id].last_choice);
   };
   const Id best = std::ranges::min_element(candidates, {}, rank)->id;
-  last_chosen_[best] = ids_.allocate();
+  listeners_[best].last_choice = ids_.allocate();
   if (best != self_.id) opener_->ensure_session(now, best);
   enqueue(now, record, best);
   return true;

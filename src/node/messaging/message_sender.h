@@ -38,7 +38,8 @@ class MessageSender : Component {
   // Ends the records of `call` with `reason`, or without an event if there is none.
   void cancel(std::uint64_t call, const std::optional<Error>& reason = {});
 
-  // Shorthands for submit() that copy `data`. send() fails with kWouldBlock while earlier messages
+  // Shorthands for submit() that copy `data`, for the daemon's own calls and the simulator.
+  // send() fails with kWouldBlock while earlier messages
   // wait for space in the KCP stream.
   Result<void, Error> send(Instant now, std::string_view peer, std::string_view channel,
                            ConstBytes data);
@@ -84,6 +85,11 @@ class MessageSender : Component {
   using State = Record::State;
   enum class Fate : std::uint8_t { kNotHandled, kUnknown };
   static constexpr Nanoseconds kCheckInterval = 1s;
+  // What kAnyAlias remembers about a node.
+  struct ListenerHistory {
+    std::uint64_t last_choice = 0;
+    Instant avoid_until;  // set by a timeout, and cleared by a success
+  };
   // The progress of a subscriber that has unconfirmed batches.
   struct SubscriberProgress {
     Instant last_progress;
@@ -106,6 +112,8 @@ class MessageSender : Component {
   void check_later(Instant now) { check_at_ = check_at_.value_or(now + kCheckInterval); }
 
   Record* find_sent(const Id& peer, std::uint64_t id);
+  void succeed(Record& record);
+  std::string destination_name(const Record& record) const;
   void handle_rejection(Instant now, Record& record, const Error& reason);
   void handle_stopping(Instant now, Record& record);
   void back_off(Instant now, Record& record);
@@ -137,7 +145,7 @@ class MessageSender : Component {
   DeadlineQueue<std::uint64_t> timers_;  // by record
   std::set<std::uint64_t> to_reroute_;
   std::map<Flow, SubscriberProgress> subscribers_;
-  std::map<Id, std::uint64_t> last_chosen_;  // increases with each choice for kAnyAlias
+  std::map<Id, ListenerHistory> listeners_;
   std::optional<Instant> check_at_;
   ChannelDirectory::Coverage coverage_{};  // as of the last pump()
   bool should_resume_ = false;

@@ -9,9 +9,8 @@ namespace {
 
 constexpr Nanoseconds kCallBackoffMax = 500ms;
 
-std::string destination_name(const OutgoingRecord& record) {
-  return record.is_to_any() ? record.peer.text() : record.peer_text;
-}
+// How long kAnyAlias avoids a node whose program may be hung, like Envoy's outlier ejection.
+constexpr Nanoseconds kEjectionTime = 30s;
 
 Error overloaded_error(const std::string& peer) {
   return {Errc::kRefused, peer + " is overloaded and did not run the handler",
@@ -30,7 +29,19 @@ Error no_listener_error(const std::string& peer, const KcpStreamKey& key) {
           "on that node, run: ginnel sub " + key.channel};
 }
 
+std::string MessageSender::destination_name(const Record& record) const {
+  if (!record.is_to_any() && record.kind != Kind::kPublished) return record.peer_text;
+  const Peer* peer = directory_.find(record.peer);
+  if (peer) return peer->record.name;
+  return record.peer == self_.id ? self_.name : record.peer_text;
+}
+
 // --- Receipts and replies
+
+void MessageSender::succeed(Record& record) {
+  if (record.is_to_any()) listeners_[record.peer].avoid_until = {};
+  erase(record);
+}
 
 // Only the addressee may respond, since IDs are guessable.
 OutgoingRecord* MessageSender::find_sent(const Id& peer, std::uint64_t id) {
@@ -42,7 +53,7 @@ void MessageSender::handle_ack(const Id& from, std::uint64_t id) {
   Record* record = find_sent(from, id);
   if (!record || record->kind == Kind::kRequest) return;
   if (record->is_call()) emit(AckCompleted{record->call, from, record->peer_text, {}});
-  erase(*record);
+  succeed(*record);
 }
 
 void MessageSender::handle_nack(Instant now, const Id& from, const wire::MessageNack& nack) {
@@ -82,7 +93,7 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
   switch (reply.code) {
     case Code::kOk:
       emit(RequestCompleted{record->call, from, record->peer_text, to_vector(reply.data)});
-      return erase(*record);
+      return succeed(*record);
     case Code::kNotServed:
       return handle_rejection(now, *record, no_listener_error(name, record->key()));
     case Code::kOverloaded: return handle_rejection(now, *record, overloaded_error(name));
@@ -100,7 +111,10 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
 void MessageSender::handle_rejection(Instant now, Record& record, const Error& reason) {
   if (!record.is_call()) return fail(record, reason, Fate::kNotHandled);
   record.rejection = reason;
-  if (!record.is_to_any()) return back_off(now, record);
+  // Queueing as long again elsewhere would turn a definite failure into a timeout.
+  const bool is_too_late =
+      reason.code == Errc::kRefused && record.deadline - now < now - record.started_at;
+  if (!record.is_to_any() || is_too_late) return back_off(now, record);
   record.rejected_by.insert(record.peer);
   reroute(record);
 }
@@ -227,6 +241,8 @@ void MessageSender::handle_timeout(Instant now) {
 void MessageSender::handle_timer(Instant now, Record& record) {
   if (!record.is_call() || record.deadline <= now) {
     if (record.peer == self_.id) withdraw(record);  // other receivers know the deadline
+    if (record.is_to_any() && record.state == State::kSent)
+      listeners_[record.peer].avoid_until = now + kEjectionTime;
     return fail(record, timeout_error(record));
   }
   if (record.state == State::kSent) return timers_.set(record.id, record.deadline);

@@ -54,6 +54,7 @@ struct OutgoingRecord : Outgoing {
   bool is_reported = false;  // as undelivered; see MessageSender::cut_off()
 
   // For calls.
+  Instant started_at = {};
   Instant retry_until = {};
   Nanoseconds backoff = 20ms;
   bool needs_ready_peer = false;
