@@ -101,16 +101,17 @@ class ChannelDirectory {
   struct Listener {
     Id id;
     bool is_suspect = false;
+    bool has_clock_conflict = false;  ///< Its certificate is not valid by this node's clock.
   };
   enum class Coverage {
-    kUnknown,  ///< Never complete since this node started, or known to lack a subscriber.
+    kUnknown,  ///< Never complete since this node started.
     kStale,    ///< The hubs are unreachable, so changes are missed.
     kCurrent,  ///< listeners() includes every established subscriber.
   };
   /// Replaces this node's list, in which a trailing `*` marks a prefix pattern.
   virtual void advertise(Instant now, const std::vector<KcpStreamKey>& channels) = 0;
   /// Returns the other nodes that advertise `channel` or a matching pattern, unless they have left
-  /// or have long been unreachable. All of them are in the Directory.
+  /// or have long been unreachable. Those without a clock conflict are in the Directory.
   virtual std::vector<Listener> listeners(const KcpStreamKey& channel) const = 0;
   virtual Coverage coverage(Instant now) const = 0;
 

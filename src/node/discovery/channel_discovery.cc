@@ -41,7 +41,6 @@ void ChannelDiscovery::advertise(Instant now, const std::vector<KcpStreamKey>& c
 // --- Coverage
 
 ChannelDirectory::Coverage ChannelDiscovery::coverage(Instant now) const {
-  if (table_.has_postdated()) return Coverage::kUnknown;
   if (has_synced_hub(now)) return Coverage::kCurrent;
   if (was_complete_)
     return is_connected(now) || !knows_hubs() ? Coverage::kCurrent : Coverage::kStale;
@@ -199,7 +198,7 @@ std::optional<Instant> ChannelDiscovery::publish(Instant now) {
     subscribers.insert(id);
     if (table_.is_indirect(id)) completeness = Completeness::kPartial;
   }
-  if (table_.has_postdated()) completeness = Completeness::kPartial;
+  if (table_.has_clock_conflict()) completeness = Completeness::kPartial;
   if (!was_complete_) completeness = Completeness::kWaiting;
 
   ByteVector record(subscribers.size() * wire::kIdBytes);

@@ -184,13 +184,15 @@ TEST_F(Discovery, IgnoresWrongClocksOnEveryNode) {
   }
 }
 
-TEST_F(Discovery, CoverageIsUnknownWhileASubscribersCertificateIsNotYetValid) {
+TEST_F(Discovery, MarksASubscriberWhoseCertificateIsNotYetValid) {
   const Host alice = join_and_start("alice");
   run_for(20min);
   alice->node->set_wall(wire_.now(), wall() + -10min);
   subscriber("bob");
-  EXPECT_EQ(coverage(alice), Coverage::kUnknown);
-  EXPECT_EQ(first_current(alice, 6min).size(), 1u);
+  EXPECT_EQ(coverage(alice), Coverage::kCurrent);
+  const auto bob = [&] { return alice->node->discovery().listeners({.channel = "news"}).at(0); };
+  EXPECT_TRUE(bob().has_clock_conflict);
+  ASSERT_TRUE(wire_.run(6min, [&] { return !bob().has_clock_conflict; }));
   EXPECT_TRUE(lists_within(20s, alice, {"bob"}));
 }
 

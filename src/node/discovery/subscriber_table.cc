@@ -5,7 +5,7 @@
 namespace ginnel::node {
 namespace {
 
-constexpr Nanoseconds kPostdatedRetry = 5s;
+constexpr Nanoseconds kClockConflictRetry = 5s;
 
 }  // namespace
 
@@ -17,7 +17,7 @@ void SubscriberTable::set(Instant now, const Id& source, const Id& owner, Shared
   if (subscriber.last != channels) subscriber.last = std::move(channels);  // equal sets are shared
   subscriber.sets[source] = subscriber.last;
   subscriber.has_left = false;
-  postdated_.erase(owner);
+  clock_conflicts_.erase(owner);
   subscriber.is_rejected =
       !subscriber.last.empty() && !directory_.find(owner) && !admit(now, owner, chain);
 }
@@ -29,17 +29,14 @@ bool SubscriberTable::admit(Instant now, const Id& owner, ConstBytes chain) {
     out_.forwarding_changed();
     return true;
   }
-  const auto parsed = wire::parse_chain(chain);
-  if (parsed && record.error().code == wire::RejectCode::kCertificateExpired &&
-      parsed->leaf.not_before_seconds > wire::unix_seconds(wall(now))) {
-    postdated_.emplace(owner, chain);
-  }
+  if (record.error().code == wire::RejectCode::kCertificateExpired)
+    clock_conflicts_.emplace(owner, chain);
   return false;
 }
 
-void SubscriberTable::retry_postdated(Instant now) {
-  retry_at_ = now + kPostdatedRetry;
-  for (const auto& [owner, chain] : std::exchange(postdated_, {})) {
+void SubscriberTable::retry_clock_conflicts(Instant now) {
+  retry_at_ = now + kClockConflictRetry;
+  for (const auto& [owner, chain] : std::exchange(clock_conflicts_, {})) {
     if (!directory_.find(owner) && !admit(now, owner, chain)) continue;
     // The owner's peer table entries were rejected as well.
     for (const auto& [handle, hub] : sessions_.hubs()) hub->hub.link->table().reset_position();
@@ -68,7 +65,7 @@ std::optional<Instant> SubscriberTable::review(Instant now, bool is_connected) {
   if (is_connected && !is_connected_ && std::exchange(was_ever_connected_, true))
     reconnected_at_ = now;
   is_connected_ = is_connected;
-  if (now >= retry_at_) retry_postdated(now);
+  if (now >= retry_at_) retry_clock_conflicts(now);
 
   std::erase_if(subscribers_, [&](const auto& entry) {
     const Subscriber& subscriber = entry.second;
@@ -76,7 +73,7 @@ std::optional<Instant> SubscriberTable::review(Instant now, bool is_connected) {
     const auto is_empty = [](const auto& copy) { return copy.second.empty(); };
     return subscriber.last.empty() && std::ranges::all_of(subscriber.sets, is_empty);
   });
-  std::optional<Instant> next = has_postdated() ? std::optional(retry_at_) : std::nullopt;
+  std::optional<Instant> next = has_clock_conflict() ? std::optional(retry_at_) : std::nullopt;
   for (auto& [id, subscriber] : subscribers_)
     next = earlier(next, update_presence(now, id, subscriber));
   return next;
@@ -126,7 +123,9 @@ std::vector<ChannelDirectory::Listener> SubscriberTable::listeners(
       is_listed = is_listed || matches(copy);
     }
     if (is_suspect) is_listed = matches_last && !subscriber.is_absent && !subscriber.has_left;
-    if (is_listed && directory_.find(id)) out.push_back({id, is_suspect});
+    if (!is_listed) continue;
+    const bool is_known = directory_.find(id) != nullptr;
+    if (is_known || clock_conflicts_.contains(id)) out.push_back({id, is_suspect, !is_known});
   }
   return out;
 }

@@ -30,8 +30,8 @@ class SubscriberTable : Component {
 
   std::vector<ChannelDirectory::Listener> listeners(const KcpStreamKey& channel) const;
   bool is_absent(const Id& owner) const;
-  // Whether a subscriber cannot be listed because its certificate is not yet valid by our clock.
-  bool has_postdated() const { return !postdated_.empty(); }
+  // Whether a subscriber has a certificate that is not valid by our clock.
+  bool has_clock_conflict() const { return !clock_conflicts_.empty(); }
   // The owners that are listed for some channel.
   std::vector<Id> listed() const;
   // Whether this hub depends on another for the set of a listed owner.
@@ -49,15 +49,15 @@ class SubscriberTable : Component {
 
   bool is_confirmed(const Id& source, const Id& owner) const;
   bool admit(Instant now, const Id& owner, ConstBytes chain);
-  void retry_postdated(Instant now);
+  void retry_clock_conflicts(Instant now);
   std::optional<Instant> update_presence(Instant now, const Id& id, Subscriber& subscriber);
 
   Service<AdmissionPolicy> admission_;
   Service<RegisteredPeers> registered_;
   Directory& mutable_directory_;  // aliases directory_
   std::map<Id, Subscriber> subscribers_;
-  std::map<Id, SharedBytes> postdated_;  // certificate chains
-  Instant retry_at_;                     // of postdated_
+  std::map<Id, SharedBytes> clock_conflicts_;  // certificate chains
+  Instant retry_at_;                           // of clock_conflicts_
   bool is_connected_ = false;
   std::optional<Instant> reconnected_at_;
   bool was_ever_connected_ = false;

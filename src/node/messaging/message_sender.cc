@@ -147,7 +147,11 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
   auto candidates = subscriptions_.listeners(key);
   if (candidates.empty() && subscriptions_.coverage(now) != ChannelDirectory::Coverage::kCurrent)
     return false;
-  std::erase_if(candidates, [&](const auto& node) { return record.rejected_by.contains(node.id); });
+  std::erase_if(candidates, [&](const auto& node) {
+    if (node.has_clock_conflict && !record.rejection)
+      record.rejection = clock_conflict_error(node.id);
+    return node.has_clock_conflict || record.rejected_by.contains(node.id);
+  });
   if (candidates.empty()) {
     if (!record.rejection) record.rejection = no_listener_error("any reachable node", key);
     back_off(now, record);

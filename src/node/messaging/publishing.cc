@@ -30,7 +30,9 @@ bool MessageSender::try_publish(Instant now, Record& record) {
     copy.peer_text = subscriber.text();
     const auto progress =
         subscribers_.try_emplace({subscriber, record.key()}, SubscriberProgress{now}).first;
-    if (table_.find(progress->second.cut_off_until)) {
+    if (subscriber != self_.id && !directory_.find(subscriber)) {
+      report(copy, clock_conflict_error(subscriber), Fate::kNotHandled);
+    } else if (table_.find(progress->second.cut_off_until)) {
       report(copy, cut_off_error(record.channel), Fate::kNotHandled);
     } else {
       start(now, std::move(copy), record.settlement);

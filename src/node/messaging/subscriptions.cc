@@ -4,7 +4,13 @@ namespace ginnel::node {
 
 Error unknown_listeners_error(const std::string& channel) {
   return {Errc::kHubUnreachable, "no hub has reported which nodes listen on channel " + channel,
-          "check the hubs and this host's clock: ginnel doctor"};
+          "ginnel doctor"};
+}
+
+Error clock_conflict_error(const Id& listener) {
+  return {Errc::kClock,
+          "the certificate of " + listener.text() + " is not valid by this host's clock",
+          "ginnel doctor"};
 }
 
 void Subscriptions::add(const KcpStreamKey& pattern) {
@@ -31,6 +37,7 @@ std::vector<ChannelDirectory::Listener> Subscriptions::listeners(
     const KcpStreamKey& kcp_stream) const {
   auto out = channels_->listeners(kcp_stream);
   std::erase_if(out, [&](const ChannelDirectory::Listener& listener) {
+    if (listener.has_clock_conflict) return !admission_->is_allowed(listener.id);
     return !directory_.find(listener.id) || !admission_->is_allowed(listener.id) ||
            acl_->check_stream(self_.id, listener.id, kcp_stream);
   });

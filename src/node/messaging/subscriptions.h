@@ -37,6 +37,7 @@ class Subscriptions : Component {
   PatternMap<std::uint32_t> counts_;
 };
 
+Error clock_conflict_error(const Id& listener);
 Error unknown_listeners_error(const std::string& channel);
 
 }  // namespace ginnel::node
