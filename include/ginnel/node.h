@@ -241,7 +241,8 @@ class GINNEL_EXPORT Node {
   /// kNoSubscriber. While the node cannot know them, the message waits for up to network.retain
   /// and is then reported with kHubUnreachable.
   ///
-  /// A subscriber that stalls the others for 3 s is skipped until it catches up, and its messages
+  /// A subscriber that has a backlog and makes no progress (1 MiB for 3 s, or 32 KiB for 30 s)
+  /// is skipped until it catches up, and its messages
   /// are reported to on_undelivered() with kLimit.
   Result<void, Error> publish(std::string_view channel, std::span<const std::byte> data,
                               std::chrono::nanoseconds timeout = {});
@@ -261,6 +262,8 @@ class GINNEL_EXPORT Node {
   /// replies have been sent. A handler that fails has still handled its message; use send_acked()
   /// to learn of that. Also waits until the data written to streams, and their finish(), is
   /// acknowledged by the readers' nodes. If a reader then leaves it unread, a later flush() fails.
+  ///
+  /// Inside a handler, it times out if the receiver is waiting for a handler of this node.
   ///
   /// Errors: kTimeout (the messages stay queued), kClosed, or the error of a message or stream that
   /// has failed since the previous flush().
