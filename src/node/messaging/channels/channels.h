@@ -230,6 +230,18 @@ class Channels {
     bool awaits_idle = false;  // a channel is waiting for a stream
   };
 
+  // What must be dropped when it arrives.
+  struct Tombstones {
+    std::set<std::uint64_t> messages;  // canceled; at most kCancelledMax
+    // The first missing segment of each discarded stream. It is never acknowledged, so the sender
+    // cannot take further data for delivered before it learns of the reset.
+    std::map<std::uint32_t, kcp::Sn> streams;
+  };
+
+  Tombstones& tombstones() {
+    if (!tombstones_) tombstones_ = std::make_unique<Tombstones>();
+    return *tombstones_;
+  }
   Control& control() {
     if (!control_) control_ = std::make_unique<Control>();
     return *control_;
@@ -283,20 +295,17 @@ class Channels {
   Pool reply_pool_;
   Pool byte_stream_pool_;
   std::uint32_t next_stream_number_ = 1;  // never reused
+  kcp::Timestamp peer_time_;              // of the latest data segment
+  Instant peer_time_at_;                  // its arrival
   IncomingMap in_;
   SeenKcpStreams seen_;
-  // The first missing segment of each discarded stream. It is never acknowledged, so the sender
-  // cannot take further data for delivered before it learns of the reset.
-  std::map<std::uint32_t, kcp::Sn> discarded_;
-  SentSegments in_flight_;  // see kSegmentsInFlightMax
+  std::unique_ptr<Tombstones> tombstones_;  // created lazily
+  SentSegments in_flight_;                  // see kSegmentsInFlightMax
   // Round-robin positions in out_, for sparse and bulk streams.
   std::array<std::uint32_t, 2> last_served_{};
   std::uint32_t frames_sent_ = 0;              // excluding control frames
   mutable std::uint32_t cached_incoming_ = 0;  // last oldest_incoming() result, or 0
   std::optional<Instant> stall_check_at_;      // set while a message may be partial
-  std::set<std::uint64_t> cancelled_;          // at most kCancelledMax
-  kcp::Timestamp peer_time_;                   // of the latest data segment
-  Instant peer_time_at_;                       // its arrival
   std::list<Event> events_;                    // an empty deque would use more memory
   std::uint64_t last_taken_ = 0;
   // Cached because the node polls all sessions often and few of them change.

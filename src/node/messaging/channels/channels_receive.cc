@@ -17,8 +17,8 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   }
   auto found = in_.find(number);
   if (found == in_.end()) {
-    if (const auto gap = discarded_.find(number);
-        gap != discarded_.end() && gap->second == segment.sn)
+    if (tombstones_ && tombstones_->streams.contains(number) &&
+        tombstones_->streams.at(number) == segment.sn)
       return Fail(Drop::kRejected);
     if (seen_.contains(number)) return Fail(Drop::kStreamReset);
     if (!has_room_for(segment) || !seen_.add(number)) return Fail(Drop::kTooManyStreams);
@@ -77,7 +77,7 @@ void Channels::after_receive(Incoming& kcp_stream) {
 bool Channels::should_discard(const Incoming& kcp_stream) {
   const std::uint64_t id = kcp_stream.peek().header.message_id;
   if (id == 0 || kcp_stream.key->kind == KcpStreamKind::kReplies) return false;
-  return cancelled_.erase(id) > 0;
+  return tombstones_ && tombstones_->messages.erase(id) > 0;
 }
 
 // A new stream on a channel implies that the previous one was reset, even if the reset has not
@@ -131,7 +131,7 @@ void Channels::handle_reset(std::uint32_t number) {
   invalidate_caches();
   const auto found = in_.find(number);
   if (found == in_.end()) {
-    discarded_.erase(number);
+    if (tombstones_) tombstones_->streams.erase(number);
     (void)seen_.add(number);  // keep late packets from opening it
     return;
   }
@@ -149,8 +149,9 @@ void Channels::discard_stream(const KcpStreamKey& key) {
   std::erase_if(in_, [&](const auto& entry) {
     const auto& [number, kcp_stream] = entry;
     if (kcp_stream->key != key) return false;
-    if (!kcp_stream->is_reset) discarded_.emplace(number, kcp_stream->una());
-    if (discarded_.size() > kIncomingMax) discarded_.erase(discarded_.begin());
+    auto& discarded = tombstones().streams;
+    if (!kcp_stream->is_reset) discarded.emplace(number, kcp_stream->una());
+    if (discarded.size() > kIncomingMax) discarded.erase(discarded.begin());
     return true;
   });
 }
@@ -171,8 +172,9 @@ bool Channels::has_message(const KcpStreamKey& key) const {
 
 void Channels::cancel(std::uint64_t id) {
   invalidate_caches();
-  if (cancelled_.size() >= kCancelledMax) cancelled_.erase(cancelled_.begin());
-  cancelled_.insert(id);
+  auto& cancelled = tombstones().messages;
+  if (cancelled.size() >= kCancelledMax) cancelled.erase(cancelled.begin());
+  cancelled.insert(id);
   // If the message is not at the head of a stream, it is dropped when it gets there.
   for (const auto& [number, kcp_stream] : in_) {
     if (kcp_stream->is_ready() && kcp_stream->peek().header.message_id == id &&
