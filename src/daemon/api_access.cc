@@ -7,7 +7,6 @@
 #include <algorithm>
 
 #include "base/printable.h"
-#include "node/routes/wg_client_list.h"
 #include "runtime/local_api/json_util.h"
 
 namespace ginnel::daemon {
@@ -30,9 +29,7 @@ constexpr std::string_view kApplicationCalls[] = {
 constexpr const char* kAuditedFields[] = {"peer", "name", "id", "range", "via"};
 constexpr std::size_t kAuditTextBytesMax = 256;
 
-ApiRole required_role(std::string_view call, const nlohmann::json& body) {
-  // Requests on this channel add and revoke WireGuard clients with this node's authority.
-  if (string_at(body, "channel") == node::kWgClientChannel) return ApiRole::kAdmin;
+ApiRole required_role(std::string_view call) {
   const auto matches = [&](std::string_view listed) {
     return listed.ends_with('/') ? call.starts_with(listed) : call == listed;
   };
@@ -90,7 +87,7 @@ std::set<gid_t> ApiRoles::groups_with(ApiRole role) const {
 Result<void, Error> authorize(ApiRole role, const local_api::Request& request,
                               const nlohmann::json& body) {
   const std::string call = request.method + " " + request.target;
-  const ApiRole required = required_role(call, body);
+  const ApiRole required = required_role(call);
   if (role < required) {
     return Fail(
         Error{Errc::kPermission,

@@ -2,7 +2,7 @@
 
 #include <ginnel/node.h>
 
-#include "node/routes/wg_client_list.h"
+#include "node/reserved_channels.h"
 
 namespace ginnel::api {
 namespace {

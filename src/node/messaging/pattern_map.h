@@ -4,7 +4,7 @@
 #include <map>
 
 #include "node/messaging/channels/kcp_send_stream.h"
-#include "node/routes/wg_client_list.h"
+#include "node/reserved_channels.h"
 
 namespace ginnel::node {
 

@@ -6,9 +6,6 @@
 
 namespace ginnel::node {
 
-// Request channel for adding or revoking a client on another node.
-inline constexpr std::string_view kWgClientChannel = "ginnel.wg";
-
 struct KnownWgClient : wire::WgClient {
   Id via;  // its gateway node
   friend bool operator==(const KnownWgClient&, const KnownWgClient&) = default;
