@@ -157,7 +157,7 @@ def write(cli, name, text, mode=0o600):
 
 def copy_state(cli, name, copy):
     shutil.copytree(cli.path(name), cli.path(copy),
-                    ignore=shutil.ignore_patterns("*.sock", "*.streams"))
+                    ignore=shutil.ignore_patterns("*.sock"))
     return cli.path(copy)
 
 

@@ -36,10 +36,8 @@ def test_other_users_are_rejected(shared_hub):
         result = subprocess.run([program, "--dir", shared_hub.dir, *command.split()], **nobody)
         if result.returncode != 4 or "[E_PERMISSION]" not in result.stderr:
             failures.append(f"{command}: exit {result.returncode} {result.stderr}")
-    script = ("import socket, sys\nfor path, kind in ((sys.argv[1], 1), (sys.argv[2], 5)):\n"
-              "    try:\n        socket.socket(socket.AF_UNIX, kind).connect(path)\n        print(path)\n"
-              "    except PermissionError:\n        pass\n")
-    sockets = ApiSockets(shared_hub.dir)
-    result = subprocess.run(["/usr/bin/python3", "-c", script, sockets.control, sockets.streams], **nobody)
+    script = ("import socket, sys\ntry:\n    socket.socket(socket.AF_UNIX).connect(sys.argv[1])\n"
+              "    print(sys.argv[1])\nexcept PermissionError:\n    pass\n")
+    result = subprocess.run(["/usr/bin/python3", "-c", script, ApiSockets(shared_hub.dir).control], **nobody)
     failures.append(result.stdout + result.stderr)
     assert not any(failures), f"another user was not rejected: {failures}"

@@ -177,7 +177,8 @@ def test_control_socket_roles(machine):
         allowed, denied = call_as(least, command), call_as(roles[roles.index(least) - 1], command)
         assert allowed.returncode == 0, allowed
         assert "E_PERMISSION" in denied.stderr, denied
-    for command in ("down", "revoke hub-a", "route add 10.1.0.0/24", "req hub-a ginnel.wg {}"):
+    for command in ("down", "revoke hub-a", "route add 10.1.0.0/24"):
         assert "control.admin_group" in call_as("apps", command).stderr, command
+    assert "is reserved" in call_as("apps", "req hub-a ginnel.wg {}").stderr
     assert re.findall(r"admin action by (.*)", machine.run("ginnel log")) == [
         f"uid {CLIENT_UID}: POST /v1/invite name=guest", f"uid {CLIENT_UID}: POST /v1/config/reload"]

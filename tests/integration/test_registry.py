@@ -120,7 +120,7 @@ def test_restore_keeps_revocations(hub):
     token = hub.run("invite")
     assert wait_until(lambda: state(hub, "mallory") == "online", WAIT_SECONDS), "mallory is online"
     hub.stop()
-    shutil.copytree(hub.dir, hub.dir + ".backup", ignore=shutil.ignore_patterns("*.sock", "*.streams"))
+    shutil.copytree(hub.dir, hub.dir + ".backup", ignore=shutil.ignore_patterns("*.sock"))
     hub.up()
 
     carol, joined = try_join(hub, "carol", token)

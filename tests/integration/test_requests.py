@@ -105,15 +105,13 @@ def test_expired_request_is_not_run(alice, bob, workdir):
         assert alice.run("req", "bob", "late", "3") == "13"
 
 
-def test_busy_replier_refuses_a_request_that_cannot_finish(alice, bob, workdir):
-    marker = os.path.join(workdir, "busy")
-    with Replier(bob, "busy", "sh", "--jobs", "2"):
-        blocker = subprocess.Popen(alice.command("req", "bob", "busy", f"touch {marker}; sleep 99", "--timeout", "99"))
-        wait_for("the job starts", lambda: os.path.exists(marker))
-        for _ in range(5):
-            alice.run("req", "bob", "busy", "sleep 1")
-        assert "E_REFUSED" in alice.call("req", "bob", "busy", "sleep 1", "--timeout", "1").stderr
-    assert blocker.wait(TIMEOUT) == 1
+def test_overloaded_replier_refuses_requests_that_cannot_finish(alice, bob):
+    with Replier(bob, "busy", "sleep 1", "--jobs", "2"):
+        alice.run("req", "bob", "busy", "")
+        command = alice.command("req", "bob", "busy", "", "--timeout", "5")
+        requesters = [subprocess.Popen(command, stderr=subprocess.PIPE, text=True) for _ in range(20)]
+        errors = [process.communicate(timeout=TIMEOUT)[1] for process in requesters]
+    assert "" in errors and any("E_REFUSED" in error for error in errors), errors
 
 
 def test_sigterm_fails_no_request(alice, bob, workdir):

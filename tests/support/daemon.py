@@ -82,7 +82,7 @@ class Daemon:
 
 def copy_state(node, destination):
     """Copies the state directory without its sockets, like a backup or a cloned disk."""
-    shutil.copytree(node.dir, destination, ignore=shutil.ignore_patterns("*.sock", "*.streams"))
+    shutil.copytree(node.dir, destination, ignore=shutil.ignore_patterns("*.sock"))
 
 
 def start_hub(program, workdir, name="hub-a"):
