@@ -43,7 +43,7 @@ TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "durable": Test("Durable 256 B, k msg/s", "durable", 256, 1e-3, ("embedded", "attached"))}
 DURABLE_TARGET = 20  # k msg/s
 # (system, baseline): the minimum ratio for each test, or the maximum for requests.
-TARGETS = {("embedded", "zeromq"): {"64": 1.5, "1k": 1, "64k": 0.8, "fanout": 1.5},
+TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.8, "fanout": 1.5},
            ("embedded", "nats"): {"request": 1},
            ("attached", "zeromq"): {"64": 0.4, "1k": 0.4, "64k": 0.4},
            ("attached", "nats"): {"request": 2},
