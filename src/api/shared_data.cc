@@ -117,7 +117,8 @@ Subscription start_watch(api::Backend* backend, broker::Watch::Kind kind, std::s
                          SharedHandler handler) {
   if (!backend) return Subscription(api::node_closed_error());
   if (!handler) return Subscription(Error{Errc::kUsage, "the handler is empty", ""});
-  return backend->client().watch_values(kind, prefix, std::move(handler));
+  return backend->client().watch_values({.kind = kind, .prefix = std::string(prefix)},
+                                        std::move(handler));
 }
 
 }  // namespace

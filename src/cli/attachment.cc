@@ -22,6 +22,13 @@ Attachment::Attachment(std::unique_ptr<api::Backend> backend, io::Fd connection,
       connection_(std::move(connection)),
       interrupt_fd_(interrupt_fd) {}
 
+Subscription Attachment::watch_member_keys(std::string owner, std::string prefix,
+                                           SharedHandler handler) {
+  return backend_.client().watch_values(
+      {.kind = broker::Watch::Kind::kKv, .prefix = std::move(prefix), .owner = std::move(owner)},
+      std::move(handler));
+}
+
 Result<void, Error> Attachment::sync() {
   if (const auto answer = backend_.client().query({}); !answer) return Fail(answer.error());
   return {};

@@ -25,6 +25,8 @@ class Attachment {
 
   Node& node() { return node_; }
 
+  // Like Kv::watch(), for the keys that one member owns.
+  Subscription watch_member_keys(std::string owner, std::string prefix, SharedHandler handler);
   // Returns once the daemon has all queued messages. Errors: kNotRunning, kTimeout.
   Result<void, Error> sync();
   // Returns the index of the first of `fds` that is ready, or nullopt after the timeout. Errors:

@@ -523,7 +523,7 @@ TEST_F(CommandTest, StreamingCommandsReportDaemonExit) {
   write_enrollment();
   serve(lines({}));
   const std::vector<std::vector<std::string>> endless = {
-      {"events", "-f"}, {"log", "-f"}, {"kv", "watch", "--node", "a"}, {"master", "--watch"}};
+      {"events", "-f"}, {"log", "-f"}, {"master", "--watch"}};
   for (const auto& args : endless) {
     const RunResult result = ginnel(args);
     EXPECT_EQ(result.exit, 3) << args[0];

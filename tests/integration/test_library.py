@@ -191,6 +191,8 @@ def test_watch_commands(shared_hub):
     node.run("kv", "put", "w/1", "one")
     stored = json.loads(node.run("kv", "get", "w/1", "--json"))
     assert json.loads(node.run("kv", "watch", "w/", "-n", "1", "--json")) == stored | {"event": "put"}
+    node.run("kv", "put", "w/1", "mine", "--own")
+    assert node.run("kv", "watch", "w/", "-n", "1", "--node", "watcher").split() == ["put", "w/1", "mine"]
     with subprocess.Popen(node.command("kv", "watch", "w/"), stdout=subprocess.PIPE, text=True) as watch:
         try:
             assert watch.stdout.readline() == "put w/1 one\n"

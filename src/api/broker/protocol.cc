@@ -49,7 +49,7 @@ auto fields(Is<StreamStatus> auto& v) {
   return std::tie(v.stream, v.credit, v.acknowledged, v.peer_read, v.error);
 }
 auto fields(Is<StreamRemoved> auto& v) { return std::tie(v.stream); }
-auto fields(Is<Watch> auto& v) { return std::tie(v.watch, v.kind, v.prefix, v.is_active); }
+auto fields(Is<Watch> auto& v) { return std::tie(v.watch, v.kind, v.prefix, v.is_active, v.owner); }
 auto fields(Is<WatchEvent> auto& v) { return std::tie(v.watch, v.value); }
 auto fields(Is<PathInfo> auto& v) {
   return std::tie(v.kind, v.via, v.endpoint, v.reason, v.rtt, v.loss, v.mtu);

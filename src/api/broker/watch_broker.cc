@@ -16,6 +16,14 @@ ConnectionState connection_state(const node::Node& core) {
   return core.is_hub() ? ConnectionState::kOnline : ConnectionState::kOffline;
 }
 
+swim::metadata::Key watched_prefix(const node::Node& core, Instant now, const Watch& watch) {
+  using swim::metadata::Keyspace;
+  if (watch.kind != Watch::Kind::kKv) return {Keyspace::kPublished, "", ""};
+  if (watch.owner.empty()) return {Keyspace::kShared, "", watch.prefix};
+  const auto owner = core.resolve(watch.owner);
+  return {Keyspace::kMember, owner ? peer_name(core, now, *owner) : watch.owner, watch.prefix};
+}
+
 template <class... Types>
 bool is_any_of(const node::Event& event) {
   return (std::holds_alternative<Types>(event) || ...);
@@ -31,7 +39,6 @@ std::optional<MasterInfo> master_info(const node::Node& core, Instant now) {
 }
 
 bool WatchBroker::execute(Instant now, ClientId client, const Watch& command) {
-  using swim::metadata::Keyspace;
   using Kind = Watch::Kind;
   auto& watchers = watchers_[client];
   if (!command.is_active) {
@@ -40,16 +47,18 @@ bool WatchBroker::execute(Instant now, ClientId client, const Watch& command) {
   }
   const auto [it, is_new] =
       watchers.try_emplace(command.watch, Watcher{client, command.watch, command.kind});
-  if (watchers.size() > kWatchesMax || command.prefix.size() > kWatchPrefixBytesMax) return false;
+  if (watchers.size() > kWatchesMax ||
+      std::max(command.prefix.size(), command.owner.size()) > kWatchPrefixBytesMax)
+    return false;
   Watcher& watcher = it->second;
   if (watcher.kind == Kind::kMaster) {
     send(watcher, master_info(core_, now));
   } else if (watcher.kind == Kind::kConnection) {
     report_connection(watcher);
   } else if (watcher.kind == Kind::kKv || watcher.kind == Kind::kMetadata) {
-    const swim::metadata::Key prefix{
-        watcher.kind == Kind::kKv ? Keyspace::kShared : Keyspace::kPublished, "", command.prefix};
-    if (is_new) watcher.values.emplace(prefix, swim::metadata::Watch::Match::kPrefix);
+    if (is_new)
+      watcher.values.emplace(watched_prefix(core_, now, command),
+                             swim::metadata::Watch::Match::kPrefix);
     watcher.sent_bytes = 0;
     report_values(watcher);
   }

@@ -20,6 +20,7 @@ struct Watch {
   Kind kind = Kind::kPaths;
   std::string prefix = {};  // for kKv
   bool is_active = true;
+  std::string owner = {};  // for kKv: selects the keys of this member instead of the shared ones
 };
 
 // Only in watches of shared data.

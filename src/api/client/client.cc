@@ -153,9 +153,8 @@ Subscription Client::watch_events(WatchTable::Kind kind,
   return confirm(watches_->watch_events(kind, std::move(handler)));
 }
 
-Subscription Client::watch_values(WatchTable::Kind kind, std::string_view prefix,
-                                  SharedHandler handler) {
-  return confirm(watches_->watch_values(kind, prefix, std::move(handler)));
+Subscription Client::watch_values(const broker::Watch& watch, SharedHandler handler) {
+  return confirm(watches_->watch_values(watch, std::move(handler)));
 }
 
 Subscription Client::confirm(Subscription subscription) {

@@ -10,15 +10,14 @@ Subscription WatchTable::watch_events(Kind kind, Listener<Value>::Handler handle
   return add({{.kind = kind}, post}, [listener] { listener->close(); }, listener->missed());
 }
 
-Subscription WatchTable::watch_values(Kind kind, std::string_view prefix, SharedHandler handler) {
-  if (prefix.size() > broker::kWatchPrefixBytesMax)
+Subscription WatchTable::watch_values(const broker::Watch& watch, SharedHandler handler) {
+  if (std::max(watch.prefix.size(), watch.owner.size()) > broker::kWatchPrefixBytesMax)
     return Subscription(Error{Errc::kTooLarge, "the prefix exceeds 512 bytes", ""});
   const auto queue = std::make_shared<WatchQueue>(executor_, std::move(handler));
   const auto post = [queue](const Value& value) {
     if (const auto* shared = std::get_if<SharedValue>(&value)) queue->push(*shared);
   };
-  return add({{.kind = kind, .prefix = std::string(prefix)}, post}, [queue] { queue->close(); },
-             {});
+  return add({watch, post}, [queue] { queue->close(); }, {});
 }
 
 Subscription WatchTable::add(Entry entry, std::function<void()> close,

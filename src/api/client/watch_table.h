@@ -17,7 +17,7 @@ class WatchTable : public std::enable_shared_from_this<WatchTable> {
 
   // Handlers run on the handler thread. Errors: kLimit, kClosed, kTooLarge (the prefix).
   Subscription watch_events(Kind kind, Listener<Value>::Handler handler);
-  Subscription watch_values(Kind kind, std::string_view prefix, SharedHandler handler);
+  Subscription watch_values(const broker::Watch& watch, SharedHandler handler);
 
   // --- I/O thread
 

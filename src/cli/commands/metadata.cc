@@ -111,11 +111,18 @@ Outcome watch_attached(Context& context, const Arguments& arguments, const Json&
   Node& node = attachment->node();
   bool is_wanted = true;
   const auto handler = [&](const SharedValue& value) {
-    is_wanted = is_wanted && on_line(dump(change_document(value)));
+    Json change = change_document(value);
+    if (body.contains("node")) change["node"] = value.writer;
+    is_wanted = is_wanted && on_line(dump(change));
   };
-  const Subscription subscription = body.contains("key")
-                                        ? node.kv().watch(string_at(body, "key"), handler)
-                                        : node.metadata().watch(handler);
+  const std::string prefix = string_at(body, "key");
+  Subscription subscription;
+  if (body.contains("node")) {
+    subscription = attachment->watch_member_keys(string_at(body, "node"), prefix, handler);
+  } else {
+    subscription =
+        body.contains("key") ? node.kv().watch(prefix, handler) : node.metadata().watch(handler);
+  }
   if (!subscription.status()) return Fail(subscription.status().error());
   while (true) {
     if (const auto polled = node.poll(); !polled) return Fail(polled.error());
@@ -139,8 +146,8 @@ Outcome watch(Context& context, const Arguments& arguments, const char* path, co
   const auto on_line = [&](std::string_view text) {
     return print_line(context, arguments, text, change_text) && --remaining != 0;
   };
-  // The library covers neither the standalone agent nor the keys that a member owns.
-  if (!body.contains("node") && daemon_kind(*client) == DaemonKind::kNode)
+  // The standalone gossip agent has no Broker.
+  if (daemon_kind(*client) == DaemonKind::kNode)
     return watch_attached(context, arguments, body, on_line);
   const auto done = follow(*client, {"POST", path, dump(body)}, on_line);
   if (!done) return Fail(done.error());

@@ -58,11 +58,13 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
   };
   // WgClientApi must precede RegistryApi: both handle /v1/revoke.
   if (handled_by(routes_) || handled_by(wg_clients_)) return;
+  // Only the gossip agent serves these. A node's watches go through its Broker.
+  const bool is_watch = request.target == "/v1/kv/watch" || request.target == "/v1/meta/watch";
   // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
   if (handle_builtin(request, body, responder) || handled_by(acl_) || handled_by(pings_) ||
       handled_by(waits_) || handled_by(registry_) || handled_by(master_) || handled_by(map_) ||
       handled_by(locks_) || handled_by(bench_) || handled_by(attach_) || handled_by(dns_) ||
-      handled_by(connect_) || handled_by(cluster_)) {
+      handled_by(connect_) || (!is_watch && handled_by(cluster_))) {
     return;
   }
   responder.fail({Errc::kUsage,
