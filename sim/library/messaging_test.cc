@@ -244,6 +244,24 @@ TEST_F(SimulatedMessaging, OverloadedWorkerQueueKeepsItsGoodput) {
   EXPECT_GE(std::count_if(replies.begin() + 400, replies.end(), succeeded), 360);
 }
 
+// The link carries about 20 large requests or replies per second, and is offered 40.
+TEST_F(SimulatedMessaging, OverloadedLinkKeepsItsGoodput) {
+  set_links("b", {.rtt = 20ms, .bits_per_second = 3'600'000});
+  const std::string large(20'000, 'x');
+  const auto responder = b_.on_request(
+      "work", [&](const Request& r) { r.reply(r.data().empty() ? large : "").value(); });
+  for (const std::string& data : {large, std::string()}) {
+    std::vector<Future<Result<Message, Error>>> replies;
+    for (int i = 0; i < 800; ++i) {
+      replies.push_back(a_.request("b", "work", data, 1s));
+      net_.run_for(25ms);
+    }
+    // In the last 10 s.
+    const auto succeeded = [](auto& reply) { return reply.get().has_value(); };
+    EXPECT_GE(std::count_if(replies.begin() + 400, replies.end(), succeeded), 170) << data.size();
+  }
+}
+
 TEST_F(SimulatedMessaging, CallsToASilentPeerLeaveSpaceForOthers) {
   set_links("c", {.loss = 1});
   const std::string large(std::size_t{8} << 20, 'x');

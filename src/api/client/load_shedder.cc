@@ -21,7 +21,9 @@ std::optional<LoadShedder::Admission> LoadShedder::admit(Instant now, const Cand
   const Nanoseconds budget = request.deadline - request.arrived_at;
   // The first term is capped so that one slow request does not make us shed fresh ones.
   const Nanoseconds needed = std::min(2 * service_time_, 8 * waited) + waited / 8;
-  if (request.deadline > now + (request.has_backlog ? needed : 0ns))
+  // The queue of replies has grown since its oldest one joined it.
+  const Nanoseconds reply_time = 4 * request.reply_delay;
+  if (request.deadline > now + reply_time + (request.has_backlog ? needed : 0ns))
     return Admission{now, request.deadline, budget, ++running_};
   if (now < limited_until_) limited_until_ = std::max(limited_until_, now + 2 * budget);
   return std::nullopt;

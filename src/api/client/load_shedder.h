@@ -13,7 +13,8 @@ class LoadShedder {
   struct Candidate {
     Instant arrived_at;
     Instant deadline;
-    bool has_backlog = false;  // other requests are waiting
+    bool has_backlog = false;   // other requests are waiting
+    Nanoseconds reply_delay{};  // see SendQueue::reply_delay()
   };
   struct Admission {
     Instant started_at;

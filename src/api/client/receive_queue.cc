@@ -247,7 +247,8 @@ std::optional<ReceiveQueue::Admitted> ReceiveQueue::admit_request(Subscriber& su
     subscriber.pop();
     if (incoming->is_retracted) continue;
     const auto admission = subscriber.shedder.admit(
-        now, {incoming->arrived_at, incoming->delivery.deadline, !subscriber.queues.empty()});
+        now, {incoming->arrived_at, incoming->delivery.deadline, !subscriber.queues.empty(),
+              out_->reply_delay(now, incoming->delivery)});
     if (admission) return Admitted{incoming, *admission};
     (void)incoming->reply({wire::ReplyCode::kOverloaded});
     subscriber.last_served = last_served;

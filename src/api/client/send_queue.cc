@@ -50,8 +50,18 @@ Result<void, Error> SendQueue::reply(const broker::Deliver& request, std::uint64
   const std::size_t size = 1 + reply.data.size();
   if (is_success && !fits(window, size)) return Fail(block(window, size));
   add_batch(window, broker::make_payload(wire::encode_reply(reply)), request.delivery);
+  window->second.replies_queued_at.push_back(executor_->now());
   wake(lock);
   return {};
+}
+
+// A few late replies indicate packet loss rather than a queue.
+Nanoseconds SendQueue::reply_delay(Instant now, const broker::Deliver& request) const {
+  const Guard lock(mutex_);
+  if (total_bytes_ < broker::kReducedWindowBytes) return 0ns;
+  const auto it = windows_.find(WindowKey(Kind::kReply, request.from.text(), request.channel));
+  if (it == windows_.end() || it->second.bytes < broker::kReducedWindowBytes) return 0ns;
+  return std::max(now - it->second.replies_queued_at.front() - it->second.min_reply_time, 0ns);
 }
 
 SendQueue::Windows::iterator SendQueue::find_window(Kind kind, std::string_view peer,
@@ -173,7 +183,13 @@ void SendQueue::handle(const broker::Settled& settled) {
   const auto batch = batches_.extract(settled.call);
   if (batch.empty()) return;
   const auto& [window, bytes] = batch.mapped();
-  window->second.peer = settled.peer;
+  Window& state = window->second;
+  state.peer = settled.peer;
+  if (!state.replies_queued_at.empty()) {
+    state.min_reply_time =
+        std::min(state.min_reply_time, executor_->now() - state.replies_queued_at.front());
+    state.replies_queued_at.pop_front();
+  }
   release(window, bytes->size() + wire::kRecordOverheadBytes);
   const bool is_awaited = settled.call <= awaited_;
   unblock(lock);

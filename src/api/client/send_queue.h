@@ -4,6 +4,7 @@
 // same batch, so batching grows with the load and adds no delay. A batch occupies its window, and
 // is retained, until it is settled. Thread-safe.
 #pragma once
+#include <list>
 #include <tuple>
 
 #include "api/broker/protocol.h"
@@ -27,6 +28,8 @@ class SendQueue {
   // `connection` is the one on which the request arrived.
   Result<void, Error> reply(const broker::Deliver& request, std::uint64_t connection,
                             const wire::Reply& reply);
+  // How long the oldest reply to this requester has been queued behind others, or zero.
+  Nanoseconds reply_delay(Instant now, const broker::Deliver& request) const;
   // A call that sends a record occupies its window until finish_call().
   Result<void, Error> call(broker::Call command);
   void finish_call(std::uint64_t call);
@@ -71,6 +74,8 @@ class SendQueue {
     ByteVector* last_batch = nullptr;  // may grow while last_call > sealed_
     std::size_t wanted = 0;            // nonzero while a sender is blocked
     Id peer;
+    std::list<Instant> replies_queued_at;
+    Nanoseconds min_reply_time = broker::kTimeoutMax;  // until it was settled
   };
   struct KeyOrder {
     using is_transparent = void;

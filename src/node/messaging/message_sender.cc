@@ -19,6 +19,15 @@ constexpr Nanoseconds kWireTimeoutMax = std::chrono::days(20);
 
 Payload copy_payload(ConstBytes data) { return std::make_shared<ByteVector>(to_vector(data)); }
 
+// If the path is the bottleneck, every request would otherwise leave just before its deadline. One
+// that has spent half of its time behind others yields to those behind it.
+bool should_shed(Instant now, const OutgoingRecord& record, const Session* session,
+                 const RecordTable::FlowRecords& flow) {
+  return record.kind == Outgoing::Kind::kRequest && flow.queued.size() > 1 &&
+         record.deadline - now < now - record.started_at && session && session->has_streams() &&
+         session->messages.channels->outstanding_data(record.key()) >= kStreamGuaranteedBytes;
+}
+
 }  // namespace
 
 Error bad_channel_error() { return {Errc::kUsage, "channel name must be 1 to 64 bytes", ""}; }
@@ -285,6 +294,9 @@ void MessageSender::resume(Instant now, const Id& peer) {
     Record& record = *table_.find(id);
     if (const auto denial = acl_->check_stream(self_.id, peer, record.key())) {
       fail(record, *denial);
+    } else if (should_shed(now, record, find(peer), *table_.find_flow(peer, record.key()))) {
+      fail(record, {Errc::kRefused, "the path to " + destination_name(record) + " is overloaded",
+                    "send fewer or smaller requests"});
     } else if (const auto sent = transmit(now, record);
                !sent && sent.error() == Channels::SendError::kTooManyStreams) {
       if (records->replies == 0) return;  // only replies have KCP streams of their own
