@@ -209,8 +209,8 @@ def stalled_connection(api, alice, bob):
             with api.Node.attach(alice.dir) as client:
                 stream = client.open_stream("bob", f"tcp:{port}")
                 stream.timeout = 3
-                assert stream.write(bytes(64 << 20)) < 64 << 20
-                stream.reset()
+                with pytest.raises(api.GinnelError, match="the stream was reset"):
+                    stream.write(bytes(64 << 20))
             alice.stop()
             alice.up(wait_online=True)
             alice.capture("wait", "--peer", "bob", "--timeout", "20")
