@@ -1,6 +1,7 @@
 #include "node/discovery/subscriber_table.h"
 
 #include "base/timers.h"
+#include "node/hub_client/table_reset.h"
 
 namespace ginnel::node {
 namespace {
@@ -39,7 +40,7 @@ void SubscriberTable::retry_clock_conflicts(Instant now) {
   for (const auto& [owner, chain] : std::exchange(clock_conflicts_, {})) {
     if (!directory_.find(owner) && !admit(now, owner, chain)) continue;
     // The owner's peer table entries were rejected as well.
-    for (const auto& [handle, hub] : sessions_.hubs()) hub->hub.link->table().reset_position();
+    reset_peer_tables(sessions_);
   }
 }
 
