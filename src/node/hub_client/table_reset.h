@@ -1,6 +1,6 @@
 // For components that find that peer table entries were rejected but would now be accepted.
 #pragma once
-#include "node/session/session_table.h"
+#include "node/component.h"
 
 namespace ginnel::node {
 
