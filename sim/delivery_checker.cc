@@ -109,7 +109,11 @@ void DeliveryChecker::received(MachineId from, MachineId to, std::string_view ch
   auto index = static_cast<std::size_t>(it - f.in_flight.begin());
   const bool ordered =
       f.guarantee == Guarantee::kOrdered || f.guarantee == Guarantee::kPerIncarnation;
-  if (ordered) check_order(id, f, index);
+  if (ordered) mark_overtaken(f, index);
+  if (message.overtaken) {
+    ++counts_.reordered;
+    report("reordered", id, message.sequence);
+  }
   const auto position = std::ranges::find(f.in_flight, message.sequence, &Message::sequence);
   if (must_arrive(f, message)) --counts_.missing;
   f.in_flight.erase(position);
@@ -127,22 +131,17 @@ void DeliveryChecker::confirm_restart(Flow& f, const Message& message) {
   }
 }
 
-// Reports earlier messages that the one at `index` overtook.
-void DeliveryChecker::check_order(const FlowId& id, Flow& f, std::size_t index) {
-  for (std::size_t i = 0; i < index; ++i) {
-    Message& earlier = f.in_flight[i];
-    if (earlier.may_be_lost) {
-      f.redeliverable.add(earlier);
-    } else if (!earlier.reordered) {
-      earlier.reordered = true;
-      ++counts_.reordered;
-      report("reordered", id, earlier.sequence);
-    }
-  }
+// Marks the messages that the one at `index` overtook. The verdict comes later, because a receiver
+// drops an expired call shortly before its sender times out: an overtaken message is reordered if
+// it arrives, and lost unless its sender gets an error.
+void DeliveryChecker::mark_overtaken(Flow& f, std::size_t index) {
   const auto end = f.in_flight.begin() + static_cast<std::ptrdiff_t>(index);
+  for (auto earlier = f.in_flight.begin(); earlier != end; ++earlier) {
+    if (!earlier->may_be_lost) earlier->overtaken = true;
+    if (!earlier->overtaken) f.redeliverable.add(*earlier);
+  }
   f.in_flight.erase(
-      std::remove_if(f.in_flight.begin(), end, [](const Message& m) { return m.may_be_lost; }),
-      end);
+      std::remove_if(f.in_flight.begin(), end, [](const Message& m) { return !m.overtaken; }), end);
 }
 
 void DeliveryChecker::receive_unexpected(const FlowId& id, Flow& f, std::uint64_t hash) {
@@ -170,7 +169,9 @@ void DeliveryChecker::on_takeover(MachineId receiver) {
   crashed_.insert(receiver);
   for (auto& [id, f] : flows_) {
     if (id.to != receiver) continue;
-    for (Message& message : f.in_flight) allow_loss(f, message);
+    for (Message& message : f.in_flight) {
+      if (!message.overtaken) allow_loss(f, message);  // a restart does not excuse an earlier gap
+    }
     f.receiver_restarted = f.guarantee == Guarantee::kPerIncarnation;
     f.last_before_crash = f.last_sequence;
   }

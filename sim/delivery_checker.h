@@ -70,7 +70,7 @@ class DeliveryChecker : public Checker {
     std::uint64_t sequence = 0;  // per flow, starting at 1
     bool may_be_lost = false;
     bool failed = false;     // the sender got an error
-    bool reordered = false;  // already reported
+    bool overtaken = false;  // a later message arrived while this one was still due
   };
   // The last kRecentMax messages that were added, by hash.
   class RecentMessages {
@@ -108,7 +108,7 @@ class DeliveryChecker : public Checker {
   bool must_arrive(const Flow& flow, const Message& message) const;
   void allow_loss(Flow& flow, Message& message);
   void evict_oldest(const FlowId& id, Flow& flow);
-  void check_order(const FlowId& id, Flow& flow, std::size_t index);
+  static void mark_overtaken(Flow& flow, std::size_t index);
   void confirm_restart(Flow& flow, const Message& message);
   void receive_unexpected(const FlowId& id, Flow& flow, std::uint64_t hash);
   void report(std::string_view problem, const FlowId& id, std::uint64_t sequence);

@@ -59,6 +59,17 @@ TEST(DeliveryChecker, ReportsReorderingOnce) {
   EXPECT_EQ(env.finish(), DeliveryFixture::Strings{"reordered: alice > bob chat #1 at 0 ms"});
 }
 
+TEST(DeliveryChecker, OvertakenMessageMayFailButNotArrive) {
+  DeliveryFixture env;
+  for (const auto* text : {"one", "two", "three"}) env.sent(text);
+  env.received("two");
+  env.checker.send_failed(env.alice, env.bob, "chat", bytes_of("one"));
+  env.received("three");
+  EXPECT_EQ(env.finish(), DeliveryFixture::Strings{});
+  env.received("one");
+  EXPECT_EQ(env.finish(), DeliveryFixture::Strings{"reordered: alice > bob chat #1 at 0 ms"});
+}
+
 TEST(DeliveryChecker, ReportsCorruption) {
   DeliveryFixture env;
   env.sent("one");
@@ -190,8 +201,7 @@ TEST(DeliveryChecker, PerIncarnationRequiresDeliveryAfterFirstMessage) {
   env.received("one");
   env.sent("three");
   env.received("three");
-  EXPECT_EQ(env.finish(), (DeliveryFixture::Strings{"reordered: alice > bob chat #2 at 0 ms",
-                                                    "lost: alice > bob chat #2 at 0 ms"}));
+  EXPECT_EQ(env.finish(), DeliveryFixture::Strings{"lost: alice > bob chat #2 at 0 ms"});
 }
 
 }  // namespace
