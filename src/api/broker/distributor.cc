@@ -146,7 +146,7 @@ void Distributor::deliver_datagram(Instant now, const node::DatagramReceived& da
   const auto batch = std::make_shared<ByteVector>();
   wire::append_message(*batch, datagram.data);
   const node::Flow flow{datagram.from, {KcpStreamKind::kMessages, datagram.channel, kDatagramFlow}};
-  deliver(now, {.record = {.flow = flow, .buffer = batch, .data = *batch}, .needs_receipt = false},
+  deliver(now, {.record = {.flow = flow, .buffer = batch, .data = *batch}, .needs_ack = false},
           subscribers_of({KcpStreamKind::kMessages, datagram.channel}));
 }
 
@@ -157,7 +157,7 @@ void Distributor::deliver(Instant now, OpenRecord next,
   // Decided in advance, since the subscriptions of one program share its window.
   auto recipients = subscribers;
   std::erase_if(recipients, [&](Subscriber* subscriber) {
-    const std::size_t lag_max = open->needs_receipt ? kCallWindowBytes : kMessageWindowBytes;
+    const std::size_t lag_max = open->needs_ack ? kCallWindowBytes : kMessageWindowBytes;
     if (has_capacity(*subscriber, record.flow, lag_max)) return false;
     subscriber->missed += record.is_call() ? 1 : wire::count_messages(record.data);
     clients_.at(subscriber->client).with_missed.insert(subscriber->id);
@@ -197,7 +197,7 @@ std::optional<node::IncomingRecord> Distributor::take_request(Instant now, Clien
   const auto it = deliveries.find(delivery);
   if (it == deliveries.end() || !it->second.open->record.is_request()) return std::nullopt;
   const auto open = it->second.open;
-  open->needs_receipt = false;
+  open->needs_ack = false;
   settle(now, client, {delivery});
   return std::move(open->record);
 }
@@ -225,8 +225,8 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   open.result.handled = std::max(open.result.handled, command.handled);
   const bool is_program_done = !needs_all && open.result.outcome >= Outcome::kHandled &&
                                std::ranges::count(open.pending, client) == 0;
-  if ((is_program_done || open.pending.empty()) && std::exchange(open.needs_receipt, false))
-    send_receipt(now, open);
+  if ((is_program_done || open.pending.empty()) && std::exchange(open.needs_ack, false))
+    send_ack(now, open);
 
   FlowState& flow_state = flows_.at(flow);
   const bool is_blocked = flow_state.is_blocked;
@@ -239,7 +239,7 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   return true;
 }
 
-void Distributor::send_receipt(Instant now, const OpenRecord& open) {
+void Distributor::send_ack(Instant now, const OpenRecord& open) {
   using Code = wire::MessageNack::Code;
   node::MessageReceiver& receiver = core_.receiver();
   const Outcome outcome = open.result.outcome;

@@ -45,7 +45,7 @@ class Distributor {
     node::IncomingRecord record;
     std::vector<ClientId> pending = {};  // once per delivery
     Settle result = {.outcome = Settle::Outcome::kDeclined};
-    bool needs_receipt = true;
+    bool needs_ack = true;
     bool is_denied = false;
     bool is_incomplete = false;  // some subscription has not handled it
   };
@@ -75,7 +75,7 @@ class Distributor {
   void deliver(Instant now, OpenRecord next, const std::vector<Subscriber*>& subscribers);
   void deliver_datagram(Instant now, const node::DatagramReceived& datagram);
   void retract_denied(const node::AccessReduced& change);
-  void send_receipt(Instant now, const OpenRecord& open);
+  void send_ack(Instant now, const OpenRecord& open);
 
   node::Node& core_;
   const Notify notify_;

@@ -91,7 +91,8 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
   Session* session = find(flow.peer);
   if (!session || !session->has_streams()) return std::nullopt;
   Channels& channels = *session->messages.channels;
-  // Receipts are never dropped, so a peer that does not acknowledge them must not cause more.
+  // Acknowledgments are never dropped, so a peer that does not acknowledge them must not cause
+  // more.
   if (channels.control_outstanding() >= kControlWindowBytes) {
     review_later(now);
     return std::nullopt;
@@ -194,31 +195,31 @@ void MessageReceiver::handle_evicted(const Id& peer) {
     reject(*release((it++)->first), Code::kDenied);
 }
 
-// --- Receipts
+// --- Acknowledgments
 
-void MessageReceiver::send_receipt(const Id& to, const auto& receipt) {
-  ByteVector body = wire::to_bytes(receipt);
+void MessageReceiver::send_ack(const Id& to, const auto& ack) {
+  ByteVector body = wire::to_bytes(ack);
   if (to == self_.id) {
-    local_receipts_.push_back({receipt.kControlType, std::move(body)});
+    local_acks_.push_back({ack.kControlType, std::move(body)});
   } else if (Session* session = find(to); session && session->has_streams()) {
-    sessions_.send_control(*session, receipt.kControlType, body);
+    sessions_.send_control(*session, ack.kControlType, body);
   } else if (Channels* channels = suspended_.find(to)) {
-    channels->send_control(receipt.kControlType, body);
+    channels->send_control(ack.kControlType, body);
   }
 }
 
 void MessageReceiver::acknowledge(const IncomingRecord& record) {
-  send_receipt(record.flow.peer, wire::MessageAck{record.id});
+  send_ack(record.flow.peer, wire::MessageAck{record.id});
 }
 
 void MessageReceiver::reject(const IncomingRecord& record, Code code) {
-  send_receipt(record.flow.peer, wire::MessageNack{record.id, code, record.handled});
+  send_ack(record.flow.peer, wire::MessageNack{record.id, code, record.handled});
 }
 
-std::optional<ControlArrived> MessageReceiver::poll_local_receipt() {
-  if (local_receipts_.empty()) return std::nullopt;
-  ControlArrived out = std::move(local_receipts_.front());
-  local_receipts_.pop_front();
+std::optional<ControlArrived> MessageReceiver::poll_local_ack() {
+  if (local_acks_.empty()) return std::nullopt;
+  ControlArrived out = std::move(local_acks_.front());
+  local_acks_.pop_front();
   return out;
 }
 
@@ -239,7 +240,7 @@ std::size_t MessageReceiver::stop(Instant now) {
 
 void MessageReceiver::handle_session_ready(const Session& session) {
   if (is_stopping_ && session.id && session.has_streams())
-    send_receipt(*session.id, wire::GoAway{session.messages.channels->last_taken()});
+    send_ack(*session.id, wire::GoAway{session.messages.channels->last_taken()});
 }
 
 }  // namespace ginnel::node

@@ -87,8 +87,8 @@ class MessageReceiver : Component {
   void schedule_review() { needs_review_ = true; }
   void pump(Instant now);
   std::optional<Instant> next_timeout() const { return earlier(review_at_, expiries_.next()); }
-  // Returns the next receipt for a record that this node sent to itself.
-  std::optional<ControlArrived> poll_local_receipt();
+  // Returns the next acknowledgment for a record that this node sent to itself.
+  std::optional<ControlArrived> poll_local_ack();
 
  private:
   static constexpr Nanoseconds kReviewInterval = 1s;
@@ -106,7 +106,7 @@ class MessageReceiver : Component {
   void expire_if_unsubscribed(const HeldKey& key);
   void review(Instant now);
   void review_later(Instant now) { review_at_ = review_at_.value_or(now + kReviewInterval); }
-  void send_receipt(const Id& to, const auto& receipt);
+  void send_ack(const Id& to, const auto& ack);
 
   Service<ChannelAcl> acl_;
   Subscriptions& subscriptions_;
@@ -116,7 +116,7 @@ class MessageReceiver : Component {
   std::map<Flow, std::map<std::uint64_t, std::uint64_t>> held_ids_;  // by arrival; none is empty
   std::uint64_t arrivals_ = 0;
   PerPeerQuota<Id> held_bytes_{{.total = kHeldBytesMax, .per_owner = kHeldBytesPerPeerMax}};
-  std::list<ControlArrived> local_receipts_;
+  std::list<ControlArrived> local_acks_;
   std::optional<Instant> review_at_;
   Flow first_reviewed_;
   bool needs_review_ = false;

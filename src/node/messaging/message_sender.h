@@ -1,8 +1,8 @@
 // Sends messages, requests and replies. A record stays here until the receiving application has
 // handled it, and every other way out of the table produces a report.
 //
-// Implemented in message_sender.cc (routing and transmission), outcomes.cc (receipts, failures and
-// timeouts) and publishing.cc.
+// Implemented in message_sender.cc (routing and transmission), outcomes.cc (acknowledgments,
+// failures and timeouts) and publishing.cc.
 #pragma once
 #include "base/timers.h"
 #include "node/messaging/message_ids.h"
@@ -53,7 +53,7 @@ class MessageSender : Component {
   Result<void, Error> send_datagram(Instant now, std::string_view peer, std::string_view channel,
                                     ConstBytes data);
   // Returns the bytes that are queued or not acknowledged by their destination nodes, including
-  // receipts and other control messages.
+  // acknowledgments and other control messages.
   std::size_t outstanding() const;
   bool has_records_for(const Id& peer) const { return table_.find_peer(peer) != nullptr; }
 

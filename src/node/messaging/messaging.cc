@@ -119,9 +119,9 @@ void Messaging::pump(Instant now) {
   subscriptions_.advertise(now);
   receiver_.pump(now);
   sender_.pump(now);
-  // A receipt can make the sender try this node again.
-  while (const auto receipt = receiver_.poll_local_receipt()) {
-    handle_receipt(now, self_.id, receipt->type, receipt->body);
+  // An acknowledgment can make the sender try this node again.
+  while (const auto ack = receiver_.poll_local_ack()) {
+    handle_ack(now, self_.id, ack->type, ack->body);
     sender_.pump(now);
   }
 }
@@ -146,8 +146,7 @@ void Messaging::handle_writable(Instant now, Session& session, const KcpStreamKe
   if (session.id) sender_.resume(now, *session.id);
 }
 
-void Messaging::handle_receipt(Instant now, const Id& from, wire::ControlType type,
-                               ConstBytes body) {
+void Messaging::handle_ack(Instant now, const Id& from, wire::ControlType type, ConstBytes body) {
   if (type == wire::ControlType::kMessageAck) {
     if (const auto ack = wire::parse_message_ack(body)) sender_.handle_ack(from, ack->message_id);
   } else if (const auto nack = wire::parse_message_nack(body)) {
@@ -161,7 +160,7 @@ void Messaging::handle_control(Instant now, Session& session, wire::ControlType 
   if (!session.id) return;
   switch (type) {
     case ControlType::kMessageAck:
-    case ControlType::kMessageNack: return handle_receipt(now, *session.id, type, body);
+    case ControlType::kMessageNack: return handle_ack(now, *session.id, type, body);
     case ControlType::kGoAway:
       if (const auto go_away = wire::parse_go_away(body)) {
         sender_.handle_go_away(now, session, go_away->last_message_id);

@@ -89,7 +89,7 @@ class Messaging : Component {
   // epoch changes; see suspend().
   std::unique_ptr<Channels> end_incarnation(Session& session, MessageSender::PeerLoss loss,
                                             const Error& reason);
-  void handle_receipt(Instant now, const Id& from, wire::ControlType type, ConstBytes body);
+  void handle_ack(Instant now, const Id& from, wire::ControlType type, ConstBytes body);
   bool awaits_peer(const Session& session) const;
   void check_peer_timeout(Instant now, Session& session);
   void handle_peer_timeout(Session& session);

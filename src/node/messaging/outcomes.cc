@@ -36,7 +36,7 @@ std::string MessageSender::destination_name(const Record& record) const {
   return record.peer == self_.id ? self_.name : record.peer_text;
 }
 
-// --- Receipts and replies
+// --- Acknowledgments and replies
 
 void MessageSender::succeed(Record& record) {
   if (record.is_to_any()) listeners_[record.peer].avoid_until = {};

@@ -72,8 +72,8 @@ bool MessageSender::check_subscriber(Instant now, const Flow& flow, SubscriberPr
   return true;
 }
 
-// Reports the whole backlog. Keeps one record, whose receipt shows that the subscriber has caught
-// up, and returns its ID.
+// Reports the whole backlog. Keeps one record, whose acknowledgment shows that the subscriber has
+// caught up, and returns its ID.
 std::uint64_t MessageSender::cut_off(const std::vector<Record*>& backlog) {
   Record* kept = backlog.front();
   for (Record* record : backlog) {

@@ -44,7 +44,7 @@ struct OutgoingRecord : Outgoing {
     kDetached,
     kUnrouted,  // its destination is not known
     kQueued,    // waits for a session or for space in its KCP stream
-    kSent,      // waits for a receipt or a reply
+    kSent,      // waits for an acknowledgment or a reply
   };
   std::uint64_t id = 0;
   State state = State::kDetached;
