@@ -29,19 +29,19 @@ class Simulation {
         retain_(retain) {}
 
   void execute(std::istream& words) {
-    const auto verb = next<std::string>(words);
-    if (verb == "run") {
+    const auto command = next<std::string>(words);
+    if (command == "run") {
       world_.run_for(std::chrono::microseconds(next<std::int64_t>(words)));
       std::cout << "now " << world_.now().ns << std::endl;
-    } else if (verb == "add") {
+    } else if (command == "add") {
       add(next<std::string>(words));
-    } else if (verb == "allow") {
+    } else if (command == "allow") {
       allow(words);
-    } else if (verb == "revoke") {
+    } else if (command == "revoke") {
       (void)hub().hub().revoke(world_.now(), next<std::string>(words), /*lift=*/false).value();
       poke_hub();
     } else {
-      control(members_.at(next<std::string>(words)), verb, words);
+      control(members_.at(next<std::string>(words)), command, words);
     }
   }
 
@@ -52,22 +52,22 @@ class Simulation {
     std::vector<std::shared_ptr<SimProcess>> processes = {};  // only the last can be alive
   };
 
-  void control(Member& member, const std::string& verb, std::istream& words) {
-    if (verb == "start") {
+  void control(Member& member, const std::string& command, std::istream& words) {
+    if (command == "start") {
       member.processes.push_back(
           std::make_shared<SimProcess>(world_, member.machine, next<std::string>(words)));
       member.processes.back()->launch();
-    } else if (verb == "command") {
+    } else if (command == "command") {
       member.processes.back()->push_command({std::istreambuf_iterator<char>(words), {}});
-    } else if (verb == "kill") {
+    } else if (command == "kill") {
       member.processes.back()->kill();
-    } else if (verb == "clock") {
+    } else if (command == "clock") {
       const Wall target = world_.wall() + std::chrono::seconds(next<std::int64_t>(words));
       world_.jump_wall(member.machine, target - world_.clock(member.machine).wall);
-    } else if (verb == "loss") {
+    } else if (command == "loss") {
       set_loss(member, next<double>(words));
     } else {
-      throw std::invalid_argument("unknown command " + verb);
+      throw std::invalid_argument("unknown command " + command);
     }
   }
 
