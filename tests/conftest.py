@@ -182,3 +182,12 @@ def alice(shared_hub, bob):
     daemon.run("wait", "--peer", bob.name, "--timeout", "30")
     yield daemon
     daemon.shut_down()
+
+
+@pytest.fixture(scope="module")
+def api(artifact):
+    """The Python module of this build."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(artifact("python"))
+        import ginnel.aio
+        yield ginnel

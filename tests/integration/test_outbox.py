@@ -20,14 +20,6 @@ NAMES = (f"name{number}" for number in itertools.count())
 
 
 @pytest.fixture(scope="module")
-def api(artifact):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.syspath_prepend(artifact("python"))
-        import ginnel.aio
-        yield ginnel
-
-
-@pytest.fixture(scope="module")
 def sink(api, shared_hub):
     with api.Node.open(dir=join(shared_hub, "sink").dir) as node:
         yield node

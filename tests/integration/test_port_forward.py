@@ -191,14 +191,6 @@ def test_a_connection_waits_for_descriptors(alice, bob, echo):
             assert warned and connection.recv(1) == b"x", forward.output
 
 
-@pytest.fixture(scope="module")
-def api(artifact):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.syspath_prepend(artifact("python"))
-        import ginnel
-        yield ginnel
-
-
 # The reset takes 20 s to arrive, so this starts first and the other tests run in the meantime.
 @pytest.fixture(scope="module", autouse=True)
 def stalled_connection(api, alice, bob):

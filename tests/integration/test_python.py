@@ -23,14 +23,6 @@ ANY_PORT = "127.0.0.1:0"
 
 
 @pytest.fixture(scope="module")
-def api(artifact):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.syspath_prepend(artifact("python"))
-        import ginnel.aio
-        yield ginnel
-
-
-@pytest.fixture(scope="module")
 def origin(api, module_workdir):
     """An embedded hub."""
     with api.Node.create("origin", f"{module_workdir}/origin", ANY_PORT, network="lab", control_socket=True) as node:
