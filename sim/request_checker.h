@@ -11,7 +11,7 @@
 #include <map>
 #include <set>
 
-#include "node/events.h"
+#include "node/core/events.h"
 #include "sim/checker.h"
 
 namespace ginnel::sim {

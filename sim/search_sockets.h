@@ -2,7 +2,7 @@
 #pragma once
 #include <map>
 
-#include "node/paths/socket_command.h"
+#include "node/port_search/socket_command.h"
 #include "sim/machine.h"
 
 namespace ginnel::sim {

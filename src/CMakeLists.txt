@@ -10,7 +10,7 @@ if(GINNEL_BUILD_DAEMON)
   add_subdirectory(cli)
   add_subdirectory(apps)
 endif()
-foreach(module node runtime api node/messaging/channels dataplane io ${GINNEL_CORES})
+foreach(module node runtime api node/channels dataplane io ${GINNEL_CORES})
   add_subdirectory(${module})
 endforeach()
 

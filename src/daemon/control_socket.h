@@ -7,7 +7,7 @@
 
 #include "daemon/api_access.h"
 #include "io/event_loop.h"
-#include "node/events.h"
+#include "node/core/events.h"
 #include "runtime/api_server/server.h"
 
 namespace ginnel::daemon {

@@ -10,7 +10,7 @@
 
 #include "base/address.h"
 #include "base/instant.h"
-#include "node/events.h"
+#include "node/core/events.h"
 
 namespace ginnel::daemon {
 

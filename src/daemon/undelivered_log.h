@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "node/events.h"
+#include "node/core/events.h"
 
 namespace ginnel::daemon {
 

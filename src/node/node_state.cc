@@ -4,7 +4,7 @@
 
 #include "base/reader.h"
 #include "base/writer.h"
-#include "node/identity/certificate_manager.h"
+#include "node/certificate/certificate_manager.h"
 
 namespace ginnel::node {
 namespace {

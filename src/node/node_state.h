@@ -1,10 +1,10 @@
 // The state that a node's components share. Only Node holds the whole struct; a component receives
 // the common subset in component.h, plus any other member that its constructor asks for.
 #pragma once
-#include "node/component.h"
+#include "node/common/persistent_state.h"
+#include "node/core/component.h"
 #include "node/identity/handshake_history.h"
 #include "node/identity/local_identity.h"
-#include "node/persistent_state.h"
 
 namespace ginnel::node {
 

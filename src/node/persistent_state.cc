@@ -1,4 +1,4 @@
-#include "node/persistent_state.h"
+#include "node/common/persistent_state.h"
 
 #include "base/reader.h"
 #include "node/hub_server/key_holders.h"

@@ -9,8 +9,8 @@
 
 #include "base/reader.h"
 #include "dataplane/ip_packet.h"
+#include "node/common/ping_ids.h"
 #include "node/node.h"
-#include "node/ping_ids.h"
 
 namespace ginnel::node {
 

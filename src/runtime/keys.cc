@@ -16,7 +16,7 @@
 #include "io/fd.h"
 #include "io/file.h"
 #include "io/system_error.h"
-#include "node/persistent_state.h"
+#include "node/common/persistent_state.h"
 #include "proto/wire/chain.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"

@@ -8,7 +8,7 @@
 #include <iterator>
 
 #include "crypto/dh.h"
-#include "node/persistent_state.h"
+#include "node/common/persistent_state.h"
 #include "proto/wire/chain.h"
 #include "proto/wire/signing.h"
 #include "runtime/config_file.h"

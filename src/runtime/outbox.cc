@@ -2,7 +2,7 @@
 
 #include "dataplane/sealed_batch.h"
 #include "io/clock.h"
-#include "node/sockets.h"
+#include "node/common/sockets.h"
 
 namespace ginnel::runtime {
 

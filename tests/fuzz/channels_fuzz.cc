@@ -1,7 +1,7 @@
 // Drives two connected Channels with losses and crafted segments, and checks the memory accounting.
 // Input: one-byte commands with their arguments.
 #include "base/assert.h"
-#include "node/messaging/channels/channels.h"
+#include "node/channels/channels.h"
 
 namespace {
 

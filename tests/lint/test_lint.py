@@ -76,7 +76,7 @@ def test_components(lint, component, line, is_violation):
 def test_rules_refer_to_existing_code(lint):
     for module in [*lint.RULES, *(f"node/{name}" for name in lint.COMPONENTS)]:
         assert (SOURCE_DIR / "src" / module).is_dir() or (SOURCE_DIR / module).is_dir(), module
-    header = (SOURCE_DIR / "src/node/session/session.h").read_text()
+    header = (SOURCE_DIR / "src/node/session_state/session.h").read_text()
     for member, (_, fields) in lint.SESSION_MEMBERS.items():
         struct = re.search(rf"(Session\w+) {member};", header)[1]
         body = header.split(f"struct {struct} {{")[1].split("\n};")[0]

@@ -2,7 +2,7 @@
 
 #include <ginnel/node.h>
 
-#include "node/reserved_channels.h"
+#include "node/common/reserved_channels.h"
 
 namespace ginnel::api {
 namespace {

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "io/event_loop.h"
-#include "node/events.h"
+#include "node/core/events.h"
 #include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "io/event_loop.h"
-#include "node/snapshot.h"
+#include "node/common/snapshot.h"
 #include "runtime/api_server/message.h"
 
 namespace ginnel::daemon {

@@ -1,7 +1,7 @@
 #include "node/acl/acl_enforcer.h"
 
 #include "base/printable.h"
-#include "node/reserved_channels.h"
+#include "node/common/reserved_channels.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {

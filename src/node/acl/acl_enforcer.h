@@ -6,7 +6,7 @@
 #include "node/acl/denial_log.h"
 #include "node/acl/network_rules.h"
 #include "node/acl/policy_recovery.h"
-#include "node/forwarding_table.h"
+#include "node/forwarding/forwarding_table.h"
 
 namespace ginnel::node {
 

@@ -5,8 +5,8 @@
 //   3. The affected node requests a matching certificate.
 #pragma once
 #include "node/acl/record_distributor.h"
+#include "node/certificate/certificate_manager.h"
 #include "node/hub_server/hub_server.h"
-#include "node/identity/certificate_manager.h"
 
 namespace ginnel::node {
 

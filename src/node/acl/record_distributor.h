@@ -2,7 +2,7 @@
 // restored or partitioned hub catches up. Each session holds only a cursor into the record list, so
 // slow peers cost no extra memory.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 
 namespace ginnel::node {
 

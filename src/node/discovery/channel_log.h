@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "base/token_bucket.h"
-#include "node/component.h"
+#include "node/core/component.h"
 #include "proto/wire/channel_list.h"
 
 namespace ginnel::node {

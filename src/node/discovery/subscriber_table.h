@@ -4,7 +4,7 @@
 // while the owner is known to be connected through that source. An owner without a confirmed set is
 // *suspect* and is listed with its last set, until it becomes *absent* after Config::retain.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 #include "proto/wire/channel_list.h"
 
 namespace ginnel::node {

@@ -3,7 +3,7 @@
 #pragma once
 #include <algorithm>
 
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/endpoints/nat_discovery.h"
 #include "node/identity/local_identity.h"
 #include "proto/path/candidate.h"

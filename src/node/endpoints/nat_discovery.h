@@ -15,7 +15,7 @@
 
 #include "base/core.h"
 #include "base/rng.h"
-#include "node/sockets.h"
+#include "node/common/sockets.h"
 #include "proto/stun/nat_classifier.h"
 #include "proto/stun/request.h"
 

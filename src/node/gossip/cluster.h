@@ -8,9 +8,9 @@
 #pragma once
 #include <ginnel/types.h>
 
-#include "node/component.h"
+#include "node/common/persistent_state.h"
+#include "node/core/component.h"
 #include "node/gossip/gossip.h"
-#include "node/persistent_state.h"
 
 namespace ginnel::node {
 

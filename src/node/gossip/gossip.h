@@ -17,7 +17,7 @@
 
 #include "base/flat_set.h"
 #include "base/timers.h"
-#include "node/directory.h"
+#include "node/core/directory.h"
 #include "node/gossip/gossip_authenticator.h"
 #include "node/gossip/gossip_link.h"
 #include "node/gossip/local_tags.h"

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "crypto/sign.h"
-#include "node/services.h"
+#include "node/core/services.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {

@@ -4,7 +4,7 @@
 #include <span>
 
 #include "base/token_bucket.h"
-#include "node/directory.h"
+#include "node/core/directory.h"
 #include "node/identity/local_identity.h"
 #include "node/identity/pins.h"
 #include "proto/swim/authenticator.h"

@@ -11,7 +11,7 @@
 #include <memory>
 #include <optional>
 
-#include "node/messaging/channels/channels.h"
+#include "node/channels/channels.h"
 #include "proto/wire/gossip.h"
 
 namespace ginnel::node {

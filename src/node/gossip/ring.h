@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "node/directory.h"
+#include "node/core/directory.h"
 
 namespace ginnel::node {
 

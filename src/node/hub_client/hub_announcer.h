@@ -7,7 +7,7 @@
 #pragma once
 #include <set>
 
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/endpoints/local_endpoints.h"
 #include "node/hub_client/hub_client.h"
 

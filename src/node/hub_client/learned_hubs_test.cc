@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "crypto/dh.h"
-#include "node/session/signature_budget.h"
+#include "node/session_state/signature_budget.h"
 
 namespace ginnel::node {
 namespace {

@@ -1,7 +1,7 @@
 #include "node/hub_client/peer_cache.h"
 
 #include "base/timers.h"
-#include "node/route.h"
+#include "node/common/route.h"
 
 namespace ginnel::node {
 namespace {

@@ -2,7 +2,7 @@
 // know where the hubs are now (see HubAnnouncer), even if all hubs moved while this node was off.
 // Unused on hubs, which persist their registered nodes instead.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/identity/stored_peers.h"
 
 namespace ginnel::node {

@@ -1,9 +1,9 @@
 // Replication from PeerTable to PeerTableReplica.
 #include <gtest/gtest.h>
 
-#include "node/hub_client/peer_table_replica.h"
 #include "node/hub_server/peer_table.h"
 #include "node/identity/bootstrap.h"
+#include "node/session_state/peer_table_replica.h"
 
 namespace ginnel::node {
 namespace {

@@ -1,6 +1,6 @@
 // For components that find that peer table entries were rejected but would now be accepted.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 
 namespace ginnel::node {
 

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "base/token_bucket.h"
-#include "node/component.h"
+#include "node/common/persistent_state.h"
+#include "node/core/component.h"
 #include "node/hub_server/member_registry.h"
 #include "node/hub_server/shared_tokens.h"
 #include "node/identity/local_identity.h"
 #include "node/identity/trust_store.h"
-#include "node/persistent_state.h"
 
 namespace ginnel::node {
 

@@ -7,7 +7,8 @@
 //   token_hubs.cc     the hubs listed in a token
 //   network_key.cc    network key transfer and holder tracking
 #pragma once
-#include "node/component.h"
+#include "node/common/persistent_state.h"
+#include "node/core/component.h"
 #include "node/endpoints/local_endpoints.h"
 #include "node/hub_server/hub_replicator.h"
 #include "node/hub_server/key_holders.h"
@@ -16,7 +17,6 @@
 #include "node/hub_server/post_restore_resync.h"
 #include "node/hub_server/token_store.h"
 #include "node/identity/issuer.h"
-#include "node/persistent_state.h"
 #include "node/relay/relay_server.h"
 #include "proto/stun/binding_server.h"
 #include "proto/wire/join.h"

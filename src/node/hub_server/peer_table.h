@@ -14,7 +14,7 @@
 
 #include "base/timers.h"
 #include "base/token_bucket.h"
-#include "node/heartbeat_timing.h"
+#include "node/common/heartbeat_timing.h"
 #include "node/identity/peer_record.h"
 #include "proto/wire/table.h"
 

@@ -2,10 +2,10 @@
 #include <algorithm>
 
 #include "base/timers.h"
+#include "node/common/route.h"
 #include "node/hub_server/hub_server.h"
 #include "node/identity/hub_record.h"
 #include "node/identity/stored_peers.h"
-#include "node/route.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/signing.h"
 

@@ -1,7 +1,7 @@
 // Owns each session's transport (peer_link.h), and collects the reasons for which IP packets use it
 // instead of the fast path (ip_mode.h).
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/link/relay_shaper.h"
 
 namespace ginnel::node {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/timers.h"
-#include "node/route.h"
+#include "node/common/route.h"
 #include "proto/recovery/tunables.h"
 
 namespace ginnel::node {

@@ -12,7 +12,7 @@
 #include <map>
 
 #include "base/token_bucket.h"
-#include "node/component.h"
+#include "node/core/component.h"
 #include "proto/wire/registration.h"
 
 namespace ginnel::node {

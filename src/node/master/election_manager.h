@@ -5,10 +5,10 @@
 // operator's changes, which the other hubs forward to it.
 #pragma once
 #include "base/token_bucket.h"
-#include "node/component.h"
+#include "node/common/persistent_state.h"
+#include "node/core/component.h"
 #include "node/identity/local_identity.h"
 #include "node/master/pending_conf_changes.h"
-#include "node/persistent_state.h"
 #include "proto/raft/external_leader.h"
 #include "proto/raft/raft.h"
 

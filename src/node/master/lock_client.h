@@ -19,7 +19,7 @@
 #include <map>
 
 #include "base/rng.h"
-#include "node/events.h"
+#include "node/core/events.h"
 #include "node/master/lock_table.h"
 
 namespace ginnel::node {

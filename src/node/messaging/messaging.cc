@@ -1,6 +1,6 @@
 #include "node/messaging/messaging.h"
 
-#include "node/ping_ids.h"
+#include "node/common/ping_ids.h"
 
 namespace ginnel::node {
 namespace {

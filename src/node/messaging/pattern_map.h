@@ -3,8 +3,8 @@
 #pragma once
 #include <map>
 
-#include "node/messaging/channels/kcp_send_stream.h"
-#include "node/reserved_channels.h"
+#include "node/channels/kcp_send_stream.h"
+#include "node/common/reserved_channels.h"
 
 namespace ginnel::node {
 

@@ -3,7 +3,7 @@
 #pragma once
 #include <deque>
 
-#include "node/component.h"
+#include "node/core/component.h"
 #include "proto/wire/ping.h"
 
 namespace ginnel::node {

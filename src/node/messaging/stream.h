@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "node/events.h"
-#include "node/messaging/channels/channels.h"
+#include "node/channels/channels.h"
+#include "node/core/events.h"
 
 namespace ginnel::node {
 

@@ -2,7 +2,7 @@
 #pragma once
 #include <map>
 
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/messaging/pattern_map.h"
 
 namespace ginnel::node {

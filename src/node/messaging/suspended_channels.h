@@ -8,7 +8,7 @@
 #include <deque>
 #include <memory>
 
-#include "node/messaging/channels/channels.h"
+#include "node/channels/channels.h"
 
 namespace ginnel::node {
 

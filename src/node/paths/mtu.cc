@@ -1,8 +1,8 @@
 // Path MTU discovery. Peer sessions use their path agent; hub sessions use padded PINGs.
 #include <algorithm>
 
+#include "node/common/ping_ids.h"
 #include "node/paths/path_manager.h"
-#include "node/ping_ids.h"
 #include "proto/wire/ping.h"
 
 namespace ginnel::node {

@@ -2,10 +2,10 @@
 // path::PathAgent, which this class feeds with candidates and relays and whose choice it applies as
 // the route. Hub sessions have no agent and are measured with PINGs.
 #pragma once
-#include "node/component.h"
+#include "node/common/route.h"
+#include "node/common/snapshot.h"
+#include "node/core/component.h"
 #include "node/endpoints/local_endpoints.h"
-#include "node/route.h"
-#include "node/snapshot.h"
 #include "proto/wire/ping.h"
 
 namespace ginnel::node {

@@ -1,6 +1,6 @@
 // Tells the relay component which sessions need peer relays.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 
 namespace ginnel::node {
 

@@ -1,7 +1,7 @@
 // RTT comes from the path agent between peers, from heartbeats toward a hub, and from PINGs on a
 // hub.
+#include "node/common/ping_ids.h"
 #include "node/paths/path_manager.h"
-#include "node/ping_ids.h"
 
 namespace ginnel::node {
 namespace {

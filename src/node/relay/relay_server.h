@@ -2,7 +2,7 @@
 // enforces the rate limit. The caller decides who gets a slot.
 #pragma once
 #include "dataplane/shared_relay.h"
-#include "node/component.h"
+#include "node/core/component.h"
 #include "proto/relay/index_allocator.h"
 
 namespace ginnel::node {

@@ -1,7 +1,7 @@
 // Distributes route advertisements. Nodes send their own to their hubs, and hubs send all of them
 // to every node. A node without routes or WireGuard clients sends nothing.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/identity/local_identity.h"
 #include "node/routes/route_table.h"
 

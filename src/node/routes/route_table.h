@@ -3,7 +3,7 @@
 #pragma once
 #include <functional>
 
-#include "node/routes/wg_client_list.h"
+#include "node/common/wg_client_list.h"
 
 namespace ginnel::node {
 

@@ -1,6 +1,6 @@
 #include "node/routes/router_monitor.h"
 
-#include "node/ping_ids.h"
+#include "node/common/ping_ids.h"
 #include "proto/wire/ping.h"
 
 namespace ginnel::node {

@@ -1,7 +1,7 @@
 // Failure detection for prefixes with several subnet routers. Pings only silent routers, and only
 // while the route is in use.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 
 namespace ginnel::node {
 

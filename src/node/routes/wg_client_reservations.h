@@ -4,7 +4,7 @@
 #include <deque>
 
 #include "base/instant.h"
-#include "node/routes/wg_client_list.h"
+#include "node/common/wg_client_list.h"
 
 namespace ginnel::node {
 

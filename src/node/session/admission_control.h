@@ -2,10 +2,10 @@
 // name or address conflict, and is_allowed() applies the allowlist. Peers are rechecked on every
 // revocation and certificate expiry.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/hub_client/hub_client.h"
 #include "node/hub_server/hub_server.h"
-#include "node/session/signature_budget.h"
+#include "node/session_state/signature_budget.h"
 
 namespace ginnel::node {
 

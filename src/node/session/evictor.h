@@ -1,8 +1,8 @@
 // Closes the sessions of peers that are no longer admitted.
 #pragma once
 #include "node/messaging/messaging.h"
-#include "node/packet_builder.h"
 #include "node/session/admission_control.h"
+#include "node/session/packet_builder.h"
 
 namespace ginnel::node {
 

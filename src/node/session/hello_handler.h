@@ -3,8 +3,8 @@
 // A HELLO is accepted if its version, certificate, session key and epoch are valid and the peer is
 // allowed. The session is then bound to the peer's Id. Retransmission is in hello_exchange.h.
 #pragma once
-#include "node/identity/certificate_manager.h"
-#include "node/identity/deregistration.h"
+#include "node/certificate/certificate_manager.h"
+#include "node/certificate/deregistration.h"
 #include "node/messaging/messaging.h"
 #include "node/session/admission_control.h"
 #include "node/session/duplicate_detector.h"

@@ -1,7 +1,7 @@
 // The network's link topology, for `ginnel map`. Hubs assemble it from link reports; peers query a
 // hub.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/hub_server/hub_server.h"
 #include "proto/wire/link_map.h"
 

@@ -1,10 +1,10 @@
 // Read-only view for the `status`, `peers`, `hubs` and `why` commands. Reflects recent
 // authenticated traffic rather than configuration.
 #pragma once
-#include "node/component.h"
+#include "node/common/snapshot.h"
+#include "node/core/component.h"
 #include "node/hub_client/hub_client.h"
 #include "node/hub_server/hub_server.h"
-#include "node/snapshot.h"
 #include "node/status/counters.h"
 #include "node/tcp_fallback/transport_manager.h"
 

@@ -7,7 +7,7 @@
 //     | SYN ------------------------------------> |   simultaneous open (RFC 9293 section 3.5)
 //     | CHECK ----------------------------------> |
 //     | <-------------------------------- CHECK_ACK |   authenticates the connection
-#include "node/route.h"
+#include "node/common/route.h"
 #include "node/tcp_fallback/transport_manager.h"
 
 namespace ginnel::node {

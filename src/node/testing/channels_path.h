@@ -1,7 +1,7 @@
 // Carries Channels over a path transport as a node does, for tests that have no node.
 #pragma once
 #include "base/timers.h"
-#include "node/messaging/channels/channels.h"
+#include "node/channels/channels.h"
 #include "proto/congestion/path_transport.h"
 
 namespace ginnel::node {

@@ -6,7 +6,7 @@
 #pragma once
 #include <gtest/gtest.h>
 
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/identity/bootstrap.h"
 
 namespace ginnel::node {

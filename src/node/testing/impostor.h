@@ -9,8 +9,8 @@
 #include <set>
 
 #include "base/drain.h"
+#include "node/common/sockets.h"
 #include "node/identity/local_identity.h"
-#include "node/sockets.h"
 #include "node/testing/channels_path.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/hello.h"

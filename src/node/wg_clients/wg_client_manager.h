@@ -1,7 +1,7 @@
 // Manages the tunnels of plain WireGuard clients, which have no certificate and
 // exchange only IP packets within their allowed prefixes.
 #pragma once
-#include "node/component.h"
+#include "node/core/component.h"
 #include "node/identity/handshake_history.h"
 
 namespace ginnel::node {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/persistent_state.h"
+#include "node/common/persistent_state.h"
 
 namespace ginnel::runtime {
 

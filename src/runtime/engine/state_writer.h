@@ -6,7 +6,7 @@
 #include <functional>
 #include <optional>
 
-#include "node/events.h"
+#include "node/core/events.h"
 #include "runtime/store/database.h"
 
 namespace ginnel::runtime {

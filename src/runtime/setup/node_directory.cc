@@ -3,7 +3,7 @@
 #include "base/host_port.h"
 #include "io/entropy.h"
 #include "io/file.h"
-#include "node/persistent_state.h"
+#include "node/common/persistent_state.h"
 #include "runtime/config/edit.h"
 #include "runtime/config/load.h"
 #include "runtime/config/ports.h"

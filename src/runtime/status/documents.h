@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "node/events.h"
-#include "node/snapshot.h"
+#include "node/common/snapshot.h"
+#include "node/core/events.h"
 #include "runtime/portmap/report.h"
 #include "runtime/status/traffic_rates.h"
 

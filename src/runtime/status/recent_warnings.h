@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/instant.h"
-#include "node/events.h"
+#include "node/core/events.h"
 
 namespace ginnel {
 

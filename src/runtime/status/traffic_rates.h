@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/instant.h"
-#include "node/snapshot.h"
+#include "node/common/snapshot.h"
 #include "runtime/status/rate_history.h"
 
 namespace ginnel {

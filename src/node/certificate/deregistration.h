@@ -1,0 +1,27 @@
+// Permanently retires this node's identity. Call request(), leave the gossip cluster, then call
+// start() to have a hub release the name and address. Emits Deregistered with the result.
+#pragma once
+#include "node/certificate/deregister_retry.h"
+#include "node/core/component.h"
+#include "node/identity/local_identity.h"
+
+namespace ginnel::node {
+
+class Deregistration : Component {
+ public:
+  Deregistration(const NodeContext& context, const LocalIdentity& own)
+      : Component(context), own_(own) {}
+
+  // Returns false, after emitting Deregistered, if no hub needs to be contacted.
+  bool request();
+  void start(Instant now) { retry_.start(now); }
+  void handle_rejected(const Session& hub, wire::RejectCode code);
+  void handle_timeout(Instant now);
+  std::optional<Instant> next_timeout() const { return retry_.next_timeout(); }
+
+ private:
+  const LocalIdentity& own_;
+  DeregisterRetry retry_;
+};
+
+}  // namespace ginnel::node

@@ -1,0 +1,232 @@
+#include "node/channels/channels.h"
+
+#include "base/timers.h"
+#include "proto/wire/acknowledgement.h"
+#include "proto/wire/signing.h"
+
+namespace ginnel::node {
+namespace {
+
+using wire::FrameType;
+
+std::size_t control_limit(wire::ControlType type) {
+  using enum wire::ControlType;
+  if (type == kMessageAck || type == kMessageNack) return SIZE_MAX;
+  const bool uses_reserve =
+      type == kCancel || type == kGoAway || type == kKcpStreamReset || type == kStreamReset;
+  return kControlWindowBytes + (uses_reserve ? kAckReserveBytes : 0);
+}
+
+}  // namespace
+
+Channels::Channels(const Options& options, MemoryBudget& budget)
+    : options_(options), budget_(budget) {}
+
+KcpSendStream* Channels::find_stream(const KcpStreamKey& key) const {
+  const auto existing = out_by_key_.find(key);
+  return existing == out_by_key_.end() ? nullptr : out_.at(existing->second).get();
+}
+
+KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
+  if (KcpSendStream* existing = find_stream(key)) return existing;
+  Pool& pool = pool_of(key);
+  if (key.is_stream() ? pool.size >= kStreamsMax
+                      : pool.size >= kChannelsMax && !close_idle_channel(pool))
+    return nullptr;
+  invalidate_caches();
+  ++pool.size;
+  const std::uint32_t number = next_stream_number_++;
+  std::array<std::byte, wire::KcpStreamOpen::kBytesMax> bytes{};
+  Writer w(bytes);
+  encode(wire::KcpStreamOpen{.kind = key.kind, .channel = key.channel, .stream = key.stream}, w);
+  auto kcp_stream = std::make_unique<KcpSendStream>(number, key, w.written(), budget_);
+  out_by_key_.emplace(key, number);
+  return out_.emplace(number, std::move(kcp_stream)).first->second.get();
+}
+
+Channels::Pool& Channels::pool_of(const KcpStreamKey& key) {
+  if (key.is_stream()) return byte_stream_pool_;
+  return key.kind == KcpStreamKind::kReplies ? reply_pool_ : channel_pool_;
+}
+
+bool Channels::close_idle_channel(Pool& pool) {
+  const auto idle = std::ranges::find_if(out_, [&](const auto& entry) {
+    return &pool_of(entry.second->key()) == &pool && entry.second->is_idle();
+  });
+  pool.awaits_idle = idle == out_.end();
+  if (!pool.awaits_idle) reset_stream(idle->first);
+  return !pool.awaits_idle;
+}
+
+void Channels::emit_writable(const KcpSendStream& kcp_stream) {
+  pool_of(kcp_stream.key()).awaits_idle = false;
+  events_.push_back(KcpStreamWritable{kcp_stream.key()});
+}
+
+Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, std::uint64_t id,
+                                                 ConstBytes prefix, const Payload& payload) {
+  if (!wire::is_valid_channel(key.channel)) {
+    return Fail(SendError::kBadChannel);
+  }
+  const std::size_t body_size = prefix.size() + (payload ? payload->size() : 0);
+  const std::size_t size = wire::kMessageHeaderBytes + body_size;
+  if (size > kLargestMessageBytes) return Fail(SendError::kTooLarge);
+  // While a channel waits for a stream, the others pause. Otherwise none might ever become idle.
+  KcpSendStream* kcp_stream = pool_of(key).awaits_idle ? nullptr : find_or_open_stream(key);
+  if (!kcp_stream) return Fail(SendError::kTooManyStreams);
+  invalidate_caches();
+  std::array<std::byte, wire::kMessageHeaderBytes> header{};
+  Writer w(header);
+  encode(wire::MessageHeader{static_cast<std::uint32_t>(body_size), id}, w);
+  if (kcp_stream->can_accept(size) && kcp_stream->push(header, prefix, payload)) return {};
+  kcp_stream->mark_blocked(size);
+  return Fail(SendError::kWouldBlock);
+}
+
+bool Channels::open_stream(const KcpStreamKey& key) { return find_or_open_stream(key) != nullptr; }
+
+void Channels::close_stream(const KcpStreamKey& key) {
+  KcpSendStream* kcp_stream = find_stream(key);
+  if (!kcp_stream) return;
+  kcp_stream->close();
+  if (!kcp_stream->is_drained()) return;
+  events_.push_back(KcpStreamDrained{key});
+  reset_stream(kcp_stream->number());
+}
+
+// The receiver releases its end too, but keeps complete messages that are still unread.
+void Channels::reset_stream(std::uint32_t number) {
+  invalidate_caches();
+  const auto it = out_.find(number);
+  (void)send_control(wire::ControlType::kKcpStreamReset,
+                     wire::to_bytes(wire::KcpStreamReset{number}));
+  --pool_of(it->second->key()).size;
+  out_by_key_.erase(it->second->key());
+  out_.erase(it);
+}
+
+void Channels::abort_stream(const KcpStreamKey& key) {
+  if (const KcpSendStream* kcp_stream = find_stream(key)) reset_stream(kcp_stream->number());
+}
+
+std::size_t Channels::send_capacity(const KcpStreamKey& key) const {
+  const KcpSendStream* kcp_stream = find_stream(key);
+  return kcp_stream ? kcp_stream->capacity() : 0;
+}
+
+std::size_t Channels::outstanding_data(const KcpStreamKey& key) const {
+  const KcpSendStream* kcp_stream = find_stream(key);
+  return kcp_stream ? kcp_stream->outstanding_data() : 0;
+}
+
+bool Channels::send_control(wire::ControlType type, ConstBytes body) {
+  invalidate_caches();
+  std::array<std::byte, wire::kControlHeaderBytes> header{};
+  Writer(header).u8(static_cast<std::uint8_t>(type)).u32le(static_cast<std::uint32_t>(body.size()));
+  if (control_outstanding() + header.size() + body.size() > control_limit(type)) return false;
+  return control().out.push(header, body);
+}
+
+Result<void, Channels::Drop> Channels::handle_kcp(Instant now, FrameType type, ConstBytes body) {
+  Reader r(body);
+  const std::uint16_t sender = r.u16le();
+  const std::uint16_t receiver = r.u16le();
+  const auto packet = wire::parse_kcp_packet(r.rest());
+  if (!packet) return Fail(Drop::kMalformed);
+  if (sender != low16(options_.peer_epoch) || receiver != low16(options_.own_epoch)) {
+    return Fail(Drop::kEpochMismatch);
+  }
+  invalidate_caches();
+  for (Reader segments(packet->segments); segments.remaining() > 0;) {
+    const auto segment = kcp::parse_segment(segments);
+    if (!segment || segment->conv.value() != packet->kcp_stream) return Fail(Drop::kRejected);
+    const auto handled = type == FrameType::kKcpWindow ? handle_window_segment(*segment)
+                                                       : handle_data_segment(now, *segment);
+    if (!handled) return handled;
+  }
+  return {};
+}
+
+Result<void, Channels::Drop> Channels::handle_window_segment(const kcp::Segment& segment) {
+  KcpSendStream* kcp_stream = find_outgoing(segment.conv.value());
+  if (!kcp_stream) return Fail(Drop::kUnknownStream);
+  if (!kcp_stream->handle_segment(segment)) return Fail(Drop::kRejected);
+  after_ack(*kcp_stream);
+  return {};
+}
+
+KcpSendStream* Channels::find_outgoing(std::uint32_t number) {
+  if (number == wire::kControlKcpStream) return &control().out;
+  const auto found = out_.find(number);
+  return found == out_.end() ? nullptr : found->second.get();
+}
+
+// May erase the stream.
+void Channels::after_ack(KcpSendStream& kcp_stream) {
+  if (kcp_stream.number() == wire::kControlKcpStream) return;
+  if (kcp_stream.take_writable() || (pool_of(kcp_stream.key()).awaits_idle && kcp_stream.is_idle()))
+    emit_writable(kcp_stream);
+  if (kcp_stream.key().is_stream() && kcp_stream.take_progress()) emit_writable(kcp_stream);
+  if (kcp_stream.is_drained()) {
+    events_.push_back(KcpStreamDrained{kcp_stream.key()});
+    reset_stream(kcp_stream.number());
+  }
+}
+
+std::vector<std::uint64_t> Channels::abandon_unacked() {
+  std::vector<std::uint64_t> unsent;
+  for (auto it = out_.begin(); it != out_.end();) {
+    const KcpSendStream& kcp_stream = *(it++)->second;
+    if (kcp_stream.outstanding() == 0 || kcp_stream.key().is_stream()) continue;
+    if (kcp_stream.key().kind != KcpStreamKind::kReplies) kcp_stream.append_unsent_ids(unsent);
+    if (kcp_stream.is_blocked() || pool_of(kcp_stream.key()).awaits_idle) emit_writable(kcp_stream);
+    reset_stream(kcp_stream.number());
+  }
+  return unsent;
+}
+
+void Channels::handle_timeout(Instant now) {
+  if (const auto due = next_timeout(); !due || *due > now) return;
+  invalidate_caches();
+  if (stall_check_at_ && *stall_check_at_ <= now) release_stalled(now);
+  if (control_) control_->out.handle_timeout(now);
+  for (auto& [number, kcp_stream] : out_) kcp_stream->handle_timeout(now);
+}
+
+void Channels::handle_budget_freed() {
+  invalidate_caches();
+  for_each_incoming([&](Incoming& kcp_stream) {
+    const bool was_ready = kcp_stream.is_ready();
+    kcp_stream.pull();
+    if (!was_ready && kcp_stream.is_ready()) after_receive(kcp_stream);  // O(streams)
+  });
+  for (auto& [number, kcp_stream] : out_) {
+    if (kcp_stream->take_writable()) emit_writable(*kcp_stream);
+  }
+}
+
+std::optional<Instant> Channels::next_timeout() const {
+  if (cached_timeout_) return *cached_timeout_;
+  auto out = stall_check_at_;
+  if (control_) out = earlier(out, control_->out.next_timeout());
+  for (const auto& [number, kcp_stream] : out_) out = earlier(out, kcp_stream->next_timeout());
+  cached_timeout_ = out;
+  return out;
+}
+
+std::optional<Channels::Event> Channels::poll_event() {
+  if (events_.empty()) return std::nullopt;
+  Event out = std::move(events_.front());
+  events_.pop_front();
+  return out;
+}
+
+std::size_t Channels::outstanding_messages() const {
+  if (outstanding_) return *outstanding_;
+  std::size_t out = 0;
+  for (const auto& [number, kcp_stream] : out_) out += kcp_stream->outstanding();
+  outstanding_ = out;
+  return out;
+}
+
+}  // namespace ginnel::node

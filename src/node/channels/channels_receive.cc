@@ -1,0 +1,199 @@
+// Receive side of Channels: reassembles KCP segments into messages.
+#include "node/channels/channels.h"
+
+namespace ginnel::node {
+
+Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
+                                                           const kcp::Segment& segment) {
+  if (segment.cmd == kcp::Cmd::kPush) {
+    peer_time_ = segment.ts;
+    peer_time_at_ = now;
+  }
+  const std::uint32_t number = segment.conv.value();
+  if (number == wire::kControlKcpStream) {
+    if (!control().in.handle_segment(segment)) return Fail(Drop::kRejected);
+    pump_control();
+    return {};
+  }
+  auto found = in_.find(number);
+  if (found == in_.end()) {
+    if (tombstones_ && tombstones_->streams.contains(number) &&
+        tombstones_->streams.at(number) == segment.sn)
+      return Fail(Drop::kRejected);
+    if (seen_.contains(number)) return Fail(Drop::kStreamReset);
+    if (!has_room_for(segment) || !seen_.add(number)) return Fail(Drop::kTooManyStreams);
+    found = in_.emplace(number, std::make_unique<Incoming>(number, budget_)).first;
+  }
+  Incoming& kcp_stream = *found->second;
+  if (kcp_stream.is_reset) return Fail(Drop::kStreamReset);
+  const bool was_ready = kcp_stream.is_ready();
+  if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
+  if (!stall_check_at_ && kcp_stream.has_partial_message()) stall_check_at_ = now + kStallTimeout;
+  if (!kcp_stream.key || kcp_stream.is_ready() != was_ready) after_receive(kcp_stream);
+  return {};
+}
+
+Instant Channels::to_local(std::uint32_t peer_ms) const {
+  return peer_time_at_ + std::chrono::milliseconds(kcp::Timestamp(peer_ms) - peer_time_);
+}
+
+// Whether a new stream may start with this segment. The kind is the first byte of a stream.
+bool Channels::has_room_for(const kcp::Segment& first) const {
+  if (in_.size() < kIncomingMax) return true;
+  if (in_.size() >= kIncomingMax + kChannelsMax) return false;
+  if (first.sn == kcp::Sn(0) &&
+      KcpStreamKind{Reader(first.payload).u8()} == KcpStreamKind::kReplies)
+    return true;
+  const auto is_other = [](const auto& entry) {
+    return !entry.second->key || entry.second->key->kind != KcpStreamKind::kReplies;
+  };
+  return std::ranges::count_if(in_, is_other) < std::ptrdiff_t{kIncomingMax};
+}
+
+void Channels::pump_control() {
+  ControlReceiveStream& kcp_stream = control_->in;
+  while (kcp_stream.is_ready()) {
+    auto message = kcp_stream.take();
+    events_.push_back(ControlArrived{message.header.type, std::move(message.body)});
+  }
+}
+
+void Channels::release_stalled(Instant now) {
+  stall_check_at_.reset();
+  for (const auto& [number, kcp_stream] : in_) {
+    kcp_stream->release_stalled();
+    if (kcp_stream->has_partial_message()) stall_check_at_ = now + kStallTimeout;
+  }
+}
+
+// May erase the stream.
+void Channels::after_receive(Incoming& kcp_stream) {
+  if (const auto open = kcp_stream.decoder().take_open()) handle_open(kcp_stream, *open);
+  while (kcp_stream.is_ready() && should_discard(kcp_stream)) (void)kcp_stream.take();
+  if (kcp_stream.key) update_readable(*kcp_stream.key);
+}
+
+// Returns true if the next message was canceled. Replies are exempt because they carry our own IDs.
+bool Channels::should_discard(const Incoming& kcp_stream) {
+  const std::uint64_t id = kcp_stream.peek().header.message_id;
+  if (id == 0 || kcp_stream.key->kind == KcpStreamKind::kReplies) return false;
+  return tombstones_ && tombstones_->messages.erase(id) > 0;
+}
+
+// A new stream on a channel implies that the previous one was reset, even if the reset has not
+// arrived yet.
+void Channels::handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open) {
+  kcp_stream.key = KcpStreamKey{open.kind, open.channel, open.stream};
+  cached_incoming_ = 0;
+  if (open.kind == KcpStreamKind::kReplies) {
+    kcp_stream.use_reply_reserve();
+    kcp_stream.pull();
+  }
+  if (kcp_stream.key->is_stream()) return events_.push_back(KcpStreamOpened{*kcp_stream.key});
+  for (auto& [number, other] : in_) {
+    if (other->key == kcp_stream.key && number < kcp_stream.number()) other->is_reset = true;
+    if (other->key == kcp_stream.key && number > kcp_stream.number()) kcp_stream.is_reset = true;
+  }
+}
+
+// Returns the stream to read next for `key`. Cached because one frame can complete a million
+// messages.
+Channels::Incoming* Channels::oldest_incoming(const KcpStreamKey& key) const {
+  if (const auto last = in_.find(cached_incoming_); last != in_.end() && last->second->key == key)
+    return last->second.get();
+  for (const auto& [number, kcp_stream] : in_) {
+    if (kcp_stream->key != key) continue;
+    cached_incoming_ = number;
+    return kcp_stream.get();
+  }
+  return nullptr;
+}
+
+// Removes drained reset streams of `key` and emits MessageArrived if needed. A newer stream waits
+// until older ones are drained.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the original may be erased
+void Channels::update_readable(const KcpStreamKey key) {
+  for (Incoming* first = oldest_incoming(key); first; first = oldest_incoming(key)) {
+    if (!first->is_reset || first->has_complete_message()) {
+      if (first->take_ready_event()) emit_arrived(key);
+      return;
+    }
+    in_.erase(first->number());
+  }
+}
+
+void Channels::emit_arrived(const KcpStreamKey& key) {
+  const auto* last = events_.empty() ? nullptr : std::get_if<MessageArrived>(&events_.back());
+  if (!last || last->kcp_stream != key) events_.push_back(MessageArrived{key});
+}
+
+void Channels::handle_reset(std::uint32_t number) {
+  invalidate_caches();
+  const auto found = in_.find(number);
+  if (found == in_.end()) {
+    if (tombstones_) tombstones_->streams.erase(number);
+    (void)seen_.add(number);  // keep late packets from opening it
+    return;
+  }
+  const auto key = found->second->key;
+  if (!key) {
+    in_.erase(found);
+  } else if (!found->second->is_reset) {
+    found->second->is_reset = true;
+    update_readable(*key);
+  }
+}
+
+void Channels::discard_stream(const KcpStreamKey& key) {
+  invalidate_caches();
+  std::erase_if(in_, [&](const auto& entry) {
+    const auto& [number, kcp_stream] = entry;
+    if (kcp_stream->key != key) return false;
+    auto& discarded = tombstones().streams;
+    if (!kcp_stream->is_reset) discarded.emplace(number, kcp_stream->una());
+    if (discarded.size() > kIncomingMax) discarded.erase(discarded.begin());
+    return true;
+  });
+}
+
+std::set<KcpStreamKey> Channels::readable_streams() const {
+  std::set<KcpStreamKey> out;
+  for (const auto& [number, kcp_stream] : in_) {
+    if (kcp_stream->is_ready() && oldest_incoming(*kcp_stream->key) == kcp_stream.get())
+      out.insert(*kcp_stream->key);
+  }
+  return out;
+}
+
+bool Channels::has_message(const KcpStreamKey& key) const {
+  const Incoming* kcp_stream = oldest_incoming(key);
+  return kcp_stream && kcp_stream->is_ready();
+}
+
+void Channels::cancel(std::uint64_t id) {
+  invalidate_caches();
+  auto& cancelled = tombstones().messages;
+  if (cancelled.size() >= kCancelledMax) cancelled.erase(cancelled.begin());
+  cancelled.insert(id);
+  // If the message is not at the head of a stream, it is dropped when it gets there.
+  for (const auto& [number, kcp_stream] : in_) {
+    if (kcp_stream->is_ready() && kcp_stream->peek().header.message_id == id &&
+        should_discard(*kcp_stream)) {
+      (void)kcp_stream->take();
+      return after_receive(*kcp_stream);
+    }
+  }
+}
+
+std::optional<ReceivedMessage> Channels::take(const KcpStreamKey& key) {
+  Incoming* kcp_stream = oldest_incoming(key);
+  if (!kcp_stream || !kcp_stream->is_ready()) return std::nullopt;
+  invalidate_caches();
+  auto message = kcp_stream->take();
+  if (key.kind != KcpStreamKind::kReplies)
+    last_taken_ = std::max(last_taken_, message.header.message_id);
+  after_receive(*kcp_stream);  // may erase the stream
+  return ReceivedMessage{message.header.message_id, std::move(message.body)};
+}
+
+}  // namespace ginnel::node

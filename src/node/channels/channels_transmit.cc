@@ -1,0 +1,112 @@
+// Send side of Channels: frame scheduling and packet outcomes.
+#include <algorithm>
+
+#include "node/channels/channels.h"
+
+namespace ginnel::node {
+
+using wire::FrameType;
+
+std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
+  if (packet.is_probe && !packet.needs_number && !has_unsent()) repeat_latest();
+  if (nothing_to_send_ || !packet.permit.allows_urgent) return 0;
+  if (in_flight_.size() >= kSegmentsInFlightMax) return 0;
+  frame_bytes_max_ = std::max(frame_bytes_max_, static_cast<std::uint16_t>(packet.frame_bytes));
+  cached_timeout_.reset();
+  Writer out(buffer.subspan(std::min(buffer.size(), kFramePrefixBytes)));
+  const auto segment = poll_segment(now, packet, out);
+  if (!segment) {
+    nothing_to_send_ = packet.permit.allows_bulk && buffer.size() >= frame_bytes_max_;
+    return 0;
+  }
+  const FrameType type = segment->cmd == kcp::Cmd::kWins ? FrameType::kKcpWindow : FrameType::kKcp;
+  Writer(buffer)
+      .u8(static_cast<std::uint8_t>(type))
+      .u16le(static_cast<std::uint16_t>(kEpochBytes + out.size()))
+      .u16le(low16(options_.own_epoch))
+      .u16le(low16(options_.peer_epoch));
+  in_flight_.add({packet.number, segment->conv.value(), segment->sn, segment->cmd});
+  packet.needs_number = true;
+  packet.has_more = has_unsent();
+  return kFramePrefixBytes + out.size();
+}
+
+// Priority order: window updates, the control stream, sparse streams, bulk streams.
+std::optional<kcp::Segment> Channels::poll_segment(Instant now, const Packet& packet, Writer& out) {
+  if (control_) {
+    if (auto segment = control_->in.poll_segment(out)) return segment;
+  }
+  for (const auto& [number, kcp_stream] : in_) {
+    if (auto segment = kcp_stream->poll_segment(out)) return segment;
+  }
+  if (control_ && (!control_->out.is_bulk() || packet.permit.allows_bulk)) {
+    if (auto segment = control_->out.poll_segment(now, kBaseKcpPacketBytes, out)) return segment;
+  }
+  const bool bulk_first = (frames_sent_ + 1) % kBulkFrameInterval == 0;
+  if (auto segment = poll_streams(now, packet, out, bulk_first)) return segment;
+  return poll_streams(now, packet, out, !bulk_first);
+}
+
+// Polls either the bulk or the sparse streams in round-robin order.
+std::optional<kcp::Segment> Channels::poll_streams(Instant now, const Packet& packet, Writer& out,
+                                                   bool bulk) {
+  if (bulk && !packet.permit.allows_bulk) return std::nullopt;
+  // Sparse streams use small packets, so that an undetected MTU drop does not stall them. So do
+  // probes, whose ACK then reveals the lost flight.
+  const std::size_t packet_bytes =
+      bulk && !packet.is_probe ? packet.frame_bytes - kFramePrefixBytes : kBaseKcpPacketBytes;
+  std::uint32_t& last_served = last_served_[bulk ? 1 : 0];
+  auto next = out_.upper_bound(last_served);
+  for (std::size_t i = 0; i < out_.size(); ++i, ++next) {
+    if (next == out_.end()) next = out_.begin();
+    KcpSendStream& kcp_stream = *next->second;
+    if (kcp_stream.is_bulk() != bulk) continue;
+    kcp_stream.set_bdp(packet.permit.bdp_bytes, packet.permit.is_lossy);
+    if (auto segment = kcp_stream.poll_segment(now, packet_bytes, out)) {
+      last_served = next->first;
+      ++frames_sent_;
+      return segment;
+    }
+  }
+  return std::nullopt;
+}
+
+bool Channels::has_unsent() const {
+  return (control_ && control_->out.has_data_to_send()) ||
+         std::ranges::any_of(out_,
+                             [](const auto& entry) { return entry.second->has_data_to_send(); });
+}
+
+bool Channels::handle_outcome(Instant, const recovery::PacketOutcome& outcome) {
+  return in_flight_.remove(outcome.number, [&](const SentSegment& segment) {
+    handle_segment_outcome(segment, outcome.is_lost);
+  });
+}
+
+void Channels::declare_all_lost(Instant now) {
+  while (in_flight_.size() > 0)
+    handle_outcome(now, {.number = in_flight_.latest(), .is_lost = true});
+}
+
+// The packet stays in flight, since it may only be late.
+void Channels::repeat_latest() {
+  if (in_flight_.size() == 0) return;
+  in_flight_.for_each(in_flight_.latest(),
+                      [&](const SentSegment& segment) { handle_segment_outcome(segment, true); });
+}
+
+void Channels::handle_segment_outcome(const SentSegment& segment, bool is_lost) {
+  invalidate_caches();
+  if (segment.cmd == kcp::Cmd::kPush) {
+    KcpSendStream* kcp_stream = find_outgoing(segment.kcp_stream);
+    if (!kcp_stream) return;
+    kcp_stream->handle_outcome(segment.sn, is_lost);
+    if (!is_lost) after_ack(*kcp_stream);
+  } else if (segment.cmd == kcp::Cmd::kWins && is_lost) {
+    if (segment.kcp_stream == wire::kControlKcpStream) return control().in.request_window_update();
+    if (const auto found = in_.find(segment.kcp_stream); found != in_.end())
+      found->second->request_window_update();
+  }
+}
+
+}  // namespace ginnel::node

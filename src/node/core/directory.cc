@@ -1,0 +1,150 @@
+#include "node/core/directory.h"
+
+#include <algorithm>
+
+#include "base/peer_spec.h"
+
+namespace ginnel::node {
+
+bool Peer::is_online() const {
+  return std::ranges::any_of(hubs, [](const auto& entry) { return entry.second.online; });
+}
+
+bool Directory::set_record(const PeerRecord& record) {
+  const auto it = peers_.find(record.id);
+  if (it == peers_.end()) {
+    if (peers_.size() >= kPeersMax) {
+      ++rejected_;
+      return false;
+    }
+    peers_.emplace(record.id, Peer{record, {}, {}});
+  } else {
+    if (it->second.record.session_key != record.session_key) release_key(record.id);
+    unindex(it->second.record);
+    it->second.record = record;
+  }
+  index(record);
+  return true;
+}
+
+void Directory::set_hub_entry(const Id& hub, const Id& peer, HubEntry entry) {
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return;
+  relays_.erase(peer);
+  if (entry.is_relay && !peer.is_hub()) relays_.insert(peer);
+  it->second.hubs.insert_or_assign(hub, std::move(entry));
+}
+
+void Directory::record_seen(const Id& peer, Instant when) {
+  const auto it = peers_.find(peer);
+  if (it != peers_.end())
+    it->second.last_seen = std::max(it->second.last_seen.value_or(when), when);
+}
+
+void Directory::remove_hub_entry(const Id& hub, const Id& peer) {
+  const auto it = peers_.find(peer);
+  if (it != peers_.end()) it->second.hubs.erase(hub);
+}
+
+void Directory::remove_hub(const Id& hub) {
+  for (auto& [id, peer] : peers_) peer.hubs.erase(hub);
+}
+
+void Directory::remove(const Id& peer) {
+  release_key(peer);
+  const auto it = peers_.find(peer);
+  if (it == peers_.end()) return;
+  unindex(it->second.record);
+  relays_.erase(peer);
+  peers_.erase(it);
+}
+
+const Peer* Directory::find(const Id& id) const {
+  const auto it = peers_.find(id);
+  return it == peers_.end() ? nullptr : &it->second;
+}
+
+const Peer* Directory::find_successor(const Id& id) const {
+  const auto it = successors_.find(id);
+  return it == successors_.end() ? nullptr : find(it->second);
+}
+
+const Peer* Directory::find_session_key(const crypto::SessionPublic& key) const {
+  if (const auto owner = key_owner(key)) return find(*owner);
+  const auto first = by_session_key_.lower_bound({key, Id()});
+  if (first == by_session_key_.end() || first->first != key) return nullptr;
+  const auto next = std::next(first);
+  const bool is_unique = next == by_session_key_.end() || next->first != key;
+  return is_unique ? find(first->second) : nullptr;
+}
+
+bool Directory::has_session_key(const crypto::SessionPublic& key) const {
+  const auto first = by_session_key_.lower_bound({key, Id()});
+  return first != by_session_key_.end() && first->first == key;
+}
+
+std::optional<Id> Directory::key_owner(const crypto::SessionPublic& key) const {
+  const auto it = owner_by_key_.find(key);
+  return it == owner_by_key_.end() ? std::nullopt : std::optional(it->second);
+}
+
+void Directory::set_key_owner(const crypto::SessionPublic& key, const Id& id) {
+  if (key_owner(key) == id) return;
+  release_key(id);
+  if (const auto previous = key_owner(key)) key_by_owner_.erase(*previous);
+  owner_by_key_.insert_or_assign(key, id);
+  key_by_owner_.insert_or_assign(id, key);
+}
+
+void Directory::release_key(const Id& owner) {
+  const auto it = key_by_owner_.find(owner);
+  if (it == key_by_owner_.end()) return;
+  owner_by_key_.erase(it->second);
+  key_by_owner_.erase(it);
+}
+
+std::vector<Id> Directory::claimants(const crypto::SessionPublic& key) const {
+  std::vector<Id> out;
+  auto it = by_session_key_.lower_bound({key, Id()});
+  for (; it != by_session_key_.end() && it->first == key; ++it) out.push_back(it->second);
+  return out;
+}
+
+const Peer* Directory::find_address(const Address& address) const {
+  const auto it = by_address_.find(address);
+  return it == by_address_.end() ? nullptr : find(it->second);
+}
+
+const Peer* Directory::find_name(std::string_view name) const {
+  const PeerSpec text = PeerSpec::parse(name, network_);
+  if (text.id) return find(*text.id);
+  if (text.address) return find_address(*text.address);
+  return by_name_.count(text.name) == 1 ? find(by_name_.find(text.name)->second) : nullptr;
+}
+
+bool Directory::is_ambiguous(std::string_view name) const {
+  return by_name_.count(PeerSpec::parse(name, network_).name) > 1;
+}
+
+void Directory::index(const PeerRecord& record) {
+  by_session_key_.emplace(record.session_key, record.id);
+  for (const Address& address : record.addresses) by_address_[address] = record.id;
+  for (const Id& former : record.former_ids) successors_[former] = record.id;
+  if (!record.name.empty()) by_name_.emplace(record.name, record.id);
+}
+
+void Directory::unindex(const PeerRecord& record) {
+  const auto erase_if_owned = [&](auto& map, const auto& key) {
+    const auto it = map.find(key);
+    if (it != map.end() && it->second == record.id) map.erase(it);
+  };
+  by_session_key_.erase({record.session_key, record.id});
+  for (const Address& address : record.addresses) erase_if_owned(by_address_, address);
+  for (const Id& former : record.former_ids) erase_if_owned(successors_, former);
+  const auto [first, last] = by_name_.equal_range(record.name);
+  const auto name =
+      std::find_if(first, last, [&](const auto& entry) { return entry.second == record.id; });
+  if (name != last) by_name_.erase(name);
+}
+
+}  // namespace ginnel::node

@@ -1,0 +1,61 @@
+// Tracks whether a node is in use, and derives the pace of its background traffic from that.
+//
+// A node is active after it starts, carries application traffic, or sees its connectivity change.
+// Otherwise it becomes idle: it sends fewer heartbeats, and backs off exponentially from whatever
+// does not respond. A hub is never idle.
+#pragma once
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "node/common/config.h"
+
+namespace ginnel::node {
+
+class IdleTracker {
+ public:
+  struct Profile {
+    Nanoseconds idle_after, heartbeat, backoff_max;
+  };
+  static constexpr Profile kDefault{60s, 10s, 60s};
+  static constexpr Profile kMetered{15s, 75s, 10min};
+  static constexpr Nanoseconds kBackoffMin = 4s;
+
+  IdleTracker(const Config& config, Instant now)
+      : profile_(config.metered ? kMetered : kDefault), last_use_(now) {
+    if (!config.hub) next_ = now + profile_.idle_after;
+  }
+
+  void record_use(Instant now) {
+    if (now <= last_use_) return;
+    last_use_ = now;
+    if (is_idle()) next_ = std::min(*next_, now);
+  }
+  // Returns true if the results below have changed.
+  bool handle_timeout(Instant now) {
+    if (!next_ || now < *next_) return false;
+    const bool is_active = now < last_use_ + profile_.idle_after;
+    const Nanoseconds delay =
+        is_active ? 0ns : std::clamp(2 * backoff_, kBackoffMin, profile_.backoff_max);
+    next_ = is_active ? last_use_ + profile_.idle_after : now + 2 * delay;
+    return std::exchange(backoff_, delay) != delay;
+  }
+  std::optional<Instant> next_timeout() const { return next_; }
+
+  bool is_idle() const { return backoff_ > 0ns; }
+  // Lower bounds on intervals, which are all zero while the node is active.
+  Nanoseconds heartbeat() const { return is_idle() ? profile_.heartbeat : 0ns; }
+  Nanoseconds gossip_sync() const { return 3 * heartbeat(); }
+  // Between attempts to reach a hub or peer that does not respond.
+  Nanoseconds backoff() const { return backoff_; }
+  // Between attempts that only look for another way to it, or for a diagnosis.
+  Nanoseconds discovery_backoff() const { return 10 * backoff_; }
+
+ private:
+  Profile profile_;
+  Instant last_use_;
+  std::optional<Instant> next_;
+  Nanoseconds backoff_{};
+};
+
+}  // namespace ginnel::node

@@ -1,0 +1,96 @@
+// Event and datagram queues. Filled by components and drained by Node::poll_event() and
+// Node::poll_transmit().
+#pragma once
+#include <algorithm>
+#include <deque>
+
+#include "base/per_peer_quota.h"
+#include "node/core/events.h"
+
+namespace ginnel::node {
+
+class Outputs {
+ public:
+  // Tail-drop limits for relayed datagrams and sessionless replies. The per-sender limit keeps one
+  // flood from starving other senders.
+  static constexpr std::size_t kDatagramsMax = 1024;
+  static constexpr std::size_t kDatagramsPerSenderMax = kDatagramsMax / 4;
+  // Sender of locally originated datagrams. 0 is never a valid relay index.
+  static constexpr std::uint32_t kLocalSender = 0;
+  static constexpr Nanoseconds kNoticeInterval = 10s;
+
+  // ForwardingChanged is only emitted if `forwarding_threads` is set.
+  explicit Outputs(bool forwarding_threads) : forwarding_threads_(forwarding_threads) {}
+
+  void emit(Event event) { events_.push_back(std::move(event)); }
+  void notice(Notice::Level level, std::string code, std::string text) {
+    emit(Notice{level, std::move(code), std::move(text)});
+  }
+  // For remotely triggered warnings, which could otherwise fill the disk. `next` holds the earliest
+  // time of the next warning.
+  void warn_rate_limited(Instant now, Instant& next, std::string code, std::string text) {
+    if (now < next) return;
+    next = now + kNoticeInterval;
+    notice(Notice::Level::kWarning, std::move(code), std::move(text));
+  }
+  // Returns the ticket that the driver passes to Node::handle_stored().
+  std::uint64_t store(std::string name, ByteVector bytes) {
+    emit(StoreRequest{std::move(name), std::move(bytes), ++last_ticket_});
+    return last_ticket_;
+  }
+  void forwarding_changed() {
+    ++forwarding_changes_;
+    if (forwarding_threads_) emit(ForwardingChanged{});
+  }
+  std::uint64_t forwarding_changes() const { return forwarding_changes_; }
+  // `sender` is the originating node's relay index.
+  void send(Transmit transmit, ConstBytes bytes, std::uint32_t sender = kLocalSender) {
+    if (!quota_.has_capacity(sender)) return;
+    quota_.add(sender);
+    transmit.size = bytes.size();
+    datagrams_.push_back({transmit, to_vector(bytes), sender});
+  }
+
+  std::optional<Event> poll_event() {
+    if (events_.empty()) return std::nullopt;
+    Event out = std::move(events_.front());
+    events_.pop_front();
+    return out;
+  }
+  // Returns the oldest StoreRequest, ahead of any other events.
+  std::optional<StoreRequest> poll_store_request() {
+    const auto found = std::ranges::find_if(
+        events_, [](const Event& event) { return std::holds_alternative<StoreRequest>(event); });
+    if (found == events_.end()) return std::nullopt;
+    StoreRequest out = std::get<StoreRequest>(std::move(*found));
+    events_.erase(found);
+    return out;
+  }
+  // A datagram that is larger than the slot is dropped.
+  std::optional<Transmit> poll_datagram(Bytes slot) {
+    while (!datagrams_.empty()) {
+      const Datagram datagram = std::move(datagrams_.front());
+      datagrams_.pop_front();
+      quota_.remove(datagram.sender);
+      if (datagram.bytes.size() > slot.size()) continue;
+      std::ranges::copy(datagram.bytes, slot.begin());
+      return datagram.transmit;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  struct Datagram {
+    Transmit transmit;
+    ByteVector bytes;
+    std::uint32_t sender = kLocalSender;
+  };
+  bool forwarding_threads_;
+  std::uint64_t forwarding_changes_ = 0;
+  std::uint64_t last_ticket_ = 0;
+  std::deque<Event> events_;
+  std::deque<Datagram> datagrams_;
+  PerPeerQuota<std::uint32_t> quota_{{.total = kDatagramsMax, .per_owner = kDatagramsPerSenderMax}};
+};
+
+}  // namespace ginnel::node

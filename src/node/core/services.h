@@ -1,0 +1,194 @@
+// The interfaces through which components call each other without depending on each other's
+// headers. Each is implemented by the component that owns the underlying state.
+#pragma once
+#include <ginnel/error.h>
+
+#include "node/common/wg_client_list.h"
+#include "node/identity/trust_store.h"
+#include "node/session_state/session.h"
+#include "proto/acl/rule.h"
+
+namespace ginnel::node {
+
+/// Resolves the names by which users and applications refer to peers.
+class NameResolver {
+ public:
+  /// Parses `peer` as described in base/peer_spec.h.
+  /// Errors: kUnknownPeer (no match, or an ambiguous name), kDenied (not in Config::allow).
+  virtual Result<Id, Error> resolve(std::string_view peer) const = 0;
+  /// Whether resolve() will keep failing for this name, whichever nodes register later.
+  virtual bool is_unresolvable(std::string_view peer) const = 0;
+  /// The WireGuard clients that nodes of this network have advertised.
+  virtual const WgClientList& clients() const = 0;
+
+ protected:
+  ~NameResolver() = default;
+};
+
+/// Provides sessions to components that need to send to a peer.
+class SessionOpener {
+ public:
+  /// Returns the session, opening it if necessary. Null if the peer is unknown or not allowed.
+  virtual Session* ensure_session(Instant now, const Id& id) = 0;
+  /// Same, but does not mark the session as wanted or keep the node from idling.
+  virtual Session* ensure_background_session(Instant now, const Id& id) = 0;
+
+ protected:
+  ~SessionOpener() = default;
+};
+
+/// Creates, reroutes and closes sessions.
+class SessionControl {
+ public:
+  /// Opens a session with the holder of `key`. Returns null at the session limit.
+  virtual Session* create_session(Instant now, const crypto::SessionPublic& key) = 0;
+  virtual void drop_session(wireguard::PeerHandle handle, const Error& reason) = 0;
+  virtual void set_route(Instant now, Session& session, const wireguard::Route& route) = 0;
+  /// Makes the route follow the peer's source address instead of a path agent, and enables
+  /// duplicate-identity detection for the session.
+  virtual void enable_roaming(Session& session) = 0;
+  /// Switches to the session key in `record`. Returns false unless `record` is a newer certificate
+  /// of the same peer.
+  virtual bool apply_key_rotation(Instant now, Session& session, const PeerRecord& record) = 0;
+
+ protected:
+  ~SessionControl() = default;
+};
+
+/// Decides which peers are trusted.
+class AdmissionPolicy {
+ public:
+  /// Validates a certificate chain and pins its name and addresses.
+  virtual Result<PeerRecord, Rejection> admit(Instant now, ConstBytes chain) = 0;
+  virtual void report_rejection(Instant now, Session& session, const Rejection& reason) = 0;
+  /// Applies Config::allow.
+  virtual bool is_allowed(const Id& id) const = 0;
+  /// Whether a previously admitted certificate is still valid.
+  virtual bool is_still_valid(Instant now, const PeerRecord& record) const = 0;
+  /// Rate-limits the signature checks that a peer can trigger. If this returns false, drop the
+  /// message; the sender retransmits it.
+  virtual bool consume_signature_budget(Instant now, Session& session) = 0;
+
+ protected:
+  ~AdmissionPolicy() = default;
+};
+
+/// Frees the names and addresses of nodes that are gone.
+class PinReclaimer {
+ public:
+  /// Releases the pins that the verified `claimant` supersedes. Closes no session before it
+  /// returns.
+  virtual void reclaim_for(Instant now, const PeerRecord& claimant) = 0;
+
+ protected:
+  ~PinReclaimer() = default;
+};
+
+/// Applies the access rules to messages, requests and streams.
+class ChannelAcl {
+ public:
+  /// Logs and returns the error if the rules deny this traffic.
+  virtual std::optional<Error> check_stream(const Id& from, const Id& to,
+                                            const KcpStreamKey& stream_key) = 0;
+
+ protected:
+  ~ChannelAcl() = default;
+};
+
+/// Tracks which nodes subscribe to, or respond on, each channel.
+class ChannelDirectory {
+ public:
+  struct Listener {
+    Id id;
+    bool is_suspect = false;
+    bool has_clock_conflict = false;  ///< Its certificate is not valid by this node's clock.
+  };
+  enum class Coverage {
+    kUnknown,  ///< Never complete since this node started.
+    kStale,    ///< The hubs are unreachable, so changes are missed.
+    kCurrent,  ///< listeners() includes every established subscriber.
+  };
+  /// Replaces this node's list, in which a trailing `*` marks a prefix pattern.
+  virtual void advertise(Instant now, const std::vector<KcpStreamKey>& channels) = 0;
+  /// Returns the other nodes that advertise `channel` or a matching pattern, unless they have left
+  /// or have long been unreachable. Those without a clock conflict are in the Directory.
+  virtual std::vector<Listener> listeners(const KcpStreamKey& channel) const = 0;
+  virtual Coverage coverage(Instant now) const = 0;
+
+ protected:
+  ~ChannelDirectory() = default;
+};
+
+/// Applies the access rules to key-value writes and locks.
+class SharedStateAcl {
+ public:
+  /// Logs a denial. `member` is nil if unauthenticated, and then matches only `from = ["*"]`.
+  virtual bool allows(Instant now, const Id& member, const acl::Service& service) = 0;
+
+ protected:
+  ~SharedStateAcl() = default;
+};
+
+/// Keeps revocations synchronized between nodes.
+class RevocationSync {
+ public:
+  /// Applies the new entries of `batch`, evicts the revoked peers and forwards the entries.
+  virtual void apply_revocations(Instant now, const wire::Revocations& batch) = 0;
+  /// Sends our revocations to the peer if its digest differs from ours.
+  virtual void sync_revocations(Instant now, Session& session,
+                                const wire::RevocationsDigest& remote) = 0;
+
+ protected:
+  ~RevocationSync() = default;
+};
+
+/// The peers registered with this node. Empty unless it is a hub.
+class RegisteredPeers {
+ public:
+  virtual bool is_registered(const Id& id) const = 0;
+
+ protected:
+  ~RegisteredPeers() = default;
+};
+
+/// Receives changes that affect other components.
+class ChangeObserver {
+ public:
+  /// The peer directory changed.
+  virtual void nodes_changed(Instant now) = 0;
+  /// A hub went online or offline.
+  virtual void hubs_changed(Instant now) = 0;
+  /// A node has registered with this hub, or its registration has changed or ended.
+  virtual void registrations_changed(Instant now) = 0;
+  /// This node has finished leaving the gossip cluster.
+  virtual void cluster_left(Instant now) = 0;
+  /// Pinned names, pinned addresses or registry entries changed.
+  virtual void registry_changed(Instant now) = 0;
+  virtual void master_changed(Instant now) = 0;
+  /// This node's certificate changed.
+  virtual void self_changed(Instant now, const PeerRecord& before) = 0;
+
+ protected:
+  ~ChangeObserver() = default;
+};
+
+/// Components depend on each other cyclically, so Node fills this in after constructing them all.
+struct Services {
+  NameResolver* names = nullptr;
+  SessionOpener* opener = nullptr;
+  SessionControl* session_control = nullptr;
+  AdmissionPolicy* admission = nullptr;
+  PinReclaimer* reclaimer = nullptr;
+  ChannelAcl* acl = nullptr;
+  ChannelDirectory* channels = nullptr;
+  SharedStateAcl* shared_acl = nullptr;
+  RevocationSync* revocations = nullptr;
+  RegisteredPeers* registered = nullptr;
+  ChangeObserver* observer = nullptr;
+};
+
+/// A component's reference to one entry of Services. Must not be dereferenced in a constructor.
+template <class Interface>
+using Service = Interface* const&;
+
+}  // namespace ginnel::node

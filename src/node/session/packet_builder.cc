@@ -1,0 +1,315 @@
+#include "node/session/packet_builder.h"
+
+#include <algorithm>
+#include <cstring>
+
+namespace ginnel::node {
+namespace {
+
+constexpr std::size_t kRelayOverheadMax = kRelaysMax * relay::kHeaderBytes;
+// Maximum plaintext size of a packet of frames: a multiple of 16 that fits a relayed 1280-byte
+// path.
+constexpr std::size_t kFramesMax = 1168;
+static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRelayOverheadMax));
+// A packet with a single KCP frame may be larger if the path MTU is known.
+constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
+
+// If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
+// A port search would likewise keep itself running, as would reports of lost hole punching probes.
+bool has_session_traffic(ConstBytes packet) {
+  wire::FrameReader frames(packet);
+  while (const auto frame = frames.next()) {
+    if (frame->type == wire::FrameType::kPortSearch) continue;
+    if (frame->type == wire::FrameType::kLossReport) continue;
+    if (frame->type != wire::FrameType::kAck && !wire::is_relay_control(frame->type)) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::optional<Transmit> PacketBuilder::poll_device(Instant now, Bytes slot) {
+  for (;;) {
+    const auto transmit = device_.poll_transmit(now, slot.subspan(kRelayOverheadMax));
+    session_manager_.handle_device_events(now);
+    if (!transmit) return std::nullopt;
+    const wireguard::Route route{transmit->path, transmit->to};
+    if (route.path == kSocket) {
+      // An unverified hub address may be a victim's, so handshakes to it are rate-limited like
+      // probes.
+      const bool is_probe = hub_client_.is_unvalidated(route.endpoint);
+      if (is_probe && !paths_.consume_probe_budget(now, route.endpoint.address)) continue;
+    }
+    std::memmove(slot.data() + relay_overhead(route), slot.data() + kRelayOverheadMax,
+                 transmit->size);
+    // If the relay is gone, drop the packet. The handshake is retried on the next path.
+    if (auto wrapped = add_relay_headers(route, transmit->size, slot)) return wrapped;
+  }
+}
+
+// Returns the headroom needed for relay headers, in bytes.
+std::size_t PacketBuilder::relay_overhead(const wireguard::Route& route) const {
+  return paths_.relay_hops(route) * relay::kHeaderBytes;
+}
+
+// Prepends relay headers to the encrypted packet that follows the headroom in `slot`.
+std::optional<Transmit> PacketBuilder::add_relay_headers(wireguard::Route route, std::size_t size,
+                                                         Bytes slot) const {
+  for (std::size_t front = relay_overhead(route); front > 0;) {
+    const Session* hub = find(relay_hub(route.path));
+    if (!hub || !hub->can_relay()) return std::nullopt;
+    const RelaySlot own = *hub->relay_slot();
+    front -= relay::kHeaderBytes;
+    size += relay::kHeaderBytes;
+    relay::write_header(
+        {.source = own.index, .destination = std::get<RelayHop>(to_next_hop(route)).destination},
+        own.key, slot.subspan(front, size));
+    route = *hub->route;
+  }
+  if (is_relay_path(route.path)) return std::nullopt;
+  return Transmit{.path = route.path, .to = route.endpoint, .size = size};
+}
+
+void PacketBuilder::send_relayed(const Transmit& to, ConstBytes relayed) {
+  const auto header = relay::parse_header(relayed);
+  if (!header) return;
+  const wireguard::Route route{to.path, to.to};
+  // Prevents a loop between two hubs that each route to the destination through the other.
+  if (is_relay_path(route.path) && relay::is_nested(relayed)) return;
+  ByteVector slot(relay_overhead(route));
+  slot.insert(slot.end(), relayed.begin(), relayed.end());
+  const auto wrapped = add_relay_headers(route, relayed.size(), slot);
+  if (wrapped) out_.send(*wrapped, slot, header->source.value());
+}
+
+bool PacketBuilder::has_sending_keys(Instant now, const Session& session) const {
+  const wireguard::KeyPair* keys = device_.current_key_pair(session.handle);
+  return keys && keys->can_send(now);
+}
+
+void PacketBuilder::seal_and_send(Instant now, Session& session, ConstBytes frame) {
+  // The device would stage the frame, and send it on whichever route the next handshake takes.
+  if (!session.route || !has_sending_keys(now, session)) return;
+  std::array<std::byte, 512> packet;
+  const std::size_t headers = relay_overhead(*session.route) + wireguard::kDataHeaderBytes;
+  std::ranges::copy(frame, Bytes(packet).subspan(headers).begin());
+  const auto transmit = seal(now, session, *session.route, frame.size(), packet);
+  if (transmit) out_.send(*transmit, ConstBytes(packet).first(transmit->size));
+}
+
+// Each probe is a separate packet, sent on the path under test.
+std::optional<Transmit> PacketBuilder::poll_probe(Instant now, Session& session, Bytes slot) {
+  const Bytes plaintext = slot.subspan(
+      wireguard::kDataHeaderBytes, slot.size() - wireguard::kDataOverheadBytes - kRelayOverheadMax);
+  for (;;) {
+    auto probe = transports_.poll(session, plaintext);
+    if (!probe) probe = paths_.poll(now, session, plaintext);
+    if (!probe) break;
+    const wireguard::Route route{probe->path, probe->to};
+    if (!relay_shaper_.may_probe(now, session, route)) continue;
+    std::memmove(plaintext.data() + relay_overhead(route), plaintext.data(), probe->size);
+    auto out = seal(now, session, route, probe->size, slot);
+    if (!out) return out;
+    out->ttl = probe->ttl;
+    out->source = probe->source;
+    return out;
+  }
+  const std::size_t size = paths_.poll_mtu_probe(now, session, plaintext);
+  return size == 0 ? std::nullopt : seal(now, session, *session.route, size, slot);
+}
+
+std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& session, Bytes slot) {
+  if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session))
+    return std::nullopt;
+  if (session.is_backing_off()) return std::nullopt;
+  hub_.pump_table(now, session);
+  if (auto probe = poll_probe(now, session, slot)) return probe;
+  if (!session.route) return std::nullopt;
+  const std::size_t start = relay_overhead(*session.route) + wireguard::kDataHeaderBytes;
+  if (slot.size() < start + kStreamFrameMax + 2 * crypto::kTagBytes) return std::nullopt;
+  const congestion::SendPermit hub_permit = relay_shaper_.send_permit(now, session);
+  if (!hub_permit.allows_urgent) return std::nullopt;
+  const bool throttle_bulk = !hub_permit.allows_bulk;
+  // Reserve space for padding and the authentication tag.
+  const Bytes buffer = slot.subspan(start, slot.size() - start - 2 * crypto::kTagBytes);
+  Composed composed;
+  if (session.outgoing_fragments.empty()) {
+    const bool is_ip_next = link_repair_.take_ip_turn(session);
+    if (is_ip_next) composed = next_repaired(now, session, throttle_bulk, buffer);
+    const auto is_empty = [&] { return composed.size == 0 && session.outgoing_fragments.empty(); };
+    if (is_empty()) composed = next_packet(now, session, throttle_bulk, buffer);
+    if (is_empty() && !is_ip_next) composed = next_repaired(now, session, throttle_bulk, buffer);
+    if (is_empty()) composed = next_transport_packet(now, session, buffer);
+  }
+  std::size_t& size = composed.size;
+  if (!session.outgoing_fragments.empty()) {
+    size = session.outgoing_fragments.front().size();
+    std::ranges::copy(session.outgoing_fragments.front(), buffer.begin());
+    session.outgoing_fragments.pop_front();
+  }
+  if (size == 0) return std::nullopt;
+  session.tx_bytes += size;
+  const wireguard::Route route = *session.route;
+  if (composed.counts_as_activity) paths_.handle_sent(now, now, session);
+  return seal(now, session, route, size, slot);
+}
+
+PacketBuilder::Composed PacketBuilder::next_repaired(Instant now, Session& session,
+                                                     bool throttle_bulk, Bytes out) {
+  if (!session.link()) return {};
+  const std::size_t size =
+      session.link()->write_repaired(now, out, paths_.overhead_to(*session.route), throttle_bulk);
+  if (size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
+  if (size == 0 ||
+      size <= paths_.mtu_to(session) + (session.is_managed() ? PeerLink::kOverheadBytes : 0))
+    return {.size = size, .counts_as_activity = size > 0};
+  // The MTU fell after the packet was queued. Discarding it would leave TCP to its backed-off
+  // timer.
+  sessions_.push_fragments(session, out.first(size),
+                           std::min(paths_.frame_capacity(session), kFramesMax));
+  return {.counts_as_activity = true};
+}
+
+// Writes an ACK that found no packet to join, a duplicate or a probe.
+PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Session& session,
+                                                             Bytes out) {
+  PeerLink* const link = session.link();
+  if (!link) return {};
+  const auto ack_at = link->path().next_ack();
+  const std::size_t size =
+      ack_at && *ack_at <= now
+          ? link->write_ack(now, out)
+          : link->write_copy_or_probe(now, out, paths_.overhead_to(*session.route));
+  // With expired keys, treat it as lost. Otherwise probes would pile up behind the handshake, evict
+  // staged data, and leave in one burst.
+  if (size > 0 && !has_sending_keys(now, session)) {
+    device_.start_handshake(now, session.handle);
+    return {};
+  }
+  // Packets that only serve gossip must not keep a direct path in use.
+  return {
+      .size = size,
+      .counts_as_activity = session.last_used > now - 1s || session.messages.has_unacknowledged()};
+}
+
+// Writes a packet of small frames, one large frame, or one IP packet. If the result exceeds the
+// path MTU, queues it as fragments instead.
+PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session,
+                                                   bool throttle_bulk, Bytes out) {
+  const bool has_large = !session.frames.empty() && session.frames.front().size() > kFramesMax;
+  Composed composed;
+  // When IP packets and KCP streams share a rate limit, each goes first half of the time.
+  const bool is_ip_first =
+      !session.packets.empty() && relay_shaper_.shapes_ip(session) && rng_.chance(0.5);
+  if (!session.wg_client && !has_large)
+    composed = compose(now, session, throttle_bulk || is_ip_first, out);
+  ByteVector standalone;
+  if (composed.size == 0) {
+    const bool may_carry_ip = !throttle_bulk && (session.wg_client || session.is_ready());
+    std::list<ByteVector>& queue = has_large ? session.frames : session.packets;
+    if (queue.empty() || (!has_large && !may_carry_ip)) return {};
+    standalone = std::move(queue.front());
+    queue.pop_front();
+    composed = {.size = standalone.size(), .counts_as_activity = true};
+    session.mark_used(now);
+  }
+  const ConstBytes plaintext =
+      standalone.empty() ? ConstBytes(out).first(composed.size) : ConstBytes(standalone);
+  if (composed.size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
+  const std::size_t path = paths_.frame_capacity(session);
+  if (composed.size > (session.wg_client ? out.size() : std::min(path, out.size()))) {
+    if (!session.wg_client)
+      sessions_.push_fragments(session, plaintext, std::min(path, kFramesMax));
+    composed.size = 0;
+  } else if (!standalone.empty()) {
+    std::ranges::copy(standalone, out.begin());
+  }
+  return composed;
+}
+
+std::optional<Transmit> PacketBuilder::seal(Instant now, Session& session,
+                                            const wireguard::Route& route, std::size_t size,
+                                            Bytes slot) {
+  const Bytes out = slot.subspan(relay_overhead(route));
+  const auto sealed =
+      device_.seal(now, session.handle, out.subspan(wireguard::kDataHeaderBytes, size), out);
+  if (!sealed) return std::nullopt;
+  relay_shaper_.on_sent(now, session, route, relay_overhead(route) + *sealed);
+  return add_relay_headers(route, *sealed, slot);
+}
+
+// Fills one packet in priority order: HELLO, queued frames, KCP segments, gossip, an ACK.
+PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bool throttle_bulk,
+                                               Bytes out) {
+  std::size_t size = 0;
+  // The space up to `limit`, less what a NUMBERED frame needs.
+  const auto rest = [&](std::size_t limit) {
+    return out.subspan(size, limit - std::min(limit, size + PeerLink::kNumberedBytes));
+  };
+  if (session.hello.is_due(now)) size += write_hello(now, session, out);
+  if (size > kFramesMax) return {.size = size};  // a long chain; fragmented if necessary
+  const std::size_t hello_size = size;
+  // A queued frame may end the session, so the ACK goes first.
+  if (!session.frames.empty() && session.link())
+    size += session.link()->write_ack(now, rest(kFramesMax));
+  size += write_queued_frames(now, session, out.first(kFramesMax).subspan(size));
+  Channels::Packet packet = next_stream_packet(now, session, throttle_bulk);
+  Bytes messages = rest(size == 0 ? kStreamFrameMax : kFramesMax);
+  messages = messages.first(messaging_.write_frames(now, session, packet, messages));
+  size += messages.size();
+  const bool has_payload = has_session_traffic(out.subspan(hello_size, size - hello_size));
+  if (has_payload) session.mark_used(now);
+  if (size < kFramesMax)
+    size += cluster_.write_frames(now, session, packet, rest(kFramesMax), hello_size > 0);
+  if (size > 0 && session.link()) size += session.link()->write_ack(now, rest(kFramesMax));
+  if (packet.needs_number) {
+    size = link_repair_.use_link(now, session, paths_.rtt(session))
+               .number_stream_packet(now,
+                                     {paths_.overhead_to(*session.route), packet.has_more,
+                                      session.is_managed() ? messages : Bytes()},
+                                     size, out);
+  }
+  // A lone HELLO counts as use only on the side that requested the session.
+  return {.size = size, .counts_as_activity = has_payload || (hello_size > 0 && session.wanted)};
+}
+
+std::size_t PacketBuilder::write_queued_frames(Instant now, Session& session, Bytes out) {
+  if (session.is_to_hub() && session.is_ready()) {
+    if (hub_client_.is_register_due(now, session)) {
+      hub_client_.send_register(now, session, status_.links(now));
+    }
+    hub_client_.send_due_heartbeat(now, session);
+  }
+  std::size_t size = 0;
+  while (!session.frames.empty()) {
+    const ByteVector& frame = session.frames.front();
+    if (frame.size() > out.size() - size) break;
+    std::copy_n(frame.begin(), frame.size(), out.subspan(size).begin());
+    size += frame.size();
+    session.frames.pop_front();
+  }
+  return size;
+}
+
+Channels::Packet PacketBuilder::next_stream_packet(Instant now, const Session& session,
+                                                   bool throttle_bulk) const {
+  Channels::Packet packet = LinkRepairManager::next_packet(now, session);
+  packet.permit.allows_bulk &= !throttle_bulk;
+  const std::size_t known_capacity =
+      paths_.mtu_is_known(session) ? paths_.frame_capacity(session) : 0;
+  packet.frame_bytes =
+      std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes;
+  return packet;
+}
+
+std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out) {
+  wire::Hello hello = session.hello.next_hello(now);
+  // A session is bound to an Id only if the directory has the peer's certificate.
+  if (session.id) hello.certificate_accepted = true;
+  hello.chain = self_.chain;
+  if (session.is_to_hub() || (session.id && session.id->is_hub()))
+    hello.software_version = config_.software_version;
+  return wire::write_frame(hello, out);
+}
+
+}  // namespace ginnel::node

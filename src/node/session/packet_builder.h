@@ -1,0 +1,88 @@
+// Assembles and encrypts outgoing packets. The route is known in advance, so each layer is written
+// directly to its final position in the caller's buffer:
+//
+//   [ relay header, 16 bytes per relay | WireGuard header 16 | plaintext | tag 16 ]
+#pragma once
+#include "node/forwarding/connector.h"
+#include "node/gossip/cluster.h"
+#include "node/link/link_repair_manager.h"
+#include "node/messaging/messaging.h"
+#include "node/session/session_manager.h"
+#include "node/status/status_view.h"
+
+namespace ginnel::node {
+
+class PacketBuilder : Component {
+ public:
+  PacketBuilder(const NodeContext& context, Rng& rng, SessionManager& session_manager,
+                PathManager& paths, TransportManager& transports, RelayShaper& relay_shaper,
+                LinkRepairManager& link_repair, Messaging& messaging, GossipCluster& cluster,
+                HubServer& hub, HubClient& hub_client, const Connector& connector,
+                const StatusView& status)
+      : Component(context),
+        rng_(rng),
+        session_manager_(session_manager),
+        paths_(paths),
+        transports_(transports),
+        relay_shaper_(relay_shaper),
+        link_repair_(link_repair),
+        messaging_(messaging),
+        cluster_(cluster),
+        hub_(hub),
+        hub_client_(hub_client),
+        connector_(connector),
+        status_(status) {}
+
+  /// Returns the next WireGuard handshake message or keepalive.
+  std::optional<Transmit> poll_device(Instant now, Bytes slot);
+  /// Returns the session's next probe or data packet.
+  std::optional<Transmit> poll_session(Instant now, Session& session, Bytes slot);
+  /// Queues a packet that this hub relays. `to` may be behind another hub.
+  void send_relayed(const Transmit& to, ConstBytes relayed);
+  /// Bypasses the session's queue, so that the frame is sent even if the session closes next.
+  /// The frame leaves on the current route, or is dropped if the session's keys have expired.
+  template <wire::FrameBody Body>
+  void send_immediately(Instant now, Session& session, const Body& body) {
+    std::array<std::byte, 256> frame{};
+    seal_and_send(now, session, ConstBytes(frame).first(wire::write_frame(body, frame)));
+  }
+
+ private:
+  struct Composed {
+    std::size_t size = 0;
+    bool counts_as_activity = false;  // contains more than gossip
+  };
+
+  bool has_sending_keys(Instant now, const Session& session) const;
+  void seal_and_send(Instant now, Session& session, ConstBytes frame);
+  std::optional<Transmit> poll_probe(Instant now, Session& session, Bytes slot);
+  // `throttle_bulk`: a relay's rate limit is exhausted, so only sparse flows may send.
+  Composed next_repaired(Instant now, Session& session, bool throttle_bulk, Bytes out);
+  Composed next_packet(Instant now, Session& session, bool throttle_bulk, Bytes out);
+  Composed compose(Instant now, Session& session, bool throttle_bulk, Bytes out);
+  std::size_t write_queued_frames(Instant now, Session& session, Bytes out);
+  Channels::Packet next_stream_packet(Instant now, const Session& session,
+                                      bool throttle_bulk) const;
+  Composed next_transport_packet(Instant now, Session& session, Bytes out);
+  std::size_t write_hello(Instant now, Session& session, Bytes out);
+  std::optional<Transmit> seal(Instant now, Session& session, const wireguard::Route& route,
+                               std::size_t plaintext_size, Bytes slot);
+  std::size_t relay_overhead(const wireguard::Route& route) const;
+  std::optional<Transmit> add_relay_headers(wireguard::Route route, std::size_t sealed_size,
+                                            Bytes slot) const;
+
+  Rng& rng_;
+  SessionManager& session_manager_;
+  PathManager& paths_;
+  TransportManager& transports_;
+  RelayShaper& relay_shaper_;
+  LinkRepairManager& link_repair_;
+  Messaging& messaging_;
+  GossipCluster& cluster_;
+  HubServer& hub_;
+  HubClient& hub_client_;
+  const Connector& connector_;
+  const StatusView& status_;
+};
+
+}  // namespace ginnel::node

@@ -1,0 +1,264 @@
+#include "node/session_state/peer_link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/timers.h"
+#include "proto/recovery/tunables.h"
+#include "proto/tunnel_arq/receiver.h"
+#include "proto/tunnel_arq/sender.h"
+
+namespace ginnel::node {
+
+using wire::FrameType;
+
+namespace {
+
+Bytes body_of(Bytes frame) { return frame.subspan(wire::kFrameHeaderBytes); }
+
+// The body must already be in `out`. Returns the frame size, or 0 for an empty body.
+std::size_t write_header(FrameType type, std::size_t body_bytes, Bytes out) {
+  if (body_bytes == 0) return 0;
+  Writer(out).u8(static_cast<std::uint8_t>(type)).u16le(static_cast<std::uint16_t>(body_bytes));
+  return wire::kFrameHeaderBytes + body_bytes;
+}
+
+}  // namespace
+
+static_assert(PeerLink::kOverheadBytes ==
+              wire::kFrameHeaderBytes + tunnel_arq::Sender::kOverheadBytes + 1);
+
+PeerLink::PeerLink(Instant now, std::optional<Nanoseconds> rtt, recovery::PacketNumber first)
+    : path_(rtt, first), last_push_(now), last_active_(now) {}
+PeerLink::~PeerLink() = default;
+
+void PeerLink::set_overhead_max(double ratio) {
+  overhead_max_ = ratio;
+  copies_.set_redundancy_ratio(ratio);
+  if (sender_) sender_->set_redundancy_ratio(ratio);
+}
+
+double PeerLink::overhead() const {
+  double bytes = stream_bytes_, extra = stream_overhead_bytes_;
+  if (sender_) {
+    bytes += static_cast<double>(sender_->stats().bytes - bytes_before_);
+    extra += static_cast<double>(sender_->stats().overhead_bytes - overhead_before_);
+  }
+  return bytes > 0 ? extra / bytes : 0;
+}
+
+void PeerLink::reset_stats() {
+  recovered_ -= recovered();
+  stream_bytes_ = stream_overhead_bytes_ = 0;
+  if (!sender_) return;
+  bytes_before_ = sender_->stats().bytes;
+  overhead_before_ = sender_->stats().overhead_bytes;
+}
+
+std::uint64_t PeerLink::recovered() const {
+  return recovered_ + (sender_ ? sender_->stats().recovered : 0);
+}
+
+void PeerLink::reset_sender() {
+  recovered_ = recovered();
+  sender_.reset();
+  bytes_before_ = overhead_before_ = 0;
+  stream_bytes_ = stream_overhead_bytes_ = 0;
+  copies_.clear();
+}
+
+bool PeerLink::push(Instant now, ConstBytes packet) {
+  last_push_ = now;
+  if (!sender_) {
+    incarnation_ = static_cast<std::uint8_t>((incarnation_ + 1) % tunnel_arq::Frame::kIncarnations);
+    sender_ = std::make_unique<tunnel_arq::Sender>(incarnation_, min_capacity(Direction::kOut));
+    sender_->set_redundancy_ratio(overhead_max_);
+    share_estimates(now);
+  }
+  return sender_->push(now, packet);
+}
+
+// --- sending
+
+std::size_t PeerLink::write_repaired(Instant now, Bytes out, std::size_t overhead_bytes,
+                                     bool defer_bulk) {
+  if (!sender_) return 0;
+  std::size_t body = 0;
+  if ((!defer_bulk && path_.may_send(now)) ||
+      (sender_->is_urgent(now) && path_.may_send_urgent(now)))
+    body = sender_->write(now, path_.next_number(), body_of(out));
+  if (body == 0 && path_.wants_data_in_probe())
+    body = sender_->write_probe(now, path_.next_number(), body_of(out));
+  const std::size_t size = write_header(FrameType::kRepaired, body, out);
+  if (size > 0) on_packet_sent(now, size + overhead_bytes);
+  return size;
+}
+
+std::size_t PeerLink::write_copy_or_probe(Instant now, Bytes out, std::size_t overhead_bytes) {
+  polled_at_ = now;
+  while (copies_.next_timeout() && *copies_.next_timeout() <= now) {
+    const ByteVector frames = copies_.take(now);
+    if (!path_.may_send_urgent(now)) continue;
+    std::ranges::copy(frames, out.begin());
+    stream_overhead_bytes_ += static_cast<double>(frames.size());
+    return append_number(now, frames.size(), overhead_bytes, out);
+  }
+  const bool wants_probe = path_.wants_probe() || (wants_rtt_sample_ && path_.may_send_urgent(now));
+  return wants_probe ? append_number(now, 0, overhead_bytes, out) : 0;
+}
+
+std::size_t PeerLink::write_ack(Instant now, Bytes out) {
+  if (out.size() < wire::kFrameHeaderBytes + recovery::AckFrame::kBytesMax) return 0;
+  return write_header(FrameType::kAck, path_.write_ack(now, body_of(out)), out);
+}
+
+std::size_t PeerLink::number_stream_packet(Instant now, const StreamPacket& packet,
+                                           std::size_t size, Bytes out) {
+  streams_backlogged_until_ = packet.has_more ? now + kTunables.link.backlog_lifetime : now;
+  if (!packet.messages.empty()) {
+    last_push_ = now;
+    const congestion::PathStats stats = path_.stats();
+    copies_.add(now, packet.messages, duplication_.copies(now, stats));
+    stream_bytes_ += static_cast<double>(size) * (1 - stats.loss);
+    stream_overhead_bytes_ += static_cast<double>(size) * stats.loss;
+  }
+  return append_number(now, size, packet.overhead_bytes, out);
+}
+
+std::size_t PeerLink::append_number(Instant now, std::size_t size, std::size_t overhead_bytes,
+                                    Bytes out) {
+  Writer w(body_of(out.subspan(size)));
+  w.u32le(static_cast<std::uint32_t>(path_.next_number()));
+  size += write_header(FrameType::kNumbered, w.size(), out.subspan(size));
+  on_packet_sent(now, size + overhead_bytes);
+  return size;
+}
+
+void PeerLink::on_packet_sent(Instant now, std::size_t bytes) {
+  const bool is_backlogged =
+      now < streams_backlogged_until_ || (sender_ && sender_->has_packet(now));
+  path_.on_packet_sent(now, bytes, !is_backlogged);
+  wants_rtt_sample_ = false;
+  last_active_ = now;
+}
+
+std::optional<recovery::PacketOutcome> PeerLink::poll_outcome(Instant now) {
+  const auto outcome = path_.poll_outcome();
+  if (outcome && sender_) sender_->handle_outcome(now, *outcome);
+  return outcome;
+}
+
+void PeerLink::share_estimates(Instant now) {
+  if (receiver_) receiver_->set_rtt(path_.smoothed_rtt());
+  if (!sender_) return;
+  const congestion::PathStats stats = path_.stats();
+  sender_->set_path(tunnel_arq::Sender::PathParams::from(stats, duplication_.copies(now, stats)));
+}
+
+// --- capacity
+
+std::size_t PeerLink::capacity(Direction direction) const {
+  if (direction == Direction::kOut) return sender_ ? sender_->capacity() : min_capacity(direction);
+  return receiver_ ? receiver_->capacity() : min_capacity(direction);
+}
+
+bool PeerLink::needs_capacity(Instant now, Direction direction) const {
+  if (now < capacity_retry_at_[static_cast<std::size_t>(direction)]) return false;
+  return direction == Direction::kOut ? sender_ && sender_->needs_capacity()
+                                      : receiver_ && receiver_->needs_capacity();
+}
+
+void PeerLink::grant_capacity(Instant now, Direction direction, std::size_t packets) {
+  if (packets <= capacity(direction))
+    capacity_retry_at_[static_cast<std::size_t>(direction)] = now + kTunables.link.capacity_retry;
+  direction == Direction::kOut ? sender_->grow_capacity(packets)
+                               : receiver_->grow_capacity(packets);
+}
+
+void PeerLink::shrink() {
+  if (sender_) sender_->shrink_to(min_capacity(Direction::kOut));
+}
+
+// --- receiving
+
+void PeerLink::handle_frame(Instant now, const wire::Frame& frame, const Deliver& deliver) {
+  last_active_ = now;
+  if (frame.type == FrameType::kRepaired) return handle_repaired(now, frame.body, deliver);
+  if (frame.type == FrameType::kNumbered) {
+    Reader r(frame.body);
+    const std::uint32_t number = r.u32le();
+    if (r.finished()) path_.on_packet_received(now, number);
+    return;
+  }
+  if (!path_.handle_ack(now, frame.body)) return;
+  while (const auto feedback = path_.poll_feedback()) {
+    if (sender_) sender_->handle_feedback(*feedback);
+  }
+  share_estimates(now);
+}
+
+// A large jump in packet numbers means that the peer restarted, so reset the flow state.
+void PeerLink::ensure_receiver(std::uint32_t number) {
+  const auto step = static_cast<std::int32_t>(number - std::exchange(last_number_, number));
+  constexpr std::int32_t kNear = 2 * recovery::SentPacketTracker::kPacketsMax;
+  if (!receiver_ || step > kNear || step < -kNear)
+    receiver_ = std::make_unique<tunnel_arq::Receiver>(capacity(Direction::kIn));
+}
+
+void PeerLink::handle_repaired(Instant now, ConstBytes body, const Deliver& deliver) {
+  const auto frame = tunnel_arq::Frame::parse(body);
+  if (!frame) return;
+  ensure_receiver(frame->number);
+  last_arrival_ = now;
+  if (const auto received = receiver_->receive(now, *frame)) {
+    path_.on_packet_received(now, received->number);
+    while (const auto feedback = receiver_->poll_feedback()) path_.send_feedback(*feedback);
+    if (!received->packet.empty()) deliver(received->packet);
+  }
+  deliver_buffered(deliver);
+}
+
+void PeerLink::deliver_buffered(const Deliver& deliver) {
+  for (ConstBytes next = receiver_->poll(); !next.empty(); next = receiver_->poll()) deliver(next);
+}
+
+// --- time
+
+std::optional<Instant> PeerLink::next_timeout() const {
+  std::optional<Instant> out = path_.next_timeout();
+  for (const auto& due : {path_.next_send(polled_at_), path_.next_ack(), copies_.next_timeout(),
+                          sender_ ? sender_->next_timeout() : std::nullopt}) {
+    if (due > polled_at_) out = earlier(out, due);
+  }
+  if (sender_) out = earlier(out, last_push_ + kTunables.link.ip_idle_timeout);
+  if (receiver_)
+    out = earlier(
+        out, earlier(receiver_->next_timeout(), last_arrival_ + kTunables.link.ip_idle_timeout));
+  return out;
+}
+
+void PeerLink::handle_timeout(Instant now, const Deliver& deliver) {
+  if (receiver_) {
+    do {  // each pass skips one gap per flow
+      receiver_->handle_timeout(now);
+      deliver_buffered(deliver);
+    } while (receiver_->next_timeout() && *receiver_->next_timeout() <= now);
+    if (now - last_arrival_ >= kTunables.link.ip_idle_timeout) receiver_.reset();
+  }
+  if (sender_ && now - last_push_ >= kTunables.link.ip_idle_timeout) reset_sender();
+  path_.handle_timeout(now);
+  polled_at_ = now;
+}
+
+void PeerLink::restart(bool is_validated) {
+  duplication_ = {};
+  if (is_validated) return path_.restart();
+  reset_sender();
+  path_.reset_controller();
+}
+
+std::optional<Instant> PeerLink::idle_since() const {
+  return sender_ || receiver_ || !path_.is_idle() ? std::nullopt : std::optional(last_active_);
+}
+
+}  // namespace ginnel::node

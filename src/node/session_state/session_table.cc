@@ -1,0 +1,161 @@
+#include "node/session_state/session_table.h"
+
+#include <algorithm>
+
+#include "node/common/route.h"
+
+namespace ginnel::node {
+
+Session* SessionTable::find(wireguard::PeerHandle handle) const {
+  if (last_found_ && last_found_->handle == handle) return last_found_;
+  const auto it = all_.find(handle);
+  return it == all_.end() ? nullptr : last_found_ = it->second.get();
+}
+
+Session* SessionTable::find(const Id& id) const {
+  const auto it = by_id_.find(id);
+  return it == by_id_.end() ? nullptr : find(it->second);
+}
+
+Session* SessionTable::find(wireguard::ReceiverIndex index) const {
+  const auto it = by_index_.find(index);
+  return it == by_index_.end() ? nullptr : find(it->second);
+}
+
+std::size_t SessionTable::live_count() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(all_, [](const auto& entry) { return entry.second->has_key_pair; }));
+}
+
+Session& SessionTable::add(wireguard::PeerHandle handle, const crypto::SessionPublic& key,
+                           bool may_be_forgotten) {
+  const std::uint64_t epoch = own_epoch_ + (may_be_forgotten ? forgotten_ : 0);
+  return *all_.emplace(handle, std::make_unique<Session>(handle, key, epoch)).first->second;
+}
+
+void SessionTable::forget(const Id& id) {
+  losses_.erase(id);
+  ++forgotten_;
+}
+
+void SessionTable::remove(wireguard::PeerHandle handle) {
+  const auto it = all_.find(handle);
+  if (it == all_.end()) return;
+  if (is_bound(*it->second)) by_id_.erase(*it->second->id);
+  ready_.erase(handle);
+  deadlines_.stop(handle);
+  hubs_.erase(handle);
+  wg_clients_.erase(handle);
+  last_found_ = nullptr;
+  all_.erase(it);
+}
+
+void SessionTable::bind(Session& session, const Id& id) {
+  session.id = id;
+  by_id_[id] = session.handle;
+}
+
+bool SessionTable::is_bound(const Session& session) const {
+  if (!session.id) return false;
+  const auto it = by_id_.find(*session.id);
+  return it != by_id_.end() && it->second == session.handle;
+}
+
+void SessionTable::add_key_pair(Session& session, wireguard::KeyPair* key_pair) {
+  session.key_pairs.push_back(key_pair);
+  by_index_[key_pair->local_index()] = session.handle;
+}
+
+void SessionTable::retire_key_pair(wireguard::PeerHandle handle,
+                                   const wireguard::KeyPair* key_pair) {
+  if (Session* session = find(handle)) {
+    std::erase(session->key_pairs, key_pair);
+    // The session was idle for three times REJECT_AFTER_TIME (WireGuard section 6.3): the next
+    // packet needs a new handshake.
+    if (session->key_pairs.empty()) session->has_key_pair = false;
+  }
+  by_index_.erase(key_pair->local_index());
+}
+
+void SessionTable::set_hub_link(Session& session, std::unique_ptr<HubLink> link) {
+  session.hub.link = std::move(link);
+  session.hub.dialer = std::make_unique<HubDialer>();
+  hubs_.emplace(session.handle, &session);
+}
+
+void SessionTable::set_wg_client(Session& session, std::unique_ptr<WgClientConfig> client) {
+  session.wg_client = std::move(client);
+  wg_clients_.emplace(session.handle, &session);
+}
+
+void SessionTable::remove_hub_link(Session& session) {
+  session.hub.link.reset();
+  session.hub.dialer.reset();
+  hubs_.erase(session.handle);
+}
+
+std::optional<wireguard::PeerHandle> SessionTable::next_ready() {
+  if (ready_.empty()) return std::nullopt;
+  auto next = ready_.upper_bound(last_served_);
+  if (next == ready_.end()) next = ready_.begin();
+  return last_served_ = *next;
+}
+
+void SessionTable::set_deadline(const Session& session, std::optional<Instant> at) {
+  if (at == deadlines_.deadline(session.handle)) return;
+  if (at) deadlines_.set(session.handle, *at);
+  if (!at) deadlines_.stop(session.handle);
+}
+
+bool SessionTable::send_control(Session& session, wire::ControlType type, ConstBytes body) {
+  if (!session.has_streams() || !session.messages.channels->send_control(type, body)) return false;
+  wake(session);
+  return true;
+}
+
+std::size_t SessionTable::control_outstanding(const Session& session) {
+  return session.has_streams() ? session.messages.channels->control_outstanding() : 0;
+}
+
+bool SessionTable::push_frame(Session& session, ByteVector frame) {
+  if (frame.empty() || session.frames.size() >= kSessionFramesMax) {
+    ++losses_of(session).frames;
+    return false;
+  }
+  wake(session);
+  session.frames.push_back(std::move(frame));
+  return true;
+}
+
+void SessionTable::push_fragments(Session& session, ConstBytes plaintext, std::size_t max_bytes) {
+  const auto fragments = wire::split(plaintext, session.next_fragment++, max_bytes);
+  if (!fragments) ++losses_of(session).frames;
+  for (const wire::Fragment& fragment : fragments.value_or(wire::Fragments())) {
+    ByteVector bytes(max_bytes);
+    bytes.resize(wire::write_frame(fragment, bytes));
+    session.outgoing_fragments.push_back(std::move(bytes));
+  }
+}
+
+std::vector<Prefix> SessionTable::wg_client_prefixes() const {
+  std::vector<Prefix> out;
+  for (const auto& [handle, session] : wg_clients_) {
+    out.insert(out.end(), session->wg_client->allowed.begin(), session->wg_client->allowed.end());
+  }
+  return out;
+}
+
+Losses SessionTable::losses(const Id& id) const {
+  const auto it = losses_.find(id);
+  return it == losses_.end() ? Losses() : it->second;
+}
+
+const Session& SessionTable::first_hop(const Session& session) const {
+  const Session* out = &session;
+  for (std::size_t i = 0; i < kRelaysMax && out->route && is_relay_path(out->route->path); ++i) {
+    if (const Session* hub = find(relay_hub(out->route->path))) out = hub;
+  }
+  return *out;
+}
+
+}  // namespace ginnel::node

@@ -1,0 +1,120 @@
+// Owns the sessions and indexes them by handle, Id and receiver index. Also schedules them, with a
+// round-robin ready set and a deadline queue, so that idle sessions cost no time.
+#pragma once
+#include <map>
+#include <memory>
+#include <set>
+
+#include "base/timers.h"
+#include "node/session_state/session.h"
+#include "proto/wire/frame.h"
+
+namespace ginnel::node {
+
+// Maximum outbound frame size, before fragmentation.
+inline constexpr std::size_t kFrameBytesMax = 4096;
+// Plaintext size that fits every path, even relayed over IPv6.
+inline constexpr std::size_t kSafePlaintextBytes = path::inner_bytes(path::kMtuMinBytes, 96);
+
+class SessionTable {
+ public:
+  using OwnedMap = std::map<wireguard::PeerHandle, std::unique_ptr<Session>>;
+  using Index = std::map<wireguard::PeerHandle, Session*>;
+
+  explicit SessionTable(std::uint64_t own_epoch) : own_epoch_(own_epoch) {}
+
+  Session* find(wireguard::PeerHandle handle) const;
+  // Returns the session with the outermost relay hub, or `session` itself if it is direct.
+  const Session& first_hop(const Session& session) const;
+  bool egresses_over_tcp(const Session& session) const {
+    return first_hop(session).uses_path(kTcp);
+  }
+  Session* find(const Id& id) const;
+  Session* find(wireguard::ReceiverIndex index) const;
+  const OwnedMap& all() const { return all_; }
+  std::size_t count() const { return all_.size(); }
+  // Counts sessions that have a key pair.
+  std::size_t live_count() const;
+  // Sessions with a HubLink.
+  const Index& hubs() const { return hubs_; }
+  const Index& wg_clients() const { return wg_clients_; }
+
+  // `may_be_forgotten` is set unless the key is known to belong to a permanent node.
+  Session& add(wireguard::PeerHandle handle, const crypto::SessionPublic& key,
+               bool may_be_forgotten = false);
+  // Drops what outlives the peer's sessions. If the peer returns, it sees a new epoch and discards
+  // its half of the KCP streams as well.
+  void forget(const Id& id);
+  void remove(wireguard::PeerHandle handle);
+  void bind(Session& session, const Id& id);
+  // Removes the Id from the index but keeps the session.
+  void unbind(const Id& id) { by_id_.erase(id); }
+  // Returns true if the session's Id maps to it.
+  bool is_bound(const Session& session) const;
+
+  void add_key_pair(Session& session, wireguard::KeyPair* key_pair);
+  // Safe to call after the session has been removed.
+  void retire_key_pair(wireguard::PeerHandle handle, const wireguard::KeyPair* key_pair);
+  bool has_receiver_index(wireguard::ReceiverIndex index) const {
+    return by_index_.contains(index);
+  }
+
+  void set_hub_link(Session& session, std::unique_ptr<HubLink> link);
+  void remove_hub_link(Session& session);
+  void set_wg_client(Session& session, std::unique_ptr<WgClientConfig> client);
+
+  // --- Scheduling
+  void wake(const Session& session) { ready_.insert(session.handle); }
+  // Returns ready sessions in round-robin order, until each is marked idle.
+  std::optional<wireguard::PeerHandle> next_ready();
+  void mark_idle(wireguard::PeerHandle handle) { ready_.erase(handle); }
+  const std::set<wireguard::PeerHandle>& ready() const { return ready_; }
+  // Pass nullopt to cancel the timer.
+  void set_deadline(const Session& session, std::optional<Instant> at);
+  std::optional<wireguard::PeerHandle> take_due(Instant now) {
+    return deadlines_.take_expired(now);
+  }
+  // The next deadline of the sessions that are not ready().
+  std::optional<Instant> next_deadline() const { return deadlines_.next(); }
+
+  // The allowed IPs of all WireGuard clients.
+  std::vector<Prefix> wg_client_prefixes() const;
+
+  // --- Control messages (reliable, ordered)
+  // Returns false if the control stream is full or not open yet.
+  bool send_control(Session& session, wire::ControlType type, ConstBytes body);
+  // Unacknowledged bytes on the control stream.
+  static std::size_t control_outstanding(const Session& session);
+
+  // --- Frames and loss counters
+  // Queues an encoded frame. Returns false if the queue is full or `frame` is empty.
+  bool push_frame(Session& session, ByteVector frame);
+  template <wire::FrameBody Body>
+  bool push_frame(Session& session, const Body& body) {
+    std::array<std::byte, kFrameBytesMax> bytes;
+    const std::size_t size = wire::write_frame(body, bytes);
+    return push_frame(session, to_vector(ConstBytes(bytes).first(size)));
+  }
+  // Queues `plaintext` as FRAGMENTs of at most `max_bytes`.
+  void push_fragments(Session& session, ConstBytes plaintext, std::size_t max_bytes);
+  // Per-peer counters that outlive the session. Unidentified peers share the nil Id.
+  Losses& losses_of(const Session& session) { return losses_[session.id.value_or(Id())]; }
+  Losses& losses_of(const Id& id) { return losses_[id]; }
+  Losses losses(const Id& id) const;
+
+ private:
+  std::uint64_t own_epoch_;
+  std::uint64_t forgotten_ = 0;  // calls of forget()
+  OwnedMap all_;
+  mutable Session* last_found_ = nullptr;  // one-entry lookup cache
+  Index hubs_;
+  Index wg_clients_;
+  std::map<Id, wireguard::PeerHandle> by_id_;
+  std::map<wireguard::ReceiverIndex, wireguard::PeerHandle> by_index_;
+  std::set<wireguard::PeerHandle> ready_;
+  wireguard::PeerHandle last_served_;  // round-robin cursor
+  DeadlineQueue<wireguard::PeerHandle> deadlines_;
+  std::map<Id, Losses> losses_;
+};
+
+}  // namespace ginnel::node
