@@ -24,6 +24,7 @@ HUBS = 3
 JOIN_BATCH = 10
 IDLE_AFTER_SECONDS = 65
 SAMPLE_SECONDS = 30
+SETTLE_SECONDS = 10
 TIMEOUT_SECONDS = 300
 
 
@@ -45,8 +46,8 @@ def start_hubs(ginnel, directory, stack):
     return hubs
 
 
-def start_workers(options, directory, token, stack):
-    bounds = [options.nodes * index // options.workers for index in range(options.workers + 1)]
+def start_workers(options, nodes, directory, token, stack):
+    bounds = [nodes * index // options.workers for index in range(options.workers + 1)]
     for first, end in zip(bounds, bounds[1:]):
         worker = stack.enter_context(subprocess.Popen(
             [f"{options.build}/fleet_worker", directory, str(first), str(end - first)], text=True,
@@ -66,8 +67,9 @@ def command(workers, text, since):
 
 
 def count_node_traffic():
-    """Adds nftables counters for the packets to and from the nodes."""
-    rules = ("table ip fleet { chain output { type filter hook output priority 0; "
+    """Starts new nftables counters for the packets to and from the nodes."""
+    rules = ("add table ip fleet; flush table ip fleet; "
+             "table ip fleet { chain output { type filter hook output priority 0; "
              "ip saddr 127.1.0.0/16 counter; ip daddr 127.1.0.0/16 counter; }; }")
     subprocess.run(["nft", rules], check=True)
 
@@ -92,16 +94,25 @@ def sample_load(hubs, nodes, label):
     yield f"Traffic per node, {label}", f"{(node_bytes() - traffic) / seconds / nodes * 86400 / 1e6:.1f} MB/day"
 
 
-def measure(hubs, workers, nodes):
+def cpu_seconds(processes):
+    stats = (Path(f"/proc/{process.pid}/stat").read_text(encoding="ascii").split() for process in processes)
+    return sum(int(stat[13]) + int(stat[14]) for stat in stats) / os.sysconf("SC_CLK_TCK")
+
+
+def measure(hubs, workers, nodes, samples_load):
     start = time.monotonic()
     yield "All enrolled", command(workers, f"join {JOIN_BATCH}", start)
     yield "All registered with every hub", command(workers, f"hubs {HUBS}", start)
     idle_at = time.monotonic() + IDLE_AFTER_SECONDS
     yield "All see every member", command(workers, f"members {nodes + HUBS}", start)
-    yield from sample_load(hubs, nodes, "just after joining")
-    time.sleep(max(idle_at - time.monotonic(), 0))
-    yield from sample_load(hubs, nodes, "idle")
-    yield "Resident memory of the largest hub, idle", memory(hubs, "VmRSS")
+    yield "CPU time until then, all hubs", f"{cpu_seconds(hub.process for hub in hubs):.1f} s"
+    yield "CPU time until then, all nodes", f"{cpu_seconds(workers):.1f} s"
+    yield "Traffic until then, per node", f"{node_bytes() / nodes / 1e6:.2f} MB"
+    if samples_load:
+        yield from sample_load(hubs, nodes, "just after joining")
+        time.sleep(max(idle_at - time.monotonic(), 0))
+        yield from sample_load(hubs, nodes, "idle")
+        yield "Resident memory of the largest hub, idle", memory(hubs, "VmRSS")
     yield "Resident memory of the largest hub, peak", memory(hubs, "VmHWM")
     name = json.loads(hubs[0].run("master", "--json"))["name"]
     master = next(hub for hub in hubs if hub.name == name)
@@ -109,33 +120,44 @@ def measure(hubs, workers, nodes):
     start = time.monotonic()
     yield "Master killed: all complete a request to a new peer", command(workers, f"request {nodes}", start)
     yield "Master killed: all report it offline", command(workers, f"hubs {HUBS - 1}", start)
+    start, traffic = time.monotonic(), node_bytes()
     master.start()
-    yield "Hub restarted: all registered again", command(workers, f"hubs {HUBS}", time.monotonic())
+    yield "Hub restarted: all registered again", command(workers, f"hubs {HUBS}", start)
+    time.sleep(SETTLE_SECONDS)
+    yield "Hub restarted: traffic per node", f"{(node_bytes() - traffic) / nodes / 1e6:.2f} MB"
+    yield "Hub restarted: its peak resident memory", memory([master], "VmHWM")
+
+
+def run_fleet(options, nodes):
+    count_node_traffic()
+    with contextlib.ExitStack() as stack:
+        # In memory, since the nodes would otherwise wait for each other's writes to one disk.
+        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-fleet-", dir="/dev/shm"))
+        hubs = start_hubs(f"{options.build}/ginnel", directory, stack)
+        token = hubs[0].run("invite", "--uses", str(nodes)).strip()
+        workers = list(start_workers(options, nodes, directory, token, stack))
+        for label, value in measure(hubs, workers, nodes, options.load):
+            print(f"{nodes} nodes: {label}: {value}", flush=True)
+            yield label, value
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", default="build/bench", help="directory of ginnel and fleet_worker")
-    parser.add_argument("--nodes", type=int, default=1000)
+    parser.add_argument("--nodes", type=int, nargs="+", default=[250, 500, 1000])
     parser.add_argument("--workers", type=int, default=4, help="processes that share the nodes")
+    parser.add_argument("--load", action="store_true", help="also measure the load until the nodes are idle")
     parser.add_argument("--print", action="store_true", help="do not update docs/benchmarks.md")
     options = parser.parse_args()
     if subprocess.check_output(["ip", "link", "show", "up"]):
         sys.exit("run this in a new network namespace")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    count_node_traffic()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    rows = []
-    with contextlib.ExitStack() as stack:
-        # In memory, since the nodes would otherwise wait for each other's writes to one disk.
-        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-fleet-", dir="/dev/shm"))
-        hubs = start_hubs(f"{options.build}/ginnel", directory, stack)
-        token = hubs[0].run("invite", "--uses", str(options.nodes)).strip()
-        for row in measure(hubs, list(start_workers(options, directory, token, stack)), options.nodes):
-            print(*row, sep=": ", flush=True)
-            rows.append(row)
+    heading = f"Measured on {environment()}, with an initial load average of {os.getloadavg()[0]:.1f}."
+    runs = [dict(run_fleet(options, nodes)) for nodes in options.nodes]
     if not options.print:
-        write_section("fleet", f"Measured on {environment()}.", table([f"{options.nodes} nodes", "Result"], rows))
+        rows = [(label, *(run[label] for run in runs)) for label in runs[0]]
+        write_section("fleet", heading, table(["Nodes", *map(str, options.nodes)], rows))
 
 
 if __name__ == "__main__":
