@@ -63,7 +63,7 @@ ginnel_module(node
     port_search/port_search_manager_test.cc
     paths/path_manager_test.cc routes/route_manager_test.cc session/authorization_test.cc
     session_state/hello_exchange_test.cc session_state/peer_timeout_test.cc status/link_map_test.cc
-    testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc)
+    testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc hub_client/table_test.cc)
 ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
 ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
 ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)

@@ -86,9 +86,9 @@ TEST_F(ClaimedKey, PeerTableEntryDoesNotShadowOwner) {
   const ByteVector signed_info = wire::to_bytes(info);
   wire::TableEntry entry;
   entry.relay_index = 1;
-  entry.certificate = wire::leaf_bytes(chain);
+  entry.id = mallory.id();
+  entry.certificate = chain;
   entry.network_info = signed_info;
-  hub->send(wire::ControlType::kIssuer, wire::leaf_bytes(evil_.chain));
   hub->send(wire::SnapshotBegin{{9, 1}, 1});
   hub->send(wire::TableEntries{std::span(&entry, 1)});
   hub->send(wire::SnapshotEnd{1});

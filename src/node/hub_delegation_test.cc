@@ -139,9 +139,9 @@ TEST_F(DelegatedHubTest, CannotEvictPeerWithShortLivedCertificate) {
   const ByteVector bob_info = wire::to_bytes(info);
   wire::TableEntry entry;
   entry.relay_index = 1;
-  entry.certificate = wire::leaf_bytes(chain);
+  entry.id = bob_->identity.id();
+  entry.certificate = chain;
   entry.network_info = bob_info;
-  hub->send(wire::ControlType::kIssuer, wire::leaf_bytes(evil_.chain));
   hub->send(wire::SnapshotBegin{{9, 1}, 1});
   hub->send(wire::TableEntries{std::span(&entry, 1)});
   hub->send(wire::SnapshotEnd{1});

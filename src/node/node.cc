@@ -150,6 +150,7 @@ void Node::set_wall(Instant now, Wall wall) {
   if (std::chrono::abs(change) < kClockStep) return;
   state_.idle.record_use(now);
   certificate_.handle_clock_step(now);
+  hub_client_.retry_entries(now);
   retry_rejected_handshakes(now, state_.sessions, state_.device);
 }
 

@@ -369,8 +369,9 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kSnapshotBegin:
     case ControlType::kTableEntries:
     case ControlType::kSnapshotEnd:
-    case ControlType::kDelta:
-    case ControlType::kIssuer: return hub_client_.handle_table(now, session, type, body);
+    case ControlType::kDelta: return hub_client_.handle_table(now, session, type, body);
+    case ControlType::kCertificates: return hub_client_.handle_table_certificates(now, body);
+    case ControlType::kCertificateRequest: return hub_.handle_certificate_request(session, body);
     case ControlType::kSnapshotRequest: return hub_.handle_snapshot_request(session);
     case ControlType::kRevocations: return revocations_.handle_revocations(now, session, body);
     case ControlType::kDnsSettings: return dns_.handle_settings(now, session, body);

@@ -68,7 +68,8 @@ TEST(BodyVectors, Hubs) {
   expect_vector("KEY_HOLDERS", parse_key_holders,
                 {{sign_key_holder(hub_id(), network_secret(), kToday)}});
   expect_vector("RENEWED", parse_renewed, {node_chain()});
-  expect_vector("ISSUER", parse_issuer, {hub_certificate()});
+  expect_vector("CERTIFICATE_REQUEST", parse_certificate_request, {{node_id(), hub_id()}});
+  expect_vector("CERTIFICATES", parse_certificates, {{bytes_of("one"), bytes_of("two")}});
   expect_vector("RECORD_DIGESTS", parse_record_digests, {{1}, {2}, {3, 4}});
   expect_vector("RELAY_RATE", parse_relay_rate, {2'000'000, 1'000'000});
   expect_vector("LINKS_REQUEST", parse_links_request, {});

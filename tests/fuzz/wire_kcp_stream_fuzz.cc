@@ -100,7 +100,8 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kGoAway: return check(parse_go_away(body), body);
     case ControlType::kHubs: return check(parse_hubs(body), body);
     case ControlType::kHubsRequest: return check(parse_hubs_request(body), body);
-    case ControlType::kIssuer: return check(parse_issuer(body), body);
+    case ControlType::kCertificates: return check(parse_certificates(body), body);
+    case ControlType::kCertificateRequest: return check(parse_certificate_request(body), body);
     case ControlType::kKcpStreamReset: return check(parse_kcp_stream_reset(body), body);
     case ControlType::kStreamReset: return check(parse_stream_reset(body), body);
     case ControlType::kLinksRequest: return check(parse_links_request(body), body);

@@ -17,11 +17,12 @@ bool Directory::set_record(const PeerRecord& record) {
       ++rejected_;
       return false;
     }
-    peers_.emplace(record.id, Peer{record, {}, {}});
+    peers_.emplace(record.id, Peer{record, {}, {}, wire::chain_hash(record.chain)});
   } else {
     if (it->second.record.session_key != record.session_key) release_key(record.id);
     unindex(it->second.record);
     it->second.record = record;
+    it->second.chain_hash = wire::chain_hash(record.chain);
   }
   index(record);
   return true;
@@ -30,9 +31,29 @@ bool Directory::set_record(const PeerRecord& record) {
 void Directory::set_hub_entry(const Id& hub, const Id& peer, HubEntry entry) {
   const auto it = peers_.find(peer);
   if (it == peers_.end()) return;
-  relays_.erase(peer);
-  if (entry.is_relay && !peer.is_hub()) relays_.insert(peer);
+  for (const auto& [id, other] : it->second.hubs) {
+    if (other.network_info == entry.network_info) entry.is_authentic = other.is_authentic;
+  }
+  const auto claimed = wire::parse_network_info(entry.network_info);
   it->second.hubs.insert_or_assign(hub, std::move(entry));
+  relays_.erase(peer);
+  if (claimed && claimed->is_relay && !peer.is_hub() && network_info(it->second, hub).is_relay)
+    relays_.insert(peer);
+}
+
+wire::NetworkInfo Directory::network_info(const Peer& peer, const Id& hub) const {
+  const auto it = peer.hubs.find(hub);
+  if (it == peer.hubs.end()) return {};
+  const HubEntry& entry = it->second;
+  auto info = wire::parse_network_info(entry.network_info);
+  if (!info) return {};
+  if (!entry.is_authentic.has_value()) {
+    const bool is_valid = wire::verify_network_info(*info, peer.record.identity_key, network_key_);
+    for (const auto& [id, other] : peer.hubs) {
+      if (other.network_info == entry.network_info) other.is_authentic = is_valid;
+    }
+  }
+  return *entry.is_authentic ? *std::move(info) : wire::NetworkInfo();
 }
 
 void Directory::record_seen(const Id& peer, Instant when) {

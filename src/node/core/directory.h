@@ -10,7 +10,7 @@
 #include "base/instant.h"
 #include "base/strong_int.h"
 #include "node/identity/peer_record.h"
-#include "proto/path/candidate.h"
+#include "proto/wire/table.h"
 
 namespace ginnel::node {
 
@@ -19,10 +19,9 @@ inline constexpr std::size_t kPeersMax = 65'536;
 // One hub's view of a peer.
 struct HubEntry {
   std::uint32_t relay_index = 0;  // 0 if the hub does not relay to it
-  std::uint64_t epoch = 0;        // the incarnation known to the hub
   bool online = false;
-  std::vector<path::Candidate> candidates;  // endpoints advertised by the peer
-  bool is_relay = false;                    // offers to be a peer relay
+  SharedBytes network_info{};  // unverified; read it with Directory::network_info()
+  mutable std::optional<bool> is_authentic = std::nullopt;  // caches the signature check
 };
 
 struct Peer {
@@ -30,6 +29,7 @@ struct Peer {
   std::map<Id, HubEntry> hubs;  // by hub
   // Last activity in a previous session, or the last time a hub reported it online.
   std::optional<Instant> last_seen{};
+  wire::ChainHash chain_hash{};  // of record.chain
 
   bool is_online() const;
 };
@@ -37,7 +37,7 @@ struct Peer {
 class Directory {
  public:
   // `network` is the network name, used to resolve fully qualified peer names.
-  explicit Directory(std::string network = {}) : network_(std::move(network)) {}
+  explicit Directory(std::string network = {}, const crypto::NetworkPublic& key = {}) : network_(std::move(network)), network_key_(key) {}
   // Inserts or replaces a record. Returns false if the directory is full.
   bool set_record(const PeerRecord& record);
   // Ignored if the peer has no record.
@@ -62,6 +62,9 @@ class Directory {
   // Accepts the syntax of base/peer_spec.h. Returns null if the name is ambiguous.
   const Peer* find_name(std::string_view name) const;
   bool is_ambiguous(std::string_view name) const;
+  // Returns the peer's epoch and endpoints as listed by `hub`, or empty ones unless the peer signed
+  // them. The signature is checked on first use, since most peers are never contacted.
+  wire::NetworkInfo network_info(const Peer& peer, const Id& hub) const;
 
   // Records ownership proved by a handshake and releases the node's previous key. A certificate is
   // not proof, since a hub can put any key in it.
@@ -81,6 +84,7 @@ class Directory {
   void release_key(const Id& owner);
 
   std::string network_;
+  crypto::NetworkPublic network_key_;
   std::map<Id, Peer> peers_;
   std::set<Id> relays_;
   std::set<std::pair<crypto::SessionPublic, Id>> by_session_key_;

@@ -10,6 +10,10 @@ namespace {
 // Waiting indefinitely would let a member block all publishers by registering with only one hub.
 constexpr Nanoseconds kOtherHubsTimeout = 10s;
 
+bool awaits_certificates(const Session* hub) {
+  return hub && hub->is_to_hub() && hub->hub.link->table().is_awaiting();
+}
+
 }  // namespace
 
 void ChannelDiscovery::start(Instant now, ConstBytes stored, bool is_only_node) {
@@ -53,7 +57,7 @@ bool ChannelDiscovery::has_synced_hub(Instant now) const {
   return std::ranges::any_of(hubs_, [&](const auto& entry) {
     const auto& [id, hub] = entry;
     const Session* session = hub.current_at && *hub.current_at <= now ? find(id) : nullptr;
-    return session && session->is_to_online_hub();
+    return session && session->is_to_online_hub() && !hub.awaits_certificates;
   });
 }
 
@@ -110,6 +114,7 @@ void ChannelDiscovery::handle_synced(Instant now, const Session& session, ConstB
   HubSync& hub = hubs_[*session.id];
   if (!synced || hub.sequence != synced->sequence) return;
   hub.current_at = synced->is_partial ? now + kOtherHubsTimeout : now;
+  hub.awaits_certificates = awaits_certificates(&session);
   schedule_review(now);
 }
 
@@ -157,6 +162,7 @@ void ChannelDiscovery::handle_timeout(Instant now) {
   quiet_until_ =
       now + std::max(kCoalesceInterval, kCoalesceIntervalPerNode * std::ssize(hub_.registered()));
   if (hub_.registered_count() > 0) has_last_node_left_ = false;
+  for (auto& [id, hub] : hubs_) hub.awaits_certificates &= awaits_certificates(find(id));
   if (has_synced_hub(now)) was_complete_ = true;
   std::erase_if(hubs_, [&](const auto& entry) { return !directory_.find(entry.first); });
 

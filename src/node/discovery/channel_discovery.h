@@ -16,7 +16,7 @@ namespace ginnel::node {
 class ChannelDiscovery final : Component, public ChannelDirectory {
  public:
   ChannelDiscovery(const NodeContext& node, Directory& directory, const HubServer& hub)
-      : Component(node), hub_(hub), table_(node, directory), log_(node) {}
+      : Component(node), hub_(hub), table_(node, directory), log_(node, hub.peer_table()) {}
   // `stored` is PersistentState::subscribers.
   void start(Instant now, ConstBytes stored, bool is_only_node);
 
@@ -51,6 +51,7 @@ class ChannelDiscovery final : Component, public ChannelDirectory {
     bool has_sent_set = false;
     std::optional<std::uint32_t> sequence{};  // of our CHANNEL_SYNC since the hub came online
     std::optional<Instant> current_at{};
+    bool awaits_certificates = false;  // of the nodes that the hub listed before CHANNEL_SYNCED
   };
 
   void send_to_hub(Session& session);

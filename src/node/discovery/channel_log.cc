@@ -63,7 +63,7 @@ void ChannelLog::pump(Session& session) {
   if (found == followers_.end()) return;
   Follower& follower = found->second;
   if (follower.position == last_position_ && !follower.pending_sync) return;
-  if (follower.epoch != session.hello.peer_epoch() || !registered_->is_registered(*session.id))
+  if (follower.epoch != session.hello.peer_epoch() || !peers_.find(*session.id))
     return;
 
   for (auto it = order_.upper_bound(follower.position); it != order_.end(); ++it) {
@@ -78,12 +78,15 @@ void ChannelLog::pump(Session& session) {
   follower.pending_sync.reset();
 }
 
-// The certificate is included because the peer table lacks an owner that is briefly offline.
+// In a large network, a set follows its owner's peer table entry and omits the certificate. The table
+// lacks an owner that is briefly offline.
 bool ChannelLog::send_entry(Session& session, const Id& owner) {
   const Entry& entry = entries_.at(owner);
   if (entry.is_absent || owner == session.id) return true;
   if (SessionTable::control_outstanding(session) >= kChannelBacklogBytes) return false;
-  const Peer* peer = entry.channels.empty() ? nullptr : directory_.find(owner);
+  const RegisteredNode* listed = peers_.is_inline() ? nullptr : peers_.find(owner);
+  if (listed && !peers_.has_sent(*session.id, *listed)) return false;
+  const Peer* peer = entry.channels.empty() || listed ? nullptr : directory_.find(owner);
   const ConstBytes chain = peer ? ConstBytes(peer->record.chain) : ConstBytes();
   return sessions_.send_control(session, wire::ControlType::kChannelList,
                                 wire::encode_channel_list({owner, chain, entry.channels}));

@@ -6,6 +6,7 @@
 
 #include "base/token_bucket.h"
 #include "node/core/component.h"
+#include "node/hub_server/peer_table.h"
 #include "proto/wire/channel_list.h"
 
 namespace ginnel::node {
@@ -18,8 +19,8 @@ class ChannelLog : Component {
  public:
   enum class Completeness : std::uint8_t { kWaiting, kPartial, kComplete };
 
-  explicit ChannelLog(const NodeContext& node)
-      : Component(node), registered_(node.services.registered) {}
+  ChannelLog(const NodeContext& node, const PeerTable& peers)
+      : Component(node), peers_(peers) {}
 
   // Takes effect with publish().
   void set(const Id& owner, SharedBytes channels);
@@ -49,7 +50,7 @@ class ChannelLog : Component {
 
   bool send_entry(Session& session, const Id& owner);
 
-  Service<RegisteredPeers> registered_;
+  const PeerTable& peers_;
   std::map<Id, Entry> entries_;       // limited to this node and those in the directory
   std::map<Id, Follower> followers_;  // likewise
   std::map<std::uint64_t, Id> order_;

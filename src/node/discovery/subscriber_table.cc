@@ -21,6 +21,20 @@ void SubscriberTable::set(Instant now, const Id& source, const Id& owner, Shared
   clock_conflicts_.erase(owner);
   subscriber.is_rejected =
       !subscriber.last.empty() && !directory_.find(owner) && !admit(now, owner, chain);
+  subscriber.lacks_certificate = subscriber.is_rejected && chain.empty();
+  admit_from_tables(now, owner, subscriber);
+}
+
+// Finds out whether a clock conflict is what keeps a listed owner out of the directory.
+void SubscriberTable::admit_from_tables(Instant now, const Id& owner, Subscriber& subscriber) {
+  if (!subscriber.lacks_certificate) return;
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    const ListedNode* entry = hub->hub.link->table().find(owner);
+    if (!entry || entry->chain.empty()) continue;
+    subscriber.lacks_certificate = false;
+    if (!directory_.find(owner) && admit(now, owner, entry->chain)) reset_peer_tables(sessions_);
+    return;
+  }
 }
 
 bool SubscriberTable::admit(Instant now, const Id& owner, ConstBytes chain) {
@@ -67,6 +81,7 @@ std::optional<Instant> SubscriberTable::review(Instant now, bool is_connected) {
     reconnected_at_ = now;
   is_connected_ = is_connected;
   if (now >= retry_at_) retry_clock_conflicts(now);
+  for (auto& [id, subscriber] : subscribers_) admit_from_tables(now, id, subscriber);
 
   std::erase_if(subscribers_, [&](const auto& entry) {
     const Subscriber& subscriber = entry.second;

@@ -20,7 +20,7 @@ class SubscriberTable : Component {
         registered_(node.services.registered),
         mutable_directory_(directory) {}
 
-  // `chain` is needed if the owner is not in the directory. Owners beyond kPeersMax are ignored.
+  // `chain` may be empty if a peer table lists the owner. Owners beyond kPeersMax are ignored.
   void set(Instant now, const Id& source, const Id& owner, SharedBytes channels, ConstBytes chain);
   void remove_source(const Id& source);
   // Records a GOODBYE from the owner, or a new session with it.
@@ -45,10 +45,12 @@ class SubscriberTable : Component {
     bool is_absent = false;
     bool has_left = false;
     bool is_rejected = false;  // has not been in the directory yet
+    bool lacks_certificate = false;
   };
 
   bool is_confirmed(const Id& source, const Id& owner) const;
   bool admit(Instant now, const Id& owner, ConstBytes chain);
+  void admit_from_tables(Instant now, const Id& owner, Subscriber& subscriber);
   void retry_clock_conflicts(Instant now);
   std::optional<Instant> update_presence(Instant now, const Id& id, Subscriber& subscriber);
 

@@ -97,6 +97,10 @@ class HubClient : Component {
   void handle_registered(Instant now, Session& hub, const wire::Registered& message);
   void handle_heartbeat_ack(Instant now, Session& hub, const wire::HeartbeatAck& ack);
   void handle_table(Instant now, Session& hub, wire::ControlType type, ConstBytes body);
+  void handle_table_certificates(Instant now, ConstBytes body);
+  // Applies again every listed entry that is not in the directory with its certificate. Call when a
+  // rejected certificate may have become valid.
+  void retry_entries(Instant now);
   // Takes the link down and retries after kRejectedBackoff.
   void handle_evicted(Instant now, Session& hub, const wire::Rejected& rejected);
   void handle_goodbye(Instant now, Session& hub, Nanoseconds return_delay);
@@ -197,8 +201,12 @@ class HubClient : Component {
 
   bool is_listed_online(const Id& node) const;
   void remove_entry(Instant now, const Id& hub, const Id& node);
-  const Peer* set_record(Instant now, const Id& hub, const EntryUpdated& entry);
-  void apply_entry(Instant now, const Id& hub, const EntryUpdated& entry);
+  void discard_table(Instant now, Session& hub);
+  void apply_table_changes(Instant now);
+  bool apply_next_change(Instant now, Session& hub);
+  void complete_entry(Instant now, Session& hub, const Id& node, ListedNode& entry);
+  const Peer* set_record(Instant now, const Id& hub, const Id& node, const SharedBytes& chain);
+  void apply_entry(Instant now, const Id& hub, const Id& node, ListedNode entry);
   void handle_new_incarnation(Instant now, Session& session, std::uint64_t epoch);
 
   std::string name_of(const Session& hub) const;

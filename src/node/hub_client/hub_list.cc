@@ -367,7 +367,7 @@ bool HubClient::is_lost() const {
 
 bool HubClient::has_table() const {
   return std::ranges::any_of(sessions_.hubs(), [](const auto& entry) {
-    return entry.second->is_to_online_hub() && entry.second->hub.link->table().size() > 0;
+    return entry.second->is_to_online_hub() && entry.second->hub.link->table().is_loaded();
   });
 }
 

@@ -27,7 +27,7 @@ void HubClient::add(Instant now, const crypto::SessionPublic& key,
   }
   const bool is_new = !session->hub.link;
   if (is_new) {
-    sessions_.set_hub_link(*session, std::make_unique<HubLink>(own_.network, config_.hub_heartbeat,
+    sessions_.set_hub_link(*session, std::make_unique<HubLink>(config_.hub_heartbeat,
                                                                phase_of(self_.id)));
   }
   session->hub.dialer->endpoints = std::move(endpoints);
@@ -61,6 +61,9 @@ void HubClient::handle_session_timeout(Instant now, Session& hub) {
     sessions_.send_control(hub, wire::ControlType::kSnapshotRequest,
                            wire::to_bytes(wire::SnapshotRequest{}));
   }
+  if (!hub.is_to_online_hub()) return;
+  while (const auto request = link.table().poll_request(now))
+    sessions_.send_control(hub, request->kControlType, wire::to_bytes(*request));
 }
 
 // Cycles through the hub's endpoints, then tries another hub's relay.
@@ -307,7 +310,7 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   if (is_new_outage || !idle_.is_idle()) local_endpoints_.nat().reprobe(now);
   if (!hub.id) return;
   mutable_directory_.remove_hub(*hub.id);
-  hub.hub.link->table().reset_position();
+  discard_table(now, hub);
   out_.forwarding_changed();
   emit(HubChanged{*hub.id, false, hub.hub.rejection ? diagnose(hub) : std::nullopt});
   observer_->hubs_changed(now);

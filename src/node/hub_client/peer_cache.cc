@@ -7,9 +7,10 @@ namespace ginnel::node {
 namespace {
 
 // Returns the peer's external endpoint according to the peer tables.
-std::optional<Endpoint> advertised_endpoint(const Peer& peer) {
+std::optional<Endpoint> advertised_endpoint(const Directory& directory, const Peer& peer) {
   for (const auto& [hub, entry] : peer.hubs) {
-    if (entry.online && !entry.candidates.empty()) return entry.candidates.front().endpoint;
+    const wire::NetworkInfo info = directory.network_info(peer, hub);
+    if (entry.online && !info.candidates.empty()) return info.candidates.front().endpoint;
   }
   return std::nullopt;
 }
@@ -60,10 +61,10 @@ std::vector<StoredPeer> PeerCache::select_peers() const {
     const Session* session = find(id);
     const bool is_direct =
         session && session->has_key_pair && session->route && session->route->path == kSocket;
-    const auto at = is_direct ? std::optional(session->route->endpoint) : advertised_endpoint(peer);
-    if (!at) continue;
     auto& list = is_direct ? out : others;
-    if (list.size() < kPeersMax) list.push_back({peer.record.session_key, *at, peer.record.chain});
+    if (list.size() >= kPeersMax) continue;
+    const auto at = is_direct ? std::optional(session->route->endpoint) : advertised_endpoint(directory_, peer);
+    if (at) list.push_back({peer.record.session_key, *at, peer.record.chain});
   }
   for (StoredPeer& peer : others) {
     if (out.size() < kPeersMax) out.push_back(std::move(peer));

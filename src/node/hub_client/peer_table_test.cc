@@ -2,22 +2,36 @@
 #include <gtest/gtest.h>
 
 #include "node/hub_server/peer_table.h"
-#include "node/identity/bootstrap.h"
 #include "node/session_state/peer_table_replica.h"
+#include "proto/wire/signing.h"
 
 namespace ginnel::node {
 namespace {
 
-constexpr Wall kTableTime{1'700'000'000'000'000'000};
-const Prefix kRange = *Prefix::parse("10.66.0.0/16");
-
 class PeerTableTest : public ::testing::Test {
  protected:
   PeerRecord peer(const std::string& name) {
-    const LocalIdentity holder = make_identity(Role::kPeer, network_, rng_);
-    const auto chain =
-        issuer_.issue(make_certificate_request(holder, name, kTableTime), trust_, kTableTime);
-    return trust_.admit(*chain, kTableTime).value();
+    PeerRecord out;
+    out.id = Id(Role::kPeer, {++peers_});
+    out.chain = SharedBytes(bytes_of(name + std::string(800, '.')));
+    return out;
+  }
+  std::vector<Id> add_many(std::size_t count) {
+    std::vector<Id> out;
+    while (out.size() < count) {
+      const PeerRecord record = peer(std::to_string(out.size()));
+      add(record, 1);
+      out.push_back(record.id);
+    }
+    return out;
+  }
+  // Returns the number of certificates in the response.
+  std::size_t request(const Id& follower, const std::vector<Id>& nodes) {
+    table_.handle_certificate_request(follower, wire::to_bytes(wire::CertificateRequest{nodes}));
+    std::size_t count = 0;
+    for (; const auto message = table_.next_for(follower, now_); table_.advance(follower))
+      count += wire::parse_certificates(message->body).value().chains.size();
+    return count;
   }
   // Delivers the follower's pending messages and returns their count.
   int pull(const Id& follower, PeerTableReplica& replica) {
@@ -27,9 +41,11 @@ class PeerTableTest : public ::testing::Test {
       table_.advance(follower);
       ++count;
     }
-    while (auto change = replica.poll_change()) {
-      if (const auto* set = std::get_if<EntryUpdated>(&*change)) ids_.insert(set->id);
-      if (const auto* removed = std::get_if<EntryRemoved>(&*change)) ids_.erase(removed->id);
+    while (const auto id = replica.poll_change()) {
+      const ListedNode* entry = replica.find(*id);
+      if (!entry) ids_.erase(*id);
+      if (entry) ids_.insert(*id);
+      if (entry && entry->chain.empty()) replica.await(*id, now_);
     }
     return count;
   }
@@ -53,11 +69,7 @@ class PeerTableTest : public ::testing::Test {
     (void)table_.publish(now_);
   }
 
-  Rng rng_ = Rng::from_seed(1);
-  crypto::NetworkSecret network_key_ = crypto::NetworkSecret::generate(rng_);
-  crypto::NetworkPublic network_ = crypto::derive_public_key(network_key_);
-  Issuer issuer_{network_key_.clone(), kRange};
-  TrustStore trust_{network_};
+  std::uint8_t peers_ = 0;
   Instant now_;
   PeerTable table_{77, 2s};
   std::set<Id> ids_;
@@ -67,7 +79,7 @@ TEST_F(PeerTableTest, SyncsWithSnapshotThenDeltas) {
   const auto a = peer("a"), b = peer("b"), c = peer("c");
   add(a, 1);
   add(b, 2);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   EXPECT_EQ(ids_, (std::set<Id>{a.id, b.id}));
   add(c, 3);
@@ -83,24 +95,23 @@ TEST_F(PeerTableTest, SendsKnownCertificateByHash) {
   const auto a = peer("a"), b = peer("b");
   add(a, 1);
   add(b, 2);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   add(b, 2, "elsewhere");
   const auto delta = table_.next_for(a.id, now_);
   ASSERT_TRUE(delta);
   EXPECT_LT(delta->body.size(), 100u);
   EXPECT_TRUE(replica.handle(delta->type, delta->body));
-  const auto change = replica.poll_change();
-  ASSERT_TRUE(change);
-  EXPECT_EQ(as_string_view(std::get<EntryUpdated>(*change).network_info), "elsewhere");
-  EXPECT_EQ(std::get<EntryUpdated>(*change).chain, b.chain);
+  ASSERT_EQ(replica.poll_change(), b.id);
+  EXPECT_EQ(as_string_view(replica.find(b.id)->network_info), "elsewhere");
+  EXPECT_EQ(replica.find(b.id)->chain, b.chain);
 }
 
 TEST_F(PeerTableTest, UnchangedRegistrationProducesNoDelta) {
   const auto a = peer("a"), b = peer("b");
   add(a, 1);
   add(b, 2);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   add(b, 2);
   EXPECT_EQ(pull(a.id, replica), 0);
@@ -109,7 +120,7 @@ TEST_F(PeerTableTest, UnchangedRegistrationProducesNoDelta) {
 TEST_F(PeerTableTest, GapTriggersSnapshotAndKeepsOldEntries) {
   const auto a = peer("a"), b = peer("b"), c = peer("c");
   add(a, 1);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   add(b, 2);
   (void)table_.next_for(a.id, now_);
@@ -118,7 +129,7 @@ TEST_F(PeerTableTest, GapTriggersSnapshotAndKeepsOldEntries) {
   const auto gap = table_.next_for(a.id, now_);
   EXPECT_FALSE(replica.handle(gap->type, gap->body));
   EXPECT_TRUE(replica.needs_snapshot());
-  EXPECT_EQ(replica.size(), 1u);
+  EXPECT_EQ(replica.entries().size(), 1u);
   table_.restart(a.id);
   pull(a.id, replica);
   EXPECT_EQ(ids_, (std::set<Id>{a.id, b.id, c.id}));
@@ -130,7 +141,7 @@ TEST_F(PeerTableTest, HandlesRemovalDuringSnapshot) {
   add(a, 1);
   add(b, 2);
   add(c, 3);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   const auto begin = table_.next_for(a.id, now_);
   replica.handle(begin->type, begin->body);
   table_.advance(a.id);
@@ -143,7 +154,7 @@ TEST_F(PeerTableTest, HandlesRemovalDuringSnapshot) {
 TEST_F(PeerTableTest, HandlesInsertionDuringSnapshot) {
   const auto a = peer("a"), b = peer("b");
   add(a, 1);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   const auto begin = table_.next_for(a.id, now_);
   replica.handle(begin->type, begin->body);
   table_.advance(a.id);
@@ -157,7 +168,7 @@ TEST_F(PeerTableTest, CoalescesChangesPerEntry) {
   const auto a = peer("a"), b = peer("b"), c = peer("c"), d = peer("d");
   add(a, 1);
   add(b, 2);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   table_.upsert(now_, c, bytes_of("info"), {}, 3, {});
   ASSERT_TRUE(table_.publish(now_));  // the first change is immediate
@@ -177,7 +188,7 @@ TEST_F(PeerTableTest, CoalescesRemoveAndReAdd) {
   const auto a = peer("a"), b = peer("b");
   add(a, 1);
   add(b, 2);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   table_.remove(now_, b.id);
   table_.upsert(now_, b, bytes_of("info"), {}, 5, {});
@@ -195,7 +206,7 @@ TEST_F(PeerTableTest, CoalescesRemoveAndReAdd) {
 TEST_F(PeerTableTest, LaggingFollowerGetsSnapshot) {
   const auto a = peer("a"), b = peer("b");
   add(a, 1);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   for (std::size_t i = 0; i <= kLogMax; ++i) add(b, static_cast<std::uint32_t>(2 + i % 2));
   EXPECT_LE(pull(a.id, replica), 4);
@@ -206,7 +217,7 @@ TEST_F(PeerTableTest, ResumesFromFollowerPosition) {
   const auto a = peer("a"), b = peer("b");
   add(a, 1);
   add(b, 2);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   remove(a.id);
   add(a, 1, "info", replica.position());
@@ -229,7 +240,7 @@ TEST_F(PeerTableTest, ResetPositionForcesSnapshot) {
   const auto a = peer("a"), b = peer("b");
   add(a, 1);
   add(b, 2);
-  PeerTableReplica replica(network_);
+  PeerTableReplica replica;
   pull(a.id, replica);
   ids_.clear();
   replica.reset_position();
@@ -240,23 +251,34 @@ TEST_F(PeerTableTest, ResetPositionForcesSnapshot) {
   EXPECT_EQ(replica.position(), table_.position());
 }
 
-TEST_F(PeerTableTest, ResendsIssuersAfterFollowerRestart) {
-  const LocalIdentity hub = make_identity(Role::kHub, network_, rng_);
-  const auto hub_chain =
-      issuer_.issue(make_certificate_request(hub, "hub", kTableTime), trust_, kTableTime);
-  Issuer delegated(network_, hub.identity.clone(), wire::parse_chain(*hub_chain)->leaf);
-  const LocalIdentity alice = make_identity(Role::kPeer, network_, rng_);
-  const auto chain =
-      delegated.issue(make_certificate_request(alice, "a", kTableTime), trust_, kTableTime);
-  ASSERT_TRUE(chain);
-  const auto a = trust_.admit(*chain, kTableTime).value();
-  add(a, 1);
-  PeerTableReplica replica(network_);
-  pull(a.id, replica);
-  PeerTableReplica restarted(network_);
-  table_.restart(a.id);
-  pull(a.id, restarted);
-  EXPECT_EQ(restarted.size(), 1u);
+TEST_F(PeerTableTest, LargeTableIsLoadedOnceItsCertificatesHaveArrived) {
+  const std::vector<Id> nodes = add_many(50);
+  PeerTableReplica replica;
+  pull(nodes[0], replica);
+  EXPECT_EQ(request(nodes[0], replica.poll_request(now_).value().nodes), 50u);
+  EXPECT_FALSE(replica.poll_request(now_));
+  EXPECT_TRUE(replica.poll_request(now_ + replica.request_timeout()));
+  remove(nodes[1]);  // its certificate is no longer needed
+  for (const auto& [id, entry] : table_.entries()) {
+    EXPECT_FALSE(replica.is_loaded());
+    replica.supply(entry.hash, entry.chain);
+    pull(nodes[0], replica);
+  }
+  EXPECT_TRUE(replica.is_loaded());
+  table_.restart(nodes[0]);
+  pull(nodes[0], replica);
+  EXPECT_FALSE(replica.next_request());
+}
+
+TEST_F(PeerTableTest, RateLimitsCertificates) {
+  const std::vector<Id> nodes = add_many(100);
+  PeerTableReplica replica;
+  pull(nodes[0], replica);
+  std::size_t count = 0;
+  for (int i = 0; i < 200; ++i) count += request(nodes[0], nodes);
+  EXPECT_LT(count, 8u * 1024);
+  now_ = table_.snapshot_due().value();
+  EXPECT_EQ(request(nodes[0], {}), nodes.size());
 }
 
 }  // namespace

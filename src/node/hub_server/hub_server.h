@@ -139,6 +139,10 @@ class HubServer final : Component, public RegisteredPeers {
   void handle_records(Instant now, Session& hub, ConstBytes body);
   void handle_key_holders(Instant now, Session& session, ConstBytes body);
   void handle_snapshot_request(const Session& session) { peer_table_.restart(*session.id); }
+  void handle_certificate_request(const Session& session, ConstBytes body) {
+    peer_table_.handle_certificate_request(*session.id, body);
+  }
+  const PeerTable& peer_table() const { return peer_table_; }
 
   // Handles a permanent GOODBYE.
   void handle_deregister(Instant now, Session& session);

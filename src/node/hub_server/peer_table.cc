@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -10,20 +9,14 @@ namespace {
 
 using wire::Delta;
 
-// Admitted chains always parse.
-wire::Chain chain_of(ConstBytes bytes) {
-  auto chain = wire::parse_chain(bytes);
-  GINNEL_ASSERT(chain.has_value());
-  return *std::move(chain);
-}
+// A table's worth of certificates, but at least this many, counts as one snapshot.
+constexpr std::size_t kCertificateQuotaMin = 1024;
 
-wire::TableEntry to_wire(const RegisteredNode& entry, Instant now) {
-  const auto silence = std::chrono::duration_cast<std::chrono::seconds>(now - entry.last_seen);
-  return {.state = wire::TableEntry::State::kOnline,
-          .relay_index = entry.relay_index,
-          .age_seconds = static_cast<std::uint32_t>(std::max<std::int64_t>(silence.count(), 0)),
-          .certificate_by_hash = false,
-          .certificate = wire::leaf_bytes(entry.chain),
+wire::TableEntry to_wire(const Id& id, const RegisteredNode& entry, bool with_certificate) {
+  return {.relay_index = entry.relay_index,
+          .id = id,
+          .certificate = with_certificate ? ConstBytes(entry.chain) : ConstBytes(),
+          .hash = entry.hash,
           .network_info = entry.network_info};
 }
 
@@ -43,10 +36,9 @@ bool PeerTable::upsert(Instant now, const PeerRecord& record, ConstBytes network
                        wire::TablePosition replica_position) {
   const auto it = entries_.find(record.id);
   if (it == entries_.end() && entries_.size() >= kRegisteredNodesMax) return false;
-  const wire::Chain chain = chain_of(record.chain);
   RegisteredNode entry{.session_key = record.session_key,
                        .chain = record.chain,
-                       .issuer = chain.issuer ? std::optional(chain.leaf.issuer) : std::nullopt,
+                       .hash = wire::chain_hash(record.chain),
                        .network_info = to_vector(network_info),
                        .endpoint = endpoint,
                        .relay_index = relay_index,
@@ -64,8 +56,7 @@ bool PeerTable::upsert(Instant now, const PeerRecord& record, ConstBytes network
     const bool same = old.chain == entry.chain && old.relay_index == relay_index &&
                       old.network_info == entry.network_info;
     entry.added = old.added;
-    const bool same_leaf = equal(wire::leaf_bytes(entry.chain), wire::leaf_bytes(old.chain));
-    if (same_leaf) entry.certified = old.certified;
+    if (old.hash == entry.hash) entry.certified = old.certified;
     old = std::move(entry);
     if (!same) record_change(now, Op::kChange, record.id);
   }
@@ -120,10 +111,23 @@ std::vector<Id> PeerTable::silent_nodes(Instant now) {
 
 void PeerTable::restart(const Id& follower) {
   const auto it = followers_.find(follower);
-  if (it == followers_.end()) return;
-  it->second.stage = Follower::Stage::kBegin;
-  // A restarted node no longer has the issuer certificates.
-  it->second.issuers.clear();
+  if (it != followers_.end()) it->second.stage = Follower::Stage::kBegin;
+}
+
+void PeerTable::handle_certificate_request(const Id& follower, ConstBytes body) {
+  const auto request = wire::parse_certificate_request(body);
+  const auto it = followers_.find(follower);
+  if (!request || it == followers_.end()) return;
+  FlatSet<Id>& requested = it->second.requested;
+  for (const Id& id : request->nodes) {
+    if (requested.size() < entries_.size() && entries_.contains(id)) requested.insert(id);
+  }
+}
+
+bool PeerTable::has_sent(const Id& follower, const RegisteredNode& entry) const {
+  const auto it = followers_.find(follower);
+  return it != followers_.end() && it->second.stage == Follower::Stage::kDeltas &&
+         is_in_snapshot(it->second, entry);
 }
 
 const RegisteredNode* PeerTable::find(const Id& id) const {
@@ -180,9 +184,11 @@ std::optional<ControlMessage> PeerTable::next_for(const Id& id, Instant now) {
   const bool fell_behind =
       follower.stage == Stage::kDeltas && sequence_ - follower.sequence > log_.size();
   if (fell_behind) restart(id);
+  follower.requests_peeked = 0;
   switch (follower.stage) {
     case Stage::kBegin: {
-      if (!acquire_snapshot(now, id, follower)) return std::nullopt;
+      if (!follower.snapshot_allowed && !acquire_snapshot(now, id)) return std::nullopt;
+      follower.snapshot_allowed = true;
       const std::uint32_t entries = begin_snapshot(follower);
       return out(wire::SnapshotBegin{{epoch_, follower.sequence}, entries});
     }
@@ -192,27 +198,20 @@ std::optional<ControlMessage> PeerTable::next_for(const Id& id, Instant now) {
         follower.stage = Stage::kEnd;
         return next_for(id, now);
       }
-      if (auto issuer = issuer_for(follower, entry->second)) return issuer;
-      return next_entries(follower, now);
+      return next_entries(follower);
     }
     case Stage::kEnd: return out(wire::SnapshotEnd{follower.sequence});
-    case Stage::kDeltas: {
-      if (follower.sequence == sequence_) return std::nullopt;
-      const Change& change = log_[log_.size() - (sequence_ - follower.sequence)];
-      if (const RegisteredNode* entry = find(change.id); entry && change.op != Op::kRemove) {
-        if (auto issuer = issuer_for(follower, *entry)) return issuer;
-      }
-      return next_delta(follower, now);
-    }
+    case Stage::kDeltas:
+      if (follower.sequence != sequence_) return next_delta(follower);
+      return next_certificates(now, id, follower);
   }
   return std::nullopt;
 }
 
-bool PeerTable::acquire_snapshot(Instant now, const Id& id, Follower& follower) {
-  if (follower.snapshot_allowed) return true;
-  follower.snapshot_allowed = snapshot_limiter_.try_consume(now, id);
-  if (!follower.snapshot_allowed) waiting_.set(id, snapshot_limiter_.next_allowed(id));
-  return follower.snapshot_allowed;
+bool PeerTable::acquire_snapshot(Instant now, const Id& id) {
+  if (snapshot_limiter_.try_consume(now, id)) return true;
+  waiting_.set(id, snapshot_limiter_.next_allowed(id));
+  return false;
 }
 
 // A snapshot covers the surviving entries published before it started. Later ones follow as deltas.
@@ -239,31 +238,41 @@ std::uint32_t PeerTable::begin_snapshot(Follower& follower) const {
   return count;
 }
 
-std::optional<ControlMessage> PeerTable::issuer_for(Follower& follower,
-                                                    const RegisteredNode& entry) {
-  follower.pending_issuer.reset();
-  if (!needs_issuer(follower, entry)) return std::nullopt;
-  follower.pending_issuer = entry.issuer;
-  return out(wire::Issuer{*chain_of(entry.chain).issuer});
+std::optional<ControlMessage> PeerTable::next_certificates(Instant now, const Id& id,
+                                                           Follower& follower) {
+  if (follower.requested.size() == 0) return std::nullopt;
+  if (follower.certificate_quota == 0) {
+    if (!acquire_snapshot(now, id)) return std::nullopt;
+    follower.certificate_quota = std::max(entries_.size(), kCertificateQuotaMin);
+  }
+  wire::Certificates message;
+  std::size_t size = 0;
+  for (const Id& node : follower.requested) {
+    if (const RegisteredNode* entry = find(node)) {
+      size += 2 + entry->chain.size();
+      if (size > wire::Certificates::kBytesMax) break;
+      message.chains.push_back(entry->chain);
+    }
+    if (++follower.requests_peeked == follower.certificate_quota) break;
+  }
+  return out(message);
 }
 
-// Fills one message, stopping at an entry whose issuer has not been sent. The first entry's issuer
-// always has been.
-ControlMessage PeerTable::next_entries(Follower& follower, Instant now) const {
+ControlMessage PeerTable::next_entries(Follower& follower) const {
   std::vector<wire::TableEntry> entries;
   std::size_t size = 0;
   Iterator entry = next_entry(follower);
   for (; entry != entries_.end(); entry = skip_to_snapshot_entry(follower, std::next(entry))) {
-    const wire::TableEntry wire = to_wire(entry->second, now);
+    const wire::TableEntry wire = to_wire(entry->first, entry->second, is_inline());
     size += wire::table_entry_bytes(wire);
-    if (needs_issuer(follower, entry->second) || size > wire::TableEntries::kBytesMax) break;
+    if (size > wire::TableEntries::kBytesMax) break;
     entries.push_back(wire);
     follower.last_pending = entry->first;
   }
   return out(wire::TableEntries{entries});
 }
 
-ControlMessage PeerTable::next_delta(Follower& follower, Instant now) const {
+ControlMessage PeerTable::next_delta(const Follower& follower) const {
   const Change& change = log_[log_.size() - (sequence_ - follower.sequence)];
   const RegisteredNode* entry = find(change.id);
   Delta delta;
@@ -274,16 +283,9 @@ ControlMessage PeerTable::next_delta(Follower& follower, Instant now) const {
     return out(delta);
   }
   delta.op = change.op;
-  delta.entry = to_wire(*entry, now);
-  // Send only the hash if the follower already has the certificate.
   const bool has_certificate = delta.op == Op::kChange && entry->certified &&
                                sequence_ - *entry->certified >= sequence_ - follower.sequence;
-  crypto::Digest hash{};  // referenced by `delta`
-  if (has_certificate) {
-    hash = wire::certificate_hash(delta.entry.certificate);
-    delta.entry.certificate_by_hash = true;
-    delta.entry.certificate = hash;
-  }
+  delta.entry = to_wire(change.id, *entry, is_inline() && !has_certificate);
   return out(delta);
 }
 
@@ -292,9 +294,9 @@ void PeerTable::advance(const Id& id) {
   if (it == followers_.end()) return;
   Follower& follower = it->second;
   using Stage = Follower::Stage;
-  if (follower.pending_issuer) {
-    follower.issuers.insert(*follower.pending_issuer);
-    follower.pending_issuer.reset();
+  if (const std::size_t count = std::exchange(follower.requests_peeked, 0)) {
+    follower.requested.erase_first(count);
+    follower.certificate_quota -= count;
     return;
   }
   switch (follower.stage) {

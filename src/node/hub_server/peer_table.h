@@ -6,12 +6,13 @@
 //   }
 //
 // Changes go into one log that each follower reads at its own pace. A follower more than kLogMax
-// changes behind gets a snapshot. Per-follower state is a cursor, independent of the table size.
+// changes behind gets a snapshot. Per-follower state is a cursor and the certificates that it has
+// requested.
 #pragma once
 #include <deque>
 #include <map>
-#include <set>
 
+#include "base/flat_set.h"
 #include "base/timers.h"
 #include "base/token_bucket.h"
 #include "node/common/heartbeat_timing.h"
@@ -23,6 +24,9 @@ namespace ginnel::node {
 // Changes retained for lagging followers.
 inline constexpr std::size_t kLogMax = 4096;
 inline constexpr std::size_t kRegisteredNodesMax = 65'536;
+// A table up to this size includes its certificates, which saves a round trip. A larger one refers
+// to them by hash, and each node requests those that it lacks.
+inline constexpr std::size_t kInlineEntriesMax = 16;
 // The first change is published immediately; later ones are coalesced for this long.
 inline constexpr Nanoseconds kCoalesceInterval = 100ms;
 // Each batch costs a packet per node, so large networks wait longer.
@@ -37,7 +41,7 @@ inline constexpr TokenBucket kUpdateRateLimit{8, 1s};
 struct RegisteredNode {
   crypto::SessionPublic session_key;
   SharedBytes chain;
-  std::optional<wire::KeyHash> issuer;  // set if signed by a delegated hub
+  wire::ChainHash hash{};
   ByteVector network_info;
   Endpoint endpoint;  // source of its REGISTER
   std::uint32_t relay_index = 0;
@@ -84,6 +88,9 @@ class PeerTable {
 
   // Restarts the follower with a snapshot.
   void restart(const Id& follower);
+  // Queues the certificates for next_for(). Unregistered nodes are skipped, since the follower will
+  // receive their removal.
+  void handle_certificate_request(const Id& follower, ConstBytes body);
   // Timer for snapshots deferred by the rate limit.
   std::optional<Instant> snapshot_due() const { return waiting_.next(); }
   std::optional<Id> take_snapshot_due(Instant now) { return waiting_.take_expired(now); }
@@ -93,6 +100,8 @@ class PeerTable {
   void advance(const Id& follower);
 
   wire::TablePosition position() const { return {epoch_, sequence_}; }
+  bool is_inline() const { return entries_.size() <= kInlineEntriesMax; }
+  bool has_sent(const Id& follower, const RegisteredNode& entry) const;
   const RegisteredNode* find(const Id& id) const;
   const std::map<Id, RegisteredNode>& entries() const { return entries_; }
 
@@ -111,22 +120,20 @@ class PeerTable {
     std::uint32_t sequence = 0;     // last delta sent, or the snapshot's sequence
     std::optional<Id> last_sent;
     std::optional<Id> last_pending;   // last entry in the peeked message
-    std::set<wire::KeyHash> issuers;  // sent in this session
-    std::optional<wire::KeyHash> pending_issuer;
+    FlatSet<Id> requested;  // certificates; at most as many as the table has entries
+    std::size_t requests_peeked = 0;  // answered by the peeked message
+    std::size_t certificate_quota = 0;  // until the rate limit is charged again
   };
   using Iterator = std::map<Id, RegisteredNode>::const_iterator;
 
   void record_change(Instant now, Op op, const Id& id);
-  bool acquire_snapshot(Instant now, const Id& id, Follower& follower);
+  bool acquire_snapshot(Instant now, const Id& id);
   bool is_in_snapshot(const Follower& follower, const RegisteredNode& entry) const;
   Iterator next_entry(const Follower& follower) const;
   Iterator skip_to_snapshot_entry(const Follower& follower, Iterator entry) const;
-  static bool needs_issuer(const Follower& follower, const RegisteredNode& entry) {
-    return entry.issuer && !follower.issuers.contains(*entry.issuer);
-  }
-  static std::optional<ControlMessage> issuer_for(Follower& follower, const RegisteredNode& entry);
-  ControlMessage next_entries(Follower& follower, Instant now) const;
-  ControlMessage next_delta(Follower& follower, Instant now) const;
+  std::optional<ControlMessage> next_certificates(Instant now, const Id& id, Follower& follower);
+  ControlMessage next_entries(Follower& follower) const;
+  ControlMessage next_delta(const Follower& follower) const;
   std::uint32_t begin_snapshot(Follower& follower) const;
 
   std::uint64_t epoch_;

@@ -102,7 +102,9 @@ void PathManager::refresh(Instant now, Session& session) {
   std::vector<path::Candidate> remote;
   if (const Peer* peer = directory_.find(*session.id)) {
     for (const auto& [hub, entry] : peer->hubs) {
-      remote.insert(remote.end(), entry.candidates.begin(), entry.candidates.end());
+      // Both candidate kind enums use the same wire values.
+      for (const auto& [kind, endpoint] : directory_.network_info(*peer, hub).candidates)
+        remote.push_back({static_cast<path::CandidateKind>(kind), endpoint});
     }
   }
   agent.set_remote_candidates(now, remote);

@@ -61,7 +61,8 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kTableEntries, From::kOurHub, To::kAnyNode, "TABLE_ENTRIES"},
     {ControlType::kSnapshotEnd, From::kOurHub, To::kAnyNode, "SNAPSHOT_END"},
     {ControlType::kDelta, From::kOurHub, To::kAnyNode, "DELTA"},
-    {ControlType::kIssuer, From::kOurHub, To::kAnyNode, "ISSUER"},
+    {ControlType::kCertificates, From::kOurHub, To::kAnyNode, "CERTIFICATES"},
+    {ControlType::kCertificateRequest, From::kRegistered, To::kHub, "CERTIFICATE_REQUEST"},
     {ControlType::kSnapshotRequest, From::kRegistered, To::kHub, "SNAPSHOT_REQUEST"},
     {ControlType::kRevocations, From::kMember, To::kAnyNode, "REVOCATIONS"},
     {ControlType::kRules, From::kMember, To::kAnyNode, "RULES"},  // signed by the network key

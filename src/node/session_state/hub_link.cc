@@ -179,7 +179,7 @@ std::optional<Instant> HubLink::next_timeout(bool can_send) const {
   if (state_ != State::kOnline) return out;
   if (table_.needs_snapshot()) return last_response_;  // immediately
   if (behind_since_) out = earlier(out, *behind_since_ + active_interval());
-  return earlier(out, lost_at());
+  return earlier(earlier(out, table_.next_request()), lost_at());
 }
 
 }  // namespace ginnel::node

@@ -38,8 +38,8 @@ class HubLink {
 
   // `phase` delays the first heartbeat, in units of 1/65536 of the interval. This jitter spreads
   // out the heartbeats, and later re-registrations, of nodes that registered together.
-  HubLink(const crypto::NetworkPublic& network, Nanoseconds heartbeat, std::uint16_t phase = 65535)
-      : table_(network), heartbeat_(heartbeat), phase_(phase) {}
+  explicit HubLink(Nanoseconds heartbeat, std::uint16_t phase = 65535)
+      : heartbeat_(heartbeat), phase_(phase) {}
 
   State state() const { return state_; }
   // Call when a session with the hub is established and both certificates are accepted.

@@ -30,7 +30,7 @@ class HubLinkTest : public ::testing::Test {
     out.state = heartbeat;
     return out;
   }
-  HubLink link_{crypto::NetworkPublic{}, 2s};
+  HubLink link_{2s};
 };
 
 TEST_F(HubLinkTest, MeasuresRttOfAnsweredRegister) {
@@ -88,7 +88,7 @@ TEST_F(HubLinkTest, KeepsHeartbeatIntervalWithMultiSecondRtt) {
 
 // Aligned heartbeats wake the hub only once.
 TEST_F(HubLinkTest, BatchedAcksAlignHeartbeats) {
-  HubLink nearer{crypto::NetworkPublic{}, 2s};
+  HubLink nearer{2s};
   go_online(at(0s), nearer);
   go_online(at(0s));
   wire::HeartbeatAck to_nearer = ack(nearer.next_heartbeat(at(2000ms)));
@@ -189,7 +189,7 @@ TEST_F(HubLinkTest, TableProgressDefersSnapshotRequest) {
 }
 
 TEST(HubLinkPhase, OffsetsHeartbeatSchedule) {
-  HubLink link(crypto::NetworkPublic{}, 2s, 16383);
+  HubLink link(2s, 16383);
   link.session_up(at(0s));
   link.handle_registered(at(0s), make_registered(link.next_register(at(0s)).sequence));
   EXPECT_FALSE(link.heartbeat_due(at(499ms)));

@@ -1,13 +1,16 @@
 #include "node/session_state/peer_table_replica.h"
 
-#include "proto/wire/identity.h"
-#include "proto/wire/signing.h"
+#include "base/timers.h"
 
 namespace ginnel::node {
+namespace {
 
 using wire::ControlType;
 
-PeerTableReplica::PeerTableReplica(const crypto::NetworkPublic& network) : network_(network) {}
+constexpr Nanoseconds kCertificateTimeout = 3s;
+constexpr Nanoseconds kTimeoutPerCertificate = 10ms;  // allows for a link of about 1 Mbit/s
+
+}  // namespace
 
 bool PeerTableReplica::handle(ControlType type, ConstBytes body) {
   switch (type) {
@@ -15,23 +18,35 @@ bool PeerTableReplica::handle(ControlType type, ConstBytes body) {
     case ControlType::kTableEntries: return add_entries(body) || fail();
     case ControlType::kSnapshotEnd: return end_snapshot(body) || fail();
     case ControlType::kDelta: return apply_delta(body) || fail();
-    case ControlType::kIssuer: return add_issuer(body) || fail();
     default: return true;
   }
 }
 
-std::optional<TableChange> PeerTableReplica::poll_change() {
-  if (changes_.empty()) return std::nullopt;
-  TableChange out = std::move(changes_.front());
+std::optional<Id> PeerTableReplica::poll_change() {
+  if (changes_.empty()) {
+    if (position_.epoch != 0 && !entries_.empty() && awaited_.empty()) is_loaded_ = true;
+    return std::nullopt;
+  }
+  const Id out = changes_.front();
   changes_.pop_front();
   return out;
 }
 
-// Keep the certificates: a hub that did not notice the outage may still refer to them by hash.
+void PeerTableReplica::repeat(const Id& id) {
+  if (position_.epoch != 0) changes_.push_back(id);
+}
+
+ListedNode* PeerTableReplica::find(const Id& id) {
+  const auto it = entries_.find(id);
+  return it == entries_.end() ? nullptr : &it->second;
+}
+
+// Keeps the entries, since the next snapshot refers to their certificates.
 void PeerTableReplica::reset_position() {
   position_ = {};
   pending_.reset();
   changes_.clear();
+  awaited_.clear();
 }
 
 bool PeerTableReplica::fail() {
@@ -43,7 +58,7 @@ bool PeerTableReplica::fail() {
 bool PeerTableReplica::begin_snapshot(ConstBytes body) {
   const auto message = wire::parse_snapshot_begin(body);
   if (!message || message->entry_count > kTableEntriesMax) return false;
-  pending_ = PendingSnapshot{*message, {}, {}};
+  pending_ = PendingSnapshot{*message, {}};
   return true;
 }
 
@@ -51,12 +66,8 @@ bool PeerTableReplica::add_entries(ConstBytes body) {
   if (!pending_) return false;
   wire::TableEntryReader entries(body);
   while (const auto entry = entries.next()) {
-    ByteVector leaf;
-    auto set = resolve(*entry, leaf);
-    if (!set || pending_->entries.size() >= pending_->header.entry_count) return false;
-    pending_->leaves.insert_or_assign(set->id, std::move(leaf));
-    const Id id = set->id;
-    pending_->entries.insert_or_assign(id, *std::move(set));
+    if (pending_->entries.size() >= pending_->header.entry_count) return false;
+    pending_->entries.insert_or_assign(pending_->entries.end(), entry->id, resolve(*entry));
   }
   return !entries.drop();
 }
@@ -64,13 +75,13 @@ bool PeerTableReplica::add_entries(ConstBytes body) {
 bool PeerTableReplica::end_snapshot(ConstBytes body) {
   const auto message = wire::parse_snapshot_end(body);
   if (!message || !pending_) return false;
-  for (const auto& [id, leaf] : leaves_) {
-    if (!pending_->entries.contains(id)) changes_.push_back(EntryRemoved{id});
+  for (const auto& [id, entry] : entries_) {
+    if (!pending_->entries.contains(id)) changes_.push_back(id);
   }
-  for (auto& [id, entry] : pending_->entries) changes_.push_back(std::move(entry));
-  leaves_.clear();
-  by_hash_.clear();
-  for (auto& [id, leaf] : pending_->leaves) set_leaf(id, std::move(leaf));
+  entries_ = std::move(pending_->entries);
+  for (const auto& [id, entry] : entries_) changes_.push_back(id);
+  awaited_.clear();
+  is_loaded_ = false;
   position_ = {pending_->header.position.epoch, message->sequence};
   pending_.reset();
   needs_snapshot_ = false;
@@ -83,74 +94,73 @@ bool PeerTableReplica::apply_delta(ConstBytes body) {
   if (position_.epoch == 0) return false;
   if (delta->sequence <= position_.sequence) return true;  // duplicate
   if (delta->sequence != position_.sequence + 1) return false;
-  if (delta->op == wire::Delta::Op::kRemove) {
-    erase_leaf(delta->removed);
-    changes_.push_back(EntryRemoved{delta->removed});
+  const bool is_removal = delta->op == wire::Delta::Op::kRemove;
+  const Id& id = is_removal ? delta->removed : delta->entry.id;
+  const ListedNode* old = find(id);
+  if (!is_removal && !old && entries_.size() >= kTableEntriesMax) return false;
+  const bool is_same_hash =
+      old && !is_removal && delta->entry.certificate.empty() && old->hash == delta->entry.hash;
+  if (old && !is_same_hash) awaited_.erase(old->hash);
+  if (is_removal) {
+    entries_.erase(id);
   } else {
-    ByteVector leaf;
-    auto set = resolve(delta->entry, leaf);
-    if (!set || (leaves_.size() >= kTableEntriesMax && !leaves_.contains(set->id))) return false;
-    set_leaf(set->id, std::move(leaf));
-    changes_.push_back(*std::move(set));
+    entries_.insert_or_assign(id, resolve(delta->entry));
   }
+  changes_.push_back(id);
   position_.sequence = delta->sequence;
   return true;
 }
 
-bool PeerTableReplica::add_issuer(ConstBytes body) {
-  const auto issuer = wire::parse_issuer(body);
-  if (!issuer) return false;
-  if (issuers_.size() >= kIssuersMax) issuers_.clear();
-  const auto hash = wire::key_hash(issuer->certificate.identity);
-  issuers_.insert_or_assign(hash, issuer->certificate);
-  return true;
+ListedNode PeerTableReplica::resolve(const wire::TableEntry& entry) {
+  const auto hash = entry.certificate.empty() ? entry.hash : wire::chain_hash(entry.certificate);
+  const ListedNode* old = find(entry.id);
+  const bool is_known = old && old->hash == hash && !old->chain.empty();
+  return {.hash = hash,
+          .chain = is_known ? old->chain : SharedBytes(entry.certificate),
+          .network_info = SharedBytes(entry.network_info),
+          .relay_index = entry.relay_index,
+          .online = entry.state == wire::TableEntry::State::kOnline};
 }
 
-const ByteVector* PeerTableReplica::find_leaf(ConstBytes hash) const {
-  crypto::Digest digest{};
-  if (hash.size() != digest.size()) return nullptr;
-  std::ranges::copy(hash, digest.begin());
-  const auto id = by_hash_.find(digest);
-  if (id == by_hash_.end()) return nullptr;
-  const auto leaf = leaves_.find(id->second);
-  return leaf == leaves_.end() ? nullptr : &leaf->second;
+// --- Missing certificates
+
+void PeerTableReplica::await(const Id& id, Instant request_at) {
+  if (awaited_.try_emplace(entries_.at(id).hash, Awaited{id, request_at}).second)
+    next_request_ = earlier(next_request_, request_at);
 }
 
-void PeerTableReplica::set_leaf(const Id& id, ByteVector leaf) {
-  erase_leaf(id);
-  by_hash_.insert_or_assign(wire::certificate_hash(leaf), id);
-  leaves_.insert_or_assign(id, std::move(leaf));
+void PeerTableReplica::supply(const wire::ChainHash& hash, const SharedBytes& chain) {
+  const auto awaited = awaited_.extract(hash);
+  if (!awaited) return;
+  entries_.at(awaited.mapped().id).chain = chain;
+  changes_.push_back(awaited.mapped().id);
 }
 
-void PeerTableReplica::erase_leaf(const Id& id) {
-  const auto it = leaves_.find(id);
-  if (it == leaves_.end()) return;
-  by_hash_.erase(wire::certificate_hash(it->second));
-  leaves_.erase(it);
-}
-
-std::optional<EntryUpdated> PeerTableReplica::resolve(const wire::TableEntry& entry,
-                                                      ByteVector& leaf_bytes) const {
-  if (entry.certificate_by_hash) {
-    const ByteVector* known = find_leaf(entry.certificate);
-    if (!known) return std::nullopt;
-    leaf_bytes = *known;
-  } else {
-    leaf_bytes = to_vector(entry.certificate);
+std::optional<wire::CertificateRequest> PeerTableReplica::poll_request(Instant now) {
+  if (!next_request_ || *next_request_ > now) return std::nullopt;
+  next_request_.reset();
+  wire::CertificateRequest out;
+  for (auto& [hash, awaited] : awaited_) {
+    if (awaited.request_at <= now && out.nodes.size() < wire::CertificateRequest::kNodesMax) {
+      out.nodes.push_back(awaited.id);
+      awaited.request_at = now + request_timeout();
+    }
+    next_request_ = earlier(next_request_, awaited.request_at);
   }
-  const auto leaf = wire::parse_certificate(leaf_bytes);
-  if (!leaf) return std::nullopt;
-  wire::Chain chain{*leaf, std::nullopt};
-  if (leaf->issuer != wire::key_hash(network_)) {
-    const auto issuer = issuers_.find(leaf->issuer);
-    if (issuer == issuers_.end()) return std::nullopt;
-    chain.issuer = issuer->second;
-  }
-  return EntryUpdated{.id = wire::derive_id(network_, leaf->role, leaf->identity),
-                      .chain = wire::to_bytes(chain),
-                      .network_info = to_vector(entry.network_info),
-                      .relay_index = entry.relay_index,
-                      .online = entry.state == wire::TableEntry::State::kOnline};
+  return out.nodes.empty() ? std::nullopt : std::optional(std::move(out));
+}
+
+std::optional<Instant> PeerTableReplica::next_request() const {
+  return awaited_.empty() ? std::nullopt : next_request_;
+}
+
+void PeerTableReplica::expedite_requests(Instant now) {
+  for (auto& [hash, awaited] : awaited_) awaited.request_at = now;
+  next_request_ = now;
+}
+
+Nanoseconds PeerTableReplica::request_timeout() const {
+  return kCertificateTimeout + kTimeoutPerCertificate * (std::ssize(awaited_) + std::ssize(changes_));
 }
 
 }  // namespace ginnel::node

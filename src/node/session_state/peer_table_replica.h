@@ -1,78 +1,90 @@
 // A replica of one hub's peer table, maintained by snapshots and sequenced deltas. A snapshot
-// replaces the table atomically once complete. Signatures are not checked here; the caller verifies
-// what poll_change() returns.
+// replaces the table atomically once complete. Signatures are not checked here.
+//
+//   replica.handle(type, body);
+//   while (const auto id = replica.poll_change()) apply(*id, replica.find(*id));
+//
+// For an entry without a certificate, the caller fills in a copy that it has, or calls await().
 #pragma once
 #include <deque>
 #include <map>
-#include <variant>
 
-#include "crypto/hash.h"
+#include "base/instant.h"
+#include "base/shared_bytes.h"
 #include "proto/wire/table.h"
 
 namespace ginnel::node {
 
 // Larger snapshots are rejected.
 inline constexpr std::size_t kTableEntriesMax = 65'536;
-// Maximum cached issuer certificates per hub session.
-inline constexpr std::size_t kIssuersMax = 64;
 
-struct EntryUpdated {
-  Id id;
-  ByteVector chain;
-  ByteVector network_info;
+struct ListedNode {
+  wire::ChainHash hash{};
+  SharedBytes chain;  // empty while missing; kept even if it is rejected
+  SharedBytes network_info;
   std::uint32_t relay_index = 0;
   bool online = false;
 };
-struct EntryRemoved {
-  Id id;
-};
-using TableChange = std::variant<EntryUpdated, EntryRemoved>;
 
 class PeerTableReplica {
  public:
-  explicit PeerTableReplica(const crypto::NetworkPublic& network);
-
-  // Handles SNAPSHOT_BEGIN, TABLE_ENTRIES, SNAPSHOT_END, DELTA and ISSUER, and ignores other types.
-  // On a gap or malformed message, returns false and sets needs_snapshot(), keeping the current
-  // entries.
+  // Handles SNAPSHOT_BEGIN, TABLE_ENTRIES, SNAPSHOT_END and DELTA, and ignores other types. On a
+  // gap or malformed message, returns false and sets needs_snapshot(), keeping the current entries.
   bool handle(wire::ControlType type, ConstBytes body);
-  std::optional<TableChange> poll_change();
+  // Returns a node whose entry was added, changed or removed.
+  std::optional<Id> poll_change();
+  // Makes poll_change() return `id`, unless the entries are obsolete.
+  void repeat(const Id& id);
+  ListedNode* find(const Id& id);
+  const std::map<Id, ListedNode>& entries() const { return entries_; }
+
+  // Schedules a request for the certificate of a listed node.
+  void await(const Id& id, Instant request_at);
+  bool is_awaiting(const wire::ChainHash& hash) const { return awaited_.contains(hash); }
+  bool is_awaiting() const { return !awaited_.empty(); }
+  // Completes the entry that awaits this certificate, if any, which counts as a change.
+  void supply(const wire::ChainHash& hash, const SharedBytes& chain);
+  // Returns the certificates that are due, and schedules their retry.
+  std::optional<wire::CertificateRequest> poll_request(Instant now);
+  std::optional<Instant> next_request() const;
+  void expedite_requests(Instant now);
+  // The time that a hub needs at most to deliver what this replica lacks.
+  Nanoseconds request_timeout() const;
 
   wire::TablePosition position() const { return position_; }
   bool needs_snapshot() const { return needs_snapshot_; }
   // Call after requesting a snapshot from the hub.
   void snapshot_requested() { needs_snapshot_ = false; }
-  std::size_t size() const { return leaves_.size(); }
+  // Whether the table has entries, and has had all their certificates since its last snapshot.
+  bool is_loaded() const { return is_loaded_; }
   // Forces a snapshot. Call after discarding the entries received so far.
   void reset_position();
 
  private:
   struct PendingSnapshot {
     wire::SnapshotBegin header;
-    std::map<Id, EntryUpdated> entries;
-    std::map<Id, ByteVector> leaves;
+    std::map<Id, ListedNode> entries;
+  };
+  struct Awaited {
+    Id id;
+    Instant request_at;
   };
 
   bool begin_snapshot(ConstBytes body);
   bool add_entries(ConstBytes body);
   bool end_snapshot(ConstBytes body);
   bool apply_delta(ConstBytes body);
-  bool add_issuer(ConstBytes body);
-  // Returns nullopt if the certificate is unknown or malformed.
-  std::optional<EntryUpdated> resolve(const wire::TableEntry& entry, ByteVector& leaf) const;
-  const ByteVector* find_leaf(ConstBytes hash) const;
-  void set_leaf(const Id& id, ByteVector leaf);
-  void erase_leaf(const Id& id);
+  ListedNode resolve(const wire::TableEntry& entry);
   bool fail();
 
-  crypto::NetworkPublic network_;
   wire::TablePosition position_;
   bool needs_snapshot_ = false;
-  std::map<Id, ByteVector> leaves_;       // leaf certificates
-  std::map<crypto::Digest, Id> by_hash_;  // index by certificate hash
-  std::map<wire::KeyHash, wire::Certificate> issuers_;
+  bool is_loaded_ = false;
+  std::map<Id, ListedNode> entries_;
+  std::map<wire::ChainHash, Awaited> awaited_;  // each belongs to an entry with that hash
+  std::optional<Instant> next_request_;         // a lower bound
   std::optional<PendingSnapshot> pending_;
-  std::deque<TableChange> changes_;
+  std::deque<Id> changes_;
 };
 
 }  // namespace ginnel::node

@@ -82,7 +82,9 @@ class MessageFuzzer {
     info_ = network_info(identity);
     wire::TableEntry out;
     out.relay_index = static_cast<std::uint32_t>(rng_.below(9) + 1);
-    out.certificate = wire::leaf_bytes(identity.chain);
+    out.id = identity.id();
+    out.hash = wire::chain_hash(identity.chain);
+    if (rng_.below(2) == 0) out.certificate = identity.chain;
     out.network_info = info_;
     return out;
   }
@@ -308,9 +310,8 @@ class MessageFuzzer {
     }
     to.send(wire::Delta{sequence, wire::Delta::Op::kChange, make_entry(random_identity()), {}});
   }
-  void issuer(Impostor& to) {
-    to.send(wire::ControlType::kIssuer, wire::leaf_bytes(params_.attacker.chain));
-  }
+  void certificates(Impostor& to) { to.send(wire::Certificates{{random_identity().chain}}); }
+  void certificate_request(Impostor& to) { to.send(wire::CertificateRequest{{random_identity().id()}}); }
   void snapshot_request(Impostor& to) { to.send(wire::SnapshotRequest{}); }
   // Skipped if the attacker is a hub, because hubs may revoke nodes.
   void revocations(Impostor& to) {

@@ -1,70 +1,72 @@
 #include "proto/wire/table.h"
 
-#include "proto/wire/fields.h"
+#include "crypto/hash.h"
 
 namespace ginnel::wire {
 namespace {
 
-constexpr std::size_t kEntryLengthBytes = 2;
-constexpr std::size_t kEntryFixedBytes = 8;  // flags, relay index, age
+constexpr std::size_t kEntryFixedBytes = 4 + kIdBytes;  // flags, relay index, id
 constexpr std::uint8_t kStateMask = 3;
 constexpr std::uint8_t kCertificateByHash = 4;
 
 bool is_valid_entry_state(int state) { return state == 1 || state == 2; }
 
-Result<TableEntry, Drop> parse_table_entry(ConstBytes bytes) {
-  Reader r(bytes);
+bool is_valid_chain_size(ConstBytes chain) {
+  return !chain.empty() && chain.size() <= Chain::kBytesMax;
+}
+
+Result<TableEntry, Drop> read_table_entry(Reader& r) {
   TableEntry entry;
   const std::uint8_t flags = r.u8();
   entry.relay_index = r.u24le();
-  entry.age_seconds = r.u32le();
-  entry.certificate = read_blob16(r);
-  entry.network_info = read_blob16(r);
-  if (!is_valid_entry_state(flags & kStateMask) ||
-      (flags & ~(kStateMask | kCertificateByHash)) != 0)
-    return parse_error(r);
+  const auto id = read_id(r);
+  if (!id || !is_valid_entry_state(flags & ~kCertificateByHash)) return parse_error(r);
+  entry.id = *id;
   entry.state = static_cast<TableEntry::State>(flags & kStateMask);
-  entry.certificate_by_hash = (flags & kCertificateByHash) != 0;
-  if (entry.certificate_by_hash && entry.certificate.size() != crypto::kDigestBytes) {
-    return parse_error(r);
+  if ((flags & kCertificateByHash) != 0) {
+    entry.hash = r.array<sizeof(ChainHash)>();
+  } else {
+    entry.certificate = read_blob16(r);
+    if (!is_valid_chain_size(entry.certificate)) return parse_error(r);
   }
-  if (entry.certificate.size() > Certificate::kBytesMax ||
-      entry.network_info.size() > NetworkInfo::kBytesMax) {
+  entry.network_info = read_blob16(r);
+  if (!r.ok() || entry.network_info.size() > NetworkInfo::kBytesMax)
     return parse_error(r, Drop::kTooLong);
-  }
-  return finish(r, entry);
-}
-
-Result<TableEntry, Drop> parse_single_entry(ConstBytes bytes) {
-  Reader r(bytes);
-  const ConstBytes entry = read_blob16(r);
-  if (!r.ok()) return Fail(Drop::kTooShort);
-  if (r.remaining() > 0) return Fail(Drop::kTrailing);
-  return parse_table_entry(entry);
+  return entry;
 }
 
 }  // namespace
 
+ChainHash chain_hash(ConstBytes chain) {
+  const crypto::Digest digest = crypto::sha256({chain});
+  return Reader(digest).array<sizeof(ChainHash)>();
+}
+
 std::size_t table_entry_bytes(const TableEntry& entry) {
-  return kEntryLengthBytes + kEntryFixedBytes + 2 + entry.certificate.size() + 2 +
-         entry.network_info.size();
+  const std::size_t certificate_bytes =
+      entry.certificate.empty() ? entry.hash.size() : 2 + entry.certificate.size();
+  return kEntryFixedBytes + certificate_bytes + 2 + entry.network_info.size();
 }
 
 void encode(const TableEntry& entry, Writer& w) {
-  if (entry.certificate.size() > Certificate::kBytesMax) return fail(w);
+  if (entry.certificate.size() > Chain::kBytesMax) return fail(w);
   if (entry.network_info.size() > NetworkInfo::kBytesMax) return fail(w);
-  w.u16le(static_cast<std::uint16_t>(table_entry_bytes(entry) - kEntryLengthBytes));
+  const bool by_hash = entry.certificate.empty();
   w.u8(static_cast<std::uint8_t>(static_cast<std::uint8_t>(entry.state) |
-                                 (entry.certificate_by_hash ? kCertificateByHash : 0)));
-  w.u24le(entry.relay_index).u32le(entry.age_seconds);
-  write_blob16(w, entry.certificate);
+                                 (by_hash ? kCertificateByHash : 0)));
+  w.u24le(entry.relay_index);
+  write_id(w, entry.id);
+  if (by_hash) {
+    w.put(entry.hash);
+  } else {
+    write_blob16(w, entry.certificate);
+  }
   write_blob16(w, entry.network_info);
 }
 
 std::optional<TableEntry> TableEntryReader::next() {
   if (drop_ || reader_.remaining() == 0) return std::nullopt;
-  const ConstBytes bytes = read_blob16(reader_);
-  const auto entry = reader_.ok() ? parse_table_entry(bytes) : Fail(Drop::kTooShort);
+  const auto entry = read_table_entry(reader_);
   if (!entry) {
     drop_ = entry.error();
     return std::nullopt;
@@ -89,16 +91,6 @@ void encode(const TableEntries& message, Writer& w) {
   for (const TableEntry& entry : message.entries) encode(entry, w);
 }
 
-std::size_t entries_that_fit(std::span<const TableEntry> entries) {
-  std::size_t count = 0;
-  std::size_t bytes = 0;
-  while (count < entries.size() &&
-         bytes + table_entry_bytes(entries[count]) <= TableEntries::kBytesMax) {
-    bytes += table_entry_bytes(entries[count++]);
-  }
-  return count;
-}
-
 Result<SnapshotEnd, Drop> parse_snapshot_end(ConstBytes body) {
   Reader r(body);
   const SnapshotEnd out{r.u32le()};
@@ -120,10 +112,10 @@ Result<Delta, Drop> parse_delta(ConstBytes body) {
     out.removed = *id;
     return finish(r, out);
   }
-  const auto entry = parse_single_entry(r.rest());
+  const auto entry = read_table_entry(r);
   if (!entry) return Fail(entry.error());
   out.entry = *entry;
-  return out;
+  return finish(r, out);
 }
 
 void encode(const Delta& delta, Writer& w) {
@@ -147,13 +139,33 @@ void encode(const SnapshotRequest& message, Writer& w) {
   w.u64le(message.position.epoch).u32le(message.position.sequence);
 }
 
-Result<Issuer, Drop> parse_issuer(ConstBytes body) {
-  auto certificate = parse_certificate(body);
-  if (!certificate) return Fail(certificate.error());
-  if (!certificate->delegation) return Fail(Drop::kBadField);
-  return Issuer{*std::move(certificate)};
+Result<CertificateRequest, Drop> parse_certificate_request(ConstBytes body) {
+  if (body.size() > CertificateRequest::kBytesMax) return Fail(Drop::kTooLong);
+  CertificateRequest out;
+  for (Reader r(body); r.remaining() > 0;) {
+    const auto id = read_id(r);
+    if (!id || !r.ok()) return parse_error(r);
+    out.nodes.push_back(*id);
+  }
+  return out;
 }
 
-void encode(const Issuer& message, Writer& w) { encode(message.certificate, w); }
+void encode(const CertificateRequest& message, Writer& w) {
+  for (const Id& id : message.nodes) write_id(w, id);
+}
+
+Result<Certificates, Drop> parse_certificates(ConstBytes body) {
+  if (body.size() > Certificates::kBytesMax) return Fail(Drop::kTooLong);
+  Certificates out;
+  for (Reader r(body); r.remaining() > 0;) {
+    out.chains.push_back(read_blob16(r));
+    if (!r.ok() || !is_valid_chain_size(out.chains.back())) return parse_error(r);
+  }
+  return out;
+}
+
+void encode(const Certificates& message, Writer& w) {
+  for (const ConstBytes chain : message.chains) write_blob16(w, chain);
+}
 
 }  // namespace ginnel::wire

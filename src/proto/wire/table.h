@@ -5,33 +5,39 @@
 //   SNAPSHOT_END     0  table sequence u32le
 //   DELTA            0  table sequence u32le   4  op u8   5  entry, or id for a removal
 //   SNAPSHOT_REQUEST 0  table epoch u64le   8  table sequence u32le
+//   CERTIFICATE_REQUEST  repeated ids
+//   CERTIFICATES         repeated certificates, each a blob16
 //
-//   entry            0  length u16le (excluding itself)  2  flags u8
-//                    3  relay index u24le                6  last seen u32le (s ago)
-//                   10  certificate or its hash blob16   …  network info blob16
+//   entry            0  flags u8   1  relay index u24le   4  id
+//                   21  certificate blob16, or its hash 16   …  network info blob16
 //
-// Parsed entries borrow from the message.
+// Certificates are opaque here. Parsed messages borrow from the body.
 #pragma once
 #include <optional>
 #include <span>
 
 #include "proto/wire/chain.h"
 #include "proto/wire/control_message.h"
+#include "proto/wire/fields.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/registration.h"
 
 namespace ginnel::wire {
 
+// Refers to a certificate. It only has to resist second preimages, so 128 bits suffice.
+using ChainHash = std::array<std::byte, 16>;
+ChainHash chain_hash(ConstBytes chain);
+
 struct TableEntry {
   enum class State : std::uint8_t { kOnline = 1, kUnreachable = 2 };
   static constexpr std::size_t kBytesMax =
-      2 + 8 + 2 + Certificate::kBytesMax + 2 + NetworkInfo::kBytesMax;
+      4 + kIdBytes + 2 + Chain::kBytesMax + 2 + NetworkInfo::kBytesMax;
 
   State state = State::kOnline;
   std::uint32_t relay_index = 0;  // 0 if not reachable by relay
-  std::uint32_t age_seconds = 0;  // time since last seen
-  bool certificate_by_hash = false;
-  ConstBytes certificate;   // the leaf or its 32-byte hash
+  Id id;
+  ConstBytes certificate;  // if empty, `hash` is sent instead
+  ChainHash hash{};
   ConstBytes network_info;  // see parse_network_info()
 };
 std::size_t table_entry_bytes(const TableEntry& entry);
@@ -68,8 +74,6 @@ struct TableEntries {
   std::span<const TableEntry> entries;
 };
 void encode(const TableEntries& message, Writer& w);
-// Returns how many leading entries fit in one TABLE_ENTRIES message.
-std::size_t entries_that_fit(std::span<const TableEntry> entries);
 
 struct SnapshotEnd {
   static constexpr ControlType kControlType = ControlType::kSnapshotEnd;
@@ -104,15 +108,23 @@ struct SnapshotRequest {
 Result<SnapshotRequest, Drop> parse_snapshot_request(ConstBytes body);
 void encode(const SnapshotRequest& message, Writer& w);
 
-// A delegated hub's certificate, sent once per session before the first entry whose leaf it signed.
-struct Issuer {
-  static constexpr ControlType kControlType = ControlType::kIssuer;
-  static constexpr std::size_t kBytesMax = Certificate::kBytesMax;
+struct CertificateRequest {
+  static constexpr ControlType kControlType = ControlType::kCertificateRequest;
+  static constexpr std::size_t kNodesMax = 1024;
+  static constexpr std::size_t kBytesMax = kNodesMax * kIdBytes;
 
-  Certificate certificate;
+  std::vector<Id> nodes;
 };
-// Errors: those of parse_certificate; kBadField (no delegation).
-Result<Issuer, Drop> parse_issuer(ConstBytes body);
-void encode(const Issuer& message, Writer& w);
+Result<CertificateRequest, Drop> parse_certificate_request(ConstBytes body);
+void encode(const CertificateRequest& message, Writer& w);
+
+struct Certificates {
+  static constexpr ControlType kControlType = ControlType::kCertificates;
+  static constexpr std::size_t kBytesMax = TableEntries::kBytesMax;
+
+  std::vector<ConstBytes> chains;
+};
+Result<Certificates, Drop> parse_certificates(ConstBytes body);
+void encode(const Certificates& message, Writer& w);
 
 }  // namespace ginnel::wire

@@ -16,7 +16,7 @@ using namespace testing;
 TableEntry make_entry(ConstBytes certificate, ConstBytes info) {
   TableEntry entry;
   entry.relay_index = 0x0a0b0c;
-  entry.age_seconds = 2;
+  entry.id = node_id();
   entry.certificate = certificate;
   entry.network_info = info;
   return entry;
@@ -24,7 +24,7 @@ TableEntry make_entry(ConstBytes certificate, ConstBytes info) {
 
 class TableTest : public ::testing::Test {
  protected:
-  const ByteVector certificate_ = encoded(node_certificate());
+  const ByteVector certificate_ = to_vector(bytes_of("opaque"));
   const ByteVector info_ = encoded(node_info());
   const TableEntry entry_ = make_entry(certificate_, info_);
 };
@@ -38,7 +38,7 @@ TEST_F(TableTest, EntriesRoundTrip) {
     const auto entry = reader.next();
     ASSERT_TRUE(entry);
     EXPECT_EQ(to_hex(encoded(*entry)), to_hex(encoded(entry_)));
-    EXPECT_EQ(*parse_certificate(entry->certificate), node_certificate());
+    EXPECT_EQ(to_vector(entry->certificate), certificate_);
   }
   EXPECT_FALSE(reader.next());
   EXPECT_FALSE(reader.drop());
@@ -53,10 +53,10 @@ TEST_F(TableTest, RejectsTruncatedEntry) {
   }
 }
 
-TEST_F(TableTest, RejectsInvalidFlagsStateOrHashSize) {
+TEST_F(TableTest, RejectsInvalidFlagsOrState) {
   ByteVector bytes = encoded(entry_);
-  for (const int flags : {0, 3, 8 + 1, 4 + 1}) {  // bad states, reserved bit, bad hash size
-    bytes[2] = static_cast<std::byte>(flags);
+  for (const int flags : {0, 3, 8 + 1}) {  // bad states, reserved bit
+    bytes[0] = static_cast<std::byte>(flags);
     TableEntryReader reader(bytes);
     EXPECT_FALSE(reader.next()) << flags;
     EXPECT_EQ(reader.drop(), Drop::kBadField) << flags;
@@ -80,9 +80,8 @@ TEST_F(TableTest, DeltasRoundTrip) {
   change.sequence = 42;
   change.op = Delta::Op::kChange;
   change.entry = entry_;
-  const auto hash = certificate_hash(certificate_);
-  change.entry.certificate = hash;
-  change.entry.certificate_by_hash = true;
+  change.entry.certificate = {};
+  change.entry.hash = chain_hash(certificate_);
   Delta remove;
   remove.sequence = 43;
   remove.op = Delta::Op::kRemove;
@@ -97,14 +96,21 @@ TEST_F(TableTest, DeltasRoundTrip) {
   EXPECT_EQ(parse_delta(bad).error(), Drop::kBadField);
 }
 
-TEST_F(TableTest, IssuerRequiresDelegation) {
-  expect_round_trip(encoded(Issuer{hub_certificate()}), parse_issuer);
-  EXPECT_EQ(parse_issuer(encoded(Issuer{node_certificate()})).error(), Drop::kBadField);
+TEST_F(TableTest, CertificateMessagesRoundTrip) {
+  ByteVector request = encoded(CertificateRequest{{node_id(), hub_id()}});
+  ByteVector response = encoded(Certificates{{certificate_, certificate_}});
+  expect_round_trip(request, parse_certificate_request);
+  expect_round_trip(response, parse_certificates);
+  request.pop_back();
+  response.pop_back();
+  EXPECT_FALSE(parse_certificate_request(request));
+  EXPECT_FALSE(parse_certificates(response));
+  EXPECT_EQ(parse_certificates(ByteVector(2)).error(), Drop::kBadField);
 }
 
 TEST_F(TableTest, MaxSizeEntryFitsDelta) {
   TableEntry entry = entry_;
-  const ByteVector certificate(Certificate::kBytesMax);
+  const ByteVector certificate(Chain::kBytesMax);
   const ByteVector info(NetworkInfo::kBytesMax);
   entry.certificate = certificate;
   entry.network_info = info;
@@ -114,35 +120,10 @@ TEST_F(TableTest, MaxSizeEntryFitsDelta) {
   EXPECT_FALSE(encode_control_message(delta).empty());
 }
 
-TEST_F(TableTest, SnapshotOfAThousandNodesIsAtMost370KB) {
-  Certificate certificate = unsigned_node_certificate();
-  certificate.name = "node-1000";
-  sign_certificate(certificate, network(), hub_identity());
+TEST_F(TableTest, EntryByHashWithOneEndpointHas124Bytes) {
   NetworkInfo info = node_info();
   info.candidates.resize(1);
-  info.candidates.push_back(info.candidates[0]);
-  const ByteVector certificate_bytes = encoded(certificate);
-  const ByteVector info_bytes = encoded(info);
-  const std::vector<TableEntry> entries(1000, make_entry(certificate_bytes, info_bytes));
-  std::size_t total = encode_control_message(SnapshotBegin{}).size() +
-                      encode_control_message(SnapshotEnd{}).size() +
-                      encode_control_message(Issuer{hub_certificate()}).size();
-  std::span<const TableEntry> rest = entries;
-  while (!rest.empty()) {
-    const std::size_t count = entries_that_fit(rest);
-    ASSERT_GT(count, 0u);
-    const ByteVector bytes = encode_control_message(TableEntries{rest.first(count)});
-    ASSERT_FALSE(bytes.empty());
-    total += bytes.size();
-    rest = rest.subspan(count);
-  }
-  EXPECT_LE(total, 370'000u);
-  Delta delta;
-  delta.entry = entries[0];
-  EXPECT_LE(encode_control_message(delta).size(), 400u);
-  RecordProperty("snapshot_bytes", static_cast<int>(total));
-  RecordProperty("row_bytes", static_cast<int>(table_entry_bytes(entries[0])));
-  EXPECT_EQ(table_entry_bytes(entries[0]), 362u);  // as documented
+  EXPECT_EQ(encoded(make_entry({}, encoded(info))).size(), 124u);  // as documented
 }
 
 Renew node_renew(const crypto::SessionSecret& session) {

@@ -161,18 +161,16 @@ TEST_F(Vectors, PortSearch) {
 }
 
 TEST_F(Vectors, ControlMessages) {
-  const ByteVector certificate = encoded(node_certificate());
   TableEntry entry;
   entry.relay_index = 0x0a0b0c;
-  entry.age_seconds = 2;
-  entry.certificate = certificate;
+  entry.id = node_id();
+  entry.certificate = chain_;
   entry.network_info = info_;
   expect_message("SNAPSHOT_BEGIN", SnapshotBegin{{0x77, 41}, 1});
   expect_message("TABLE_ENTRIES, one entry", TableEntries{std::span(&entry, 1)});
   expect_message("SNAPSHOT_END", SnapshotEnd{41});
-  const auto hash = certificate_hash(certificate);
-  entry.certificate = hash;
-  entry.certificate_by_hash = true;
+  entry.certificate = {};
+  entry.hash = chain_hash(chain_);
   entry.state = TableEntry::State::kUnreachable;
   expect_message("DELTA, change by hash", Delta{42, Delta::Op::kChange, entry, {}});
   expect_message("DELTA, remove", Delta{43, Delta::Op::kRemove, {}, node_id()});
