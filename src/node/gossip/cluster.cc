@@ -53,14 +53,23 @@ void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
   if (!config_.gossip) return;
   if (config_.hub) manifest_ = swim::metadata::Manifest::parse(stored.kv_manifest);
   manifest_due_ = now + kFirstManifestDelay;
+  const auto check = [this](Instant at, const Id& id) { return check_certificate(at, id); };
   gossip_ = std::make_unique<Gossip>(Gossip::Options{.self = self_,
                                                      .identity = identity_,
                                                      .config = *config_.gossip,
                                                      .stored_tags = stored.tags,
                                                      .wall = wall(now),
                                                      .acl = acl_,
-                                                     .manifest = &manifest_},
+                                                     .manifest = &manifest_, .check_certificate = check},
                                      directory_, trust_.pins(), std::move(rng), now);
+}
+
+// Pinning can evict a member, so it waits until the agent has returned.
+bool GossipCluster::check_certificate(Instant now, const Id& id) {
+  if (!to_pin_.contains(id) && !trust_.inspect(directory_.find(id)->record.chain, wall(now)))
+    return false;
+  to_pin_.insert(id);
+  return true;
 }
 
 void GossipCluster::store_manifest(Instant now) {
@@ -78,7 +87,7 @@ void GossipCluster::await_sync(Instant now, bool is_current) {
 }
 
 MemberInfo GossipCluster::to_public_member(const swim::MemberInfo& member) const {
-  return {.id = trust_.pins().holder_of_name(member.name).value_or(Id{}),
+  return {.id = gossip_->names().holder_of_name(member.name).value_or(Id{}),
           .name = member.name,
           .address = member.endpoint.text(),
           .state = to_public_state(member.state),
@@ -238,6 +247,9 @@ void GossipCluster::handle_timeout(Instant now) {
 
 void GossipCluster::pump(Instant now) {
   if (!gossip_) return;
+  for (const Id& id : std::exchange(to_pin_, {})) {
+    if (const Peer* peer = directory_.find(id)) (void)admission_->admit(now, peer->record.chain);
+  }
   gossip_->flush(now);
   for (const Id& id : gossip_->take_pending_peers()) {
     if (Session* session = session_for(now, id)) wake(*session);

@@ -28,6 +28,7 @@ class GossipCluster final : Component {
       : Component(node),
         opener_(node.services.opener),
         session_control_(node.services.session_control),
+        admission_(node.services.admission),
         observer_(node.services.observer),
         registered_(node.services.registered),
         acl_(node.services.shared_acl),
@@ -80,6 +81,7 @@ class GossipCluster final : Component {
 
  private:
   MemberInfo to_public_member(const swim::MemberInfo& member) const;
+  bool check_certificate(Instant now, const Id& id);
   void refresh_targets(Instant now);
   std::vector<Id> dependents(Instant now);
   std::vector<Id> mesh_neighbors(Instant now) const;
@@ -90,6 +92,7 @@ class GossipCluster final : Component {
 
   Service<SessionOpener> opener_;
   Service<SessionControl> session_control_;
+  Service<AdmissionPolicy> admission_;
   Service<ChangeObserver> observer_;
   Service<RegisteredPeers> registered_;
   Service<SharedStateAcl> acl_;
@@ -100,6 +103,7 @@ class GossipCluster final : Component {
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
   std::optional<Instant> changes_due_;
+  std::set<Id> to_pin_;  // verified since the last pump()
   std::map<Id, Instant> stranded_;  // when peers that no hub lists last gossiped with us
 };
 

@@ -52,6 +52,7 @@ class Gossip final : private swim::Topology {
     Wall wall{};
     SharedStateAcl* acl = nullptr;  // must outlive the Gossip; ignored by rename()
     const swim::metadata::Manifest* manifest = nullptr;  // likewise
+    GossipAuthenticator::CertificateCheck check_certificate{};  // ignored by rename()
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.
   struct Targets {
@@ -101,6 +102,7 @@ class Gossip final : private swim::Topology {
   void leave(Instant now);
   // True if gossip considers this member alive or suspect.
   bool is_live_member(std::string_view name) const;
+  const MemberNames& names() const { return names_; }
   bool is_target(const Id& id) const {
     return targets_.hubs.contains(id) || targets_.others.contains(id);
   }
@@ -151,7 +153,7 @@ class Gossip final : private swim::Topology {
   enum class Timer { kJoin, kLeave, kCount };
 
   const Directory& directory_;
-  const Pins& pins_;
+  MemberNames names_;
   Id self_;
   LocalTags tags_;
   GossipAuthenticator authenticator_;

@@ -1,12 +1,12 @@
 // Authenticates gossip messages against node certificates. Each claim type needs a rule here, or it
 // is rejected. SECURITY.md and docs/protocol.md document the same rules.
 #pragma once
+#include <functional>
 #include <span>
 
 #include "base/token_bucket.h"
-#include "node/core/directory.h"
+#include "node/gossip/member_names.h"
 #include "node/identity/local_identity.h"
-#include "node/identity/pins.h"
 #include "proto/swim/authenticator.h"
 #include "proto/swim/metadata/manifest.h"
 
@@ -23,6 +23,9 @@ std::span<const GossipAuthRule> gossip_auth_rules();
 
 class GossipAuthenticator final : public swim::Authenticator {
  public:
+  // Checks the certificate of a listed node that has no pin yet. Must not call into gossip.
+  using CertificateCheck = std::function<bool(Instant, const Id&)>;
+
   // Per-node limit on queries that we process and rebroadcast.
   static constexpr TokenBucket kQueries{256, 50ms};
   // Per-node limit on push/pulls, each of which transfers our full state.
@@ -33,9 +36,9 @@ class GossipAuthenticator final : public swim::Authenticator {
 
   // The arguments must outlive this object. If `rules` is null, all writes are allowed.
   GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity,
-                      SharedStateAcl* rules, const swim::metadata::Manifest* manifest = nullptr)
+                      SharedStateAcl* rules, const swim::metadata::Manifest* manifest = nullptr, CertificateCheck check_certificate = {})
       : directory_(directory),
-        pins_(pins),
+        pins_(pins), names_(directory, pins), check_certificate_(std::move(check_certificate)),
         identity_(identity),
         acl_(rules),
         manifest_(manifest),
@@ -54,7 +57,7 @@ class GossipAuthenticator final : public swim::Authenticator {
                   const Endpoint& from) override;
   ByteVector sign(swim::ClaimType type, ConstBytes content) const override;
   bool is_member(std::string_view name) const override {
-    return pins_.holder_of_name(name).has_value();
+    return names_.holder_of_name(name).has_value();
   }
   void apply_certified_tags(std::string_view member, bool is_signed,
                             swim::serf::Tags& tags) const override;
@@ -62,12 +65,16 @@ class GossipAuthenticator final : public swim::Authenticator {
  private:
   bool allow_write(Instant now, const Id& writer, const swim::metadata::Key& key);
   bool is_vouched_by_hub(const swim::Claim& claim) const;
+  bool is_certified(Instant now, const Id& member, const Address& from);
+  bool has_default_tags(const Id& member, const swim::Claim& claim) const;
   bool is_authentic(Instant now, const Id& member, const swim::Claim& claim);
   std::optional<crypto::IdentityPublic> identity_key(const Id& member) const;
   ByteVector signing_input(const GossipAuthRule& rule, ConstBytes content) const;
 
   const Directory& directory_;
   const Pins& pins_;
+  MemberNames names_;
+  CertificateCheck check_certificate_;
   const LocalIdentity& identity_;
   SharedStateAcl* acl_;
   const swim::metadata::Manifest* manifest_;
