@@ -13,7 +13,7 @@ ginnel_module(sim_world
 ginnel_module(sim_nodes
   SOURCES chaos.cc network.cc node_host.cc node_schedule.cc nonce_checker.cc request_checker.cc
     stalls.cc stream_traffic.cc traffic.cc virtual_dataplane.cc mesh/idle_mesh.cc
-    scale/hub_scale.cc search_sockets.cc
+    scale/hub_scale.cc search_sockets.cc takeover_monitor.cc
   DEPS ginnel::sim_world ginnel::node
   TESTS load_test.cc node_schedule_test.cc request_checker_test.cc resume_test.cc stall_test.cc
     stream_test.cc stream_traffic_test.cc whole_node_test.cc mesh/mesh_test.cc

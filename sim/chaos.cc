@@ -88,9 +88,10 @@ class Chaos {
         traffic_(world_, traffic_options(options, world_)),
         network_(world_, traffic_, options.dataplane_ratio),
         bounds_(network_),
-        faults_(world_) {
+        faults_(world_),
+        takeovers_(world_, network_, faults_.plan()) {
     world_.watch(bounds_);
-    traffic_.set_faults(faults_.plan());
+    traffic_.set_takeovers(takeovers_);
     if (world_.fork("rekey").chance(kFastRekeyProbability)) network_.set_rekey_after(kFastRekey);
     // Half of the seeds enable gossip, which must not affect sessions or paths.
     if (world_.fork("gossip").chance(0.5)) network_.set_gossip(swim::Config::lan());
@@ -118,6 +119,7 @@ class Chaos {
   Network network_;
   BoundChecker bounds_;
   FaultInjector faults_;
+  TakeoverMonitor takeovers_;
   ChaosResult result_;
   std::vector<std::string> problems_;
 };

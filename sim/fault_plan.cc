@@ -88,11 +88,6 @@ std::vector<AttachmentId> random_subset(const std::vector<AttachmentId>& sites, 
   return out;
 }
 
-bool can_interrupt_traffic(FaultKind kind) {
-  return kind != FaultKind::kClockJump && kind != FaultKind::kDuplicationStorm &&
-         kind != FaultKind::kReorder && kind != FaultKind::kClone;
-}
-
 void choose_parameters(Fault& fault, const FaultTargets& targets, Rng& rng) {
   switch (fault.kind) {
     case FaultKind::kPartition:
@@ -195,19 +190,6 @@ FaultPlan make_fault_plan(const FaultPlanOptions& options, const FaultTargets& t
   }
   std::ranges::stable_sort(out, {}, &Fault::at);
   return out;
-}
-
-bool allows_takeover(const FaultPlan& plan, MachineId machine, Instant now) {
-  // A clone's last HELLO can still be in flight, and is accepted after a challenge of one second.
-  constexpr Nanoseconds kGracePeriod = 2s;
-  return std::ranges::any_of(plan, [&](const Fault& clone) {
-    if (clone.kind != FaultKind::kClone || clone.subject != machine.value()) return false;
-    if (now < clone.at || now > clone.at + clone.duration + kGracePeriod) return false;
-    return std::ranges::any_of(plan, [&](const Fault& other) {
-      return can_interrupt_traffic(other.kind) && other.at <= now &&
-             other.at + other.duration > clone.at;
-    });
-  });
 }
 
 }  // namespace ginnel::sim

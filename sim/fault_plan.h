@@ -58,10 +58,6 @@ struct Fault {
 };
 using FaultPlan = std::vector<Fault>;  // sorted by time
 
-// Whether a clone of `machine` is running at `now` and overlaps a fault that can silence the
-// original. The protocol then treats the clone as a restart (docs/protocol.md, section 5.3).
-bool allows_takeover(const FaultPlan& plan, MachineId machine, Instant now);
-
 struct FaultTargets {
   std::vector<MachineId> peers;
   std::vector<MachineId> hubs;

@@ -42,22 +42,6 @@ struct TestNetwork {
   std::vector<MachineId> peers;
 };
 
-TEST(FaultPlan, AllowsTakeoverOnlyWhileCloneOverlapsAnOutage) {
-  const auto allows = [](FaultKind kind, Nanoseconds start, MachineId machine, Nanoseconds now) {
-    const FaultPlan plan = {
-        {.at = Instant{} + start, .duration = 5s, .kind = kind},
-        {.at = Instant{} + 10s, .duration = 10s, .kind = FaultKind::kClone, .subject = 1}};
-    return allows_takeover(plan, machine, Instant{} + now);
-  };
-  EXPECT_TRUE(allows(FaultKind::kPartition, 8s, MachineId{1}, 11s));
-  EXPECT_FALSE(allows(FaultKind::kPartition, 8s, MachineId{2}, 11s));
-  EXPECT_FALSE(allows(FaultKind::kPartition, 8s, MachineId{1}, 9s));
-  EXPECT_FALSE(allows(FaultKind::kPartition, 8s, MachineId{1}, 30s));
-  EXPECT_FALSE(allows(FaultKind::kPartition, 4s, MachineId{1}, 11s));
-  EXPECT_FALSE(allows(FaultKind::kPartition, 12s, MachineId{1}, 11s));
-  EXPECT_FALSE(allows(FaultKind::kClockJump, 8s, MachineId{1}, 11s));
-}
-
 TEST(FaultPlan, DoesNotTargetRemovedClones) {
   TestNetwork env(1);
   FaultInjector injector(env.world, {{.at = Instant{} + 1s,

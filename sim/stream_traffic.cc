@@ -162,7 +162,7 @@ void StreamTraffic::check_server_abort(const ServerKey& key, const Server& serve
 void StreamTraffic::check_abort(const Pair& pair, bool remote_is_open, Instant last_received) {
   if (!remote_is_open || world_.now() - last_received >= node::Config().retain) return;
   for (const MachineId end : {pair.first, pair.second}) {
-    if (faults_ && allows_takeover(*faults_, end, world_.now())) return;
+    if (takeovers_ && takeovers_->allows_takeover(end)) return;
   }
   report_violation("stream aborted while both ends were reachable: " + describe(pair));
 }

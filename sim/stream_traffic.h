@@ -14,8 +14,8 @@
 #include <map>
 #include <set>
 
-#include "sim/fault_plan.h"
 #include "sim/network.h"
+#include "sim/takeover_monitor.h"
 
 namespace ginnel::sim {
 
@@ -27,8 +27,8 @@ class StreamTraffic : public Checker {
 
   explicit StreamTraffic(World& world) : world_(world) {}
   void start(Network& network) { network_ = &network; }  // must outlive the last event
-  // Permits the aborts for which allows_takeover() holds. `faults` must outlive the last event.
-  void set_faults(const FaultPlan& faults) { faults_ = &faults; }
+  // Permits the aborts for which allows_takeover() holds. `monitor` must outlive the last event.
+  void set_takeovers(TakeoverMonitor& monitor) { takeovers_ = &monitor; }
 
   // If `last` is set, finishes the stream after these bytes. No-op on a finishing stream.
   void send(MachineId from, MachineId to, std::size_t bytes, bool last = false);
@@ -81,7 +81,7 @@ class StreamTraffic : public Checker {
 
   World& world_;
   Network* network_ = nullptr;
-  const FaultPlan* faults_ = nullptr;
+  TakeoverMonitor* takeovers_ = nullptr;
   std::map<Pair, Client> clients_;
   std::map<ServerKey, Server> servers_;
   std::uint64_t last_call_ = 0;

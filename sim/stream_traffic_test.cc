@@ -97,9 +97,28 @@ bool fails_with_clone(bool partition, bool knows_faults) {
                                       .kind = FaultKind::kClone,
                                       .subject = env.peer.value()}});
   if (partition) injector.add({cut});
-  if (knows_faults) env.workload.streams.set_faults(injector.plan());
+  const FaultPlan none;
+  TakeoverMonitor monitor(env.world, env.network, knows_faults ? injector.plan() : none);
+  env.workload.streams.set_takeovers(monitor);
   env.world.run_for(6s);
   return env.world.failed();
+}
+
+TEST(TakeoverMonitor, RejectedCloneIsNoTakeoverEvenDuringAFault) {
+  StreamTrafficFixture env;
+  env.world.run_for(1s);
+  const Instant now = env.world.now();
+  const AttachmentId link = env.world.machine(env.peer).attachments().front();
+  FaultInjector injector(
+      env.world,
+      {{.at = now,
+        .duration = 5s,
+        .kind = FaultKind::kDelay,
+        .subject = link.value(),
+        .amount = 0.05},
+       {.at = now, .duration = 5s, .kind = FaultKind::kClone, .subject = env.peer.value()}});
+  TakeoverMonitor monitor(env.world, env.network, injector.plan());
+  EXPECT_FALSE(env.network.wait(6s, [&] { return monitor.allows_takeover(env.peer); }));
 }
 
 TEST(StreamTraffic, AllowsAbortWhenCloneReplacesUnreachableNode) {

@@ -98,14 +98,13 @@ void Traffic::stop() {
   streams_.finish_all();
 }
 
-void Traffic::set_faults(const FaultPlan& faults) {
-  faults_ = &faults;
-  streams_.set_faults(faults);
+void Traffic::set_takeovers(TakeoverMonitor& monitor) {
+  takeovers_ = &monitor;
+  streams_.set_takeovers(monitor);
 }
 
 void Traffic::check_takeover(MachineId machine) {
-  if (faults_ && allows_takeover(*faults_, machine, world_.now()))
-    delivery_checker_.on_takeover(machine);
+  if (takeovers_ && takeovers_->allows_takeover(machine)) delivery_checker_.on_takeover(machine);
 }
 
 void Traffic::schedule(std::size_t index) {
@@ -312,7 +311,7 @@ void Traffic::on_reply(MachineId at, const node::RequestCompleted& result) {
 
 void Traffic::on_crash(const World&, MachineId machine) {
   std::erase_if(acked_, [&](const auto& entry) { return entry.second.from == machine; });
-  if (!faults_) return;
+  if (!takeovers_) return;
   // The machine may be a clone, which takes the messages that it received with it.
   for (const MachineId node : network_->nodes()) check_takeover(node);
 }

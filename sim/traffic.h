@@ -43,9 +43,9 @@ class Traffic : public Workload, public Checker {
 
   void start(Network& network);  // the network must outlive the last event of the traffic
   void stop();
-  // Permits the effects of a takeover where allows_takeover() holds. `faults` must outlive the last
-  // event.
-  void set_faults(const FaultPlan& faults);
+  // Permits the effects of a takeover where allows_takeover() holds. `monitor` must outlive the
+  // last event.
+  void set_takeovers(TakeoverMonitor& monitor);
   // Probes every ordered pair with an acknowledged message, a request and stream data, retrying
   // failures until `timeout`.
   void start_liveness_check(Nanoseconds timeout);
@@ -126,7 +126,7 @@ class Traffic : public Workload, public Checker {
   NonceChecker nonce_checker_;
   StreamTraffic streams_;
   Network* network_ = nullptr;  // set by start
-  const FaultPlan* faults_ = nullptr;
+  TakeoverMonitor* takeovers_ = nullptr;
   std::vector<Pair> pairs_;
   Rng reply_rng_;
   std::map<std::uint64_t, AckedSend> acked_;  // pending, by call ID
