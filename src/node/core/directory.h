@@ -37,7 +37,8 @@ struct Peer {
 class Directory {
  public:
   // `network` is the network name, used to resolve fully qualified peer names.
-  explicit Directory(std::string network = {}, const crypto::NetworkPublic& key = {}) : network_(std::move(network)), network_key_(key) {}
+  explicit Directory(std::string network = {}, const crypto::NetworkPublic& key = {})
+      : network_(std::move(network)), network_key_(key) {}
   // Inserts or replaces a record. Returns false if the directory is full.
   bool set_record(const PeerRecord& record);
   // Ignored if the peer has no record.

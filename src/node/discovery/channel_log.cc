@@ -63,8 +63,7 @@ void ChannelLog::pump(Session& session) {
   if (found == followers_.end()) return;
   Follower& follower = found->second;
   if (follower.position == last_position_ && !follower.pending_sync) return;
-  if (follower.epoch != session.hello.peer_epoch() || !peers_.find(*session.id))
-    return;
+  if (follower.epoch != session.hello.peer_epoch() || !peers_.find(*session.id)) return;
 
   for (auto it = order_.upper_bound(follower.position); it != order_.end(); ++it) {
     if (!send_entry(session, it->second)) return;
@@ -78,8 +77,8 @@ void ChannelLog::pump(Session& session) {
   follower.pending_sync.reset();
 }
 
-// In a large network, a set follows its owner's peer table entry and omits the certificate. The table
-// lacks an owner that is briefly offline.
+// In a large network, a set follows its owner's peer table entry and omits the certificate. The
+// table lacks an owner that is briefly offline.
 bool ChannelLog::send_entry(Session& session, const Id& owner) {
   const Entry& entry = entries_.at(owner);
   if (entry.is_absent || owner == session.id) return true;

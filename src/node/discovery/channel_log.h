@@ -19,8 +19,7 @@ class ChannelLog : Component {
  public:
   enum class Completeness : std::uint8_t { kWaiting, kPartial, kComplete };
 
-  ChannelLog(const NodeContext& node, const PeerTable& peers)
-      : Component(node), peers_(peers) {}
+  ChannelLog(const NodeContext& node, const PeerTable& peers) : Component(node), peers_(peers) {}
 
   // Takes effect with publish().
   void set(const Id& owner, SharedBytes channels);

@@ -60,7 +60,8 @@ void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
                                                      .stored_tags = stored.tags,
                                                      .wall = wall(now),
                                                      .acl = acl_,
-                                                     .manifest = &manifest_, .check_certificate = check},
+                                                     .manifest = &manifest_,
+                                                     .check_certificate = check},
                                      directory_, trust_.pins(), std::move(rng), now);
 }
 

@@ -103,7 +103,7 @@ class GossipCluster final : Component {
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
   std::optional<Instant> changes_due_;
-  std::set<Id> to_pin_;  // verified since the last pump()
+  std::set<Id> to_pin_;             // verified since the last pump()
   std::map<Id, Instant> stranded_;  // when peers that no hub lists last gossiped with us
 };
 

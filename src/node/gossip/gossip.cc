@@ -58,7 +58,8 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
       names_(directory, pins),
       self_(options.self.id),
       tags_(load_local_tags(options.self, options.stored_tags)),
-      authenticator_(directory, pins, options.identity, options.acl, options.manifest, options.check_certificate),
+      authenticator_(directory, pins, options.identity, options.acl, options.manifest,
+                     options.check_certificate),
       agent_(agent_config(options, tags_, authenticator_), rng.fork("agent")),
       buffer_(kGossipDatagramBytes),
       now_(now) {

@@ -51,7 +51,7 @@ class Gossip final : private swim::Topology {
     ByteVector stored_tags{};
     Wall wall{};
     SharedStateAcl* acl = nullptr;  // must outlive the Gossip; ignored by rename()
-    const swim::metadata::Manifest* manifest = nullptr;  // likewise
+    const swim::metadata::Manifest* manifest = nullptr;         // likewise
     GossipAuthenticator::CertificateCheck check_certificate{};  // ignored by rename()
   };
   // We initiate gossip with `hubs` and `others`, which need not have a session yet.

@@ -36,9 +36,12 @@ class GossipAuthenticator final : public swim::Authenticator {
 
   // The arguments must outlive this object. If `rules` is null, all writes are allowed.
   GossipAuthenticator(const Directory& directory, const Pins& pins, const LocalIdentity& identity,
-                      SharedStateAcl* rules, const swim::metadata::Manifest* manifest = nullptr, CertificateCheck check_certificate = {})
+                      SharedStateAcl* rules, const swim::metadata::Manifest* manifest = nullptr,
+                      CertificateCheck check_certificate = {})
       : directory_(directory),
-        pins_(pins), names_(directory, pins), check_certificate_(std::move(check_certificate)),
+        pins_(pins),
+        names_(directory, pins),
+        check_certificate_(std::move(check_certificate)),
         identity_(identity),
         acl_(rules),
         manifest_(manifest),

@@ -24,7 +24,8 @@ std::optional<Id> Gossip::pick_join_target() const {
   for (const Id& id : targets_.hubs) {
     const Peer* peer = directory_.find(id);
     if (!peer || !is_up(id)) continue;
-    if (alone || !is_live_member(peer->record.name)) return id;
+    const std::string& name = peer->record.name;
+    if (alone || (!is_live_member(name) && !agent_.swim().is_deferred(name))) return id;
   }
   if (!alone) return std::nullopt;
   const auto other = std::ranges::find_if(targets_.others, is_up);

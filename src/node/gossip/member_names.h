@@ -1,5 +1,5 @@
-// Maps member names to nodes. A pin decides if there is one. Otherwise the directory does, so that a
-// member can be listed before its certificate has been verified.
+// Maps member names to nodes. A pin decides if there is one. Otherwise the directory does, so that
+// a member can be listed before its certificate has been verified.
 #pragma once
 #include "node/core/directory.h"
 #include "node/identity/pins.h"

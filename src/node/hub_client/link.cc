@@ -27,8 +27,8 @@ void HubClient::add(Instant now, const crypto::SessionPublic& key,
   }
   const bool is_new = !session->hub.link;
   if (is_new) {
-    sessions_.set_hub_link(*session, std::make_unique<HubLink>(config_.hub_heartbeat,
-                                                               phase_of(self_.id)));
+    sessions_.set_hub_link(*session,
+                           std::make_unique<HubLink>(config_.hub_heartbeat, phase_of(self_.id)));
   }
   session->hub.dialer->endpoints = std::move(endpoints);
   session->hub.dialer->endpoint = 0;

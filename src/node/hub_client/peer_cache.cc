@@ -63,7 +63,8 @@ std::vector<StoredPeer> PeerCache::select_peers() const {
         session && session->has_key_pair && session->route && session->route->path == kSocket;
     auto& list = is_direct ? out : others;
     if (list.size() >= kPeersMax) continue;
-    const auto at = is_direct ? std::optional(session->route->endpoint) : advertised_endpoint(directory_, peer);
+    const auto at =
+        is_direct ? std::optional(session->route->endpoint) : advertised_endpoint(directory_, peer);
     if (at) list.push_back({peer.record.session_key, *at, peer.record.chain});
   }
   for (StoredPeer& peer : others) {

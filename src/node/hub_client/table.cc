@@ -87,7 +87,8 @@ void HubClient::complete_entry(Instant now, Session& hub, const Id& node, Listed
     const ListedNode* copy = table_of(*other).find(node);
     if (!copy || copy->hash != entry.hash) continue;
     entry.chain = copy->chain;
-    if (table_of(*other).is_awaiting(entry.hash)) request_at = now + table_of(hub).request_timeout();
+    if (table_of(*other).is_awaiting(entry.hash))
+      request_at = now + table_of(hub).request_timeout();
   }
   if (entry.chain.empty()) table_of(hub).await(node, request_at);
 }
@@ -114,8 +115,8 @@ void HubClient::apply_entry(Instant now, const Id& hub, const Id& node, ListedNo
   Session* session = find(node);
   const std::uint64_t old_epoch = session ? directory_.network_info(*known, hub).epoch : 0;
   const bool was_online = known->is_online();
-  mutable_directory_.set_hub_entry(hub, node,
-                                   {entry.relay_index, entry.online, std::move(entry.network_info)});
+  mutable_directory_.set_hub_entry(
+      hub, node, {entry.relay_index, entry.online, std::move(entry.network_info)});
   if (was_online && !known->is_online()) mutable_directory_.record_seen(node, now);
   // Further listings of an unused peer change nothing but the choice of relays.
   if (!session && !is_new_record && was_online == known->is_online()) return;

@@ -63,9 +63,8 @@ TEST_F(LargePeerTable, CoverageIsCurrentOnlyWithAllSubscribers) {
   for (const auto& peer : peers_) peer->node->discovery().advertise(wire_.now(), {chat});
   run_for(1s);
   ChannelDirectory& discovery = join_and_start("alice")->node->discovery();
-  ASSERT_TRUE(wire_.run(1s, [&] {
-    return discovery.coverage(wire_.now()) == ChannelDirectory::Coverage::kCurrent;
-  }));
+  ASSERT_TRUE(wire_.run(
+      1s, [&] { return discovery.coverage(wire_.now()) == ChannelDirectory::Coverage::kCurrent; }));
   EXPECT_EQ(discovery.listeners(chat).size(), peers_.size());
 }
 

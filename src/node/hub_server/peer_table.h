@@ -119,9 +119,9 @@ class PeerTable {
     bool snapshot_allowed = false;  // kBegin: rate limit already charged
     std::uint32_t sequence = 0;     // last delta sent, or the snapshot's sequence
     std::optional<Id> last_sent;
-    std::optional<Id> last_pending;   // last entry in the peeked message
-    FlatSet<Id> requested;  // certificates; at most as many as the table has entries
-    std::size_t requests_peeked = 0;  // answered by the peeked message
+    std::optional<Id> last_pending;     // last entry in the peeked message
+    FlatSet<Id> requested;              // certificates; at most as many as the table has entries
+    std::size_t requests_peeked = 0;    // answered by the peeked message
     std::size_t certificate_quota = 0;  // until the rate limit is charged again
   };
   using Iterator = std::map<Id, RegisteredNode>::const_iterator;

@@ -277,7 +277,8 @@ Channels* MessageSender::channels_for(Session& session, const Record& record) {
   const Peer* peer = directory_.find(record.peer);
   if (!peer) return nullptr;
   std::uint64_t epoch = session.hello.peer_epoch();
-  for (const auto& [hub, entry] : peer->hubs) epoch = std::max(epoch, directory_.network_info(*peer, hub).epoch);
+  for (const auto& [hub, entry] : peer->hubs)
+    epoch = std::max(epoch, directory_.network_info(*peer, hub).epoch);
   if (epoch == 0 || suspended_.find(record.peer)) return nullptr;
   session.messages.channels =
       std::make_unique<Channels>(Channels::Options{session.hello.own_epoch(), epoch}, budget_);

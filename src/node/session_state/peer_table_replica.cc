@@ -160,7 +160,8 @@ void PeerTableReplica::expedite_requests(Instant now) {
 }
 
 Nanoseconds PeerTableReplica::request_timeout() const {
-  return kCertificateTimeout + kTimeoutPerCertificate * (std::ssize(awaited_) + std::ssize(changes_));
+  return kCertificateTimeout +
+         kTimeoutPerCertificate * (std::ssize(awaited_) + std::ssize(changes_));
 }
 
 }  // namespace ginnel::node

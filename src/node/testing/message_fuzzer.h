@@ -311,7 +311,9 @@ class MessageFuzzer {
     to.send(wire::Delta{sequence, wire::Delta::Op::kChange, make_entry(random_identity()), {}});
   }
   void certificates(Impostor& to) { to.send(wire::Certificates{{random_identity().chain}}); }
-  void certificate_request(Impostor& to) { to.send(wire::CertificateRequest{{random_identity().id()}}); }
+  void certificate_request(Impostor& to) {
+    to.send(wire::CertificateRequest{{random_identity().id()}});
+  }
   void snapshot_request(Impostor& to) { to.send(wire::SnapshotRequest{}); }
   // Skipped if the attacker is a hub, because hubs may revoke nodes.
   void revocations(Impostor& to) {

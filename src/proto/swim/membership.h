@@ -89,6 +89,8 @@ class Membership {
   std::uint64_t join_count() const { return join_count_; }
   std::uint64_t dropped(Drop reason) const { return drops_[static_cast<std::size_t>(reason)]; }
   void count_drop(Drop reason) { ++drops_[static_cast<std::size_t>(reason)]; }
+  // While set, changes to other members are not broadcast.
+  void set_catching_up(bool on) { is_catching_up_ = on; }
 
  private:
   enum class AddressCheck { kSame, kTakeover, kDisputed, kConflict };
@@ -107,7 +109,8 @@ class Membership {
   Incarnation next_incarnation(Incarnation last) const;
   template <class Message>
   void broadcast(const Message& message) {
-    if (forwards() || message.node == self_->name) broadcasts_.add(message.node, encode(message));
+    if ((forwards() && !is_catching_up_) || message.node == self_->name)
+      broadcasts_.add(message.node, encode(message));
   }
   Alive self_alive() const;
   SuspicionOptions suspicion_options() const;
@@ -119,6 +122,7 @@ class Membership {
   Member* self_ = nullptr;
   std::optional<Star> star_;
   bool leaving_ = false;
+  bool is_catching_up_ = false;
   bool silent_ = false;
   Incarnation accused_;  // highest local incarnation accused while silent
   std::uint64_t join_count_ = 0;

@@ -140,6 +140,9 @@ class Swim {
   std::vector<MemberInfo> members() const;  // sorted by name
   std::optional<MemberInfo> member(std::string_view name) const;
   std::size_t alive_count() const { return members_.alive_count(); }
+  std::size_t member_count() const { return members_.table().size(); }
+  // Whether the member's alive message is waiting for the Topology to admit it.
+  bool is_deferred(std::string_view name) const;
   bool is_alone() const;                         // no other member is alive or suspect
   bool has_member_at(const Endpoint& at) const;  // alive or suspect, including ourselves
   // See Topology::admits().

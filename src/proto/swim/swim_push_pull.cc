@@ -14,6 +14,9 @@ constexpr std::size_t kJoinBurstDivisor = 16;
 // Leaves time for most broadcasts to arrive first.
 constexpr Nanoseconds kExpeditedDelayMin = 5s;
 constexpr Nanoseconds kExpeditedDelayMax = 10s;
+// A hub that learns this many members by joining has restarted, and its nodes already know them. A
+// node that does not will notice when it compares digests.
+constexpr std::size_t kCatchUpMembersMin = 64;
 
 }  // namespace
 
@@ -154,7 +157,10 @@ void Swim::handle_remote_state(Instant now, const PushPullReader& remote, ConstB
                         verified.error() + "; local node supports " + format_ranges(config_.vsn));
   }
   if (!config_.approve_merge || !remote.header().join) {
+    members_.set_catching_up(star() && origin.is_local_join &&
+                             remote.header().nodes >= member_count() + kCatchUpMembersMin);
     merge(now, origin.peer, remote);
+    members_.set_catching_up(false);
     if (origin.is_local_join) finish_join(origin.peer);
     return;
   }

@@ -76,6 +76,10 @@ void Swim::defer_alive(Instant now, const Endpoint& from, const Alive& alive) {
   deferred_alives_.push_back({OwnedAlive(alive), from, now + kDeferredAliveTtl});
 }
 
+bool Swim::is_deferred(std::string_view name) const {
+  return std::ranges::any_of(deferred_alives_, [&](const auto& d) { return d.alive.node == name; });
+}
+
 void Swim::retry_deferred_alives(Instant now) {
   for (DeferredAlive& deferred : std::exchange(deferred_alives_, {})) {
     if (admits(deferred.alive.node, deferred.alive.endpoint)) {

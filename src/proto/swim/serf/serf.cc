@@ -135,7 +135,7 @@ void Serf::announce_leave(Instant now) {
 
 // An intent may precede its member's alive message, but unknown names must be bounded.
 bool Serf::can_track_intent(std::string_view name) const {
-  return swim_.member(name) || intents_.all().size() < swim_.alive_count() + kEarlyIntentsMax;
+  return intents_.all().size() < swim_.member_count() + kEarlyIntentsMax || swim_.member(name);
 }
 
 void Serf::handle_join(Instant now, const JoinIntent& intent, ConstBytes message) {
@@ -235,10 +235,9 @@ void Serf::refresh_user_state() {
   state.query_ltime = queries_seen_.clock().time();
   for (const auto& [name, status] : intents_.all()) {
     state.status_ltimes.emplace_back(name, status.ltime);
-  }
-  for (const MemberInfo& member : swim_.members()) {
-    const bool gone = member.state == State::kDead || member.state == State::kLeft;
-    if (gone && intents_.is_leaving(member.name)) state.left_members.push_back(member.name);
+    const auto member = status.leaving ? swim_.member(name) : std::nullopt;
+    if (member && (member->state == State::kDead || member->state == State::kLeft))
+      state.left_members.push_back(name);
   }
   for (const auto& [index, slot] : events_seen_.slots()) state.events.push_back(slot);
   swim_.set_user_state(encode(state));
