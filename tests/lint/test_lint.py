@@ -74,7 +74,7 @@ def test_components(lint, component, line, is_violation):
 
 
 def test_rules_refer_to_existing_code(lint):
-    for module in [*lint.RULES, *(f"node/{name}" for name in lint.COMPONENTS)]:
+    for module in [*lint.RULES, *(f"node/{name}" for name in lint.NODE_LAYER_OF if name)]:
         assert (SOURCE_DIR / "src" / module).is_dir() or (SOURCE_DIR / module).is_dir(), module
     header = (SOURCE_DIR / "src/node/session_state/session.h").read_text()
     for member, (_, fields) in lint.SESSION_MEMBERS.items():
