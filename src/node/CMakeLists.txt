@@ -1,69 +1,63 @@
 ginnel_module(node
-  SOURCES forwarding/connector.cc core/directory.cc core/events.cc forwarding_control.cc forwarding/forwarding_table.cc
-    forwarding_threads.cc node.cc node_state.cc session/packet_builder.cc peer_resolver.cc
-    persistent_state.cc receive.cc common/route.cc timers.cc acl/acl_enforcer.cc
-    acl/attribute_overrides.cc acl/network_rules.cc acl/policy_recovery.cc dns/network_dns.cc
-    discovery/channel_discovery.cc discovery/channel_log.cc discovery/subscriber_table.cc
-    endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
-    gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
+  SOURCES forwarding_control.cc forwarding_threads.cc node.cc node_state.cc peer_resolver.cc
+    persistent_state.cc receive.cc timers.cc acl/acl_enforcer.cc acl/network_rules.cc
+    admin/admin_keys.cc admin/admin_signer.cc admin/administration.cc admin/invitations.cc
+    admin/settings.cc certificate/certificate_manager.cc certificate/deregistration.cc
+    common/route.cc core/directory.cc core/events.cc discovery/channel_discovery.cc
+    discovery/channel_log.cc discovery/subscriber_table.cc endpoints/local_endpoints.cc
+    endpoints/nat_discovery.cc endpoints/source_selector.cc forwarding/connector.cc
+    forwarding/forwarding_table.cc gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc
     gossip/gossip_join.cc gossip/gossip_link.cc gossip/gossip_streams.cc gossip/local_tags.cc
-    gossip/ring.cc hub_client/hub_address_cache.cc hub_client/hub_announcer.cc
-    hub_client/hub_certificate_fetcher.cc hub_client/hub_diagnosis.cc hub_client/hub_expiry.cc
-    session_state/hub_link.cc hub_client/hub_list.cc hub_client/hub_status.cc
-    hub_client/learned_hubs.cc hub_client/link.cc hub_client/peer_cache.cc
-    session_state/peer_table_replica.cc hub_client/table.cc hub_server/enrollment.cc
-    hub_server/hub_replicator.cc hub_server/key_holders.cc hub_server/member_registry.cc
-    hub_server/member_replication.cc hub_server/membership.cc hub_server/network_key.cc
-    hub_server/peer_table.cc hub_server/registration.cc hub_server/shared_tokens.cc
-    hub_server/token_hubs.cc hub_server/token_store.cc identity/bootstrap.cc
-    certificate/certificate_manager.cc certificate/deregistration.cc identity/epoch.cc
-    identity/handshake_history.cc identity/hub_record.cc identity/issuer.cc identity/joiner.cc
-    identity/pins.cc identity/revocation_set.cc identity/stored_peers.cc identity/trust_store.cc
-    link/link_repair_manager.cc session_state/peer_link.cc link/relay_shaper.cc
-    master/election_manager.cc master/external_election.cc master/lock_client.cc
-    master/lock_service.cc master/lock_table.cc master/pending_conf_changes.cc
-    messaging/acl_enforcement.cc messaging/message_receiver.cc messaging/message_sender.cc
-    messaging/messaging.cc messaging/outcomes.cc messaging/pings.cc
+    gossip/ring.cc hub_client/hub_address_cache.cc hub_client/hub_certificate_fetcher.cc
+    hub_client/hub_diagnosis.cc hub_client/hub_list.cc hub_client/hub_records.cc
+    hub_client/hub_status.cc hub_client/learned_hubs.cc hub_client/link.cc hub_client/peer_cache.cc
+    hub_client/revoked_hub_probe.cc hub_client/table.cc hub_server/enrollment_server.cc
+    hub_server/lease_issuer.cc hub_server/peer_table.cc hub_server/registration.cc
+    identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
+    identity/pins.cc identity/stored_peers.cc identity/trust_store.cc link/link_repair_manager.cc
+    link/relay_shaper.cc master/election_manager.cc master/election_records.cc
+    master/external_election.cc master/lock_client.cc master/lock_service.cc master/lock_table.cc
+    master/pending_conf_changes.cc messaging/acl_enforcement.cc messaging/message_receiver.cc
+    messaging/message_sender.cc messaging/messaging.cc messaging/outcomes.cc messaging/pings.cc
     messaging/publishing.cc messaging/record_table.cc messaging/streams.cc
     messaging/subscriptions.cc paths/describe.cc paths/mtu.cc paths/path_manager.cc
-    port_search/port_search_manager.cc
-    paths/round_trip.cc relay/peer_relays.cc relay/relay_server.cc
-    routes/route_advertiser.cc routes/route_manager.cc routes/route_policy.cc
-    routes/route_table.cc routes/router_monitor.cc routes/wg_client_reservations.cc
+    paths/round_trip.cc port_search/port_search_manager.cc relay/peer_relays.cc
+    relay/relay_server.cc replication/record_service.cc routes/route_manager.cc
+    routes/route_policy.cc routes/router_monitor.cc routes/wg_client_reservations.cc
     session/admission_control.cc session/authorization.cc session/duplicate_detector.cc
-    session/evictor.cc session_state/hello_exchange.cc session/hello_handler.cc
-    session/revocation_distributor.cc session/session_manager.cc session_state/session_table.cc
+    session/evictor.cc session/hello_handler.cc session/node_reaper.cc session/packet_builder.cc
+    session/session_manager.cc session_state/hello_exchange.cc session_state/hub_link.cc
+    session_state/peer_link.cc session_state/peer_table_replica.cc session_state/session_table.cc
     status/link_map.cc status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc
     tcp_fallback/leader.cc tcp_fallback/transport_manager.cc wg_clients/wg_client_manager.cc
-    wg_clients/wg_client_registry.cc hub_server/lifecycle.cc session/node_reaper.cc
+    wg_clients/wg_client_registry.cc
   DEPS ginnel::base ginnel::crypto ginnel::wireguard ginnel::kcp ginnel::stun ginnel::path ginnel::relay
        ginnel::wire ginnel::raft ginnel::channels ginnel::dataplane ginnel::congestion ginnel::tunnel_arq ginnel::swim ginnel::tcp_fallback
-       ginnel::port_search
-  TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc forwarding/connector_test.cc
-    core/directory_test.cc enrollment_error_test.cc eviction_test.cc far_hub_test.cc
-    forward_compatibility_test.cc forwarding_control_test.cc hostile_member_test.cc
-    hub_delegation_test.cc hub_faults_test.cc hub_moves_test.cc incarnation_test.cc
+       ginnel::port_search ginnel::records
+  TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc enrollment_error_test.cc
+    eviction_test.cc far_hub_test.cc forward_compatibility_test.cc forwarding_control_test.cc
+    hostile_member_test.cc hub_faults_test.cc hub_moves_test.cc incarnation_test.cc
     link_repair_test.cc locks_test.cc master_election_test.cc member_limits_test.cc
-    multi_hub_test.cc network_key_test.cc node_host_test.cc node_test.cc per_peer_quota_test.cc
-    registry_test.cc relay_rate_test.cc relay_selection_test.cc requests_test.cc
-    secret_network_test.cc streams_test.cc to_master_test.cc undelivered_test.cc wg_client_test.cc
-    acl/acl_enforcer_test.cc endpoints/local_endpoints_test.cc endpoints/nat_discovery_test.cc
-    endpoints/source_selector_test.cc
-    gossip/cluster_test.cc gossip/gossip_link_test.cc gossip/gossip_test.cc
-    gossip/hostile_gossip_test.cc gossip/local_tags_test.cc gossip/mesh_test.cc gossip/ring_test.cc
+    multi_hub_test.cc node_host_test.cc node_test.cc per_peer_quota_test.cc registry_test.cc
+    relay_rate_test.cc relay_selection_test.cc requests_test.cc secret_network_test.cc
+    streams_test.cc to_master_test.cc undelivered_test.cc wg_client_test.cc acl/acl_enforcer_test.cc
+    certificate/certificate_manager_test.cc certificate/deregister_retry_test.cc
+    core/directory_test.cc endpoints/local_endpoints_test.cc endpoints/nat_discovery_test.cc
+    endpoints/source_selector_test.cc forwarding/connector_test.cc gossip/cluster_test.cc
+    gossip/gossip_link_test.cc gossip/gossip_test.cc gossip/hostile_gossip_test.cc
+    gossip/local_tags_test.cc gossip/mesh_test.cc gossip/ring_test.cc
     hub_client/hub_address_cache_test.cc hub_client/hub_certificate_fetcher_test.cc
-    hub_client/hub_client_test.cc hub_client/hub_diagnosis_test.cc session_state/hub_link_test.cc
-    hub_client/learned_hubs_test.cc hub_client/peer_table_test.cc hub_server/hub_server_test.cc
-    hub_server/member_registry_test.cc hub_server/shared_tokens_test.cc
-    certificate/certificate_manager_test.cc certificate/deregister_retry_test.cc identity/epoch_test.cc
-    identity/handshake_history_test.cc identity/pins_test.cc identity/revocation_set_test.cc
-    session_state/ip_mode_test.cc
-    session_state/peer_link_test.cc session_state/message_duplicator_test.cc master/lock_client_test.cc
-    master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
-    port_search/port_search_manager_test.cc
-    paths/path_manager_test.cc routes/route_manager_test.cc session/authorization_test.cc
-    session_state/hello_exchange_test.cc session_state/peer_timeout_test.cc status/link_map_test.cc
-    testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc hub_client/table_test.cc)
+    hub_client/hub_client_test.cc hub_client/hub_diagnosis_test.cc hub_client/learned_hubs_test.cc
+    hub_client/peer_table_test.cc hub_client/table_test.cc hub_server/hub_server_test.cc
+    identity/epoch_test.cc identity/handshake_history_test.cc identity/pins_test.cc
+    master/lock_client_test.cc master/lock_table_test.cc messaging/messaging_test.cc
+    messaging/suspended_channels_test.cc paths/path_manager_test.cc
+    port_search/port_search_manager_test.cc routes/route_manager_test.cc
+    session/authorization_test.cc session_state/hello_exchange_test.cc
+    session_state/hub_link_test.cc session_state/ip_mode_test.cc
+    session_state/message_duplicator_test.cc session_state/peer_link_test.cc
+    session_state/peer_timeout_test.cc status/link_map_test.cc testing/message_fuzzer.cc
+    wg_clients/wg_client_manager_test.cc)
 ginnel_test(node_discovery_test SOURCES discovery/channel_discovery_test.cc DEPS ginnel_node)
 ginnel_test(node_vectors_test SOURCES vectors_test.cc DEPS ginnel_node)
 ginnel_test(node_lifecycle_test SOURCES lifecycle_test.cc DEPS ginnel_node)

@@ -6,7 +6,6 @@
 #include "proto/wire/datagram.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/registration.h"
-#include "proto/wire/renewal.h"
 #include "proto/wire/signing.h"
 #include "proto/wire/table.h"
 

@@ -1,5 +1,4 @@
 // Interoperability with a node that runs a newer protocol version.
-#include "node/identity/issuer.h"
 #include "node/testing/network.h"
 #include "proto/wire/ping.h"
 

@@ -29,48 +29,55 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       relay_shaper_(state_.context()),
       link_repair_(state_.context(), relay_shaper_),
       messaging_(state_.context(), epoch),
-      hub_(state_.context(), state_.identity, state_.trust, state_.directory, local_endpoints_,
-           relay_server_, state_.rng, epoch),
-      hub_client_(state_.context(), state_.identity, state_.trust, state_.directory,
+      records_(state_.context(), state_.identity, state_.trust.authority()),
+      leases_(state_.context(), state_.identity, state_.trust, records_),
+      enrollment_(state_.context(), state_.trust, records_, leases_),
+      hub_(state_.context(), state_.identity, authority(), records_, state_.directory,
+           relay_server_, epoch),
+      hub_client_(state_.context(), state_.identity, state_.trust, records_, state_.directory,
                   local_endpoints_, paths_, state_.rng.fork("inquiry")),
       transports_(state_.context(), local_endpoints_, paths_, hub_client_),
-      hub_announcer_(state_.context(), hub_client_, local_endpoints_),
+      revoked_hubs_(state_.context(), authority()),
       peer_cache_(state_.context(), state_.directory),
-      election_manager_(state_.context(), state_.identity, state_.trust, state_.rng.fork("master")),
+      election_manager_(state_.context(), state_.identity, state_.trust, state_.rng.fork("master"),
+                        epoch),
       locks_(state_.context(), state_.identity, election_manager_, state_.rng.fork("locks")),
-      admission_(state_.context(), state_.trust, hub_, hub_client_),
-      certificate_(state_.context(), state_.identity, state_.self, state_.trust),
-      deregistration_(state_.context(), state_.identity),
+      admission_(state_.context(), state_.trust, state_.directory, records_, leases_, hub_,
+                 hub_client_),
+      certificate_(state_.context(), state_.identity, state_.self, state_.trust, records_),
+      deregistration_(state_.context(), state_.identity, records_),
       cluster_(state_.context(), state_.identity, state_.trust),
       discovery_(state_.context(), state_.directory, hub_),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
-      wg_registry_(state_.context(), state_.trust, hub_, wg_clients_),
-      routes_(state_.context(), state_.identity, state_.trust, local_endpoints_, wg_clients_,
-              wg_registry_, hub_.members()),
+      wg_registry_(state_.context(), state_.identity, state_.trust, wg_clients_),
+      routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, wg_registry_,
+              records_),
       connector_(state_.context()),
       table_builder_(state_.context(), paths_, link_repair_, wg_clients_, routes_, connector_),
-      access_(state_.context(), state_.identity, state_.trust, hub_, certificate_, table_builder_),
-      dns_(state_.context(), state_.identity, hub_),
+      access_(state_.context(), state_.identity, state_.trust, records_, table_builder_),
       status_(state_.context(), local_endpoints_, paths_, hub_, hub_client_, transports_),
       link_map_(state_.context(), hub_),
-      resolver_(state_.context(), state_.identity, admission_, hub_client_, election_manager_,
-                wg_clients_, routes_),
+      resolver_(state_.context(), state_.identity, admission_, records_, hub_client_,
+                election_manager_, wg_clients_, routes_),
       session_manager_(state_.context(), *this, state_.identity, state_.directory,
                        state_.handshakes, admission_, paths_, transports_, hub_, hub_client_,
                        status_.counters()),
       packets_(state_.context(), state_.rng, session_manager_, paths_, transports_, relay_shaper_,
-               link_repair_, messaging_, cluster_, hub_, hub_client_, connector_, status_),
+               link_repair_, messaging_, cluster_, records_, hub_, hub_client_, connector_,
+               status_),
       port_searches_(state_.context(), local_endpoints_, paths_, packets_, state_.rng),
       duplicates_(state_.context(), *this, session_manager_, election_manager_),
       hello_(state_.context(), *this, state_.identity, state_.directory, admission_,
              session_manager_, duplicates_, hub_, hub_client_, messaging_, election_manager_,
-             certificate_, deregistration_),
-      evictor_(state_.context(), state_.trust, admission_, session_manager_, hub_, hub_client_,
-               messaging_, packets_),
+             certificate_, deregistration_, records_),
+      evictor_(state_.context(), state_.trust, state_.directory, admission_, session_manager_, hub_,
+               hub_client_, messaging_, packets_),
       reaper_(state_.context(), state_.trust.pins(), state_.directory, state_.handshakes, hub_,
-              hub_client_, cluster_, routes_),
-      revocations_(state_.context(), state_.identity, state_.trust, state_.directory, admission_,
-                   evictor_, hub_, hub_client_, routes_, access_.overrides()) {
+              hub_client_, cluster_),
+      admin_signer_(state_.context(), state_.identity, authority(), records_),
+      admin_keys_(state_.context(), authority(), records_, admin_signer_),
+      admin_(state_.context(), state_.trust, admin_signer_, access_.network(), election_manager_,
+             state_.rng.fork("admin")) {
   state_.services = {.names = &resolver_,
                      .opener = &session_manager_,
                      .session_control = &session_manager_,
@@ -79,26 +86,25 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                      .acl = &access_,
                      .channels = &discovery_,
                      .shared_acl = &access_,
-                     .revocations = &revocations_,
                      .registered = &hub_,
                      .observer = this};
-  hub_.load_certificates(stored);  // they determine which overrides are still needed
-  access_.start(now, stored);
-  dns_.start(stored.dns);
+  records_.start(now, stored);
+  enrollment_.start(now, stored);
+  admin_signer_.start(stored);
   if (state_.config.gossip) cluster_.start(now, stored, state_.rng.fork("gossip"));
   if (state_.config.hub) hub_.start(now, stored);
   if (state_.config.is_peer_relay()) relay_server_.start();
   hub_client_.start(now, stored.hubs);
   peer_cache_.start(now, stored.peers);
   const bool is_only_node = state_.config.hubs.empty() && state_.directory.peers().empty() &&
-                            (!state_.config.hub || hub_.members().entries().size() <= 1);
+                            (!state_.config.hub || registry().members().size() <= 1);
   cluster_.await_sync(now, is_only_node);
   discovery_.start(now, stored.subscribers, is_only_node);
   wg_registry_.start(now, stored.wg_clients, std::exchange(state_.config.wg_clients, {}));
-  routes_.start(now, stored.advertisements);
+  routes_.start(now);
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
   locks_.start();
-  certificate_.schedule_renewal(now);
+  records_changed(now);
 }
 
 // --- Application API
@@ -134,7 +140,7 @@ void Node::leave(Instant now) {
   for (const auto& [handle, session] : state_.sessions.all()) {
     if (session->is_ready()) (void)state_.sessions.push_frame(*session, wire::Goodbye{});
   }
-  if (is_hub()) hub_.store_last_seen(now);
+  if (is_hub()) hub_.store_sightings(now);
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
   if (state_.handshakes.take_dirty()) state_.out.store("handshakes", state_.handshakes.write());
 }
@@ -149,19 +155,21 @@ void Node::set_wall(Instant now, Wall wall) {
   hub_.set_wall(now, wall);
   if (std::chrono::abs(change) < kClockStep) return;
   state_.idle.record_use(now);
-  certificate_.handle_clock_step(now);
+  certificate_.schedule_renewal(now);
+  records_.sync_all();
   hub_client_.retry_entries(now);
   retry_rejected_handshakes(now, state_.sessions, state_.device);
 }
 
 void Node::handle_stored(std::uint64_t ticket) {
   certificate_.handle_stored(ticket);
-  hub_.handle_stored(ticket);
+  records_.handle_stored(ticket);
+  enrollment_.handle_stored(ticket);
   election_manager_.handle_stored(ticket);
 }
 
 void Node::handle_store_failed(std::uint64_t ticket) {
-  hub_.handle_store_failed(ticket);
+  enrollment_.handle_store_failed(ticket);
   election_manager_.handle_store_failed(ticket);
 }
 
@@ -197,7 +205,7 @@ void Node::set_public_endpoints(Instant now, const std::vector<Endpoint>& endpoi
   if (!state_.config.hub || endpoints.empty()) return;
   HubConfig& own = *state_.config.hub;
   own.alternate_texts = std::move(alternate_texts);
-  if (own.endpoints() == endpoints) return;
+  if (own.endpoints() == endpoints) return hub_.advertise(now);
   own.public_endpoint = endpoints.front();
   own.alternate_endpoints.assign(endpoints.begin() + 1, endpoints.end());
   hub_.handle_address_changed(now);
@@ -238,14 +246,11 @@ void Node::handle_peer_accepted(Instant now, Session& session,
   hub_client_.handle_hello(now, session, is_new);
   if (channels != Messaging::ChannelsState::kUnchanged || !hello.was_ready) {
     cluster_.session_up(now, session);
-    routes_.handle_session_up(session);
+    records_.handle_session_up(session, hello.records_digest);
   }
   routes_.schedule_reconcile(now);
-  if (is_new) access_.handle_session_up(now, session);
-  if (is_new) dns_.handle_session_up(now, session);
   if (is_new) discovery_.handle_session_up(now, session);
-  hub_.handle_session_up(now, session);
-  hub_announcer_.handle_session_up(session);
+  enrollment_.handle_session_up(now, session);
   election_manager_.handle_session_ready(now, session);
 }
 
@@ -262,6 +267,11 @@ void Node::handle_route_change(Instant now, Session& session) {
   state_.out.emit(PeerChanged{*session.id});
 }
 
+void Node::handle_peer_disconnected(const Id& id) {
+  cluster_.session_down(id);
+  records_.handle_session_down(id);
+}
+
 void Node::handle_session_closing(Session& session, const Error& reason) {
   messaging_.end_session(session, reason);
   local_endpoints_.remove_observed(session.handle);
@@ -269,7 +279,6 @@ void Node::handle_session_closing(Session& session, const Error& reason) {
   peer_relays_.handle_session_closing(session);
   relay_shaper_.remove_session(session.handle);
   duplicates_.forget(session.handle);
-  revocations_.forget(session.handle);
 }
 
 // --- ChangeObserver
@@ -286,13 +295,43 @@ void Node::hubs_changed(Instant now) {
   discovery_.handle_hubs_changed(now);
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
-  hub_announcer_.hubs_changed();
+  if (hub_client_.is_lost()) records_.sync_all();  // a peer may know where a hub has moved
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());
 }
 
 void Node::registrations_changed(Instant now) {
   discovery_.schedule_review(now);
   cluster_.handle_nodes_changed(now);
+}
+
+// Components can sign further records in response.
+void Node::records_changed(Instant now) {
+  for (RecordChanges changes; !(changes = records_.take_changes()).empty();) {
+    if (changes.affects_trust) apply_trust(now);
+    if (leases_.handle_records(now, changes)) apply_trust(now);
+    if (changes.affects_trust || changes.has<records::HubInfo>()) {
+      hub_.advertise(now);
+      hub_client_.refresh_hubs(now);
+    }
+    if (changes.affects_trust || changes.has<records::Routes, records::ClientGrants>())
+      routes_.refresh(now);
+    election_manager_.handle_records(now, changes.records);
+  }
+}
+
+void Node::apply_trust(Instant now) {
+  certificate_.handle_trust_changed(now);
+  evictor_.handle_trust_changed(now);
+  access_.network().refresh(now);
+  wg_registry_.reconcile(now);
+  revoked_hubs_.handle_trust_changed(now);
+  hub_client_.retry_entries(now);
+
+  const records::RecordPtr settings = authority().current<records::Dns>();
+  const wire::DnsSettings next = settings ? settings->as<records::Dns>() : wire::DnsSettings();
+  if (std::exchange(dns_, next) == next) return;
+  state_.out.notice(Notice::Level::kInfo, "", "DNS settings updated");
+  state_.out.emit(DnsChanged{});
 }
 
 void Node::master_changed(Instant now) {
@@ -307,7 +346,8 @@ void Node::self_changed(Instant now, const PeerRecord& before) {
   const bool renamed = state_.self.name != before.name;
   if (key_changed) hub_client_.change_key(before.session_key, state_.self.session_key);
   if (state_.trust.pins().claim(state_.self)) admission_.schedule_store(now);
-  hub_.set_certificate(now, state_.self);
+  hub_.advertise(now);
+  routes_.schedule_reconcile(now);
   cluster_.set_certified(now, state_.self);
   if (renamed) access_.handle_renamed(before.name);
   if (renamed) cluster_.rename(now, state_.rng.fork("gossip"));
@@ -316,7 +356,7 @@ void Node::self_changed(Instant now, const PeerRecord& before) {
   // handshake. A hub always notifies directly: it has no table entry of its own, so its sessions
   // would expire with the old certificate.
   for (const auto& [handle, session] : state_.sessions.all()) {
-    if (session->wg_client || !session->has_key_pair) continue;
+    if (session->wg_client || !session->has_key_pair || state_.self.chain == before.chain) continue;
     if (!session->is_to_hub() && !address_changed && !key_changed && !is_hub()) continue;
     session->hello.announce(now);
     if (session->is_to_hub()) hub_client_.announce_to(now, *session);

@@ -9,16 +9,18 @@
 // Node only coordinates; its components own the state (see component.h).
 #pragma once
 #include "node/acl/acl_enforcer.h"
+#include "node/admin/admin_keys.h"
+#include "node/admin/administration.h"
 #include "node/certificate/certificate_manager.h"
 #include "node/certificate/deregistration.h"
 #include "node/discovery/channel_discovery.h"
-#include "node/dns/network_dns.h"
 #include "node/endpoints/source_selector.h"
 #include "node/forwarding/connector.h"
 #include "node/forwarding/forwarding_table.h"
 #include "node/gossip/cluster.h"
-#include "node/hub_client/hub_announcer.h"
 #include "node/hub_client/peer_cache.h"
+#include "node/hub_client/revoked_hub_probe.h"
+#include "node/hub_server/enrollment_server.h"
 #include "node/link/link_repair_manager.h"
 #include "node/master/election_manager.h"
 #include "node/master/lock_service.h"
@@ -34,7 +36,6 @@
 #include "node/session/hello_handler.h"
 #include "node/session/node_reaper.h"
 #include "node/session/packet_builder.h"
-#include "node/session/revocation_distributor.h"
 #include "node/session/session_manager.h"
 #include "node/status/link_map.h"
 #include "node/status/status_view.h"
@@ -48,8 +49,8 @@ class Node final : ChangeObserver,
  public:
   using Event = node::Event;
 
-  // `identity.chain` comes from enrollment or network creation. `epoch` must exceed that of every
-  // previous incarnation of this identity.
+  // `identity.chain` comes from enrollment or network creation, and must parse. `epoch` must exceed
+  // that of every previous incarnation of this identity.
   Node(Config config, LocalIdentity identity, const PersistentState& stored, std::uint64_t epoch,
        Rng rng, Instant now, Wall wall);
 
@@ -72,8 +73,18 @@ class Node final : ChangeObserver,
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
   const AclEnforcer& access() const { return access_; }
-  NetworkDns& dns() { return dns_; }
-  const NetworkDns& dns() const { return dns_; }
+  const wire::DnsSettings& dns() const { return dns_; }
+  Administration& admin() { return admin_; }
+  AdminKeys& admin_keys() { return admin_keys_; }
+  AdminSigner& admin_signer() { return admin_signer_; }
+  RecordService& replication() { return records_; }
+  const RecordService& replication() const { return records_; }
+  const records::Authority& authority() const { return state_.trust.authority(); }
+  // Complete only where has_history().
+  const records::Registry& registry() const { return leases_.registry(); }
+  bool has_history() const {
+    return authority().scope_of(self().id) == records::Audience::kHistory;
+  }
   LockService& locks() { return locks_; }
   WgClientManager& wg_clients() { return wg_clients_; }
   WgClientRegistry& wg_registry() { return wg_registry_; }
@@ -139,6 +150,10 @@ class Node final : ChangeObserver,
   void set_interface_mtu(std::size_t bytes);
   // Updates the resolved endpoints of `Config::hubs[hub]`.
   void set_hub_endpoints(Instant now, std::size_t hub, std::vector<Endpoint> endpoints);
+  // See HubClient::learned_hosts().
+  void set_learned_hub_endpoints(Instant now, const Id& hub, std::vector<Endpoint> endpoints) {
+    hub_client_.set_resolved(now, hub, std::move(endpoints));
+  }
   // See HubClient::discover().
   Result<void, Error> discover_hubs(Instant now, const std::vector<Endpoint>& endpoints) {
     return hub_client_.discover(now, endpoints);
@@ -181,13 +196,15 @@ class Node final : ChangeObserver,
   void handle_peer_accepted(Instant now, Session& session,
                             const HelloHandler::Accepted& hello) override;
   void handle_route_change(Instant now, Session& session) override;
-  void handle_peer_disconnected(const Id& id) override { cluster_.session_down(id); }
+  void handle_peer_disconnected(const Id& id) override;
   void handle_session_closing(Session& session, const Error& reason) override;
   void nodes_changed(Instant now) override;
   void hubs_changed(Instant now) override;
   void registrations_changed(Instant now) override;
   void cluster_left(Instant now) override { deregistration_.start(now); }
   void registry_changed(Instant now) override { admission_.schedule_store(now); }
+  void records_changed(Instant now) override;
+  void apply_trust(Instant now);
   void master_changed(Instant now) override;
   void self_changed(Instant now, const PeerRecord& before) override;
 
@@ -214,6 +231,7 @@ class Node final : ChangeObserver,
   bool handle_stream_frame(Instant now, Session& session, const wire::Frame& frame);
   void handle_outcomes(Instant now, Session& session);
   void handle_stream_events(Instant now, Session& session);
+  void handle_records(Instant now, Session& session, ConstBytes body);
   void handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body);
 
   // timers.cc: schedules transmissions and timeouts
@@ -235,10 +253,13 @@ class Node final : ChangeObserver,
   RelayShaper relay_shaper_;
   LinkRepairManager link_repair_;
   Messaging messaging_;
+  RecordService records_;
+  LeaseIssuer leases_;
+  EnrollmentServer enrollment_;
   HubServer hub_;
   HubClient hub_client_;
   TransportManager transports_;
-  HubAnnouncer hub_announcer_;
+  RevokedHubProbe revoked_hubs_;
   PeerCache peer_cache_;
   ElectionManager election_manager_;
   LockService locks_;
@@ -253,7 +274,7 @@ class Node final : ChangeObserver,
   Connector connector_;
   ForwardingTableBuilder table_builder_;
   AclEnforcer access_;
-  NetworkDns dns_;
+  wire::DnsSettings dns_;
   StatusView status_;
   LinkMap link_map_;
   PeerResolver resolver_;
@@ -264,7 +285,9 @@ class Node final : ChangeObserver,
   HelloHandler hello_;
   Evictor evictor_;
   NodeReaper reaper_;
-  RevocationDistributor revocations_;
+  AdminSigner admin_signer_;
+  AdminKeys admin_keys_;
+  Administration admin_;
   bool has_left_ = false;
 };
 static_assert(ProtocolCore<Node>);

@@ -41,14 +41,17 @@ NodeState::NodeState(Config node_config, LocalIdentity local_identity,
       clock{wall, now},
       out(config.forwarding_threads),
       directory(config.network_name, identity.network),
-      trust(identity.network),
+      trust(identity.network, identity.id(), identity.uses_shared_secret()),
       handshakes(HandshakeHistory::parse(stored.handshakes).value_or(HandshakeHistory())),
       device(device_config(config, handshakes, wall), identity.session.clone(), rng.fork("wg"), now,
              wall),
       sessions(epoch) {
   if (auto pins = Pins::parse(stored.pins)) trust.pins() = *std::move(pins);
-  if (!identity.uses_shared_secret()) trust.revoked().read(stored.revocations, wall);
-  self = make_local_record(identity, trust, wall);
+  trust.authority().load(stored.records);
+  // The certificate may have expired, or the clock may be wrong. Renewal and the hub diagnosis
+  // deal with that.
+  self = trust.describe(records::parse_certificate(identity.chain).value(),
+                        SharedBytes(identity.chain));
   (void)trust.pins().claim(self);
 }
 

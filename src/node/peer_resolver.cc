@@ -15,7 +15,10 @@ bool PeerResolver::is_unresolvable(std::string_view peer) const {
 
 Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   if (peer == kMasterAlias) return election_manager_.current_master();
-  if (const Peer* found = directory_.find_name(peer)) {
+  const Peer* found = directory_.find_name(peer);
+  // A new node's first messages wait for the access rules, instead of being denied.
+  const bool is_starting = records_.is_new() && records_.is_incomplete();
+  if (found && !is_starting && admission_.verify(found->record.id)) {
     if (admission_.is_allowed(found->record.id)) return found->record.id;
     return Fail(
         Error{Errc::kDenied, std::string(peer) + " is not in this node's network.allow",

@@ -9,12 +9,13 @@ namespace ginnel::node {
 class PeerResolver final : Component, public NameResolver {
  public:
   PeerResolver(const NodeContext& context, const LocalIdentity& identity,
-               const AdmissionPolicy& admission, const HubClient& hub_client,
-               const ElectionManager& election_manager, const WgClientManager& wg_clients,
-               const RouteManager& routes)
+               AdmissionPolicy& admission, const RecordService& records,
+               const HubClient& hub_client, const ElectionManager& election_manager,
+               const WgClientManager& wg_clients, const RouteManager& routes)
       : Component(context),
         identity_(identity),
         admission_(admission),
+        records_(records),
         hub_client_(hub_client),
         election_manager_(election_manager),
         wg_clients_(wg_clients),
@@ -26,7 +27,8 @@ class PeerResolver final : Component, public NameResolver {
 
  private:
   const LocalIdentity& identity_;
-  const AdmissionPolicy& admission_;
+  AdmissionPolicy& admission_;
+  const RecordService& records_;
   const HubClient& hub_client_;
   const ElectionManager& election_manager_;
   const WgClientManager& wg_clients_;

@@ -234,7 +234,9 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     state_.idle.record_use(now);
   switch (frame.type) {
     case FrameType::kHello: return hello_.handle_hello(now, session, from, body);
-    case FrameType::kJoin: return hub_.handle_join(now, session, body);
+    case FrameType::kJoin: return enrollment_.handle_join(now, session, body);
+    case FrameType::kProof: return records_.handle_proof(now, session, body);
+    case FrameType::kLease: return certificate_.handle_lease(now, session, body);
     case FrameType::kRejected: return hello_.handle_rejected(now, session, body);
     case FrameType::kGoodbye:
       discovery_.handle_goodbye(now, session, body);
@@ -270,10 +272,6 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kRegister:
       hub_.handle_register(now, session, from, body);
       paths_.probe_rtt(now, session);
-      // Hubs register with each other, which is how the first hub discovers the rest.
-      if (const RegisteredNode* hub = hub_.find_registered(*session.id);
-          hub && session.id->is_hub())
-        hub_client_.learn(now, session, {hub->chain, hub->network_info});
       return;
     case FrameType::kRegistered:
       if (const auto message = wire::parse_registered(body)) {
@@ -359,12 +357,19 @@ void Node::handle_stream_events(Instant now, Session& session) {
   }
 }
 
+void Node::handle_records(Instant now, Session& session, ConstBytes body) {
+  const bool was_waiting = records_.should_await(*session.id);
+  records_.handle_message(now, session, body);
+  if (was_waiting && !records_.should_await(*session.id)) hub_client_.handle_synced(now, session);
+  records_changed(now);  // may close the session
+  leases_.establish(now);
+}
+
 void Node::handle_control(Instant now, Session& session, wire::ControlType type, ConstBytes body) {
   using wire::ControlType;
   if (!is_authorized(type, sender_of(session), is_hub())) {
     return drop_unauthorized(now, session, name_of(type));
   }
-  if (access_.handle_control(now, session, type, body)) return;
   switch (type) {
     case ControlType::kSnapshotBegin:
     case ControlType::kTableEntries:
@@ -373,47 +378,24 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
     case ControlType::kCertificates: return hub_client_.handle_table_certificates(now, body);
     case ControlType::kCertificateRequest: return hub_.handle_certificate_request(session, body);
     case ControlType::kSnapshotRequest: return hub_.handle_snapshot_request(session);
-    case ControlType::kRevocations: return revocations_.handle_revocations(now, session, body);
-    case ControlType::kDnsSettings: return dns_.handle_settings(now, session, body);
+    case ControlType::kDenied: return access_.handle_denied(now, session, body);
     case ControlType::kChannelList: return discovery_.handle_list(now, session, body);
     case ControlType::kChannelSync: return discovery_.handle_sync(session, body);
     case ControlType::kChannelSynced: return discovery_.handle_synced(now, session, body);
     case ControlType::kLinksRequest: return link_map_.handle_request(now, session);
     case ControlType::kLinks: return link_map_.handle_response(session, body);
-    case ControlType::kRouteAdvertisement: return routes_.handle_advertisement(now, session, body);
-    case ControlType::kResyncRequest:
-      if (const auto request = wire::parse_resync_request(body))
-        revocations_.handle_resync_request(now, session, *request);
-      return;
-    case ControlType::kResyncResponse: return hub_.handle_resync_response(now, session, body);
-    case ControlType::kRecordDigests: return hub_.handle_digests(now, session, body);
-    case ControlType::kRecords: return hub_.handle_records(now, session, body);
-    case ControlType::kKeyHolders: return hub_.handle_key_holders(now, session, body);
+    case ControlType::kResyncRequest: return enrollment_.handle_resync_request(now, session, body);
+    case ControlType::kResyncResponse:
+      return enrollment_.handle_resync_response(now, session, body);
+    case ControlType::kRecords: return handle_records(now, session, body);
     case ControlType::kMaster: return election_manager_.handle_master(now, session, body);
     case ControlType::kConfChangeRequest:
-      return election_manager_.handle_conf_change(now, *session.id,
-                                                  hub_.has_held_network_key(*session.id), body);
+      return election_manager_.handle_conf_change(now, *session.id, body);
     case ControlType::kExternalLeader:
       return election_manager_.handle_external_leader(now, session, body);
     case ControlType::kLockRequest: return locks_.handle_request(now, session, body);
     case ControlType::kLockResponse: return locks_.handle_response(now, session, body);
-    case ControlType::kRenew:
-      if (admission_.consume_signature_budget(now, session)) hub_.handle_renew(now, session, body);
-      return;
-    case ControlType::kRenewed: return certificate_.handle_renewed(now, session, body);
-    case ControlType::kRenewRejected: return certificate_.handle_not_renewed(now, session);
-    case ControlType::kHubs:
-      if (const auto hubs = wire::parse_hubs(body)) {
-        bool changed = false;
-        for (const wire::HubRecord& hub : hubs->hubs) {
-          changed = hub_client_.learn(now, session, hub) || changed;
-        }
-        if (changed) hub_announcer_.handle_hub_learned();
-      }
-      return;
-    case ControlType::kHubsRequest:
-      if (wire::parse_hubs_request(body)) hub_announcer_.handle_request(now, session);
-      return;
+    case ControlType::kRenew: return admission_.handle_renew(now, session);
     default: return messaging_.handle_control(now, session, type, body);
   }
 }

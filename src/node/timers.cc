@@ -76,7 +76,9 @@ void Node::handle_timeout(Instant now) {
   peer_relays_.handle_timeout(now);
   hub_.handle_timeout(now);
   access_.handle_timeout(now);
-  dns_.handle_timeout(now);
+  records_changed(now);
+  records_.handle_timeout(now);
+  revoked_hubs_.handle_timeout(now, hub_client_.has_online_hub());
   discovery_.handle_timeout(now);
   messaging_.handle_timeout(now);
   cluster_.handle_timeout(now);
@@ -128,7 +130,8 @@ std::optional<Instant> Node::next_timeout() const {
                            deregistration_.next_timeout(),
                            routes_.next_timeout(),
                            relay_shaper_.next_timeout(),
-                           dns_.next_timeout(),
+                           records_.next_timeout(),
+                           revoked_hubs_.next_timeout(),
                            discovery_.next_timeout(),
                            port_searches_.next_timeout(),
                            relay_server_.next_timeout(),

@@ -4,7 +4,6 @@
 #include <set>
 
 #include "node/session/authorization.h"
-#include "proto/acl/attribute_override.h"
 #include "proto/acl/messages.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/raft/conf_change.h"
@@ -15,13 +14,10 @@
 #include "proto/tunnel_arq/fec_codec.h"
 #include "proto/wire/channel_list.h"
 #include "proto/wire/dns_settings.h"
-#include "proto/wire/hub_records.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/loss_report.h"
-#include "proto/wire/network_key.h"
 #include "proto/wire/ping.h"
-#include "proto/wire/renewal.h"
 #include "proto/wire/route_advertisement.h"
 #include "proto/wire/table.h"
 #include "proto/wire/testing/fixtures.h"

@@ -2,6 +2,7 @@
 
 #include "base/printable.h"
 #include "node/common/reserved_channels.h"
+#include "proto/records/registry.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -9,6 +10,14 @@ namespace {
 
 // Denials beyond this many per pump() are not reported.
 constexpr std::size_t kUnreportedMax = 256;
+
+acl::Principal to_principal(const PeerRecord& record) {
+  return {.id = record.id,
+          .name = record.name,
+          .tags = record.tags,
+          .addresses = record.addresses,
+          .former_ids = record.former_ids};
+}
 
 // A WireGuard client's name covers its host addresses, but not the subnets behind it.
 acl::Principal local_client_principal(const WgClientConfig& client) {
@@ -19,24 +28,16 @@ acl::Principal local_client_principal(const WgClientConfig& client) {
   return out;
 }
 
-// Prevents privilege escalation: a client of a non-hub peer gets only tags that the peer has, and a
-// name that no rule can match.
+// A gateway can name its clients as it likes, so no rule matches a name that no admin has approved.
 acl::Principal remote_client_principal(const KnownWgClient& client, const acl::Principal& via) {
   acl::Principal out{.name = client.name, .tags = client.tags, .addresses = client.addresses};
-  if (via.id.is_hub()) return out;
+  if (client.is_approved) return out;
   out.gateway_addresses = via.addresses;
   out.name += " via " + via.text();
-  std::erase_if(out.tags, [&](const auto& tag) { return std::ranges::count(via.tags, tag) == 0; });
   return out;
 }
 
 }  // namespace
-
-void AclEnforcer::start(Instant now, const PersistentState& stored) {
-  network_.start(stored.rules);
-  overrides_.start(now, stored.overrides);
-  if (!own_.uses_shared_secret()) recovery_.start(now, read_policy_loss(stored.policy_loss));
-}
 
 void AclEnforcer::set_local_rules(acl::Rules rules) {
   if (rules == local_rules_) return;
@@ -44,7 +45,7 @@ void AclEnforcer::set_local_rules(acl::Rules rules) {
   out_.forwarding_changed();
 }
 
-// Warns if local rules still use the old name. The hub that renamed this node cannot check that,
+// Warns if local rules still use the old name. The admin who renamed this node cannot check that,
 // because it does not see local rules.
 void AclEnforcer::handle_renamed(const std::string& old_name) {
   const auto uses_old_name = [&](const acl::Rule& rule) { return rule.has_name(old_name); };
@@ -60,12 +61,7 @@ void AclEnforcer::handle_renamed(const std::string& old_name) {
 acl::Principal AclEnforcer::principal_of(const Id& id) const {
   const Peer* peer = directory_.find(id);
   if (!peer && id != self_.id) return {.id = id};
-  const PeerRecord& record = id == self_.id ? self_ : peer->record;
-  return {.id = id,
-          .name = record.name,
-          .tags = trust_.tags_of(record),
-          .addresses = record.addresses,
-          .former_ids = record.former_ids};
+  return to_principal(id == self_.id ? self_ : peer->record);
 }
 
 std::vector<acl::Principal> AclEnforcer::principals() const {
@@ -91,17 +87,13 @@ Result<acl::Principal, Error> AclEnforcer::find_principal(std::string_view text)
   if (const auto* client = names_->clients().find(text))
     return remote_client_principal(*client, principal_of(client->via));
   if (address) return tables_.host_ranges().principal_at(*address);
-  const auto id = hub_.resolve_member(text);
-  if (!id) return Fail(id.error());
-  const MemberEntry& entry = *hub_.members().find(*id);
-  acl::Principal out{*id, entry.name, {}, {wire::overlay_ipv6(own_.network, *id)}};
-  if (const auto last = hub_.last_certificate(*id); last && last->succession) {
-    out.addresses = {wire::certified_ipv6(*last, own_.network)};
-    out.former_ids = last->succession->predecessors;
+  for (const records::Member& member :
+       records::Registry(trust_.authority(), self_.identity_key).members()) {
+    if (member.verdict == records::Verdict::kValid &&
+        (member.name == text || member.id.text() == text))
+      return to_principal(trust_.describe(member.membership));
   }
-  if (entry.ipv4) out.addresses.push_back(*entry.ipv4);
-  for (const auto& [key, value] : overrides_.tags_of(*id)) out.tags.emplace_back(key, value);
-  return out;
+  return Fail(names_->resolve(text).error());
 }
 
 // --- Enforcement
@@ -254,30 +246,9 @@ void AclEnforcer::handle_denied(Instant now, const Session& session, ConstBytes 
 
 // --- Node events
 
-// Send the rules first, since a new node allows everything until it has them.
-void AclEnforcer::handle_session_up(Instant now, const Session& session) {
-  network_.handle_session_up(now, session);
-  overrides_.handle_session_up(now, session);
-}
-
-bool AclEnforcer::handle_control(Instant now, const Session& session, wire::ControlType type,
-                                 ConstBytes body) {
-  switch (type) {
-    case wire::ControlType::kRules: network_.handle_rules(now, session, body); return true;
-    case wire::ControlType::kAttributeOverride:
-      overrides_.handle_override(now, session, body);
-      return true;
-    case wire::ControlType::kPolicyCheck: recovery_.handle_check(session, body); return true;
-    case wire::ControlType::kDenied: handle_denied(now, session, body); return true;
-    default: return false;
-  }
-}
-
 // With forwarding threads this runs four times per second.
 void AclEnforcer::handle_timeout(Instant now) {
-  network_.handle_timeout(now);
-  overrides_.handle_timeout(now);
-  recovery_.handle_timeout(now);
+  if (network_.rollback_at() && *network_.rollback_at() <= now) network_.refresh(now);
   if (!access_policy()) return;
   for (std::size_t n = 0; n < dataplane::DeniedFlowQueue::kCapacity; ++n) {
     const auto in = access_policy_->denied_in->poll();

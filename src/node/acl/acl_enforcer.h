@@ -2,41 +2,33 @@
 // security; the sender's lets the application fail fast.
 #pragma once
 #include "dataplane/acl_gate.h"
-#include "node/acl/attribute_overrides.h"
 #include "node/acl/denial_log.h"
 #include "node/acl/network_rules.h"
-#include "node/acl/policy_recovery.h"
 #include "node/forwarding/forwarding_table.h"
 
 namespace ginnel::node {
 
 class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
  public:
-  AclEnforcer(const NodeContext& context, const LocalIdentity& own, TrustStore& trust,
-              const HubServer& hub, CertificateManager& certificate,
-              const ForwardingTableBuilder& tables)
+  AclEnforcer(const NodeContext& context, const LocalIdentity& own, const TrustStore& trust,
+              const RecordService& records, const ForwardingTableBuilder& tables)
       : Component(context),
         names_(context.services.names),
         own_(own),
         trust_(trust),
-        hub_(hub),
         tables_(tables),
-        network_(context, own, hub),
-        overrides_(context, own, trust, hub, certificate),
-        recovery_(context, trust, network_, overrides_) {}
-  void start(Instant now, const PersistentState& stored);
+        network_(context, trust.authority(), records) {}
 
   // --- Application API
 
   // The [[allow]] of ginnel.toml; at most acl::kRulesMax.
   void set_local_rules(acl::Rules rules);
   NetworkRules& network() { return network_; }
-  AttributeOverrides& overrides() { return overrides_; }
-  const PolicyRecovery& recovery() const { return recovery_; }
   acl::Policy policy() const { return {network_.active(), local_rules_}; }
   // Returns all named principals, starting with this node.
   std::vector<acl::Principal> principals() const;
-  // Looks up a name, Id or address. Hubs also find offline nodes. Fails with kUnknownPeer.
+  // Looks up a name, Id or address. Hubs and admins also find offline nodes. Fails with
+  // kUnknownPeer.
   Result<acl::Principal, Error> find_principal(std::string_view text) const;
   const DenialLog& denials() const { return log_; }
 
@@ -55,18 +47,12 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   // --- Node events
 
   void handle_renamed(const std::string& old_name);
-  // Called when a new incarnation of a peer has authenticated.
-  void handle_session_up(Instant now, const Session& session);
-  // Returns false if the message is for another component.
-  bool handle_control(Instant now, const Session& session, wire::ControlType type, ConstBytes body);
+  void handle_denied(Instant now, const Session& session, ConstBytes body);
   // Reports pending denials. Returns true if rules or tags changed, so that open streams must be
   // rechecked.
   bool pump(Instant now);
   void handle_timeout(Instant now);
-  std::optional<Instant> next_timeout() const {
-    return earlier(network_.next_timeout(),
-                   earlier(overrides_.next_timeout(), recovery_.next_timeout()));
-  }
+  std::optional<Instant> next_timeout() const { return network_.rollback_at(); }
 
  private:
   struct Denial {
@@ -84,16 +70,12 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   void record_denial(acl::Direction direction, const acl::Flow& flow);
   void report(Instant now, const Denial& denial);
   bool log_denial(Instant now, const std::string& peer, const std::string& text);
-  void handle_denied(Instant now, const Session& session, ConstBytes body);
 
   Service<NameResolver> names_;
   const LocalIdentity& own_;
   const TrustStore& trust_;
-  const HubServer& hub_;
   const ForwardingTableBuilder& tables_;
   NetworkRules network_;
-  AttributeOverrides overrides_;
-  PolicyRecovery recovery_;
   acl::Rules local_rules_;
 
   // Rebuilt lazily.

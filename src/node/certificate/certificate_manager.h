@@ -1,11 +1,7 @@
-// Manages this node's certificate: renewal, session key rotation, address conflicts and network key
-// import.
+// Manages this node's certificate: lease renewal, session key rotation, and changes to its name,
+// tags and address.
 #pragma once
-#include <set>
-
-#include "node/core/component.h"
-#include "node/identity/issuer.h"
-#include "node/identity/local_identity.h"
+#include "node/replication/record_service.h"
 
 namespace ginnel::node {
 
@@ -13,35 +9,30 @@ class CertificateManager : Component {
  public:
   // Modifies `own` and `self`.
   CertificateManager(const NodeContext& context, LocalIdentity& own, PeerRecord& self,
-                     const TrustStore& trust)
+                     const TrustStore& trust, RecordService& records)
       : Component(context),
         names_(context.services.names),
+        admission_(context.services.admission),
         observer_(context.services.observer),
         own_(own),
         record_(self),
-        trust_(trust) {}
+        trust_(trust),
+        records_(records) {}
 
-  // Schedules renewal at one third of the certificate's lifetime.
+  // Schedules renewal for when a third of the lease's lifetime has passed.
   void schedule_renewal(Instant now);
-  // Requests a certificate that reflects this node's tag and name overrides.
-  void handle_overrides_changed(Instant now) { reissue_at_ = now; }
-  void handle_clock_step(Instant now);
-  // Switches to `key` once it is certified and stored, keeping the Id and sessions. Emits
-  // KeyRotated. Errors: kExists (already in progress), kHubUnreachable.
+  // Switches to `key` once it is stored, keeping the Id and sessions. Emits KeyRotated. Fails with
+  // kExists if a rotation is in progress.
   Result<void, Error> rotate_session_key(Instant now, crypto::SessionSecret key);
   // Picks a new address after losing a conflict in a shared-secret network.
   void reallocate_address(Instant now);
 
-  // The caller must already have persisted the key. Fails with kWrongNetwork.
-  Result<void, Error> import_network_key(Instant now, crypto::NetworkSecret key);
-
-  // Accepts one response, from the hub with the pending RENEW. Unsolicited certificates must be
-  // signed by the network key.
-  void handle_renewed(Instant now, const Session& hub, ConstBytes chain);
-  void handle_not_renewed(Instant now, Session& hub);
-
+  void handle_trust_changed(Instant now);
+  // Adopts a hub's lease if this node needs one. A different name or address needs evidence of a
+  // conflict, so that no hub can impose one.
+  void handle_lease(Instant now, Session& session, ConstBytes body);
   void handle_stored(std::uint64_t ticket);
-  // Activates a certified and stored key. Call before building packets.
+  // Activates a stored key. Call before building packets.
   void finish_rotation(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
@@ -49,44 +40,37 @@ class CertificateManager : Component {
  private:
   struct Rotation {
     crypto::SessionSecret key;
+    ByteVector chain;
     Instant deadline;
-    ByteVector chain;      // empty until certified
-    std::uint64_t ticket;  // 0 until the store is requested
+    std::uint64_t ticket = 0;
     bool is_stored = false;
   };
+
+  records::Certificate current() const { return records::parse_certificate(own_.chain).value(); }
+  bool is_acceptable(Instant now, const records::Membership& membership) const;
+  bool proves_conflict(Instant now, const records::Membership& offer,
+                       const std::optional<records::Membership>& rival) const;
+  Wall renewal_time(Instant now) const;
   void renew(Instant now);
-  void apply_overrides(Instant now);
-  const std::string& requested_name() const {
-    return applying_overrides_ ? trust_.next_name_of(self_) : self_.name;
-  }
-  Result<ByteVector, IssueError> self_issue(Instant now, const crypto::SessionPublic& key,
-                                            std::optional<Address> ipv4) const;
-  wire::KeyBinding make_key_binding(Instant now, const crypto::SessionPublic& key) const;
-  bool request_renewal(Instant now, const crypto::SessionSecret& key);
-  bool match_pending_request(const Session& session);
-  void accept_chain(Instant now, ConstBytes chain);
-  void install(Instant now, const PeerRecord& record);
-  void end_rotation(std::optional<Error> error);
+  void lease_to_self(Instant now, const Address& ipv4);
+  ByteVector sign(Instant now, const records::Membership& membership,
+                  const crypto::SessionPublic& key) const;
+  void reissue(Instant now, const records::Membership& membership);
+  void install(Instant now, ByteVector chain);
+  std::uint64_t store_rotation(const crypto::SessionSecret& key, ConstBytes chain);
 
   Service<NameResolver> names_;
+  Service<AdmissionPolicy> admission_;
   Service<ChangeObserver> observer_;
   LocalIdentity& own_;
   PeerRecord& record_;  // mutable alias of self_
   const TrustStore& trust_;
+  RecordService& records_;
   std::optional<Instant> renew_at_;
-  std::optional<Instant> reissue_at_;
-  // True while requesting a certificate that applies overrides. Only such requests carry the new
-  // name, so a rejected rename cannot block ordinary renewals.
-  bool applying_overrides_ = false;
-  std::optional<Id> pending_hub_;
-  // Hubs to skip. Only those with the network key can renew a hub's certificate.
-  std::set<Id> rejected_by_;
+  std::size_t attempts_ = 0;  // selects the hub to ask
   std::optional<Rotation> rotation_;
   std::optional<Instant> next_reallocation_;
+  std::set<Address> lost_addresses_;
 };
-
-// Builds the local PeerRecord, even if the certificate fails validation. Never use it on remote
-// input.
-PeerRecord make_local_record(const LocalIdentity& identity, const TrustStore& trust, Wall wall);
 
 }  // namespace ginnel::node

@@ -1,5 +1,5 @@
-// Retry and timeout state for deregistration. GOODBYE is resent until a hub acknowledges it by
-// rejecting this node as revoked.
+// Retry and timeout state for deregistration. The departure is resent until a hub acknowledges it
+// by rejecting this node as revoked.
 #pragma once
 #include <utility>
 

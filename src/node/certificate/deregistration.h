@@ -4,23 +4,25 @@
 #include "node/certificate/deregister_retry.h"
 #include "node/core/component.h"
 #include "node/identity/local_identity.h"
+#include "node/replication/record_service.h"
 
 namespace ginnel::node {
 
 class Deregistration : Component {
  public:
-  Deregistration(const NodeContext& context, const LocalIdentity& own)
-      : Component(context), own_(own) {}
+  Deregistration(const NodeContext& context, const LocalIdentity& own, RecordService& records)
+      : Component(context), own_(own), records_(records) {}
 
   // Returns false, after emitting Deregistered, if no hub needs to be contacted.
   bool request();
   void start(Instant now) { retry_.start(now); }
-  void handle_rejected(const Session& hub, wire::RejectCode code);
+  void handle_revoked(const Session& hub);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const { return retry_.next_timeout(); }
 
  private:
   const LocalIdentity& own_;
+  RecordService& records_;
   DeregisterRetry retry_;
 };
 

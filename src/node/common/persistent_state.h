@@ -7,13 +7,15 @@
 
 #include "base/bytes.h"
 #include "crypto/keys.h"
+#include "proto/records/record.h"
 
 namespace ginnel::node {
 
 // The last value that was stored under each name (see StoreRequest).
 using StoredRecords = std::map<std::string, ByteVector>;
 
-// What corruption has destroyed of the rules, tag changes and revocations. See PolicyRecovery.
+// What corruption has destroyed of the record set. The node denies all traffic until it is
+// replaced.
 enum class PolicyLoss : std::uint8_t {
   kNone,
   kUnknown,  // anything, although the network may have no rules
@@ -33,37 +35,34 @@ inline constexpr const char* kElectionStatusRecord = "election-status";
 // Whether a stored record can be trusted to be the last one that this node wrote.
 enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
 
-struct PersistentState {
-  static PersistentState from_records(StoredRecords records);
+// Each signed record has a row of its own, "record/KIND/HASH". Storing an empty value deletes it.
+inline constexpr std::string_view kRecordRowPrefix = "record/";
+std::string row_name(const records::Record& record);
+bool is_policy_row(std::string_view name);
 
-  ByteVector pins;
-  ByteVector revocations;
-  ByteVector tokens;            // hubs only
-  ByteVector peers;             // last known peer endpoints
-  ByteVector handshakes{};      // HandshakeHistory
-  ByteVector tags{};            // member tags set by the user
-  ByteVector registry{};        // hubs: MemberRegistry
-  ByteVector hubs{};            // HubAddressCache
-  ByteVector election{};        // hubs and witnesses
-  ByteVector master{};          // quorum certificate of the last Master
-  ByteVector reserved_term{};   // hubs: upper bound on etcd's fencing tokens
-  ByteVector invitations{};     // hubs: SharedTokens
-  ByteVector members{};         // hubs: replicated certificates
-  ByteVector holders{};         // hubs: KeyHolders
-  ByteVector rules{};           // NetworkRules
-  ByteVector overrides{};       // AttributeOverrides
-  ByteVector dns{};             // NetworkDns
-  ByteVector advertisements{};  // RouteTable
-  ByteVector wg_clients{};      // WgClientRegistry
-  ByteVector kv_manifest{};     // hubs: swim::metadata::Manifest
-  ByteVector subscribers{};     // hubs: the Ids that ChannelDiscovery waits for
-  ByteVector policy_loss{};     // PolicyLoss
+struct PersistentState {
+  static PersistentState from_records(StoredRecords rows);
+
+  std::vector<records::RecordPtr> records{};
+  ByteVector admin_head{};  // AdminSigner
+  ByteVector sightings{};   // hubs only
+  ByteVector pins{};
+  ByteVector peers{};          // last known peer endpoints
+  ByteVector handshakes{};     // HandshakeHistory
+  ByteVector tags{};           // member tags set by the user
+  ByteVector hubs{};           // HubAddressCache
+  ByteVector election{};       // hubs and witnesses
+  ByteVector master{};         // quorum certificate of the last Master
+  ByteVector reserved_term{};  // hubs: upper bound on etcd's fencing tokens
+  ByteVector wg_clients{};     // WgClientRegistry
+  ByteVector kv_manifest{};    // hubs: swim::metadata::Manifest
+  ByteVector subscribers{};    // hubs: the Ids that ChannelDiscovery waits for
+  ByteVector policy_loss{};    // PolicyLoss
   RecordStatus election_status = RecordStatus::kIntact;
 };
 
 // Removes the non-empty records that fail to parse, and returns their names.
-std::vector<std::string> remove_invalid_records(StoredRecords& records,
-                                                const crypto::NetworkPublic& network);
+std::vector<std::string> remove_invalid_records(StoredRecords& rows);
 // Whether ignoring this record could give back access that an administrator took away.
 bool withdraws_access(std::string_view name);
 // Adds what survives of the `current` state to a backup that is about to replace it, so that a

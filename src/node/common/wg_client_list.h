@@ -7,7 +7,8 @@
 namespace ginnel::node {
 
 struct KnownWgClient : wire::WgClient {
-  Id via;  // its gateway node
+  Id via;                    // its gateway node
+  bool is_approved = false;  // by an admin, so that rules can select it by name
   friend bool operator==(const KnownWgClient&, const KnownWgClient&) = default;
 };
 

@@ -158,6 +158,12 @@ struct RelayChanged {
 struct RoutesChanged {};
 // The network's DNS settings changed: see Node::dns().
 struct DnsChanged {};
+
+// The driver must resolve other names: see HubClient::learned_hosts().
+struct HubNamesChanged {};
+
+// A hub has stored every administrative record that this node has published.
+struct RecordsDelivered {};
 // Our own name, overlay addresses or session key have changed: see Node::self().
 struct SelfChanged {};
 // A session key rotation completed or failed.
@@ -196,7 +202,7 @@ using EventVariant =
                  GossipEvent, Notice, RoutesChanged, SelfChanged, KeyRotated, StreamOpened,
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
-                 ConfirmationNeeded, DnsChanged>;
+                 ConfirmationNeeded, DnsChanged, HubNamesChanged, RecordsDelivered>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -60,11 +60,14 @@ class AdmissionPolicy {
  public:
   /// Validates a certificate chain and pins its name and addresses.
   virtual Result<PeerRecord, Rejection> admit(Instant now, ConstBytes chain) = 0;
+  /// Like admit(), for a peer table. Beyond a small budget, the signatures of a new node that
+  /// conflicts with no other are left for verify(), since most peers are never contacted.
+  virtual Result<PeerRecord, Rejection> admit_listed(Instant now, ConstBytes chain) = 0;
+  /// Returns false, and forgets the node, if its listed certificate is forged.
+  virtual bool verify(const Id& id) = 0;
   virtual void report_rejection(Instant now, Session& session, const Rejection& reason) = 0;
   /// Applies Config::allow.
   virtual bool is_allowed(const Id& id) const = 0;
-  /// Whether a previously admitted certificate is still valid.
-  virtual bool is_still_valid(Instant now, const PeerRecord& record) const = 0;
   /// Rate-limits the signature checks that a peer can trigger. If this returns false, drop the
   /// message; the sender retransmits it.
   virtual bool consume_signature_budget(Instant now, Session& session) = 0;
@@ -129,19 +132,6 @@ class SharedStateAcl {
   ~SharedStateAcl() = default;
 };
 
-/// Keeps revocations synchronized between nodes.
-class RevocationSync {
- public:
-  /// Applies the new entries of `batch`, evicts the revoked peers and forwards the entries.
-  virtual void apply_revocations(Instant now, const wire::Revocations& batch) = 0;
-  /// Sends our revocations to the peer if its digest differs from ours.
-  virtual void sync_revocations(Instant now, Session& session,
-                                const wire::RevocationsDigest& remote) = 0;
-
- protected:
-  ~RevocationSync() = default;
-};
-
 /// The peers registered with this node. Empty unless it is a hub.
 class RegisteredPeers {
  public:
@@ -162,8 +152,11 @@ class ChangeObserver {
   virtual void registrations_changed(Instant now) = 0;
   /// This node has finished leaving the gossip cluster.
   virtual void cluster_left(Instant now) = 0;
-  /// Pinned names, pinned addresses or registry entries changed.
+  /// Pinned names, pinned addresses or sightings changed.
   virtual void registry_changed(Instant now) = 0;
+  /// Applies the changes to the record set without waiting for the next timeout. May close
+  /// sessions.
+  virtual void records_changed(Instant now) = 0;
   virtual void master_changed(Instant now) = 0;
   /// This node's certificate changed.
   virtual void self_changed(Instant now, const PeerRecord& before) = 0;
@@ -182,7 +175,6 @@ struct Services {
   ChannelAcl* acl = nullptr;
   ChannelDirectory* channels = nullptr;
   SharedStateAcl* shared_acl = nullptr;
-  RevocationSync* revocations = nullptr;
   RegisteredPeers* registered = nullptr;
   ChangeObserver* observer = nullptr;
 };

@@ -216,7 +216,8 @@ void GossipCluster::refresh_targets(Instant now) {
   gossip_->set_targets({.hubs = FlatSet(std::move(hubs)),
                         .others = FlatSet(std::move(others)),
                         .live = FlatSet(std::move(live))});
-  if (trust_.overrides().has_names()) gossip_->evict_renamed(now);
+  if (!trust_.authority().set().select(records::kind_of<records::Naming>()).empty())
+    gossip_->evict_renamed(now);
   refresh_due_ = now + kRefreshInterval;
   drop_idle_sessions();
 }

@@ -19,7 +19,7 @@ class MemberNames {
     if (const auto pinned = pins_.holder_of(address)) return pinned;
     return if_unverified(directory_.find_address(address));
   }
-  bool is_verified(const Id& id) const { return pins_.contains(id); }
+  bool is_verified(const Id& id) const { return pins_.contains(id) && pins_.find(id)->is_verified; }
 
  private:
   std::optional<Id> if_unverified(const Peer* peer) const {

@@ -3,7 +3,7 @@
 //   hub_list.cc     configured and learned hubs
 //   link.cc         handshake, registration and heartbeats
 //   table.cc        peer table updates
-//   hub_expiry.cc   removal of revoked and dead hubs
+//   hub_records.cc  the hubs in the record set
 //   hub_status.cc   status and diagnosis
 #pragma once
 #include "node/hub_client/hub_address_cache.h"
@@ -11,6 +11,7 @@
 #include "node/hub_client/hub_diagnosis.h"
 #include "node/hub_client/learned_hubs.h"
 #include "node/paths/path_manager.h"
+#include "node/replication/record_service.h"
 #include "proto/path/nat64.h"
 
 namespace ginnel::node {
@@ -26,22 +27,22 @@ inline constexpr Nanoseconds kRejectedBackoff = 10s;
 class HubClient : Component {
  public:
   HubClient(const NodeContext& node, const LocalIdentity& own, const TrustStore& trust,
-            Directory& directory, LocalEndpoints& local_endpoints, PathManager& paths, Rng rng)
+            RecordService& records, Directory& directory, LocalEndpoints& local_endpoints,
+            PathManager& paths, Rng rng)
       : Component(node),
         opener_(node.services.opener),
         session_control_(node.services.session_control),
         admission_(node.services.admission),
-        revocations_(node.services.revocations),
         registered_(node.services.registered),
         observer_(node.services.observer),
         own_(own),
         trust_(trust),
+        records_(records),
         mutable_directory_(directory),
         local_endpoints_(local_endpoints),
         paths_(paths),
         certificate_fetcher_(std::move(rng)) {}
-  // Connects to configured and previously learned hubs. `stored` holds the serialized
-  // HubAddressCache and LearnedHubs.
+  // Connects to the configured hubs. `stored` holds the serialized HubAddressCache.
   void start(Instant now, ConstBytes stored = {});
 
   // --- Hub list
@@ -53,15 +54,13 @@ class HubClient : Component {
   // Records a session key rotation by a hub or by this node.
   void change_key(const crypto::SessionPublic& from, const crypto::SessionPublic& to);
   void set_wrong_network(const crypto::SessionPublic& key);
-  // Applies a hub's self-signed record, received via `from`. Returns true if anything changed.
-  bool learn(Instant now, Session& from, const wire::HubRecord& record);
-  void remove(const Id& hub);
-  // Stops expecting revoked hubs, even configured ones.
-  void remove_revoked();
+  // Dials the hubs in the record set, and stops expecting revoked ones, even if configured.
+  void refresh_hubs(Instant now);
+  // The "HOST:PORT" names in the hubs' records. The driver resolves them and calls set_resolved().
+  std::map<Id, std::vector<std::string>> learned_hosts() const;
+  void set_resolved(Instant now, const Id& hub, std::vector<Endpoint> endpoints);
   // Returns true for a learned hub endpoint that has never responded.
   bool is_unvalidated(const Endpoint& endpoint) const;
-  // Returns the signed hub records. The views are valid until the next update.
-  std::vector<wire::HubRecord> records() const { return learned_.records(); }
   // Tries user-supplied endpoints for the unreachable hubs, which must still prove their keys.
   // Fails with kUsage if all hubs are online.
   Result<void, Error> discover(Instant now, const std::vector<Endpoint>& endpoints);
@@ -72,6 +71,8 @@ class HubClient : Component {
   // Starts registration once the hub is authenticated. `is_new` marks a new session or hub
   // incarnation.
   void handle_hello(Instant now, Session& hub, bool is_new);
+  // Starts a registration that has been waiting for the hub's records.
+  void handle_synced(Instant now, Session& hub);
   // Records why either side rejected the other, for display while the hub is offline.
   void set_rejection(Session& session, wire::RejectCode code) { session.hub.rejection = code; }
   // Called when the hub reports that this node's registration has expired.
@@ -167,8 +168,8 @@ class HubClient : Component {
     std::optional<crypto::SessionPublic> key;  // from the configuration or the certificate
     std::vector<Endpoint> endpoints;           // resolved from `text`
     bool wrong_network = false;
-    bool is_revoked = false;            // another hub may have the address now
-    std::optional<Instant> refetch_at;  // next certificate request
+    std::optional<crypto::SessionPublic> revoked_key;  // another hub may have the address now
+    std::optional<Instant> refetch_at;                 // next certificate request
   };
   Session* find_by_key(const crypto::SessionPublic& key) const;
   void update_endpoints(Instant now, std::size_t index, std::vector<Endpoint> endpoints);
@@ -177,13 +178,10 @@ class HubClient : Component {
   void detect_move(Session& hub);
   std::optional<Endpoint> last_known_endpoint(const crypto::SessionPublic& key) const;
   bool is_configured_at(const crypto::SessionPublic& key, const Endpoint& at) const;
-  // Returns true if the stored records changed.
-  bool verify_and_apply(Instant now, const wire::HubRecord& record, UnverifiedHub claim,
-                        Wall as_of);
+  void learn(Instant now, const Id& id, const records::HubInfo& info);
+  void drop_hub(Instant now, const crypto::SessionPublic& key, const char* reason);
   void connect_learned(Instant now, const crypto::SessionPublic& key);
   void expire_learned_hubs(Instant now);
-  static void mark_revoked(ConfiguredHub& hub);
-  void store_hubs();
   void connect(Instant now, const crypto::SessionPublic& key);
   void retarget(Instant now, Session& hub, std::vector<Endpoint> endpoints);
   void handle_key_discovered(Instant now, std::size_t index, const crypto::SessionPublic& key);
@@ -219,11 +217,11 @@ class HubClient : Component {
   Service<SessionOpener> opener_;
   Service<SessionControl> session_control_;
   Service<AdmissionPolicy> admission_;
-  Service<RevocationSync> revocations_;
   Service<RegisteredPeers> registered_;
   Service<ChangeObserver> observer_;
   const LocalIdentity& own_;
   const TrustStore& trust_;
+  RecordService& records_;
   Directory& mutable_directory_;  // aliases directory_
   LocalEndpoints& local_endpoints_;
   PathManager& paths_;

@@ -17,7 +17,6 @@ constexpr Nanoseconds kKeyRefetchInterval = 15s;
 
 void HubClient::start(Instant now, ConstBytes stored) {
   address_cache_ = HubAddressCache::parse(stored);
-  for (const auto& key : LearnedHubs::parse_revoked(stored)) (void)learned_.mark_revoked(key);
   for (const HubAddress& hub : config_.hubs) {
     ConfiguredHub& entry = configured_.emplace_back();
     entry.text = hub.text;
@@ -25,22 +24,11 @@ void HubClient::start(Instant now, ConstBytes stored) {
     // With a shared secret, always fetch the certificate. It reveals a mismatch, whereas the
     // handshake would fail silently.
     if (!own_.uses_shared_secret()) entry.key = hub.key;
-    if (entry.key && learned_.is_revoked(*entry.key)) mark_revoked(entry);
     const auto cached = address_cache_.find(entry.text);
     // Use the cached address until the name resolves.
     update_endpoints(now, configured_.size() - 1,
                      hub.endpoints.empty() && cached ? std::vector{*cached} : hub.endpoints);
   }
-  for (const LearnedHubs::Record& record : LearnedHubs::parse(stored)) {
-    auto claim = parse_hub_record(record.view(), own_.network);
-    if (claim && claim->id != self_.id && learned_.is_newer(claim->id, claim->info))
-      (void)verify_and_apply(now, record.view(), *std::move(claim),
-                             clamp_to_validity(record.chain, wall(now)));
-  }
-}
-
-void HubClient::store_hubs() {
-  out_.store("hubs", to_vector(bytes_of(address_cache_.write() + learned_.write())));
 }
 
 // Ignore overlay addresses, which Ginnel itself may have written to /etc/hosts.
@@ -58,8 +46,8 @@ void HubClient::set_nat64(Instant now, path::Nat64 nat64) {
     if (hub.endpoints.empty()) continue;
     hub.key ? connect(now, *hub.key) : certificate_fetcher_.start(now, i, candidate_endpoints(hub));
   }
-  for (const auto& [id, key] : learned_.all()) {
-    if (!learned_.is_revoked(key)) connect_learned(now, key);
+  for (const auto& [id, hub] : learned_.all()) {
+    if (!hub.is_dormant) connect_learned(now, hub.info.session);
   }
 }
 
@@ -94,10 +82,7 @@ void HubClient::cache_address(const Session& hub) {
     const auto cached = is_configured_there ? std::nullopt : std::optional(at);
     changed = address_cache_.update(entry.text, cached) || changed;
   }
-  // Track renewals so that the stored certificate does not expire.
-  if (const Peer* known = hub.id ? directory_.find(*hub.id) : nullptr)
-    changed = learned_.set_record(*hub.id, hub.key, known->record.chain) || changed;
-  if (changed) store_hubs();
+  if (changed) out_.store("hubs", to_vector(bytes_of(address_cache_.write())));
 }
 
 bool HubClient::is_configured_at(const crypto::SessionPublic& key, const Endpoint& at) const {
@@ -195,24 +180,9 @@ void HubClient::handle_key_discovered(Instant now, std::size_t index,
   ConfiguredHub& hub = configured_[index];
   certificate_fetcher_.stop(index);
   hub.refetch_at = now + kKeyRefetchInterval;
-  if (hub.key && hub.key != key) {
-    Session* session = find_by_key(*hub.key);
-    if (session && session->hub.link) {
-      mark_lost(now, *session);
-      session_control_->drop_session(session->handle, {Errc::kUnreachable, "hub key changed", ""});
-    }
-  }
+  if (hub.key && hub.key != key) drop_hub(now, *hub.key, "hub key changed");
   hub.key = key;
   connect(now, key);
-}
-
-bool HubClient::learn(Instant now, Session& from, const wire::HubRecord& record) {
-  auto claim = parse_hub_record(record, own_.network);
-  if (!claim || claim->id == self_.id || !learned_.is_newer(claim->id, claim->info)) return false;
-  if (!admission_->consume_signature_budget(now, from)) return false;
-  if (!verify_and_apply(now, record, *std::move(claim), wall(now))) return false;
-  store_hubs();
-  return true;
 }
 
 bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
@@ -221,23 +191,6 @@ bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
     return std::ranges::count(hub.endpoints, original) > 0;
   });
   return !is_in_config && learned_.is_unvalidated(original);
-}
-
-// Stored records are verified too, since the hub may have been revoked.
-bool HubClient::verify_and_apply(Instant now, const wire::HubRecord& record, UnverifiedHub claim,
-                                 Wall as_of) {
-  const auto hub = verify_hub_record(record, trust_, as_of);
-  if (!hub) return false;
-  const crypto::SessionPublic& key = hub->record.session_key;
-  Session* session = find_by_key(key);
-  const bool is_linked = session && session->hub.link;
-  const bool has_new_endpoints = learned_.update(claim.id, std::move(claim.info)).has_value();
-  const bool changed = learned_.set_record(claim.id, key, record.chain, record.network_info);
-  if (is_linked && session->is_to_online_hub() && session->route) {
-    learned_.mark_validated(claim.id, nat64_.original(session->route->endpoint));
-  }
-  if (has_new_endpoints) connect_learned(now, key);
-  return changed;
 }
 
 void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
@@ -277,6 +230,13 @@ Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>
 void HubClient::refresh_hub_keys(Instant now) {
   for (std::size_t i = 0; i < configured_.size(); ++i) {
     ConfiguredHub& hub = configured_[i];
+    // Another hub may take over a revoked one's address. That matters only if no hub is online.
+    if (!hub.key && hub.revoked_key) {
+      hub.refetch_at.reset();
+      has_online_hub() || config_.hub
+          ? certificate_fetcher_.stop(i)
+          : certificate_fetcher_.start(now, i, candidate_endpoints(hub));
+    }
     if (!hub.key) continue;
     const Session* session = find_by_key(*hub.key);
     const bool online = session && session->is_to_online_hub();
@@ -391,7 +351,7 @@ std::vector<HubStatus> HubClient::unidentified_hubs() const {
   for (const ConfiguredHub& hub : configured_) {
     const bool has_session = hub.key && find_by_key(*hub.key);
     if (has_session || hub.key == device_.public_key()) continue;
-    if (hub.is_revoked && has_online_hub()) continue;
+    if (hub.revoked_key && (has_online_hub() || config_.hub)) continue;
     HubStatus& row = out.emplace_back();
     row.endpoint = hub.endpoints.empty() ? hub.text : hub.endpoints.front().text();
     row.diagnosis = diagnose_hub({.hub = hub.text.empty() ? row.endpoint : hub.text,

@@ -134,7 +134,7 @@ void HubClient::switch_to_direct_path(Instant now, const HubCertificate& found) 
 
 std::vector<Endpoint> HubClient::endpoints_of(const Session& hub) {
   std::vector<Endpoint> out = hub.hub.dialer->endpoints;
-  out.resize(std::min(out.size(), wire::kHubEndpointsMax));
+  out.resize(std::min(out.size(), records::kHubEndpointsMax));
   const auto& last = hub.hub.dialer->last_endpoint;
   if (last && std::ranges::count(out, *last) == 0) out.push_back(*last);
   return out;
@@ -143,7 +143,7 @@ std::vector<Endpoint> HubClient::endpoints_of(const Session& hub) {
 std::vector<Endpoint> HubClient::unidentified_endpoints() const {
   std::vector<Endpoint> out;
   for (const ConfiguredHub& hub : configured_) {
-    if (hub.key || hub.wrong_network || hub.is_revoked) continue;
+    if (hub.key || hub.wrong_network || hub.revoked_key) continue;
     std::ranges::copy(candidate_endpoints(hub), std::back_inserter(out));
   }
   return out;
@@ -158,6 +158,8 @@ void HubClient::fetch_over_tcp(Instant now, const Endpoint& at) {
 
 void HubClient::send_register(Instant now, Session& hub, std::vector<wire::LinkReport> links) {
   wire::Register message = hub.hub.link->next_register(now);
+  // Counts as an attempt, so that a hub that dies meanwhile is still detected.
+  if (records_.should_await(*hub.id)) return;
   message.network_info = local_endpoints_.network_info();
   message.links = std::move(links);
   (void)sessions_.push_frame(hub, message);
@@ -166,7 +168,7 @@ void HubClient::send_register(Instant now, Session& hub, std::vector<wire::LinkR
 void HubClient::send_due_heartbeat(Instant now, Session& hub) {
   if (!hub.hub.link->heartbeat_due(now)) return;
   wire::Heartbeat message = hub.hub.link->next_heartbeat(now);
-  message.revocations = trust_.revoked().digest();
+  message.records_digest = records_.digest();
   (void)sessions_.push_frame(hub, message);
 }
 
@@ -206,6 +208,10 @@ void HubClient::handle_hello(Instant now, Session& hub, bool is_new) {
   if (!hub.is_to_hub() || !is_new) return;
   hub.hub.link->session_up(now);
   hub.hub.dialer->next = is_relayed(hub) ? std::optional(now + kHubEndpointTimeout) : std::nullopt;
+}
+
+void HubClient::handle_synced(Instant now, Session& hub) {
+  if (hub.is_to_hub() && !hub.is_to_online_hub()) hub.hub.link->session_up(now);
 }
 
 std::optional<Instant> HubClient::next_deadline(const Session& session) {
@@ -266,7 +272,7 @@ void HubClient::handle_heartbeat_ack(Instant now, Session& hub, const wire::Hear
     device_.set_rtt(hub.handle, *link.rtt());
   }
   set_observed(now, hub, ack.observed);
-  revocations_->sync_revocations(now, hub, ack.state.revocations);
+  records_.handle_digest(*hub.id, ack.state.records_digest);
 }
 
 // --- Teardown

@@ -132,7 +132,7 @@ void HubClient::apply_entry(Instant now, const Id& hub, const Id& node, ListedNo
 // Returns null if the certificate is rejected, or is not that of `node`.
 const Peer* HubClient::set_record(Instant now, const Id& hub, const Id& node,
                                   const SharedBytes& chain) {
-  auto record = admission_->admit(now, chain);
+  auto record = admission_->admit_listed(now, chain);
   if (!record) {
     if (Session* session = find(hub)) admission_->report_rejection(now, *session, record.error());
     return nullptr;
@@ -148,6 +148,7 @@ const Peer* HubClient::set_record(Instant now, const Id& hub, const Id& node,
   // need not wait for HELLO.
   Session* inbound = find_by_key(record->session_key);
   if (known && inbound && !inbound->id && !find(record->id)) {
+    if (!admission_->verify(node)) return nullptr;
     device_.make_permanent(inbound->handle);
     sessions_.bind(*inbound, record->id);
   }

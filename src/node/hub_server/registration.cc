@@ -4,15 +4,14 @@
 #include "base/timers.h"
 #include "node/common/route.h"
 #include "node/hub_server/hub_server.h"
-#include "node/identity/hub_record.h"
 #include "node/identity/stored_peers.h"
+#include "proto/records/codec.h"
 #include "proto/wire/network_info.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
 namespace {
 
-using wire::ControlType;
 using wire::FrameType;
 using wire::RejectCode;
 
@@ -34,25 +33,33 @@ constexpr Nanoseconds kLastSeenStoreInterval = 1h;
 // A silent node may be behind a paused link. Its relay slot outlives the registration, so that the
 // packets that the link has held are still forwarded.
 constexpr Nanoseconds kRelaySlotLinger = 30s;
+// Every node stores each change of this hub's addresses. A clone would otherwise cause an endless
+// series of them.
+constexpr TokenBucket kHubInfoLimit{8, 10s};
+
+// Lists the UDP endpoints first, since the list may be truncated.
+std::vector<std::string> advertised_host_ports(const HubConfig& hub) {
+  if (hub.public_host_port().empty()) return {};
+  std::vector<std::string> udp = hub.alternate_texts;
+  udp.insert(udp.begin(), hub.public_host_port());
+  std::vector<std::string> out = udp;
+  if (!hub.tcp_front.empty()) out.push_back(hub.tcp_front);
+  for (const std::string& host_port : udp) {
+    for (const std::uint16_t port : hub.tcp_ports)
+      out.push_back(host_port.substr(0, host_port.rfind(':') + 1) + std::to_string(port));
+  }
+  return out;
+}
 
 }  // namespace
 
-void HubServer::make_issuer() {
-  if (own_.network_key) {
-    issuer_.emplace(own_.network_key->clone(), config_.overlay_v4);
-  } else if (const auto chain = wire::parse_chain(own_.chain); chain && chain->leaf.delegation) {
-    issuer_.emplace(own_.network, own_.identity.clone(), chain->leaf);
-  }
-  if (issuer_ && !own_.uses_shared_secret()) issuer_->randomize_allocation(own_.identity);
-}
-
 void HubServer::start(Instant now, const PersistentState& stored) {
-  make_issuer();
   relay_.start();
   start_stun();
-  load_registry(now, stored);
+  for (Sighting& seen :
+       records::decode<std::vector<Sighting>>(stored.sightings).value_or(std::vector<Sighting>()))
+    sightings_.emplace(seen.id, seen);
   last_seen_stored_ = now;
-  start_key_holders(now, stored.holders);
   dial_stored_peers(now, stored.peers);
 }
 
@@ -66,27 +73,28 @@ void HubServer::start_stun() {
   stun_server_->set_wall(clock_.sampled_at, clock_.wall);
 }
 
-void HubServer::handle_address_changed(Instant) {
+void HubServer::handle_address_changed(Instant now) {
   start_stun();
-  send_hubs_to_all();
+  advertise(now);
 }
 
-void HubServer::reject(Session& session, FrameType frame_type, RejectCode code,
-                       const std::string& text) {
-  (void)sessions_.push_frame(session, wire::Rejected{frame_type, code, text});
-}
-
-void HubServer::set_certificate(Instant now, const PeerRecord& self) {
-  replicator_.update_member(self);
-  replicator_.sign_pending_tokens(now);  // the old certificate may have had no delegation
-  if (config_.hub && own_.network_key && !(issuer_ && issuer_->has_network_key())) {
-    make_issuer();
-    announce_key_holder(now);
+void HubServer::advertise(Instant now) {
+  advertise_at_.reset();
+  if (stun_server_) stun_server_->set_certificate(self_.chain);
+  if (!config_.hub || !authority_.is_hub(self_.id)) return;
+  records::HubInfo info{self_.session_key, config_.hub->endpoints(),
+                        advertised_host_ports(*config_.hub)};
+  info.endpoints.resize(std::min(info.endpoints.size(), records::kHubEndpointsMax));
+  info.hosts.resize(std::min(info.hosts.size(), records::kHubEndpointsMax));
+  if (const records::RecordPtr current = authority_.current<records::HubInfo>(self_.id)) {
+    const auto& before = current->as<records::HubInfo>();
+    if (info.endpoints.empty() && info.hosts == before.hosts)
+      info.endpoints = before.endpoints;  // not yet resolved
+    if (info == before) return;
   }
-  if (stun_server_) stun_server_->set_certificate(self.chain);
-  if (const auto chain = wire::parse_chain(self.chain); issuer_ && chain) {
-    issuer_->set_certificate(chain->leaf);
-  }
+  if (kHubInfoLimit.try_consume(now, advertisements_bucket_))
+    return void(records_.sign(now, self_.id, std::move(info)));
+  advertise_at_ = kHubInfoLimit.next_allowed(advertisements_bucket_);
 }
 
 void HubServer::set_wall(Instant now, Wall wall) {
@@ -94,19 +102,6 @@ void HubServer::set_wall(Instant now, Wall wall) {
 }
 
 // --- Registration
-
-// Returns this hub, followed by the registered hubs that advertise a public endpoint.
-std::vector<wire::HubRecord> HubServer::hub_list() {
-  std::vector<wire::HubRecord> out{{self_.chain, local_endpoints_.network_info()}};
-  for (const auto& [id, entry] : peer_table_.entries()) {
-    if (!id.is_hub() || out.size() >= wire::kHubsMax) continue;
-    const auto info = wire::parse_network_info(entry.network_info);
-    if (info && !public_endpoints(*info).empty()) {
-      out.push_back({entry.chain, entry.network_info});
-    }
-  }
-  return out;
-}
 
 void HubServer::handle_register(Instant now, Session& session, const wireguard::Route& from,
                                 ConstBytes body) {
@@ -150,23 +145,10 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
   relay_.send_rate(*session.id);
   if (has_moved) store_peers_within(now, kEndpointStoreInterval);  // used to reconnect on restart
   if (is_new) {
-    record_seen(now, *session.id, now);
+    record_seen(now, *session.id, now).has_stopped = false;
     store_peers_within(now, kPeersStoreInterval);
-    send_hubs(session);
-    if (session.id->is_hub()) send_hubs_to_all();
   }
   publish_changes(now);
-}
-
-void HubServer::send_hubs(Session& session) {
-  if (!session.has_streams()) return;
-  sessions_.send_control(session, ControlType::kHubs, wire::to_bytes(wire::Hubs{hub_list()}));
-}
-
-void HubServer::send_hubs_to_all() {
-  for (const auto& [id, entry] : peer_table_.entries()) {
-    if (Session* session = find(id)) send_hubs(*session);
-  }
 }
 
 void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
@@ -174,7 +156,8 @@ void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard:
   const auto heartbeat = wire::parse_heartbeat(body);
   if (!heartbeat || !config_.hub || !session.id) return;
   if (!peer_table_.find(*session.id)) {
-    return reject(session, FrameType::kHeartbeat, RejectCode::kNotRegistered, "register");
+    return void(sessions_.push_frame(
+        session, wire::Rejected{FrameType::kHeartbeat, RejectCode::kNotRegistered, "register"}));
   }
   const Nanoseconds interval = std::max<Nanoseconds>(
       std::min(heartbeat->interval_ms, wire::kIdleHeartbeatMsMax) * 1ms, config_.hub_heartbeat);
@@ -183,11 +166,11 @@ void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard:
   wire::HeartbeatAck ack;
   ack.state = *heartbeat;
   ack.state.table = peer_table_.position();
-  ack.state.revocations = trust_.revoked().digest();
+  ack.state.records_digest = records_.digest();
   if (from.path == kSocket) ack.observed = from.endpoint;
   ack.ack_delay_us = static_cast<std::uint32_t>((now - *session.last_received) / 1us);
   (void)sessions_.push_frame(session, ack);
-  revocations_->sync_revocations(now, session, heartbeat->revocations);
+  records_.handle_digest(*session.id, heartbeat->records_digest);
 }
 
 void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
@@ -201,6 +184,41 @@ void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
   const PathId via = path == kTcp ? kTcp : udp;
   out_.send({.path = via, .to = from, .source = reply_source, .size = response->size},
             Bytes(out).first(response->size));
+}
+
+// --- Sightings
+
+Sighting& HubServer::record_seen(Instant now, const Id& id, Instant seen) {
+  observer_->registry_changed(now);
+  Sighting& out = sightings_[id];
+  out.id = id;
+  out.last_seen = records::to_seconds(wall(seen));
+  return out;
+}
+
+void HubServer::record_version(Instant now, const Id& id, std::string_view software_version) {
+  if (config_.hub && !software_version.empty())
+    record_seen(now, id, now).software_version = software_version;
+}
+
+void HubServer::handle_goodbye(Instant now, const Id& id) {
+  unregister(now, id);
+  if (config_.hub) record_seen(now, id, now).has_stopped = true;
+}
+
+void HubServer::store_sightings(Instant now) {
+  last_seen_stored_ = now;
+  std::erase_if(sightings_, [&](const auto& entry) {
+    return authority_.set().select(records::kind_of<records::Lease>(), entry.first).empty();
+  });
+  if (!config_.hub || own_.uses_shared_secret()) return;
+  std::vector<Sighting> list;
+  for (auto& [id, seen] : sightings_) {
+    if (const RegisteredNode* node = find_registered(id))
+      seen.last_seen = records::to_seconds(wall(node->last_seen));
+    list.push_back(seen);
+  }
+  out_.store("sightings", records::encode(list));
 }
 
 // --- Expiry and table updates
@@ -252,19 +270,15 @@ void HubServer::handle_timeout(Instant now) {
     if (Session* session = find(*id)) wake(*session);
   }
   store_due_peers(now);
-  finish_resync(now);
-  if (now - last_seen_stored_ >= kLastSeenStoreInterval) store_last_seen(now);
-  replicator_.handle_timeout(now);
-  if (announce_key_at_ && *announce_key_at_ <= now) announce_key_holder(now);
+  if (now - last_seen_stored_ >= kLastSeenStoreInterval) store_sightings(now);
+  if (advertise_at_ && *advertise_at_ <= now) advertise(now);
 }
 
 std::optional<Instant> HubServer::next_timeout() const {
   auto silent = peer_table_.next_expiry();
   if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
   const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
-  const auto startup = earlier(resync_.next_timeout(), announce_key_at_);
-  return earlier(earlier(earlier(silent, table), earlier(peers_due_, startup)),
-                 replicator_.next_timeout());
+  return earlier(earlier(silent, table), earlier(peers_due_, advertise_at_));
 }
 
 // Writes the first change immediately and coalesces those within the next `interval`.

@@ -4,6 +4,16 @@
 
 namespace ginnel::node {
 
+std::optional<Address> find_free_address(const Id& id, const Prefix& range,
+                                         const std::function<bool(const Address&)>& is_free,
+                                         std::uint32_t first) {
+  for (std::uint32_t n = 0; n < kAddressCandidatesMax; ++n) {
+    const auto candidate = wire::overlay_ipv4_candidate(id, range, first + n);
+    if (candidate && is_free(*candidate)) return candidate;
+  }
+  return std::nullopt;
+}
+
 LocalIdentity make_identity(Role role, const crypto::NetworkPublic& network, Rng& rng) {
   LocalIdentity out;
   out.role = role;
@@ -13,35 +23,51 @@ LocalIdentity make_identity(Role role, const crypto::NetworkPublic& network, Rng
   return out;
 }
 
-CertificateRequest make_certificate_request(const LocalIdentity& holder, std::string name,
+std::optional<ByteVector> certify_directly(const LocalIdentity& own,
+                                           const CreateNetworkOptions& options, Wall wall) {
+  const auto address =
+      find_free_address(own.id(), options.overlay_v4, [](const Address&) { return true; });
+  if (!address || !wire::is_valid_name(options.name)) return std::nullopt;
+  const records::SigningKey root = records::root_key(*own.root_key);
+  const records::SigningKey& admin = own.admin_key ? *own.admin_key : root;
+  const records::Header header{records::next_version(wall, 0), records::to_seconds(wall)};
+
+  records::Certificate out;
+  out.appointment = records::sign_record(
+      root, own.network, header,
+      records::Appointment{crypto::derive_public_key(admin), options.name, own.id()});
+  out.invitation = records::sign_record(
+      admin, own.network, header,
+      records::Invitation{.key = crypto::derive_public_key(own.identity), .role = own.role});
+  out.lease = records::sign_record(
+      own.identity, own.network, header,
+      records::Lease{.enrollment = records::sign_enrollment(*out.invitation, own.identity,
+                                                            own.identity, options.name),
+                     .ipv4 = *address,
+                     .enrolled_at = header.time,
+                     .expiry = records::to_seconds(wall + records::kLeaseLifetime)});
+  out.session = crypto::derive_public_key(own.session);
+  out.sequence = header.version;
+  out.name = options.name;
+  return records::sign_certificate(out, own.identity);
+}
+
+std::optional<LocalIdentity> create_network(const CreateNetworkOptions& options, Rng& rng,
                                             Wall wall) {
-  CertificateRequest out;
-  out.role = holder.role;
-  out.identity = crypto::derive_public_key(holder.identity);
-  out.session = crypto::derive_public_key(holder.session);
-  out.name = std::move(name);
-  out.key_binding = wire::sign_key_binding(holder.identity, holder.network, {out.session, out.name},
-                                           wire::next_key_binding_sequence(wall, 0));
-  return out;
-}
-
-Result<LocalIdentity, IssueError> create_network(const CreateNetworkOptions& options, Rng& rng,
-                                                 Wall wall) {
-  auto network_key = crypto::NetworkSecret::generate(rng);
-  LocalIdentity out = make_identity(Role::kHub, crypto::derive_public_key(network_key), rng);
-  const Issuer issuer(network_key.clone(), options.overlay_v4);
-  auto chain = issuer.issue(make_certificate_request(out, options.name, wall),
-                            TrustStore(out.network), wall);
-  if (!chain) return Fail(chain.error());
+  auto root_key = crypto::NetworkSecret::generate(rng);
+  LocalIdentity out = make_identity(Role::kHub, crypto::derive_public_key(root_key), rng);
+  out.root_key = std::move(root_key);
+  out.admin_key = records::SigningKey::generate(rng);
+  auto chain = certify_directly(out, options, wall);
+  if (!chain) return std::nullopt;
   out.chain = *std::move(chain);
-  out.network_key = std::move(network_key);
   return out;
 }
 
-ByteVector bootstrap_election(const crypto::NetworkSecret& network_key,
-                              const crypto::IdentitySecret& key) {
-  const auto first = raft::QuorumCertificate::bootstrap(network_key, key, {}, {});
-  return raft::HardState::bootstrap(first).write();
+ByteVector bootstrap_election(const LocalIdentity& first_hub) {
+  return raft::HardState::bootstrap(
+             raft::QuorumCertificate::bootstrap(first_hub.network, first_hub.identity, {}, {}))
+      .write();
 }
 
 }  // namespace ginnel::node

@@ -1,32 +1,39 @@
-// Creates a network and its first hub: the keys, and a certificate that the network key signs.
+// Creates a network and its first hub, or a member of a shared-secret network.
 #pragma once
-#include "node/identity/issuer.h"
+#include <functional>
 #include "node/identity/local_identity.h"
 
 namespace ginnel::node {
 
+// The number of addresses that are tried before the range counts as full.
+inline constexpr std::uint32_t kAddressCandidatesMax = 4096;
+
+// Returns the first free one of the Id's candidate addresses, counting from `first`.
+std::optional<Address> find_free_address(const Id& id, const Prefix& range,
+                                         const std::function<bool(const Address&)>& is_free,
+                                         std::uint32_t first = 0);
+
 struct CreateNetworkOptions {
-  std::string name;  // the hub's name
+  std::string name;  // of the node, and of the admin key
   Prefix overlay_v4;
 };
 
-// Returns the first hub's identity, including the network key. Fails like Issuer::issue().
-Result<LocalIdentity, IssueError> create_network(const CreateNetworkOptions& options, Rng& rng,
-                                                 Wall wall);
+// Generates identity and session keys. The chain stays empty until the node enrolls.
+LocalIdentity make_identity(Role role, const crypto::NetworkPublic& network, Rng& rng);
+
+// Returns a certificate with a direct invitation, for an identity that has the root key. Without an
+// admin key, as in a shared-secret network, the root key serves as one. Returns nullopt if the name
+// is invalid or the range has no addresses.
+std::optional<ByteVector> certify_directly(const LocalIdentity& own,
+                                           const CreateNetworkOptions& options, Wall wall);
+
+// Returns the first hub's identity, with the root key and an admin key. Fails like
+// certify_directly().
+std::optional<LocalIdentity> create_network(const CreateNetworkOptions& options, Rng& rng,
+                                            Wall wall);
 
 // Returns the `election` record that makes the first hub the only voter. Call it only when creating
 // the network: a second use can produce two Masters.
-ByteVector bootstrap_election(const crypto::NetworkSecret& network_key,
-                              const crypto::IdentitySecret& key);
-inline ByteVector bootstrap_election(const LocalIdentity& first_hub) {
-  return bootstrap_election(*first_hub.network_key, first_hub.identity);
-}
-
-// Builds a request for the holder's keys and `name`, with a signed key binding.
-CertificateRequest make_certificate_request(const LocalIdentity& holder, std::string name,
-                                            Wall wall);
-
-// Generates identity and session keys. The chain stays empty until a hub certifies them.
-LocalIdentity make_identity(Role role, const crypto::NetworkPublic& network, Rng& rng);
+ByteVector bootstrap_election(const LocalIdentity& first_hub);
 
 }  // namespace ginnel::node

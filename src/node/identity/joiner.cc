@@ -4,11 +4,10 @@
 
 #include "base/hub_errors.h"
 #include "base/timers.h"
-#include "node/identity/hub_record.h"
+#include "proto/records/codec.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/frame.h"
 #include "proto/wire/hello.h"
-#include "proto/wire/network_key.h"
 
 namespace ginnel::node {
 namespace {
@@ -16,34 +15,13 @@ namespace {
 using wire::RejectCode;
 
 constexpr std::size_t kJoinPlaintextMax = wire::kFrameHeaderBytes + wire::Join::kBytesMax;
+// Fits every path.
+constexpr std::size_t kJoinPacketBytes = 1024;
 
 // Fragments must not nest.
 bool is_fragment(ConstBytes plaintext) {
   const auto first = wire::FrameReader(plaintext).next();
   return first && first->type == wire::FrameType::kFragment;
-}
-
-wire::HubEntry entry_of(const VerifiedHub& hub) {
-  wire::HubEntry out{hub.record.session_key, hub.record.name, {}};
-  for (const Endpoint& endpoint : hub.endpoints) out.endpoints.push_back(endpoint.text());
-  return out;
-}
-
-std::uint64_t last_binding_number(ConstBytes own_chain) {
-  const auto chain = wire::parse_chain(own_chain);
-  return chain ? chain->leaf.key_binding.sequence : 0;
-}
-
-// Estimates the hub's clock offset from a just-issued certificate. Returns it only if it is large
-// enough to fail validation.
-std::optional<Nanoseconds> hub_ahead(ConstBytes chain, Wall wall) {
-  constexpr std::uint64_t kLastSecond = 9'000'000'000;  // near the limit of Wall
-  const auto parsed = wire::parse_chain(chain);
-  if (!parsed) return std::nullopt;
-  const auto hub_time =
-      std::chrono::seconds(std::min(parsed->leaf.not_before_seconds, kLastSecond));
-  const Nanoseconds ahead = Wall{} + hub_time - wall;
-  return std::chrono::abs(ahead) >= kClockSkewMax ? std::optional(ahead) : std::nullopt;
 }
 
 bool all_rejected(const auto& attempts) {
@@ -55,10 +33,18 @@ bool all_rejected(const auto& attempts) {
 Joiner::Joiner(Options options, const LocalIdentity& identity, Rng rng, Instant now, Wall wall)
     : options_(std::move(options)),
       identity_(identity),
-      binding_number_(wire::next_key_binding_sequence(wall, last_binding_number(identity.chain))),
       start_(now),
       wall_at_start_(wall),
       device_({}, identity.session.clone(), rng.fork("wg"), now, wall) {
+  const std::vector<records::RecordPtr> list = records::parse_records(options_.token.records);
+  const auto* terms = list.empty() ? nullptr : list.back()->get_if<records::Invitation>();
+  if (!terms) {
+    outcome_ = Fail(Rejection{RejectCode::kTokenInvalid, "the token has no invitation"});
+    return;
+  }
+  enrollment_ = records::encode(
+      records::sign_enrollment(*list.back(), options_.token.secret, identity.identity,
+                               terms->name.empty() ? options_.name : terms->name));
   for (std::size_t i = 0; i < options_.token.hubs.size(); ++i) {
     auto endpoints =
         i < options_.endpoints.size() ? options_.endpoints[i] : std::vector<Endpoint>{};
@@ -134,67 +120,68 @@ void Joiner::handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes p
       const auto fragment = wire::parse_fragment(frame->body);
       const auto reassembled = fragment ? it->second.fragments.add(now, *fragment) : std::nullopt;
       if (reassembled && !is_fragment(*reassembled)) return handle_frames(now, peer, *reassembled);
-    } else if (frame->type == wire::FrameType::kNetworkKey) {
-      auto received = wire::parse_network_key(frame->body);
-      const bool matches =
-          received && crypto::derive_public_key(received->key) == options_.token.network;
-      if (matches) network_key_ = std::move(received->key);
     } else if (frame->type == wire::FrameType::kJoined) {
       if (const auto joined = wire::parse_joined(frame->body)) handle_joined(now, peer, *joined);
     } else if (frame->type == wire::FrameType::kRejected) {
       const auto rejected = wire::parse_rejected(frame->body);
-      if (rejected) handle_rejected(now, it->second, *rejected);
+      if (rejected) handle_rejected(it->second, *rejected);
     }
   }
+}
+
+// The responding hub comes first. The token vouches for it, and the records for the others.
+std::vector<wire::HubEntry> Joiner::hub_entries(wireguard::PeerHandle responder,
+                                                const records::Authority& authority) const {
+  const Attempt& attempt = attempts_.at(responder);
+  std::vector<wire::HubEntry> out{
+      {hub_keys_.at(responder), "", {attempt.endpoints[attempt.endpoint].text()}}};
+  for (const records::RecordPtr& record : authority.all<records::HubInfo>()) {
+    const auto& info = record->as<records::HubInfo>();
+    wire::HubEntry entry{
+        info.session, authority.name_of(authority.hubs().at(authority.hub_id(record->signer))), {}};
+    for (const Endpoint& endpoint : info.endpoints) entry.endpoints.push_back(endpoint.text());
+    if (std::ranges::any_of(info.hosts,
+                            [](const std::string& host) { return !Endpoint::parse(host); }))
+      entry.endpoints = info.hosts;
+    if (!entry.endpoints.empty())
+      (info.session == out.front().session ? out.front() : out.emplace_back()) = std::move(entry);
+  }
+  return out;
 }
 
 void Joiner::handle_joined(Instant now, wireguard::PeerHandle peer, const wire::Joined& joined) {
-  const TrustStore trust(options_.token.network);
   Attempt& attempt = attempts_.at(peer);
-  auto self = trust.inspect(joined.chain, wall(now));
-  if (!self) {
-    Rejection reason = self.error();
-    if (reason.code == RejectCode::kCertificateExpired) {
-      reason.hub_clock_offset = hub_ahead(joined.chain, wall(now));
-    }
-    return fail(attempt, std::move(reason));
+  TrustStore trust(options_.token.network);
+  const std::vector<records::RecordPtr> list = records::parse_records(joined.records);
+  const auto membership = records::Membership::from(list);
+  if (!membership || !trust.authority().verify_signatures(*membership) ||
+      membership->id() != identity_.id())
+    return fail(attempt, {RejectCode::kMalformed,
+                          "the hub issued an invalid lease, or one for a different node"});
+  if (auto rejection = check_dates(*membership, wall(now))) {
+    const Nanoseconds ahead = membership->not_before() - wall(now);
+    if (std::chrono::abs(ahead) >= kClockSkewMax) rejection->hub_clock_offset = ahead;
+    return fail(attempt, *rejection);
   }
-  auto hub = verify_hub_record(joined.hubs.front(), trust, wall(now));
-  if (!hub) return fail(attempt, hub.error());
-  const bool is_for_us = self->identity_key == crypto::derive_public_key(identity_.identity) &&
-                         self->session_key == device_.public_key() && self->id == identity_.id();
-  if (!is_for_us)
-    return fail(attempt,
-                {RejectCode::kMalformed, "the hub issued a certificate for a different node", {}});
-  if (hub->record.session_key != hub_keys_.at(peer)) {
-    return fail(attempt,
-                {RejectCode::kMalformed, "the hub presented another hub's certificate", {}});
-  }
-  if (hub->endpoints.empty()) hub->endpoints = {attempt.endpoints[attempt.endpoint]};
-  outcome_ = JoinResult{.chain = to_vector(joined.chain),
-                        .self = *std::move(self),
-                        .hub = hub->record,
+  for (const records::RecordPtr& record : list) trust.authority().insert(record);
+
+  // Repeating a join changes nothing if the lease is the same.
+  auto certificate = records::parse_certificate(identity_.chain);
+  if (!certificate || certificate->lease->hash != membership->lease->hash ||
+      certificate->session != device_.public_key())
+    certificate = {*membership, device_.public_key(),
+                   records::next_version(wall(now), certificate ? certificate->sequence : 0),
+                   membership->enrolled_name()};
+  const ByteVector chain = records::sign_certificate(*certificate, identity_.identity);
+  outcome_ = JoinResult{.chain = chain,
+                        .self = trust.describe(*certificate, SharedBytes(chain)),
                         .overlay_v4 = joined.overlay_v4,
                         .network_name = joined.network_name,
-                        .hubs = {entry_of(*hub)}};
-  for (std::size_t i = 1; i < joined.hubs.size(); ++i) {
-    const auto other = verify_hub_record(joined.hubs[i], trust, wall(now));
-    if (other && !other->endpoints.empty()) (*outcome_)->hubs.push_back(entry_of(*other));
-  }
+                        .hubs = hub_entries(peer, trust.authority())};
 }
 
-void Joiner::handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected) {
-  // A retransmitted JOIN with the previous name gets a response of its own.
-  if (rejected.code == RejectCode::kNameMismatch && rejected.text == options_.name) return;
+void Joiner::handle_rejected(Attempt& attempt, const wire::Rejected& rejected) {
   attempt.join.stop();
-  // Another ephemeral node can take the offered name before we claim it.
-  const bool may_rename = !attempt.is_renamed || options_.token.is_ephemeral;
-  const bool is_other_name = rejected.code == RejectCode::kNameMismatch && may_rename;
-  if (is_other_name && wire::is_valid_name(rejected.text)) {
-    attempt.is_renamed = true;
-    options_.name = rejected.text;
-    return attempt.join.start(now);
-  }
   // Busy is transient. Retry with a new session, since the hub may drop this one.
   attempt.busy = rejected.code == RejectCode::kBusy;
   if (attempt.busy) {
@@ -235,27 +222,27 @@ std::optional<Transmit> Joiner::poll_transmit(Instant now, Bytes slot) {
   if (auto transmit = device_.poll_transmit(now, slot)) return transmit;
   if (outcome_) return std::nullopt;
   for (auto& [peer, attempt] : attempts_) {
-    if (!attempt.join.poll_due(now)) continue;
-    if (auto transmit = transmit_join(now, peer, attempt, slot)) return transmit;
+    if (attempt.join.poll_due(now)) queue_join(attempt);
+    if (attempt.outgoing.empty()) continue;
+    const auto sealed = device_.seal(now, peer, attempt.outgoing.front(), slot);
+    attempt.outgoing.pop_front();
+    if (sealed)
+      return Transmit{
+          .path = attempt.path, .to = attempt.endpoints[attempt.endpoint], .size = *sealed};
   }
   return std::nullopt;
 }
 
-std::optional<Transmit> Joiner::transmit_join(Instant now, wireguard::PeerHandle peer,
-                                              Attempt& attempt, Bytes slot) {
-  wire::Join join;
-  join.secret = options_.token.secret.clone();
-  join.session = device_.public_key();
-  join.role = identity_.role;
-  join.name = options_.name;
-  join.endpoints = options_.own_endpoints;
-  join.key_binding.sequence = binding_number_;
-  wire::sign_join(join, identity_.identity, identity_.network, hub_keys_.at(peer));
-  std::array<std::byte, kJoinPlaintextMax> plaintext{};
-  const std::size_t size = wire::write_frame(join, plaintext);
-  const auto sealed = device_.seal(now, peer, Bytes(plaintext).first(size), slot);
-  if (!sealed) return std::nullopt;
-  return Transmit{.path = attempt.path, .to = attempt.endpoints[attempt.endpoint], .size = *sealed};
+void Joiner::queue_join(Attempt& attempt) {
+  ByteVector frame(kJoinPlaintextMax);
+  frame.resize(wire::write_frame(wire::Join{options_.token.records, enrollment_}, frame));
+  attempt.outgoing.clear();
+  if (frame.size() <= kJoinPacketBytes) return attempt.outgoing.push_back(std::move(frame));
+  for (const wire::Fragment& fragment :
+       wire::split(frame, next_fragment_++, kJoinPacketBytes).value_or(wire::Fragments())) {
+    ByteVector& packet = attempt.outgoing.emplace_back(kJoinPacketBytes);
+    packet.resize(wire::write_frame(fragment, packet));
+  }
 }
 
 std::optional<Instant> Joiner::next_timeout() const {

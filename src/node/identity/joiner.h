@@ -16,6 +16,7 @@
 #include "node/identity/trust_store.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/join.h"
+#include "proto/wire/token.h"
 #include "proto/wireguard/device.h"
 
 namespace ginnel::node {
@@ -23,7 +24,6 @@ namespace ginnel::node {
 struct JoinResult {
   ByteVector chain;
   PeerRecord self;
-  PeerRecord hub;
   Prefix overlay_v4;
   std::string network_name;
   std::vector<wire::HubEntry> hubs;
@@ -35,7 +35,6 @@ class Joiner {
     wire::Token token;
     std::vector<std::vector<Endpoint>> endpoints;  // resolved, per hub in the token
     std::string name;
-    std::vector<std::string> own_endpoints;  // advertised addresses when joining as a hub
   };
   struct NoEvent {};
   using Event = NoEvent;
@@ -55,8 +54,6 @@ class Joiner {
   // Set once a hub accepts or all hubs reject. On timeout, use last_rejection().
   const std::optional<Outcome>& outcome() const { return outcome_; }
   const std::optional<Rejection>& last_rejection() const { return last_rejection_; }
-  // Set along with the outcome if the token grants the network key.
-  const std::optional<crypto::NetworkSecret>& network_key() const { return network_key_; }
 
  private:
   struct Attempt {
@@ -65,11 +62,11 @@ class Joiner {
     PathId path = kSocket;
     Instant endpoint_since;
     bool established = false;
-    bool rejected = false;    // permanently
-    bool is_renamed = false;  // switched to the name the token requires
-    bool busy = false;        // retry in a new session
+    bool rejected = false;  // permanently
+    bool busy = false;      // retry in a new session
     RetrySchedule join{{.initial_delay = 250ms, .max_delay = 1s}};
     wire::Reassembler fragments;
+    std::deque<ByteVector> outgoing;  // the packets of one JOIN
   };
   // How long to try each of a hub's endpoints.
   static constexpr Nanoseconds kEndpointTimeout = 1s;
@@ -88,24 +85,25 @@ class Joiner {
   void handle_device_events(Instant now);
   void handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes plaintext);
   void handle_joined(Instant now, wireguard::PeerHandle peer, const wire::Joined& joined);
-  void handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected);
-  std::optional<Transmit> transmit_join(Instant now, wireguard::PeerHandle peer, Attempt& attempt,
-                                        Bytes slot);
+  void handle_rejected(Attempt& attempt, const wire::Rejected& rejected);
+  void queue_join(Attempt& attempt);
+  std::vector<wire::HubEntry> hub_entries(wireguard::PeerHandle responder,
+                                          const records::Authority& authority) const;
   void fail(Attempt& attempt, Rejection rejection);
 
   Options options_;
   const LocalIdentity& identity_;
-  std::uint64_t binding_number_;
+  ByteVector enrollment_;
   Instant start_;
   Wall wall_at_start_;
   wireguard::Device device_;
   std::deque<NextHub> next_hubs_;
   Instant next_hub_at_;
+  std::uint32_t next_fragment_ = 0;
   std::map<wireguard::PeerHandle, Attempt> attempts_;
   std::map<wireguard::PeerHandle, crypto::SessionPublic> hub_keys_;
   std::optional<Rejection> last_rejection_;
   std::optional<Outcome> outcome_;
-  std::optional<crypto::NetworkSecret> network_key_;
 };
 
 static_assert(ProtocolCore<Joiner>);

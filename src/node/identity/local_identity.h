@@ -13,17 +13,19 @@ struct LocalIdentity {
   crypto::SessionSecret session;
   crypto::NetworkPublic network;
   ByteVector chain;  // empty until enrolled
-  // Held by the first hub, hubs it was shared with, and all nodes of a shared-secret network.
-  std::optional<crypto::NetworkSecret> network_key;
+  // Set by create_network(), and in a shared-secret network. A running node does not use it.
+  std::optional<crypto::NetworkSecret> root_key;
   // WireGuard preshared key for all sessions in a shared-secret network.
   std::optional<crypto::PresharedKey> preshared{};
+  std::optional<records::SigningKey> admin_key{};  // see AdminSigner::set_key()
 
   bool uses_shared_secret() const { return preshared.has_value(); }
   Id id() const { return wire::derive_id(network, role, crypto::derive_public_key(identity)); }
   LocalIdentity clone() const {
     LocalIdentity out{role, identity.clone(), session.clone(), network, chain, {}, {}};
     if (preshared) out.preshared = preshared->clone();
-    if (network_key) out.network_key = network_key->clone();
+    if (root_key) out.root_key = root_key->clone();
+    if (admin_key) out.admin_key = admin_key->clone();
     return out;
   }
 };

@@ -1,101 +1,72 @@
 #include "node/identity/pins.h"
 
-#include <algorithm>
-
-#include "base/reader.h"
-#include "base/writer.h"
-#include "proto/wire/fields.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
-namespace {
-
-constexpr std::uint8_t kPinsVersion = 3;
-
-}  // namespace
 
 std::optional<PinConflict> Pins::find_conflict(const PeerRecord& record) const {
-  if (const auto name = names_.find(record.name);
-      name != names_.end() && name->second != record.id) {
-    return PinConflict{record.name, false, name->second, record.id};
-  }
+  if (const auto holder = holder_of_name(record.name); holder && *holder != record.id)
+    return PinConflict{record.name, false, *holder, record.id};
   for (const Address& address : record.addresses) {
-    const auto entry = addresses_.find(address);
-    if (entry != addresses_.end() && entry->second != record.id) {
-      return PinConflict{address.text(), true, entry->second, record.id};
-    }
+    if (const auto holder = holder_of(address); holder && *holder != record.id)
+      return PinConflict{address.text(), true, *holder, record.id};
   }
   return std::nullopt;
 }
 
 Result<bool, PinDrop> Pins::claim(const PeerRecord& record) {
   if (find_conflict(record)) return Fail(PinDrop::kConflict);
-  const auto it = entries_.find(record.id);
-  const Entry before = it == entries_.end() ? Entry() : it->second;
-  if (record.key_binding.sequence < before.key_binding) return false;
-  Entry after{before.enrolled_by, record.key_binding.sequence, record.name, record.addresses};
-  // Renewal by another delegated hub does not change the enroller. Confirmation by the network key
-  // does.
-  const bool is_new = it == entries_.end();
-  if (is_new || record.origin() == wire::HubTag{}) after.enrolled_by = record.origin();
-  after.is_ephemeral = record.is_ephemeral && (is_new || before.is_ephemeral);
-  const auto is_pinned = [&](const Address& address) {
-    return std::ranges::count(before.addresses, address) > 0;
-  };
-  const bool changed = before.name != record.name || before.is_ephemeral != after.is_ephemeral ||
-                       !std::ranges::all_of(record.addresses, is_pinned);
-  if (!changed && after.enrolled_by == before.enrolled_by) return false;
-  const bool is_by_network = record.issuer == wire::HubTag{};
-  for (const Address& former : before.addresses) {
-    const bool is_kept = std::ranges::count(after.addresses, former) > 0;
-    if (!is_kept && !is_by_network) after.addresses.push_back(former);
-  }
-  if (!has_capacity(before, after)) return Fail(PinDrop::kFull);
+  Entry next{record.provenance,  record.name,         record.enrolled_name,
+             record.addresses,   record.session_key,  record.serial,
+             record.enrolled_at, record.is_ephemeral, record.is_verified};
+  next.provenance.id = record.id;
+  const Entry* before = find(record.id);
+  if (before && (record.serial < before->serial || *before == next)) return false;
+  if (!before && !quota_.has_capacity(record.provenance.invitation)) return Fail(PinDrop::kFull);
   release(record.id);
-  put(record.id, std::move(after));
+  put(std::move(next));
   return true;
 }
 
-bool Pins::has_capacity(const Entry& before, const Entry& after) const {
-  if (after.size() <= before.size()) return true;
-  const std::size_t added = after.size() - before.size();
-  if (size() + added > kPinsMax || after.addresses.size() > kPinnedAddressesMax) return false;
-  return after.enrolled_by == wire::HubTag{} || quota_.within_owner_limit(after.enrolled_by, added);
-}
-
-void Pins::put(const Id& id, Entry entry) {
-  if (!entry.name.empty()) names_.emplace(entry.name, id);
+void Pins::put(Entry entry) {
+  const Id id = entry.provenance.id;
+  names_.emplace(entry.name, id);
   for (const Address& address : entry.addresses) addresses_.emplace(address, id);
-  quota_.add(entry.enrolled_by, entry.size());
+  quota_.add(entry.provenance.invitation);
   if (entry.is_ephemeral) ephemeral_.insert(id);
   entries_.emplace(id, std::move(entry));
 }
 
-void Pins::release(const Id& id) {
-  const auto it = entries_.find(id);
-  if (it == entries_.end()) return;
-  const Entry& entry = it->second;
-  names_.erase(entry.name);
-  for (const Address& address : entry.addresses) addresses_.erase(address);
-  quota_.remove(entry.enrolled_by, entry.size());
+void Pins::release(Id id) {
+  const auto node = entries_.extract(id);
+  if (!node) return;
+  names_.erase(node.mapped().name);
+  for (const Address& address : node.mapped().addresses) addresses_.erase(address);
+  quota_.remove(node.mapped().provenance.invitation);
   ephemeral_.erase(id);
-  entries_.erase(it);
 }
 
-void Pins::release_name(const Id& id) {
-  const auto it = entries_.find(id);
-  if (it == entries_.end()) return;
-  Entry rest = it->second;
-  rest.name.clear();
-  release(id);
-  put(id, std::move(rest));
-}
-
-void Pins::release_if(const std::function<bool(const Id&, const wire::HubTag&)>& predicate) {
-  std::vector<Id> out;
+// Releases all old names first, since nodes may have swapped them.
+bool Pins::refresh(const records::Authority& authority) {
+  std::vector<Id> stale;
+  std::vector<Entry> renamed;
   for (const auto& [id, entry] : entries_) {
-    if (predicate(id, entry.enrolled_by)) out.push_back(id);
+    const bool is_member = authority.check(entry.provenance) == records::Verdict::kValid;
+    const std::string name = authority.assigned_name(id).value_or(entry.enrolled_name);
+    if (is_member && name == entry.name) continue;
+    stale.push_back(id);
+    if (is_member) renamed.emplace_back(entry).name = name;
   }
-  for (const Id& id : out) release(id);
+  for (const Id& id : stale) release(id);
+  for (Entry& entry : renamed) {
+    if (!holder_of_name(entry.name)) put(std::move(entry));
+  }
+  return !stale.empty();
+}
+
+const Pins::Entry* Pins::find(const Id& id) const {
+  const auto it = entries_.find(id);
+  return it == entries_.end() ? nullptr : &it->second;
 }
 
 std::optional<Id> Pins::holder_of_name(std::string_view name) const {
@@ -108,49 +79,22 @@ std::optional<Id> Pins::holder_of(const Address& address) const {
   return it == addresses_.end() ? std::nullopt : std::optional(it->second);
 }
 
-std::string Pins::name_of(const Id& id) const {
-  const auto it = entries_.find(id);
-  return it == entries_.end() ? std::string() : it->second.name;
-}
-
-// Format: version u8, count u32le, then per entry: id 17, enrolled by 8, key binding number u64le,
-// ephemeral u8, name text8, address count u8, addresses 16 each.
 ByteVector Pins::write() const {
-  std::size_t size =
-      1 + 4 + entries_.size() * (wire::kIdBytes + 8 + 8 + 3) + addresses_.size() * 16;
-  for (const auto& [name, id] : names_) size += name.size();
-  ByteVector out(size);
-  Writer w(out);
-  w.u8(kPinsVersion).u32le(static_cast<std::uint32_t>(entries_.size()));
-  for (const auto& [id, entry] : entries_) {
-    wire::write_id(w, id);
-    w.array(entry.enrolled_by).u64le(entry.key_binding).u8(entry.is_ephemeral ? 1 : 0);
-    wire::write_text8(w, entry.name);
-    w.u8(static_cast<std::uint8_t>(entry.addresses.size()));
-    for (const Address& address : entry.addresses) w.array(address.bytes);
-  }
-  return out;
+  std::vector<Entry> verified;
+  std::ranges::copy_if(entries_ | std::views::values, std::back_inserter(verified),
+                       &Entry::is_verified);
+  return records::encode(verified);
 }
 
 std::optional<Pins> Pins::parse(ConstBytes bytes) {
-  Reader r(bytes);
+  auto entries = records::decode<std::vector<Entry>>(bytes);
+  if (!entries) return std::nullopt;
   Pins out;
-  if (r.u8() != kPinsVersion) return std::nullopt;
-  for (std::uint32_t n = r.u32le(); n > 0 && r.ok(); --n) {
-    const auto id = wire::read_id(r);
-    PeerRecord record;
-    record.enrolled_by = r.array<8>();
-    record.key_binding.sequence = r.u64le();
-    record.is_ephemeral = r.u8() == 1;
-    record.name = as_string_view(wire::read_text8(r));
-    for (std::size_t count = r.u8(); count > 0 && r.ok(); --count) {
-      record.addresses.push_back(Address{r.array<16>()});
-    }
-    if (!id || !r.ok()) return std::nullopt;
-    record.id = *id;
-    if (!out.claim(record)) return std::nullopt;
+  for (Entry& entry : *entries) {
+    if (out.contains(entry.provenance.id) || out.holder_of_name(entry.name)) return std::nullopt;
+    out.put(std::move(entry));
   }
-  return r.finished() ? std::optional(std::move(out)) : std::nullopt;
+  return out;
 }
 
 }  // namespace ginnel::node

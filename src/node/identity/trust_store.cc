@@ -1,127 +1,96 @@
 #include "node/identity/trust_store.h"
 
-#include "proto/wire/signing.h"
-
 namespace ginnel::node {
-namespace {
 
-using wire::CertError;
 using wire::RejectCode;
 
-Rejection to_rejection(CertError error) {
-  switch (error) {
-    case CertError::kWrongIssuer:
-      return {RejectCode::kWrongNetwork, "certificate belongs to a different network", {}};
-    case CertError::kBadSignature:
-      return {RejectCode::kCertificateInvalid, "invalid certificate signature", {}};
-    case CertError::kBadKeyBinding:
-      return {RejectCode::kCertificateInvalid, "invalid session key binding", {}};
-    case CertError::kNotDelegated:
-      return {RejectCode::kCertificateInvalid, "issuer is not authorized for this role", {}};
-    case CertError::kOutOfRange:
-      return {RejectCode::kCertificateInvalid, "address is outside the issuer's range", {}};
-    case CertError::kLifetimeTooLong:
-      return {RejectCode::kCertificateInvalid, "lifetime exceeds the issuer's limit", {}};
-    case CertError::kNotYetValid:
-      return {
-          RejectCode::kCertificateExpired, "certificate is not yet valid; check the clocks", {}};
-    case CertError::kExpired:
-      return {RejectCode::kCertificateExpired, "certificate has expired", {}};
+std::optional<Rejection> rejection_for(records::Verdict verdict) {
+  using enum records::Verdict;
+  switch (verdict) {
+    case kValid: return std::nullopt;
+    case kUnconfirmed:
+      return Rejection{
+          RejectCode::kUnconfirmed,
+          "no current hub vouches for the node; an admin can run `ginnel nodes readmit`"};
+    case kAdminRemoved:
+      return Rejection{RejectCode::kRevoked,
+                       "its invitation was signed by an admin key that was removed"};
+    case kInvitationRevoked: return Rejection{RejectCode::kRevoked, "its invitation was revoked"};
+    case kReplaced: return Rejection{RejectCode::kRevoked, "another node has replaced it"};
+    case kLeft:
+    case kRevoked: break;
   }
-  return {RejectCode::kCertificateInvalid, "invalid certificate", {}};
+  return Rejection{RejectCode::kRevoked, std::string(kNodeWasRevoked)};
 }
 
-Wall expiry_of(const wire::Certificate& c) {
-  return Wall{} + std::chrono::seconds(c.not_before_seconds + c.lifetime_seconds);
+std::optional<Rejection> check_dates(const records::Membership& membership, Wall wall) {
+  if (membership.not_before() > wall + records::kClockGrace)
+    return Rejection{RejectCode::kCertificateExpired,
+                     "certificate is not yet valid; check the clocks"};
+  if (membership.not_after() <= wall)
+    return Rejection{RejectCode::kCertificateExpired, "certificate has expired"};
+  return std::nullopt;
 }
 
-PeerRecord record_of(const wire::Chain& chain, const wire::VerifiedChain& verified,
-                     ConstBytes bytes) {
-  const wire::Certificate& leaf = chain.leaf;
+Result<records::Certificate, Rejection> TrustStore::parse(ConstBytes chain) const {
+  auto certificate = records::parse_certificate(chain);
+  if (!certificate)
+    return Fail(Rejection{RejectCode::kMalformed,
+                          "malformed certificate, or one from another version of ginnel"});
+  if (certificate->network() != network())
+    return Fail(Rejection{RejectCode::kWrongNetwork, "certificate belongs to a different network"});
+  return *std::move(certificate);
+}
+
+Result<records::Certificate, Rejection> TrustStore::authenticate(ConstBytes chain) const {
+  auto certificate = parse(chain);
+  if (certificate && !(authority_.verify_signatures(*certificate) &&
+                       records::is_signed_by_holder(*certificate, chain)))
+    return Fail(Rejection{RejectCode::kCertificateInvalid, "invalid certificate signature"});
+  return certificate;
+}
+
+Result<PeerRecord, Rejection> TrustStore::inspect(ConstBytes chain, Wall wall) const {
+  const auto certificate = authenticate(chain);
+  if (!certificate) return Fail(certificate.error());
+  if (const auto rejection = check_dates(*certificate, wall)) return Fail(*rejection);
+  const records::Verdict verdict = authority_.check(certificate->provenance());
+  if (verdict > records::Verdict::kUnconfirmed) return Fail(*rejection_for(verdict));
+  return describe(*certificate, SharedBytes(chain));
+}
+
+PeerRecord TrustStore::describe(const records::Membership& membership) const {
   PeerRecord out;
-  out.id = verified.id;
-  out.name = leaf.name;
-  out.identity_key = leaf.identity;
-  out.session_key = leaf.session;
-  if (leaf.ipv4) out.addresses.push_back(*leaf.ipv4);
-  out.addresses.push_back(verified.overlay_ipv6);
-  for (const auto& tag : leaf.tags) out.tags.emplace_back(tag.key, tag.value);
-  out.serial = leaf.serial;
-  out.key_binding = leaf.key_binding;
-  out.not_after = expiry_of(leaf);
-  if (chain.issuer) out.not_after = std::min(out.not_after, expiry_of(*chain.issuer));
-  if (verified.issuer) out.issuer = wire::hub_tag(*verified.issuer);
-  if (leaf.enrollment) out.enrolled_by = leaf.enrollment->hub;
-  if (leaf.enrollment) out.token = leaf.enrollment->token;
-  out.is_ephemeral = leaf.is_ephemeral;
-  if (leaf.succession) out.former_ids = leaf.succession->predecessors;
-  out.chain = SharedBytes(bytes);
+  out.provenance = membership.provenance();
+  out.id = out.provenance.id;
+  out.enrolled_name = membership.enrolled_name();
+  out.name = authority_.assigned_name(out.id).value_or(out.enrolled_name);
+  out.identity_key = membership.grant().enrollment.identity;
+  out.addresses = {membership.grant().ipv4, membership.ipv6()};
+  out.tags = authority_.tags_of(membership);
+  out.enrolled_at = membership.grant().enrolled_at;
+  out.not_after = membership.not_after();
+  out.is_ephemeral = membership.terms().is_ephemeral;
+  out.former_ids = membership.terms().predecessors;
   return out;
 }
 
-}  // namespace
-
-Result<PeerRecord, Rejection> TrustStore::verify(ConstBytes bytes, Wall wall) const {
-  const auto chain = wire::parse_chain(bytes);
-  if (!chain) return Fail(Rejection{RejectCode::kMalformed, "malformed certificate", {}});
-  const auto verified = wire::verify_chain(*chain, network_, wall);
-  if (!verified) return Fail(to_rejection(verified.error()));
-  return record_of(*chain, *verified, bytes);
-}
-
-Result<PeerRecord, Rejection> TrustStore::inspect(ConstBytes bytes, Wall wall) const {
-  auto record = verify(bytes, wall);
-  if (!record) return record;
-  if (revoked_.contains(record->id)) {
-    return Fail(Rejection{RejectCode::kRevoked, std::string(kNodeWasRevoked), {}});
-  }
-  if (revoked_.revokes(*record)) {
-    return Fail(Rejection{RejectCode::kRevoked, "the enrolling hub was revoked", {}});
-  }
-  return record;
-}
-
-Result<PeerRecord, Rejection> TrustStore::admit(ConstBytes bytes, Wall wall) {
-  auto record = inspect(bytes, wall);
-  if (!record) return record;
-  if (const auto pinned = pin(*record); !pinned) return Fail(pinned.error());
-  return record;
-}
-
-std::vector<std::pair<std::string, std::string>> TrustStore::tags_of(
-    const PeerRecord& record) const {
-  const acl::AttributeOverride* overridden = overrides_.find(OverrideTable::Kind::kTags, record.id);
-  if (!overridden) return record.tags;
-  std::vector<std::pair<std::string, std::string>> out;
-  for (const auto& [key, value] : overridden->tags) out.emplace_back(key, value);
+PeerRecord TrustStore::describe(const records::Certificate& certificate, SharedBytes chain) const {
+  PeerRecord out = describe(certificate);
+  out.session_key = certificate.session;
+  out.serial = certificate.sequence;
+  out.chain = std::move(chain);
   return out;
 }
 
-const std::string& TrustStore::next_name_of(const PeerRecord& record) const {
-  const acl::AttributeOverride* overridden = overrides_.find(OverrideTable::Kind::kName, record.id);
-  return overridden ? overridden->name : record.name;
-}
-
-Result<bool, Rejection> TrustStore::pin(const PeerRecord& record) {
-  // Release the name if its holder has been renamed, which may have happened while we were offline.
-  if (const auto holder = pins_.holder_of_name(record.name); holder && *holder != record.id) {
-    const acl::AttributeOverride* renamed = overrides_.find(OverrideTable::Kind::kName, *holder);
-    if (renamed && renamed->name != record.name) pins_.release_name(*holder);
-  }
-  if (const auto claimed = pins_.claim(record)) return *claimed;
-  auto conflict = pins_.find_conflict(record);
-  const std::string text = conflict ? conflict->value + " belongs to " + conflict->holder.text()
-                                    : "too many pinned names";
-  const auto code =
-      conflict && conflict->is_address ? RejectCode::kAddressTaken : RejectCode::kNameTaken;
-  return Fail(Rejection{code, text, std::move(conflict)});
-}
-
-std::vector<wire::Revocation> TrustStore::apply_revocations(const wire::Revocations& revocations,
-                                                            Wall wall) {
-  auto added = revoked_.add(revocations, wall);
-  for (const wire::Revocation& entry : added) pins_.release(entry.id);
-  return added;
+std::optional<Rejection> TrustStore::check(const PeerRecord& record, Wall wall) const {
+  if (auto rejection = rejection_for(authority_.check(record.provenance))) return rejection;
+  if (record.not_after <= wall)
+    return Rejection{RejectCode::kCertificateExpired, "certificate has expired"};
+  const auto conflict = pins_.find_conflict(record);
+  if (!conflict) return std::nullopt;
+  return Rejection{conflict->is_address ? RejectCode::kAddressTaken : RejectCode::kNameTaken,
+                   conflict->value + " belongs to " + conflict->holder.text(), conflict};
 }
 
 }  // namespace ginnel::node

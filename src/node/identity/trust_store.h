@@ -1,11 +1,7 @@
-// Certificate validation. A node is trusted if its certificate belongs to this network, is
-// currently valid and unrevoked, and does not conflict with pinned names or addresses.
+// Certificate validation. A node is trusted if its certificate is genuine and current, the record
+// set still supports it, and it does not conflict with pinned names or addresses.
 #pragma once
-#include "node/identity/override_table.h"
-#include "node/identity/peer_record.h"
 #include "node/identity/pins.h"
-#include "node/identity/revocation_set.h"
-#include "proto/wire/chain.h"
 #include "proto/wire/hello.h"
 
 namespace ginnel::node {
@@ -17,50 +13,43 @@ inline constexpr std::string_view kNodeWasRevoked = "the node was revoked";
 struct Rejection {
   wire::RejectCode code = wire::RejectCode::kMalformed;
   std::string text;
-  std::optional<PinConflict> conflict;  // for kNameTaken and kAddressTaken
+  std::optional<PinConflict> conflict{};  // for kNameTaken and kAddressTaken
   // Hub clock minus local clock, if enrollment failed because of skew.
   std::optional<Nanoseconds> hub_clock_offset{};
 };
+// These return nullopt if there is no reason to reject.
+std::optional<Rejection> rejection_for(records::Verdict verdict);
+std::optional<Rejection> check_dates(const records::Membership& membership, Wall wall);
 
 class TrustStore {
  public:
-  explicit TrustStore(const crypto::NetworkPublic& network)
-      : network_(network), revoked_(network) {}
+  explicit TrustStore(const crypto::NetworkPublic& network, const Id& self = {},
+                      bool uses_shared_secret = false)
+      : authority_(network, self, uses_shared_secret) {}
 
-  const crypto::NetworkPublic& network() const { return network_; }
-
-  // inspect() followed by pin(). Has no effect on failure.
-  Result<PeerRecord, Rejection> admit(ConstBytes chain, Wall wall);
-  // Pins an inspected record's name and addresses. Returns whether the pins changed.
-  Result<bool, Rejection> pin(const PeerRecord& record);
-  // Checks signatures and validity periods, but not revocation.
-  Result<PeerRecord, Rejection> verify(ConstBytes chain, Wall wall) const;
-  // Like verify(), but also checks revocation of the node and its hubs.
-  Result<PeerRecord, Rejection> inspect(ConstBytes chain, Wall wall) const;
-
-  bool is_still_valid(const PeerRecord& record, Wall wall) const {
-    return record.not_after > wall && !revoked_.revokes(record);
-  }
-  // Returns the new revocations, after releasing those nodes' pins.
-  std::vector<wire::Revocation> apply_revocations(const wire::Revocations& revocations, Wall wall);
-  RevocationSet& revoked() { return revoked_; }
-  const RevocationSet& revoked() const { return revoked_; }
-
-  OverrideTable& overrides() { return overrides_; }
-  const OverrideTable& overrides() const { return overrides_; }
-  // Returns the effective tags: the override if there is one, or else the certificate's.
-  std::vector<std::pair<std::string, std::string>> tags_of(const PeerRecord& record) const;
-  // Returns the name for the node's next certificate. A rename takes effect only once certified.
-  const std::string& next_name_of(const PeerRecord& record) const;
-
+  const crypto::NetworkPublic& network() const { return authority_.network(); }
+  records::Authority& authority() { return authority_; }
+  const records::Authority& authority() const { return authority_; }
   Pins& pins() { return pins_; }
   const Pins& pins() const { return pins_; }
 
+  // Checks only the format and the network.
+  Result<records::Certificate, Rejection> parse(ConstBytes chain) const;
+  // Also checks the signatures.
+  Result<records::Certificate, Rejection> authenticate(ConstBytes chain) const;
+  // For finding a hub's session key. Also checks the dates and revocation, but not who vouches for
+  // the hub, which it proves once connected.
+  Result<PeerRecord, Rejection> inspect(ConstBytes chain, Wall wall) const;
+
+  // Applies the current name and tags. Checks nothing.
+  PeerRecord describe(const records::Membership& membership) const;
+  PeerRecord describe(const records::Certificate& certificate, SharedBytes chain) const;
+  // Returns why the node is not, or no longer, a member.
+  std::optional<Rejection> check(const PeerRecord& record, Wall wall) const;
+
  private:
-  crypto::NetworkPublic network_;
-  RevocationSet revoked_;
+  records::Authority authority_;
   Pins pins_;
-  OverrideTable overrides_;
 };
 
 }  // namespace ginnel::node

@@ -12,9 +12,6 @@ namespace {
 using wire::ControlType;
 using wire::FrameType;
 
-// After a start, the time that nodes get to reconnect and report their generation before a
-// recovery.
-constexpr Nanoseconds kRecoveryDelay = 10s;
 // A shorter absence of the Master is a normal failover or restart.
 constexpr Nanoseconds kOutageDelay = 3s;
 constexpr Nanoseconds kReachabilityTimeout = 10s;
@@ -39,7 +36,7 @@ constexpr std::pair<const char*, const char*> kOutages[] = {
 }  // namespace
 
 ElectionManager::ElectionManager(const NodeContext& node, const LocalIdentity& own,
-                                 const TrustStore& trust, Rng rng)
+                                 const TrustStore& trust, Rng rng, std::uint64_t epoch)
     : Component(node),
       names_(node.services.names),
       opener_(node.services.opener),
@@ -47,7 +44,8 @@ ElectionManager::ElectionManager(const NodeContext& node, const LocalIdentity& o
       observer_(node.services.observer),
       own_(own),
       trust_(trust),
-      rng_(std::move(rng)) {}
+      rng_(std::move(rng)),
+      epoch_(epoch) {}
 
 void ElectionManager::start(Instant now, const PersistentState& stored) {
   master_lost_at_ = started_at_ = now;
@@ -157,42 +155,16 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
   return MasterOutage{
       cause, report.first + " " + text,
       "repair the voters that `ginnel master` lists; if a majority or its state is "
-      "permanently lost, run `ginnel hub recover --yes` on a hub with the network key"};
-}
-
-Result<void, Error> ElectionManager::recover(Instant now, std::optional<std::uint8_t> slot) {
-  if (is_etcd_hub()) return Fail(external_election_error());
-  if (!raft_ || !config_.hub || !own_.network_key)
-    return Fail(network_key_error("recover the election"));
-  using enum raft::Raft::Recovery;
-  const bool must_wait = !raft_->leader(now) && now < started_at_ + kRecoveryDelay;
-  switch (must_wait ? kStillProbing : raft_->recover(now, *own_.network_key, slot)) {
-    case kStarted: break;
-    case kStillProbing:
-      return Fail(Error{Errc::kWouldBlock, "still looking for other nodes", "try again"});
-    case kExhausted:
-      return Fail(Error{Errc::kUsage, "too many recoveries", "create a new network"});
-    case kNeedsSlot:
-      return Fail(Error{Errc::kUsage,
-                        slot ? "cannot recover: that slot is not available"
-                             : "cannot recover: this hub does not know its slot, which keeps its "
-                               "fencing tokens distinct from those of other hubs",
-                        "recover on another hub, or restore a backup, or pass --slot with this "
-                        "hub's slot (see `ginnel master --json` on any node) or an unused one"});
-    case kHasQuorum:
-      return Fail(Error{Errc::kUsage,
-                        "cannot recover: a healthy majority of the voters is reachable",
-                        "to remove a voter, use `ginnel hub demote` or `ginnel revoke`"});
-  }
-  pump(now);
-  return {};
+      "permanently lost, run `ginnel hub recover --yes` on a node with an admin key"};
 }
 
 // --- Messages
 
 void ElectionManager::handle_election(Instant now, Session& session, ConstBytes body) {
   const auto message = raft::parse_message(body);
-  if (!message || !raft_) return;
+  if (!message || !raft_ ||
+      (message->certificate && !is_authorized(message->certificate->generation)))
+    return;
   const bool is_member = raft_->config().find(*session.id);
   if (!is_member && !session.id->is_hub() && !admission_->consume_signature_budget(now, session))
     return;
@@ -218,14 +190,23 @@ void ElectionManager::handle_master(Instant now, Session& session, ConstBytes bo
   if (from.is_hub()) hubs_[from] = announcement->outage;
   const auto& certificate = announcement->certificate;
   if (certificate && leader_tracker_.is_newer(*certificate) &&
-      admission_->consume_signature_budget(now, session)) {
-    if (raft_) raft_->handle_certificate(now, from, *certificate);
-    const auto reachable = [&](const Id& id) { return is_reachable(now, id); };
-    if (from.is_hub() && certificate->verify(own_.network) &&
-        leader_tracker_.observe(*certificate, from, reachable))
-      handle_new_certificate(now);
-  }
+      admission_->consume_signature_budget(now, session))
+    observe(now, from, *certificate);
   pump(now);
+}
+
+void ElectionManager::observe(Instant now, const Id& from,
+                              const raft::QuorumCertificate& certificate) {
+  if (!is_authorized(certificate.generation)) {
+    if (from.is_hub() || unauthorized_.size() < raft::kMembersMax)
+      unauthorized_.insert_or_assign(from, certificate);
+    return;
+  }
+  if (raft_) raft_->handle_certificate(now, from, certificate);
+  const auto reachable = [&](const Id& id) { return is_reachable(now, id); };
+  if (from.is_hub() && certificate.verify(own_.network) &&
+      leader_tracker_.observe(certificate, from, reachable))
+    handle_new_certificate(now);
 }
 
 void ElectionManager::handle_new_certificate(Instant now) {
@@ -289,13 +270,7 @@ void ElectionManager::send(Instant now, const raft::Raft::Outgoing& message) {
   if (!session || !session->is_ready()) return;  // Raft retries
   std::array<std::byte, kFrameBytesMax> bytes;
   const std::size_t size = wire::write_frame(FrameType::kElection, message.body, bytes);
-  const ConstBytes frame = ConstBytes(bytes).first(size);
-  if (size <= kSafePlaintextBytes) {
-    (void)sessions_.push_frame(*session, to_vector(frame));
-  } else {
-    sessions_.push_fragments(*session, frame, kSafePlaintextBytes);
-  }
-  wake(*session);
+  sessions_.push_long_frame(*session, ConstBytes(bytes).first(size));
 }
 
 // --- Leader duties
@@ -305,7 +280,7 @@ std::optional<raft::Members> ElectionManager::next_membership(Instant now) {
   raft::Members desired = current;
   // Remove revoked members one at a time, so that consecutive quorums overlap.
   const auto revoked = std::ranges::find_if(
-      desired, [&](const auto& member) { return trust_.revoked().contains(member.id); });
+      desired, [&](const auto& member) { return is_former_member(member.id); });
   if (revoked != desired.end()) {
     desired.erase(revoked);
     return desired;

@@ -2,7 +2,7 @@
 // all nodes learn the result from the quorum certificate in MASTER messages.
 //
 // The Master adds enrolled hubs to the configuration, removes revoked ones, and applies the
-// operator's changes, which the other hubs forward to it.
+// admins' votes. A hub forwards changes to its own vote.
 #pragma once
 #include "base/token_bucket.h"
 #include "node/common/persistent_state.h"
@@ -33,16 +33,10 @@ inline Error external_election_error() {
           "ginnel master shows the current Master"};
 }
 
-inline Error network_key_error(const std::string& action) {
-  return {Errc::kNotAHub, "only a hub with the network key can " + action,
-          "run this on the first hub, or on one that was invited with --with-network-key; "
-          "if none is left, use `ginnel hub restore` or `ginnel key import --network`"};
-}
-
 class ElectionManager : Component {
  public:
   ElectionManager(const NodeContext& node, const LocalIdentity& own, const TrustStore& trust,
-                  Rng rng);
+                  Rng rng, std::uint64_t epoch);
   void start(Instant now, const PersistentState& stored);
 
   // --- Queries and commands
@@ -70,19 +64,20 @@ class ElectionManager : Component {
   bool is_new_network() const { return raft_ && raft_->can_vote() && raft_->term() == 1; }
   // Explains why there is no Master, once that has lasted longer than a normal failover.
   std::optional<MasterOutage> diagnose(Instant now) const;
-  // Makes this hub the only voter after permanent quorum loss. Errors: kNotAHub (also without the
-  // network key), kUsage (a healthy majority is reachable, or Raft::recover() needs a `slot`),
-  // kWouldBlock (retry in a few seconds).
-  Result<void, Error> recover(Instant now, std::optional<std::uint8_t> slot = std::nullopt);
+  // Returns the record that makes `hub` the only voter after permanent quorum loss. Errors:
+  // kNotAHub, kUsage (a healthy majority is reachable, or a `slot` is needed), kWouldBlock (retry
+  // in a few seconds).
+  Result<records::Recovery, Error> plan_recovery(Instant now, const Id& hub,
+                                                 std::optional<std::uint8_t> slot);
   bool is_etcd_hub() const { return config_.hub && config_.hub->external_master; }
   bool uses_etcd() const { return external() || is_etcd_hub(); }
 
-  // Asks the Master to add or remove a witness, or to promote or demote a hub. The request expires
-  // after kConfChangeTimeout; see is_conf_change_complete(). Without the network key, a hub can
-  // change only its own vote.
-  // Errors: kNotAHub, kNoQuorum, kUsage (wrong role or last hub), those of NameResolver::resolve.
-  Result<raft::ConfChangeRequest, Error> request_conf_change(Instant now, const std::string& peer,
-                                                             Role role, bool participates);
+  // Checks a request to add or remove a witness, or to promote or demote a hub.
+  // Errors: kNoQuorum, kUsage (wrong role or last hub), those of NameResolver::resolve.
+  Result<raft::ConfChangeRequest, Error> plan_conf_change(Instant now, const std::string& peer,
+                                                          Role role, bool participates) const;
+  // The request expires after kConfChangeTimeout; see is_conf_change_complete().
+  void request_conf_change(Instant now, const raft::ConfChangeRequest& request);
   // Returns true once the change is applied and the voter set has converged.
   bool is_conf_change_complete(Instant now, const raft::ConfChangeRequest& request) const;
 
@@ -102,7 +97,9 @@ class ElectionManager : Component {
 
   void handle_election(Instant now, Session& session, ConstBytes body);
   void handle_master(Instant now, Session& session, ConstBytes body);
-  void handle_conf_change(Instant now, const Id& from, bool has_network_key, ConstBytes body);
+  void handle_conf_change(Instant now, const Id& from, ConstBytes body);
+  // Applies new votes and recoveries, and undoes those of a removed admin key.
+  void handle_records(Instant now, const std::vector<records::RecordPtr>& changed);
   // `hub` reports that we are revoked. Until a hub accepts us again we neither have nor are a
   // Master, since the others may have elected a new one.
   void handle_revoked(Instant now, const Session& hub);
@@ -137,6 +134,11 @@ class ElectionManager : Component {
   void skip_reserved_terms(raft::HardState& state) const;
   void update_external(Instant now);
   void announce_external(Session& session);
+  bool is_former_member(const Id& id) const;
+  bool is_authorized(raft::Generation generation) const;
+  void observe(Instant now, const Id& from, const raft::QuorumCertificate& certificate);
+  void apply_vote(Instant now, const Id& id);
+  void discard_unauthorized(Instant now);
   void start_raft(Instant now, raft::HardState state);
   Nanoseconds election_timeout() const;
   // A Master is present until it times out or deregisters.
@@ -163,7 +165,9 @@ class ElectionManager : Component {
   const LocalIdentity& own_;
   const TrustStore& trust_;
   Rng rng_;
-  std::optional<raft::Raft> raft_;  // hubs and witnesses only
+  std::uint64_t epoch_;
+  std::map<Id, raft::QuorumCertificate> unauthorized_;  // by sender; its Recovery may be on the way
+  std::optional<raft::Raft> raft_;                      // hubs and witnesses only
   raft::LeaderTracker leader_tracker_;
   raft::Outage outage_ = raft::Outage::kNone;  // as last announced
   std::map<Id, raft::Outage> hubs_;            // authenticated hubs and their last announcements

@@ -26,7 +26,7 @@ void ElectionManager::set_external_error(Instant now, Error error) {
 }
 
 bool ElectionManager::may_lead_externally(const Id& id) const {
-  return id.is_hub() && !trust_.revoked().contains(id) && !(id == self_.id && is_revoked_);
+  return id.is_hub() && !is_former_member(id) && !(id == self_.id && is_revoked_);
 }
 
 raft::Fence ElectionManager::last_raft_fence() const {

@@ -27,31 +27,30 @@ bool leaves_eligible_hub(const raft::ConfChangeRequest& request, const raft::Mem
 
 }  // namespace
 
-Result<raft::ConfChangeRequest, Error> ElectionManager::request_conf_change(Instant now,
-                                                                            const std::string& peer,
-                                                                            Role role,
-                                                                            bool participates) {
+Result<raft::ConfChangeRequest, Error> ElectionManager::plan_conf_change(Instant now,
+                                                                         const std::string& peer,
+                                                                         Role role,
+                                                                         bool participates) const {
   const auto master = this->master(now);
-  if (!config_.hub) {
-    return Fail(Error{Errc::kNotAHub, "only a hub can change the voters",
-                      "run this on a hub; `ginnel hubs` lists them"});
-  }
-  if (config_.hub->external_master) return Fail(external_election_error());
-  if (!raft_ || !master) {
-    return Fail(Error{Errc::kNoQuorum, "no Master is known to this hub", "ginnel master"});
+  if (uses_etcd()) return Fail(external_election_error());
+  if (!master) {
+    return Fail(Error{Errc::kNoQuorum, "no Master is known to this node", "ginnel master"});
   }
   const auto id = names_->resolve(peer);
   if (!id) return Fail(id.error());
   if (id->is_hub() != (role == Role::kHub)) return Fail(wrong_role_error(peer, *id));
-  if (*id != self_.id && !own_.network_key) return Fail(network_key_error("change other votes"));
   const raft::ConfChangeRequest request{*id, participates};
   if (!participates && !leaves_eligible_hub(request, master->members)) {
     return Fail(Error{Errc::kUsage, peer + " is the last hub that can be Master",
                       "add another hub first: ginnel invite --hub"});
   }
+  return request;
+}
+
+void ElectionManager::request_conf_change(Instant now, const raft::ConfChangeRequest& request) {
+  if (!config_.hub || !raft_) return;
   conf_changes_.add(now, request);
   pump(now);
-  return request;
 }
 
 // Demotes a member whose identity is in use on two machines. They could vote differently in one
@@ -84,11 +83,9 @@ bool ElectionManager::is_conf_change_complete(Instant now,
          !raft::next_conf_change(master->members, all);
 }
 
-void ElectionManager::handle_conf_change(Instant now, const Id& from, bool has_network_key,
-                                         ConstBytes body) {
+void ElectionManager::handle_conf_change(Instant now, const Id& from, ConstBytes body) {
   const auto request = raft::parse_conf_change_request(body);
-  if (!request || !from.is_hub() || !is_master(now)) return;
-  if (request->id != from && !has_network_key) return;
+  if (!request || request->id != from || !is_master(now)) return;
   if (!raft::is_applied(*request, raft_->config().members)) conf_changes_.add(now, *request);
   pump(now);
 }
@@ -102,6 +99,7 @@ void ElectionManager::forward_conf_changes(Instant now) {
   Session* session = master ? find(master->id) : nullptr;
   if (!session || !session->is_ready() || !session->has_streams()) return;
   for (const raft::ConfChangeRequest& request : conf_changes_.pending()) {
+    if (request.id != self_.id) continue;
     sessions_.send_control(*session, wire::ControlType::kConfChangeRequest,
                            wire::to_bytes(request));
   }
@@ -114,7 +112,7 @@ std::optional<raft::Members> ElectionManager::requested_membership(Instant now) 
   for (const raft::ConfChangeRequest& request : conf_changes_.pending()) {
     const Peer* peer = directory_.find(request.id);
     const bool is_member = raft_->config().find(request.id);
-    if (!is_member && (!peer || trust_.revoked().contains(request.id))) continue;
+    if (!is_member && (!peer || is_former_member(request.id))) continue;
     auto desired = raft::apply_conf_change(
         request, current, peer ? peer->record.identity_key : crypto::IdentityPublic());
     if (desired != current) return desired;

@@ -1,4 +1,6 @@
 #include "node/routes/route_manager.h"
+#include "proto/records/codec.h"
+#include "proto/records/registry.h"
 
 namespace ginnel::node {
 namespace {
@@ -6,19 +8,28 @@ namespace {
 // Reconciliation is rate-limited because it visits every advertisement and, on a hub, sends changes
 // to every node.
 constexpr TokenBucket kReconcileLimit{16, 250ms};
-// Polling interval while there are local WireGuard clients or unsent advertisements.
+// Polling interval while there are local WireGuard clients.
 constexpr Nanoseconds kReconcileInterval = 1s;
+
+const wire::RouteAdvertisement& advertisement_in(const records::RecordPtr& record) {
+  return record->as<records::Routes>().advertisement;
+}
+
+records::Hash claim_of(const KnownWgClient& client) {
+  return records::hash_of(records::encode(client.via, client.name, client.addresses));
+}
 
 // Names and addresses of revoked nodes. Applications and firewalls may still trust them, so only a
 // hub may assign them to a WireGuard client.
 class RevokedMembers {
  public:
-  RevokedMembers(const MemberRegistry& registry, const crypto::NetworkPublic& network) {
-    for (const auto& [id, entry] : registry.entries()) {
-      if (entry.revoked_seconds == 0 || entry.is_wg_client) continue;
-      names_.insert(entry.name);
-      addresses_.insert(wire::overlay_ipv6(network, id));
-      if (entry.ipv4) addresses_.insert(*entry.ipv4);
+  explicit RevokedMembers(const records::Authority& authority) {
+    for (const records::RecordPtr& record : authority.all<records::Revocation>()) {
+      const auto member =
+          records::Registry(authority, {}).find(record->as<records::Revocation>().id);
+      if (!member) continue;
+      names_.insert(member->name);
+      addresses_.insert({member->membership.grant().ipv4, member->membership.ipv6()});
     }
   }
   bool conflicts_with(const KnownWgClient& client) const {
@@ -34,10 +45,9 @@ class RevokedMembers {
 
 }  // namespace
 
-void RouteManager::start(Instant now, ConstBytes stored) {
-  advertiser_.table().read(stored, trust_.network());
+void RouteManager::start(Instant now) {
+  refresh(now);
   reconcile_clients(now);
-  schedule_reconcile(now);
 }
 
 void RouteManager::set_policy(Instant now, RoutePolicy policy) {
@@ -56,9 +66,8 @@ std::optional<LocalRange> RouteManager::find_conflict(const Prefix& range) const
 bool RouteManager::matches_selector(std::string_view selector, const Id& node) const {
   const Peer* peer = directory_.find(node);
   const auto id = Id::parse(selector);
-  return peer &&
-         ((id && peer->record.has_id(*id)) ||
-          ginnel::matches_selector(selector, peer->record.name, trust_.tags_of(peer->record)));
+  return peer && ((id && peer->record.has_id(*id)) ||
+                  ginnel::matches_selector(selector, peer->record.name, peer->record.tags));
 }
 
 // --- Lookup
@@ -87,28 +96,36 @@ bool RouteManager::is_allowed_source(const Id& node, const Address& source) cons
 // --- Node events
 
 void RouteManager::schedule_reconcile(Instant now) {
-  if (advertiser_.table().version() == 0 && sessions_.wg_clients().empty() &&
+  if (advertisements_.empty() && ranges_.empty() && entries_.empty() && pending_subnets_.empty() &&
+      wg_clients_.all().empty() && policy_.advertised.empty() && sessions_.wg_clients().empty() &&
       !client_records_.has_records())
     return;
   next_reconcile_ =
       earlier(next_reconcile_, std::max(now, kReconcileLimit.next_allowed(reconcile_bucket_)));
 }
 
-void RouteManager::handle_advertisement(Instant now, Session& session, ConstBytes body) {
-  const auto advertisement = wire::parse_route_advertisement(body);
-  if (!advertisement) return;
-  const bool has_lost_records = advertisement->identity == self_.identity_key &&
-                                advertisement->wg_clients_version > client_records_.version();
-  if (has_lost_records && admission_->consume_signature_budget(now, session) &&
-      wire::verify_route_advertisement(*advertisement, trust_.network())) {
-    client_records_.recover(*advertisement);
+void RouteManager::refresh(Instant now) {
+  const records::Authority& authority = trust_.authority();
+  advertisements_.clear();
+  for (const records::RecordPtr& record : authority.all<records::Routes>()) {
+    const records::Provenance from =
+        records::parse_certificate(record->as<records::Routes>().certificate)->provenance();
+    if (from.id == self_.id) client_records_.recover(advertisement_in(record));
+    if (authority.check(from) == records::Verdict::kValid) advertisements_[from.id] = record;
   }
-  advertiser_.handle_advertisement(now, session, *advertisement);
   schedule_reconcile(now);
 }
 
-void RouteManager::remove_node(const Id& revoked) {
-  advertiser_.table().erase_if([&](const Id& node) { return node == revoked; });
+// A node without routes or WireGuard clients signs nothing.
+void RouteManager::advertise(Instant now, std::vector<wire::WgClient> clients) {
+  const wire::RouteAdvertisement next{policy_.advertised, client_records_.version(),
+                                      std::move(clients)};
+  const records::RecordPtr last = trust_.authority().current<records::Routes>(self_.id);
+  const bool is_same = next == (last ? advertisement_in(last) : wire::RouteAdvertisement());
+  // The record expires with the certificate in it.
+  if (is_same && (!last || self_.chain == last->as<records::Routes>().certificate)) return;
+  if (auto record = records_.sign(now, self_.id, records::Routes{to_vector(self_.chain), next}))
+    advertisements_[self_.id] = record;
 }
 
 void RouteManager::handle_timeout(Instant now) {
@@ -122,10 +139,9 @@ void RouteManager::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
   client_records_.reconcile(now);
   const std::vector<wire::WgClient> own_clients = client_records_.advertised(now);
-  advertiser_.publish(now, policy_.advertised, client_records_.version(), own_clients);
+  advertise(now, own_clients);
   const bool clients_changed = reconcile_clients(now);
-  const bool is_done = advertiser_.flush(now) && own_clients.empty();
-  next_reconcile_ = is_done ? std::nullopt : std::optional(now + kReconcileInterval);
+  next_reconcile_ = own_clients.empty() ? std::nullopt : std::optional(now + kReconcileInterval);
   const RoutePolicy policy = effective_policy();
   const auto entries_before = std::exchange(entries_, evaluate_routes(policy));
   const auto ranges_before = std::exchange(ranges_, build_ranges(policy));
@@ -149,23 +165,71 @@ bool RouteManager::is_eligible(const KnownWgClient& client,
     return any_covers(overlay, Prefix::host(address)) && !trust_.pins().holder_of(address) &&
            (is_local || !local_clients_.find_by_address(address));
   };
-  return advertiser_.is_member(client.via) && !trust_.pins().holder_of_name(client.name) &&
+  return !trust_.pins().holder_of_name(client.name) &&
          (is_local || !local_clients_.has(client.name)) &&
          std::ranges::all_of(client.addresses, is_free);
 }
 
-// Returns true if the list changed.
-bool RouteManager::reconcile_clients(Instant now) {
+// A gateway can impersonate its clients, so they have only its own tags and those from an admin.
+std::vector<KnownWgClient> RouteManager::client_candidates() const {
+  const records::Authority& authority = trust_.authority();
   const std::vector<Prefix> overlay = local_endpoints_.overlay();
-  const RevokedMembers revoked(registry_, trust_.network());
-  WgClientList wg_clients = advertiser_.table().grant([&](KnownWgClient& client) {
-    return apply_hub_decisions(client, client.via, trust_, registry_) &&
-           is_eligible(client, overlay) && !revoked.conflicts_with(client) &&
-           !reservations_.conflicts_with(client);
+  std::vector<KnownWgClient> out;
+  for (const auto& [gateway, record] : advertisements_) {
+    if (advertisement_in(record).wg_clients.empty()) continue;
+    const records::Certificate certificate =
+        *records::parse_certificate(record->as<records::Routes>().certificate);
+    if (certificate.terms().is_ephemeral && !trust_.pins().contains(gateway)) continue;
+    const NodeTags gateway_tags = authority.tags_of(certificate);
+    const auto exceeds_gateway = [&](const auto& tag) {
+      return std::ranges::count(gateway_tags, tag) == 0;
+    };
+    for (const wire::WgClient& advertised : advertisement_in(record).wg_clients) {
+      const Id id = advertised.id(trust_.network(), gateway);
+      KnownWgClient client{advertised, gateway, authority.assigned_name(id) == advertised.name};
+      if (is_revoked(client, gateway, authority) || !is_eligible(client, overlay)) continue;
+      std::erase_if(client.tags, exceeds_gateway);
+      client.tags = authority.retag(id, client.tags);
+      if (!gateway.is_hub()) std::erase_if(client.tags, exceeds_gateway);
+      out.push_back(std::move(client));
+    }
+  }
+  return out;
+}
+
+// The first claim to a name or address keeps it. A new node cannot tell which one that was, and
+// does not know the offline members, so it needs a hub's grant. Returns true if the list changed.
+bool RouteManager::reconcile_clients(Instant now) {
+  std::multiset<records::Hash> grants;
+  for (const records::RecordPtr& record : trust_.authority().all<records::ClientGrants>()) {
+    const std::vector<records::Hash>& claims = record->as<records::ClientGrants>().claims;
+    grants.merge(std::set(claims.begin(), claims.end()));
+  }
+  std::vector<KnownWgClient> candidates = client_candidates();
+  std::ranges::stable_sort(candidates, std::greater(), [&](const KnownWgClient& client) {
+    const KnownWgClient* holder = wg_clients_.find(client.name);
+    return std::pair(holder && holder->via == client.via && holder->addresses == client.addresses,
+                     grants.count(claim_of(client)));
   });
-  if (config_.hub) reservations_.update(now, wg_clients_, wg_clients);
-  std::swap(wg_clients, wg_clients_);
-  return wg_clients.all() != wg_clients_.all();
+  const RevokedMembers revoked(trust_.authority());
+  WgClientList list;
+  for (const KnownWgClient& client : candidates) {
+    if (config_.hub ? !revoked.conflicts_with(client) && !reservations_.conflicts_with(client)
+                    : grants.contains(claim_of(client)))
+      list.add(client);
+  }
+  if (config_.hub) {
+    reservations_.update(now, wg_clients_, list);
+    records::ClientGrants own;
+    for (const auto& [name, client] :
+         list.all() | std::views::take(records::ClientGrants::kClaimsMax))
+      own.claims.push_back(claim_of(client));
+    const records::RecordPtr last = trust_.authority().current<records::ClientGrants>(self_.id);
+    if (last ? last->as<records::ClientGrants>().claims != own.claims : !own.claims.empty())
+      records_.sign(now, self_.id, std::move(own));
+  }
+  std::swap(list, wg_clients_);
+  return list.all() != wg_clients_.all();
 }
 
 RoutePolicy RouteManager::effective_policy() const {
@@ -188,13 +252,12 @@ RoutePolicy RouteManager::effective_policy() const {
 
 std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy) const {
   std::vector<RouteEntry> out;
-  for (const auto& [id, entry] : advertiser_.table().entries()) {
-    const Peer* peer = directory_.find(id);
+  for (const auto& [id, record] : advertisements_) {
+    const Peer* peer = admission_->verify(id) ? directory_.find(id) : nullptr;
     if (!peer || !admission_->is_allowed(id)) continue;
-    for (const Prefix& range : entry.advertisement.routes) {
+    for (const Prefix& range : advertisement_in(record).routes) {
       const LocalRange* conflict = policy.find_conflict(range);
-      out.push_back({range, id,
-                     policy.accepts(range, peer->record.name, trust_.tags_of(peer->record)),
+      out.push_back({range, id, policy.accepts(range, peer->record.name, peer->record.tags),
                      conflict ? std::optional(*conflict) : std::nullopt});
     }
   }
@@ -204,12 +267,12 @@ std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy)
 // The router's name and tags are unknown, so a rule that selects by them needs an explicit range.
 std::set<Prefix> RouteManager::find_pending_subnets(const RoutePolicy& policy) const {
   std::set<Prefix> out;
-  for (const auto& [id, entry] : advertiser_.table().entries()) {
+  for (const auto& [id, record] : advertisements_) {
     if (id == self_.id || directory_.find(id)) continue;
     for (const AcceptRule& rule : policy_.accept) {
       const auto via = Id::parse(rule.via);
       if (rule.is_for_exit() || (via ? *via != id : !rule.range)) continue;
-      for (const Prefix& range : entry.advertisement.routes) {
+      for (const Prefix& range : advertisement_in(record).routes) {
         if (rule.applies_to(range) && !policy.find_conflict(range)) out.insert(range);
       }
     }

@@ -2,8 +2,7 @@
 // used only if a local rule accepts it from that router. Emits RoutesChanged on changes.
 #pragma once
 #include "node/endpoints/local_endpoints.h"
-#include "node/hub_server/member_registry.h"
-#include "node/routes/route_advertiser.h"
+#include "node/replication/record_service.h"
 #include "node/routes/route_policy.h"
 #include "node/routes/router_monitor.h"
 #include "node/routes/wg_client_reservations.h"
@@ -29,9 +28,9 @@ struct Routers {
 
 class RouteManager : Component {
  public:
-  RouteManager(const NodeContext& node, const LocalIdentity& identity, const TrustStore& trust,
+  RouteManager(const NodeContext& node, const TrustStore& trust,
                const LocalEndpoints& local_endpoints, const WgClientManager& local_clients,
-               WgClientRegistry& client_records, const MemberRegistry& registry)
+               WgClientRegistry& client_records, RecordService& records)
       : Component(node),
         admission_(node.services.admission),
         registered_(node.services.registered),
@@ -39,10 +38,9 @@ class RouteManager : Component {
         local_endpoints_(local_endpoints),
         local_clients_(local_clients),
         client_records_(client_records),
-        registry_(registry),
-        advertiser_(node, identity, trust),
+        records_(records),
         monitor_(node) {}
-  void start(Instant now, ConstBytes stored);
+  void start(Instant now);
 
   // --- Application API
   void set_policy(Instant now, RoutePolicy policy);
@@ -67,9 +65,8 @@ class RouteManager : Component {
   // --- Node events
   // Call when certificates or WireGuard clients change.
   void schedule_reconcile(Instant now);
-  void handle_session_up(Session& session) { advertiser_.handle_session_up(session); }
-  void handle_advertisement(Instant now, Session& session, ConstBytes body);
-  void remove_node(const Id& revoked);
+  // Call when the record set has changed.
+  void refresh(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
     return earlier(next_reconcile_, next_health_check_);
@@ -78,6 +75,8 @@ class RouteManager : Component {
  private:
   void reconcile(Instant now);
   bool is_eligible(const KnownWgClient& client, const std::vector<Prefix>& overlay) const;
+  void advertise(Instant now, std::vector<wire::WgClient> clients);
+  std::vector<KnownWgClient> client_candidates() const;
   bool reconcile_clients(Instant now);
   RoutePolicy effective_policy() const;
   std::vector<RouteEntry> evaluate_routes(const RoutePolicy& policy) const;
@@ -93,8 +92,8 @@ class RouteManager : Component {
   const LocalEndpoints& local_endpoints_;
   const WgClientManager& local_clients_;
   WgClientRegistry& client_records_;
-  const MemberRegistry& registry_;  // empty unless this node is a hub
-  RouteAdvertiser advertiser_;
+  RecordService& records_;
+  std::map<Id, records::RecordPtr> advertisements_;  // of members
   RouterMonitor monitor_;
   RoutePolicy policy_;
   WgClientList wg_clients_;

@@ -11,55 +11,120 @@ using wire::RejectCode;
 
 // Batches writes during mass enrollment.
 constexpr Nanoseconds kPinsStoreDelay = 5s;
+// Listed certificates that are verified at once, which is all of them in a small network.
+constexpr TokenBucket kEagerVerificationLimit{32, 10s};
 
 }  // namespace
 
 Result<PeerRecord, Rejection> AdmissionControl::admit(Instant now, ConstBytes chain,
                                                       const Session* sender) {
-  auto record = trust_.inspect(chain, wall(now));
-  if (!record && record.error().code == RejectCode::kCertificateExpired) {
-    if (auto readmitted = hub_.readmitted_record(now, chain)) record = *std::move(readmitted);
+  auto certificate = trust_.parse(chain);
+  const Peer* known = certificate ? directory_.find(certificate->id()) : nullptr;
+  if (!known || !known->record.is_verified || known->record.chain != chain)
+    certificate = trust_.authenticate(chain);
+  if (!certificate) return Fail(certificate.error());
+  if (certificate->id().is_hub() && !trust_.authority().is_hub(certificate->id()))
+    records_.merge(certificate->list());
+  PeerRecord record = trust_.describe(*certificate, SharedBytes(chain));
+
+  // A forged listing must not keep a genuine certificate out.
+  if (known && known->record.chain != chain) verify(record.id);
+  for (auto conflict = trust_.pins().find_conflict(record); conflict && !verify(conflict->holder);)
+    conflict = trust_.pins().find_conflict(record);
+  return accept(now, *certificate, std::move(record), sender);
+}
+
+bool AdmissionControl::is_uncontested(const PeerRecord& record) const {
+  return !record.id.is_hub() && record.former_ids.empty() && !directory_.find(record.id) &&
+         !trust_.pins().contains(record.id) && !trust_.pins().find_conflict(record) &&
+         !directory_.has_session_key(record.session_key);
+}
+
+Result<PeerRecord, Rejection> AdmissionControl::admit_listed(Instant now, ConstBytes chain) {
+  if (const auto certificate = trust_.parse(chain);
+      certificate && !config_.hub && !has_seen_forgery_) {
+    PeerRecord record = trust_.describe(*certificate, SharedBytes(chain));
+    record.is_verified = false;
+    if (is_uncontested(record) && !kEagerVerificationLimit.try_consume(now, eager_bucket_))
+      return accept(now, *certificate, std::move(record), nullptr);
   }
-  if (!record) {
-    auto confirmed = hub_.confirmed_record(now, chain);
-    if (!confirmed) return Fail(with_revocation_reason(record.error(), chain));
-    record = *std::move(confirmed);
-  }
-  if (hub_.members().is_revoked(record->id)) {
-    return Fail(Rejection{RejectCode::kRevoked, hub_.revocation_reason(record->id), {}});
-  }
-  if (is_foreign_key(*record, sender)) {
-    return Fail(
-        Rejection{RejectCode::kCertificateInvalid, "the session key belongs to another node", {}});
-  }
-  const Peer* known = directory_.find(record->id);
-  const bool is_old = known && known->record.is_newer_than(*record);
-  const bool has_old_key = is_old && known->record.session_key != record->session_key;
-  if (has_old_key || hub_.members().has_newer_key(*record)) {
-    return Fail(Rejection{RejectCode::kCertificateInvalid,
-                          "the session key was superseded by a newer certificate",
-                          {}});
-  }
-  // Prefer the newer certificate unless it has expired or its hub is revoked.
-  if (is_old && is_still_valid(now, known->record)) return known->record;
-  if (const auto conflict = check_wg_client_conflict(*record)) return Fail(*conflict);
-  reclaimer_->reclaim_for(now, *record);
-  const auto pinned = trust_.pin(*record);
-  if (!pinned) return Fail(pinned.error());
-  if (*pinned) schedule_store(now);
-  hub_.record_certificate(now, *record);
+  auto record = admit(now, chain);
+  has_seen_forgery_ |= !record && !trust_.authenticate(chain);
   return record;
 }
 
-Rejection AdmissionControl::with_revocation_reason(Rejection rejection, ConstBytes bytes) const {
-  const auto chain = wire::parse_chain(bytes);
-  if (rejection.text != kNodeWasRevoked || !chain) return rejection;
-  rejection.text = hub_.revocation_reason(
-      wire::derive_id(trust_.network(), chain->leaf.role, chain->leaf.identity));
-  return rejection;
+bool AdmissionControl::verify(const Id& id) {
+  const Peer* peer = directory_.find(id);
+  const Pins::Entry* pin = trust_.pins().find(id);
+  if (peer ? peer->record.is_verified : !pin || pin->is_verified) return true;
+  if (peer && trust_.authenticate(peer->record.chain)) {
+    PeerRecord record = peer->record;
+    record.is_verified = true;
+    nodes_.set_record(record);
+    if (trust_.pins().claim(record)) schedule_store(clock_.sampled_at);
+    return true;
+  }
+  has_seen_forgery_ = true;
+  trust_.pins().release(id);
+  emit(PeerChanged{id});
+  out_.forwarding_changed();
+  nodes_.remove(Id(id));
+  return false;
 }
 
-// A hub can put any key in a certificate, so several claims may coexist until a handshake proves
+Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
+                                                       const records::Certificate& certificate,
+                                                       PeerRecord record, const Session* sender) {
+  if (auto rejection = rejection_for(trust_.authority().check(record.provenance)))
+    return Fail(*rejection);
+  if (auto rejection = check_dates(certificate, wall(now))) return Fail(*rejection);
+  // Otherwise a hub could capture the traffic to any address, by leasing it to itself.
+  if (!config_.overlay_v4.contains(*record.ipv4()))
+    return Fail(
+        Rejection{RejectCode::kCertificateInvalid, "address is outside the network's range"});
+  if (is_foreign_key(record, sender))
+    return Fail(
+        Rejection{RejectCode::kCertificateInvalid, "the session key belongs to another node"});
+
+  if (const Pins::Entry* pin = trust_.pins().find(record.id); pin && record.serial < pin->serial) {
+    if (pin->session_key != record.session_key)
+      return Fail(Rejection{RejectCode::kCertificateInvalid,
+                            "the session key was superseded by a newer certificate"});
+    const Peer* known = directory_.find(record.id);
+    if (known && known->record.is_newer_than(record) && !trust_.check(known->record, wall(now)))
+      return known->record;
+  }
+  if (const auto conflict = check_wg_client_conflict(record)) return Fail(*conflict);
+  reclaimer_->reclaim_for(now, record);
+  const auto pinned = trust_.pins().claim(record);
+  if (!pinned)
+    return Fail(trust_.check(record, wall(now))
+                    .value_or(Rejection{RejectCode::kNameTaken, "too many pinned names"}));
+  if (*pinned && record.is_verified) schedule_store(now);
+  leases_.handle_admitted(now, certificate);
+  return record;
+}
+
+void AdmissionControl::offer_remedy(Instant now, Session& session, ConstBytes chain,
+                                    RejectCode code) {
+  const bool needs_lease = code == RejectCode::kUnconfirmed ||
+                           code == RejectCode::kCertificateExpired ||
+                           code == RejectCode::kNameTaken || code == RejectCode::kAddressTaken;
+  if (!needs_lease || !leases_.is_enabled()) return;
+  const auto certificate = trust_.authenticate(chain);
+  if (!certificate || certificate->session != session.key) return;
+  // The node may not know that its lease is void, or which hubs can sign another.
+  if (code != RejectCode::kCertificateExpired) records_.send_proof(now, session);
+  leases_.renew(now, session, *certificate);
+}
+
+void AdmissionControl::handle_renew(Instant now, Session& session) {
+  const Peer* peer = directory_.find(*session.id);
+  if (peer && consume_signature_budget(now, session))
+    leases_.renew(now, session, *trust_.parse(peer->record.chain));
+}
+
+// A node can put any key in its certificate, so several claims may coexist until a handshake proves
 // ownership.
 bool AdmissionControl::is_foreign_key(const PeerRecord& record, const Session* sender) const {
   if (record.session_key == device_.public_key()) return record.id != self_.id;
@@ -82,13 +147,6 @@ std::optional<Rejection> AdmissionControl::check_wg_client_conflict(
   return std::nullopt;
 }
 
-bool AdmissionControl::is_still_valid(Instant now, const PeerRecord& record) const {
-  if (hub_.members().is_revoked(record.id)) return false;
-  if (trust_.is_still_valid(record, wall(now))) return true;
-  const bool is_invalid = trust_.revoked().contains(record.id) || record.not_after <= wall(now);
-  return !is_invalid && hub_.members().is_confirmed(record.id);
-}
-
 // Shared-secret networks do not persist pins: without revocation, a lost node would hold its name
 // forever.
 void AdmissionControl::schedule_store(Instant now) {
@@ -98,7 +156,8 @@ void AdmissionControl::schedule_store(Instant now) {
 void AdmissionControl::handle_timeout(Instant now) {
   if (!pins_due_ || *pins_due_ > now) return;
   pins_due_.reset();
-  hub_.store_registry();
+  out_.store("pins", trust_.pins().write());
+  hub_.store_sightings(now);
 }
 
 std::optional<Instant> AdmissionControl::next_timeout() const {

@@ -5,17 +5,22 @@
 #include "node/core/component.h"
 #include "node/hub_client/hub_client.h"
 #include "node/hub_server/hub_server.h"
+#include "node/hub_server/lease_issuer.h"
 #include "node/session_state/signature_budget.h"
 
 namespace ginnel::node {
 
 class AdmissionControl final : Component, public AdmissionPolicy {
  public:
-  AdmissionControl(const NodeContext& context, TrustStore& trust, HubServer& hub,
+  AdmissionControl(const NodeContext& context, TrustStore& trust, Directory& nodes,
+                   RecordService& records, LeaseIssuer& leases, HubServer& hub,
                    const HubClient& hub_client)
       : Component(context),
         reclaimer_(context.services.reclaimer),
         trust_(trust),
+        nodes_(nodes),
+        records_(records),
+        leases_(leases),
         hub_(hub),
         hub_client_(hub_client) {}
 
@@ -25,8 +30,12 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   Result<PeerRecord, Rejection> admit(Instant now, ConstBytes chain) override {
     return admit(now, chain, nullptr);
   }
-  // Checks expiry and revocation. A confirmed node survives the revocation of its hub.
-  bool is_still_valid(Instant now, const PeerRecord& record) const override;
+  Result<PeerRecord, Rejection> admit_listed(Instant now, ConstBytes chain) override;
+  bool verify(const Id& id) override;
+  // Sends the holder of a rejected certificate whatever could make it acceptable.
+  void offer_remedy(Instant now, Session& session, ConstBytes chain, wire::RejectCode code);
+  // Makes a hub send a new lease to a member that asks for one.
+  void handle_renew(Instant now, Session& session);
 
   bool is_allowed(const Id& id) const override;
   std::optional<Rejection> check_allowlist(const Session& session, const PeerRecord& record) const;
@@ -36,7 +45,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   }
   void report_rejection(Instant now, Session& session, const Rejection& reason) override;
 
-  // Schedules a batched write of the pins and the registry.
+  // Schedules a batched write of the pins and the sightings.
   void schedule_store(Instant now);
   // Registers the expiry of a certificate that a session depends on.
   void track_expiry(Wall not_after);
@@ -49,16 +58,23 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   std::optional<Instant> next_timeout() const;
 
  private:
-  Rejection with_revocation_reason(Rejection rejection, ConstBytes chain) const;
+  Result<PeerRecord, Rejection> accept(Instant now, const records::Certificate& certificate,
+                                       PeerRecord record, const Session* sender);
+  bool is_uncontested(const PeerRecord& record) const;
   bool is_on_allowlist(const PeerRecord& record) const;
   bool is_foreign_key(const PeerRecord& record, const Session* sender) const;
   std::optional<Rejection> check_wg_client_conflict(const PeerRecord& record) const;
 
   Service<PinReclaimer> reclaimer_;
   TrustStore& trust_;
+  Directory& nodes_;
+  RecordService& records_;
+  LeaseIssuer& leases_;
   HubServer& hub_;
   const HubClient& hub_client_;
   SignatureBudget signatures_;
+  Instant eager_bucket_;
+  bool has_seen_forgery_ = false;
   std::optional<Instant> pins_due_;  // next write
   std::optional<Wall> earliest_expiry_;
 };

@@ -14,6 +14,8 @@ constexpr std::array kFrames = std::to_array<AuthorizationRule<FrameType>>({
     {FrameType::kHello, From::kAnyone, To::kAnyNode, "HELLO"},
     {FrameType::kJoin, From::kAnyone, To::kAnyNode, "JOIN"},  // non-hubs reject it
     {FrameType::kRejected, From::kAnyone, To::kAnyNode, "REJECTED"},
+    {FrameType::kProof, From::kAnyone, To::kAnyNode, "PROOF"},  // signed records
+    {FrameType::kLease, From::kAnyone, To::kAnyNode, "LEASE"},  // likewise
     {FrameType::kGoodbye, From::kMember, To::kAnyNode, "GOODBYE"},
     {FrameType::kPing, From::kMember, To::kAnyNode, "PING"},
     {FrameType::kPong, From::kMember, To::kAnyNode, "PONG"},
@@ -64,37 +66,22 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kCertificates, From::kOurHub, To::kAnyNode, "CERTIFICATES"},
     {ControlType::kCertificateRequest, From::kRegistered, To::kHub, "CERTIFICATE_REQUEST"},
     {ControlType::kSnapshotRequest, From::kRegistered, To::kHub, "SNAPSHOT_REQUEST"},
-    {ControlType::kRevocations, From::kMember, To::kAnyNode, "REVOCATIONS"},
-    {ControlType::kRules, From::kMember, To::kAnyNode, "RULES"},  // signed by the network key
-    {ControlType::kAttributeOverride, From::kMember, To::kAnyNode,
-     "ATTRIBUTE_OVERRIDE"},  // signed by the network key or a hub
-    {ControlType::kPolicyCheck, From::kMember, To::kAnyNode, "POLICY_CHECK"},
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
-    {ControlType::kDnsSettings, From::kMember, To::kAnyNode, "DNS_SETTINGS"},  // signed like RULES
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},
     {ControlType::kRenew, From::kMember, To::kHub, "RENEW"},
-    {ControlType::kRenewed, From::kOurHub, To::kAnyNode, "RENEWED"},
-    {ControlType::kRenewRejected, From::kOurHub, To::kAnyNode, "RENEW_REJECTED"},
     {ControlType::kMessageAck, From::kMember, To::kAnyNode, "MESSAGE_ACK"},
     {ControlType::kMessageNack, From::kMember, To::kAnyNode, "MESSAGE_NACK"},
     {ControlType::kGoAway, From::kMember, To::kAnyNode, "GOAWAY"},
     {ControlType::kCancel, From::kMember, To::kAnyNode, "CANCEL"},
-    {ControlType::kHubs, From::kMember, To::kAnyNode, "HUBS"},  // each record is signed by its hub
-    {ControlType::kHubsRequest, From::kMember, To::kAnyNode, "HUBS_REQUEST"},
     {ControlType::kKcpStreamReset, From::kMember, To::kAnyNode, "KCP_STREAM_RESET"},
     {ControlType::kStreamReset, From::kMember, To::kAnyNode, "STREAM_RESET"},
     {ControlType::kMaster, From::kMember, To::kAnyNode, "MASTER"},  // signed by the voters
     {ControlType::kLinksRequest, From::kRegistered, To::kHub, "LINKS_REQUEST"},
     {ControlType::kLinks, From::kOurHub, To::kAnyNode, "LINKS"},
     {ControlType::kResyncResponse, From::kMember, To::kHub, "RESYNC_RESPONSE"},
-    {ControlType::kRouteAdvertisement, From::kMember, To::kAnyNode,
-     "ROUTE_ADVERTISEMENT"},  // a peer may only send its own routes, and only to a hub
-    {ControlType::kConfChangeRequest, From::kMember, To::kHub,
-     "CONF_CHANGE_REQUEST"},  // handler requires a hub
+    {ControlType::kConfChangeRequest, From::kHub, To::kHub, "CONF_CHANGE_REQUEST"},
     {ControlType::kExternalLeader, From::kOurHub, To::kAnyNode, "EXTERNAL_LEADER"},
-    {ControlType::kRecordDigests, From::kHub, To::kHub, "RECORD_DIGESTS"},
-    {ControlType::kRecords, From::kHub, To::kHub, "RECORDS"},
-    {ControlType::kKeyHolders, From::kMember, To::kHub, "KEY_HOLDERS"},  // signed by network key
+    {ControlType::kRecords, From::kMember, To::kAnyNode, "RECORDS"},  // each is signed
     {ControlType::kLockRequest, From::kMember, To::kHub, "LOCK_REQUEST"},
     {ControlType::kLockResponse, From::kMember, To::kAnyNode, "LOCK_RESPONSE"},  // from the Master
     {ControlType::kChannelList, From::kMember, To::kAnyNode,

@@ -7,7 +7,6 @@
 #include "node/gossip/gossip_authenticator.h"
 #include "node/testing/network.h"
 #include "proto/wire/acknowledgement.h"
-#include "proto/wire/hub_list.h"
 #include "proto/wire/join.h"
 #include "proto/wire/signing.h"
 

@@ -4,32 +4,54 @@ namespace ginnel::node {
 
 using wire::RejectCode;
 
+void Evictor::handle_trust_changed(Instant now) {
+  if (trust_.pins().refresh(trust_.authority())) admission_.schedule_store(now);
+  (void)trust_.pins().claim(self_);
+  std::vector<Id> removed;
+  for (const auto& [id, peer] : directory_.peers()) {
+    PeerRecord record = trust_.describe(*trust_.parse(peer.record.chain), peer.record.chain);
+    record.is_verified = peer.record.is_verified;
+    if (record != peer.record) {
+      nodes_.set_record(record);
+      emit(PeerChanged{id});
+    }
+    const auto rejection = trust_.check(record, wall(now));
+    if (rejection && rejection->code != RejectCode::kCertificateExpired) removed.push_back(id);
+  }
+  revalidate_sessions(now);
+  for (const Id& id : removed) {
+    hub_.unregister(now, id);
+    nodes_.remove(id);
+    emit(PeerChanged{id});
+  }
+  out_.forwarding_changed();
+}
+
 void Evictor::revalidate_sessions(Instant now) {
   admission_.reset_expiry();
-  if (trust_.revoked().remove_expired(wall(now))) {
-    out_.store("revocations", trust_.revoked().write());
-  }
-  std::vector<wireguard::PeerHandle> to_evict;
+  std::map<wireguard::PeerHandle, Rejection> to_evict;
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->id) continue;
     const Peer* peer = directory_.find(*session->id);
-    const bool is_valid = peer && admission_.is_still_valid(now, peer->record);
-    if (is_valid) admission_.track_expiry(peer->record.not_after);
-    if (!is_valid) to_evict.push_back(handle);
+    const auto rejection =
+        peer ? trust_.check(peer->record, wall(now)) : rejection_for(records::Verdict::kRevoked);
+    rejection ? void(to_evict.emplace(handle, *rejection))
+              : admission_.track_expiry(peer->record.not_after);
   }
-  for (const wireguard::PeerHandle handle : to_evict) {
+  for (const auto& [handle, rejection] : to_evict) {
     Session* session = find(handle);
     if (!session) continue;
     const Id id = *session->id;
-    const Peer* peer = directory_.find(id);
-    const bool is_revoked = !peer || trust_.revoked().revokes(peer->record);
-    const std::string reason = is_revoked ? " was revoked" : " has an expired certificate";
-    send_final_rejection(now, *session,
-                         is_revoked ? RejectCode::kRevoked : RejectCode::kCertificateExpired,
-                         is_revoked ? hub_.revocation_reason(id) : "the node" + reason);
+    const std::string reason = rejection.code == RejectCode::kRevoked ? " was revoked"
+                               : rejection.code == RejectCode::kCertificateExpired
+                                   ? " has an expired certificate"
+                                   : " needs a new lease";
+    send_final_rejection(now, *session, rejection.code, rejection.text);
     evict(now, *session, {Errc::kUnreachable, "the peer" + reason, ""});
     out_.notice(Notice::Level::kInfo, "", id.text() + reason + "; session closed");
   }
+  // A hub that renews its own lease is welcome again.
+  if (!to_evict.empty()) hub_client_.refresh_hubs(now);
 }
 
 void Evictor::evict_disallowed(Instant now) {

@@ -8,11 +8,12 @@ namespace ginnel::node {
 
 class Evictor : Component {
  public:
-  Evictor(const NodeContext& context, TrustStore& trust, AdmissionControl& admission,
-          SessionControl& session_control, HubServer& hub, HubClient& hub_client,
-          Messaging& messaging, PacketBuilder& packets)
+  Evictor(const NodeContext& context, TrustStore& trust, Directory& nodes,
+          AdmissionControl& admission, SessionControl& session_control, HubServer& hub,
+          HubClient& hub_client, Messaging& messaging, PacketBuilder& packets)
       : Component(context),
         trust_(trust),
+        nodes_(nodes),
         admission_(admission),
         session_control_(session_control),
         hub_(hub),
@@ -20,6 +21,8 @@ class Evictor : Component {
         messaging_(messaging),
         packets_(packets) {}
 
+  /// Applies new names and tags to the directory, and removes the nodes that are no longer members.
+  void handle_trust_changed(Instant now);
   /// Evicts peers whose certificates have been revoked or have expired.
   void revalidate_sessions(Instant now);
   /// Evicts peers that are not in Config::allow.
@@ -31,6 +34,7 @@ class Evictor : Component {
   void evict(Instant now, Session& session, const Error& reason);
 
   TrustStore& trust_;
+  Directory& nodes_;
   AdmissionControl& admission_;
   SessionControl& session_control_;
   HubServer& hub_;

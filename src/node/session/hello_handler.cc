@@ -12,23 +12,14 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
   const auto hello = wire::parse_hello(body);
   if (!hello) return;
   if (!wire::negotiate({}, *hello)) {
-    return reject(session, {RejectCode::kVersion, "no common version", {}});
+    return reject(session,
+                  {RejectCode::kVersion, "the nodes run incompatible versions of ginnel", {}});
   }
   if (!hello->has_certificate()) return;  // an enrolling node; JOIN follows
-  ConstBytes chain = hello->chain;
-  if (hello->leaf_hash) {
-    const Peer* peer = directory_.find_session_key(session.key);
-    const bool is_known =
-        peer && wire::certificate_hash(wire::leaf_bytes(peer->record.chain)) == *hello->leaf_hash;
-    if (!is_known) {  // restarting the exchange makes the peer send its full chain
-      session.hello.start(now);
-      return sessions_.wake(session);
-    }
-    chain = peer->record.chain;
-  }
+
   if (!admission_.consume_signature_budget(now, session)) return;
   const bool has_proven_key = session.has_proven_key();
-  auto record = admission_.admit(now, chain, has_proven_key ? &session : nullptr);
+  auto record = admission_.admit(now, hello->chain, has_proven_key ? &session : nullptr);
   if (record && record->session_key != session.key &&
       !session_manager_.apply_key_rotation(now, session, *record)) {
     record = Fail(Rejection{
@@ -45,10 +36,14 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
   }
   if (!record) {
     const Rejection& reason = record.error();
+    session.has_genuine_certificate |= reason.code == RejectCode::kRevoked ||
+                                       reason.code == RejectCode::kUnconfirmed ||
+                                       reason.code == RejectCode::kCertificateExpired;
     hub_client_.set_rejection(session, reason.code);
     admission_.report_rejection(now, session, reason);
     if (reason.code == RejectCode::kWrongNetwork) hub_client_.set_wrong_network(session.key);
     if (is_persistent_rejection(reason.code)) session.hello.send_once();
+    admission_.offer_remedy(now, session, hello->chain, reason.code);
     return reject(session, reason);
   }
   using Epoch = HelloExchange::Epoch;
@@ -82,8 +77,11 @@ void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello
   session_manager_.record_handshake(now, session);
   admission_.track_expiry(record.not_after);
   hub_.record_version(now, record.id, hello.software_version);
-  delegate_.handle_peer_accepted(
-      now, session, {.epoch = hello.epoch, .was_ready = was_ready, .has_restarted = is_newer});
+  delegate_.handle_peer_accepted(now, session,
+                                 {.epoch = hello.epoch,
+                                  .was_ready = was_ready,
+                                  .has_restarted = is_newer,
+                                  .records_digest = hello.records_digest});
   sessions_.wake(session);
   out_.emit(PeerChanged{record.id});
   out_.forwarding_changed();
@@ -148,9 +146,12 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
     return;
   }
   const bool is_revoked = rejected->code == RejectCode::kRevoked;
-  if (is_revoked || rejected->frame_type == FrameType::kGoodbye) {
-    deregistration_.handle_rejected(session, rejected->code);
-  }
+  if (is_revoked) deregistration_.handle_revoked(session);
+  // The other node may not know a new hub, or that an admin key was removed.
+  const bool is_unconfirmed = rejected->code == RejectCode::kUnconfirmed;
+  if ((is_revoked || is_unconfirmed) &&
+      (session.id || session.is_to_hub() || session.has_genuine_certificate))
+    records_.send_proof(now, session);
   if (session.is_to_hub() && !session.is_to_online_hub()) {
     hub_client_.set_rejection(session, rejected->code);
   }
@@ -158,11 +159,12 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
     return duplicates_.handle_duplicate_identity(now, session, rejected->text);
   }
   if (is_persistent_rejection(rejected->code) && rejected->frame_type == FrameType::kHello) {
-    // Retry later: the allow list may change, or the network key may confirm this node.
+    // Retry later: the allow list may change, or the revocation may be undone.
     session.hello.back_off(now, kRejectedBackoff);
     hub_client_.handle_evicted(now, session, *rejected);
     if (is_revoked) election_manager_.handle_revoked(now, session);
   }
+  if (is_unconfirmed && !session.hello.is_unanswered()) return;  // the proof usually settles it
   const std::string sender = session.id ? session.id->text() : session.key.base64();
   const bool is_conflict =
       rejected->code == RejectCode::kNameTaken || rejected->code == RejectCode::kAddressTaken;
@@ -185,10 +187,7 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
 void HelloHandler::handle_goodbye(Instant now, Session& session, ConstBytes body) {
   const auto goodbye = wire::parse_goodbye(body);
   if (!goodbye || !session.id) return;
-  if (config_.hub && goodbye->reason == wire::Goodbye::Reason::kDeregister) {
-    return hub_.handle_deregister(now, session);
-  }
-  hub_.unregister(now, *session.id);
+  hub_.handle_goodbye(now, *session.id);
   if (session.is_to_hub()) {
     const std::chrono::milliseconds downtime(goodbye->downtime_ms);
     return hub_client_.handle_goodbye(now, session, downtime);

@@ -17,6 +17,7 @@ class HelloHandler : Component {
     std::uint64_t epoch = 0;
     bool was_ready = false;      ///< The session was already authenticated.
     bool has_restarted = false;  ///< The HELLO is from a new incarnation of the peer.
+    records::SetDigest records_digest{};
   };
 
   class Delegate {
@@ -32,7 +33,8 @@ class HelloHandler : Component {
                Directory& nodes, AdmissionControl& admission, SessionManager& session_manager,
                DuplicateDetector& duplicates, HubServer& hub, HubClient& hub_client,
                Messaging& messaging, ElectionManager& election_manager,
-               CertificateManager& certificate, Deregistration& deregistration)
+               CertificateManager& certificate, Deregistration& deregistration,
+               RecordService& records)
       : Component(context),
         delegate_(delegate),
         identity_(identity),
@@ -45,7 +47,8 @@ class HelloHandler : Component {
         messaging_(messaging),
         election_manager_(election_manager),
         certificate_(certificate),
-        deregistration_(deregistration) {}
+        deregistration_(deregistration),
+        records_(records) {}
 
   /// May close the session.
   void handle_hello(Instant now, Session& session, const wireguard::Route& from, ConstBytes body);
@@ -74,6 +77,7 @@ class HelloHandler : Component {
   ElectionManager& election_manager_;
   CertificateManager& certificate_;
   Deregistration& deregistration_;
+  RecordService& records_;
 };
 
 }  // namespace ginnel::node

@@ -18,10 +18,9 @@ bool NodeReaper::is_present(Instant now, const Id& id) const {
 // A hub may reassign a name before this node's own timeout for its holder has passed.
 bool NodeReaper::yields_to(const Id& holder, const PeerRecord& claimant) const {
   if (!pins_.ephemeral().contains(holder) || is_listed(holder)) return false;
-  if (const MemberEntry* entry = hub_.members().find(holder))
-    return entry->serial < claimant.serial;
-  const Peer* peer = directory_.find(holder);
-  return !peer || peer->record.serial < claimant.serial;
+  // A holder that has only just enrolled may not be listed yet.
+  return records::to_wall(pins_.find(holder)->enrolled_at) + kEphemeralTimeout / 2 <
+         records::to_wall(claimant.enrolled_at);
 }
 
 void NodeReaper::reclaim_for(Instant now, const PeerRecord& claimant) {
@@ -57,7 +56,7 @@ void NodeReaper::sweep(Instant now) {
 }
 
 void NodeReaper::forget(Instant now, const Id& id) {
-  hub_.forget(now, id);
+  hub_.unregister(now, id);
   if (const Session* session = find(id))
     session_control_->drop_session(session->handle, {Errc::kUnreachable, "the peer is gone", ""});
   if (const Peer* peer = directory_.find(id);
@@ -65,7 +64,6 @@ void NodeReaper::forget(Instant now, const Id& id) {
     handshakes_.forget(now, peer->record.session_key);
   sessions_.forget(id);
   nodes_.remove(id);
-  routes_.remove_node(id);
   tracked_.erase(id);
   emit(PeerChanged{id});
 }

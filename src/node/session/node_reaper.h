@@ -10,7 +10,6 @@
 #include "node/hub_client/hub_client.h"
 #include "node/hub_server/hub_server.h"
 #include "node/identity/handshake_history.h"
-#include "node/routes/route_manager.h"
 
 namespace ginnel::node {
 
@@ -20,8 +19,7 @@ inline constexpr Nanoseconds kEphemeralTimeout = 60s;
 class NodeReaper final : Component, public PinReclaimer {
  public:
   NodeReaper(const NodeContext& context, Pins& pins, Directory& nodes, HandshakeHistory& handshakes,
-             HubServer& hub, const HubClient& hub_client, GossipCluster& cluster,
-             RouteManager& routes)
+             HubServer& hub, const HubClient& hub_client, GossipCluster& cluster)
       : Component(context),
         session_control_(context.services.session_control),
         observer_(context.services.observer),
@@ -30,8 +28,7 @@ class NodeReaper final : Component, public PinReclaimer {
         handshakes_(handshakes),
         hub_(hub),
         hub_client_(hub_client),
-        cluster_(cluster),
-        routes_(routes) {}
+        cluster_(cluster) {}
 
   void reclaim_for(Instant now, const PeerRecord& claimant) override;
   void handle_timeout(Instant now);
@@ -60,7 +57,6 @@ class NodeReaper final : Component, public PinReclaimer {
   HubServer& hub_;
   const HubClient& hub_client_;
   GossipCluster& cluster_;
-  RouteManager& routes_;
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently
   std::set<Id> released_;          // unpinned; forgotten at the next timeout
   Instant next_sweep_;

@@ -122,6 +122,7 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
   if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session))
     return std::nullopt;
   if (session.is_backing_off()) return std::nullopt;
+  records_.pump(now, session);
   hub_.pump_table(now, session);
   if (auto probe = poll_probe(now, session, slot)) return probe;
   if (!session.route) return std::nullopt;
@@ -307,6 +308,7 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   // A session is bound to an Id only if the directory has the peer's certificate.
   if (session.id) hello.certificate_accepted = true;
   hello.chain = self_.chain;
+  hello.records_digest = records_.digest();
   if (session.is_to_hub() || (session.id && session.id->is_hub()))
     hello.software_version = config_.software_version;
   return wire::write_frame(hello, out);

@@ -17,8 +17,8 @@ class PacketBuilder : Component {
   PacketBuilder(const NodeContext& context, Rng& rng, SessionManager& session_manager,
                 PathManager& paths, TransportManager& transports, RelayShaper& relay_shaper,
                 LinkRepairManager& link_repair, Messaging& messaging, GossipCluster& cluster,
-                HubServer& hub, HubClient& hub_client, const Connector& connector,
-                const StatusView& status)
+                RecordService& records, HubServer& hub, HubClient& hub_client,
+                const Connector& connector, const StatusView& status)
       : Component(context),
         rng_(rng),
         session_manager_(session_manager),
@@ -28,6 +28,7 @@ class PacketBuilder : Component {
         link_repair_(link_repair),
         messaging_(messaging),
         cluster_(cluster),
+        records_(records),
         hub_(hub),
         hub_client_(hub_client),
         connector_(connector),
@@ -79,6 +80,7 @@ class PacketBuilder : Component {
   LinkRepairManager& link_repair_;
   Messaging& messaging_;
   GossipCluster& cluster_;
+  RecordService& records_;
   HubServer& hub_;
   HubClient& hub_client_;
   const Connector& connector_;

@@ -14,7 +14,7 @@ Session* SessionManager::ensure_background_session(Instant now, const Id& id) {
   Session* session = find(id);
   const Peer* peer = directory_.find(id);
   if (!session) {
-    if (!peer || !admission_.is_allowed(id)) return nullptr;
+    if (!peer || !admission_.is_allowed(id) || !admission_.verify(id)) return nullptr;
     session = create_session(now, peer->record.session_key);
     if (!session) return nullptr;
     if (session->id != id) sessions_.bind(*session, id);
@@ -46,6 +46,7 @@ bool SessionManager::is_key_unproven(const Session& session) const {
 Session& SessionManager::add_session(wireguard::PeerHandle handle,
                                      const crypto::SessionPublic& key) {
   const Peer* peer = directory_.find_session_key(key);
+  if (peer && !admission_.verify(peer->record.id)) peer = nullptr;
   Session& out = sessions_.add(handle, key, !peer || peer->record.is_ephemeral);
   if (peer && !find(peer->record.id)) sessions_.bind(out, peer->record.id);
   return out;

@@ -29,7 +29,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   };
 
   SessionManager(const NodeContext& context, Delegate& delegate, const LocalIdentity& identity,
-                 Directory& nodes, HandshakeHistory& handshakes, const AdmissionPolicy& admission,
+                 Directory& nodes, HandshakeHistory& handshakes, AdmissionPolicy& admission,
                  PathManager& paths, TransportManager& transports, HubServer& hub,
                  HubClient& hub_client, NodeCounters& counters)
       : Component(context),
@@ -72,7 +72,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   const LocalIdentity& identity_;
   Directory& nodes_;
   HandshakeHistory& handshakes_;
-  const AdmissionPolicy& admission_;
+  AdmissionPolicy& admission_;
   PathManager& paths_;
   TransportManager& transports_;
   HubServer& hub_;

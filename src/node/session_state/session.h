@@ -223,9 +223,10 @@ struct Session {
   std::uint32_t next_fragment = 0;
   // These flags are grouped to avoid struct padding.
   bool has_key_pair = false;
-  bool for_gossip = false;            // opened for gossip, and not used otherwise
-  bool wanted = false;                // used for more than gossip
-  std::uint16_t probing_packets = 0;  // IP packets that probed this route for loss
+  bool has_genuine_certificate = false;  // although it was rejected
+  bool for_gossip = false;               // opened for gossip, and not used otherwise
+  bool wanted = false;                   // used for more than gossip
+  std::uint16_t probing_packets = 0;     // IP packets that probed this route for loss
 
   // --- Activity
   std::optional<Instant> last_used;  // excluding gossip

@@ -127,6 +127,13 @@ bool SessionTable::push_frame(Session& session, ByteVector frame) {
   return true;
 }
 
+void SessionTable::push_long_frame(Session& session, ConstBytes frame) {
+  if (frame.size() <= kSafePlaintextBytes) return void(push_frame(session, to_vector(frame)));
+  if (session.outgoing_fragments.size() < kSessionFramesMax)
+    push_fragments(session, frame, kSafePlaintextBytes);
+  wake(session);
+}
+
 void SessionTable::push_fragments(Session& session, ConstBytes plaintext, std::size_t max_bytes) {
   const auto fragments = wire::split(plaintext, session.next_fragment++, max_bytes);
   if (!fragments) ++losses_of(session).frames;

@@ -95,6 +95,8 @@ class SessionTable {
     const std::size_t size = wire::write_frame(body, bytes);
     return push_frame(session, to_vector(ConstBytes(bytes).first(size)));
   }
+  // Queues an encoded frame, in minimum-size fragments if it may exceed the path MTU.
+  void push_long_frame(Session& session, ConstBytes frame);
   // Queues `plaintext` as FRAGMENTs of at most `max_bytes`.
   void push_fragments(Session& session, ConstBytes plaintext, std::size_t max_bytes);
   // Per-peer counters that outlive the session. Unidentified peers share the nil Id.

@@ -1,7 +1,6 @@
 // ACL rules and attribute overrides forged without the network key.
 #pragma once
 #include "node/identity/local_identity.h"
-#include "proto/acl/attribute_override.h"
 #include "proto/acl/messages.h"
 
 namespace ginnel::node {

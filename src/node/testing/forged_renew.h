@@ -1,7 +1,6 @@
 // An otherwise valid RENEW for a session key that the sender does not own.
 #pragma once
 #include "node/identity/local_identity.h"
-#include "proto/wire/renewal.h"
 
 namespace ginnel::node {
 

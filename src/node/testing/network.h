@@ -189,6 +189,7 @@ class NodeTest : public ::testing::Test {
       if (test_node.store) return test_node.store(*store);
       if (test_node.fail_stores) return test_node.node->handle_store_failed(store->ticket);
       test_node.disk[store->name] = store->bytes;
+      if (store->bytes.empty()) test_node.disk.erase(store->name);
       test_node.node->handle_stored(store->ticket);
     } else if (auto* ready = std::get_if<MessageReady>(&event)) {
       while (auto message =
@@ -219,10 +220,8 @@ class NodeTest : public ::testing::Test {
                        const std::string& name, std::optional<Endpoint> hub_endpoint = {}) {
     const auto token = wire::parse_token(token_text);
     identity.network = token->network;
-    Joiner::Options options{.token = {},
-                            .endpoints = {{hub_endpoint.value_or(kHubEndpoint)}},
-                            .name = name,
-                            .own_endpoints = {}};
+    Joiner::Options options{
+        .token = {}, .endpoints = {{hub_endpoint.value_or(kHubEndpoint)}}, .name = name};
     options.token = *wire::parse_token(token_text);
     for (std::size_t i = 1; i < options.token.hubs.size(); ++i) {
       options.endpoints.push_back({*Endpoint::parse(options.token.hubs[i].endpoints.front())});
@@ -243,8 +242,6 @@ class NodeTest : public ::testing::Test {
     wire_.add(host);
     wire_.run(10s, [&] { return joiner->outcome().has_value(); });
     host->down = true;
-    joined_key_.reset();
-    if (joiner->network_key()) joined_key_ = joiner->network_key()->clone();
     if (joiner->outcome()) return *joiner->outcome();
     return Fail(joiner->last_rejection().value_or(Rejection{}));
   }
@@ -260,7 +257,7 @@ class NodeTest : public ::testing::Test {
   }
   // Joins the network; returns the configuration and identity for a new node.
   std::pair<Config, LocalIdentity> enroll(const std::string& name, Role role = Role::kPeer) {
-    const std::string token = hub_->node->hub().invite(wire_.now(), {.role = role}).value();
+    const std::string token = hub_->node->admin().invite(wire_.now(), {.role = role}).value();
     LocalIdentity identity = make_identity(role, identity_.network, rng_);
     auto joined = join(token, identity, name);
     if (!joined) {
@@ -304,7 +301,6 @@ class NodeTest : public ::testing::Test {
   Wire wire_;
   LocalIdentity identity_;
   std::shared_ptr<TestNode> hub_;
-  std::optional<crypto::NetworkSecret> joined_key_;  // from the last join()
   std::uint16_t port_ = 1000;
   std::uint8_t last_host_ = 0;
   std::optional<swim::Config> gossip_;  // for nodes started later

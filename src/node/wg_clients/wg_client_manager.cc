@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/peer_spec.h"
-#include "node/identity/issuer.h"
+#include "node/identity/bootstrap.h"
 #include "proto/wire/identity.h"
 
 namespace ginnel::node {
@@ -161,11 +161,9 @@ Result<std::vector<Address>, Error> WgClientManager::free_addresses(
     const crypto::SessionPublic& key) const {
   const auto as_identity = crypto::IdentityPublic::from(key.bytes());
   const Id id = wire::derive_id(trust_.network(), Role::kPeer, *as_identity);
-  for (std::uint32_t n = 0; n < kAddressCandidatesMax; ++n) {
-    const auto v4 = wire::overlay_ipv4_candidate(id, config_.overlay_v4, n);
-    if (!v4 || is_taken(*v4)) continue;
-    return std::vector<Address>{*v4, wire::overlay_ipv6(trust_.network(), id)};
-  }
+  const auto v4 = find_free_address(id, config_.overlay_v4,
+                                    [&](const Address& address) { return !is_taken(address); });
+  if (v4) return std::vector<Address>{*v4, wire::overlay_ipv6(trust_.network(), id)};
   return Fail(Error{Errc::kAddressInUse, "no free address in " + config_.overlay_v4.text(), ""});
 }
 

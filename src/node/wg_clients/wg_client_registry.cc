@@ -1,14 +1,11 @@
 #include "node/wg_clients/wg_client_registry.h"
 
 #include "base/peer_spec.h"
+#include "proto/records/registry.h"
 #include "proto/wire/identity.h"
 
 namespace ginnel::node {
 namespace {
-
-// A gateway can remove its client without a signed revocation. It leaves this much of its quota
-// unused, so that a node in control.wg_admins cannot exhaust it.
-constexpr std::size_t kNodeRevocationReserve = kRevocationsPerSigner / 2;
 
 WgClientConfig to_tunnel_config(const wire::WgClient& client) {
   WgClientConfig out;
@@ -22,18 +19,10 @@ WgClientConfig to_tunnel_config(const wire::WgClient& client) {
 
 }  // namespace
 
-bool apply_hub_decisions(wire::WgClient& client, const Id& gateway, const TrustStore& trust,
-                         const MemberRegistry& members) {
-  const Id id = client.id(trust.network(), gateway);
-  for (const Id& subject : {id, client.creator}) {
-    if (trust.revoked().contains(subject) || members.is_revoked(subject)) return false;
-  }
-  if (const auto* changed = trust.overrides().find(OverrideTable::Kind::kTags, id)) {
-    client.tags.clear();
-    for (const auto& [key, value] : changed->tags) client.tags.emplace_back(key, value);
-    if (!client.is_valid()) client.tags.clear();
-  }
-  return true;
+bool is_revoked(const wire::WgClient& client, const Id& gateway,
+                const records::Authority& authority) {
+  return authority.is_revoked(client.id(authority.network(), gateway)) ||
+         authority.is_revoked(client.creator);
 }
 
 // Format: version u64le, count u8, the clients as advertised, then the disabled keys.
@@ -71,7 +60,10 @@ void WgClientRegistry::start(Instant now, ConstBytes stored,
     if (std::ranges::count(configured, key, &WgClientConfig::key) > 0) disabled_.insert(key);
   }
   for (WgClientConfig& client : configured) {
-    if (disabled_.contains(client.key)) {
+    configured_tags_[client.key] = client.tags;
+    if (disabled_.contains(client.key) ||
+        is_revoked({.name = client.name, .addresses = {}, .key = client.key}, self_.id,
+                   trust_.authority())) {
       out_.notice(Notice::Level::kWarning, "",
                   "WireGuard client " + client.name + " is revoked; remove it from ginnel.toml");
     } else if (const auto added = tunnels_.add(now, std::move(client)); !added) {
@@ -91,13 +83,13 @@ Result<void, Error> WgClientRegistry::check_creator(const wire::WgClient& client
   const Peer* creator = directory_.find(client.creator);
   if (!creator) return Fail(Error{Errc::kDenied, client.creator.text() + " is not a member", hint});
   for (const auto& tag : client.tags) {
-    if (std::ranges::count(trust_.tags_of(creator->record), tag) > 0) continue;
+    if (std::ranges::count(creator->record.tags, tag) > 0) continue;
     return Fail(Error{Errc::kDenied,
                       creator->record.name + " cannot grant the tag " + tag.first + "=" +
                           tag.second + ", which it does not have",
                       hint});
   }
-  if (!hub_.is_name_retired(client.name)) return {};
+  if (!records::Registry(trust_.authority(), self_.identity_key).is_retired(client.name)) return {};
   return Fail(Error{Errc::kNameTaken, "the name " + client.name + " was revoked", hint});
 }
 
@@ -107,28 +99,33 @@ Result<void, Error> WgClientRegistry::add(Instant now, wire::WgClient client) {
         Error{code, "WireGuard client " + client.name + " cannot be added: " + reason, hint});
   };
   if (auto allowed = check_creator(client); !allowed) return allowed;
-  if (!apply_hub_decisions(client, self_.id, trust_, hub_.members()))
+  if (is_revoked(client, self_.id, trust_.authority()))
     return reject(Errc::kRevoked, "its key was revoked", "generate a new key");
   if (auto checked = tunnels_.check(to_tunnel_config(client)); !checked) return checked;
   const auto collides = [&](const wire::WgClient& other) {
     return other.name == client.name || other.key == client.key;
   };
+  // A revoked client's record goes only when it is in the way.
+  const bool is_full = advertised(now).size() >= wire::kWgClientsMax;
+  std::erase_if(exported_, [&](const wire::WgClient& other) {
+    return (is_full || collides(other)) && is_revoked(other, self_.id, trust_.authority());
+  });
   if (std::ranges::any_of(exported_, collides) || advertised(now).size() >= wire::kWgClientsMax)
     return reject(Errc::kExists, "a suspended client has its name, key or slot",
                   "revoke that client first");
   if (auto added = tunnels_.add(now, to_tunnel_config(client)); !added) return added;
-  client.created_seconds = std::max<std::uint64_t>(wire::unix_seconds(wall(now)), 1);
+  client.created_seconds = std::max<std::uint64_t>(records::to_seconds(wall(now)), 1);
   out_.notice(Notice::Level::kInfo, "",
               "enrolled WireGuard client " + client.name + ", created by " + client.creator.text());
   exported_.push_back(std::move(client));
-  store(wire::next_key_binding_sequence(wall(now), version_));
+  store(records::next_version(wall(now), version_));
   observer_->nodes_changed(now);
   return {};
 }
 
 void WgClientRegistry::withdraw(Instant now, const wire::WgClient& client) {
   remove(client);
-  store(wire::next_key_binding_sequence(wall(now), version_));
+  store(records::next_version(wall(now), version_));
   observer_->nodes_changed(now);
 }
 
@@ -139,8 +136,7 @@ bool WgClientRegistry::revoke(Instant now, std::string_view name) {
   if (!tunnel && record == exported_.end()) return false;
   client.key = tunnel ? tunnel->key : record->key;
   remove(client);
-  store(wire::next_key_binding_sequence(wall(now), version_));
-  (void)hub_.revoke_wg_client(now, client, kNodeRevocationReserve);  // fails on a peer
+  store(records::next_version(wall(now), version_));
   observer_->nodes_changed(now);
   return true;
 }
@@ -161,6 +157,7 @@ std::vector<wire::WgClient> WgClientRegistry::advertised(Instant now) const {
         record != out.end()) {
       record->is_online = tunnel.is_online;
     } else if (out.size() < wire::kWgClientsMax) {
+      if (configured_tags_.contains(tunnel.key)) tunnel.tags = configured_tags_.at(tunnel.key);
       out.push_back(std::move(tunnel));
     }
   }
@@ -180,35 +177,26 @@ void WgClientRegistry::recover(const wire::RouteAdvertisement& own) {
               "recovered newer WireGuard client records from the network");
 }
 
-// The version grows by one instead of following the clock. Otherwise a restored gateway that
-// applies a revocation would outrank the newer records that it has yet to recover.
 void WgClientRegistry::reconcile(Instant now) {
-  const auto before = std::pair(exported_, disabled_.size());
-  std::vector<wire::WgClient> revoked;
-  for (wire::WgClient& client : exported_) {
-    if (!apply_hub_decisions(client, self_.id, trust_, hub_.members())) revoked.push_back(client);
-  }
+  std::vector<wire::WgClient> clients = exported_;
   for (const auto& [handle, session] : sessions_.wg_clients()) {
-    if (std::ranges::count(exported_, session->key, &wire::WgClient::key) > 0) continue;
-    wire::WgClient configured{
-        .name = session->wg_client->name, .addresses = {}, .key = session->key};
-    if (!apply_hub_decisions(configured, self_.id, trust_, hub_.members()))
-      revoked.push_back(configured);
+    const auto tags = configured_tags_.find(session->key);
+    if (tags != configured_tags_.end())
+      clients.push_back({.name = session->wg_client->name,
+                         .addresses = {},
+                         .tags = tags->second,
+                         .key = session->key,
+                         .creator = self_.id});
   }
-  for (const wire::WgClient& client : revoked) {
-    remove(client);
-    // If it was the creator that was revoked, this retires the client's name too.
-    if (!hub_.members().is_revoked(client.id(trust_.network(), self_.id)))
-      (void)hub_.revoke_wg_client(now, {client, self_.id}, kNodeRevocationReserve);
+  for (wire::WgClient& client : clients) {
+    client.tags = trust_.authority().retag(client.id(trust_.network(), self_.id), client.tags);
+    update_tunnel(now, client);
   }
-  for (const wire::WgClient& client : exported_) update_tunnel(now, client);
-  if (before != std::pair(exported_, disabled_.size())) store(version_ + 1);
 }
 
-// A node loses its pins when it is cut off, and regains them after `ginnel nodes --keep`.
 bool WgClientRegistry::is_creator_member(const wire::WgClient& client) const {
-  if (client.creator == self_.id || hub_.uses_shared_secret()) return true;
-  return !hub_.is_cut_off(client.creator) && trust_.pins().contains(client.creator);
+  return client.creator == self_.id || own_.uses_shared_secret() ||
+         trust_.pins().contains(client.creator);
 }
 
 Session* WgClientRegistry::tunnel_of(const wire::WgClient& client) const {
@@ -218,8 +206,10 @@ Session* WgClientRegistry::tunnel_of(const wire::WgClient& client) const {
 
 void WgClientRegistry::update_tunnel(Instant now, const wire::WgClient& client) {
   Session* tunnel = tunnel_of(client);
-  if (!is_creator_member(client)) {
-    if (tunnel) tunnels_.remove(client.name);
+  if (!is_creator_member(client) || is_revoked(client, self_.id, trust_.authority())) {
+    if (!tunnel) return;
+    tunnels_.remove(client.name);
+    out_.notice(Notice::Level::kInfo, "", "removed WireGuard client " + client.name);
   } else if (!tunnel) {
     // Retried while its name or address is taken.
     (void)tunnels_.add(now, to_tunnel_config(client));

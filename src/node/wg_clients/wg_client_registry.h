@@ -1,17 +1,17 @@
 // The records of the WireGuard clients whose gateway is this node.
 //
 // The gateway signs the records as part of its route advertisement, so every node holds a copy, and
-// a restored gateway takes back any copy with a greater version. Hubs revoke and tag a client as
-// they do a node, by its Id. The gateway folds those changes into its records, which outlive them.
+// a restored gateway takes back any copy with a greater version. Admins revoke and tag a client as
+// they do a node, by its Id. That leaves these records as they are, so that it can be undone.
 #pragma once
-#include "node/hub_server/hub_server.h"
+#include "node/identity/local_identity.h"
 #include "node/wg_clients/wg_client_manager.h"
 
 namespace ginnel::node {
 
-// Applies the hubs' tag changes to `client`. Returns false if it or its creator is revoked.
-bool apply_hub_decisions(wire::WgClient& client, const Id& gateway, const TrustStore& trust,
-                         const MemberRegistry& members);
+// Whether the client, or the node that created it, is revoked.
+bool is_revoked(const wire::WgClient& client, const Id& gateway,
+                const records::Authority& authority);
 
 // The stored form of a WgClientRegistry.
 struct StoredWgClients {
@@ -25,12 +25,12 @@ struct StoredWgClients {
 
 class WgClientRegistry : Component {
  public:
-  WgClientRegistry(const NodeContext& context, const TrustStore& trust, HubServer& hub,
+  WgClientRegistry(const NodeContext& context, const LocalIdentity& own, const TrustStore& trust,
                    WgClientManager& tunnels)
       : Component(context),
         observer_(context.services.observer),
+        own_(own),
         trust_(trust),
-        hub_(hub),
         tunnels_(tunnels) {}
   // `configured` are the [[wireguard.peer]] entries of ginnel.toml.
   void start(Instant now, ConstBytes stored, std::vector<WgClientConfig> configured);
@@ -40,12 +40,12 @@ class WgClientRegistry : Component {
   Result<void, Error> add(Instant now, wire::WgClient client);
   // Undoes add(). Unlike revoke(), it leaves the name and the key usable.
   void withdraw(Instant now, const wire::WgClient& client);
-  // Returns false if this node is not the gateway of such a client.
+  // Needs no admin key. Returns false if this node is not the gateway of such a client.
   bool revoke(Instant now, std::string_view name);
 
   bool has_records() const { return !exported_.empty(); }
   std::uint64_t version() const { return version_; }
-  // The clients with mesh access, including those whose creator is cut off.
+  // The clients with mesh access, including those whose creator is not a member.
   std::vector<wire::WgClient> advertised(Instant now) const;
 
   // Adopts the records in one of this node's own advertisements, whose signature was verified.
@@ -62,11 +62,12 @@ class WgClientRegistry : Component {
   void store(std::uint64_t new_version);
 
   Service<ChangeObserver> observer_;
+  const LocalIdentity& own_;
   const TrustStore& trust_;
-  HubServer& hub_;
   WgClientManager& tunnels_;
   std::uint64_t version_ = 0;
   std::vector<wire::WgClient> exported_;
+  std::map<crypto::SessionPublic, NodeTags> configured_tags_;
   std::set<crypto::SessionPublic> disabled_;  // revoked, but still in ginnel.toml
 };
 

@@ -1,4 +1,4 @@
 ginnel_module(acl
-  SOURCES attribute_override.cc filter.cc flow.cc messages.cc policy.cc rule.cc
+  SOURCES filter.cc flow.cc messages.cc policy.cc rule.cc
   DEPS ginnel_base ginnel_crypto ginnel_wire
   TESTS filter_test.cc messages_test.cc policy_test.cc)

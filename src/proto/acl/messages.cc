@@ -55,11 +55,6 @@ bool read_rules(Reader& r, Rules& out) {
   return std::ranges::all_of(out, read) && before - r.remaining() <= kRulesBytesMax;
 }
 
-ByteVector rules_signing_input(const SignedRules& rules, const crypto::NetworkPublic& network) {
-  return wire::make_signing_input("ginnel rules v1",
-                                  {network.bytes(), wire::unsigned_bytes(rules)});
-}
-
 }  // namespace
 
 bool within_size_limits(const Rules& rules) {
@@ -69,38 +64,15 @@ bool within_size_limits(const Rules& rules) {
   return w.ok() && rules.size() <= kRulesMax;
 }
 
-void SignedRules::sign_with(const crypto::NetworkSecret& key) {
-  signature = crypto::sign(key, rules_signing_input(*this, crypto::derive_public_key(key)));
-}
-
-bool SignedRules::is_signed_by(const crypto::NetworkPublic& network) const {
-  return crypto::verify(network, rules_signing_input(*this, network), signature);
-}
-
-Result<SignedRules, wire::Drop> parse_signed_rules(ConstBytes body) {
-  if (body.size() > SignedRules::kBytesMax) return Fail(wire::Drop::kTooLong);
+Result<NetworkPolicy, wire::Drop> parse_network_policy(ConstBytes body) {
+  if (body.size() > NetworkPolicy::kBytesMax) return Fail(wire::Drop::kTooLong);
   Reader r(body);
-  SignedRules out;
-  out.version = r.u64le();
-  if (!read_rules(r, out.confirmed)) return wire::parse_error(r);
-  out.rollback_seconds = r.u32le();
-  if (out.rollback_seconds > kRollbackSecondsMax) return wire::parse_error(r);
-  if (!read_rules(r, out.pending)) return wire::parse_error(r);
-  out.signature = wire::read_key<crypto::Signature>(r);
-  out.remaining_ms = r.u32le();
-  if (out.remaining_ms > out.rollback_seconds * 1000) return wire::parse_error(r);
+  NetworkPolicy out;
+  if (!read_rules(r, out.rules)) return wire::parse_error(r);
   return wire::finish(r, std::move(out));
 }
 
-void encode_unsigned(const SignedRules& message, Writer& w) {
-  write_rules(w.u64le(message.version), message.confirmed);
-  write_rules(w.u32le(message.rollback_seconds), message.pending);
-}
-
-void encode(const SignedRules& message, Writer& w) {
-  encode_unsigned(message, w);
-  w.put(message.signature.bytes()).u32le(message.remaining_ms);
-}
+void encode(const NetworkPolicy& message, Writer& w) { write_rules(w, message.rules); }
 
 Result<Denied, wire::Drop> parse_denied(ConstBytes body) {
   Reader r(body);

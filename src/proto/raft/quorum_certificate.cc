@@ -8,36 +8,28 @@
 namespace ginnel::raft {
 namespace {
 
-ByteVector signing_input(Generation generation) {
-  std::array<std::byte, 8> bytes{};
-  Writer(bytes).u32le(generation.number).u32le(generation.nonce);
-  return wire::make_signing_input("ginnel generation v1", {bytes});
-}
-
 ByteVector signing_input(const QuorumCertificate& certificate) {
   return wire::make_signing_input("ginnel configuration v1", {wire::unsigned_bytes(certificate)});
 }
 
 void write_election(const QuorumCertificate& certificate, Writer& w) {
   w.u32le(certificate.generation.number).u32le(certificate.generation.nonce);
-  w.put(certificate.network_signature.bytes()).u64le(certificate.term);
+  w.u64le(certificate.term);
   wire::write_id(w, certificate.master);
   encode(certificate.electorate, w);
 }
 
 }  // namespace
 
-QuorumCertificate QuorumCertificate::bootstrap(const crypto::NetworkSecret& network_key,
+QuorumCertificate QuorumCertificate::bootstrap(const crypto::NetworkPublic& network,
                                                const crypto::IdentitySecret& key, Generation first,
                                                Members members) {
-  const auto network = crypto::derive_public_key(network_key);
   const Id self = wire::derive_id(network, Role::kHub, crypto::derive_public_key(key));
   add_member(members, self, crypto::derive_public_key(key));
   for (Member& member : members) member.is_voter = member.id == self;
   std::ranges::find(members, self, &Member::id)->is_demoted = false;
   QuorumCertificate out;
   out.generation = first;
-  out.network_signature = crypto::sign(network_key, signing_input(first));
   out.config = {1, std::move(members)};
   out = out.for_election(first.first_term(), self);
   out.votes[self] = crypto::sign(key, out.ballot(network));
@@ -46,8 +38,7 @@ QuorumCertificate QuorumCertificate::bootstrap(const crypto::NetworkSecret& netw
 }
 
 QuorumCertificate QuorumCertificate::for_election(Term next_term, const Id& candidate) const {
-  QuorumCertificate out{generation, network_signature, next_term, candidate, config, {}, config,
-                        {}};
+  QuorumCertificate out{generation, next_term, candidate, config, {}, config, {}};
   std::erase_if(out.electorate.members, [](const Member& member) { return !member.is_voter; });
   return out;
 }
@@ -73,7 +64,6 @@ bool QuorumCertificate::verify(const crypto::NetworkPublic& network) const {
   const ByteVector voted = ballot(network);
   return master.is_hub() &&
          electorate.has_quorum([&](const Id& voter) { return votes.contains(voter); }) &&
-         crypto::verify(network, signing_input(generation), network_signature) &&
          is_signed(master, signing_input(*this), master_signature) &&
          std::ranges::all_of(
              votes, [&](const auto& vote) { return is_signed(vote.first, voted, vote.second); });
@@ -82,7 +72,6 @@ bool QuorumCertificate::verify(const crypto::NetworkPublic& network) const {
 QuorumCertificate read_quorum_certificate(Reader& r) {
   QuorumCertificate out;
   out.generation = {r.u32le(), r.u32le()};
-  out.network_signature = wire::read_key<crypto::Signature>(r);
   out.term = r.u64le();
   out.master = wire::read_id(r).value_or(Id());
   out.electorate = read_configuration(r);

@@ -1,7 +1,7 @@
-// A configuration with proof of the leader that issued it: the network key signs the generation, a
-// quorum signs the election, and the leader signs the whole. Any node can verify it, regardless of
-// who forwarded it. LeaderTracker decides whether its voters are legitimate. The wire format is in
-// docs/protocol.md, section 12.1.
+// A configuration with proof of the leader that issued it: a quorum signs the election, and the
+// leader signs the whole. Any node can verify it, regardless of who forwarded it. LeaderTracker
+// decides whether its voters are legitimate, and the caller whether an admin has authorized its
+// generation. The wire format is in docs/protocol.md, section 12.1.
 #pragma once
 #include <ginnel/result.h>
 
@@ -47,10 +47,9 @@ struct ConfigId {
 
 struct QuorumCertificate {
   static constexpr std::size_t kBytesMax =
-      170 + kVotesMax * (Member::kBytes + 1 + crypto::kSignatureBytes) + Configuration::kBytesMax;
+      106 + kVotesMax * (Member::kBytes + 1 + crypto::kSignatureBytes) + Configuration::kBytesMax;
 
   Generation generation;
-  crypto::Signature network_signature;
   Term term = 0;
   Id master;
   Configuration electorate;  // the voters at the time of the election
@@ -59,7 +58,7 @@ struct QuorumCertificate {
   crypto::Signature master_signature;
 
   // Starts a generation in which the hub with `key` is the only voter among `members`.
-  static QuorumCertificate bootstrap(const crypto::NetworkSecret& network_key,
+  static QuorumCertificate bootstrap(const crypto::NetworkPublic& network,
                                      const crypto::IdentitySecret& key, Generation first,
                                      Members members);
   // Returns the unsigned certificate for an election under this configuration.

@@ -40,26 +40,44 @@ void Raft::set_election_timeout(Nanoseconds election_timeout) {
   desired_timeout_ = std::clamp(rounded, kElectionTimeoutMin, kElectionTimeoutMax);
 }
 
-Raft::Recovery Raft::recover(Instant now, const crypto::NetworkSecret& network_key,
-                             std::optional<std::uint8_t> slot) {
-  if (leader(now)) return Recovery::kHasQuorum;
-  if (is_probing(now)) return Recovery::kStillProbing;
-  if (outage(now) == Outage::kElecting) return Recovery::kHasQuorum;
-  Configuration next = config();
-  if (!next.find(self_)) {
-    if (next.members.size() == kMembersMax) next.members.pop_back();
-    if (!slot || *slot >= kMembersMax || std::ranges::count(next.members, *slot, &Member::slot) > 0)
-      return Recovery::kNeedsSlot;
-    next.members.push_back({.id = self_, .key = crypto::derive_public_key(key_), .slot = *slot});
+Result<std::uint32_t, Raft::RecoveryError> Raft::next_generation(Generation newest,
+                                                                 const Configuration& config,
+                                                                 const Id& hub,
+                                                                 std::optional<std::uint8_t> slot) {
+  if (const Member* member = config.find(hub)) {
+    slot = member->slot;
+  } else {
+    // In a full configuration, the hub can take the place of the last member.
+    const auto others =
+        std::span(config.members).first(std::min(config.members.size(), kMembersMax - 1));
+    if (!slot || *slot >= kMembersMax || std::ranges::count(others, *slot, &Member::slot) > 0)
+      return Fail(RecoveryError::kNeedsSlot);
   }
-  const std::size_t base = (newest_generation_.number / kMembersMax + 1) * kMembersMax;
-  const Generation generation{static_cast<std::uint32_t>(base + next.find(self_)->slot),
-                              rng_.u32()};
-  if (generation.last_term() > kTermMax) return Recovery::kExhausted;
-  start(now, HardState::bootstrap(
-                 QuorumCertificate::bootstrap(network_key, key_, generation, next.members)));
+  const Generation next{
+      static_cast<std::uint32_t>((newest.number / kMembersMax + 1) * kMembersMax + *slot), 0};
+  if (next.last_term() > kTermMax) return Fail(RecoveryError::kExhausted);
+  return next.number;
+}
+
+Result<std::uint32_t, Raft::RecoveryError> Raft::plan_recovery(
+    Instant now, std::optional<std::uint8_t> slot) const {
+  if (leader(now)) return Fail(RecoveryError::kHasQuorum);
+  if (is_probing(now)) return Fail(RecoveryError::kStillProbing);
+  if (outage(now) == Outage::kElecting) return Fail(RecoveryError::kHasQuorum);
+  return next_generation(newest_generation_, config(), self_, slot);
+}
+
+void Raft::recover(Instant now, Generation generation) {
+  if (generation <= newest_generation_ || generation.last_term() > kTermMax) return;
+  Members members = config().members;
+  if (!config().find(self_)) {
+    const auto slot = static_cast<std::uint8_t>(generation.number % kMembersMax);
+    std::erase_if(members, [&](const Member& member) { return member.slot == slot; });
+    members.push_back({.id = self_, .key = crypto::derive_public_key(key_), .slot = slot});
+  }
+  start(now,
+        HardState::bootstrap(QuorumCertificate::bootstrap(network_, key_, generation, members)));
   campaign(now, Campaign::kElection);
-  return Recovery::kStarted;
 }
 
 // --- configurations

@@ -29,13 +29,7 @@ class Raft {
     std::uint64_t number = 0;  // for handle_persisted()
     ByteVector bytes;
   };
-  enum class Recovery : std::uint8_t {
-    kStarted,
-    kHasQuorum,
-    kStillProbing,
-    kExhausted,
-    kNeedsSlot
-  };
+  enum class RecoveryError : std::uint8_t { kHasQuorum, kStillProbing, kExhausted, kNeedsSlot };
 
   Raft(const Id& self, const crypto::NetworkPublic& network, const crypto::IdentitySecret& key,
        Rng rng);
@@ -45,13 +39,18 @@ class Raft {
   // Sets the timeout that this hub advertises as leader; ten RTTs is a good value. It is clamped
   // and rounded, so this may be called often.
   void set_election_timeout(Nanoseconds election_timeout);
-  // Makes this hub the only voter of a generation above all that it has seen. If an unreachable
-  // majority is in fact alive, there are two Masters until they reconnect.
-  //
-  // The hub's slot makes the generation unique. If its configuration does not list it, the operator
-  // must supply a free `slot`, which is otherwise ignored.
-  Recovery recover(Instant now, const crypto::NetworkSecret& network_key,
-                   std::optional<std::uint8_t> slot = std::nullopt);
+  // Returns the number of a generation above `newest` for `hub` to start. The hub's slot makes it
+  // unique. If `config` does not list the hub, the operator must supply a free `slot`.
+  static Result<std::uint32_t, RecoveryError> next_generation(Generation newest,
+                                                              const Configuration& config,
+                                                              const Id& hub,
+                                                              std::optional<std::uint8_t> slot);
+  // The same for this hub, unless it can reach a healthy majority.
+  Result<std::uint32_t, RecoveryError> plan_recovery(
+      Instant now, std::optional<std::uint8_t> slot = std::nullopt) const;
+  // Makes this hub the only voter of `generation`, unless it has seen a later one. If an
+  // unreachable majority is in fact alive, there are two Masters until they reconnect.
+  void recover(Instant now, Generation generation);
 
   // `from` may be any authenticated node.
   void handle_message(Instant now, const Id& from, const Message& message);

@@ -8,7 +8,7 @@ namespace ginnel::stun {
 // Header, XOR-MAPPED-ADDRESS, OTHER-ADDRESS and RESPONSE-ORIGIN, all IPv6.
 inline constexpr std::size_t kRequestBytes = kHeaderBytes + 3 * 24;
 // Request sizes that allow for a certificate chain in GINNEL-CERT.
-inline constexpr std::size_t kCertRequestBytes = 600;
+inline constexpr std::size_t kCertRequestBytes = 1000;
 inline constexpr std::size_t kCertRequestBytesMax = 1232;
 
 struct RequestOptions {

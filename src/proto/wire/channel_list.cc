@@ -98,7 +98,7 @@ Result<ChannelList, Drop> parse_channel_list(ConstBytes body) {
   const auto owner = read_id(r);
   const ConstBytes chain = read_blob16(r);
   const ConstBytes set = r.take(r.remaining());
-  if (chain.size() > Chain::kBytesMax || set.size() > kChannelSetBytesMax)
+  if (chain.size() > kCertificateBytesMax || set.size() > kChannelSetBytesMax)
     return Fail(Drop::kTooLong);
   if (!owner || !is_channel_set(set)) return parse_error(r);
   return finish(r, ChannelList{*owner, chain, set});

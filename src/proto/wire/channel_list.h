@@ -8,7 +8,7 @@
 #pragma once
 #include <vector>
 
-#include "proto/wire/chain.h"
+#include "crypto/hash.h"
 #include "proto/wire/control_message.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/kcp_stream.h"
@@ -43,7 +43,8 @@ class ChannelMatcher {
 // The views are borrowed.
 struct ChannelList {
   static constexpr ControlType kControlType = ControlType::kChannelList;
-  static constexpr std::size_t kBytesMax = kIdBytes + 2 + Chain::kBytesMax + kChannelSetBytesMax;
+  static constexpr std::size_t kBytesMax =
+      kIdBytes + 2 + kCertificateBytesMax + kChannelSetBytesMax;
 
   Id owner;
   ConstBytes chain;  // the owner's, unparsed; empty if the owner sends it, or the set is empty

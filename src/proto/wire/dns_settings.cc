@@ -114,11 +114,6 @@ std::string dns_table_problem(const DnsSettings& settings, const DnsSettings::By
   return "";
 }
 
-ByteVector dns_signing_input(const SignedDnsSettings& message,
-                             const crypto::NetworkPublic& network) {
-  return make_signing_input("ginnel dns v1", {network.bytes(), unsigned_bytes(message)});
-}
-
 }  // namespace
 
 bool is_in_domain(std::string_view name, std::string_view domain) {
@@ -154,33 +149,16 @@ std::string DnsSettings::problem() const {
   return w.ok() ? "" : "larger than 32 KiB when encoded";
 }
 
-void SignedDnsSettings::sign_with(const crypto::NetworkSecret& key) {
-  signature = crypto::sign(key, dns_signing_input(*this, crypto::derive_public_key(key)));
-}
-
-bool SignedDnsSettings::is_signed_by(const crypto::NetworkPublic& network) const {
-  return crypto::verify(network, dns_signing_input(*this, network), signature);
-}
-
-Result<SignedDnsSettings, Drop> parse_dns_settings(ConstBytes body) {
-  if (body.size() > SignedDnsSettings::kBytesMax) return Fail(Drop::kTooLong);
+Result<DnsSettings, Drop> parse_dns_settings(ConstBytes body) {
+  if (body.size() > DnsSettings::kBytesMax) return Fail(Drop::kTooLong);
   Reader r(body);
-  SignedDnsSettings out{.version = r.u64le()};
-  DnsSettings& settings = out.settings;
+  DnsSettings settings;
   if (!read_dns_table(r, settings.records) || !read_dns_table(r, settings.aliases) ||
       !read_dns_table(r, settings.split) || !settings.problem().empty())
     return parse_error(r);
-  out.signature = read_key<crypto::Signature>(r);
-  return finish(r, std::move(out));
+  return finish(r, std::move(settings));
 }
 
-void encode_unsigned(const SignedDnsSettings& message, Writer& w) {
-  write_dns(w.u64le(message.version), message.settings);
-}
-
-void encode(const SignedDnsSettings& message, Writer& w) {
-  encode_unsigned(message, w);
-  w.put(message.signature.bytes());
-}
+void encode(const DnsSettings& message, Writer& w) { write_dns(w, message); }
 
 }  // namespace ginnel::wire

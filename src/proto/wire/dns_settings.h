@@ -1,6 +1,6 @@
 // The network's custom DNS records, aliases and split domains.
 //
-//   DNS_SETTINGS  version u64le, records, aliases, split, signature 64 (network key)
+//   settings      records, aliases, split
 //   records       count u16le; each: name text8, count u8, addresses of 16 bytes
 //   aliases       count u16le; each: name text8, target text8
 //   split         count u16le; each: domain text8, count u8, endpoints
@@ -42,20 +42,8 @@ bool is_in_domain(std::string_view name, std::string_view domain);
 // Converts to lowercase and removes a trailing dot.
 std::string canonical_dns_name(std::string_view name);
 
-struct SignedDnsSettings {
-  static constexpr auto kControlType = ControlType::kDnsSettings;
-  static constexpr std::size_t kBytesMax = DnsSettings::kBytesMax + 72;
-
-  std::uint64_t version = 0;  // Unix microseconds; the highest wins
-  DnsSettings settings{};
-  crypto::Signature signature{};
-
-  void sign_with(const crypto::NetworkSecret& key);
-  [[nodiscard]] bool is_signed_by(const crypto::NetworkPublic& network) const;
-};
 // Errors: kBadField (names that are not in ascending order, or any DnsSettings::problem()).
-Result<SignedDnsSettings, Drop> parse_dns_settings(ConstBytes body);
-void encode(const SignedDnsSettings& message, Writer& w);
-void encode_unsigned(const SignedDnsSettings& message, Writer& w);
+Result<DnsSettings, Drop> parse_dns_settings(ConstBytes body);
+void encode(const DnsSettings& message, Writer& w);
 
 }  // namespace ginnel::wire

@@ -19,6 +19,7 @@ inline constexpr std::size_t kIdBytes = 17;        // role letter, UUID
 inline constexpr std::size_t kEndpointBytes = 18;  // address 16, port 2
 inline constexpr std::size_t kNameBytesMax = 63;   // one DNS label
 inline constexpr std::size_t kHostPortBytesMax = 255;
+inline constexpr std::size_t kCertificateBytesMax = 2560;  // see proto/records/certificate.h
 
 // Puts `w` into the error state. For encoders given a value that cannot be represented.
 inline void fail(Writer& w) { (void)w.claim(w.remaining() + 1); }

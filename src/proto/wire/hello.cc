@@ -8,31 +8,15 @@ namespace ginnel::wire {
 namespace {
 
 constexpr std::uint16_t kCertificateAccepted = 1;
-constexpr std::uint16_t kChainByHash = 2;
 constexpr std::uint16_t kNoCertificate = 4;
 constexpr std::uint16_t kReplyRequested = 8;
-constexpr std::uint16_t kHelloFlags =
-    kCertificateAccepted | kChainByHash | kNoCertificate | kReplyRequested;
+constexpr std::uint16_t kHelloFlags = kCertificateAccepted | kNoCertificate | kReplyRequested;
 
 std::uint16_t encode_flags(const Hello& hello) {
   return static_cast<std::uint16_t>((hello.certificate_accepted ? kCertificateAccepted : 0) |
                                     (hello.reply_requested ? kReplyRequested : 0) |
-                                    (hello.leaf_hash ? kChainByHash : 0) |
-                                    (hello.has_certificate() ? 0 : kNoCertificate));
-}
 
-// Returns false if the chain field is inconsistent with the flags.
-bool set_chain(Hello& hello, std::uint16_t flags, ConstBytes chain) {
-  const bool by_hash = (flags & kChainByHash) != 0;
-  const bool none = (flags & kNoCertificate) != 0;
-  if (none) return !by_hash && chain.empty();
-  if (!by_hash) {
-    hello.chain = chain;
-    return !chain.empty();
-  }
-  if (chain.size() != crypto::kDigestBytes) return false;
-  std::ranges::copy(chain, hello.leaf_hash.emplace().begin());
-  return true;
+                                    (hello.has_certificate() ? 0 : kNoCertificate));
 }
 
 bool is_printable(std::string_view text) {
@@ -54,7 +38,9 @@ Result<Hello, Drop> parse_hello(ConstBytes body) {
   if ((flags & ~kHelloFlags) != 0 || hello.version_min > hello.version_max) {
     return Fail(Drop::kBadField);
   }
-  if (!set_chain(hello, flags, chain)) return Fail(Drop::kBadField);
+  if (chain.empty() != ((flags & kNoCertificate) != 0)) return Fail(Drop::kBadField);
+  hello.chain = chain;
+  hello.records_digest = r.array<16>();
   hello.certificate_accepted = (flags & kCertificateAccepted) != 0;
   hello.reply_requested = (flags & kReplyRequested) != 0;
   const std::string_view software = as_string_view(read_text8(r));
@@ -66,7 +52,8 @@ Result<Hello, Drop> parse_hello(ConstBytes body) {
 void encode(const Hello& hello, Writer& w) {
   w.u8(hello.version_min).u8(hello.version_max).u16le(encode_flags(hello));
   w.u64le(hello.features).u64le(hello.epoch);
-  write_blob16(w, hello.leaf_hash ? ConstBytes(*hello.leaf_hash) : hello.chain);
+  write_blob16(w, hello.chain);
+  w.array(hello.records_digest);
   if (!hello.software_version.empty()) write_text8(w, hello.software_version);
 }
 
@@ -95,7 +82,7 @@ void encode(const Rejected& message, Writer& w) {
 Result<Goodbye, Drop> parse_goodbye(ConstBytes body) {
   Reader r(body);
   const std::uint8_t reason = r.u8();
-  if (reason > static_cast<std::uint8_t>(Goodbye::Reason::kDeregister)) return parse_error(r);
+  if (reason > static_cast<std::uint8_t>(Goodbye::Reason::kRestart)) return parse_error(r);
   const Goodbye out{static_cast<Goodbye::Reason>(reason), r.u32le()};
   return finish(r, out);
 }

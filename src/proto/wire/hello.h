@@ -5,7 +5,7 @@
 //
 //     0  version min u8     1  version max u8     2  flags u16le
 //     4  features u64le    12  epoch u64le       20  chain blob16
-//     …  software version text8 (optional)
+//     …  records digest 16   …  software version text8 (optional)
 #pragma once
 #include <ginnel/result.h>
 
@@ -18,7 +18,7 @@
 
 namespace ginnel::wire {
 
-inline constexpr std::uint8_t kWireVersion = 2;
+inline constexpr std::uint8_t kWireVersion = 3;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 // Borrows from the frame it was parsed from.
@@ -31,13 +31,11 @@ struct Hello {
   bool reply_requested = false;       // the sender's certificate is not yet acknowledged
   std::uint64_t features = 0;         // reserved for extensions; no bits are assigned
   std::uint64_t epoch = 0;
-  // Either a chain, or the hash of a leaf that the receiver already has. An enrolling node sends
-  // neither.
-  ConstBytes chain;
-  std::optional<crypto::Digest> leaf_hash;
+  ConstBytes chain;  // the certificate; empty if the sender is enrolling
+  std::array<std::uint8_t, 16> records_digest{};
   std::string_view software_version;  // informational, printable ASCII; may be empty
 
-  bool has_certificate() const { return !chain.empty() || leaf_hash.has_value(); }
+  bool has_certificate() const { return !chain.empty(); }
 };
 // Errors: kBadField (flags that contradict the chain; version min above max).
 Result<Hello, Drop> parse_hello(ConstBytes body);
@@ -70,7 +68,7 @@ enum class RejectCode : std::uint16_t {
   kAddressTaken = 17,       // the overlay address belongs to another Id
   kNotRegistered = 18,      // response to HEARTBEAT from an unregistered node
   kDuplicateIdentity = 19,  // sent to both machines
-  kNameMismatch = 20,       // retry with the token's name, given in `text`
+  kUnconfirmed = 20,        // no hub that the sender knows vouches for the certificate
 };
 
 // Rejects a frame. Unknown codes are preserved, since `text` explains them.
@@ -90,7 +88,6 @@ struct Goodbye {
   enum class Reason : std::uint8_t {
     kShutdown = 0,
     kRestart = 1,
-    kDeregister = 2,  // asks a hub to free the name and address permanently
   };
 
   Reason reason = Reason::kShutdown;

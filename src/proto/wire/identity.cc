@@ -12,6 +12,10 @@ std::uint64_t first_u64be(ConstBytes bytes) { return Reader(bytes).u64be(); }
 
 }  // namespace
 
+KeyHash key_hash(const crypto::IdentityPublic& key) {
+  return Reader(crypto::blake2s_256({bytes_of("ginnel key v1"), key.bytes()})).array<8>();
+}
+
 // UUIDv8 (RFC 9562 section 5.8): custom_a 48 bits, version 4, custom_b 12, variant 2, custom_c 62.
 // The custom fields hold the first 122 bits of the hash.
 Id derive_id(const crypto::NetworkPublic& network, Role role,

@@ -9,6 +9,10 @@
 
 namespace ginnel::wire {
 
+// A truncated hash of a signing key. It identifies a key, but authenticates nothing.
+using KeyHash = std::array<std::uint8_t, 8>;
+KeyHash key_hash(const crypto::IdentityPublic& key);
+
 Id derive_id(const crypto::NetworkPublic& network, Role role,
              const crypto::IdentityPublic& identity);
 

@@ -21,7 +21,7 @@ Heartbeat read_heartbeat(Reader& r) {
   out.sequence = r.u32le();
   out.timestamp = r.u64le();
   out.table = read_position(r);
-  out.revocations = r.array<16>();
+  out.records_digest = r.array<16>();
   out.interval_ms = r.u32le();
   return out;
 }
@@ -99,7 +99,7 @@ Result<Heartbeat, Drop> parse_heartbeat(ConstBytes body) {
 void encode(const Heartbeat& message, Writer& w) {
   w.u32le(message.sequence).u64le(message.timestamp);
   write_position(w, message.table);
-  w.array(message.revocations).u32le(message.interval_ms);
+  w.array(message.records_digest).u32le(message.interval_ms);
 }
 
 Result<HeartbeatAck, Drop> parse_heartbeat_ack(ConstBytes body) {

@@ -7,7 +7,7 @@
 //                 23  observed endpoint 18   41  heartbeat u32le (ms)   45  hub epoch u64le
 //                 53  probe port u16be
 //   HEARTBEAT      0  sequence u32le    4  timestamp u64le   12  table epoch u64le
-//                 20  table sequence u32le   24  revocations digest 16   40  interval u32le (ms)
+//                 20  table sequence u32le   24  records digest 16   40  interval u32le (ms)
 //   HEARTBEAT_ACK  as HEARTBEAT, then 44  observed endpoint 18   62  ACK delay u32le (us)
 //   RELAY_BIND     0  peer id 17
 //   RELAY_BOUND    0  peer id 17   17  peer index u24le   20  relay index u24le   23  relay key 16
@@ -19,8 +19,8 @@
 
 #include "base/address.h"
 #include "crypto/siphash.h"
+#include "proto/wire/fields.h"
 #include "proto/wire/frame.h"
-#include "proto/wire/revocation.h"
 
 namespace ginnel::wire {
 
@@ -86,7 +86,7 @@ struct Heartbeat {
   std::uint32_t sequence = 0;
   std::uint64_t timestamp = 0;  // opaque; echoed in the ACK
   TablePosition table;
-  RevocationsDigest revocations{};
+  std::array<std::uint8_t, 16> records_digest{};
   std::uint32_t interval_ms = 0;  // until the next heartbeat; the hub clamps it
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };

@@ -10,11 +10,6 @@ namespace {
 constexpr std::size_t kRouteAddressBytes = 16;
 constexpr std::uint64_t kCreatedSecondsMax = std::uint64_t{1} << 33;  // fits in a Wall
 
-ByteVector advertisement_signing_input(const RouteAdvertisement& advertisement,
-                                       const crypto::NetworkPublic& network) {
-  return make_signing_input("ginnel offer v1", {network.bytes(), unsigned_bytes(advertisement)});
-}
-
 std::optional<Prefix> read_advertised_route(Reader& r) {
   const Prefix out{Address::from_wire(r.take(kRouteAddressBytes)), r.u8()};
   const bool is_canonical = out.length <= 128 && Prefix::make(out.address, out.length) == out;
@@ -73,10 +68,7 @@ bool WgClient::is_valid() const {
 
 Result<RouteAdvertisement, Drop> parse_route_advertisement(ConstBytes body) {
   Reader r(body);
-  const auto role = read_role(r);
-  if (!role) return parse_error(r);
-  RouteAdvertisement out{
-      .role = *role, .identity = read_key<crypto::IdentityPublic>(r), .serial = r.u64le()};
+  RouteAdvertisement out;
   const std::size_t routes = r.u8();
   if (routes > kAdvertisedRoutesMax) return parse_error(r, Drop::kTooMany);
   while (out.routes.size() < routes) {
@@ -92,38 +84,16 @@ Result<RouteAdvertisement, Drop> parse_route_advertisement(ConstBytes body) {
     if (!client) return parse_error(r);
     out.wg_clients.push_back(*std::move(client));
   }
-  out.signature = read_key<crypto::Signature>(r);
-  out.granted = r.u64le();
   return finish(r, std::move(out));
 }
 
-void encode_unsigned(const RouteAdvertisement& advertisement, Writer& w) {
-  w.u8(static_cast<std::uint8_t>(advertisement.role))
-      .put(advertisement.identity.bytes())
-      .u64le(advertisement.serial);
+void encode(const RouteAdvertisement& advertisement, Writer& w) {
   w.u8(static_cast<std::uint8_t>(advertisement.routes.size()));
   for (const Prefix& route : advertisement.routes)
     w.put(bytes_of(route.address.bytes)).u8(route.length);
   w.u64le(advertisement.wg_clients_version);
   w.u8(static_cast<std::uint8_t>(advertisement.wg_clients.size()));
   for (const WgClient& client : advertisement.wg_clients) write_wg_client(w, client);
-}
-
-void encode(const RouteAdvertisement& advertisement, Writer& w) {
-  encode_unsigned(advertisement, w);
-  w.put(advertisement.signature.bytes()).u64le(advertisement.granted);
-}
-
-void sign_route_advertisement(RouteAdvertisement& advertisement, const crypto::IdentitySecret& key,
-                              const crypto::NetworkPublic& network) {
-  advertisement.identity = crypto::derive_public_key(key);
-  advertisement.signature = crypto::sign(key, advertisement_signing_input(advertisement, network));
-}
-
-bool verify_route_advertisement(const RouteAdvertisement& advertisement,
-                                const crypto::NetworkPublic& network) {
-  return crypto::verify(advertisement.identity, advertisement_signing_input(advertisement, network),
-                        advertisement.signature);
 }
 
 }  // namespace ginnel::wire

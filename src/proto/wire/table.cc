@@ -12,7 +12,7 @@ constexpr std::uint8_t kCertificateByHash = 4;
 bool is_valid_entry_state(int state) { return state == 1 || state == 2; }
 
 bool is_valid_chain_size(ConstBytes chain) {
-  return !chain.empty() && chain.size() <= Chain::kBytesMax;
+  return !chain.empty() && chain.size() <= kCertificateBytesMax;
 }
 
 Result<TableEntry, Drop> read_table_entry(Reader& r) {
@@ -49,7 +49,7 @@ std::size_t table_entry_bytes(const TableEntry& entry) {
 }
 
 void encode(const TableEntry& entry, Writer& w) {
-  if (entry.certificate.size() > Chain::kBytesMax) return fail(w);
+  if (entry.certificate.size() > kCertificateBytesMax) return fail(w);
   if (entry.network_info.size() > NetworkInfo::kBytesMax) return fail(w);
   const bool by_hash = entry.certificate.empty();
   w.u8(static_cast<std::uint8_t>(static_cast<std::uint8_t>(entry.state) |

@@ -16,7 +16,7 @@
 #include <optional>
 #include <span>
 
-#include "proto/wire/chain.h"
+#include "crypto/hash.h"
 #include "proto/wire/control_message.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/network_info.h"
@@ -31,7 +31,7 @@ ChainHash chain_hash(ConstBytes chain);
 struct TableEntry {
   enum class State : std::uint8_t { kOnline = 1, kUnreachable = 2 };
   static constexpr std::size_t kBytesMax =
-      4 + kIdBytes + 2 + Chain::kBytesMax + 2 + NetworkInfo::kBytesMax;
+      4 + kIdBytes + 2 + kCertificateBytesMax + 2 + NetworkInfo::kBytesMax;
 
   State state = State::kOnline;
   std::uint32_t relay_index = 0;  // 0 if not reachable by relay

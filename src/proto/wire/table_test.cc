@@ -110,7 +110,7 @@ TEST_F(TableTest, CertificateMessagesRoundTrip) {
 
 TEST_F(TableTest, MaxSizeEntryFitsDelta) {
   TableEntry entry = entry_;
-  const ByteVector certificate(Chain::kBytesMax);
+  const ByteVector certificate(kCertificateBytesMax);
   const ByteVector info(NetworkInfo::kBytesMax);
   entry.certificate = certificate;
   entry.network_info = info;

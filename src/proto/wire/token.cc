@@ -6,7 +6,7 @@
 namespace ginnel::wire {
 namespace {
 
-constexpr std::uint8_t kTokenVersion = 1;
+constexpr std::uint8_t kTokenVersion = 2;
 constexpr std::uint8_t kEphemeralKind = 'E';
 constexpr std::size_t kChecksumBytes = 4;
 constexpr std::size_t kBinaryBytesMax = kTokenTextBytesMax / 4 * 3;
@@ -63,6 +63,7 @@ Result<Token, TokenError> parse_body(ConstBytes body) {
   for (std::size_t i = 0; i < hubs; ++i) {
     if (!read_hub(r, token.hubs.emplace_back())) return Fail(TokenError::kMalformed);
   }
+  token.records = to_vector(read_blob16(r));
   if (!r.finished()) return Fail(TokenError::kMalformed);
   return token;
 }
@@ -85,6 +86,7 @@ void encode_body(const Token& token, Writer& w) {
     w.put(hub.session.bytes()).u8(static_cast<std::uint8_t>(hub.endpoints.size()));
     for (const std::string& endpoint : hub.endpoints) write_text8(w, endpoint);
   }
+  write_blob16(w, token.records);
 }
 
 }  // namespace
@@ -127,11 +129,5 @@ std::string encode_token(const Token& token) {
   text += crypto::to_base64(w.written(), crypto::Base64::kUrlSafe);
   return text.size() <= kTokenTextBytesMax ? text : std::string();
 }
-
-crypto::Digest token_secret_hash(const TokenSecret& secret) {
-  return crypto::blake2s_256({bytes_of("ginnel token secret v1"), secret.bytes()});
-}
-
-InviteTag token_tag(const crypto::Digest& secret_hash) { return Reader(secret_hash).array<8>(); }
 
 }  // namespace ginnel::wire

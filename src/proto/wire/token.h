@@ -1,10 +1,10 @@
 // A join token holds everything a new node needs to reach a hub and enroll. Its text form is
 // "ginnel1-" followed by these bytes in URL-safe Base64:
 //
-//     0  version u8 = 1     1  kind u8               2  network id 32
+//     0  version u8 = 2     1  kind u8               2  network id 32
 //    34  secret 32         66  expiry u64le (s)
 //    74  hub count u8, per hub: session key 32, endpoint count u8, per endpoint text8 "host:port"
-//     …  checksum 4
+//     …  records blob16      …  checksum 4
 //
 // The kind is 'C' for a peer, 'S' for a hub, or 'E' for an ephemeral peer.
 #pragma once
@@ -17,16 +17,17 @@
 
 #include "crypto/hash.h"
 #include "crypto/keys.h"
-#include "proto/wire/certificate.h"
+#include "proto/wire/fields.h"
 
 namespace ginnel::wire {
 
 inline constexpr std::string_view kTokenPrefix = "ginnel1-";
 inline constexpr std::size_t kTokenHubsMax = 8;
 inline constexpr std::size_t kTokenEndpointsMax = 8;  // per hub
-inline constexpr std::size_t kTokenTextBytesMax = 4096;
+inline constexpr std::size_t kTokenTextBytesMax = 8192;
 
-using TokenSecret = crypto::SecretKey<struct TokenTag>;
+// The private half of the invitation's key pair. The joiner signs with it, and never sends it.
+using TokenSecret = crypto::IdentitySecret;
 
 struct TokenHub {
   crypto::SessionPublic session;
@@ -40,27 +41,23 @@ struct Token {
   TokenSecret secret;
   std::uint64_t expiry_seconds = 0;  // Unix time
   std::vector<TokenHub> hubs;        // 1..kTokenHubsMax
-  bool is_ephemeral = false;         // tells the node to store nothing; the hub decides
+  bool is_ephemeral = false;         // tells the node to store nothing; the invitation decides
+  ByteVector records{};              // the admin key's appointment, and the invitation
 
   Token clone() const {
-    return {role, network, secret.clone(), expiry_seconds, hubs, is_ephemeral};
+    return {role, network, secret.clone(), expiry_seconds, hubs, is_ephemeral, records};
   }
   friend bool operator==(const Token&, const Token&) = default;
 };
 
 enum class TokenError : std::uint8_t {
   kMalformed,  // not a token
-  kVersion,    // created by a newer version
+  kVersion,    // created by another version
   kChecksum,   // truncated or mistyped
 };
 Result<Token, TokenError> parse_token(std::string_view text);
 
 // Returns an empty string if the token exceeds a limit.
 std::string encode_token(const Token& token);
-
-// Hubs store only this hash, never the secret.
-crypto::Digest token_secret_hash(const TokenSecret& secret);
-// Returns the hash prefix that identifies a token in certificates and to users.
-InviteTag token_tag(const crypto::Digest& secret_hash);
 
 }  // namespace ginnel::wire

@@ -1,0 +1,48 @@
+// Signs records with this node's admin key, and chains each to the one before it.
+#pragma once
+#include "node/replication/record_service.h"
+
+namespace ginnel::node {
+
+class AdminSigner : Component {
+ public:
+  AdminSigner(const NodeContext& context, LocalIdentity& own, const records::Authority& authority,
+              RecordService& records)
+      : Component(context),
+        observer_(context.services.observer),
+        own_(own),
+        authority_(authority),
+        records_(records) {}
+  void start(const PersistentState& stored);
+
+  // The driver sets the key before a command and clears it afterward, since it may be encrypted.
+  void set_key(std::optional<records::SigningKey> key) { own_.admin_key = std::move(key); }
+  // The last record that this machine signed, which is what a removal of its key would keep.
+  const std::optional<records::Hash>& head() const { return head_; }
+  // Null unless the key is set and appointed.
+  records::RecordPtr appointment() const;
+
+  // `action` completes "cannot ...". Errors: kSharedSecret, kDenied (no admin key, or one that was
+  // removed or belongs to another node), kHubUnreachable (not synced with a hub; may be retried).
+  Result<void, Error> check(const std::string& action) const;
+  // Requires check(). The record supersedes `replaced`, which may be null, and takes effect here at
+  // once. Errors: kUsage (a field is invalid), kDenied (see the text).
+  Result<records::RecordPtr, Error> sign(Instant now, records::Body body,
+                                         const records::RecordPtr& replaced = nullptr);
+  // The same for the root key. Errors: also kSharedSecret and kWrongNetwork.
+  Result<records::RecordPtr, Error> sign_as_root(Instant now, const crypto::NetworkSecret& root,
+                                                 records::Body body,
+                                                 const records::RecordPtr& replaced = nullptr);
+
+ private:
+  std::string holders_hint() const;
+  Result<records::RecordPtr, Error> publish(Instant now, const records::RecordPtr& record);
+
+  Service<ChangeObserver> observer_;
+  LocalIdentity& own_;
+  const records::Authority& authority_;
+  RecordService& records_;
+  std::optional<records::Hash> head_;
+};
+
+}  // namespace ginnel::node

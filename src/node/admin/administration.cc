@@ -1,0 +1,263 @@
+#include "node/admin/administration.h"
+
+#include "base/peer_spec.h"
+
+namespace ginnel::node {
+
+using records::Verdict;
+
+Result<void, Error> Administration::sign(Instant now, records::Body body,
+                                         const records::RecordPtr& replaced) {
+  const auto record = signer_.sign(now, std::move(body), replaced);
+  if (!record) return Fail(record.error());
+  return {};
+}
+
+// --- Lookup
+
+// A gateway must not be able to shield a member by giving a client its name.
+const KnownWgClient* Administration::find_client(std::string_view peer) const {
+  const KnownWgClient* client =
+      names_->clients().find(PeerSpec::parse(peer, config_.network_name).name);
+  return client && !is_name_in_use(client->name, Id()) ? client : nullptr;
+}
+
+Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) const {
+  if (const KnownWgClient* client = find_client(peer))
+    return client->id(trust_.network(), client->via);
+  const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
+  if (spec.id && registry_.find(*spec.id)) return *spec.id;
+  std::vector<records::Member> matches = registry_.find_name(spec.name);
+  if (matches.empty()) {
+    for (const records::RecordPtr& record : authority_.all<records::Revocation>()) {
+      const auto& revoked = record->as<records::Revocation>();
+      if (!spec.name.empty() && revoked.name == spec.name && !names_->resolve(peer))
+        return revoked.id;
+    }
+    return names_->resolve(peer);
+  }
+  const auto rank = [&](const records::Member& member) {
+    const bool is_permanent = !member.membership.terms().is_ephemeral;
+    const bool has_access =
+        member.verdict == Verdict::kValid && (is_permanent || wall(now) < member.not_after);
+    return std::tuple(has_access, is_permanent, member.verdict == Verdict::kUnconfirmed,
+                      has_access ? 0 : member.membership.grant().enrolled_at);
+  };
+  const auto best = rank(std::ranges::max(matches, {}, rank));
+  std::erase_if(matches, [&](const records::Member& member) { return rank(member) != best; });
+  if (matches.size() == 1 || !std::get<0>(best)) return matches.front().id;
+  return Fail(Error{Errc::kUnknownPeer,
+                    std::to_string(matches.size()) + " nodes are named " + spec.name,
+                    "use an Id from `ginnel nodes --all`"});
+}
+
+Result<records::Member, Error> Administration::find_member(Instant now,
+                                                           std::string_view peer) const {
+  const auto id = resolve(now, peer);
+  if (!id) return Fail(id.error());
+  const auto member = registry_.find(*id);
+  if (authority_.is_revoked(*id) || (member && member->verdict > Verdict::kUnconfirmed))
+    return Fail(Error{Errc::kRevoked, std::string(peer) + " is revoked",
+                      "enroll a new node: ginnel invite --name NAME"});
+  if (member) return *member;
+  if (find_client(peer)) return Fail(names_->resolve(peer).error());
+  return Fail(Error{Errc::kUnknownPeer,
+                    "no hub has reported the enrollment of " + std::string(peer), "ginnel nodes"});
+}
+
+bool Administration::is_name_in_use(const std::string& name, const Id& except) const {
+  return trust_.pins().holder_of_name(name).value_or(except) != except ||
+         std::ranges::any_of(registry_.find_name(name), [&](const records::Member& member) {
+           return member.id != except && member.verdict == Verdict::kValid &&
+                  !member.membership.terms().is_ephemeral;
+         });
+}
+
+// --- Revocation
+
+// Confirming the nodes first keeps the leases in their certificates valid. Hubs go into records of
+// their own, which are part of their proofs.
+Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hub,
+                                                       bool is_retirement) {
+  // A hub that the thief enrolled must not vouch for the thief's nodes.
+  const auto is_supported = [&](const records::Membership& membership, const std::set<Id>& hubs) {
+    const records::Provenance from = membership.provenance();
+    const auto is_trusted = [&](const Id& voucher) { return hubs.contains(voucher); };
+    return is_retirement || from.is_direct || from.id == self_.id ||
+           authority_.confirmation_of(from.enrollment) ||
+           std::ranges::any_of(registry_.vouchers_of(membership), is_trusted);
+  };
+  std::set<Id> others;
+  for (std::size_t round = 0; round < authority_.hubs().size(); ++round) {
+    for (const auto& [id, membership] : authority_.hubs()) {
+      if (id != hub && is_supported(membership, others)) others.insert(id);
+    }
+  }
+  // When the first hub is revoked, no third one may have seen the second enroll.
+  if (others.empty()) {
+    for (const auto& [id, membership] : authority_.hubs()) {
+      if (id != hub &&
+          authority_.enrollments_of(membership.invitation->hash).size() <= membership.terms().uses)
+        others.insert(id);
+    }
+  }
+  if (std::ranges::none_of(others, [&](const Id& id) {
+        return authority_.current<records::HubInfo>(id) != nullptr;
+      }))
+    return Fail(
+        Error{Errc::kUsage, "cannot revoke the last hub",
+              "first add another hub and start it, or confirm one with `ginnel nodes readmit`"});
+
+  std::set<records::Hash> hubs, peers;
+  for (const Id& id : others) hubs.insert(authority_.hubs().at(id).provenance().enrollment);
+  for (const records::Member& member : registry_.members()) {
+    if (!member.id.is_hub() && member.verdict == Verdict::kValid && wall(now) < member.not_after &&
+        is_supported(member.membership, others))
+      peers.insert(member.membership.provenance().enrollment);
+  }
+  for (const auto* group : {&hubs, &peers}) {
+    for (std::vector<records::Hash>& part : records::split_hashes(*group)) {
+      if (auto done = sign(now, records::Confirmation{std::move(part)}); !done) return done;
+    }
+  }
+  return {};
+}
+
+Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
+                                         const RevokeOptions& options) {
+  if (auto allowed = signer_.check("revoke " + std::string(peer)); !allowed)
+    return Fail(allowed.error());
+  auto id = resolve(now, peer);
+  // A hub may have withheld the enrollment.
+  if (const auto literal = Id::parse(peer);
+      !id && literal && !literal->is_nil() && !literal->is_hub())
+    id = *literal;
+  if (!id) return id;
+  if (*id == self_.id)
+    return Fail(Error{Errc::kUsage, "a node cannot revoke itself",
+                      "run this on another node with an admin key; see `ginnel admin add --help`"});
+  if (options.is_retirement && !id->is_hub())
+    return Fail(Error{Errc::kUsage, std::string(peer) + " is not a hub",
+                      "ginnel nodes rm " + std::string(peer)});
+  if (authority_.is_hub(*id)) {
+    if (options.is_unlisted && !options.is_retirement)
+      return Fail(Error{Errc::kUsage, "cannot remove " + std::string(peer) + ": it is a hub",
+                        "ginnel hub retire " + std::string(peer)});
+    if (auto confirmed = confirm_dependents(now, *id, options.is_retirement); !confirmed)
+      return Fail(confirmed.error());
+  }
+  const records::RecordPtr earlier = authority_.current<records::Revocation>(*id);
+  records::Revocation revocation =
+      earlier ? earlier->as<records::Revocation>() : records::Revocation{*id};
+  if (const KnownWgClient* client = find_client(peer))
+    revocation = {.id = *id, .name = client->name, .is_wg_client = true};
+  if (const auto member = registry_.find(*id)) revocation.name = member->name;
+  revocation.retires_name = options.retires_name;
+  revocation.is_unlisted = options.is_unlisted;
+  if (auto done = sign(now, std::move(revocation), earlier); !done) return Fail(done.error());
+  return id;
+}
+
+Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
+  if (auto allowed = signer_.check("readmit " + std::string(peer)); !allowed)
+    return Fail(allowed.error());
+  const auto member = find_member(now, peer);
+  if (!member) return Fail(member.error());
+  if (is_name_in_use(member->name, member->id))
+    return Fail(Error{Errc::kNameTaken,
+                      "cannot readmit " + std::string(peer) + ": another node has its name",
+                      "ginnel nodes rename"});
+  if (auto done = sign(now, records::Confirmation{{member->membership.provenance().enrollment}});
+      !done)
+    return Fail(done.error());
+  return member->id;
+}
+
+// --- Tags and names
+
+Result<Id, Error> Administration::sign_tagging(Instant now, const Id& id, NodeTags current,
+                                               const std::map<std::string, std::string>& set,
+                                               const std::vector<std::string>& del) {
+  std::map<std::string, std::string> result(current.begin(), current.end());
+  for (const std::string& key : del) {
+    // Ignoring a typo would silently leave the node's privileges in place.
+    if (result.erase(key) == 0)
+      return Fail(
+          Error{Errc::kUsage, "the node has no tag " + key, "run `ginnel nodes` to list tags"});
+  }
+  for (const auto& [key, value] : set) result[key] = value;
+  if (!wire::are_valid_tags(wire::to_tags(result)))
+    return Fail(Error{
+        Errc::kUsage,
+        "tag limit exceeded: at most 16 tags and 256 bytes in total, with keys of 1 to 64 bytes",
+        "remove tags with --del KEY"});
+  if (auto done = sign(now, records::Tagging{id, wire::to_tags(set), del},
+                       authority_.current<records::Tagging>(id));
+      !done)
+    return Fail(done.error());
+  return id;
+}
+
+// A gateway can impersonate its clients, so a peer must not gain a tag or a name through one.
+Result<Id, Error> Administration::tag_client(Instant now, const KnownWgClient& client,
+                                             const std::map<std::string, std::string>& set,
+                                             const std::vector<std::string>& del) {
+  const auto gateway = registry_.find(client.via);
+  const NodeTags allowed = gateway ? authority_.tags_of(gateway->membership) : NodeTags();
+  for (const auto& [key, value] : set) {
+    if (client.via.is_hub() || std::ranges::count(allowed, std::pair(key, value)) > 0) continue;
+    return Fail(Error{Errc::kDenied,
+                      "cannot tag " + client.name + ": its gateway lacks " + key + "=" + value,
+                      "tag the gateway first, or use a hub as the gateway"});
+  }
+  const Id id = client.id(trust_.network(), client.via);
+  if (client.via.is_hub() && authority_.assigned_name(id) != client.name) {
+    if (auto done =
+            sign(now, records::Naming{id, client.name}, authority_.current<records::Naming>(id));
+        !done)
+      return Fail(done.error());
+  }
+  return set.empty() && del.empty() ? id : sign_tagging(now, id, client.tags, set, del);
+}
+
+Result<Id, Error> Administration::approve_wg_client(Instant now, const KnownWgClient& client) {
+  if (auto allowed = signer_.check("approve " + client.name); !allowed)
+    return Fail(allowed.error());
+  return tag_client(now, KnownWgClient(client), {client.tags.begin(), client.tags.end()}, {});
+}
+
+Result<Id, Error> Administration::tag(Instant now, std::string_view peer,
+                                      const std::map<std::string, std::string>& set,
+                                      const std::vector<std::string>& del) {
+  if (auto allowed = signer_.check("tag " + std::string(peer)); !allowed)
+    return Fail(allowed.error());
+  // Signing rebuilds the list of clients, hence the copy.
+  if (const KnownWgClient* client = find_client(peer))
+    return tag_client(now, KnownWgClient(*client), set, del);
+  const auto member = find_member(now, peer);
+  if (!member) return Fail(member.error());
+  return sign_tagging(now, member->id, authority_.tags_of(member->membership), set, del);
+}
+
+Result<Id, Error> Administration::rename(Instant now, std::string_view peer,
+                                         const std::string& name) {
+  if (auto allowed = signer_.check("rename " + std::string(peer)); !allowed)
+    return Fail(allowed.error());
+  const auto member = find_member(now, peer);
+  if (!member) return Fail(member.error());
+  if (!wire::is_valid_name(name))
+    return Fail(Error{Errc::kUsage, "\"" + name + "\" is not a valid name",
+                      "use 1 to 63 characters from a-z, 0-9 and -"});
+  const auto has_name = [&](const auto& entry) { return entry.second->wg_client->name == name; };
+  if (is_name_in_use(name, member->id) || names_->clients().find(name) ||
+      std::ranges::any_of(sessions_.wg_clients(), has_name))
+    return Fail(Error{Errc::kNameTaken, "another node is already named " + name,
+                      "choose another name, or rename or revoke that node first"});
+  if (auto done = sign(now, records::Naming{member->id, name},
+                       authority_.current<records::Naming>(member->id));
+      !done)
+    return Fail(done.error());
+  return member->id;
+}
+
+}  // namespace ginnel::node

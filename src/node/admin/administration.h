@@ -1,0 +1,118 @@
+// What an admin key does. It works on any node that holds one.
+//
+// Every command can fail like AdminSigner::check() and sign(). On a peer, a change has reached the
+// network only once RecordService::is_delivered().
+#pragma once
+#include "node/acl/network_rules.h"
+#include "node/admin/admin_signer.h"
+#include "node/master/election_manager.h"
+#include "proto/records/registry.h"
+#include "proto/wire/token.h"
+
+namespace ginnel::node {
+
+struct InviteOptions {
+  Role role = Role::kPeer;
+  std::chrono::seconds ttl = std::chrono::hours(1);
+  std::uint32_t uses = 1;
+  std::vector<wire::Tag> tags{};
+  std::string name{};         // required node name; empty allows any
+  bool is_ephemeral = false;  // peers only
+  std::string replace{};      // the peer that the new node replaces
+};
+
+struct RevokeOptions {
+  bool retires_name = true;  // only a token that is bound to the name may claim it again
+  bool is_unlisted = false;
+  // For a hub that was not stolen: also confirms the nodes that no other hub vouches for.
+  bool is_retirement = false;
+};
+
+class Administration : Component {
+ public:
+  Administration(const NodeContext& context, const TrustStore& trust, AdminSigner& signer,
+                 const NetworkRules& rules, ElectionManager& election, Rng rng)
+      : Component(context),
+        names_(context.services.names),
+        trust_(trust),
+        authority_(trust.authority()),
+        registry_(trust.authority(), context.self.identity_key),
+        signer_(signer),
+        rules_(rules),
+        election_(election),
+        rng_(std::move(rng)) {}
+
+  // Like NameResolver::resolve(), but also finds WireGuard clients and, given the history, offline
+  // and former members. Fails with kUnknownPeer, also if several ephemeral nodes have the name.
+  Result<Id, Error> resolve(Instant now, std::string_view peer) const;
+
+  // --- Invitations (invitations.cc)
+  // Returns a token. Errors: kUsage, kConfigValue (no hub has a public address), and for `replace`
+  // kUnknownPeer and kRevoked.
+  Result<std::string, Error> invite(Instant now, const InviteOptions& options);
+  // `id` is the invitation's short id. Fails with kTokenInvalid if it is unknown, and with kUsage
+  // if `revoke_nodes` would revoke a hub or this node.
+  Result<void, Error> cancel_invite(Instant now, std::string_view id, bool revoke_nodes = false);
+
+  // --- Members (administration.cc). Each returns the Id of the node or WireGuard client.
+  // Errors: kUnknownPeer, kUsage (this node itself, or the last hub).
+  Result<Id, Error> revoke(Instant now, std::string_view peer, const RevokeOptions& options = {});
+  // Confirms a node whose lease has expired, or for which no hub vouches. It then reconnects
+  // without a token. Errors: kUnknownPeer, kRevoked, kNameTaken.
+  Result<Id, Error> readmit(Instant now, std::string_view peer);
+  // Errors: kUnknownPeer, kRevoked, kUsage, kDenied (a peer gateway lacks its client's tag).
+  Result<Id, Error> tag(Instant now, std::string_view peer,
+                        const std::map<std::string, std::string>& set,
+                        const std::vector<std::string>& del);
+  // Errors: kUnknownPeer, kRevoked, kUsage, kNameTaken.
+  Result<Id, Error> rename(Instant now, std::string_view peer, const std::string& name);
+  // Lets access rules select a client by its name and by `client.tags`. It need not have been
+  // advertised yet. Fails like tag().
+  Result<Id, Error> approve_wg_client(Instant now, const KnownWgClient& client);
+
+  // --- Settings (settings.cc)
+  // Each node rolls back after `confirm_timeout`, unless that is zero or confirm_rules() reaches it
+  // first. Fails with kUsage if the rules are too large or the timeout too long.
+  Result<void, Error> set_rules(Instant now, acl::Rules rules,
+                                std::chrono::seconds confirm_timeout);
+  // Fails with kUsage if nothing is pending.
+  Result<void, Error> confirm_rules(Instant now);
+  // Fails with kConfigValue.
+  Result<void, Error> set_dns(Instant now, wire::DnsSettings settings);
+  // Adds or removes a witness, or promotes or demotes a hub. A hub needs no key for its own vote.
+  // Fails like ElectionManager::plan_conf_change().
+  Result<raft::ConfChangeRequest, Error> set_vote(Instant now, const std::string& peer, Role role,
+                                                  bool participates);
+  // Makes `hub`, by default this node or the only hub online, the only voter after a permanent loss
+  // of the quorum. Fails like ElectionManager::plan_recovery().
+  Result<void, Error> recover_election(Instant now, std::string_view hub = {},
+                                       std::optional<std::uint8_t> slot = std::nullopt);
+
+ private:
+  Result<void, Error> sign(Instant now, records::Body body,
+                           const records::RecordPtr& replaced = nullptr);
+  const KnownWgClient* find_client(std::string_view peer) const;
+  Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
+  bool is_name_in_use(const std::string& name, const Id& except) const;
+  Result<void, Error> confirm_dependents(Instant now, const Id& hub, bool is_retirement);
+  Result<Id, Error> sign_tagging(Instant now, const Id& id, NodeTags current,
+                                 const std::map<std::string, std::string>& set,
+                                 const std::vector<std::string>& del);
+  Result<Id, Error> tag_client(Instant now, const KnownWgClient& client,
+                               const std::map<std::string, std::string>& set,
+                               const std::vector<std::string>& del);
+  Result<void, Error> add_predecessor(Instant now, std::string_view peer,
+                                      records::Invitation& terms) const;
+  std::vector<wire::TokenHub> token_hubs() const;
+
+  Service<NameResolver> names_;
+  const TrustStore& trust_;
+  const records::Authority& authority_;
+  records::Registry registry_;
+  AdminSigner& signer_;
+  const NetworkRules& rules_;
+  ElectionManager& election_;
+  Rng rng_;
+};
+
+}  // namespace ginnel::node

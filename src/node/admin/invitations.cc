@@ -1,0 +1,133 @@
+#include "node/admin/administration.h"
+
+namespace ginnel::node {
+namespace {
+
+// Each hub adds about 70 characters to the token.
+constexpr std::size_t kHubsPerToken = 5;
+// The rest of an admin key's quota is left for revocations.
+constexpr std::size_t kInvitationsMax = records::kAdminQuota.count * 3 / 4;
+
+const char* invitation_problem(const records::Invitation& terms) {
+  if (terms.uses == 0) return "a token needs at least one use";
+  if (!wire::are_valid_tags(terms.tags))
+    return "at most 16 tags and 256 bytes in total, with unique keys of 1 to 64 bytes";
+  if (!terms.name.empty() &&
+      (!wire::is_valid_name(terms.name) || (terms.uses != 1 && !terms.is_ephemeral)))
+    return "--name takes 1 to 63 characters from a-z, 0-9 and -, and requires a single-use token";
+  return terms.is_ephemeral && terms.role == Role::kHub ? "a hub cannot be ephemeral" : nullptr;
+}
+
+}  // namespace
+
+// This hub first, then those that are online.
+std::vector<wire::TokenHub> Administration::token_hubs() const {
+  std::vector<records::RecordPtr> hubs = authority_.all<records::HubInfo>();
+  std::ranges::stable_sort(hubs, std::greater(), [&](const records::RecordPtr& record) {
+    const Session* session = find(authority_.hub_id(record->signer));
+    return std::pair(record->signer == self_.identity_key, session && session->is_to_online_hub());
+  });
+  std::vector<wire::TokenHub> out;
+  for (const records::RecordPtr& record : hubs) {
+    const auto& info = record->as<records::HubInfo>();
+    if (!info.hosts.empty() && out.size() < kHubsPerToken)
+      out.push_back({info.session, info.hosts});
+  }
+  return out;
+}
+
+Result<void, Error> Administration::add_predecessor(Instant now, std::string_view peer,
+                                                    records::Invitation& terms) const {
+  const auto fail = [&](const std::string& reason, std::string hint) {
+    return Fail(Error{Errc::kUsage, "cannot replace " + std::string(peer) + ": " + reason,
+                      std::move(hint)});
+  };
+  if (terms.role == Role::kHub || terms.uses != 1 || terms.is_ephemeral || !terms.name.empty() ||
+      !terms.tags.empty())
+    return fail("the token is for one permanent peer, which inherits the name and tags",
+                "ginnel invite --help");
+  const auto member = find_member(now, peer);
+  if (!member) return Fail(member.error());
+  const records::Invitation& former = member->membership.terms();
+  if (member->id.is_hub())
+    return fail("it is a hub", "restore it from a backup, or retire it and invite a new hub");
+  if (former.is_ephemeral) return fail("it is ephemeral", "ginnel invite --ephemeral");
+  terms.name = member->name;
+  terms.tags = former.tags;
+  terms.owner = former.owner;
+  terms.end = former.end;
+  terms.predecessors = former.predecessors;
+  // The first predecessor determines the IPv6 address.
+  if (terms.predecessors.size() == records::kPredecessorsMax)
+    terms.predecessors.erase(terms.predecessors.begin() + 1);
+  terms.predecessors.push_back(member->id);
+  if (terms.predecessors.size() == records::kPredecessorsMax)
+    terms.tags = wire::to_tags(authority_.tags_of(member->membership));
+  return {};
+}
+
+Result<std::string, Error> Administration::invite(Instant now, const InviteOptions& options) {
+  if (auto allowed = signer_.check("invite"); !allowed) return Fail(allowed.error());
+  const records::RecordPtr appointment = signer_.appointment();
+  if (authority_.set().usage(appointment->as<records::Appointment>().admin).count >=
+      kInvitationsMax)
+    return Fail(Error{Errc::kDenied,
+                      "cannot invite: this admin key has reached its limit of invitations",
+                      "ginnel admin rotate --root-key FILE"});
+
+  const auto ttl = static_cast<std::uint64_t>(std::max(options.ttl, 0s).count());
+  wire::Token token{
+      options.role,
+      trust_.network(),
+      wire::TokenSecret::generate(rng_),
+      std::clamp<std::uint64_t>(records::to_seconds(wall(now)) + ttl, 1, records::kSecondsMax),
+      token_hubs(),
+      options.is_ephemeral};
+  records::Invitation terms{.key = crypto::derive_public_key(token.secret),
+                            .role = options.role,
+                            .is_ephemeral = options.is_ephemeral,
+                            .uses = options.uses,
+                            .expiry = token.expiry_seconds,
+                            .name = options.name,
+                            .tags = options.tags,
+                            .checkpoint = authority_.checkpoint()};
+  std::ranges::sort(terms.tags);
+  if (const char* problem = invitation_problem(terms))
+    return Fail(
+        Error{Errc::kUsage, std::string("cannot invite: ") + problem, "ginnel invite --help"});
+  if (!options.replace.empty()) {
+    if (auto added = add_predecessor(now, options.replace, terms); !added)
+      return Fail(added.error());
+  }
+  if (token.hubs.empty())
+    return Fail(Error{Errc::kConfigValue, "cannot invite: no hub has a public address",
+                      "set `public` in [hub] of ginnel.toml to HOST:PORT"});
+  const auto invitation = signer_.sign(now, std::move(terms));
+  if (!invitation) return Fail(invitation.error());
+  token.records = records::encode_records(std::array{appointment, *invitation});
+  // A hub's list of hosts can be long.
+  while (wire::encode_token(token).empty() && token.hubs.size() > 1) token.hubs.pop_back();
+  return wire::encode_token(token);
+}
+
+Result<void, Error> Administration::cancel_invite(Instant now, std::string_view id,
+                                                  bool revoke_nodes) {
+  if (auto allowed = signer_.check("cancel a token"); !allowed) return allowed;
+  const std::vector<records::RecordPtr> invitations = authority_.all<records::Invitation>();
+  const auto found = std::ranges::find(invitations, id, [](const records::RecordPtr& record) {
+    return records::short_id(record->hash);
+  });
+  if (found == invitations.end())
+    return Fail(Error{Errc::kTokenInvalid, "no such token: " + std::string(id),
+                      "run `ginnel invite --list` to list tokens"});
+  const auto is_enrolled = [&](const auto& hub) { return hub.second.invitation == *found; };
+  if (revoke_nodes && std::ranges::any_of(authority_.hubs(), is_enrolled))
+    return Fail(Error{Errc::kUsage, "the token has enrolled a hub, on which other nodes may depend",
+                      "revoke that hub first"});
+  if (revoke_nodes && self_.provenance.invitation == (*found)->hash)
+    return Fail(Error{Errc::kUsage, "this node enrolled with that token, and cannot revoke itself",
+                      "run this on another node with an admin key"});
+  return sign(now, records::Cancellation{(*found)->hash, revoke_nodes});
+}
+
+}  // namespace ginnel::node

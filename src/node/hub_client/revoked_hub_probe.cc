@@ -1,0 +1,49 @@
+#include "node/hub_client/revoked_hub_probe.h"
+
+namespace ginnel::node {
+namespace {
+
+constexpr Nanoseconds kRevokedProbeDuration = 3s;
+// The pause grows with the time since the revocation, up to these limits.
+constexpr Nanoseconds kRevokedProbePauseWithoutHub = 30s;
+constexpr Nanoseconds kRevokedProbePauseWithHub = 10min;
+
+}  // namespace
+
+void RevokedHubProbe::handle_trust_changed(Instant now) {
+  std::vector<records::RecordPtr> hubs =
+      authority_.set().select(records::kind_of<records::HubInfo>());
+  std::erase_if(hubs, [&](const records::RecordPtr& record) {
+    return authority_.stands(*record) || record->signer == self_.identity_key ||
+           record->as<records::HubInfo>().endpoints.empty();
+  });
+  if (std::exchange(hubs_, hubs) == hubs) return;
+  since_ = now;
+  next_ = now + kRevokedProbeDuration;
+}
+
+void RevokedHubProbe::handle_timeout(Instant now, bool has_online_hub) {
+  if (!next_ || now < *next_) return;
+  if (const auto handle = std::exchange(session_, std::nullopt)) {
+    const Session* session = find(*handle);
+    if (session && !session->is_ready() && !session->is_to_hub())
+      session_control_->drop_session(*handle, {Errc::kUnreachable, "the hub was revoked", ""});
+    next_ = now + std::min((now - since_) / 4, has_online_hub ? kRevokedProbePauseWithHub
+                                                              : kRevokedProbePauseWithoutHub);
+    return;
+  }
+  if (hubs_.empty()) return next_.reset();
+  next_ = now + kRevokedProbeDuration;
+  const std::size_t turn = probes_++;
+  const auto& info = hubs_[turn % hubs_.size()]->as<records::HubInfo>();
+  Session* session = device_.find_peer(info.session)
+                         ? nullptr
+                         : session_control_->create_session(now, info.session);
+  if (!session) return;
+  session_ = session->handle;
+  session_control_->set_route(
+      now, *session, {kSocket, info.endpoints[turn / hubs_.size() % info.endpoints.size()]});
+  device_.start_handshake(now, session->handle);
+}
+
+}  // namespace ginnel::node

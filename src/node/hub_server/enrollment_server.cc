@@ -1,0 +1,171 @@
+#include "node/hub_server/enrollment_server.h"
+
+#include "proto/records/codec.h"
+#include "proto/wire/join.h"
+
+namespace ginnel::node {
+namespace {
+
+using wire::RejectCode;
+
+// A few nodes suffice, since each knows every peer announced since it started.
+constexpr std::size_t kResyncQueriesMax = 8;
+// Allows for a slow clock on another hub.
+constexpr std::uint64_t kResyncGraceSeconds = 3600;
+
+}  // namespace
+
+void EnrollmentServer::start(Instant now, const PersistentState& stored) {
+  if (!leases_.is_enabled() || (stored.records.empty() && !records_.has_lost_records())) return;
+  resync_until_ = now + kResyncDuration;
+  for (const records::RecordPtr& record : stored.records) {
+    const auto* lease = record->get_if<records::Lease>();
+    if (lease && record->signer == self_.identity_key)
+      last_enrollment_ = std::max(last_enrollment_, std::min(lease->enrolled_at, record->time));
+  }
+}
+
+// --- JOIN
+
+Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant now,
+                                                                      ConstBytes body) {
+  if (!leases_.is_enabled()) return Fail(Rejection{RejectCode::kNotAHub, "this node is not a hub"});
+  const auto join = wire::parse_join(body);
+  if (!join)
+    return Fail(Rejection{RejectCode::kVersion, "the hub runs a different version of ginnel"});
+  const std::vector<records::RecordPtr> token = records::parse_records(join->records);
+  const auto enrollment = records::decode<records::Enrollment>(join->enrollment);
+  if (token.size() != 2 || !token[0]->get_if<records::Appointment>() || !enrollment ||
+      !records::conforms_to(*enrollment, *token[1]))
+    return Fail(Rejection{RejectCode::kMalformed, "malformed request"});
+
+  // The token carries its invitation, so it works at a hub that has never heard of it.
+  records_.merge(token);
+  const records::Authority& authority = trust_.authority();
+  if (authority.admins().contains(token[1]->signer) && !authority.stands(*token[1]))
+    return Fail(
+        Rejection{RejectCode::kTokenCancelled, "the admin key that created the token was removed"});
+  if (!authority.set().find(token[1]->hash) ||
+      !records::has_valid_signatures(*enrollment, *token[1]))
+    return Fail(Rejection{RejectCode::kTokenInvalid, "unknown token"});
+  if (authority.is_revoked(self_.id))
+    return Fail(Rejection{RejectCode::kNotAHub, "the hub was revoked"});
+  if (resync_until_ > now || !authority.is_hub(self_.id) ||
+      (records_.is_new() && !self_.provenance.is_direct))
+    return Fail(Rejection{RejectCode::kBusy, "the hub is starting; try again in a few seconds"});
+  return *enrollment;
+}
+
+void EnrollmentServer::handle_join(Instant now, Session& session, ConstBytes body) {
+  if (!admission_->consume_signature_budget(now, session)) return;
+  const auto enrollment = authenticate(now, body);
+  if (!enrollment) return reject(now, session, enrollment.error());
+  const Id id = wire::derive_id(trust_.network(), enrollment->role, enrollment->identity);
+  if (const auto waiting = pending_.find(id); waiting != pending_.end())
+    return void(waiting->second.peer = session.handle);
+
+  const auto before = leases_.registry().find(id);
+  const auto membership = leases_.enroll(now, *enrollment);
+  if (!membership) return reject(now, session, membership.error());
+  const auto ticket = records_.pending_ticket();
+  const PendingJoin join{ticket.value_or(0), session.handle, *membership,
+                         !before || before->membership.invitation != membership->invitation, now};
+  if (!ticket || (before && before->membership.lease == membership->lease)) return finish(join);
+  pending_.emplace(id, join);
+}
+
+// Only the hub's operator can fix an internal error.
+void EnrollmentServer::reject(Instant now, Session& session, const Rejection& reason) {
+  (void)sessions_.push_frame(session,
+                             wire::Rejected{wire::FrameType::kJoin, reason.code, reason.text});
+  if (reason.code == RejectCode::kInternal)
+    out_.warn_rate_limited(now, next_warning_, "E_NO_NEWCOMERS",
+                           "cannot enroll a node with a valid token: " + reason.text);
+}
+
+void EnrollmentServer::finish(const PendingJoin& join) {
+  const records::Membership& membership = join.membership;
+  if (join.is_new) {
+    leases_.count_use(join.at, membership);
+    out_.notice(Notice::Level::kInfo, "",
+                "enrolled " + membership.enrolled_name() + " " + membership.id().text() +
+                    " with token " + records::short_id(membership.invitation->hash));
+  }
+  Session* session = find(join.peer);
+  if (!session) return;
+
+  // Hubs that do not fit are learned later.
+  std::vector<records::RecordPtr> list = membership.list();
+  std::vector<records::RecordPtr> hubs = trust_.authority().all<records::HubInfo>();
+  std::ranges::stable_partition(
+      hubs, [&](const records::RecordPtr& info) { return info->signer == self_.identity_key; });
+  for (const records::RecordPtr& info : hubs) {
+    std::vector<records::RecordPtr> longer = list;
+    records::append_new(longer, records_.proof_of_hub(trust_.authority().hub_id(info->signer)));
+    longer.push_back(info);
+    if (records::encode_records(longer).size() <= RecordService::kFrameRecordsBytes)
+      list = std::move(longer);
+  }
+  const ByteVector encoded = records::encode_records(list);
+  std::array<std::byte, kFrameBytesMax> frame;
+  sessions_.push_long_frame(
+      *session, ConstBytes(frame).first(wire::write_frame(
+                    wire::Joined{config_.overlay_v4, config_.network_name, encoded}, frame)));
+}
+
+void EnrollmentServer::handle_stored(std::uint64_t ticket) {
+  std::erase_if(pending_, [&](const auto& entry) {
+    if (entry.second.ticket == ticket) finish(entry.second);
+    return entry.second.ticket == ticket;
+  });
+}
+
+// Rolls back the enrollment, releasing the token and the name.
+void EnrollmentServer::handle_store_failed(std::uint64_t ticket) {
+  std::erase_if(pending_, [&](const auto& entry) {
+    const auto& [id, join] = entry;
+    if (join.ticket != ticket) return false;
+    if (join.is_new) {
+      records_.retract(join.membership.lease->hash);
+      trust_.pins().release(id);
+    }
+    if (Session* session = find(join.peer))
+      reject(join.at, *session, {RejectCode::kInternal, "the hub cannot write its state to disk"});
+    return true;
+  });
+}
+
+// --- Resync
+
+void EnrollmentServer::handle_session_up(Instant now, Session& session) {
+  if (resync_until_ <= now || session.id->is_hub() || queried_.size() >= kResyncQueriesMax ||
+      !queried_.insert(*session.id).second)
+    return;
+  sessions_.send_control(
+      session, wire::ControlType::kResyncRequest,
+      records::encode(last_enrollment_ - std::min(last_enrollment_, kResyncGraceSeconds)));
+}
+
+// Sends the newest certificates first, since a backup is most likely to lack those.
+void EnrollmentServer::handle_resync_request(Instant now, Session& hub, ConstBytes body) {
+  const auto since = records::decode<std::uint64_t>(body);
+  if (!since || !kExpensiveResponseLimit.try_consume(now, hub.response_bucket.spent_until)) return;
+  std::vector<const PeerRecord*> recent;
+  for (const auto& [id, peer] : directory_.peers()) {
+    if (peer.record.enrolled_at >= *since && !id.is_hub()) recent.push_back(&peer.record);
+  }
+  std::ranges::sort(recent, std::ranges::greater{}, &PeerRecord::enrolled_at);
+  for (const PeerRecord* record : recent) {
+    if (SessionTable::control_outstanding(hub) > wire::kControlMessageBytesMax) return;
+    sessions_.send_control(hub, wire::ControlType::kResyncResponse, record->chain);
+  }
+}
+
+void EnrollmentServer::handle_resync_response(Instant now, const Session& session,
+                                              ConstBytes body) {
+  if (resync_until_ <= now || !queried_.contains(*session.id)) return;
+  if (const auto certificate = records::parse_certificate(body))
+    records_.merge(certificate->list());
+}
+
+}  // namespace ginnel::node

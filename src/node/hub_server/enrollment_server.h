@@ -1,0 +1,57 @@
+// Answers JOIN on a hub. JOINED is sent only once the lease is on disk.
+//
+// A restarted hub may have been restored from a backup, and could then honor a spent token or
+// assign a name twice. For kResyncDuration it therefore enrolls nobody, and collects certificates
+// from the nodes that reconnect.
+#pragma once
+#include "node/hub_server/lease_issuer.h"
+
+namespace ginnel::node {
+
+// Nodes reconnect within 4 s: up to 2 s until their next heartbeat, plus 1.5 s for three attempts.
+inline constexpr Nanoseconds kResyncDuration = 5s;
+
+class EnrollmentServer : Component {
+ public:
+  EnrollmentServer(const NodeContext& context, TrustStore& trust, RecordService& records,
+                   LeaseIssuer& leases)
+      : Component(context),
+        admission_(context.services.admission),
+        trust_(trust),
+        records_(records),
+        leases_(leases) {}
+  void start(Instant now, const PersistentState& stored);
+
+  void handle_join(Instant now, Session& session, ConstBytes body);
+  void handle_session_up(Instant now, Session& session);
+  // Runs on the node that the hub asks.
+  void handle_resync_request(Instant now, Session& hub, ConstBytes body);
+  void handle_resync_response(Instant now, const Session& session, ConstBytes body);
+  void handle_stored(std::uint64_t ticket);
+  void handle_store_failed(std::uint64_t ticket);
+
+ private:
+  struct PendingJoin {
+    std::uint64_t ticket = 0;
+    wireguard::PeerHandle peer;
+    records::Membership membership;
+    bool is_new = false;
+    Instant at;
+  };
+
+  Result<records::Enrollment, Rejection> authenticate(Instant now, ConstBytes body);
+  void reject(Instant now, Session& session, const Rejection& reason);
+  void finish(const PendingJoin& join);
+
+  Service<AdmissionPolicy> admission_;
+  TrustStore& trust_;
+  RecordService& records_;
+  LeaseIssuer& leases_;
+  std::map<Id, PendingJoin> pending_;
+  std::optional<Instant> resync_until_;
+  std::uint64_t last_enrollment_ = 0;  // that this hub knew of at startup
+  std::set<Id> queried_;
+  Instant next_warning_;
+};
+
+}  // namespace ginnel::node

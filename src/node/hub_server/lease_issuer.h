@@ -1,0 +1,76 @@
+// Decides which enrollments this hub countersigns, and with which name and address.
+//
+// Every hub signs a lease of its own for each enrollment that it sees within the invitation's uses
+// and lifetime. A node therefore does not depend on the hub that enrolled it.
+#pragma once
+#include "node/replication/record_service.h"
+#include "proto/records/registry.h"
+
+namespace ginnel::node {
+
+class LeaseIssuer : Component {
+ public:
+  LeaseIssuer(const NodeContext& context, const LocalIdentity& own, TrustStore& trust,
+              RecordService& records)
+      : Component(context),
+        names_(context.services.names),
+        reclaimer_(context.services.reclaimer),
+        observer_(context.services.observer),
+        own_(own),
+        trust_(trust),
+        authority_(trust.authority()),
+        records_(records),
+        registry_(trust.authority(), context.self.identity_key) {}
+
+  bool is_enabled() const { return config_.hub && !own_.uses_shared_secret(); }
+  const records::Registry& registry() const { return registry_; }
+
+  // Redeems an invitation that is in the record set. The enrollment's signatures must be valid.
+  // Repeating it returns the same lease.
+  Result<records::Membership, Rejection> enroll(Instant now, const records::Enrollment& enrollment);
+  // Counts a new enrollment once it is stored.
+  void count_use(Instant now, const records::Membership& membership);
+  // Sends a LEASE to the holder of a genuine certificate, if it is entitled to one.
+  void renew(Instant now, Session& session, const records::Membership& presented);
+  // Follows the name and address in an admitted certificate, and learns of a node that this hub has
+  // forgotten in a restore.
+  void handle_admitted(Instant now, const records::Membership& presented);
+  // Pins and countersigns what other hubs have leased. Returns true if a node lost a conflict.
+  bool handle_records(Instant now, const RecordChanges& changes);
+  // Once, after a new hub's first sync, vouches for what all the earlier hubs vouch for.
+  void establish(Instant now);
+
+ private:
+  std::optional<records::Membership> own_lease(const records::Membership& membership) const;
+  std::optional<records::Membership> sign(Instant now, records::Lease lease);
+  std::optional<records::Membership> extend(Instant now, const records::Membership& base);
+  bool pin(Instant now, const records::Membership& membership);
+  bool has_quota_for(const records::Hash& invitation) const;
+  bool is_name_free(const std::string& name, const Id& id, const records::Invitation& terms) const;
+  std::optional<Address> allocate_address(Instant now, const Id& id) const;
+  Result<records::Lease, Rejection> first_lease(Instant now, const records::Enrollment& enrollment,
+                                                const Id& id,
+                                                const records::Invitation& terms) const;
+  bool saw_in_time(Instant now, const records::Member& member) const;
+  void vouch(Instant now, const records::Membership& membership);
+  bool review(Instant now, const records::Member& member);
+  bool yields_to(Instant now, const records::Membership& holder,
+                 const records::Membership& rival) const;
+  std::optional<records::Membership> reassign(Instant now, const records::Membership& loser,
+                                              const PeerRecord& winner);
+  void resolve_conflict(Instant now, Session& session, const records::Membership& presented,
+                        const Id& holder);
+
+  Service<NameResolver> names_;
+  Service<PinReclaimer> reclaimer_;
+  Service<ChangeObserver> observer_;
+  const LocalIdentity& own_;
+  TrustStore& trust_;
+  const records::Authority& authority_;
+  RecordService& records_;
+  records::Registry registry_;
+  bool is_established_ = false;
+  Instant next_conflict_warning_;
+};
+
+}  // namespace ginnel::node

@@ -1,0 +1,317 @@
+#include "node/replication/record_service.h"
+#include "proto/records/codec.h"
+
+namespace ginnel::node {
+namespace {
+
+using records::RecordPtr;
+
+// Leaves space on the control stream for the peer table.
+constexpr std::size_t kRecordBacklogBytes = std::size_t{64} << 10;
+constexpr Nanoseconds kRecordExpiryInterval = 10min;
+// A longer proof continues after the next rejection. This fits the receiver's signature budget.
+constexpr std::size_t kProofFramesMax = 4;
+// A single mismatch is normal while records are in flight.
+constexpr int kMismatchesBeforeSync = 2;
+
+}  // namespace
+
+void RecordService::start(Instant now, const PersistentState& stored) {
+  is_new_ = stored.records.empty() && !own_.uses_shared_secret();
+  if (!own_.uses_shared_secret()) loss_ = read_policy_loss(stored.policy_loss);
+  next_expiry_ = now + kRecordExpiryInterval;
+  const auto certificate = records::parse_certificate(own_.chain);
+  if (certificate && self_.id.is_hub()) merge(certificate->list());
+  update_completeness();
+  if (loss_ != PolicyLoss::kNone) emit(*incompleteness());
+  changes_.affects_trust = true;
+}
+
+// --- Adding records
+
+records::Insertion RecordService::publish(Instant now, const RecordPtr& record) {
+  const records::Insertion result = authority_.insert(record, now);
+  if (records::is_new(result) && record->is_administrative() && !config_.hub)
+    undelivered_.insert(record->hash);
+  commit(self_.id);
+  return result;
+}
+
+RecordPtr RecordService::sign(Instant now, const records::Subject& subject, records::Body body) {
+  std::uint64_t last = 0;
+  for (const RecordPtr& record : authority_.set().select(body.index(), subject)) {
+    if (record->signer == self_.identity_key) last = std::max(last, record->version);
+  }
+  const RecordPtr record = records::sign_record(
+      own_.identity, own_.network,
+      {records::next_version(wall(now), last), records::to_seconds(wall(now))}, std::move(body));
+  return record && records::is_new(publish(now, record)) ? record : nullptr;
+}
+
+bool RecordService::merge(std::span<const RecordPtr> list) {
+  for (const RecordPtr& record : list) {
+    if (authority_.insert(record) == records::Insertion::kForged) break;
+  }
+  const bool has_changed = authority_.set().has_changes();
+  commit(Id());
+  return has_changed;
+}
+
+void RecordService::retract(const records::Hash& lease) {
+  authority_.retract(lease);
+  commit(self_.id);
+  changes_.affects_trust = true;  // it may have replaced a node
+}
+
+// Stores and announces the changes to the set.
+void RecordService::commit(const Id& source) {
+  using enum records::RecordSet::Change::Type;
+  bool affects_trust = false;
+  for (const auto& [type, record] : authority_.take_changes()) {
+    changes_.records.push_back(record);
+    if (type != kAudienceWidened)
+      pending_ticket_ =
+          out_.store(row_name(*record), type == kAdded ? record->bytes : ByteVector());
+    const records::RecordSet::Entry* entry = authority_.set().find(record->hash);
+    if (!entry) continue;
+    affects_trust |=
+        entry->audience == records::Audience::kEveryone && !record->get_if<records::HubInfo>();
+    // This can change a link's scope, and bring back records that this node has rejected or
+    // dropped.
+    if (record->signer_type() == records::SignerType::kRoot) replicator_.sync_all();
+    if (type == kAdded && config_.hub) log(*record);
+    if (type == kAdded && source == self_.id && record->get_if<records::Lease>()) {
+      unannounced_.push_back(record);
+    } else {
+      replicator_.announce(*record, type == kAdded ? source : Id());
+    }
+  }
+  changes_.affects_trust |= affects_trust;
+  if (affects_trust) update_completeness();
+}
+
+void RecordService::log(const records::Record& record) {
+  const auto name_of = [&](const records::Key& key) {
+    const RecordPtr appointment = authority_.current<records::Appointment>(key);
+    return appointment ? appointment->as<records::Appointment>().name : key.hex();
+  };
+  std::string text;
+  if (const auto* revoked = record.get_if<records::Revocation>()) {
+    text = (revoked->is_wg_client ? "revoked WireGuard client " : "revoked ") +
+           (revoked->name.empty() ? "" : revoked->name + " ") + revoked->id.text() +
+           ", signed by " + name_of(record.signer);
+  } else if (const auto* removal = record.get_if<records::Removal>()) {
+    text = "removed the admin key " + name_of(removal->admin);
+  } else if (record.get_if<records::Departure>()) {
+    text = wire::derive_id(own_.network, Role::kPeer, record.signer).text() +
+           " deregistered; name and address released";
+  }
+  if (!text.empty()) out_.notice(Notice::Level::kInfo, "", std::move(text));
+}
+
+void RecordService::handle_stored(std::uint64_t ticket) {
+  if (pending_ticket_ != ticket) return;
+  pending_ticket_.reset();
+  for (const RecordPtr& lease : std::exchange(unannounced_, {}))
+    replicator_.announce(*lease, self_.id);
+  for (const Id& peer : std::exchange(awaiting_receipt_, {})) {
+    if (const Session* session = find(peer)) wake(*session);
+  }
+}
+
+// --- Completeness
+
+bool RecordService::is_synced_with_a_hub() const {
+  return std::ranges::any_of(authority_.hubs(), [&](const auto& hub) {
+    const Session* session = find(hub.first);
+    return session && session->has_key_pair && replicator_.is_synced(hub.first);
+  });
+}
+
+// A member must not be able to open a node by replaying an old policy, so a peer that has lost
+// records waits for a hub. A hub may be the only one, and accepts a policy from anyone.
+void RecordService::update_completeness() {
+  const auto certificate = records::parse_certificate(own_.chain);
+  has_reached_checkpoint_ = !certificate || authority_.has_reached(certificate->terms().checkpoint);
+  if (loss_ == PolicyLoss::kNone) return;
+  const bool has_policy = authority_.current<records::Policy>() != nullptr;
+  const bool is_recovered = is_synced_with_a_hub() ? has_policy || loss_ == PolicyLoss::kUnknown
+                                                   : has_policy && config_.hub;
+  if (!is_recovered) return;
+  loss_ = PolicyLoss::kNone;
+  changes_.affects_trust = true;
+  out_.store(kPolicyLossRecord, write_policy_loss(loss_));
+  out_.notice(Notice::Level::kInfo, "", "the access rules are recovered and apply again");
+}
+
+std::optional<Notice> RecordService::incompleteness() const {
+  if (loss_ != PolicyLoss::kNone) {
+    return Notice{
+        Notice::Level::kError, std::string(code_name(Errc::kFile)),
+        std::string(
+            "the stored access rules or revocations were lost; all traffic is denied until ") +
+            (config_.hub ? "another node or `ginnel acl set` replaces them"
+                         : "a hub replaces them"),
+        true};
+  }
+  if (has_reached_checkpoint_) return std::nullopt;
+  return Notice{Notice::Level::kError, std::string(code_name(Errc::kDenied)),
+                "this node has not yet received the network's access rules, tags and revocations; "
+                "all traffic is denied until a hub or peer sends them",
+                true};
+}
+
+// --- Sessions
+
+void RecordService::handle_session_up(const Session& session, const records::SetDigest& remote) {
+  replicator_.connect(*session.id);
+  if (config_.hub || session.id->is_hub() || remote != digest()) replicator_.sync(*session.id);
+}
+
+void RecordService::handle_session_down(const Id& peer) {
+  replicator_.disconnect(peer);
+  mismatches_.erase(peer);
+}
+
+void RecordService::handle_message(Instant now, Session& session, ConstBytes body) {
+  const Id peer = *session.id;
+  const bool was_delivered = is_delivered();
+  for (const records::Hash& hash : replicator_.handle_message(now, peer, body))
+    undelivered_.erase(hash);
+  commit(peer);
+  if (config_.hub && pending_ticket_) awaiting_receipt_.insert(peer);
+  if (peer.is_hub() && replicator_.is_synced(peer)) is_new_ = false;
+  if (loss_ != PolicyLoss::kNone) update_completeness();
+  if (!was_delivered && is_delivered()) emit(RecordsDelivered{});
+  wake(session);
+}
+
+void RecordService::handle_digest(const Id& peer, const records::SetDigest& remote) {
+  // Receipts can be lost with a session. Sending the records again elicits new ones.
+  std::erase_if(undelivered_, [&](const records::Hash& hash) {
+    return !authority_.set().find(hash) || !authority_.stands(*authority_.set().get(hash));
+  });
+  for (const records::Hash& hash : undelivered_)
+    replicator_.announce(*authority_.set().get(hash), self_.id);
+
+  if (remote == digest()) return void(mismatches_.erase(peer));
+  auto& [last, count] = mismatches_[peer];
+  if (std::exchange(last, remote) != remote) count = 0;
+  if (count < kMismatchesBeforeSync && ++count == kMismatchesBeforeSync) replicator_.sync(peer);
+}
+
+// A session that only carries gossip would otherwise count as used. It catches up once it is.
+bool RecordService::is_worth_syncing(const Session& session) const {
+  if (config_.hub || session.id->is_hub() || session.wanted || is_incomplete()) return true;
+  const Peer* peer = directory_.find(*session.id);
+  return !peer || !peer->is_online();
+}
+
+void RecordService::pump(Instant now, Session& session) {
+  if (!session.id || !session.is_ready() || !session.has_streams() || !is_worth_syncing(session))
+    return;
+  // A hub that has lost records must not tell others that they are up to date.
+  const records::Replicator::Status status{.is_durable = !pending_ticket_,
+                                           .is_complete = loss_ == PolicyLoss::kNone};
+  while (SessionTable::control_outstanding(session) < kRecordBacklogBytes) {
+    const auto message = replicator_.poll_message(now, *session.id, status);
+    if (!message) return;
+    if (sessions_.send_control(session, wire::ControlType::kRecords, *message)) continue;
+    replicator_.connect(*session.id);
+    return replicator_.sync(*session.id);
+  }
+}
+
+// --- Proofs
+
+std::vector<RecordPtr> RecordService::proof_of_hub(const Id& hub) const {
+  if (!authority_.is_hub(hub)) return {};
+  const records::Membership& membership = authority_.hubs().at(hub);
+  const records::Provenance from = membership.provenance();
+  const RecordPtr confirmation = authority_.confirmation_of(from.enrollment);
+  std::vector<RecordPtr> out;
+  if (from.issuer != hub) out = proof_of_hub(from.issuer);
+  for (const RecordPtr& record :
+       {confirmation, authority_.current<records::Revocation>(from.issuer)}) {
+    if (record) append_new(out, {authority_.admins().at(record->signer).appointment, record});
+  }
+  append_new(out, membership.list());
+  return out;
+}
+
+std::vector<RecordPtr> RecordService::proof() const {
+  std::vector<RecordPtr> out = authority_.all<records::Appointment>();
+  append_new(out, authority_.all<records::KeptRecords>());
+  append_new(out, authority_.all<records::Removal>());
+  for (const auto& [id, membership] : authority_.hubs()) append_new(out, proof_of_hub(id));
+  append_new(out, {authority_.confirmation_of(self_.provenance.enrollment)});
+  for (const RecordPtr& record : authority_.all<records::Revocation>()) {
+    if (record->as<records::Revocation>().id.is_hub()) append_new(out, {record});
+  }
+  return out;
+}
+
+void RecordService::send_proof(Instant now, Session& session) {
+  if (!kExpensiveResponseLimit.try_consume(now, session.response_bucket.spent_until) ||
+      !admission_->consume_signature_budget(now, session))
+    return;
+  std::vector<std::vector<RecordPtr>> frames;
+  std::size_t size = kFrameRecordsBytes;
+  for (const RecordPtr& record : proof()) {
+    size += record->bytes.size();
+    if (size > kFrameRecordsBytes) {
+      frames.emplace_back();
+      size = record->bytes.size();
+    }
+    frames.back().push_back(record);
+  }
+  // The offset is pseudorandom, because several nodes may be asking in turn.
+  const std::size_t first = frames.size() > kProofFramesMax
+                                ? records::hash_of(records::encode(++proofs_sent_)).front()
+                                : 0;
+  for (std::size_t i = 0; i < std::min(frames.size(), kProofFramesMax); ++i)
+    send_frame(session, wire::FrameType::kProof, frames[(first + i) % frames.size()]);
+}
+
+void RecordService::handle_proof(Instant now, Session& session, ConstBytes body) {
+  if (!admission_->consume_signature_budget(now, session)) return;
+  std::vector<RecordPtr> list = records::parse_records(body);
+  // Anyone can send a proof, so it must not be a way around the replicator's limits on updates.
+  std::erase_if(list, [&](const RecordPtr& record) {
+    const auto* lease = record->get_if<records::Lease>();
+    if (!lease)
+      return !record->is_administrative() &&
+             !(record->get_if<records::Departure>() && session.is_ready());
+    return lease->enrollment.role != Role::kHub ||
+           authority_.is_hub(authority_.hub_id(lease->enrollment.identity));
+  });
+  if (merge(list) && !session.hello.is_complete()) session.hello.challenge(now);
+}
+
+void RecordService::send_frame(Session& session, wire::FrameType type,
+                               std::span<const RecordPtr> list) {
+  std::array<std::byte, kFrameBytesMax> frame;
+  sessions_.push_long_frame(session, ConstBytes(frame).first(wire::write_frame(
+                                         type, records::encode_records(list), frame)));
+}
+
+// --- Driver
+
+void RecordService::handle_timeout(Instant now) {
+  // Needs no timer of its own, since heartbeats are far more frequent.
+  if (next_expiry_ <= now) {
+    next_expiry_ = now + kRecordExpiryInterval;
+    authority_.remove_expired(wall(now));
+    commit(self_.id);
+  }
+  for (const Id& peer : replicator_.take_ready(now)) {
+    if (const Session* session = find(peer)) wake(*session);
+  }
+}
+
+std::optional<Instant> RecordService::next_timeout() const {
+  if (!changes_.empty()) return Instant{};
+  return replicator_.next_timeout();
+}
+
+}  // namespace ginnel::node

@@ -1,0 +1,118 @@
+// Connects the record set to the node's sessions and its disk.
+//
+// Authenticated sessions run the replicator over their control streams. Two nodes that reject each
+// other's certificates have no such stream, so they send the records that could settle the matter
+// in PROOF frames.
+#pragma once
+#include "node/common/persistent_state.h"
+#include "node/core/component.h"
+#include "node/identity/local_identity.h"
+#include "proto/records/replicator.h"
+
+namespace ginnel::node {
+
+// What changed since the last RecordService::take_changes().
+struct RecordChanges {
+  std::vector<records::RecordPtr> records;  // added, erased, or in effect again
+  bool affects_trust = false;               // memberships, names, tags or policy
+
+  bool empty() const { return records.empty() && !affects_trust; }
+  template <class... T>
+  bool has() const {
+    return std::ranges::any_of(
+        records, [](const records::RecordPtr& record) { return (record->get_if<T>() || ...); });
+  }
+};
+
+class RecordService : Component {
+ public:
+  // Leaves space in a frame for its other fields.
+  static constexpr std::size_t kFrameRecordsBytes = kFrameBytesMax - 256;
+
+  RecordService(const NodeContext& context, const LocalIdentity& own, records::Authority& authority)
+      : Component(context),
+        admission_(context.services.admission),
+        own_(own),
+        authority_(authority),
+        replicator_(authority, own.id()) {}
+  void start(Instant now, const PersistentState& stored);
+
+  // --- Adding records
+  records::Insertion publish(Instant now, const records::RecordPtr& record);
+  // Signs with this node's identity key, in place of its earlier record about `subject`. Returns
+  // null if this node may not sign it, or has no quota left.
+  records::RecordPtr sign(Instant now, const records::Subject& subject, records::Body body);
+  // Adds records that arrived outside the replicator, up to the first forged one. Returns true if
+  // any is new.
+  bool merge(std::span<const records::RecordPtr> list);
+  // Withdraws a lease that could not be stored. This node's leases are sent only once they are.
+  void retract(const records::Hash& lease);
+  // The ticket after which all records are on disk, or nullopt if they are.
+  std::optional<std::uint64_t> pending_ticket() const { return pending_ticket_; }
+  RecordChanges take_changes() { return std::exchange(changes_, {}); }
+
+  // --- State
+  const records::SetDigest& digest() const {
+    return authority_.set().digest(records::Audience::kEveryone);
+  }
+  bool is_synced_with_a_hub() const;
+  // Whether a hub has confirmed every administrative record that this node has published.
+  bool is_delivered() const { return undelivered_.empty(); }
+  // Set while this node must deny all traffic, because it knows that it lacks records.
+  std::optional<Notice> incompleteness() const;
+  // Whether a new or incomplete node should let `hub` update it before it appears online.
+  bool should_await(const Id& hub) const {
+    return (is_new_ || is_incomplete()) && !replicator_.is_synced(hub) && !config_.hub;
+  }
+  bool is_incomplete() const { return has_lost_records() || !has_reached_checkpoint_; }
+  bool has_lost_records() const { return loss_ != PolicyLoss::kNone; }
+  // Whether this node started without records, and has not synced with a hub since.
+  bool is_new() const { return is_new_; }
+
+  // --- Sessions
+  void handle_session_up(const Session& session, const records::SetDigest& remote);
+  void handle_session_down(const Id& peer);
+  void handle_message(Instant now, Session& session, ConstBytes body);
+  // Heartbeats carry digests, which reveal what was lost to a limit.
+  void handle_digest(const Id& peer, const records::SetDigest& remote);
+  // Queues messages while the session has buffer space.
+  void pump(Instant now, Session& session);
+
+  // The records that make a hub one, in dependency order.
+  std::vector<records::RecordPtr> proof_of_hub(const Id& hub) const;
+  void send_proof(Instant now, Session& session);
+  void handle_proof(Instant now, Session& session, ConstBytes body);
+  // `list` must fit kFrameRecordsBytes.
+  void send_frame(Session& session, wire::FrameType type, std::span<const records::RecordPtr> list);
+
+  // --- Driver
+  void handle_stored(std::uint64_t ticket);
+  void sync_all() { replicator_.sync_all(); }
+  void handle_timeout(Instant now);
+  std::optional<Instant> next_timeout() const;
+
+ private:
+  void commit(const Id& source);
+  void log(const records::Record& record);
+  void update_completeness();
+  bool is_worth_syncing(const Session& session) const;
+  std::vector<records::RecordPtr> proof() const;
+
+  Service<AdmissionPolicy> admission_;
+  const LocalIdentity& own_;
+  records::Authority& authority_;
+  records::Replicator replicator_;
+  RecordChanges changes_;
+  std::optional<std::uint64_t> pending_ticket_;
+  std::vector<records::RecordPtr> unannounced_;  // own leases that are not yet stored
+  std::set<Id> awaiting_receipt_;
+  std::set<records::Hash> undelivered_;
+  std::map<Id, std::pair<records::SetDigest, int>> mismatches_;  // consecutive equal heartbeats
+  PolicyLoss loss_ = PolicyLoss::kNone;
+  bool has_reached_checkpoint_ = true;
+  bool is_new_ = false;
+  std::size_t proofs_sent_ = 0;
+  Instant next_expiry_;
+};
+
+}  // namespace ginnel::node

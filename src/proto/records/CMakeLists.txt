@@ -1,0 +1,4 @@
+ginnel_module(records
+  SOURCES authority.cc certificate.cc record.cc record_set.cc record_types.cc
+    registry.cc replicator.cc
+  DEPS ginnel_base ginnel_crypto ginnel_wire ginnel_acl)

@@ -1,0 +1,267 @@
+#include "proto/records/authority.h"
+
+#include "proto/wire/identity.h"
+
+namespace ginnel::records {
+namespace {
+
+Checkpoint make_checkpoint(const std::vector<RecordPtr>& counted, const RecordPtr& policy) {
+  std::map<Key, Watermark> marks;
+  for (const RecordPtr& record : counted) {
+    Watermark& mark = marks[record->signer];
+    mark.version = std::max(mark.version, record->version);
+    ++mark.count;
+  }
+  if (policy) marks[policy->signer].policy_version = policy->version;
+  Checkpoint out;
+  for (const auto& [signer, mark] : marks) out.emplace_back(mark).signer = wire::key_hash(signer);
+  return out;
+}
+
+}  // namespace
+
+// --- Derived state
+
+void Authority::rebuild() {
+  rebuild_admins();
+  confirmations_.clear();
+  for (const RecordPtr& record : all<Confirmation>()) {
+    for (const Hash& enrollment : record->as<Confirmation>().enrollments) {
+      RecordPtr& latest = confirmations_[enrollment];
+      if (!latest || latest->time < record->time) latest = record;
+    }
+  }
+  std::vector<Membership> hubs, successors;
+  for (const RecordPtr& lease : set_.select(kind_of<Lease>())) {
+    const auto membership = membership_of(lease);
+    if (membership && membership->terms().role == Role::kHub) hubs.push_back(*membership);
+    if (membership && !membership->terms().predecessors.empty()) successors.push_back(*membership);
+  }
+  rebuild_hubs(hubs);
+  // Revoking a successor does not bring its predecessors back.
+  replaced_.clear();
+  for (const Membership& successor : successors) {
+    const std::vector<Id>& former = successor.terms().predecessors;
+    if (stands(*successor.invitation) && is_vouched_for(successor.provenance()))
+      replaced_.insert(former.begin(), former.end());
+  }
+  for (std::size_t kind = 0; kind < std::variant_size_v<Body>; ++kind) update_audiences(kind);
+}
+
+void Authority::rebuild_admins() {
+  admins_.clear();
+  for (const RecordPtr& record : all<Appointment>()) {
+    const Key& key = record->as<Appointment>().admin;
+    admins_[key].appointment = current<Appointment>(key);
+  }
+  for (const RecordPtr& record : all<Removal>()) {
+    const Removal& removal = record->as<Removal>();
+    if (record != current<Removal>(removal.admin)) continue;
+    Admin& admin = admins_[removal.admin];
+    admin.removal = record;
+    for (const Hash& part : removal.kept) {
+      const std::vector<Hash>& hashes = set_.get(part)->as<KeptRecords>().hashes;
+      admin.kept.insert(hashes.begin(), hashes.end());
+    }
+  }
+}
+
+// The least fixed point, so that hubs cannot vouch for each other in a cycle. A hub's later leases
+// cannot withdraw its word, since neither their expiry nor their sponsor matters here.
+void Authority::rebuild_hubs(const std::vector<Membership>& candidates) {
+  hubs_.clear();
+  hub_enrollments_.clear();
+  for (bool has_grown = true; std::exchange(has_grown, false);) {
+    for (const Membership& candidate : candidates) {
+      const Provenance from = candidate.provenance();
+      const bool is_appointed = from.is_direct || confirmations_.contains(from.enrollment) ||
+                                (from.issuer != from.id && is_hub(from.issuer));
+      if (!is_appointed || check_chain(from) != Verdict::kValid) continue;
+      hubs_.emplace(from.id, candidate);
+      has_grown |= hub_enrollments_.insert(from.enrollment).second;
+    }
+  }
+}
+
+// --- Keys and members
+
+Audience Authority::scope_of(const Id& node) const {
+  const auto is_held = [&](const auto& entry) {
+    return is_admin(entry.first) &&
+           entry.second.appointment->template as<Appointment>().holder == node;
+  };
+  const bool has_history =
+      !uses_shared_secret_ && (node.is_hub() || std::ranges::any_of(admins_, is_held));
+  return has_history ? Audience::kHistory : Audience::kViaHubs;
+}
+
+bool Authority::is_admin(const Key& key) const {
+  const auto admin = admins_.find(key);
+  return admin != admins_.end() && !admin->second.removal;
+}
+
+bool Authority::is_void(const Key& key, const Hash& record) const {
+  const auto admin = admins_.find(key);
+  return admin != admins_.end() && admin->second.removal && !admin->second.kept.contains(record);
+}
+
+Id Authority::hub_id(const Key& identity) const {
+  return wire::derive_id(network_, Role::kHub, identity);
+}
+
+std::optional<Membership> Authority::membership_of(const RecordPtr& lease) const {
+  const RecordPtr invitation = set_.get(lease->as<Lease>().enrollment.invitation);
+  const auto admin = invitation ? admins_.find(invitation->signer) : admins_.end();
+  if (admin == admins_.end()) return std::nullopt;
+  return Membership::from(std::array{admin->second.appointment, invitation, lease});
+}
+
+std::set<Hash> Authority::enrollments_of(const Hash& invitation) const {
+  std::set<Hash> out;
+  for (const RecordPtr& lease : set_.select(kind_of<Lease>())) {
+    const Enrollment& enrollment = lease->as<Lease>().enrollment;
+    if (enrollment.invitation == invitation) out.insert(hash_of(enrollment));
+  }
+  return out;
+}
+
+bool Authority::verify_signatures(const Membership& membership) const {
+  const auto is_genuine = [&](const RecordPtr& record) {
+    return set_.find(record->hash) || record->has_valid_signature(network_);
+  };
+  return membership.network() == network_ && std::ranges::all_of(membership.list(), is_genuine) &&
+         (set_.find(membership.lease->hash) ||
+          has_valid_signatures(membership.grant().enrollment, *membership.invitation));
+}
+
+Verdict Authority::check_id(const Id& id) const {
+  if (current<Revocation>(id)) return Verdict::kRevoked;
+  if (current<Departure>(id)) return Verdict::kLeft;
+  return replaced_.contains(id) ? Verdict::kReplaced : Verdict::kValid;
+}
+
+Verdict Authority::check_chain(const Provenance& provenance) const {
+  if (const Verdict verdict = check_id(provenance.id); verdict != Verdict::kValid) return verdict;
+  if (is_void(provenance.admin, provenance.invitation)) return Verdict::kAdminRemoved;
+  for (const RecordPtr& record : all<Cancellation>(provenance.invitation)) {
+    if (record->as<Cancellation>().revokes_nodes) return Verdict::kInvitationRevoked;
+  }
+  return Verdict::kValid;
+}
+
+// A revoked hub's lease counts if it predates a confirmation, so that revoking a hub interrupts no
+// session. Backdating a lease gains the thief nothing, because it then expires as early.
+bool Authority::is_vouched_for(const Provenance& provenance) const {
+  if (provenance.is_direct) return true;
+  if (provenance.id.is_hub()) return hub_enrollments_.contains(provenance.enrollment);
+  const RecordPtr confirmation = confirmation_of(provenance.enrollment);
+  if (is_hub(provenance.issuer))
+    return confirmation || is_hub(provenance.sponsor.value_or(provenance.issuer));
+  return confirmation && is_or_was_hub(provenance.issuer) &&
+         to_wall(provenance.issued) <= to_wall(confirmation->time) + kClockGrace;
+}
+
+Verdict Authority::check(const Provenance& provenance) const {
+  const Verdict verdict = check_chain(provenance);
+  return verdict == Verdict::kValid && !is_vouched_for(provenance) ? Verdict::kUnconfirmed
+                                                                   : verdict;
+}
+
+RecordPtr Authority::confirmation_of(const Hash& enrollment) const {
+  const auto found = confirmations_.find(enrollment);
+  return found == confirmations_.end() ? nullptr : found->second;
+}
+
+std::optional<std::string> Authority::assigned_name(const Id& id) const {
+  const RecordPtr naming = current<Naming>(id);
+  return naming ? std::optional(naming->as<Naming>().name) : std::nullopt;
+}
+
+std::string Authority::name_of(const Membership& membership) const {
+  return assigned_name(membership.id()).value_or(membership.enrolled_name());
+}
+
+NodeTags Authority::retag(const Id& id, const NodeTags& tags) const {
+  std::vector<RecordPtr> changes = all<Tagging>(id);
+  std::ranges::stable_sort(changes, {}, &Record::version);
+  std::map<std::string, std::string> out(tags.begin(), tags.end());
+  for (const RecordPtr& change : changes) {
+    for (const std::string& key : change->as<Tagging>().removed) out.erase(key);
+    for (const auto& [key, value] : change->as<Tagging>().set) out[key] = value;
+  }
+  return {out.begin(), out.end()};
+}
+
+// A successor inherits its predecessors' changes. A full list of them can have a gap after the
+// first, so the invitation's tags then include the changes up to there.
+NodeTags Authority::tags_of(const Membership& membership) const {
+  const Invitation& terms = membership.terms();
+  NodeTags out;
+  for (const auto& [key, value] : terms.tags) out.emplace_back(key, value);
+  const std::size_t first = terms.predecessors.size() == kPredecessorsMax ? 1 : 0;
+  for (const Id& former : std::span(terms.predecessors).subspan(first)) out = retag(former, out);
+  return retag(membership.id(), out);
+}
+
+// --- Checkpoints
+
+// The records that take access away. Every node keeps all of them, so a count reveals a gap.
+std::vector<RecordPtr> Authority::counted_records() const {
+  std::vector<RecordPtr> out;
+  for (const auto& list :
+       {all<Removal>(), all<Cancellation>(), all<Revocation>(), all<Tagging>(), all<Naming>()}) {
+    std::ranges::copy_if(list, std::back_inserter(out), [&](const RecordPtr& record) {
+      return audience_of(*record) == Audience::kEveryone;
+    });
+  }
+  return out;
+}
+
+Checkpoint Authority::checkpoint() const {
+  std::vector<RecordPtr> counted = counted_records();
+  std::erase_if(counted, [&](const RecordPtr& record) {
+    return record->signer_type() == SignerType::kAdmin && !is_admin(record->signer);
+  });
+  return make_checkpoint(counted, current<Policy>());
+}
+
+Checkpoint Authority::checkpoint_after_removal(const Key& admin, const std::set<Hash>& kept) const {
+  Authority after = *this;
+  Admin& removed = after.admins_.at(admin);
+  removed.removal = removed.appointment;  // only its presence matters
+  removed.kept = kept;
+  std::vector<RecordPtr> counted = after.counted_records();
+  std::erase_if(counted, [&](const RecordPtr& record) { return record->signer != admin; });
+  return make_checkpoint(counted, after.current<Policy>());
+}
+
+bool Authority::has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const {
+  const RecordPtr policy = current<Policy>();
+  const auto count = std::ranges::count_if(counted, [&](const RecordPtr& record) {
+    return record->version <= mark.version && wire::key_hash(record->signer) == mark.signer;
+  });
+  return std::cmp_greater_equal(count, mark.count) &&
+         (policy ? policy->version : 0) >= mark.policy_version;
+}
+
+// Once a key is removed, only its removal says what to expect of it.
+bool Authority::has_reached(const Checkpoint& checkpoint) const {
+  std::set<wire::KeyHash> removed;
+  for (const auto& [key, admin] : admins_) {
+    if (admin.removal) removed.insert(wire::key_hash(key));
+  }
+  const std::vector<RecordPtr> counted = counted_records();
+  const auto is_met = [&](const Checkpoint& marks, std::optional<wire::KeyHash> subject) {
+    return std::ranges::all_of(marks, [&](const Watermark& mark) {
+      return (mark.signer != subject && removed.contains(mark.signer)) ||
+             has_reached(mark, counted);
+    });
+  };
+  for (const auto& [key, admin] : admins_) {
+    if (admin.removal && !is_met(admin.removal->as<Removal>().checkpoint, wire::key_hash(key)))
+      return false;
+  }
+  return is_met(checkpoint, std::nullopt);
+}
+
+}  // namespace ginnel::records

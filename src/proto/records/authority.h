@@ -1,0 +1,153 @@
+// A node's record set, and who may do what according to it. Every query is a function of the set
+// alone, so nodes that hold the same records agree, in whatever order they received them.
+//
+//   authority.cc      admin keys, hubs, memberships and checkpoints
+//   record_types.cc   each kind's validation, merge rule, audience, quota and retention
+#pragma once
+#include <set>
+#include "proto/records/certificate.h"
+#include "proto/records/record_set.h"
+
+namespace ginnel::records {
+
+// A Removal can list this many records.
+inline constexpr RecordSet::Usage kAdminQuota{kHashesPerRecordMax * kHashesPerRecordMax,
+                                              std::size_t{64} << 20};
+inline constexpr RecordSet::Usage kHubQuota{131'072, std::size_t{64} << 20};
+// Shared by the nodes that one hub has leased under one invitation. Each has at most two records.
+inline constexpr RecordSet::Usage kNodesQuota{16'384, std::size_t{16} << 20};
+
+enum class Insertion : std::uint8_t {
+  kAdded,
+  kReplaced,      // added in place of its signer's earlier version
+  kKnown,         // present, superseded, or not meant for this node
+  kUnauthorized,  // may succeed once other records have arrived
+  kOverQuota,
+  kForged,
+};
+inline bool is_new(Insertion result) { return result <= Insertion::kReplaced; }
+
+enum class Verdict : std::uint8_t {
+  kValid,
+  kUnconfirmed,  // no hub in good standing vouches for it
+  kAdminRemoved,
+  kInvitationRevoked,
+  kReplaced,
+  kLeft,
+  kRevoked,
+};
+
+class Authority {
+ public:
+  struct Admin {
+    RecordPtr appointment;  // null if only the removal has arrived
+    RecordPtr removal;
+    std::set<Hash> kept;
+  };
+
+  // With a shared secret every member has the root key, so nothing can be administered.
+  Authority(const crypto::NetworkPublic& network, const Id& self, bool uses_shared_secret = false)
+      : network_(network), self_(self), uses_shared_secret_(uses_shared_secret) {}
+
+  // --- Changes
+  Insertion insert(const RecordPtr& record, std::optional<Instant> signed_at = std::nullopt);
+  // Adds records from this node's own disk, without verifying or reporting them.
+  void load(std::span<const RecordPtr> stored);
+  // Withdraws a record that could not be stored, and so was never sent.
+  void retract(const Hash& hash);
+  void remove_expired(Wall wall);
+  std::vector<RecordSet::Change> take_changes() { return set_.take_changes(); }
+
+  // --- Records
+  const crypto::NetworkPublic& network() const { return network_; }
+  const RecordSet& set() const { return set_; }
+  // Which records `node` holds.
+  Audience scope_of(const Id& node) const;
+  // Returns false if the signer had no authority, or has lost it.
+  bool stands(const Record& record) const;
+  // The standing records of a kind, optionally only those about one subject.
+  template <class T>
+  std::vector<RecordPtr> all(const auto&... subject) const {
+    std::vector<RecordPtr> out = set_.select(kind_of<T>(), subject...);
+    std::erase_if(out, [&](const RecordPtr& record) { return !stands(*record); });
+    return out;
+  }
+  // The one among them that takes precedence, or null.
+  template <class T>
+  RecordPtr current(const Subject& subject = {}) const {
+    return newest(all<T>(subject));
+  }
+  static RecordPtr newest(const std::vector<RecordPtr>& list);
+
+  // --- Keys and members
+  const std::map<Key, Admin>& admins() const { return admins_; }
+  bool is_admin(const Key& key) const;
+  // The hubs in good standing, each with a membership that proves it.
+  const std::map<Id, Membership>& hubs() const { return hubs_; }
+  bool is_hub(const Id& id) const { return hubs_.contains(id); }
+  Id hub_id(const Key& identity) const;
+  // Returns nullopt if the invitation or appointment is missing.
+  std::optional<Membership> membership_of(const RecordPtr& lease) const;
+  // The enrollments under an invitation that any hub has leased.
+  std::set<Hash> enrollments_of(const Hash& invitation) const;
+  // Skips the records that are in the set. Also checks that the root key is this network's.
+  [[nodiscard]] bool verify_signatures(const Membership& membership) const;
+  // Ignores expiry.
+  Verdict check(const Provenance& provenance) const;
+  // Whether this Id has been revoked or replaced, or has left.
+  bool is_revoked(const Id& id) const { return check_id(id) != Verdict::kValid; }
+  // The newest Confirmation of an enrollment, or null.
+  RecordPtr confirmation_of(const Hash& enrollment) const;
+  // The name that an admin has given to a node or WireGuard client.
+  std::optional<std::string> assigned_name(const Id& id) const;
+  std::string name_of(const Membership& membership) const;
+  // Applies the admins' changes for `id` to `tags`.
+  NodeTags retag(const Id& id, const NodeTags& tags) const;
+  NodeTags tags_of(const Membership& membership) const;
+
+  // --- Checkpoints
+  // For an invitation. Removed admin keys are covered by the checkpoints of their removals.
+  Checkpoint checkpoint() const;
+  // For a removal of `admin` that keeps `kept`.
+  Checkpoint checkpoint_after_removal(const Key& admin, const std::set<Hash>& kept) const;
+  // Whether this set has everything in `checkpoint`, and in those of all removals.
+  bool has_reached(const Checkpoint& checkpoint) const;
+
+ private:
+  // authority.cc
+  bool is_void(const Key& admin, const Hash& record) const;
+  Verdict check_id(const Id& id) const;
+  Verdict check_chain(const Provenance& provenance) const;
+  bool is_vouched_for(const Provenance& provenance) const;
+  void rebuild();
+  void rebuild_admins();
+  void rebuild_hubs(const std::vector<Membership>& candidates);
+  std::vector<RecordPtr> counted_records() const;
+  bool has_reached(const Watermark& mark, const std::vector<RecordPtr>& counted) const;
+
+  // record_types.cc
+  bool is_or_was_hub(const Id& id) const;
+  bool may_lease(const Record& record) const;
+  std::optional<Certificate> signer_certificate(const Record& record) const;
+  bool verify_signatures(const RecordPtr& record) const;
+  RecordSet::Entry make_entry(const RecordPtr& record) const;
+  RecordPtr find_predecessor(const RecordSet::Entry& entry) const;
+  RecordPtr current_setting(std::size_t kind) const;
+  Audience audience_of(const Record& record) const;
+  void update_audiences(std::size_t kind);
+  bool has_quota(const RecordSet::Entry& entry) const;
+  bool has_expired(const RecordSet::Entry& entry, Wall wall) const;
+
+  crypto::NetworkPublic network_;
+  Id self_;
+  bool uses_shared_secret_;
+  RecordSet set_;
+  // Derived from set_ by rebuild().
+  std::map<Key, Admin> admins_;
+  std::map<Hash, RecordPtr> confirmations_;  // by enrollment
+  std::map<Id, Membership> hubs_;
+  std::set<Hash> hub_enrollments_;
+  std::set<Id> replaced_;
+};
+
+}  // namespace ginnel::records

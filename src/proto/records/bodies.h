@@ -1,0 +1,237 @@
+// The contents of each kind of record, grouped by the key that signs it. Times are Unix seconds.
+#pragma once
+#include <tuple>
+#include <variant>
+#include "proto/acl/messages.h"
+#include "proto/wire/dns_settings.h"
+#include "proto/wire/identity.h"
+#include "proto/wire/route_advertisement.h"
+#include "proto/wire/tags.h"
+
+namespace ginnel::records {
+
+// The first 160 bits of a BLAKE2s hash.
+using Hash = std::array<std::uint8_t, 20>;
+// Root, admin, token and identity keys are all Ed25519 keys.
+using Key = crypto::IdentityPublic;
+using SigningKey = crypto::IdentitySecret;
+
+// Keeps a list of hashes small enough for a frame.
+inline constexpr std::size_t kHashesPerRecordMax = 128;
+inline constexpr std::size_t kPredecessorsMax = 4;
+inline constexpr std::size_t kHubEndpointsMax = 8;
+inline constexpr std::size_t kAdminsMax = 16;
+inline constexpr std::chrono::seconds kLeaseLifetime = std::chrono::hours(24 * 90);
+inline constexpr std::chrono::seconds kEphemeralLeaseLifetime = std::chrono::hours(24);
+// Later times would overflow Wall.
+inline constexpr std::uint64_t kSecondsMax = 8'000'000'000;
+
+// What one key had signed at some point. A node that lacks any of it denies all traffic.
+struct Watermark {
+  wire::KeyHash signer{};
+  std::uint64_t version = 0;
+  std::uint32_t count = 0;           // of its records that affect access, up to `version`
+  std::uint64_t policy_version = 0;  // 0 unless it signed the current policy
+  static auto fields(auto& x) { return std::tie(x.signer, x.version, x.count, x.policy_version); }
+};
+using Checkpoint = std::vector<Watermark>;
+
+// --- Signed by the root key
+
+struct Appointment {
+  Key admin;
+  std::string name;
+  Id holder;  // the node that has the key, and therefore receives the history
+  static auto fields(auto& x) { return std::tie(x.admin, x.name, x.holder); }
+};
+
+// Part of a Removal's list.
+struct KeptRecords {
+  std::vector<Hash> hashes;
+  static auto fields(auto& x) { return std::tie(x.hashes); }
+};
+
+// Voids all records of an admin key that are not listed.
+struct Removal {
+  Key admin;
+  std::vector<Hash> kept;  // KeptRecords
+  Checkpoint checkpoint;   // the state after the removal
+  static auto fields(auto& x) { return std::tie(x.admin, x.kept, x.checkpoint); }
+};
+
+// --- Signed by an admin key
+
+struct Invitation {
+  // The token holds the private half. A direct invitation has no token: this is then a node's
+  // identity key, `expiry` is 0, and the node needs no hub to vouch for it.
+  Key key{};
+  Role role = Role::kPeer;
+  bool is_ephemeral = false;
+  std::uint32_t uses = 1;
+  std::uint64_t expiry = 0;
+  std::string name{};  // empty allows any
+  std::vector<wire::Tag> tags{};
+  std::vector<Id> predecessors{};  // oldest first; the last one is the node to replace
+  std::string owner{};
+  std::optional<std::uint64_t> end{};  // when its nodes lose access
+  Checkpoint checkpoint{};
+
+  std::chrono::seconds lease_lifetime() const {
+    return is_ephemeral ? kEphemeralLeaseLifetime : kLeaseLifetime;
+  }
+  static auto fields(auto& x) {
+    return std::tie(x.key, x.role, x.is_ephemeral, x.uses, x.expiry, x.name, x.tags, x.predecessors,
+                    x.owner, x.end, x.checkpoint);
+  }
+};
+
+struct Cancellation {
+  Hash invitation{};
+  bool revokes_nodes = false;
+  static auto fields(auto& x) { return std::tie(x.invitation, x.revokes_nodes); }
+};
+
+// Vouches for enrollments in place of the hubs, and lets their leases be renewed even if expired.
+struct Confirmation {
+  std::vector<Hash> enrollments;
+  static auto fields(auto& x) { return std::tie(x.enrollments); }
+};
+
+struct Revocation {
+  Id id;
+  std::string name{};         // empty if unknown
+  bool retires_name = false;  // only a token that is bound to the name may claim it again
+  bool is_wg_client = false;
+  bool is_unlisted = false;
+  static auto fields(auto& x) {
+    return std::tie(x.id, x.name, x.retires_name, x.is_wg_client, x.is_unlisted);
+  }
+};
+
+// Changes some ACL tags of a node or WireGuard client. Listing all of them would endorse those that
+// a thief has added.
+struct Tagging {
+  Id id;
+  std::vector<wire::Tag> set;
+  std::vector<std::string> removed{};
+  static auto fields(auto& x) { return std::tie(x.id, x.set, x.removed); }
+};
+
+// Renames a node, or lets access rules select a WireGuard client by this name.
+struct Naming {
+  Id id;
+  std::string name;
+  static auto fields(auto& x) { return std::tie(x.id, x.name); }
+};
+
+using Policy = acl::NetworkPolicy;
+using Dns = wire::DnsSettings;
+
+// Applies for a limited time, unless a later Policy confirms or replaces it.
+struct PendingPolicy {
+  Policy policy;
+  std::uint32_t rollback_seconds = 0;
+  static auto fields(auto& x) { return std::tie(x.policy, x.rollback_seconds); }
+};
+
+// Adds a node to the Master election, or takes it out.
+struct Vote {
+  Id id;
+  bool participates = false;
+  static auto fields(auto& x) { return std::tie(x.id, x.participates); }
+};
+
+// Lets one incarnation of a hub start a new generation of the election.
+struct Recovery {
+  Id hub;
+  std::uint64_t epoch = 0;
+  std::uint32_t generation = 0;
+  std::uint32_t nonce = 0;
+  static auto fields(auto& x) { return std::tie(x.hub, x.epoch, x.generation, x.nonce); }
+};
+
+// --- Signed by a hub
+
+// A redemption of a token, which only the joiner can produce.
+struct Enrollment {
+  Hash invitation{};
+  Role role = Role::kPeer;
+  Key identity{};
+  std::string name{};
+  crypto::Signature token_signature{};
+  crypto::Signature node_signature{};
+  static auto fields(auto& x) {
+    return std::tie(x.invitation, x.role, x.identity, x.name, x.token_signature, x.node_signature);
+  }
+};
+
+// A hub's countersignature on an enrollment. It is valid from the time of its record.
+struct Lease {
+  Enrollment enrollment{};
+  Address ipv4{};
+  bool has_suffix = false;  // the name was taken; see with_suffix()
+  std::uint64_t enrolled_at = 0;
+  std::uint64_t expiry = 0;
+  // Until then, the name and address yield to an earlier enrollment at another hub.
+  std::uint64_t contestable_until = 0;
+  // Set if the signer did not see the enrollment within the invitation's uses and lifetime, and
+  // relies on this hub instead.
+  std::optional<Id> sponsor{};
+  static auto fields(auto& x) {
+    return std::tie(x.enrollment, x.ipv4, x.has_suffix, x.enrolled_at, x.expiry,
+                    x.contestable_until, x.sponsor);
+  }
+};
+
+// How many ephemeral nodes the hub has vouched for. It outlives their leases.
+struct UseCount {
+  Hash invitation{};
+  std::uint32_t count = 0;
+  static auto fields(auto& x) { return std::tie(x.invitation, x.count); }
+};
+
+// How to reach the hub.
+struct HubInfo {
+  crypto::SessionPublic session;
+  std::vector<Endpoint> endpoints;  // UDP
+  std::vector<std::string> hosts;   // "HOST:PORT" as configured, including DNS names and TCP ports
+  static auto fields(auto& x) { return std::tie(x.session, x.endpoints, x.hosts); }
+  friend bool operator==(const HubInfo&, const HubInfo&) = default;
+};
+
+// The WireGuard clients that were the first to claim their names and addresses at the hub.
+struct ClientGrants {
+  static constexpr std::size_t kClaimsMax = 4096;
+  std::vector<Hash> claims;
+  static auto fields(auto& x) { return std::tie(x.claims); }
+};
+
+// --- Signed by a node. The certificate shows that the signer is a member.
+
+struct Routes {
+  ByteVector certificate;
+  wire::RouteAdvertisement advertisement;
+  static auto fields(auto& x) { return std::tie(x.certificate, x.advertisement); }
+};
+
+// The node revokes itself, which frees its name.
+struct Departure {
+  ByteVector certificate;
+  static auto fields(auto& x) { return std::tie(x.certificate); }
+};
+
+// The index is the kind on the wire. A kind comes after those that it depends on.
+using Body = std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
+                          Revocation, Tagging, Naming, Policy, PendingPolicy, Dns, Vote, Recovery,
+                          Lease, UseCount, HubInfo, ClientGrants, Routes, Departure>;
+
+template <class T, std::size_t kIndex = 0>
+constexpr std::size_t kind_of() {
+  if constexpr (std::is_same_v<T, std::variant_alternative_t<kIndex, Body>>) {
+    return kIndex;
+  } else {
+    return kind_of<T, kIndex + 1>();
+  }
+}
+
+}  // namespace ginnel::records

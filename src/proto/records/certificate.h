@@ -1,0 +1,67 @@
+// What a node presents to prove its membership: the chain from the root key to its identity, a
+// hub's lease, and its session key. The node signs the whole, so no hub can change any part of it.
+#pragma once
+#include "proto/records/record.h"
+
+namespace ginnel::records {
+
+// Tolerance for a hub whose clock is ahead.
+inline constexpr std::chrono::seconds kClockGrace{300};
+
+// Everything that a membership depends on. Authority::check() decides whether it still stands.
+struct Provenance {
+  Id id;
+  Key admin;
+  Hash invitation{};
+  Hash enrollment{};
+  bool is_direct = false;  // see Invitation::key
+  Id issuer;               // of the lease
+  std::optional<Id> sponsor;
+  std::uint64_t issued = 0;
+  static auto fields(auto& x) {
+    return std::tie(x.id, x.admin, x.invitation, x.enrollment, x.is_direct, x.issuer, x.sponsor,
+                    x.issued);
+  }
+  friend bool operator==(const Provenance&, const Provenance&) = default;
+};
+
+// The three records that make a node a member.
+struct Membership {
+  RecordPtr appointment;
+  RecordPtr invitation;
+  RecordPtr lease;
+
+  // Returns nullopt unless the first three of `list` are these records and refer to each other.
+  static std::optional<Membership> from(std::span<const RecordPtr> list);
+  std::vector<RecordPtr> list() const { return {appointment, invitation, lease}; }
+
+  const Invitation& terms() const { return invitation->as<Invitation>(); }
+  const Lease& grant() const { return lease->as<Lease>(); }
+  crypto::NetworkPublic network() const {
+    return crypto::NetworkPublic(appointment->signer.bytes());
+  }
+  Id id() const;
+  // The name that the node has unless an admin renames it.
+  std::string enrolled_name() const;
+  // A replacement inherits the address of its first predecessor.
+  Address ipv6() const;
+  std::chrono::seconds lifetime() const { return terms().lease_lifetime(); }
+  Wall not_before() const { return to_wall(lease->time); }
+  // Limited by the lifetime of a lease and by the invitation's end date.
+  Wall not_after() const;
+  Provenance provenance() const;
+};
+
+struct Certificate : Membership {
+  crypto::SessionPublic session{};
+  std::uint64_t sequence = 0;  // the highest supersedes the node's other certificates
+  std::string name{};          // for display without a record set; verifiers derive the name
+};
+
+// Does not verify signatures. Returns nullopt if malformed.
+std::optional<Certificate> parse_certificate(ConstBytes bytes);
+ByteVector sign_certificate(const Certificate& certificate, const SigningKey& identity);
+// Checks the node's own signature over `bytes`, from which `certificate` was parsed.
+[[nodiscard]] bool is_signed_by_holder(const Certificate& certificate, ConstBytes bytes);
+
+}  // namespace ginnel::records

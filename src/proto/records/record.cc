@@ -1,0 +1,183 @@
+#include "proto/records/record.h"
+
+#include "crypto/hash.h"
+#include "crypto/sign.h"
+#include "proto/records/codec.h"
+
+namespace ginnel::records {
+
+template <>
+struct detail::WireCodec<Policy> {
+  static constexpr auto kParse = acl::parse_network_policy;
+};
+template <>
+struct detail::WireCodec<Dns> {
+  static constexpr auto kParse = wire::parse_dns_settings;
+};
+template <>
+struct detail::WireCodec<wire::RouteAdvertisement> {
+  static constexpr auto kParse = wire::parse_route_advertisement;
+};
+
+namespace {
+
+constexpr std::array<std::string_view, std::variant_size_v<Body>> kKindNames = {
+    "appointment", "kept",   "removal", "invitation", "cancellation", "confirmation", "revocation",
+    "tagging",     "naming", "policy",  "pending",    "dns",          "vote",         "recovery",
+    "lease",       "uses",   "hub",     "grants",     "routes",       "departure"};
+
+bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
+
+// The constraints that the encoding does not express.
+struct LimitCheck {
+  bool operator()(const Appointment& x) const { return wire::is_valid_name(x.name); }
+  bool operator()(const KeptRecords& x) const { return x.hashes.size() <= kHashesPerRecordMax; }
+  bool operator()(const Removal& x) const { return x.kept.size() <= kHashesPerRecordMax; }
+  bool operator()(const Invitation& x) const {
+    const bool is_permanent_peer = x.role == Role::kPeer && !x.is_ephemeral;
+    return x.uses > 0 && is_name_or_empty(x.name) && wire::are_valid_tags(x.tags) &&
+           !(x.is_ephemeral && x.role == Role::kHub) && x.owner.size() <= wire::kNameBytesMax &&
+           x.predecessors.size() <= (is_permanent_peer ? kPredecessorsMax : 0) &&
+           std::ranges::none_of(x.predecessors, &Id::is_hub) &&
+           x.checkpoint.size() <= 2 * kAdminsMax;
+  }
+  bool operator()(const Confirmation& x) const {
+    return x.enrollments.size() <= kHashesPerRecordMax;
+  }
+  bool operator()(const Revocation& x) const { return is_name_or_empty(x.name); }
+  bool operator()(const Tagging& x) const {
+    return wire::are_valid_tags(x.set) && x.removed.size() <= wire::kTagsMax;
+  }
+  bool operator()(const PendingPolicy& x) const {
+    return x.rollback_seconds <= acl::kRollbackSecondsMax;
+  }
+  bool operator()(const Naming& x) const { return wire::is_valid_name(x.name); }
+  bool operator()(const Lease& x) const {
+    return x.ipv4.is_v4() &&
+           std::max({x.enrolled_at, x.expiry, x.contestable_until}) <= kSecondsMax;
+  }
+  bool operator()(const HubInfo& x) const {
+    return std::max(x.endpoints.size(), x.hosts.size()) <= kHubEndpointsMax &&
+           std::ranges::all_of(x.hosts, wire::is_host_port);
+  }
+  bool operator()(const ClientGrants& x) const {
+    return x.claims.size() <= ClientGrants::kClaimsMax;
+  }
+  bool operator()(const auto&) const { return true; }
+};
+
+ByteVector record_signing_input(const crypto::NetworkPublic& network, ConstBytes unsigned_part) {
+  return wire::make_signing_input("ginnel record v1", {network.bytes(), unsigned_part});
+}
+
+// The invitation's hash covers its signature, and thereby the network.
+ByteVector enrollment_signing_input(const Enrollment& x) {
+  return wire::make_signing_input("ginnel enrollment v1",
+                                  {encode(x.invitation, x.role, x.identity, x.name)});
+}
+
+}  // namespace
+
+std::uint64_t next_version(Wall wall, std::uint64_t last) {
+  return std::max(static_cast<std::uint64_t>(std::max<std::int64_t>(wall.ns, 0) / 1000), last + 1);
+}
+
+SignerType Record::signer_type() const {
+  if (body.index() < kind_of<Invitation>()) return SignerType::kRoot;
+  if (body.index() < kind_of<Lease>()) return SignerType::kAdmin;
+  return body.index() < kind_of<Routes>() ? SignerType::kHub : SignerType::kNode;
+}
+
+std::string_view Record::kind_name() const { return kKindNames[body.index()]; }
+
+bool Record::has_valid_signature(const crypto::NetworkPublic& network) const {
+  const ConstBytes unsigned_part = ConstBytes(bytes).first(bytes.size() - crypto::kSignatureBytes);
+  return crypto::verify(signer, record_signing_input(network, unsigned_part), signature);
+}
+
+RecordPtr parse_record(ConstBytes bytes) {
+  auto record = bytes.size() <= kRecordBytesMax ? decode<Record>(bytes) : std::nullopt;
+  if (!record || record->time > kSecondsMax || !std::visit(LimitCheck(), record->body))
+    return nullptr;
+  record->bytes = to_vector(bytes);
+  record->hash = hash_of(bytes);
+  return std::make_shared<const Record>(*std::move(record));
+}
+
+RecordPtr sign_record(const SigningKey& key, const crypto::NetworkPublic& network,
+                      const Header& header, Body body) {
+  ByteVector bytes =
+      encode(crypto::derive_public_key(key), header.version, header.time, header.previous, body);
+  const crypto::Signature signature = crypto::sign(key, record_signing_input(network, bytes));
+  bytes.insert(bytes.end(), signature.bytes().begin(), signature.bytes().end());
+  return parse_record(bytes);
+}
+
+ByteVector encode_records(std::span<const RecordPtr> list) {
+  std::vector<ByteVector> blobs;
+  for (const RecordPtr& record : list) blobs.push_back(record->bytes);
+  return encode(blobs);
+}
+
+std::vector<RecordPtr> parse_records(ConstBytes bytes) {
+  const auto blobs = decode<std::vector<ByteVector>>(bytes);
+  if (!blobs) return {};
+  std::vector<RecordPtr> out;
+  for (const ByteVector& blob : *blobs) {
+    if (!out.emplace_back(parse_record(blob))) return {};
+  }
+  return out;
+}
+
+void append_new(std::vector<RecordPtr>& list, const std::vector<RecordPtr>& more) {
+  for (const RecordPtr& record : more) {
+    if (record && std::ranges::count(list, record) == 0) list.push_back(record);
+  }
+}
+
+std::vector<std::vector<Hash>> split_hashes(const std::set<Hash>& hashes) {
+  std::vector<std::vector<Hash>> out;
+  for (const Hash& hash : hashes) {
+    if (out.empty() || out.back().size() == kHashesPerRecordMax) out.emplace_back();
+    out.back().push_back(hash);
+  }
+  return out;
+}
+
+Hash hash_of(ConstBytes bytes) {
+  return Reader(crypto::blake2s_256({bytes})).array<sizeof(Hash)>();
+}
+
+Hash hash_of(const Enrollment& enrollment) { return hash_of(enrollment_signing_input(enrollment)); }
+
+std::string short_id(const Hash& hash) { return to_hex(bytes_of(hash).first(8)); }
+
+Enrollment sign_enrollment(const Record& invitation, const SigningKey& token_key,
+                           const SigningKey& identity, std::string name) {
+  Enrollment out{invitation.hash, invitation.as<Invitation>().role,
+                 crypto::derive_public_key(identity), std::move(name)};
+  const ByteVector input = enrollment_signing_input(out);
+  out.token_signature = crypto::sign(token_key, input);
+  out.node_signature = crypto::sign(identity, input);
+  return out;
+}
+
+bool conforms_to(const Enrollment& enrollment, const Record& invitation) {
+  const auto* terms = invitation.get_if<Invitation>();
+  return terms && enrollment.invitation == invitation.hash && enrollment.role == terms->role &&
+         wire::is_valid_name(enrollment.name) &&
+         (terms->name.empty() || terms->name == enrollment.name);
+}
+
+bool has_valid_signatures(const Enrollment& enrollment, const Record& invitation) {
+  const ByteVector input = enrollment_signing_input(enrollment);
+  return crypto::verify(invitation.as<Invitation>().key, input, enrollment.token_signature) &&
+         crypto::verify(enrollment.identity, input, enrollment.node_signature);
+}
+
+std::string with_suffix(const std::string& name, const Id& id) {
+  const std::string suffix = "-" + to_hex(bytes_of(id.uuid()).first(3));
+  return name.substr(0, wire::kNameBytesMax - suffix.size()) + suffix;
+}
+
+}  // namespace ginnel::records

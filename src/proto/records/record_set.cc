@@ -1,0 +1,103 @@
+#include "proto/records/record_set.h"
+
+#include "crypto/hash.h"
+
+namespace ginnel::records {
+
+Subject::Subject(const Id& id) {
+  Writer(bytes).u8(static_cast<std::uint8_t>(id.role())).array(id.uuid());
+}
+Subject::Subject(const Key& key) { Writer(bytes).put(key.bytes()); }
+Subject::Subject(const Hash& hash) { Writer(bytes).array(hash); }
+
+void RecordSet::add(Entry entry) {
+  const RecordPtr record = entry.record;
+  index_.emplace(IndexKey{record->body.index(), entry.subject, record->hash}, record);
+  Usage& usage = usage_[entry.account];
+  ++usage.count;
+  usage.bytes += record->bytes.size();
+  invalidate_digests(entry.audience);
+  changes_.push_back({Change::Type::kAdded, record});
+  entries_.emplace(record->hash, std::move(entry));
+}
+
+void RecordSet::erase(Hash hash) {
+  const auto node = entries_.extract(hash);
+  if (!node) return;
+  const Entry& entry = node.mapped();
+  index_.erase({entry.record->body.index(), entry.subject, hash});
+  Usage& usage = usage_[entry.account];
+  usage.bytes -= entry.record->bytes.size();
+  if (--usage.count == 0) usage_.erase(entry.account);
+  invalidate_digests(entry.audience);
+  changes_.push_back({Change::Type::kErased, entry.record});
+}
+
+void RecordSet::set_audience(const Hash& hash, Audience audience) {
+  Entry& entry = entries_.at(hash);
+  const Audience before = std::exchange(entry.audience, audience);
+  if (audience != before) invalidate_digests(std::min(audience, before));
+  if (audience < before) changes_.push_back({Change::Type::kAudienceWidened, entry.record});
+}
+
+void RecordSet::invalidate_digests(Audience changed) {
+  digests_.erase(digests_.lower_bound(changed), digests_.end());
+}
+
+const RecordSet::Entry* RecordSet::find(const Hash& hash) const {
+  const auto found = entries_.find(hash);
+  return found == entries_.end() ? nullptr : &found->second;
+}
+
+RecordPtr RecordSet::get(const Hash& hash) const {
+  const Entry* entry = find(hash);
+  return entry ? entry->record : nullptr;
+}
+
+std::vector<RecordPtr> RecordSet::select(std::size_t kind) const {
+  std::vector<RecordPtr> out;
+  const auto end = index_.lower_bound({kind + 1, Subject(), Hash()});
+  for (auto it = index_.lower_bound({kind, Subject(), Hash()}); it != end; ++it)
+    out.push_back(it->second);
+  return out;
+}
+
+std::vector<RecordPtr> RecordSet::select(std::size_t kind, const Subject& subject) const {
+  std::vector<RecordPtr> out;
+  for (auto it = index_.lower_bound({kind, subject, Hash()}); it != index_.end(); ++it) {
+    if (std::get<std::size_t>(it->first) != kind || std::get<Subject>(it->first) != subject) break;
+    out.push_back(it->second);
+  }
+  return out;
+}
+
+RecordSet::Usage RecordSet::usage(const Subject& account) const {
+  const auto found = usage_.find(account);
+  return found == usage_.end() ? Usage() : found->second;
+}
+
+std::vector<Hash> RecordSet::inventory(Audience scope) const {
+  std::vector<std::tuple<Audience, std::size_t, std::uint64_t, Hash>> order;
+  for (const auto& [hash, entry] : entries_) {
+    if (entry.audience <= scope)
+      order.emplace_back(entry.audience, entry.record->body.index(), ~entry.record->version, hash);
+  }
+  // Newer versions come first, so that the receiver never applies one that is superseded.
+  std::ranges::sort(order);
+  std::vector<Hash> out;
+  for (const auto& item : order) out.push_back(std::get<Hash>(item));
+  return out;
+}
+
+// A sum or XOR of hashes would be incremental, but would let a signer craft collisions.
+const SetDigest& RecordSet::digest(Audience scope) const {
+  const auto [cached, is_new] = digests_.try_emplace(scope);
+  if (!is_new) return cached->second;
+  crypto::Blake2s state;
+  for (const auto& [hash, entry] : entries_) {
+    if (entry.audience <= scope) state.update(bytes_of(hash));
+  }
+  return cached->second = Reader(state.finish()).array<sizeof(SetDigest)>();
+}
+
+}  // namespace ginnel::records

@@ -1,0 +1,80 @@
+// Holds records, indexes them by kind and subject, and tracks their changes. Authority decides what
+// belongs in the set.
+#pragma once
+#include <map>
+#include <ranges>
+#include "proto/records/record.h"
+
+namespace ginnel::records {
+
+// Who receives a record. Each audience also gets the records of those before it.
+enum class Audience : std::uint8_t {
+  kEveryone,  // exchanged between any two nodes
+  kViaHubs,   // every node, but only through hubs
+  kHistory,   // hubs and the holders of admin keys
+  kNobody,    // void
+};
+
+// What a record is about: an Id, a key or a hash, zero-padded.
+struct Subject {
+  Subject() = default;
+  Subject(const Id& id);
+  Subject(const Key& key);
+  Subject(const Hash& hash);
+  std::array<std::byte, 32> bytes{};
+  friend auto operator<=>(const Subject&, const Subject&) = default;
+};
+
+using SetDigest = std::array<std::uint8_t, 16>;
+
+class RecordSet {
+ public:
+  struct Entry {
+    RecordPtr record;
+    Subject subject;
+    Subject account;  // whose quota it uses
+    Audience audience = Audience::kNobody;
+    std::optional<Instant> signed_at;  // estimated; unset if it was loaded from disk
+  };
+  struct Usage {
+    std::size_t count = 0;
+    std::size_t bytes = 0;
+  };
+  struct Change {
+    enum class Type : std::uint8_t { kAdded, kErased, kAudienceWidened };
+    Type type{};
+    RecordPtr record;
+  };
+
+  void add(Entry entry);
+  void erase(Hash hash);
+  void set_audience(const Hash& hash, Audience audience);
+  bool has_changes() const { return !changes_.empty(); }
+  std::vector<Change> take_changes() { return std::exchange(changes_, {}); }
+
+  const Entry* find(const Hash& hash) const;
+  RecordPtr get(const Hash& hash) const;
+  const std::map<Hash, Entry>& entries() const { return entries_; }
+  // Both include void records, and are ordered by subject and then by hash.
+  std::vector<RecordPtr> select(std::size_t kind) const;
+  std::vector<RecordPtr> select(std::size_t kind, const Subject& subject) const;
+  Usage usage(const Subject& account) const;
+
+  // The records for `scope`, with those that others depend on first.
+  std::vector<Hash> inventory(Audience scope) const;
+  // Equal for two sets exactly if their inventories are. `scope` must not be kNobody.
+  const SetDigest& digest(Audience scope) const;
+
+ private:
+  using IndexKey = std::tuple<std::size_t, Subject, Hash>;
+
+  void invalidate_digests(Audience changed);
+
+  std::map<Hash, Entry> entries_;
+  std::map<IndexKey, RecordPtr> index_;
+  std::map<Subject, Usage> usage_;
+  std::vector<Change> changes_;
+  mutable std::map<Audience, SetDigest> digests_;
+};
+
+}  // namespace ginnel::records

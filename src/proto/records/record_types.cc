@@ -1,0 +1,281 @@
+// What differs between the kinds of records: validation, merge rule, audience, quota and retention.
+#include "proto/records/authority.h"
+#include "proto/records/codec.h"
+#include "proto/wire/identity.h"
+
+namespace ginnel::records {
+namespace {
+
+// Every node stores the enrollments of hubs and replacements, and each hub gets a quota. This many
+// beyond an invitation's uses are accepted, since partitioned hubs can each redeem it.
+constexpr std::size_t kExcessEnrollmentsMax = 3;
+
+template <class... T>
+bool is_any_of(const Record& record) {
+  return (record.get_if<T>() || ...);
+}
+
+// These are large, so peers keep only the current one of each.
+bool is_setting(const Record& record) { return is_any_of<Policy, PendingPolicy, Dns>(record); }
+
+bool concerns_everyone(const Invitation& invitation) {
+  return invitation.role == Role::kHub || !invitation.predecessors.empty();
+}
+
+const ByteVector& embedded_certificate(const Record& record) {
+  const auto* routes = record.get_if<Routes>();
+  return routes ? routes->certificate : record.as<Departure>().certificate;
+}
+
+// A restored gateway must not supersede the newer WireGuard clients that it has yet to recover.
+auto precedence_of(const RecordPtr& record) {
+  const auto* routes = record->get_if<Routes>();
+  return std::tuple(routes ? routes->advertisement.wg_clients_version : 0, record->version,
+                    record->hash);
+}
+
+// Whether the record can change what Authority::rebuild() derives.
+bool affects_authority(const RecordSet::Entry& entry) {
+  const Record& record = *entry.record;
+  if (const auto* revocation = record.get_if<Revocation>()) return revocation->id.is_hub();
+  return entry.audience == Audience::kEveryone &&
+         is_any_of<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
+                   Lease>(record);
+}
+
+}  // namespace
+
+Insertion Authority::insert(const RecordPtr& record, std::optional<Instant> signed_at) {
+  if (set_.find(record->hash)) return Insertion::kKnown;
+  RecordSet::Entry entry = make_entry(record);
+  entry.signed_at = signed_at;
+  entry.audience = audience_of(*record);
+  if (entry.audience == Audience::kNobody) return Insertion::kUnauthorized;
+  if (entry.audience > scope_of(self_)) return Insertion::kKnown;
+  const RecordPtr replaced = find_predecessor(entry);
+  if (replaced && precedence_of(record) < precedence_of(replaced)) return Insertion::kKnown;
+  if (!replaced && !has_quota(entry)) return Insertion::kOverQuota;
+  if (!verify_signatures(record)) return Insertion::kForged;
+
+  if (replaced) set_.erase(replaced->hash);
+  set_.add(entry);
+  if (affects_authority(entry)) rebuild();
+  if (is_setting(*record)) update_audiences(record->body.index());
+  return replaced ? Insertion::kReplaced : Insertion::kAdded;
+}
+
+// A restore merges two databases, which can leave several versions of a record.
+void Authority::load(std::span<const RecordPtr> stored) {
+  std::vector<Hash> superseded;
+  for (const RecordPtr& record : stored) {
+    const RecordSet::Entry entry = make_entry(record);
+    if (set_.find(record->hash)) continue;
+    if (const RecordPtr other = find_predecessor(entry))
+      superseded.push_back(std::ranges::min(record, other, {}, precedence_of)->hash);
+    set_.add(entry);
+  }
+  rebuild();
+  set_.take_changes();
+  for (const Hash& hash : superseded) set_.erase(hash);
+}
+
+void Authority::retract(const Hash& hash) {
+  set_.erase(hash);
+  rebuild();
+}
+
+// --- Validation
+
+bool Authority::stands(const Record& record) const {
+  if (uses_shared_secret_ &&
+      !is_any_of<Appointment, Invitation, Lease, HubInfo, ClientGrants, Routes>(record))
+    return false;
+  switch (record.signer_type()) {
+    case SignerType::kRoot: {
+      // An incomplete list would void records that the root has kept.
+      const auto is_present = [&](const Hash& part) {
+        return set_.find(part) && set_.get(part)->get_if<KeptRecords>();
+      };
+      const auto* removal = record.get_if<Removal>();
+      return record.signer == root_key(network_) &&
+             (!removal || std::ranges::all_of(removal->kept, is_present));
+    }
+    case SignerType::kAdmin:
+      return admins_.contains(record.signer) && !is_void(record.signer, record.hash);
+    case SignerType::kHub: {
+      if (record.get_if<Lease>()) return may_lease(record);
+      const auto* uses = record.get_if<UseCount>();
+      return is_hub(hub_id(record.signer)) && (!uses || current<Invitation>(uses->invitation));
+    }
+    case SignerType::kNode: {
+      const auto certificate = signer_certificate(record);
+      if (!certificate) return false;
+      const Provenance from = certificate->provenance();
+      // A hub that could leave would take with it the nodes that it vouches for.
+      if (record.get_if<Departure>() && (from.id.is_hub() || certificate->terms().is_ephemeral))
+        return false;
+      return !is_void(from.admin, from.invitation) &&
+             (from.is_direct || is_or_was_hub(from.issuer));
+    }
+  }
+  return false;
+}
+
+bool Authority::is_or_was_hub(const Id& id) const { return is_hub(id) || current<Revocation>(id); }
+
+// A revoked hub's leases stay in the set, because an admin may confirm their enrollments.
+bool Authority::may_lease(const Record& record) const {
+  const auto membership = membership_of(RecordPtr(RecordPtr(), &record));
+  if (!membership || !stands(*membership->invitation)) return false;
+  if (is_or_was_hub(hub_id(record.signer))) return true;
+  const Provenance from = membership->provenance();
+  return from.is_direct || (from.issuer == from.id && confirmations_.contains(from.enrollment));
+}
+
+std::optional<Certificate> Authority::signer_certificate(const Record& record) const {
+  auto certificate = parse_certificate(embedded_certificate(record));
+  if (certificate && certificate->grant().enrollment.identity != record.signer) certificate.reset();
+  return certificate;
+}
+
+bool Authority::verify_signatures(const RecordPtr& record) const {
+  if (record->get_if<Lease>()) return verify_signatures(*membership_of(record));
+  return record->has_valid_signature(network_) && (record->signer_type() != SignerType::kNode ||
+                                                   verify_signatures(*signer_certificate(*record)));
+}
+
+// --- Merge rules
+
+RecordSet::Entry Authority::make_entry(const RecordPtr& record) const {
+  const auto subject_of = [&]<class T>(const T& body) -> Subject {
+    if constexpr (requires { body.id; }) return body.id;
+    if constexpr (requires { body.admin; }) return body.admin;
+    if constexpr (requires { body.invitation; }) return body.invitation;
+    if constexpr (std::is_same_v<T, Invitation>) return record->hash;
+    if constexpr (std::is_same_v<T, Lease>)
+      return wire::derive_id(network_, body.enrollment.role, body.enrollment.identity);
+    return record->signer_type() == SignerType::kHub ? Subject(hub_id(record->signer)) : Subject();
+  };
+  RecordSet::Entry out{
+      record, std::visit(subject_of, record->body), record->signer, Audience::kNobody, {}};
+  if (record->signer_type() != SignerType::kNode) return out;
+  if (const auto certificate = signer_certificate(*record)) {
+    out.subject = certificate->id();
+    out.account = hash_of(encode(certificate->lease->signer, certificate->invitation->hash));
+  }
+  return out;
+}
+
+RecordPtr Authority::newest(const std::vector<RecordPtr>& list) {
+  return list.empty() ? nullptr : std::ranges::max(list, {}, precedence_of);
+}
+
+// Hubs and nodes replace their own records. Administrative ones accumulate, since removing an admin
+// key brings earlier ones back into effect.
+RecordPtr Authority::find_predecessor(const RecordSet::Entry& entry) const {
+  const Record& record = *entry.record;
+  if (record.is_administrative()) return nullptr;
+  std::vector<RecordPtr> list = set_.select(record.body.index(), entry.subject);
+  std::erase_if(list, [&](const RecordPtr& other) {
+    const auto* lease = record.get_if<Lease>();
+    return other->signer != record.signer ||
+           (lease && hash_of(lease->enrollment) != hash_of(other->as<Lease>().enrollment));
+  });
+  return newest(list);
+}
+
+// --- Audience
+
+RecordPtr Authority::current_setting(std::size_t kind) const {
+  if (kind == kind_of<Policy>()) return current<Policy>();
+  return kind == kind_of<Dns>() ? current<Dns>() : current<PendingPolicy>();
+}
+
+Audience Authority::audience_of(const Record& record) const {
+  const auto everyone_if = [](bool condition) {
+    return condition ? Audience::kEveryone : Audience::kHistory;
+  };
+  if (!stands(record)) return Audience::kNobody;
+  if (const auto* invitation = record.get_if<Invitation>())
+    return everyone_if(concerns_everyone(*invitation));
+  if (const auto* lease = record.get_if<Lease>())
+    return audience_of(*set_.get(lease->enrollment.invitation));
+  if (const auto* cancellation = record.get_if<Cancellation>())
+    return everyone_if(cancellation->revokes_nodes);
+  if (is_setting(record)) {
+    const RecordPtr latest = current_setting(record.body.index());
+    return everyone_if(!latest || std::tie(latest->version, latest->hash) <=
+                                      std::tie(record.version, record.hash));
+  }
+  if (is_any_of<Routes, ClientGrants>(record)) return Audience::kViaHubs;
+  return everyone_if(!is_any_of<Vote, UseCount>(record));
+}
+
+// Void records stay, because the root may correct a removal, and a revoked hub may be restored.
+void Authority::update_audiences(std::size_t kind) {
+  const bool has_history = scope_of(self_) == Audience::kHistory;
+  const RecordPtr latest = current_setting(kind);
+  for (const RecordPtr& record : set_.select(kind)) {
+    const bool is_superseded = is_setting(*record) && record != latest && stands(*record);
+    set_.set_audience(record->hash, is_superseded ? Audience::kHistory : audience_of(*record));
+    if (is_superseded && !has_history) set_.erase(record->hash);
+  }
+}
+
+// --- Quota
+
+bool Authority::has_quota(const RecordSet::Entry& entry) const {
+  const Record& record = *entry.record;
+  // The thief of a removed key may have used up its quota before the kept records arrived.
+  if (record.signer_type() == SignerType::kAdmin && !is_admin(record.signer)) return true;
+  const RecordSet::Usage used = set_.usage(entry.account);
+  const RecordSet::Usage limit = record.is_administrative()                 ? kAdminQuota
+                                 : record.signer_type() == SignerType::kHub ? kHubQuota
+                                                                            : kNodesQuota;
+  if (used.count >= limit.count || used.bytes + record.bytes.size() > limit.bytes) return false;
+
+  const auto* lease = record.get_if<Lease>();
+  if (!lease || entry.audience != Audience::kEveryone ||
+      confirmation_of(hash_of(lease->enrollment)))
+    return true;
+  const std::set<Hash> others = enrollments_of(lease->enrollment.invitation);
+  const std::uint64_t uses = set_.get(lease->enrollment.invitation)->as<Invitation>().uses;
+  return others.contains(hash_of(lease->enrollment)) ||
+         others.size() < uses + kExcessEnrollmentsMax;
+}
+
+// --- Retention
+
+bool Authority::has_expired(const RecordSet::Entry& entry, Wall wall) const {
+  const Record& record = *entry.record;
+  if (record.signer_type() == SignerType::kNode) {
+    const auto certificate = signer_certificate(record);
+    if (!certificate || record.get_if<Routes>())
+      return !certificate || certificate->not_after() <= wall;
+    // By then, every lease of the departed node has expired and has been removed.
+    return std::max(certificate->not_after(), to_wall(certificate->terms().expiry)) +
+               2 * kLeaseLifetime <=
+           wall;
+  }
+  if (!record.get_if<Lease>() || entry.audience == Audience::kEveryone) return false;
+  const auto membership = membership_of(entry.record);
+  if (!membership || membership->not_after() > wall) return false;
+  // A permanent node can be readmitted, and its lease counts as a use of the invitation.
+  if (!membership->terms().is_ephemeral)
+    return to_wall(membership->terms().expiry) <= wall && current<Departure>(entry.subject);
+  return std::ranges::none_of(set_.select(kind_of<Lease>(), entry.subject),
+                              [&](const RecordPtr& other) {
+                                return to_wall(other->time) <= wall + kClockGrace &&
+                                       wall < to_wall(other->time) + kEphemeralLeaseLifetime;
+                              });
+}
+
+void Authority::remove_expired(Wall wall) {
+  std::vector<Hash> expired;
+  for (const auto& [hash, entry] : set_.entries()) {
+    if (has_expired(entry, wall)) expired.push_back(hash);
+  }
+  for (const Hash& hash : expired) set_.erase(hash);
+}
+
+}  // namespace ginnel::records

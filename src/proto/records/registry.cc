@@ -1,0 +1,111 @@
+#include "proto/records/registry.h"
+
+namespace ginnel::records {
+
+std::optional<Member> Registry::find(const Id& id) const {
+  std::vector<Member> candidates;
+  for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>(), id)) {
+    if (const auto found = authority_.membership_of(lease))
+      candidates.push_back(
+          {id, *found, authority_.check(found->provenance()), "", found->not_after()});
+  }
+  if (candidates.empty()) return std::nullopt;
+  Member best = std::ranges::max(candidates, {}, [&](const Member& candidate) {
+    const Record& lease = *candidate.membership.lease;
+    return std::tuple(-static_cast<int>(candidate.verdict),
+                      candidate.membership.invitation->version, lease.signer == preferred_hub_,
+                      authority_.is_hub(authority_.hub_id(lease.signer)), lease.version);
+  });
+  best.name = authority_.name_of(best.membership);
+  for (const Member& other : candidates) {
+    if (other.verdict == best.verdict) best.not_after = std::max(best.not_after, other.not_after);
+  }
+  return best;
+}
+
+std::vector<Member> Registry::members() const {
+  std::vector<Member> out;
+  for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>())) {
+    const auto membership = authority_.membership_of(lease);
+    if (membership && (out.empty() || out.back().id != membership->id()))
+      out.push_back(*find(membership->id()));
+  }
+  return out;
+}
+
+std::vector<Member> Registry::find_name(std::string_view name) const {
+  std::vector<Member> out = members();
+  std::erase_if(out, [&](const Member& member) { return member.name != name; });
+  return out;
+}
+
+std::vector<Membership> Registry::leases_of(const Membership& membership) const {
+  const Hash enrollment = hash_of(membership.grant().enrollment);
+  std::vector<Membership> out;
+  for (const RecordPtr& lease : authority_.all<Lease>(membership.id())) {
+    if (hash_of(lease->as<Lease>().enrollment) == enrollment)
+      out.push_back({membership.appointment, membership.invitation, lease});
+  }
+  return out;
+}
+
+std::set<Id> Registry::vouchers_of(const Membership& membership) const {
+  std::set<Id> out;
+  for (const Membership& other : leases_of(membership)) {
+    const Provenance from = other.provenance();
+    if (!from.sponsor && from.issuer != from.id && authority_.is_hub(from.issuer))
+      out.insert(from.issuer);
+  }
+  return out;
+}
+
+bool Registry::is_retired(std::string_view name) const {
+  for (const RecordPtr& record : authority_.all<Revocation>()) {
+    const Revocation& revocation = record->as<Revocation>();
+    if (revocation.retires_name && revocation.name == name) return true;
+  }
+  for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>())) {
+    const auto membership =
+        lease->as<Lease>().enrollment.name == name ? authority_.membership_of(lease) : std::nullopt;
+    if (!membership || membership->terms().is_ephemeral) continue;
+    const Verdict verdict = find(membership->id())->verdict;
+    if (verdict == Verdict::kUnconfirmed || verdict == Verdict::kInvitationRevoked) return true;
+  }
+  return false;
+}
+
+std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& hub) const {
+  std::set<Key> hubs;
+  for (const auto& [id, membership] : authority_.hubs())
+    hubs.insert(membership.grant().enrollment.identity);
+  if (hub) hubs = {*hub};
+  std::size_t out = 0;
+  const Key* last = nullptr;  // the leases of a node are adjacent
+  for (const RecordPtr& record : authority_.set().select(kind_of<Lease>())) {
+    const Lease& lease = record->as<Lease>();
+    if (lease.enrollment.invitation != invitation || (last && *last == lease.enrollment.identity))
+      continue;
+    const bool is_vouched_for = hubs.contains(record->signer) && !lease.sponsor;
+    if (!is_vouched_for && (hub || !authority_.confirmation_of(hash_of(lease.enrollment))))
+      continue;
+    last = &lease.enrollment.identity;
+    ++out;
+  }
+  for (const RecordPtr& record : authority_.all<UseCount>(invitation)) {
+    if (hubs.contains(record->signer))
+      out = std::max<std::size_t>(out, record->as<UseCount>().count);
+  }
+  return out;
+}
+
+InvitationState Registry::state_of(const Record& invitation, Wall wall,
+                                   const std::optional<Key>& hub) const {
+  const Invitation& terms = invitation.as<Invitation>();
+  if (!authority_.stands(invitation) || authority_.current<Cancellation>(invitation.hash))
+    return InvitationState::kCanceled;
+  if (to_wall(terms.expiry) <= wall) return InvitationState::kExpired;
+  return uses_of(invitation.hash, hub) < terms.uses ? InvitationState::kOpen
+                                                    : InvitationState::kUsed;
+}
+
+}  // namespace ginnel::records

@@ -1,0 +1,45 @@
+// The members and invitations of a network, as a view of a record set that includes the history.
+#pragma once
+#include "proto/records/authority.h"
+
+namespace ginnel::records {
+
+struct Member {
+  Id id;
+  Membership membership;  // with the lease that best supports it
+  Verdict verdict = Verdict::kValid;
+  std::string name;
+  Wall not_after;  // the latest expiry among equally good leases
+};
+
+enum class InvitationState : std::uint8_t { kOpen, kUsed, kExpired, kCanceled };
+
+class Registry {
+ public:
+  // Where hubs disagree on a name or address, the leases of `preferred_hub` win.
+  Registry(const Authority& authority, const Key& preferred_hub)
+      : authority_(authority), preferred_hub_(preferred_hub) {}
+
+  std::optional<Member> find(const Id& id) const;
+  // Several members can have had a name, and several ephemeral ones can still have it.
+  std::vector<Member> find_name(std::string_view name) const;
+  // Ordered by Id. Includes revoked and expired members.
+  std::vector<Member> members() const;
+  // Every hub's lease for the same enrollment.
+  std::vector<Membership> leases_of(const Membership& membership) const;
+  // The hubs in good standing that saw the enrollment within its invitation's uses and lifetime.
+  std::set<Id> vouchers_of(const Membership& membership) const;
+  // Whether access rules may still mention the name on behalf of a node that has lost access.
+  bool is_retired(std::string_view name) const;
+
+  // The number of nodes that `hub`, or else any hub in good standing, has vouched for.
+  std::size_t uses_of(const Hash& invitation, const std::optional<Key>& hub = std::nullopt) const;
+  InvitationState state_of(const Record& invitation, Wall wall,
+                           const std::optional<Key>& hub = std::nullopt) const;
+
+ private:
+  const Authority& authority_;
+  Key preferred_hub_;
+};
+
+}  // namespace ginnel::records

@@ -1,0 +1,206 @@
+#include "proto/records/replicator.h"
+
+#include "proto/records/codec.h"
+
+namespace ginnel::records {
+namespace {
+
+constexpr std::size_t kHashesPerMessage = 512;
+constexpr std::size_t kTransferBytes = std::size_t{16} << 10;
+// Bounds what a peer can make this node queue. The next sync fetches the rest.
+constexpr std::size_t kQueuedHashesMax = 65'536;
+// A SYNC is short, but elicits an inventory.
+constexpr TokenBucket kSyncLimit{8, 1s};
+// Charged for forged records, and for a peer's updates, each of which every node has to store.
+constexpr TokenBucket kCostlyRecordLimit{32, 250ms};
+constexpr Nanoseconds kDeferral = 250ms;
+
+}  // namespace
+
+void Replicator::Queue::push(const Hash& hash) {
+  if (hashes.size() < kQueuedHashesMax) hashes.push_back(hash);
+}
+
+message::Have Replicator::Queue::take() {
+  message::Have out;
+  for (; !hashes.empty() && out.hashes.size() < kHashesPerMessage; hashes.pop_front())
+    out.hashes.push_back(hashes.front());
+  out.is_last = hashes.empty() && std::exchange(ends_sync, false);
+  return out;
+}
+
+Audience Replicator::scope_with(const Id& peer) const {
+  if (!self_.is_hub() && !peer.is_hub()) return Audience::kEveryone;
+  return std::min(authority_.scope_of(self_), authority_.scope_of(peer));
+}
+
+void Replicator::sync(const Id& peer) {
+  const auto link = links_.find(peer);
+  if (link == links_.end()) return;
+  link->second.needs_sync = true;
+  ready_.insert(peer);
+}
+
+void Replicator::sync_all() {
+  for (const auto& [peer, link] : links_) sync(peer);
+}
+
+bool Replicator::is_synced(const Id& peer) const {
+  const auto found = links_.find(peer);
+  return found != links_.end() && found->second.has_synced && !found->second.is_syncing &&
+         !found->second.needs_sync;
+}
+
+// An offer costs a round trip more, but avoids duplicates.
+void Replicator::announce(const Record& record, const Id& source) {
+  const RecordSet::Entry* entry = authority_.set().find(record.hash);
+  if (!entry) return;
+  const bool is_urgent = source == self_ || (self_.is_hub() && record.is_administrative());
+  for (auto& [peer, link] : links_) {
+    if (peer == source || entry->audience > scope_with(peer)) continue;
+    (is_urgent ? link.transfers : link.offers).push(record.hash);
+    ready_.insert(peer);
+  }
+}
+
+// --- Receiving
+
+std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstBytes bytes) {
+  const auto found = links_.find(peer);
+  const auto received = found == links_.end() ? std::nullopt : decode<message::Message>(bytes);
+  if (!received) return {};
+  Link& link = found->second;
+  ready_.insert(peer);
+  if (const auto* request = std::get_if<message::Sync>(&*received)) {
+    link.request = *request;
+    // The digests can have matched when this side compared them.
+    if (!link.has_synced && !link.is_syncing) link.needs_sync = true;
+  } else if (const auto* have = std::get_if<message::Have>(&*received)) {
+    handle_have(link, *have);
+  } else if (const auto* want = std::get_if<message::Want>(&*received)) {
+    for (const Hash& hash : want->hashes) link.transfers.push(hash);
+    link.transfers.ends_sync |= want->is_last;
+  } else if (const auto* transfer = std::get_if<message::Transfer>(&*received)) {
+    handle_transfer(now, peer, link, *transfer);
+  } else if (peer.is_hub()) {
+    return std::get<message::Stored>(*received).hashes;
+  }
+  return {};
+}
+
+void Replicator::handle_have(Link& link, const message::Have& have) {
+  for (const Hash& hash : have.hashes) {
+    if (authority_.set().find(hash)) continue;
+    link.wants.push(hash);
+    link.has_wanted = true;
+  }
+  if (!have.is_last) return;
+  link.wants.ends_sync = link.has_wanted;
+  if (!link.has_wanted) finish_sync(link);
+}
+
+void Replicator::handle_transfer(Instant now, const Id& peer, Link& link,
+                                 const message::Transfer& transfer) {
+  std::list<std::pair<RecordPtr, std::optional<Instant>>> waiting;
+  for (const auto& [bytes, age_ms] : transfer.items) {
+    RecordPtr record = waiting.size() < kHashesPerMessage ? parse_record(bytes) : nullptr;
+    if (record)
+      waiting.emplace_back(record, age_ms ? std::optional(now + -(*age_ms * 1ms)) : std::nullopt);
+  }
+  bool has_progressed = true;
+  const auto try_insert = [&](const auto& item) {
+    const auto& [record, signed_at] = item;
+    if (!kCostlyRecordLimit.allows(now, link.records_bucket)) return link.needs_sync = true;
+    const Insertion result = authority_.insert(record, signed_at);
+    if (result == Insertion::kForged || (result == Insertion::kReplaced && !peer.is_hub()))
+      kCostlyRecordLimit.try_consume(now, link.records_bucket);
+    if (is_new(result)) link.has_gained = has_progressed = true;
+    if (self_.is_hub() && !peer.is_hub() && record->is_administrative() &&
+        authority_.set().find(record->hash))
+      link.receipts.push(record->hash);
+    return result != Insertion::kUnauthorized;
+  };
+  // A record can precede the one that authorizes its signer.
+  while (std::exchange(has_progressed, false)) waiting.remove_if(try_insert);
+  if (!waiting.empty()) (link.is_syncing ? link.has_skipped : link.needs_sync) = true;
+  if (transfer.is_last) finish_sync(link);
+}
+
+void Replicator::finish_sync(Link& link) {
+  if (!std::exchange(link.is_syncing, false)) return;
+  link.has_synced = true;
+  link.needs_sync |= link.has_skipped && link.has_gained;
+}
+
+// --- Sending
+
+bool Replicator::take_token(Instant now, const Id& peer, Instant& bucket) {
+  if (kSyncLimit.try_consume(now, bucket)) return true;
+  if (deferred_.empty()) retry_at_ = now + kDeferral;
+  deferred_.insert(peer);
+  return false;
+}
+
+void Replicator::answer_sync(const Id& peer, Link& link) {
+  const message::Sync request = *std::exchange(link.request, std::nullopt);
+  const Audience scope = std::min(request.scope, scope_with(peer));
+  link.offers.ends_sync = true;
+  if (request.digest == authority_.set().digest(scope)) return;
+  const std::vector<Hash> inventory = authority_.set().inventory(scope);
+  link.offers.hashes.assign(inventory.begin(), inventory.end());
+}
+
+message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& queue) const {
+  message::Transfer out;
+  const Audience scope = scope_with(peer);
+  for (std::size_t size = 0; !queue.hashes.empty() && size < kTransferBytes;
+       queue.hashes.pop_front()) {
+    const RecordSet::Entry* entry = authority_.set().find(queue.hashes.front());
+    if (!entry || entry->audience > scope) continue;
+    size += entry->record->bytes.size();
+    out.items.push_back({entry->record->bytes, std::nullopt});
+    if (entry->signed_at && now - *entry->signed_at < acl::kRollbackSecondsMax * 1s)
+      out.items.back().age_ms = static_cast<std::uint32_t>((now - *entry->signed_at) / 1ms);
+  }
+  out.is_last = queue.hashes.empty() && std::exchange(queue.ends_sync, false);
+  return out;
+}
+
+// Records go first, since an appointment among them widens the scope of a SYNC.
+std::optional<message::Message> Replicator::next_message(Instant now, const Id& peer, Link& link,
+                                                         const Status& status) {
+  if (link.transfers.is_due()) return next_transfer(now, peer, link.transfers);
+  if (link.wants.is_due()) return message::Want{link.wants.take()};
+  if (link.needs_sync && !link.is_syncing && take_token(now, peer, link.syncs_bucket)) {
+    link.needs_sync = link.has_wanted = link.has_gained = link.has_skipped = false;
+    link.is_syncing = true;
+    return message::Sync{scope_with(peer), authority_.set().digest(scope_with(peer)),
+                         !status.is_complete};
+  }
+  const bool may_answer = link.request && (status.is_complete || !link.request->has_lost_records);
+  if (may_answer && take_token(now, peer, link.requests_bucket)) answer_sync(peer, link);
+  if (link.offers.is_due()) return link.offers.take();
+  if (link.receipts.is_due() && status.is_durable)
+    return message::Stored{link.receipts.take().hashes};
+  return std::nullopt;
+}
+
+std::optional<ByteVector> Replicator::poll_message(Instant now, const Id& peer,
+                                                   const Status& status) {
+  const auto link = links_.find(peer);
+  const auto next =
+      link == links_.end() ? std::nullopt : next_message(now, peer, link->second, status);
+  return next ? std::optional(encode(*next)) : std::nullopt;
+}
+
+std::set<Id> Replicator::take_ready(Instant now) {
+  if (retry_at_ <= now) ready_.merge(std::exchange(deferred_, {}));
+  return std::exchange(ready_, {});
+}
+
+std::optional<Instant> Replicator::next_timeout() const {
+  if (!ready_.empty()) return Instant{};
+  return deferred_.empty() ? std::nullopt : std::optional(retry_at_);
+}
+
+}  // namespace ginnel::records

@@ -1,0 +1,118 @@
+// Reconciles a record set with those of other nodes, over reliable ordered links. Sans-I/O.
+//
+//   SYNC      the sender's digest; asks for an inventory unless the receiver's is the same
+//   HAVE      offers hashes, from an inventory or as records arrive
+//   WANT      asks for the ones that are missing
+//   TRANSFER  the records, also sent unasked where latency matters
+//   STORED    a hub's receipt for the records of a peer
+//
+// This is the inventory exchange of NNTP (RFC 3977, IHAVE) and Bitcoin. No link is trusted: a
+// record that one withholds arrives over any other.
+#pragma once
+#include <list>
+#include "base/token_bucket.h"
+#include "proto/records/authority.h"
+
+namespace ginnel::records {
+
+namespace message {
+
+struct Sync {
+  Audience scope{};
+  SetDigest digest{};
+  bool has_lost_records = false;
+  static auto fields(auto& x) { return std::tie(x.scope, x.digest, x.has_lost_records); }
+};
+// `is_last` marks the end of the response to a SYNC.
+struct Have {
+  std::vector<Hash> hashes;
+  bool is_last = false;
+  static auto fields(auto& x) { return std::tie(x.hashes, x.is_last); }
+};
+struct Want : Have {};
+struct Transfer {
+  struct Item {
+    ByteVector record;
+    std::optional<std::uint32_t> age_ms;  // lets a pending policy roll back without a common clock
+    static auto fields(auto& x) { return std::tie(x.record, x.age_ms); }
+  };
+  std::vector<Item> items;
+  bool is_last = false;
+  static auto fields(auto& x) { return std::tie(x.items, x.is_last); }
+};
+struct Stored {
+  std::vector<Hash> hashes;
+  static auto fields(auto& x) { return std::tie(x.hashes); }
+};
+using Message = std::variant<Sync, Have, Want, Transfer, Stored>;
+
+}  // namespace message
+
+class Replicator {
+ public:
+  struct Status {
+    bool is_durable = true;   // the set is on disk; otherwise receipts are withheld
+    bool is_complete = true;  // two nodes that have lost records must not reassure each other
+  };
+
+  // `authority` must outlive this object.
+  Replicator(Authority& authority, const Id& self) : authority_(authority), self_(self) {}
+
+  // Starts or restarts a link. Each side must then call sync() unless it knows that the sets match.
+  void connect(const Id& peer) { links_.insert_or_assign(peer, Link()); }
+  void disconnect(const Id& peer) { links_.erase(peer); }
+  // Fetches what `peer` has and this node lacks.
+  void sync(const Id& peer);
+  void sync_all();
+  // Whether a sync() has completed since connect(), and no other is in progress.
+  bool is_synced(const Id& peer) const;
+  // Offers a new record to its audience, except to `source`. That is this node for its own records.
+  void announce(const Record& record, const Id& source);
+
+  // Returns the records for which the message is a hub's receipt.
+  std::vector<Hash> handle_message(Instant now, const Id& peer, ConstBytes bytes);
+  std::optional<ByteVector> poll_message(Instant now, const Id& peer, const Status& status);
+  // The links that may have something to send, since the last call.
+  std::set<Id> take_ready(Instant now);
+  std::optional<Instant> next_timeout() const;
+
+ private:
+  // Hashes to send. An empty list does not allocate, which matters on a hub.
+  struct Queue {
+    std::list<Hash> hashes;
+    bool ends_sync = false;
+    bool is_due() const { return !hashes.empty() || ends_sync; }
+    void push(const Hash& hash);
+    message::Have take();
+  };
+  struct Link {
+    bool needs_sync = false;
+    bool is_syncing = false;
+    bool has_synced = false;
+    bool has_wanted = false;   // during this sync
+    bool has_gained = false;   // a record, during this sync
+    bool has_skipped = false;  // a record whose signer was unknown
+    std::optional<message::Sync> request;
+    Queue offers, wants, transfers, receipts;
+    Instant requests_bucket, syncs_bucket, records_bucket;
+  };
+
+  Audience scope_with(const Id& peer) const;
+  bool take_token(Instant now, const Id& peer, Instant& bucket);
+  void handle_have(Link& link, const message::Have& have);
+  void handle_transfer(Instant now, const Id& peer, Link& link, const message::Transfer& transfer);
+  static void finish_sync(Link& link);
+  void answer_sync(const Id& peer, Link& link);
+  message::Transfer next_transfer(Instant now, const Id& peer, Queue& queue) const;
+  std::optional<message::Message> next_message(Instant now, const Id& peer, Link& link,
+                                               const Status& status);
+
+  Authority& authority_;
+  Id self_;
+  std::map<Id, Link> links_;
+  std::set<Id> ready_;
+  std::set<Id> deferred_;  // until retry_at_
+  Instant retry_at_;
+};
+
+}  // namespace ginnel::records
