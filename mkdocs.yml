@@ -19,6 +19,7 @@ nav:
       - guides/dns.md
       - guides/wireguard-clients.md
       - guides/administration.md
+      - guides/admin-keys.md
       - guides/fleets.md
       - guides/runbooks.md
       - guides/access-rules.md
@@ -52,6 +53,7 @@ nav:
       - glossary.md
   - Design:
       - ARCHITECTURE.md
+      - design/authority.md
       - design/identity.md
       - design/hubs.md
       - design/paths.md
