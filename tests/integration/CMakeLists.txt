@@ -44,10 +44,10 @@ if(NOT GINNEL_WITH_ETCD)
 endif()
 # Sanitized code cannot be combined with LD_PRELOAD or loaded into Python.
 if(GINNEL_SANITIZE)
-  list(REMOVE_ITEM modules compatibility hub_diagnosis lifecycle network_key unset_clock)
+  list(REMOVE_ITEM modules hub_diagnosis lifecycle unset_clock)
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)
-  list(REMOVE_ITEM modules blocking_calls examples invariant job_queue outbox python readme telemetry)
+  list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue outbox python readme telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.

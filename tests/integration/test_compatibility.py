@@ -1,57 +1,49 @@
-"""This version works with the vectors, tokens, certificates and state that tools/freeze-release recorded."""
+"""The state, backups and tokens of an incompatible release get a version error, and no file changes."""
 import json
+import shutil
+from pathlib import Path
 
 import pytest
 
-from support.polling import wait_for
-from support.releases import RELEASES_DIR, Network, allows, identity, next_fence, read_vectors, vector_files
-
-pytestmark = pytest.mark.parametrize("release", sorted(RELEASES_DIR.iterdir()), ids=lambda path: path.name)
+from support.daemon import Daemon, join
+from support.releases import RELEASES_DIR
 
 
 @pytest.fixture
-def facts(release):
-    return json.loads((release / "facts.json").read_text())
+def release(workdir):
+    copy = shutil.copytree(RELEASES_DIR / "0.1.0", Path(workdir, "old"))
+    for path in copy.rglob("*"):  # Git does not record these permissions
+        path.chmod(0o700 if path.is_dir() else 0o600)
+    return copy
 
 
-@pytest.fixture
-def network(ginnel, skew_library, private_network, workdir, facts):
-    return Network(ginnel, skew_library, workdir, facts["time"] + 3600)
+def assert_version_error(node, *arguments, **options):
+    def files():
+        return {path: path.read_bytes() for path in Path(node.dir).rglob("*")
+                if path.is_file() and not path.name.endswith(("lock", ".log"))}
+
+    before = files()
+    result = node.call(*arguments, **options)
+    assert result.returncode != 0 and "version" in result.stderr, f"{arguments}: {result.stderr}"
+    assert files() == before, arguments
 
 
-def test_vectors_are_unchanged(release):
-    """The unit tests compare the current vectors with the code."""
-    frozen = read_vectors(release / "vectors.txt")
-    assert frozen
-    changed = sorted(name for name, _ in frozen - read_vectors(*vector_files()))
-    assert not changed
-
-
-@pytest.mark.root
 @pytest.mark.parametrize("name", ["hub", "alice"])
-def test_node_alone_retains_identity_and_policy(release, facts, network, name):
-    node = network.restore(release / name)
-    assert identity(node) == facts[name]
-    assert allows(node, "tcp/22")
-    assert not allows(node, "tcp/23")
-    assert "192.0.2.9" in node.run("dns", "show")
+def test_old_state(release, hub, name):
+    node = Daemon(hub.program, str(release / name))
+    assert_version_error(node, "up", "--foreground")
+    assert_version_error(node, "up")
+    assert_version_error(node, "key", "ls")
+    assert_version_error(node, "init", "--hub", "--public", "127.0.0.1:7700")
+    assert_version_error(node, "join", "--token-file", "-", input=hub.run("invite"))
+    assert_version_error(node, "key", "export", "-o", release / "exported")
 
 
-@pytest.mark.root
-def test_hub_retains_registry_and_term(release, facts, network):
-    hub = network.restore(release / "hub")
-    states = {node["name"]: node["state"] for node in json.loads(hub.run("nodes", "--json"))["nodes"]}
-    assert states == {"alice": "offline", "mallory": "revoked"}
-    assert next_fence(hub) > facts["fence"]
+def test_old_backup(release, hub):
+    assert_version_error(Daemon(hub.program, str(release / "new")), "hub", "restore", release / "hub.backup")
+    assert_version_error(join(hub, "other"), "hub", "restore", "--replace", release / "hub.backup")
 
 
-@pytest.mark.root
-def test_certificates_and_tokens_remain_valid(release, facts, network):
-    network.restore(release / "hub")
-    alice = network.restore(release / "alice")
-    wait_for("alice registers", alice.is_registered)
-    with pytest.raises(AssertionError, match="E_TOKEN_USED"):
-        network.join("carol", facts["used_token"])
-    bob = network.join("bob", facts["unused_token"])
-    bob.up(wait_online=True)
-    wait_for("an old peer reaches a new one", lambda: alice.call("ping", "bob", "--count", "1").returncode == 0)
+def test_old_token(release, ginnel):
+    token = json.loads((release / "facts.json").read_text())["unused_token"]
+    assert_version_error(Daemon(ginnel, str(release / "new")), "join", "--token-file", "-", input=token)

@@ -160,7 +160,7 @@ def test_hosts_file(lab):
     shown = laptop.cli("dns", "show")
     assert "published in /etc/hosts" in shown and "split domains need systemd-resolved" in shown
 
-    with pytest.raises(NodeFailed, match="E_NOT_A_HUB"):
+    with pytest.raises(NodeFailed, match="E_DENIED"):
         laptop.cli("dns", "set", "-")
     with pytest.raises(NodeFailed, match="-:2:1: corp: a name with dots needs quotes"):
         hub.cli("dns", "set", "-", text='[split]\ncorp.example = "10.1.0.2"')

@@ -21,7 +21,6 @@ from pathlib import Path
 
 import pytest
 
-from support import state_db
 from support.ports import free_port
 
 pytestmark = [pytest.mark.root, pytest.mark.requires("ip")]
@@ -253,14 +252,14 @@ def invalid_tokens(cli):
         cli.failures.append("a failed join left files behind")
 
 
-def unknown_token(cli):
-    cli.section("Token unknown to a hub that lost its state")
+def canceled_token(cli):
+    cli.section("Canceled token")
+    invite = ["--dir", cli.path("hub"), "invite"]
     with Daemon(cli, "hub"):
-        lost = token(cli, "lost")
-    state_db.delete(cli.path("hub"), "tokens")
-    with Daemon(cli, "hub"):
-        cli.fails("--dir", cli.path("bob"), "join", "--name", "bob", "--timeout", "5",
-                  "--token-file", lost, exit_code=4, code="E_TOKEN_INVALID")
+        lost = token(cli, "lost", "--ttl", "30d")
+        cli.run(*invite, "--cancel", json.loads(cli.call(*invite, "--list", "--json").stdout)["invites"][-1]["id"])
+        cli.fails("--dir", cli.path("bob"), "join", "--name", "bob", "--token-file", lost, exit_code=4,
+                  code="E_TOKEN_REVOKED")
     return lost
 
 
@@ -296,9 +295,9 @@ def unknown_peer(cli):
         cli.section("Wait times out")
         cli.fails(*alice, "wait", "--peer", "carol", "--timeout", "3", exit_code=5,
                   code="E_UNKNOWN_PEER")
-        cli.section("Hub-only command on a peer")
-        cli.fails(*alice, "invite", exit_code=1, code="E_NOT_A_HUB")
-        cli.fails(*alice, "revoke", "hub", exit_code=1, code="E_NOT_A_HUB")
+        cli.section("Administration without an admin key")
+        cli.fails(*alice, "invite", exit_code=1, code="E_DENIED")
+        cli.fails(*alice, "revoke", "hub", exit_code=1, code="E_DENIED")
         malformed_requests(cli)
         cli.section("Second daemon in the same state directory")
         cli.fails(*alice, "up", "--foreground", exit_code=1, code="E_ALREADY_RUNNING")
@@ -426,7 +425,7 @@ def run_scenarios(cli):
     no_daemon(cli)
     with Daemon(cli, "hub"):
         invalid_tokens(cli)
-    lost = unknown_token(cli)
+    lost = canceled_token(cli)
     unreachable_hub(cli, lost)
     with Daemon(cli, "hub"):
         unknown_peer(cli)

@@ -117,6 +117,24 @@ def test_node_follows_dns_change(ginnel, workdir):
         assert "moved from 10.99.0.1:" in alice.cli("hubs")
 
 
+def test_nodes_and_tokens_know_the_dns_name_of_every_hub(ginnel, workdir):
+    with Segment(ginnel, workdir, ["hub-a", "hub-b", "alice", "bob"]) as segment:
+        hub_a, hub_b, alice, bob = segment.nodes
+        write_hosts_files(segment.nodes, {"hub.lab": hub_b.address})
+        make_hub(hub_a, f"{hub_a.address}:{PORT}")
+        join(hub_a, alice)
+        hub_b.cli("join", "--token-file", "-", "--name", "hub-b", "--no-tun", "--hub", "--listen", str(PORT),
+                  "--public", HUB_NAME, text=hub_a.cli("invite", "--hub"))
+        hub_b.up()
+        assert time_until(lambda: is_registered(alice, hub_b.address)) is not None
+        token = hub_a.cli("invite")
+        hub_a.kill()
+        write_hosts_files(segment.nodes, {"hub.lab": "10.99.0.12"})
+        restart_at(hub_b, "10.99.0.12")
+        assert time_until(lambda: is_registered(alice, hub_b.address)) is not None
+        bob.cli("join", "--token-file", "-", "--name", "bob", "--no-tun", text=token)
+
+
 def test_nodes_learn_new_address_from_peers(ginnel, workdir):
     with Segment(ginnel, workdir, ["hub-a", "alice", "bob", "carol"]) as segment:
         hub, alice, bob, carol = segment.nodes

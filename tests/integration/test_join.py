@@ -144,7 +144,7 @@ def test_join_is_idempotent(hub, workdir):
         "join", "--token-file", "-", "--name", "other", "--no-tun", input=used)
     check_rejoin(used, "a token that another node has used")
     hub.stop()
-    state_db.delete(hub.dir, "tokens")
+    state_db.delete(hub.dir, "record/invitation/*")
     hub.up()
     check_rejoin(token, "a token that the hub has forgotten")
     os.remove(file)

@@ -6,7 +6,7 @@ import subprocess
 import urllib.request
 
 from support import state_db
-from support.daemon import add_hub, join, start_hub
+from support.daemon import add_admin_key, add_hub, join, start_hub
 from support.polling import wait_until
 from support.ports import free_port
 
@@ -98,7 +98,7 @@ def test_election_failover_and_recovery(ginnel, workdir):
     assert wait_until(lambda: master(peer).get("name") == "hub-a"), "the only hub becomes Master"
     assert first.status()["master"]["name"] == "hub-a"
 
-    hubs = {"hub-a": first, **{name: add_hub(first, name, "--with-network-key") for name in ("hub-b", "hub-c")}}
+    hubs = {"hub-a": first, **{name: add_hub(first, name) for name in ("hub-b", "hub-c")}}
     assert wait_until(lambda: all(voter_count(node) == 3 for node in [peer, *hubs.values()])), \
         "every node reports three voters"
     assert "healthy majority" in first.call("hub", "recover", "--yes").stderr
@@ -136,6 +136,7 @@ def test_election_failover_and_recovery(ginnel, workdir):
     for node in (last, peer):
         assert wait_until(lambda node=node: "cannot reach a majority" in outage(node))
     assert last.call("hub", "recover").returncode == 2, "`hub recover` requires --yes"
-    last.run("hub", "recover", "--yes")
+    assert "E_DENIED" in last.call("hub", "recover", "--yes").stderr
+    add_admin_key(peer, first).run("hub", "recover", last.status()["self"]["name"], "--yes")
     assert wait_until(lambda: master(last).get("here")), "hub recover makes the last hub Master"
     assert master(last)["fence"] > after["fence"]

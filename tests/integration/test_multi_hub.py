@@ -1,9 +1,9 @@
-"""Any hub can invite, enroll and revoke while others are down, and the hubs reconcile their state afterwards."""
+"""Hubs with admin keys invite, enroll and revoke while others are down, and reconcile their state afterwards."""
 import json
 import os
 import signal
 
-from support.daemon import Daemon, add_hub, online_hubs, start_hub
+from support.daemon import Daemon, add_admin_key, add_hub, online_hubs, start_hub
 from support.polling import wait_until
 
 
@@ -28,6 +28,8 @@ def test_any_hub_enrolls_and_revokes(ginnel, workdir):
     hubs = [first, second, third]
     assert wait_until(lambda: all(online_hubs(hub) == {"hub-a", "hub-b", "hub-c"} for hub in hubs)), \
         "three hubs are connected"
+    for hub in (second, third):
+        add_admin_key(hub, first)
 
     assert wait_until(lambda: set(tokens(second)) == set(tokens(first))), "the hubs' own tokens replicate"
     before = set(tokens(second))
@@ -67,8 +69,7 @@ def test_any_hub_enrolls_and_revokes(ginnel, workdir):
     assert result.returncode == 0, f"an isolated hub assigns the same name again: {result.stderr}"
     duplicate.up()
     first.up()
-    health_text = lambda: " ".join(entry["text"] for entry in duplicate.status()["health"])
-    assert wait_until(lambda: "another node got the name carol first" in health_text()), \
-        f"the later enrollment loses the name conflict: {health_text()}"
+    assert wait_until(lambda: duplicate.status()["self"]["name"].startswith("carol-")), \
+        "the later enrollment loses the name conflict"
     carol.up()
     assert wait_until(lambda: online_hubs(carol) == {"hub-a", "hub-b"}), "the earlier enrollment stays valid"

@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from support import state_db
-from support.daemon import Daemon, join, start_peer
+from support.daemon import Daemon, join, root_key, start_peer
 from support.polling import TIMEOUT, wait_for
 
 ANY_PORT = "127.0.0.1:0"
@@ -79,21 +79,22 @@ def test_control_socket(ginnel, origin, peer, module_workdir):
     assert "E_NOT_RUNNING" in Daemon(ginnel, f"{module_workdir}/peer").call("status").stderr
 
 
-def test_second_hub_invites_and_revokes(api, hub, workdir):
+def test_second_hub_joins_and_revokes(api, hub, workdir):
     log = []
     with api.Node.attach(hub.dir) as first:
         with fails_with("E_USAGE"):
             api.Node.join(first.invite(hub=True), "second", f"{workdir}/second", hub=True)  # has no address
         with api.Node.join(first.invite(hub=True), "second", f"{workdir}/second", ANY_PORT, hub=True) as second, \
-                api.Node.join(second.invite(tags={"team": "a"}), "leaf", f"{workdir}/leaf",
+                api.Node.join(first.invite(tags={"team": "a"}), "leaf", f"{workdir}/leaf",
                               log=lambda *line: log.append(line), receive_buffer_bytes=54_321) as leaf:
             assert 54_321 in receive_buffers()
             wait_for("both hubs", lambda: {h.name for h in leaf.hubs() if h.state == "online"} == {"hub-a", "second"})
             assert [m.tags["team"] for m in leaf.members() if m.name == "leaf"] == ["a"]
-            with fails_with("E_NOT_A_HUB"):
+            with fails_with("E_DENIED"):
                 leaf.invite()
             with fails_with("E_UNKNOWN_PEER"):
                 first.revoke("nobody")
+            second.add_admin_key(root_key(hub))
             second.revoke("leaf")
             wait_for("the revocation", lambda: any(level > logging.INFO and "E_REVOKED" in text for level, text in log))
             assert log[0][0] == logging.INFO and leaf.id in log[0][1]

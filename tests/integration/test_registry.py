@@ -81,7 +81,7 @@ def test_restore_without_other_nodes_keeps_revocations(hub):
     assert hub.run("revoke", "phone") == "revoked phone\n"
     assert "phone" not in hub.run("peers")
     hub.run("revoke", "laptop")
-    for line in (r"enrolled laptop C\S+ with token \w+", r"revoked laptop C\S+, signed by the network key",
+    for line in (r"enrolled laptop C\S+ with token \w+", r"revoked laptop C\S+, signed by hub",
                  "enrolled WireGuard client phone", "revoked WireGuard client phone"):
         assert wait_until(lambda line=line: re.search(line, hub.run("log"))), line
     hub.stop()

@@ -72,7 +72,7 @@ def test_hub_recovers_with_stale_state(hub):
     bob.stop()
 
 
-@pytest.mark.parametrize("damage", [lambda node: state_db.corrupt(node.dir, "rules"),
+@pytest.mark.parametrize("damage", [lambda node: state_db.corrupt(node.dir, state_db.find(node.dir, "policy")),
                                     lambda node: os.truncate(state_db.path(node.dir), 100),
                                     lambda node: os.remove(state_db.path(node.dir))], ids=["record", "file", "deleted"])
 def test_corrupt_rules_fail_closed(ginnel, workdir, damage):
@@ -104,7 +104,7 @@ def test_undecodable_backup_is_rejected_before_anything_is_erased(hub):
     hub.run("hub", "backup", str(backup))
     document = json.loads(backup.read_text())
     del document["checksum"]
-    document["records"]["revocations"] = "not base64"
+    document["records"]["pins"] = "not base64"
     canonical = json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
     backup.write_text(json.dumps({**document, "checksum": hashlib.blake2s(canonical.encode()).hexdigest()}))
     other = join(hub, "other")
@@ -112,6 +112,40 @@ def test_undecodable_backup_is_rejected_before_anything_is_erased(hub):
     identity = key.read_bytes()
     assert "base64" in other.call("hub", "restore", str(backup), "--replace").stderr
     assert key.read_bytes() == identity
+
+
+def test_restore_checks_its_target_and_the_backup(hub):
+    backup, hub_id = pathlib.Path(hub.dir + ".backup"), hub.status()["self"]["id"]
+    other = join(hub, "other")
+    for _ in range(2):
+        hub.run("hub", "backup", backup)
+    assert "down, then retry" in hub.call("hub", "restore", backup).stderr
+    hub.stop(signal.SIGKILL)
+    shutil.rmtree(hub.dir)
+    assert hub.run("hub", "restore", backup).strip() == hub_id
+    hub.up()
+    assert hub.run("invite"), "the backup includes the admin key"
+    assert "--replace" in other.call("hub", "restore", backup).stderr
+    backup.write_text(backup.read_text().replace("record/lease/", "record/other/"))
+    assert "checksum" in other.call("hub", "restore", "--replace", backup).stderr
+
+
+def test_hub_reports_corrupt_state(hub):
+    hub.run("dns", "set", "-", input='records.printer = "192.0.2.9"')
+    hub.run("invite")
+    hub.stop()
+    database, record = state_db.path(hub.dir), state_db.find(hub.dir, "dns")
+    state_db.corrupt(hub.dir, record)
+    assert "is corrupt" in hub.call("hub", "backup", hub.dir + ".backup").stderr
+    hub.up()
+    assert record in wait_until(lambda: hub.health("E_FILE"))["text"]
+    assert os.path.exists(database + ".damaged")
+    hub.stop()
+    state_db.corrupt(hub.dir, state_db.find(hub.dir, "invitation"))
+    assert "E_FILE" in hub.call("up", "--foreground").stderr
+    os.remove(database)
+    os.mkdir(database)
+    assert database in hub.call("up", "--foreground").stderr
 
 
 def test_database_deleted_under_running_hub(ginnel, workdir):

@@ -68,7 +68,7 @@ class Scenario:
 
     def add_witness(self):
         hub1, hub2 = self.hubs[:2]
-        hub2.run("hub", "witness", "peer-1")
+        hub1.run("hub", "witness", "peer-1")
         self.expect_voters({"hub-1", "hub-2", "peer-1"}, [hub1, hub2, self.peer], "two hubs and a witness")
         for victim, survivor in ((hub1, hub2), (hub2, hub1)):
             victim.kill()

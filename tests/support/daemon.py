@@ -44,10 +44,10 @@ class Daemon:
     def invite(self, uses):
         return self.run("invite", "--uses", str(uses)).strip()
 
-    def up(self, wait_online=False):
+    def up(self, *flags, wait_online=False):
         """Starts the daemon and waits until its control socket responds."""
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(self.command("up", "--foreground"), stdout=log, stderr=log,
+            self.process = subprocess.Popen(self.command("up", "--foreground", *flags), stdout=log, stderr=log,
                                             env=self._environment())
         assert wait_until(lambda: self.call("status").returncode == 0), f"{self.name} did not start"
         if wait_online:
@@ -94,13 +94,22 @@ def start_hub(program, workdir, name="hub-a"):
     return hub
 
 
-def add_hub(first, name, *invite_flags):
+def add_hub(first, name):
     hub = Daemon(first.program, os.path.join(os.path.dirname(first.dir), name))
     address = f"127.0.0.1:{free_port()}"
     hub.run("join", "--token-file", "-", "--name", name, "--hub", "--listen", address, "--public", address,
-            "--no-tun", input=first.run("invite", "--hub", *invite_flags))
+            "--no-tun", input=first.run("invite", "--hub"))
     hub.up()
     return hub
+
+
+def root_key(first_hub):
+    return os.path.join(first_hub.dir, "state", "root.key")
+
+
+def add_admin_key(node, first_hub):
+    node.run("admin", "add", "--root-key", root_key(first_hub))
+    return node
 
 
 def join(hub, name):

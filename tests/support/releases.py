@@ -1,6 +1,5 @@
-"""Writes and restores the compatibility fixtures of a release; see docs/design/testing.md."""
+"""Writes the compatibility fixtures of a release; see docs/design/testing.md."""
 import json
-import re
 import shutil
 import time
 from pathlib import Path
@@ -26,12 +25,6 @@ what = ["lock/*"]
 """
 
 
-def read_vectors(*paths):
-    """Returns the (name, hex) pairs in files of the format of src/base/testing/vectors.h."""
-    return {(name, "".join(digits.split())) for path in paths
-            for name, digits in re.findall(r"^(\S.*)\n((?:  .*\n)+)", path.read_text(), re.M)}
-
-
 def vector_files():
     return sorted(SOURCE_DIR.glob("src/**/testdata/vectors.txt"))
 
@@ -51,15 +44,6 @@ class Network:
     def join(self, name, token):
         node = self.node(name)
         node.run("join", "--token-file", "-", "--name", name, "--no-tun", input=token)
-        return node
-
-    def restore(self, frozen):
-        """Starts a node from a copy of the directory `frozen`."""
-        copy = shutil.copytree(frozen, self.workdir / frozen.name)
-        for path in (copy, *copy.rglob("*")):  # Git does not record these permissions
-            path.chmod(0o700 if path.is_dir() else 0o600)
-        node = self.node(frozen.name)
-        node.up()
         return node
 
 
@@ -107,6 +91,7 @@ def freeze(program, skew_library, workdir):
     shutil.rmtree(release, ignore_errors=True)
     for name in ("hub", "alice"):
         shutil.copytree(network.workdir / name, release / name, ignore=shutil.ignore_patterns("lock"))
+    network.node("hub").run("hub", "backup", release / "hub.backup")
     (release / "facts.json").write_text(json.dumps(facts, indent=2) + "\n")
     (release / "vectors.txt").write_text("\n".join(path.read_text() for path in vector_files()))
     for path in release.rglob("*"):

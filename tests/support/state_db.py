@@ -19,6 +19,12 @@ def read(state_dir, name):
     return row and row[0]
 
 
+def find(state_dir, kind):
+    """Returns the name of a signed record of this kind, or None."""
+    row = _execute(state_dir, "SELECT name FROM records WHERE name GLOB ?", f"record/{kind}/*")
+    return row and row[0]
+
+
 def corrupt(state_dir, name):
     """Flips one bit of the record."""
     value = bytearray(read(state_dir, name))
@@ -26,8 +32,8 @@ def corrupt(state_dir, name):
     _execute(state_dir, "UPDATE records SET value = ? WHERE name = ?", value, name)
 
 
-def delete(state_dir, name):
-    _execute(state_dir, "DELETE FROM records WHERE name = ?", name)
+def delete(state_dir, pattern):
+    _execute(state_dir, "DELETE FROM records WHERE name GLOB ?", pattern)
 
 
 @contextlib.contextmanager

@@ -1,0 +1,335 @@
+"""Hubs without keys, and the recovery from a stolen hub, token or admin key."""
+import base64
+import contextlib
+import json
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from support.daemon import Daemon, add_hub, copy_state, join, online_hubs, root_key, start_hub, start_peer
+from support.polling import TIMEOUT, wait_for
+from support.ports import free_port
+
+DAY = 86400
+RULES = '[[allow]]\nfrom = ["role=ops"]\nto = ["*"]\nwhat = ["tcp/22"]\n'
+
+
+class Network:
+    """Two hubs without keys, and a peer with the only admin key."""
+
+    def __init__(self, program, workdir):
+        self.hub_a = start_hub(program, workdir)
+        self.root = ("--root-key", f"{workdir}/root.key")
+        self.hub_a.run("admin", "move-root", self.root[1])
+        self.admin = self.start("admin", self.hub_a.run("invite"))
+        self.admin.run("admin", "add", *self.root)
+        self.admin.run("admin", "remove", "hub-a", "--keep-all", *self.root)
+        self.hub_b = add_hub(self.admin, "hub-b")
+        wait_for("both hubs", lambda: all(len(online_hubs(node)) == 2 for node in (self.admin, self.hub_b)))
+
+    def node(self, directory):
+        return Daemon(self.hub_a.program, f"{self.hub_a.workdir}/{directory}")
+
+    def start(self, name, token=None):
+        node = start_peer(self.hub_a.program, self.hub_a.workdir, name, token or self.admin.run("invite"))
+        wait_for(f"{name} registers", node.is_registered)
+        return node
+
+    def start_ephemeral(self, name, token, *flags):
+        node = self.node(name)
+        node.environment = {"GINNEL_TOKEN": token}
+        node.up("--name", name, "--no-tun", *flags, wait_online=True)
+        return node
+
+    def join_error(self, token):
+        return self.node("rejected").call("join", "--token-file", "-", "--name", "rejected", input=token).stderr
+
+
+@pytest.fixture
+def net(ginnel, workdir):
+    return Network(ginnel, workdir)
+
+
+@contextlib.contextmanager
+def paused(*nodes):
+    for node in nodes:
+        node.stop(signal.SIGSTOP)
+    yield
+    for node in nodes:
+        node.stop(signal.SIGCONT)
+
+
+def entry(node, name):
+    return next(iter(json.loads(node.run("nodes", "--json", "--name", name))["nodes"]), {})
+
+
+def reaches(node, name):
+    return node.call("ping", name, "-c", "1").returncode == 0
+
+
+def knows(node, name):
+    return any(peer["name"] == name for peer in node.status()["peers"])
+
+
+def allows(node, source):
+    """Whether the rules on `node` let `source` reach its SSH port."""
+    return node.call("acl", "test", source, node.status()["self"]["id"], "tcp/22").returncode == 0
+
+
+def history(node, *flags):
+    return [record["id"] for record in json.loads(node.run("admin", "log", "--json", *flags))["records"]]
+
+
+def key_files(node):
+    return {path.name for path in Path(node.dir, "state").glob("*.key")} & {"root.key", "admin.key"}
+
+
+def test_hub_without_keys_cannot_administer(net):
+    token_id = json.loads(net.admin.run("invite", "--list", "--json"))["invites"][-1]["id"]
+    before = history(net.admin)
+    for hub, other in ((net.hub_a, "hub-b"), (net.hub_b, "hub-a")):
+        wait_for("a Master", lambda: hub.call("master").returncode == 0)
+        assert not key_files(hub)
+        for command in ("invite", "invite --hub", "invite --replace admin", f"invite --cancel {token_id}",
+                        "revoke admin", f"revoke {other}", "nodes tag admin role=ops", "nodes rename admin other",
+                        "nodes rm admin", "nodes readmit admin", "acl set -", "acl confirm", "dns set -",
+                        f"hub demote {other}", f"hub promote {other}", f"hub retire {other}", "hub witness admin",
+                        "hub recover --yes"):
+            settings = 'records.db = "192.0.2.9"' if command.startswith("dns") else RULES
+            assert "E_DENIED" in hub.call(*command.split(), input=settings).stderr, command
+        for command in ("add", "rotate", "remove admin --keep-all"):
+            assert hub.call("admin", *command.split()).returncode != 0, command
+        assert history(hub) == before
+
+
+def test_doctor_warns_until_the_keys_are_moved(hub):
+    def warns():
+        checks = json.loads(hub.call("doctor", "--json").stdout)["checks"]
+        return any(check["severity"] == "warning" and " admin " in check["fix"] for check in checks)
+
+    root = hub.dir + ".root"
+    assert warns() and key_files(hub) == {"root.key", "admin.key"}
+    assert hub.call("admin", "move-root", hub.log).returncode != 0, "no file is overwritten"
+    hub.run("admin", "move-root", root)
+    assert warns() and Path(root).stat().st_mode & 0o777 == 0o600
+    hub.run("admin", "remove", "hub-a", "--keep-all", "--root-key", root)
+    wait_for("the warning clears", lambda: not warns())
+
+
+def test_hub_token_gives_no_hub_a_secret(net):
+    token = net.admin.run("invite", "--hub").strip()
+    secret = base64.urlsafe_b64decode(token.removeprefix("ginnel1-") + "==")[34:66]
+    hub_c, address = net.node("hub-c"), f"127.0.0.1:{free_port()}"
+    for silent in (net.hub_a, net.hub_b):  # each hub receives the request
+        with paused(silent):
+            hub_c.run("join", "--token-file", "-", "--name", "hub-c", "--hub", "--public", address, input=token)
+    for hub in (net.hub_a, net.hub_b, hub_c):
+        assert not key_files(hub)
+        assert secret not in Path(hub.dir, "state", "state.db").read_bytes()
+
+
+def test_enrollment_and_renewal_with_all_keys_offline(net, skew_library):
+    def expiry(node):
+        return json.loads(node.run("key", "ls", "--json"))["certificate"]["not_after"]
+
+    net.hub_b.stop()  # so that it has never seen the token
+    token = net.admin.run("invite", "--uses", "2", "--ttl", "200d")
+    net.admin.stop()
+    alice = net.start("alice", token)
+    alice.stop()
+    net.hub_a.stop()
+    nodes = (net.hub_b, alice)
+    for days in (60, 120):
+        before = [expiry(node) for node in nodes]
+        for node in nodes:
+            node.stop()
+            node.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(days * DAY)}
+        for node in nodes:
+            node.up()
+        wait_for(f"renewal on day {days}", lambda: all(expiry(node) > old for node, old in zip(nodes, before)))
+    bob = net.node("bob")
+    bob.environment = alice.environment
+    bob.run("join", "--token-file", "-", "--name", "bob", "--no-tun", input=token)
+    bob.up()
+    wait_for("bob reaches alice", lambda: reaches(bob, "alice"))
+
+
+def test_stolen_hub_with_a_spent_token(net):
+    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    first, second = (net.admin.run("invite", "--tag", "role=ops") for _ in range(2))
+    with paused(net.hub_a):
+        alice = net.start("alice", first)
+    wait_for("hub-a sees the enrollment", lambda: entry(net.hub_a, "alice"))
+    net.hub_b.stop()
+    bob = net.start("bob", second)
+    with paused(net.hub_a, net.admin, alice, bob):
+        net.hub_b.up()
+        intruder = net.start("intruder", second)
+    wait_for("the intruder has access", lambda: reaches(intruder, "bob") and entry(net.admin, "intruder"))
+
+    assert "intruder" in net.admin.run("revoke", "hub-b")
+    assert entry(net.admin, "intruder")["state"] == "unconfirmed"
+    wait_for("bob drops the thief", lambda: not knows(bob, "intruder") and not knows(bob, "hub-b"))
+    assert not reaches(intruder, "bob")
+    wait_for("alice keeps her access", lambda: reaches(alice, "bob") and allows(bob, "alice"))
+
+    net.admin.run("nodes", "readmit", "intruder")
+    wait_for("a confirmed node returns", lambda: reaches(intruder, "bob"))
+
+
+def test_retiring_a_hub_changes_no_access(net):
+    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    token, ci_token = net.admin.run("invite", "--tag", "role=ops"), net.admin.run("invite", "--ephemeral")
+    with paused(net.hub_b):
+        laptop = net.start("laptop", token)
+    wait_for("the laptop has access", lambda: allows(net.admin, "laptop"))
+    laptop.stop()
+    net.admin.run("nodes", "tag", "laptop", "--del", "role")
+    net.admin.run("hub", "retire", "hub-a")
+    wait_for("hub-b takes over", lambda: net.hub_b.call("master").stdout.startswith("hub-b"))
+    net.hub_a.stop()
+
+    laptop.up()
+    runner = net.start_ephemeral("runner", ci_token)
+    for node in (net.admin, runner):
+        wait_for("the laptop is back", lambda: reaches(laptop, node.name))
+        assert not allows(node, "laptop")
+
+
+@pytest.mark.root
+@pytest.mark.requires("nft")
+def test_ephemeral_nodes_cannot_hide_from_revocation(private_network, net):
+    net.hub_b.stop()
+    token = net.admin.run("invite", "--ephemeral", "--uses", "2", "--ttl", "1d")
+    token_id = json.loads(net.admin.run("invite", "--list", "--json"))["invites"][-1]["id"]
+    db = net.start("db")
+    runners = [net.start_ephemeral(f"ci-{n}", token, "--listen", f"127.0.0.1:770{n}") for n in (1, 2)]
+    for runner in runners:
+        runner.run("ping", "db", "-c", "100", "-i", "0.2", "--until-direct")
+    hub_port = net.hub_a.run("config", "get", "hub.public").split(":")[1].strip()
+    subprocess.run(["nft", "table inet blackhole { chain in { type filter hook input priority 0; "
+                    f"udp sport 7701-7702 udp dport {hub_port} drop; tcp dport {hub_port} drop; }}; }}"], check=True)
+    net.hub_a.stop()  # forgets who was online
+    net.hub_a.up()
+
+    for runner, command in zip(runners, (["revoke", "ci-1"], ["invite", "--cancel", token_id, "--revoke-nodes"])):
+        wait_for("the runner has access", lambda: reaches(runner, "db"))
+        assert entry(net.hub_a, runner.name)["state"] == "offline"
+        wait_for("the revocation", lambda: net.admin.call(*command).returncode == 0)
+        wait_for("db drops the runner", lambda: not knows(db, runner.name))
+        assert not reaches(runner, "db")
+
+
+def test_stolen_admin_key(net):
+    alice, bob, db, rescue = (net.start(name) for name in ("alice", "bob", "db", "rescue"))
+    fired = join(net.admin, "fired")
+    wait_for("the enrollment", lambda: entry(net.admin, "fired"))
+    net.admin.run("revoke", "fired")
+    net.admin.run("acl", "set", "-", "--confirm", input=RULES)
+    net.admin.run("nodes", "tag", "alice", "role=ops")
+    net.admin.stop()
+    thief = net.node("thief")
+    copy_state(net.admin, thief.dir)
+    net.admin.up(wait_online=True)
+    good_token = net.admin.run("invite")
+    last_good = history(net.admin, "--admin", "admin")[-1]
+    net.admin.stop()
+
+    thief.up(wait_online=True)
+    bad_token = thief.run("invite", "--uses", "2", "--tag", "role=ops")
+    intruder = net.start("intruder", bad_token)
+    for command in ("nodes tag bob role=ops", "nodes rename db loot", "acl set - --confirm", "revoke alice",
+                    "revoke hub-b"):
+        thief.run(*command.split(), input="")
+    wait_for("the damage", lambda: allows(db, "rescue") and online_hubs(db) == {"hub-a"} and alice.health("E_REVOKED"))
+
+    rescue.run("admin", "add", *net.root)
+    removal = ("admin", "remove", "admin", "--last-good", last_good, *net.root)
+    preview = rescue.call(*removal)
+    assert preview.returncode != 0 and "intruder" in preview.stdout + preview.stderr
+    assert knows(db, "intruder")
+    rescue.run(*removal, "--yes")
+
+    wait_for("alice is back", lambda: reaches(alice, "db") and allows(db, "alice"))
+    wait_for("hub-b is back", lambda: all(len(online_hubs(node)) == 2 for node in (alice, bob, db, net.hub_b)))
+    assert not allows(db, "bob") and not allows(db, "rescue")
+    assert db.status()["self"]["name"] == "db"
+    assert not knows(db, "intruder") and not reaches(intruder, "db")
+    assert entry(rescue, fired.name)["state"] == "revoked"
+    assert "E_DENIED" in thief.call("invite").stderr
+    assert "E_TOKEN_REVOKED" in net.join_error(bad_token)
+    carol = net.start("carol", good_token)
+    wait_for("an earlier token works", lambda: allows(carol, "alice"))
+
+
+def test_admin_restored_from_a_backup(net):
+    admin, backup = net.admin, net.admin.dir + ".backup"
+    admin.stop()
+    copy_state(admin, backup)
+    heads = []
+    for tag in ("before=1", "after=1"):
+        admin.stop()
+        shutil.rmtree(admin.dir)
+        shutil.copytree(backup, admin.dir)
+        admin.up(wait_online=True)
+        admin.run("nodes", "tag", "hub-b", tag)
+        heads += ["--last-good", history(admin, "--admin", "admin")[-1]]
+    assert "fork" in admin.run("admin", "log")
+    assert "admin remove" in admin.call("admin", "rotate", *net.root).stderr, "a fork could be a thief's"
+    admin.run("admin", "remove", "admin", *heads, *net.root)
+    admin.run("admin", "add", *net.root)
+    admin.run("admin", "rotate", *net.root)
+    admin.run("nodes", "tag", "hub-b", "rotated=1")
+    wait_for("both branches stand", lambda: set(entry(net.hub_a, "hub-b")["tags"]) == {"before", "after", "rotated"})
+
+
+def test_passphrases(hub):
+    def succeeds(command, **variables):
+        hub.environment = {f"GINNEL_{name}": value for name, value in variables.items()}
+        result = hub.call(*command.split(), input="", start_new_session=True)  # without a terminal
+        hub.environment = {}
+        assert result.returncode == 0 or "passphrase" in result.stderr, result.stderr
+        return result.returncode == 0
+
+    join(hub, "alice")
+    assert succeeds("admin passphrase", NEW_PASSPHRASE="daily")
+    assert succeeds(f"admin passphrase --root-key {root_key(hub)}", NEW_PASSPHRASE="safe")
+    for command in ("invite", "nodes tag alice role=ops", "acl set - --confirm", "revoke alice"):
+        assert not succeeds(command)
+        assert succeeds(command, PASSPHRASE="daily")
+    hub.stop()
+    hub.up()
+    assert not succeeds("invite", PASSPHRASE="safe")
+    assert not succeeds("admin rotate", PASSPHRASE="daily", ROOT_PASSPHRASE="daily")
+    assert succeeds("admin rotate", PASSPHRASE="daily", ROOT_PASSPHRASE="safe")
+    assert not succeeds("invite"), "the new key is encrypted too"
+    assert succeeds("admin passphrase --remove", PASSPHRASE="daily")
+    assert succeeds("invite")
+    assert "daily" not in Path(hub.log).read_text()
+
+
+@pytest.mark.parametrize("backend", ["embedded", "attached"])
+def test_library_administers_from_a_peer(api, hub, workdir, backend):
+    if backend == "embedded":
+        node = api.Node.join(hub.run("invite"), "admin", f"{workdir}/admin")
+    else:
+        node = api.Node.attach(start_peer(hub.program, workdir, "admin", hub.run("invite")).dir)
+    with node:
+        assert node.wait_online(TIMEOUT)
+        with pytest.raises(api.Error, match="admin key"):
+            node.invite()
+        node.add_admin_key(root_key(hub))
+        token = node.invite(uses=3)
+        for name in ("alice", "bob"):
+            start_peer(hub.program, workdir, name, token)
+        node.tag("alice", {"role": "ops"})
+        node.rename("alice", "carol")
+        node.set_rules(RULES)
+        assert allows(hub, "carol") and not allows(hub, "bob")
+        node.revoke("bob")
+        assert entry(hub, "bob")["state"] == "revoked"
+        node.cancel_invite(entry(hub, "carol")["token"], revoke_nodes=True)
+        assert entry(hub, "carol")["state"] == "revoked"
