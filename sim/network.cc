@@ -38,7 +38,7 @@ MachineId Network::add_hub(const std::string& name, SiteBuilder& sites, const Si
     network_ = setup.identity.network;
   } else {
     setup.identity = node::make_identity(Role::kHub, network_, rng_);
-    setup.token = node(hubs_.front())->hub().invite(world_.now(), {.role = Role::kHub}).value();
+    setup.token = node(hubs_.front())->admin().invite(world_.now(), {.role = Role::kHub}).value();
     world_.poke(hubs_.front());
   }
   const MachineId id = add(std::move(setup), sites, site, {});
@@ -50,7 +50,7 @@ MachineId Network::add_peer(const std::string& name, SiteBuilder& sites, const S
                             const Placement& placement) {
   NodeSetup setup{.name = name,
                   .identity = node::make_identity(Role::kPeer, network_, rng_),
-                  .token = node(hubs_.front())->hub().invite(world_.now(), {}).value(),
+                  .token = node(hubs_.front())->admin().invite(world_.now(), {}).value(),
                   .config = {}};
   world_.poke(hubs_.front());
   return add(std::move(setup), sites, site, placement);

@@ -63,7 +63,7 @@ NodeSetup Network::World::first_hub_setup() {
 
 NodeSetup Network::World::invite(std::string_view name) {
   const MachineId hub = members.find(kHub)->second.machine;
-  auto token = world.host<NodeHost>(hub).node()->hub().invite(world.now(), {});
+  auto token = world.host<NodeHost>(hub).node()->admin().invite(world.now(), {});
   GINNEL_ASSERT(token);
   world.poke(hub);
   return {.name = std::string(name),

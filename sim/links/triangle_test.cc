@@ -407,7 +407,7 @@ TEST_P(Triangle, PeerRelayConnectsSymmetricNatsWithinItsRateAndOutlivesHub) {
   start(kBlocked, {.delay = 100ms}, NatKind::kSymmetric);
   add_vps(node::PeerRelayConfig{.rate = 50'000});
   ASSERT_LE(time_to("vps"), 10);
-  EXPECT_FALSE(network_.node(vps_)->hub().invite(world_.now(), {}));
+  EXPECT_FALSE(network_.node(vps_)->admin().invite(world_.now(), {}));
   EXPECT_EQ(network_.node(alice_)->status().snapshot(world_.now()).hubs.size(), 1u);
   world_.crash(hub_);
   EXPECT_EQ(run(80s), 0);
@@ -481,7 +481,7 @@ TEST_P(Triangle, RevokedPeerRelayIsLeft) {
   start({.delay = 120ms}, {.delay = 100ms});
   add_vps();
   ASSERT_LE(time_to_detour("vps"), 10);
-  ASSERT_TRUE(network_.node(hub_)->hub().revoke(world_.now(), "vps"));
+  ASSERT_TRUE(network_.node(hub_)->admin().revoke(world_.now(), "vps"));
   run(5s);
   relayed_bytes_.clear();
   EXPECT_EQ(run(30s), 0);
@@ -493,7 +493,7 @@ TEST_P(Triangle, RevokedNodeLosesItsSlot) {
   add_vps();
   ASSERT_LE(time_to_detour("vps"), 10);
   world_.run_for(1s);
-  ASSERT_TRUE(network_.node(hub_)->hub().revoke(world_.now(), id(alice_).text()));
+  ASSERT_TRUE(network_.node(hub_)->admin().revoke(world_.now(), id(alice_).text()));
   world_.run_for(3s);
   EXPECT_FALSE(network_.node(vps_)->relay_server().find_slot(id(alice_)));
   EXPECT_TRUE(network_.node(vps_)->relay_server().find_slot(id(bob_)));

@@ -36,6 +36,7 @@ ginnel_module(node
        ginnel::port_search ginnel::records
   TESTS attack_test.cc claimed_key_test.cc connection_policy_test.cc enrollment_error_test.cc
     eviction_test.cc far_hub_test.cc forward_compatibility_test.cc forwarding_control_test.cc
+    hostile_hub_test.cc
     hostile_member_test.cc hub_faults_test.cc hub_moves_test.cc incarnation_test.cc
     link_repair_test.cc locks_test.cc master_election_test.cc member_limits_test.cc
     multi_hub_test.cc node_host_test.cc node_test.cc per_peer_quota_test.cc registry_test.cc
@@ -48,7 +49,7 @@ ginnel_module(node
     gossip/local_tags_test.cc gossip/mesh_test.cc gossip/ring_test.cc
     hub_client/hub_address_cache_test.cc hub_client/hub_certificate_fetcher_test.cc
     hub_client/hub_client_test.cc hub_client/hub_diagnosis_test.cc hub_client/learned_hubs_test.cc
-    hub_client/peer_table_test.cc hub_client/table_test.cc hub_server/hub_server_test.cc
+    hub_client/peer_table_test.cc hub_client/table_test.cc hub_server/enrollment_server_test.cc
     identity/epoch_test.cc identity/handshake_history_test.cc identity/pins_test.cc
     master/lock_client_test.cc master/lock_table_test.cc messaging/messaging_test.cc
     messaging/suspended_channels_test.cc paths/path_manager_test.cc

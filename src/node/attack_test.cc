@@ -173,7 +173,7 @@ TEST_F(Attack, RejectionDoesNotRevealMembership) {
 
 TEST_F(Attack, InvalidTokenDoesNotRevealTakenNames) {
   start_peers();
-  wire::Token token = *wire::parse_token(hub_->node->hub().invite(wire_.now(), {}).value());
+  wire::Token token = *wire::parse_token(hub_->node->admin().invite(wire_.now(), {}).value());
   token.secret = wire::TokenSecret::generate(rng_);
   std::vector<std::pair<wire::RejectCode, std::string>> rejections;
   for (const char* name : {"alice", "nobody"}) {

@@ -191,12 +191,12 @@ TEST_F(ConnectionPolicyTest, StoreFailureAbortsKeyRotation) {
   EXPECT_TRUE(sees_online(*hub_, "alice"));
 }
 
-TEST_F(ConnectionPolicyTest, KeyRotationRequiresHub) {
+TEST_F(ConnectionPolicyTest, KeyRotationNeedsNoHub) {
   const auto alice = join_and_start("alice");
-  const auto done = alice->node->certificate().rotate_session_key(
-      wire_.now(), crypto::SessionSecret::generate(rng_));
-  ASSERT_FALSE(done);
-  EXPECT_EQ(done.error().code, Errc::kHubUnreachable);
+  hub_->host->down = true;
+  rotate(*alice);
+  hub_->host->down = false;
+  EXPECT_TRUE(wire_.run(10s, [&] { return sees_online(*hub_, "alice"); }));
 }
 
 // The old key may have been compromised.
@@ -223,8 +223,7 @@ TEST_F(ConnectionPolicyTest, RestartedHubRejectsOldCertificate) {
   rotate(*alice);
   run_for(11s);
   alice->host->down = hub_->host->down = true;
-  PersistentState stored;
-  stored.registry = hub_->disk["issued"];
+  const auto stored = PersistentState::from_records(hub_->disk);
   hub_ = start_hub(identity_, 2, stored);
   const auto thief = start(alice->config, std::move(stolen), next_endpoint(), 9);
   run_for(10s);

@@ -7,7 +7,7 @@ namespace {
 class EnrollmentErrorTest : public NodeTest {
  protected:
   std::string token(std::uint32_t uses = 1) {
-    return hub_->node->hub().invite(wire_.now(), {.uses = uses}).value();
+    return hub_->node->admin().invite(wire_.now(), {.uses = uses}).value();
   }
   std::vector<std::string> notices(std::string_view code) const {
     std::vector<std::string> out;
@@ -36,7 +36,7 @@ TEST_F(EnrollmentErrorTest, ReportsAddressExhaustionOnBothSides) {
   ASSERT_EQ(notices("E_NO_NEWCOMERS").size(), 1u);
   EXPECT_TRUE(notices("E_NO_NEWCOMERS")[0].ends_with(rejected->text));
 
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "n0"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "n0"));
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
   EXPECT_TRUE(join(shared, identity, "later")) << "the same token works once an address is freed";
 }

@@ -27,7 +27,7 @@ TEST_F(EvictionTest, RevokedNodeBacksOff) {
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "alice"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "alice"));
   for (int minute = 0; minute < 3; ++minute)
     EXPECT_LT(packets_in_a_minute(*alice), kPacketsPerMinuteMax);
 }
@@ -44,7 +44,7 @@ TEST_F(EvictionTest, RevokedNodeIsNotifiedImmediately) {
   const auto alice = join_and_start("alice");
   const auto has_hub = [&] { return alice->node->hub_client().has_online_hub(); };
   ASSERT_TRUE(wire_.run(3s, has_hub));
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "alice"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "alice"));
   EXPECT_TRUE(wire_.run(1s, [&] { return !has_hub(); }));
   const auto hubs = alice->node->hub_client().statuses();
   ASSERT_EQ(hubs.size(), 1u);

@@ -33,9 +33,8 @@ TEST_F(ForwardCompatibilityTest, IgnoresUnknownExtensions) {
   newer->send_hello(identity.chain, hello.epoch);
   ASSERT_TRUE(wire_.run(3s, [&] { return newer->has_streams(); }));
   newer->send(wire::ControlType(0x7f), bytes_of("a message of a later version"));
-  const Issuer network_key(identity_.network_key->clone(), kOverlay);
-  for (const auto& batch : network_key.revoke({Id(Role::kPeer, {9})}, wall())) newer->send(batch);
-  EXPECT_TRUE(wire_.run(3s, [&] { return hub_->disk.contains("revocations"); }));
+  newer->send(wire::ControlType::kRenew, {});
+  EXPECT_TRUE(wire_.run(3s, [&] { return newer->received(wire::FrameType::kLease); }));
   EXPECT_TRUE(newer->rejections().empty());
 }
 

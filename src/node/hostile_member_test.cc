@@ -82,9 +82,8 @@ class HostileMember : public NodeTest {
     for (const auto& target : {hub_, alice_}) {
       const bool serves = uses_evil_hub_ && target == alice_ && identity.id() == evil_hub_.id();
       const Endpoint at = serves ? kEvilHubEndpoint : Endpoint{Address::v4(192, 0, 2, 66), ++port_};
-      MessageFuzzer::Params params{
-          identity.clone(),           7,      {}, target->node->self().session_key,
-          std::uint64_t{5} << 32 | 1, kVictim};
+      MessageFuzzer::Params params{identity.clone(),           7,      {}, wall(),
+                                   std::uint64_t{5} << 32 | 1, kVictim};
       for (const auto& other : {hub_, alice_, bob_})
         params.others.push_back(other->identity.clone());
       auto impostor = start_impostor(identity, *target, at);
@@ -131,7 +130,11 @@ class HostileMember : public NodeTest {
           << "learned a nonexistent hub";
     }
     for (const auto& node : {hub_, alice_, bob_}) {
-      EXPECT_FALSE(node->disk.contains("revocations"));
+      for (const records::RecordPtr& record : node->node->admin_keys().history()) {
+        EXPECT_TRUE(record->get_if<records::Invitation>() ||
+                    record->signer == records::root_key(identity_.network))
+            << record->kind_name();
+      }
       EXPECT_TRUE(node->node->self().chain == ConstBytes(node->identity.chain));
       for (const auto& other : {hub_, alice_, bob_}) {
         EXPECT_EQ(node->node->resolve(other->node->self().name).value_or(Id()),
@@ -195,71 +198,19 @@ TEST(HostileMembers, CannotAffectHonestNodes) {
   }
 }
 
-// Also checks that a compromised hub cannot exhaust other signers' revocation quotas.
-TEST_F(NodeTest, HostileHubRevokesOnlyPeersUntilItIsRevoked) {
-  const auto alice = join_and_start("alice");
-  const auto bob = join_and_start("bob");
-  const LocalIdentity evil = enroll("evil", Role::kHub).second;
-  ASSERT_TRUE(wire_.run(5s, [&] { return sees_online(*bob, "alice"); }));
-  const auto impostor = start_impostor(evil, *hub_, kEvilHubEndpoint);
-  impostor->send_hello(evil.chain, 7);
-
-  const auto revoke = [&](const std::vector<Id>& ids) {
-    wire::Revocations message{wire::parse_chain(evil.chain)->leaf, {}};
-    const std::uint64_t since = wire::unix_seconds(wall());
-    for (const Id& id : ids) {
-      const auto retention = static_cast<std::uint64_t>(wire::revocation_retention(id).count());
-      message.entries.push_back({id, since, since + retention, {}});
-      wire::sign_revocation(message.entries.back(), evil.network, evil.identity);
-    }
-    impostor->send(message);
-    wire_.run(200ms, [] { return false; });  // refill the signature budget
-  };
-  revoke({hub_->node->self().id});
-  revoke({alice->node->self().id});
-  for (std::size_t sent = 0; sent <= kRevocationsPerSigner;) {
-    std::vector<Id> ids;
-    for (; ids.size() < wire::kRevocationsPerMessage; ++sent) {
-      ids.emplace_back(Role::kPeer, rng_.array<16>());
-    }
-    revoke(ids);
-  }
-  EXPECT_TRUE(wire_.run(20s, [&] { return impostor->is_done() && !sees_online(*bob, "alice"); }));
-  EXPECT_TRUE(sees_online(*bob, "hub"));
-  EXPECT_EQ(hub_->node->hub().members().revoked_by(wire::hub_tag(evil.id())).size(),
-            kRevocationsPerSigner);
-  EXPECT_TRUE(hub_->node->hub().revoke(wire_.now(), "bob"));
-
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "evil", true));
-  EXPECT_TRUE(wire_.run(60s, [&] { return sees_online(*hub_, "alice"); }));
-  EXPECT_FALSE(sees_online(*hub_, "bob"));
-}
-
-// Amplification: a 40-byte request elicits all revocations.
-TEST_F(NodeTest, RateLimitsRevocationSync) {
-  const auto alice = join_and_start("alice");
-  ASSERT_TRUE(wire_.run(5s, [&] { return sees_online(*hub_, "alice"); }));
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "alice"));
+// Amplification: a 20-byte request elicits the whole inventory.
+TEST_F(NodeTest, RateLimitsRecordSync) {
   const LocalIdentity mallory = enroll("mallory").second;
   const auto impostor = start_impostor(mallory, *hub_, kVictim);
   impostor->send_hello(mallory.chain, 7);
   ASSERT_TRUE(wire_.run(5s, [&] { return impostor->has_streams(); }));
-  wire::NetworkInfo info;
-  info.epoch = 7;
-  info.sequence = 1;
-  wire::sign_network_info(info, mallory.identity, mallory.network);
-  const ByteVector signed_info = wire::to_bytes(info);
-  impostor->send(
-      wire::Register{.sequence = 1, .table = {}, .network_info = signed_info, .links = {}});
-  ASSERT_TRUE(wire_.run(5s, [&] { return impostor->received(wire::FrameType::kRegistered); }));
-  for (std::uint32_t n = 0; n < 200; ++n) {
-    wire::Heartbeat heartbeat;
-    heartbeat.revocations = rng_.array<16>();
-    impostor->send(heartbeat);
+  for (int n = 0; n < 200; ++n) {
+    const records::message::Message sync = records::message::Sync{.digest = rng_.array<16>()};
+    impostor->send(wire::ControlType::kRecords, records::encode(sync));
+    wire_.run(15ms, [] { return false; });
   }
-  wire_.run(3s, [] { return false; });
-  EXPECT_GE(impostor->count_received(wire::ControlType::kRevocations), 1u);
-  EXPECT_LE(impostor->count_received(wire::ControlType::kRevocations), 20u);
+  EXPECT_GE(impostor->count_received(wire::ControlType::kRecords), 2u);
+  EXPECT_LE(impostor->count_received(wire::ControlType::kRecords), 20u);
 }
 
 }  // namespace

@@ -13,8 +13,7 @@ TEST_F(NodeTest, RemembersMovedHubAcrossRestart) {
   ASSERT_TRUE(wire_.run(3s, [&] { return is_registered() && hub_->disk.contains("peers"); }));
   hub_->host->down = true;
 
-  PersistentState stored{hub_->disk["pins"], hub_->disk["revocations"], hub_->disk["tokens"],
-                         hub_->disk["peers"]};
+  const auto stored = PersistentState::from_records(hub_->disk);
   hub_ = start(hub_->config, identity_.clone(), {Address::v4(203, 0, 113, 77), 7700}, 2, stored);
   ASSERT_TRUE(
       wire_.run(60s, [&] { return sees_online(*hub_, "alice") && sees_online(*alice, "hub"); }));
@@ -46,8 +45,8 @@ class MovedHubTest : public NodeTest {
     hub_->host->down = true;
     Config config = hub_->config;
     config.hub->public_endpoint = kNewEndpoint;
-    const PersistentState stored{
-        hub_->disk["pins"], hub_->disk["revocations"], hub_->disk["tokens"], {}};
+    auto stored = PersistentState::from_records(hub_->disk);
+    stored.peers.clear();
     hub_ = start(std::move(config), identity_.clone(), kNewEndpoint, 2, stored);
   }
   bool has_direct_path(TestNode& from, const std::string& to) {
@@ -93,7 +92,7 @@ TEST_F(MovedHubTest, IgnoresImpostorAtSuggestedAddress) {
 }
 
 TEST_F(MovedHubTest, RestartedNodeLearnsAddressFromPeers) {
-  const PersistentState saved{{}, {}, {}, alice_->disk["peers"], alice_->disk["handshakes"]};
+  const auto saved = PersistentState::from_records(alice_->disk);
   const Endpoint home = alice_->host->endpoint;
   alice_->host->down = true;
   ASSERT_TRUE(wire_.run(20s, [&] { return !is_registered(*bob_); }));
@@ -113,15 +112,12 @@ class SecondHubTest : public NodeTest {
     config.hub = HubConfig{.public_endpoint = kSecondHubEndpoint};
     second_ = start(std::move(config), std::move(identity), kSecondHubEndpoint, 5);
     alice_ = start(config_, alice_identity_.clone(), next_endpoint(), 5);
-    ASSERT_TRUE(wire_.run(30s, [&] { return has_both() && alice_->disk.contains("hubs"); }));
+    ASSERT_TRUE(wire_.run(30s, [&] { return has_both(); }));
   }
   std::size_t hubs() const { return alice_->node->status().snapshot(wire_.now()).hubs.size(); }
   bool has_both() const { return hubs() == 2 && alice_->node->hub_client().has_all_hubs(); }
   void restart_alice() {
-    PersistentState stored;
-    stored.hubs = alice_->disk["hubs"];
-    stored.handshakes = alice_->disk["handshakes"];
-    stored.revocations = alice_->disk["revocations"];
+    const auto stored = PersistentState::from_records(alice_->disk);
     alice_->host->down = true;
     alice_ = start(config_, alice_identity_.clone(), next_endpoint(), 6, stored);
   }
@@ -140,7 +136,8 @@ TEST_F(SecondHubTest, UsedAfterRestartWhenFirstHubIsDown) {
 }
 
 TEST_F(SecondHubTest, ListedInTokensAsFallback) {
-  wire::Token token = wire::parse_token(hub_->node->hub().invite(wire_.now(), {}).value()).value();
+  wire::Token token =
+      wire::parse_token(hub_->node->admin().invite(wire_.now(), {}).value()).value();
   ASSERT_EQ(token.hubs.size(), 2u);
   EXPECT_EQ(token.hubs[0].session, hub_->node->self().session_key);
   EXPECT_EQ(token.hubs[1].session, second_->node->self().session_key);
@@ -165,27 +162,12 @@ TEST_F(SecondHubTest, ExpiresAfterLongOutage) {
 
 TEST_F(SecondHubTest, NotUsedAfterRestartIfRevoked) {
   const ByteVector before = alice_->disk["hubs"];
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "hub-two", false));
-  ASSERT_TRUE(wire_.run(30s, [&] { return alice_->disk.contains("revocations"); }));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "hub-two"));
+  ASSERT_TRUE(
+      wire_.run(30s, [&] { return alice_->node->authority().is_revoked(second_->identity.id()); }));
   alice_->disk["hubs"] = before;
   restart_alice();
   EXPECT_EQ(hubs(), 1u);
-}
-
-// `ginnel init` creates a certificate without a delegation. The hub must renew it, because other
-// hubs accept tokens only from a hub that has a delegation.
-TEST_F(NodeTest, FirstHubWithoutDelegationRenewsImmediately) {
-  wire::Certificate leaf = wire::parse_chain(identity_.chain)->leaf;
-  leaf.delegation.reset();
-  wire::sign_certificate(leaf, *identity_.network_key);
-  hub_->host->down = true;
-  identity_.chain = wire::to_bytes(wire::Chain{leaf, std::nullopt});
-  hub_ = start_hub(identity_, 2);
-  const auto has_delegation = [&] {
-    return wire::parse_chain(hub_->node->self().chain)->leaf.delegation.has_value();
-  };
-  ASSERT_FALSE(has_delegation());
-  EXPECT_TRUE(wire_.run(1s, has_delegation));
 }
 
 }  // namespace

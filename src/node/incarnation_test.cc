@@ -54,8 +54,7 @@ TEST_F(IncarnationTest, ReconnectsAfterStateRollback) {
   const std::uint64_t backup_epoch = epoch;
   const auto start_from = [&](std::map<std::string, ByteVector> disk, std::uint64_t last) {
     alice->host->down = true;
-    const PersistentState stored{disk["pins"],  disk["revocations"], disk["tokens"],
-                                 disk["peers"], disk["handshakes"],  disk["tags"]};
+    const auto stored = PersistentState::from_records(std::move(disk));
     epoch = next_epoch(last, wall());
     alice = start(config_, alice_identity_.clone(), at_, epoch, stored);
     return wire_.run(2s, [&] { return online(*alice); });

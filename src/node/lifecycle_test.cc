@@ -27,12 +27,13 @@ class LifecycleTest : public NodeTest {
   void run_for(Nanoseconds time) {
     wire_.run(time, [] { return false; });
   }
+  Administration& admin() { return hub_->node->admin(); }
   HubServer& hub() { return hub_->node->hub(); }
   std::string invite(const InviteOptions& options) {
-    return hub().invite(wire_.now(), options).value();
+    return admin().invite(wire_.now(), options).value();
   }
   std::string ephemeral_token(std::uint32_t uses = 100) {
-    return invite({.ttl = 24h, .uses = uses, .is_ephemeral = true});
+    return invite({.ttl = 72h, .uses = uses, .is_ephemeral = true});
   }
   Joiner::Outcome try_join(const std::string& text, const std::string& name, const Host& at) {
     LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
@@ -86,11 +87,14 @@ class LifecycleTest : public NodeTest {
   }
   static bool knows(const Host& host, const Host& other) {
     const PeerRecord& record = other->node->self();
-    return host->node->directory().find(record.id) || host->node->hub().members().find(record.id) ||
+    return host->node->directory().find(record.id) || host->node->pins().contains(record.id) ||
            host->node->cluster().agent()->member(record.name);
   }
   void set_role(std::string_view name, const std::string& role) {
-    ASSERT_TRUE(hub_->node->access().overrides().tag(wire_.now(), name, {{"role", role}}, {}));
+    ASSERT_TRUE(hub_->node->admin().tag(wire_.now(), name, {{"role", role}}, {}));
+  }
+  Result<Id, Error> remove(std::string_view name) {
+    return admin().revoke(wire_.now(), name, {.retires_name = false, .is_unlisted = true});
   }
   static NodeTags role(const std::string& value) { return {{"role", value}}; }
 
@@ -125,7 +129,7 @@ TEST_F(LifecycleTest, OnlyOfflineEphemeralNodesVanish) {
   run_for(kEphemeralTimeout);
   for (const Host& host : residents()) {
     EXPECT_FALSE(knows(host, gone));
-    EXPECT_FALSE(host->node->hub().members().find(never_started));
+    EXPECT_FALSE(host->node->pins().contains(never_started));
     EXPECT_TRUE(knows(host, bob));
     EXPECT_TRUE(sees_online(*host, "idle"));
   }
@@ -146,6 +150,7 @@ TEST_F(LifecycleTest, ForgottenNodeReturnsAfterAnOutage) {
 }
 
 TEST_F(LifecycleTest, JobsWithOneNameJoinDifferentHubsAtOnce) {
+  make_admin(*hub_b_);
   const Endpoint b = hub_b_->host->endpoint;
   wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
     return (from == b && to == kHubEndpoint) || (from == kHubEndpoint && to == b);
@@ -153,7 +158,7 @@ TEST_F(LifecycleTest, JobsWithOneNameJoinDifferentHubsAtOnce) {
   const Host first = launch(ephemeral_token(), "ci");
   kill(first);  // or it would show its certificate to the other hub
   const Host second =
-      launch(hub_b_->node->hub().invite(wire_.now(), {.is_ephemeral = true}).value(), "ci", b);
+      launch(hub_b_->node->admin().invite(wire_.now(), {.is_ephemeral = true}).value(), "ci", b);
   Host resumed = first;
   restart(resumed);
   wire_.drop = nullptr;
@@ -166,8 +171,7 @@ TEST_F(LifecycleTest, JobsWithOneNameJoinDifferentHubsAtOnce) {
   run_for(kUntilForgotten);
   for (const Host& host : residents()) {
     EXPECT_FALSE(knows(host, first) || knows(host, second));
-    for (const auto& [id, entry] : host->node->hub().members().entries())
-      EXPECT_TRUE(id.is_hub() || entry.name == "alice");
+    EXPECT_TRUE(host->node->pins().ephemeral().empty());
   }
 }
 
@@ -177,8 +181,8 @@ TEST_F(LifecycleTest, ForgottenNodeCanBeRevokedById) {
   isolate(job);
   run_for(kUntilForgotten);
   const Id id = job->node->self().id;
-  ASSERT_FALSE(hub().members().find(id));
-  ASSERT_TRUE(hub().revoke(wire_.now(), id.text()));
+  ASSERT_FALSE(knows(hub_, job));
+  ASSERT_TRUE(admin().revoke(wire_.now(), id.text()));
   wire_.drop = nullptr;
   EXPECT_FALSE(wire_.run(90s, [&] { return hub().is_registered(id); }));
 }
@@ -213,10 +217,12 @@ TEST_F(LifecycleTest, ForgottenNodesStillCountAgainstTheirTokenAtEveryHub) {
 
 TEST_F(LifecycleTest, RenewalKeepsANodeEphemeral) {
   const Host job = launch(ephemeral_token(), "job");
-  set_role("job", "ci");
-  ASSERT_TRUE(wire_.run(10s, [&] { return job->node->self().tags == role("ci"); }));
+  const Wall first_expiry = job->node->self().not_after;
+  clock_error_ += 12h;
+  for (const Host& host : {hub_, hub_b_, job}) host->node->set_wall(wire_.now(), wall());
+  ASSERT_TRUE(wire_.run(10s, [&] { return job->node->self().not_after > first_expiry; }));
   EXPECT_TRUE(job->node->self().is_ephemeral);
-  EXPECT_LE(job->node->self().not_after, wall() + kEphemeralLifetime);
+  EXPECT_LE(job->node->self().not_after, wall() + records::kEphemeralLeaseLifetime);
   kill(job);
   run_for(10s);
   EXPECT_EQ(join(invite({}), job->identity, "job").error().code, RejectCode::kNotAllowed);
@@ -240,6 +246,10 @@ class ChurnTest : public LifecycleTest {
       for (const Host& host : residents()) host->events.clear();
     }
     run_for(180s);
+    // Hubs keep the leases until they have expired.
+    clock_error_ += records::kEphemeralLeaseLifetime;
+    for (const Host& host : residents()) host->node->set_wall(wire_.now(), wall());
+    run_for(11min);
   }
   Footprint measure() {
     Footprint out;
@@ -251,7 +261,8 @@ class ChurnTest : public LifecycleTest {
     for (const Host& host : residents()) {
       Node& node = *host->node;
       out.entries += node.directory().peers().size() + node.sessions().all().size() +
-                     node.hub().members().entries().size() + node.cluster().members().size() +
+                     node.authority().set().entries().size() + node.pins().size() +
+                     node.cluster().members().size() +
                      node.cluster().agent()->shared().store().size();
       for (auto& [name, bytes] : host->disk) {
         out.stored_bytes += bytes.size();
@@ -295,11 +306,10 @@ TEST_F(LifecycleTest, ReplacementInheritsNameAddressesTagsAndReferences) {
   alice_->node->access().set_local_rules({{{*acl::PrincipalSelector::parse(original.id.text())},
                                            {*acl::PrincipalSelector::parse("*")},
                                            {*acl::Service::parse("*")}}});
-  for (std::size_t i = 0; i <= wire::Succession::kPredecessorsMax; ++i) {
+  for (std::size_t i = 0; i <= records::kPredecessorsMax; ++i) {
     const std::string token = invite({.replace = "db"});
     set_role("db", "v" + std::to_string(i));
     ASSERT_TRUE(delivers(db, alice_)) << "the token alone changes nothing";
-    EXPECT_FALSE(try_join(token, "db", hub_b_));
     const Host old = std::exchange(db, launch(token, "localhost"));
     db->node->routes().set_policy(wire_.now(), {.advertised = {subnet}});
     run_for(5s);
@@ -309,7 +319,7 @@ TEST_F(LifecycleTest, ReplacementInheritsNameAddressesTagsAndReferences) {
     EXPECT_EQ(db->node->self().tags, role("v" + std::to_string(i)));
     EXPECT_EQ(alice_->node->routes().next_hop(wire_.now(), Address::v4(192, 168, 7, 1)),
               db->node->self().id);
-    EXPECT_TRUE(hub_b_->node->hub().members().is_revoked(old->node->self().id));
+    EXPECT_TRUE(hub_b_->node->authority().is_revoked(old->node->self().id));
   }
   EXPECT_TRUE(delivers(db, alice_));
   EXPECT_TRUE(wire_.run(90s, [&] {
@@ -320,7 +330,7 @@ TEST_F(LifecycleTest, ReplacementInheritsNameAddressesTagsAndReferences) {
   }));
 }
 
-TEST_F(LifecycleTest, ReplacementReachesOfflinePeersAndSurvivesDelegatedRenewal) {
+TEST_F(LifecycleTest, ReplacementReachesOfflinePeersAndSurvivesRenewalByAnotherHub) {
   const Host old = launch(invite({}), "db");
   run_for(10s);
   kill(old);
@@ -333,41 +343,39 @@ TEST_F(LifecycleTest, ReplacementReachesOfflinePeersAndSurvivesDelegatedRenewal)
   EXPECT_TRUE(delivers(alice_, db));
   kill(hub_);
   run_for(60s);
-  ASSERT_TRUE(db->node->certificate().rotate_session_key(wire_.now(),
-                                                         crypto::SessionSecret::generate(rng_)));
+  clock_error_ += records::kLeaseLifetime / 2;
+  for (const Host& host : {hub_b_, db}) host->node->set_wall(wire_.now(), wall());
   run_for(2s);
-  EXPECT_EQ(db->node->self().issuer, wire::hub_tag(hub_b_->node->self().id));
+  EXPECT_EQ(db->node->self().provenance.issuer, hub_b_->node->self().id);
   EXPECT_EQ(db->node->self().addresses, old->node->self().addresses);
 }
 
-TEST_F(LifecycleTest, OnlyTheNetworkKeyCanNameASuccessor) {
-  EXPECT_EQ(hub_b_->node->hub().invite(wire_.now(), {.replace = "alice"}).error().code,
+TEST_F(LifecycleTest, OnlyAnAdminCanNameASuccessor) {
+  EXPECT_EQ(hub_b_->node->admin().invite(wire_.now(), {.replace = "alice"}).error().code,
             Errc::kDenied);
-  EXPECT_FALSE(hub().invite(wire_.now(), {.replace = "hub-b"}));
-  EXPECT_FALSE(hub().invite(wire_.now(), {.uses = 2, .replace = "alice"}));
-  const auto genuine =
-      wire::parse_chain(try_join(invite({.replace = "alice"}), "alice", hub_).value().chain);
-  auto forged = wire::parse_chain(try_join(invite({}), "eve", hub_b_).value().chain).value();
-  forged.leaf.succession = genuine->leaf.succession;
-  wire::sign_certificate(forged.leaf, identity_.network, hub_b_->identity.identity);
-  EXPECT_EQ(wire::verify_chain(forged, identity_.network, wall()).error(),
-            wire::CertError::kBadSignature);
+  EXPECT_FALSE(admin().invite(wire_.now(), {.replace = "hub-b"}));
+  EXPECT_FALSE(admin().invite(wire_.now(), {.uses = 2, .replace = "alice"}));
 }
 
 TEST_F(LifecycleTest, RemovalReachesEveryHubAndFreesOnlyUnretiredNames) {
   const Id bob = try_join(invite({}), "bob", hub_).value().self.id;
-  ASSERT_TRUE(hub().revoke(wire_.now(), "bob"));
+  ASSERT_TRUE(admin().revoke(wire_.now(), "bob"));
   run_for(1s);
   kill(hub_b_);
-  EXPECT_FALSE(hub().remove(wire_.now(), "hub-b", false));
-  ASSERT_TRUE(hub().remove(wire_.now(), "bob", false));
+  EXPECT_FALSE(remove("hub-b"));
+  ASSERT_TRUE(remove("bob"));
   restart(hub_b_);
-  EXPECT_TRUE(wire_.run(30s, [&] { return hub_b_->node->hub().members().find(bob)->is_removed; }));
-  ASSERT_TRUE(hub().remove(wire_.now(), "alice", false));
+  EXPECT_TRUE(wire_.run(30s, [&] {
+    return hub_b_->node->authority()
+        .current<records::Revocation>(bob)
+        ->as<records::Revocation>()
+        .is_unlisted;
+  }));
+  ASSERT_TRUE(remove("alice"));
   EXPECT_FALSE(delivers(alice_, hub_));
   EXPECT_TRUE(try_join(invite({}), "alice", hub_));
   EXPECT_EQ(try_join(invite({}), "bob", hub_).error().code, RejectCode::kNameTaken);
-  EXPECT_EQ(hub().readmit(wire_.now(), "bob").error().code, Errc::kRevoked);
+  EXPECT_EQ(admin().readmit(wire_.now(), "bob").error().code, Errc::kRevoked);
 }
 
 TEST_F(LifecycleTest, ReadmitsAnExpiredNodeWithItsCurrentTags) {
@@ -375,21 +383,18 @@ TEST_F(LifecycleTest, ReadmitsAnExpiredNodeWithItsCurrentTags) {
   const PeerRecord before = laptop->node->self();
   run_for(5s);
   kill(laptop);
-  const auto last_seen = static_cast<double>(wire::unix_seconds(wall()));
+  const auto last_seen = static_cast<double>(records::to_seconds(wall()));
   set_role("laptop", "staff");
   run_for(60s);
-  pass_days(60);
-  EXPECT_TRUE(hub().expiring_members(wire_.now(), 14 * 24h).empty());
-  pass_days(20);
-  EXPECT_EQ(hub().expiring_members(wire_.now(), 14 * 24h), std::vector<std::string>{"laptop"});
-  pass_days(60);  // beyond the usual retention of the tag change
+  pass_days(140);
+  EXPECT_EQ(hub_->node->registry().find(before.id).value().not_after, before.not_after);
   restart(hub_b_);
-  const MemberEntry& entry = *hub_b_->node->hub().members().find(before.id);
-  EXPECT_NEAR(static_cast<double>(entry.last_seen_seconds), last_seen, 5);
+  const Sighting& entry = hub_b_->node->hub().sightings().at(before.id);
+  EXPECT_NEAR(static_cast<double>(entry.last_seen), last_seen, 5);
   EXPECT_EQ(entry.software_version, "1.2.3");
   restart(laptop);
   EXPECT_FALSE(wire_.run(30s, [&] { return hub().is_registered(before.id); }));
-  ASSERT_TRUE(hub_b_->node->hub().readmit(wire_.now(), "laptop"));
+  ASSERT_TRUE(admin().readmit(wire_.now(), "laptop"));
   ASSERT_TRUE(wire_.run(90s, [&] { return laptop->node->self().not_after > wall(); }));
   EXPECT_EQ(laptop->node->self().tags, role("staff"));
   EXPECT_EQ(laptop->node->self().addresses, before.addresses);

@@ -11,12 +11,12 @@ namespace {
 
 class MasterElectionTest : public NodeTest {
  protected:
-  std::shared_ptr<TestNode> add_hub(const std::string& name, bool has_network_key = true) {
+  std::shared_ptr<TestNode> add_hub(const std::string& name, bool is_admin = true) {
     auto [config, identity] = enroll(name, Role::kHub);
-    if (has_network_key) identity.network_key = identity_.network_key->clone();
     const Endpoint at{Address::v4(203, 0, 113, static_cast<std::uint8_t>(20 + hubs_.size())), 7700};
     config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701};
     hubs_.push_back(start(std::move(config), std::move(identity), at, 5));
+    if (is_admin) make_admin(*hubs_.back());
     return hubs_.back();
   }
   std::string master_of(const TestNode& node) {
@@ -42,7 +42,7 @@ TEST_F(MasterElectionTest, SingleHubIsMaster) {
   EXPECT_EQ(voters(*alice), 1u);
 }
 
-// Anyone can generate a key and an Id, so the network key must have signed the generation.
+// Anyone can generate a key and an Id, so the Master must be a known hub.
 TEST_F(MasterElectionTest, RejectsMasterWithoutCertificate) {
   const auto secret = crypto::IdentitySecret::generate(rng_);
   const auto key = crypto::derive_public_key(secret);
@@ -71,7 +71,7 @@ TEST_F(MasterElectionTest, OlderOfTwoHubsRemainsMaster) {
 TEST_F(MasterElectionTest, RevokedHubHasNoMaster) {
   const auto second = add_hub("hub-b");
   ASSERT_TRUE(wire_.run(10s, [&] { return all_agree_on("hub", {hub_, second}); }));
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "hub-b"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "hub-b"));
   EXPECT_TRUE(wire_.run(10s, [&] { return master_of(*second).empty(); }));
   EXPECT_FALSE(wire_.run(30s, [&] { return !master_of(*second).empty(); }));
   EXPECT_EQ(master_of(*hub_), "hub");
@@ -123,7 +123,7 @@ TEST_F(MasterElectionTest, RevokedHubLosesVote) {
   const auto second = add_hub("hub-b");
   const auto third = add_hub("hub-c");
   ASSERT_TRUE(wire_.run(20s, [&] { return voters(*third) == 3; }));
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "hub-c"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "hub-c"));
   EXPECT_TRUE(wire_.run(10s, [&] { return voters(*second) == 1; }));
   EXPECT_TRUE(wire_.run(10s, [&] { return voters(*hub_) == 1; }));
 }
@@ -143,8 +143,7 @@ TEST_F(MasterElectionTest, DuplicateIdentityLosesVote) {
   EXPECT_TRUE(votes(*hub_));
   copy->host->down = true;
   wire_.run(10s, [] { return false; });
-  ASSERT_TRUE(
-      hub_->node->election_manager().request_conf_change(wire_.now(), "hub-c", Role::kHub, true));
+  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "hub-c", Role::kHub, true));
   EXPECT_TRUE(wire_.run(20s, [&] { return votes(*third); }));
 }
 
@@ -152,7 +151,7 @@ TEST_F(MasterElectionTest, RemovesTwoConcurrentlyRevokedVoters) {
   for (const char* name : {"hub-b", "hub-c", "hub-d", "hub-e"}) add_hub(name);
   ASSERT_TRUE(wire_.run(30s, [&] { return voters(*hub_) == 5 && !master_of(*hub_).empty(); }));
   for (const char* name : {"hub-d", "hub-e"})
-    ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), name));
+    ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), name));
   EXPECT_TRUE(wire_.run(20s, [&] { return voters(*hub_) == 3; }));
 }
 
@@ -162,8 +161,7 @@ TEST_F(MasterElectionTest, TwoHubsAndWitnessTolerateEitherHubFailing) {
   ASSERT_TRUE(wire_.run(10s, [&] { return all_agree_on("hub", {second, alice}); }));
   ASSERT_TRUE(wire_.run(10s, [&] { return second->node->resolve("alice").has_value(); }));
   // The second hub forwards the request to the Master.
-  const auto change =
-      second->node->election_manager().request_conf_change(wire_.now(), "alice", Role::kPeer, true);
+  const auto change = second->node->admin().set_vote(wire_.now(), "alice", Role::kPeer, true);
   ASSERT_TRUE(change);
   ASSERT_TRUE(wire_.run(5s, [&] {
     return second->node->election_manager().is_conf_change_complete(wire_.now(), *change);
@@ -183,7 +181,7 @@ TEST_F(MasterElectionTest, RemovedWitnessLosesVote) {
   ASSERT_TRUE(wire_.run(10s, [&] { return all_agree_on("hub", {second, alice}); }));
   ElectionManager& master = hub_->node->election_manager();
   for (const bool is_member : {true, false}) {
-    const auto change = master.request_conf_change(wire_.now(), "alice", Role::kPeer, is_member);
+    const auto change = hub_->node->admin().set_vote(wire_.now(), "alice", Role::kPeer, is_member);
     ASSERT_TRUE(change);
     ASSERT_TRUE(
         wire_.run(5s, [&] { return master.is_conf_change_complete(wire_.now(), *change); }));
@@ -196,8 +194,7 @@ TEST_F(MasterElectionTest, DemotedMasterTransfersLeadership) {
   const auto second = add_hub("hub-b");
   const auto third = add_hub("hub-c");
   ASSERT_TRUE(wire_.run(20s, [&] { return voters(*third) == 3 && all_agree_on("hub", {third}); }));
-  ASSERT_TRUE(
-      hub_->node->election_manager().request_conf_change(wire_.now(), "hub", Role::kHub, false));
+  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "hub", Role::kHub, false));
   EXPECT_TRUE(wire_.run(10s, [&] {
     const std::string next = master_of(*hub_);
     return next.starts_with("hub-") && voters(*hub_) == 1 && all_agree_on(next, {second, third});
@@ -210,10 +207,10 @@ TEST_F(MasterElectionTest, CannotDemoteLastHub) {
   const auto second = add_hub("hub-b");
   ASSERT_TRUE(wire_.run(10s, [&] { return all_agree_on("hub", {second}); }));
   ElectionManager& master = hub_->node->election_manager();
-  const auto first = master.request_conf_change(wire_.now(), "hub-b", Role::kHub, false);
+  const auto first = hub_->node->admin().set_vote(wire_.now(), "hub-b", Role::kHub, false);
   ASSERT_TRUE(first);
   ASSERT_TRUE(wire_.run(5s, [&] { return master.is_conf_change_complete(wire_.now(), *first); }));
-  const auto last = master.request_conf_change(wire_.now(), "hub", Role::kHub, false);
+  const auto last = hub_->node->admin().set_vote(wire_.now(), "hub", Role::kHub, false);
   ASSERT_FALSE(last);
   EXPECT_EQ(last.error().code, Errc::kUsage);
 }
@@ -224,23 +221,23 @@ TEST_F(MasterElectionTest, SurvivingHubRecoversManually) {
   const auto fence = second->node->election_manager().master(wire_.now())->fence;
   hub_->host->down = true;
   wire_.run(12s, [] { return false; });
-  ASSERT_TRUE(second->node->election_manager().recover(wire_.now()));
+  ASSERT_TRUE(second->node->admin().recover_election(wire_.now()));
   EXPECT_TRUE(wire_.run(2s, [&] { return all_agree_on("hub-b", {second}); }));
   EXPECT_GT(second->node->election_manager().master(wire_.now())->fence, fence);
 }
 
-TEST_F(MasterElectionTest, HubWithoutNetworkKeyChangesOnlyItsOwnVote) {
+TEST_F(MasterElectionTest, HubWithoutAdminKeyChangesOnlyItsOwnVote) {
   const auto second = add_hub("hub-b");
   const auto third = add_hub("hub-c", false);
   ASSERT_TRUE(wire_.run(20s, [&] { return voters(*third) == 3; }));
   ElectionManager& keyless = third->node->election_manager();
-  EXPECT_EQ(keyless.recover(wire_.now()).error().code, Errc::kNotAHub);
-  EXPECT_EQ(keyless.request_conf_change(wire_.now(), "hub-b", Role::kHub, false).error().code,
-            Errc::kNotAHub);
+  EXPECT_EQ(third->node->admin().recover_election(wire_.now()).error().code, Errc::kDenied);
+  EXPECT_EQ(third->node->admin().set_vote(wire_.now(), "hub-b", Role::kHub, false).error().code,
+            Errc::kDenied);
   // This sends the same request without the local check.
   keyless.handle_duplicate_identity(wire_.now(), second->node->self().id);
   EXPECT_FALSE(wire_.run(5s, [&] { return voters(*hub_) != 3; }));
-  ASSERT_TRUE(keyless.request_conf_change(wire_.now(), "hub-c", Role::kHub, false));
+  ASSERT_TRUE(third->node->admin().set_vote(wire_.now(), "hub-c", Role::kHub, false));
   EXPECT_TRUE(wire_.run(5s, [&] { return voters(*hub_) == 1; }));
 }
 
@@ -255,7 +252,7 @@ class ElectionFaultTest : public MasterElectionTest {
     return node.node->election_manager().master(wire_.now()).value().fence;
   }
   Result<void, Error> recover(TestNode& node) {
-    return node.node->election_manager().recover(wire_.now());
+    return node.node->admin().recover_election(wire_.now());
   }
   bool reports(const TestNode& node, std::string_view cause) {
     const auto outage = node.node->election_manager().diagnose(wire_.now());
@@ -269,12 +266,7 @@ class ElectionFaultTest : public MasterElectionTest {
   void restart_first_hub(RecordStatus status = RecordStatus::kIntact) {
     hub_->host->down = true;
     auto disk = hub_->disk;
-    PersistentState stored{disk["pins"], disk["revocations"], disk["tokens"], disk["peers"],
-                           disk["handshakes"]};
-    stored.registry = disk["issued"];
-    stored.hubs = disk["hubs"];
-    stored.election = disk["election"];
-    stored.master = disk["master"];
+    auto stored = PersistentState::from_records(disk);
     stored.election_status = status;
     hub_ = start_hub(identity_, ++epoch_, stored);
     hub_->disk = std::move(disk);
@@ -372,8 +364,7 @@ TEST_F(ElectionFaultTest, IgnoresConfigurationInventedByWitness) {
   const auto second = add_hub("hub-b");
   const auto alice = join_and_start("alice");
   wait(5s);
-  ASSERT_TRUE(
-      hub_->node->election_manager().request_conf_change(wire_.now(), "alice", Role::kPeer, true));
+  ASSERT_TRUE(hub_->node->admin().set_vote(wire_.now(), "alice", Role::kPeer, true));
   ASSERT_TRUE(wire_.run(10s, [&] { return voters(*second) == 3; }));
   alice->host->down = true;
   wait(20s);

@@ -150,14 +150,9 @@ TEST_F(MemberLimits, CannotClaimAddressOfAnotherNodesWgClient) {
   const auto bob = start(std::move(config), std::move(identity), next_endpoint(), 5);
   ASSERT_TRUE(wire_.run(5s, [&] { return sees_online(*bob, "hub"); }));
 
-  // Certify the address with the network key, as an unaware hub would.
+  // Lease the address, as an unaware hub would.
   auto [mallory_config, mallory] = enroll("mallory");
-  CertificateRequest request = make_certificate_request(mallory, "mallory", wall());
-  request.ipv4 = client_address;
-  request.after_serial = wire::parse_chain(mallory.chain)->leaf.serial;
-  mallory.chain = Issuer(identity_.network_key->clone(), kOverlay)
-                      .issue(request, TrustStore(mallory.network), wall())
-                      .value();
+  mallory.chain = forgery::renumber(mallory, client_address, identity_);
   const auto evil = start(std::move(mallory_config), std::move(mallory), next_endpoint(), 5);
   ASSERT_TRUE(wire_.run(5s, [&] { return sees_online(*hub_, "mallory"); }));
   run_for(5s);
@@ -170,7 +165,7 @@ TEST_F(MemberLimits, CannotClaimAddressOfAnotherNodesWgClient) {
 TEST_F(MemberLimits, EnrollingNodeCannotChooseAddress) {
   const Address wanted = Address::v4(10, 66, 77, 7);
   LocalIdentity evil = identity_for(wanted);
-  const std::string token = hub_->node->hub().invite(wire_.now(), {}).value();
+  const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
   const auto joined = join(token, evil, "mallory");
   ASSERT_TRUE(joined);
   EXPECT_NE(joined->self.addresses[0], wanted);

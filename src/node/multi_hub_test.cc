@@ -1,4 +1,4 @@
-// Any hub can enroll and revoke nodes, and any hub may fail.
+// Every hub has an admin key here, and any hub may fail.
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -15,7 +15,9 @@ class MultiHubTest : public NodeTest {
     const Endpoint at{Address::v4(203, 0, 113, static_cast<std::uint8_t>(++hubs_)), 7700};
     config.hubs.resize(1);  // discovers the others
     config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701};
-    return start(std::move(config), std::move(identity), at, 5);
+    const Hub out = start(std::move(config), std::move(identity), at, 5);
+    make_admin(*out);
+    return out;
   }
   // Three hubs that are connected with each other.
   void start_three() {
@@ -31,7 +33,7 @@ class MultiHubTest : public NodeTest {
     wire_.run(time, [] { return false; });
   }
   std::string invite(const Hub& hub, const InviteOptions& options = {}) {
-    const auto token = hub->node->hub().invite(wire_.now(), options);
+    const auto token = hub->node->admin().invite(wire_.now(), options);
     EXPECT_TRUE(token) << token.error().text;
     return token.value_or("");
   }
@@ -52,8 +54,7 @@ class MultiHubTest : public NodeTest {
   }
   static std::string tag_of(const std::string& token_text) {
     const auto token = wire::parse_token(token_text);
-    const auto tag = wire::token_tag(wire::token_secret_hash(token->secret));
-    return to_hex(std::as_bytes(std::span(tag)));
+    return records::short_id(records::parse_records(token->records).back()->hash);
   }
   void partition(const Hub& hub, const Hub& from) {
     const Address one = hub->host->endpoint.address;
@@ -71,7 +72,7 @@ class MultiHubTest : public NodeTest {
     hub->disk = std::move(disk);
   }
   static bool is_revoked(const Hub& hub, const LocalIdentity& identity) {
-    return hub->node->hub().members().is_revoked(identity.id());
+    return hub->node->authority().is_revoked(identity.id());
   }
 
   Hub b_, c_;
@@ -94,11 +95,11 @@ class RevocationTest : public MultiHubTest {
     return added;
   }
   void revoke(const Hub& hub, std::string_view name) {
-    ASSERT_TRUE(hub->node->hub().revoke(wire_.now(), name));
+    ASSERT_TRUE(hub->node->admin().revoke(wire_.now(), name));
     run_for(5s);
   }
   Result<Id, Error> tag(const Hub& hub, std::string_view name, const std::string& role) {
-    auto id = hub->node->access().overrides().tag(wire_.now(), name, {{"role", role}}, {});
+    auto id = hub->node->admin().tag(wire_.now(), name, {{"role", role}}, {});
     run_for(3s);
     return id;
   }
@@ -130,9 +131,9 @@ TEST_F(RevocationTest, RetiresNameOfNodeThatDeregisteredFirst) {
   run_for(10s);
   ASSERT_TRUE(is_revoked(hub_, laptop->identity));
   start_three();
-  EXPECT_FALSE(b_->node->hub().is_name_retired("laptop"));
+  EXPECT_FALSE(b_->node->registry().is_retired("laptop"));
   revoke(hub_, "laptop");
-  EXPECT_TRUE(b_->node->hub().is_name_retired("laptop"));
+  EXPECT_TRUE(b_->node->registry().is_retired("laptop"));
 }
 
 TEST_F(RevocationTest, AnyHubTagsAndRevokesClientsOfOfflineGateway) {
@@ -146,7 +147,7 @@ TEST_F(RevocationTest, AnyHubTagsAndRevokesClientsOfOfflineGateway) {
   EXPECT_EQ(tags_at(c_, "tablet"), kOps);
   restart(hub_, hub_->disk);
   run_for(20s);
-  restart(hub_, {{"wg-clients", hub_->disk["wg-clients"]}});  // as if the hub's records had expired
+  restart(hub_, hub_->disk);
   EXPECT_FALSE(serves(hub_, "phone"));
   EXPECT_EQ(tags_at(hub_, "tablet"), kOps);
 }
@@ -175,9 +176,10 @@ TEST_F(RevocationTest, GatewayIgnoresForgedRecords) {
   const auto attacker = start_impostor(mallory, *hub_, next_endpoint());
   attacker->send_hello(mallory.chain, 7);
   ASSERT_TRUE(wire_.run(3s, [&] { return attacker->has_streams(); }));
-  attacker->send(wire::RouteAdvertisement{.role = Role::kHub,
-                                          .identity = hub_->node->self().identity_key,
-                                          .wg_clients_version = UINT64_MAX});
+  const auto genuine = hub_->node->authority().current<records::Routes>(identity_.id());
+  const records::Routes forged{identity_.chain, {.wg_clients_version = UINT64_MAX}};
+  attacker->send_records(
+      {forgery::tamper(*genuine, forged), forgery::sign(mallory, *genuine, forged)});
   run_for(3s);
   EXPECT_TRUE(serves(hub_, "phone"));
 }
@@ -205,24 +207,29 @@ TEST_F(RevocationTest, ClientNeverExceedsOrOutlivesItsCreator) {
   EXPECT_TRUE(serves(hub_, "phone"));
   revoke(hub_, "admin");
   EXPECT_FALSE(serves(hub_, "phone"));
-  EXPECT_FALSE(hub_->node->wg_registry().has_records());
+  EXPECT_FALSE(hub_->node->clients().find("phone"));
   EXPECT_EQ(rejection_at(hub_, invite(hub_), "phone"), RejectCode::kNameTaken);
 }
 
-TEST_F(RevocationTest, CutOffNodeKeepsItsNameAndRegainsItsClientsWhenKept) {
+TEST_F(RevocationTest, UnconfirmedNodeKeepsItsNameAndRegainsItsClientsWhenReadmitted) {
   start_three();
   LocalIdentity identity = new_identity();
-  identity.chain = join_at(b_, invite(b_), identity, "admin").value().chain;
+  // The other hubs see the enrollment only after its token has expired.
+  hub_->host->down = c_->host->down = true;
+  identity.chain = join_at(b_, invite(b_, {.ttl = 2s}), identity, "admin").value().chain;
+  run_for(3s);
+  hub_->host->down = c_->host->down = false;
   Config config = b_->config;
   config.hub.reset();
   const auto admin = start(config, identity.clone(), next_endpoint(), 5);
   run_for(3s);
   ASSERT_TRUE(add_client(hub_, "phone", admin));
   revoke(hub_, "hub-b");
-  EXPECT_EQ(hub_->node->hub().dependents_of(b_->identity.id()), std::vector{identity.id()});
+  EXPECT_EQ(hub_->node->registry().find(identity.id()).value().verdict,
+            records::Verdict::kUnconfirmed);
   EXPECT_FALSE(serves(hub_, "phone"));
   EXPECT_EQ(rejection_at(hub_, invite(hub_), "admin"), RejectCode::kNameTaken);
-  ASSERT_TRUE(hub_->node->hub().confirm(wire_.now(), "admin"));
+  ASSERT_TRUE(hub_->node->admin().readmit(wire_.now(), "admin"));
   EXPECT_TRUE(wire_.run(120s, [&] { return serves(hub_, "phone"); }));
 }
 
@@ -238,17 +245,17 @@ TEST_F(MultiHubTest, TokenIsRedeemableOnceAtAnyHub) {
     EXPECT_EQ(rejection_at(hub, token, "bob"), RejectCode::kTokenUsed);
     EXPECT_EQ(rejection_at(hub, invite(hub), "alice"), RejectCode::kNameTaken);
   }
-  // Retrying at another hub returns the same certificate.
+  // Retrying at another hub returns the same addresses.
   const auto again = join_at(hub_, token, alice, "alice");
   ASSERT_TRUE(again) << again.error().text;
-  EXPECT_EQ(again->chain, joined->chain);
+  EXPECT_EQ(again->self.addresses, joined->self.addresses);
 }
 
 TEST_F(MultiHubTest, AnyHubCanCancelToken) {
   start_three();
   const std::string token = invite(b_);
   run_for(200ms);
-  ASSERT_TRUE(c_->node->hub().cancel_invite(wire_.now(), tag_of(token)));
+  ASSERT_TRUE(c_->node->admin().cancel_invite(wire_.now(), tag_of(token)));
   run_for(200ms);
   for (const Hub& hub : {hub_, b_, c_}) {
     EXPECT_EQ(rejection_at(hub, token, "bob"), RejectCode::kTokenCancelled);
@@ -273,11 +280,12 @@ TEST_F(MultiHubTest, EnrollmentSurvivesAnySingleHubFailure) {
     EXPECT_LT(wire_.now() - since, 3s);
     all[dead]->host->down = false;
     run_for(20s);
-    EXPECT_TRUE(all[dead]->node->hub().members().find(one.id()));
+    EXPECT_TRUE(all[dead]->node->registry().find(one.id()));
   }
 }
 
-TEST_F(MultiHubTest, EarliestEnrollmentWinsTokenConflict) {
+// Hubs cannot revoke, so the decision is left to an admin.
+TEST_F(MultiHubTest, CountsTokenRedeemedOnBothSidesOfPartition) {
   start_three();
   c_->host->down = true;
   const std::string token = invite(hub_);
@@ -290,9 +298,13 @@ TEST_F(MultiHubTest, EarliestEnrollmentWinsTokenConflict) {
   run_for(3s);
   ASSERT_TRUE(join_at(hub_, token, second, "second"));
   wire_.drop = nullptr;
-  EXPECT_TRUE(wire_.run(30s, [&] { return is_revoked(hub_, second) && is_revoked(b_, second); }));
-  run_for(10s);
-  EXPECT_FALSE(is_revoked(hub_, first) || is_revoked(b_, first));
+  run_for(30s);
+  for (const Hub& hub : {hub_, b_}) {
+    const records::Registry& registry = hub->node->registry();
+    const records::Membership membership = registry.find(second.id()).value().membership;
+    EXPECT_EQ(registry.uses_of(membership.invitation->hash), 2u);
+    EXPECT_EQ(registry.vouchers_of(membership), std::set{identity_.id()});
+  }
 }
 
 TEST_F(MultiHubTest, EarliestEnrollmentWinsNameConflict) {
@@ -307,14 +319,10 @@ TEST_F(MultiHubTest, EarliestEnrollmentWinsNameConflict) {
   ASSERT_TRUE(join_at(b_, invite(b_), second, "bob"));
   wire_.drop = nullptr;
   c_->host->down = false;
-  EXPECT_TRUE(wire_.run(30s, [&] {
-    return is_revoked(hub_, second) && is_revoked(b_, second) && is_revoked(c_, second) &&
-           b_->node->hub().members().find(first.id());
-  }));
-  run_for(10s);
+  run_for(40s);
   for (const Hub& hub : {hub_, b_, c_}) {
-    EXPECT_FALSE(is_revoked(hub, first));
-    EXPECT_EQ(hub->node->hub().members().find_name("bob"), first.id());
+    EXPECT_EQ(hub->node->pins().name_of(first.id()), "bob");
+    EXPECT_EQ(hub->node->pins().name_of(second.id()), records::with_suffix("bob", second.id()));
   }
 }
 
@@ -326,13 +334,13 @@ TEST_F(MultiHubTest, ReturningHubAppliesRevocationsBeforeResolvingConflicts) {
   run_for(5s);
   b_->host->down = true;
   run_for(10s);
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "bob"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "bob"));
   LocalIdentity fresh = new_identity();
   ASSERT_TRUE(join_at(c_, invite(c_, {.name = "bob"}), fresh, "bob"));
   b_->host->down = false;
-  EXPECT_TRUE(wire_.run(30s, [&] { return b_->node->hub().members().find(fresh.id()); }));
+  EXPECT_TRUE(wire_.run(30s, [&] { return b_->node->registry().find(fresh.id()).has_value(); }));
   run_for(10s);
-  for (const Hub& hub : {hub_, b_, c_}) EXPECT_FALSE(is_revoked(hub, fresh));
+  for (const Hub& hub : {hub_, b_, c_}) EXPECT_EQ(hub->node->pins().name_of(fresh.id()), "bob");
 }
 
 TEST_F(MultiHubTest, RevocationClosesAllSessionsWithin5s) {
@@ -355,7 +363,7 @@ TEST_F(MultiHubTest, RevocationClosesAllSessionsWithin5s) {
     return session && session->is_ready();
   };
   ASSERT_TRUE(wire_.run(60s, [&] { return std::ranges::all_of(others, is_connected); }));
-  ASSERT_TRUE(c_->node->hub().revoke(wire_.now(), revoked->node->self().name));
+  ASSERT_TRUE(c_->node->admin().revoke(wire_.now(), revoked->node->self().name));
   EXPECT_TRUE(wire_.run(5s, [&] { return std::ranges::none_of(others, is_connected); }));
   for (const Hub& hub : hubs) EXPECT_TRUE(is_revoked(hub, revoked->identity));
 }
@@ -369,7 +377,7 @@ TEST_F(MultiHubTest, RestoredHubRecoversStateFromOtherHubs) {
   const auto backup = b_->disk;
   LocalIdentity alice = new_identity();
   ASSERT_TRUE(join_at(b_, token, alice, "alice"));
-  ASSERT_TRUE(b_->node->hub().revoke(wire_.now(), "mallory"));
+  ASSERT_TRUE(b_->node->admin().revoke(wire_.now(), "mallory"));
   const std::string later = invite(b_);
   run_for(1s);
   restart(b_, backup);
@@ -391,6 +399,7 @@ TEST_F(MultiHubTest, HubWithStaleHubListIsFullyFunctional) {
   const Endpoint at{Address::v4(203, 0, 113, 77), 7700};
   config.hub = HubConfig{.public_endpoint = at, .probe_port = 7701};
   const Hub fourth = start(std::move(config), std::move(identity), at, 5);
+  make_admin(*fourth);
   ASSERT_TRUE(
       wire_.run(20s, [&] { return sees_online(*fourth, "hub-c") && sees_online(*c_, "hub-d"); }));
   run_for(5s);
@@ -411,33 +420,38 @@ TEST_F(MultiHubTest, ConcurrentlyAddedHubsDiscoverEachOther) {
   EXPECT_TRUE(join_at(c_, token, alice, "alice"));
 }
 
-TEST_F(MultiHubTest, RevokingHubCancelsItsTokens) {
+TEST_F(MultiHubTest, RemovingAdminKeyCancelsItsTokens) {
   start_three();
   const std::string token = invite(b_);
   run_for(200ms);
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "hub-b"));
+  AdminKeys& keys = hub_->node->admin_keys();
+  ASSERT_TRUE(
+      keys.remove(wire_.now(), *identity_.root_key, keys.plan_removal("hub-b", {}).value()));
   run_for(200ms);
   EXPECT_EQ(rejection_at(hub_, token, "mallory"), RejectCode::kTokenCancelled);
   EXPECT_EQ(rejection_at(c_, token, "mallory"), RejectCode::kTokenCancelled);
 }
 
-// The first hub's initial certificate has no delegation, so other hubs cannot verify its tokens.
-TEST_F(MultiHubTest, UnsignedTokensAreReplicatedOnceTheHubHasADelegation) {
-  const std::string token = invite(hub_);
-  run_for(1s);
-  auto disk = hub_->disk;
-  disk.erase("invitations");
-  wire::Certificate leaf = wire::parse_chain(hub_->identity.chain)->leaf;
-  leaf.delegation.reset();
-  wire::sign_certificate(leaf, *identity_.network_key);
-  hub_->identity.chain = wire::to_bytes(wire::Chain{leaf, {}});
-  restart(hub_, std::move(disk));
-  b_ = add_hub("hub-b");
-  ASSERT_TRUE(
-      wire_.run(20s, [&] { return sees_online(*hub_, "hub-b") && sees_online(*b_, "hub"); }));
-  run_for(5s);
-  LocalIdentity alice = new_identity();
-  EXPECT_TRUE(join_at(b_, token, alice, "alice"));
+// Leases are valid for 90 days.
+TEST_F(MultiHubTest, NetworkSurvivesLossOfFirstHub) {
+  const Hub alice = join_and_start("alice");
+  start_three();
+  hub_->host->down = true;
+  const std::vector<Hub> survivors{b_, c_, alice};
+  const auto has_renewed = [&](const Hub& node) {
+    return node->node->self().not_after > wall() + 80 * 24h;
+  };
+  for (int days = 0; days < 120; days += 40) {
+    run_for(10s);
+    clock_error_ += 40 * 24h;
+    for (const Hub& node : survivors) node->node->set_wall(wire_.now(), wall());
+    EXPECT_TRUE(wire_.run(200s, [&] { return std::ranges::all_of(survivors, has_renewed); }))
+        << days;
+  }
+  ASSERT_TRUE(b_->node->admin().revoke(wire_.now(), "hub"));
+  LocalIdentity fourth = new_identity(Role::kHub);
+  EXPECT_TRUE(join_at(c_, invite(b_, {.role = Role::kHub}), fourth, "hub-d"));
+  EXPECT_TRUE(sees_online(*b_, "alice") && sees_online(*alice, "hub-c"));
 }
 
 TEST_F(MultiHubTest, OmitsRevokedConfiguredHubFromStatus) {
@@ -454,7 +468,7 @@ TEST_F(MultiHubTest, OmitsRevokedConfiguredHubFromStatus) {
   };
   ASSERT_TRUE(wire_.run(20s, [&] { return all_online(3); }));
   b_->host->down = true;
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "hub-b"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "hub-b"));
   EXPECT_TRUE(wire_.run(20s, [&] { return all_online(2); }));
   restart(alice, alice->disk);
   EXPECT_TRUE(wire_.run(20s, [&] { return all_online(2); }));

@@ -138,14 +138,11 @@ TEST_F(NodeHostTest, DiscoversKeyOfRecreatedHub) {
   config.hubs = {{std::nullopt, {kHubEndpoint}, "hub.example.net:7700"}};
   const auto alice = start(std::move(config), std::move(identity), next_endpoint(), 5);
   ASSERT_TRUE(wire_.run(1s, [&] { return is_registered(*alice); }));
-  // The network key is the same, but the identity and the session key are new.
+  // The root key is the same, but the identity and the session key are new.
   hub_->host->down = true;
   LocalIdentity second = make_identity(Role::kHub, identity_.network, rng_);
-  Issuer issuer(identity_.network_key->clone(), kOverlay);
-  TrustStore empty_trust(identity_.network);
-  second.chain =
-      issuer.issue(make_certificate_request(second, "hub-two", wall()), empty_trust, wall())
-          .value();
+  second.root_key = identity_.root_key->clone();
+  second.chain = certify_directly(second, {"hub-two", kOverlay}, wall()).value();
   hub_ = start_hub(second, 1);
   EXPECT_TRUE(wire_.run(60s, [&] { return sees_online(*alice, "hub-two") && online(*alice); }));
 }
@@ -207,7 +204,7 @@ TEST_F(NodeHostTest, ReconnectsAfterClockStepsBack) {
   ASSERT_TRUE(wire_.run(3s, [&] { return is_registered(*before); }));
   run_for(1s);
   before->host->down = true;
-  const PersistentState stored{{}, {}, {}, {}, before->disk["handshakes"]};
+  const PersistentState stored{.handshakes = before->disk["handshakes"]};
   clock_error_ = -200s;
   const auto after = start(std::move(config), std::move(identity), at, 6, stored);
   EXPECT_TRUE(wire_.run(3s, [&] { return is_registered(*after); }));
@@ -230,7 +227,7 @@ TEST_F(NodeHostTest, RejectsReplayedInitiationAfterRestart) {
   alice->host->down = hub_->host->down = true;
   const auto restart = [&](const ByteVector& handshakes) {
     responses = 0;
-    const PersistentState stored{hub_->disk["pins"], {}, {}, {}, handshakes};
+    const PersistentState stored{.pins = hub_->disk["pins"], .handshakes = handshakes};
     const auto hub = start_hub(identity_, 2, stored);
     const ByteVector replay = captured;  // copy, since `tap` overwrites `captured`
     wire_.send(alice->host->endpoint, kHubEndpoint, replay);

@@ -21,10 +21,11 @@ TEST_F(NodeTest, EnrolledNodeIsVisibleToPeers) {
 }
 
 TEST_F(NodeTest, TokenIsSingleUseButIdempotent) {
-  const std::string token = hub_->node->hub().invite(wire_.now(), {}).value();
+  const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
   LocalIdentity first = make_identity(Role::kPeer, identity_.network, rng_);
   const auto once = join(token, first, "alice");
   ASSERT_TRUE(once);
+  first.chain = once->chain;
   const auto again = join(token, first, "alice");
   ASSERT_TRUE(again);
   EXPECT_EQ(once->chain, again->chain);
@@ -36,7 +37,7 @@ TEST_F(NodeTest, TokenIsSingleUseButIdempotent) {
 
 // If the token's use were not persisted, a hub crash would let a second key redeem the token.
 TEST_F(NodeTest, EnrollmentRequiresPersistedTokenUse) {
-  const std::string token = hub_->node->hub().invite(wire_.now(), {}).value();
+  const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
   hub_->fail_stores = true;
   for (int i = 0; i < 2; ++i) {
@@ -50,7 +51,7 @@ TEST_F(NodeTest, EnrollmentRequiresPersistedTokenUse) {
 
 // `ginnel join` makes new keys for each attempt.
 TEST_F(NodeTest, StoreFailureReleasesTokenAndName) {
-  const std::string token = hub_->node->hub().invite(wire_.now(), {}).value();
+  const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
   LocalIdentity first = make_identity(Role::kPeer, identity_.network, rng_);
   hub_->fail_stores = true;
   ASSERT_FALSE(join(token, first, "alice"));
@@ -58,7 +59,7 @@ TEST_F(NodeTest, StoreFailureReleasesTokenAndName) {
   LocalIdentity second = make_identity(Role::kPeer, identity_.network, rng_);
   const auto joined = join(token, second, "alice");
   ASSERT_TRUE(joined) << joined.error().text;
-  EXPECT_EQ(hub_->node->hub().members().entries().size(), 1u);
+  EXPECT_EQ(hub_->node->registry().find_name("alice").size(), 1u);
 }
 
 // A certificate holds at most 16 tags and 256 bytes of them, with keys of 1 to 64 bytes.
@@ -71,17 +72,17 @@ TEST_F(NodeTest, InviteRejectsInvalidTags) {
                                                 {{"a", "1"}, {"a", "2"}},
                                                 {{"a", std::string(254, 'v')}}};
   for (const auto& tags : bad) {
-    const auto token = hub_->node->hub().invite(wire_.now(), {.tags = tags});
+    const auto token = hub_->node->admin().invite(wire_.now(), {.tags = tags});
     ASSERT_FALSE(token);
     EXPECT_EQ(token.error().code, Errc::kUsage);
   }
   many.pop_back();
-  EXPECT_TRUE(hub_->node->hub().invite(wire_.now(), {.tags = many}));
-  EXPECT_TRUE(hub_->node->hub().invite(wire_.now(), {.tags = {{"b", "1"}, {"a", "2"}}}));
+  EXPECT_TRUE(hub_->node->admin().invite(wire_.now(), {.tags = many}));
+  EXPECT_TRUE(hub_->node->admin().invite(wire_.now(), {.tags = {{"b", "1"}, {"a", "2"}}}));
 }
 
 TEST_F(NodeTest, RejectsExpiredToken) {
-  const std::string token = hub_->node->hub().invite(wire_.now(), {.ttl = 1s}).value();
+  const std::string token = hub_->node->admin().invite(wire_.now(), {.ttl = 1s}).value();
   wire_.run(2s, [] { return false; });
   LocalIdentity late = make_identity(Role::kPeer, identity_.network, rng_);
   const auto outcome = join(token, late, "late");
@@ -92,7 +93,7 @@ TEST_F(NodeTest, RejectsExpiredToken) {
 TEST_F(NodeTest, RejectsTakenName) {
   const auto alice = join_and_start("alice");
   ASSERT_TRUE(alice);
-  const std::string token = hub_->node->hub().invite(wire_.now(), {}).value();
+  const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
   LocalIdentity thief = make_identity(Role::kPeer, identity_.network, rng_);
   const auto outcome = join(token, thief, "alice");
   ASSERT_FALSE(outcome);
@@ -376,8 +377,7 @@ TEST_F(NodeTest, RestartedHubReconnectsToPeers) {
   const auto bob = join_and_start("bob");
   ASSERT_TRUE(
       wire_.run(3s, [&] { return sees_online(*alice, "bob") && sees_online(*bob, "alice"); }));
-  const PersistentState stored{hub_->disk["pins"], hub_->disk["revocations"], hub_->disk["tokens"],
-                               hub_->disk["peers"]};
+  const auto stored = PersistentState::from_records(hub_->disk);
   hub_->host->down = true;
   wire_.run(30s, [] { return false; });
   hub_ = start_hub(identity_, 2, stored);
@@ -393,7 +393,7 @@ TEST_F(NodeTest, EvictsRevokedPeerWithinFiveSeconds) {
   bob->node->receiver().subscribe("chat");
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("one")));
   ASSERT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "alice"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "alice"));
   ASSERT_TRUE(wire_.run(5s, [&] { return !bob->node->resolve("alice"); }));
   (void)alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("two"));
   wire_.run(10s, [] { return false; });
@@ -443,7 +443,7 @@ TEST_F(NodeTest, RejectsNameInOtherNetwork) {
   const auto sent = alice->node->messages().send(wire_.now(), elsewhere, "chat", bytes_of("x"));
   ASSERT_FALSE(sent) << "must not queue for an unresolvable name";
   EXPECT_EQ(sent.error().code, Errc::kUnknownPeer);
-  EXPECT_FALSE(hub_->node->hub().revoke(wire_.now(), elsewhere, false));
+  EXPECT_FALSE(hub_->node->admin().revoke(wire_.now(), elsewhere));
 }
 
 TEST_F(NodeTest, LeavingPeerIsMarkedDownImmediately) {

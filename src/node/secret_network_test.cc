@@ -19,19 +19,17 @@ class SecretNetwork : public NodeTest {
     identity_ = make_member("hub", Role::kHub, {});
     hub_ = start_hub(identity_, 1);
   }
-  // Like `ginnel init`: holds the network key and signs its own certificate.
+  // Like `ginnel init`: holds the root key and signs its own certificate.
   LocalIdentity make_member(const std::string& name, Role role, std::optional<Address> ipv4) {
     return make_member_of(secret_, name, role, ipv4, wall());
   }
   LocalIdentity make_member_of(const Secret& secret, const std::string& name, Role role,
                                std::optional<Address> ipv4, Wall signed_at) {
     LocalIdentity out = make_identity(role, crypto::derive_public_key(secret.key), rng_);
-    out.network_key = secret.key.clone();
+    out.root_key = secret.key.clone();
     out.preshared = secret.preshared.clone();
-    const Issuer issuer(secret.key.clone(), kOverlay);
-    CertificateRequest request = make_certificate_request(out, name, signed_at);
-    request.ipv4 = ipv4;
-    out.chain = issuer.issue(request, TrustStore(out.network), signed_at).value();
+    out.chain = certify_directly(out, {name, kOverlay}, signed_at).value();
+    if (ipv4) out.chain = forgery::renumber(out, *ipv4, out);
     return out;
   }
   std::shared_ptr<TestNode> start_member(LocalIdentity identity,
@@ -70,7 +68,7 @@ TEST_F(SecretNetwork, MembersConnectWithoutToken) {
   EXPECT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
 }
 
-// The network key alone is not enough.
+// The root key alone is not enough.
 TEST_F(SecretNetwork, HandshakeRequiresPresharedKey) {
   Secret half = make_secret();
   half.key = secret_.key.clone();
@@ -104,20 +102,19 @@ TEST_F(SecretNetwork, ReportsWrongSecretWithoutHandshake) {
 TEST_F(SecretNetwork, InviteAndRevokeAreUnsupported) {
   const auto alice = start_peer("alice");
   ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*hub_, "alice"); }));
-  EXPECT_EQ(hub_->node->hub().invite(wire_.now(), {}).error().code, Errc::kSharedSecret);
-  EXPECT_EQ(hub_->node->hub().revoke(wire_.now(), "alice").error().code, Errc::kSharedSecret);
-  EXPECT_EQ(alice->node->hub().revoke(wire_.now(), "nobody").error().code, Errc::kSharedSecret);
+  EXPECT_EQ(hub_->node->admin().invite(wire_.now(), {}).error().code, Errc::kSharedSecret);
+  EXPECT_EQ(hub_->node->admin().revoke(wire_.now(), "alice").error().code, Errc::kSharedSecret);
+  EXPECT_EQ(alice->node->admin().revoke(wire_.now(), "nobody").error().code, Errc::kSharedSecret);
 }
 
-// Any member could sign a revocation, since all of them hold the network key.
+// Any member could sign a revocation, since all of them hold the root key.
 TEST_F(SecretNetwork, IgnoresRevocations) {
   LocalIdentity bob_identity = make_member("bob", Role::kPeer, {});
-  RevocationSet revoked(bob_identity.network);
-  const Issuer issuer(secret_.key.clone(), kOverlay);
-  for (const auto& batch : issuer.revoke({bob_identity.id()}, wall()))
-    (void)revoked.add(batch, wall());
-  ASSERT_TRUE(revoked.contains(bob_identity.id()));
-  const PersistentState stored{{}, revoked.write(), {}, {}};
+  const PersistentState stored{
+      .records = {forgery::certificate_of(bob_identity).appointment,
+                  records::sign_record(records::root_key(secret_.key), bob_identity.network,
+                                       forgery::header_at(wall()),
+                                       records::Revocation{bob_identity.id()})}};
   const auto alice = start_member(make_member("alice", Role::kPeer, {}), stored);
   const auto bob = start_member(std::move(bob_identity));
   EXPECT_TRUE(

@@ -25,22 +25,24 @@ class AclEnforcerTest : public NodeTest {
   }
   Instant now() const { return wire_.now(); }
   static NetworkRules& rules_at(const NodePtr& node) { return node->node->access().network(); }
-  static AttributeOverrides& overrides_at(const NodePtr& node) {
-    return node->node->access().overrides();
+  static Administration& admin_at(const NodePtr& node) { return node->node->admin(); }
+  template <class T>
+  records::RecordPtr current() const {
+    return hub_->node->authority().current<T>();
   }
   static acl::Tags tags_at(const NodePtr& node, std::string_view peer) {
     return node->node->access().find_principal(peer).value().tags;
   }
   void set(acl::Rules rules, std::chrono::seconds confirm_timeout = 0s) {
-    ASSERT_TRUE(rules_at(hub_).set(now(), std::move(rules), confirm_timeout));
+    ASSERT_TRUE(admin_at(hub_).set_rules(now(), std::move(rules), confirm_timeout));
     run_for(1s);
   }
   void tag(const NodePtr& hub, std::string_view peer, const std::string& role) {
-    ASSERT_TRUE(overrides_at(hub).tag(now(), peer, {{"role", role}}, {}));
+    ASSERT_TRUE(admin_at(hub).tag(now(), peer, {{"role", role}}, {}));
     run_for(3s);
   }
   void rename(std::string_view peer, const std::string& name) {
-    ASSERT_TRUE(overrides_at(hub_).rename(now(), peer, name));
+    ASSERT_TRUE(admin_at(hub_).rename(now(), peer, name));
     run_for(10s);
   }
   NodePtr restart(const NodePtr& node, const PersistentState& stored) {
@@ -59,6 +61,7 @@ class AclEnforcerTest : public NodeTest {
   // Connects directly, bypassing the hubs.
   std::shared_ptr<Impostor> connect_to_bob(const LocalIdentity& identity) {
     const auto out = start_impostor(identity, *bob_, next_endpoint());
+    out->send_proof_of(identity_);
     out->send_hello(identity.chain, 7);
     EXPECT_TRUE(wire_.run(3s, [&] { return out->has_streams(); }));
     return out;
@@ -98,18 +101,15 @@ class AclEnforcerTest : public NodeTest {
 
 TEST_F(AclEnforcerTest, PeerThatLostRulesIgnoresMembersAndWaitsForHub) {
   set({});
-  const ByteVector old_rules = hub_->disk["rules"];
+  const records::RecordPtr old_rules = current<records::Policy>();
   set({rule("alice", "bob", "udp/53")});
   const LocalIdentity mallory = enroll("mallory").second;
   hub_->host->down = true;
   bob_ = restart(bob_, {.policy_loss = write_policy_loss(PolicyLoss::kRules)});
   const auto attacker = connect_to_bob(mallory);
-  attacker->send(wire::ControlType::kRules, old_rules);
-  ByteVector summary(24);
-  Writer(summary).u64le(Reader(old_rules).u64le());
-  attacker->send(wire::ControlType::kPolicyCheck, summary);
+  attacker->send_records({old_rules});
   run_for(3s);
-  const Address source = *wire::parse_chain(mallory.chain)->leaf.ipv4;
+  const Address source = forgery::certificate_of(mallory).grant().ipv4;
   attacker->send_packet(acl::testing::ip(source, *bob_->node->self().ipv4(), acl::kUdp,
                                          acl::testing::udp(9, 54, 10)));
   run_for(1s);
@@ -140,7 +140,7 @@ TEST_F(AclEnforcerTest, HubThatLostRulesStaysClosedUntilItRelearnsThem) {
   bob_ = restart(bob_, {.policy_loss = write_policy_loss(PolicyLoss::kUnknown)});
   run_for(10s);
   for (const NodePtr& node : {hub_, bob_}) EXPECT_EQ(rules_at(node).active(), acl::Rules(1));
-  EXPECT_FALSE(rules_at(hub_).set(now(), rules, 60s)) << "it would roll back to no rules";
+  EXPECT_FALSE(admin_at(hub_).set_rules(now(), rules, 60s)) << "it would roll back to no rules";
   alice_->host->down = false;
   run_for(30s);
   for (const NodePtr& node : {hub_, bob_}) EXPECT_EQ(rules_at(node).active(), rules);
@@ -172,22 +172,19 @@ TEST_F(AclEnforcerTest, UnconfirmedRulesRollBackEverywhereSimultaneously) {
 
 TEST_F(AclEnforcerTest, ConfirmationMustPrecedeTimeout) {
   set(kPingOnly, 5s);
-  EXPECT_TRUE(rules_at(hub_).confirm(now()));
+  EXPECT_TRUE(admin_at(hub_).confirm_rules(now()));
   set(kOpsOnly, 5s);
   run_for(5s);
-  EXPECT_FALSE(rules_at(hub_).confirm(now()));
+  EXPECT_FALSE(admin_at(hub_).confirm_rules(now()));
   EXPECT_EQ(rules_at(bob_).active(), kPingOnly);
 }
 
 TEST_F(AclEnforcerTest, RejectsForgedAndReplayedRules) {
   set(kPingOnly);
-  const ByteVector old = hub_->disk["rules"];
+  const records::RecordPtr old = current<records::Policy>();
   set(kOpsOnly);
   const auto mallory = connect_to_bob(enroll("mallory").second);
-  acl::SignedRules forged{.version = UINT64_MAX};
-  forged.sign_with(crypto::NetworkSecret::generate(rng_));
-  mallory->send(forged);
-  mallory->send(wire::ControlType::kRules, old);
+  mallory->send_records({forgery::tamper(*current<records::Policy>(), old->body), old});
   run_for(2s);
   EXPECT_TRUE(mallory->is_done());
   EXPECT_EQ(rules_at(bob_).active(), kOpsOnly);
@@ -197,11 +194,11 @@ TEST_F(AclEnforcerTest, HubRecoversRulesAndTagsFromNodes) {
   set(kOpsOnly);
   alice_->host->down = true;
   tag(hub_, "alice", "ops");
-  bob_ = restart(bob_, {.rules = bob_->disk["rules"], .overrides = bob_->disk["overrides"]});
+  bob_ = restart(bob_, PersistentState::from_records(bob_->disk));
   hub_ = restart(hub_, {});
   run_for(20s);
   EXPECT_EQ(rules_at(hub_).active(), kOpsOnly);
-  EXPECT_EQ(overrides_at(hub_).tags_of(alice_->node->self().id).size(), 1u);
+  EXPECT_EQ(hub_->node->authority().retag(alice_->node->self().id, {}), kOps);
 }
 
 class NetworkDnsTest : public AclEnforcerTest {
@@ -210,7 +207,7 @@ class NetworkDnsTest : public AclEnforcerTest {
     return {.aliases = {{"wiki", target}}};
   }
   void move_wiki(const std::string& target) {
-    ASSERT_TRUE(hub_->node->dns().set(now(), wiki_at(target)));
+    ASSERT_TRUE(hub_->node->admin().set_dns(now(), wiki_at(target)));
     run_for(1s);
   }
 };
@@ -219,36 +216,32 @@ TEST_F(NetworkDnsTest, ReachesPresentAndFutureNodes) {
   move_wiki("bob");
   const NodePtr carol = join_and_start("carol");
   const NodePtr second = start_second_hub();
-  for (const NodePtr& node : {alice_, carol, second})
-    EXPECT_EQ(node->node->dns().settings(), wiki_at("bob"));
-  EXPECT_EQ(second->node->dns().set(now(), {}).error().code, Errc::kDenied);
-  EXPECT_EQ(hub_->node->dns().set(now(), wiki_at("wiki")).error().code, Errc::kConfigValue);
+  for (const NodePtr& node : {alice_, carol, second}) EXPECT_EQ(node->node->dns(), wiki_at("bob"));
+  EXPECT_EQ(second->node->admin().set_dns(now(), {}).error().code, Errc::kDenied);
+  EXPECT_EQ(hub_->node->admin().set_dns(now(), wiki_at("wiki")).error().code, Errc::kConfigValue);
 }
 
 TEST_F(NetworkDnsTest, RejectsForgedAndReplayedSettings) {
   move_wiki("alice");
-  const ByteVector old = hub_->disk["dns"];
+  const records::RecordPtr old = current<records::Dns>();
   move_wiki("bob");
   const auto mallory = connect_to_bob(enroll("mallory").second);
-  wire::SignedDnsSettings forged{UINT64_MAX, wiki_at("mallory")};
-  forged.sign_with(crypto::NetworkSecret::generate(rng_));
-  mallory->send(forged);
-  mallory->send(wire::ControlType::kDnsSettings, old);
+  mallory->send_records({forgery::tamper(*current<records::Dns>(), wiki_at("mallory")), old});
   run_for(2s);
   EXPECT_TRUE(mallory->is_done());
-  EXPECT_EQ(bob_->node->dns().settings(), wiki_at("bob"));
+  EXPECT_EQ(bob_->node->dns(), wiki_at("bob"));
 }
 
 TEST_F(NetworkDnsTest, RestoredHubKeepsOrRelearnsNewerSettings) {
   move_wiki("alice");
-  StoredRecords backup{{"dns", hub_->disk["dns"]}};
+  StoredRecords backup = hub_->disk;
   move_wiki("bob");
   hub_ = restart(hub_, PersistentState::from_records(backup));
-  EXPECT_EQ(hub_->node->dns().settings(), wiki_at("alice"));
+  EXPECT_EQ(hub_->node->dns(), wiki_at("alice"));
   run_for(20s);
-  EXPECT_EQ(hub_->node->dns().settings(), wiki_at("bob"));
-  merge_into_backup({{"dns", hub_->disk["dns"]}}, backup);
-  EXPECT_EQ(backup["dns"], bob_->disk["dns"]);
+  EXPECT_EQ(hub_->node->dns(), wiki_at("bob"));
+  merge_into_backup(hub_->disk, backup);
+  EXPECT_EQ(restart(hub_, PersistentState::from_records(backup))->node->dns(), wiki_at("bob"));
 }
 
 TEST_F(AclEnforcerTest, FiltersReassembledPackets) {
@@ -337,7 +330,7 @@ TEST_F(AclEnforcerTest, PortScanDoesNotFloodLog) {
 
 TEST_F(AclEnforcerTest, TagOverrideAppliesDespiteOldCertificate) {
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
-  const auto token = hub_->node->hub().invite(now(), {.tags = {{"role", "ops"}}});
+  const auto token = hub_->node->admin().invite(now(), {.tags = {{"role", "ops"}}});
   identity.chain = join(*token, identity, "mallory").value().chain;
   set(kOpsOnly);
   const auto mallory = connect_to_bob(identity);
@@ -345,13 +338,8 @@ TEST_F(AclEnforcerTest, TagOverrideAppliesDespiteOldCertificate) {
   run_for(1s);
   EXPECT_EQ(count<DatagramReceived>(bob_), 1);
   tag(hub_, "mallory", "guest");
-  acl::AttributeOverride self_signed{.id = identity.id(),
-                                     .version = wire::next_key_binding_sequence(wall(), 0),
-                                     .tags = {{"role", "ops"}},
-                                     .signer = identity.chain};
-  self_signed.signature =
-      crypto::sign(identity.identity, self_signed.signed_bytes(identity.network));
-  mallory->send(self_signed);
+  mallory->send_records({forgery::sign(identity, forgery::header_at(wall()),
+                                       records::Tagging{identity.id(), {{"role", "ops"}}})});
   run_for(1s);
   mallory->send(wire::Datagram{"chat", bytes_of("after")});
   run_for(1s);
@@ -368,25 +356,21 @@ TEST_F(AclEnforcerTest, OfflineNodeAppliesOverridesOnReturn) {
   alice_->host->down = true;
   tag(hub_, "alice", "ops");
   rename("alice", "anna");
-  EXPECT_EQ(tags_at(bob_, "alice"), kOps);
-  EXPECT_EQ(overrides_at(hub_).rename(now(), "bob", "anna").error().code, Errc::kNameTaken);
+  EXPECT_EQ(tags_at(bob_, "anna"), kOps);
+  EXPECT_EQ(admin_at(hub_).rename(now(), "bob", "anna").error().code, Errc::kNameTaken);
   alice_ = restart(alice_, {});
   run_for(10s);
   EXPECT_EQ(alice_->node->self().tags, kOps);
   EXPECT_TRUE(sees_online(*bob_, "anna"));
 }
 
-TEST_F(AclEnforcerTest, DelegatedHubCanOnlyTagPeersUntilRevoked) {
+TEST_F(AclEnforcerTest, HubWithoutAdminKeyChangesNothing) {
   const NodePtr second = start_second_hub();
-  EXPECT_EQ(rules_at(second).set(now(), {}, 0s).error().code, Errc::kDenied);
-  EXPECT_EQ(overrides_at(second).rename(now(), "bob", "b").error().code, Errc::kDenied);
-  EXPECT_EQ(overrides_at(second).tag(now(), "hub-b", {{"a", "b"}}, {}).error().code, Errc::kDenied);
-  alice_->host->down = true;
-  tag(second, "alice", "ops");
-  EXPECT_EQ(tags_at(bob_, "alice"), kOps);
-  ASSERT_TRUE(hub_->node->hub().revoke(now(), "hub-b"));
-  run_for(3s);
-  EXPECT_TRUE(tags_at(bob_, "alice").empty());
+  EXPECT_EQ(admin_at(second).set_rules(now(), {}, 0s).error().code, Errc::kDenied);
+  EXPECT_EQ(admin_at(second).rename(now(), "bob", "b").error().code, Errc::kDenied);
+  EXPECT_EQ(admin_at(second).tag(now(), "hub-b", {{"a", "b"}}, {}).error().code, Errc::kDenied);
+  EXPECT_EQ(admin_at(second).invite(now(), {}).error().code, Errc::kDenied);
+  EXPECT_EQ(admin_at(second).revoke(now(), "bob").error().code, Errc::kDenied);
 }
 
 TEST_F(AclEnforcerTest, RenamesPropagateToGossipMembership) {
@@ -399,7 +383,6 @@ TEST_F(AclEnforcerTest, RenamesPropagateToGossipMembership) {
   for (const NodePtr& node : {hub_, second, alice_, bob_}) {
     EXPECT_EQ(members_at(node), (std::set<std::string>{"anna", "alice", "first", "second"}));
     EXPECT_EQ(node->node->resolve("alice").value_or(Id()), bob_->node->self().id);
-    EXPECT_FALSE(node->disk.contains("revocations"));
   }
 }
 
@@ -407,7 +390,7 @@ TEST_F(AclEnforcerTest, ConcurrentRenamesPreserveMembersAndSharedState) {
   run_for(80s);  // let hub discovery back off to once a minute
   swim::Agent& agent = *alice_->node->cluster().agent();
   ASSERT_TRUE(agent.put(now(), agent.local_key("state"), bytes_of("ready")));
-  ASSERT_TRUE(overrides_at(hub_).rename(now(), "hub", "first"));
+  ASSERT_TRUE(admin_at(hub_).rename(now(), "hub", "first"));
   rename("alice", "anna");
   for (const NodePtr& node : {hub_, alice_, bob_}) {
     EXPECT_EQ(members_at(node), (std::set<std::string>{"anna", "bob", "first"}));
@@ -423,7 +406,7 @@ TEST_F(AclEnforcerTest, OldNameIsReleasedOnNodeThatMissedRename) {
   alice_->host->down = true;
   const NodePtr other = join_and_start("alice");
   run_for(20s);
-  bob_ = restart(bob_, {.pins = bob_->disk.at("pins")});
+  bob_ = restart(bob_, PersistentState::from_records(bob_->disk));
   run_for(5s);
   EXPECT_EQ(bob_->node->resolve("alice").value_or(Id()), other->node->self().id);
 }

@@ -6,14 +6,16 @@ namespace ginnel::node {
 namespace {
 
 struct CertificateManagerTest : ComponentTest {
-  CertificateManager certificate{context(), own, self, trust};
+  RecordService replication{context(), own, trust.authority()};
+  CertificateManager certificate{context(), own, self, trust, replication};
 };
 
 TEST_F(CertificateManagerTest, RenewsAfterOneThirdOfLifetime) {
+  config.hub = HubConfig{};
   certificate.schedule_renewal(now);
   const auto due = certificate.next_timeout();
   ASSERT_TRUE(due);
-  EXPECT_LE(*due - now, kCertificateLifetime / 3);
+  EXPECT_LE(*due - now, records::kLeaseLifetime / 3);
   const std::uint64_t before = self.serial;
   certificate.handle_timeout(*due);
   EXPECT_GT(self.serial, before);

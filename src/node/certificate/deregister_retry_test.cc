@@ -78,7 +78,7 @@ TEST_F(DeregistrationTest, HubCannotDeregisterItself) {
   ASSERT_TRUE(wire_.run(5s, [&] { return attacker->has_streams(); }));
   attacker->send(wire::Goodbye{wire::Goodbye::Reason::kDeregister});
   EXPECT_TRUE(wire_.run(5s, [&] { return attacker->received(wire::FrameType::kRejected); }));
-  EXPECT_FALSE(hub_->node->hub().members().is_revoked(hub_b->node->self().id));
+  EXPECT_FALSE(hub_->node->authority().is_revoked(hub_b->node->self().id));
 }
 
 }  // namespace

@@ -162,7 +162,7 @@ TEST_F(Discovery, UnsubscribingLeavingAndRestartingTakeEffectPromptly) {
   restart(carol);
   advertise(carol, {"news"});
   EXPECT_TRUE(lists_within(2s, alice, {"carol"}));
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "carol"));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "carol"));
   EXPECT_TRUE(lists_within(500ms, alice, {}));
 }
 
@@ -327,12 +327,9 @@ TEST_F(Discovery, WorksWithASharedSecret) {
   const auto preshared = crypto::PresharedKey::generate(rng_);
   const auto member = [&](const std::string& name, Role role) {
     LocalIdentity out = make_identity(role, crypto::derive_public_key(key), rng_);
-    out.network_key = key.clone();
+    out.root_key = key.clone();
     out.preshared = preshared.clone();
-    CertificateRequest request = make_certificate_request(out, name, wall());
-    request.ipv4 = Address::v4(10, 66, 0, ++last_host_);
-    out.chain =
-        Issuer(key.clone(), kOverlay).issue(request, TrustStore(out.network), wall()).value();
+    out.chain = certify_directly(out, {name, kOverlay}, wall()).value();
     return out;
   };
   hub_ = start_hub(member("hub", Role::kHub), 1);

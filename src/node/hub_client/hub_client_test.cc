@@ -8,7 +8,9 @@ namespace {
 struct HubClientTest : ComponentTest {
   LocalEndpoints local_endpoints{context(), own, 1, Rng::from_seed(3)};
   PathManager paths{context(), local_endpoints, rng};
-  HubClient hub_client{context(), own, trust, directory, local_endpoints, paths, Rng::from_seed(4)};
+  RecordService replication{context(), own, trust.authority()};
+  HubClient hub_client{context(),        own, trust, replication, directory, local_endpoints, paths,
+                       Rng::from_seed(4)};
   const Endpoint first{*Address::parse("203.0.113.9"), 7700};
   const Endpoint second{*Address::parse("203.0.113.10"), 7700};
 };

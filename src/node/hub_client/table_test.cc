@@ -26,6 +26,7 @@ class LargePeerTable : public NodeTest {
     scripted_id_ = hub.id();
     scripted_ = start_impostor(hub, *alice_, at);
     scripted_->act_as_hub();
+    scripted_->send_proof_of(identity_);
     scripted_->send_hello(hub.chain, 9);
     run_for(2s);
   }

@@ -39,55 +39,46 @@ TEST(Pins, ReleaseAllowsNewClaim) {
   EXPECT_TRUE(pins.claim(record(2, "bob", {kThree})));
 }
 
-wire::HubTag hub_number(std::uint8_t n) { return {n}; }
-
 // A record with two pins.
-PeerRecord numbered(std::uint32_t n, const wire::HubTag& enrolled_by) {
+PeerRecord numbered(std::uint32_t n, std::uint8_t invitation) {
   PeerRecord out;
   const auto low = static_cast<std::uint8_t>(n);
   const auto high = static_cast<std::uint8_t>(n >> 8);
-  out.id = Id(Role::kPeer, {enrolled_by[0], low, high});
-  out.name = "n" + std::to_string(enrolled_by[0]) + "-" + std::to_string(n);
-  out.addresses = {Address::v4(10, enrolled_by[0], high, low)};
-  out.enrolled_by = enrolled_by;
+  out.id = Id(Role::kPeer, {invitation, low, high});
+  out.name = "n" + std::to_string(invitation) + "-" + std::to_string(n);
+  out.addresses = {Address::v4(10, invitation, high, low)};
+  out.provenance.invitation = {invitation};
   return out;
 }
 
 TEST(Pins, FullTableAcceptsExistingEntries) {
   Pins pins;
-  std::uint32_t n = 0;
-  while (pins.claim(numbered(n, hub_number(0)))) ++n;
-  EXPECT_EQ(pins.size(), kPinsMax);
-  EXPECT_TRUE(pins.claim(numbered(0, hub_number(0))));
+  for (std::uint8_t invitation = 0; invitation < 5; ++invitation) {
+    for (std::uint32_t n = 0; pins.claim(numbered(n, invitation));) ++n;
+  }
+  EXPECT_EQ(pins.size(), 2 * kPinnedNodesMax);
+  EXPECT_TRUE(pins.claim(numbered(0, 0)));
 }
 
-TEST(Pins, OneHubCannotFillTheTable) {
+TEST(Pins, OneInvitationCannotFillTheTable) {
   Pins pins;
   std::uint32_t n = 0;
-  while (pins.claim(numbered(n, hub_number(1)))) ++n;
-  EXPECT_EQ(pins.size(), kPinsPerHub);
-  EXPECT_TRUE(pins.claim(numbered(0, hub_number(2))));
-  EXPECT_TRUE(pins.claim(numbered(0, hub_number(0))));
-  pins.release_if(
-      [](const Id&, const wire::HubTag& enrolled_by) { return enrolled_by == hub_number(1); });
-  EXPECT_EQ(pins.size(), 4u);
-  EXPECT_TRUE(pins.claim(numbered(0, hub_number(1))));
+  while (pins.claim(numbered(n, 1))) ++n;
+  EXPECT_EQ(n, kPinnedNodesPerInvitation);
+  EXPECT_TRUE(pins.claim(numbered(0, 2)));
+  pins.release(numbered(0, 1).id);
+  EXPECT_TRUE(pins.claim(numbered(n, 1)));
 }
 
-TEST(Pins, OnlyNetworkKeyReleasesOldAddress) {
+TEST(Pins, OlderCertificateDoesNotMovePins) {
   Pins pins;
-  PeerRecord bob = record(1, "bob", {kThree});
-  ASSERT_TRUE(pins.claim(bob));
-  bob.name = "robert";
-  bob.addresses = {kFour};
-  bob.issuer = hub_number(1);
-  ASSERT_TRUE(pins.claim(bob));
+  const PeerRecord older = record(1, "bob", {kThree});
+  PeerRecord newer = record(1, "robert", {kFour});
+  newer.serial = 1;
+  for (const PeerRecord& claim : {older, newer, older}) ASSERT_TRUE(pins.claim(claim));
   EXPECT_EQ(pins.holder_of_name("bob"), std::nullopt);
-  EXPECT_EQ(pins.holder_of(kThree), bob.id);
-  bob.name = "bob";
-  bob.issuer = hub_number(0);
-  ASSERT_TRUE(pins.claim(bob));
   EXPECT_EQ(pins.holder_of(kThree), std::nullopt);
+  EXPECT_EQ(pins.holder_of(kFour), newer.id);
 }
 
 TEST(Pins, RoundTripsAndRejectsTruncation) {

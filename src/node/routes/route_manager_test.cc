@@ -80,11 +80,10 @@ class Routing : public NodeTest {
     EXPECT_TRUE(wire_.run(5s, [&] { return out->has_streams(); }));
     return out;
   }
-  static wire::RouteAdvertisement signed_by(const LocalIdentity& identity,
-                                            wire::RouteAdvertisement advertisement) {
-    advertisement.granted = UINT64_MAX;
-    wire::sign_route_advertisement(advertisement, identity.identity, identity.network);
-    return advertisement;
+  static records::RecordPtr signed_by(const LocalIdentity& identity, std::uint64_t version,
+                                      std::vector<wire::WgClient> clients = {}) {
+    return forgery::sign(identity, {version},
+                         records::Routes{identity.chain, {.wg_clients = std::move(clients)}});
   }
 
   std::shared_ptr<TestNode> alice_, gw_;
@@ -133,15 +132,15 @@ TEST_F(Routing, FailsOverWithinThreeSecondsWithoutFailback) {
 TEST_F(Routing, WgClientsCannotClaimExistingNamesOrAddresses) {
   const LocalIdentity mallory = enroll("mallory").second;
   const auto attacker = connect_impostor(mallory, *hub_);
-  attacker->send(signed_by(mallory, {.serial = 1}));
+  attacker->send_records({signed_by(mallory, 1)});
   add_wg_client();
-  attacker->send(signed_by(mallory, {.serial = 2,
-                                     .wg_clients = {{"phone", {Address::v4(10, 66, 9, 1)}},
-                                                    {"gw", {Address::v4(10, 66, 9, 2)}},
-                                                    {"a", {kClientAddress}},
-                                                    {"b", {address(*gw_)}},
-                                                    {"c", {kPrinter}},
-                                                    {"honest", {Address::v4(10, 66, 9, 3)}}}}));
+  attacker->send_records({signed_by(mallory, 2,
+                                    {{"phone", {Address::v4(10, 66, 9, 1)}},
+                                     {"gw", {Address::v4(10, 66, 9, 2)}},
+                                     {"a", {kClientAddress}},
+                                     {"b", {address(*gw_)}},
+                                     {"c", {kPrinter}},
+                                     {"honest", {Address::v4(10, 66, 9, 3)}}})});
   run_for(2s);
   set(*gw_, {.advertised = {kOffice}});  // new nodes receive this after Mallory's
   const auto late = join_and_start("late");
@@ -160,13 +159,13 @@ TEST_F(Routing, WgClientCannotReuseRevokedNodesNameOrAddress) {
   const LocalIdentity mallory = enroll("mallory").second;
   const auto attacker = connect_impostor(mallory, *hub_);
   const std::vector<Address> old = gw_->node->self().addresses;
-  attacker->send(signed_by(mallory, {.serial = 1,
-                                     .wg_clients = {{"gw", {kClientAddress}},
-                                                    {"a", {old[0]}},
-                                                    {"b", {old[1]}},
-                                                    {"honest", {Address::v4(10, 66, 9, 3)}}}}));
+  attacker->send_records({signed_by(mallory, 1,
+                                    {{"gw", {kClientAddress}},
+                                     {"a", {old[0]}},
+                                     {"b", {old[1]}},
+                                     {"honest", {Address::v4(10, 66, 9, 3)}}})});
   run_for(1s);
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "gw", false));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "gw"));
   run_for(2s);
   EXPECT_EQ(hub_->node->clients().all().size(), 1u);
 }
@@ -177,11 +176,11 @@ TEST_F(Routing, RemovedWgClientStaysReserved) {
   const auto attacker = connect_impostor(mallory, *hub_);
   const std::vector<wire::WgClient> claims{{"phone", {Address::v4(10, 66, 9, 1)}},
                                            {"a", {kClientAddress}}};
-  attacker->send(signed_by(mallory, {.serial = 1, .wg_clients = claims}));
+  attacker->send_records({signed_by(mallory, 1, claims)});
   run_for(1s);
   gw_->node->wg_clients().remove("phone");
   run_for(2s);
-  attacker->send(signed_by(mallory, {.serial = 2, .wg_clients = claims}));
+  attacker->send_records({signed_by(mallory, 2, claims)});
   run_for(1s);
   EXPECT_TRUE(hub_->node->clients().all().empty());
   add_wg_client();
@@ -195,7 +194,7 @@ TEST_F(Routing, WgClientCannotExceedGatewayPrivileges) {
         alice_->node->access().find_principal("phone").value());
   };
   EXPECT_FALSE(matches("phone") || matches("role=ops"));
-  ASSERT_TRUE(hub_->node->access().overrides().tag(wire_.now(), "gw", {{"role", "ops"}}, {}));
+  ASSERT_TRUE(hub_->node->admin().tag(wire_.now(), "gw", {{"role", "ops"}}, {}));
   run_for(2s);
   EXPECT_TRUE(matches("role=ops"));
 }
@@ -203,11 +202,11 @@ TEST_F(Routing, WgClientCannotExceedGatewayPrivileges) {
 TEST_F(Routing, TagOverrideRemovesRoute) {
   set(*gw_, {.advertised = {kOffice}});
   set(*alice_, {.accept = {rule("any via role=router")}});
-  ASSERT_TRUE(hub_->node->access().overrides().tag(wire_.now(), "gw", {{"role", "router"}}, {}));
+  ASSERT_TRUE(hub_->node->admin().tag(wire_.now(), "gw", {{"role", "router"}}, {}));
   run_for(2s);
   EXPECT_TRUE(alice_->node->routes().has_route(kPrinter));
   gw_->host->down = true;
-  ASSERT_TRUE(hub_->node->access().overrides().tag(wire_.now(), "gw", {}, {"role"}));
+  ASSERT_TRUE(hub_->node->admin().tag(wire_.now(), "gw", {}, {"role"}));
   run_for(1s);
   EXPECT_FALSE(alice_->node->routes().has_route(kPrinter));
 }
@@ -215,7 +214,7 @@ TEST_F(Routing, TagOverrideRemovesRoute) {
 TEST_F(Routing, EnrollmentRejectsWgClientName) {
   add_wg_client();
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
-  const auto joined = join(hub_->node->hub().invite(wire_.now(), {}).value(), identity, "phone");
+  const auto joined = join(hub_->node->admin().invite(wire_.now(), {}).value(), identity, "phone");
   ASSERT_FALSE(joined);
   EXPECT_EQ(joined.error().code, wire::RejectCode::kNameTaken);
 }
@@ -223,14 +222,13 @@ TEST_F(Routing, EnrollmentRejectsWgClientName) {
 TEST_F(Routing, RejectsForgedAndReplayedAdvertisements) {
   set(*gw_, {.advertised = {kOffice}});
   const auto attacker = connect_impostor(enroll("evil", Role::kHub).second, *alice_);
-  wire::RouteAdvertisement forged = signed_by(gw_->identity, {.serial = UINT64_MAX});
-  const wire::RouteAdvertisement genuine = forged;
-  forged.routes = {kAllIpv4};
-  attacker->send(forged);
-  attacker->send(signed_by(gw_->identity, {.serial = 1}));
+  const records::RecordPtr genuine = signed_by(gw_->identity, UINT64_MAX - 1);
+  attacker->send_records(
+      {forgery::tamper(*genuine, records::Routes{gw_->identity.chain, {{kAllIpv4}}})});
+  attacker->send_records({signed_by(gw_->identity, 1)});
   run_for(2s);
   EXPECT_EQ(alice_->node->routes().entries().at(0).range, kOffice);
-  attacker->send(genuine);
+  attacker->send_records({genuine});
   run_for(2s);
   EXPECT_TRUE(alice_->node->routes().entries().empty());
 }
@@ -240,7 +238,7 @@ TEST_F(Routing, RevocationRemovesRoutesAndWgClients) {
   set(*gw_, {.advertised = {kOffice}});
   set(*alice_, {.accept = {rule("any via gw")}});
   ASSERT_EQ(alice_->node->routes().ranges().size(), 2u);
-  ASSERT_TRUE(hub_->node->hub().revoke(wire_.now(), "gw", false));
+  ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "gw"));
   run_for(2s);
   EXPECT_TRUE(alice_->node->routes().ranges().empty());
 }
@@ -257,8 +255,7 @@ TEST_F(Routing, HubRestoresOfflineNodesWgClients) {
   add_wg_client();
   run_for(10s);
   gw_->host->down = hub_->host->down = true;
-  const auto restarted = start_hub(
-      identity_, 2, {.pins = hub_->disk["pins"], .advertisements = hub_->disk["advertisements"]});
+  const auto restarted = start_hub(identity_, 2, PersistentState::from_records(hub_->disk));
   EXPECT_EQ(restarted->node->clients().via(kClientAddress), id(*gw_));
 }
 

@@ -101,16 +101,6 @@ class AuthorizationTest : public NodeTest {
       to_victim_ += to == kVictimEndpoint ? 1u : 0u;
     };
   }
-  // Returns signed network info that advertises `at`.
-  static ByteVector info_of(const LocalIdentity& signer, const Endpoint& at,
-                            std::uint32_t sequence) {
-    wire::NetworkInfo info;
-    info.epoch = std::uint64_t{1} << 61;
-    info.sequence = sequence;
-    info.candidates = {{wire::Candidate::Kind::kPublic, at}};
-    wire::sign_network_info(info, signer.identity, signer.network);
-    return wire::to_bytes(info);
-  }
   void run_for(Nanoseconds time) {
     wire_.run(time, [] { return false; });
   }
@@ -126,12 +116,10 @@ class AuthorizationTest : public NodeTest {
 // Mallory presents her own peer certificate and replays the hub's.
 TEST_F(AuthorizationTest, MemberCannotInventOrMoveHub) {
   start_peers();
-  const ByteVector own_info = info_of(mallory_identity_, kMalloryEndpoint, 1);
-  const ByteVector victim_info = info_of(mallory_identity_, kVictimEndpoint, 1);
-  for (int i = 0; i < 10; ++i) {
-    mallory_->send(
-        wire::Hubs{{{mallory_identity_.chain, own_info}, {identity_.chain, victim_info}}});
-  }
+  mallory_->send_records(forgery::hub_records(mallory_identity_, kMalloryEndpoint, wall()));
+  const auto genuine = hub_->node->authority().current<records::HubInfo>(identity_.id());
+  mallory_->send_records({forgery::tamper(
+      *genuine, records::HubInfo{hub_->node->self().session_key, {kVictimEndpoint}, {}})});
   run_for(60s);
   EXPECT_TRUE(mallory_->is_done());
   EXPECT_EQ(alice_->node->status().snapshot(wire_.now()).hubs.size(), 1u);
@@ -147,42 +135,46 @@ TEST_F(AuthorizationTest, AcceptsSignedHubRecordFromAnyMember) {
   config.hub = HubConfig{.public_endpoint = at};
   const LocalIdentity own = identity.clone();
   const auto second = start(std::move(config), std::move(identity), at, 5);
-  const ByteVector info = info_of(own, at, 1);
-  mallory_->send(wire::Hubs{{{own.chain, info}}});
+  mallory_->send_records(forgery::hub_records(own, at, wall()));
   EXPECT_TRUE(wire_.run(5s, [&] {
     const auto hubs = alice_->node->status().snapshot(wire_.now()).hubs;
     return hubs.size() == 2 && alice_->node->hub_client().has_all_hubs();
   }));
   // Replaying an older record must not move the hub.
-  const ByteVector earlier = info_of(own, kVictimEndpoint, 0);
-  mallory_->send(wire::Hubs{{{own.chain, earlier}}});
+  mallory_->send_records(forgery::hub_records(own, kVictimEndpoint, kEpoch));
   run_for(5s);
   EXPECT_TRUE(alice_->node->hub_client().has_all_hubs());
   EXPECT_EQ(to_victim_, 0u);
 }
 
-// Valid hubs advertise a victim's address. path::ProbeBudget allows 20 packets per minute.
+// Valid hubs advertise a victim's address. path::ProbeBudget allows each node 20 packets per
+// minute.
 TEST_F(AuthorizationTest, FalseHubEndpointsCannotFloodVictim) {
   start_peers();
+  std::map<Address, std::size_t> sent;
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes) {
+    sent[from.address] += to == kVictimEndpoint;
+  };
   for (const char* name : {"evil-1", "evil-2", "evil-3"}) {
     const LocalIdentity evil = enroll(name, Role::kHub).second;
-    const ByteVector info = info_of(evil, kVictimEndpoint, 1);
-    mallory_->send(wire::Hubs{{{evil.chain, info}}});
+    mallory_->send_records(forgery::hub_records(evil, kVictimEndpoint, wall()));
   }
   run_for(59s);
-  EXPECT_GT(to_victim_, 0u);
-  EXPECT_LE(to_victim_, 20u);
+  EXPECT_GT(sent[alice_->host->endpoint.address], 0u);
+  for (const auto& [from, count] : sent) EXPECT_LE(count, 20u) << from.text();
 }
 
-// The token is checked first: the signature of this JOIN is not even valid.
-TEST_F(AuthorizationTest, ChecksTokenBeforeSignature) {
+// The invitation names a real admin key, which did not sign it.
+TEST_F(AuthorizationTest, RejectsForgedInvitation) {
   const LocalIdentity outsider = make_identity(Role::kPeer, identity_.network, rng_);
   const auto attacker = start_impostor(outsider, *hub_, kMalloryEndpoint);
-  wire::Join join;
-  join.secret = wire::TokenSecret::generate(rng_);
-  join.session = crypto::derive_public_key(outsider.session);
-  join.name = "carol";
-  attacker->send(join);
+  const records::Certificate hub = forgery::certificate_of(identity_);
+  const auto forged = forgery::tamper(
+      *hub.invitation, records::Invitation{.key = crypto::derive_public_key(outsider.identity),
+                                           .expiry = records::kSecondsMax});
+  attacker->send(wire::Join{records::encode_records(std::array{hub.appointment, forged}),
+                            records::encode(records::sign_enrollment(*forged, outsider.identity,
+                                                                     outsider.identity, "carol"))});
   run_for(2s);
   EXPECT_EQ(attacker->rejections(), std::vector{wire::RejectCode::kTokenInvalid});
 }
@@ -194,6 +186,7 @@ TEST_F(AuthorizationTest, PeerCertificateDoesNotEstablishHubLink) {
   config.hubs.push_back({crypto::derive_public_key(mallory.session), {kMalloryEndpoint}});
   const auto carol = start(std::move(config), std::move(identity), next_endpoint(), 5);
   const auto fake_hub = start_impostor(mallory, *carol, kMalloryEndpoint);
+  fake_hub->send_proof_of(identity_);
   fake_hub->send_hello(mallory.chain, 7);
   run_for(20s);
   EXPECT_TRUE(fake_hub->has_streams());

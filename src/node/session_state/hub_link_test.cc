@@ -183,7 +183,7 @@ TEST_F(HubLinkTest, TableProgressDefersSnapshotRequest) {
   auto behind = ack(link_.next_heartbeat(at(2s)));
   behind.state.table = {9, 12};
   link_.handle_heartbeat_ack(at(2s), behind);
-  link_.handle_table(at(3s), wire::ControlType::kHubs, {});
+  link_.handle_table(at(3s), wire::ControlType::kRecords, {});
   EXPECT_FALSE(link_.poll_snapshot_request(at(4s)));
   EXPECT_TRUE(link_.poll_snapshot_request(at(5s)));
 }

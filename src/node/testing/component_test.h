@@ -18,7 +18,6 @@ struct FakeServices final : NameResolver,
                             ChannelAcl,
                             SharedStateAcl,
                             PinReclaimer,
-                            RevocationSync,
                             RegisteredPeers,
                             ChannelDirectory,
                             ChangeObserver {
@@ -44,6 +43,10 @@ struct FakeServices final : NameResolver,
   void enable_roaming(Session&) override {}
   bool apply_key_rotation(Instant, Session&, const PeerRecord&) override { return false; }
   Result<PeerRecord, Rejection> admit(Instant, ConstBytes) override { return Fail(Rejection{}); }
+  Result<PeerRecord, Rejection> admit_listed(Instant now, ConstBytes chain) override {
+    return admit(now, chain);
+  }
+  bool verify(const Id&) override { return true; }
   void reclaim_for(Instant, const PeerRecord&) override {}
   void report_rejection(Instant, Session&, const Rejection&) override {}
   bool is_allowed(const Id&) const override { return true; }
@@ -51,10 +54,7 @@ struct FakeServices final : NameResolver,
   std::optional<Error> check_stream(const Id&, const Id&, const KcpStreamKey&) override {
     return {};
   }
-  bool is_still_valid(Instant, const PeerRecord&) const override { return true; }
   bool consume_signature_budget(Instant, Session&) override { return true; }
-  void apply_revocations(Instant, const wire::Revocations&) override { ++revocations; }
-  void sync_revocations(Instant, Session&, const wire::RevocationsDigest&) override {}
   bool is_registered(const Id&) const override { return false; }
   const WgClientList& clients() const override { return no_clients; }
   WgClientList no_clients;
@@ -66,23 +66,24 @@ struct FakeServices final : NameResolver,
   void hubs_changed(Instant) override {}
   void cluster_left(Instant) override {}
   void registry_changed(Instant) override {}
+  void records_changed(Instant) override {}
   void master_changed(Instant) override {}
   void self_changed(Instant, const PeerRecord&) override {}
 
   SessionTable& sessions;
   const Directory& directory;
   std::uint32_t handles = 1000;
-  int revocations = 0;
 };
 
 class ComponentTest : public ::testing::Test {
  protected:
   static constexpr Wall kWall{1'800'000'000'000'000'000};
 
-  // The local node is the first hub and holds the network key.
-  ComponentTest() : own(create_network({"hub", overlay}, rng, kWall).value()), trust(own.network) {
+  // The local node is the first hub.
+  ComponentTest()
+      : own(create_network({"hub", overlay}, rng, kWall).value()), trust(own.network, own.id()) {
     config.overlay_v4 = overlay;
-    self = trust.admit(own.chain, kWall).value();
+    self = trust.inspect(own.chain, kWall).value();
   }
   NodeContext context() {
     return {config, self, clock, directory, sessions, device, out, services, idle};
@@ -125,7 +126,7 @@ class ComponentTest : public ::testing::Test {
   Outputs out{false};
   IdleTracker idle{config, now};
   FakeServices fake{sessions, directory};
-  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
+  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
   std::uint32_t handles = 0;
 };
 

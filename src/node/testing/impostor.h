@@ -12,6 +12,7 @@
 #include "node/common/sockets.h"
 #include "node/identity/local_identity.h"
 #include "node/testing/channels_path.h"
+#include "node/testing/forgery.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/hello.h"
 #include "proto/wire/registration.h"
@@ -55,6 +56,13 @@ class Impostor {
   void send(wire::ControlType type, ConstBytes body) {
     messages_.emplace_back(type, to_vector(body));
   }
+  void send_records(const std::vector<records::RecordPtr>& list) {
+    send(wire::ControlType::kRecords, forgery::transfer(list));
+  }
+  // A target without records accepts no certificate until it knows the first hub.
+  void send_proof_of(const LocalIdentity& hub) {
+    send(wire::FrameType::kProof, records::encode_records(forgery::certificate_of(hub).list()));
+  }
   void send_hello(ConstBytes chain, std::uint64_t epoch) {
     epoch_ = epoch;
     chain_ = to_vector(chain);
@@ -64,7 +72,7 @@ class Impostor {
   // Called for every received frame.
   std::function<void(const wire::Frame&)> on_frame;
 
-  // Answers HELLO, REGISTER and HEARTBEAT like a hub. Requires a hub certificate.
+  // Answers HELLO, SYNC, REGISTER and HEARTBEAT like a hub. Requires a hub certificate.
   void act_as_hub() { acts_as_hub_ = true; }
 
   bool received(wire::FrameType type) const { return received_.contains(type); }
@@ -121,8 +129,17 @@ class Impostor {
     (void)path_.handle_frame(now, *channels_, frame);
     while (const auto event = channels_->poll_event()) {
       const auto* control = std::get_if<ControlArrived>(&*event);
-      if (control) received_control_.insert(control->type);
+      if (!control) continue;
+      received_control_.insert(control->type);
+      if (acts_as_hub_ && control->type == wire::ControlType::kRecords) answer_sync(control->body);
     }
+  }
+  // A new node registers only once it has synced.
+  void answer_sync(ConstBytes body) {
+    using namespace records::message;
+    const auto message = records::decode<Message>(body);
+    if (message && std::holds_alternative<Sync>(*message))
+      send(wire::ControlType::kRecords, records::encode(Message(Have{{}, true})));
   }
   void handle_fragment(Instant now, ConstBytes body) {
     const auto fragment = wire::parse_fragment(body);

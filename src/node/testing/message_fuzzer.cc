@@ -3,6 +3,97 @@
 
 namespace ginnel::node {
 
+// Takes another node's address, and claims to be the earlier enrollment.
+records::Lease MessageFuzzer::hostile_lease(const LocalIdentity& holder) {
+  records::Lease out = forgery::certificate_of(holder).grant();
+  out.ipv4 = forgery::certificate_of(random_identity()).grant().ipv4;
+  out.has_suffix = rng_.chance(0.5);
+  out.enrolled_at -= rng_.below(100);
+  out.expiry = rng_.chance(0.5) ? records::kSecondsMax : out.enrolled_at;
+  out.contestable_until = records::kSecondsMax;
+  return out;
+}
+
+records::RecordPtr MessageFuzzer::hostile_record() {
+  using namespace records;
+  const LocalIdentity& me = params_.attacker;
+  const LocalIdentity& other = params_.others[rng_.below(params_.others.size())];
+  const Certificate theirs = forgery::certificate_of(other);
+  const Key key = crypto::derive_public_key(me.identity);
+  const Policy deny_all{acl::Rules(1)};
+  const wire::RouteAdvertisement routes{
+      {kAllIpv4, Prefix::host(theirs.ipv6())}, rng_.u64(), {{theirs.name, {theirs.ipv6()}}}};
+  const Body all[] = {
+      Appointment{key, "mallory", me.id()},
+      KeptRecords{},
+      Removal{theirs.invitation->signer, {}, {}},
+      Invitation{.key = key, .predecessors = {Id(Role::kPeer, other.id().uuid())}},
+      Cancellation{theirs.invitation->hash, true},
+      Confirmation{{rng_.array<20>()}},
+      Revocation{other.id()},
+      Tagging{other.id(), {{"role", "none"}}},
+      Naming{other.id(), "nobody"},
+      deny_all,
+      PendingPolicy{deny_all, 60},
+      Dns{.aliases = {{"wiki", "mallory"}}},
+      Vote{other.id(), false},
+      Recovery{me.id(), params_.epoch, rng_.u32() % 64, 0},
+      hostile_lease(other),
+      UseCount{theirs.invitation->hash, UINT32_MAX},
+      HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},
+      ClientGrants{{rng_.array<20>()}},
+      Routes{random_identity().chain, routes},
+      Departure{other.chain}};
+  static_assert(std::extent_v<decltype(all)> == std::variant_size_v<Body>);
+  return forgery::sign(me, {rng_.u64(), to_seconds(params_.wall)}, all[rng_.below(std::size(all))]);
+}
+
+std::vector<records::RecordPtr> MessageFuzzer::hostile_records() {
+  std::vector<records::RecordPtr> out;
+  while (records::encode_records(out).size() < 600) records::append_new(out, {hostile_record()});
+  const records::RecordPtr genuine = forgery::certificate_of(random_identity()).invitation;
+  if (rng_.chance(0.2)) out.back() = forgery::tamper(*genuine, out.back()->body);
+  return out;
+}
+
+// Every certificate reveals its invitation, but not the token's key.
+void MessageFuzzer::join(Impostor& to) {
+  const records::Certificate theirs = forgery::certificate_of(random_identity());
+  const records::SigningKey& key = params_.attacker.identity;
+  const records::Enrollment enrollment =
+      rng_.chance(0.5) ? theirs.grant().enrollment
+                       : records::sign_enrollment(*theirs.invitation, key, key, "alice");
+  to.send(wire::Join{records::encode_records(std::array{theirs.appointment, theirs.invitation}),
+                     records::encode(enrollment)});
+}
+
+void MessageFuzzer::proof(Impostor& to) {
+  to.send(wire::FrameType::kProof, records::encode_records(hostile_records()));
+}
+
+// An offer, followed by the evidence of a conflict.
+void MessageFuzzer::lease(Impostor& to) {
+  std::vector<records::RecordPtr> list;
+  for (const bool is_forged : {true, rng_.chance(0.5)}) {
+    const LocalIdentity& holder = random_identity();
+    std::ranges::copy(forgery::certificate_of(holder).list(), std::back_inserter(list));
+    if (is_forged)
+      list.back() =
+          forgery::sign(params_.attacker, forgery::header_at(params_.wall), hostile_lease(holder));
+  }
+  to.send(wire::FrameType::kLease, records::encode_records(list));
+}
+
+void MessageFuzzer::replication(Impostor& to) {
+  using namespace records::message;
+  const Have hashes{{rng_.array<20>(), forgery::certificate_of(random_identity()).lease->hash},
+                    rng_.chance(0.5)};
+  const Message all[] = {Sync{records::Audience(rng_.below(5)), {}, rng_.chance(0.5)}, hashes,
+                         Want{hashes}, Stored{hashes.hashes}};
+  to.send(wire::ControlType::kRecords, records::encode(all[rng_.below(std::size(all))]));
+  for (int i = 0; i < 4; ++i) to.send_records(hostile_records());
+}
+
 const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
   static const std::vector<Generator> all{
       {"HELLO", &MessageFuzzer::hello},
@@ -44,8 +135,6 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"EXTERNAL_LEADER", &MessageFuzzer::holder},
       {"LOCK_REQUEST", &MessageFuzzer::lock},
       {"LOCK_RESPONSE", &MessageFuzzer::locked},
-      {"KEY_HOLDERS", &MessageFuzzer::key_holders},
-      {"ROUTE_ADVERTISEMENT", &MessageFuzzer::advertisement},
       {"LINKS_REQUEST", &MessageFuzzer::links_request},
       {"LINKS", &MessageFuzzer::links},
       {"SNAPSHOT_BEGIN", &MessageFuzzer::snapshot_begin},
@@ -55,28 +144,20 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"CERTIFICATES", &MessageFuzzer::certificates},
       {"CERTIFICATE_REQUEST", &MessageFuzzer::certificate_request},
       {"SNAPSHOT_REQUEST", &MessageFuzzer::snapshot_request},
-      {"REVOCATIONS", &MessageFuzzer::revocations},
-      {"RULES", &MessageFuzzer::rules},
-      {"ATTRIBUTE_OVERRIDE", &MessageFuzzer::attribute_override},
-      {"DNS_SETTINGS", &MessageFuzzer::dns_settings},
       {"CHANNEL_LIST", &MessageFuzzer::channel_list},
       {"CHANNEL_SYNC", &MessageFuzzer::channel_sync},
       {"CHANNEL_SYNCED", &MessageFuzzer::channel_synced},
-      {"POLICY_CHECK", &MessageFuzzer::policy_check},
       {"DENIED", &MessageFuzzer::denied},
       {"RESYNC_REQUEST", &MessageFuzzer::resync_request},
       {"RESYNC_RESPONSE", &MessageFuzzer::resync_response},
-      {"RECORD_DIGESTS", &MessageFuzzer::digests},
-      {"RECORDS", &MessageFuzzer::records},
+      {"RECORDS", &MessageFuzzer::replication},
+      {"PROOF", &MessageFuzzer::proof},
+      {"LEASE", &MessageFuzzer::lease},
       {"RENEW", &MessageFuzzer::renew},
-      {"RENEWED", &MessageFuzzer::renewed},
-      {"RENEW_REJECTED", &MessageFuzzer::not_renewed},
       {"MESSAGE_ACK", &MessageFuzzer::taken},
       {"MESSAGE_NACK", &MessageFuzzer::not_taken},
       {"GOAWAY", &MessageFuzzer::go_away},
       {"CANCEL", &MessageFuzzer::cancel},
-      {"HUBS", &MessageFuzzer::hubs},
-      {"HUBS_REQUEST", &MessageFuzzer::hubs_wanted},
       {"KCP_STREAM_RESET", &MessageFuzzer::kcp_stream_reset},
       {"STREAM_RESET", &MessageFuzzer::stream_reset},
   };

@@ -3,9 +3,6 @@
 #include <functional>
 
 #include "node/session/authorization.h"
-#include "node/testing/forged_access.h"
-#include "node/testing/forged_advertisement.h"
-#include "node/testing/forged_renew.h"
 #include "node/testing/impostor.h"
 #include "proto/path/wire.h"
 #include "proto/raft/conf_change.h"
@@ -16,7 +13,6 @@
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/channel_list.h"
 #include "proto/wire/datagram.h"
-#include "proto/wire/dns_settings.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/join.h"
 #include "proto/wire/link_map.h"
@@ -35,7 +31,7 @@ class MessageFuzzer {
     LocalIdentity attacker;
     std::uint64_t epoch = 0;  // the attacker's
     std::vector<LocalIdentity> others;
-    crypto::SessionPublic target;      // the node that gets the messages
+    Wall wall;
     std::uint64_t first_message_id{};  // used by `others`
     Endpoint victim;                   // outside the network
   };
@@ -90,7 +86,7 @@ class MessageFuzzer {
     // Skip GOODBYE, which would end the session before the other messages are tested.
     if (wire::FrameType(type) == wire::FrameType::kGoodbye) return;
     if (rng_.below(2) == 0) return to.send(wire::FrameType(type), body);
-    to.send(wire::ControlType(type % 0x1c), body);
+    to.send(wire::ControlType(type), body);
   }
 
   void hello(Impostor& to) {
@@ -99,14 +95,14 @@ class MessageFuzzer {
     hello.chain = random_identity().chain;
     to.send(hello);
   }
-  void join(Impostor& to) {
-    wire::Join join;
-    join.secret = wire::TokenSecret::generate(rng_);
-    join.session = crypto::derive_public_key(random_identity().session);
-    join.name = "alice";
-    wire::sign_join(join, params_.attacker.identity, params_.attacker.network, params_.target);
-    to.send(join);
-  }
+  // Validly signed by the attacker, who may be a hub but has no admin key.
+  records::RecordPtr hostile_record();
+  records::Lease hostile_lease(const LocalIdentity& holder);
+  std::vector<records::RecordPtr> hostile_records();
+  void join(Impostor& to);
+  void proof(Impostor& to);
+  void lease(Impostor& to);
+  void replication(Impostor& to);
   void rejected(Impostor& to) {
     to.send(
         wire::Rejected{wire::FrameType(rng_.below(0x14)), wire::RejectCode(rng_.below(20)), "no"});
@@ -207,11 +203,11 @@ class MessageFuzzer {
     if (frame.kind != wire::Gossip::Kind::kEmpty) frame.data = data;
     to.send(frame);
   }
-  // A generation with the attacker as its only voter, but not signed by the network key.
+  // A generation with the attacker as its only voter, which no admin has authorized.
   raft::QuorumCertificate forged_generation() {
-    const auto key = crypto::NetworkSecret::generate(rng_);
     const LocalIdentity& me = params_.attacker;
-    auto out = raft::QuorumCertificate::bootstrap(key, me.identity, {rng_.u32() % 64, 0}, {});
+    auto out =
+        raft::QuorumCertificate::bootstrap(me.network, me.identity, {rng_.u32() % 64, 0}, {});
     out.config.members[0].id = me.id();
     out = out.for_election(out.term + rng_.below(1000), me.id());
     out.votes[me.id()] = crypto::sign(me.identity, out.ballot(me.network));
@@ -268,25 +264,13 @@ class MessageFuzzer {
     to.send(wire::LockResponse{rng_.below(9), all[rng_.below(std::size(all))]});
   }
 
-  void rules(Impostor& to) { to.send(forged_rules(rng_)); }
-  void attribute_override(Impostor& to) {
-    to.send(forged_name(params_.attacker, random_identity().id()));
-  }
-  void dns_settings(Impostor& to) { to.send(wire::SignedDnsSettings{.version = rng_.u64()}); }
   void channel_list(Impostor& to) {
     const ByteVector set = wire::make_channel_set({{KcpStreamKind::kMessages, "*"}});
     to.send(wire::ChannelList{random_identity().id(), {}, set});
   }
   void channel_sync(Impostor& to) { to.send(wire::ChannelSync{1}); }
   void channel_synced(Impostor& to) { to.send(wire::ChannelSynced{1, false}); }
-  void policy_check(Impostor& to) { to.send(wire::ControlType::kPolicyCheck, ByteVector(24)); }
   void denied(Impostor& to) { to.send(acl::Denied{}); }
-  void key_holders(Impostor& to) {
-    to.send(wire::KeyHolders{{{random_identity().id(), 1'700'000'000 + rng_.below(99), {}}}});
-  }
-  void advertisement(Impostor& to) {
-    to.send(forged_advertisement(params_.attacker, random_identity().id(), rng_));
-  }
   void links_request(Impostor& to) { to.send(wire::LinksRequest{}); }
   void links(Impostor& to) {
     to.send(wire::Links{
@@ -311,38 +295,13 @@ class MessageFuzzer {
     to.send(wire::CertificateRequest{{random_identity().id()}});
   }
   void snapshot_request(Impostor& to) { to.send(wire::SnapshotRequest{}); }
-  // Skipped if the attacker is a hub, because hubs may revoke nodes.
-  void revocations(Impostor& to) {
-    if (params_.attacker.role == Role::kHub) return;
-    wire::Revocations message;
-    message.signer = wire::parse_chain(params_.attacker.chain)->leaf;
-    const std::uint64_t since = message.signer->not_before_seconds;
-    wire::Revocation entry{random_identity().id(), since, since + 3600, {}};
-    wire::sign_revocation(entry, params_.attacker.network, params_.attacker.identity);
-    message.entries = {entry};
-    to.send(message);
+  void resync_request(Impostor& to) {
+    to.send(wire::ControlType::kResyncRequest, records::encode(rng_.below(9)));
   }
-  void resync_request(Impostor& to) { to.send(wire::ResyncRequest{rng_.below(9)}); }
-  void resync_response(Impostor& to) { to.send(wire::ResyncResponse{{random_identity().chain}}); }
-  void digests(Impostor& to) {
-    wire::RecordDigests digests;
-    digests.members[rng_.below(wire::RecordDigests::kBuckets)] = rng_.below(9);
-    to.send(digests);
+  void resync_response(Impostor& to) {
+    to.send(wire::ControlType::kResyncResponse, random_identity().chain);
   }
-  // Skipped if the attacker is a hub, because enrollment times from hubs are trusted.
-  void records(Impostor& to) {
-    if (params_.attacker.role == Role::kHub) return;
-    wire::RecordsWriter writer({});
-    writer.add(wire::RecordItem::Kind::kMember,
-               wire::encode_member_record(1, random_identity().chain));
-    for (const ByteVector& message : writer.take()) to.send(wire::ControlType::kRecords, message);
-  }
-  void renew(Impostor& to) {
-    to.send(forged_renew(params_.attacker, crypto::derive_public_key(random_identity().session),
-                         params_.target));
-  }
-  void renewed(Impostor& to) { to.send(wire::ControlType::kRenewed, random_identity().chain); }
-  void not_renewed(Impostor& to) { to.send(wire::RenewRejected{}); }
+  void renew(Impostor& to) { to.send(wire::ControlType::kRenew, {}); }
   void taken(Impostor& to) { to.send(wire::MessageAck{message_id()}); }
   void not_taken(Impostor& to) {
     to.send(wire::MessageNack{message_id(), wire::MessageNack::Code(rng_.below(6) + 1),
@@ -350,13 +309,6 @@ class MessageFuzzer {
   }
   void go_away(Impostor& to) { to.send(wire::GoAway{message_id()}); }
   void cancel(Impostor& to) { to.send(wire::Cancel{message_id()}); }
-  void hubs_wanted(Impostor& to) { to.send(wire::HubsRequest{}); }
-  void hubs(Impostor& to) {
-    const LocalIdentity& subject = random_identity();
-    if (&subject == &params_.attacker && subject.role == Role::kHub) return;
-    const ByteVector info = network_info(params_.attacker);
-    to.send(wire::Hubs{{{subject.chain, info}}});
-  }
   void kcp_stream_reset(Impostor& to) {
     to.send(wire::KcpStreamReset{static_cast<std::uint32_t>(rng_.below(5) + 1)});
   }

@@ -271,6 +271,14 @@ class NodeTest : public ::testing::Test {
     for (const auto& hub : joined->hubs) config.hubs.push_back({hub.session, {kHubEndpoint}});
     return {std::move(config), std::move(identity)};
   }
+  // Appoints a new admin key that `holder` has.
+  void make_admin(TestNode& holder) {
+    const auto& key = holder.identity.admin_key.emplace(records::SigningKey::generate(rng_));
+    holder.node->admin_signer().set_key(key.clone());
+    ASSERT_TRUE(holder.node->admin_keys().appoint(wire_.now(), *identity_.root_key,
+                                                  crypto::derive_public_key(key),
+                                                  holder.node->self().name));
+  }
   // Connects an Impostor at `at` to `target`.
   std::shared_ptr<Impostor> start_impostor(const LocalIdentity& identity, const TestNode& target,
                                            const Endpoint& at) {

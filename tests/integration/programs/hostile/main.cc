@@ -153,7 +153,7 @@ RegisteredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& socke
   config.overlay_v4 = *Prefix::parse("10.67.0.0/16");
   config.hub = node::HubConfig{.public_endpoint = socket.local(), .probe_port = 0};
   node::Node hub(std::move(config), own.clone(), {}, 1, rng.fork("hub"), io::now(), io::wall());
-  std::cout << "token " << value_or_die(hub.hub().invite(io::now(), {})) << std::endl;
+  std::cout << "token " << value_or_die(hub.admin().invite(io::now(), {})) << std::endl;
   runtime::SocketOutbox outbox(socket, nullptr);
   io::ReceiveBatch batch(16, 4096);
   std::optional<RegisteredPeer> out;

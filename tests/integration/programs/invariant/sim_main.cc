@@ -38,7 +38,7 @@ class Simulation {
     } else if (command == "allow") {
       allow(words);
     } else if (command == "revoke") {
-      (void)hub().hub().revoke(world_.now(), next<std::string>(words), /*lift=*/false).value();
+      (void)hub().admin().revoke(world_.now(), next<std::string>(words), /*lift=*/false).value();
       poke_hub();
     } else {
       control(members_.at(next<std::string>(words)), command, words);
@@ -103,7 +103,7 @@ class Simulation {
   }
 
   sim::NodeSetup peer_setup(const std::string& name) {
-    std::string token = hub().hub().invite(world_.now(), {}).value();
+    std::string token = hub().admin().invite(world_.now(), {}).value();
     poke_hub();
     return {.name = name,
             .identity = node::make_identity(Role::kPeer, network_, rng_),
@@ -124,7 +124,7 @@ class Simulation {
                    .to = {},
                    .what = {*acl::Service::parse("*")}};
     for (std::string name; names >> name;) rule.to.push_back(*acl::PrincipalSelector::parse(name));
-    hub().access().network().set(world_.now(), {rule}, 0s).value();
+    hub().admin().set_rules(world_.now(), {rule}, 0s).value();
     poke_hub();
   }
 
