@@ -47,8 +47,8 @@ std::vector<Endpoint> parse_endpoints(const std::vector<std::string>& texts) {
 }  // namespace
 
 NodeHost::NodeHost(NodeSetup setup) : setup_(std::move(setup)), id_(setup_.identity.id()) {
-  // Only the first hub has the network key before it starts.
-  if (setup_.identity.network_key) disk_["election"] = node::bootstrap_election(setup_.identity);
+  // Only the first hub has the root key before it starts.
+  if (setup_.identity.root_key) disk_["election"] = node::bootstrap_election(setup_.identity);
 }
 
 void NodeHost::start(const Clock& clock, Machine& machine) {
@@ -77,9 +77,6 @@ void NodeHost::start_joiner(const Clock& clock) {
   }
   options.token = *std::move(token);
   options.name = setup_.name;
-  if (const auto& hub = setup_.config.hub; hub && hub->public_endpoint) {
-    options.own_endpoints.push_back(hub->public_endpoint->text());
-  }
   joiner_ = std::make_unique<node::Joiner>(std::move(options), setup_.identity, machine_->rng(),
                                            clock.now, clock.wall);
 }
@@ -116,12 +113,7 @@ std::uint64_t NodeHost::next_epoch(const Clock& clock) {
 
 void NodeHost::start_node(const Clock& clock) {
   if (starts_++ % kStartsPerBackup == 0) backup_ = disk_;
-  node::PersistentState stored{disk_["pins"],  disk_["revocations"], disk_["tokens"],
-                               disk_["peers"], disk_["handshakes"],  disk_["tags"]};
-  stored.election = disk_["election"];
-  stored.master = disk_["master"];
-  stored.holders = disk_["key-holders"];
-  if (setup_.restores_all_records) stored = node::PersistentState::from_records(disk_);
+  const auto stored = node::PersistentState::from_records(disk_);
   node_ = std::make_unique<node::Node>(setup_.config, setup_.identity.clone(), stored,
                                        next_epoch(clock), machine_->rng(), clock.now, clock.wall);
   wall_offset_ = wall_offset(clock);

@@ -34,8 +34,6 @@ struct NodeSetup {
   bool all_channels = true;  // subscribe to all message channels
   std::vector<std::string> request_channels{};
   std::vector<std::string> stream_channels{};
-  // Otherwise a restart loses the records that the network can replace, such as the rules.
-  bool restores_all_records = false;
   node::Config config;  // completed on enrollment and first start
 };
 

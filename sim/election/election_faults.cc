@@ -82,7 +82,8 @@ void ElectionSim::recover(Hub& hub) {
   }
   const auto slot = static_cast<std::uint8_t>(
       std::to_integer<std::size_t>(hub.public_key.bytes()[0]) % raft::kMembersMax);
-  if (member.recover(clock(hub), network_key_, slot) == raft::Raft::Recovery::kStarted) {
+  if (const auto number = member.plan_recovery(clock(hub), slot)) {
+    member.recover(clock(hub), {*number, rng_.u32()});
     ++recoveries_;
     has_lost_state_ = true;
     if (member.term() <= highest) fail("a recovery reused a term");

@@ -19,8 +19,7 @@ using raft::Raft;
 ElectionSim::ElectionSim(const ElectionSimOptions& options)
     : options_(options), rng_(Rng::from_seed(options.seed)), hubs_(options.hubs) {
   Rng keys = Rng::from_seed(0);
-  network_key_ = crypto::NetworkSecret::generate(keys);
-  network_ = crypto::derive_public_key(network_key_);
+  network_ = crypto::derive_public_key(crypto::NetworkSecret::generate(keys));
   std::set<std::size_t> slots;
   for (Hub& hub : hubs_) {
     do {
@@ -87,7 +86,7 @@ void ElectionSim::run_for(Nanoseconds duration) {
 void ElectionSim::form_cluster() {
   Hub& first = hubs_[0];
   first.backup = first.disk =
-      HardState::bootstrap(QuorumCertificate::bootstrap(network_key_, first.key, {}, {})).write();
+      HardState::bootstrap(QuorumCertificate::bootstrap(network_, first.key, {}, {})).write();
   for (Hub& hub : hubs_) start(hub);
   first.process->table.mark_new_network();
   tick();

@@ -109,7 +109,6 @@ class ElectionSim {
 
   ElectionSimOptions options_;
   Rng rng_;
-  crypto::NetworkSecret network_key_;
   crypto::NetworkPublic network_;
   std::vector<Hub> hubs_;
   bool is_one_way_ = false;  // the partition passes packets from side 0 to side 1

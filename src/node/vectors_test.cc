@@ -9,6 +9,9 @@
 #include "proto/raft/conf_change.h"
 #include "proto/raft/external_leader.h"
 #include "proto/raft/message.h"
+#include "proto/records/codec.h"
+#include "proto/records/replicator.h"
+#include "proto/records/testing/samples.h"
 #include "proto/recovery/ack_frame.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/tunnel_arq/fec_codec.h"
@@ -60,13 +63,8 @@ void expect_vector(const std::string& name, Result<T, E> (*parse)(ConstBytes),
 constexpr Address kExampleHost = Address::v4(192, 0, 2, 1);
 
 TEST(BodyVectors, Hubs) {
-  expect_vector("NETWORK_KEY", parse_network_key, {network_secret()});
-  expect_vector("KEY_HOLDERS", parse_key_holders,
-                {{sign_key_holder(hub_id(), network_secret(), kToday)}});
-  expect_vector("RENEWED", parse_renewed, {node_chain()});
   expect_vector("CERTIFICATE_REQUEST", parse_certificate_request, {{node_id(), hub_id()}});
   expect_vector("CERTIFICATES", parse_certificates, {{bytes_of("one"), bytes_of("two")}});
-  expect_vector("RECORD_DIGESTS", parse_record_digests, {{1}, {2}, {3, 4}});
   expect_vector("RELAY_RATE", parse_relay_rate, {2'000'000, 1'000'000});
   expect_vector("LINKS_REQUEST", parse_links_request, {});
   expect_vector("LINKS", parse_links, {true, {{node_id(), {{hub_id(), PathKind::kDirect, 2, 3}}}}});
@@ -99,32 +97,39 @@ TEST(BodyVectors, LinkRepair) {
 
 TEST(BodyVectors, AccessRules) {
   using namespace acl;
-  SignedRules rules{1,  {acl::testing::rule("role=ops", "db 192.0.2.0/24", "tcp/22 icmp")},
-                    60, {acl::testing::rule("alice", "*", "kv/db/*")},
-                    {}, 2000};
-  rules.sign_with(network_secret());
-  expect_vector("RULES", parse_signed_rules, rules);
   expect_vector("DENIED", parse_denied, {RuleSource::kNetwork, Service::messages("chat")});
-  AttributeOverride rename{node_id(), AttributeOverride::Kind::kName, 3, {}, "bob"};
-  rename.signer = encoded(Chain{hub_certificate(), std::nullopt});
-  rename.signature = crypto::sign(hub_identity(), rename.signed_bytes(network()));
-  expect_vector("ATTRIBUTE_OVERRIDE", parse_attribute_override, rename);
 }
 
-TEST(BodyVectors, RoutesAndDns) {
-  RouteAdvertisement routes{.serial = 3,
-                            .routes = {Prefix::host(kExampleHost)},
-                            .wg_clients_version = 2,
-                            .wg_clients = {{"phone", {Address::v4(10, 66, 0, 9)}}},
-                            .granted = 1};
-  sign_route_advertisement(routes, node_identity(), network());
-  expect_vector("ROUTE_ADVERTISEMENT", parse_route_advertisement, routes);
-  SignedDnsSettings dns{.version = 1};
-  dns.settings.records["printer"] = {kExampleHost};
-  dns.settings.aliases["wiki"] = "alice";
-  dns.settings.split["corp.example"] = {{kExampleHost, 53}};
-  dns.sign_with(network_secret());
-  expect_vector("DNS_SETTINGS", parse_dns_settings, dns);
+TEST(BodyVectors, EveryKindOfRecord) {
+  const records::testing::Samples samples;
+  records::Authority authority(samples.network, samples.hub_id);
+  std::set<std::string> kinds;
+  for (const records::RecordPtr& record : samples.all) {
+    const std::string kind(record->kind_name());
+    if (kinds.insert(kind).second) expect_bytes("record, " + kind, record->bytes);
+    EXPECT_EQ(authority.insert(record), records::Insertion::kAdded) << kind;
+  }
+  EXPECT_EQ(kinds.size(), std::variant_size_v<records::Body>);
+  expect_bytes("digest of the records",
+               bytes_of(authority.set().digest(records::Audience::kHistory)));
+}
+
+TEST(BodyVectors, Replication) {
+  using namespace records::message;
+  const records::testing::Samples samples;
+  const records::Record& first = *samples.all.front();
+  const auto expect = [](const std::string& name, const Message& message) {
+    expect_bytes("RECORDS, " + name, records::encode(message));
+  };
+  expect("sync", Sync{records::Audience::kViaHubs, {1}, true});
+  expect("have", Have{{first.hash}, true});
+  expect("want", Want{{{first.hash}, true}});
+  expect("transfer", Transfer{{{first.bytes, 2000}}, true});
+  expect("stored", Stored{{first.hash}});
+  expect_bytes("PROOF", records::encode_records(std::span(samples.all).first(1)));
+  expect_bytes("LEASE", records::encode_records(samples.membership.list()));
+  expect_bytes("RESYNC_REQUEST", records::encode(kIssued));
+  expect_bytes("RESYNC_RESPONSE, a certificate", samples.certificate);
 }
 
 TEST(BodyVectors, Discovery) {
@@ -136,8 +141,7 @@ TEST(BodyVectors, Discovery) {
 }
 
 TEST(BodyVectors, Election) {
-  const auto quorum =
-      raft::QuorumCertificate::bootstrap(network_secret(), hub_identity(), {1, 2}, {});
+  const auto quorum = raft::QuorumCertificate::bootstrap(network(), hub_identity(), {1, 2}, {});
   const auto expect = [&](const std::string& name, const raft::Message::Payload& payload) {
     expect_vector("ELECTION, " + name, raft::parse_message, {quorum.term, quorum.id(), 3, payload});
   };
@@ -166,8 +170,8 @@ TEST(BodyVectors, Locks) {
 }
 
 TEST(BodyVectors, EveryTypeHasAFixedNumberAndAVector) {
-  // LINKS_REQUEST is empty, and the others have no encoder of their own.
-  std::set<std::string> covered{"LINKS_REQUEST", "NUMBERED", "KCP", "KCP_WINDOW", "POLICY_CHECK"};
+  // LINKS_REQUEST and RENEW are empty, and the others have no encoder of their own.
+  std::set<std::string> covered{"LINKS_REQUEST", "NUMBERED", "KCP", "KCP_WINDOW", "RENEW"};
   for (const std::string module : {"node", "proto/path", "proto/wire"}) {
     for (const auto& [name, hex] :
          read_vectors(GINNEL_TESTDATA "/../../" + module + "/testdata/vectors.txt"))

@@ -1,6 +1,5 @@
 #include "base/assert.h"
 #include "crypto/sign.h"
-#include "proto/acl/attribute_override.h"
 #include "proto/acl/filter.h"
 #include "proto/acl/messages.h"
 #include "proto/acl/testing/rules.h"
@@ -23,13 +22,8 @@ Parsed round_trip(Parsed parsed, ConstBytes input) {
 // Parses the input as each ACL message, as a rule selector and as an IP packet.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const ConstBytes input = std::as_bytes(std::span(data, size));
-  if (const auto rules = round_trip(parse_signed_rules(input), input)) {
-    GINNEL_ASSERT(within_size_limits(rules->confirmed) && within_size_limits(rules->pending) &&
-                  !rules->is_signed_by({}));
-  }
-  if (const auto attribute_override = round_trip(parse_attribute_override(input), input)) {
-    GINNEL_ASSERT(attribute_override->signed_bytes({}).size() + 64 > input.size());
-  }
+  if (const auto policy = round_trip(parse_network_policy(input), input))
+    GINNEL_ASSERT(within_size_limits(policy->rules));
   (void)round_trip(parse_denied(input), input);
   if (const auto service = Service::parse(as_string_view(input)))
     GINNEL_ASSERT(Service::parse(service->text()) == service);

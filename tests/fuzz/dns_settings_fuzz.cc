@@ -1,4 +1,4 @@
-// Parses the input as a DNS_SETTINGS message and as a settings file. Valid settings must re-encode
+// Parses the input as the body of a record and as a settings file. Valid settings must re-encode
 // to the same bytes, and all their names must be servable.
 #include "base/assert.h"
 #include "daemon/dns/name_table.h"
@@ -10,8 +10,8 @@ using namespace ginnel;
 static bool check_message(ConstBytes bytes) {
   const auto message = wire::parse_dns_settings(bytes);
   if (!message) return false;
-  GINNEL_ASSERT(equal(wire::to_bytes(*message), bytes) && !message->is_signed_by({}));
-  const daemon::NameTable names("home", {.settings = message->settings});
+  GINNEL_ASSERT(equal(wire::to_bytes(*message), bytes));
+  const daemon::NameTable names("home", {.settings = *message});
   dns::Query any;
   any.wire_name.resize(1);
   any.type = 255;
@@ -28,6 +28,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   (void)check_message(input);
   const auto settings = daemon::load_dns_settings(as_string_view(input));
   if (settings && settings->problem().empty())
-    GINNEL_ASSERT(check_message(wire::to_bytes(wire::SignedDnsSettings{1, *settings})));
+    GINNEL_ASSERT(check_message(wire::to_bytes(*settings)));
   return 0;
 }

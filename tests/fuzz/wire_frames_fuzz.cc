@@ -7,7 +7,6 @@
 #include "proto/wire/join.h"
 #include "proto/wire/kcp_stream.h"
 #include "proto/wire/loss_report.h"
-#include "proto/wire/network_key.h"
 #include "proto/wire/ping.h"
 #include "proto/wire/port_search.h"
 #include "proto/wire/registration.h"
@@ -28,19 +27,13 @@ void check(const Result<T, Drop>& parsed, ConstBytes body) {
 
 void check_hello(ConstBytes body) {
   const auto hello = parse_hello(body);
-  if (!hello) return;
+  if (!hello || hello->version_max < kWireVersion) return;
   ByteVector out(body.size());
   const std::size_t size = write(*hello, out);  // omits unknown extensions
   GINNEL_ASSERT(size > 0);
   GINNEL_ASSERT(equal(Bytes(out).first(size), body.first(size)));
   const auto agreed = negotiate({}, *hello);
   if (agreed) GINNEL_ASSERT(agreed->version == kWireVersion);
-}
-
-void check_join(ConstBytes body) {
-  const auto join = parse_join(body);
-  check(join, body);
-  if (join) (void)verify_join(*join, crypto::NetworkPublic(), crypto::SessionPublic());
 }
 
 void check_fragment(Reassembler& reassembler, ConstBytes body) {
@@ -56,11 +49,10 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
   const ConstBytes body = frame.body;
   switch (frame.type) {
     case FrameType::kHello: return check_hello(body);
-    case FrameType::kJoin: return check_join(body);
+    case FrameType::kJoin: return check(parse_join(body), body);
     case FrameType::kJoined: return check(parse_joined(body), body);
     case FrameType::kRejected: return check(parse_rejected(body), body);
     case FrameType::kGoodbye: return check(parse_goodbye(body), body);
-    case FrameType::kNetworkKey: return check(parse_network_key(body), body);
     case FrameType::kPing: return check(parse_ping(body), body);
     case FrameType::kPong: return check(parse_pong(body), body);
     case FrameType::kRegister: return check(parse_register(body), body);

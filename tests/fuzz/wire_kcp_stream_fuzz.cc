@@ -1,15 +1,9 @@
 #include "base/assert.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/channel_list.h"
-#include "proto/wire/hub_list.h"
-#include "proto/wire/hub_records.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
-#include "proto/wire/network_key.h"
 #include "proto/wire/record.h"
-#include "proto/wire/renewal.h"
-#include "proto/wire/resync.h"
-#include "proto/wire/route_advertisement.h"
 #include "proto/wire/signing.h"
 #include "proto/wire/table.h"
 
@@ -36,40 +30,6 @@ void check_entries(ConstBytes body) {
   if (!entries.drop()) GINNEL_ASSERT(w.size() == body.size());
 }
 
-void check_route_advertisement(ConstBytes body) {
-  const auto advertisement = parse_route_advertisement(body);
-  check(advertisement, body);
-  if (!advertisement) return;
-  (void)verify_route_advertisement(*advertisement, crypto::NetworkPublic());
-  for (const WgClient& client : advertisement->wg_clients) (void)client.id({}, Id());
-}
-
-// Verification against the all-zero key must fail.
-void check_renew(ConstBytes body) {
-  const auto renew = parse_renew(body);
-  check(renew, body);
-  if (!renew) return;
-  GINNEL_ASSERT(!verify_key_binding(renew->key_binding, crypto::IdentityPublic(),
-                                    crypto::NetworkPublic(), {renew->session, "alice"}));
-  (void)verify_proof(*renew, crypto::IdentityPublic(), crypto::NetworkPublic(),
-                     crypto::SessionSecret());
-}
-
-void check_records(ConstBytes body) {
-  const auto records = parse_records(body);
-  check(records, body);
-  if (!records) return;
-  for (const RecordItem& item : records->items) {
-    check(parse_token_record(item.body), item.body);
-    check(parse_token_cancellation(item.body), item.body);
-    check(parse_token_use_count(item.body), item.body);
-    if (const auto member = parse_member_record(item.body)) {
-      GINNEL_ASSERT(
-          equal(encode_member_record(member->enrolled_seconds, member->chain), item.body));
-    }
-  }
-}
-
 void check_channel_list(ConstBytes body) {
   const auto list = parse_channel_list(body);
   check(list, body);
@@ -78,34 +38,21 @@ void check_channel_list(ConstBytes body) {
 
 void dispatch(ControlType type, ConstBytes body) {
   switch (type) {
-    case ControlType::kPolicyCheck: return;  // compared, not parsed
-    case ControlType::kDnsSettings: return;  // dns_settings_fuzz.cc
-    case ControlType::kRules:
-    case ControlType::kAttributeOverride:
     case ControlType::kDenied: return;  // acl_fuzz.cc
     case ControlType::kSnapshotBegin: return check(parse_snapshot_begin(body), body);
     case ControlType::kTableEntries: return check_entries(body);
     case ControlType::kSnapshotEnd: return check(parse_snapshot_end(body), body);
     case ControlType::kDelta: return check(parse_delta(body), body);
     case ControlType::kSnapshotRequest: return check(parse_snapshot_request(body), body);
-    case ControlType::kRevocations: return check(parse_revocations(body), body);
-    case ControlType::kResyncRequest: return check(parse_resync_request(body), body);
-    case ControlType::kResyncResponse: return check(parse_resync_response(body), body);
-    case ControlType::kKeyHolders: return check(parse_key_holders(body), body);
     case ControlType::kCancel: return check(parse_cancel(body), body);
-    case ControlType::kRenew: return check_renew(body);
-    case ControlType::kRenewed: return check(parse_renewed(body), body);
     case ControlType::kMessageAck: return check(parse_message_ack(body), body);
     case ControlType::kMessageNack: return check(parse_message_nack(body), body);
     case ControlType::kGoAway: return check(parse_go_away(body), body);
-    case ControlType::kHubs: return check(parse_hubs(body), body);
-    case ControlType::kHubsRequest: return check(parse_hubs_request(body), body);
     case ControlType::kCertificates: return check(parse_certificates(body), body);
     case ControlType::kCertificateRequest: return check(parse_certificate_request(body), body);
     case ControlType::kKcpStreamReset: return check(parse_kcp_stream_reset(body), body);
     case ControlType::kStreamReset: return check(parse_stream_reset(body), body);
     case ControlType::kLinksRequest: return check(parse_links_request(body), body);
-    case ControlType::kRouteAdvertisement: return check_route_advertisement(body);
     case ControlType::kChannelList: return check_channel_list(body);
     case ControlType::kChannelSync: return check(parse_channel_sync(body), body);
     case ControlType::kChannelSynced: return check(parse_channel_synced(body), body);
@@ -115,9 +62,10 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kMaster:
     case ControlType::kConfChangeRequest:
     case ControlType::kExternalLeader: return;  // raft_messages_fuzz.cc
-    case ControlType::kRecordDigests: return check(parse_record_digests(body), body);
-    case ControlType::kRecords: return check_records(body);
-    case ControlType::kRenewRejected: return check(parse_renew_rejected(body), body);
+    case ControlType::kRecords: return;         // records_replicator_fuzz.cc
+    case ControlType::kResyncRequest:
+    case ControlType::kResyncResponse: return;  // records_fuzz.cc
+    case ControlType::kRenew: return;           // empty
   }
 }
 

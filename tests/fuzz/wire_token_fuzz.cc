@@ -1,5 +1,3 @@
-#include <cstring>
-
 #include "base/assert.h"
 #include "crypto/base64.h"
 #include "proto/wire/token.h"
@@ -15,9 +13,6 @@ void check(std::string_view text) {
   const auto reparsed = parse_token(encode_token(*token));
   GINNEL_ASSERT(reparsed.has_value());
   GINNEL_ASSERT(*reparsed == *token);
-  const crypto::Digest hash = token_secret_hash(token->secret);
-  const InviteTag tag = token_tag(hash);
-  GINNEL_ASSERT(std::memcmp(tag.data(), hash.data(), tag.size()) == 0);
 }
 
 }  // namespace

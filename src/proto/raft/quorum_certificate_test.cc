@@ -42,12 +42,11 @@ TEST(QuorumCertificate, OnlyLeaderCanChangeConfiguration) {
   EXPECT_TRUE(certificate.verify(network.key));
 }
 
-TEST(QuorumCertificate, GenerationRequiresNetworkKey) {
+TEST(QuorumCertificate, VoteBindsGeneration) {
   const TestNetwork network(1);
   const TestMember& hub = network.members[0];
   QuorumCertificate certificate = network.certificate(9, network.config(1), {0});
   ++certificate.generation.nonce;
-  certificate.votes[hub.id] = crypto::sign(hub.key, certificate.ballot(network.key));
   certificate.sign(hub.key);
   EXPECT_FALSE(certificate.verify(network.key));
 }

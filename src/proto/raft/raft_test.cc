@@ -29,17 +29,20 @@ class RaftTest : public ::testing::Test {
     return add(member);
   }
   Raft& bootstrap() {
-    disks[id_of(0)] = HardState::bootstrap(QuorumCertificate::bootstrap(
-                                               network.network_key, network.members[0].key, {}, {}))
+    disks[id_of(0)] = HardState::bootstrap(
+                          QuorumCertificate::bootstrap(network.key, network.members[0].key, {}, {}))
                           .write();
     add(0);
     run(10ms);
     return at(0);
   }
-  Raft::Recovery recover(std::size_t member, std::optional<std::uint8_t> slot = std::nullopt) {
-    const auto result = at(member).recover(now, network.network_key, slot);
+  // Returns nullopt on success.
+  std::optional<Raft::RecoveryError> recover(std::size_t member,
+                                             std::optional<std::uint8_t> slot = std::nullopt) {
+    const auto number = at(member).plan_recovery(now, slot);
+    if (number) at(member).recover(now, {*number, 0});
     stabilize();
-    return result;
+    return number ? std::nullopt : std::optional(number.error());
   }
   bool grants_vote(std::size_t voter, std::size_t candidate, Term term,
                    const QuorumCertificate& config, Campaign kind = Campaign::kTransfer) {
@@ -240,14 +243,14 @@ TEST_F(RaftTest, HubCannotReplaceHealthyMajority) {
 
 TEST_F(RaftTest, RecoveryWaitsUntilMajorityIsKnownToBeGone) {
   start_three_voters();
-  EXPECT_EQ(recover(0), Raft::Recovery::kHasQuorum);
-  EXPECT_EQ(recover(1), Raft::Recovery::kHasQuorum);
+  EXPECT_EQ(recover(0), Raft::RecoveryError::kHasQuorum);
+  EXPECT_EQ(recover(1), Raft::RecoveryError::kHasQuorum);
   isolated = {id_of(0)};
   for (int i = 0; i < 500; ++i) {
     run(10ms);
-    ASSERT_NE(recover(1), Raft::Recovery::kStarted) << "during a failover";
+    ASSERT_NE(recover(1), std::nullopt) << "during a failover";
   }
-  EXPECT_EQ(recover(0), Raft::Recovery::kStarted);
+  EXPECT_EQ(recover(0), std::nullopt);
   EXPECT_TRUE(at(0).is_master(now));
 }
 
@@ -255,8 +258,8 @@ TEST_F(RaftTest, ConcurrentRecoveriesUseDifferentTermsAndConverge) {
   start_three_voters();
   isolated = {id_of(0), id_of(1)};
   run(5s);
-  ASSERT_EQ(recover(0), Raft::Recovery::kStarted);
-  ASSERT_EQ(recover(1), Raft::Recovery::kStarted);
+  ASSERT_EQ(recover(0), std::nullopt);
+  ASSERT_EQ(recover(1), std::nullopt);
   EXPECT_NE(at(0).term() / kTermsPerGeneration, at(1).term() / kTermsPerGeneration);
   const Id winner = id_of(at(0).term() > at(1).term() ? 0 : 1);
   isolated.clear();
@@ -269,10 +272,10 @@ TEST_F(RaftTest, NonMemberNeedsFreeSlotToRecover) {
   isolated = {id_of(0)};
   run(5s);
   const std::uint8_t taken = at(0).config().members[0].slot;
-  EXPECT_EQ(recover(1), Raft::Recovery::kNeedsSlot);
-  EXPECT_EQ(recover(1, taken), Raft::Recovery::kNeedsSlot);
-  EXPECT_EQ(recover(1, std::uint8_t{kMembersMax}), Raft::Recovery::kNeedsSlot);
-  EXPECT_EQ(recover(1, static_cast<std::uint8_t>(taken ^ 1)), Raft::Recovery::kStarted);
+  EXPECT_EQ(recover(1), Raft::RecoveryError::kNeedsSlot);
+  EXPECT_EQ(recover(1, taken), Raft::RecoveryError::kNeedsSlot);
+  EXPECT_EQ(recover(1, std::uint8_t{kMembersMax}), Raft::RecoveryError::kNeedsSlot);
+  EXPECT_EQ(recover(1, static_cast<std::uint8_t>(taken ^ 1)), std::nullopt);
   EXPECT_TRUE(at(1).is_master(now));
 }
 
@@ -281,8 +284,8 @@ TEST_F(RaftTest, HubWithoutStateDoesNotGuessItsSlot) {
   isolated = {id_of(0)};
   wipe(0);
   run(5s);
-  EXPECT_EQ(recover(0), Raft::Recovery::kNeedsSlot);
-  EXPECT_EQ(recover(0, std::uint8_t{7}), Raft::Recovery::kStarted);
+  EXPECT_EQ(recover(0), Raft::RecoveryError::kNeedsSlot);
+  EXPECT_EQ(recover(0, std::uint8_t{7}), std::nullopt);
   EXPECT_EQ(at(0).certificate().generation.number, kMembersMax + 7);
 }
 
@@ -293,7 +296,7 @@ TEST_F(RaftTest, RecoveryRepairsExhaustedTerms) {
   isolated = {id_of(2)};
   run(5s);
   EXPECT_EQ(first.outage(now), Outage::kTermsExhausted);
-  EXPECT_EQ(recover(0), Raft::Recovery::kStarted);
+  EXPECT_EQ(recover(0), std::nullopt);
   EXPECT_EQ(at(1).leader(now), id_of(0));
 }
 

@@ -15,7 +15,6 @@ constexpr std::uint16_t kHelloFlags = kCertificateAccepted | kNoCertificate | kR
 std::uint16_t encode_flags(const Hello& hello) {
   return static_cast<std::uint16_t>((hello.certificate_accepted ? kCertificateAccepted : 0) |
                                     (hello.reply_requested ? kReplyRequested : 0) |
-
                                     (hello.has_certificate() ? 0 : kNoCertificate));
 }
 
@@ -41,6 +40,8 @@ Result<Hello, Drop> parse_hello(ConstBytes body) {
   if (chain.empty() != ((flags & kNoCertificate) != 0)) return Fail(Drop::kBadField);
   hello.chain = chain;
   hello.records_digest = r.array<16>();
+  // An older version has no digest, and must still be told that it is incompatible.
+  if (!r.ok() && hello.version_max >= kWireVersion) return Fail(Drop::kTooShort);
   hello.certificate_accepted = (flags & kCertificateAccepted) != 0;
   hello.reply_requested = (flags & kReplyRequested) != 0;
   const std::string_view software = as_string_view(read_text8(r));

@@ -17,20 +17,19 @@ Hello with_chain(ConstBytes chain) {
   hello.features = 5;
   hello.epoch = 0x1000;
   hello.chain = chain;
+  hello.records_digest = {7};
   return hello;
 }
 
-TEST(Hello, RoundTripsWithChainHashOrNothing) {
-  const ByteVector chain = encoded(node_chain());
-  Hello by_hash = with_chain({});
-  by_hash.leaf_hash = certificate_hash(encoded(node_certificate()));
-  for (const Hello& hello : {with_chain(chain), by_hash, with_chain({})}) {
+TEST(Hello, RoundTripsWithAndWithoutChain) {
+  const ByteVector chain = node_chain();
+  for (const Hello& hello : {with_chain(chain), with_chain({})}) {
     const ByteVector bytes = encoded(hello);
     expect_round_trip(bytes, parse_hello);
     const auto parsed = parse_hello(bytes);
     EXPECT_TRUE(parsed->certificate_accepted);
     EXPECT_EQ(parsed->has_certificate(), hello.has_certificate());
-    EXPECT_EQ(parsed->leaf_hash, hello.leaf_hash);
+    EXPECT_EQ(parsed->records_digest, hello.records_digest);
     EXPECT_TRUE(equal(parsed->chain, hello.chain));
     for (std::size_t size = 0; size < bytes.size(); ++size) {
       EXPECT_FALSE(parse_hello(ConstBytes(bytes).first(size))) << size;
@@ -45,7 +44,7 @@ TEST(Hello, IgnoresExtensionBytes) {
 }
 
 TEST(Hello, EncodesReplyRequestedFlag) {
-  const ByteVector chain = encoded(node_chain());
+  const ByteVector chain = node_chain();
   Hello hello = with_chain(chain);
   hello.reply_requested = true;
   const ByteVector bytes = encoded(hello);
@@ -53,9 +52,9 @@ TEST(Hello, EncodesReplyRequestedFlag) {
 }
 
 TEST(Hello, RejectsFlagsInconsistentWithChain) {
-  const ByteVector chain = encoded(node_chain());
+  const ByteVector chain = node_chain();
   ByteVector bytes = encoded(with_chain(chain));
-  for (const int flags : {2, 4, 6, 16, 0x80}) {  // hash, none, both, unknown ones
+  for (const int flags : {2, 4, 6, 16, 0x80}) {  // no certificate, or unknown ones
     bytes[kHelloFlagsOffset] = static_cast<std::byte>(flags);
     EXPECT_EQ(parse_hello(bytes).error(), Drop::kBadField) << flags;
   }
@@ -66,16 +65,15 @@ TEST(Hello, RejectsFlagsInconsistentWithChain) {
 
 TEST(Hello, NegotiatesHighestCommonVersion) {
   Hello local;
-  local.version_max = 3;
+  local.version_max = kWireVersion + 1;
   local.features = 0b0110;
   Hello remote;
-  remote.version_max = 2;
   remote.features = 0b1100;
   const auto negotiated = negotiate(local, remote);
   ASSERT_TRUE(negotiated);
-  EXPECT_EQ(negotiated->version, 2);
+  EXPECT_EQ(negotiated->version, kWireVersion);
   EXPECT_EQ(negotiated->features, 0b0100u);
-  local.version_min = 3;
+  local.version_min = kWireVersion + 1;
   EXPECT_FALSE(negotiate(local, remote));
   EXPECT_FALSE(negotiate(remote, local));
 }

@@ -4,8 +4,6 @@
 
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/link_map.h"
-#include "proto/wire/renewal.h"
-#include "proto/wire/resync.h"
 #include "proto/wire/testing/fixtures.h"
 
 namespace ginnel::wire {
@@ -126,38 +124,6 @@ TEST_F(TableTest, EntryByHashWithOneEndpointHas124Bytes) {
   EXPECT_EQ(encoded(make_entry({}, encoded(info))).size(), 124u);  // as documented
 }
 
-Renew node_renew(const crypto::SessionSecret& session) {
-  Renew out;
-  EXPECT_TRUE(
-      prove_possession(out, session, derive_public_key(node_identity()), network(), hub_session()));
-  out.key_binding = sign_key_binding(node_identity(), network(), {out.session, "alice"}, 7);
-  return out;
-}
-
-TEST(ProbeRtt, VerifiesProofOfPossession) {
-  const auto hub = make_secret<crypto::SessionSecret>(0x23);
-  const auto identity = derive_public_key(node_identity());
-  Renew renew = node_renew(make_secret<crypto::SessionSecret>(0x35));
-  EXPECT_TRUE(verify_proof(renew, identity, network(), hub));
-  EXPECT_FALSE(verify_proof(renew, derive_public_key(hub_identity()), network(), hub));
-  renew.session = node_session();  // another node's key
-  EXPECT_FALSE(verify_proof(renew, identity, network(), hub));
-  renew.session = {};  // low-order point
-  EXPECT_FALSE(verify_proof(renew, identity, network(), hub));
-}
-
-TEST(Resync, RoundTrips) {
-  expect_exact_size(encoded(ResyncRequest{7}), parse_resync_request);
-  const ByteVector chain = encoded(node_chain());
-  const ByteVector response = encoded(ResyncResponse{{chain, chain}});
-  ASSERT_EQ(parse_resync_response(response)->chains.size(), 2u);
-  expect_round_trip(response, parse_resync_response);
-  for (std::size_t size = 1; size < response.size(); ++size) {
-    EXPECT_EQ(parse_resync_response(ConstBytes(response).first(size)).has_value(),
-              size == response.size() / 2);
-  }
-}
-
 TEST(LinkMap, RoundTrips) {
   const Id alice(Role::kPeer, {1}), hub(Role::kHub, {2});
   const LinkReport link{
@@ -169,16 +135,6 @@ TEST(LinkMap, RoundTrips) {
   EXPECT_EQ(write(Links{false, {{alice, {}}}}, buffer), 0u)
       << "a node without links must not encode";
   EXPECT_TRUE(parse_links_request({}));
-}
-
-TEST(ProbeRtt, RoundTrips) {
-  const Renew renew = node_renew(make_secret<crypto::SessionSecret>(0x34));
-  expect_exact_size(encoded(renew), parse_renew);
-  EXPECT_EQ(*parse_renew(encoded(renew)), renew);
-  expect_round_trip(encoded(Renewed{node_chain()}), parse_renewed);
-  const RenewRejected rejection{RejectCode::kRevoked};
-  expect_exact_size(encoded(rejection), parse_renew_rejected);
-  EXPECT_EQ(*parse_renew_rejected(encoded(rejection)), rejection);
 }
 
 TEST(Acknowledgements, RoundTripAndRejectZeroId) {

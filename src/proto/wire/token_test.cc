@@ -17,6 +17,7 @@ Token token() {
   out.secret = make_secret<TokenSecret>(0x44);
   out.expiry_seconds = kIssued + 3600;
   out.hubs = {{hub_session(), {"hub-a.example.net:7700", "203.0.113.9:7700"}}};
+  out.records = to_vector(bytes_of("records"));
   return out;
 }
 
@@ -56,11 +57,12 @@ TEST(Token, RejectsNonTokenText) {
   for (const char* text : {"", "ginnel", "ginnel2-AAAA", "hello world", "ginnel1-$$$$"}) {
     EXPECT_EQ(parse_token(text).error(), TokenError::kMalformed) << text;
   }
-  EXPECT_EQ(parse_token("ginnel1-" + std::string(5000, 'A')).error(), TokenError::kMalformed);
+  EXPECT_EQ(parse_token("ginnel1-" + std::string(kTokenTextBytesMax, 'A')).error(),
+            TokenError::kMalformed);
 }
 
 TEST(Token, ReportsNewerVersion) {
-  EXPECT_EQ(parse_token("ginnel1-AgAA").error(), TokenError::kVersion);
+  EXPECT_EQ(parse_token("ginnel1-AwAA").error(), TokenError::kVersion);
 }
 
 TEST(Token, ValidChecksumWithInvalidBodyIsMalformed) {
@@ -99,13 +101,6 @@ TEST(Token, EnforcesSizeLimits) {
   EXPECT_EQ(encode_token(big), "");
   big.hubs.assign(8, {hub_session(), std::vector<std::string>(8, std::string(255, 'h'))});
   EXPECT_EQ(encode_token(big), "");
-}
-
-TEST(Token, SecretHashIsDeterminedBySecret) {
-  EXPECT_EQ(token_secret_hash(make_secret<TokenSecret>(1)),
-            token_secret_hash(make_secret<TokenSecret>(1)));
-  EXPECT_NE(token_secret_hash(make_secret<TokenSecret>(1)),
-            token_secret_hash(make_secret<TokenSecret>(2)));
 }
 
 }  // namespace

@@ -7,17 +7,16 @@
 #include "proto/wire/datagram.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/gossip.h"
-#include "proto/wire/hub_records.h"
+#include "proto/wire/hello.h"
 #include "proto/wire/join.h"
 #include "proto/wire/kcp_stream.h"
 #include "proto/wire/network_defaults.h"
 #include "proto/wire/ping.h"
 #include "proto/wire/port_search.h"
-#include "proto/wire/renewal.h"
-#include "proto/wire/resync.h"
 #include "proto/wire/shared_secret.h"
 #include "proto/wire/table.h"
 #include "proto/wire/testing/fixtures.h"
+#include "proto/wire/token.h"
 
 namespace ginnel::wire {
 namespace {
@@ -44,10 +43,8 @@ class Vectors : public ::testing::Test {
 
   const std::map<std::string, std::string> vectors_ =
       ginnel::testing::read_vectors(GINNEL_TESTDATA "/vectors.txt");
-  const ByteVector chain_ = encoded(node_chain());
+  const ByteVector chain_ = node_chain();
   const ByteVector info_ = encoded(node_info());
-  const ByteVector hub_chain_ = encoded(Chain{hub_certificate(), std::nullopt});
-  const ByteVector hub_info_ = encoded(hub_info());
 };
 
 TEST_F(Vectors, Identity) {
@@ -75,24 +72,18 @@ TEST_F(Vectors, Identity) {
 TEST_F(Vectors, SharedSecret) {
   const auto network =
       derive_network(bytes_of("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")).value();
-  expect("shared secret, network key", network.key.bytes());
+  expect("shared secret, root key", network.key.bytes());
   expect("shared secret, network id", crypto::derive_public_key(network.key).bytes());
   expect("shared secret, preshared key", network.preshared.bytes());
 }
 
-TEST_F(Vectors, Certificates) {
-  expect("hub certificate", encoded(hub_certificate()));
-  expect("node certificate", encoded(node_certificate()));
-  expect("node certificate hash", certificate_hash(encoded(node_certificate())));
-  Certificate enrolled = unsigned_node_certificate();
-  enrolled.enrollment = Enrollment{hub_tag(hub_id()), {1, 2, 3, 4, 5, 6, 7, 8}};
-  sign_certificate(enrolled, network(), hub_identity());
-  expect("node certificate with enrollment", encoded(enrolled));
+TEST_F(Vectors, Token) {
   Token token;
   token.network = network();
   token.secret = make_secret<TokenSecret>(0x44);
   token.expiry_seconds = kIssued + 3600;
   token.hubs = {{hub_session(), {"203.0.113.9:7700"}}};
+  token.records = to_vector(bytes_of("records"));
   expect("token text in ASCII", bytes_of(encode_token(token)));
 }
 
@@ -103,21 +94,10 @@ TEST_F(Vectors, Session) {
   expect_frame("HELLO with the node's chain", hello);
   hello.chain = {};
   expect_frame("HELLO without a certificate", hello);
-  hello.leaf_hash = certificate_hash(encoded(node_certificate()));
-  hello.certificate_accepted = true;
-  expect_frame("HELLO by hash", hello);
-  Join join;
-  join.secret = make_secret<TokenSecret>(0x44);
-  join.session = node_session();
-  join.name = "alice";
-  join.key_binding.sequence = kKeyBindingSequence;
-  sign_join(join, node_identity(), network(), hub_session());
-  expect_frame("JOIN", join);
-  Joined joined{chain_, *Prefix::parse("10.66.0.0/16"), "home", {{hub_chain_, hub_info_}}};
-  expect_frame("JOINED", joined);
+  expect_frame("JOIN", Join{bytes_of("records"), bytes_of("enrollment")});
+  expect_frame("JOINED", Joined{*Prefix::parse("10.66.0.0/16"), "home", bytes_of("records")});
   expect_frame("REJECTED", Rejected{FrameType::kJoin, RejectCode::kTokenUsed, "token used"});
   expect_frame("GOODBYE", Goodbye{Goodbye::Reason::kRestart, 1500});
-  expect_frame("GOODBYE, deregistration", Goodbye{Goodbye::Reason::kDeregister});
   expect_frame("PING", Ping{1, 2, 3, bytes_of("pad")});
 }
 
@@ -175,42 +155,12 @@ TEST_F(Vectors, ControlMessages) {
   expect_message("DELTA, change by hash", Delta{42, Delta::Op::kChange, entry, {}});
   expect_message("DELTA, remove", Delta{43, Delta::Op::kRemove, {}, node_id()});
   expect_message("SNAPSHOT_REQUEST", SnapshotRequest{{0x77, 41}});
-  Revocations revocations{std::nullopt, {{node_id(), kIssued, kIssued + 181 * kDay, {}}}};
-  sign_revocation(revocations.entries[0], network_secret());
-  expect_message("REVOCATIONS by the network key", revocations);
-  revocations.signer = hub_certificate();
-  sign_revocation(revocations.entries[0], network(), hub_identity());
-  expect_message("REVOCATIONS by a hub", revocations);
-  expect_message("RESYNC_REQUEST", ResyncRequest{7});
-  expect_message("RESYNC_RESPONSE", ResyncResponse{{chain_}});
-  TokenRecord token;
-  token.secret_hash = token_secret_hash(make_secret<TokenSecret>(0x44));
-  token.created_seconds = kIssued;
-  token.expiry_seconds = kIssued + 3600;
-  sign_token_record(token, hub_certificate(), hub_identity(), network());
-  TokenCancellation end{token.secret_hash, kIssued + 60, {}};
-  sign_cancellation(end, hub_identity(), network());
-  const std::array<ByteVector, 4> items{encoded(hub_certificate()), encoded(token), encoded(end),
-                                        encode_member_record(kIssued, chain_)};
-  Records records;
-  for (std::uint8_t kind = 1; kind <= items.size(); ++kind) {
-    records.items.push_back({RecordItem::Kind{kind}, items[kind - 1u]});
-  }
-  expect_message("RECORDS, one of each kind", records);
-  Renew renew;
-  ASSERT_TRUE(prove_possession(renew, make_secret<crypto::SessionSecret>(0x34),
-                               derive_public_key(node_identity()), network(), hub_session()));
-  renew.key_binding = node_certificate().key_binding;
-  expect_message("RENEW", renew);
-  expect_message("RENEW_REJECTED", RenewRejected{RejectCode::kRevoked});
   expect_message("MESSAGE_ACK", MessageAck{7});
   expect_message("MESSAGE_NACK", MessageNack{8, MessageNack::Code::kNoSubscriber, 2});
   expect_message("GOAWAY", GoAway{8});
   expect_message("CANCEL", Cancel{8});
   expect_message("KCP_STREAM_RESET", KcpStreamReset{7});
   expect_message("STREAM_RESET", StreamReset{7, false, StreamReset::Code::kStopped, 9});
-  expect_message("HUBS_REQUEST", HubsRequest{});
-  expect_message("HUBS", Hubs{{{hub_chain_, hub_info_}}});
 }
 
 TEST_F(Vectors, Channels) {

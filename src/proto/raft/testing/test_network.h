@@ -35,7 +35,7 @@ struct TestNetwork {
   QuorumCertificate certificate(Term term, const Members& config,
                                 const std::vector<std::size_t>& voters) const {
     const TestMember& leader = members[voters.front()];
-    auto out = QuorumCertificate::bootstrap(network_key, leader.key, {}, {});
+    auto out = QuorumCertificate::bootstrap(key, leader.key, {}, {});
     out.config.members = config;
     out = out.for_election(term, leader.id);
     for (const std::size_t voter : voters)
@@ -45,8 +45,7 @@ struct TestNetwork {
   }
 
   Rng rng = Rng::from_seed(1);
-  crypto::NetworkSecret network_key = crypto::NetworkSecret::generate(rng);
-  crypto::NetworkPublic key = crypto::derive_public_key(network_key);
+  crypto::NetworkPublic key = crypto::derive_public_key(crypto::NetworkSecret::generate(rng));
   std::vector<TestMember> members;
 };
 

@@ -1,11 +1,10 @@
-// A fixed test network with one delegated hub and one node. Each key is one byte repeated.
+// A fixed test network with one hub and one node. Each key is one byte repeated.
 #pragma once
 #include <gtest/gtest.h>
 
 #include "base/testing/vectors.h"
 #include "crypto/dh.h"
 #include "crypto/sign.h"
-#include "proto/wire/chain.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/frame.h"
 #include "proto/wire/identity.h"
@@ -32,50 +31,10 @@ inline crypto::SessionPublic node_session() {
   return derive_public_key(make_secret<crypto::SessionSecret>(0x34));
 }
 
-inline constexpr std::uint64_t kDay = 86400;
 inline constexpr std::uint64_t kIssued = 1'800'000'000;  // 2027-01-15
-inline constexpr std::uint64_t kKeyBindingSequence = kIssued * 1'000'000;
-inline constexpr Wall kToday{static_cast<std::int64_t>(kIssued + kDay) * 1'000'000'000};
 
-inline Certificate hub_certificate() {
-  Certificate c;
-  c.role = Role::kHub;
-  c.identity = derive_public_key(hub_identity());
-  c.session = hub_session();
-  c.serial = 1;
-  c.not_before_seconds = kIssued;
-  c.lifetime_seconds = 90 * kDay;
-  c.name = "hub-a";
-  c.ipv4 = Address::v4(10, 66, 0, 1);
-  c.delegation = Delegation{Delegation::kCertifyPeers | Delegation::kRevoke,
-                            *Prefix::parse("10.66.0.0/16"), 90 * kDay};
-  add_key_binding(c, hub_identity(), network(), kKeyBindingSequence);
-  sign_certificate(c, network_secret());
-  return c;
-}
-
-inline Certificate unsigned_node_certificate() {
-  Certificate c;
-  c.role = Role::kPeer;
-  c.identity = derive_public_key(node_identity());
-  c.session = node_session();
-  c.serial = 7;
-  c.not_before_seconds = kIssued;
-  c.lifetime_seconds = 90 * kDay;
-  c.name = "alice";
-  c.ipv4 = Address::v4(10, 66, 0, 2);
-  c.tags = {{"site", "lab"}};
-  add_key_binding(c, node_identity(), network(), kKeyBindingSequence);
-  return c;
-}
-
-inline Certificate node_certificate() {  // issued by the hub
-  Certificate c = unsigned_node_certificate();
-  sign_certificate(c, network(), hub_identity());
-  return c;
-}
-
-inline Chain node_chain() { return {node_certificate(), hub_certificate()}; }
+// Certificates are opaque to this module.
+inline ByteVector node_chain() { return to_vector(bytes_of("certificate")); }
 inline Id node_id() {
   return derive_id(network(), Role::kPeer, derive_public_key(node_identity()));
 }
@@ -88,15 +47,6 @@ inline NetworkInfo node_info() {
   info.candidates = {{Candidate::Kind::kServerReflexive, *Endpoint::parse("198.51.100.7:4164")},
                      {Candidate::Kind::kPublic, *Endpoint::parse("[2001:db8::7]:7700")}};
   sign_network_info(info, node_identity(), network());
-  return info;
-}
-
-inline NetworkInfo hub_info() {
-  NetworkInfo info;
-  info.epoch = 0x77;
-  info.sequence = 1;
-  info.candidates = {{Candidate::Kind::kPublic, *Endpoint::parse("203.0.113.9:7700")}};
-  sign_network_info(info, hub_identity(), network());
   return info;
 }
 

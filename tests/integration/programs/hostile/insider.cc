@@ -215,15 +215,12 @@ std::size_t Insider::attack_by_frames(Instant now, Bytes slot) {
   return seal(now, plaintext, slot);
 }
 
-// Neutralizes frames that would only lock out the attacker: a HELLO with a future epoch or a
-// permanent GOODBYE.
+// Neutralizes frames that would only lock out the attacker: a HELLO with a future epoch .
 void Insider::avoid_self_lockout(Bytes plaintext) const {
   constexpr std::size_t kEpochOffset = 12;
   wire::FrameReader frames(plaintext);
   while (const auto frame = frames.next()) {
     const auto offset = static_cast<std::size_t>(frame->body.data() - plaintext.data());
-    if (frame->type == FrameType::kGoodbye && !frame->body.empty())
-      plaintext[offset] = std::byte{0};
     const auto hello = wire::parse_hello(frame->body);
     if (frame->type != FrameType::kHello || !hello || hello->epoch <= epoch_) continue;
     Writer(plaintext.subspan(offset + kEpochOffset)).u64le(epoch_);

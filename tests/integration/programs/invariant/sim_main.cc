@@ -76,7 +76,6 @@ class Simulation {
     const bool is_hub = members_.empty();
     sim::NodeSetup setup = is_hub ? hub_setup() : peer_setup(name);
     setup.all_channels = false;
-    setup.restores_all_records = true;
     setup.config.gossip = swim::Config::wan();
     setup.config.retain = retain_;
     const auto machine =
