@@ -1,5 +1,7 @@
 #include "proto/wire/table.h"
 
+#include <algorithm>
+
 #include "crypto/hash.h"
 
 namespace ginnel::wire {
@@ -24,7 +26,7 @@ Result<TableEntry, Drop> read_table_entry(Reader& r) {
   entry.id = *id;
   entry.state = static_cast<TableEntry::State>(flags & kStateMask);
   if ((flags & kCertificateByHash) != 0) {
-    entry.hash = r.array<sizeof(ChainHash)>();
+    std::ranges::copy(r.take(entry.hash.size()), entry.hash.begin());
   } else {
     entry.certificate = read_blob16(r);
     if (!is_valid_chain_size(entry.certificate)) return parse_error(r);
@@ -39,7 +41,9 @@ Result<TableEntry, Drop> read_table_entry(Reader& r) {
 
 ChainHash chain_hash(ConstBytes chain) {
   const crypto::Digest digest = crypto::sha256({chain});
-  return Reader(digest).array<sizeof(ChainHash)>();
+  ChainHash out{};
+  std::copy_n(digest.begin(), out.size(), out.begin());
+  return out;
 }
 
 std::size_t table_entry_bytes(const TableEntry& entry) {
