@@ -76,8 +76,9 @@ TEST_F(DeregistrationTest, HubCannotDeregisterItself) {
   const auto attacker = start_impostor(hub_b->identity, *hub_, next_endpoint());
   attacker->send_hello(hub_b->identity.chain, 2);
   ASSERT_TRUE(wire_.run(5s, [&] { return attacker->has_streams(); }));
-  attacker->send(wire::Goodbye{wire::Goodbye::Reason::kDeregister});
-  EXPECT_TRUE(wire_.run(5s, [&] { return attacker->received(wire::FrameType::kRejected); }));
+  attacker->send_records(
+      {forgery::sign(hub_b->identity, {}, records::Departure{hub_b->identity.chain})});
+  EXPECT_TRUE(wire_.run(5s, [&] { return attacker->is_done(); }));
   EXPECT_FALSE(hub_->node->authority().is_revoked(hub_b->node->self().id));
 }
 

@@ -40,7 +40,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       Recovery{me.id(), params_.epoch, rng_.u32() % 64, 0},
       hostile_lease(other),
       UseCount{theirs.invitation->hash, UINT32_MAX},
-      HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},
+      records::HubInfo{crypto::derive_public_key(random_identity().session), {params_.victim}, {}},
       ClientGrants{{rng_.array<20>()}},
       Routes{random_identity().chain, routes},
       Departure{other.chain}};
