@@ -60,10 +60,11 @@ function advertisedRoutes(name, { routes = [] }) {
   return [...new Set(advertised.map(({ range }) => (range.endsWith("/0") ? "exit node" : range)))];
 }
 
-// Joins the nodes in `status` with the entries in `nodes`. On a hub, those come from the registry and
+// Joins the nodes in `status` with the entries in `nodes`. On hubs and admin nodes, those
 // include machines that `status` lacks. Elsewhere, they have only tags and expiry.
 function buildMachines(known, { status, nodes, clockOffset }) {
-  const entries = new Map((nodes?.nodes ?? []).filter(({ revoked }) => !revoked)
+  const isGone = ({ state, ephemeral, stopped }) => state === "revoked" || state === "left" || (ephemeral && stopped);
+  const entries = new Map((nodes?.nodes ?? []).filter((entry) => !isGone(entry))
     .map((entry) => [entry.id ?? entry.name, entry]));
   const all = new Map(known.map((node) => [node.key, node]));
   for (const [key, { name, role, address }] of entries) {

@@ -32,5 +32,5 @@ const COLUMNS = [
 export function peersView(actions) {
   const table = nodeTable(COLUMNS, actions);
   return ({ filtered, peers }) => patch(byId("peers"),
-    table(filtered, peers.length ? "No matching peer is online." : "To add a node, run “ginnel invite” on a hub."));
+    table(filtered, peers.length ? "No matching peer is online." : "To add a node, run “ginnel invite” on a node with an admin key."));
 }

@@ -221,7 +221,8 @@ GINNEL_EXPORT int ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
 
 /** @} */
 /** @name Administration
- * These fail with GINNEL_E_NOT_A_HUB on a peer.
+ * These fail with GINNEL_E_DENIED on a node without an admin key. `passphrase` is that key's, or
+ * NULL. On a peer, they block until a hub has stored the change.
  * @{ */
 
 /** The terms of a token. NULL or 0 selects a field's default. */
@@ -232,17 +233,37 @@ typedef struct ginnel_invitation {
   int64_t ttl_ms;          /**< Default: one hour. */
   const char* name;        /**< The name that the node gets. Default: any. */
   const char* const* tags; /**< ACL tags: name, value, ..., NULL. */
-  int network_key;         /**< Nonzero to give the network key to the invited hub. */
   const char* replace;     /**< A peer whose name, addresses and tags the node takes over. */
   int ephemeral;           /**< Nonzero for nodes that store nothing and vanish when offline. */
+  const char* passphrase;  /**< Of this node's admin key. */
 } ginnel_invitation;
 /** Initializer for a ginnel_invitation that selects all defaults. */
-#define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, 0, NULL, 0}
+#define GINNEL_INVITATION_INIT {sizeof(ginnel_invitation), 0, 0, 0, NULL, NULL, NULL, 0, NULL}
 /** Calls `callback` synchronously with a new token. `invitation` may be NULL. */
 GINNEL_EXPORT int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation,
                                 ginnel_text_fn callback, void* user, ginnel_error* error);
+/** Cancels a token, given itself or its id. If `revoke_nodes` is nonzero, also revokes every node
+ * that it has enrolled. */
+GINNEL_EXPORT int ginnel_cancel_invite(ginnel_node* node, const char* token, int revoke_nodes,
+                                       const char* passphrase, ginnel_error* error);
 /** Permanently revokes the node with this name or Id. */
-GINNEL_EXPORT int ginnel_revoke(ginnel_node* node, const char* peer, ginnel_error* error);
+GINNEL_EXPORT int ginnel_revoke(ginnel_node* node, const char* peer, const char* passphrase,
+                                ginnel_error* error);
+/** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) ACL tags of a node. Either list
+ * may be NULL. */
+GINNEL_EXPORT int ginnel_tag(ginnel_node* node, const char* peer, const char* const* set,
+                             const char* const* del, const char* passphrase, ginnel_error* error);
+/** Renames a node. */
+GINNEL_EXPORT int ginnel_rename(ginnel_node* node, const char* peer, const char* name,
+                                const char* passphrase, ginnel_error* error);
+/** Replaces the network's access rules with the `[[allow]]` sections in `toml`. */
+GINNEL_EXPORT int ginnel_set_rules(ginnel_node* node, const char* toml, const char* passphrase,
+                                   ginnel_error* error);
+/** Generates an admin key on this node and appoints it with the root key. `name` defaults to that
+ * of the node. `passphrase` encrypts the new key. All strings but the first may be NULL. */
+GINNEL_EXPORT int ginnel_add_admin_key(ginnel_node* node, const char* root_key_file,
+                                       const char* root_passphrase, const char* name,
+                                       const char* passphrase, ginnel_error* error);
 
 /** @} */
 /** @name Sending

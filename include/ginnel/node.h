@@ -122,14 +122,20 @@ struct Invitation {
   std::uint32_t uses = 1;          ///< How many nodes may enroll, up to 100,000.
   std::chrono::seconds ttl{3600};  ///< How long the token is valid, up to one year.
   std::string name = {};           ///< The name that the node gets. Default: its own choice.
-  std::map<std::string, std::string> tags = {};  ///< ACL tags for its certificate.
-  bool network_key = false;                      ///< Give the network key to the invited hub.
+  std::map<std::string, std::string> tags = {};  ///< ACL tags for the nodes.
   /// The nodes store nothing and need no Options::dir. They get a suffix if their name is taken,
-  /// and are forgotten about a minute after going offline.
+  /// and release it about a minute after going offline.
   bool ephemeral = false;
   /// A peer whose name, addresses and tags the new node takes over. It is revoked when the token is
-  /// used. Requires the network key, and excludes all other terms except `ttl`.
+  /// used. Excludes all other terms except `ttl`.
   std::string replace = {};
+};
+
+/// Options for Node::add_admin_key().
+struct AdminKeyOptions {
+  std::string name = {};             ///< The name of the new key. Default: that of the node.
+  std::string passphrase = {};       ///< Encrypts the new key, unless empty.
+  std::string root_passphrase = {};  ///< Decrypts the root key, if it is encrypted.
 };
 
 /// Returns the value of $GINNEL_TOKEN, or an empty string.
@@ -204,16 +210,40 @@ class GINNEL_EXPORT Node {
   /// Returns this node's name.
   std::string name() const;
 
-  /// Returns a token for join(), with which this hub introduces a node to the network.
+  /// Returns a token for join().
   ///
-  /// Errors: kNotAHub (also when inviting a hub without the network key), kSharedSecret, kUsage,
-  /// kConfigValue (no public address), kFile (not saved), kPermission (daemon client), kClosed.
-  Result<std::string, Error> invite(const Invitation& invitation = {});
-  /// Permanently revokes the node with this name or Id.
+  /// This and the following calls need an admin key, from create() or add_admin_key(), and its
+  /// `passphrase` if it is encrypted. On a peer, they block until a hub has stored the change.
   ///
-  /// Errors: kNotAHub, kUnknownPeer, kUsage, kFile (in effect, but not yet saved), kPermission
-  /// (daemon client), kClosed.
-  Result<void, Error> revoke(std::string_view peer);
+  /// Errors of all of them: kDenied (no admin key), kKeyUnreadable (wrong passphrase),
+  /// kHubUnreachable (the text says whether the change is saved and will be sent), kSharedSecret,
+  /// kUsage, kFile (in effect, but not yet saved), kPermission (daemon client), kClosed. Of this
+  /// one, also kConfigValue (no hub has a public address).
+  Result<std::string, Error> invite(const Invitation& invitation = {},
+                                    std::string_view passphrase = {});
+  /// Cancels a token, given itself or its id from `ginnel invite --list`. With `revoke_nodes`, also
+  /// revokes every node that it has enrolled. Fails like invite(), or with kTokenInvalid.
+  Result<void, Error> cancel_invite(std::string_view token, bool revoke_nodes = false,
+                                    std::string_view passphrase = {});
+  /// Permanently revokes the node with this name or Id. Fails like invite(), or with kUnknownPeer.
+  Result<void, Error> revoke(std::string_view peer, std::string_view passphrase = {});
+  /// Sets and removes ACL tags of a node. Fails like revoke(), or with kRevoked.
+  Result<void, Error> tag(std::string_view peer, const std::map<std::string, std::string>& set,
+                          const std::vector<std::string>& del = {},
+                          std::string_view passphrase = {});
+  /// Renames a node. Fails like tag(), or with kNameTaken.
+  Result<void, Error> rename(std::string_view peer, std::string_view name,
+                             std::string_view passphrase = {});
+  /// Replaces the network's access rules with the `[[allow]]` sections in `toml`, without a
+  /// rollback timer. Fails like invite(), or with kConfigSyntax, kConfigKey or kConfigValue.
+  Result<void, Error> set_rules(std::string_view toml, std::string_view passphrase = {});
+  /// Generates an admin key on this node, and appoints it with the root key. create() writes that
+  /// to `state/root.key` in Options::dir.
+  ///
+  /// Errors: kExists (this node has an admin key), kNameTaken, kWrongNetwork, kKeyUnreadable,
+  /// kKeyFileMode, kHubUnreachable, kUsage (an ephemeral node), kFile, kPermission, kClosed.
+  Result<void, Error> add_admin_key(std::string_view root_key_file,
+                                    const AdminKeyOptions& options = {});
 
   /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.
   /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.

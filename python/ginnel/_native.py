@@ -22,8 +22,8 @@ class Options(c.Structure):
 
 class Invitation(c.Structure):
     _fields_ = [("size", S), ("hub", c.c_int), ("uses", c.c_uint32), ("ttl_ms", I64), ("name", c.c_char_p),
-                ("tags", c.POINTER(c.c_char_p)), ("network_key", c.c_int), ("replace", c.c_char_p),
-                ("ephemeral", c.c_int)]
+                ("tags", c.POINTER(c.c_char_p)), ("replace", c.c_char_p),
+                ("ephemeral", c.c_int), ("passphrase", c.c_char_p)]
 
 
 class Failed(c.Structure):
@@ -241,7 +241,12 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_unhandled": (S, [P]),
     "ginnel_shutdown": (c.c_int, [P, I64, c.POINTER(S), E]),
     "ginnel_invite": (c.c_int, [P, c.POINTER(Invitation), TextFn, P, E]),
-    "ginnel_revoke": (c.c_int, [P, T, E]),
+    "ginnel_cancel_invite": (c.c_int, [P, T, c.c_int, T, E]),
+    "ginnel_revoke": (c.c_int, [P, T, T, E]),
+    "ginnel_tag": (c.c_int, [P, T, c.POINTER(T), c.POINTER(T), T, E]),
+    "ginnel_rename": (c.c_int, [P, T, T, T, E]),
+    "ginnel_set_rules": (c.c_int, [P, T, T, E]),
+    "ginnel_add_admin_key": (c.c_int, [P, T, T, T, T, E]),
     "ginnel_send_wait": (c.c_int, [P, T, T, T, S, I64, E]),
     "ginnel_publish": (c.c_int, [P, T, T, S, I64, E]),
     "ginnel_flush": (c.c_int, [P, I64, E]),

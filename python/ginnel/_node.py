@@ -202,9 +202,12 @@ class Node:
         return bool(wait_in_slices(timeout, lambda ms: lib.ginnel_wait_online(self._checked_handle(), ms)))
 
     def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
-               tags: Mapping[str, str] | None = None, network_key: bool = False, ephemeral: bool = False,
-               replace: str | None = None) -> str:
-        """Returns a token for `join()`, like `ginnel invite`. Fails with `Code.NOT_A_HUB` on a peer.
+               tags: Mapping[str, str] | None = None, ephemeral: bool = False,
+               replace: str | None = None, passphrase: str | None = None) -> str:
+        """Returns a token for `join()`, like `ginnel invite`.
+
+        This and the other calls that take the `passphrase` of this node's admin key fail with `Code.DENIED` without
+        such a key. On a peer, they block until a hub has stored the change.
 
         - `ephemeral`: the nodes need no `dir`, get a suffix if their name is taken, and vanish once offline.
         - `replace`: a peer whose name, addresses and tags the new node takes over.
@@ -212,12 +215,36 @@ class Node:
         if not 0 < uses < 1 << 32 or ttl <= 0:
             raise ValueError("uses and ttl must be positive")
         terms = _native.Invitation(c.sizeof(_native.Invitation), hub, uses, milliseconds(ttl), c_string(name),
-                                   _to_pair_array(tags), network_key, c_string(replace), ephemeral)
+                                   _to_pair_array(tags), c_string(replace), ephemeral, c_string(passphrase))
         return self._collect(_native.TextFn, decode, lib.ginnel_invite, terms)[0]
 
-    def revoke(self, peer: str) -> None:
-        """Permanently revokes a node. Fails with `Code.NOT_A_HUB` on a peer."""
-        check(lib.ginnel_revoke, self._checked_handle(), c_string(peer))
+    def cancel_invite(self, token: str, *, revoke_nodes: bool = False, passphrase: str | None = None) -> None:
+        """Cancels a token, given itself or its id. `revoke_nodes` also revokes every node that it has enrolled."""
+        check(lib.ginnel_cancel_invite, self._checked_handle(), c_string(token), revoke_nodes, c_string(passphrase))
+
+    def revoke(self, peer: str, *, passphrase: str | None = None) -> None:
+        """Permanently revokes a node."""
+        check(lib.ginnel_revoke, self._checked_handle(), c_string(peer), c_string(passphrase))
+
+    def tag(self, peer: str, set: Mapping[str, str] | None = None, remove: Iterable[str] = (), *,
+            passphrase: str | None = None) -> None:
+        """Sets the ACL tags of a node that are in the dict `set`, and removes those named in `remove`."""
+        check(lib.ginnel_tag, self._checked_handle(), c_string(peer), _to_pair_array(set), to_string_array(remove),
+              c_string(passphrase))
+
+    def rename(self, peer: str, name: str, *, passphrase: str | None = None) -> None:
+        """Renames a node."""
+        check(lib.ginnel_rename, self._checked_handle(), c_string(peer), c_string(name), c_string(passphrase))
+
+    def set_rules(self, toml: str, *, passphrase: str | None = None) -> None:
+        """Replaces the network's access rules with the `[[allow]]` sections in `toml`, without a rollback timer."""
+        check(lib.ginnel_set_rules, self._checked_handle(), c_string(toml), c_string(passphrase))
+
+    def add_admin_key(self, root_key_file: StrPath, *, name: str | None = None,
+                      root_passphrase: str | None = None, passphrase: str | None = None) -> None:
+        """Generates an admin key on this node and appoints it with the root key. `passphrase` encrypts the new key."""
+        check(lib.ginnel_add_admin_key, self._checked_handle(), c_string(root_key_file), c_string(root_passphrase),
+              c_string(name), c_string(passphrase))
 
     def send(self, peer: str, channel: str, data: Data, timeout: float | None = 0) -> None:
         """Queues a message of up to 16 MiB. Messages arrive reliably, in order per peer and channel.

@@ -244,16 +244,39 @@ class Node:
         return EventReceiver(self._receivers, self._node.on_master, lambda _: "master")
 
     async def invite(self, *, hub: bool = False, uses: int = 1, ttl: float = 3600, name: str | None = None,
-                     tags: Mapping[str, str] | None = None, network_key: bool = False, ephemeral: bool = False,
-                     replace: str | None = None) -> str:
+                     tags: Mapping[str, str] | None = None, ephemeral: bool = False,
+                     replace: str | None = None, passphrase: str | None = None) -> str:
         """See `ginnel.Node.invite()`."""
         return await in_thread(
-            lambda: self._node.invite(hub=hub, uses=uses, ttl=ttl, name=name, tags=tags, network_key=network_key,
-                                      ephemeral=ephemeral, replace=replace))
+            lambda: self._node.invite(hub=hub, uses=uses, ttl=ttl, name=name, tags=tags,
+                                      ephemeral=ephemeral, replace=replace, passphrase=passphrase))
 
-    async def revoke(self, peer: str) -> None:
+    async def cancel_invite(self, token: str, *, revoke_nodes: bool = False, passphrase: str | None = None) -> None:
+        """See `ginnel.Node.cancel_invite()`."""
+        await in_thread(lambda: self._node.cancel_invite(token, revoke_nodes=revoke_nodes, passphrase=passphrase))
+
+    async def revoke(self, peer: str, *, passphrase: str | None = None) -> None:
         """See `ginnel.Node.revoke()`."""
-        await in_thread(lambda: self._node.revoke(peer))
+        await in_thread(lambda: self._node.revoke(peer, passphrase=passphrase))
+
+    async def tag(self, peer: str, set: Mapping[str, str] | None = None, remove: Iterable[str] = (), *,
+                  passphrase: str | None = None) -> None:
+        """See `ginnel.Node.tag()`."""
+        await in_thread(lambda: self._node.tag(peer, set, remove, passphrase=passphrase))
+
+    async def rename(self, peer: str, name: str, *, passphrase: str | None = None) -> None:
+        """See `ginnel.Node.rename()`."""
+        await in_thread(lambda: self._node.rename(peer, name, passphrase=passphrase))
+
+    async def set_rules(self, toml: str, *, passphrase: str | None = None) -> None:
+        """See `ginnel.Node.set_rules()`."""
+        await in_thread(lambda: self._node.set_rules(toml, passphrase=passphrase))
+
+    async def add_admin_key(self, root_key_file: StrPath, *, name: str | None = None,
+                            root_passphrase: str | None = None, passphrase: str | None = None) -> None:
+        """See `ginnel.Node.add_admin_key()`."""
+        await in_thread(lambda: self._node.add_admin_key(root_key_file, name=name, root_passphrase=root_passphrase,
+                                                         passphrase=passphrase))
 
     async def wait_online(self, timeout: float | None = None) -> bool:
         """See `ginnel.Node.wait_online()`."""

@@ -6,7 +6,7 @@ ginnel_module(broker
 
 # The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api
-  SOURCES executor.cc inline_executor.cc lock.cc node.cc node_impl.cc
+  SOURCES driver.cc executor.cc inline_executor.cc lock.cc node.cc node_impl.cc
     shared_data.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
   DEPS ginnel_broker
@@ -16,9 +16,9 @@ ginnel_module(api
 ginnel_module(backends COLD
   SOURCES daemon_client/broker_connection.cc daemon_client/client_shared_data.cc
     daemon_client/client_status.cc daemon_client/daemon_client.cc daemon_client/json_codec.cc
-    daemon_client/rpc_client.cc embedded/embedded_driver.cc
+    daemon_client/admin_codec.cc daemon_client/rpc_client.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
-  DEPS ginnel_api ginnel_runtime ginnel_status)
+  DEPS ginnel_admin ginnel_api ginnel_runtime ginnel_status)
 ginnel_test(library_test SOURCES embedded/library_test.cc DEPS ginnel_backends ginnel_memberlist)
 
 ginnel_module(memberlist COLD

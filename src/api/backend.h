@@ -10,6 +10,7 @@
 
 #include <map>
 
+#include "api/admin_request.h"
 #include "api/client/client.h"
 #include "base/bytes.h"
 #include "base/instant.h"
@@ -73,8 +74,7 @@ class Backend {
 
   virtual std::optional<MasterInfo> master() = 0;
 
-  virtual Result<std::string, Error> invite(const Invitation& invitation) = 0;
-  virtual Result<void, Error> revoke(std::string_view peer) = 0;
+  virtual AdminResult administer(const AdminRequest& request) = 0;
 
   virtual std::vector<PeerInfo> peers() = 0;
   virtual std::vector<HubInfo> hubs() = 0;

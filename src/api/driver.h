@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "api/admin_request.h"
 #include "api/executor.h"
 #include "node/node.h"
 
@@ -24,8 +25,8 @@ class Driver {
   // Runs `work` synchronously on the I/O thread. Returns false without running it if the driver is
   // closed.
   virtual bool with_core(const Work& work) = 0;
-  // Commits the core's pending writes, if the driver has a disk. Call within with_core().
-  virtual Result<void, Error> flush_state() { return {}; }
+  // The default is for simulated nodes, which have no files. It can revoke, tag and rename.
+  virtual AdminResult administer(const AdminRequest& request);
   // Leaves the network and shuts the executor down; no events follow. Call once, after start().
   virtual void close() = 0;
 

@@ -116,6 +116,12 @@ void close_and_warn(api::Backend& backend) {
       "; use flush(), close() or on_undelivered() to handle this");
 }
 
+Result<void, Error> administer(api::Backend* backend, const api::AdminRequest& request) {
+  if (!backend) return Fail(moved_from_error());
+  if (const auto done = backend->administer(request); !done) return Fail(done.error());
+  return {};
+}
+
 }  // namespace
 
 Node::Node(std::unique_ptr<api::Backend> impl) : impl_(std::move(impl)) {}
@@ -388,18 +394,42 @@ std::map<std::string, std::string> Node::tags() const {
   return impl_->tags();
 }
 
-Result<std::string, Error> Node::invite(const Invitation& invitation) {
+Result<std::string, Error> Node::invite(const Invitation& invitation, std::string_view passphrase) {
   constexpr std::uint32_t kUsesMax = 100'000;
   if (!impl_) return Fail(moved_from_error());
   if (invitation.uses == 0 || invitation.uses > kUsesMax || invitation.ttl <= 0s ||
       invitation.ttl > std::chrono::years(1))
     return Fail(Error{Errc::kUsage, "invite: uses must be 1 to 100000, and ttl 1 s to 1 year", ""});
-  return impl_->invite(invitation);
+  return impl_->administer({invitation, passphrase});
 }
 
-Result<void, Error> Node::revoke(std::string_view peer) {
-  if (!impl_) return Fail(moved_from_error());
-  return impl_->revoke(peer);
+Result<void, Error> Node::cancel_invite(std::string_view token, bool revoke_nodes,
+                                        std::string_view passphrase) {
+  return administer(impl_.get(),
+                    {api::AdminRequest::CancelInvite{token, revoke_nodes}, passphrase});
+}
+
+Result<void, Error> Node::revoke(std::string_view peer, std::string_view passphrase) {
+  return administer(impl_.get(), {api::AdminRequest::Revoke{peer}, passphrase});
+}
+
+Result<void, Error> Node::tag(std::string_view peer, const std::map<std::string, std::string>& set,
+                              const std::vector<std::string>& del, std::string_view passphrase) {
+  return administer(impl_.get(), {api::AdminRequest::Tag{peer, set, del}, passphrase});
+}
+
+Result<void, Error> Node::rename(std::string_view peer, std::string_view name,
+                                 std::string_view passphrase) {
+  return administer(impl_.get(), {api::AdminRequest::Rename{peer, name}, passphrase});
+}
+
+Result<void, Error> Node::set_rules(std::string_view toml, std::string_view passphrase) {
+  return administer(impl_.get(), {api::AdminRequest::SetRules{toml}, passphrase});
+}
+
+Result<void, Error> Node::add_admin_key(std::string_view root_key_file,
+                                        const AdminKeyOptions& options) {
+  return administer(impl_.get(), {api::AdminRequest::AddKey{root_key_file, options}});
 }
 
 Result<void, Error> Node::change_tags(const std::map<std::string, std::string>& set,

@@ -13,9 +13,14 @@ HubInfo hub_info(const node::HubStatus& hub) {
       .id = hub.id, .name = hub.name, .state = hub.state, .endpoint = hub.endpoint, .rtt = hub.rtt};
 }
 
+// Lost records may never come back, so they are not worth waiting for.
+bool has_rules(const node::Node& core, Instant) {
+  return !core.replication().is_incomplete() || core.replication().has_lost_records();
+}
+
 bool is_online(const node::Node& core, Instant now) {
   for (const node::HubStatus& hub : core.status().snapshot(now).hubs) {
-    if (hub.state == PeerState::kOnline) return true;
+    if (hub.state == PeerState::kOnline) return has_rules(core, now);
   }
   return false;
 }
@@ -63,33 +68,7 @@ std::optional<MasterInfo> NodeImpl::master() {
   return out;
 }
 
-Result<std::string, Error> NodeImpl::invite(const Invitation& invitation) {
-  node::InviteOptions options{.role = invitation.hub ? Role::kHub : Role::kPeer,
-                              .ttl = invitation.ttl,
-                              .uses = invitation.uses,
-                              .tags = {},
-                              .name = invitation.name,
-                              .with_network_key = invitation.network_key,
-                              .is_ephemeral = invitation.ephemeral,
-                              .replace = invitation.replace};
-  for (const auto& [key, value] : invitation.tags) options.tags.push_back({key, value});
-  Result<std::string, Error> out = Fail(node_closed_error());
-  driver().with_core([&](node::Node& core, Instant now) {
-    out = core.hub().invite(now, options);
-    if (!out) return;
-    if (auto saved = driver().flush_state(); !saved) out = Fail(saved.error());
-  });
-  return out;
-}
-
-Result<void, Error> NodeImpl::revoke(std::string_view peer) {
-  Result<void, Error> out = Fail(node_closed_error());
-  driver().with_core([&](node::Node& core, Instant now) {
-    const auto revoked = core.hub().revoke(now, peer, /*lift=*/false);
-    out = revoked ? driver().flush_state() : Fail(revoked.error());
-  });
-  return out;
-}
+void NodeImpl::wait_for_rules(Nanoseconds timeout) { driver().wait_until(has_rules, timeout); }
 
 std::vector<PeerInfo> NodeImpl::peers() {
   std::vector<PeerInfo> out;

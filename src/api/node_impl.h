@@ -24,8 +24,11 @@ class NodeImpl final : public Backend {
 
   std::optional<MasterInfo> master() override;
 
-  Result<std::string, Error> invite(const Invitation& invitation) override;
-  Result<void, Error> revoke(std::string_view peer) override;
+  AdminResult administer(const AdminRequest& request) override {
+    return driver().administer(request);
+  }
+  // Waits while a new node denies all traffic, because it has not yet received the access rules.
+  void wait_for_rules(Nanoseconds timeout);
 
   std::vector<PeerInfo> peers() override;
   std::vector<HubInfo> hubs() override;

@@ -26,7 +26,8 @@ constexpr std::array kHubErrors = {
                  "state: ginnel down, then ginnel join --token-file FILE with a new token"},
     HubErrorInfo{
         Errc::kCertificate, "the hub rejected this node's certificate as expired or superseded",
-        "on a hub: ginnel nodes readmit NAME; or here: ginnel down, then ginnel join --token-file "
+        "with an admin key: ginnel nodes readmit NAME; or here: ginnel down, then ginnel join "
+        "--token-file "
         "FILE with a new token, then ginnel up. The node keeps its name, address and tags"},
     HubErrorInfo{Errc::kRevoked, "the hub rejected this node because it has been revoked",
                  "ask the network administrator for a new token, then enroll as a new node: ginnel "

@@ -14,6 +14,7 @@
 #include "io/file.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/setup.h"
+#include "runtime/store/enrollment.h"
 
 namespace ginnel::cli {
 namespace {
@@ -34,11 +35,13 @@ void detach(const store::StatePaths& paths) {
   const int null = ::open("/dev/null", O_RDWR | O_CLOEXEC);
   ::dup2(null, STDIN_FILENO);
   ::dup2(null, STDOUT_FILENO);
+  ::dup2(null, STDERR_FILENO);
+  if (!store::check_state_version(paths.state)) return;
   const auto log = paths.state / "daemon.log";
   struct stat info{};
   const bool full = ::stat(log.c_str(), &info) == 0 && info.st_size > kLogBytesMax;
   const io::Fd file = io::open_or_create(log, O_WRONLY | O_APPEND | (full ? O_TRUNC : 0), 0600);
-  ::dup2(file ? file.get() : null, STDERR_FILENO);
+  if (file) ::dup2(file.get(), STDERR_FILENO);
 }
 
 int run_child(daemon::DaemonOptions options, io::Fd pipe) {

@@ -102,6 +102,7 @@ std::vector<Command> request_commands();
 std::vector<Command> forward_commands();
 std::vector<Command> file_commands();
 std::vector<Command> admin_commands();
+std::vector<Command> admin_key_commands();  // in admin_commands()
 std::vector<Command> nodes_commands();
 std::vector<Command> node_attribute_commands();  // in admin_commands()
 std::vector<Command> acl_commands();             // in admin_commands()

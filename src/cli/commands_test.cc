@@ -364,14 +364,15 @@ TEST_F(CommandTest, InvitePrintsOnlyToken) {
             "\"tags\":{\"k\":\"v\"}}\n");
 }
 
-TEST_F(CommandTest, NetworkKeyInviteIsShortLivedAndWarns) {
-  respond_with(R"({"v":1,"token":"ginnel1-abc","expires":"2026-01-02T03:04:05Z"})");
-  EXPECT_EQ(ginnel({"invite", "--with-network-key"}).exit, 2);
-  const RunResult result = ginnel({"invite", "--hub", "--with-network-key"});
-  EXPECT_EQ(result.out, "ginnel1-abc\n");
-  EXPECT_THAT(result.err, HasSubstr("keep it secret"));
-  EXPECT_THAT(request_log(), HasSubstr(R"("ttl":600.0)"));
-  EXPECT_THAT(request_log(), HasSubstr(R"("network_key":true)"));
+TEST_F(CommandTest, AdminRemoveNeedsOneChoiceOfRecords) {
+  EXPECT_EQ(ginnel({"admin", "remove", "a"}).exit, 2);
+  EXPECT_EQ(ginnel({"admin", "remove", "a", "--keep-all", "--keep-none"}).exit, 2);
+}
+
+TEST_F(CommandTest, NodesHidesStoppedEphemeralNodes) {
+  respond_with(R"({"v":1,"nodes":[{"name":"ci-1","ephemeral":true,"stopped":true}]})");
+  EXPECT_THAT(ginnel({"nodes"}).out, HasSubstr("TAGS\n1 stopped ephemeral node is"));
+  EXPECT_THAT(ginnel({"nodes", "--all"}).out, HasSubstr("ci-1"));
 }
 
 TEST_F(CommandTest, InviteListsAndCancelsTokens) {
@@ -384,7 +385,9 @@ TEST_F(CommandTest, InviteListsAndCancelsTokens) {
   server_.reset();
   respond_with(R"({"v":1,"id":"0011223344556677"})");
   EXPECT_EQ(ginnel({"invite", "--cancel", "0011223344556677"}).out, "cancelled 0011223344556677\n");
-  EXPECT_THAT(request_log(), HasSubstr("POST /v1/invite/cancel {\"id\":\"0011223344556677\"}\n"));
+  EXPECT_THAT(
+      request_log(),
+      HasSubstr("POST /v1/invite/cancel {\"id\":\"0011223344556677\",\"revoke_nodes\":false}\n"));
 }
 
 const char* const kPong = R"({"v":1,"seq":1,"peer":{"name":"bob","address":"10.66.0.3"},)"
@@ -460,9 +463,9 @@ TEST_F(CommandTest, RevokeWarnsAboutValidToken) {
 TEST_F(CommandTest, NodesShowsEnrollmentDetails) {
   respond_with(
       R"({"v":1,"nodes":[{"id":"C1","name":"bob","state":"left","address":"10.1.0.1",)"
-      R"("until":"2026-12-20T12:28:23.000Z","token":"7f25","let_in_by":null,"kept":false},)"
+      R"("until":"2026-12-20T12:28:23.000Z","token":"7f25","let_in_by":null},)"
       R"({"id":"C2","name":"eve","state":"online","address":"10.1.0.2","tags":{"role":"db","a":"b"},)"
-      R"("ephemeral":true,"version":"0.1.0","token":"82bf","let_in_by":"hub-b","kept":false}]})");
+      R"("ephemeral":true,"version":"0.1.0","token":"82bf","let_in_by":"hub-b"}]})");
   EXPECT_EQ(
       ginnel({"nodes"}).out,
       "NAME  ID  ADDRESS   STATE   LAST SEEN  VERSION  EXPIRES     ENROLLED VIA         TAGS\n"

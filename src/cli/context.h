@@ -19,7 +19,8 @@ struct Context {
   std::function<int()> close_output = {};
   // The user's original umask. The process itself runs with 077.
   unsigned file_mask = 077;
-  int output_fd = -1;  // behind `out`, or -1
+  int output_fd = -1;       // behind `out`, or -1
+  bool can_prompt = false;  // `err` is a terminal
 };
 
 }  // namespace ginnel::cli

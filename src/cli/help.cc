@@ -113,6 +113,7 @@ std::string full_command_list() {
   std::string names;
   for (const std::string_view topic : topics())
     names.append(names.empty() ? "" : ", ").append(topic);
+  out += "Commands marked (admin) need an admin key on this node.\n";
   return out + wrapped("Help topics: " + names, "") + "\n";
 }
 

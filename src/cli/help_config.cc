@@ -156,9 +156,9 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{
         "control.app_group",
         "Unix group also allowed to use messages, streams, events, the key-value store and locks."},
-    KeyDescription{
-        "control.admin_group",
-        "Unix group with full control of the node, in addition to the daemon's user and root."},
+    KeyDescription{"control.admin_group",
+                   "Unix group with full control of the node and use of its admin key, in addition "
+                   "to the daemon's user and root."},
     KeyDescription{"control.wg_admins",
                    "Nodes, by name or tag, allowed to add (`ginnel wg export --via`) and revoke "
                    "WireGuard clients on this node."},

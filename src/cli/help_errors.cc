@@ -32,11 +32,11 @@ constexpr std::array kParagraphs = {
               "as the owner of the node's directory, or with sudo."},
     Paragraph{Errc::kTokenMalformed,
               "This is not a valid join token. Tokens start with ginnel1- and end with a checksum, "
-              "so it was probably truncated. Copy it again, or create a new one on a hub with "
+              "so it was probably truncated. Copy it again, or create a new one with "
               "`ginnel invite`."},
     Paragraph{Errc::kTokenInvalid,
-              "The hub does not recognize this token. It was issued by another hub or network, or "
-              "the hub has lost its state. Create a new one with `ginnel invite`."},
+              "The hub does not recognize this token. It belongs to another network, or the admin "
+              "key that signed it was removed. Create a new one with `ginnel invite`."},
     Paragraph{Errc::kTokenUsed,
               "This token has been used up by other nodes. Create a new one with `ginnel invite`, "
               "adding --uses N to enroll several nodes."},
@@ -44,9 +44,10 @@ constexpr std::array kParagraphs = {
               "This token has expired. Create a new one with `ginnel invite`, adding --ttl for a "
               "longer lifetime. If it was just issued, check the clocks on both machines."},
     Paragraph{Errc::kTokenRevoked,
-              "This token has been canceled. Ask the hub's administrator for a new one."},
+              "This token has been canceled. Ask an administrator for a new one."},
     Paragraph{Errc::kKeyUnreadable,
-              "A key file is corrupt or unreadable. Check the ownership of the files in state/. If "
+              "A key file is corrupt or unreadable, or its passphrase is missing or wrong. Check "
+              "the ownership of the files in state/. If "
               "the key is lost, restore it from a backup, or join again with a new Id."},
     Paragraph{Errc::kKeyFileMode,
               "A secret file is readable by other users and may be compromised. Run chmod 600 on "
@@ -105,7 +106,7 @@ constexpr std::array kParagraphs = {
               "Two Ids claim the same name or overlay address. The first one seen keeps it. Rename "
               "the other, or revoke the old one if it no longer exists. Likewise, if two networks "
               "on one host share a short name, the first keeps it; the full name always works."},
-    Paragraph{Errc::kNotAHub, "This command must be run on a hub. Run `ginnel hubs` to list them."},
+    Paragraph{Errc::kNotAHub, "This command needs a hub. Run `ginnel hubs` to list them."},
     Paragraph{Errc::kAlreadyRunning,
               "A daemon is already running in this directory. Stop it with `ginnel down`, or "
               "choose another directory with --dir."},
@@ -121,7 +122,8 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kDenied,
               "The receiver does not allow this peer or file path. If an ACL is the cause, `ginnel "
               "why PEER` and `ginnel acl test` identify it. From `join`, the message includes the "
-              "hub's reason. From `status`:"},
+              "hub's reason. Administrative commands need an admin key on this node; see `ginnel "
+              "admin ls`. From `status`:"},
     Paragraph{Errc::kExists,
               "The destination already exists with different content and was not overwritten."},
     Paragraph{Errc::kWrongNetwork,
@@ -181,10 +183,9 @@ constexpr std::array kChecks = {
     CheckParagraph{
         "E_EXPIRES_SOON",
         "A certificate expires within 14 days, usually because its node has been offline for "
-        "weeks. The node renews it as soon as it reaches a hub. On a hub, `ginnel nodes` shows the "
+        "weeks. The node renews it as soon as it reaches a hub. `ginnel nodes` shows the "
         "dates, `ginnel nodes readmit NAME` renews the certificate of an offline node, even after "
-        "it has expired, and `ginnel nodes rm NAME` removes a node that is gone. Only a hub with "
-        "the network key can renew the certificate of a hub."},
+        "it has expired, and `ginnel nodes rm NAME` removes a node that is gone."},
     CheckParagraph{"E_NO_NEWCOMERS",
                    "This hub could not enroll a node that had a valid token: the address range is "
                    "exhausted, the node limit is reached, or the hub's own certificate is not "
@@ -223,11 +224,11 @@ constexpr std::array kChecks = {
         "Run `ginnel hub witness PEER` to give an always-on peer a tiebreaking vote; then either "
         "hub can fail. Ignore this if you do not use the Master."},
     CheckParagraph{
-        "E_NETWORK_KEY",
-        "The network key is required to renew, invite and revoke hubs, which in turn renew all "
-        "other nodes. If the only copy is lost, the network stops working within 90 days. Share it "
-        "with a new hub using `ginnel invite --hub --with-network-key`, or back it up with `ginnel "
-        "key export --network FILE` and restore it with `ginnel key import --network FILE`."},
+        "E_HUB_KEYS",
+        "`ginnel init` leaves the root key and an admin key on the first hub, which needs neither. "
+        "To make a break-in there recoverable, run `ginnel admin move-root FILE` on the hub and "
+        "move FILE to a trusted node. There, run `ginnel admin add --root-key FILE` and `ginnel "
+        "admin remove HUB --keep-all --root-key FILE`. Then keep FILE offline."},
     CheckParagraph{"E_MTU_BLACK_HOLE",
                    "Large packets to a hub are silently dropped, usually because a firewall blocks "
                    "ICMP. Ginnel discovers the path MTU itself, but other programs may stall. "

@@ -30,6 +30,8 @@ constexpr std::array kTopics = {
           "Environment\n\n"
           "  GINNEL_DIR    node directory, same as --dir\n"
           "  GINNEL_TOKEN  join token, if --token-file is not given\n"
+          "  GINNEL_PASSPHRASE, GINNEL_ROOT_PASSPHRASE, GINNEL_NEW_PASSPHRASE\n"
+          "                see `ginnel admin passphrase --help`\n"
           "  GINNEL_LOG    log level: trace, debug, info, warn, error\n"
           "  NO_COLOR      disable colored output\n"},
     Topic{"errors",

@@ -54,6 +54,7 @@ int main(int argc, char** argv) {
   context.file_mask = umask(077);
   context.output_fd = STDOUT_FILENO;
   context.terminal = isatty(STDOUT_FILENO) == 1;
+  context.can_prompt = isatty(STDERR_FILENO) == 1;
   context.color = context.terminal && variable("NO_COLOR").empty() && variable("TERM") != "dumb";
   context.root = geteuid() == 0;
   context.get_environment = [](const char* name) -> const char* { return std::getenv(name); };

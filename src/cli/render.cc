@@ -263,20 +263,19 @@ namespace {
 
 std::string expiry_text(const Json& node) {
   constexpr std::size_t kDateLength = 10;  // "2026-12-20"
-  if (!string_at(node, "revoked").empty()) return "-";
+  if (string_at(node, "state") == "revoked" || string_at(node, "state") == "left") return "-";
   return bool_at(node, "ephemeral") ? "ephemeral"
                                     : or_dash(string_at(node, "until").substr(0, kDateLength));
 }
 
-// The enrollment token's ID, as in `invite --list`, and the issuing hub if known.
+// The enrollment token's ID, as in `invite --list`, and its admin key, or a client's gateway.
 std::string enrolled_by(const Json& node) {
-  if (bool_at(node, "kept")) return "the network key";
-  const std::string hub = string_at(node, "let_in_by");
+  const std::string by = string_at(node, "let_in_by");
   const std::string token = string_at(node, "token");
   if (const std::string creator = string_at(node, "creator"); !creator.empty())
-    return hub + ", created by " + creator;
-  if (token.empty()) return or_dash(hub);
-  return "token " + token + (hub.empty() ? "" : " by " + hub);
+    return by + ", created by " + creator;
+  if (token.empty()) return or_dash(by);
+  return "token " + token + (by.empty() ? "" : " by " + by);
 }
 
 }  // namespace
@@ -308,13 +307,14 @@ std::string render_invites(const Json& invites, const Style&) {
     const auto count = [&](const char* key) {
       return std::to_string(static_cast<std::int64_t>(number_at(invite, key).value_or(0)));
     };
-    const std::string extra = bool_at(invite, "network_key")           ? " with the network key"
-                              : bool_at(invite, "ephemeral")           ? " (ephemeral)"
+    const std::string extra = bool_at(invite, "ephemeral")             ? " (ephemeral)"
                               : !string_at(invite, "replaces").empty() ? " (replacement)"
                                                                        : "";
+    const bool is_overused = number_at(invite, "redeemed") > number_at(invite, "uses");
     table.add({string_at(invite, "id"), string_at(invite, "state"),
                string_at(invite, "role") + extra, or_dash(string_at(invite, "name")),
-               count("redeemed") + " of " + count("uses"), string_at(invite, "expires")});
+               count("redeemed") + " of " + count("uses") + (is_overused ? " (overused)" : ""),
+               string_at(invite, "expires")});
   }
   return table.text();
 }

@@ -6,13 +6,13 @@ ginnel_module(daemon COLD
     run_daemon.cc undelivered_log.cc wait_reason.cc
     overlay_dns.cc wg_export.cc api/acl_api.cc api/api_router.cc api/bench_api.cc
     api/lock_api.cc api/map_api.cc api/master_api.cc api/ping_api.cc
-    api/registry_api.cc api/route_api.cc
+    api/route_api.cc
     api/wait_api.cc api/wg_client_api.cc api_access.cc
     api/attach_api.cc api/dns_api.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc diagnostics/disk_check.cc
     diagnostics/doctor.cc diagnostics/host_facts.cc diagnostics/hub_probe.cc
-    diagnostics/leftovers.cc diagnostics/netcheck.cc diagnostics/network_key_check.cc
+    diagnostics/leftovers.cc diagnostics/netcheck.cc
     diagnostics/node_facts.cc diagnostics/survey.cc diagnostics/tcp_survey.cc
     gossip_agent/gossip_api.cc gossip_agent/key_file.cc gossip_agent/member.cc
     gossip_agent/metrics.cc link_bench/bench_server.cc link_bench/control_stream.cc
@@ -23,12 +23,12 @@ ginnel_module(daemon COLD
     tun/tun_link.cc tun/tun_reconciler.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc
-  DEPS ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
+  DEPS ginnel_admin ginnel_api_server ginnel_daemon_host ginnel_runtime ginnel_runtime_etcd
     ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
   TESTS client_documents_test.cc node_events_test.cc
     undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
-    diagnostics/network_key_check_test.cc link_bench/message_test.cc link_bench/plan_test.cc
+    link_bench/message_test.cc link_bench/plan_test.cc
     log/log_test.cc tun/tun_link_test.cc web_ui/access_policy_test.cc web_ui/feed_test.cc
     web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)
 target_compile_definitions(ginnel_daemon PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")

@@ -87,6 +87,7 @@ Result<void, Error> Daemon::open() {
   // Bind first, because naming the process that occupies a port needs full privileges.
   const auto on_bound = [this] { return drop_privileges(engine_.startup_state(), socket_path_); };
   if (auto done = engine_.open(on_bound); !done) return done;
+  admin_.emplace(engine_);
   if (auto done = open_tun(); !done) return done;
   if (auto done = open_gateway(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();

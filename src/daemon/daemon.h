@@ -17,6 +17,7 @@
 #include "daemon/tun/tun_link.h"
 #include "daemon/tun/tun_reconciler.h"
 #include "io/signals.h"
+#include "runtime/admin/admin_api.h"
 #include "runtime/api_server/line_ring.h"
 #include "runtime/api_server/message.h"
 #include "runtime/engine/engine.h"
@@ -48,6 +49,7 @@ class Daemon {
   node::Node& node() { return engine_.node(); }
   const node::Node& node() const { return engine_.node(); }
   io::EventLoop& loop() { return engine_.loop(); }
+  admin::AdminApi& admin() { return *admin_; }
   DaemonInfo status_info() const;
   // Overlay addresses reachable from this host. Empty without a TUN device.
   std::vector<Address> tun_addresses() const;
@@ -143,6 +145,7 @@ class Daemon {
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;
   std::unique_ptr<ControlSocket> control_;
+  std::optional<admin::AdminApi> admin_;
   std::unique_ptr<NodeWebUi> web_ui_;
 };
 

@@ -38,7 +38,7 @@ std::optional<uid_t> lookup_user(const std::string& name) {
 // Shows 0.0.0.0 as is, so that an exposed web UI does not look private.
 std::string web_ui_url(const Endpoint& endpoint) { return "http://" + endpoint.text(); }
 
-// Extends the response to /v1/nodes, which is an error except on a hub, with the tags and expiry of
+// Extends the response to /v1/nodes, which is an error on most peers, with the tags and expiry of
 // the nodes that are known only by their certificates.
 std::string with_known_nodes(const std::string& registry, node::Node& node) {
   nlohmann::json rows = child(nlohmann::json::parse(registry, nullptr, false), "nodes");
@@ -47,8 +47,7 @@ std::string with_known_nodes(const std::string& registry, node::Node& node) {
   const auto add = [&](const node::PeerRecord& record) {
     if (listed.contains(record.id.text())) return;
     auto tags = nlohmann::json::object();
-    for (const wire::Tag& tag : node.access().overrides().tags_of(record.id))
-      tags[tag.key] = tag.value;
+    for (const auto& [key, value] : record.tags) tags[key] = value;
     rows.push_back({{"id", record.id.text()},
                     {"tags", std::move(tags)},
                     {"until", rfc3339(record.not_after)}});

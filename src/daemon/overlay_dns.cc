@@ -20,8 +20,8 @@ NameTable::Names collect_names(const node::Node& node) {
 
 NameTable::Sources OverlayDns::sources() const {
   const node::Node& node = engine_.node();
-  NameTable::Sources out{collect_names(node), node.dns().settings(),
-                         node.local_endpoints().overlay(), underlay_names(engine_)};
+  NameTable::Sources out{collect_names(node), node.dns(), node.local_endpoints().overlay(),
+                         underlay_names(engine_)};
   // An office's resolver would return the internal address of these endpoints.
   if (const auto& hub = engine_.config().hub) {
     for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);
@@ -74,7 +74,7 @@ bool OverlayDns::may_forward(const Address& client, const Endpoint& resolver) co
 std::vector<Error> OverlayDns::split_problems() const {
   std::vector<Error> out;
   const auto is_usable = [&](const Endpoint& resolver) { return has_route_to(resolver.address); };
-  for (const auto& [domain, resolvers] : engine_.node().dns().settings().split) {
+  for (const auto& [domain, resolvers] : engine_.node().dns().split) {
     if (std::ranges::any_of(resolvers, is_usable)) continue;
     out.push_back({Errc::kUnreachable,
                    "names in " + domain +

@@ -1,6 +1,6 @@
 # Runtime support shared by embedded nodes and the daemon.
 ginnel_module(runtime
-  SOURCES config_file.cc host_name.cc hub_sources.cc keys.cc network_key.cc outbox.cc redeem.cc
+  SOURCES config_file.cc host_name.cc hub_sources.cc keys.cc outbox.cc redeem.cc
     startup_state.cc engine/engine.cc engine/engine_host.cc engine/state_loader.cc
     engine/engine_tcp.cc engine/forwarded_port.cc engine/forwarding_plane.cc engine/host_network.cc
     engine/advertised_endpoints.cc engine/search_sockets.cc
@@ -8,7 +8,7 @@ ginnel_module(runtime
     local_api/error_document.cc local_api/http_client.cc local_api/percent_encoding.cc
     portmap/lan.cc portmap/report.cc portmap/router_link.cc setup/init.cc setup/join.cc
     setup/join_attempt.cc setup/node_directory.cc store/enrollment.cc store/key_file.cc
-    store/database.cc store/state_paths.cc store/state_store.cc
+    store/database.cc store/signing_key_file.cc store/state_paths.cc store/state_store.cc
   DEPS ginnel_http ginnel_io ginnel_node ginnel_portmap ginnel_runtime_config
     ginnel_runtime_forwarding nlohmann_json::nlohmann_json PkgConfig::GINNEL_SQLITE
   TESTS host_name_test.cc hub_sources_test.cc keys_test.cc outbox_test.cc setup_test.cc
@@ -18,7 +18,7 @@ ginnel_module(runtime
 target_compile_definitions(ginnel_runtime PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 ginnel_test(disk_faults_test SOURCES disk_faults_test.cc DEPS ginnel_runtime)
 
-foreach(module api_server config forwarding gossip status tcp_transport)
+foreach(module admin api_server config forwarding gossip status tcp_transport)
   add_subdirectory(${module})
 endforeach()
 if(GINNEL_BUILD_DAEMON)

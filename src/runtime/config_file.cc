@@ -148,7 +148,7 @@ Result<std::optional<wire::SharedSecretKeys>, Error> read_secret_network(const C
   auto network = wire::derive_network(bytes_of(wire::trimmed_secret(as_string_view(*bytes))));
   crypto::wipe(*bytes);
   if (network) return std::optional(*std::move(network));
-  return Fail(Error{Errc::kInternal, "out of memory: deriving the network key requires 64 MiB",
+  return Fail(Error{Errc::kInternal, "out of memory: deriving keys from the secret requires 64 MiB",
                     "free some memory or raise the process's memory limit"});
 }
 

@@ -42,7 +42,7 @@ std::filesystem::path resolve_config_path(const ConfigFile& file, std::string_vi
 Result<void, Error> check_secret_files(const ConfigFile& file);
 // Reads a one-line base64 key. Errors: see check_secret_files.
 Result<crypto::PresharedKey, Error> read_preshared_key(const std::filesystem::path& path);
-// Derives the network keys from network.secret_file, if set. Takes 0.15 s and 64 MiB. Errors: those
+// Derives the keys from network.secret_file, if set. Takes 0.15 s and 64 MiB. Errors: those
 // of check_secret_files, kInternal (out of memory).
 Result<std::optional<wire::SharedSecretKeys>, Error> read_secret_network(const ConfigFile& file);
 

@@ -125,7 +125,7 @@ class DiskFaults : public node::NodeTest {
     NodeTest::SetUp();
     connect_state_writer();
     node::LocalIdentity first = node::make_identity(Role::kPeer, identity_.network, rng_);
-    ASSERT_TRUE(join(hub_->node->hub().invite(wire_.now(), {}).value(), first, "first"));
+    ASSERT_TRUE(join(hub_->node->admin().invite(wire_.now(), {}).value(), first, "first"));
     wire_.run(11s, [] { return false; });  // some records are written only every 10 s
     ASSERT_GE(records().size(), 8u);
   }
@@ -150,7 +150,7 @@ class DiskFaults : public node::NodeTest {
   store::Database database() const { return store_->database(); }
   store::Records records() const { return database().snapshot().value().records; }
   Result<LoadedRecords, Error> load(Role role = Role::kHub) const {
-    return load_records(database(), role, identity_.network);
+    return load_records(database(), role);
   }
   // Simulates a crash and a restart from disk.
   void restart_hub() {
@@ -159,7 +159,7 @@ class DiskFaults : public node::NodeTest {
     EXPECT_EQ(loaded.problem, "");
     hub_ = start_hub(identity_, ++epoch_, loaded.state);
     connect_state_writer();
-    wire_.run(node::kResyncDuration + 1s, [] { return false; });
+    wire_.run(1s, [] { return false; });
   }
   void sql(const std::string& statement) const {
     sqlite3* db = nullptr;
@@ -218,19 +218,16 @@ TEST_F(DiskFaults, HubConfirmsEnrollmentOnlyOnceDurable) {
   for (const Fault fault : kDatabaseFaults) {
     for (int step = 0, confirmed = 0; confirmed == 0; ++step) {
       const std::string name = names.emplace_back("n" + std::to_string(names.size()));
-      const std::string token = hub_->node->hub().invite(wire_.now(), {}).value();
+      const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
       wire_.run(1s, [] { return false; });
       node::LocalIdentity identity = node::make_identity(Role::kPeer, identity_.network, rng_);
       disk_.fault = fault;
       disk_.steps_left = step * step;
       const auto joined = join(token, identity, name);
       disk_.fault = Fault::kNone;
-      const auto issued = node::MemberRegistry::parse(records()["issued"]).value();
-      const auto tokens = node::TokenStore::parse(records()["tokens"]).value();
-      const auto key = crypto::derive_public_key(identity.identity);
-      EXPECT_EQ(issued.find_name(name).has_value(), joined.has_value());
-      EXPECT_EQ(tokens.redeemed(wire::parse_token(token)->secret, key) != nullptr,
-                joined.has_value());
+      records::Authority stored(identity_.network, identity_.id());
+      stored.load(node::PersistentState::from_records(records()).records);
+      EXPECT_EQ(records::Registry(stored, {}).find(identity.id()).has_value(), joined.has_value());
       if (joined) {
         ++confirmed;
         EXPECT_GT(step, 0);
@@ -243,7 +240,7 @@ TEST_F(DiskFaults, HubConfirmsEnrollmentOnlyOnceDurable) {
   }
   restart_hub();
   for (const std::string& name : names)
-    EXPECT_TRUE(hub_->node->hub().members().find_name(name)) << name;
+    EXPECT_EQ(hub_->node->registry().find_name(name).size(), 1u) << name;
 }
 
 TEST_F(DiskFaults, MasterStepsDownIfVoteCannotBePersisted) {
@@ -274,7 +271,7 @@ TEST_F(DiskFaults, TruncatedDatabaseStopsHubAndClosesPeer) {
 }
 
 TEST_F(DiskFaults, NoFlippedBitChangesOrHidesRecordUnnoticed) {
-  const store::Records intact{{"rules", ByteVector(40, std::byte{1})}, {"tokens", {}}};
+  const store::Records intact{{"rules", ByteVector(40, std::byte{1})}, {"pins", ByteVector(1)}};
   ASSERT_TRUE(database().replace(intact));
   const ByteVector image = io::read_file(database().path()).value();
   std::fstream file(database().path(), std::ios::in | std::ios::out | std::ios::binary);
@@ -300,11 +297,11 @@ TEST_F(DiskFaults, NoFlippedBitChangesOrHidesRecordUnnoticed) {
 TEST_F(DiskFaults, CorruptRecordIsReportedAndWithheld) {
   const ByteVector election = records()["election"];
   corrupt("election");
-  ASSERT_TRUE(store_->put("rules", bytes_of("valid checksum, invalid content")));
+  ASSERT_TRUE(store_->put("record/policy/00", bytes_of("valid checksum, invalid content")));
   const LoadedRecords loaded = load().value();
-  EXPECT_NE(loaded.problem.find("election, rules"), std::string::npos) << loaded.problem;
+  EXPECT_NE(loaded.problem.find("election, record/policy/00"), std::string::npos) << loaded.problem;
   EXPECT_TRUE(loaded.state.election.empty());
-  EXPECT_FALSE(loaded.state.tokens.empty());
+  EXPECT_FALSE(loaded.state.records.empty());
   ASSERT_TRUE(database().commit(loaded.repairs));
   EXPECT_EQ(load()->state.election_status, node::RecordStatus::kCorrupt);
   writer_->stage({"election", election, 0});
@@ -315,7 +312,8 @@ TEST_F(DiskFaults, CorruptRecordIsReportedAndWithheld) {
 
 TEST_F(DiskFaults, LostRevocationsStopHubAndClosePeer) {
   const store::Records intact = records();
-  for (const char* name : {"revocations", "issued", "overrides", "wg-clients", "policy-loss"}) {
+  for (const char* name : {"record/revocation/00", "record/lease/00", "record/tagging/00",
+                           "wg-clients", "policy-loss"}) {
     ASSERT_TRUE(database().replace(intact));
     corrupt(name);
     EXPECT_FALSE(load()) << name;
@@ -326,12 +324,18 @@ TEST_F(DiskFaults, LostRevocationsStopHubAndClosePeer) {
 
 TEST_F(DiskFaults, UnparsableRecordWithValidChecksumStopsHub) {
   const store::Records intact = records();
-  for (const char* name : {"overrides", "wg-clients"}) {
+  for (const char* name : {"record/tagging/00", "wg-clients"}) {
     ASSERT_TRUE(database().replace(intact));
     ASSERT_TRUE(load());
     ASSERT_TRUE(store_->put(name, bytes_of("unparsable")));
     EXPECT_FALSE(load()) << name;
   }
+}
+
+TEST_F(DiskFaults, EmptyValueDeletesItsRow) {
+  ASSERT_TRUE(store_->put("record/lease/00", bytes_of("x")));
+  ASSERT_TRUE(store_->put("record/lease/00", {}));
+  EXPECT_FALSE(records().contains("record/lease/00"));
 }
 
 TEST_F(DiskFaults, GetVerifiesItsRecord) {
@@ -341,7 +345,7 @@ TEST_F(DiskFaults, GetVerifiesItsRecord) {
 }
 
 TEST_F(DiskFaults, OtherSchemaVersionIsNeitherReadNorWritten) {
-  sql("PRAGMA user_version = 2");
+  sql("PRAGMA user_version = 1");
   EXPECT_EQ(load(Role::kPeer).error().code, Errc::kVersion);
   EXPECT_EQ(store_->put("pins", {}).error().code, Errc::kVersion);
 }

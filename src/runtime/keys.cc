@@ -17,10 +17,9 @@
 #include "io/file.h"
 #include "io/system_error.h"
 #include "node/common/persistent_state.h"
-#include "proto/wire/chain.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"
-#include "runtime/store/enrollment.h"
+#include "runtime/store/signing_key_file.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -28,10 +27,11 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view kKind = "ginnel node";
-constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;  // a hub's tokens and pins
+constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;  // a hub's records and pins
 // In write order: enrollment.json is last, so its presence implies the rest.
-constexpr std::array<std::string_view, 5> kExported = {
-    "identity.key", "session.key", "session-next.key", "network.key", "enrollment.json"};
+constexpr std::array<std::string_view, 6> kExported = {"identity.key",       "session.key",
+                                                       "session-next.key",   store::kRootKeyFile,
+                                                       store::kAdminKeyFile, "enrollment.json"};
 
 Error invalid_export_error(const std::string& reason) {
   return {Errc::kKeyUnreadable, "not a valid node backup or export: " + reason,
@@ -39,8 +39,6 @@ Error invalid_export_error(const std::string& reason) {
 }
 
 std::string fingerprint(const wire::KeyHash& hash) { return to_hex(bytes_of(hash)); }
-
-Wall from_unix_seconds(std::uint64_t seconds) { return Wall{} + std::chrono::seconds(seconds); }
 
 // Throws json::exception on a missing or mistyped field.
 Result<store::Records, Error> decode_values(const json& object) {
@@ -102,7 +100,8 @@ Result<json, Error> read_export(std::string_view text) {
     return Fail(invalid_export_error("unrecognized format or truncated file"));
   }
   if (document.value("v", 0) != store::Database::kSchemaVersion)
-    return Fail(invalid_export_error("created by a newer version"));
+    return Fail(Error{Errc::kVersion, "the backup was created by an incompatible version",
+                      "restore it with the version of ginnel that wrote it"});
   if (!document.contains("checksum") || document["checksum"] != export_checksum(document)) {
     return Fail(invalid_export_error("checksum mismatch"));
   }
@@ -154,6 +153,9 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport
   for (const std::string_view name : kExported) {
     const auto file = files.find(std::string(name));
     if (file == files.end()) continue;
+    // The key may have been rotated or given a passphrase since the backup.
+    const bool is_signing_key = name == store::kRootKeyFile || name == store::kAdminKeyFile;
+    if (is_signing_key && store::SigningKeyFile::read(paths.state / name)) continue;
     const auto put = store->write_file(name, file->second);
     crypto::wipe(file->second);
     if (!put) return Fail(put.error());
@@ -197,16 +199,19 @@ Result<void, Error> write_private_file(const std::filesystem::path& path, std::s
     return Fail(Error{denied ? Errc::kPermission : Errc::kFile,
                       path.string() + ": " + io::errno_text(error_number), "choose another path"});
   }
+  const auto fail = [&] {
+    const std::string reason = io::errno_text(errno);
+    ::unlink(path.c_str());
+    return Fail(Error{Errc::kFile, path.string() + ": " + reason, "choose another path"});
+  };
   while (!text.empty()) {
     const ssize_t n = ::write(fd.get(), text.data(), text.size());
-    if (n <= 0) {
-      const std::string reason = io::errno_text(errno);
-      ::unlink(path.c_str());
-      return Fail(Error{Errc::kFile, path.string() + ": " + reason, "choose another path"});
-    }
+    if (n <= 0) return fail();
     text.remove_prefix(static_cast<std::size_t>(n));
   }
-  ::fsync(fd.get());
+  if (::fsync(fd.get()) != 0) return fail();
+  const io::Fd directory(::open((path.parent_path() / ".").c_str(), O_RDONLY | O_CLOEXEC));
+  if (directory && ::fsync(directory.get()) != 0 && errno != EINVAL) return fail();
   return {};
 }
 
@@ -218,27 +223,63 @@ bool has_identity(const store::StatePaths& paths) {
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths) {
   const auto own = require_identity(paths);
   if (!own) return Fail(own.error());
-  const auto chain = wire::parse_chain(own->enrollment.chain);
-  if (!chain) {
-    return Fail(Error{Errc::kKeyUnreadable, paths.state.string() + ": the certificate is corrupt",
-                      "restore the state directory from a backup, or join again in a new one"});
-  }
-  const wire::Certificate& leaf = chain->leaf;
+  const records::Certificate certificate = own->enrollment.certificate();
   KeyInfo out;
   out.id = own->id();
   out.name = own->enrollment.current_name();
   out.network_name = own->enrollment.network_name;
   out.network = own->enrollment.network.hex();
   out.uses_shared_secret = own->enrollment.uses_shared_secret;
-  out.identity = fingerprint(wire::key_hash(leaf.identity));
-  out.session = fingerprint(wire::key_hash(crypto::IdentityPublic(leaf.session.bytes())));
-  out.issuer = fingerprint(leaf.issuer);
-  out.signed_by_network_key = leaf.issuer == wire::key_hash(own->enrollment.network);
-  out.serial = leaf.serial;
-  out.not_before = from_unix_seconds(leaf.not_before_seconds);
-  out.not_after = from_unix_seconds(leaf.not_before_seconds + leaf.lifetime_seconds);
+  out.identity = fingerprint(wire::key_hash(certificate.grant().enrollment.identity));
+  out.session = fingerprint(wire::key_hash(crypto::IdentityPublic(certificate.session.bytes())));
+  out.admin = fingerprint(wire::key_hash(certificate.invitation->signer));
+  out.issuer = fingerprint(wire::key_hash(certificate.lease->signer));
+  out.serial = certificate.sequence;
+  out.not_before = certificate.not_before();
+  out.not_after = certificate.not_after();
   out.directory = paths.state;
   return out;
+}
+
+records::Authority read_authority(const store::StateStore& store, const store::Identity& own) {
+  records::Authority out(own.enrollment.network, own.id(), own.enrollment.uses_shared_secret);
+  if (auto snapshot = store.database().snapshot())
+    out.load(node::PersistentState::from_records(std::move(snapshot->records)).records);
+  return out;
+}
+
+std::string HeldKeys::text() const {
+  return std::string(root ? "the root key" : "") + (root && admin ? " and " : "") +
+         (admin ? "an admin key" : "");
+}
+
+HeldKeys held_keys(const store::StatePaths& paths) {
+  std::error_code ignored;
+  HeldKeys out{std::filesystem::exists(paths.state / store::kRootKeyFile, ignored),
+               std::filesystem::exists(paths.state / store::kAdminKeyFile, ignored)};
+  const auto file = store::SigningKeyFile::read(paths.state / store::kAdminKeyFile);
+  if (!file) return out;
+  const auto store = store::StateStore::open(paths.state);
+  if (const auto own = require_identity(paths); own && store)
+    out.admin = !read_authority(*store, *own).current<records::Removal>(file->public_key());
+  return out;
+}
+
+Result<void, Error> move_root_key(const store::StatePaths& paths, const std::filesystem::path& to) {
+  if (const auto own = require_identity(paths); !own) return Fail(own.error());
+  const auto store = store::StateStore::open(paths.state);
+  auto text = store ? store->read_file(store::kRootKeyFile) : Fail(store.error());
+  if (!text) return Fail(text.error());
+  if (!*text)
+    return Fail(Error{Errc::kDenied, "this node does not hold the root key",
+                      "it is on the hub that created the network, unless it was moved"});
+  if (std::error_code ignored;
+      std::filesystem::equivalent(to.parent_path() / ".", paths.state, ignored))
+    return Fail(
+        Error{Errc::kUsage, to.string() + " is in the state directory", "choose another path"});
+  const auto written = write_private_file(to, as_string_view(**text));
+  crypto::wipe(**text);
+  return written ? store->erase(store::kRootKeyFile) : written;
 }
 
 Result<std::string, Error> export_node(const store::StatePaths& paths) {
@@ -292,6 +333,8 @@ Result<void, Error> write_backup(const std::filesystem::path& path, std::string_
 Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::string_view text,
                                         bool force) {
   if (!has_identity(paths)) return restore_node(paths, text);
+  if (auto checked = store::check_state_version(paths.state); !checked)
+    return Fail(checked.error());
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) {
     return Fail(Error{Errc::kAlreadyRunning, paths.state.string() + " is in use by a running node",

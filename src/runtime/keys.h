@@ -3,13 +3,15 @@
 //
 // All functions block on disk I/O and may be called from any thread.
 #pragma once
+#include "proto/records/authority.h"
 #include "runtime/setup.h"
+#include "runtime/store/enrollment.h"
 
 namespace ginnel::runtime {
 
 // Returns 256 random bits in base64. Errors: kInternal (no entropy).
 Result<std::string, Error> new_shared_secret();
-// Creates a file with mode 0600; never overwrites. Errors: kExists, kFile, kPermission.
+// Durably creates a file with mode 0600; never overwrites. Errors: kExists, kFile, kPermission.
 Result<void, Error> write_private_file(const std::filesystem::path& path, std::string_view text);
 
 struct KeyInfo {
@@ -18,11 +20,10 @@ struct KeyInfo {
   std::string network_name;
   std::string network;  // the network id, hexadecimal
   bool uses_shared_secret = false;
-  // Fingerprints: the first 8 bytes of hash("ginnel key v1", public key), as in a certificate's
-  // issuer field.
+  // Fingerprints: the first 8 bytes of hash("ginnel key v1", public key).
   std::string identity, session;
-  std::string issuer;  // fingerprint of the network key or a hub's identity key
-  bool signed_by_network_key = false;
+  std::string admin;   // the key that signed the invitation
+  std::string issuer;  // the identity key that signed the lease
   std::uint64_t serial = 0;
   Wall not_before, not_after;
   std::filesystem::path directory;
@@ -31,6 +32,22 @@ struct KeyInfo {
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths);
 bool has_identity(const store::StatePaths& paths);
 
+// Reads the stored record set, skipping whatever is unreadable.
+records::Authority read_authority(const store::StateStore& store, const store::Identity& own);
+
+// The keys in a state directory that have authority over the network.
+struct HeldKeys {
+  bool root = false;
+  bool admin = false;  // one that was not removed
+
+  // Such as "the root key and an admin key"; empty if there is none.
+  std::string text() const;
+};
+HeldKeys held_keys(const store::StatePaths& paths);
+// Writes the root key to a new file and erases it from the state directory. Errors: kDenied (it is
+// not there), kUsage, and those of key_info and write_private_file.
+Result<void, Error> move_root_key(const store::StatePaths& paths, const std::filesystem::path& to);
+
 // Serializes the node, which may be running: keys, certificate, ginnel.toml and a snapshot of the
 // database. Excludes the shared secret file. Errors: kFile (corrupt state) and those of key_info.
 Result<std::string, Error> export_node(const store::StatePaths& paths);
@@ -38,7 +55,7 @@ Result<std::string, Error> export_node(const store::StatePaths& paths);
 // kPermission.
 Result<void, Error> write_backup(const std::filesystem::path& path, std::string_view text);
 // Creates a state directory from an export, keeping any existing ginnel.toml. Errors: kExists
-// (already has an identity), kKeyUnreadable (invalid export), kFile, kPermission.
+// (already has an identity), kKeyUnreadable (invalid export), kVersion, kFile, kPermission.
 Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::string_view text);
 // Like restore_node, but overwrites the state of the same, stopped node. With `force`, also
 // replaces a different or unreadable node, including its ginnel.toml. May also fail with

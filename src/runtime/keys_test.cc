@@ -9,12 +9,10 @@
 
 #include "crypto/dh.h"
 #include "node/common/persistent_state.h"
-#include "proto/wire/chain.h"
-#include "proto/wire/signing.h"
 #include "runtime/config_file.h"
-#include "runtime/network_key.h"
 #include "runtime/startup_state.h"
 #include "runtime/store/enrollment.h"
+#include "runtime/store/signing_key_file.h"
 
 namespace ginnel::runtime {
 namespace {
@@ -93,7 +91,7 @@ TEST_F(Keys, SameSecretYieldsSameNetwork) {
   EXPECT_EQ(read("alice/ginnel.toml").find("[hub]"), std::string::npos);
   EXPECT_NE(read("alice/ginnel.toml").find("secret_file = \"net.secret\" # ours"),
             std::string::npos);
-  EXPECT_FALSE(std::filesystem::exists(root_ / "alice/state/network.key"));
+  EXPECT_EQ(held_keys(paths("hub")).text(), "");
 }
 
 TEST_F(Keys, RejectsWeakOrWorldReadableSecret) {
@@ -139,9 +137,9 @@ TEST_F(Keys, InterruptedRotationLeavesMatchingKeyAndCertificate) {
   const auto before = crypto::derive_public_key(own.session);
   Rng rng = Rng::from_seed(1);
   own.session = crypto::SessionSecret::generate(rng);
-  auto chain = wire::parse_chain(own.enrollment.chain).value();
-  chain.leaf.session = crypto::derive_public_key(own.session);
-  own.enrollment.chain = wire::to_bytes(chain);
+  auto certificate = own.enrollment.certificate();
+  certificate.session = crypto::derive_public_key(own.session);
+  own.enrollment.chain = records::sign_certificate(certificate, own.identity);
   const std::string old_certificate = read("alice/state/enrollment.json");
   const std::string old_key = read("alice/state/session.key");
   ASSERT_TRUE(store::save_rotation(store, own));
@@ -171,7 +169,7 @@ TEST_F(Keys, ExportRestoresSameNodeWithoutOverwriting) {
   EXPECT_EQ(read("moved/ginnel.toml"), read("alice/ginnel.toml"));
   write("moved/net.secret", kSecret);
   EXPECT_TRUE(load_startup_state(paths("moved"), empty_environment));
-  for (const char* invalid : {"", "{}", "[1]", "{\"kind\":\"ginnel node\",\"v\":1}"})
+  for (const char* invalid : {"", "{}", "[1]", "{\"kind\":\"ginnel node\",\"v\":2}"})
     EXPECT_EQ(restore_node(paths("other"), invalid).error().code, Errc::kKeyUnreadable) << invalid;
 }
 
@@ -184,11 +182,11 @@ TEST_F(Keys, ExportIncludesPeerAndHubAddresses) {
   for (const std::string& name : known) EXPECT_EQ(record("moved", name), "of " + name);
 }
 
-TEST_F(Keys, ExportIncludesRouteAdvertisements) {
+TEST_F(Keys, ExportIncludesRecords) {
   ASSERT_TRUE(init_node({paths("hub"), true, "", "hub", {}, {}, {}}));
-  ASSERT_TRUE(state("hub").put("advertisements", bytes_of("route table")));
+  ASSERT_TRUE(state("hub").put("record/routes/00", bytes_of("route table")));
   ASSERT_TRUE(restore_node(paths("moved"), export_node(paths("hub")).value()));
-  EXPECT_EQ(record("moved", "advertisements"), "route table");
+  EXPECT_EQ(record("moved", "record/routes/00"), "route table");
 }
 
 TEST_F(Keys, RestoreMarksElectionState) {
@@ -231,19 +229,60 @@ TEST_F(Keys, RejectsCorruptBackup) {
   EXPECT_EQ(restore_node(paths("moved"), text).error().code, Errc::kKeyUnreadable);
 }
 
-TEST_F(Keys, NetworkKeyImportsOnlyIntoOwnNetwork) {
-  ASSERT_TRUE(init_node({paths("hub"), true, "", "hub", {}, {}, {}}));
-  ASSERT_TRUE(init_node({paths("outsider"), true, "", "outsider", {}, {}, {}}));
-  const std::string text = export_network_key(paths("hub")).value();
-  EXPECT_NE(text.find("ginnel key import --network"), std::string::npos);
-  EXPECT_FALSE(import_network_key(paths("hub"), text).value()) << "already holds the key";
-  EXPECT_EQ(import_network_key(paths("outsider"), text).error().code, Errc::kWrongNetwork);
-  EXPECT_EQ(import_network_key(paths("hub"), "# nothing\n").error().code, Errc::kKeyUnreadable);
-  std::filesystem::remove(root_ / "hub/state/network.key");
-  EXPECT_EQ(export_network_key(paths("hub")).error().code, Errc::kDenied);
-  EXPECT_TRUE(import_network_key(paths("hub"), text).value());
-  EXPECT_EQ(export_network_key(paths("hub")).value().substr(text.rfind('\n', text.size() - 2)),
-            text.substr(text.rfind('\n', text.size() - 2)));
+TEST_F(Keys, MovingRootKeyNeverLosesIt) {
+  ASSERT_TRUE(init("hub", true));
+  const std::string key = read("hub/state/root.key");
+  write("taken", "other");
+  for (const char* target : {"taken", "missing/root.key", "hub/state/other.key"})
+    EXPECT_FALSE(move_root_key(paths("hub"), root_ / target)) << target;
+  EXPECT_EQ(held_keys(paths("hub")).text(), "the root key and an admin key");
+  ASSERT_TRUE(move_root_key(paths("hub"), root_ / "root.key"));
+  EXPECT_EQ(read("root.key"), key);
+  EXPECT_EQ(held_keys(paths("hub")).text(), "an admin key");
+  EXPECT_EQ(move_root_key(paths("hub"), root_ / "again").error().code, Errc::kDenied);
+}
+
+TEST_F(Keys, EncryptedKeyNeedsItsPassphrase) {
+  Rng rng = Rng::from_seed(1);
+  const auto key = records::SigningKey::generate(rng);
+  ASSERT_TRUE(store::SigningKeyFile::write(root_ / "key", key, "open sesame", "# mine\n"));
+  const auto file = store::SigningKeyFile::read(root_ / "key").value();
+  EXPECT_EQ(file.comment(), "# mine\n");
+  EXPECT_TRUE(store::is_passphrase_required(file.unlock("").error()));
+  EXPECT_FALSE(store::is_passphrase_required(file.unlock("wrong").error()));
+  EXPECT_EQ(file.unlock("open sesame").value(), key);
+}
+
+TEST_F(Keys, BackupHasBothKeysButDoesNotReplaceNewerAdminKey) {
+  ASSERT_TRUE(init("hub", true));
+  const std::string backup = export_node(paths("hub")).value();
+  ASSERT_TRUE(restore_node(paths("moved"), backup));
+  EXPECT_EQ(held_keys(paths("moved")).text(), "the root key and an admin key");
+  write("hub/state/admin.key", kSecret);
+  ASSERT_TRUE(replace_node(paths("hub"), backup, false));
+  EXPECT_EQ(read("hub/state/admin.key"), kSecret);
+}
+
+TEST_F(Keys, OldStateAndBackupsAreVersionErrors) {
+  ASSERT_TRUE(init("hub", true));
+  write("old/ginnel.toml", "");
+  write("old/state/enrollment.json", R"({"v":1})");
+  EXPECT_EQ(init("old", true).error().code, Errc::kVersion);
+  EXPECT_EQ(join_node({.paths = paths("old"), .new_identity = true}).error().code, Errc::kVersion);
+  EXPECT_EQ(load_startup_state(paths("old"), empty_environment).error().code, Errc::kVersion);
+  EXPECT_EQ(replace_node(paths("old"), export_node(paths("hub")).value(), true).error().code,
+            Errc::kVersion);
+  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(paths("old").state), {}), 1);
+  EXPECT_EQ(restore_node(paths("new"), R"({"kind":"ginnel node","v":1})").error().code,
+            Errc::kVersion);
+}
+
+TEST_F(Keys, MalformedCertificateStopsStartup) {
+  ASSERT_TRUE(init("hub", true));
+  store::Enrollment enrollment = store::load_identity(state("hub")).value()->enrollment;
+  enrollment.chain.pop_back();
+  ASSERT_TRUE(store::save_enrollment(state("hub"), enrollment));
+  EXPECT_EQ(load_startup_state(paths("hub"), empty_environment).error().code, Errc::kKeyUnreadable);
 }
 
 TEST_F(Keys, KeyInfoContainsOnlyFingerprints) {
@@ -252,7 +291,7 @@ TEST_F(Keys, KeyInfoContainsOnlyFingerprints) {
   const KeyInfo info = key_info(paths("alice")).value();
   EXPECT_EQ(info.id, created.id);
   EXPECT_TRUE(info.uses_shared_secret);
-  EXPECT_TRUE(info.signed_by_network_key);
+  EXPECT_EQ(info.issuer, info.identity);
   EXPECT_EQ(info.identity.size(), 16u);
   EXPECT_NE(info.identity, info.session);
   EXPECT_EQ(key_info(paths("nobody")).error().code, Errc::kNotJoined);

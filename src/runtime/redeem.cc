@@ -28,7 +28,7 @@ Error clock_error(Nanoseconds hub_ahead) {
 
 Error rejection_error(const node::Rejection& rejection) {
   if (rejection.hub_clock_offset) return clock_error(*rejection.hub_clock_offset);
-  const std::string new_token_hint = "get a new token with `ginnel invite` on a hub";
+  const std::string new_token_hint = "get a new token with `ginnel invite`";
   switch (rejection.code) {
     case RejectCode::kTokenInvalid:
       return {Errc::kTokenInvalid, "join: the hub does not recognize this token", new_token_hint};
@@ -41,7 +41,7 @@ Error rejection_error(const node::Rejection& rejection) {
     case RejectCode::kNameTaken:
       return {Errc::kNameTaken, "join: " + rejection.text,
               "choose another name with --name; if this machine had it before, run "
-              "`ginnel invite --replace NAME` on a hub (--name NAME if it was revoked)"};
+              "`ginnel invite --replace NAME` (--name NAME if it was revoked)"};
     case RejectCode::kRevoked:
       return {Errc::kRevoked, "join: " + rejection.text,
               "ginnel join --new-identity, with another --name or a token from `ginnel invite "
@@ -146,10 +146,8 @@ bool is_literal_address(const std::string& endpoint) {
 }
 
 // Preserves DNS names from the token, since the addresses may change.
-RedeemResult make_redeem_result(const node::JoinResult& outcome, const wire::Token& token,
-                                const node::Joiner& joiner) {
+RedeemResult make_redeem_result(const node::JoinResult& outcome, const wire::Token& token) {
   RedeemResult out{outcome.chain, outcome.network_name, outcome.overlay_v4, outcome.hubs};
-  if (joiner.network_key()) out.network_key = joiner.network_key()->clone();
   for (wire::HubEntry& hub : out.hubs) {
     const auto named = std::ranges::find(token.hubs, hub.session, &wire::TokenHub::session);
     if (named == token.hubs.end()) continue;
@@ -173,15 +171,14 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
   identity.role = request.token.role;
   identity.identity = request.identity.clone();
   identity.session = request.session.clone();
+  identity.chain = request.chain;
   identity.network = request.token.network;
   tcp_transport::DialPlanner planner = request.tcp.value_or(tcp_transport::DialPlanner());
   const ResolvedHubs resolved = resolve_hubs(request.token, planner);
   const Instant start = io::now();
-  node::Joiner joiner({.token = request.token.clone(),
-                       .endpoints = resolved.endpoints,
-                       .name = request.name,
-                       .own_endpoints = request.own_endpoints},
-                      identity, Rng(*key), start, io::wall());
+  node::Joiner joiner(
+      {.token = request.token.clone(), .endpoints = resolved.endpoints, .name = request.name},
+      identity, Rng(*key), start, io::wall());
   io::ReceiveBatch batch(16, 2048);
   TcpFallbackDialer dialer(**loop, joiner, resolved);
   if (request.tcp) {
@@ -214,7 +211,7 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
   }
   (*loop)->unwatch((*socket)->fd());
   if (joiner.outcome() && *joiner.outcome()) {
-    return make_redeem_result(**joiner.outcome(), request.token, joiner);
+    return make_redeem_result(**joiner.outcome(), request.token);
   }
   if (joiner.outcome()) return Fail(rejection_error(joiner.outcome()->error()));
   if (joiner.last_rejection()) return Fail(rejection_error(*joiner.last_rejection()));

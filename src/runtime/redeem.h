@@ -11,7 +11,7 @@
 
 #include "base/address.h"
 #include "base/instant.h"
-#include "proto/wire/hub_list.h"
+#include "proto/wire/join.h"
 #include "proto/wire/token.h"
 #include "runtime/tcp_transport/dial_planner.h"
 
@@ -22,7 +22,7 @@ struct RedeemRequest {
   const crypto::IdentitySecret& identity;
   const crypto::SessionSecret& session;
   std::string name;
-  std::vector<std::string> own_endpoints;  // hubs only: public "host:port" addresses
+  ByteVector chain;  // the current certificate, if the node is enrolled
   Nanoseconds timeout = 15s;
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
   std::optional<tcp_transport::DialPlanner> tcp{};        // if unset, only UDP is tried
@@ -33,7 +33,6 @@ struct RedeemResult {
   std::string network_name;
   Prefix cidr;
   std::vector<wire::HubEntry> hubs;
-  std::optional<crypto::NetworkSecret> network_key{};  // if the token grants it
 };
 
 // Tries the token's hubs in turn, blocking until one enrolls the node or the timeout expires.

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "proto/wire/chain.h"
+#include "node/identity/trust_store.h"
 #include "proto/wire/token.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"
@@ -63,13 +63,11 @@ TEST_F(Setup, InitCreatesHubWithValidCertificate) {
   const auto state = load_startup_state(paths_, no_environment);
   ASSERT_TRUE(state);
   const auto& enrollment = state->identity.enrollment;
-  const auto chain = wire::parse_chain(enrollment.chain);
-  ASSERT_TRUE(chain);
-  const Wall soon{static_cast<std::int64_t>(chain->leaf.not_before_seconds + 1) * 1'000'000'000};
-  const auto verified = wire::verify_chain(*chain, enrollment.network, soon);
+  const auto verified = node::TrustStore(enrollment.network)
+                            .inspect(enrollment.chain, enrollment.certificate().not_before() + 1s);
   ASSERT_TRUE(verified);
   EXPECT_EQ(verified->id, created.id);
-  EXPECT_EQ(verified->overlay_ipv6.text(), created.addresses[1]);
+  EXPECT_EQ(verified->addresses.back().text(), created.addresses[1]);
   EXPECT_TRUE(state->config.loaded.config.hub);
   EXPECT_EQ(state->config.loaded.config.node.name, "hub-a");
 }
@@ -85,7 +83,8 @@ TEST_F(Setup, InitSetsPrivatePermissions) {
   ASSERT_TRUE(init());
   EXPECT_EQ(mode_of(root_ / "n"), 0700u);
   EXPECT_EQ(mode_of(paths_.state), 0700u);
-  for (const char* name : {"identity.key", "session.key", "network.key", "enrollment.json"})
+  for (const char* name :
+       {"identity.key", "session.key", "root.key", "admin.key", "enrollment.json"})
     EXPECT_EQ(mode_of(paths_.state / name), 0600u);
 }
 

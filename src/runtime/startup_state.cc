@@ -25,12 +25,12 @@ Result<void, Error> check_matches_enrollment(const ConfigFile& file,
   const auto mismatch = [&](const std::string& text, std::string hint) {
     return Fail(Error{Errc::kConfigValue, file.path.string() + ": " + text, std::move(hint)});
   };
-  // A rename by a hub does not update the file, which may be read-only, so tolerate the mismatch.
+  // A rename does not update the file, which may be read-only, so tolerate the mismatch.
   const bool was_renamed = enrollment.current_name() != enrollment.name;
   if (!was_renamed && !config.node.name.empty() && config.node.name != enrollment.name) {
     return mismatch("node.name is \"" + config.node.name + "\", but the certificate has \"" +
                         enrollment.name + "\"",
-                    "revert the change; to rename the node, run `ginnel nodes rename` on a hub");
+                    "revert the change; to rename the node, run `ginnel nodes rename`");
   }
   if (config.network.cidr && *config.network.cidr != enrollment.cidr) {
     return mismatch("network.cidr is " + config.network.cidr->text() + ", but the network uses " +

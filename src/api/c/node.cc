@@ -48,19 +48,25 @@ ginnel_node* start(Result<Node, Error> (*factory)(const Options&), const ginnel_
   return out;
 }
 
-std::optional<Invitation> to_invitation(const ginnel_invitation* invitation) {
-  ginnel_invitation from{};
-  if (invitation && !copy_versioned_struct(invitation, sizeof from.size, from)) return std::nullopt;
+std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* pairs) {
+  std::map<std::string, std::string> out;
+  for (; pairs && pairs[0]; pairs += 2) {
+    if (!pairs[1]) return std::nullopt;
+    out[pairs[0]] = pairs[1];
+  }
+  return out;
+}
+
+std::optional<Invitation> to_invitation(const ginnel_invitation& from) {
+  const auto tags = to_tag_map(from.tags);
+  if (!tags) return std::nullopt;
   Invitation out{.hub = from.hub != 0,
                  .name = text_or_empty(from.name),
-                 .network_key = from.network_key != 0,
+                 .tags = *tags,
                  .ephemeral = from.ephemeral != 0,
                  .replace = text_or_empty(from.replace)};
   if (from.uses != 0) out.uses = from.uses;
   if (from.ttl_ms != 0) out.ttl = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.ttl_ms));
-  const std::vector<std::string> tags = to_strings(from.tags);
-  if (tags.size() % 2 != 0) return std::nullopt;
-  for (std::size_t i = 0; i < tags.size(); i += 2) out.tags[tags[i]] = tags[i + 1];
   return out;
 }
 
@@ -170,15 +176,59 @@ void ginnel_close(ginnel_node* node) {
 int ginnel_invite(ginnel_node* node, const ginnel_invitation* invitation, ginnel_text_fn callback,
                   void* user, ginnel_error* error) {
   return catch_exceptions(error, [&] {
-    const auto terms = to_invitation(invitation);
+    ginnel_invitation from{};
+    const bool is_valid = !invitation || copy_versioned_struct(invitation, sizeof from.size, from);
+    const auto terms = is_valid ? to_invitation(from) : std::nullopt;
     return call(
-        node && terms && callback, error, [&] { return node->node.invite(*terms); },
+        node && terms && callback, error,
+        [&] { return node->node.invite(*terms, text_or_empty(from.passphrase)); },
         [&](const std::string& token) { callback(user, token.c_str()); });
   });
 }
 
-int ginnel_revoke(ginnel_node* node, const char* peer, ginnel_error* error) {
-  return call(node && peer, error, [&] { return node->node.revoke(peer); });
+int ginnel_cancel_invite(ginnel_node* node, const char* token, int revoke_nodes,
+                         const char* passphrase, ginnel_error* error) {
+  return call(node && token, error, [&] {
+    return node->node.cancel_invite(token, revoke_nodes != 0, text_or_empty(passphrase));
+  });
+}
+
+int ginnel_revoke(ginnel_node* node, const char* peer, const char* passphrase,
+                  ginnel_error* error) {
+  return call(node && peer, error,
+              [&] { return node->node.revoke(peer, text_or_empty(passphrase)); });
+}
+
+int ginnel_tag(ginnel_node* node, const char* peer, const char* const* set, const char* const* del,
+               const char* passphrase, ginnel_error* error) {
+  return catch_exceptions(error, [&] {
+    const auto tags = to_tag_map(set);
+    return call(node && peer && tags, error, [&] {
+      return node->node.tag(peer, *tags, to_strings(del), text_or_empty(passphrase));
+    });
+  });
+}
+
+int ginnel_rename(ginnel_node* node, const char* peer, const char* name, const char* passphrase,
+                  ginnel_error* error) {
+  return call(node && peer && name, error,
+              [&] { return node->node.rename(peer, name, text_or_empty(passphrase)); });
+}
+
+int ginnel_set_rules(ginnel_node* node, const char* toml, const char* passphrase,
+                     ginnel_error* error) {
+  return call(node && toml, error,
+              [&] { return node->node.set_rules(toml, text_or_empty(passphrase)); });
+}
+
+int ginnel_add_admin_key(ginnel_node* node, const char* root_key_file, const char* root_passphrase,
+                         const char* name, const char* passphrase, ginnel_error* error) {
+  return call(node && root_key_file, error, [&] {
+    return node->node.add_admin_key(root_key_file,
+                                    {.name = text_or_empty(name),
+                                     .passphrase = text_or_empty(passphrase),
+                                     .root_passphrase = text_or_empty(root_passphrase)});
+  });
 }
 
 size_t ginnel_id(const ginnel_node* node, char* out, size_t size) {

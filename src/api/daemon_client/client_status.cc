@@ -1,6 +1,7 @@
 // Status queries of the daemon client.
 #include <algorithm>
 
+#include "api/daemon_client/admin_codec.h"
 #include "api/daemon_client/daemon_client.h"
 #include "api/daemon_client/json_codec.h"
 #include "base/peer_spec.h"
@@ -74,27 +75,11 @@ std::vector<Attempt> DaemonClient::reason(std::string_view peer) {
                              "attempts", parse_attempt);
 }
 
-Result<std::string, Error> DaemonClient::invite(const Invitation& invitation) {
-  auto text = serialize_body(json{{"hub", invitation.hub},
-                                  {"uses", invitation.uses},
-                                  {"ttl", invitation.ttl.count()},
-                                  {"name", invitation.name},
-                                  {"tags", invitation.tags},
-                                  {"network_key", invitation.network_key},
-                                  {"ephemeral", invitation.ephemeral},
-                                  {"replace", invitation.replace}});
-  if (!text) return Fail(invalid_utf8_error());
-  const auto response = rpc_.call({"POST", "/v1/invite", *std::move(text)});
-  if (!response) return Fail(response.error());
-  return string_at(*response, "token");
-}
-
-Result<void, Error> DaemonClient::revoke(std::string_view peer) {
-  auto text = serialize_body(json{{"peer", peer}});
-  if (!text) return Fail(invalid_utf8_error());
-  const auto response = rpc_.call({"POST", "/v1/revoke", *std::move(text)});
-  if (!response) return Fail(response.error());
-  return {};
+AdminResult DaemonClient::administer(const AdminRequest& request) {
+  const auto call = to_admin_call(request);
+  if (!call) return Fail(call.error());
+  return to_admin_result(
+      rpc_.call_unordered({"POST", call->path, call->body.dump()}, kAdminCallTimeout));
 }
 
 // This call may block for a long time, so it is not serialized with other calls.

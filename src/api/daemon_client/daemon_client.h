@@ -30,8 +30,7 @@ class DaemonClient final : public api::Backend {
 
   std::optional<MasterInfo> master() override;
 
-  Result<std::string, Error> invite(const Invitation& invitation) override;
-  Result<void, Error> revoke(std::string_view peer) override;
+  AdminResult administer(const AdminRequest& request) override;
 
   std::vector<PeerInfo> peers() override;
   std::vector<HubInfo> hubs() override;

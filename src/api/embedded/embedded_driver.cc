@@ -1,5 +1,6 @@
 #include "api/embedded/embedded_driver.h"
 
+#include "api/daemon_client/admin_codec.h"
 #include "api/embedded/loop_executor.h"
 #include "io/clock.h"
 
@@ -12,6 +13,7 @@ Result<std::unique_ptr<EmbeddedDriver>, Error> EmbeddedDriver::open(runtime::Sta
       std::move(prepared),
       loop == Loop::kExternal ? runtime::Threads::kNone : runtime::Threads::kResolver);
   if (auto opened = out->engine_->open(); !opened) return Fail(opened.error());
+  out->admin_.emplace(*out->engine_);
   out->executor_ = make_executor(out->engine_->loop(), loop);
   return out;
 }
@@ -31,6 +33,7 @@ void EmbeddedDriver::open_log(LogHandler handler) {
 
 void EmbeddedDriver::start(EventHandler handler) {
   engine_->on_event([this, handler = std::move(handler)](const node::Event& event) {
+    admin_->handle(event);
     if (status_) status_->handle(event);
     if (log_ && !executor_->is_muted()) log_->handle(engine_->node(), io::now(), event);
     handler(engine_->node(), io::now(), event);
@@ -45,9 +48,25 @@ bool EmbeddedDriver::with_core(const Work& work) {
   return executor_->call([&] { work(engine_->node(), io::now()); });
 }
 
+AdminResult EmbeddedDriver::administer(const AdminRequest& request) {
+  const auto call = to_admin_call(request);
+  if (!call) return Fail(call.error());
+  const auto promise = std::make_shared<std::promise<AdminResult>>();  // callbacks are copied
+  auto result = promise->get_future();
+  const auto done = [this, promise](const admin::Response& response) {
+    promise->set_value(to_admin_result(response));
+    executor_->notify();
+  };
+  const auto is_done = [&] { return result.wait_for(0s) == std::future_status::ready; };
+  if (executor_->call([&] { admin_->handle_request("POST " + call->path, call->body, done); }))
+    executor_->wait_until(is_done, kAdminCallTimeout, Executor::Handlers::kHold);
+  return is_done() ? result.get() : Fail(node_closed_error());
+}
+
 void EmbeddedDriver::close() {
   executor_->post([this] { engine_->leave(); });
   executor_->shutdown();
+  admin_.reset();
   status_.reset();
   engine_.reset();  // releases the port and the state directory
 }

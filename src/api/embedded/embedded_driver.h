@@ -5,6 +5,7 @@
 
 #include "api/driver.h"
 #include "api/embedded/node_log.h"
+#include "runtime/admin/admin_api.h"
 #include "runtime/engine/engine.h"
 #include "runtime/status/status_socket.h"
 
@@ -22,13 +23,14 @@ class EmbeddedDriver final : public api::Driver {
 
   void start(EventHandler handler) override;
   bool with_core(const Work& work) override;
-  Result<void, Error> flush_state() override { return engine_->flush_state(); }
+  AdminResult administer(const AdminRequest& request) override;
   void close() override;
   std::shared_ptr<Executor> executor() override { return executor_; }
 
  private:
   std::unique_ptr<runtime::Engine> engine_;  // null once closed
   std::shared_ptr<Executor> executor_;
+  std::optional<admin::AdminApi> admin_;
   std::optional<StatusSocket> status_;
   std::shared_ptr<NodeLog> log_;  // shared with the executor
 };

@@ -100,6 +100,37 @@ class Library : public ::testing::TestWithParam<Loop> {
   std::optional<Node> node_;
 };
 
+TEST_P(Library, PeerAdministersWithItsOwnKey) {
+  Node hub = Node::create({.name = "hub", .dir = dir_ + "/hub", .listen = "127.0.0.1:0"}).value();
+  const auto join = [&](const std::string& name, const std::string& token, Loop loop) {
+    return Node::join({.token = token,
+                       .name = name,
+                       .dir = dir_ + "/" + name,
+                       .listen = "127.0.0.1:0",
+                       .loop = loop});
+  };
+  Node laptop = join("laptop", hub.invite().value(), GetParam()).value();
+  EXPECT_EQ(laptop.invite().error().code, Errc::kDenied);
+  EXPECT_EQ(laptop.add_admin_key(dir_ + "/state/root.key").error().code, Errc::kWrongNetwork);
+  laptop.add_admin_key(dir_ + "/hub/state/root.key", {.passphrase = "secret"}).value();
+  EXPECT_EQ(laptop.invite().error().code, Errc::kKeyUnreadable);
+
+  // As after a crash between storing the appointment and installing the key.
+  const std::string state = dir_ + "/laptop/state";
+  std::filesystem::rename(state + "/admin.key", state + "/admin-next.key");
+  const std::string token = laptop.invite({.uses = 2}, "secret").value();
+  EXPECT_TRUE(std::filesystem::exists(state + "/admin.key"));
+
+  const Node bob = join("bob", token, Loop::kManaged).value();
+  laptop.cancel_invite(token, false, "secret").value();
+  EXPECT_EQ(join("eve", token, Loop::kManaged).error().code, Errc::kTokenRevoked);
+  laptop.rename("bob", "db", "secret").value();
+  hub.tag("db", {{"role", "db"}}).value();
+  EXPECT_EQ(hub.set_rules("[[allow").error().code, Errc::kConfigSyntax);
+  laptop.revoke("db", "secret").value();
+  EXPECT_EQ(hub.tag("db", {}, {"role"}).error().code, Errc::kRevoked);
+}
+
 TEST_P(Library, HandlerCanBlock) {
   run_in_handler([&] {
     EXPECT_TRUE(node_->in_handler());

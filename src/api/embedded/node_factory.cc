@@ -140,7 +140,7 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
     return Fail(
         Error{Errc::kNotJoined,
               paths.state.string() + ": no identity, and no token (GINNEL_TOKEN) to enroll with",
-              "run `ginnel invite` on a hub and pass the token as Options.token"});
+              "run `ginnel invite` and pass the token as Options.token"});
   }
   if (options.name.empty()) {
     const auto host = runtime::default_node_name();
@@ -183,6 +183,7 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
   auto backend = std::make_unique<api::NodeImpl>(*std::move(driver), options.linger);
   if (std::error_code ignored; !is_ephemeral)
     backend->set_directory(std::filesystem::absolute(paths.state, ignored).parent_path());
+  backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax));
   return Node(std::move(backend));
 }
 

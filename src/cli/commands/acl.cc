@@ -1,7 +1,7 @@
 // acl set, acl confirm, acl show, acl test.
 #include <cmath>
 
-#include "cli/daemon.h"
+#include "cli/admin_call.h"
 #include "cli/input.h"
 #include "runtime/config/toml_file.h"
 
@@ -56,13 +56,14 @@ Outcome run_acl_set(Context& context, const Arguments& arguments) {
   if (!text) return Fail(text.error());
   Json body = {{"file", arguments.positional[0]}, {"toml", *text}};
   if (*rollback || arguments.has("--confirm")) body["trial"] = rollback->value_or(0);
-  return show(context, arguments, {"POST", "/v1/acl/set", dump(body)},
-              [](const Json& acl) { return network_rules_line(acl) + warning_lines(acl, ""); });
+  return show_as_admin(context, arguments, "/v1/acl/set", body, [](const Json& acl) {
+    return network_rules_line(acl) + warning_lines(acl, "");
+  });
 }
 
 Outcome run_acl_confirm(Context& context, const Arguments& arguments) {
-  return show(context, arguments, {"POST", "/v1/acl/confirm"},
-              [](const Json& acl) { return "confirmed: " + network_rules_line(acl); });
+  return show_as_admin(context, arguments, "/v1/acl/confirm", Json::object(),
+                       [](const Json& acl) { return "confirmed: " + network_rules_line(acl); });
 }
 
 std::string render_acl_test(const Json& verdict) {
@@ -91,23 +92,23 @@ std::vector<Command> acl_commands() {
   return {
       {.name = "acl set",
        .synopsis = "FILE",
-       .summary = "Replace the network's ACL (on a hub)",
+       .summary = "Replace the network's ACL (admin)",
        .examples = {"ginnel acl set rules.toml", "ginnel acl set rules.toml --trial 10m"},
        .groups = {{"Rollback",
                    {{"--trial", "TIME", "roll back after this time unless confirmed", "60s"},
                     {"--confirm", "", "apply without rollback, even if it locks you out"}}}},
-       .exits = {1, 3, 4, 7},
+       .exits = {1, 3, 4, 6, 7},
        .args_min = 1,
        .args_max = 1,
        .run = run_acl_set,
        .notes = "FILE (- for stdin) contains [[allow]] sections with from, to and what lists; see "
                 "`ginnel help config`. Once any rule exists, all other traffic is denied. An empty "
-                "file allows everything. The hub must hold the network key.",
+                "file allows everything.",
        .conflicts = {{"--trial", "--confirm"}}},
       {.name = "acl confirm",
-       .summary = "Confirm a pending ACL change (on a hub)",
+       .summary = "Confirm a pending ACL change (admin)",
        .examples = {"ginnel acl confirm", "ginnel acl confirm --json"},
-       .exits = {1, 3, 4},
+       .exits = {1, 3, 4, 6},
        .run = run_acl_confirm},
       {.name = "acl show",
        .summary = "Show the ACL rules that this node enforces",

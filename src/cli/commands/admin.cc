@@ -1,10 +1,10 @@
-// revoke, completion, version, help.
+// revoke, hub retire, completion, version, help.
+#include "cli/admin_call.h"
 #include "cli/commands/backup.h"
 #include "cli/commands/config.h"
 #include "cli/commands/key.h"
 #include "cli/commands/wg.h"
 #include "cli/completion.h"
-#include "cli/daemon.h"
 #include "cli/help.h"
 #include "cli/render.h"
 #include "cli/version.h"
@@ -22,33 +22,21 @@ std::string open_token_line(const Json& token) {
 
 // Lists what lost access together with the revoked node.
 std::string dependents_text(const Json& json) {
-  const auto line = [&](const char* key, const std::string& title) {
-    std::string names;
-    for (const std::string& name : strings_at(json, key))
-      names += (names.empty() ? "" : ", ") + name;
-    return names.empty() ? "" : title + names + "\n";
-  };
-  std::string out = line("cut_off", "these nodes depended on it and are cut off: ");
-  if (!out.empty()) {
-    out += "keep one with `ginnel nodes --keep NODE`, or all with `ginnel nodes --keep " +
-           string_at(json, "name") + "`\n";
-  }
-  return out + line("wg_clients", "these WireGuard clients lost access: ");
+  std::string out = names_line(json, "unconfirmed",
+                               "no other hub vouches for these nodes, which are now unconfirmed");
+  if (!out.empty()) out += "confirm each one that you recognize with `ginnel nodes readmit NAME`\n";
+  return names_line(json, "hubs", "remaining hubs") + out +
+         names_line(json, "wg_clients", "these WireGuard clients lost access") +
+         held_admin_keys_text(json);
 }
 
-std::string revoked_text(const Json& json) {
-  std::string out = "revoked";
+std::string revoked_text(const char* verb, const Json& json) {
+  std::string out = verb;
   for (const char* key : {"name", "id"}) {
     if (const std::string text = string_at(json, key); !text.empty()) out += " " + text;
   }
   if (string_at(json, "name").empty())
-    out += "\nthis hub has no record of that Id; check that it is correct";
-  if (bool_at(json, "held_network_key")) {
-    out +=
-        "\n"
-        "it held the network key, and anyone with a copy can still enroll nodes. If it is "
-        "compromised, create a new network";
-  }
+    out += "\nthere is no record of that Id; check that it is correct";
   return out + "\n" + dependents_text(json) + open_token_line(child(json, "open_token"));
 }
 
@@ -61,24 +49,27 @@ Outcome check_wg_client_removed(Context& context, const Arguments& arguments,
   for (const Json& peer : child(document, "peers")) {
     if (string_at(peer, "name") != arguments.positional[0]) continue;
     return Fail(Error{Errc::kTimeout, via + " confirmed, but the network still lists this client",
-                      "if `ginnel nodes` on a hub still lists it, run: ginnel revoke " + via});
+                      "if `ginnel nodes` still lists it, run: ginnel revoke " + via});
   }
   return 0;
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
-  const Json body = {{"peer", arguments.positional[0]}, {"lift", arguments.has("--lift")}};
-  const auto response = call_daemon(context, arguments, {"POST", "/v1/revoke", dump(body)});
-  if (!response) return Fail(response.error());
-  const Json revoked = parse_document(*response);
-  if (const std::string via = string_at(revoked, "via"); !via.empty()) {
+  Json body = {{"peer", arguments.positional[0]}};
+  const auto revoked = call_as_admin(context, arguments, "/v1/revoke", body);
+  if (!revoked) return Fail(revoked.error());
+  if (const std::string via = string_at(*revoked, "via"); !via.empty()) {
     const Outcome removed = retry_while(Errc::kTimeout, std::chrono::seconds(10), [&] {
       return check_wg_client_removed(context, arguments, via);
     });
     if (!removed) return removed;
   }
-  context.out << (arguments.json ? dump(revoked) + "\n" : revoked_text(sanitize(context, revoked)));
-  return 0;
+  return print_response(context, arguments, revoked, std::bind_front(revoked_text, "revoked"));
+}
+
+Outcome run_hub_retire(Context& context, const Arguments& arguments) {
+  return show_as_admin(context, arguments, "/v1/hub/retire", {{"peer", arguments.positional[0]}},
+                       std::bind_front(revoked_text, "retired"));
 }
 
 Outcome run_version(Context& context, const Arguments& arguments) {
@@ -125,9 +116,9 @@ std::vector<Command> admin_commands() {
   std::vector<Command> out = {
       {"revoke",
        "PEER",
-       "Permanently revoke a node or WireGuard client (on a hub)",
+       "Permanently revoke a node or WireGuard client (admin)",
        {"ginnel revoke bob", "ginnel revoke C0190c3f2-6f3a-8c1d-9e2b-0011223344ff"},
-       {{"Hub", {{"--lift", "", "when revoking a hub, also undo the revocations it issued"}}}},
+       {},
        {1, 3, 4, 5, 6},
        1,
        1,
@@ -137,8 +128,21 @@ std::vector<Command> admin_commands() {
        "A revoked machine can rejoin under a new identity if it has a valid token. This command "
        "warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. Reusing "
        "its name takes `ginnel invite --name NAME`. WireGuard clients that it created are revoked "
-       "too."},
+       "too. Revoking a hub leaves the nodes that no other hub vouches for unconfirmed. A gateway "
+       "needs no admin key to revoke its own WireGuard clients."},
+      {.name = "hub retire",
+       .synopsis = "HUB",
+       .summary = "Permanently remove a hub that was not stolen (admin)",
+       .examples = {"ginnel hub retire hub-a"},
+       .exits = {1, 3, 4, 5, 6},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_hub_retire,
+       .notes = "Confirms every node, then revokes the hub. Nodes and tokens keep working through "
+                "the other hubs, but its WireGuard clients lose access. For a stolen hub, use "
+                "`ginnel revoke`."},
   };
+  for (Command& command : admin_key_commands()) out.push_back(std::move(command));
   for (Command& command : nodes_commands()) out.push_back(std::move(command));
   for (Command& command : node_attribute_commands()) out.push_back(std::move(command));
   for (Command& command : acl_commands()) out.push_back(std::move(command));

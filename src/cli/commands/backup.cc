@@ -19,6 +19,7 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
   const auto written = runtime::write_backup(arguments.positional[0], *text);
   crypto::wipe(std::as_writable_bytes(std::span(*text)));
   if (!written) return Fail(written.error());
+  note_held_keys(context, arguments, arguments.positional[0]);
   if (arguments.json) context.out << dump({{"v", 1}, {"path", arguments.positional[0]}}) << "\n";
   return 0;
 }
@@ -31,6 +32,7 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
                                               as_string_view(*bytes), arguments.has("--replace"));
   crypto::wipe(*bytes);
   if (!restored) return Fail(restored.error());
+  note_held_keys(context, arguments, "the state directory");
   if (arguments.json) {
     context.out << dump({{"v", 1}, {"id", restored->id.text()}, {"name", restored->name}}) << "\n";
   } else {
@@ -42,6 +44,13 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
 }
 
 }  // namespace
+
+void note_held_keys(const Context& context, const Arguments& arguments, const std::string& holder) {
+  const std::string keys = runtime::held_keys(state_paths(context, arguments)).text();
+  if (!keys.empty())
+    print_note(context, arguments,
+               holder + " contains " + keys + ", so whoever can read it controls the network");
+}
 
 std::vector<Command> backup_commands() {
   return {
@@ -57,7 +66,8 @@ std::vector<Command> backup_commands() {
        {},
        {},
        "Safe to run while the hub is up. FILE is overwritten only if it is an earlier backup. It "
-       "contains private keys: anyone who can read it can impersonate this hub."},
+       "contains private keys: anyone who can read it can impersonate this hub. That includes the "
+       "root key and an admin key, if the hub holds them."},
       {"hub restore",
        "FILE",
        "Restore a hub from a backup",

@@ -182,7 +182,7 @@ Result<void, Error> check_certified(const store::StatePaths& paths, const std::s
   if (key != "node.name" || enrollment.current_name() == value) return {};
   return Fail(Error{Errc::kConfigValue,
                     "config set node.name: this node is enrolled as " + enrollment.current_name(),
-                    "to rename it, run `ginnel nodes rename` on a hub"});
+                    "to rename it, run `ginnel nodes rename`"});
 }
 
 // Saves the result of editing `text`, or explains why there is none.

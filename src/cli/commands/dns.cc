@@ -1,5 +1,5 @@
 // dns set, dns show.
-#include "cli/daemon.h"
+#include "cli/admin_call.h"
 #include "cli/input.h"
 #include "runtime/config/toml_file.h"
 
@@ -36,7 +36,7 @@ Outcome run_dns_set(Context& context, const Arguments& arguments) {
   const auto text = read_input(context, arguments.positional[0]);
   if (!text) return Fail(text.error());
   const Json body = {{"file", arguments.positional[0]}, {"toml", *text}};
-  return show(context, arguments, {"POST", "/v1/dns/set", dump(body)}, render_dns_set);
+  return show_as_admin(context, arguments, "/v1/dns/set", body, render_dns_set);
 }
 
 }  // namespace
@@ -45,17 +45,16 @@ std::vector<Command> dns_commands() {
   return {
       {.name = "dns set",
        .synopsis = "FILE",
-       .summary = "Replace the network's DNS settings (on a hub)",
+       .summary = "Replace the network's DNS settings (admin)",
        .examples = {"ginnel dns set dns.toml", "ginnel dns set dns.toml --json"},
-       .exits = {1, 3, 4, 7},
+       .exits = {1, 3, 4, 6, 7},
        .args_min = 1,
        .args_max = 1,
        .run = run_dns_set,
        .notes = "FILE (- for stdin) is TOML with up to three sections: [records], such as printer "
                 "= \"10.1.0.9\"; [aliases] for members or records, such as wiki = \"nas\"; and "
                 "[split], such as \"corp.example\" = [\"10.1.0.2\"]. Split domains do not work on "
-                "hosts without systemd-resolved. An empty file removes all settings. The hub must "
-                "hold the network key."},
+                "hosts without systemd-resolved. An empty file removes all settings."},
       {.name = "dns show",
        .summary = "Show the DNS settings that this node uses",
        .examples = {"ginnel dns show", "ginnel dns show --json"},

@@ -1,13 +1,11 @@
-// key new, rotate, export, import, and key ls for a node.
+// key new, rotate, export, and key ls for a node.
 #include "cli/commands/key.h"
 
 #include "base/rfc3339.h"
+#include "cli/commands/backup.h"
 #include "cli/daemon.h"
 #include "cli/table.h"
-#include "crypto/keys.h"
-#include "io/file.h"
 #include "runtime/keys.h"
-#include "runtime/network_key.h"
 
 namespace ginnel::cli {
 namespace {
@@ -34,56 +32,17 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
   return 0;
 }
 
-Outcome export_network(Context& context, const Arguments& arguments) {
-  const std::string path = arguments.get("--network");
-  const auto paths = state_paths(context, arguments);
-  auto text = runtime::export_network_key(paths);
-  if (!text) return Fail(text.error());
-  const auto done = runtime::write_private_file(path, *text);
-  crypto::wipe(std::as_writable_bytes(std::span(*text)));
-  if (!done) return Fail(done.error());
-  if (auto noted = runtime::mark_network_key_exported(paths); !noted) return Fail(noted.error());
-  if (!arguments.json) {
-    context.err << "ginnel: key export: anyone with " << path
-                << " can enroll and revoke any node; store it securely, off this machine\n";
-  }
-  return report_written(context, arguments, path);
-}
-
-// The daemon reads the key from the state directory, so it never crosses the control socket.
-Outcome run_key_import(Context& context, const Arguments& arguments) {
-  if (!arguments.has("--network"))
-    return Fail(usage("key import", "missing --network FILE (a file written by `key export`)"));
-  auto text = io::read_file(arguments.get("--network"), {.secret = true});
-  if (!text) return Fail(text.error());
-  const auto is_new =
-      runtime::import_network_key(state_paths(context, arguments), as_string_view(*text));
-  crypto::wipe(*text);
-  if (!is_new) return Fail(is_new.error());
-  if (auto daemon = connect(context, arguments)) {
-    const auto notified = daemon->call({"POST", "/v1/key/network", "{}"});
-    if (!notified) return Fail(notified.error());
-  }
-  if (arguments.json) {
-    context.out << dump({{"v", 1}, {"new", *is_new}}) << "\n";
-  } else {
-    context.out << (*is_new ? "network key imported\n"
-                            : "this hub already holds the network key\n");
-  }
-  return 0;
-}
-
 // Private keys are written only to a file, never to stdout.
 Outcome run_key_export(Context& context, const Arguments& arguments) {
-  const std::string path = arguments.get(arguments.has("--network") ? "--network" : "--output");
+  const std::string path = arguments.get("--output");
   if (path.empty() || path == "-") {
     return Fail(Error{Errc::kUsage, "key export: an output file is required for private keys",
                       "ginnel key export -o FILE"});
   }
-  if (arguments.has("--network")) return export_network(context, arguments);
   const auto text = runtime::export_node(state_paths(context, arguments));
   if (!text) return Fail(text.error());
   if (auto done = runtime::write_private_file(path, *text); !done) return Fail(done.error());
+  note_held_keys(context, arguments, path);
   return report_written(context, arguments, path);
 }
 
@@ -107,7 +66,7 @@ Json key_info_json(const runtime::KeyInfo& info) {
         {"not_before", rfc3339(info.not_before)},
         {"not_after", rfc3339(info.not_after)},
         {"issuer", info.issuer},
-        {"by_network_key", info.signed_by_network_key}}}};
+        {"admin", info.admin}}}};
 }
 
 std::string key_info_text(const runtime::KeyInfo& info) {
@@ -115,7 +74,8 @@ std::string key_info_text(const runtime::KeyInfo& info) {
   table.add({"identity", info.identity, info.id.text()});
   table.add({"session", info.session,
              "serial " + std::to_string(info.serial) + ", expires " + rfc3339(info.not_after)});
-  table.add({"issuer", info.issuer, info.signed_by_network_key ? "the network key" : "a hub"});
+  table.add({"issuer", info.issuer, info.issuer == info.identity ? "this node" : "a hub"});
+  table.add({"admin", info.admin, "signed the invitation"});
   table.add({"network", info.network.substr(0, 16),
              info.network_name + (info.uses_shared_secret ? ", by shared secret" : ", by token")});
   return table.text();
@@ -159,31 +119,12 @@ std::vector<Command> node_key_commands() {
       {"key export",
        "",
        "Export this node's identity for backup or migration",
-       {"ginnel key export -o alice.node", "ginnel key export --network network.key"},
-       {to_file,
-        {"Network key",
-         {{"--network", "FILE", "export only the network key to FILE; see key import"}}}},
+       {"ginnel key export -o alice.node"},
+       {to_file},
        {1, 4},
        0,
        0,
-       run_key_export,
-       {},
-       {},
-       {},
-       {{"--network", "--output"}}},
-      {"key import",
-       "",
-       "Import the network key on this hub",
-       {"ginnel key import --network network.key"},
-       {{"Input", {{"--network", "FILE", "key file; must not be readable by other users"}}}},
-       {1, 4},
-       0,
-       0,
-       run_key_import,
-       {},
-       {},
-       "Only hubs that hold the network key can renew, invite and revoke hubs. If the only copy is "
-       "lost, the network stops working within 90 days."},
+       run_key_export},
   };
 }
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "cli/daemon.h"
+#include "cli/admin_call.h"
 #include "cli/table.h"
 #include "io/child_process.h"
 
@@ -107,34 +107,35 @@ Outcome run_master(Context& context, const Arguments& arguments) {
         Errc::kNoQuorum,
         "master: the Master is unreachable. " + string_at(other, "name") +
             " is provisional, but the Master may still be running",
-        "if the Master is permanently lost, run `ginnel hub recover --yes` on " +
+        "if the Master is permanently lost, run `ginnel hub recover --yes " +
             string_at(other, "name") +
-            "; if two Masters at once are acceptable, use `ginnel master --allow-provisional`"});
+            "`; if two Masters at once are acceptable, use `ginnel master --allow-provisional`"});
   }
   return Fail(Error{Errc::kNoQuorum, "master: no Master is elected",
                     "start the hubs that `ginnel hubs` shows as down. If enough are online, run "
                     "`ginnel doctor` on them to see why they cannot vote. If they are permanently "
-                    "lost, run `ginnel hub recover --yes` on a remaining hub"});
+                    "lost, run `ginnel hub recover --yes HUB` for a remaining hub"});
 }
 
 Outcome run_recover(Context& context, const Arguments& arguments) {
   if (!arguments.has("--yes")) {
     return Fail(
         Error{Errc::kUsage,
-              "hub recover: this makes this hub the only voter. If other voters are still running, "
+              "hub recover: this makes one hub the only voter. If other voters are still running, "
               "there will be two Masters until they reconnect",
               "if they are permanently lost, run `ginnel hub recover --yes`, then revoke them"});
   }
   const auto slot = integer_flag(arguments, "--slot", {0, 31});
   if (!slot) return Fail(slot.error());
   Json body = Json::object();
+  if (!arguments.positional.empty()) body["peer"] = arguments.positional[0];
   if (*slot) body["slot"] = **slot;
   // The hub first waits for the other nodes to respond.
   const auto response = retry_while(Errc::kWouldBlock, std::chrono::seconds(30), [&] {
-    return call_daemon(context, arguments, {"POST", "/v1/hub/recover", dump(body)});
+    return call_as_admin(context, arguments, "/v1/hub/recover", body);
   });
   if (!response) return Fail(response.error());
-  if (arguments.json) context.out << *response << "\n";
+  if (arguments.json) context.out << dump(*response) << "\n";
   return 0;
 }
 
@@ -155,7 +156,7 @@ std::string role_change_line(const Json& member) {
 
 Outcome change_membership(Context& context, const Arguments& arguments, const char* target) {
   const Json body = {{"peer", arguments.positional[0]}, {"remove", arguments.has("--remove")}};
-  return show(context, arguments, {"POST", target, dump(body)}, role_change_line);
+  return show_as_admin(context, arguments, target, body, role_change_line);
 }
 
 Outcome run_witness(Context& context, const Arguments& arguments) {
@@ -193,10 +194,10 @@ std::vector<Command> master_commands() {
        "GINNEL_MASTER_HERE (1 if this node is the Master)."},
       {"hub witness",
        "PEER",
-       "Give a peer a tiebreaking vote in elections",
+       "Give a peer a tiebreaking vote in elections (admin)",
        {"ginnel hub witness alice", "ginnel hub witness --remove alice"},
        {{"Witness", {{"--remove", "", "remove the witness"}}}},
-       {1, 3, 4, 5, 9},
+       {1, 3, 4, 5, 6, 9},
        1,
        1,
        run_witness,
@@ -210,20 +211,21 @@ std::vector<Command> master_commands() {
        "Exclude a hub from elections",
        {"ginnel hub demote hub-b"},
        {},
-       {1, 3, 4, 5, 9},
+       {1, 3, 4, 5, 6, 9},
        1,
        1,
        run_demote,
        {},
        {},
        "The node remains a hub. Use this before extended downtime. To remove a hub from the "
-       "network permanently, use `ginnel revoke`."},
+       "network permanently, use `ginnel hub retire`. Only a hub's own vote can be changed without "
+       "an admin key."},
       {"hub promote",
        "HUB",
        "Return a demoted hub to elections",
        {"ginnel hub promote hub-b"},
        {},
-       {1, 3, 4, 5, 9},
+       {1, 3, 4, 5, 6, 9},
        1,
        1,
        run_promote,
@@ -231,19 +233,20 @@ std::vector<Command> master_commands() {
        {},
        "New hubs (`ginnel invite --hub`) take part automatically."},
       {"hub recover",
-       "",
-       "Make this hub the only voter after permanent quorum loss",
+       "[HUB]",
+       "Make one hub the only voter after quorum loss (admin)",
        {"ginnel hub recover --yes"},
        {{"Confirmation", {{"--yes", "", "confirm that the other voters are permanently lost"}}},
         {"Lost state",
-         {{"--slot", "N", "slot (0 to 31) to use if this hub does not know its own"}}}},
-       {1, 3, 4},
+         {{"--slot", "N", "slot (0 to 31) to use if the hub does not know its own"}}}},
+       {1, 3, 4, 5, 6},
        0,
-       0,
+       1,
        run_recover,
        {},
        {},
-       "Requires the network key, and refuses while a healthy majority of the voters is "
+       "HUB defaults to this node, or to the only hub that is online. Refuses while a healthy "
+       "majority of the voters is "
        "reachable."},
   };
   std::ranges::move(lock_commands(), std::back_inserter(out));

@@ -3,15 +3,15 @@
 
 #include <algorithm>
 
-#include "cli/daemon.h"
+#include "cli/admin_call.h"
 #include "cli/render.h"
 #include "cli/tag_args.h"
 
 namespace ginnel::cli {
 namespace {
 
-constexpr std::string_view kNodeStates[] = {"online",  "offline", "expired",
-                                            "cut-off", "revoked", "left"};
+constexpr std::string_view kNodeStates[] = {"online",      "offline", "expired",
+                                            "unconfirmed", "revoked", "left"};
 
 struct NodeFilter {
   std::string name;                 // a shell pattern; empty matches all
@@ -38,28 +38,28 @@ Result<NodeFilter, Error> parse_node_filter(const Arguments& arguments) {
   return NodeFilter{arguments.get("--name"), arguments.all("--state"), *std::move(tags)};
 }
 
-// Prints the affected nodes.
-Outcome change_node(Context& context, const Arguments& arguments, const char* target,
-                    const std::string& peer) {
-  return show(context, arguments, {"POST", target, dump({{"peer", peer}})},
-              [&](const Json& json) { return render_nodes(json, style_of(context)); });
-}
-
 Outcome run_nodes(Context& context, const Arguments& arguments) {
-  if (arguments.has("--keep"))
-    return change_node(context, arguments, "/v1/nodes/keep", arguments.get("--keep"));
   const auto filter = parse_node_filter(arguments);
   if (!filter) return Fail(filter.error());
   const auto response = call_daemon(context, arguments, {"GET", "/v1/nodes"});
   if (!response) return Fail(response.error());
   const Json all = parse_document(*response);
   Json out = {{"v", 1}, {"nodes", Json::array()}};
+  std::size_t hidden = 0;
   for (const Json& node : child(all, "nodes")) {
-    if (filter->matches(node)) out["nodes"].push_back(node);
+    if (!filter->matches(node)) continue;
+    if (bool_at(node, "ephemeral") && bool_at(node, "stopped") && !arguments.has("--all")) {
+      ++hidden;
+    } else {
+      out["nodes"].push_back(node);
+    }
   }
-  context.out << (arguments.json ? dump(out) + "\n"
-                                 : render_nodes(sanitize(context, out), style_of(context)));
-  return 0;
+  out["hidden"] = hidden;
+  const std::string footer = std::to_string(hidden) + " stopped ephemeral " +
+                             (hidden == 1 ? "node is" : "nodes are") + " listed only with --all\n";
+  return print_response(context, arguments, out, [&](const Json& json) {
+    return render_nodes(json, style_of(context)) + (hidden > 0 ? footer : "");
+  });
 }
 
 std::string removed_node_text(const Json& node) {
@@ -69,20 +69,24 @@ std::string removed_node_text(const Json& node) {
     out += "; reusing its name takes `ginnel invite --name " + name + "`";
   for (const std::string& client : strings_at(node, "wg_clients"))
     out += "\nthe WireGuard client " + client + " lost access";
-  return out + "\n";
+  return out + "\n" + held_admin_keys_text(node);
 }
 
 Outcome run_nodes_rm(Context& context, const Arguments& arguments) {
+  Json body;
   for (const std::string& peer : arguments.positional) {
-    Outcome removed = show(context, arguments, {"POST", "/v1/nodes/rm", dump({{"peer", peer}})},
-                           removed_node_text);
+    body["peer"] = peer;
+    Outcome removed =
+        print_response(context, arguments, call_as_admin(context, arguments, "/v1/nodes/rm", body),
+                       removed_node_text);
     if (!removed) return removed;
   }
   return 0;
 }
 
 Outcome run_nodes_readmit(Context& context, const Arguments& arguments) {
-  return change_node(context, arguments, "/v1/nodes/readmit", arguments.positional[0]);
+  return show_as_admin(context, arguments, "/v1/nodes/readmit", {{"peer", arguments.positional[0]}},
+                       [&](const Json& json) { return render_nodes(json, style_of(context)); });
 }
 
 }  // namespace
@@ -91,39 +95,37 @@ std::vector<Command> nodes_commands() {
   return {
       {.name = "nodes",
        .synopsis = "",
-       .summary = "List all nodes, including offline and revoked (on a hub)",
+       .summary = "List all nodes, including offline and revoked",
        .examples = {"ginnel nodes", "ginnel nodes --state offline --tag role=web",
-                    "ginnel nodes --keep hub-b"},
+                    "ginnel nodes --all"},
        .groups = {{"Filters",
                    {{"--name", "PATTERN", "only names that match, such as 'ci-*'"},
-                    {"--state", "STATE", "online, offline, expired, cut-off, revoked or left", "",
-                     "", true},
-                    {"--tag", "K=V", "only nodes with this ACL tag", "", "", true}}},
-                  {"Nodes",
-                   {{"--keep", "NODE",
-                     "keep NODE valid if the hub that enrolled it is revoked; for a hub, keep all "
-                     "nodes it enrolled"}}}},
+                    {"--state", "STATE", "online, offline, expired, unconfirmed, revoked or left",
+                     "", "", true},
+                    {"--tag", "K=V", "only nodes with this ACL tag", "", "", true},
+                    {"--all", "", "include ephemeral nodes that have stopped"}}}},
        .exits = {1, 3, 4, 5},
        .run = run_nodes,
-       .notes = "Nodes are sorted by name. Use `ginnel nodes tag`, `ginnel nodes rename`, `ginnel "
-                "nodes readmit` and `ginnel nodes rm` to modify one.",
-       .standalone = {"--keep"}},
+       .notes = "Works on hubs and on nodes with an admin key. Use `ginnel nodes tag`, `ginnel "
+                "nodes rename`, `ginnel "
+                "nodes readmit` and `ginnel nodes rm` to modify one."},
       {.name = "nodes rm",
        .synopsis = "PEER…",
-       .summary = "Revoke nodes and remove them from the list (on a hub)",
+       .summary = "Revoke nodes and remove them from the list (admin)",
        .examples = {"ginnel nodes rm bob", "ginnel nodes rm web-1 web-2"},
-       .exits = {1, 3, 4, 5},
+       .exits = {1, 3, 4, 5, 6},
        .args_min = 1,
        .args_max = SIZE_MAX,
        .run = run_nodes_rm,
-       .notes = "Any new node can then take the name, unless the node was revoked before or this "
-                "hub's access rules mention it. For a stolen machine, use `ginnel revoke`. Stops "
+       .notes = "Any new node can then take the name, unless the node was revoked before or the "
+                "access rules mention it. For a "
+                "stolen machine, use `ginnel revoke`. Stops "
                 "at the first error."},
       {.name = "nodes readmit",
        .synopsis = "PEER",
-       .summary = "Renew the certificate of an offline node (on a hub)",
+       .summary = "Confirm an expired or unconfirmed node (admin)",
        .examples = {"ginnel nodes readmit laptop", "ginnel nodes readmit laptop --json"},
-       .exits = {1, 3, 4, 5},
+       .exits = {1, 3, 4, 5, 6},
        .args_min = 1,
        .args_max = 1,
        .run = run_nodes_readmit,

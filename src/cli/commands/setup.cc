@@ -4,8 +4,8 @@
 
 #include "base/hub_errors.h"
 #include "base/printable.h"
+#include "cli/admin_call.h"
 #include "cli/background.h"
-#include "cli/daemon.h"
 #include "cli/input.h"
 #include "cli/render.h"
 #include "cli/tag_args.h"
@@ -87,7 +87,7 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
   return 0;
 }
 
-// Large enough for a hub's tokens and pins.
+// Large enough for a hub's records and pins.
 constexpr std::size_t kExportBytesMax = std::size_t{64} << 20;
 
 Outcome restore(Context& context, const Arguments& arguments) {
@@ -133,18 +133,27 @@ Outcome run_init(Context& context, const Arguments& arguments) {
   return print_summary(context, arguments, *created, "Initialized node", "up");
 }
 
-// Tokens that carry the network key are short-lived by default.
-constexpr double kKeyTokenSeconds = 600;
+Outcome cancel_invite(Context& context, const Arguments& arguments) {
+  for (const auto& [flag, values] : arguments.flags) {
+    if (flag != "--cancel" && flag != "--revoke-nodes")
+      return Fail(usage("invite", "--cancel cannot be combined with " + flag));
+  }
+  const Json body = {{"id", arguments.get("--cancel")},
+                     {"revoke_nodes", arguments.has("--revoke-nodes")}};
+  return show_as_admin(context, arguments, "/v1/invite/cancel", body, [](const Json& json) {
+    return "cancelled " + string_at(json, "id") + "\n" +
+           names_line(json, "revoked", "revoked its nodes");
+  });
+}
 
 Outcome run_invite(Context& context, const Arguments& arguments) {
   if (arguments.has("--list")) {
     return show(context, arguments, {"GET", "/v1/invites"},
                 [&](const Json& json) { return render_invites(json, style_of(context)); });
   }
-  if (const std::string id = arguments.get("--cancel"); !id.empty()) {
-    return show(context, arguments, {"POST", "/v1/invite/cancel", dump({{"id", id}})},
-                [](const Json& json) { return "cancelled " + string_at(json, "id") + "\n"; });
-  }
+  if (arguments.has("--cancel")) return cancel_invite(context, arguments);
+  if (arguments.has("--revoke-nodes"))
+    return Fail(usage("invite", "--revoke-nodes requires --cancel"));
   const auto ttl = seconds_flag(arguments, "--ttl", "invite");
   const auto uses = integer_flag(arguments, "--uses", {1, 100'000});
   if (!ttl) return Fail(ttl.error());
@@ -159,15 +168,8 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
   if (arguments.has("--name")) body["name"] = arguments.get("--name");
   if (arguments.has("--ephemeral")) body["ephemeral"] = true;
   if (arguments.has("--replace")) body["replace"] = arguments.get("--replace");
-  if (arguments.has("--with-network-key")) {
-    if (!arguments.has("--hub")) return Fail(usage("invite", "--with-network-key requires --hub"));
-    if (!arguments.has("--ttl")) body["ttl"] = kKeyTokenSeconds;
-    body["network_key"] = true;
-    context.err << "ginnel: invite: this token grants the network key, which can enroll and revoke "
-                   "any node; keep it secret until it is used\n";
-  }
-  return show(context, arguments, {"POST", "/v1/invite", dump(body)},
-              [](const Json& json) { return string_at(json, "token") + "\n"; });
+  return show_as_admin(context, arguments, "/v1/invite", body,
+                       [](const Json& json) { return string_at(json, "token") + "\n"; });
 }
 
 constexpr std::size_t kTokenFileMax = 64 * 1024;
@@ -178,7 +180,7 @@ Error empty_token_error(const std::string& file) {
                              : file == "-" ? "standard input"
                                            : "the token file " + file;
   return {Errc::kTokenMalformed, "join: " + source + " is empty",
-          "`ginnel invite` probably failed; run it again on a hub and check its output"};
+          "`ginnel invite` probably failed; run it again and check its output"};
 }
 
 std::string token_variable(const Context& context) {
@@ -196,7 +198,7 @@ Result<std::string, Error> read_token(const Context& context, const Arguments& a
   if (!file.empty()) text = read_input(context, file, kTokenFileMax);
   if (!text && file != "-") {
     return Fail(Error{text.error().code, "join: token file " + text.error().text,
-                      "create one on a hub: ginnel invite > " + file});
+                      "create one: ginnel invite > " + file});
   }
   if (text && text->find_first_not_of(" \r\n\t") == std::string::npos)
     return Fail(empty_token_error(file));
@@ -333,10 +335,15 @@ void print_running(Context& context, const Arguments& arguments, bool started) {
 }
 
 // Waits briefly, so that `ping bob` works immediately after `up`.
-void wait_for_names(const Context& context, const Arguments& arguments) {
+void wait_until_usable(const Context& context, const Arguments& arguments) {
+  // A new node denies all traffic until it has the access rules.
+  constexpr std::chrono::seconds kRulesTimeout{10};
   constexpr double kSeconds = 2;
   auto client = local_api::Client::connect(control_socket_path(context, arguments));
   if (!client) return;
+  client->set_timeout(kRulesTimeout + 1s);
+  (void)client->call(
+      {"POST", "/v1/wait", dump({{"for", "rules"}, {"timeout", kRulesTimeout.count()}})});
   client->set_timeout(std::chrono::seconds(3));
   (void)client->call({"POST", "/v1/wait", dump({{"for", "names"}, {"timeout", kSeconds}})});
 }
@@ -393,7 +400,7 @@ Outcome run_up(Context& context, const Arguments& arguments) {
   }
   const auto started = start_daemon(options);
   if (!started) return Fail(started.error());
-  wait_for_names(context, arguments);
+  wait_until_usable(context, arguments);
   print_running(context, arguments, *started);
   print_changed(context, arguments, *joined || *started);
   return 0;
@@ -438,12 +445,10 @@ std::vector<Command> setup_commands() {
        {"--from"}},
       {"invite",
        "",
-       "Create a join token (on a hub)",
+       "Create a join token (admin)",
        {"ginnel invite > token", "ginnel invite --uses 20 --ttl 1d", "ginnel invite --list"},
        {{"Token",
          {{"--hub", "", "invite a hub"},
-          {"--with-network-key", "",
-           "let the new hub renew, invite and revoke hubs; single use, valid for 10m"},
           {"--ttl", "TIME", "token lifetime", "1h"},
           {"--uses", "N", "number of nodes that can use it", "1"},
           {"--name", "NAME", "name for the new node"},
@@ -452,8 +457,9 @@ std::vector<Command> setup_commands() {
           {"--tag", "K=V", "ACL tag for the new nodes", "", "", true}}},
         {"Existing tokens",
          {{"--list", "", "list tokens and their state"},
-          {"--cancel", "ID", "cancel a token; enrolled nodes are not affected"}}}},
-       {1, 3, 4},
+          {"--cancel", "ID", "cancel a token; enrolled nodes are not affected"},
+          {"--revoke-nodes", "", "with --cancel, also revoke every node that it enrolled"}}}},
+       {1, 3, 4, 6},
        0,
        0,
        run_invite,
@@ -461,7 +467,7 @@ std::vector<Command> setup_commands() {
        "the token was not delivered and is void; run `ginnel invite` again",
        {},
        {},
-       {"--list", "--cancel"}},
+       {"--list"}},
       {"join",
        "",
        "Join a network with a token",

@@ -12,7 +12,7 @@
 #include "io/file.h"
 #include "runtime/ephemeral_lock.h"
 #include "runtime/setup.h"
-#include "runtime/store/state_store.h"
+#include "runtime/store/enrollment.h"
 
 namespace ginnel::cli {
 namespace {
@@ -54,6 +54,8 @@ Outcome stop_daemon(Context& context, const Arguments& arguments, const char* ta
 
 // A daemon holds its lock without serving the socket while it starts or stops.
 Result<void, Error> check_unlocked(const store::StatePaths& paths) {
+  if (auto checked = store::check_state_version(paths.state); !checked)
+    return Fail(checked.error());
   const auto no_socket = [](const Error& locked) {
     return Fail(Error{Errc::kAlreadyRunning, locked.text + ", but has no control socket",
                       "stop that process"});
@@ -120,16 +122,18 @@ std::optional<Error> release_name(const Context& context, const Arguments& argum
   return Error{
       Errc::kNotRunning,
       "the name " + *name + " is still reserved: the node is not running, so no hub was notified",
-      "on a hub: ginnel revoke " + *name};
+      "on a node with an admin key: ginnel revoke " + *name};
 }
 
 Outcome run_leave(Context& context, const Arguments& arguments) {
+  const auto paths = state_paths(context, arguments);
+  if (auto checked = store::check_state_version(paths.state); !checked)
+    return Fail(checked.error());
   const bool forget = arguments.has("--forget");
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
   const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
   if (!left) return Fail(left.error());
   if (!forget) return report_stopped(context, arguments, *left);
-  const auto paths = state_paths(context, arguments);
   if (auto lifted = lift_kill_switch(paths.state); !lifted) return lifted;
   std::error_code ignored;
   if (!std::filesystem::exists(paths.state, ignored))

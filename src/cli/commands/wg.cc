@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/printable.h"
-#include "cli/daemon.h"
+#include "cli/admin_call.h"
 #include "cli/qr_code.h"
 #include "cli/tag_args.h"
 #include "crypto/dh.h"
@@ -80,8 +80,10 @@ void print_exported(Context& context, const Arguments& arguments, Json exported,
     context.out << dump(exported) << "\n";
     return;
   }
-  const std::string warning = printable(string_at(exported, "warning"));
-  if (!warning.empty()) context.err << "warning: " << warning << "\n";
+  for (const char* key : {"warning", "note"}) {
+    const std::string text = printable(string_at(exported, key));
+    if (!text.empty()) context.err << key << ": " << text << "\n";
+  }
   const auto code = arguments.has("--qr") ? qr_code(settings, context.color) : std::nullopt;
   if (arguments.has("--qr") && !code)
     context.err << "warning: the configuration is too long for a QR code\n";
@@ -110,17 +112,15 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
     return Fail(tags.error());
   const auto keys = client_keys(arguments);
   if (!keys) return Fail(keys.error());
-  auto client = connect(context, arguments);
-  if (!client) return Fail(client.error());
   const auto text_or_null = [&](std::string_view flag) {
     return arguments.has(flag) ? Json(arguments.get(flag)) : Json();
   };
-  const Json body = {{"name", arguments.positional[0]}, {"public_key", keys->public_key},
-                     {"via", text_or_null("--via")},    {"endpoint", text_or_null("--endpoint")},
-                     {"tags", arguments.all("--tag")},  {"exit", arguments.has("--exit")}};
-  const auto response = client->call({"POST", "/v1/wg/export", dump(body)});
+  Json body = {{"name", arguments.positional[0]}, {"public_key", keys->public_key},
+               {"via", text_or_null("--via")},    {"endpoint", text_or_null("--endpoint")},
+               {"tags", arguments.all("--tag")},  {"exit", arguments.has("--exit")}};
+  const auto response = call_as_admin(context, arguments, "/v1/wg/export", body);
   if (!response) return Fail(response.error());
-  print_exported(context, arguments, parse_document(*response), keys->private_key);
+  print_exported(context, arguments, *response, keys->private_key);
   return 0;
 }
 
@@ -156,8 +156,9 @@ std::vector<Command> wg_commands() {
        {},
        "the private key was lost; `ginnel revoke` this client and export it again",
        "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
-       "public address. A remote gateway must list this node in control.wg_admins, and "
-       "grants only tags that this node has.",
+       "public address. A remote gateway must list this node in control.wg_admins. With an admin "
+       "key on this node, a client of a hub can have any tags, and access rules can select it by "
+       "name. Otherwise it can have only tags of its gateway.",
        {{"--qr", "--public-key"}, {"--qr", "--json"}}},
   };
 }

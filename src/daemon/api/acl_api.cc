@@ -13,8 +13,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Nanoseconds kDefaultRollbackTimeout = 60s;
-
 template <class Term>
 json rule_terms_json(const std::vector<Term>& terms) {
   json out = json::array();
@@ -71,22 +69,14 @@ AclApi::AclApi(Daemon& daemon) : daemon_(daemon), node_(daemon.node()) {}
 bool AclApi::handle_request(const local_api::Request& request, const json& body,
                             const local_api::Responder& responder) {
   const std::string call = request.method + " " + request.target;
-  const auto respond = [&](const ApiResult& result) {
-    result ? responder.ok(dump(*result)) : responder.fail(result.error());
-    return true;
+  const auto respond = admin::respond_to(responder);
+  if (call == "GET /v1/acl") return respond(show()), true;
+  if (call == "POST /v1/acl/test") return respond(test(body)), true;
+  const auto respond_with_rules = [=, this](const ApiResult& done) {
+    respond(done ? ApiResult(show()) : done);
   };
-  const auto commit = [&](const ApiResult& result) {
-    if (!result) return respond(result);
-    const auto saved = daemon_.flush_state();
-    return saved ? respond(result) : respond(Fail(saved.error()));
-  };
-  if (call == "GET /v1/acl") return respond(show());
-  if (call == "POST /v1/acl/set") return commit(set(body));
-  if (call == "POST /v1/acl/confirm") return commit(confirm());
-  if (call == "POST /v1/acl/test") return respond(test(body));
-  if (call == "POST /v1/nodes/tag") return commit(tag(body));
-  if (call == "POST /v1/nodes/rename") return commit(rename(body));
-  return false;
+  return call.starts_with("POST /v1/acl/") &&
+         daemon_.admin().handle_request(call, body, respond_with_rules);
 }
 
 json AclApi::recent_denials(std::string_view peer) const {
@@ -101,12 +91,12 @@ json AclApi::recent_denials(std::string_view peer) const {
 json AclApi::show() const {
   const node::NetworkRules& network = node_.access().network();
   const acl::Policy policy = node_.access().policy();
-  const Wall since = Wall{} + std::chrono::microseconds(network.version());
   const auto end = network.rollback_at();
   return {
       {"v", 1},
       {"network", rules_json(policy.network)},
-      {"signed", network.version() == 0 ? json() : json(rfc3339(since))},
+      {"signed",
+       network.latest() ? json(rfc3339(records::to_wall(network.latest()->time))) : json()},
       {"trial_left", end ? json(std::chrono::duration<double>(*end - io::now()).count()) : json()},
       {"own", rules_json(policy.local)},
       {"warnings", warnings()}};
@@ -114,37 +104,13 @@ json AclApi::show() const {
 
 json AclApi::warnings() const {
   json out = json::array();
-  if (const auto closed = node_.access().recovery().problem()) out.push_back(closed->text);
+  if (const auto closed = node_.replication().incompleteness()) out.push_back(closed->text);
   const acl::Policy policy = node_.access().policy();
   const std::vector<acl::Principal> principals = node_.access().principals();
   std::set<std::string> terms = unmatched_selectors(policy.network, principals);
   terms.merge(unmatched_selectors(policy.local, principals));
   for (const std::string& term : terms) out.push_back(term + " does not match any known node");
   return out;
-}
-
-AclApi::ApiResult AclApi::set(const json& body) {
-  // A missing field must not be treated as an empty rule set.
-  if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
-  auto rules = config::load_rules(string_at(body, "toml"));
-  if (!rules) {
-    Error error{rules.error().front().code, "the rules were not changed", "ginnel acl set --help"};
-    for (const config::Problem& problem : rules.error()) {
-      error.text += "\n" + config::format_problem(string_at(body, "file", "-"), problem);
-    }
-    return Fail(std::move(error));
-  }
-  const auto rollback_timeout =
-      std::chrono::ceil<std::chrono::seconds>(seconds_at(body, "trial", kDefaultRollbackTimeout));
-  const auto done = node_.access().network().set(io::now(), *std::move(rules), rollback_timeout);
-  if (!done) return Fail(done.error());
-  return show();
-}
-
-AclApi::ApiResult AclApi::confirm() {
-  if (const auto done = node_.access().network().confirm(io::now()); !done)
-    return Fail(done.error());
-  return show();
 }
 
 AclApi::ApiResult AclApi::test(const json& body) const {
@@ -172,41 +138,6 @@ AclApi::ApiResult AclApi::test(const json& body) const {
       {"network_rule", matching_rule(policy.network)},
       {"own_rule", matching_rule(policy.local)},
       {"reason", denied_by ? json(policy.explain(*denied_by, *from, *to, *service)) : json()}};
-}
-
-AclApi::ApiResult AclApi::tag(const json& body) {
-  const auto tags = body.value("set", std::map<std::string, std::string>());
-  node::AttributeOverrides& overrides = node_.access().overrides();
-  const std::string peer = string_at(body, "peer");
-  const auto id = overrides.tag(io::now(), peer, tags, strings_at(body, "del"));
-  if (!id || !node_.clients().find(peer)) return override_result(id);
-  json out{{"v", 1}, {"id", nullptr}, {"name", peer}, {"tags", json::object()}};
-  for (const wire::Tag& entry : overrides.tags_of(*id)) out["tags"][entry.key] = entry.value;
-  return out;
-}
-
-AclApi::ApiResult AclApi::rename(const json& body) {
-  node::AttributeOverrides& overrides = node_.access().overrides();
-  ApiResult out = override_result(
-      overrides.rename(io::now(), string_at(body, "peer"), string_at(body, "name")));
-  if (!out) return out;
-  const auto references_name = [name = string_at(*out, "name")](const acl::Rule& rule) {
-    return rule.has_name(name);
-  };
-  const acl::Policy policy = node_.access().policy();
-  (*out)["rules"] = std::ranges::count_if(policy.network, references_name) +
-                    std::ranges::count_if(policy.local, references_name);
-  return out;
-}
-
-AclApi::ApiResult AclApi::override_result(const Result<Id, Error>& id) const {
-  if (!id) return Fail(id.error());
-  const auto principal = node_.access().find_principal(id->text());
-  if (!principal) return Fail(principal.error());
-  return json{{"v", 1},
-              {"id", id->text()},
-              {"name", principal->name},
-              {"tags", std::map(principal->tags.begin(), principal->tags.end())}};
 }
 
 }  // namespace ginnel::daemon

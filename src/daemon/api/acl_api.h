@@ -1,4 +1,4 @@
-// Local API endpoints for ACLs and for changing a node's ACL tags or name. Event loop thread only.
+// Local API endpoints for ACLs. Event loop thread only.
 #pragma once
 #include <nlohmann/json.hpp>
 
@@ -25,12 +25,7 @@ class AclApi {
 
   json show() const;
   json warnings() const;
-  ApiResult set(const json& body);
-  ApiResult confirm();
   ApiResult test(const json& body) const;
-  ApiResult tag(const json& body);
-  ApiResult rename(const nlohmann::json& body);
-  ApiResult override_result(const Result<Id, Error>& id) const;
 
   Daemon& daemon_;
   node::Node& node_;

@@ -24,7 +24,6 @@ ApiRouter::ApiRouter(Daemon& daemon)
       waits_(daemon),
       routes_(daemon),
       wg_clients_(daemon),
-      registry_(daemon),
       acl_(daemon),
       dns_(daemon),
       master_(daemon),
@@ -56,19 +55,20 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
   const auto handled_by = [&](auto& handler) {
     return handler.handle_request(request, body, responder);
   };
-  // WgClientApi must precede RegistryApi: both handle /v1/revoke.
   if (handled_by(routes_) || handled_by(wg_clients_)) return;
   // Only the gossip agent serves these. A node's watches go through its Broker.
   const bool is_watch = request.target == "/v1/kv/watch" || request.target == "/v1/meta/watch";
   // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
   if (handle_builtin(request, body, responder) || handled_by(acl_) || handled_by(pings_) ||
-      handled_by(waits_) || handled_by(registry_) || handled_by(master_) || handled_by(map_) ||
-      handled_by(locks_) || handled_by(bench_) || handled_by(attach_) || handled_by(dns_) ||
-      handled_by(connect_) || (!is_watch && handled_by(cluster_))) {
+      handled_by(waits_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||
+      handled_by(bench_) || handled_by(attach_) || handled_by(dns_) || handled_by(connect_) ||
+      (!is_watch && handled_by(cluster_))) {
     return;
   }
-  responder.fail({Errc::kUsage,
-                  "the daemon does not support " + request.method + " " + request.target,
+  // This comes last, because WgClientApi and AclApi extend some of its calls.
+  const std::string call = request.method + " " + request.target;
+  if (daemon_.admin().handle_request(call, body, admin::respond_to(responder))) return;
+  responder.fail({Errc::kUsage, "the daemon does not support " + call,
                   "check that the CLI and the daemon are the same version"});
 }
 
@@ -102,6 +102,7 @@ bool ApiRouter::handle_builtin(const local_api::Request& request, const json& bo
 void ApiRouter::handle(const node::Event& event) {
   if (bench_.handle(event) || wg_clients_.handle(event)) return;
   broker_.handle(io::now(), event);
+  daemon_.admin().handle(event);
   pings_.handle(event);
   master_.handle(event);
   map_.handle(event);

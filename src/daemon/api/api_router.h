@@ -12,7 +12,6 @@
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
 #include "daemon/api/ping_api.h"
-#include "daemon/api/registry_api.h"
 #include "daemon/api/route_api.h"
 #include "daemon/api/wait_api.h"
 #include "daemon/api/wg_client_api.h"
@@ -68,7 +67,6 @@ class ApiRouter {
   WaitApi waits_;
   RouteApi routes_;
   WgClientApi wg_clients_;
-  RegistryApi registry_;
   AclApi acl_;
   DnsApi dns_;
   MasterApi master_;

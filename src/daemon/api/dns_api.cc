@@ -44,14 +44,14 @@ std::vector<std::string> dns_name_warnings(const NameTable::Sources& sources) {
 bool DnsApi::handle_request(const local_api::Request& request, const json& body,
                             const local_api::Responder& responder) {
   const std::string call = request.method + " " + request.target;
-  if (call != "GET /v1/dns" && call != "POST /v1/dns/set") return false;
-  const auto result = request.method == "GET" ? Result<json, Error>(show()) : set(body);
-  result ? responder.ok(dump(*result)) : responder.fail(result.error());
+  if (call == "GET /v1/dns") return responder.ok(dump(show())), true;
+  if (call != "POST /v1/dns/set") return false;
+  daemon_.admin().run(body, [=, this] { return set(body); }, admin::respond_to(responder));
   return true;
 }
 
 json DnsApi::show() const {
-  const wire::DnsSettings& settings = daemon_.node().dns().settings();
+  const wire::DnsSettings& settings = daemon_.node().dns();
   json out{{"v", 1},
            {"records", dns_lists_json(settings.records)},
            {"aliases", settings.aliases},
@@ -85,10 +85,9 @@ Result<json, Error> DnsApi::set(const json& body) {
       error.text += "\n" + config::format_problem(string_at(body, "file", "-"), problem);
     return Fail(std::move(error));
   }
-  // Equal settings are signed too, in order to supersede a version that this hub has not seen.
-  const bool changed = *settings != daemon_.node().dns().settings();
-  auto done = daemon_.node().dns().set(io::now(), *std::move(settings));
-  if (done) done = daemon_.flush_state();
+  // Equal settings are signed too, in order to supersede a version that this node has not seen.
+  const bool changed = *settings != daemon_.node().dns();
+  const auto done = daemon_.node().admin().set_dns(io::now(), *std::move(settings));
   if (!done) return Fail(done.error());
   json out = show();
   out["changed"] = changed;

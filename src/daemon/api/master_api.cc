@@ -35,36 +35,27 @@ bool MasterApi::handle_request(const local_api::Request& request, const json& bo
     request_change(body, Role::kHub, true, responder);
   } else if (request.target == "/v1/hub/demote" && request.method == "POST") {
     request_change(body, Role::kHub, false, responder);
-  } else if (request.target == "/v1/hub/recover" && request.method == "POST") {
-    recover(body, responder);
   } else {
     return false;
   }
   return true;
 }
 
-void MasterApi::recover(const json& body, const local_api::Responder& responder) {
-  std::optional<std::uint8_t> slot;
-  if (const json& given = child(body, "slot"); !given.is_null()) {
-    if (!given.is_number_unsigned() || given.get<std::uint64_t>() >= raft::kMembersMax)
-      return responder.fail(local_api::malformed_request_error());
-    slot = given.get<std::uint8_t>();
-  }
-  auto done = daemon_.node().election_manager().recover(io::now(), slot);
-  if (done) done = daemon_.flush_state();
-  daemon_.pump();
-  done ? responder.ok(R"({"v":1})") : responder.fail(done.error());
-}
-
 void MasterApi::request_change(const json& body, Role role, bool participates,
                                const local_api::Responder& responder) {
-  const Instant now = io::now();
-  const auto conf_change = daemon_.node().election_manager().request_conf_change(
-      now, string_at(body, "peer"), role, participates);
-  if (!conf_change) return responder.fail(conf_change.error());
-  changes_.push_back({responder, *conf_change, now + node::kConfChangeTimeout});
-  daemon_.pump();
-  check_changes();
+  const auto change = std::make_shared<raft::ConfChangeRequest>();  // passed between the callbacks
+  const auto vote = [=, this] {
+    const auto request =
+        daemon_.node().admin().set_vote(io::now(), string_at(body, "peer"), role, participates);
+    if (request) *change = *request;
+    return admin::to_response(request);
+  };
+  daemon_.admin().run(body, vote, [=, this](const admin::Response& done) {
+    if (!done) return responder.fail(done.error());
+    changes_.push_back({responder, *change, io::now() + node::kConfChangeTimeout});
+    daemon_.pump();
+    check_changes();
+  });
 }
 
 void MasterApi::check_changes() {

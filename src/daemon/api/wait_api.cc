@@ -108,6 +108,9 @@ const node::HubStatus* WaitApi::find_matching_hub(const Condition& condition,
 
 bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapshot& status) const {
   if (condition.kind == "hub") return false;  // see find_matching_hub()
+  const node::RecordService& records = daemon_.node().replication();
+  if (records.is_incomplete() && !records.has_lost_records()) return false;
+  if (condition.kind == "rules") return true;
   if (condition.kind == "names") {
     const node::HubClient& hubs = daemon_.node().hub_client();
     return hubs.has_table() || (daemon_.node().is_hub() && !hubs.is_lost());
@@ -136,6 +139,8 @@ Error WaitApi::timeout_error(const Condition& condition) const {
     for (const node::HubStatus& hub : daemon_.node().status().snapshot(io::now()).hubs) {
       if (hub.diagnosis) return *hub.diagnosis;
     }
+    if (const auto closed = daemon_.node().replication().incompleteness())
+      return {Errc::kTimeout, closed->text, "ginnel status"};
     return {Errc::kTimeout, "timed out waiting for a hub", "ginnel status"};
   }
   if (condition.awaits_name) {

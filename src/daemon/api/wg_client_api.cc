@@ -6,6 +6,8 @@
 #include "daemon/daemon.h"
 #include "daemon/wg_export.h"
 #include "io/clock.h"
+#include "runtime/config/route_keys.h"
+#include "runtime/config/values.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
@@ -38,8 +40,28 @@ ExportRequest export_request(const json& body, const Id& creator) {
           .creator = creator};
 }
 
-void respond_with(const local_api::Responder& responder, const Result<json, Error>& response) {
-  response ? responder.ok(dump(*response)) : responder.fail(response.error());
+// Other nodes would ignore such a tag.
+Result<void, Error> check_gateway_has_tags(const node::Node& node,
+                                           const node::KnownWgClient& client) {
+  const auto gateway = node.access().find_principal(client.via.text());
+  if (!gateway) return Fail(gateway.error());
+  for (const auto& tag : client.tags) {
+    if (std::ranges::count(gateway->tags, tag) > 0) continue;
+    return Fail(Error{Errc::kDenied,
+                      "the gateway " + gateway->name + " cannot grant the tag " + tag.first + "=" +
+                          tag.second + ", which it does not have",
+                      client.via.is_hub()
+                          ? "omit --tag, and run `ginnel nodes tag` on a node with an admin key"
+                          : "tag the gateway first, or use a hub as the gateway"});
+  }
+  return {};
+}
+
+std::string unapproved_note(const node::KnownWgClient& client) {
+  return "access rules on other nodes cannot select " + client.name + " by name" +
+         (client.via.is_hub()
+              ? " until an admin runs `ginnel nodes tag " + client.name + " KEY=VALUE`"
+              : ", because its gateway is not a hub");
 }
 
 }  // namespace
@@ -51,30 +73,90 @@ WgClientApi::WgClientApi(Daemon& daemon) : daemon_(daemon) {
 bool WgClientApi::handle_request(const local_api::Request& request, const json& body,
                                  const local_api::Responder& responder) {
   if (request.method != "POST") return false;
-  const node::Node& node = daemon_.node();
-  if (request.target == "/v1/revoke") {
-    const node::KnownWgClient* wg_client = node.clients().find(string_at(body, "peer"));
-    if (!wg_client || wg_client->via == node.self().id || node.hub().check_can_revoke())
-      return false;
-    return forward_to(wg_client->via, "revoke", {{"name", wg_client->name}}, responder), true;
-  }
+  if (request.target == "/v1/revoke")
+    return revoke(string_at(body, "peer"), admin::respond_to(responder));
   if (request.target != "/v1/wg/export") return false;
-  const auto via = node.resolve(string_at(body, "via", node.self().id.text()));
-  if (!via) {
-    responder.fail(via.error());
-  } else if (*via == node.self().id) {
-    respond_with(responder, export_wg_client(daemon_, export_request(body, *via)));
-  } else {
-    forward_to(*via, "export", body, responder);
-  }
+  export_client(body, admin::respond_to(responder));
   return true;
 }
 
-void WgClientApi::forward_to(const Id& node, const char* command, json body,
-                             const local_api::Responder& responder) {
+// Returns false if it is for the admin key to revoke. A gateway does not wait for a hub.
+bool WgClientApi::revoke(const std::string& name, const Done& done) {
+  const node::Node& node = daemon_.node();
+  const node::KnownWgClient* client = node.clients().find(name);
+  const bool is_remote = client && client->via != node.self().id;
+  if (client && daemon_.admin().has_key() &&
+      (is_remote || node.is_hub() || node.replication().is_synced_with_a_hub()))
+    return false;
+  if (is_remote) return forward_to(client->via, "revoke", {{"name", name}}, done), true;
+  if (!daemon_.revoke_wg_client(name)) return false;
+  done(save_removal(name));
+  return true;
+}
+
+WgClientApi::ApiResult WgClientApi::save_removal(const std::string& name) {
+  if (auto saved = daemon_.flush_state(); !saved) return Fail(saved.error());
+  return json{{"v", 1}, {"id", nullptr}, {"name", name}};
+}
+
+void WgClientApi::export_client(const json& body, const Done& done) {
+  const node::Node& node = daemon_.node();
+  const auto via = node.resolve(string_at(body, "via", node.self().id.text()));
+  if (!via) return done(Fail(via.error()));
+  const auto tags = config::parse_tags(strings_at(body, "tags"));
+  const auto key = crypto::SessionPublic::from_base64(string_at(body, "public_key"));
+  // The gateway reports invalid fields.
+  if (!tags || !key || node.hub().uses_shared_secret()) return export_at(*via, body, done);
+  const node::KnownWgClient client{
+      {.name = string_at(body, "name"), .addresses = {}, .tags = *tags, .key = *key}, *via};
+  const bool has_key = daemon_.admin().has_key();
+  if (has_key && via->is_hub()) return export_approved(client, body, done);
+  if (auto checked = check_gateway_has_tags(node, client); !checked)
+    return done(Fail(checked.error()));
+  const Done add_note = [=](ApiResult exported) {
+    if (exported) exported->emplace("note", unapproved_note(client));
+    done(exported);
+  };
+  const bool signs_tags = has_key && !tags->empty() && *via != node.self().id;
+  signs_tags ? export_approved(client, body, add_note) : export_at(*via, body, add_note);
+}
+
+// The approval follows the export, which rejects a name or key that is in use. It covers only what
+// the caller has asked for, and nothing from the gateway's response.
+void WgClientApi::export_approved(const node::KnownWgClient& client, const json& body,
+                                  const Done& done) {
+  const auto check = [=, this] {
+    return admin::to_response(daemon_.node().admin_signer().check("approve " + client.name));
+  };
+  const auto approve = [=, this] {
+    return admin::to_response(daemon_.node().admin().approve_wg_client(io::now(), client));
+  };
+  const Done on_exported = [=, this](const ApiResult& exported) {
+    if (!exported) return done(exported);
+    // The client exists by now, so the caller needs its configuration in any case.
+    daemon_.admin().run(body, approve, [=](const ApiResult& approved) {
+      json out = *exported;
+      if (!approved) out["note"] = "approving its name and tags: " + approved.error().text;
+      done(out);
+    });
+  };
+  json untagged = body;
+  untagged.erase("tags");
+  daemon_.admin().run(body, check, [=, this](const ApiResult& checked) {
+    checked ? export_at(client.via, untagged, on_exported) : done(checked);
+  });
+}
+
+void WgClientApi::export_at(const Id& gateway, const json& body, const Done& done) {
+  if (gateway != daemon_.node().self().id) return forward_to(gateway, "export", body, done);
+  done(export_wg_client(daemon_, export_request(body, gateway)));
+}
+
+void WgClientApi::forward_to(const Id& node, const char* command, json body, const Done& done) {
+  body.erase("passphrase");
   body["command"] = command;
   const std::uint64_t call = daemon_.next_call_id();
-  pending_.emplace(call, responder);
+  pending_.emplace(call, done);
   daemon_.node().messages().request(io::now(), call, node.text(), kWgClientChannel,
                                     bytes_of(dump(body)), kWgClientCallTimeout);
 }
@@ -82,7 +164,7 @@ void WgClientApi::forward_to(const Id& node, const char* command, json body,
 bool WgClientApi::handle(const node::Event& event) {
   if (const auto* completed = std::get_if<node::RequestCompleted>(&event)) {
     const auto caller = pending_.extract(completed->call);
-    if (caller) respond_with(caller.mapped(), read_reply(*completed));
+    if (caller) caller.mapped()(read_reply(*completed));
     return !caller.empty();
   }
   const auto* ready = std::get_if<node::RequestReady>(&event);
@@ -112,7 +194,7 @@ WgClientApi::ApiResult WgClientApi::read_reply(const node::RequestCompleted& com
   return reply;
 }
 
-// Hubs may revoke clients, since they could revoke this entire node, but may not add them.
+// Never uses this node's admin key.
 WgClientApi::ApiResult WgClientApi::serve(const Id& from, ConstBytes request) {
   const node::Node& node = daemon_.node();
   const json body = parse_remote_document(request);
@@ -121,7 +203,7 @@ WgClientApi::ApiResult WgClientApi::serve(const Id& from, ConstBytes request) {
   const bool is_admin = std::ranges::any_of(
       daemon_.config().control.wg_admins,
       [&](const auto& admin) { return node.routes().matches_selector(admin, from); });
-  if (!is_admin && !(command == "revoke" && from.is_hub())) {
+  if (!is_admin) {
     return Fail(
         Error{Errc::kDenied,
               requester + " is not allowed to manage WireGuard clients on " + node.self().name,
@@ -132,8 +214,7 @@ WgClientApi::ApiResult WgClientApi::serve(const Id& from, ConstBytes request) {
   if (command != "revoke" || !node.clients().find(name) || !daemon_.revoke_wg_client(name))
     return Fail(local_api::malformed_request_error());
   spdlog::info("{} revoked WireGuard client {}", requester, name);
-  if (auto saved = daemon_.flush_state(); !saved) return Fail(saved.error());
-  return json{{"v", 1}, {"id", nullptr}, {"name", name}};
+  return save_removal(name);
 }
 
 }  // namespace ginnel::daemon

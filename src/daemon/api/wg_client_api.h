@@ -1,11 +1,10 @@
-// Handles `ginnel wg export`, and `ginnel revoke` of another node's WireGuard client on a node that
-// cannot sign revocations. Both are forwarded to the client's gateway, which authorizes them. Event
-// loop thread only.
+// Handles `ginnel wg export`, and `ginnel revoke` of a WireGuard client without an admin key. Both
+// are forwarded to the client's gateway, which authorizes them. Event loop thread only.
 #pragma once
 #include <nlohmann/json.hpp>
 
 #include "node/node.h"
-#include "runtime/api_server/message.h"
+#include "runtime/admin/admin_api.h"
 
 namespace ginnel::daemon {
 
@@ -23,14 +22,20 @@ class WgClientApi {
 
  private:
   using ApiResult = Result<nlohmann::json, Error>;
+  using Done = admin::AdminApi::Done;
 
-  void forward_to(const Id& node, const char* command, nlohmann::json body,
-                  const local_api::Responder& responder);
+  bool revoke(const std::string& name, const Done& done);
+  void export_client(const nlohmann::json& body, const Done& done);
+  void export_approved(const node::KnownWgClient& client, const nlohmann::json& body,
+                       const Done& done);
+  void export_at(const Id& gateway, const nlohmann::json& body, const Done& done);
+  void forward_to(const Id& node, const char* command, nlohmann::json body, const Done& done);
+  ApiResult save_removal(const std::string& name);
   ApiResult read_reply(const node::RequestCompleted& completed) const;
   ApiResult serve(const Id& from, ConstBytes request);
 
   Daemon& daemon_;
-  std::map<std::uint64_t, local_api::Responder> pending_;  // by call ID
+  std::map<std::uint64_t, Done> pending_;  // by call ID
 };
 
 }  // namespace ginnel::daemon

@@ -364,4 +364,17 @@ void add_daemon_problems(const Daemon& daemon, std::vector<Check>& checks) {
   }
 }
 
+Check check_hub_keys(const NodeFacts& node) {
+  constexpr std::string_view kCode = "E_HUB_KEYS";
+  const std::string held = node.keys.text();
+  if (!node.hub || held.empty())
+    return {kCode, Severity::kOk,
+            "this node holds " + (held.empty() ? "no root or admin key" : held), ""};
+  return {kCode, Severity::kWarning,
+          "this hub holds " + held + ", so whoever breaks into it controls the network",
+          node.keys.root
+              ? "ginnel admin move-root FILE; see `ginnel help E_HUB_KEYS`"
+              : "on another node: ginnel admin add, then ginnel admin remove NAME --keep-all"};
+}
+
 }  // namespace ginnel::diagnostics

@@ -44,6 +44,7 @@ Check check_hub_names(const Survey& survey);
 // probing that address.
 Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& daemon,
                    const Survey& survey, bool hub_responds);
+Check check_hub_keys(const NodeFacts& node);
 Check check_witness(const NodeFacts& node, const Daemon& daemon);
 Check check_clock(const Survey& survey);
 Check check_path_mtu(const Survey& survey);

@@ -233,5 +233,18 @@ TEST(CheckState, UnrestoredHostChangeIsError) {
   EXPECT_THAT(found.text, HasSubstr("10.66.0.0/16 was removed"));
 }
 
+TEST(HubKeysCheck, WarnsOnlyOnHubWithEitherKey) {
+  NodeFacts node;
+  for (const runtime::HeldKeys keys : {runtime::HeldKeys{.root = true}, {.admin = true}}) {
+    node.keys = keys;
+    node.hub = false;
+    EXPECT_EQ(check_hub_keys(node).severity, Severity::kOk);
+    node.hub = true;
+    EXPECT_EQ(check_hub_keys(node).severity, Severity::kWarning);
+  }
+  node.keys = {};
+  EXPECT_EQ(check_hub_keys(node).severity, Severity::kOk);
+}
+
 }  // namespace
 }  // namespace ginnel::diagnostics

@@ -5,7 +5,6 @@
 #include "daemon/diagnostics/disk_check.h"
 #include "daemon/diagnostics/host_facts.h"
 #include "daemon/diagnostics/leftovers.h"
-#include "daemon/diagnostics/network_key_check.h"
 #include "daemon/diagnostics/tcp_survey.h"
 #include "daemon/host_network/host_journal.h"
 #include "io/udp_socket.h"
@@ -121,7 +120,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
                 check_hubs(node, survey),
                 check_public(host, node, daemon, survey, hub_responds),
                 check_witness(node, daemon),
-                check_network_key(read_key_locations(options.paths)),
+                check_hub_keys(node),
                 check_clock(survey),
                 check_path_mtu(survey)};
   add_daemon_problems(daemon, out.checks);

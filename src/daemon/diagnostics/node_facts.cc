@@ -9,7 +9,6 @@
 #include "crypto/dh.h"
 #include "io/resolve.h"
 #include "io/system_error.h"
-#include "node/hub_client/learned_hubs.h"
 #include "runtime/hub_sources.h"
 
 namespace ginnel::diagnostics {
@@ -52,42 +51,36 @@ void read_config(NodeFacts& facts, const store::StatePaths& paths,
   }
 }
 
+void add_hub(NodeFacts& facts, KnownHub hub) {
+  for (const std::string& text : hub.texts)
+    std::ranges::copy(facts.tcp.resolve(text), std::back_inserter(hub.endpoints));
+  facts.hubs.push_back(std::move(hub));
+}
+
 void add_configured_hubs(NodeFacts& facts, const store::Identity& own,
-                         const store::StateStore& store) {
-  const crypto::SessionPublic self = crypto::derive_public_key(own.session);
-  const auto stored = store.get("hubs");
-  const auto revoked =
-      node::LearnedHubs::parse_revoked(stored && *stored ? ConstBytes(**stored) : ConstBytes());
+                         const records::Authority& authority) {
+  std::set<crypto::SessionPublic> skipped{crypto::derive_public_key(own.session)};
+  for (const auto& record : authority.set().select(records::kind_of<records::HubInfo>())) {
+    if (!authority.is_hub(authority.hub_id(record->signer)))
+      skipped.insert(record->as<records::HubInfo>().session);
+  }
   for (const runtime::HubSource& source : runtime::hub_sources(facts.config, own.enrollment)) {
-    if (source.key == self || source.addresses.empty()) continue;
-    if (source.key && revoked.contains(*source.key)) continue;
-    KnownHub& hub = facts.hubs.emplace_back();
-    hub.name = source.name.empty() ? source.addresses.front() : source.name;
-    hub.texts = source.addresses;
-    for (const std::string& text : source.addresses) {
-      const auto found = facts.tcp.resolve(text);
-      hub.endpoints.insert(hub.endpoints.end(), found.begin(), found.end());
-    }
+    if (source.addresses.empty() || (source.key && skipped.contains(*source.key))) continue;
+    add_hub(facts,
+            {source.name.empty() ? source.addresses.front() : source.name, source.addresses, {}});
   }
 }
 
-// Adds hubs discovered at runtime.
-void add_learned_hubs(NodeFacts& facts, const store::StateStore& store) {
-  const auto stored = store.get("hubs");
-  if (!stored || !*stored) return;
-  for (const node::LearnedHubs::Record& record : node::LearnedHubs::parse(**stored)) {
-    const auto chain = wire::parse_chain(record.chain);
-    const auto info = wire::parse_network_info(record.network_info);
-    if (!chain || !info) continue;
-    const auto endpoints = node::public_endpoints(*info);
-    const bool is_known = std::ranges::any_of(facts.hubs, [&](const KnownHub& hub) {
-      return hub.name == chain->leaf.name || hub.endpoints == endpoints;
+void add_learned_hubs(NodeFacts& facts, const Id& self, const records::Authority& authority) {
+  for (const auto& [id, membership] : authority.hubs()) {
+    const records::RecordPtr record = authority.current<records::HubInfo>(id);
+    if (!record || id == self) continue;
+    const auto& info = record->as<records::HubInfo>();
+    const std::string name = authority.name_of(membership);
+    const bool is_configured = std::ranges::any_of(facts.hubs, [&](const KnownHub& hub) {
+      return hub.name == name || hub.endpoints == info.endpoints;
     });
-    if (is_known) continue;  // from the configuration
-    KnownHub& hub = facts.hubs.emplace_back();
-    hub.name = chain->leaf.name;
-    hub.endpoints = endpoints;
-    for (const Endpoint& endpoint : hub.endpoints) hub.texts.push_back(endpoint.text());
+    if (!is_configured && !info.hosts.empty()) add_hub(facts, {name, info.hosts, {}});
   }
 }
 
@@ -119,8 +112,10 @@ void read_identity(NodeFacts& facts, const store::StatePaths& paths) {
   facts.cidr = (*own)->enrollment.cidr;
   facts.addresses = (*own)->addresses();
   read_port(facts, *store);
-  add_configured_hubs(facts, **own, *store);
-  add_learned_hubs(facts, *store);
+  facts.keys = runtime::held_keys(paths);
+  const records::Authority authority = runtime::read_authority(*store, **own);
+  add_configured_hubs(facts, **own, authority);
+  add_learned_hubs(facts, (*own)->id(), authority);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "runtime/config_file.h"
+#include "runtime/keys.h"
 #include "runtime/store/enrollment.h"
 #include "runtime/store/state_paths.h"
 #include "runtime/tcp_transport/dial_planner.h"
@@ -35,6 +36,7 @@ struct NodeFacts {
   std::optional<Error> identity_error;     // unset if readable or missing
   bool joined = false;
   bool hub = false;
+  runtime::HeldKeys keys;
   bool kill_switch_blocks = false;
   std::optional<Prefix> cidr;               // overlay range; unset before joining
   std::vector<std::string> addresses;       // overlay addresses

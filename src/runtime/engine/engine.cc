@@ -202,18 +202,14 @@ node::LocalIdentity Engine::own_identity() const {
   out.session = own.session.clone();
   out.network = own.enrollment.network;
   out.chain = own.enrollment.chain;
-  if (own.network_key) out.network_key = own.network_key->clone();
-  if (const auto& secret_network = startup_state_.secret_network) {
-    out.network_key = secret_network->key.clone();
-    out.preshared = secret_network->preshared.clone();
-  }
+  if (const auto& shared = startup_state_.secret_network) out.preshared = shared->preshared.clone();
   return out;
 }
 
 Result<node::PersistentState, Error> Engine::load_stored() {
   if (startup_state_.store.is_discarding()) return node::PersistentState();
   const store::Enrollment& enrollment = startup_state_.identity.enrollment;
-  auto loaded = load_records(startup_state_.store.database(), enrollment.role, enrollment.network);
+  auto loaded = load_records(startup_state_.store.database(), enrollment.role);
   if (!loaded) return Fail(loaded.error());
   for (auto& [name, bytes] : loaded->repairs) store({name, std::move(bytes), kNoTicket});
   if (!loaded->problem.empty())
@@ -306,6 +302,7 @@ void Engine::pump() {
   if (plane_) plane_->write_tun();
   loop_->set_interest(main_->fd(), {.read = !forwarding_threads_, .write = !sent});
   loop_->set(alarm_, next);
+  if (learned_resolver_) learned_resolver_->set_backoff(node_->idle().backoff());
   if (hub_resolver_) hub_resolver_->set_backoff(node_->idle().backoff());
 }
 
@@ -314,6 +311,7 @@ void Engine::handle(node::Event event) {
   if (plane_ && plane_->handle(event)) return;
   if (auto* request = std::get_if<node::StoreRequest>(&event)) return store(std::move(*request));
   if (std::holds_alternative<node::HubChanged>(event)) hubs_changed();
+  if (std::holds_alternative<node::HubNamesChanged>(event)) watch_learned_hub_names();
   const auto* gossiped = std::get_if<node::GossipEvent>(&event);
   if (leaving_ && gossiped && std::holds_alternative<swim::LeaveCompleted>(gossiped->event)) {
     loop_->post([this] { send_goodbye(); });
@@ -336,9 +334,9 @@ Result<void, Error> Engine::store_rotation(ConstBytes bytes) {
 
 Result<void, Error> Engine::store_certificate(ConstBytes bytes) {
   store::Identity& own = startup_state_.identity;
-  const auto chain = wire::parse_chain(bytes);
+  const auto chain = records::parse_certificate(bytes);
   // A retried write is stale if the key was rotated in the meantime.
-  if (!chain || chain->leaf.session != crypto::derive_public_key(own.session)) return {};
+  if (!chain || chain->session != crypto::derive_public_key(own.session)) return {};
   own.enrollment.chain = to_vector(bytes);
   return store::save_enrollment(startup_state_.store, own.enrollment);
 }
@@ -350,8 +348,8 @@ Result<void, Error> Engine::write_state(store::Records records) {
   const auto rotation = records.extract("rotation");
   const int busy_timeout_ms = writer_.last_error() ? 0 : kCommitBusyTimeoutMs;
   auto written = startup_state_.store.database().commit(records, busy_timeout_ms);
-  if (written && certificate) written = store_certificate(certificate.mapped());
   if (written && rotation) written = store_rotation(rotation.mapped());
+  if (written && certificate) written = store_certificate(certificate.mapped());
   return written;
 }
 

@@ -143,6 +143,7 @@ class Engine {
   std::vector<node::HubAddress> hub_addresses() const;
   void watch_host();
   void watch_hub_names();
+  void watch_learned_hub_names();
   void start_port_mapping();
   void watch_own_names();
   void watch_wg_client_names();
@@ -178,6 +179,7 @@ class Engine {
   io::Alarm wall_alarm_;
   std::unique_ptr<NetworkWatch> network_;
   std::optional<HubResolver> hub_resolver_;
+  std::optional<HubResolver> learned_resolver_;    // for the names in the hubs' records
   std::optional<AdvertisedEndpoints> advertised_;  // hubs only
   std::optional<HubResolver> own_resolver_;        // for hub.public
   std::optional<HubResolver> wg_client_resolver_;

@@ -40,6 +40,7 @@ std::vector<node::HubAddress> Engine::hub_addresses() const {
 // If a sandbox blocks netlink, the node falls back to the addresses that hubs observe.
 void Engine::watch_host() {
   watch_hub_names();
+  watch_learned_hub_names();
   watch_own_names();
   watch_wg_client_names();
   start_port_mapping();
@@ -70,6 +71,22 @@ void Engine::watch_hub_names() {
   };
   for (std::size_t i = 1; i < names.size() && !names[0].empty(); ++i) on_resolved(i, {});
   hub_resolver_.emplace(*loop_, names, resolver_mode_, on_resolved);
+}
+
+void Engine::watch_learned_hub_names() {
+  std::vector<Id> hubs;
+  std::vector<std::vector<std::string>> names;
+  for (auto& [id, hosts] : node_->hub_client().learned_hosts()) {
+    hubs.push_back(id);
+    names.push_back(std::move(hosts));
+  }
+  const auto on_resolved = [this, hubs, names](std::size_t i, std::vector<Endpoint> resolved) {
+    node_->set_learned_hub_endpoints(io::now(), hubs[i],
+                                     register_tcp_names(names[i], std::move(resolved)));
+  };
+  for (std::size_t i = 0; i < names.size() && proxy(); ++i) on_resolved(i, {});
+  learned_resolver_.emplace(*loop_, names, resolver_mode_, on_resolved);
+  learned_resolver_->set_urgent(!node_->hub_client().has_all_hubs());
 }
 
 void Engine::watch_own_names() {
@@ -162,7 +179,8 @@ void Engine::detect_suspend() {
   sync_wall_clock();
   node_->handle_resume(io::now());
   if (network_) network_->schedule_scan();
-  for (auto* resolver : {&hub_resolver_, &own_resolver_, &wg_client_resolver_}) {
+  for (auto* resolver :
+       {&hub_resolver_, &learned_resolver_, &own_resolver_, &wg_client_resolver_}) {
     if (*resolver) (*resolver)->resolve_now();
   }
   if (resumed_handler_) resumed_handler_(suspended);
@@ -172,8 +190,9 @@ void Engine::detect_suspend() {
 // more often while a hub is down, since it may have moved.
 void Engine::hubs_changed() {
   if (network_) network_->schedule_scan();
-  if (hub_resolver_) hub_resolver_->set_urgent(!node_->hub_client().has_all_hubs());
-  if (own_resolver_) own_resolver_->set_urgent(!node_->hub_client().has_all_hubs());
+  for (auto* resolver : {&hub_resolver_, &learned_resolver_, &own_resolver_}) {
+    if (*resolver) (*resolver)->set_urgent(!node_->hub_client().has_all_hubs());
+  }
 }
 
 // Detects wall clock steps, so that a host without an RTC connects as soon as NTP sets its clock.

@@ -59,19 +59,19 @@ Result<LoadedRecords, Error> replace_malformed(const store::Database& database, 
 
 }  // namespace
 
-Result<LoadedRecords, Error> load_records(const store::Database& database, Role role,
-                                          const crypto::NetworkPublic& network) {
+Result<LoadedRecords, Error> load_records(const store::Database& database, Role role) {
   auto snapshot = database.snapshot();
   if (!snapshot) return start_without_database(snapshot.error(), role);
   if (snapshot->is_malformed) return replace_malformed(database, role);
-  for (std::string& name : node::remove_invalid_records(snapshot->records, network))
+  for (std::string& name : node::remove_invalid_records(snapshot->records))
     snapshot->corrupt.push_back(std::move(name));
   LoadedRecords out{.state = node::PersistentState::from_records(std::move(snapshot->records))};
   const std::string path = database.path().string();
   const bool was_deleted = out.state.policy_loss.empty();  // see kPolicyLossRecord
   if (was_deleted) record_loss(out, PolicyLoss::kUnknown);
   for (const std::string& name : snapshot->corrupt) {
-    if (role == Role::kHub && node::withdraws_access(name)) {
+    // Without its policy a hub can start, and deny all traffic until that is replaced.
+    if (role == Role::kHub && node::withdraws_access(name) && !node::is_policy_row(name)) {
       return Fail(hub_state_error(
           {Errc::kFile, path + ": the record `" + name + "` is corrupt", ""},
           "sqlite3 " + path + " \"DELETE FROM records WHERE name = '" + name + "'\""));
@@ -79,7 +79,7 @@ Result<LoadedRecords, Error> load_records(const store::Database& database, Role 
     out.repairs.try_emplace(name);
     if (node::withdraws_access(name)) record_loss(out, PolicyLoss::kUnknown);
     if (name == "election" || name == node::kElectionStatusRecord) discard_election(out);
-    if (name == "rules") record_loss(out, PolicyLoss::kRules);
+    if (node::is_policy_row(name)) record_loss(out, PolicyLoss::kRules);
     out.problem += (out.problem.empty() ? path + ": ignoring corrupt records: " : ", ") + name;
   }
   if (!out.problem.empty()) out.problem += preserve_damaged(database);

@@ -16,7 +16,6 @@ struct LoadedRecords {
 // A peer starts without its corrupt records, because its hubs can replace them. So does a hub,
 // unless that could undo a revocation. A copy of the damaged database is kept beside it. Errors:
 // kVersion; on a hub also kFile and kPermission. The database is then unchanged.
-Result<LoadedRecords, Error> load_records(const store::Database& database, Role role,
-                                          const crypto::NetworkPublic& network);
+Result<LoadedRecords, Error> load_records(const store::Database& database, Role role);
 
 }  // namespace ginnel::runtime

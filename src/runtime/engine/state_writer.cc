@@ -9,6 +9,8 @@ namespace ginnel::runtime {
 void StateWriter::stage(node::StoreRequest request) {
   if (request.name == "election" && !request.bytes.empty())
     pending_[node::kElectionStatusRecord].clear();
+  // A rotation includes a certificate, so one that is pending beside it is the later of the two.
+  if (request.name == "rotation") pending_.erase("certificate");
   pending_[request.name] = std::move(request.bytes);
   staged_.push_back(request.ticket);
 }

@@ -30,6 +30,17 @@ TEST_F(StateWriterTest, CommitsStagedRecordsTogether) {
   EXPECT_EQ(transactions[0].size(), 2u);
 }
 
+TEST_F(StateWriterTest, RotationSupersedesOnlyEarlierCertificate) {
+  stage("certificate", "old", 1);
+  stage("rotation", "new", 2);
+  writer.commit();
+  EXPECT_FALSE(transactions.back().contains("certificate"));
+  stage("rotation", "old", 3);
+  stage("certificate", "new", 4);
+  writer.commit();
+  EXPECT_EQ(transactions.back().size(), 2u);
+}
+
 TEST_F(StateWriterTest, RetriesNewestValuesAfterDiskFull) {
   is_full = true;
   stage("pins", "one", 1);

@@ -1,11 +1,8 @@
 // `ginnel init`: creates a network, or a node in a shared-secret network.
-#include "crypto/dh.h"
 #include "crypto/sign.h"
 #include "io/clock.h"
 #include "node/identity/bootstrap.h"
-#include "proto/wire/chain.h"
 #include "proto/wire/network_defaults.h"
-#include "proto/wire/signing.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
 #include "runtime/engine/host_network.h"
@@ -16,35 +13,8 @@ namespace {
 
 using store::Identity;
 
-constexpr std::uint32_t kCertificateSeconds = 90 * 86'400;
-// Maximum number of candidate addresses to try. This is ample: even in the smallest range, half of
-// them have a valid last octet.
-constexpr std::uint32_t kCandidatesMax = 4096;
 // If all ranges conflict, the first is used and this host gets only IPv6.
 constexpr std::uint32_t kRangesTried = 16;
-
-std::optional<Address> first_address(const Id& id, const Prefix& cidr) {
-  for (std::uint32_t n = 0; n < kCandidatesMax; ++n) {
-    if (auto address = wire::overlay_ipv4_candidate(id, cidr, n)) return address;
-  }
-  return std::nullopt;
-}
-
-ByteVector issue_own_chain(const Identity& identity, const crypto::NetworkSecret& network_key) {
-  wire::Certificate leaf;
-  leaf.role = identity.enrollment.role;
-  leaf.identity = crypto::derive_public_key(identity.identity);
-  leaf.session = crypto::derive_public_key(identity.session);
-  leaf.serial = 1;
-  leaf.not_before_seconds = static_cast<std::uint64_t>(io::wall().ns / 1'000'000'000);
-  leaf.lifetime_seconds = kCertificateSeconds;
-  leaf.name = identity.enrollment.name;
-  leaf.ipv4 = first_address(identity.id(), identity.enrollment.cidr);
-  wire::add_key_binding(leaf, identity.identity, crypto::derive_public_key(network_key),
-                        wire::next_key_binding_sequence(io::wall(), 0));
-  wire::sign_certificate(leaf, network_key);
-  return wire::to_bytes(wire::Chain{leaf, std::nullopt});
-}
 
 // Nodes that share a secret must agree on the range, so they ignore local conflicts.
 Prefix pick_free_range(const store::Enrollment& enrollment) {
@@ -57,19 +27,22 @@ Prefix pick_free_range(const store::Enrollment& enrollment) {
   return wire::default_range(enrollment.network, 0);
 }
 
-Result<Identity, Error> create_identity(const InitOptions& options, const NodeDirectory& existing) {
-  auto rng = kernel_rng();
-  if (!rng) return Fail(rng.error());
-  Identity out;
-  out.identity = crypto::IdentitySecret::generate(*rng);
-  out.session = crypto::SessionSecret::generate(*rng);
-  const auto& secret_network = existing.secret_network;
-  const auto network_key =
-      secret_network ? secret_network->key.clone() : crypto::NetworkSecret::generate(*rng);
+node::LocalIdentity generate_keys(Role role, const NodeDirectory& existing, Rng& rng) {
+  const auto& shared = existing.secret_network;
+  auto root_key = shared ? shared->key.clone() : crypto::NetworkSecret::generate(rng);
+  node::LocalIdentity out = node::make_identity(role, crypto::derive_public_key(root_key), rng);
+  out.root_key = std::move(root_key);
+  if (!shared) out.admin_key = records::SigningKey::generate(rng);
+  return out;
+}
+
+Result<Identity, Error> create_identity(const InitOptions& options, const NodeDirectory& existing,
+                                        const node::LocalIdentity& keys) {
+  Identity out{keys.identity.clone(), keys.session.clone(), {}};
   auto& enrollment = out.enrollment;
-  enrollment.role = options.hub || existing.config.hub ? Role::kHub : Role::kPeer;
-  enrollment.uses_shared_secret = secret_network.has_value();
-  enrollment.network = crypto::derive_public_key(network_key);
+  enrollment.role = keys.role;
+  enrollment.uses_shared_secret = existing.secret_network.has_value();
+  enrollment.network = keys.network;
   enrollment.network_name =
       options.network.empty() ? wire::default_name(enrollment.network) : options.network;
   auto name = choose_node_name(options.name, existing.config);
@@ -78,8 +51,11 @@ Result<Identity, Error> create_identity(const InitOptions& options, const NodeDi
   enrollment.cidr = options.cidr                   ? *options.cidr
                     : existing.config.network.cidr ? *existing.config.network.cidr
                                                    : pick_free_range(enrollment);
-  enrollment.chain = issue_own_chain(out, network_key);
-  if (!secret_network) out.network_key = network_key.clone();
+  auto chain = node::certify_directly(keys, {enrollment.name, enrollment.cidr}, io::wall());
+  if (!chain)
+    return Fail(Error{Errc::kUsage, "init: the name or the address range is invalid",
+                      "ginnel init --help"});
+  enrollment.chain = *std::move(chain);
   return out;
 }
 
@@ -130,18 +106,19 @@ Result<NodeSummary, Error> init_node(const InitOptions& options) {
         Errc::kUsage, "init: --hub is required to create a network",
         "ginnel init --hub to create a network, or ginnel join --token-file FILE to join one"});
   }
-  const auto identity = create_identity(options, *existing);
+  auto rng = kernel_rng();
+  if (!rng) return Fail(rng.error());
+  const bool hub = options.hub || existing->config.hub;
+  const node::LocalIdentity keys = generate_keys(hub ? Role::kHub : Role::kPeer, *existing, *rng);
+  const auto identity = create_identity(options, *existing, keys);
   if (!identity) return Fail(identity.error());
   auto entries =
       common_entries(*existing, identity->enrollment.name, options.listen, options.public_address);
   if (options.cidr) entries.push_back(string_entry("network.cidr", options.cidr->text()));
   const auto text = with_entries(existing->text, entries, options.paths);
   if (!text) return Fail(text.error());
-  const bool hub = identity->enrollment.role == Role::kHub;
-  const ByteVector election =
-      identity->network_key ? node::bootstrap_election(*identity->network_key, identity->identity)
-                            : ByteVector();
-  return write_node_directory(options.paths, *identity, with_hub_section(*text, hub), election);
+  return write_node_directory(options.paths, *identity, with_hub_section(*text, hub),
+                              keys.admin_key ? &keys : nullptr);
 }
 
 }  // namespace ginnel::runtime

@@ -1,12 +1,10 @@
 // `ginnel join`: redeems a token for a certificate. Also implements forgetting a network.
 #include <algorithm>
 
-#include "base/host_port.h"
 #include "base/hub_errors.h"
 #include "crypto/sign.h"
 #include "io/clock.h"
 #include "io/file.h"
-#include "proto/wire/chain.h"
 #include "runtime/config/edit.h"
 #include "runtime/config_file.h"
 #include "runtime/ephemeral_lock.h"
@@ -22,13 +20,13 @@ using store::Identity;
 using store::StatePaths;
 
 Error token_error(wire::TokenError error) {
-  const std::string hint = "create a new token on a hub: ginnel invite";
+  const std::string hint = "create a new token: ginnel invite";
   switch (error) {
     case wire::TokenError::kMalformed:
       return {Errc::kTokenMalformed, "join: malformed token", hint};
     case wire::TokenError::kVersion:
-      return {Errc::kTokenMalformed, "join: the token was created by a newer version",
-              "upgrade ginnel on this host"};
+      return {Errc::kVersion, "join: the token was created by an incompatible version",
+              "run the same version of ginnel here and where the token is created"};
     case wire::TokenError::kChecksum:
       return {Errc::kTokenMalformed, "join: the token is truncated or mistyped", hint};
   }
@@ -46,8 +44,8 @@ Result<void, Error> check_role(const wire::Token& token, const JoinOptions& opti
   if ((token.role == Role::kHub) == options.hub) return {};
   const char* text =
       options.hub ? "join --hub: the token is for a peer" : "join: the token is for a hub";
-  const char* hint = options.hub ? "create a hub token: run `ginnel invite --hub` on a hub"
-                                 : "add --hub, --listen, --public";
+  const char* hint =
+      options.hub ? "create a hub token: ginnel invite --hub" : "add --hub, --listen, --public";
   return Fail(Error{Errc::kTokenInvalid, text, hint});
 }
 
@@ -109,25 +107,17 @@ Result<std::string, Error> updated_config(const NodeDirectory& existing,
 Result<void, Error> redeem(const wire::Token& token, const JoinOptions& options,
                            const config::Config& config, Identity& identity) {
   auto& enrollment = identity.enrollment;
-  RedeemRequest request{token, identity.identity, identity.session,   enrollment.name,
-                        {},    options.timeout,   options.on_progress};
-  request.own_endpoints = split_commas(options.public_address);
+  RedeemRequest request{
+      token,           identity.identity,  identity.session, enrollment.name, enrollment.chain,
+      options.timeout, options.on_progress};
   if (config.link.tcp) request.tcp.emplace(config.network.proxy, std::getenv);
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());
-  // The token may dictate the name.
-  if (const auto chain = wire::parse_chain(redeemed->chain)) enrollment.name = chain->leaf.name;
   enrollment.chain = std::move(redeemed->chain);
+  enrollment.name = enrollment.current_name();  // the token may dictate it
   enrollment.network_name = redeemed->network_name;
   enrollment.cidr = redeemed->cidr;
   enrollment.hubs = std::move(redeemed->hubs);
-  if (!redeemed->network_key) return {};
-  identity.network_key = std::move(redeemed->network_key);
-  if (options.on_progress) {
-    options.on_progress(
-        "this hub now holds the network key, which controls the whole network; keep " +
-        (options.paths.state / "network.key").string() + " secret");
-  }
   return {};
 }
 
@@ -217,12 +207,7 @@ Result<NodeSummary, Error> keep_enrollment(const NodeDirectory& existing,
 }
 
 bool has_expired_certificate(const store::Enrollment& enrollment) {
-  const auto has_expired = [](const wire::Certificate& certificate) {
-    const std::chrono::seconds end(certificate.not_before_seconds + certificate.lifetime_seconds);
-    return Wall{} + end <= io::wall();
-  };
-  const auto chain = wire::parse_chain(enrollment.chain);
-  return !chain || has_expired(chain->leaf) || (chain->issuer && has_expired(*chain->issuer));
+  return enrollment.certificate().not_after() <= io::wall();
 }
 
 // Startup scripts repeat the join with a long-expired token, so token errors are not fatal. A valid
@@ -239,11 +224,10 @@ Result<NodeSummary, Error> rejoin(NodeDirectory& existing, const wire::Token& to
   if (options.running || (options.only_if_needed && !has_expired_certificate(identity.enrollment)))
     return keep_enrollment(existing, options, "");
   const store::Enrollment before = identity.enrollment;
-  const bool had_network_key = identity.network_key.has_value();
   if (const auto redeemed = redeem(token, options, existing.config, identity); !redeemed) {
     const Errc code = redeemed.error().code;
     if (code == Errc::kRevoked || code == Errc::kNameTaken) return Fail(redeemed.error());
-    // Expiry is not fatal, because a hub can readmit the node.
+    // Expiry is not fatal, because an admin can readmit the node.
     const std::string note =
         has_expired_certificate(before) ? ", but its certificate has expired" : "";
     return keep_enrollment(existing, options, note + reason_suffix(redeemed.error()));
@@ -251,8 +235,7 @@ Result<NodeSummary, Error> rejoin(NodeDirectory& existing, const wire::Token& to
   auto text = updated_config(existing, identity.enrollment, options);
   if (!text) return Fail(text.error());
   if (*text == existing.text && identity.enrollment.chain == before.chain &&
-      identity.enrollment.hubs == before.hubs &&
-      identity.network_key.has_value() == had_network_key)
+      identity.enrollment.hubs == before.hubs)
     return keep_enrollment(existing, options, "");
   auto written = write_node_directory(options.paths, identity, *text);
   if (*text != existing.text) return written;
@@ -338,8 +321,7 @@ std::optional<std::string> reserved_name(const StatePaths& paths) {
   const auto identity = store ? store::load_identity(*store) : Fail(store.error());
   if (!identity || !*identity) return std::nullopt;
   const Identity& own = **identity;
-  const bool is_only_hub = own.network_key && own.enrollment.hubs.empty();
-  if (is_only_hub || own.enrollment.uses_shared_secret) return std::nullopt;
+  if (own.enrollment.certificate().provenance().is_direct) return std::nullopt;
   return own.enrollment.current_name();
 }
 

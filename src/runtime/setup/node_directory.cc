@@ -4,6 +4,7 @@
 #include "io/entropy.h"
 #include "io/file.h"
 #include "node/common/persistent_state.h"
+#include "node/identity/bootstrap.h"
 #include "runtime/config/edit.h"
 #include "runtime/config/load.h"
 #include "runtime/config/ports.h"
@@ -11,6 +12,7 @@
 #include "runtime/config_file.h"
 #include "runtime/host_name.h"
 #include "runtime/keys.h"
+#include "runtime/store/signing_key_file.h"
 
 namespace ginnel::runtime {
 
@@ -21,6 +23,19 @@ namespace {
 
 std::string listen_literal(const Endpoint& endpoint) {
   return "[\"udp://" + endpoint.text() + "\"]";
+}
+
+Result<void, Error> save_new_network(const store::StateStore& store,
+                                     const node::LocalIdentity& founder, const std::string& name) {
+  using store::SigningKeyFile;
+  const std::string comment =
+      "# The root key of the Ginnel network " + name +
+      ".\n# It appoints and removes admin keys, and cannot be replaced. Keep it offline.\n";
+  auto saved = SigningKeyFile::write(store.directory() / store::kRootKeyFile,
+                                     records::root_key(*founder.root_key), "", comment);
+  if (saved)
+    saved = SigningKeyFile::write(store.directory() / store::kAdminKeyFile, *founder.admin_key);
+  return saved ? store.put("election", node::bootstrap_election(founder)) : saved;
 }
 
 }  // namespace
@@ -39,7 +54,7 @@ NodeSummary summarize_identity(const Identity& identity) {
 Error not_a_hub_error(const std::string& context) {
   return {
       Errc::kExists, context + ": this node is enrolled as a peer and cannot become a hub",
-      "enroll it again with a hub token: run `ginnel invite --hub` on the first hub, then "
+      "enroll it again with a hub token: run `ginnel invite --hub` with an admin key, then "
       "`ginnel leave --forget` and `ginnel join --hub --token-file FILE --public ADDR:PORT` here"};
 }
 
@@ -89,7 +104,7 @@ Result<std::string, Error> with_entries(std::string text, const std::vector<Conf
 
 Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const Identity& identity,
                                                 const std::string& config_text,
-                                                ConstBytes election) {
+                                                const node::LocalIdentity* founder) {
   const auto created = io::make_directory(paths.config_file.parent_path(), 0700);
   if (!created) return Fail(created.error());
   const auto store = store::StateStore::open(paths.state);
@@ -105,8 +120,9 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
     const ByteVector no_loss = node::write_policy_loss(node::PolicyLoss::kNone);
     if (auto put = store->put(node::kPolicyLossRecord, no_loss); !put) return Fail(put.error());
   }
-  if (!election.empty()) {
-    if (auto put = store->put("election", election); !put) return Fail(put.error());
+  if (founder) {
+    if (auto saved = save_new_network(*store, *founder, identity.enrollment.network_name); !saved)
+      return Fail(saved.error());
   }
   if (auto saved = store::save_identity(*store, identity); !saved) return Fail(saved.error());
   NodeSummary summary = summarize_identity(identity);

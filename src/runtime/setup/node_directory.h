@@ -1,5 +1,6 @@
 // Reads and writes a node's identity and ginnel.toml for `init` and `join`.
 #pragma once
+#include "node/identity/local_identity.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/shared_secret.h"
 #include "runtime/config/config.h"
@@ -35,11 +36,11 @@ Result<std::string, Error> with_entries(std::string text, const std::vector<Conf
                                         const store::StatePaths& paths);
 std::string with_hub_section(std::string text, bool hub);
 
-// Errors: kFile, kPermission.
+// `founder` is set for the first hub of a new network. Errors: kFile, kPermission.
 Result<NodeSummary, Error> write_node_directory(const store::StatePaths& paths,
                                                 const store::Identity& identity,
                                                 const std::string& config_text,
-                                                ConstBytes election = {});
+                                                const node::LocalIdentity* founder = nullptr);
 
 // Returns `name` if set, else node.name, else default_node_name().
 Result<std::string, Error> choose_node_name(std::string name, const config::Config& config);

@@ -18,6 +18,22 @@ namespace {
 // Shorter than the validity that remains when a renewal is due, so healthy nodes never qualify.
 constexpr std::chrono::days kExpiryWarningPeriod{14};
 constexpr std::size_t kExpiringNamesMax = 5;
+// A new node normally receives its records well within this time.
+constexpr Nanoseconds kFirstSyncGrace = 5s;
+
+std::vector<std::string> expiring_members(const node::Node& node) {
+  std::vector<std::string> out;
+  if (!node.has_history()) return out;
+  const Wall now = io::wall();
+  for (const records::Member& member : node.registry().members()) {
+    if (now < member.not_after && member.not_after <= now + kExpiryWarningPeriod &&
+        member.verdict == records::Verdict::kValid && member.id != node.self().id &&
+        !member.membership.terms().is_ephemeral)
+      out.push_back(member.name);
+  }
+  std::ranges::sort(out);
+  return out;
+}
 
 void add_expiry_warnings(const node::Node& node, std::vector<node::Notice>& out) {
   const auto warn = [&](std::string text) {
@@ -27,7 +43,7 @@ void add_expiry_warnings(const node::Node& node, std::vector<node::Notice>& out)
   if (!node.self().is_ephemeral && expiry > io::wall() &&
       expiry <= io::wall() + kExpiryWarningPeriod)
     warn("this node's certificate has not been renewed and expires at " + rfc3339(expiry));
-  const auto names = node.hub().expiring_members(io::now(), kExpiryWarningPeriod);
+  const auto names = expiring_members(node);
   if (names.empty()) return;
   std::string text =
       "certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) + " days: ";
@@ -50,7 +66,10 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   out.warnings = warnings.active(io::now());
   if (const auto& disk = engine.disk_error())
     out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
-  if (const auto closed = engine.node().access().recovery().problem())
+  const node::RecordService& records = engine.node().replication();
+  const bool is_starting =
+      records.is_new() && !records.has_lost_records() && io::now() - started < kFirstSyncGrace;
+  if (const auto closed = records.incompleteness(); closed && !is_starting)
     out.warnings.push_back(*closed);
   add_expiry_warnings(engine.node(), out.warnings);
   out.full_disks = DiskFullTag::problems(engine.node());

@@ -24,6 +24,10 @@ crypto::Digest record_checksum(std::string_view name, ConstBytes value) {
 
 void insert_records(SqliteConnection& db, const Records& records) {
   for (const auto& [name, value] : records) {
+    if (value.empty()) {
+      db.execute("DELETE FROM records WHERE name = CAST(? AS TEXT)", {bytes_of(name)});
+      continue;
+    }
     db.execute("REPLACE INTO records VALUES (CAST(? AS TEXT), ?, ?)",
                {bytes_of(name), value, record_checksum(name, value)});
   }

@@ -27,7 +27,7 @@ struct Snapshot {
 class Database {
  public:
   // Stored as `PRAGMA user_version`. Increment it when a table or a record's encoding changes.
-  static constexpr int kSchemaVersion = 1;
+  static constexpr int kSchemaVersion = 2;
   // How long to wait for another process's transaction, such as the read of a backup.
   static constexpr int kBusyTimeoutMs = 5000;
 
@@ -38,7 +38,8 @@ class Database {
   Result<Snapshot, Error> snapshot() const;
   // Reads and verifies one record. Errors: as above, and kFile if it is corrupt.
   Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
-  // Durably writes all of `records` or none, creating the file if necessary. Errors: as above.
+  // Durably writes all of `records` or none, creating the file if necessary. An empty value
+  // deletes its row. Errors: as above.
   Result<void, Error> commit(const Records& records, int busy_timeout_ms = kBusyTimeoutMs) const;
   // Atomically replaces the file, even if it is malformed. Nothing else may be writing to it.
   // Errors: kFile, kPermission.

@@ -4,7 +4,6 @@
 
 #include "crypto/dh.h"
 #include "crypto/sign.h"
-#include "proto/wire/chain.h"
 #include "proto/wire/identity.h"
 #include "runtime/store/key_file.h"
 
@@ -20,8 +19,8 @@ constexpr std::string_view kJoinIdentityKey = "join-identity.key";
 constexpr std::string_view kJoinSessionKey = "join-session.key";
 // Exists only during key rotation. The certificate determines which key is valid.
 constexpr std::string_view kNextSessionKey = "session-next.key";
-constexpr std::string_view kNetworkKey = "network.key";
 constexpr std::string_view kEnrollmentFile = "enrollment.json";
+constexpr int kEnrollmentVersion = 2;
 
 Error corrupt_file_error(const StateStore& store, std::string_view name) {
   return {Errc::kKeyUnreadable, (store.directory() / name).string() + ": missing or corrupt",
@@ -34,7 +33,7 @@ Json to_json(const Enrollment& e) {
     hubs.push_back(
         {{"session", hub.session.base64()}, {"name", hub.name}, {"endpoints", hub.endpoints}});
   }
-  return {{"v", 1},
+  return {{"v", kEnrollmentVersion},
           {"role", std::string(1, static_cast<char>(e.role))},
           {"name", e.name},
           {"network_name", e.network_name},
@@ -50,7 +49,7 @@ std::optional<Enrollment> from_json(const Json& json) {
   const auto network = crypto::NetworkPublic::from_hex(json.at("network").get<std::string>());
   const auto cidr = Prefix::parse(json.at("cidr").get<std::string>());
   const auto chain = crypto::from_base64(json.at("chain").get<std::string>());
-  if (!network || !cidr || !chain) return std::nullopt;
+  if (!network || !cidr || !chain || !records::parse_certificate(*chain)) return std::nullopt;
   Enrollment out{json.at("role") == "S" ? Role::kHub : Role::kPeer,
                  json.at("name"),
                  json.at("network_name"),
@@ -97,46 +96,44 @@ Result<void, Error> save_pair(const StateStore& store, std::string_view identity
 
 }  // namespace
 
-std::string Enrollment::current_name() const {
-  const auto parsed = wire::parse_chain(chain);
-  return parsed ? parsed->leaf.name : name;
-}
-
 Id Identity::id() const {
   return wire::derive_id(enrollment.network, enrollment.role, crypto::derive_public_key(identity));
 }
 
 std::vector<std::string> Identity::addresses() const {
-  std::vector<std::string> out;
-  const auto chain = wire::parse_chain(enrollment.chain);
-  if (chain && chain->leaf.ipv4) out.push_back(chain->leaf.ipv4->text());
-  const Address ipv6 = chain ? wire::certified_ipv6(chain->leaf, enrollment.network)
-                             : wire::overlay_ipv6(enrollment.network, id());
-  out.push_back(ipv6.text());
-  return out;
+  const records::Certificate certificate = enrollment.certificate();
+  return {certificate.grant().ipv4.text(), certificate.ipv6().text()};
+}
+
+Result<void, Error> check_state_version(const std::filesystem::path& directory) {
+  const ByteVector text = io::read_file(directory / kEnrollmentFile).value_or(ByteVector());
+  const Json json = Json::parse(as_string_view(text), nullptr, false);
+  if (!json.contains("v") || json["v"] == kEnrollmentVersion) return {};
+  return Fail(Error{Errc::kVersion,
+                    directory.string() + " has format version " + json["v"].dump() + ", not " +
+                        std::to_string(kEnrollmentVersion) + ", and was left unchanged",
+                    "run the version of ginnel that wrote it, or move it away and start again"});
 }
 
 Result<std::optional<Identity>, Error> load_identity(const StateStore& store) {
+  if (auto checked = check_state_version(store.directory()); !checked) return Fail(checked.error());
   const auto text = store.read_file(kEnrollmentFile);
   if (!text) return Fail(text.error());
   if (!*text) return std::optional<Identity>();
   auto identity = load_key<crypto::IdentitySecret>(store, kIdentityKey);
   auto session = load_key<crypto::SessionSecret>(store, kSessionKey);
-  auto network = load_key<crypto::NetworkSecret>(store, kNetworkKey);
   if (!identity) return Fail(identity.error());
   if (!session) return Fail(session.error());
-  if (!network) return Fail(network.error());
   auto enrollment = parse_enrollment(as_string_view(**text));
   if (!enrollment) return Fail(corrupt_file_error(store, kEnrollmentFile));
   if (!*identity) return Fail(corrupt_file_error(store, kIdentityKey));
   if (!*session) return Fail(corrupt_file_error(store, kSessionKey));
   auto next = load_key<crypto::SessionSecret>(store, kNextSessionKey);
   if (!next) return Fail(next.error());
-  const auto chain = wire::parse_chain(enrollment->chain);
-  if (*next && chain && chain->leaf.session == crypto::derive_public_key(**next))
+  if (*next && enrollment->certificate().session == crypto::derive_public_key(**next))
     session = std::move(next);
-  return std::optional(Identity{std::move(**identity), std::move(**session), std::move(*network),
-                                std::move(*enrollment)});
+  return std::optional(
+      Identity{std::move(**identity), std::move(**session), std::move(*enrollment)});
 }
 
 std::optional<JoinKeys> load_join_keys(const StateStore& store) {
@@ -164,9 +161,6 @@ Result<void, Error> save_identity(const StateStore& store, const Identity& ident
   if (auto saved = save_pair(store, kIdentityKey, kSessionKey, identity); !saved) return saved;
   for (const auto name : {kJoinIdentityKey, kJoinSessionKey})
     if (auto erased = store.erase(name); !erased) return erased;
-  if (identity.network_key) {
-    if (auto saved = save_key(store, kNetworkKey, *identity.network_key); !saved) return saved;
-  }
   return save_enrollment(store, identity.enrollment);
 }
 

@@ -5,7 +5,8 @@
 
 #include "base/address.h"
 #include "crypto/keys.h"
-#include "proto/wire/hub_list.h"
+#include "proto/records/certificate.h"
+#include "proto/wire/join.h"
 #include "runtime/store/state_store.h"
 
 namespace ginnel::store {
@@ -16,20 +17,19 @@ struct Enrollment {
   std::string network_name;
   crypto::NetworkPublic network;
   Prefix cidr;                       // the overlay's IPv4 range
-  ByteVector chain;                  // the certificate and its issuer's, in wire format
-  std::vector<wire::HubEntry> hubs;  // from the last JOINED or HUBS message
+  ByteVector chain;                  // the encoded certificate
+  std::vector<wire::HubEntry> hubs;  // from the last JOINED message
   bool uses_shared_secret = false;
 
+  // Requires that `chain` parses, which load_identity() checks.
+  records::Certificate certificate() const { return records::parse_certificate(chain).value(); }
   // The name in the certificate. It differs from `name` after `ginnel nodes rename`.
-  std::string current_name() const;
+  std::string current_name() const { return certificate().name; }
 };
 
 struct Identity {
   crypto::IdentitySecret identity;
   crypto::SessionSecret session;
-  // Held only by the first hub and hubs it was given to. Not stored in shared-secret networks,
-  // where it is derived.
-  std::optional<crypto::NetworkSecret> network_key;
   Enrollment enrollment;
 
   Id id() const;
@@ -37,8 +37,10 @@ struct Identity {
   std::vector<std::string> addresses() const;
 };
 
+// Fails with kVersion if the directory holds a node in another format, and must not be modified.
+Result<void, Error> check_state_version(const std::filesystem::path& directory);
 // Returns nullopt if the node is not enrolled. Errors: kKeyUnreadable (missing or corrupt file),
-// kKeyFileMode, kPermission.
+// kKeyFileMode, kPermission, kVersion.
 Result<std::optional<Identity>, Error> load_identity(const StateStore& store);
 // The keys of an unfinished join. They use the regular key files, or separate ones while an
 // existing identity is being replaced.

@@ -1,0 +1,40 @@
+// The library's administrative calls. The views are valid until the call returns.
+#pragma once
+#include <ginnel/node.h>
+
+#include <variant>
+
+namespace ginnel::api {
+
+struct AdminRequest {
+  struct CancelInvite {
+    std::string_view token;
+    bool revoke_nodes;
+  };
+  struct Revoke {
+    std::string_view peer;
+  };
+  struct Tag {
+    std::string_view peer;
+    std::map<std::string, std::string> set;
+    std::vector<std::string> del;
+  };
+  struct Rename {
+    std::string_view peer, name;
+  };
+  struct SetRules {
+    std::string_view toml;
+  };
+  struct AddKey {
+    std::string_view root_key_file;
+    AdminKeyOptions options;
+  };
+
+  std::variant<Invitation, CancelInvite, Revoke, Tag, Rename, SetRules, AddKey> action;
+  std::string_view passphrase{};
+};
+
+// The token for an Invitation, and otherwise an empty string.
+using AdminResult = Result<std::string, Error>;
+
+}  // namespace ginnel::api

@@ -1,0 +1,72 @@
+#include "api/daemon_client/admin_codec.h"
+
+#include "api/daemon_client/json_codec.h"
+#include "proto/wire/token.h"
+#include "runtime/local_api/json_util.h"
+#include "runtime/store/signing_key_file.h"
+
+namespace ginnel::api {
+namespace {
+
+AdminCall encode_action(const Invitation& x) {
+  return {"/v1/invite",
+          {{"hub", x.hub},
+           {"uses", x.uses},
+           {"ttl", x.ttl.count()},
+           {"name", x.name},
+           {"tags", x.tags},
+           {"ephemeral", x.ephemeral},
+           {"replace", x.replace}}};
+}
+
+AdminCall encode_action(const AdminRequest::CancelInvite& x) {
+  const bool is_token = x.token.find(wire::kTokenPrefix) != std::string_view::npos;
+  return {"/v1/invite/cancel",
+          {{is_token ? "token" : "id", x.token}, {"revoke_nodes", x.revoke_nodes}}};
+}
+
+AdminCall encode_action(const AdminRequest::Revoke& x) {
+  return {"/v1/revoke", {{"peer", x.peer}}};
+}
+
+AdminCall encode_action(const AdminRequest::Tag& x) {
+  return {"/v1/nodes/tag", {{"peer", x.peer}, {"set", x.set}, {"del", x.del}}};
+}
+
+AdminCall encode_action(const AdminRequest::Rename& x) {
+  return {"/v1/nodes/rename", {{"peer", x.peer}, {"name", x.name}}};
+}
+
+AdminCall encode_action(const AdminRequest::SetRules& x) {
+  return {"/v1/acl/set", {{"toml", x.toml}, {"trial", 0}}};
+}
+
+Result<AdminCall, Error> encode_action(const AdminRequest::AddKey& x) {
+  const auto file = store::SigningKeyFile::read(x.root_key_file);
+  const auto key = file ? file->unlock(x.options.root_passphrase) : Fail(file.error());
+  if (!key) return Fail(key.error());
+  return AdminCall{"/v1/admin/add",
+                   {{"root_key", crypto::to_base64(key->bytes())},
+                    {"name", x.options.name},
+                    {"new_passphrase", x.options.passphrase}}};
+}
+
+}  // namespace
+
+Result<AdminCall, Error> to_admin_call(const AdminRequest& request) {
+  auto out = std::visit(
+      [](const auto& action) -> Result<AdminCall, Error> { return encode_action(action); },
+      request.action);
+  if (!out) return out;
+  out->body["passphrase"] = request.passphrase;
+  if (!serialize_body(out->body))
+    return Fail(Error{Errc::kUsage, "an argument is not valid UTF-8", ""});
+  return out;
+}
+
+AdminResult to_admin_result(const Result<nlohmann::json, Error>& response) {
+  if (!response) return Fail(response.error());
+  return string_at(*response, "token");
+}
+
+}  // namespace ginnel::api

@@ -1,0 +1,21 @@
+// Translates the library's administrative calls to those of the local API, for both backends.
+#pragma once
+#include <nlohmann/json.hpp>
+
+#include "api/admin_request.h"
+
+namespace ginnel::api {
+
+// Longer than any such call can take.
+inline constexpr std::chrono::seconds kAdminCallTimeout{60};
+
+struct AdminCall {
+  std::string path;
+  nlohmann::json body;
+};
+
+// Errors: kUsage (not UTF-8), and those of reading and decrypting the root key.
+Result<AdminCall, Error> to_admin_call(const AdminRequest& request);
+AdminResult to_admin_result(const Result<nlohmann::json, Error>& response);
+
+}  // namespace ginnel::api

@@ -1,0 +1,276 @@
+// admin add, remove, rotate, ls, log, move-root, passphrase.
+#include "base/printable.h"
+#include "cli/admin_call.h"
+#include "cli/table.h"
+#include "runtime/keys.h"
+#include "runtime/store/signing_key_file.h"
+
+namespace ginnel::cli {
+namespace {
+
+using store::SigningKeyFile;
+
+constexpr const char* kRootPassphrase = "GINNEL_ROOT_PASSPHRASE";
+constexpr const char* kNewPassphrase = "GINNEL_NEW_PASSPHRASE";
+
+struct UnlockedKey {
+  records::SigningKey key;
+  std::string comment;
+};
+
+Result<UnlockedKey, Error> unlock_key(const Context& context, const std::string& path,
+                                      const char* variable) {
+  const auto file = SigningKeyFile::read(path);
+  if (!file) return Fail(file.error());
+  Result<std::string, Error> passphrase = passphrase_variable(context, variable);
+  if (file->is_encrypted() && passphrase->empty())
+    passphrase = prompt_passphrase(context, "Passphrase of " + path);
+  auto key = passphrase ? file->unlock(*passphrase) : Fail(passphrase.error());
+  if (!key) return Fail(key.error());
+  return UnlockedKey{*std::move(key), file->comment()};
+}
+
+Result<Json, Error> call_with_root_key(const Context& context, const Arguments& arguments,
+                                       const char* target, Json body) {
+  if (const auto daemon = connect(context, arguments); !daemon) return Fail(daemon.error());
+  std::string path = arguments.get("--root-key");
+  if (path.empty()) {
+    path = state_paths(context, arguments).state / store::kRootKeyFile;
+    if (std::error_code error; !std::filesystem::exists(path, error) && !error)
+      return Fail(Error{Errc::kDenied, arguments.command + ": this node does not hold the root key",
+                        "pass its file with --root-key FILE"});
+  }
+  const auto root = unlock_key(context, path, kRootPassphrase);
+  if (!root) return Fail(root.error());
+  body["root_key"] = crypto::to_base64(root->key.bytes());
+  if (const std::string given = passphrase_variable(context, kNewPassphrase); !given.empty())
+    body["new_passphrase"] = given;
+  return call_as_admin(context, arguments, target, body);
+}
+
+std::string admin_key_text(const Json& key) {
+  return "the admin key " + string_at(key, "name") + " (" + string_at(key, "fingerprint") + ")";
+}
+
+std::string new_admin_key_line(const Json& key) {
+  return "this node now has " + admin_key_text(key) + "\n";
+}
+
+std::string records_table(const Json& list) {
+  Table table({"ID", "PREVIOUS", "TIME", "ADMIN", "WHAT", "NOTES"});
+  for (const Json& record : list) {
+    std::string notes;
+    for (const auto& [key, text] : {std::pair("void", "void"), std::pair("fork", "fork"),
+                                    std::pair("head", "last signed here")}) {
+      if (bool_at(record, key)) notes.append(notes.empty() ? "" : ", ").append(text);
+    }
+    // A thief's tags must not be able to forge a row, even if the output goes to a pager.
+    table.add({string_at(record, "id"), or_dash(string_at(record, "previous")),
+               or_dash(string_at(record, "time")), string_at(record, "admin"),
+               printable(string_at(record, "what")), or_dash(notes)});
+  }
+  return table.text();
+}
+
+Outcome run_admin_add(Context& context, const Arguments& arguments) {
+  const auto added =
+      call_with_root_key(context, arguments, "/v1/admin/add", {{"name", arguments.get("--name")}});
+  return print_response(context, arguments, added, new_admin_key_line);
+}
+
+Outcome run_admin_rotate(Context& context, const Arguments& arguments) {
+  const auto rotated = call_with_root_key(context, arguments, "/v1/admin/rotate", Json::object());
+  return print_response(context, arguments, rotated, new_admin_key_line);
+}
+
+std::string removal_text(const Json& removal) {
+  const bool is_done = bool_at(removal, "done");
+  std::string out = is_done ? "removed " + admin_key_text(removal) + "\n" : "";
+  if (const Json& voided = child(removal, "voided"); !voided.empty())
+    out += (is_done ? "these records are void:\n" : "these records would be void:\n") +
+           records_table(voided);
+  if (!bool_at(removal, "synced"))
+    out += "this node was not in sync with a hub; any record that it lacks is not kept\n";
+  return out + names_line(removal, "lose_access",
+                          is_done ? "these nodes lost access" : "these nodes would lose access");
+}
+
+Outcome run_admin_remove(Context& context, const Arguments& arguments) {
+  if (arguments.has("--keep-all") + arguments.has("--last-good") + arguments.has("--keep-none") !=
+      1)
+    return Fail(usage("admin remove", "specify one of --keep-all, --last-good ID and --keep-none"));
+  const Json body = {{"name", arguments.positional[0]},
+                     {"keep_all", arguments.has("--keep-all")},
+                     {"last_good", arguments.all("--last-good")},
+                     {"keep", arguments.all("--keep")},
+                     {"yes", arguments.has("--yes")}};
+  const auto removal = call_with_root_key(context, arguments, "/v1/admin/remove", body);
+  Outcome printed = print_response(context, arguments, removal, removal_text);
+  if (!printed || bool_at(*removal, "done")) return printed;
+  context.out << std::flush;
+  return Fail(Error{Errc::kUsage, "admin remove: nothing was changed",
+                    "repeat with --yes to void these records, or keep some with --keep ID"});
+}
+
+Outcome run_admin_ls(Context& context, const Arguments& arguments) {
+  return show(context, arguments, {"GET", "/v1/admins"}, [](const Json& json) {
+    Table table({"NAME", "FINGERPRINT", "NODE", "STATE"});
+    for (const Json& key : child(json, "admins"))
+      table.add({string_at(key, "name"), string_at(key, "fingerprint"),
+                 or_dash(string_at(key, "node")), string_at(key, "state")});
+    return table.text();
+  });
+}
+
+Outcome run_admin_log(Context& context, const Arguments& arguments) {
+  const auto response = call_daemon(context, arguments, {"GET", "/v1/admin/log"});
+  if (!response) return Fail(response.error());
+  const Json all = parse_document(*response);
+  const std::string admin = arguments.get("--admin");
+  Json out = {{"v", 1}, {"records", Json::array()}};
+  for (const Json& record : child(all, "records")) {
+    if (admin.empty() || string_at(record, "admin") == admin ||
+        string_at(record, "fingerprint") == admin)
+      out["records"].push_back(record);
+  }
+  return print_response(context, arguments, out,
+                        [](const Json& json) { return records_table(child(json, "records")); });
+}
+
+int report_key_file(Context& context, const Arguments& arguments, const std::string& path,
+                    const std::string& text) {
+  context.out << (arguments.json ? dump({{"v", 1}, {"path", path}}) : text) << "\n";
+  return 0;
+}
+
+Outcome run_move_root(Context& context, const Arguments& arguments) {
+  const std::string& path = arguments.positional[0];
+  if (path == "-")
+    return Fail(usage("admin move-root", "an output file is required for private keys"));
+  if (auto moved = runtime::move_root_key(state_paths(context, arguments), path); !moved)
+    return Fail(moved.error());
+  return report_key_file(
+      context, arguments, path,
+      "moved the root key to " + path +
+          "; take it off this machine\nearlier backups of this node still contain it");
+}
+
+Result<std::string, Error> choose_passphrase(const Context& context) {
+  Result<std::string, Error> out = passphrase_variable(context, kNewPassphrase);
+  if (out->empty()) {
+    out = prompt_passphrase(context, "New passphrase");
+    const auto repeated = out ? prompt_passphrase(context, "Repeat it") : out;
+    if (!repeated) return repeated;
+    if (*repeated != *out) return Fail(usage("admin passphrase", "the passphrases do not match"));
+  }
+  if (out->empty())
+    return Fail(usage("admin passphrase",
+                      "enter a passphrase on a terminal, or set GINNEL_NEW_PASSPHRASE"));
+  // It will be sent to the daemon as JSON.
+  if (!is_utf8(*out)) return Fail(usage("admin passphrase", "the passphrase is not valid UTF-8"));
+  return out;
+}
+
+Outcome run_admin_passphrase(Context& context, const Arguments& arguments) {
+  const bool is_root = arguments.has("--root-key");
+  const std::string path =
+      is_root ? arguments.get("--root-key")
+              : (state_paths(context, arguments).state / store::kAdminKeyFile).string();
+  std::error_code error;
+  // Replacing a symbolic link would leave its target unencrypted.
+  const auto target = std::filesystem::canonical(path, error);
+  if (!is_root && error == std::errc::no_such_file_or_directory)
+    return Fail(
+        Error{Errc::kDenied, "admin passphrase: this node has no admin key", "ginnel admin add"});
+  const auto old = unlock_key(context, path, is_root ? kRootPassphrase : "GINNEL_PASSPHRASE");
+  if (!old) return Fail(old.error());
+  const auto passphrase = arguments.has("--remove") ? std::string() : choose_passphrase(context);
+  if (!passphrase) return Fail(passphrase.error());
+  if (auto written = SigningKeyFile::write(target, old->key, *passphrase, old->comment); !written)
+    return Fail(written.error());
+  return report_key_file(context, arguments, path,
+                         path + (passphrase->empty() ? " has no passphrase" : " is encrypted"));
+}
+
+}  // namespace
+
+std::vector<Command> admin_key_commands() {
+  const Flag root_key = {"--root-key", "FILE", "file with the root key", "state/root.key"};
+  return {
+      {.name = "admin add",
+       .summary = "Create an admin key on this node",
+       .examples = {"ginnel admin add --root-key root.key"},
+       .groups = {{"Keys",
+                   {{"--name", "NAME", "name of the new key", "the node's name"}, root_key}}},
+       .exits = {1, 3, 4, 6},
+       .run = run_admin_add,
+       .notes = "An admin key invites, revokes, tags and renames nodes, and sets the access rules. "
+                "It works only on this node, which must be running and not ephemeral. If "
+                "GINNEL_NEW_PASSPHRASE is set, the key is encrypted with it."},
+      {.name = "admin remove",
+       .synopsis = "NAME",
+       .summary = "Remove an admin key, and void what a thief signed with it",
+       .examples = {"ginnel admin remove hub-a --keep-all --root-key root.key",
+                    "ginnel admin remove laptop --last-good 5f0c2a9e41b7d368 --root-key root.key"},
+       .groups = {{"Records to keep",
+                   {{"--keep-all", "", "all of them, for a key that was not stolen"},
+                    {"--last-good", "ID",
+                     "this one and those that its machine signed before; may be repeated", "", "",
+                     true},
+                    {"--keep-none", "", "none of them"},
+                    {"--keep", "ID", "also this one alone; may be repeated", "", "", true}}},
+                  {"Confirmation", {root_key, {"--yes", "", "void the other records"}}}},
+       .exits = {1, 3, 4, 5, 6},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_admin_remove,
+       .notes = "NAME may be a fingerprint, and `ginnel admin log` shows the IDs. Without --yes, "
+                "only prints the records that would be void and the nodes that would lose access, "
+                "if there are any. Run it again to correct a mistake."},
+      {.name = "admin rotate",
+       .summary = "Replace this node's admin key",
+       .examples = {"ginnel admin rotate --root-key root.key"},
+       .groups = {{"Keys", {root_key}}},
+       .exits = {1, 3, 4, 6},
+       .run = run_admin_rotate,
+       .notes = "The name, the passphrase and all that this machine has signed are kept. Stops if "
+                "the old key has also been used elsewhere."},
+      {.name = "admin ls",
+       .summary = "List the admin keys",
+       .examples = {"ginnel admin ls"},
+       .exits = {1, 3, 4},
+       .run = run_admin_ls},
+      {.name = "admin log",
+       .summary = "Show what the root key and the admin keys have signed",
+       .examples = {"ginnel admin log", "ginnel admin log --admin laptop"},
+       .groups = {{"Filters", {{"--admin", "NAME", "only the key with this name or fingerprint"}}}},
+       .exits = {1, 3, 4},
+       .run = run_admin_log,
+       .notes = "Works on hubs and on nodes with an admin key. Each record names the previous one "
+                "from the same machine, so a fork means that the key was copied or its node was "
+                "restored from a backup. A thief can choose any time."},
+      {.name = "admin move-root",
+       .synopsis = "FILE",
+       .summary = "Move the root key out of the state directory",
+       .examples = {"ginnel admin move-root /media/usb/root.key"},
+       .exits = {1, 4},
+       .args_min = 1,
+       .args_max = 1,
+       .run = run_move_root,
+       .notes = "FILE must not exist. The root key is needed only to add and remove admin keys. It "
+                "cannot be replaced, so keep two copies offline."},
+      {.name = "admin passphrase",
+       .summary = "Encrypt this node's admin key, or the root key",
+       .examples = {"ginnel admin passphrase", "ginnel admin passphrase --root-key root.key"},
+       .groups = {{"Keys",
+                   {{"--root-key", "FILE", "change this file instead of the admin key"},
+                    {"--remove", "", "store the key without a passphrase"}}}},
+       .exits = {1, 4},
+       .run = run_admin_passphrase,
+       .notes = "Commands prompt for passphrases on a terminal. Scripts set GINNEL_PASSPHRASE for "
+                "the admin key, GINNEL_ROOT_PASSPHRASE for the root key, and GINNEL_NEW_PASSPHRASE "
+                "for the new one."},
+  };
+}
+
+}  // namespace ginnel::cli

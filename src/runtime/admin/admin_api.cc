@@ -1,0 +1,120 @@
+#include "runtime/admin/admin_api.h"
+
+#include "io/clock.h"
+#include "runtime/admin/calls.h"
+#include "runtime/local_api/error_document.h"
+#include "runtime/local_api/json_util.h"
+
+namespace ginnel::admin {
+namespace {
+
+constexpr Nanoseconds kRetryInterval = 50ms;
+constexpr Nanoseconds kRetryTimeout = 5s;
+// A thief may have revoked the hubs, which then have to be contacted again.
+constexpr Nanoseconds kRemovalDeliveryTimeout = 30s;
+
+}  // namespace
+
+AdminApi::AdminApi(runtime::Engine& engine)
+    : engine_(engine), node_(engine.node()), alarm_(engine.loop().add_alarm([this] {
+        for (Job& job : std::exchange(waiting_, {})) resume(std::move(job));
+      })) {}
+
+bool AdminApi::handle_request(std::string_view call, const json& body, const Done& done) {
+  if (call == "GET /v1/nodes") return done(list_nodes(node_)), true;
+  if (call == "GET /v1/invites") return done(list_invitations(node_)), true;
+  if (call == "GET /v1/admins") return done(list_admins(node_)), true;
+  if (call == "GET /v1/admin/log") return done(list_history(node_)), true;
+  if (const Command command = find_command(call)) {
+    run(body, [=, this] { return command(node_, body); }, done);
+  } else if (call == "POST /v1/admin/add") {
+    // A hub sends the history only once it has the appointment.
+    const Step fetch_history = [this] { return node_.replication().sync_all(), json::object(); };
+    const Step await_history = [this]() -> Response {
+      if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return json::object();
+      return Fail(Error{Errc::kHubUnreachable,
+                        "the key is saved here, but no hub has sent the network's history yet",
+                        "ginnel hubs"});
+    };
+    start({{[=, this] { return add_key(engine_, body); }, fetch_history, await_history}, done});
+  } else if (call == "POST /v1/admin/rotate") {
+    start({{[=, this] { return rotate_key(engine_, body); }}, done});
+  } else if (call == "POST /v1/admin/remove") {
+    start({{[=, this] { return remove_key(node_, body); }}, done, kRemovalDeliveryTimeout});
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void AdminApi::run(const json& body, Step step, Done done) {
+  Job job{{std::move(step)}, std::move(done)};
+  const auto file = read_admin_key(engine_);
+  if (!file) return job.done(Fail(file.error()));
+  // A key that cannot sign only improves the error message, which is not worth a passphrase.
+  if (*file && (!(*file)->is_encrypted() || has_key())) {
+    auto key = (*file)->unlock(string_at(body, "passphrase"));
+    if (!key) return job.done(Fail(key.error()));
+    job.key = *std::move(key);
+  }
+  start(std::move(job));
+}
+
+void AdminApi::handle(const node::Event& event) {
+  if (std::holds_alternative<node::RecordsDelivered>(event)) engine_.loop().set(alarm_, io::now());
+}
+
+bool AdminApi::has_key() { return active_admin_key(engine_).has_value(); }
+
+void AdminApi::start(Job job) {
+  job.result["v"] = 1;
+  job.since = io::now();
+  resume(std::move(job));
+}
+
+void AdminApi::resume(Job job) {
+  if (const auto response = advance(job)) return job.done(*response);
+  if (waiting_.empty()) engine_.loop().set(alarm_, io::now() + kRetryInterval);
+  waiting_.push_back(std::move(job));
+}
+
+std::optional<Response> AdminApi::advance(Job& job) {
+  const node::RecordService& records = node_.replication();
+  while (!job.awaits_delivery || records.is_delivered()) {
+    if (job.steps.empty()) return Response(job.result);
+    const auto ticket = records.pending_ticket();
+    const Response response = run_step(job);
+    if (!response) {
+      const Errc code = response.error().code;
+      const bool is_transient = code == Errc::kHubUnreachable || code == Errc::kWouldBlock;
+      if (is_transient && io::now() - job.since < kRetryTimeout) return std::nullopt;
+      return response;
+    }
+    job.steps.pop_front();
+    job.result.update(*response);
+    job.since = io::now();
+    job.awaits_delivery = records.pending_ticket() != ticket;
+    if (!job.awaits_delivery) continue;
+    if (auto saved = engine_.flush_state(); !saved) return Response(Fail(saved.error()));
+    (void)read_admin_key(engine_);  // installs a new key
+  }
+  if (io::now() - job.since < job.delivery_timeout) return std::nullopt;
+  return Response(Fail(Error{
+      Errc::kHubUnreachable,
+      "no hub has confirmed the change; it is saved here and will be sent when a hub is reachable",
+      "keep this node running, and check `ginnel hubs`"}));
+}
+
+Response AdminApi::run_step(const Job& job) {
+  if (job.key) node_.admin_signer().set_key(job.key->clone());
+  Response out = json();
+  try {
+    out = job.steps.front()();
+  } catch (const json::exception&) {
+    out = Fail(local_api::malformed_request_error());
+  }
+  node_.admin_signer().set_key(std::nullopt);
+  return out;
+}
+
+}  // namespace ginnel::admin

@@ -1,0 +1,80 @@
+// Runs administrative calls for the daemon's local API and for embedded nodes. See
+// docs/reference/local-api.md. A call:
+//
+//   1. reads the admin key, and decrypts it with the request's `passphrase`
+//   2. runs a step, and retries it for a while if the node is still syncing
+//   3. stores what the step has signed and, on a peer, waits until a hub has stored it too
+//   4. continues with the next step, or responds with the fields that the steps have returned
+//
+// The core has the key only during a step, so nothing that another node sends can make it sign.
+// Event loop thread only.
+#pragma once
+#include <list>
+#include <nlohmann/json.hpp>
+
+#include "runtime/api_server/message.h"
+#include "runtime/engine/engine.h"
+#include "runtime/local_api/json_util.h"
+
+namespace ginnel::admin {
+
+using nlohmann::json;
+using Response = Result<json, Error>;
+
+// For a step that has nothing to report but its error.
+Response to_response(const auto& result) {
+  return result ? Response(json::object()) : Fail(result.error());
+}
+
+// Returns a callback that answers a request of the local API.
+inline auto respond_to(const local_api::Responder& responder) {
+  return [responder](const Response& response) {
+    response ? responder.ok(dump(*response)) : responder.fail(response.error());
+  };
+}
+
+class AdminApi {
+ public:
+  using Step = std::function<Response()>;
+  // May be called before the call that takes it has returned.
+  using Done = std::function<void(const Response&)>;
+
+  // `engine` must be open and must outlive this object.
+  explicit AdminApi(runtime::Engine& engine);
+  ~AdminApi() { engine_.loop().remove(alarm_); }
+  AdminApi(const AdminApi&) = delete;
+  AdminApi& operator=(const AdminApi&) = delete;
+
+  // `call` is a method and a path. Returns false if it is not handled here.
+  bool handle_request(std::string_view call, const json& body, const Done& done);
+  // Runs a step that is not one of these calls.
+  void run(const json& body, Step step, Done done);
+  void handle(const node::Event& event);
+
+  // Whether this node has an admin key that is appointed to it and not removed.
+  bool has_key();
+
+ private:
+  struct Job {
+    std::list<Step> steps;
+    Done done;
+    Nanoseconds delivery_timeout = 10s;
+    std::optional<records::SigningKey> key{};
+    json result{};
+    bool awaits_delivery = false;
+    Instant since{};  // the start of the current wait
+  };
+
+  void start(Job job);
+  void resume(Job job);
+  // Returns nullopt if the job has to wait.
+  std::optional<Response> advance(Job& job);
+  Response run_step(const Job& job);
+
+  runtime::Engine& engine_;
+  node::Node& node_;
+  const io::Alarm alarm_;
+  std::list<Job> waiting_;
+};
+
+}  // namespace ginnel::admin

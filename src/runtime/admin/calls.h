@@ -1,0 +1,41 @@
+// The implementations of AdminApi's calls. They may throw json::exception if a field is mistyped.
+#pragma once
+#include "runtime/admin/admin_api.h"
+#include "runtime/store/signing_key_file.h"
+
+namespace ginnel::admin {
+
+// --- Calls that sign with the admin key (commands.cc)
+using Command = Response (*)(node::Node& node, const json& body);
+// Returns null for any other call.
+Command find_command(std::string_view call);
+
+// --- Calls that sign with the request's `root_key` (key_commands.cc)
+Response add_key(runtime::Engine& engine, const json& body);
+Response rotate_key(runtime::Engine& engine, const json& body);
+Response remove_key(node::Node& node, const json& body);
+// Returns nullopt if there is no file. Fails like SigningKeyFile::read().
+Result<std::optional<store::SigningKeyFile>, Error> read_admin_key(runtime::Engine& engine);
+// Returns this node's admin key if it can sign.
+std::optional<store::SigningKeyFile> active_admin_key(runtime::Engine& engine);
+
+// --- Views of the record set (listings.cc)
+Response list_nodes(node::Node& node);
+Response list_invitations(const node::Node& node);
+Response list_admins(const node::Node& node);
+Response list_history(node::Node& node);
+json member_json(const node::Node& node, const records::Member& member);
+json admin_json(const node::Node& node, const records::Key& key);
+json record_json(const node::Node& node, const records::Record& record);
+json tags_json(const auto& tags) {
+  json out = json::object();
+  for (const auto& [key, value] : tags) out[key] = value;
+  return out;
+}
+// The name of a member or WireGuard client, or else its Id.
+std::string name_of(const node::Node& node, const Id& id);
+// The names of the members that are valid in `before`, and not in `after`.
+std::vector<std::string> lost_members(const std::vector<records::Member>& before,
+                                      const records::Registry& after);
+
+}  // namespace ginnel::admin

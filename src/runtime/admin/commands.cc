@@ -1,0 +1,186 @@
+// The calls that sign with the admin key.
+#include "base/rfc3339.h"
+#include "io/clock.h"
+#include "runtime/admin/calls.h"
+#include "runtime/config/rules.h"
+#include "runtime/local_api/error_document.h"
+#include "runtime/local_api/json_util.h"
+
+namespace ginnel::admin {
+namespace {
+
+using TagMap = std::map<std::string, std::string>;
+
+constexpr Nanoseconds kDefaultRollbackTimeout = 60s;
+
+std::string current_name(node::Node& node, const json& body) {
+  const auto id = node.admin().resolve(io::now(), string_at(body, "peer"));
+  return id ? name_of(node, *id) : "";
+}
+
+std::ptrdiff_t count_rules_naming(const node::Node& node, const std::string& name) {
+  const auto has_name = [&](const acl::Rule& rule) { return rule.has_name(name); };
+  const acl::Policy policy = node.access().policy();
+  return std::ranges::count_if(policy.network, has_name) +
+         std::ranges::count_if(policy.local, has_name);
+}
+
+Response invite(node::Node& node, const json& body) {
+  const node::InviteOptions options{
+      .role = body.value("hub", false) ? Role::kHub : Role::kPeer,
+      .ttl = std::chrono::duration_cast<std::chrono::seconds>(seconds_at(body, "ttl", 1h)),
+      .uses = body.value("uses", 1u),
+      .tags = wire::to_tags(body.value("tags", TagMap())),
+      .name = string_at(body, "name"),
+      .is_ephemeral = body.value("ephemeral", false),
+      .replace = string_at(body, "replace")};
+  const auto token = node.admin().invite(io::now(), options);
+  if (!token) return Fail(token.error());
+  return json{{"token", *token}, {"expires", rfc3339(io::wall() + options.ttl)}};
+}
+
+Response cancel_invite(node::Node& node, const json& body) {
+  std::string id = string_at(body, "id");
+  // A program that has created a token does not know its id.
+  if (const auto token = wire::parse_token(string_at(body, "token"))) {
+    const auto list = records::parse_records(token->records);
+    if (!list.empty()) id = records::short_id(list.back()->hash);
+  }
+  const auto before = node.registry().members();
+  const auto done = node.admin().cancel_invite(io::now(), id, body.value("revoke_nodes", false));
+  if (!done) return Fail(done.error());
+  return json{{"id", id}, {"revoked", lost_members(before, node.registry())}};
+}
+
+// Returns the token that the node enrolled with if it is still redeemable, otherwise null.
+json open_token_json(const records::Registry& registry, const Id& id) {
+  const auto member = registry.find(id);
+  if (!member) return {};
+  const records::Record& invitation = *member->membership.invitation;
+  if (registry.state_of(invitation, io::wall()) != records::InvitationState::kOpen) return {};
+  return {{"id", records::short_id(invitation.hash)},
+          {"left", member->membership.terms().uses - registry.uses_of(invitation.hash)}};
+}
+
+Response revoke_with(node::Node& node, const json& body, const node::RevokeOptions& options) {
+  const records::Authority& authority = node.authority();
+  const node::WgClientList clients = node.clients();
+  auto others = node.registry().members();
+  const auto id = node.admin().revoke(io::now(), string_at(body, "peer"), options);
+  if (!id) return Fail(id.error());
+  std::erase_if(others, [&](const records::Member& member) { return member.id == *id; });
+  const auto revocation = authority.current<records::Revocation>(*id)->as<records::Revocation>();
+  json out{{"id", revocation.is_wg_client ? json() : json(id->text())},
+           {"name", revocation.name},
+           {"name_retired", node.registry().is_retired(revocation.name)},
+           {"open_token", open_token_json(node.registry(), *id)},
+           {"unconfirmed", lost_members(others, node.registry())}};
+  out["hubs"] = out["wg_clients"] = out["admin_keys"] = json::array();
+  for (const auto& [hub, membership] : authority.hubs()) {
+    if (id->is_hub()) out["hubs"].push_back(authority.name_of(membership));
+  }
+  for (const auto& [name, client] : clients.all()) {
+    if (name != revocation.name && !node.clients().find(name)) out["wg_clients"].push_back(name);
+  }
+  for (const auto& [key, entry] : authority.admins()) {
+    if (entry.removal) continue;
+    const auto& appointed = entry.appointment->as<records::Appointment>();
+    if (appointed.holder == *id) out["admin_keys"].push_back(appointed.name);
+  }
+  return out;
+}
+
+Response revoke(node::Node& node, const json& body) { return revoke_with(node, body, {}); }
+
+Response retire_hub(node::Node& node, const json& body) {
+  return revoke_with(node, body, {.is_retirement = true});
+}
+
+// Any token holder could take a free name, and with it what the rules allow.
+Response remove_node(node::Node& node, const json& body) {
+  const bool is_in_rules = count_rules_naming(node, current_name(node, body)) > 0;
+  return revoke_with(node, body, {.retires_name = is_in_rules, .is_unlisted = true});
+}
+
+Response readmit(node::Node& node, const json& body) {
+  const auto id = node.admin().readmit(io::now(), string_at(body, "peer"));
+  if (!id) return Fail(id.error());
+  return json{{"nodes", json::array({member_json(node, *node.registry().find(*id))})}};
+}
+
+Response tag(node::Node& node, const json& body) {
+  const auto id = node.admin().tag(io::now(), string_at(body, "peer"), body.value("set", TagMap()),
+                                   strings_at(body, "del"));
+  if (!id) return Fail(id.error());
+  const std::string name = name_of(node, *id);
+  if (const auto member = node.registry().find(*id))
+    return json{{"id", id->text()},
+                {"name", name},
+                {"tags", tags_json(node.authority().tags_of(member->membership))}};
+  const node::KnownWgClient* client = node.clients().find(name);
+  return json{
+      {"id", nullptr}, {"name", name}, {"tags", tags_json(client ? client->tags : NodeTags())}};
+}
+
+Response rename(node::Node& node, const json& body) {
+  const std::string former = current_name(node, body), name = string_at(body, "name");
+  const auto id = node.admin().rename(io::now(), string_at(body, "peer"), name);
+  if (!id) return Fail(id.error());
+  return json{{"id", id->text()},
+              {"former", former},
+              {"name", name},
+              {"rules", count_rules_naming(node, former)}};
+}
+
+Response set_rules(node::Node& node, const json& body) {
+  // A missing field must not be treated as an empty rule set.
+  if (!child(body, "toml").is_string()) return Fail(local_api::malformed_request_error());
+  auto rules = config::load_rules(string_at(body, "toml"));
+  if (!rules) {
+    Error error{rules.error().front().code, "the rules were not changed", "ginnel acl set --help"};
+    for (const config::Problem& problem : rules.error())
+      error.text += "\n" + config::format_problem(string_at(body, "file", "-"), problem);
+    return Fail(std::move(error));
+  }
+  const auto rollback_timeout =
+      std::chrono::ceil<std::chrono::seconds>(seconds_at(body, "trial", kDefaultRollbackTimeout));
+  return to_response(node.admin().set_rules(io::now(), *std::move(rules), rollback_timeout));
+}
+
+Response confirm_rules(node::Node& node, const json&) {
+  return to_response(node.admin().confirm_rules(io::now()));
+}
+
+Response recover_election(node::Node& node, const json& body) {
+  std::optional<std::uint8_t> slot;
+  if (const json& given = child(body, "slot"); !given.is_null()) {
+    if (!given.is_number_unsigned() || given.get<std::uint64_t>() >= raft::kMembersMax)
+      return Fail(local_api::malformed_request_error());
+    slot = given.get<std::uint8_t>();
+  }
+  return to_response(node.admin().recover_election(io::now(), string_at(body, "peer"), slot));
+}
+
+constexpr std::pair<std::string_view, Command> kCommands[] = {
+    {"POST /v1/invite", invite},
+    {"POST /v1/invite/cancel", cancel_invite},
+    {"POST /v1/revoke", revoke},
+    {"POST /v1/nodes/rm", remove_node},
+    {"POST /v1/nodes/readmit", readmit},
+    {"POST /v1/nodes/tag", tag},
+    {"POST /v1/nodes/rename", rename},
+    {"POST /v1/acl/set", set_rules},
+    {"POST /v1/acl/confirm", confirm_rules},
+    {"POST /v1/hub/retire", retire_hub},
+    {"POST /v1/hub/recover", recover_election}};
+
+}  // namespace
+
+Command find_command(std::string_view call) {
+  for (const auto& [name, command] : kCommands) {
+    if (name == call) return command;
+  }
+  return nullptr;
+}
+
+}  // namespace ginnel::admin
