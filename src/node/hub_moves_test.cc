@@ -156,8 +156,8 @@ TEST_F(SecondHubTest, ExpiresAfterLongOutage) {
   EXPECT_TRUE(wire_.run(LearnedHubs::kSilenceMax + 60s,
                         [&] { return alice_->node->hub_client().has_all_hubs(); }));
   EXPECT_EQ(hubs(), 1u);
-  restart_alice();
-  EXPECT_EQ(hubs(), 1u);
+  second_->host->down = false;
+  EXPECT_TRUE(wire_.run(60s, [&] { return has_both(); }));
 }
 
 TEST_F(SecondHubTest, NotUsedAfterRestartIfRevoked) {

@@ -157,6 +157,7 @@ TEST_F(LifecycleTest, JobsWithOneNameJoinDifferentHubsAtOnce) {
   };
   const Host first = launch(ephemeral_token(), "ci");
   kill(first);  // or it would show its certificate to the other hub
+  run_for(1s);  // enrollment times are in seconds
   const Host second =
       launch(hub_b_->node->admin().invite(wire_.now(), {.is_ephemeral = true}).value(), "ci", b);
   Host resumed = first;
@@ -395,7 +396,7 @@ TEST_F(LifecycleTest, ReadmitsAnExpiredNodeWithItsCurrentTags) {
   restart(laptop);
   EXPECT_FALSE(wire_.run(30s, [&] { return hub().is_registered(before.id); }));
   ASSERT_TRUE(admin().readmit(wire_.now(), "laptop"));
-  ASSERT_TRUE(wire_.run(90s, [&] { return laptop->node->self().not_after > wall(); }));
+  ASSERT_TRUE(wire_.run(90s, [&] { return laptop->node->replication().is_synced_with_a_hub(); }));
   EXPECT_EQ(laptop->node->self().tags, role("staff"));
   EXPECT_EQ(laptop->node->self().addresses, before.addresses);
   EXPECT_TRUE(delivers(laptop, alice_));

@@ -42,22 +42,19 @@ TEST_F(MasterElectionTest, SingleHubIsMaster) {
   EXPECT_EQ(voters(*alice), 1u);
 }
 
-// Anyone can generate a key and an Id, so the Master must be a known hub.
-TEST_F(MasterElectionTest, RejectsMasterWithoutCertificate) {
-  const auto secret = crypto::IdentitySecret::generate(rng_);
-  const auto key = crypto::derive_public_key(secret);
-  const Id fake_hub = wire::derive_id(identity_.network, Role::kHub, key);
-  raft::QuorumCertificate forged;
-  forged.config = {1, {{fake_hub, key, true}}};
-  forged = forged.for_election(1000, fake_hub);
-  forged.votes[fake_hub] = crypto::sign(secret, forged.ballot(identity_.network));
-  forged.sign(secret);
-  auto [config, identity] = enroll("alice");
-  PersistentState stored;
-  stored.master = wire::to_bytes(forged);
-  const auto alice = start(std::move(config), std::move(identity), next_endpoint(), 5, stored);
-  EXPECT_FALSE(alice->node->election_manager().master(wire_.now()));
-  EXPECT_TRUE(wire_.run(5s, [&] { return master_of(*alice) == "hub"; }));
+// A new generation outranks the current one, so an admin must have signed for it.
+TEST_F(MasterElectionTest, RejectsUnauthorizedGeneration) {
+  const LocalIdentity evil = enroll("evil", Role::kHub).second;
+  const auto alice = join_and_start("alice");
+  ASSERT_TRUE(wire_.run(5s, [&] { return all_agree_on("hub", {hub_, alice}); }));
+  const auto forged = raft::QuorumCertificate::bootstrap(evil.network, evil.identity, {64, 1}, {});
+  for (const auto& target : {hub_, alice}) {
+    const auto attacker = start_impostor(evil, *target, next_endpoint());
+    attacker->send_hello(evil.chain, 7);
+    attacker->send(wire::ControlType::kMaster, wire::to_bytes(raft::Announcement{{}, forged}));
+    EXPECT_FALSE(wire_.run(5s, [&] { return master_of(*target) != "hub"; }));
+    EXPECT_TRUE(attacker->is_done());
+  }
 }
 
 TEST_F(MasterElectionTest, OlderOfTwoHubsRemainsMaster) {

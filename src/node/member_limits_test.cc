@@ -128,6 +128,10 @@ TEST_F(MemberLimits, RateLimitsSnapshotsAcrossRestarts) {
   attacker->send(wire::SnapshotRequest{});
   run_for(1s);
   const std::size_t once = bytes;
+  // A HELLO in reply to a HELLO is no amplification.
+  attacker->on_frame = [&](const wire::Frame& frame) {
+    if (frame.type == wire::FrameType::kHello) bytes -= frame.body.size();
+  };
   for (std::uint64_t epoch = 8; epoch < 108; ++epoch) {
     attacker->send_hello(mallory.chain, epoch);
     run_for(60ms);

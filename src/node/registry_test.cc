@@ -26,7 +26,7 @@ class MemberLifecycleTest : public NodeTest {
     config.hub = HubConfig{.public_endpoint = kHubBEndpoint, .probe_port = 7701};
     hub_b_ = start(std::move(config), std::move(identity), kHubBEndpoint, 1);
     make_admin(*hub_b_);
-    ASSERT_TRUE(wire_.run(3s, [&] { return sees_online(*hub_, "hub-b"); }));
+    ASSERT_TRUE(wire_.run(3s, [&] { return hub_b_->node->replication().is_synced_with_a_hub(); }));
   }
   Config config_of(const JoinResult& joined) const {
     Config config;

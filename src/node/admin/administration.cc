@@ -154,7 +154,19 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   if (const auto member = registry_.find(*id)) revocation.name = member->name;
   revocation.retires_name = options.retires_name;
   revocation.is_unlisted = options.is_unlisted;
-  if (auto done = sign(now, std::move(revocation), earlier); !done) return Fail(done.error());
+  // Its WireGuard clients lose access with it, and rules may mention those that a hub serves.
+  std::vector<records::Revocation> all{std::move(revocation)};
+  for (const auto& [name, client] : names_->clients().all()) {
+    if (client.creator == *id && client.via.is_hub() && options.retires_name &&
+        !options.is_retirement)
+      all.push_back({.id = client.id(trust_.network(), client.via),
+                     .name = name,
+                     .retires_name = true,
+                     .is_wg_client = true});
+  }
+  for (const records::Revocation& body : all) {
+    if (auto done = sign(now, body, earlier); !done) return Fail(done.error());
+  }
   return id;
 }
 

@@ -62,13 +62,15 @@ Result<void, Error> Administration::recover_election(Instant now, std::string_vi
   if (auto allowed = signer_.check("recover the election"); !allowed) return allowed;
   Result<Id, Error> id = hub.empty() ? self_.id : names_->resolve(hub);
   if (hub.empty() && !config_.hub) {
-    auto online =
-        sessions_.hubs() | std::views::values | std::views::filter(&Session::is_to_online_hub);
-    if (std::ranges::distance(online) != 1)
+    std::vector<Id> online;
+    for (const auto& [handle, session] : sessions_.hubs()) {
+      if (session->is_to_online_hub()) online.push_back(*session->id);
+    }
+    if (online.size() != 1)
       return Fail(Error{Errc::kUsage,
                         "cannot recover: name the hub that is to become the only voter",
                         "ginnel hub recover HUB --yes"});
-    id = *online.front()->id;
+    id = online.front();
   }
   if (!id) return Fail(id.error());
   const auto recovery = election_.plan_recovery(now, *id, slot);

@@ -42,8 +42,9 @@ void CertificateManager::renew(Instant now) {
   renew_at_ = now + kRenewRetry;
   if (config_.hub || own_.uses_shared_secret()) return lease_to_self(now, *self_.ipv4());
   std::vector<Session*> online;
-  std::ranges::copy_if(sessions_.hubs() | std::views::values, std::back_inserter(online),
-                       &Session::is_to_online_hub);
+  for (const auto& [handle, hub] : sessions_.hubs()) {
+    if (hub->is_to_online_hub()) online.push_back(hub);
+  }
   if (online.empty()) return void(renew_at_ = now + kNoHubRetry);
   sessions_.send_control(*online[attempts_++ % online.size()], wire::ControlType::kRenew, {});
 }

@@ -294,7 +294,7 @@ TEST_F(Discovery, RestartedHubGivesUpOnADeadSubscriber) {
 TEST_F(Discovery, SurvivesTheLossOfOneOfTwoHubs) {
   const Host alice = join_and_start("alice"), bob = subscriber("bob"), second = add_hub();
   EXPECT_EQ(first_current(second).size(), 1u);
-  run_for(5s);
+  run_for(11s);  // the hub's first response is partial if Alice registers there before Bob
   kill(hub_);
   EXPECT_FALSE(wire_.run(2min, [&] {
     return coverage(alice) != Coverage::kCurrent || listed(alice) != Names{"bob"};

@@ -10,6 +10,8 @@ using wire::RejectCode;
 
 // A few nodes suffice, since each knows every peer announced since it started.
 constexpr std::size_t kResyncQueriesMax = 8;
+// JOINED must fit the smallest path, since a joiner does not discover its MTU.
+constexpr std::size_t kJoinedRecordsBytes = (wire::kFragmentsMax - 1) * kSafePlaintextBytes;
 // Allows for a slow clock on another hub.
 constexpr std::uint64_t kResyncGraceSeconds = 3600;
 
@@ -97,14 +99,13 @@ void EnrollmentServer::finish(const PendingJoin& join) {
   // Hubs that do not fit are learned later.
   std::vector<records::RecordPtr> list = membership.list();
   std::vector<records::RecordPtr> hubs = trust_.authority().all<records::HubInfo>();
-  std::ranges::stable_partition(
-      hubs, [&](const records::RecordPtr& info) { return info->signer == self_.identity_key; });
+  std::ranges::stable_sort(
+      hubs, {}, [&](const records::RecordPtr& info) { return info->signer != self_.identity_key; });
   for (const records::RecordPtr& info : hubs) {
     std::vector<records::RecordPtr> longer = list;
     records::append_new(longer, records_.proof_of_hub(trust_.authority().hub_id(info->signer)));
     longer.push_back(info);
-    if (records::encode_records(longer).size() <= RecordService::kFrameRecordsBytes)
-      list = std::move(longer);
+    if (records::encode_records(longer).size() <= kJoinedRecordsBytes) list = std::move(longer);
   }
   const ByteVector encoded = records::encode_records(list);
   std::array<std::byte, kFrameBytesMax> frame;

@@ -4,6 +4,7 @@
 
 #include "base/hub_errors.h"
 #include "base/timers.h"
+#include "proto/path/mtu_search.h"
 #include "proto/records/codec.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/frame.h"
@@ -16,7 +17,7 @@ using wire::RejectCode;
 
 constexpr std::size_t kJoinPlaintextMax = wire::kFrameHeaderBytes + wire::Join::kBytesMax;
 // Fits every path.
-constexpr std::size_t kJoinPacketBytes = 1024;
+constexpr std::size_t kJoinPacketBytes = path::inner_bytes(path::kMtuMinBytes, 96);
 
 // Fragments must not nest.
 bool is_fragment(ConstBytes plaintext) {

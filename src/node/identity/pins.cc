@@ -81,8 +81,9 @@ std::optional<Id> Pins::holder_of(const Address& address) const {
 
 ByteVector Pins::write() const {
   std::vector<Entry> verified;
-  std::ranges::copy_if(entries_ | std::views::values, std::back_inserter(verified),
-                       &Entry::is_verified);
+  for (const auto& [id, entry] : entries_) {
+    if (entry.is_verified) verified.push_back(entry);
+  }
   return records::encode(verified);
 }
 

@@ -221,9 +221,10 @@ bool RouteManager::reconcile_clients(Instant now) {
   if (config_.hub) {
     reservations_.update(now, wg_clients_, list);
     records::ClientGrants own;
-    for (const auto& [name, client] :
-         list.all() | std::views::take(records::ClientGrants::kClaimsMax))
-      own.claims.push_back(claim_of(client));
+    for (const auto& [name, client] : list.all()) {
+      if (own.claims.size() < records::ClientGrants::kClaimsMax)
+        own.claims.push_back(claim_of(client));
+    }
     const records::RecordPtr last = trust_.authority().current<records::ClientGrants>(self_.id);
     if (last ? last->as<records::ClientGrants>().claims != own.claims : !own.claims.empty())
       records_.sign(now, self_.id, std::move(own));

@@ -129,8 +129,11 @@ bool SessionTable::push_frame(Session& session, ByteVector frame) {
 
 void SessionTable::push_long_frame(Session& session, ConstBytes frame) {
   if (frame.size() <= kSafePlaintextBytes) return void(push_frame(session, to_vector(frame)));
+  // The longest frames would need too many fragments of the safe size.
+  const std::size_t needed =
+      wire::kFrameHeaderBytes + wire::kFragmentHeaderBytes + frame.size() / wire::kFragmentsMax + 1;
   if (session.outgoing_fragments.size() < kSessionFramesMax)
-    push_fragments(session, frame, kSafePlaintextBytes);
+    push_fragments(session, frame, std::max(kSafePlaintextBytes, needed));
   wake(session);
 }
 

@@ -91,6 +91,9 @@ std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& 
     last = &lease.enrollment.identity;
     ++out;
   }
+  // A count is only a hub's word, so it is ignored where the leases are kept.
+  const RecordPtr terms = authority_.current<Invitation>(invitation);
+  if (!terms || !terms->as<Invitation>().is_ephemeral) return out;
   for (const RecordPtr& record : authority_.all<UseCount>(invitation)) {
     if (hubs.contains(record->signer))
       out = std::max<std::size_t>(out, record->as<UseCount>().count);

@@ -14,6 +14,8 @@ constexpr TokenBucket kSyncLimit{8, 1s};
 // Charged for forged records, and for a peer's updates, each of which every node has to store.
 constexpr TokenBucket kCostlyRecordLimit{32, 250ms};
 constexpr Nanoseconds kDeferral = 250ms;
+// Asks for the records in place of the inventory, which saves a new node a round trip.
+constexpr SetDigest kSendEverything{};
 
 }  // namespace
 
@@ -144,10 +146,11 @@ bool Replicator::take_token(Instant now, const Id& peer, Instant& bucket) {
 void Replicator::answer_sync(const Id& peer, Link& link) {
   const message::Sync request = *std::exchange(link.request, std::nullopt);
   const Audience scope = std::min(request.scope, scope_with(peer));
-  link.offers.ends_sync = true;
+  Queue& response = request.digest == kSendEverything ? link.transfers : link.offers;
+  response.ends_sync = true;
   if (request.digest == authority_.set().digest(scope)) return;
   const std::vector<Hash> inventory = authority_.set().inventory(scope);
-  link.offers.hashes.assign(inventory.begin(), inventory.end());
+  response.hashes.assign(inventory.begin(), inventory.end());
 }
 
 message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& queue) const {
@@ -169,16 +172,18 @@ message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& 
 // Records go first, since an appointment among them widens the scope of a SYNC.
 std::optional<message::Message> Replicator::next_message(Instant now, const Id& peer, Link& link,
                                                          const Status& status) {
+  const bool may_answer = link.request && (status.is_complete || !link.request->has_lost_records);
+  if (may_answer && take_token(now, peer, link.requests_bucket)) answer_sync(peer, link);
   if (link.transfers.is_due()) return next_transfer(now, peer, link.transfers);
   if (link.wants.is_due()) return message::Want{link.wants.take()};
   if (link.needs_sync && !link.is_syncing && take_token(now, peer, link.syncs_bucket)) {
     link.needs_sync = link.has_wanted = link.has_gained = link.has_skipped = false;
     link.is_syncing = true;
-    return message::Sync{scope_with(peer), authority_.set().digest(scope_with(peer)),
+    const bool is_new = !link.has_synced && authority_.set().select(kind_of<HubInfo>()).empty();
+    return message::Sync{scope_with(peer),
+                         is_new ? kSendEverything : authority_.set().digest(scope_with(peer)),
                          !status.is_complete};
   }
-  const bool may_answer = link.request && (status.is_complete || !link.request->has_lost_records);
-  if (may_answer && take_token(now, peer, link.requests_bucket)) answer_sync(peer, link);
   if (link.offers.is_due()) return link.offers.take();
   if (link.receipts.is_due() && status.is_durable)
     return message::Stored{link.receipts.take().hashes};
