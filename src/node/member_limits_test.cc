@@ -118,27 +118,26 @@ TEST_F(MemberLimits, IgnoresCoalescedProbes) {
 TEST_F(MemberLimits, RateLimitsSnapshotsAcrossRestarts) {
   const LocalIdentity mallory = enroll("mallory").second;
   const auto attacker = register_impostor(mallory, 7);
-  std::size_t bytes = 0;
   for (int i = 0; i < 20; ++i) join_and_start("p" + std::to_string(i));
   run_for(5s);
-  wire_.tap = [&](const Endpoint&, const Endpoint& to, ConstBytes packet) {
-    bytes += to == kAttackerEndpoint ? packet.size() : 0;
+  // Each snapshot has one entry with this Id.
+  const Id listed = hub_->node->resolve("p0").value();
+  std::size_t snapshots = 0;
+  attacker->on_frame = [&](const wire::Frame& frame) {
+    snapshots += as_string_view(frame.body).find(as_string_view(bytes_of(listed.uuid()))) !=
+                 std::string_view::npos;
   };
   send_register(mallory, *attacker, 7);
   attacker->send(wire::SnapshotRequest{});
   run_for(1s);
-  const std::size_t once = bytes;
-  // A HELLO in reply to a HELLO is no amplification.
-  attacker->on_frame = [&](const wire::Frame& frame) {
-    if (frame.type == wire::FrameType::kHello) bytes -= frame.body.size();
-  };
+  ASSERT_GT(snapshots, 0u);
   for (std::uint64_t epoch = 8; epoch < 108; ++epoch) {
     attacker->send_hello(mallory.chain, epoch);
     run_for(60ms);
     send_register(mallory, *attacker, 7);
     run_for(60ms);
   }
-  EXPECT_LT(bytes, 25 * once);
+  EXPECT_LT(snapshots, 25u);
 }
 
 // Only Bob knows that the address belongs to his WireGuard client. See SECURITY.md.

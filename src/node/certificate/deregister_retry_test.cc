@@ -57,7 +57,7 @@ TEST_F(DeregistrationTest, FailsWithoutHub) {
   const auto result = deregister(*bob);
   ASSERT_TRUE(result && result->error);
   EXPECT_EQ(result->error->code, Errc::kHubUnreachable);
-  EXPECT_EQ(result->error->hint, "on a hub, run: ginnel revoke bob");
+  EXPECT_EQ(result->error->hint, "on a node with an admin key, run: ginnel revoke bob");
 }
 
 // Revoking a hub also revokes the nodes it enrolled, so it requires an operator.

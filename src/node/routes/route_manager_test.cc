@@ -228,6 +228,7 @@ TEST_F(Routing, RejectsForgedAndReplayedAdvertisements) {
   attacker->send_records({signed_by(gw_->identity, 1)});
   run_for(2s);
   EXPECT_EQ(alice_->node->routes().entries().at(0).range, kOffice);
+  gw_->host->down = true;  // or it would supersede the record
   attacker->send_records({genuine});
   run_for(2s);
   EXPECT_TRUE(alice_->node->routes().entries().empty());
