@@ -208,7 +208,9 @@ TEST_F(LifecycleTest, ForgottenNodesStillCountAgainstTheirTokenAtEveryHub) {
   ASSERT_TRUE(try_join(token, "ci", hub_b_));
   kill(hub_b_);
   ASSERT_TRUE(try_join(token, "ci", hub_));
-  run_for(kUntilForgotten);
+  clock_error_ += 2 * records::kEphemeralLeaseLifetime;
+  hub_->node->set_wall(wire_.now(), wall());
+  run_for(11min);  // the hub removes the expired leases
   restart(hub_);
   restart(hub_b_);
   run_for(15s);

@@ -41,9 +41,11 @@ std::size_t PathManager::mtu_to(const Session& session) const {
 }
 
 // Without an agent, the first large packet starts discovery and must not be lost, so use the
-// minimum size until it finishes. Sessions that are not ready cannot probe and are exempt.
+// minimum size until it finishes. Sessions that are not ready cannot probe and are exempt. A hub
+// sends its records to a new node before that registers, and so while the session has an agent.
 std::size_t PathManager::frame_capacity(const Session& session) const {
-  const bool unknown = !session.path.agent && session.is_ready() && !mtu_is_known(session);
+  const bool unknown =
+      (!session.path.agent || config_.hub) && session.is_ready() && !mtu_is_known(session);
   return unknown || session.hello.is_unanswered()
              ? kSafePlaintextBytes
              : inner_mtu(session, path::MtuEstimate::kConservative);
