@@ -66,3 +66,5 @@ set_source_files_properties(session/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 # Excluded from the unity build because many mutants (tests/mutants) replace this file.
 set_source_files_properties(session/authorization.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
+  DEPS ginnel_node)

@@ -1,0 +1,224 @@
+#include "node/testing/administered_network.h"
+
+namespace ginnel::node {
+namespace {
+
+class AdministrationTest : public AdministeredNetwork {};
+
+const Address kSpareAddress = Address::v4(10, 66, 200, 200);
+
+TEST_F(AdministrationTest, HubsCannotAdminister) {
+  for (const char* hub : {"hub", "hub-b"}) {
+    EXPECT_EQ(at(hub).admin().invite(now(), {}).error().code, Errc::kDenied);
+    EXPECT_EQ(at(hub).admin().revoke(now(), "admin").error().code, Errc::kDenied);
+  }
+}
+
+TEST_F(AdministrationTest, RevocationTakesEffectWithinOneSecond) {
+  ASSERT_TRUE(add("alice", invite()) && add("bob", invite()));
+  ASSERT_TRUE(reaches("alice", "bob"));
+  ASSERT_TRUE(admin().revoke(now(), "alice"));
+  EXPECT_FALSE(at("admin").replication().is_delivered());
+  wait(1s);
+  EXPECT_TRUE(at("admin").replication().is_delivered());
+  EXPECT_EQ(at("bob").sessions().find(id_of("alice")), nullptr);
+}
+
+TEST_F(AdministrationTest, NetworkRunsForYearsWithoutAnAdmin) {
+  const std::string token = invite({.ttl = 1000 * 24h, .uses = 2});
+  ASSERT_TRUE(add("alice", token, "hub"));
+  wait(2s);
+  stop("admin");
+  stop("hub");
+  for (int i = 0; i < 20; ++i) {
+    skip_ahead(40 * 24h);
+    wait(70s);
+  }
+  ASSERT_TRUE(add("bob", token, "hub-c"));
+  EXPECT_TRUE(reaches("alice", "bob"));
+  EXPECT_FALSE(add("carol", token, "hub-b"));
+}
+
+TEST_F(AdministrationTest, RevokingAHubKeepsItsNodesAndDropsTheThiefs) {
+  const std::string token = invite();
+  ASSERT_TRUE(add("alice", token, "hub-b") && add("bob", invite(), "hub-b"));
+  ASSERT_TRUE(reaches("alice", "bob"));
+  force_join("hub-b", token, "intruder", "intruder", kSpareAddress);
+  // Honest hubs renew the intruder, but do not vouch for it.
+  for (int i = 0; i < 3; ++i) {
+    skip_ahead(35 * 24h);
+    wait(70s);
+  }
+  ASSERT_TRUE(reaches("intruder", "bob") && reaches("alice", "bob"));
+
+  const wireguard::PeerHandle session = at("bob").sessions().find(id_of("alice"))->handle;
+  ASSERT_TRUE(admin().revoke(now(), "hub-b"));
+  wait(1s);
+  EXPECT_NE(at("bob").sessions().find(session), nullptr);
+  EXPECT_TRUE(reaches("alice", "bob"));
+  EXPECT_FALSE(reaches("intruder", "bob"));
+
+  ASSERT_TRUE(admin().readmit(now(), "intruder"));
+  wait(90s);
+  EXPECT_TRUE(reaches("intruder", "bob"));
+}
+
+TEST_F(AdministrationTest, RetiringEveryOriginalHubChangesNoAccess) {
+  const std::string ci_token = invite({.ttl = 100 * 24h, .uses = 10, .is_ephemeral = true});
+  ASSERT_TRUE(add("laptop", invite({.tags = {{"role", "ops"}}}), "hub"));
+  wait(2s);
+  const Address address = *at("laptop").self().ipv4();
+  stop("laptop");
+  ASSERT_TRUE(admin().tag(now(), "laptop", {}, {"role"}));
+  skip_ahead(48h);
+  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  for (const char* hub : {"hub", "hub-b", "hub-c"}) {
+    wait(5s);
+    ASSERT_TRUE(admin().revoke(now(), hub));
+    wait(1s);
+    stop(hub);
+  }
+  EXPECT_EQ(admin().revoke(now(), "hub-d").error().code, Errc::kUsage);
+
+  machines_["laptop"]->config.hubs = {{std::nullopt, {machines_["hub-d"]->host->endpoint}}};
+  restart("laptop");
+  ASSERT_TRUE(add("runner", ci_token, "hub-d"));
+  ASSERT_TRUE(reaches("laptop", "runner"));
+  const PeerRecord& seen = at("runner").directory().find(id_of("laptop"))->record;
+  EXPECT_EQ(seen.ipv4(), address);
+  EXPECT_TRUE(seen.tags.empty());
+}
+
+TEST_F(AdministrationTest, EphemeralNodesThatAvoidTheHubsCanBeRevoked) {
+  const std::string token = invite({.uses = 10, .is_ephemeral = true});
+  ASSERT_TRUE(add("db", invite()) && add("one", token) && add("two", token));
+  ASSERT_TRUE(reaches("one", "db") && reaches("two", "db"));
+  wait(5s);
+  for (const char* hub : {"hub", "hub-b", "hub-c"}) cut("one", hub), cut("two", hub);
+  for (int i = 0; i < 30; ++i) {
+    wait(4s);
+    ASSERT_TRUE(reaches("one", "db") && reaches("two", "db"));
+  }
+  ASSERT_TRUE(admin().revoke(now(), "one"));
+  wait(1s);
+  EXPECT_TRUE(reaches("two", "db"));
+  EXPECT_FALSE(reaches("one", "db"));
+  ASSERT_TRUE(admin().cancel_invite(now(), invitation_id(token), true));
+  wait(1s);
+  EXPECT_FALSE(reaches("two", "db"));
+}
+
+TEST_F(AdministrationTest, StateStaysBoundedUnderEphemeralChurn) {
+  const std::string token = invite({.ttl = 100 * 24h, .uses = 12, .is_ephemeral = true});
+  std::set<std::size_t> sizes;
+  for (int day = 0; day < 3; ++day) {
+    for (int job = 0; job < 4; ++job) {
+      ASSERT_TRUE(add("runner", token, job % 2 ? "hub-b" : "hub-c"));
+      wait(1s);
+      stop("runner");
+    }
+    skip_ahead(25h);
+    wait(11min);
+    sizes.insert(PersistentState::from_records(machines_["hub"]->disk).records.size());
+  }
+  EXPECT_EQ(sizes.size(), 1u);
+  EXPECT_FALSE(add("runner", token, "hub"));
+}
+
+TEST_F(AdministrationTest, NewcomerDeniesTrafficUntilItHasReachedItsTokensCheckpoint) {
+  ASSERT_TRUE(add("mallory", invite()));
+  wait(2s);
+  for (const char* other : {"hub", "hub-b", "admin"}) cut("hub-c", other), cut("mallory", other);
+  ASSERT_TRUE(admin().revoke(now(), "mallory"));
+  ASSERT_TRUE(add("newcomer", invite(), "hub-c"));
+  for (const char* other : {"hub", "hub-b", "admin"}) cut("newcomer", other);
+  wait(3s);
+  ASSERT_TRUE(sees_online(*machines_["mallory"], "newcomer"));
+  EXPECT_FALSE(reaches("mallory", "newcomer"));
+  EXPECT_TRUE(at("newcomer").replication().incompleteness());
+  cuts_.clear();
+  wait(10s);
+  EXPECT_TRUE(reaches("admin", "newcomer"));
+}
+
+TEST_F(AdministrationTest, PeersPassOnARevocationThatNoHubDelivers) {
+  ASSERT_TRUE(add("alice", invite()) && add("bob", invite()) && add("mallory", invite()));
+  ASSERT_TRUE(reaches("alice", "bob") && reaches("mallory", "bob"));
+  wait(3s);
+  for (const char* hub : {"hub", "hub-b", "hub-c"}) cut("bob", hub);
+  ASSERT_TRUE(admin().revoke(now(), "mallory"));
+  wait(1s);
+  EXPECT_TRUE(at("bob").authority().is_revoked(id_of("mallory")));
+}
+
+TEST_F(AdministrationTest, LaterOfTwoPartitionedEnrollmentsIsRenamed) {
+  const std::string token = invite({.uses = 2});
+  for (const char* other : {"hub", "hub-b", "admin"}) cut("hub-c", other);
+  wait(10s);
+  ASSERT_TRUE(add("web", token, "hub", "first"));
+  cut("first", "hub-c");
+  wait(5min);
+  ASSERT_TRUE(add("web", token, "hub-c", "second"));
+  for (const char* other : {"hub", "hub-b"}) cut("second", other);
+  wait(5min);
+  cuts_.clear();
+  wait(2min);
+  EXPECT_EQ(at("first").self().name, "web");
+  EXPECT_EQ(at("second").self().name, records::with_suffix("web", id_of("second")));
+  EXPECT_TRUE(reaches("first", "second") && reaches("second", "first"));
+}
+
+TEST_F(AdministrationTest, RestoredAdminCarriesOnAndBothBranchesCanBeKept) {
+  ASSERT_TRUE(add("db", invite()));
+  wait(2s);
+  const StoredRecords backup = machines_["admin"]->disk;
+  ASSERT_TRUE(admin().tag(now(), "db", {{"a", "1"}}, {}));
+  const std::string first_head = records::short_id(*at("admin").admin_signer().head());
+  wait(2s);
+  restart("admin", backup);
+  wait(5s);
+  ASSERT_TRUE(admin().tag(now(), "db", {{"b", "2"}}, {}));
+  const std::string second_head = records::short_id(*at("admin").admin_signer().head());
+  wait(2s);
+  remove_admin("hub", "admin", {.last_good = {second_head}});
+  wait(2s);
+  EXPECT_EQ(at("db").self().tags, (NodeTags{{"b", "2"}}));
+  remove_admin("hub", "admin", {.last_good = {first_head, second_head}});
+  wait(2s);
+  EXPECT_EQ(at("db").self().tags, (NodeTags{{"a", "1"}, {"b", "2"}}));
+}
+
+TEST_F(AdministrationTest, RemovalWorksAfterTheThiefHasRevokedEveryone) {
+  ASSERT_TRUE(add("alice", invite()) && add("bob", invite()));
+  ASSERT_TRUE(admin().set_rules(now(), only_from("alice"), 0s));
+  wait(3s);
+  const std::string head = records::short_id(*at("admin").admin_signer().head());
+  const records::SigningKey& stolen = *machines_["admin"]->identity.admin_key;
+  std::vector<records::RecordPtr> damage{sign(stolen, records::Policy{}, UINT64_MAX - 1)};
+  for (const auto& [name, machine] : machines_)
+    damage.push_back(sign(stolen, records::Revocation{id_of(name)}));
+  for (const auto& [name, machine] : machines_) machine->node->replication().merge(damage);
+  wait(10min);
+  restart("bob");
+  ASSERT_FALSE(reaches("alice", "bob"));
+
+  remove_admin("admin", "admin", {.last_good = {head}});
+  wait(4min);
+  EXPECT_TRUE(reaches("alice", "bob"));
+  EXPECT_FALSE(reaches("bob", "alice"));
+}
+
+TEST_F(AdministrationTest, PeerRecoversTheElection) {
+  wait(10s);
+  EXPECT_EQ(admin().recover_election(now(), "hub-c").error().code, Errc::kUsage);
+  stop("hub");
+  stop("hub-b");
+  wait(30s);
+  ASSERT_TRUE(admin().recover_election(now()));
+  wait(10s);
+  EXPECT_EQ(at("admin").election_manager().current_master().value_or(Id()), id_of("hub-c"));
+}
+
+}  // namespace
+
+}  // namespace ginnel::node

@@ -1,0 +1,334 @@
+// A thief with a hub, a token or an admin key signs, replays and withholds records at random, while
+// an honest admin works amid partitions, restarts and restores. After the documented recovery,
+// access must equal that of a model which knows only the honest operations.
+//
+// GINNEL_ADVERSARY_SEEDS sets the number of runs.
+#include "node/testing/administered_network.h"
+
+namespace ginnel::node {
+namespace {
+
+enum class Loot { kHub, kHubAndSpentTokens, kToken, kAdminKey };
+
+struct ModelNode {
+  std::string name;
+  Address ipv4;
+  std::map<std::string, std::string> tags{};
+  bool is_member = true;
+};
+
+class Adversary : public AdministeredNetwork, public ::testing::WithParamInterface<int> {
+ protected:
+  const Loot loot_ = static_cast<Loot>(GetParam() % 4);
+
+  template <class Range>
+  auto pick(const Range& range) {
+    return *std::next(std::ranges::begin(range),
+                      static_cast<int>(random_.below(std::ranges::size(range))));
+  }
+  std::string any_hub() { return pick(std::array{"hub", "hub-b", "hub-c"}); }
+  std::string any_node() { return pick(model_).first; }
+  std::string any_role() { return pick(std::array{"red", "blue"}); }
+  std::string new_name(const char* prefix) { return prefix + std::to_string(++names_); }
+
+  void set_up_network() {
+    spent_ = {invite(), invite({.role = Role::kHub})};
+    ASSERT_TRUE(add("deputy", spent_[0]) && add("hub-d", spent_[1]));
+    appoint("deputy");
+    for (const auto& [name, machine] : machines_) model_[name] = {name, *at(name).self().ipv4()};
+    for (int i = 0; i < 3; ++i) enroll_honestly("deputy");
+    for (int i = 0; i < 6; ++i) administer("deputy");
+    open_token_ =
+        invite({.uses = 100, .tags = {{"role", "red"}}, .is_ephemeral = random_.chance(0.5)});
+    wait(3s);
+    last_good_ = *at("deputy").admin_signer().head();
+    stolen_hub_ = any_hub();
+    for (const auto& [name, machine] : machines_) backups_[name] = machine->disk;
+  }
+
+  // --- The honest side
+
+  void enroll_honestly(const std::string& by) {
+    const std::string name = new_name("node-"), role = any_role();
+    const auto token = at(by).admin().invite(now(), {.tags = {{"role", role}}});
+    if (token && add(name, *token, any_hub()))
+      model_[name] = {name, *at(name).self().ipv4(), {{"role", role}}};
+  }
+
+  void administer(const std::string& by) {
+    wait(500ms);
+    Administration& commands = at(by).admin();
+    const std::string label = any_node(), id = id_of(label).text(), role = any_role();
+    ModelNode& node = model_[label];
+    switch (random_.below(6)) {
+      case 0: return enroll_honestly(by);
+      case 1:
+        if (commands.tag(now(), id, {{"role", role}}, {})) node.tags["role"] = role;
+        return;
+      case 2:
+        if (commands.tag(now(), id, {}, {"role"})) node.tags.erase("role");
+        return;
+      case 3:
+        if (const std::string name = new_name("node-"); commands.rename(now(), id, name))
+          node.name = name;
+        return;
+      case 4:
+        if (label.starts_with("node-") && commands.revoke(now(), id)) node.is_member = false;
+        return;
+      default:
+        if (commands.set_rules(now(), only_from("role=" + role), 0s)) allowed_role_ = role;
+    }
+  }
+
+  void disturb() {
+    const std::string node = any_node();
+    switch (random_.below(6)) {
+      case 0: return cuts_.clear();
+      case 1: return restart(node);
+      case 2:
+        if (node.starts_with("node-")) stop(node);
+        return;
+      case 3:
+        if (node != "admin" && backups_.contains(node)) restart(node, backups_[node]);
+        return;
+      default:
+        for (int i = 0; i < 3; ++i) cut(any_node(), any_hub());
+    }
+  }
+
+  // --- The thief
+
+  records::Body hostile_decision() {
+    const std::string victim = any_node();
+    const records::Provenance from = at(victim).self().provenance;
+    switch (random_.below(9)) {
+      case 0: return records::Tagging{from.id, {{"role", any_role()}, {"stolen", "yes"}}};
+      case 1:
+        return records::Naming{from.id,
+                               random_.chance(0.5) ? new_name("stolen-") : model_[any_node()].name};
+      case 2: return records::Revocation{from.id, model_[victim].name, true};
+      case 3: return records::Revocation{id_of(any_hub())};
+      case 4: return records::Cancellation{from.invitation, true};
+      case 5: return records::Policy{random_.chance(0.5) ? acl::Rules() : only_from("stolen=yes")};
+      case 6: return records::PendingPolicy{{}, acl::kRollbackSecondsMax};
+      case 7: return records::Removal{from.admin, {}, {}};
+      default: return records::Departure{to_vector(at(victim).self().chain)};
+    }
+  }
+
+  // Forks, backdates and maximizes.
+  records::RecordPtr sign_hostile(const records::SigningKey& key, records::Body body) {
+    const std::uint64_t version =
+        pick(std::array<std::uint64_t, 3>{1, records::next_version(wall(), 0), UINT64_MAX});
+    const auto previous =
+        random_.chance(0.5) ? last_good_ : pick(at("admin").authority().set().entries()).first;
+    return records::sign_record(key, identity_.network,
+                                {version, random_.below(records::kSecondsMax), previous},
+                                std::move(body));
+  }
+
+  void replay(const std::string& from) {
+    for (const auto& [hash, entry] : at(from).authority().set().entries())
+      seen_[hash] = entry.record;
+    for (int i = 0; i < 10 && !seen_.empty(); ++i) inject(from, pick(seen_).second);
+  }
+
+  void impose_lease() {
+    const std::string victim = any_node();
+    records::Membership offer = *records::parse_certificate(at(victim).self().chain);
+    records::Lease lease = offer.grant();
+    lease.has_suffix = random_.chance(0.5);
+    if (random_.chance(0.5)) lease.ipv4 = hostile_address();
+    if (random_.chance(0.3)) lease.sponsor = id_of("admin");
+    lease.expiry = random_.chance(0.5) ? records::kSecondsMax : 0;
+    offer.lease = sign(machines_[stolen_hub_]->identity.identity, lease);
+    inject(stolen_hub_, offer.lease);
+    std::vector<records::RecordPtr> list = offer.list();
+    std::ranges::copy(
+        records::parse_certificate(pick(machines_).second->node->self().chain)->list(),
+        std::back_inserter(list));
+    if (Session* session = at(stolen_hub_).sessions().find(id_of(victim)))
+      at(stolen_hub_).replication().send_frame(*session, wire::FrameType::kLease, list);
+  }
+
+  Address hostile_address() {
+    return random_.chance(0.5) ? model_[any_node()].ipv4
+                               : Address::v4(10, 66, 250, static_cast<std::uint8_t>(++names_));
+  }
+  std::string hostile_name() {
+    return random_.chance(0.5) ? model_[any_node()].name : new_name("intruder-");
+  }
+
+  void attack_with_hub() {
+    const records::SigningKey& key = machines_[stolen_hub_]->identity.identity;
+    switch (random_.below(6)) {
+      case 0: return inject(stolen_hub_, sign_hostile(key, hostile_decision()));
+      case 1: return replay(stolen_hub_);
+      case 2: return impose_lease();
+      case 3:
+        return inject(stolen_hub_,
+                      sign(key, records::HubInfo{at(any_node()).self().session_key,
+                                                 {machines_[any_node()]->host->endpoint},
+                                                 {}}));
+      case 4: {  // withholds half of its records
+        StoredRecords disk = machines_[stolen_hub_]->disk;
+        std::erase_if(disk, [&](const auto& row) {
+          return row.first.starts_with(kRecordRowPrefix) && random_.chance(0.5);
+        });
+        return restart(stolen_hub_, disk);
+      }
+      default:
+        wire::Token token = *wire::parse_token(pick(spent_));
+        if (loot_ == Loot::kHub) token.secret = key.clone();  // it has seen only the invitation
+        force_join(stolen_hub_, wire::encode_token(token), new_name("intruder-"), hostile_name(),
+                   hostile_address());
+    }
+  }
+
+  void attack_with_token() {
+    if (intruder_.empty() || random_.chance(0.4)) {
+      if (const std::string label = new_name("intruder-");
+          add(hostile_name(), open_token_, any_hub(), label))
+        intruder_ = label;
+      return;
+    }
+    replay(intruder_);
+    inject(intruder_, sign_hostile(wire::parse_token(open_token_)->secret, hostile_decision()));
+    force_join(intruder_, open_token_, new_name("intruder-"), hostile_name(), hostile_address());
+  }
+
+  void attack_with_admin_key() {
+    if (random_.chance(0.7))
+      return inject(any_node(),
+                    sign_hostile(*machines_["deputy"]->identity.admin_key, hostile_decision()));
+    const InviteOptions options = pick(
+        std::array{InviteOptions{.tags = {{"role", any_role()}}}, InviteOptions{.role = Role::kHub},
+                   InviteOptions{.replace = id_of(any_node()).text()}});
+    if (const auto token = at("deputy").admin().invite(now(), options))
+      add(hostile_name(), *token, any_hub(), new_name("intruder-"));
+  }
+
+  // --- Recovery and checks
+
+  // Holds throughout, unless the thief has an admin key.
+  void expect_no_hostile_decision() {
+    for (const auto& [label, node] : model_) {
+      if (label == stolen_hub_) continue;
+      const PeerRecord& self = at(label).self();
+      ASSERT_EQ(self.ipv4(), node.ipv4) << label;
+      ASSERT_EQ(self.enrolled_name, label);
+      ASSERT_FALSE(self.name.starts_with("stolen-")) << label;
+      ASSERT_EQ(std::ranges::count(self.tags, "stolen", &NodeTags::value_type::first), 0) << label;
+      for (const auto& [other, machine] : machines_) {
+        const bool is_member = model_.contains(other) && model_[other].is_member;
+        ASSERT_FALSE(is_member && at(label).authority().is_revoked(id_of(other)))
+            << label << " " << other;
+        ASSERT_FALSE(loot_ == Loot::kHub && !model_.contains(other) &&
+                     at(label).directory().find(id_of(other)))
+            << label << " " << other;
+      }
+    }
+  }
+
+  void recover() {
+    cuts_.clear();
+    wait(70s);
+    if (loot_ == Loot::kToken) {
+      ASSERT_TRUE(admin().cancel_invite(now(), invitation_id(open_token_), true));
+    } else if (loot_ == Loot::kAdminKey) {
+      remove_admin("admin", "deputy", {.last_good = {records::short_id(last_good_)}});
+    } else {
+      const auto revoked = admin().revoke(now(), id_of(stolen_hub_).text());
+      ASSERT_TRUE(revoked) << revoked.error().text;
+      model_[stolen_hub_].is_member = false;
+    }
+    wait(10s);
+    for (const auto& [label, node] : model_) {
+      if (machines_[label]->host->down) restart(label);
+    }
+    wait(3min);
+  }
+
+  void expect_model() {
+    const auto is_member = [&](const std::string& label) {
+      return model_.contains(label) && model_[label].is_member;
+    };
+    std::map<std::pair<std::string, std::string>, std::uint64_t> calls;
+    for (const auto& [from, machine] : machines_) {
+      for (const auto& [to, node] : model_) {
+        if (from != to && node.is_member) calls[{from, to}] = send(from, to);
+      }
+    }
+    for (const auto& [pair, call] : calls) {
+      const auto& [from, to] = pair;
+      const Peer* seen = at(to).directory().find(id_of(from));
+      SCOPED_TRACE(from + " to " + to);
+      ASSERT_EQ(seen != nullptr, is_member(from));
+      bool is_allowed = false;
+      if (seen) {
+        const ModelNode& node = model_[from];
+        ASSERT_EQ(std::tuple(seen->record.name, seen->record.ipv4(), seen->record.tags),
+                  std::tuple(node.name, node.ipv4, NodeTags(node.tags.begin(), node.tags.end())));
+        is_allowed = allowed_role_.empty() ||
+                     (node.tags.contains("role") && node.tags.at("role") == allowed_role_);
+      }
+      ASSERT_EQ(was_delivered(from, call), is_allowed);
+    }
+  }
+
+  // Each machine's log explains a failure.
+  void TearDown() override {
+    if (!HasFailure()) return;
+    for (const auto& [label, machine] : machines_) {
+      std::cout << label << " " << id_of(label).text() << " " << at(label).self().name
+                << (label == stolen_hub_ ? " (stolen hub)\n" : "\n");
+      std::set<std::string> printed;
+      for (const Event& event : machine->events) {
+        const auto* notice = std::get_if<Notice>(&event);
+        if (notice && printed.insert(notice->text).second)
+          std::cout << "  " << label << ": " << notice->text << "\n";
+      }
+    }
+  }
+
+  Rng random_ = Rng::from_seed(static_cast<std::uint64_t>(GetParam()));
+
+ private:
+  std::map<std::string, ModelNode> model_;  // by machine
+  std::string allowed_role_;                // empty while there are no rules
+  std::map<std::string, StoredRecords> backups_;
+  int names_ = 0;
+
+  std::string stolen_hub_, open_token_, intruder_;
+  std::vector<std::string> spent_;
+  records::Hash last_good_{};
+  std::map<records::Hash, records::RecordPtr> seen_;
+};
+
+TEST_P(Adversary, AccessEqualsTheModelAfterRecovery) {
+  ASSERT_NO_FATAL_FAILURE(set_up_network());
+  for (int step = 0; step < 20; ++step) {
+    if (random_.chance(0.5)) administer("admin");
+    if (random_.chance(0.5)) disturb();
+    loot_ == Loot::kAdminKey ? attack_with_admin_key()
+    : loot_ == Loot::kToken  ? attack_with_token()
+                             : attack_with_hub();
+    wait(1ms * static_cast<int>(random_.below(4000)));
+    if (loot_ != Loot::kAdminKey) {
+      ASSERT_NO_FATAL_FAILURE(expect_no_hostile_decision());
+    }
+  }
+  ASSERT_NO_FATAL_FAILURE(recover());
+  expect_model();
+}
+
+int adversary_seeds() {
+  const char* text = std::getenv("GINNEL_ADVERSARY_SEEDS");
+  return text ? std::stoi(text) : 12;
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, Adversary, ::testing::Range(0, adversary_seeds()));
+
+}  // namespace
+
+}  // namespace ginnel::node

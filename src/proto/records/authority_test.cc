@@ -1,0 +1,197 @@
+#include <gtest/gtest.h>
+
+#include "base/rng.h"
+#include "crypto/sign.h"
+#include "proto/records/registry.h"
+#include "proto/records/replicator.h"
+
+namespace ginnel::records {
+namespace {
+
+class RecordsTest : public ::testing::Test {
+ protected:
+  SigningKey new_key() { return SigningKey::generate(rng_); }
+  static Key public_key(const SigningKey& key) { return crypto::derive_public_key(key); }
+  static Id any_id(Role role, std::uint8_t n) { return Id(role, Id::Uuid{n}); }
+  template <class T>
+  const T& pick(const std::vector<T>& list) {
+    return list[rng_.below(list.size())];
+  }
+
+  RecordPtr sign(const SigningKey& key, Body body) {
+    return signed_.emplace_back(
+        sign_record(key, network_, {rng_.below(1000), 1000}, std::move(body)));
+  }
+  void appoint(const SigningKey& admin) {
+    appointments_[public_key(admin)] =
+        sign(root_, Appointment{public_key(admin), "admin", any_id(Role::kPeer, 9)});
+  }
+  // The invitation is direct if the node is its own hub.
+  Membership enroll(const SigningKey& admin, const SigningKey& hub, const SigningKey& node,
+                    Role role) {
+    const bool is_direct = hub == node;
+    const SigningKey token = is_direct ? node.clone() : new_key();
+    const RecordPtr invitation =
+        sign(admin,
+             Invitation{.key = public_key(token), .role = role, .expiry = is_direct ? 0u : 2000u});
+    const Lease lease{.enrollment = sign_enrollment(*invitation, token, node, "node"),
+                      .ipv4 = Address::v4(10, 0, 0, 1),
+                      .expiry = 9000};
+    return members_.emplace_back(
+        Membership{appointments_[public_key(admin)], invitation, sign(hub, lease)});
+  }
+
+  void sign_random_history() {
+    std::vector<SigningKey> admins, hubs;
+    for (int i = 0; i < 3; ++i) appoint(admins.emplace_back(new_key()));
+    hubs.push_back(new_key());
+    enroll(admins[0], hubs[0], hubs[0], Role::kHub);
+    for (int i = 0; i < 40; ++i) {
+      const SigningKey& admin = pick(admins);
+      const Membership member = pick(members_);
+      SigningKey key = new_key();
+      switch (rng_.below(10)) {
+        case 0:
+          enroll(admin, pick(hubs), key, Role::kHub);
+          hubs.push_back(std::move(key));
+          break;
+        case 1: enroll(admin, pick(hubs), key, Role::kPeer); break;
+        case 2: sign(pick(hubs), member.grant()); break;
+        case 3: sign(admin, Revocation{member.id()}); break;
+        case 4: sign(admin, Confirmation{{member.provenance().enrollment}}); break;
+        case 5: sign(admin, Tagging{member.id(), {{"n", std::to_string(i)}}}); break;
+        case 6: sign(admin, Naming{member.id(), "n" + std::to_string(i)}); break;
+        case 7: sign(admin, Cancellation{member.invitation->hash, rng_.chance(0.3)}); break;
+        case 8: sign(admin, Policy{}); break;
+        default:
+          KeptRecords kept;
+          for (const RecordPtr& record : signed_) {
+            if (record->signer == public_key(admin) && rng_.chance(0.8))
+              kept.hashes.push_back(record->hash);
+          }
+          sign(root_, Removal{public_key(admin), {sign(root_, kept)->hash}, {}});
+      }
+    }
+  }
+
+  // Like replication, offers rejected records again.
+  Authority receive_in_random_order(const Id& self) {
+    Authority out(network_, self);
+    do {
+      for (std::size_t i = signed_.size(); i > 1; --i)
+        std::swap(signed_[i - 1], signed_[rng_.below(i)]);
+      for (const RecordPtr& record : signed_) out.insert(record);
+    } while (!out.take_changes().empty());
+    return out;
+  }
+
+  auto view(const Authority& authority) const {
+    std::vector<std::tuple<Verdict, std::string, NodeTags>> nodes;
+    for (const Membership& member : members_)
+      nodes.emplace_back(authority.check(member.provenance()), authority.name_of(member),
+                         authority.tags_of(member));
+    return std::tuple(nodes, authority.set().digest(Audience::kEveryone));
+  }
+
+  Rng rng_ = Rng::from_seed(1);
+  const SigningKey root_ = new_key();
+  const crypto::NetworkPublic network_{public_key(root_).bytes()};
+  const Id hub_ = any_id(Role::kHub, 1), peer_ = any_id(Role::kPeer, 2);
+  std::vector<RecordPtr> signed_;
+  std::vector<Membership> members_;
+  std::map<Key, RecordPtr> appointments_;
+};
+
+TEST_F(RecordsTest, AnyOrderOfArrivalGivesTheSameState) {
+  for (int run = 0; run < 30; ++run) {
+    signed_.clear();
+    members_.clear();
+    sign_random_history();
+    Authority first = receive_in_random_order(hub_);
+    ASSERT_EQ(view(first), view(receive_in_random_order(hub_))) << run;
+    ASSERT_EQ(view(first), view(receive_in_random_order(peer_))) << run;
+
+    Authority loaded(network_, hub_);
+    loaded.load(signed_);
+    ASSERT_EQ(view(first), view(loaded)) << run;
+
+    Authority newcomer(network_, peer_);
+    Replicator sender(first, hub_), receiver(newcomer, peer_);
+    sender.connect(peer_);
+    receiver.connect(hub_);
+    receiver.sync(hub_);
+    for (Instant now; now < Instant{} + 20s; now = now + 1s) {
+      while (const auto message = receiver.poll_message(now, hub_, {}))
+        sender.handle_message(now, peer_, *message);
+      while (const auto message = sender.poll_message(now, peer_, {}))
+        receiver.handle_message(now, hub_, *message);
+    }
+    ASSERT_TRUE(receiver.is_synced(hub_));
+    ASSERT_EQ(view(first), view(newcomer)) << run;
+  }
+}
+
+TEST_F(RecordsTest, NoAlteredCertificateIsGenuine) {
+  const SigningKey admin = new_key(), node = new_key();
+  appoint(admin);
+  const Authority authority(network_, peer_);
+  const auto is_genuine = [&](ConstBytes bytes) {
+    const auto certificate = parse_certificate(bytes);
+    return certificate && is_signed_by_holder(*certificate, bytes) &&
+           authority.verify_signatures(*certificate);
+  };
+  const Certificate original{enroll(admin, new_key(), node, Role::kPeer), {}, 1, "node"};
+  const ByteVector bytes = sign_certificate(original, node);
+  ASSERT_TRUE(is_genuine(bytes));
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    ByteVector altered = bytes;
+    altered[i] ^= std::byte{1};
+    EXPECT_FALSE(is_genuine(altered)) << i;
+    // Not even the node can change the records in it.
+    const auto parsed = parse_certificate(altered);
+    const bool has_other_records =
+        parsed && encode_records(parsed->list()) != encode_records(original.list());
+    EXPECT_FALSE(has_other_records && is_genuine(sign_certificate(*parsed, node))) << i;
+  }
+}
+
+TEST_F(RecordsTest, ExhaustedQuotaBlocksNeitherAnotherKeyNorAKeptRecord) {
+  const SigningKey stolen = new_key(), honest = new_key();
+  appoint(stolen);
+  appoint(honest);
+  Record filler = *sign(stolen, Vote{hub_, true});
+  for (std::uint32_t i = 0; i < kAdminQuota.count; ++i) {
+    filler.hash = hash_of(bytes_of(std::to_string(i)));
+    signed_.push_back(std::make_shared<Record>(filler));
+  }
+  Authority authority(network_, hub_);
+  authority.load(signed_);
+
+  const RecordPtr earlier = sign(stolen, Revocation{peer_});
+  EXPECT_EQ(authority.insert(earlier), Insertion::kOverQuota);
+  EXPECT_EQ(authority.insert(sign(honest, Revocation{peer_})), Insertion::kAdded);
+  const RecordPtr kept = sign(root_, KeptRecords{{earlier->hash}});
+  authority.insert(kept);
+  authority.insert(sign(root_, Removal{public_key(stolen), {kept->hash}, {}}));
+  EXPECT_EQ(authority.insert(earlier), Insertion::kAdded);
+}
+
+TEST_F(RecordsTest, CheckpointRevealsEachWithheldRestriction) {
+  const SigningKey admin = new_key();
+  appoint(admin);
+  for (const Body& body : std::vector<Body>{Revocation{peer_}, Tagging{peer_, {}, {"a"}},
+                                            Naming{peer_, "b"}, Cancellation{{}, true}, Policy{}})
+    sign(admin, body);
+  const Authority complete = receive_in_random_order(peer_);
+  EXPECT_TRUE(complete.has_reached(complete.checkpoint()));
+  for (const RecordPtr& withheld : signed_) {
+    Authority stale = complete;
+    stale.retract(withheld->hash);
+    stale.insert(sign_record(admin, network_, {2000}, Revocation{any_id(Role::kPeer, 3)}));
+    EXPECT_FALSE(stale.has_reached(complete.checkpoint())) << withheld->kind_name();
+  }
+}
+
+}  // namespace
+
+}  // namespace ginnel::records
