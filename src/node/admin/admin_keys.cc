@@ -54,7 +54,9 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
     return Fail(Error{Errc::kDenied,
                       "cannot remove an admin key: this node does not have its records",
                       "run this on a hub, or run `ginnel admin add` here first"});
-  if (options.keep_all && !config_.hub && !records_.is_synced_with_a_hub())
+  const bool is_only_hub =
+      config_.hub && authority_.hubs().size() == 1 && !records_.is_incomplete();
+  if (options.keep_all && !is_only_hub && !records_.is_synced_with_a_hub())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot keep all records of an admin key: no hub is reachable",
                       "ginnel hubs"});

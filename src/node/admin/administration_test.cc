@@ -71,6 +71,7 @@ TEST_F(AdministrationTest, RetiringEveryOriginalHubChangesNoAccess) {
   stop("laptop");
   ASSERT_TRUE(admin().tag(now(), "laptop", {}, {"role"}));
   skip_ahead(48h);
+  wait(1s);
   ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
   for (const char* hub : {"hub", "hub-b", "hub-c"}) {
     wait(5s);

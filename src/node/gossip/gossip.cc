@@ -42,6 +42,7 @@ swim::AgentConfig agent_config(const Gossip::Options& options, const LocalTags& 
   out.swim.name = options.self.name;
   out.swim.advertise = {overlay_address(options.self), swim::kDefaultPort};
   out.swim.udp_buffer_bytes = kGossipDatagramBytes;
+  out.swim.frame.compress = false;  // signatures and addresses do not compress
   out.swim.incarnations_wrap = true;
   out.swim.is_ephemeral = options.self.is_ephemeral;
   out.swim.authenticator = &authenticator;
@@ -77,8 +78,8 @@ bool Gossip::is_reachable(std::string_view name) const {
 
 // Prevents a member from taking over another's name or address.
 bool Gossip::admits(std::string_view name, const Endpoint& at) const {
-  const auto holder = names_.holder_of_name(name);
-  return holder && holder == names_.holder_of(at.address) && at.port == swim::kDefaultPort;
+  const auto holder = names_.holder_of(at.address);
+  return holder && holder == names_.holder_of_name(name) && at.port == swim::kDefaultPort;
 }
 
 // In a star, the targets with a working session are in contact with this node.

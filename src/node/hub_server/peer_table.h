@@ -30,7 +30,7 @@ inline constexpr std::size_t kInlineEntriesMax = 16;
 // The first change is published immediately; later ones are coalesced for this long.
 inline constexpr Nanoseconds kCoalesceInterval = 100ms;
 // Each batch costs a packet per node, so large networks wait longer.
-inline constexpr Nanoseconds kCoalesceIntervalPerNode = 500us;
+inline constexpr Nanoseconds kCoalesceIntervalPerNode = 1500us;
 // Limits snapshots per node to prevent amplification, since a short request elicits the whole
 // table.
 inline constexpr TokenBucket kSnapshotRateLimit{8, 2s};

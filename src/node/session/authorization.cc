@@ -64,7 +64,8 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kSnapshotEnd, From::kOurHub, To::kAnyNode, "SNAPSHOT_END"},
     {ControlType::kDelta, From::kOurHub, To::kAnyNode, "DELTA"},
     {ControlType::kCertificates, From::kOurHub, To::kAnyNode, "CERTIFICATES"},
-    {ControlType::kCertificateRequest, From::kRegistered, To::kHub, "CERTIFICATE_REQUEST"},
+    {ControlType::kCertificateRequest, From::kMember, To::kHub,
+     "CERTIFICATE_REQUEST"},  // handler checks registration
     {ControlType::kSnapshotRequest, From::kRegistered, To::kHub, "SNAPSHOT_REQUEST"},
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},

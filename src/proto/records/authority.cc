@@ -74,8 +74,10 @@ void Authority::rebuild_hubs(const std::vector<Membership>& candidates) {
   for (bool has_grown = true; std::exchange(has_grown, false);) {
     for (const Membership& candidate : candidates) {
       const Provenance from = candidate.provenance();
-      const bool is_appointed = from.is_direct || confirmations_.contains(from.enrollment) ||
-                                (from.issuer != from.id && is_hub(from.issuer));
+      const bool is_confirmed = confirmations_.contains(from.enrollment) &&
+                                (from.issuer == from.id || is_or_was_hub(from.issuer));
+      const bool is_appointed =
+          from.is_direct || is_confirmed || (from.issuer != from.id && is_hub(from.issuer));
       if (!is_appointed || check_chain(from) != Verdict::kValid) continue;
       hubs_.emplace(from.id, candidate);
       has_grown |= hub_enrollments_.insert(from.enrollment).second;

@@ -84,6 +84,8 @@ std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstB
     link.transfers.ends_sync |= want->is_last;
   } else if (const auto* transfer = std::get_if<message::Transfer>(&*received)) {
     handle_transfer(now, peer, link, *transfer);
+  } else if (std::holds_alternative<message::Narrowed>(*received)) {
+    link.needs_sync = true;
   } else if (peer.is_hub()) {
     return std::get<message::Stored>(*received).hashes;
   }
@@ -143,14 +145,17 @@ bool Replicator::take_token(Instant now, const Id& peer, Instant& bucket) {
   return false;
 }
 
-void Replicator::answer_sync(const Id& peer, Link& link) {
+// Returns false if the two sides disagree on whether the peer holds an admin key.
+bool Replicator::answer_sync(const Id& peer, Link& link) {
   const message::Sync request = *std::exchange(link.request, std::nullopt);
   const Audience scope = std::min(request.scope, scope_with(peer));
   Queue& response = request.digest == kSendEverything ? link.transfers : link.offers;
   response.ends_sync = true;
-  if (request.digest == authority_.set().digest(scope)) return;
-  const std::vector<Hash> inventory = authority_.set().inventory(scope);
-  response.hashes.assign(inventory.begin(), inventory.end());
+  if (request.digest != authority_.set().digest(scope)) {
+    const std::vector<Hash> inventory = authority_.set().inventory(scope);
+    response.hashes.assign(inventory.begin(), inventory.end());
+  }
+  return scope == request.scope;
 }
 
 message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& queue) const {
@@ -173,7 +178,8 @@ message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& 
 std::optional<message::Message> Replicator::next_message(Instant now, const Id& peer, Link& link,
                                                          const Status& status) {
   const bool may_answer = link.request && (status.is_complete || !link.request->has_lost_records);
-  if (may_answer && take_token(now, peer, link.requests_bucket)) answer_sync(peer, link);
+  if (may_answer && take_token(now, peer, link.requests_bucket) && !answer_sync(peer, link))
+    return message::Narrowed{};
   if (link.transfers.is_due()) return next_transfer(now, peer, link.transfers);
   if (link.wants.is_due()) return message::Want{link.wants.take()};
   if (link.needs_sync && !link.is_syncing && take_token(now, peer, link.syncs_bucket)) {

@@ -5,6 +5,7 @@
 //   WANT      asks for the ones that are missing
 //   TRANSFER  the records, also sent unasked where latency matters
 //   STORED    a hub's receipt for the records of a peer
+//   NARROWED  the inventory that follows lacks the history, so the receiver must ask again
 //
 // This is the inventory exchange of NNTP (RFC 3977, IHAVE) and Bitcoin. No link is trusted: a
 // record that one withholds arrives over any other.
@@ -44,7 +45,10 @@ struct Stored {
   std::vector<Hash> hashes;
   static auto fields(auto& x) { return std::tie(x.hashes); }
 };
-using Message = std::variant<Sync, Have, Want, Transfer, Stored>;
+struct Narrowed {
+  static auto fields(auto&) { return std::tie(); }
+};
+using Message = std::variant<Sync, Have, Want, Transfer, Stored, Narrowed>;
 
 }  // namespace message
 
@@ -102,7 +106,7 @@ class Replicator {
   void handle_have(Link& link, const message::Have& have);
   void handle_transfer(Instant now, const Id& peer, Link& link, const message::Transfer& transfer);
   static void finish_sync(Link& link);
-  void answer_sync(const Id& peer, Link& link);
+  bool answer_sync(const Id& peer, Link& link);
   message::Transfer next_transfer(Instant now, const Id& peer, Queue& queue) const;
   std::optional<message::Message> next_message(Instant now, const Id& peer, Link& link,
                                                const Status& status);

@@ -15,6 +15,8 @@ constexpr Nanoseconds kReconcileRetry = 1s;
 // Passes over the member list are spaced in proportion to its length, which bounds their CPU share.
 constexpr Nanoseconds kReconcileSpacingPerMember = 5ms;
 constexpr Nanoseconds kDigestTtlPerMember = 1ms;
+// Each flood wakes every member, so a large cluster sends membership changes in larger batches.
+constexpr std::size_t kMembersPerFloodRound = 256;
 // Beyond these limits, a deferred alive message is dropped and left to a push/pull.
 constexpr std::size_t kDeferredAlivesMax = 4096;
 constexpr Nanoseconds kDeferredAliveTtl = 60s;
@@ -48,8 +50,10 @@ void Swim::expedite_probe(Instant now) {
 // --- Broadcasts
 
 void Swim::flood(Instant now) {
-  next_flood_ = now + config_.gossip_interval;
-  for (std::size_t i = 0; i < config_.gossip_nodes; ++i) {
+  const bool is_batched = star()->is_hub && !members_.broadcasts().empty();
+  const std::size_t rounds = 1 + (is_batched ? member_count() / kMembersPerFloodRound : 0);
+  next_flood_ = now + config_.gossip_interval * static_cast<int>(rounds);
+  for (std::size_t i = 0; i < config_.gossip_nodes * rounds; ++i) {
     std::vector<ByteVector> messages = take_broadcasts(packet_bytes());
     if (messages.empty()) break;
     members_.broadcasts().prune(1);
