@@ -79,8 +79,12 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
   for (const auto& [hub, membership] : authority.hubs()) {
     if (id->is_hub()) out["hubs"].push_back(authority.name_of(membership));
   }
+  const auto is_lost = [&](const Id& other) {
+    const auto member = node.registry().find(other);
+    return other == *id || (member && member->verdict != records::Verdict::kValid);
+  };
   for (const auto& [name, client] : clients.all()) {
-    if (name != revocation.name && !node.clients().find(name)) out["wg_clients"].push_back(name);
+    if (is_lost(client.via) || is_lost(client.creator)) out["wg_clients"].push_back(name);
   }
   for (const auto& [key, entry] : authority.admins()) {
     if (entry.removal) continue;
@@ -117,9 +121,11 @@ Response tag(node::Node& node, const json& body) {
     return json{{"id", id->text()},
                 {"name", name},
                 {"tags", tags_json(node.authority().tags_of(member->membership))}};
+  // The list of clients is rebuilt later.
   const node::KnownWgClient* client = node.clients().find(name);
-  return json{
-      {"id", nullptr}, {"name", name}, {"tags", tags_json(client ? client->tags : NodeTags())}};
+  return json{{"id", nullptr},
+              {"name", name},
+              {"tags", tags_json(node.authority().retag(*id, client ? client->tags : NodeTags()))}};
 }
 
 Response rename(node::Node& node, const json& body) {

@@ -174,7 +174,7 @@ json member_json(const node::Node& node, const records::Member& member) {
                 {"stopped", !is_online && (seen.has_stopped || departure)},
                 {"serial", membership.lease->version},
                 {"revoked", date_or_null(departure ? departure->time : 0)}});
-  if (membership.provenance().is_direct) return out;
+  if (membership.terms().expiry == 0) return out;
   out["token"] = records::short_id(membership.invitation->hash);
   out["let_in_by"] = signer_name(node, membership.invitation->signer);
   return out;
