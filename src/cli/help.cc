@@ -89,10 +89,8 @@ std::string summary_line(const Command& command) {
   return line + std::string(command.summary) + "\n";
 }
 
-// The first word of each command that is not an everyday one, without repetitions.
-std::string other_command_names(const Group& group) {
-  std::vector<std::string_view> listed(kEverydayCommands.begin(), kEverydayCommands.end());
-  listed.emplace_back("help");  // named in the last line of the overview
+// The first word of each command that is not yet in `listed`.
+std::string other_command_names(const Group& group, std::vector<std::string_view>& listed) {
   std::string names;
   for (const Command& command : group.commands()) {
     const std::string_view name = command.name.substr(0, command.name.find(' '));
@@ -182,10 +180,12 @@ std::string overview() {
   std::string out = "Usage: ginnel COMMAND [FLAG…] [ARG…]\n\nCommon commands:\n";
   for (const char* name : kEverydayCommands) out += summary_line(*find_command(name));
   out += "More commands:\n";
+  std::vector<std::string_view> listed(kEverydayCommands.begin(), kEverydayCommands.end());
+  listed.emplace_back("help");  // named in the last line of the overview
   for (const Group& group : kGroups) {
     std::string line = "  " + std::string(group.title);
     pad(line, kSummaryColumn);
-    out += line + other_command_names(group) + "\n";
+    out += line + other_command_names(group, listed) + "\n";
   }
   return out + "\nSee `ginnel help COMMAND`, `ginnel help E_CODE` or `ginnel help all`.\n";
 }

@@ -263,7 +263,7 @@ namespace {
 
 std::string expiry_text(const Json& node) {
   constexpr std::size_t kDateLength = 10;  // "2026-12-20"
-  if (string_at(node, "state") == "revoked" || string_at(node, "state") == "left") return "-";
+  if (string_at(node, "state") == "revoked" || !string_at(node, "revoked").empty()) return "-";
   return bool_at(node, "ephemeral") ? "ephemeral"
                                     : or_dash(string_at(node, "until").substr(0, kDateLength));
 }

@@ -22,6 +22,14 @@ using testing::HasSubstr;
 
 const char* no_environment(const char*) { return nullptr; }
 
+wire::Token unreachable_token() {
+  wire::Token out;
+  out.hubs = {{crypto::SessionPublic(), {"127.0.0.1:9"}}};
+  out.records = records::encode_records(std::array{
+      records::sign_record(out.secret, out.network, {1, 1}, records::Invitation{.expiry = 1})});
+  return out;
+}
+
 class Setup : public testing::Test {
  protected:
   Setup() {
@@ -141,8 +149,7 @@ TEST_F(Setup, InitReportsRequiredPortForwarding) {
 }
 
 TEST_F(Setup, JoinReportsProgressImmediately) {
-  wire::Token token;
-  token.hubs = {{crypto::SessionPublic(), {"127.0.0.1:9"}}};
+  wire::Token token = unreachable_token();
   std::vector<std::string> progress;
   JoinOptions options{.paths = paths_, .token = wire::encode_token(token), .name = "a"};
   options.timeout = 1ms;
@@ -153,8 +160,7 @@ TEST_F(Setup, JoinReportsProgressImmediately) {
 
 // Regression test: the token used to be spent before the write failed.
 TEST_F(Setup, JoinChecksWritabilityBeforeContactingHub) {
-  wire::Token token;
-  token.hubs = {{crypto::SessionPublic(), {"127.0.0.1:9"}}};
+  wire::Token token = unreachable_token();
   store::StatePaths without_state = paths_, without_config = paths_;
   without_state.state = "/proc/nowhere/state";
   without_config.config_file = "/proc/nowhere/ginnel.toml";
@@ -170,8 +176,7 @@ TEST_F(Setup, JoinChecksWritabilityBeforeContactingHub) {
 }
 
 TEST_F(Setup, JoinPersistsKeysFirstAndReusesThem) {
-  wire::Token token;
-  token.hubs = {{crypto::SessionPublic(), {"127.0.0.1:9"}}};
+  wire::Token token = unreachable_token();
   const auto key = [&] {
     std::ifstream in(paths_.state / "identity.key");
     return std::string(std::istreambuf_iterator(in), {});
@@ -245,7 +250,7 @@ TEST_F(Setup, RejectsWorldReadableKey) {
 
 TEST_F(Setup, RejectsCorruptEnrollment) {
   ASSERT_TRUE(init());
-  for (const char* text : {"", "{", "{\"v\":1}", "[]"}) {
+  for (const char* text : {"", "{", "{\"v\":2}", "[]"}) {
     std::ofstream(paths_.state / "enrollment.json") << text;
     EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable)
         << text;

@@ -88,12 +88,14 @@ void GossipCluster::await_sync(Instant now, bool is_current) {
 }
 
 MemberInfo GossipCluster::to_public_member(const swim::MemberInfo& member) const {
-  return {.id = gossip_->names().holder_of_name(member.name).value_or(Id{}),
-          .name = member.name,
-          .address = member.endpoint.text(),
-          .state = to_public_state(member.state),
-          .tags = gossip_->agent().member_tags(member).value_or(swim::serf::Tags()),
-          .suspected_by = member.suspected_by};
+  MemberInfo out{.name = member.name,
+                 .address = member.endpoint.text(),
+                 .state = to_public_state(member.state),
+                 .suspected_by = member.suspected_by};
+  if (!gossip_) return out;
+  out.id = gossip_->names().holder_of_name(member.name).value_or(Id{});
+  out.tags = gossip_->agent().member_tags(member).value_or(swim::serf::Tags());
+  return out;
 }
 
 std::vector<MemberInfo> GossipCluster::members() const {

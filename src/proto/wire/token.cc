@@ -107,6 +107,7 @@ Result<Token, TokenError> parse_token(std::string_view text) {
   SecretBuffer binary(*std::move(decoded));
   const Bytes bytes = binary.bytes();
   if (bytes.empty()) return Fail(TokenError::kChecksum);
+  if (bytes[0] == std::byte{0}) return Fail(TokenError::kMalformed);  // never a version
   if (std::to_integer<std::uint8_t>(bytes[0]) != kTokenVersion) return Fail(TokenError::kVersion);
   if (bytes.size() <= kChecksumBytes) return Fail(TokenError::kChecksum);
   const Bytes body = bytes.first(bytes.size() - kChecksumBytes);

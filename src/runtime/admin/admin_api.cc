@@ -28,15 +28,13 @@ bool AdminApi::handle_request(std::string_view call, const json& body, const Don
   if (const Command command = find_command(call)) {
     run(body, [=, this] { return command(node_, body); }, done);
   } else if (call == "POST /v1/admin/add") {
-    // A hub sends the history only once it has the appointment.
-    const Step fetch_history = [this] { return node_.replication().sync_all(), json::object(); };
     const Step await_history = [this]() -> Response {
       if (node_.is_hub() || node_.replication().is_synced_with_a_hub()) return json::object();
       return Fail(Error{Errc::kHubUnreachable,
                         "the key is saved here, but no hub has sent the network's history yet",
                         "ginnel hubs"});
     };
-    start({{[=, this] { return add_key(engine_, body); }, fetch_history, await_history}, done});
+    start({{[=, this] { return add_key(engine_, body); }, await_history}, done});
   } else if (call == "POST /v1/admin/rotate") {
     start({{[=, this] { return rotate_key(engine_, body); }}, done});
   } else if (call == "POST /v1/admin/remove") {

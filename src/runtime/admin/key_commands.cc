@@ -42,6 +42,10 @@ Response appoint_new_key(runtime::Engine& engine, const crypto::NetworkSecret& r
   return Fail(done.error());
 }
 
+bool knows_all_records(node::Node& node, const std::string& admin) {
+  return node.admin_keys().plan_removal(admin, {.keep_all = true}).has_value();
+}
+
 // A set that lacks the voided records has the same members as one with the removal.
 records::Authority authority_after(const node::Node& node, const node::RemovalPlan& plan) {
   const std::set<records::RecordPtr> voided(plan.voided.begin(), plan.voided.end());
@@ -111,7 +115,7 @@ Response rotate_key(runtime::Engine& engine, const json& body) {
         Error{Errc::kDenied, "cannot rotate: this node has no admin key", "ginnel admin add"});
   const std::string fingerprint = node::AdminKeys::fingerprint(old->public_key());
   const std::string name = string_at(admin_json(node, old->public_key()), "name");
-  if (!node.is_hub() && !node.replication().is_synced_with_a_hub())
+  if (!knows_all_records(node, fingerprint))
     return Fail(Error{Errc::kHubUnreachable, "cannot rotate: no hub is reachable", "ginnel hubs"});
 
   node::RemovalOptions options;
@@ -156,7 +160,7 @@ Response remove_key(node::Node& node, const json& body) {
       {"kept", plan->kept.size()},
       {"voided", json::array()},
       {"lose_access", lost_members(node.registry().members(), {after, node.self().identity_key})},
-      {"synced", node.is_hub() || node.replication().is_synced_with_a_hub()}};
+      {"synced", knows_all_records(node, string_at(body, "name"))}};
   for (const records::RecordPtr& record : plan->voided) {
     if (node.authority().stands(*record)) out["voided"].push_back(record_json(node, *record));
   }
