@@ -78,9 +78,13 @@ std::optional<Transmit> HubCertificateFetcher::poll_transmit(Instant now, Bytes 
     query.next = (query.next + 1) % query.endpoints.size();
     if (query.next == 0 && backoff_ > 0ns) query.retry.start(now + backoff_);
     query.transaction = stun::make_transaction(rng_.array<12>());
-    const std::size_t size = stun::write_request(
-        {.transaction = query.transaction, .want_certificate = true, .size = query.request_bytes},
-        slot);
+    // An idle node pads its requests only once the hub has responded.
+    const bool is_padded = backoff_ == 0ns || query.request_bytes == stun::kCertRequestBytesMax;
+    const std::size_t size =
+        stun::write_request({.transaction = query.transaction,
+                             .want_certificate = true,
+                             .size = is_padded ? query.request_bytes : stun::kRequestBytes},
+                            slot);
     const PathId path = std::exchange(query.path, kSocket);
     if (size > 0) return Transmit{.path = path, .to = query.sent_to, .size = size};
   }

@@ -198,6 +198,8 @@ PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Sessio
 PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session,
                                                    bool throttle_bulk, Bytes out) {
   const bool has_large = !session.frames.empty() && session.frames.front().size() > kFramesMax;
+  // A reply to a repeated HELLO stops counting as unanswered once it is written.
+  const bool repeats_hello = session.hello.is_unanswered();
   Composed composed;
   // When IP packets and KCP streams share a rate limit, each goes first half of the time.
   const bool is_ip_first =
@@ -217,7 +219,7 @@ PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session
   const ConstBytes plaintext =
       standalone.empty() ? ConstBytes(out).first(composed.size) : ConstBytes(standalone);
   if (composed.size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
-  const std::size_t path = paths_.frame_capacity(session);
+  const std::size_t path = repeats_hello ? kSafePlaintextBytes : paths_.frame_capacity(session);
   if (composed.size > (session.wg_client ? out.size() : std::min(path, out.size()))) {
     if (!session.wg_client)
       sessions_.push_fragments(session, plaintext, std::min(path, kFramesMax));
