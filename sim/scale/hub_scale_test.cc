@@ -18,16 +18,16 @@ class HubScaleTest : public ::testing::Test {
 
 TEST_F(HubScaleTest, ConvergesAfterJoinsAndRestarts) { EXPECT_TRUE(result().complete); }
 
-TEST_F(HubScaleTest, DeltaCostsAtMost550BytesPerEntry) {
+TEST_F(HubScaleTest, DeltaCostsAtMost550BytesPerChangeAnd1200PerJoin) {
   EXPECT_LE(result().changed_entry_bytes, 550);
-  EXPECT_LE(result().added_entry_bytes, 550);
+  EXPECT_LE(result().added_entry_bytes, 1200);
   EXPECT_GT(result().added_entry_bytes, 0);
 }
 
-// 72 bytes of each entry are its key binding. The constant covers other startup traffic, such as
-// the Master announcement and PINGs.
-TEST_F(HubScaleTest, SnapshotCostsAtMost380BytesPerEntry) {
-  EXPECT_LE(result().snapshot_bytes, 380.0 * kScalePeers + 5000);
+// About 800 bytes of each entry are its certificate. The constant covers other startup traffic,
+// such as the Master announcement and PINGs.
+TEST_F(HubScaleTest, SnapshotCostsAtMost1000BytesPerEntry) {
+  EXPECT_LE(result().snapshot_bytes, 1000.0 * kScalePeers + 5000);
 }
 
 TEST_F(HubScaleTest, PeersReregisterWithinOneSecondOfRestart) {
@@ -41,10 +41,10 @@ TEST_F(HubScaleTest, RecoversFromStateLossWithoutThunderingHerd) {
   EXPECT_LE(result().recovery_without_state.peak_fraction, 0.25);
 }
 
-TEST_F(HubScaleTest, UsesAtMost11KiBPerPeerWithGossip) {
+TEST_F(HubScaleTest, UsesAtMost13KiBPerPeerWithGossip) {
   const auto with_gossip =
       run_hub_scale({.peers = kScalePeers, .seed = 1, .gossip = swim::Config::wan()});
-  EXPECT_LE(with_gossip.hub_bytes_per_peer, 11 << 10);
+  EXPECT_LE(with_gossip.hub_bytes_per_peer, 13 << 10);
   EXPECT_LT(result().hub_bytes_per_peer, with_gossip.hub_bytes_per_peer);
 }
 
