@@ -295,7 +295,6 @@ void Node::hubs_changed(Instant now) {
   discovery_.handle_hubs_changed(now);
   cluster_.handle_nodes_changed(now);
   connector_.handle_hubs_changed(now, hub_client_.has_online_hub());
-  if (hub_client_.is_lost()) records_.sync_all();  // a peer may know where a hub has moved
   peer_cache_.handle_hubs_changed(now, hub_client_.has_online_hub());
 }
 

@@ -322,6 +322,7 @@ void HubClient::mark_lost(Instant now, Session& hub) {
   observer_->hubs_changed(now);
   paths_.relay_lost(now, hub);
   if (is_new_outage) resume_waiting_sessions(now);
+  if (is_new_outage && is_lost()) records_.sync_all();  // a peer may know where a hub has moved
   for (const auto& [handle, other] : sessions_.hubs()) {
     if (!is_relayed(*other) || relay_hub(other->route->path) != hub.handle || !other->has_key_pair)
       continue;

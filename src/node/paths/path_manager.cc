@@ -159,7 +159,13 @@ void PathManager::handle_frame(Instant now, Session& session, const wireguard::R
 }
 
 std::optional<Transmit> PathManager::poll(Instant now, Session& session, Bytes plaintext) {
-  if (!session.path.agent || !session.is_ready()) return std::nullopt;
+  if (!session.path.agent) return std::nullopt;
+  if (!session.is_ready()) {
+    // Probes that wait for a delayed HELLO would count that time as their RTT.
+    while (session.hello.is_unanswered() && session.path.agent->poll_transmit(now, plaintext))
+      continue;
+    return std::nullopt;
+  }
   const auto transmit = session.path.agent->poll_transmit(now, plaintext);
   process_events(now, session);
   return transmit;
