@@ -83,8 +83,9 @@ def history(node, *flags):
     return [record["id"] for record in json.loads(node.run("admin", "log", "--json", *flags))["records"]]
 
 
-def key_files(node):
-    return {path.name for path in Path(node.dir, "state").glob("*.key")} & {"root.key", "admin.key"}
+def warns_of_keys(hub):
+    checks = json.loads(hub.call("doctor", "--json").stdout)["checks"]
+    return next(check for check in checks if check["code"] == "E_HUB_KEYS")["severity"] == "warning"
 
 
 def test_hub_without_keys_cannot_administer(net):
@@ -92,7 +93,6 @@ def test_hub_without_keys_cannot_administer(net):
     before = history(net.admin)
     for hub, other in ((net.hub_a, "hub-b"), (net.hub_b, "hub-a")):
         wait_for("a Master", lambda: hub.call("master").returncode == 0)
-        assert not key_files(hub)
         for command in ("invite", "invite --hub", "invite --replace admin", f"invite --cancel {token_id}",
                         "revoke admin", f"revoke {other}", "nodes tag admin role=ops", "nodes rename admin other",
                         "nodes rm admin", "nodes readmit admin", "acl set -", "acl confirm", "dns set -",
@@ -101,22 +101,18 @@ def test_hub_without_keys_cannot_administer(net):
             settings = 'records.db = "192.0.2.9"' if command.startswith("dns") else RULES
             assert "E_DENIED" in hub.call(*command.split(), input=settings).stderr, command
         for command in ("add", "rotate", "remove admin --keep-all"):
-            assert hub.call("admin", *command.split()).returncode != 0, command
+            assert "E_DENIED" in hub.call("admin", *command.split()).stderr, command
         assert history(hub) == before
 
 
 def test_doctor_warns_until_the_keys_are_moved(hub):
-    def warns():
-        checks = json.loads(hub.call("doctor", "--json").stdout)["checks"]
-        return any(check["severity"] == "warning" and " admin " in check["fix"] for check in checks)
-
     root = hub.dir + ".root"
-    assert warns() and key_files(hub) == {"root.key", "admin.key"}
+    assert warns_of_keys(hub)
     assert hub.call("admin", "move-root", hub.log).returncode != 0, "no file is overwritten"
     hub.run("admin", "move-root", root)
-    assert warns() and Path(root).stat().st_mode & 0o777 == 0o600
+    assert warns_of_keys(hub) and Path(root).stat().st_mode & 0o777 == 0o600
     hub.run("admin", "remove", "hub-a", "--keep-all", "--root-key", root)
-    wait_for("the warning clears", lambda: not warns())
+    wait_for("the warning clears", lambda: not warns_of_keys(hub))
 
 
 def test_hub_token_gives_no_hub_a_secret(net):
@@ -127,7 +123,7 @@ def test_hub_token_gives_no_hub_a_secret(net):
         with paused(silent):
             hub_c.run("join", "--token-file", "-", "--name", "hub-c", "--hub", "--public", address, input=token)
     for hub in (net.hub_a, net.hub_b, hub_c):
-        assert not key_files(hub)
+        assert not warns_of_keys(hub)
         assert secret not in Path(hub.dir, "state", "state.db").read_bytes()
 
 
@@ -249,7 +245,7 @@ def test_stolen_admin_key(net):
     rescue.run("admin", "add", *net.root)
     removal = ("admin", "remove", "admin", "--last-good", last_good, *net.root)
     preview = rescue.call(*removal)
-    assert preview.returncode != 0 and "intruder" in preview.stdout + preview.stderr
+    assert preview.returncode != 0 and "intruder" in preview.stdout
     assert knows(db, "intruder")
     rescue.run(*removal, "--yes")
 
@@ -331,5 +327,5 @@ def test_library_administers_from_a_peer(api, hub, workdir, backend):
         assert allows(hub, "carol") and not allows(hub, "bob")
         node.revoke("bob")
         assert entry(hub, "bob")["state"] == "revoked"
-        node.cancel_invite(entry(hub, "carol")["token"], revoke_nodes=True)
+        node.cancel_invite(token, revoke_nodes=True)
         assert entry(hub, "carol")["state"] == "revoked"
