@@ -111,8 +111,12 @@ void HubClient::detect_move(Session& hub) {
   const Endpoint from = nat64_.original(*before);
   const Endpoint to = nat64_.original(at);
   if (is_configured_at(hub.key, from) && is_configured_at(hub.key, to)) return;
-  const std::vector<Endpoint> advertised = learned_.endpoints_of(hub.key);
-  if (std::ranges::count(advertised, from) > 0 && std::ranges::count(advertised, to) > 0) return;
+  const auto has_both = [&](const std::vector<Endpoint>& list) {
+    return std::ranges::count(list, from) > 0 && std::ranges::count(list, to) > 0;
+  };
+  if (const auto learned = learned_.all().find(*hub.id); learned != learned_.all().end()) {
+    if (has_both(learned->second.info.endpoints) || has_both(learned->second.resolved)) return;
+  }
   dialer.moved_from = before;
   const Peer* known = directory_.find(*hub.id);
   out_.notice(Notice::Level::kInfo, "",

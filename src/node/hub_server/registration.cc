@@ -51,6 +51,17 @@ std::vector<std::string> advertised_host_ports(const HubConfig& hub) {
   return out;
 }
 
+// The UDP endpoints come first, and then those that accept only TCP.
+std::vector<Endpoint> advertised_endpoints(const HubConfig& hub) {
+  std::vector<Endpoint> out = hub.endpoints();
+  if (const auto front = Endpoint::parse(hub.tcp_front); front && !out.empty())
+    out.push_back(*front);
+  for (const Endpoint& udp : hub.endpoints()) {
+    for (const std::uint16_t port : hub.tcp_ports) out.push_back({udp.address, port});
+  }
+  return out;
+}
+
 }  // namespace
 
 void HubServer::start(Instant now, const PersistentState& stored) {
@@ -82,7 +93,7 @@ void HubServer::advertise(Instant now) {
   advertise_at_.reset();
   if (stun_server_) stun_server_->set_certificate(self_.chain);
   if (!config_.hub || !authority_.is_hub(self_.id)) return;
-  records::HubInfo info{self_.session_key, config_.hub->endpoints(),
+  records::HubInfo info{self_.session_key, advertised_endpoints(*config_.hub),
                         advertised_host_ports(*config_.hub)};
   info.endpoints.resize(std::min(info.endpoints.size(), records::kHubEndpointsMax));
   info.hosts.resize(std::min(info.hosts.size(), records::kHubEndpointsMax));
