@@ -185,7 +185,7 @@ def test_retiring_a_hub_changes_no_access(net):
     laptop.stop()
     net.admin.run("nodes", "tag", "laptop", "--del", "role")
     net.admin.run("hub", "retire", "hub-a")
-    wait_for("hub-b takes over", lambda: net.hub_b.call("master").stdout.startswith("hub-b"))
+    wait_for("hub-b takes over", lambda: (net.hub_b.status()["master"] or {}).get("name") == "hub-b")
     net.hub_a.stop()
 
     laptop.up()

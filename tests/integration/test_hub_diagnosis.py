@@ -97,7 +97,7 @@ def test_expired_certificate(hub, node, skew_library):
         daemon.up()
     assert_consistent_diagnosis(node, "E_CERTIFICATE")
     fix, token = node.health("E_CERTIFICATE")["fix"], hub.run("invite")
-    assert fix.startswith("on a hub: ginnel nodes readmit NAME; or here: ginnel down, then ginnel join "), fix
+    assert fix.startswith("with an admin key: ginnel nodes readmit NAME; or here: ginnel down, then ginnel join "), fix
     while_running = node.call("join", "--token-file", "-", input=token)
     assert while_running.returncode == 4 and " join --token-file FILE with a new" in while_running.stderr, \
         while_running.stderr

@@ -96,7 +96,30 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
 
 Response revoke(node::Node& node, const json& body) { return revoke_with(node, body, {}); }
 
+// Revoking the only voter would leave nobody to hand the election over, so it is demoted first.
+// Fails with kWouldBlock until that has happened.
+Result<void, Error> hand_over_election(node::Node& node, const std::string& hub) {
+  const Instant now = io::now();
+  const auto master = node.election_manager().master(now);
+  const auto demotion = node.election_manager().plan_conf_change(now, hub, Role::kHub, false);
+  if (!demotion || !master->is_present || demotion->id == node.self().id ||
+      std::ranges::count(master->members, true, &raft::Member::is_voter) > 2 ||
+      std::ranges::none_of(master->members, [&](const raft::Member& member) {
+        return member.id == demotion->id && member.is_voter;
+      }))
+    return {};
+  const records::RecordPtr vote = node.authority().current<records::Vote>(demotion->id);
+  if (!vote || vote->as<records::Vote>().participates) {
+    if (auto done = node.admin().set_vote(now, hub, Role::kHub, false); !done)
+      return Fail(done.error());
+  }
+  return Fail(Error{Errc::kWouldBlock, "cannot retire " + hub + ": no hub has taken over its vote",
+                    "start another hub, run `ginnel hub demote " + hub + "`, and try again"});
+}
+
 Response retire_hub(node::Node& node, const json& body) {
+  if (auto done = hand_over_election(node, string_at(body, "peer")); !done)
+    return Fail(done.error());
   return revoke_with(node, body, {.is_retirement = true});
 }
 

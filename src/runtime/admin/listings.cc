@@ -184,6 +184,7 @@ Response list_nodes(node::Node& node) {
   if (auto allowed = check_history(node, "all nodes"); !allowed) return Fail(allowed.error());
   std::map<Id, json> by_id;
   for (const records::Member& member : node.registry().members()) {
+    if (member.verdict == Verdict::kReplaced) continue;
     if (!member.membership.terms().is_ephemeral || io::wall() < member.not_after)
       by_id[member.id] = member_json(node, member);
   }
