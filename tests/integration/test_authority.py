@@ -315,7 +315,7 @@ def test_library_administers_from_a_peer(api, hub, workdir, backend):
         node = api.Node.attach(start_peer(hub.program, workdir, "admin", hub.run("invite")).dir)
     with node:
         assert node.wait_online(TIMEOUT)
-        with pytest.raises(api.Error, match="admin key"):
+        with pytest.raises(api.GinnelError, match="admin key"):
             node.invite()
         node.add_admin_key(root_key(hub))
         token = node.invite(uses=3)
