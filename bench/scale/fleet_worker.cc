@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <future>
 #include <iostream>
 
 namespace {
@@ -44,10 +45,15 @@ class Fleet {
     usleep(2000);  // amortizes poll() over more events
     return fds_[0].revents != 0;
   }
+  // Joining blocks, so it happens on other threads while this one runs the earlier nodes.
   void join(int batch) {
-    for (int i = 0; i < count_; ++i) {
-      add(first_ + i);
-      if (i % batch == 0) turn();
+    std::deque<std::future<ginnel::Node>> joining;
+    for (int next = 0; next < count_ || !joining.empty(); turn()) {
+      for (; !joining.empty() && joining.front().wait_for(0s) == std::future_status::ready;
+           joining.pop_front())
+        add(joining.front().get());
+      while (next < count_ && std::ssize(joining) < batch)
+        joining.push_back(std::async(std::launch::async, &Fleet::enroll, this, first_ + next++));
     }
   }
   void wait_for_hubs(int count) {
@@ -78,7 +84,7 @@ class Fleet {
 
  private:
   // Each node has its own address, because hubs apply rate limits by address.
-  void add(int number) {
+  ginnel::Node enroll(int number) const {
     const std::string address =
         "127.1." + std::to_string(number / 250) + "." + std::to_string(number % 250 + 1);
     auto joined = ginnel::Node::join({.token = ginnel::token_from_env(),
@@ -88,7 +94,12 @@ class Fleet {
                                       .timeout = 60s,
                                       .loop = ginnel::Loop::kExternal});
     exit_on_error(joined);
-    ginnel::Node& node = nodes_.emplace_back(*std::move(joined));
+    return *std::move(joined);
+  }
+
+  void add(ginnel::Node joined) {
+    const auto number = first_ + std::ssize(nodes_);
+    ginnel::Node& node = nodes_.emplace_back(std::move(joined));
     fds_.push_back({node.fd(), POLLIN, 0});
     if (number % kNodesPerResponder != 0) return;
     responders_.push_back(
