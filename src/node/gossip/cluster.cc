@@ -53,7 +53,7 @@ void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
   if (!config_.gossip) return;
   if (config_.hub) manifest_ = swim::metadata::Manifest::parse(stored.kv_manifest);
   manifest_due_ = now + kFirstManifestDelay;
-  const auto check = [this](Instant at, const Id& id) { return check_certificate(at, id); };
+  const auto check = [this](Instant, const Id& id) { return admission_->verify(id); };
   gossip_ = std::make_unique<Gossip>(Gossip::Options{.self = self_,
                                                      .identity = identity_,
                                                      .config = *config_.gossip,
@@ -63,14 +63,6 @@ void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
                                                      .manifest = &manifest_,
                                                      .check_certificate = check},
                                      directory_, trust_.pins(), std::move(rng), now);
-}
-
-// Pinning can evict a member, so it waits until the agent has returned.
-bool GossipCluster::check_certificate(Instant now, const Id& id) {
-  if (!to_pin_.contains(id) && !trust_.inspect(directory_.find(id)->record.chain, wall(now)))
-    return false;
-  to_pin_.insert(id);
-  return true;
 }
 
 void GossipCluster::store_manifest(Instant now) {
@@ -88,14 +80,12 @@ void GossipCluster::await_sync(Instant now, bool is_current) {
 }
 
 MemberInfo GossipCluster::to_public_member(const swim::MemberInfo& member) const {
-  MemberInfo out{.name = member.name,
-                 .address = member.endpoint.text(),
-                 .state = to_public_state(member.state),
-                 .suspected_by = member.suspected_by};
-  if (!gossip_) return out;
-  out.id = gossip_->names().holder_of_name(member.name).value_or(Id{});
-  out.tags = gossip_->agent().member_tags(member).value_or(swim::serf::Tags());
-  return out;
+  return {.id = trust_.pins().holder_of_name(member.name).value_or(Id{}),
+          .name = member.name,
+          .address = member.endpoint.text(),
+          .state = to_public_state(member.state),
+          .tags = gossip_->agent().member_tags(member).value_or(swim::serf::Tags()),
+          .suspected_by = member.suspected_by};
 }
 
 std::vector<MemberInfo> GossipCluster::members() const {
@@ -251,9 +241,6 @@ void GossipCluster::handle_timeout(Instant now) {
 
 void GossipCluster::pump(Instant now) {
   if (!gossip_) return;
-  for (const Id& id : std::exchange(to_pin_, {})) {
-    if (const Peer* peer = directory_.find(id)) (void)admission_->admit(now, peer->record.chain);
-  }
   gossip_->flush(now);
   for (const Id& id : gossip_->take_pending_peers()) {
     if (Session* session = session_for(now, id)) wake(*session);

@@ -81,7 +81,6 @@ class GossipCluster final : Component {
 
  private:
   MemberInfo to_public_member(const swim::MemberInfo& member) const;
-  bool check_certificate(Instant now, const Id& id);
   void refresh_targets(Instant now);
   std::vector<Id> dependents(Instant now);
   std::vector<Id> mesh_neighbors(Instant now) const;
@@ -103,7 +102,6 @@ class GossipCluster final : Component {
   std::unique_ptr<Gossip> gossip_;
   Instant refresh_due_;
   std::optional<Instant> changes_due_;
-  std::set<Id> to_pin_;             // verified since the last pump()
   std::map<Id, Instant> stranded_;  // when peers that no hub lists last gossiped with us
 };
 

@@ -56,7 +56,7 @@ swim::AgentConfig agent_config(const Gossip::Options& options, const LocalTags& 
 Gossip::Gossip(const Options& options, const Directory& directory, const Pins& pins, Rng rng,
                Instant now)
     : directory_(directory),
-      names_(directory, pins),
+      pins_(pins),
       self_(options.self.id),
       tags_(load_local_tags(options.self, options.stored_tags)),
       authenticator_(directory, pins, options.identity, options.acl, options.manifest,
@@ -72,19 +72,19 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
 // --- names and addresses
 
 bool Gossip::is_reachable(std::string_view name) const {
-  const auto id = names_.holder_of_name(name);
+  const auto id = pins_.holder_of_name(name);
   return id && is_target(*id);
 }
 
 // Prevents a member from taking over another's name or address.
 bool Gossip::admits(std::string_view name, const Endpoint& at) const {
-  const auto holder = names_.holder_of(at.address);
-  return holder && holder == names_.holder_of_name(name) && at.port == swim::kDefaultPort;
+  const auto holder = pins_.holder_of(at.address);
+  return holder && holder == pins_.holder_of_name(name) && at.port == swim::kDefaultPort;
 }
 
 // In a star, the targets with a working session are in contact with this node.
 bool Gossip::is_online(std::string_view name) const {
-  const auto id = names_.holder_of_name(name);
+  const auto id = pins_.holder_of_name(name);
   const Peer* peer = id ? directory_.find(*id) : nullptr;
   return peer && (peer->is_online() || (is_target(*id) && targets_.live.contains(*id)));
 }

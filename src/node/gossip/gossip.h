@@ -102,7 +102,6 @@ class Gossip final : private swim::Topology {
   void leave(Instant now);
   // True if gossip considers this member alive or suspect.
   bool is_live_member(std::string_view name) const;
-  const MemberNames& names() const { return names_; }
   bool is_target(const Id& id) const {
     return targets_.hubs.contains(id) || targets_.others.contains(id);
   }
@@ -153,7 +152,7 @@ class Gossip final : private swim::Topology {
   enum class Timer { kJoin, kLeave, kCount };
 
   const Directory& directory_;
-  MemberNames names_;
+  const Pins& pins_;
   Id self_;
   LocalTags tags_;
   GossipAuthenticator authenticator_;

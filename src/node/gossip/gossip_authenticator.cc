@@ -39,7 +39,7 @@ bool GossipAuthenticator::is_vouched_by_hub(const swim::Claim& claim) const {
 }
 
 bool GossipAuthenticator::verify(Instant now, const swim::Claim& claim) {
-  const auto member = names_.holder_of_name(claim.member);
+  const auto member = pins_.holder_of_name(claim.member);
   if (!member) return is_vouched_by_hub(claim);
   if (claim.type == ClaimType::kTags) {
     // Tags grant nothing, and their signature binds them to the Id even without a certificate.
@@ -51,7 +51,7 @@ bool GossipAuthenticator::verify(Instant now, const swim::Claim& claim) {
 }
 
 bool GossipAuthenticator::is_certified(Instant now, const Id& member, const Address& from) {
-  if (names_.is_verified(member)) return true;
+  if (pins_.find(member)->is_verified) return true;
   if (!check_certificate_ || !bad_signatures_.allows(now, from)) return false;
   if (check_certificate_(now, member)) return true;
   (void)bad_signatures_.try_consume(now, from);
@@ -72,7 +72,7 @@ bool GossipAuthenticator::has_default_tags(const Id& member, const swim::Claim& 
 bool GossipAuthenticator::is_authentic(Instant now, const Id& member, const swim::Claim& claim) {
   const GossipAuthRule* rule = find_rule(claim.type);
   if (!rule) return false;
-  const bool is_direct = names_.holder_of(claim.from.address) == member;
+  const bool is_direct = pins_.holder_of(claim.from.address) == member;
   if (!rule->relayable) return is_direct;
   // A signature must be valid even on a direct message, since we rebroadcast it.
   if (claim.signature.empty()) return is_direct;
@@ -95,7 +95,7 @@ bool GossipAuthenticator::allow_remote_write(Instant now, const swim::metadata::
                                              std::string_view writer, const Endpoint& from) {
   const auto sender = pins_.holder_of(from.address);
   if (sender && sender->is_hub()) return true;
-  return allow_write(now, names_.holder_of_name(writer).value_or(Id()), key);
+  return allow_write(now, pins_.holder_of_name(writer).value_or(Id()), key);
 }
 
 // A sender that may write the key gains nothing from a replay.
@@ -137,7 +137,7 @@ ByteVector GossipAuthenticator::sign(ClaimType type, ConstBytes content) const {
 
 void GossipAuthenticator::apply_certified_tags(std::string_view member, bool is_signed,
                                                swim::serf::Tags& tags) const {
-  const auto id = names_.holder_of_name(member);
+  const auto id = pins_.holder_of_name(member);
   const Peer* peer = id && !is_signed ? directory_.find(*id) : nullptr;
   if (peer) {
     for (const auto& [key, value] : peer->record.tags) tags.insert_or_assign(key, value);

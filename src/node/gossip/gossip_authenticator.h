@@ -5,8 +5,9 @@
 #include <span>
 
 #include "base/token_bucket.h"
-#include "node/gossip/member_names.h"
+#include "node/core/directory.h"
 #include "node/identity/local_identity.h"
+#include "node/identity/pins.h"
 #include "proto/swim/authenticator.h"
 #include "proto/swim/metadata/manifest.h"
 
@@ -40,7 +41,6 @@ class GossipAuthenticator final : public swim::Authenticator {
                       CertificateCheck check_certificate = {})
       : directory_(directory),
         pins_(pins),
-        names_(directory, pins),
         check_certificate_(std::move(check_certificate)),
         identity_(identity),
         acl_(rules),
@@ -60,7 +60,7 @@ class GossipAuthenticator final : public swim::Authenticator {
                   const Endpoint& from) override;
   ByteVector sign(swim::ClaimType type, ConstBytes content) const override;
   bool is_member(std::string_view name) const override {
-    return names_.holder_of_name(name).has_value();
+    return pins_.holder_of_name(name).has_value();
   }
   void apply_certified_tags(std::string_view member, bool is_signed,
                             swim::serf::Tags& tags) const override;
@@ -76,7 +76,6 @@ class GossipAuthenticator final : public swim::Authenticator {
 
   const Directory& directory_;
   const Pins& pins_;
-  MemberNames names_;
   CertificateCheck check_certificate_;
   const LocalIdentity& identity_;
   SharedStateAcl* acl_;
