@@ -194,9 +194,8 @@ TEST_F(Setup, JoinPersistsKeysFirstAndReusesThem) {
 // Regression test: the new keys used to overwrite the old ones, invalidating the old certificate.
 TEST_F(Setup, FailedJoinPreservesOldIdentity) {
   ASSERT_TRUE(init());
-  wire::Token token;
+  wire::Token token = unreachable_token();
   token.role = Role::kHub;
-  token.hubs = {{crypto::SessionPublic(), {"127.0.0.1:9"}}};
   JoinOptions options{.paths = paths_, .token = wire::encode_token(token), .name = "a"};
   options.hub = options.new_identity = true;
   options.timeout = 1ms;
