@@ -38,7 +38,7 @@ class Simulation {
     } else if (command == "allow") {
       allow(words);
     } else if (command == "revoke") {
-      (void)hub().admin().revoke(world_.now(), next<std::string>(words), /*lift=*/false).value();
+      (void)hub().admin().revoke(world_.now(), next<std::string>(words)).value();
       poke_hub();
     } else {
       control(members_.at(next<std::string>(words)), command, words);
