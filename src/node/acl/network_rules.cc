@@ -20,7 +20,10 @@ void NetworkRules::refresh(Instant now) {
     latest_ = pending;
     const auto& [policy, rollback_seconds] = pending->as<records::PendingPolicy>();
     const auto signed_at = authority_.set().find(pending->hash)->signed_at;
-    if (signed_at && now < *signed_at + rollback_seconds * 1s) {
+    // The age is only the sender's word, so an old trial must not be replayed to a new node.
+    const bool is_recent =
+        wall(now) < records::to_wall(pending->time) + 2 * acl::kRollbackSecondsMax * 1s;
+    if (is_recent && signed_at && now < *signed_at + rollback_seconds * 1s) {
       rollback_at_ = *signed_at + rollback_seconds * 1s;
       active_ = policy.rules;
     }

@@ -35,8 +35,11 @@ Result<void, Error> AdminKeys::appoint(Instant now, const crypto::NetworkSecret&
   if (self_.is_ephemeral)
     return Fail(
         Error{Errc::kUsage, "an ephemeral node cannot hold an admin key", "use a permanent node"});
-  const auto active = std::ranges::count_if(
-      authority_.admins(), [](const auto& entry) { return !entry.second.removal; });
+  const auto active = std::ranges::count_if(authority_.admins(), [&](const auto& entry) {
+    // A key of this node is about to be rotated out.
+    return !entry.second.removal &&
+           entry.second.appointment->template as<records::Appointment>().holder != self_.id;
+  });
   if (std::cmp_greater_equal(active, records::kAdminsMax))
     return Fail(
         Error{Errc::kUsage, "a network has at most 16 admin keys", "ginnel admin remove NAME"});
@@ -54,12 +57,11 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
     return Fail(Error{Errc::kDenied,
                       "cannot remove an admin key: this node does not have its records",
                       "run this on a hub, or run `ginnel admin add` here first"});
-  const bool is_only_hub =
-      config_.hub && authority_.hubs().size() == 1 && !records_.is_incomplete();
-  if (options.keep_all && !is_only_hub && !records_.is_synced_with_a_hub())
+  if (options.keep_all && !records_.is_up_to_date())
     return Fail(Error{Errc::kHubUnreachable,
-                      "cannot keep all records of an admin key: no hub is reachable",
-                      "ginnel hubs"});
+                      "cannot keep all records of an admin key: no other node has confirmed that "
+                      "this one has them all",
+                      "ginnel hubs; or name them with --last-good"});
 
   std::vector<RecordPtr> all = history();
   std::erase_if(all, [&](const RecordPtr& record) { return record->signer != *key; });

@@ -6,6 +6,9 @@ namespace ginnel::node {
 
 using records::Verdict;
 
+// A younger hub may have been added because of the theft, and have inherited the thief's nodes.
+constexpr Nanoseconds kInheritanceAge = 24h;
+
 Result<void, Error> Administration::sign(Instant now, records::Body body,
                                          const records::RecordPtr& replaced) {
   const auto record = signer_.sign(now, std::move(body), replaced);
@@ -75,45 +78,81 @@ bool Administration::is_name_in_use(const std::string& name, const Id& except) c
 
 // --- Revocation
 
+// Whether an admin or one of `hubs` answers for the enrollment.
+bool Administration::is_supported(Instant now, const records::Membership& membership,
+                                  const std::set<Id>& hubs) const {
+  const records::Provenance from = membership.provenance();
+  if (from.id == self_.id || authority_.confirmation_of(from.enrollment)) return true;
+  return std::ranges::any_of(
+      registry_.leases_of(membership), [&](const records::Membership& lease) {
+        const records::Provenance other = lease.provenance();
+        if (other.is_direct || !hubs.contains(other.issuer)) return other.is_direct;
+        const Wall invited = records::to_wall(authority_.hubs().at(other.issuer).invitation->time);
+        return !other.sponsor ||
+               (lease.grant().is_inherited && invited + kInheritanceAge < wall(now));
+      });
+}
+
+// A hub that the thief enrolled must not vouch for the thief's nodes.
+std::set<Id> Administration::hubs_independent_of(Instant now, const Id& stolen) const {
+  std::map<Id, records::Membership> others = authority_.hubs();
+  others.erase(stolen);
+  const auto close = [&](std::set<Id> trusted) {
+    for (std::size_t round = 0; round < others.size(); ++round) {
+      for (const auto& [id, membership] : others) {
+        if (is_supported(now, membership, trusted)) trusted.insert(id);
+      }
+    }
+    return trusted;
+  };
+  if (std::set<Id> trusted = close({}); !trusted.empty() || others.empty()) return trusted;
+  // Nobody but the first hub saw the second one enroll. Admins invite one after the other, so that
+  // is the one with the oldest invitation, and it must have seen all the later ones.
+  std::erase_if(others, [&](const auto& hub) {
+    return authority_.enrollments_of(hub.second.invitation->hash).size() > hub.second.terms().uses;
+  });
+  const auto second = std::ranges::min_element(
+      others, {}, [](const auto& hub) { return hub.second.invitation->version; });
+  if (second == others.end() ||
+      authority_.current<records::Cancellation>(second->second.invitation->hash))
+    return {};
+  const std::set<Id> trusted = close({second->first});
+  return trusted.size() == others.size() ? trusted : std::set<Id>();
+}
+
 // Confirming the nodes first keeps the leases in their certificates valid. Hubs go into records of
 // their own, which are part of their proofs.
 Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hub,
                                                        bool is_retirement) {
-  // A hub that the thief enrolled must not vouch for the thief's nodes.
-  const auto is_supported = [&](const records::Membership& membership, const std::set<Id>& hubs) {
-    const records::Provenance from = membership.provenance();
-    const auto is_trusted = [&](const Id& voucher) { return hubs.contains(voucher); };
-    return is_retirement || from.is_direct || from.id == self_.id ||
-           authority_.confirmation_of(from.enrollment) ||
-           std::ranges::any_of(registry_.vouchers_of(membership), is_trusted);
-  };
-  std::set<Id> others;
-  for (std::size_t round = 0; round < authority_.hubs().size(); ++round) {
-    for (const auto& [id, membership] : authority_.hubs()) {
-      if (id != hub && is_supported(membership, others)) others.insert(id);
-    }
+  std::set<Id> others = hubs_independent_of(now, hub);
+  for (const auto& [id, membership] : authority_.hubs()) {
+    if (is_retirement && id != hub) others.insert(id);
   }
-  // When the first hub is revoked, no third one may have seen the second enroll.
-  if (others.empty()) {
-    for (const auto& [id, membership] : authority_.hubs()) {
-      if (id != hub &&
-          authority_.enrollments_of(membership.invitation->hash).size() <= membership.terms().uses)
-        others.insert(id);
-    }
-  }
+  if (others.empty() && authority_.hubs().size() > 1)
+    return Fail(Error{Errc::kUsage, "cannot tell which of the other hubs are genuine",
+                      "confirm those that are with `ginnel nodes readmit HUB`, and repeat this"});
   if (std::ranges::none_of(others, [&](const Id& id) {
         return authority_.current<records::HubInfo>(id) != nullptr;
       }))
     return Fail(
-        Error{Errc::kUsage, "cannot revoke the last hub",
-              "first add another hub and start it, or confirm one with `ginnel nodes readmit`"});
+        Error{Errc::kUsage, "cannot revoke the last hub", "first add another hub and start it"});
 
   std::set<records::Hash> hubs, peers;
   for (const Id& id : others) hubs.insert(authority_.hubs().at(id).provenance().enrollment);
   for (const records::Member& member : registry_.members()) {
-    if (!member.id.is_hub() && member.verdict == Verdict::kValid && wall(now) < member.not_after &&
-        is_supported(member.membership, others))
-      peers.insert(member.membership.provenance().enrollment);
+    const records::Membership& membership = member.membership;
+    const bool is_stranded =
+        is_retirement && member.verdict == Verdict::kUnconfirmed &&
+        std::ranges::count(registry_.leases_of(membership), hub,
+                           [](const auto& lease) { return lease.provenance().issuer; }) > 0;
+    const bool is_current =
+        (member.verdict == Verdict::kValid || is_stranded) && wall(now) < member.not_after;
+    // Even a revoked successor keeps its predecessor out.
+    const bool is_former_successor =
+        member.verdict > Verdict::kAdminRemoved && !membership.terms().predecessors.empty();
+    if (!member.id.is_hub() && (is_current || is_former_successor) &&
+        (is_retirement || is_supported(now, membership, others)))
+      peers.insert(membership.provenance().enrollment);
   }
   for (const auto* group : {&hubs, &peers}) {
     for (std::vector<records::Hash>& part : records::split_hashes(*group)) {
@@ -139,7 +178,7 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   if (options.is_retirement && !id->is_hub())
     return Fail(Error{Errc::kUsage, std::string(peer) + " is not a hub",
                       "ginnel nodes rm " + std::string(peer)});
-  if (authority_.is_hub(*id)) {
+  if (authority_.is_hub(*id) || options.is_retirement) {
     if (options.is_unlisted && !options.is_retirement)
       return Fail(Error{Errc::kUsage, "cannot remove " + std::string(peer) + ": it is a hub",
                         "ginnel hub retire " + std::string(peer)});
@@ -151,7 +190,13 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
       earlier ? earlier->as<records::Revocation>() : records::Revocation{*id};
   if (const KnownWgClient* client = find_client(peer))
     revocation = {.id = *id, .name = client->name, .is_wg_client = true};
-  if (const auto member = registry_.find(*id)) revocation.name = member->name;
+  if (const auto member = registry_.find(*id))
+    revocation.name = trust_.pins().contains(*id)
+                          ? trust_.pins().name_of(*id)
+                          : authority_.assigned_name(*id).value_or(
+                                member->membership.terms().is_ephemeral
+                                    ? member->name
+                                    : member->membership.grant().enrollment.name);
   revocation.retires_name = options.retires_name;
   revocation.is_unlisted = options.is_unlisted;
   // Its WireGuard clients lose access with it, and rules may mention those that a hub serves.
@@ -248,7 +293,12 @@ Result<Id, Error> Administration::tag(Instant now, std::string_view peer,
     return tag_client(now, KnownWgClient(*client), set, del);
   const auto member = find_member(now, peer);
   if (!member) return Fail(member.error());
-  return sign_tagging(now, member->id, authority_.tags_of(member->membership), set, del);
+  // A node that has enrolled twice can present either enrollment.
+  NodeTags current;
+  for (const records::RecordPtr& lease : authority_.all<records::Lease>(member->id))
+    std::ranges::copy(authority_.tags_of(*authority_.membership_of(lease)),
+                      std::back_inserter(current));
+  return sign_tagging(now, member->id, std::move(current), set, del);
 }
 
 Result<Id, Error> Administration::rename(Instant now, std::string_view peer,

@@ -24,7 +24,7 @@ struct InviteOptions {
 struct RevokeOptions {
   bool retires_name = true;  // only a token that is bound to the name may claim it again
   bool is_unlisted = false;
-  // For a hub that was not stolen: also confirms the nodes that no other hub vouches for.
+  // For a hub, even a revoked one: also confirms the nodes that no other hub vouches for.
   bool is_retirement = false;
 };
 
@@ -94,6 +94,9 @@ class Administration : Component {
   const KnownWgClient* find_client(std::string_view peer) const;
   Result<records::Member, Error> find_member(Instant now, std::string_view peer) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
+  bool is_supported(Instant now, const records::Membership& membership,
+                    const std::set<Id>& hubs) const;
+  std::set<Id> hubs_independent_of(Instant now, const Id& stolen) const;
   Result<void, Error> confirm_dependents(Instant now, const Id& hub, bool is_retirement);
   Result<Id, Error> sign_tagging(Instant now, const Id& id, NodeTags current,
                                  const std::map<std::string, std::string>& set,

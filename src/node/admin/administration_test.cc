@@ -90,6 +90,55 @@ TEST_F(AdministrationTest, RetiringEveryOriginalHubChangesNoAccess) {
   EXPECT_TRUE(seen.tags.empty());
 }
 
+TEST_F(AdministrationTest, NewHubDoesNotLaunderWhatTheOnlyHubClaims) {
+  for (const char* hub : {"hub-b", "hub-c"}) {
+    ASSERT_TRUE(admin().revoke(now(), hub));
+    wait(2s);
+  }
+  const std::string unused = invite();
+  ASSERT_TRUE(add("db", invite()));
+  skip_ahead(2h);
+  force_join("hub", unused, "intruder", "intruder", kSpareAddress);
+  wait(2s);
+  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  wait(5s);
+  ASSERT_TRUE(admin().revoke(now(), "hub"));
+  wait(5s);
+  EXPECT_FALSE(reaches("intruder", "admin"));
+
+  ASSERT_TRUE(admin().revoke(now(), "intruder"));
+  ASSERT_TRUE(admin().revoke(now(), "hub", {.is_retirement = true}));
+  wait(90s);
+  EXPECT_TRUE(reaches("db", "admin"));
+  EXPECT_FALSE(reaches("intruder", "admin"));
+}
+
+TEST_F(AdministrationTest, RevokingTheFirstHubDoesNotConfirmAHubFromAnExpiredToken) {
+  const std::string unused = invite({.role = Role::kHub});
+  skip_ahead(2h);
+  force_join("hub", unused, "rogue", "rogue", kSpareAddress);
+  wait(5s);
+  EXPECT_EQ(admin().revoke(now(), "hub").error().code, Errc::kUsage);
+  ASSERT_TRUE(admin().readmit(now(), "hub-b") && admin().revoke(now(), "hub"));
+  wait(2s);
+  EXPECT_EQ(at("hub-c").authority().hubs().size(), 2u);
+  EXPECT_TRUE(reaches("admin", "hub-c"));
+}
+
+TEST_F(AdministrationTest, RolledBackRulesCannotBeReplayedToANewNode) {
+  ASSERT_TRUE(admin().set_rules(now(), only_from("admin"), 0s) &&
+              admin().set_rules(now(), {}, 60s));
+  const records::RecordPtr trial = at("admin").access().network().latest();
+  wait(70s);
+  skip_ahead(24h);
+  wait(1s);
+  ASSERT_TRUE(add("db", invite()));
+  at("db").replication().publish(now(), at("admin").admin_signer().appointment());
+  ASSERT_EQ(at("db").replication().publish(now(), trial), records::Insertion::kAdded);
+  wait(2s);
+  EXPECT_EQ(at("db").access().network().active(), only_from("admin"));
+}
+
 TEST_F(AdministrationTest, EphemeralNodesThatAvoidTheHubsCanBeRevoked) {
   const std::string token = invite({.uses = 10, .is_ephemeral = true});
   ASSERT_TRUE(add("db", invite()) && add("one", token) && add("two", token));

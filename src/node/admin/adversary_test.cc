@@ -144,9 +144,12 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
     offer.lease = sign(machines_[stolen_hub_]->identity.identity, lease);
     inject(stolen_hub_, offer.lease);
     std::vector<records::RecordPtr> list = offer.list();
-    std::ranges::copy(
-        records::parse_certificate(pick(machines_).second->node->self().chain)->list(),
-        std::back_inserter(list));
+    records::Membership rival =
+        *records::parse_certificate(pick(machines_).second->node->self().chain);
+    records::Lease evidence = rival.grant();
+    evidence.ipv4 = model_[victim].ipv4;
+    if (random_.chance(0.7)) rival.lease = sign(records::SigningKey::generate(random_), evidence);
+    records::append_new(list, rival.list());
     if (Session* session = at(stolen_hub_).sessions().find(id_of(victim)))
       at(stolen_hub_).replication().send_frame(*session, wire::FrameType::kLease, list);
   }

@@ -12,6 +12,8 @@ constexpr Nanoseconds kNoHubRetry = 2s;
 constexpr Nanoseconds kRotationTimeout = 10s;
 // Debounces rejections of the same address by several hubs.
 constexpr Nanoseconds kReallocationInterval = 2s;
+// How long after its enrollment a node accepts that it has lost a conflict.
+constexpr Nanoseconds kConflictMemory = 14 * 24h;
 
 }  // namespace
 
@@ -63,22 +65,25 @@ void CertificateManager::lease_to_self(Instant now, const Address& ipv4) {
   reissue(now, next);
 }
 
-// The rival's lease must come from another hub, unless this node is ephemeral and may have been
-// forgotten.
+// The rival's lease must come from another hub. Only an ephemeral node's name can also be
+// reassigned by a single hub, which cannot forge the rival's enrollment.
 bool CertificateManager::proves_conflict(Instant now, const records::Membership& offer,
                                          const std::optional<records::Membership>& rival) const {
-  if (!rival || rival->id() == self_.id || !trust_.authority().verify_signatures(*rival) ||
-      !is_acceptable(now, *rival))
+  const records::Authority& authority = trust_.authority();
+  if (!rival || rival->id() == self_.id || !authority.is_hub(rival->provenance().issuer) ||
+      !authority.verify_signatures(*rival) || !is_acceptable(now, *rival))
     return false;
-  const records::Lease own = current().grant();
-  const bool is_independent = rival->lease->signer != offer.lease->signer;
-  if (self_.is_ephemeral ? !is_independent && rival->grant().enrolled_at < own.enrolled_at
-                         : !is_independent || rival->grant().contestable_until < own.enrolled_at)
-    return false;
-  const bool may_rename =
-      offer.grant().has_suffix && trust_.authority().name_of(*rival) == self_.name;
-  return (offer.grant().has_suffix == own.has_suffix || may_rename) &&
-         (offer.grant().ipv4 == own.ipv4 || rival->grant().ipv4 == own.ipv4);
+  const records::Certificate own = current();
+  const bool is_recent =
+      wall(now) < records::to_wall(std::min(own.grant().contestable_until, own.terms().expiry)) +
+                      kConflictMemory;
+  const bool is_concurrent = rival->lease->signer != offer.lease->signer && is_recent;
+  const bool may_rename = (is_concurrent || self_.is_ephemeral) && offer.grant().has_suffix &&
+                          authority.name_of(*rival) == self_.name;
+  const bool may_renumber = is_concurrent && rival->grant().ipv4 == own.grant().ipv4 &&
+                            config_.overlay_v4.contains(offer.grant().ipv4);
+  return (may_rename || offer.grant().has_suffix == own.grant().has_suffix) &&
+         (may_renumber || offer.grant().ipv4 == own.grant().ipv4);
 }
 
 void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes body) {

@@ -24,10 +24,6 @@ std::optional<Rejection> token_rejection(records::InvitationState state) {
   return std::nullopt;
 }
 
-bool assigns_the_same(const Membership& a, const Membership& b) {
-  return a.grant().ipv4 == b.grant().ipv4 && a.grant().has_suffix == b.grant().has_suffix;
-}
-
 }  // namespace
 
 std::optional<Membership> LeaseIssuer::own_lease(const Membership& membership) const {
@@ -71,7 +67,7 @@ bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
                                const records::Invitation& terms) const {
   if (const auto holder = trust_.pins().holder_of_name(name))
     return *holder == id || (!terms.predecessors.empty() && *holder == terms.predecessors.back());
-  return !names_->clients().find(name) && (!terms.name.empty() || !registry_.is_retired(name));
+  return !names_->clients().find(name) && (!terms.name.empty() || !registry_.is_retired(name, id));
 }
 
 // The order of the candidates is secret, so that nobody can generate identities until one gets an
@@ -160,9 +156,18 @@ Result<Membership, Rejection> LeaseIssuer::enroll(Instant now,
     return Fail(Rejection{RejectCode::kNotAllowed, "this token requires a new identity"});
 
   const Rejection full{RejectCode::kInternal, "the hub has reached its limit of nodes"};
-  // A member keeps its enrollment, and so its tags, unless another token changes something.
-  if (is_member && (is_repeat || (terms.tags.empty() &&
-                                  enrollment.name == known->membership.grant().enrollment.name))) {
+  // A member could present either of two enrollments, so it gets another only once its lease has
+  // expired.
+  const bool has_other_terms =
+      is_member && !is_repeat &&
+      ((!terms.tags.empty() &&
+        terms.tags != wire::to_tags(authority_.tags_of(known->membership))) ||
+       (!terms.name.empty() && terms.name != known->name));
+  if (has_other_terms && wall(now) < known->not_after)
+    return Fail(Rejection{RejectCode::kNotAllowed,
+                          "a token cannot change a member's tags or name; use `ginnel nodes tag` "
+                          "or `ginnel nodes rename`"});
+  if (is_member && !has_other_terms) {
     if (auto extended = extend(now, known->membership)) return *extended;
     return Fail(full);
   }
@@ -187,6 +192,13 @@ void LeaseIssuer::count_use(Instant now, const Membership& membership) {
 
 // --- Renewal
 
+// A stolen hub could name an honest one, so a sponsor counts only if its own lease shows it.
+Id LeaseIssuer::sponsor_for(const Membership& base) const {
+  const records::Provenance from = base.provenance();
+  return from.sponsor && registry_.vouchers_of(base).contains(*from.sponsor) ? *from.sponsor
+                                                                             : from.issuer;
+}
+
 // Renewing does not vouch for a node, or a stolen hub could pass its nodes on to honest ones.
 std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& base) {
   const auto own = own_lease(base);
@@ -198,8 +210,8 @@ std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& bas
   if (!own && (base.id().is_hub() || !has_quota_for(base.invitation->hash))) return base;
   records::Lease lease = base.grant();
   lease.expiry = records::to_seconds(expiry);
-  lease.sponsor =
-      is_own_valid ? own->grant().sponsor : lease.sponsor.value_or(base.provenance().issuer);
+  lease.sponsor = is_own_valid ? own->grant().sponsor : sponsor_for(base);
+  lease.is_inherited = is_own_valid && own->grant().is_inherited;
   if (own)
     std::tie(lease.enrolled_at, lease.contestable_until) =
         std::tie(own->grant().enrolled_at, own->grant().contestable_until);
@@ -251,7 +263,8 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
          registry_.state_of(invitation, wall(now), self_.identity_key) ==
              records::InvitationState::kOpen &&
          registry_.uses_of(invitation.hash) + uncounted <= member.membership.terms().uses &&
-         has_quota_for(invitation.hash);
+         has_quota_for(invitation.hash) &&
+         (!member.membership.terms().name.empty() || !registry_.is_retired(member.name, member.id));
 }
 
 // Returns true if another node had to yield.
@@ -284,6 +297,7 @@ bool LeaseIssuer::review(Instant now, const records::Member& member) {
 void LeaseIssuer::vouch(Instant now, const Membership& membership) {
   records::Lease lease = membership.grant();
   lease.sponsor.reset();
+  lease.is_inherited = false;
   lease.expiry =
       records::to_seconds(std::min(membership.not_after(), wall(now) + membership.lifetime()));
   lease.contestable_until =
@@ -295,6 +309,12 @@ bool LeaseIssuer::handle_records(Instant now, const RecordChanges& changes) {
   if (!is_enabled() || !authority_.is_hub(self_.id)) return false;
   std::vector<records::Member> members;
   if (changes.affects_trust) members = registry_.members();
+  // A pin that rests on no certificate, but only on a revoked hub's lease, is taken again.
+  for (const records::Member& member : members) {
+    const Pins::Entry* pinned = trust_.pins().find(member.id);
+    if (pinned && pinned->serial == 0 && !authority_.is_hub(pinned->provenance.issuer))
+      trust_.pins().release(member.id);
+  }
   for (const records::RecordPtr& record : changes.records) {
     const bool is_foreign = !changes.affects_trust && record->get_if<records::Lease>() &&
                             record->signer != self_.identity_key;
@@ -325,13 +345,21 @@ void LeaseIssuer::establish(Instant now) {
   }
   if (earlier.contains(self_.id)) return;
   for (const records::Member& member : registry_.members()) {
-    if (member.id == self_.id || member.verdict != Verdict::kValid || own_lease(member.membership))
+    // A lease to a hub would keep it in good standing, whatever its sponsor.
+    if (member.id.is_hub() || member.verdict != Verdict::kValid || own_lease(member.membership))
       continue;
-    std::set<Id> vouchers = registry_.vouchers_of(member.membership);
-    vouchers.insert(member.id);
-    if (std::ranges::includes(vouchers, earlier) &&
-        registry_.uses_of(member.membership.invitation->hash) <= member.membership.terms().uses)
-      vouch(now, member.membership);
+    std::set<Id> supporters;
+    for (const Membership& other : registry_.leases_of(member.membership)) {
+      if (!other.grant().sponsor || other.grant().is_inherited)
+        supporters.insert(other.provenance().issuer);
+    }
+    if (!std::ranges::includes(supporters, earlier) ||
+        registry_.uses_of(member.membership.invitation->hash) > member.membership.terms().uses)
+      continue;
+    records::Lease lease = member.membership.grant();
+    lease.sponsor = sponsor_for(member.membership);
+    lease.is_inherited = true;
+    sign(now, lease);
   }
   sign(now, authority_.hubs().at(self_.id).grant());
 }

@@ -37,13 +37,14 @@ class LeaseIssuer : Component {
   void handle_admitted(Instant now, const records::Membership& presented);
   // Pins and countersigns what other hubs have leased. Returns true if a node lost a conflict.
   bool handle_records(Instant now, const RecordChanges& changes);
-  // Once, after a new hub's first sync, vouches for what all the earlier hubs vouch for.
+  // Once, after a new hub's first sync, inherits the nodes that all the earlier hubs vouch for.
   void establish(Instant now);
 
  private:
   std::optional<records::Membership> own_lease(const records::Membership& membership) const;
   std::optional<records::Membership> sign(Instant now, records::Lease lease);
   std::optional<records::Membership> extend(Instant now, const records::Membership& base);
+  Id sponsor_for(const records::Membership& base) const;
   bool pin(Instant now, const records::Membership& membership);
   bool has_quota_for(const records::Hash& invitation) const;
   bool is_name_free(const std::string& name, const Id& id, const records::Invitation& terms) const;

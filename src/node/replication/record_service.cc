@@ -14,6 +14,16 @@ constexpr std::size_t kProofFramesMax = 4;
 // A single mismatch is normal while records are in flight.
 constexpr int kMismatchesBeforeSync = 2;
 
+// A revoked hub could otherwise keep every node busy by signing the same lease again and again.
+bool is_update_by_former_hub(const records::Authority& authority, const records::Record& record) {
+  const auto* lease = record.get_if<records::Lease>();
+  if (!lease || authority.is_hub(authority.hub_id(record.signer))) return false;
+  const Id node =
+      wire::derive_id(authority.network(), lease->enrollment.role, lease->enrollment.identity);
+  return std::ranges::count(authority.set().select(record.body.index(), node), record.signer,
+                            &records::Record::signer) > 0;
+}
+
 }  // namespace
 
 void RecordService::start(Instant now, const PersistentState& stored) {
@@ -50,6 +60,7 @@ RecordPtr RecordService::sign(Instant now, const records::Subject& subject, reco
 
 bool RecordService::merge(std::span<const RecordPtr> list) {
   for (const RecordPtr& record : list) {
+    if (is_update_by_former_hub(authority_, *record)) continue;
     if (authority_.insert(record) == records::Insertion::kForged) break;
   }
   const bool has_changed = authority_.set().has_changes();
@@ -128,6 +139,14 @@ bool RecordService::is_synced_with_a_hub() const {
   });
 }
 
+bool RecordService::is_up_to_date() const {
+  if (!config_.hub || authority_.hubs().size() > 1) return is_synced_with_a_hub();
+  const auto is_synced = [&](const auto& peer) { return replicator_.is_synced(peer.first); };
+  const bool is_alone = authority_.all<records::Lease>().size() == 1;
+  return !is_incomplete() &&
+         (is_new_ || is_alone || std::ranges::any_of(directory_.peers(), is_synced));
+}
+
 // A member must not be able to open a node by replaying an old policy, so a peer that has lost
 // records waits for a hub. A hub may be the only one, and accepts a policy from anyone.
 void RecordService::update_completeness() {
@@ -179,6 +198,9 @@ void RecordService::handle_message(Instant now, Session& session, ConstBytes bod
   for (const records::Hash& hash : replicator_.handle_message(now, peer, body))
     undelivered_.erase(hash);
   commit(peer);
+  // Replayed leases that have expired must not fill this hub's quota.
+  if (authority_.set().usage(self_.identity_key).count > records::kHubQuota.count / 2)
+    next_expiry_ = std::min(next_expiry_, now + 1s);
   if (config_.hub && pending_ticket_) awaiting_receipt_.insert(peer);
   if (peer.is_hub() && replicator_.is_synced(peer)) is_new_ = false;
   if (loss_ != PolicyLoss::kNone) update_completeness();

@@ -56,6 +56,8 @@ class RecordService : Component {
     return authority_.set().digest(records::Audience::kEveryone);
   }
   bool is_synced_with_a_hub() const;
+  // The same, except that a network's only hub, which may have been restored, relies on a peer.
+  bool is_up_to_date() const;
   // Whether a hub has confirmed every administrative record that this node has published.
   bool is_delivered() const { return undelivered_.empty(); }
   // Set while this node must deny all traffic, because it knows that it lacks records.

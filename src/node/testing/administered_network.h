@@ -147,7 +147,8 @@ class AdministeredNetwork : public NodeTest {
             .ipv4 = ipv4,
             .enrolled_at = 1,
             .expiry = records::kSecondsMax,
-            .contestable_until = records::kSecondsMax});
+            .contestable_until = records::kSecondsMax,
+            .sponsor = id_of("hub")});
     identity.chain = records::sign_certificate(
         {{list[0], list[1], lease}, crypto::derive_public_key(identity.session), 1, name},
         identity.identity);

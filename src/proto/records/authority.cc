@@ -38,11 +38,12 @@ void Authority::rebuild() {
     if (membership && !membership->terms().predecessors.empty()) successors.push_back(*membership);
   }
   rebuild_hubs(hubs);
-  // Revoking a successor does not bring its predecessors back.
+  // Neither revoking a successor nor naming a false sponsor brings its predecessors back.
   replaced_.clear();
   for (const Membership& successor : successors) {
     const std::vector<Id>& former = successor.terms().predecessors;
-    if (stands(*successor.invitation) && is_vouched_for(successor.provenance()))
+    const Provenance from = successor.provenance();
+    if (stands(*successor.invitation) && (is_hub(from.issuer) || confirmation_of(from.enrollment)))
       replaced_.insert(former.begin(), former.end());
   }
   for (std::size_t kind = 0; kind < std::variant_size_v<Body>; ++kind) update_audiences(kind);

@@ -52,6 +52,10 @@ struct Membership {
   Provenance provenance() const;
 };
 
+inline bool assigns_the_same(const Membership& a, const Membership& b) {
+  return a.grant().ipv4 == b.grant().ipv4 && a.grant().has_suffix == b.grant().has_suffix;
+}
+
 struct Certificate : Membership {
   crypto::SessionPublic session{};
   std::uint64_t sequence = 0;  // the highest supersedes the node's other certificates

@@ -248,14 +248,9 @@ bool Authority::has_quota(const RecordSet::Entry& entry) const {
 
 bool Authority::has_expired(const RecordSet::Entry& entry, Wall wall) const {
   const Record& record = *entry.record;
-  if (record.signer_type() == SignerType::kNode) {
+  if (record.get_if<Routes>()) {
     const auto certificate = signer_certificate(record);
-    if (!certificate || record.get_if<Routes>())
-      return !certificate || certificate->not_after() <= wall;
-    // By then, every lease of the departed node has expired and has been removed.
-    return std::max(certificate->not_after(), to_wall(certificate->terms().expiry)) +
-               2 * kLeaseLifetime <=
-           wall;
+    return !certificate || certificate->not_after() <= wall;
   }
   if (!record.get_if<Lease>() || entry.audience == Audience::kEveryone) return false;
   const auto membership = membership_of(entry.record);

@@ -12,9 +12,13 @@ std::optional<Member> Registry::find(const Id& id) const {
   if (candidates.empty()) return std::nullopt;
   Member best = std::ranges::max(candidates, {}, [&](const Member& candidate) {
     const Record& lease = *candidate.membership.lease;
-    return std::tuple(-static_cast<int>(candidate.verdict),
-                      candidate.membership.invitation->version, lease.signer == preferred_hub_,
-                      authority_.is_hub(authority_.hub_id(lease.signer)), lease.version);
+    const auto agreement = std::ranges::count_if(candidates, [&](const Member& other) {
+      return assigns_the_same(other.membership, candidate.membership);
+    });
+    return std::tuple(
+        -static_cast<int>(candidate.verdict), candidate.membership.invitation->version,
+        authority_.is_hub(authority_.hub_id(lease.signer)), !lease.as<Lease>().is_inherited,
+        lease.signer == preferred_hub_, agreement, lease.version);
   });
   best.name = authority_.name_of(best.membership);
   for (const Member& other : candidates) {
@@ -59,19 +63,25 @@ std::set<Id> Registry::vouchers_of(const Membership& membership) const {
   return out;
 }
 
-bool Registry::is_retired(std::string_view name) const {
+bool Registry::is_retired(std::string_view name, const Id& except) const {
   for (const RecordPtr& record : authority_.all<Revocation>()) {
     const Revocation& revocation = record->as<Revocation>();
     if (revocation.retires_name && revocation.name == name) return true;
   }
+  std::set<Id> candidates;
+  for (const RecordPtr& naming : authority_.all<Naming>()) {
+    if (naming->as<Naming>().name == name) candidates.insert(naming->as<Naming>().id);
+  }
   for (const RecordPtr& lease : authority_.set().select(kind_of<Lease>())) {
     const auto membership =
         lease->as<Lease>().enrollment.name == name ? authority_.membership_of(lease) : std::nullopt;
-    if (!membership || membership->terms().is_ephemeral) continue;
-    const Verdict verdict = find(membership->id())->verdict;
-    if (verdict == Verdict::kUnconfirmed || verdict == Verdict::kInvitationRevoked) return true;
+    if (membership && !membership->terms().is_ephemeral) candidates.insert(membership->id());
   }
-  return false;
+  return std::ranges::any_of(candidates, [&](const Id& id) {
+    const auto member = id == except ? std::nullopt : find(id);
+    return member && (member->verdict == Verdict::kUnconfirmed ||
+                      member->verdict == Verdict::kInvitationRevoked);
+  });
 }
 
 std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& hub) const {

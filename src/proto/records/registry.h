@@ -30,7 +30,7 @@ class Registry {
   // The hubs in good standing that saw the enrollment within its invitation's uses and lifetime.
   std::set<Id> vouchers_of(const Membership& membership) const;
   // Whether access rules may still mention the name on behalf of a node that has lost access.
-  bool is_retired(std::string_view name) const;
+  bool is_retired(std::string_view name, const Id& except = {}) const;
 
   // The number of nodes that `hub`, or else any hub in good standing, has vouched for.
   std::size_t uses_of(const Hash& invitation, const std::optional<Key>& hub = std::nullopt) const;

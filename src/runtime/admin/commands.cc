@@ -89,7 +89,8 @@ Response revoke_with(node::Node& node, const json& body, const node::RevokeOptio
   for (const auto& [key, entry] : authority.admins()) {
     if (entry.removal) continue;
     const auto& appointed = entry.appointment->as<records::Appointment>();
-    if (appointed.holder == *id) out["admin_keys"].push_back(appointed.name);
+    // This includes a node that the revoked one had replaced.
+    if (is_lost(appointed.holder)) out["admin_keys"].push_back(appointed.name);
   }
   return out;
 }
