@@ -125,7 +125,7 @@ TEST_F(AdministrationTest, RevokingTheFirstHubDoesNotConfirmAHubFromAnExpiredTok
   EXPECT_TRUE(reaches("admin", "hub-c"));
 }
 
-TEST_F(AdministrationTest, RolledBackRulesCannotBeReplayedToANewNode) {
+TEST_F(AdministrationTest, RolledBackRulesCannotBeReplayedToNewcomers) {
   ASSERT_TRUE(admin().set_rules(now(), only_from("admin"), 0s) &&
               admin().set_rules(now(), {}, 60s));
   const records::RecordPtr trial = at("admin").access().network().latest();

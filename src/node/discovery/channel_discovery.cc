@@ -11,7 +11,7 @@ namespace {
 constexpr Nanoseconds kOtherHubsTimeout = 10s;
 
 bool awaits_certificates(const Session* hub) {
-  return hub && hub->is_to_hub() && hub->hub.link->table().is_awaiting();
+  return hub && hub->is_to_hub() && hub->peer_table().is_awaiting();
 }
 
 }  // namespace

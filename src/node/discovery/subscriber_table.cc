@@ -29,10 +29,11 @@ void SubscriberTable::set(Instant now, const Id& source, const Id& owner, Shared
 void SubscriberTable::admit_from_tables(Instant now, const Id& owner, Subscriber& subscriber) {
   if (!subscriber.lacks_certificate) return;
   for (const auto& [handle, hub] : sessions_.hubs()) {
-    const ListedNode* entry = hub->hub.link->table().find(owner);
-    if (!entry || entry->chain.empty()) continue;
+    const auto entry = hub->peer_table().entries().find(owner);
+    if (entry == hub->peer_table().entries().end() || entry->second.chain.empty()) continue;
     subscriber.lacks_certificate = false;
-    if (!directory_.find(owner) && admit(now, owner, entry->chain)) reset_peer_tables(sessions_);
+    if (!directory_.find(owner) && admit(now, owner, entry->second.chain))
+      reset_peer_tables(sessions_);
     return;
   }
 }
