@@ -12,7 +12,7 @@ ginnel_module(node
     hub_client/hub_diagnosis.cc hub_client/hub_list.cc hub_client/hub_records.cc
     hub_client/hub_status.cc hub_client/learned_hubs.cc hub_client/link.cc hub_client/peer_cache.cc
     hub_client/revoked_hub_probe.cc hub_client/table.cc hub_server/enrollment_server.cc
-    hub_server/lease_issuer.cc hub_server/peer_table.cc hub_server/registration.cc
+    hub_server/lease_issuer.cc hub_server/peer_table.cc hub_server/registrar.cc
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
     identity/pins.cc identity/stored_peers.cc identity/trust_store.cc link/link_repair_manager.cc
     link/relay_shaper.cc master/election_manager.cc master/election_records.cc

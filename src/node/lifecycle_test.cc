@@ -28,7 +28,7 @@ class LifecycleTest : public NodeTest {
     wire_.run(time, [] { return false; });
   }
   Administration& admin() { return hub_->node->admin(); }
-  HubServer& hub() { return hub_->node->hub(); }
+  Registrar& hub() { return hub_->node->hub(); }
   std::string invite(const InviteOptions& options) {
     return admin().invite(wire_.now(), options).value();
   }

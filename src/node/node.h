@@ -67,8 +67,8 @@ class Node final : ChangeObserver,
   GossipCluster& cluster() { return cluster_; }
   const GossipCluster& cluster() const { return cluster_; }
   ChannelDirectory& discovery() { return discovery_; }
-  HubServer& hub() { return hub_; }
-  const HubServer& hub() const { return hub_; }
+  Registrar& hub() { return hub_; }
+  const Registrar& hub() const { return hub_; }
   ElectionManager& election_manager() { return election_manager_; }
   const ElectionManager& election_manager() const { return election_manager_; }
   AclEnforcer& access() { return access_; }
@@ -256,7 +256,7 @@ class Node final : ChangeObserver,
   RecordService records_;
   LeaseIssuer leases_;
   EnrollmentServer enrollment_;
-  HubServer hub_;
+  Registrar hub_;
   HubClient hub_client_;
   TransportManager transports_;
   RevokedHubProbe revoked_hubs_;

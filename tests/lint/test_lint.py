@@ -62,7 +62,7 @@ def test_layering(lint, path, header, is_violation):
 
 @pytest.mark.parametrize("component, line, is_violation", [
     ("paths", '#include "node/endpoints/local_endpoints.h"', False),
-    ("paths", '#include "node/hub_server/hub_server.h"', True),
+    ("paths", '#include "node/hub_server/registrar.h"', True),
     ("paths", '#include "node/node.h"', True),
     ("paths", "session.path.mtu_search.reset();", False),
     ("link", "session.path.mtu_search.reset();", True),

@@ -9,13 +9,13 @@
 #pragma once
 #include "node/discovery/channel_log.h"
 #include "node/discovery/subscriber_table.h"
-#include "node/hub_server/hub_server.h"
+#include "node/hub_server/registrar.h"
 
 namespace ginnel::node {
 
 class ChannelDiscovery final : Component, public ChannelDirectory {
  public:
-  ChannelDiscovery(const NodeContext& node, Directory& directory, const HubServer& hub)
+  ChannelDiscovery(const NodeContext& node, Directory& directory, const Registrar& hub)
       : Component(node), hub_(hub), table_(node, directory), log_(node, hub.peer_table()) {}
   // `stored` is PersistentState::subscribers.
   void start(Instant now, ConstBytes stored, bool is_only_node);
@@ -62,7 +62,7 @@ class ChannelDiscovery final : Component, public ChannelDirectory {
   std::optional<Instant> await_subscribers(Instant now);
   std::optional<Instant> publish(Instant now);
 
-  const HubServer& hub_;
+  const Registrar& hub_;
   SubscriberTable table_;
   SharedBytes own_;
   std::map<Id, HubSync> hubs_;  // limited to those in the directory

@@ -4,8 +4,8 @@
 #pragma once
 #include "node/core/component.h"
 #include "node/hub_client/hub_client.h"
-#include "node/hub_server/hub_server.h"
 #include "node/hub_server/lease_issuer.h"
+#include "node/hub_server/registrar.h"
 #include "node/session_state/signature_budget.h"
 
 namespace ginnel::node {
@@ -13,7 +13,7 @@ namespace ginnel::node {
 class AdmissionControl final : Component, public AdmissionPolicy {
  public:
   AdmissionControl(const NodeContext& context, TrustStore& trust, Directory& nodes,
-                   RecordService& records, LeaseIssuer& leases, HubServer& hub,
+                   RecordService& records, LeaseIssuer& leases, Registrar& hub,
                    const HubClient& hub_client)
       : Component(context),
         reclaimer_(context.services.reclaimer),
@@ -70,7 +70,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   Directory& nodes_;
   RecordService& records_;
   LeaseIssuer& leases_;
-  HubServer& hub_;
+  Registrar& hub_;
   const HubClient& hub_client_;
   SignatureBudget signatures_;
   Instant eager_bucket_;

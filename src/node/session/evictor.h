@@ -9,7 +9,7 @@ namespace ginnel::node {
 class Evictor : Component {
  public:
   Evictor(const NodeContext& context, TrustStore& trust, Directory& nodes,
-          AdmissionControl& admission, SessionControl& session_control, HubServer& hub,
+          AdmissionControl& admission, SessionControl& session_control, Registrar& hub,
           HubClient& hub_client, Messaging& messaging, PacketBuilder& packets)
       : Component(context),
         trust_(trust),
@@ -37,7 +37,7 @@ class Evictor : Component {
   Directory& nodes_;
   AdmissionControl& admission_;
   SessionControl& session_control_;
-  HubServer& hub_;
+  Registrar& hub_;
   HubClient& hub_client_;
   Messaging& messaging_;
   PacketBuilder& packets_;

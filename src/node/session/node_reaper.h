@@ -8,7 +8,7 @@
 
 #include "node/gossip/cluster.h"
 #include "node/hub_client/hub_client.h"
-#include "node/hub_server/hub_server.h"
+#include "node/hub_server/registrar.h"
 #include "node/identity/handshake_history.h"
 
 namespace ginnel::node {
@@ -19,7 +19,7 @@ inline constexpr Nanoseconds kEphemeralTimeout = 60s;
 class NodeReaper final : Component, public PinReclaimer {
  public:
   NodeReaper(const NodeContext& context, Pins& pins, Directory& nodes, HandshakeHistory& handshakes,
-             HubServer& hub, const HubClient& hub_client, GossipCluster& cluster)
+             Registrar& hub, const HubClient& hub_client, GossipCluster& cluster)
       : Component(context),
         session_control_(context.services.session_control),
         observer_(context.services.observer),
@@ -54,7 +54,7 @@ class NodeReaper final : Component, public PinReclaimer {
   Pins& pins_;
   Directory& nodes_;
   HandshakeHistory& handshakes_;
-  HubServer& hub_;
+  Registrar& hub_;
   const HubClient& hub_client_;
   GossipCluster& cluster_;
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently

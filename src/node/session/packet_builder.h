@@ -17,7 +17,7 @@ class PacketBuilder : Component {
   PacketBuilder(const NodeContext& context, Rng& rng, SessionManager& session_manager,
                 PathManager& paths, TransportManager& transports, RelayShaper& relay_shaper,
                 LinkRepairManager& link_repair, Messaging& messaging, GossipCluster& cluster,
-                RecordService& records, HubServer& hub, HubClient& hub_client,
+                RecordService& records, Registrar& hub, HubClient& hub_client,
                 const Connector& connector, const StatusView& status)
       : Component(context),
         rng_(rng),
@@ -81,7 +81,7 @@ class PacketBuilder : Component {
   Messaging& messaging_;
   GossipCluster& cluster_;
   RecordService& records_;
-  HubServer& hub_;
+  Registrar& hub_;
   HubClient& hub_client_;
   const Connector& connector_;
   const StatusView& status_;

@@ -5,7 +5,7 @@
 //   3. When it closes, the delegate releases the state that other components hold for it.
 #pragma once
 #include "node/hub_client/hub_client.h"
-#include "node/hub_server/hub_server.h"
+#include "node/hub_server/registrar.h"
 #include "node/identity/handshake_history.h"
 #include "node/paths/path_manager.h"
 #include "node/status/counters.h"
@@ -30,7 +30,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
 
   SessionManager(const NodeContext& context, Delegate& delegate, const LocalIdentity& identity,
                  Directory& nodes, HandshakeHistory& handshakes, AdmissionPolicy& admission,
-                 PathManager& paths, TransportManager& transports, HubServer& hub,
+                 PathManager& paths, TransportManager& transports, Registrar& hub,
                  HubClient& hub_client, NodeCounters& counters)
       : Component(context),
         delegate_(delegate),
@@ -75,7 +75,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   AdmissionPolicy& admission_;
   PathManager& paths_;
   TransportManager& transports_;
-  HubServer& hub_;
+  Registrar& hub_;
   HubClient& hub_client_;
   NodeCounters& counters_;
 };

@@ -2,14 +2,14 @@
 // hub.
 #pragma once
 #include "node/core/component.h"
-#include "node/hub_server/hub_server.h"
+#include "node/hub_server/registrar.h"
 #include "proto/wire/link_map.h"
 
 namespace ginnel::node {
 
 class LinkMap : Component {
  public:
-  LinkMap(const NodeContext& node, const HubServer& hub) : Component(node), hub_(hub) {}
+  LinkMap(const NodeContext& node, const Registrar& hub) : Component(node), hub_(hub) {}
 
   // Returns the responding hub, possibly this node. LinksReceived follows. Fails with
   // kHubUnreachable.
@@ -21,7 +21,7 @@ class LinkMap : Component {
  private:
   wire::Links collect_links() const;
 
-  const HubServer& hub_;
+  const Registrar& hub_;
   std::optional<Id> pending_hub_;
 };
 

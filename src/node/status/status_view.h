@@ -4,7 +4,7 @@
 #include "node/common/snapshot.h"
 #include "node/core/component.h"
 #include "node/hub_client/hub_client.h"
-#include "node/hub_server/hub_server.h"
+#include "node/hub_server/registrar.h"
 #include "node/status/counters.h"
 #include "node/tcp_fallback/transport_manager.h"
 
@@ -13,7 +13,7 @@ namespace ginnel::node {
 class StatusView : Component {
  public:
   StatusView(const NodeContext& context, const LocalEndpoints& local_endpoints,
-             const PathManager& paths, const HubServer& hub, const HubClient& hub_client,
+             const PathManager& paths, const Registrar& hub, const HubClient& hub_client,
              const TransportManager& transports)
       : Component(context),
         names_(context.services.names),
@@ -52,7 +52,7 @@ class StatusView : Component {
   Service<AdmissionPolicy> admission_;
   const LocalEndpoints& local_endpoints_;
   const PathManager& paths_;
-  const HubServer& hub_;
+  const Registrar& hub_;
   const HubClient& hub_client_;
   NodeCounters counters_;
   const TransportManager& transports_;

@@ -3,7 +3,7 @@
 
 #include "base/timers.h"
 #include "node/common/route.h"
-#include "node/hub_server/hub_server.h"
+#include "node/hub_server/registrar.h"
 #include "node/identity/stored_peers.h"
 #include "proto/records/codec.h"
 #include "proto/wire/network_info.h"
@@ -64,7 +64,7 @@ std::vector<Endpoint> advertised_endpoints(const HubConfig& hub) {
 
 }  // namespace
 
-void HubServer::start(Instant now, const PersistentState& stored) {
+void Registrar::start(Instant now, const PersistentState& stored) {
   relay_.start();
   start_stun();
   for (Sighting& seen :
@@ -74,7 +74,7 @@ void HubServer::start(Instant now, const PersistentState& stored) {
   dial_stored_peers(now, stored.peers);
 }
 
-void HubServer::start_stun() {
+void Registrar::start_stun() {
   const auto& hub = *config_.hub;
   stun_server_.emplace(stun::BindingServer::Options{
       .address = hub.public_endpoint ? hub.public_endpoint->address : Address{},
@@ -84,12 +84,12 @@ void HubServer::start_stun() {
   stun_server_->set_wall(clock_.sampled_at, clock_.wall);
 }
 
-void HubServer::handle_address_changed(Instant now) {
+void Registrar::handle_address_changed(Instant now) {
   start_stun();
   advertise(now);
 }
 
-void HubServer::advertise(Instant now) {
+void Registrar::advertise(Instant now) {
   advertise_at_.reset();
   if (stun_server_) stun_server_->set_certificate(self_.chain);
   if (!config_.hub || !authority_.is_hub(self_.id)) return;
@@ -108,13 +108,13 @@ void HubServer::advertise(Instant now) {
   advertise_at_ = kHubInfoLimit.next_allowed(advertisements_bucket_);
 }
 
-void HubServer::set_wall(Instant now, Wall wall) {
+void Registrar::set_wall(Instant now, Wall wall) {
   if (stun_server_) stun_server_->set_wall(now, wall);
 }
 
 // --- Registration
 
-void HubServer::handle_register(Instant now, Session& session, const wireguard::Route& from,
+void Registrar::handle_register(Instant now, Session& session, const wireguard::Route& from,
                                 ConstBytes body) {
   if (!config_.hub || !session.id) return;
   // The node's UDP endpoint is not observable through a relay or over TCP.
@@ -162,7 +162,7 @@ void HubServer::handle_register(Instant now, Session& session, const wireguard::
   publish_changes(now);
 }
 
-void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
+void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
                                  ConstBytes body) {
   const auto heartbeat = wire::parse_heartbeat(body);
   if (!heartbeat || !config_.hub || !session.id) return;
@@ -184,7 +184,7 @@ void HubServer::handle_heartbeat(Instant now, Session& session, const wireguard:
   records_.handle_digest(*session.id, heartbeat->records_digest);
 }
 
-void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
+void Registrar::handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
                             const Address& reply_source) {
   if (!stun_server_) return;
   const auto port = path == kProbeSocket ? stun::ServerPort::kProbe : stun::ServerPort::kMain;
@@ -199,7 +199,7 @@ void HubServer::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
 
 // --- Sightings
 
-Sighting& HubServer::record_seen(Instant now, const Id& id, Instant seen) {
+Sighting& Registrar::record_seen(Instant now, const Id& id, Instant seen) {
   observer_->registry_changed(now);
   Sighting& out = sightings_[id];
   out.id = id;
@@ -207,17 +207,17 @@ Sighting& HubServer::record_seen(Instant now, const Id& id, Instant seen) {
   return out;
 }
 
-void HubServer::record_version(Instant now, const Id& id, std::string_view software_version) {
+void Registrar::record_version(Instant now, const Id& id, std::string_view software_version) {
   if (config_.hub && !software_version.empty())
     record_seen(now, id, now).software_version = software_version;
 }
 
-void HubServer::handle_goodbye(Instant now, const Id& id) {
+void Registrar::handle_goodbye(Instant now, const Id& id) {
   unregister(now, id);
   if (config_.hub) record_seen(now, id, now).has_stopped = true;
 }
 
-void HubServer::store_sightings(Instant now) {
+void Registrar::store_sightings(Instant now) {
   last_seen_stored_ = now;
   std::erase_if(sightings_, [&](const auto& entry) {
     return authority_.set().select(records::kind_of<records::Lease>(), entry.first).empty();
@@ -234,12 +234,12 @@ void HubServer::store_sightings(Instant now) {
 
 // --- Expiry and table updates
 
-void HubServer::unregister(Instant now, const Id& id) {
+void Registrar::unregister(Instant now, const Id& id) {
   relay_.release(id);
   if (peer_table_.find(id)) mark_offline(now, id);
 }
 
-void HubServer::mark_offline(Instant now, const Id& id) {
+void Registrar::mark_offline(Instant now, const Id& id) {
   record_seen(now, id, peer_table_.find(id)->last_seen);
   peer_table_.remove(now, id);
   emit(PeerChanged{id});
@@ -249,7 +249,7 @@ void HubServer::mark_offline(Instant now, const Id& id) {
 }
 
 // Messages are generated lazily by pump_table().
-void HubServer::publish_changes(Instant now) {
+void Registrar::publish_changes(Instant now) {
   if (!peer_table_.publish(now)) return;
   observer_->registrations_changed(now);
   for (const auto& [id, entry] : peer_table_.entries()) {
@@ -257,7 +257,7 @@ void HubServer::publish_changes(Instant now) {
   }
 }
 
-void HubServer::pump_table(Instant now, Session& session) {
+void Registrar::pump_table(Instant now, Session& session) {
   if (!config_.hub || !session.id || !session.has_streams()) return;
   while (SessionTable::control_outstanding(session) < kFollowerBacklogBytes) {
     const auto message = peer_table_.next_for(*session.id, now);
@@ -267,7 +267,7 @@ void HubServer::pump_table(Instant now, Session& session) {
   }
 }
 
-void HubServer::handle_timeout(Instant now) {
+void Registrar::handle_timeout(Instant now) {
   if (!config_.hub) return;
   if (now - last_expiry_sweep_ >= kExpirySweepInterval) {
     last_expiry_sweep_ = now;
@@ -285,7 +285,7 @@ void HubServer::handle_timeout(Instant now) {
   if (advertise_at_ && *advertise_at_ <= now) advertise(now);
 }
 
-std::optional<Instant> HubServer::next_timeout() const {
+std::optional<Instant> Registrar::next_timeout() const {
   auto silent = peer_table_.next_expiry();
   if (silent) silent = std::max(*silent, last_expiry_sweep_ + kExpirySweepInterval);
   const auto table = earlier(peer_table_.publish_due(), peer_table_.snapshot_due());
@@ -293,7 +293,7 @@ std::optional<Instant> HubServer::next_timeout() const {
 }
 
 // Writes the first change immediately and coalesces those within the next `interval`.
-void HubServer::store_peers_within(Instant now, Nanoseconds interval) {
+void Registrar::store_peers_within(Instant now, Nanoseconds interval) {
   interval = std::max(interval, kPeersStoreIntervalPerNode * std::ssize(registered()));
   const Instant due = peers_stored_ ? *peers_stored_ + interval : now;
   if (!peers_due_ || due < *peers_due_) peers_due_ = due;
@@ -301,7 +301,7 @@ void HubServer::store_peers_within(Instant now, Nanoseconds interval) {
 }
 
 // Persists the peer list when a write is due, so that a restarted hub can reconnect to its peers.
-void HubServer::store_due_peers(Instant now) {
+void Registrar::store_due_peers(Instant now) {
   if (!peers_due_ || *peers_due_ > now) return;
   peers_due_.reset();
   peers_stored_ = now;
@@ -312,7 +312,7 @@ void HubServer::store_due_peers(Instant now) {
   out_.store("peers", write_stored_peers(peers));
 }
 
-void HubServer::dial_stored_peers(Instant now, ConstBytes stored) {
+void Registrar::dial_stored_peers(Instant now, ConstBytes stored) {
   for (const StoredPeer& peer : parse_stored_peers(stored)) {
     const auto record = admission_->admit(now, peer.chain);
     if (!record || !admission_->is_allowed(record->id)) continue;

@@ -19,10 +19,10 @@ struct Sighting {
   }
 };
 
-class HubServer final : Component, public RegisteredPeers {
+class Registrar final : Component, public RegisteredPeers {
  public:
   // All references must outlive this object.
-  HubServer(const NodeContext& context, const LocalIdentity& own,
+  Registrar(const NodeContext& context, const LocalIdentity& own,
             const records::Authority& authority, RecordService& records, Directory& directory,
             RelayServer& relay, std::uint64_t epoch)
       : Component(context),
