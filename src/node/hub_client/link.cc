@@ -51,6 +51,9 @@ void HubClient::add(Instant now, const crypto::SessionPublic& key,
 
 void HubClient::handle_session_timeout(Instant now, Session& hub) {
   HubLink& link = *hub.hub.link;
+  // The keys expire if the node is suspended while it registers.
+  if (!hub.has_key_pair && !hub.is_to_online_hub() && !hub.hub.dialer->next)
+    hub.hub.dialer->next = now;
   try_next_endpoint(now, hub);
   if (link.poll_lost(now)) {
     hub.hub.dialer->next = now;
@@ -217,7 +220,8 @@ void HubClient::handle_synced(Instant now, Session& hub) {
 std::optional<Instant> HubClient::next_deadline(const Session& session) {
   if (!session.is_to_hub()) return std::nullopt;
   if (session.is_backing_off()) return session.hub.dialer->next;
-  return earlier(session.hub.link->next_timeout(session.is_ready()), session.hub.dialer->next);
+  return earlier(session.hub.link->next_timeout(session.is_ready() && session.has_key_pair),
+                 session.hub.dialer->next);
 }
 
 void HubClient::handle_registered(Instant now, Session& hub, const wire::Registered& message) {
