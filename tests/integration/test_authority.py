@@ -79,6 +79,10 @@ def allows(node, source):
     return node.call("acl", "test", source, node.status()["self"]["id"], "tcp/22").returncode == 0
 
 
+def master_name(node):
+    return (node.status()["master"] or {}).get("name")
+
+
 def history(node, *flags):
     return [record["id"] for record in json.loads(node.run("admin", "log", "--json", *flags))["records"]]
 
@@ -176,6 +180,15 @@ def test_stolen_hub_with_a_spent_token(net):
     wait_for("a confirmed node returns", lambda: reaches(intruder, "bob"))
 
 
+def test_stolen_first_hub(net):
+    alice = net.start("alice")
+    wait_for("hub-b sees the enrollment", lambda: entry(net.hub_b, "alice"))
+    assert "unconfirmed" not in net.admin.run("revoke", "hub-a")
+    net.admin.run("hub", "recover", "hub-b", "--yes")
+    wait_for("hub-b is Master", lambda: master_name(alice) == "hub-b")
+    assert reaches(alice, "admin") and online_hubs(alice) == {"hub-b"}
+
+
 def test_retiring_a_hub_changes_no_access(net):
     net.admin.run("acl", "set", "-", "--confirm", input=RULES)
     token, ci_token = net.admin.run("invite", "--tag", "role=ops"), net.admin.run("invite", "--ephemeral")
@@ -185,7 +198,7 @@ def test_retiring_a_hub_changes_no_access(net):
     laptop.stop()
     net.admin.run("nodes", "tag", "laptop", "--del", "role")
     net.admin.run("hub", "retire", "hub-a")
-    wait_for("hub-b takes over", lambda: (net.hub_b.status()["master"] or {}).get("name") == "hub-b")
+    wait_for("hub-b takes over", lambda: master_name(net.hub_b) == "hub-b")
     net.hub_a.stop()
 
     laptop.up()
@@ -259,6 +272,18 @@ def test_stolen_admin_key(net):
     assert "E_TOKEN_REVOKED" in net.join_error(bad_token)
     carol = net.start("carol", good_token)
     wait_for("an earlier token works", lambda: allows(carol, "alice"))
+
+
+def test_thief_replaces_every_hub(net):
+    alice, thief = net.start("alice"), net.admin
+    last_good = history(thief, "--admin", "admin")[-1]
+    add_hub(thief, "rogue")
+    wait_for("the thief's hub", lambda: all("rogue" in online_hubs(node) for node in (alice, thief)))
+    for name in ("hub-b", "hub-a"):
+        thief.run("revoke", name)
+    wait_for("the takeover", lambda: online_hubs(alice) == {"rogue"})
+    net.hub_a.run("admin", "remove", "admin", "--last-good", last_good, "--yes", *net.root)
+    wait_for("the hubs are back", lambda: online_hubs(alice) == {"hub-a", "hub-b"}, TIMEOUT)
 
 
 def test_admin_restored_from_a_backup(net):
