@@ -316,6 +316,7 @@ def test_passphrases(hub):
         return result.returncode == 0
 
     join(hub, "alice")
+    join(hub, "bob").up(wait_online=True)  # a restarted hub rotates only after syncing with another node
     assert succeeds("admin passphrase", NEW_PASSPHRASE="daily")
     assert succeeds(f"admin passphrase --root-key {root_key(hub)}", NEW_PASSPHRASE="safe")
     for command in ("invite", "nodes tag alice role=ops", "acl set - --confirm", "revoke alice"):
