@@ -139,6 +139,38 @@ TEST_F(AdministrationTest, RolledBackRulesCannotBeReplayedToNewcomers) {
   EXPECT_EQ(at("db").access().network().active(), only_from("admin"));
 }
 
+TEST_F(AdministrationTest, DeferredVerificationNeverTrustsForgedListings) {
+  const std::string token = invite({.uses = 100});
+  wire::Token forged = *wire::parse_token(token);
+  forged.secret = records::SigningKey::generate(rng_);
+  std::uint8_t listed = 0;
+  const auto list = [&](const std::string& text, const std::string& name) {
+    const LocalIdentity node =
+        force_enrollment("hub-b", text, name, Address::v4(10, 66, 251, ++listed));
+    const PeerRecord record =
+        TrustStore(node.network)
+            .describe(*records::parse_certificate(node.chain), SharedBytes(node.chain));
+    const_cast<PeerTable&>(at("hub-b").hub().peer_table())
+        .upsert(now(), record, {}, {}, 1000u + listed, {});
+    return node.id();
+  };
+  for (int i = 0; i < 40; ++i) list(token, "filler-" + std::to_string(i));
+  wait(1s);
+  const Id genuine = list(token, "web"), ghost = list(wire::encode_token(forged), "ghost"),
+           squatter = list(wire::encode_token(forged), "db");
+  wait(1s);
+  const Directory& directory = at("admin").directory();
+  for (const Id& id : {genuine, ghost, squatter})
+    ASSERT_TRUE(directory.find(id) && !directory.find(id)->record.is_verified);
+
+  EXPECT_EQ(at("admin").resolve("web").value_or(Id()), genuine);
+  EXPECT_FALSE(at("admin").resolve("ghost"));
+  ASSERT_TRUE(add("db", token, "hub"));
+  wait(1s);
+  EXPECT_EQ(directory.find(squatter), nullptr);
+  EXPECT_EQ(at("admin").resolve("db").value_or(Id()), id_of("db"));
+}
+
 TEST_F(AdministrationTest, EphemeralNodesThatAvoidTheHubsCanBeRevoked) {
   const std::string token = invite({.uses = 10, .is_ephemeral = true});
   ASSERT_TRUE(add("db", invite()) && add("one", token) && add("two", token));

@@ -135,8 +135,8 @@ class AdministeredNetwork : public NodeTest {
     at(from).replication().publish(now(), record);
   }
   // Makes a stolen hub honor a token whatever its state, with a backdated lease.
-  void force_join(const std::string& hub, const std::string& token_text, const std::string& label,
-                  const std::string& name, const Address& ipv4) {
+  LocalIdentity force_enrollment(const std::string& hub, const std::string& token_text,
+                                 const std::string& name, const Address& ipv4) {
     const wire::Token token = *wire::parse_token(token_text);
     const std::vector<records::RecordPtr> list = records::parse_records(token.records);
     LocalIdentity identity = make_identity(token.role, identity_.network, rng_);
@@ -152,7 +152,12 @@ class AdministeredNetwork : public NodeTest {
     identity.chain = records::sign_certificate(
         {{list[0], list[1], lease}, crypto::derive_public_key(identity.session), 1, name},
         identity.identity);
-    inject(hub, lease);
+    return identity;
+  }
+  void force_join(const std::string& hub, const std::string& token, const std::string& label,
+                  const std::string& name, const Address& ipv4) {
+    LocalIdentity identity = force_enrollment(hub, token, name, ipv4);
+    inject(hub, records::parse_certificate(identity.chain)->lease);
     launch(label, std::move(identity));
   }
   static std::string invitation_id(const std::string& token) {
