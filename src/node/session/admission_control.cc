@@ -41,8 +41,9 @@ bool AdmissionControl::is_uncontested(const PeerRecord& record) const {
 }
 
 Result<PeerRecord, Rejection> AdmissionControl::admit_listed(Instant now, ConstBytes chain) {
-  if (const auto certificate = trust_.parse(chain);
-      certificate && !config_.hub && !has_seen_forgery_) {
+  // A daemon needs every name at once, because it hands them to the host's resolver.
+  const bool may_defer = !config_.hub && !config_.forwarding_threads && !has_seen_forgery_;
+  if (const auto certificate = trust_.parse(chain); certificate && may_defer) {
     PeerRecord record = trust_.describe(*certificate, SharedBytes(chain));
     record.is_verified = false;
     if (is_uncontested(record) && !kEagerVerificationLimit.try_consume(now, eager_bucket_))
