@@ -25,6 +25,10 @@ std::string dependents_text(const Json& json) {
   std::string out = names_line(json, "unconfirmed",
                                "no other hub vouches for these nodes, which are now unconfirmed");
   if (!out.empty()) out += "confirm each one that you recognize with `ginnel nodes readmit NAME`\n";
+  if (!child(json, "hubs").empty())
+    out +=
+        "existing tokens still list that hub and none that was added later; replace long-lived "
+        "ones\n";
   return names_line(json, "hubs", "remaining hubs") + out +
          names_line(json, "wg_clients", "these WireGuard clients lost access") +
          held_admin_keys_text(json);

@@ -171,6 +171,25 @@ TEST_F(AdministrationTest, DeferredVerificationNeverTrustsForgedListings) {
   EXPECT_EQ(at("admin").resolve("db").value_or(Id()), id_of("db"));
 }
 
+TEST_F(AdministrationTest, SpentTokensStaySpentWhenTheirHubsAreGone) {
+  const std::string permanent = invite({.ttl = 100h}),
+                    ephemeral = invite({.ttl = 100h, .is_ephemeral = true});
+  ASSERT_TRUE(add("mallory", permanent) && add("runner", ephemeral));
+  wait(2s);
+  ASSERT_TRUE(admin().revoke(now(), "mallory"));
+  stop("runner");
+  skip_ahead(25h);
+  wait(11min);
+  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  for (const char* hub : {"hub", "hub-b", "hub-c"}) {
+    wait(5s);
+    ASSERT_TRUE(admin().revoke(now(), hub, {.is_retirement = true}));
+  }
+  wait(2s);
+  EXPECT_FALSE(add("second", permanent, "hub-d"));
+  EXPECT_FALSE(add("third", ephemeral, "hub-d"));
+}
+
 TEST_F(AdministrationTest, EphemeralNodesThatAvoidTheHubsCanBeRevoked) {
   const std::string token = invite({.uses = 10, .is_ephemeral = true});
   ASSERT_TRUE(add("db", invite()) && add("one", token) && add("two", token));

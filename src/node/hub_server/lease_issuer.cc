@@ -258,11 +258,10 @@ void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
 
 bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const {
   const records::Record& invitation = *member.membership.invitation;
-  const std::size_t uncounted = member.verdict == Verdict::kValid ? 0 : 1;
   return wall(now) < member.not_after &&
          registry_.state_of(invitation, wall(now), self_.identity_key) ==
              records::InvitationState::kOpen &&
-         registry_.uses_of(invitation.hash) + uncounted <= member.membership.terms().uses &&
+         registry_.uses_of(invitation.hash) <= member.membership.terms().uses &&
          has_quota_for(invitation.hash) &&
          (!member.membership.terms().name.empty() || !registry_.is_retired(member.name, member.id));
 }
@@ -360,6 +359,11 @@ void LeaseIssuer::establish(Instant now) {
     lease.sponsor = sponsor_for(member.membership);
     lease.is_inherited = true;
     sign(now, lease);
+  }
+  for (const records::RecordPtr& record : authority_.all<records::UseCount>()) {
+    const auto& uses = record->as<records::UseCount>();
+    if (uses.count > registry_.uses_of(uses.invitation, self_.identity_key))
+      records_.sign(now, uses.invitation, uses);
   }
   sign(now, authority_.hubs().at(self_.id).grant());
 }

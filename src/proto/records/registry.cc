@@ -84,20 +84,15 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
   });
 }
 
+// Even a revoked hub's lease proves a use, since only the token can sign an enrollment.
 std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& hub) const {
-  std::set<Key> hubs;
-  for (const auto& [id, membership] : authority_.hubs())
-    hubs.insert(membership.grant().enrollment.identity);
-  if (hub) hubs = {*hub};
   std::size_t out = 0;
   const Key* last = nullptr;  // the leases of a node are adjacent
   for (const RecordPtr& record : authority_.set().select(kind_of<Lease>())) {
     const Lease& lease = record->as<Lease>();
     if (lease.enrollment.invitation != invitation || (last && *last == lease.enrollment.identity))
       continue;
-    const bool is_vouched_for = hubs.contains(record->signer) && !lease.sponsor;
-    if (!is_vouched_for && (hub || !authority_.confirmation_of(hash_of(lease.enrollment))))
-      continue;
+    if (hub && (record->signer != *hub || lease.sponsor)) continue;
     last = &lease.enrollment.identity;
     ++out;
   }
@@ -105,7 +100,7 @@ std::size_t Registry::uses_of(const Hash& invitation, const std::optional<Key>& 
   const RecordPtr terms = authority_.current<Invitation>(invitation);
   if (!terms || !terms->as<Invitation>().is_ephemeral) return out;
   for (const RecordPtr& record : authority_.all<UseCount>(invitation)) {
-    if (hubs.contains(record->signer))
+    if (!hub || record->signer == *hub)
       out = std::max<std::size_t>(out, record->as<UseCount>().count);
   }
   return out;
