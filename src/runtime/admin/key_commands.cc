@@ -116,7 +116,9 @@ Response rotate_key(runtime::Engine& engine, const json& body) {
   const std::string fingerprint = node::AdminKeys::fingerprint(old->public_key());
   const std::string name = string_at(admin_json(node, old->public_key()), "name");
   if (!knows_all_records(node, fingerprint))
-    return Fail(Error{Errc::kHubUnreachable, "cannot rotate: no hub is reachable", "ginnel hubs"});
+    return Fail(Error{Errc::kHubUnreachable,
+                      "cannot rotate: no other node has confirmed that this one has all records",
+                      "ginnel hubs"});
 
   node::RemovalOptions options;
   const auto head =
