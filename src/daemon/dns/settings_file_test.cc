@@ -29,8 +29,8 @@ TEST(DnsSettings, FileSurvivesEncoding) {
       {{"wiki", "nas"}, {"git", "git.example.com"}},
       {{"corp.example", {*Endpoint::parse("10.1.0.2:53"), *Endpoint::parse("[fd01::2]:8600")}}}};
   ASSERT_EQ(settings.value(), expected);
-  const ByteVector encoded = wire::to_bytes(wire::SignedDnsSettings{7, expected});
-  EXPECT_EQ(wire::parse_dns_settings(encoded).value().settings, expected);
+  const ByteVector encoded = wire::to_bytes(expected);
+  EXPECT_EQ(wire::parse_dns_settings(encoded).value(), expected);
   for (std::size_t size = 0; size < encoded.size(); ++size)
     EXPECT_FALSE(wire::parse_dns_settings(ConstBytes(encoded).first(size))) << size;
 }
@@ -66,8 +66,8 @@ TEST(DnsSettings, RejectsMistakes) {
 
 // Such a name would add a line to /etc/hosts.
 TEST(DnsSettings, ReceiverAlsoValidates) {
-  wire::SignedDnsSettings message;
-  message.settings.aliases["a\n192.0.2.1 localhost"] = "bob";
+  wire::DnsSettings message;
+  message.aliases["a\n192.0.2.1 localhost"] = "bob";
   EXPECT_FALSE(wire::parse_dns_settings(wire::to_bytes(message)));
 }
 
