@@ -163,7 +163,7 @@ TEST(BindingServer, IncludesCertificateIfRequestIsLargeEnough) {
 
 TEST(BindingServer, OmitsCertificateThatWouldAmplify) {
   Hub hub;
-  hub.server.set_certificate(ByteVector(580, std::byte{0xcc}));
+  hub.server.set_certificate(ByteVector(kCertRequestBytes - 20, std::byte{0xcc}));
   ByteVector bytes(kCertRequestBytes);
   ASSERT_GT(write_request({.transaction = make_transaction({1}),
                            .want_certificate = true,
