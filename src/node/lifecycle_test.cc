@@ -404,12 +404,15 @@ TEST_F(LifecycleTest, ReadmitsAnExpiredNodeWithItsCurrentTags) {
   EXPECT_TRUE(delivers(laptop, alice_));
 }
 
-TEST_F(LifecycleTest, JoiningAgainKeepsTagsUnlessTheTokenHasSome) {
+TEST_F(LifecycleTest, JoiningAgainChangesTagsOnlyAfterExpiry) {
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
   ASSERT_TRUE(join(invite({.tags = {{"role", "a"}}}), identity, "laptop"));
   pass_days(100);
   EXPECT_EQ(join(invite({}), identity, "laptop").value().self.tags, role("a"));
   run_for(6s);
+  EXPECT_EQ(join(invite({.tags = {{"role", "b"}}}), identity, "laptop").error().code,
+            wire::RejectCode::kNotAllowed);
+  pass_days(100);
   EXPECT_EQ(join(invite({.tags = {{"role", "b"}}}), identity, "laptop").value().self.tags,
             role("b"));
 }

@@ -206,15 +206,18 @@ TEST_F(MemberLifecycleTest, TokenCanFixName) {
   EXPECT_FALSE(hub_->node->admin().invite(wire_.now(), {.uses = 2, .name = "bob"}));
 }
 
-TEST_F(MemberLifecycleTest, ReenrollingWithNewNameReleasesOldName) {
+TEST_F(MemberLifecycleTest, JoiningAgainDoesNotRename) {
   const std::string token = hub_->node->admin().invite(wire_.now(), {}).value();
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
   ASSERT_TRUE(join(token, identity, "alice"));
   run_for(2s);
   EXPECT_EQ(join(token, identity, "carol").value().self.name, "alice") << "the token is spent";
-  ASSERT_TRUE(join(hub_->node->admin().invite(wire_.now(), {}).value(), identity, "carol"));
+  EXPECT_EQ(join(hub_->node->admin().invite(wire_.now(), {}).value(), identity, "carol")
+                .value()
+                .self.name,
+            "alice");
   LocalIdentity other = make_identity(Role::kPeer, identity_.network, rng_);
-  EXPECT_TRUE(join(hub_->node->admin().invite(wire_.now(), {}).value(), other, "alice"));
+  EXPECT_FALSE(join(hub_->node->admin().invite(wire_.now(), {}).value(), other, "alice"));
 }
 
 TEST_F(MemberLifecycleTest, ReissuesCertificateAfterHubClockCorrection) {
