@@ -56,6 +56,11 @@ void Insider::handle_frames(Instant now, ConstBytes plaintext) {
 void Insider::handle_frame(Instant now, const wire::Frame& frame) {
   switch (frame.type) {
     case FrameType::kHello: return handle_hello(frame);
+    case FrameType::kFragment:
+      if (const auto fragment = wire::parse_fragment(frame.body)) {
+        if (const auto packet = fragments_.add(now, *fragment)) handle_frames(now, *packet);
+      }
+      return;
     case FrameType::kRegister: return handle_register(frame);
     case FrameType::kRegistered:
       if (const auto response = wire::parse_registered(frame.body)) {

@@ -14,6 +14,7 @@
 #include "node/identity/local_identity.h"
 #include "node/testing/channels_path.h"
 #include "proto/relay/wire.h"
+#include "proto/wire/fragment.h"
 #include "proto/wireguard/device.h"
 #include "seeds.h"
 
@@ -78,6 +79,7 @@ class Insider {
   wireguard::PeerHandle peer_;
   node::ChannelsPath path_;
   std::unique_ptr<node::Channels> channels_;
+  wire::Reassembler fragments_;
   std::vector<ByteVector> queue_;  // legitimate frames
   bool established_ = false;
   bool accepted_ = false;
