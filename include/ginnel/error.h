@@ -68,6 +68,9 @@ enum class Errc : std::uint8_t {
   kNotJoined,          ///< The state directory has no identity.
   kNoTun,              ///< No TUN device; messaging still works.
   kLimit,              ///< A fixed limit was reached; the text names it.
+  kUnavailable,        ///< The key-value store is unreachable or stopped; nothing was written.
+  kOutcomeUnknown,     ///< The write may have been applied, or may still be.
+  kFenced,             ///< A newer fencing token has written the key; nothing was written.
   kInternal,           ///< A bug in Ginnel.
 };
 

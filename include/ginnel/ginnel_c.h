@@ -116,7 +116,10 @@ typedef enum ginnel_code {
   GINNEL_E_REVOKED = 50,
   GINNEL_E_DUPLICATE_IDENTITY = 51,
   GINNEL_E_VERSION = 52,
-  GINNEL_E_LIMIT = 53
+  GINNEL_E_LIMIT = 53,
+  GINNEL_E_UNAVAILABLE = 54,
+  GINNEL_E_OUTCOME_UNKNOWN = 55,
+  GINNEL_E_FENCED = 56
 } ginnel_code;
 
 /** Details of a failure. */

@@ -64,6 +64,9 @@ constexpr std::array kErrcTable = {
     ErrcInfo{Errc::kNotJoined, "E_NOT_JOINED", 1},
     ErrcInfo{Errc::kNoTun, "E_NO_TUN", 1},
     ErrcInfo{Errc::kLimit, "E_LIMIT", 1},
+    ErrcInfo{Errc::kUnavailable, "E_UNAVAILABLE", 6},
+    ErrcInfo{Errc::kOutcomeUnknown, "E_OUTCOME_UNKNOWN", 10},
+    ErrcInfo{Errc::kFenced, "E_FENCED", 1},
     ErrcInfo{Errc::kInternal, "E_INTERNAL", 1},
 };
 

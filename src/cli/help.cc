@@ -28,6 +28,7 @@ constexpr std::array kExits = {
     Exit{7, "config invalid"},
     Exit{8, "degraded"},
     Exit{9, "no quorum or not Master"},
+    Exit{10, "outcome unknown"},
     Exit{130, "interrupted"},
 };
 

@@ -139,6 +139,17 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kWouldBlock,
               "The send window is full because the peer is consuming messages too slowly. Nothing "
               "was lost. Wait and send again."},
+    Paragraph{Errc::kUnavailable,
+              "The key-value store is unreachable, stopped or missing, and the message says which. "
+              "Nothing was written, so the call can be repeated. `ginnel status` shows where the "
+              "store is."},
+    Paragraph{Errc::kOutcomeUnknown,
+              "A write was sent to the key-value store, but its result did not arrive in time. It "
+              "may have been applied, or may still be. Repeating it is safe if it had "
+              "--expected-revision or --request-id."},
+    Paragraph{Errc::kFenced,
+              "The key was last written with a newer fencing token, so nothing was written. The "
+              "lock has passed to another holder. Acquire it again, and read the key again."},
     Paragraph{Errc::kLimit,
               "A fixed limit was reached, such as the number of subscriptions. The message names "
               "the limit. Release what is no longer needed, then try again."},

@@ -24,6 +24,7 @@ constexpr std::array kTopics = {
           "    7  config invalid\n"
           "    8  degraded (status --check, doctor)\n"
           "    9  no quorum or not Master\n"
+          "   10  a write may or may not have been applied\n"
           "  130  interrupted\n"
           "  141  broken pipe\n"},
     Topic{"environment",

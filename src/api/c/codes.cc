@@ -25,8 +25,9 @@ constexpr std::array kCodes{Errc::kUsage,          Errc::kFile,           Errc::
                             Errc::kUnknownKey,     Errc::kConflict,       Errc::kInternal,
                             Errc::kHubName,        Errc::kClock,          Errc::kHandshake,
                             Errc::kCertificate,    Errc::kRevoked,        Errc::kDuplicateIdentity,
-                            Errc::kVersion,        Errc::kLimit};
-static_assert(kCodes.size() == GINNEL_E_LIMIT);
+                            Errc::kVersion,        Errc::kLimit,          Errc::kUnavailable,
+                            Errc::kOutcomeUnknown, Errc::kFenced};
+static_assert(kCodes.size() == GINNEL_E_FENCED);
 
 // `out` must be zero-initialized, which provides the NUL terminator.
 template <std::size_t Size>
