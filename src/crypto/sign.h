@@ -1,4 +1,4 @@
-// Ed25519 signatures (RFC 8032) for identity and network keys. Never allocates.
+// Ed25519 signatures (RFC 8032) for identity and root keys. Never allocates.
 #pragma once
 #include "crypto/keys.h"
 

@@ -11,7 +11,7 @@ std::optional<std::size_t> find_allowing_rule(const Rules& rules, const Principa
                                               const Principal& to, const Service& service);
 
 struct Policy {
-  Rules network;  // signed by the network key
+  Rules network;  // signed by an admin key
   Rules local;    // from ginnel.toml
 
   const Rules& rules(RuleSource set) const { return set == RuleSource::kNetwork ? network : local; }

@@ -1,4 +1,4 @@
-// Derives the network key and the session preshared key from a secret shared by all nodes. The
+// Derives the root key and the session preshared key from a secret shared by all nodes. The
 // secret is not retained; the caller must wipe it.
 #pragma once
 #include <ginnel/result.h>
