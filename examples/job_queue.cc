@@ -20,19 +20,19 @@ void run_hub(const std::string& address) {
   std::cout << hub.invite({.uses = 10}).value() << std::endl;
   for (std::string line; std::getline(std::cin, line);) {
     if (line.starts_with('=')) {
-      hub.kv().put("config/greeting", line.substr(1)).value();
+      hub.metadata().put("config/greeting", line.substr(1)).value();
     } else {
-      hub.kv().put("jobs/" + line, line).value();
+      hub.metadata().put("jobs/" + line, line).value();
     }
   }
 }
 
 void dispatch(Node& node, const std::string& key) {
-  const auto job = node.kv().get(key).value();
+  const auto job = node.metadata().get(key).value();
   if (!job) return;
   const auto result = node.request(ginnel::kAnyResponder, "jobs", job->data, 5s).get();
   if (result && node.send_acked({"hub"}, "results", result->data(), 5s).get().empty())
-    (void)node.kv().erase(key, job->version);
+    (void)node.metadata().erase(key);
 }
 
 void lead(Node& node) {
@@ -40,7 +40,7 @@ void lead(Node& node) {
   if (!lock) return;
   std::cout << "leading\n" << std::flush;
   while (lock->is_held()) {
-    const auto keys = node.kv().keys("jobs/").value();
+    const auto keys = node.metadata().keys("jobs/").value();
     for (const std::string& key : keys) {
       if (lock->is_held()) dispatch(node, key);
     }
@@ -50,12 +50,13 @@ void lead(Node& node) {
 
 void run_worker(const std::string& name) {
   auto node = Node::join({.token = ginnel::token_from_env(), .name = name}).value();
-  node.kv().wait_synced(1min).value();
+  node.metadata().wait_synced(1min).value();
   std::string greeting = "hello";  // handlers run one at a time, so this needs no mutex
-  const auto config = node.kv().watch("config/greeting", [&](const ginnel::SharedValue& value) {
-    greeting = value.deleted ? "hello" : value.text();
-    std::cout << "greeting: " + greeting + "\n" << std::flush;
-  });
+  const auto config =
+      node.metadata().watch("config/greeting", [&](const ginnel::SharedValue& value) {
+        greeting = value.deleted ? "hello" : value.text();
+        std::cout << "greeting: " + greeting + "\n" << std::flush;
+      });
   const auto jobs = node.on_request("jobs", [&](const ginnel::Request& job) {
     job.reply(greeting + ", " + job.text() + " (from " + name + ")").value();
   });

@@ -34,24 +34,24 @@ async def run_hub(address: str) -> None:
         print(await hub.invite(uses=10), flush=True)
         async for line in input_lines():
             if line.startswith("="):
-                await hub.kv.put("config/greeting", line[1:])
+                await hub.metadata.put("config/greeting", line[1:])
             else:
-                await hub.kv.put(f"jobs/{line}", line)
+                await hub.metadata.put(f"jobs/{line}", line)
 
 
 async def dispatch(node: aio.Node, key: str) -> None:
     with contextlib.suppress(ginnel.GinnelError):
-        if job := await node.kv.get(key):
+        if job := await node.metadata.get(key):
             result = await node.request("@any", "jobs", job.data, timeout=5)
             if await node.send_acked("hub", "results", result.data, timeout=5) == []:
-                await node.kv.delete(key, job.version)
+                await node.metadata.delete(key)
 
 
 async def lead(node: aio.Node) -> None:
     with contextlib.suppress(ginnel.GinnelError), await node.lock("scheduler") as lock:
         print("leading", flush=True)
         while lock.held:
-            keys = await node.kv.keys("jobs/")
+            keys = await node.metadata.keys("jobs/")
             await asyncio.gather(*(dispatch(node, key) for key in keys[:16]))
             await asyncio.sleep(0.1)
 
@@ -61,7 +61,7 @@ async def run_worker(name: str) -> None:
 
     async def configure(node: aio.Node) -> None:
         nonlocal greeting
-        async for value in node.kv.watch("config/greeting"):
+        async for value in node.metadata.watch("config/greeting"):
             greeting = "hello" if value.deleted else value.text
             print("greeting:", greeting, flush=True)
 
@@ -69,7 +69,7 @@ async def run_worker(name: str) -> None:
         return f"{greeting}, {job.text} (from {name})"
 
     async with await aio.Node.join(ginnel.token_from_env(), name) as node, asyncio.TaskGroup() as tasks:
-        await node.kv.wait_synced(60)
+        await node.metadata.wait_synced(60)
         tasks.create_task(configure(node))
         node.on_request("jobs", work)
         while True:

@@ -7,14 +7,6 @@
 using ginnel::gossip::Memberlist;
 using namespace std::chrono_literals;
 
-namespace {
-
-std::span<const std::byte> bytes(std::string_view text) {
-  return std::as_bytes(std::span(text.data(), text.size()));
-}
-
-}  // namespace
-
 int main() {
   Memberlist a =
       Memberlist::create({.name = "a", .bind = "127.0.0.1:0", .preset = "local"}).value();
@@ -24,14 +16,13 @@ int main() {
   for (const auto& member : b.members()) {
     std::printf("%s at %s\n", member.name.c_str(), member.address.c_str());
   }
-  a.put("greeting", bytes("hello")).value();
-  for (int tries = 0; tries < 1500 && !b.value("greeting"); ++tries) {
+  a.metadata().put("greeting", "hello").value();
+  for (int tries = 0; tries < 1500 && !b.metadata().get("greeting").value(); ++tries) {
     std::this_thread::sleep_for(10ms);
   }
-  const auto greeting = b.value("greeting");
+  const auto greeting = b.metadata().get("greeting").value();
   if (!greeting) return 1;
-  std::printf("b received a's greeting: %.*s\n", static_cast<int>(greeting->size()),
-              reinterpret_cast<const char*>(greeting->data()));
+  std::printf("b received a's greeting: %s\n", greeting->text().c_str());
   b.leave().value();
   return 0;
 }

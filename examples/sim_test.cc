@@ -91,14 +91,14 @@ TEST(Counter, SupportsRequestsAndBlockingCalls) {
 }
 
 // A new node must not mistake its empty replica for an unconfigured network.
-TEST(Configuration, DefaultDoesNotOverwriteExistingValue) {
+TEST(Configuration, NewNodeWaitsForExistingValue) {
   ginnel::sim::Network net;
-  net["hub"].kv().put("color", "blue").value();
+  net["hub"].metadata().put("color", "blue").value();
   net.link("hub", "late", {.rtt = 150ms});
-  ginnel::Kv kv = net["late"].kv();
-  EXPECT_EQ(kv.wait_synced(0s).error().code, ginnel::Errc::kTimeout);
-  EXPECT_EQ(kv.put("color", "default", "0").error().code, ginnel::Errc::kConflict);
-  EXPECT_EQ(kv.get("color").value()->text(), "blue");
+  ginnel::Metadata metadata = net["late"].metadata();
+  EXPECT_EQ(metadata.wait_synced(0s).error().code, ginnel::Errc::kTimeout);
+  EXPECT_TRUE(metadata.wait_synced(30s));
+  EXPECT_EQ(metadata.get("color").value()->text(), "blue");
 }
 
 }  // namespace

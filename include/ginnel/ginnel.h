@@ -20,7 +20,7 @@
 /// - outbox.h: durable send
 /// - stream.h: bidirectional byte streams
 /// - lock.h: distributed locks and the Master
-/// - shared_data.h: replicated key-value store
+/// - metadata.h: replicated key-value store
 /// - types.h: status snapshots of peers, hubs and paths
 /// - error.h, result.h: error handling
 /// - id.h: node identifiers
@@ -31,10 +31,10 @@
 #include <ginnel/inbox.h>
 #include <ginnel/lock.h>
 #include <ginnel/message.h>
+#include <ginnel/metadata.h>
 #include <ginnel/node.h>
 #include <ginnel/outbox.h>
 #include <ginnel/result.h>
-#include <ginnel/shared_data.h>
 #include <ginnel/stream.h>
 #include <ginnel/subscription.h>
 #include <ginnel/types.h>

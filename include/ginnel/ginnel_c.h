@@ -554,63 +554,61 @@ GINNEL_EXPORT void ginnel_stream_on_writable(ginnel_stream* stream, ginnel_ready
 GINNEL_EXPORT void ginnel_stream_free(ginnel_stream* stream);
 
 /** @} */
-/** @name Shared data
- * Shared data is replicated to every node within seconds, and the last writer wins.
+/** @name Metadata
+ * An eventually consistent store in which the last writer wins. See metadata.h for the errors.
  * @{ */
 
-/** Size of a version buffer.
- *
- * `version` is NULL or a caller-provided buffer of this size. On input it holds the expected
- * version ("" for any, "0" for absent); the call fails with GINNEL_E_CONFLICT if the local replica
- * differs. On success it receives the new version. The check is local, so another node may still
- * write concurrently. */
-#define GINNEL_VERSION_SIZE 320
+/** The metadata store of a node or a standalone member, which owns this handle. */
+typedef struct ginnel_metadata ginnel_metadata;
+/** Returns the metadata store, which is valid until `node` is freed, or NULL if `node` is NULL. */
+GINNEL_EXPORT ginnel_metadata* ginnel_node_metadata(ginnel_node* node);
 
 /** A replicated value. */
 typedef struct ginnel_value {
   size_t size;         /**< Size of this struct. */
-  const char* key;     /**< Empty for the metadata value. */
+  const char* key;     /**< Empty for the published value. */
   const void* data;    /**< The value. */
   size_t data_size;    /**< Size of `data` in bytes. */
-  const char* version; /**< Can be passed as the expected version. */
+  const char* version; /**< Identifies the write. */
   const char* writer;  /**< Name of the node that wrote the value. */
   int deleted;         /**< Watches only: the key was deleted; there is no data. */
 } ginnel_value;
 /** Receives a replicated value. */
 typedef void (*ginnel_value_fn)(void* user, const ginnel_value* value);
 
-/** Waits until this node has the network's data. Until then, reads may miss existing keys. */
-GINNEL_EXPORT int ginnel_kv_wait_synced(ginnel_node* node, int64_t timeout_ms, ginnel_error* error);
-/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). All writes wait up to 18 s for the first
- * sync and then fail with GINNEL_E_UNREACHABLE. They fail with GINNEL_E_CLOCK if the clock is
- * wrong. */
-GINNEL_EXPORT int ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
-                                char version[GINNEL_VERSION_SIZE], ginnel_error* error);
+/** Waits for the first sync. Until then, reads may miss existing keys. */
+GINNEL_EXPORT int ginnel_metadata_wait_synced(ginnel_metadata* metadata, int64_t timeout_ms,
+                                              ginnel_error* error);
+/** Sets a key (1 to 512 bytes) to a value (up to 1 MiB). */
+GINNEL_EXPORT int ginnel_metadata_put(ginnel_metadata* metadata, const char* key, const void* data,
+                                      size_t size, ginnel_error* error);
 /** Deletes a key, or returns GINNEL_E_UNKNOWN_KEY. */
-GINNEL_EXPORT int ginnel_kv_delete(ginnel_node* node, const char* key,
-                                   char version[GINNEL_VERSION_SIZE], ginnel_error* error);
+GINNEL_EXPORT int ginnel_metadata_delete(ginnel_metadata* metadata, const char* key,
+                                         ginnel_error* error);
 /** Calls `callback` synchronously with the value, or returns GINNEL_E_UNKNOWN_KEY. */
-GINNEL_EXPORT int ginnel_kv_get(ginnel_node* node, const char* key, ginnel_value_fn callback,
-                                void* user, ginnel_error* error);
+GINNEL_EXPORT int ginnel_metadata_get(ginnel_metadata* metadata, const char* key,
+                                      ginnel_value_fn callback, void* user, ginnel_error* error);
 /** Calls `callback` synchronously for each key that starts with `prefix`, in sorted order. An empty
  * prefix matches all keys. */
-GINNEL_EXPORT int ginnel_kv_keys(ginnel_node* node, const char* prefix, ginnel_text_fn callback,
-                                 void* user, ginnel_error* error);
+GINNEL_EXPORT int ginnel_metadata_keys(ginnel_metadata* metadata, const char* prefix,
+                                       ginnel_text_fn callback, void* user, ginnel_error* error);
 /** Reports the current values of the keys that start with `prefix`, then their changes. Rapid
  * changes may be coalesced, but the latest state is always reported. */
-GINNEL_EXPORT ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix,
-                                                   ginnel_value_fn handler, void* user,
-                                                   ginnel_error* error);
+GINNEL_EXPORT ginnel_subscription* ginnel_metadata_watch(ginnel_metadata* metadata,
+                                                         const char* prefix,
+                                                         ginnel_value_fn handler, void* user,
+                                                         ginnel_error* error);
 
-/** Like ginnel_kv_put(), for the single network-wide metadata value. */
-GINNEL_EXPORT int ginnel_meta_publish(ginnel_node* node, const void* data, size_t size,
-                                      char version[GINNEL_VERSION_SIZE], ginnel_error* error);
-/** Like ginnel_kv_get(), for the metadata value. */
-GINNEL_EXPORT int ginnel_meta_read(ginnel_node* node, ginnel_value_fn callback, void* user,
-                                   ginnel_error* error);
-/** Like ginnel_kv_watch(), for the metadata value. */
-GINNEL_EXPORT ginnel_subscription* ginnel_meta_watch(ginnel_node* node, ginnel_value_fn handler,
-                                                     void* user, ginnel_error* error);
+/** Like ginnel_metadata_put(), for the published value. */
+GINNEL_EXPORT int ginnel_metadata_publish(ginnel_metadata* metadata, const void* data, size_t size,
+                                          ginnel_error* error);
+/** Like ginnel_metadata_get(), for the published value. */
+GINNEL_EXPORT int ginnel_metadata_read(ginnel_metadata* metadata, ginnel_value_fn callback,
+                                       void* user, ginnel_error* error);
+/** Like ginnel_metadata_watch(), for the published value. */
+GINNEL_EXPORT ginnel_subscription* ginnel_metadata_watch_published(ginnel_metadata* metadata,
+                                                                   ginnel_value_fn handler,
+                                                                   void* user, ginnel_error* error);
 
 /** @} */
 /** @name Master and locks

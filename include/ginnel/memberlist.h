@@ -1,5 +1,5 @@
 /// @file
-/// An embeddable gossip member providing membership, messaging and shared data. Method names follow
+/// An embeddable gossip member providing membership, messaging and metadata. Method names follow
 /// hashicorp/memberlist and pekonode.
 ///
 /// @code
@@ -19,6 +19,7 @@
 #include <ginnel/export.h>
 #include <ginnel/log.h>
 #include <ginnel/memberlist_tuning.h>
+#include <ginnel/metadata.h>
 
 #include <chrono>
 #include <cstddef>
@@ -96,9 +97,7 @@ struct Delegate {
   std::function<void(const MemberSnapshot&, const std::string& by)> on_suspect = {};
   /// Called when another address claims the name of an existing member.
   std::function<void(const MemberSnapshot& existing, const std::string& other)> on_conflict = {};
-  std::function<void(Data)> on_message = {};    ///< From send_* or broadcast; no sender.
-  std::function<void(Data)> on_published = {};  ///< The published value changed.
-  std::function<void(const std::string& key)> on_key = {};  ///< A key was set or deleted.
+  std::function<void(Data)> on_message = {};  ///< From send_* or broadcast; no sender.
   /// Return false to reject the member.
   std::function<bool(const MemberSnapshot&)> accept_alive = {};
   /// Return false to reject a merge with the cluster that has these members.
@@ -131,8 +130,8 @@ struct MemberlistOptions {
   std::string bind = "0.0.0.0:7946";  ///< "ADDR[:PORT]"; port 0 picks a free port.
   std::string advertise = {};         ///< Advertised address, if different from `bind`.
   /// The application protocol:
-  /// - "ginnel": all members run Ginnel, with shared data.
-  /// - "none": plain memberlist, with raw messages and no shared data.
+  /// - "ginnel": all members run Ginnel, with metadata.
+  /// - "none": plain memberlist, with raw messages and no metadata.
   /// - "serf": a Serf cluster, without messages.
   /// - "auto": detected from the first member contacted.
   std::string app = "ginnel";
@@ -156,6 +155,9 @@ struct MemberlistOptions {
   /// The UDP receive queue (SO_RCVBUF), like pekonode's Buffer. 0 selects 2 MiB. Without
   /// CAP_NET_ADMIN, the kernel caps it at net.core.rmem_max.
   std::size_t receive_buffer_bytes = 0;
+  /// Where to save the metadata store across restarts. It is created if necessary, and only one
+  /// member can use it at a time. If empty, nothing is saved. Failures to save go to `log`.
+  std::string dir = {};
 };
 
 class MemberlistImpl;
@@ -167,7 +169,8 @@ class GINNEL_EXPORT Memberlist {
 
   /// Opens the sockets and starts the member.
   ///
-  /// Errors: kPortBusy, kPermission, kConfigValue, kUsage.
+  /// Errors: kPortBusy, kPermission, kConfigValue, kUsage; with `dir`, also kFile, kVersion and
+  /// kAlreadyRunning.
   static Result<Memberlist, Error> create(MemberlistOptions options);
   /// Move constructor.
   Memberlist(Memberlist&&) noexcept;
@@ -243,7 +246,7 @@ class GINNEL_EXPORT Memberlist {
 
   /// Sets the single cluster-wide value, like pekonode's Publish.
   ///
-  /// Errors: kWrongApp (app is not "ginnel"), kTooLarge (over 1 MiB), and those of put().
+  /// Errors: those of Metadata::publish().
   Result<void, Error> publish(std::span<const std::byte> data);
   /// Returns the cluster-wide value, or nullopt if none was published.
   std::optional<Data> read() const;
@@ -260,26 +263,8 @@ class GINNEL_EXPORT Memberlist {
   /// Same as members(), under pekonode's name.
   std::vector<MemberSnapshot> get() const { return members(); }
 
-  /// Sets a key in the shared key-value store (`ginnel kv`) and returns the new version.
-  /// If `expected_version` is given ("0" for absent) and the local replica differs, fails with
-  /// kConflict. The check is local, so another member may still write concurrently.
-  /// Outside a handler, it first waits up to 18 s as in wait_synced().
-  ///
-  /// Errors: kWrongApp, kTooLarge, kUsage, kConflict, kUnknownKey, kUnreachable (not synced),
-  /// kClock (over 5 minutes from the other members' clocks), kClosed.
-  Result<std::string, Error> put(std::string_view key, std::span<const std::byte> value,
-                                 std::string_view expected_version = {});
-  /// Deletes a key. Versions and errors are as for put().
-  Result<std::string, Error> erase(std::string_view key, std::string_view expected_version = {});
-  /// Returns the value from the local replica, or nullopt if the key is absent.
-  std::optional<Data> value(std::string_view key) const;
-  /// Returns the keys in the key-value store that start with `prefix`.
-  std::vector<std::string> keys(std::string_view prefix = {}) const;
-  /// Waits until this member has the cluster's shared data, after the first join() or set(). A
-  /// member that finds no synced member for 5 s assumes that it is the first.
-  ///
-  /// Errors: kTimeout (immediately inside a handler), kClosed.
-  Result<void, Error> wait_synced(Nanoseconds timeout);
+  /// Returns a handle to the eventually consistent store (see metadata.h).
+  Metadata metadata() const;
 
  private:
   explicit Memberlist(std::unique_ptr<MemberlistImpl> impl);

@@ -53,9 +53,7 @@ typedef struct ginnel_delegate {
   void (*on_suspect)(void* user, const ginnel_gossip_member* member, const char* by);
   /** The address `other` claims the name of `member`. */
   void (*on_conflict)(void* user, const ginnel_gossip_member* member, const char* other);
-  ginnel_data_fn on_message;   /**< A message or broadcast arrived. */
-  ginnel_data_fn on_published; /**< The cluster-wide value changed. */
-  ginnel_text_fn on_key;       /**< A shared key was set or deleted. */
+  ginnel_data_fn on_message; /**< A message or broadcast arrived. */
   /** Return 0 to reject the member. */
   int (*accept_alive)(void* user, const ginnel_gossip_member* member);
   /** Return 0 to reject a merge with these members. */
@@ -102,6 +100,7 @@ typedef struct ginnel_memberlist_options {
   const ginnel_delegate* delegate; /**< Copied by ginnel_memberlist_create. */
   ginnel_log_fn log;               /**< Receives the log. */
   void* user;                      /**< Passed to the hooks and to `log`. */
+  const char* dir;                 /**< Where to save the metadata store. Default: nowhere. */
 } ginnel_memberlist_options;
 
 /** Opens the sockets and starts the member. */
@@ -149,19 +148,8 @@ GINNEL_EXPORT int ginnel_memberlist_use_key(ginnel_memberlist* list, const void*
 /** Removes a key other than the primary key. */
 GINNEL_EXPORT int ginnel_memberlist_remove_key(ginnel_memberlist* list, const void* data,
                                                size_t size, ginnel_error* error);
-/** Waits until this member has the cluster's shared data. */
-GINNEL_EXPORT int ginnel_memberlist_wait_synced(ginnel_memberlist* list, int64_t timeout_ms,
-                                                ginnel_error* error);
-/** Sets the single cluster-wide value. */
-GINNEL_EXPORT int ginnel_memberlist_publish(ginnel_memberlist* list, const void* data, size_t size,
-                                            ginnel_error* error);
-/** Sets a shared key, like ginnel_kv_put(). */
-GINNEL_EXPORT int ginnel_memberlist_put(ginnel_memberlist* list, const char* key, const void* data,
-                                        size_t size, char version[GINNEL_VERSION_SIZE],
-                                        ginnel_error* error);
-/** Deletes a shared key, like ginnel_kv_delete(). */
-GINNEL_EXPORT int ginnel_memberlist_delete(ginnel_memberlist* list, const char* key,
-                                           char version[GINNEL_VERSION_SIZE], ginnel_error* error);
+/** Returns the metadata store, which is valid until `list` is freed, or NULL if `list` is NULL. */
+GINNEL_EXPORT ginnel_metadata* ginnel_memberlist_metadata(ginnel_memberlist* list);
 /** Stops the member without freeing it. Without a prior leave, the others see a failure. */
 GINNEL_EXPORT int ginnel_memberlist_shutdown(ginnel_memberlist* list, ginnel_error* error);
 /** Lists the live members, or all if `all` is nonzero, sorted by name. */
@@ -184,15 +172,6 @@ GINNEL_EXPORT int ginnel_memberlist_key_ring(ginnel_memberlist* list, ginnel_dat
 /** Sets whether incoming and outgoing messages must be encrypted. */
 GINNEL_EXPORT int ginnel_memberlist_require_encryption(ginnel_memberlist* list, int incoming,
                                                        int outgoing, ginnel_error* error);
-/** Reports the cluster-wide value, if there is one. */
-GINNEL_EXPORT int ginnel_memberlist_read(ginnel_memberlist* list, ginnel_data_fn callback,
-                                         void* user, ginnel_error* error);
-/** Reports the value of a shared key, if there is one. */
-GINNEL_EXPORT int ginnel_memberlist_value(ginnel_memberlist* list, const char* key,
-                                          ginnel_data_fn callback, void* user, ginnel_error* error);
-/** Lists the shared keys that start with `prefix`. */
-GINNEL_EXPORT int ginnel_memberlist_keys(ginnel_memberlist* list, const char* prefix,
-                                         ginnel_text_fn callback, void* user, ginnel_error* error);
 
 #ifdef __cplusplus
 }

@@ -40,8 +40,8 @@
 #include <ginnel/lock.h>
 #include <ginnel/log.h>
 #include <ginnel/message.h>
+#include <ginnel/metadata.h>
 #include <ginnel/outbox.h>
-#include <ginnel/shared_data.h>
 #include <ginnel/stream.h>
 #include <ginnel/subscription.h>
 #include <ginnel/types.h>
@@ -436,17 +436,15 @@ class GINNEL_EXPORT Node {
   /// Returns this node's member tags.
   std::map<std::string, std::string> tags() const;
   /// Sets and removes member tags. Tags persist across restarts.
-  /// Tags that do not fit in 512 bytes overflow into the shared store, and are not visible to
+  /// Tags that do not fit in 512 bytes overflow into the metadata store, and are not visible to
   /// query filters.
   ///
-  /// Errors: kUsage (reserved tag `role`, or the shared store's limits are exceeded), kClosed.
+  /// Errors: kUsage (reserved tag `role`, or that store's limits are exceeded), kClosed.
   Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
                                   const std::vector<std::string>& del = {});
 
-  /// Returns a handle to the network-wide metadata value (see shared_data.h).
-  Metadata metadata() { return Metadata(impl_.get()); }
-  /// Returns a handle to the replicated key-value store (see shared_data.h).
-  Kv kv() { return Kv(impl_.get()); }
+  /// Returns a handle to the eventually consistent store (see metadata.h).
+  Metadata metadata();
 
   /// Returns true once the node has registered with a hub, or false on timeout.
   bool wait_online(std::chrono::nanoseconds timeout);

@@ -30,11 +30,11 @@ from ._memberlist import Delegate, GossipMember, Memberlist
 from ._message import Message, Request, Subscription
 from ._node import Node, token_from_env, version
 from ._outbox import Expired, Outbox
-from ._shared import Kv, Metadata, Value
+from ._metadata import Metadata, Value
 from ._stream import Stream
 from ._types import Attempt, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
 # The API reference follows this order.
-__all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "Metadata", "Value", "Peer",
+__all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Metadata", "Value", "Peer",
            "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered", "GinnelError", "Code",
            "ApplicationError", "Outbox", "Expired", "Memberlist", "Delegate", "GossipMember", "token_from_env", "version"]

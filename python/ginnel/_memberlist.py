@@ -3,17 +3,17 @@ from __future__ import annotations
 
 import atexit
 import ctypes as c
-import os
 import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (CFunction, Data, LogHandler, c_callback, c_string, check, collect, copy_data, create_handle, decode,
-                    from_string_array, log_callback, milliseconds, reject_async, retired_callbacks, run_interruptibly,
-                    to_bytes, to_string_array)
+from ._call import (CFunction, Data, LogHandler, StrPath, c_callback, c_string, check, collect, copy_data,
+                    create_handle, decode, from_string_array, log_callback, milliseconds, reject_async,
+                    retired_callbacks, run_interruptibly, to_bytes, to_string_array)
+from ._message import Subscription
+from ._metadata import Metadata
 from ._native import lib
-from ._shared import _write
 
 _running: weakref.WeakSet[Memberlist] = weakref.WeakSet()
 
@@ -66,12 +66,6 @@ class Delegate:
     def on_message(self, data: bytes) -> None:
         """Receives a message or broadcast."""
 
-    def on_published(self, data: bytes) -> None:
-        """Receives the new cluster-wide value."""
-
-    def on_key(self, key: str) -> None:
-        """Called when a shared key is set or deleted."""
-
     def accept_alive(self, member: GossipMember) -> bool:
         """Returns whether to admit `member`. An exception rejects it."""
         return True
@@ -112,7 +106,8 @@ class Memberlist:
                  receive_buffer_bytes: int = 0, verify_incoming: bool = True, verify_outgoing: bool = True,
                  compress: bool = True, require_node_names: bool = False,
                  delegate_protocol: tuple[int, int, int] = (0, 0, 0), delegate: Delegate | None = None,
-                 log: LogHandler | None = None) -> None:
+                 log: LogHandler | None = None, dir: StrPath | None = None) -> None:
+        self._subscriptions: set[Subscription] = set()
         raw_meta, raw_keys = to_bytes(meta), [to_bytes(key) for key in keys]
         settings = [_to_tuning(*setting) for setting in (tuning or {}).items()]
         self._options = _native.MemberlistOptions(  # keeps the callbacks alive
@@ -123,7 +118,7 @@ class Memberlist:
             receive_buffer_bytes=receive_buffer_bytes, accept_plaintext=not verify_incoming,
             send_plaintext=not verify_outgoing, no_compression=not compress, require_node_names=require_node_names,
             delegate_protocol=delegate_protocol, delegate=c.pointer(_to_hooks(delegate or Delegate())),
-            log=log_callback(log))
+            log=log_callback(log), dir=c_string(dir))
         self._handle = create_handle(lib.ginnel_memberlist_create, self._options)
         _running.add(self)
 
@@ -155,6 +150,8 @@ class Memberlist:
     def shutdown(self) -> None:
         """Stops immediately. Without a prior `leave()`, the others see a failure."""
         check(lib.ginnel_memberlist_shutdown, self._handle)
+        for subscription in list(self._subscriptions):
+            subscription.cancel()
 
     def members(self, include_departed: bool = False) -> list[GossipMember]:
         """Returns the members, including this one, sorted by name."""
@@ -224,35 +221,19 @@ class Memberlist:
         """Reverses `stop()`."""
         check(lib.ginnel_memberlist_start, self._handle)
 
-    def wait_synced(self, timeout: float | None = None) -> None:
-        """Waits until this member has the cluster's shared data, or fails with `Code.TIMEOUT`."""
-        self._wait(lib.ginnel_memberlist_wait_synced, milliseconds(timeout))
+    @property
+    def metadata(self) -> Metadata:
+        """The eventually consistent `Metadata` store."""
+        return Metadata(self, lambda: lib.ginnel_memberlist_metadata(self._handle))
 
     def publish(self, data: Data) -> None:
-        """Sets the single cluster-wide value."""
-        check(lib.ginnel_memberlist_publish, self._handle, *_sized(data))
+        """Sets the single cluster-wide value, like pekonode's Publish."""
+        self.metadata.publish(data)
 
     def read(self) -> bytes | None:
         """Returns the cluster-wide value, or None."""
-        found = collect(_native.DataFn, c.string_at, lib.ginnel_memberlist_read, self._handle)
-        return found[0] if found else None
-
-    def put(self, key: str, data: Data, expected_version: str = "") -> str:
-        """Sets a shared key, like `Kv.put()`."""
-        return _write(lib.ginnel_memberlist_put, expected_version, self._handle, c_string(key), *_sized(data))
-
-    def delete(self, key: str, expected_version: str = "") -> str:
-        """Deletes a shared key, like `Kv.delete()`."""
-        return _write(lib.ginnel_memberlist_delete, expected_version, self._handle, c_string(key))
-
-    def value(self, key: str) -> bytes | None:
-        """Returns the value of a shared key, or None."""
-        found = collect(_native.DataFn, c.string_at, lib.ginnel_memberlist_value, self._handle, c_string(key))
-        return found[0] if found else None
-
-    def keys(self, prefix: str = "") -> list[str]:
-        """Returns the shared keys that start with `prefix`."""
-        return collect(_native.TextFn, os.fsdecode, lib.ginnel_memberlist_keys, self._handle, c_string(prefix))
+        value = self.metadata.read()
+        return value.data if value else None
 
     def _wait(self, function: CFunction, *arguments: Any) -> None:
         run_interruptibly(lambda: check(function, self._handle, *arguments))
@@ -293,8 +274,6 @@ def _to_hooks(delegate: Delegate) -> _native.Delegate:
         "on_suspect": lambda view, by: delegate.on_suspect(_member(view), decode(by)),
         "on_conflict": lambda view, other: delegate.on_conflict(_member(view), decode(other)),
         "on_message": lambda data, size: delegate.on_message(c.string_at(data, size)),
-        "on_published": lambda data, size: delegate.on_published(c.string_at(data, size)),
-        "on_key": lambda key: delegate.on_key(os.fsdecode(key)),
         "accept_alive": lambda view: bool(delegate.accept_alive(_member(view))),
         "accept_merge": lambda views, count: bool(delegate.accept_merge(list(map(_member, views[:count])))),
         "local_state": lambda join, out: provide("local_state", out, delegate.local_state(bool(join))),

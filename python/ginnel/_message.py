@@ -14,6 +14,7 @@ from ._call import (ApplicationError, CFunction, Code, Data, GinnelError, Handle
 from ._native import lib
 
 if TYPE_CHECKING:
+    from ._memberlist import Memberlist
     from ._node import Node
 
 # A message handler yields to other senders and handlers after this time.
@@ -145,7 +146,7 @@ class Subscription:
     _count_missed = lib.ginnel_missed
     _is_needed_by_close = False  # stays active while the node closes in the background
 
-    def __init__(self, node: Node, handle: int, function: object) -> None:
+    def __init__(self, node: Node | Memberlist, handle: int, function: object) -> None:
         self._node, self._callback = node, function
         self._handle: int | None = handle
         node._subscriptions.add(self)

@@ -133,7 +133,7 @@ GossipMemberTextFn = c.CFUNCTYPE(None, P, c.POINTER(GossipMember), c.c_char_p)
 HOOKS: dict[str, Any] = {
     "on_join": GossipMemberFn, "on_leave": GossipMemberFn, "on_update": GossipMemberFn,
     "on_suspect": GossipMemberTextFn, "on_conflict": GossipMemberTextFn,
-    "on_message": DataFn, "on_published": DataFn, "on_key": TextFn,
+    "on_message": DataFn,
     "accept_alive": c.CFUNCTYPE(c.c_int, P, c.POINTER(GossipMember)),
     "accept_merge": c.CFUNCTYPE(c.c_int, P, c.POINTER(c.POINTER(GossipMember)), S),
     "local_state": c.CFUNCTYPE(None, P, c.c_int, c.POINTER(Bytes)),
@@ -158,7 +158,7 @@ class MemberlistOptions(c.Structure):
                 ("tuning", c.POINTER(Tuning)), ("tuning_count", S), ("receive_buffer_bytes", S),
                 ("accept_plaintext", c.c_int), ("send_plaintext", c.c_int), ("no_compression", c.c_int),
                 ("require_node_names", c.c_int), ("delegate_protocol", c.c_uint8 * 3),
-                ("delegate", c.POINTER(Delegate)), ("log", LogFn), ("user", P)]
+                ("delegate", c.POINTER(Delegate)), ("log", LogFn), ("user", P), ("dir", c.c_char_p)]
 
 
 E, T = c.POINTER(Error), c.c_char_p
@@ -208,14 +208,15 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_stream_on_readable": (None, [P, ReadyFn, P]),
     "ginnel_stream_on_writable": (None, [P, ReadyFn, P]),
     "ginnel_stream_free": (None, [P]),
-    "ginnel_kv_put": (c.c_int, [P, T, T, S, P, E]),
-    "ginnel_kv_delete": (c.c_int, [P, T, P, E]),
-    "ginnel_kv_get": (c.c_int, [P, T, ValueFn, P, E]),
-    "ginnel_kv_keys": (c.c_int, [P, T, TextFn, P, E]),
-    "ginnel_kv_watch": (P, [P, T, ValueFn, P, E]),
-    "ginnel_meta_publish": (c.c_int, [P, T, S, P, E]),
-    "ginnel_meta_read": (c.c_int, [P, ValueFn, P, E]),
-    "ginnel_meta_watch": (P, [P, ValueFn, P, E]),
+    "ginnel_node_metadata": (P, [P]),
+    "ginnel_metadata_put": (c.c_int, [P, T, T, S, E]),
+    "ginnel_metadata_delete": (c.c_int, [P, T, E]),
+    "ginnel_metadata_get": (c.c_int, [P, T, ValueFn, P, E]),
+    "ginnel_metadata_keys": (c.c_int, [P, T, TextFn, P, E]),
+    "ginnel_metadata_watch": (P, [P, T, ValueFn, P, E]),
+    "ginnel_metadata_publish": (c.c_int, [P, T, S, E]),
+    "ginnel_metadata_read": (c.c_int, [P, ValueFn, P, E]),
+    "ginnel_metadata_watch_published": (P, [P, ValueFn, P, E]),
     "ginnel_get_master": (c.c_int, [P, MasterFn, P, E]),
     "ginnel_on_master": (P, [P, MasterFn, P, E]),
     "ginnel_lock_acquire": (P, [P, T, I64, LostFn, P, E]),
@@ -260,7 +261,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_inbox_stop": (None, [P]),
     "ginnel_inbox_missed": (c.c_uint64, [P]),
     "ginnel_inbox_free": (None, [P]),
-    "ginnel_kv_wait_synced": (c.c_int, [P, I64, E]),
+    "ginnel_metadata_wait_synced": (c.c_int, [P, I64, E]),
     "ginnel_lock_acquire_async": (c.c_int, [P, T, I64, LostFn, c.POINTER(P), LockedFn, P, E]),
     "ginnel_lock_release": (None, [P]),
     "ginnel_request_future": (P, [P, T, T, T, S, I64, c.c_int, E]),
@@ -290,10 +291,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_add_key": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_use_key": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_remove_key": (c.c_int, [P, T, S, E]),
-    "ginnel_memberlist_wait_synced": (c.c_int, [P, I64, E]),
-    "ginnel_memberlist_publish": (c.c_int, [P, T, S, E]),
-    "ginnel_memberlist_put": (c.c_int, [P, T, T, S, P, E]),
-    "ginnel_memberlist_delete": (c.c_int, [P, T, P, E]),
+    "ginnel_memberlist_metadata": (P, [P]),
     "ginnel_memberlist_shutdown": (c.c_int, [P, E]),
     "ginnel_memberlist_members": (c.c_int, [P, c.c_int, GossipMemberFn, P, E]),
     "ginnel_memberlist_local": (c.c_int, [P, GossipMemberFn, P, E]),
@@ -302,12 +300,8 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_start": (c.c_int, [P, E]),
     "ginnel_memberlist_key_ring": (c.c_int, [P, DataFn, P, E]),
     "ginnel_memberlist_require_encryption": (c.c_int, [P, c.c_int, c.c_int, E]),
-    "ginnel_memberlist_read": (c.c_int, [P, DataFn, P, E]),
-    "ginnel_memberlist_value": (c.c_int, [P, T, DataFn, P, E]),
-    "ginnel_memberlist_keys": (c.c_int, [P, T, TextFn, P, E]),
 }
 ABI_VERSION = 1
-VERSION_SIZE = 320
 MESSAGE_ID_SIZE = 65
 
 

@@ -20,7 +20,7 @@ from ._lock import Lock, LockWait, lost_callback
 from ._message import Inbox, Message, MessageSubscription, ReplyQueue, Request, Subscription, message_fields
 from ._native import lib
 from ._outbox import Expired, Outbox, report_to
-from ._shared import Kv, Metadata
+from ._metadata import Metadata
 from ._stream import Stream
 from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
 
@@ -461,14 +461,9 @@ class Node:
         return self.lock(name, 0, on_lost)
 
     @property
-    def kv(self) -> Kv:
-        """The replicated key-value store, a `Kv`."""
-        return Kv(self)
-
-    @property
     def metadata(self) -> Metadata:
-        """The network-wide `Metadata` value."""
-        return Metadata(self)
+        """The eventually consistent `Metadata` store."""
+        return Metadata(self, lambda: lib.ginnel_node_metadata(self._checked_handle()))
 
     def peers(self) -> list[Peer]:
         """Returns the known peers as a list of `Peer`."""

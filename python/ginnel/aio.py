@@ -27,11 +27,11 @@ from ._aio_bridge import (EventReceiver, InboxReceiver, MessageReceiver, Receive
 from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
 from ._lock import Lock
 from ._message import Message, Request
-from ._shared import Value
+from ._metadata import Value
 from ._stream import CHUNK_BYTES
 from ._types import Attempt, Failed, Hub, Master, Member, Peer, Undelivered
 
-__all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "Metadata"]
+__all__ = ["Node", "Receiver", "Stream", "Outbox", "Metadata"]
 
 _P = ParamSpec("_P")
 
@@ -55,7 +55,7 @@ class Node:
     """A network node for asyncio. Leaving an `async with` block closes it.
 
     Create one with `await Node.create()`, `join()`, `open()` or `attach()`, which take the arguments of
-    `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
+    `ginnel.Node` except `external`. The attributes are `id`, `name` and `metadata`.
     """
 
     create = _Factory(_node.Node.create)
@@ -75,7 +75,7 @@ class Node:
         self._sends = SendQueues(self._writable)
         node.on_writable(threadsafe(lambda *_: self._writable.set()))
         self.id, self.name = node.id, node.name
-        self.kv, self.metadata = Kv(node, self._receivers), Metadata(node, self._receivers)
+        self.metadata = Metadata(node, self._receivers)
 
     async def close(self, linger: float | None = None) -> int:
         """Closes the node, and returns the number of undelivered messages.
@@ -525,51 +525,44 @@ class Outbox:
         await self.close()
 
 
-class Kv:
-    """The replicated key-value store. See `ginnel.Kv`."""
-
-    def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]]) -> None:
-        self._kv, self._receivers = node.kv, receivers
-
-    async def wait_synced(self, timeout: float | None = None) -> None:
-        """See `ginnel.Kv.wait_synced()`."""
-        await in_thread(lambda: self._kv.wait_synced(timeout))
-
-    async def put(self, key: str, data: Data, expected_version: str = "") -> str:
-        """See `ginnel.Kv.put()`."""
-        return await in_thread(lambda: self._kv.put(key, data, expected_version))
-
-    async def delete(self, key: str, expected_version: str = "") -> str:
-        """See `ginnel.Kv.delete()`."""
-        return await in_thread(lambda: self._kv.delete(key, expected_version))
-
-    async def get(self, key: str) -> Value | None:
-        """See `ginnel.Kv.get()`."""
-        return await in_thread(lambda: self._kv.get(key))
-
-    async def keys(self, prefix: str = "") -> list[str]:
-        """See `ginnel.Kv.keys()`."""
-        return await in_thread(lambda: self._kv.keys(prefix))
-
-    def watch(self, prefix: str = "") -> Receiver[Value]:
-        """Reports the current values, and then the latest state of each key that changes."""
-        return EventReceiver(self._receivers, lambda add: self._kv.watch(prefix, add), lambda value: value.key)
-
-
 class Metadata:
-    """The network-wide value. See `ginnel.Metadata`."""
+    """The eventually consistent store. See `ginnel.Metadata`."""
 
     def __init__(self, node: _node.Node, receivers: MutableSet[Receiver[Any]]) -> None:
         self._metadata, self._receivers = node.metadata, receivers
 
-    async def publish(self, data: Data, expected_version: str = "") -> str:
+    async def wait_synced(self, timeout: float | None = None) -> None:
+        """See `ginnel.Metadata.wait_synced()`."""
+        await in_thread(lambda: self._metadata.wait_synced(timeout))
+
+    async def put(self, key: str, data: Data) -> None:
+        """See `ginnel.Metadata.put()`."""
+        await in_thread(lambda: self._metadata.put(key, data))
+
+    async def delete(self, key: str) -> None:
+        """See `ginnel.Metadata.delete()`."""
+        await in_thread(lambda: self._metadata.delete(key))
+
+    async def get(self, key: str) -> Value | None:
+        """See `ginnel.Metadata.get()`."""
+        return await in_thread(lambda: self._metadata.get(key))
+
+    async def keys(self, prefix: str = "") -> list[str]:
+        """See `ginnel.Metadata.keys()`."""
+        return await in_thread(lambda: self._metadata.keys(prefix))
+
+    def watch(self, prefix: str = "") -> Receiver[Value]:
+        """Reports the current values, and then the latest state of each key that changes."""
+        return EventReceiver(self._receivers, lambda add: self._metadata.watch(prefix, add), lambda value: value.key)
+
+    async def publish(self, data: Data) -> None:
         """See `ginnel.Metadata.publish()`."""
-        return await in_thread(lambda: self._metadata.publish(data, expected_version))
+        await in_thread(lambda: self._metadata.publish(data))
 
     async def read(self) -> Value | None:
         """See `ginnel.Metadata.read()`."""
         return await in_thread(self._metadata.read)
 
-    def watch(self) -> Receiver[Value]:
-        """Reports the current value, and then the latest one after each change."""
-        return EventReceiver(self._receivers, self._metadata.watch, lambda value: value.key)
+    def watch_published(self) -> Receiver[Value]:
+        """Reports the published value, and then the latest one after each change."""
+        return EventReceiver(self._receivers, self._metadata.watch_published, lambda value: value.key)

@@ -6,15 +6,15 @@ ginnel_module(broker
 
 # The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api
-  SOURCES driver.cc executor.cc inline_executor.cc lock.cc node.cc node_impl.cc
-    shared_data.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
+  SOURCES driver.cc executor.cc inline_executor.cc local_metadata.cc lock.cc node.cc node_impl.cc
+    metadata.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
   DEPS ginnel_broker
   TESTS api_test.cc client/load_shedder_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
 ginnel_module(backends COLD
-  SOURCES daemon_client/broker_connection.cc daemon_client/client_shared_data.cc
+  SOURCES daemon_client/broker_connection.cc daemon_client/client_metadata.cc
     daemon_client/client_status.cc daemon_client/daemon_client.cc daemon_client/json_codec.cc
     daemon_client/admin_codec.cc daemon_client/rpc_client.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
@@ -23,8 +23,9 @@ ginnel_test(library_test SOURCES embedded/library_test.cc DEPS ginnel_backends g
 
 ginnel_module(memberlist COLD
   SOURCES memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
-    memberlist/memberlist_options.cc memberlist/transport_driver.cc memberlist/tuning.cc
-  DEPS ginnel_runtime_gossip
+    memberlist/memberlist_options.cc memberlist/metadata_watchers.cc memberlist/transport_driver.cc
+    memberlist/tuning.cc
+  DEPS ginnel_api ginnel_runtime_gossip
   TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
 
 add_subdirectory(c)

@@ -582,76 +582,70 @@ TEST_F(ClientTest, SubscriptionBeyondTheLimitReportsIt) {
   EXPECT_TRUE(add().status());
 }
 
-class SharedDataTest : public ApiTest {
+class MetadataTest : public ApiTest {
  protected:
   void SetUp() override { create_node(swim::Config::lan()); }
 };
 
-TEST_F(SharedDataTest, PutAndEraseNotifyPrefixWatchers) {
+TEST_F(MetadataTest, PutAndEraseNotifyPrefixWatchers) {
   std::vector<std::string> changes;
-  const auto watch = node_->kv().watch("co", [&](const SharedValue& value) {
+  const auto watch = node_->metadata().watch("co", [&](const SharedValue& value) {
     changes.push_back(value.key + (value.deleted ? " deleted" : "=" + value.text()));
   });
-  ASSERT_TRUE(node_->kv().put("color", "blue"));
-  ASSERT_TRUE(node_->kv().put("shape", "round"));
-  EXPECT_EQ(node_->kv().get("color").value()->text(), "blue");
-  EXPECT_EQ(node_->kv().get("color").value()->writer, "solo");
-  EXPECT_EQ(node_->kv().keys().value(), (std::vector<std::string>{"color", "shape"}));
-  ASSERT_TRUE(node_->kv().erase("color"));
-  EXPECT_FALSE(node_->kv().get("color").value());
+  ASSERT_TRUE(node_->metadata().put("color", "blue"));
+  ASSERT_TRUE(node_->metadata().put("shape", "round"));
+  EXPECT_EQ(node_->metadata().get("color").value()->text(), "blue");
+  EXPECT_EQ(node_->metadata().get("color").value()->writer, "solo");
+  EXPECT_EQ(node_->metadata().keys().value(), (std::vector<std::string>{"color", "shape"}));
+  ASSERT_TRUE(node_->metadata().erase("color"));
+  EXPECT_FALSE(node_->metadata().get("color").value());
   EXPECT_EQ(changes, (std::vector<std::string>{"color=blue", "color deleted"}));
 }
 
-TEST_F(SharedDataTest, PutChecksExpectedVersion) {
-  const std::string first = node_->kv().put("color", "blue", "0").value();
-  EXPECT_EQ(node_->kv().put("color", "red", "0").error().code, Errc::kConflict);
-  EXPECT_TRUE(node_->kv().put("color", "red", first));
-  EXPECT_EQ(node_->kv().put("color", "green", "nonsense").error().code, Errc::kUsage);
-  EXPECT_EQ(node_->kv().get("color").value()->text(), "red");
-}
-
-TEST_F(SharedDataTest, MetadataIsSeparateFromKv) {
+TEST_F(MetadataTest, PublishedValueHasNoKey) {
   std::vector<std::string> changes;
-  auto watch = node_->metadata().watch([&](const SharedValue& v) { changes.push_back(v.text()); });
+  auto watch =
+      node_->metadata().watch_published([&](const SharedValue& v) { changes.push_back(v.text()); });
   EXPECT_FALSE(node_->metadata().read().value());
   ASSERT_TRUE(node_->metadata().publish("one"));
   EXPECT_EQ(node_->metadata().read().value()->text(), "one");
-  EXPECT_TRUE(node_->kv().keys().value().empty());
+  EXPECT_TRUE(node_->metadata().keys().value().empty());
   watch.cancel();
   ASSERT_TRUE(node_->metadata().publish("two"));
   EXPECT_EQ(changes, (std::vector<std::string>{"one"}));
 }
 
-TEST_F(SharedDataTest, InvalidWritesReturnErrors) {
-  EXPECT_EQ(node_->kv().put("", "x").error().code, Errc::kUsage);
-  EXPECT_EQ(node_->kv().put(std::string(513, 'k'), "x").error().code, Errc::kTooLarge);
-  EXPECT_EQ(node_->kv().put("k", std::string((std::size_t{1} << 20) + 1, 'x')).error().code,
+TEST_F(MetadataTest, InvalidWritesReturnErrors) {
+  EXPECT_EQ(node_->metadata().put("", "x").error().code, Errc::kUsage);
+  EXPECT_EQ(node_->metadata().put(std::string(513, 'k'), "x").error().code, Errc::kTooLarge);
+  EXPECT_EQ(node_->metadata().put("k", std::string((std::size_t{1} << 20) + 1, 'x')).error().code,
             Errc::kTooLarge);
-  EXPECT_EQ(node_->kv().erase("nothing").error().code, Errc::kUnknownKey);
+  EXPECT_EQ(node_->metadata().erase("nothing").error().code, Errc::kUnknownKey);
   ASSERT_TRUE(node_->close());
-  EXPECT_EQ(node_->kv().put("k", "x").error().code, Errc::kClosed);
-  EXPECT_EQ(node_->kv().get("k").error().code, Errc::kClosed);
-  EXPECT_EQ(node_->kv().keys().error().code, Errc::kClosed);
+  EXPECT_EQ(node_->metadata().put("k", "x").error().code, Errc::kClosed);
+  EXPECT_EQ(node_->metadata().get("k").error().code, Errc::kClosed);
+  EXPECT_EQ(node_->metadata().keys().error().code, Errc::kClosed);
 }
 
-TEST_F(SharedDataTest, WatchStartsWithCurrentValues) {
-  ASSERT_TRUE(node_->kv().put("color", "blue"));
+TEST_F(MetadataTest, WatchStartsWithCurrentValues) {
+  ASSERT_TRUE(node_->metadata().put("color", "blue"));
   std::vector<std::string> seen;
-  const auto watch = node_->kv().watch("", [&](const SharedValue& v) { seen.push_back(v.text()); });
+  const auto watch =
+      node_->metadata().watch("", [&](const SharedValue& v) { seen.push_back(v.text()); });
   EXPECT_EQ(seen, std::vector<std::string>{"blue"});
 }
 
 // The core's event queue overflows while the test driver is inside the handler.
-TEST_F(SharedDataTest, WatchMissesNothingInBurst) {
+TEST_F(MetadataTest, WatchMissesNothingInBurst) {
   constexpr std::size_t kBurst = node::kGossipEventsMax + 10;
   std::set<std::string> seen;
-  const auto watch = node_->kv().watch("", [&](const SharedValue& value) {
+  const auto watch = node_->metadata().watch("", [&](const SharedValue& value) {
     seen.insert(value.key);
     if (value.key != "first") return;
-    node_->kv().put("early", "").value();
-    for (std::size_t i = 0; i < kBurst; ++i) node_->kv().put("busy", "").value();
+    node_->metadata().put("early", "").value();
+    for (std::size_t i = 0; i < kBurst; ++i) node_->metadata().put("busy", "").value();
   });
-  ASSERT_TRUE(node_->kv().put("first", ""));
+  ASSERT_TRUE(node_->metadata().put("first", ""));
   EXPECT_EQ(seen, (std::set<std::string>{"busy", "early", "first"}));
 }
 

@@ -12,16 +12,11 @@
 
 #include "api/admin_request.h"
 #include "api/client/client.h"
+#include "api/metadata_backend.h"
 #include "base/bytes.h"
 #include "base/instant.h"
 
 namespace ginnel::api {
-
-// Identifies a shared data value.
-struct SharedKey {
-  bool is_metadata = false;  // if set, `name` is unused
-  std::string name = {};
-};
 
 class Backend {
  public:
@@ -82,14 +77,7 @@ class Backend {
   virtual std::map<std::string, std::string> tags() = 0;
   virtual Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
                                           const std::vector<std::string>& del) = 0;
-  // Both return the new version. `expected_version` may be empty.
-  virtual Result<std::string, Error> put(const SharedKey& key, ConstBytes data,
-                                         std::string_view expected_version) = 0;
-  virtual Result<std::string, Error> erase(const SharedKey& key,
-                                           std::string_view expected_version) = 0;
-  virtual Result<std::optional<SharedValue>, Error> get(const SharedKey& key) = 0;
-  virtual Result<std::vector<std::string>, Error> keys(std::string_view prefix) = 0;
-  virtual Result<void, Error> wait_synced(Nanoseconds timeout) = 0;
+  virtual MetadataBackend& metadata() = 0;
   virtual std::optional<PathInfo> path(std::string_view peer) = 0;
   virtual std::vector<Attempt> reason(std::string_view peer) = 0;
   virtual bool wait_online(Nanoseconds timeout) = 0;
@@ -99,6 +87,12 @@ class Backend {
       : executor_(std::move(executor)),
         linger_(linger),
         client_(executor_, [this] { transmit(); }) {}
+
+  Subscription watch_metadata(const MetadataKey& prefix, SharedHandler handler) {
+    const auto kind = prefix ? broker::Watch::Kind::kMetadata : broker::Watch::Kind::kPublished;
+    return client_.watch_values({.kind = kind, .prefix = std::string(prefix.value_or(""))},
+                                std::move(handler));
+  }
 
  private:
   // Passes the client's commands on. Runs on the I/O thread.

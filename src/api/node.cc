@@ -448,6 +448,8 @@ std::vector<Attempt> Node::why(std::string_view peer) const {
   return impl_->reason(peer);
 }
 
+Metadata Node::metadata() { return Metadata(impl_ ? &impl_->metadata() : nullptr); }
+
 bool Node::wait_online(std::chrono::nanoseconds timeout) {
   return impl_ && impl_->wait_online(timeout);
 }

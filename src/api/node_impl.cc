@@ -128,4 +128,21 @@ std::vector<Attempt> NodeImpl::reason(std::string_view peer) {
 
 bool NodeImpl::wait_online(Nanoseconds timeout) { return driver().wait_until(is_online, timeout); }
 
+Result<void, Error> NodeImpl::with_store(const AgentWork& work) {
+  Result<void, Error> out = Fail(node_closed_error());
+  driver().with_core([&](node::Node& core, Instant now) {
+    if (swim::Agent* const agent = core.cluster().agent()) {
+      work(*agent, now);
+      out = {};
+    } else {
+      out = Fail(Error{Errc::kUsage, "gossip is disabled on this node", ""});
+    }
+  });
+  return out;
+}
+
+void NodeImpl::wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) {
+  (void)executor()->wait_until(condition, timeout, Executor::Handlers::kHold);
+}
+
 }  // namespace ginnel::api

@@ -7,10 +7,11 @@
 #include "api/backend.h"
 #include "api/broker/broker.h"
 #include "api/driver.h"
+#include "api/local_metadata.h"
 
 namespace ginnel::api {
 
-class NodeImpl final : public Backend {
+class NodeImpl final : public Backend, private LocalMetadata {
  public:
   // Starts the driver.
   explicit NodeImpl(std::unique_ptr<Driver> driver, Nanoseconds linger = kDefaultLinger);
@@ -36,13 +37,7 @@ class NodeImpl final : public Backend {
   std::map<std::string, std::string> tags() override;
   Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
                                   const std::vector<std::string>& del) override;
-  Result<std::string, Error> put(const SharedKey& key, ConstBytes data,
-                                 std::string_view expected_version) override;
-  Result<std::string, Error> erase(const SharedKey& key,
-                                   std::string_view expected_version) override;
-  Result<std::optional<SharedValue>, Error> get(const SharedKey& key) override;
-  Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
-  Result<void, Error> wait_synced(Nanoseconds timeout) override;
+  MetadataBackend& metadata() override { return *this; }
   std::optional<PathInfo> path(std::string_view peer) override;
   std::vector<Attempt> reason(std::string_view peer) override;
   bool wait_online(Nanoseconds timeout) override;
@@ -51,9 +46,12 @@ class NodeImpl final : public Backend {
   void transmit() override;
   void disconnect(Nanoseconds linger) override;
   Driver& driver() { return *driver_; }
-  template <class Write>
-  Result<std::string, Error> write_shared(const SharedKey& key, std::string_view expected_version,
-                                          Write write);
+
+  Result<void, Error> with_store(const AgentWork& work) override;
+  void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) override;
+  Subscription watch(const MetadataKey& prefix, SharedHandler handler) override {
+    return watch_metadata(prefix, std::move(handler));
+  }
 
   const std::unique_ptr<Driver> driver_;
   std::optional<broker::Broker> broker_;

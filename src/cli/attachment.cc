@@ -24,9 +24,10 @@ Attachment::Attachment(std::unique_ptr<api::Backend> backend, io::Fd connection,
 
 Subscription Attachment::watch_member_keys(std::string owner, std::string prefix,
                                            SharedHandler handler) {
-  return backend_.client().watch_values(
-      {.kind = broker::Watch::Kind::kKv, .prefix = std::move(prefix), .owner = std::move(owner)},
-      std::move(handler));
+  return backend_.client().watch_values({.kind = broker::Watch::Kind::kMetadata,
+                                         .prefix = std::move(prefix),
+                                         .owner = std::move(owner)},
+                                        std::move(handler));
 }
 
 Result<void, Error> Attachment::sync() {

@@ -25,7 +25,7 @@ class Attachment {
 
   Node& node() { return node_; }
 
-  // Like Kv::watch(), for the keys that one member owns.
+  // Like Metadata::watch(), for the keys that one member owns.
   Subscription watch_member_keys(std::string owner, std::string prefix, SharedHandler handler);
   // Returns once the daemon has all queued messages. Errors: kNotRunning, kTimeout.
   Result<void, Error> sync();

@@ -63,10 +63,10 @@ constexpr std::array kParagraphs = {
               "known peers, and use the Id if several share a name."},
     Paragraph{Errc::kUnknownKey,
               "This member has no such key in the cluster's shared data. It was never written or "
-              "has been deleted. Run `ginnel kv ls` to list keys."},
-    Paragraph{Errc::kConflict,
-              "The key's version does not match --expected-version, so nothing was written. Read "
-              "it again with `ginnel kv get --json` and retry with the new version."},
+              "has been deleted. Run `ginnel metadata ls` to list keys."},
+    Paragraph{
+        Errc::kConflict,
+        "The key has changed since it was read, so nothing was written. Read it again and retry."},
     Paragraph{Errc::kUnreachable,
               "The peer is known but currently unreachable, both directly and through a hub. "
               "Nothing was sent. Run `ginnel why PEER` to see each attempt."},
@@ -115,7 +115,7 @@ constexpr std::array kParagraphs = {
     Paragraph{Errc::kWrongApp,
               "The gossip cluster runs a different application protocol, which would misinterpret "
               "this message. `event` and `query` require members started with --app serf or --app "
-              "ginnel. `kv` and `meta` require --app ginnel."},
+              "ginnel. `metadata` requires --app ginnel."},
     Paragraph{Errc::kReplyFailed,
               "The program handling the request failed. With `ginnel reply`, the code is the exit "
               "status of its command, and the text is the end of its stderr."},

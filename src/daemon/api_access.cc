@@ -21,9 +21,9 @@ constexpr std::string_view kReadOnlyCalls[] = {
     "GET /v1/why/",  "POST /v1/acl/test", "POST /v1/master/watch", "POST /v1/wait",
     "GET /v1/dns",   "GET /v1/resolve/"};
 constexpr std::string_view kApplicationCalls[] = {
-    "POST /v1/attach", "POST /v1/bench",  "POST /v1/connect", "POST /v1/event",
-    "POST /v1/events", "POST /v1/kv/",    "POST /v1/meta/",   "POST /v1/ping",
-    "POST /v1/query",  "POST /v1/served", "POST /v1/tags"};
+    "POST /v1/attach", "POST /v1/bench",     "POST /v1/connect", "POST /v1/event",
+    "POST /v1/events", "POST /v1/metadata/", "POST /v1/ping",    "POST /v1/query",
+    "POST /v1/served", "POST /v1/tags"};
 
 // These identify the object of an admin action. Other fields may hold secrets.
 constexpr const char* kAuditedFields[] = {"peer", "name", "id", "range", "via"};

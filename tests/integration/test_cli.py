@@ -129,8 +129,8 @@ def test_peer_resolves_by_name_id_or_address(alice):
         assert code == 0, f"status {name}: {err}"
     query = ("query", "uptime", "--node", "BOB", "--timeout", "3", "--json")
     wait_for("a query, which is best effort, reaches BOB", lambda: b'"from":"bob"' in alice.capture(*query)[1])
-    alice.capture("kv", "put", "color", "blue", "--own")
-    assert alice.capture("kv", "get", "color", "--node", "ALICE")[1] == b"blue"
+    alice.capture("metadata", "put", "color", "blue", "--own")
+    assert alice.capture("metadata", "get", "color", "--node", "ALICE")[1] == b"blue"
 
 
 def test_stalled_subscriber_loses_no_messages(alice, bob):

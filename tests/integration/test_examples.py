@@ -221,7 +221,7 @@ def check_payload_types(ginnel, ann, ben):
             with pytest.raises(TypeError, match="bytes-like"):
                 send("ben", "upper", data)
         with pytest.raises(TypeError, match="bytes-like"):
-            ann.kv.put("key", data)
+            ann.metadata.put("key", data)
     with ben.on_request("upper", lambda request: request.text.upper()):
         for data in ("hi", b"hi", bytearray(b"hi"), memoryview(b"hi")):
             assert repr(ann.request("ben", "upper", data)).endswith(" data=b'HI'>")
@@ -325,7 +325,6 @@ def test_python_binds_exactly_the_c_api(examples):
     assert {name: int(number) for name, number in re.findall(r"GINNEL_E_(\w+) = (\d+)", text)} == Code.__members__
     declared = set(re.findall(r"GINNEL_EXPORT [^;(]*?(ginnel_\w+)\(", text))
     assert declared == set(native.SIGNATURES), declared ^ set(native.SIGNATURES)
-    assert f"GINNEL_VERSION_SIZE {native.VERSION_SIZE}\n" in text
 
 
 def test_python_api(examples):
@@ -468,18 +467,17 @@ def assert_raises_code(code, call):
 
 def check_shared_data(ginnel, local, remote):
     color, changes, updates = f"color/{local.name}", [], []
-    with remote.kv.watch("color/", changes.append), remote.metadata.watch(updates.append):
-        first = local.kv.put(color, b"blue")
-        poll_until(local, lambda: remote.kv.get(color), "the value was not replicated")
-        assert remote.kv.get(color)[:4] == (color, b"blue", first, local.name), remote.kv.get(color)
-        assert local.kv.get(color).text == "blue" and local.kv.keys("color/")[-1] == color, local.kv.keys()
-        assert_raises_code(ginnel.Code.CONFLICT, lambda: local.kv.put(color, "red", expected_version="0"))
+    with remote.metadata.watch("color/", changes.append), remote.metadata.watch_published(updates.append):
+        local.metadata.put(color, b"blue")
+        poll_until(local, lambda: remote.metadata.get(color), "the value was not replicated")
+        value = remote.metadata.get(color)
+        assert (value.key, value.data, value.writer) == (color, b"blue", local.name)
+        assert local.metadata.get(color).text == "blue" and local.metadata.keys("color/")[-1] == color, local.metadata.keys()
         poll_until(local, lambda: changes and not changes[-1].deleted, "the watcher missed the value")
-        second = local.kv.put(color, "red", expected_version=first)
-        assert second != first and local.kv.delete(color, expected_version=second)
+        local.metadata.delete(color)
         poll_until(local, lambda: changes and changes[-1].deleted, f"the watcher missed the deletion: {changes}")
-        assert local.kv.get(color) is None
-        assert_raises_code(ginnel.Code.UNKNOWN_KEY, lambda: local.kv.delete(color))
+        assert local.metadata.get(color) is None
+        assert_raises_code(ginnel.Code.UNKNOWN_KEY, lambda: local.metadata.delete(color))
         local.metadata.publish(f"by {local.name}")
         poll_until(local, lambda: updates and updates[-1].text == f"by {local.name}",
                    f"the watcher missed the metadata: {updates}")

@@ -95,10 +95,10 @@ def test_gossip_without_udp(start_member, private_network):
     assert any(broadcast_arrives(f"hello {attempt}") for attempt in range(8))
     a.ok("msg", "--udp", "c", "a datagram")
     wait_for("c receives the datagram", lambda: c.received("a datagram"))  # duplicates are allowed
-    b.ok("kv", "put", "color", "blue")
+    b.ok("metadata", "put", "color", "blue")
     for member in (a, c):
         wait_for(f"{member.name} has the value",
-                 lambda m=member: m.call("kv", "get", "color").stdout.strip() == "blue")
+                 lambda m=member: m.call("metadata", "get", "color").stdout.strip() == "blue")
     wait_for("probes succeed", lambda: probes_succeed(a, b, c), 15)
     for member in (a, b, c):
         assert len(member.sockets("-t")) <= 1 + 2 * 2 * 2, "connections must be reused"

@@ -26,7 +26,7 @@ def start_suite(shared_hub, artifact, module_workdir):
     """A function that runs the selected tests on two new nodes."""
     rules = os.path.join(module_workdir, "rules.toml")
     with open(rules, "w", encoding="utf-8") as file:
-        services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["lock/*", "kv/*"])
+        services = json.dumps([f"channel/{name}" for name in CHANNELS] + ["lock/*", "metadata/*"])
         file.write(f'[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = {services}\n')
     shared_hub.run("acl", "set", rules)
     shared_hub.run("acl", "confirm")
@@ -188,15 +188,15 @@ def test_stream_belongs_to_its_connection(shared_hub, artifact, exit_stack, monk
 def test_watch_commands(shared_hub):
     node = join(shared_hub, "watcher")
     node.up(wait_online=True)
-    node.run("kv", "put", "w/1", "one")
-    stored = json.loads(node.run("kv", "get", "w/1", "--json"))
-    assert json.loads(node.run("kv", "watch", "w/", "-n", "1", "--json")) == stored | {"event": "put"}
-    node.run("kv", "put", "w/1", "mine", "--own")
-    assert node.run("kv", "watch", "w/", "-n", "1", "--node", "watcher").split() == ["put", "w/1", "mine"]
-    with subprocess.Popen(node.command("kv", "watch", "w/"), stdout=subprocess.PIPE, text=True) as watch:
+    node.run("metadata", "put", "w/1", "one")
+    stored = json.loads(node.run("metadata", "get", "w/1", "--json"))
+    assert json.loads(node.run("metadata", "watch", "w/", "-n", "1", "--json")) == stored | {"event": "put"}
+    node.run("metadata", "put", "w/1", "mine", "--own")
+    assert node.run("metadata", "watch", "w/", "-n", "1", "--node", "watcher").split() == ["put", "w/1", "mine"]
+    with subprocess.Popen(node.command("metadata", "watch", "w/"), stdout=subprocess.PIPE, text=True) as watch:
         try:
             assert watch.stdout.readline() == "put w/1 one\n"
-            node.run("kv", "del", "w/1")
+            node.run("metadata", "del", "w/1")
             assert watch.stdout.readline() == "del w/1\n"
         finally:
             node.stop()

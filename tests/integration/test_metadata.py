@@ -1,4 +1,4 @@
-"""The `kv` and `meta` commands on three standalone gossip members."""
+"""The `metadata` commands on three standalone gossip members."""
 import functools
 import json
 import os
@@ -59,37 +59,26 @@ def members(start_member):
 def test_values_replicate(members):
     a, b, c = members
     raw = bytes(range(256)) * 40
-    a.ok("kv", "put", "raw", "-", stdin=raw)
-    assert c.ok("kv", "get", "raw", retry=True) == raw
+    a.ok("metadata", "put", "raw", "-", stdin=raw)
+    assert c.ok("metadata", "get", "raw", retry=True) == raw
     big = os.urandom(1 << 20)
-    b.ok("kv", "put", "big", "-", stdin=big)
-    assert a.ok("kv", "get", "big", retry=True) == big, "a value of 1 MiB is fetched"
-    a.fails("E_UNKNOWN_KEY", 5, "kv", "get", "nothing")
-    a.fails("E_UNKNOWN_KEY", 5, "meta", "read")
-    b.ok("meta", "publish", "hello")
-    assert c.ok("meta", "read", retry=True) == b"hello"
-    keys = json.loads(a.ok("kv", "ls", "--json"))["keys"]
+    b.ok("metadata", "put", "big", "-", stdin=big)
+    assert a.ok("metadata", "get", "big", retry=True) == big, "a value of 1 MiB is fetched"
+    a.fails("E_UNKNOWN_KEY", 5, "metadata", "get", "nothing")
+    a.fails("E_UNKNOWN_KEY", 5, "metadata", "read")
+    b.ok("metadata", "publish", "hello")
+    assert c.ok("metadata", "read", retry=True) == b"hello"
+    keys = json.loads(a.ok("metadata", "ls", "--json"))["keys"]
     assert [k["key"] for k in keys] == ["big", "raw"], keys
-    b.ok("kv", "del", "raw")
-    assert wait_until(lambda: c.call("kv", "get", "raw").returncode == 5), "the deletion replicates"
-
-
-def test_expected_version(members):
-    a, _, _ = members
-    version = a.ok("kv", "put", "k", "1", "--expected-version", "0").decode().strip()
-    a.fails("E_CONFLICT", 1, "kv", "put", "k", "2", "--expected-version", "0")
-    a.ok("kv", "put", "k", "2", "--expected-version", version)
-    a.fails("E_CONFLICT", 1, "kv", "del", "k", "--expected-version", version)
-    entry = json.loads(a.ok("kv", "get", "k", "--json"))
-    assert entry["data"] == "2" and entry["writer"] == "a" and entry["key"] == "k", entry
-    a.ok("kv", "del", "k", "--expected-version", entry["version"])
+    b.ok("metadata", "del", "raw")
+    assert wait_until(lambda: c.call("metadata", "get", "raw").returncode == 5), "the deletion replicates"
 
 
 def test_per_node_keys_and_long_tags(members):
     a, b, _ = members
-    a.ok("kv", "put", "rack", "r7", "--own")
-    assert b.ok("kv", "get", "rack", "--node", "a", retry=True) == b"r7"
-    b.fails("E_UNKNOWN_KEY", 5, "kv", "get", "rack")
+    a.ok("metadata", "put", "rack", "r7", "--own")
+    assert b.ok("metadata", "get", "rack", "--node", "a", retry=True) == b"r7"
+    b.fails("E_UNKNOWN_KEY", 5, "metadata", "get", "rack")
     long = "x" * 2000
     a.ok("tags", "set", f"long={long}", "role=web")
     deadline = time.monotonic() + TIMEOUT
@@ -104,20 +93,20 @@ def test_per_node_keys_and_long_tags(members):
 
 def test_watch_reports_matching_keys(members):
     a, b, _ = members
-    b.ok("kv", "put", "w/1", "one")
-    watch = subprocess.Popen([b.program, "kv", "watch", "w/", "-n", "3", "--dir", b.dir],
+    b.ok("metadata", "put", "w/1", "one")
+    watch = subprocess.Popen([b.program, "metadata", "watch", "w/", "-n", "3", "--dir", b.dir],
                              stdout=subprocess.PIPE, text=True)
     first = watch.stdout.readline()
-    a.ok("kv", "put", "other", "-", stdin=b"ignored")
-    a.ok("kv", "put", "w/1", "two")
+    a.ok("metadata", "put", "other", "-", stdin=b"ignored")
+    a.ok("metadata", "put", "w/1", "two")
     second = watch.stdout.readline()
-    a.ok("kv", "del", "w/1")
+    a.ok("metadata", "del", "w/1")
     third = watch.stdout.readline()
     assert (first, second, third) == ("put w/1 one\n", "put w/1 two\n", "del w/1\n"), (first, second, third)
     assert watch.wait(20) == 0
 
 
-def test_kv_requires_the_ginnel_app(start_member):
+def test_metadata_requires_the_ginnel_app(start_member):
     other = start_member("plain", "--app", "none")
-    other.fails("E_WRONG_APP", 1, "kv", "put", "k", "v")
-    assert "--app ginnel" in other.call("meta", "read").stderr.decode()
+    other.fails("E_WRONG_APP", 1, "metadata", "put", "k", "v")
+    assert "--app ginnel" in other.call("metadata", "read").stderr.decode()

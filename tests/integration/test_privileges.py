@@ -168,7 +168,7 @@ def test_control_socket_roles(machine):
     machine.start_service()
     roles = ["others", "readers", "apps", "admins"]
     least_role = {"status": "readers", "members": "readers", "acl show": "readers", "dns show": "readers",
-                  "kv put a b": "apps", "kv get a": "apps", "events": "apps", "lock backup -- true": "apps",
+                  "metadata put a b": "apps", "metadata get a": "apps", "events": "apps", "lock backup -- true": "apps",
                   "invite --name guest": "admins", "invite --list": "admins", "config reload": "admins"}
 
     def call_as(group, command):

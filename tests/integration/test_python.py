@@ -110,52 +110,51 @@ def test_hub_keeps_its_identity_and_port(api, workdir):
         api.Node.join(token, "late", f"{workdir}/late").close()
 
 
-def test_kv_across_a_daemon_restart(api, ginnel, origin, workdir, exit_stack):
+def test_metadata_across_a_daemon_restart(api, ginnel, origin, workdir, exit_stack):
     for key in ("kept", "changed", "removed"):
-        origin.kv.put(f"cfg/{key}", "1")
+        origin.metadata.put(f"cfg/{key}", "1")
     daemon, seen = start_peer(ginnel, workdir, "daemon", origin.invite()), []
     exit_stack.callback(daemon.stop, signal.SIGKILL)
     client = exit_stack.enter_context(api.Node.attach(daemon.dir))
-    client.kv.wait_synced(TIMEOUT)
-    client.kv.watch("cfg/", lambda value: seen.append((value.key, None if value.deleted else value.text)))
+    client.metadata.wait_synced(TIMEOUT)
+    client.metadata.watch("cfg/", lambda value: seen.append((value.key, None if value.deleted else value.text)))
     wait_for("the current values", lambda: len(seen) == 3)
     daemon.stop()
-    for read in (client.kv.keys, lambda: client.kv.get("cfg/kept"), client.metadata.read, client.kv.wait_synced):
+    for read in (client.metadata.keys, lambda: client.metadata.get("cfg/kept"), client.metadata.read, client.metadata.wait_synced):
         with fails_with("E_NOT_RUNNING"):
             read()
-    origin.kv.put("cfg/changed", "2")
-    origin.kv.delete("cfg/removed")
+    origin.metadata.put("cfg/changed", "2")
+    origin.metadata.delete("cfg/removed")
     daemon.up()
     wait_for("the resync", lambda: len(seen) >= 5)
     assert sorted(seen[3:]) == [("cfg/changed", "2"), ("cfg/removed", None)]
 
 
 def test_daemon_holds_writes_until_synced_and_checks_its_clock(api, hub, skew_library, workdir):
-    hub.run("kv", "put", "key", "configured")
+    hub.run("metadata", "put", "key", "configured")
     daemon = join(hub, "late")
     daemon.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": f"{workdir}/skew"}
     hub.stop(signal.SIGSTOP)
     daemon.up()
     with api.Node.attach(daemon.dir) as client, ThreadPoolExecutor() as pool:
-        put = pool.submit(client.kv.put, "key", "default", "0")
+        put = pool.submit(client.metadata.put, "other", "value")
         with fails_with("E_TIMEOUT"):
-            client.kv.wait_synced(0.3)
+            client.metadata.wait_synced(0.3)
         hub.stop(signal.SIGCONT)
-        with fails_with("E_CONFLICT"):
-            put.result()
+        put.result()
     with open(f"{workdir}/skew", "w", encoding="ascii") as file:
         file.write("3600")
     daemon.run("status")  # the daemon notices the step at the end of this loop iteration
-    result = daemon.call("kv", "put", "key", "from the future")
+    result = daemon.call("metadata", "put", "key", "from the future")
     assert result.returncode != 0 and "E_CLOCK" in result.stderr
-    assert daemon.run("kv", "get", "key") == "configured"
+    assert daemon.run("metadata", "get", "key") == "configured"
 
 
 def test_failed_and_unrunnable_handlers_are_not_acknowledged(origin, peer):
     async def handler(_):
         pass
 
-    for subscribe in (peer.on_message, peer.on_request, peer.on_stream, peer.kv.watch):
+    for subscribe in (peer.on_message, peer.on_request, peer.on_stream, peer.metadata.watch):
         with pytest.raises(TypeError, match="ginnel.aio"):
             subscribe("bad", handler)
     for function in (lambda message: handler(message), lambda _: 1 / 0):
@@ -339,7 +338,7 @@ def test_returned_replies_wait_for_the_send_window(origin, peer):
 
 def test_names_are_not_truncated_at_a_null_byte(peer):
     for call, *names in ((peer.send, "peer\0x", "c"), (peer.send, "peer", "c\0x"), (peer.request, "peer", "c\0x"),
-                         (peer.publish, "c\0x"), (peer.kv.put, "key\0x")):
+                         (peer.publish, "c\0x"), (peer.metadata.put, "key\0x")):
         with pytest.raises(ValueError, match="null byte"):
             call(*names, "data")
 
@@ -848,12 +847,13 @@ def test_memberlist(api):
 
     with start("a", log=lambda _, text: log.append(text), receive_buffer_bytes=43_210) as a, start("b", meta="meta") as b:
         assert 43_210 in receive_buffers()
-        version = a.put("key", "value")
+        a.metadata.put("key", "value")
         a.publish("blob")
         assert b.join(a.local().address) == 1
-        b.wait_synced(TIMEOUT)
-        assert (b.keys(), b.value("key"), b.read()) == (["key"], b"value", b"blob")
-        assert b.delete("key", version) and b.value("key") is None
+        b.metadata.wait_synced(TIMEOUT)
+        assert (b.metadata.keys(), b.metadata.get("key").data, b.read()) == (["key"], b"value", b"blob")
+        b.metadata.delete("key")
+        assert b.metadata.get("key") is None
         assert [member.name for member in b.members()] == ["a", "b"] and b.ping("a") > 0
         for change, argument in ((api.Memberlist.add_key, next_key), (api.Memberlist.use_key, next_key)):
             change(a, argument)
@@ -868,7 +868,7 @@ def test_memberlist(api):
         wait_for("the leave hook", lambda: "left" in events)
         assert f"b ({b.local().address}) joined" in log
     with fails_with("E_CLOSED"):
-        a.put("key", "value")
+        a.metadata.put("key", "value")
     with start("c") as c, start("mallory") as mallory, fails_with("E_DENIED"):
         c.join(mallory.local().address)
     with fails_with("E_USAGE"):

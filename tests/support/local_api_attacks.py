@@ -25,12 +25,12 @@ GROWTH_MIB_MAX = 32
 
 ROUTES = ("invite", "revoke", "key/rotate", "wg/export", "ping", "events", "log", "wait",
           "config/reload", "served", "tags", "event",
-          "query", "kv/get", "kv/put", "kv/del", "kv/ls", "kv/watch", "meta/publish", "meta/read")
+          "query", "metadata/get", "metadata/put", "metadata/del", "metadata/ls", "metadata/watch", "metadata/publish", "metadata/read")
 BODY_MAX = 23 << 20
 KEYS = ("peer", "peers", "channel", "data", "data_b64", "timeout", "ttl", "uses", "tags", "hub", "name",
         "count", "size", "interval", "until_direct", "follow", "last", "for", "event",
         "ack", "set", "del", "via", "public_key",
-        "endpoint", "key", "own", "node", "expected_version", "prefix", "nodes", "coalesce")
+        "endpoint", "key", "own", "node", "published", "prefix", "nodes", "coalesce")
 
 
 class ApiSockets:

@@ -18,7 +18,7 @@ ConnectionState connection_state(const node::Node& core) {
 
 swim::metadata::Key watched_prefix(const node::Node& core, Instant now, const Watch& watch) {
   using swim::metadata::Keyspace;
-  if (watch.kind != Watch::Kind::kKv) return {Keyspace::kPublished, "", ""};
+  if (watch.kind != Watch::Kind::kMetadata) return {Keyspace::kPublished, "", ""};
   if (watch.owner.empty()) return {Keyspace::kShared, "", watch.prefix};
   const auto owner = core.resolve(watch.owner);
   return {Keyspace::kMember, owner ? peer_name(core, now, *owner) : watch.owner, watch.prefix};
@@ -55,7 +55,7 @@ bool WatchBroker::execute(Instant now, ClientId client, const Watch& command) {
     send(watcher, master_info(core_, now));
   } else if (watcher.kind == Kind::kConnection) {
     report_connection(watcher);
-  } else if (watcher.kind == Kind::kKv || watcher.kind == Kind::kMetadata) {
+  } else if (watcher.kind == Kind::kMetadata || watcher.kind == Kind::kPublished) {
     if (is_new)
       watcher.values.emplace(watched_prefix(core_, now, command),
                              swim::metadata::Watch::Match::kPrefix);

@@ -2,7 +2,7 @@
 #pragma once
 #include <ginnel/connection.h>
 #include <ginnel/lock.h>
-#include <ginnel/shared_data.h>
+#include <ginnel/metadata.h>
 #include <ginnel/types.h>
 
 #include <variant>
@@ -15,12 +15,21 @@ inline constexpr std::size_t kWatchPrefixBytesMax = 512;
 
 // Starts a watch, resumes it after WatchMarker::kPaused, or ends it.
 struct Watch {
-  enum class Kind : std::uint8_t { kPaths, kMembers, kMaster, kConnection, kMetadata, kKv, kCount };
+  enum class Kind : std::uint8_t {
+    kPaths,
+    kMembers,
+    kMaster,
+    kConnection,
+    kPublished,
+    kMetadata,
+    kCount
+  };
   std::uint64_t watch = 0;  // chosen by the client
   Kind kind = Kind::kPaths;
-  std::string prefix = {};  // for kKv
+  std::string prefix = {};  // for kMetadata
   bool is_active = true;
-  std::string owner = {};  // for kKv: selects the keys of this member instead of the shared ones
+  std::string owner =
+      {};  // for kMetadata: selects the keys of this member instead of the shared ones
 };
 
 // Only in watches of shared data.

@@ -1,5 +1,5 @@
 ginnel_module(c_api COLD
-  SOURCES codes.cc futures.cc inbox.cc locks.cc memberlist.cc messages.cc node.cc outbox.cc shared.cc
+  SOURCES codes.cc futures.cc inbox.cc locks.cc memberlist.cc messages.cc node.cc outbox.cc metadata.cc
     status.cc streams.cc
   DEPS ginnel_backends ginnel_memberlist ginnel_outbox)
 target_compile_definitions(ginnel_c_api PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")

@@ -131,8 +131,8 @@ TEST(CAbi, RejectsNullNode) {
   EXPECT_EQ(ginnel_fd(nullptr), -1);
   EXPECT_EQ(ginnel_open_stream(nullptr, "bob", "logs", 0, &error), nullptr);
   EXPECT_EQ(ginnel_hubs(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_kv_put(nullptr, "color", "red", 3, nullptr, &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_meta_read(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_metadata_put(nullptr, "color", "red", 3, &error), GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_metadata_read(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_change_tags(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_get_master(nullptr, nullptr, nullptr, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_lock_acquire(nullptr, "backup", 0, nullptr, nullptr, &error), nullptr);

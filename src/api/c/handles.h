@@ -9,12 +9,16 @@
 #include <cstring>
 #include <exception>
 
+struct ginnel_metadata {
+  std::function<ginnel::Metadata()> store;
+};
 struct ginnel_node {
   ginnel::Node node;
   bool external = false;  // GINNEL_LOOP_EXTERNAL
   // Set once closing starts, for handles that outlive the node.
   std::shared_ptr<std::atomic<bool>> closed = std::make_shared<std::atomic<bool>>(false);
   std::atomic<std::size_t> unhandled = 0;  // set by ginnel_shutdown
+  ginnel_metadata metadata{[this] { return node.metadata(); }};
 };
 struct ginnel_subscription {
   ginnel::Subscription subscription;

@@ -8,6 +8,7 @@
 
 struct ginnel_memberlist {
   ginnel::gossip::Memberlist list;
+  ginnel_metadata metadata{[this] { return list.metadata(); }};
 };
 
 namespace ginnel::c {
@@ -65,12 +66,9 @@ gossip::Delegate to_delegate(const ginnel_delegate& from, void* user) {
   connect(out.on_conflict, from.on_conflict, with_member);
   connect(out.accept_alive, from.accept_alive, with_member);
   connect(out.on_message, from.on_message, with_data);
-  connect(out.on_published, from.on_published, with_data);
   connect(out.merge_remote_state, from.merge_remote_state, with_data);
   connect(out.local_state, from.local_state, returning_data);
   connect(out.ack_payload, from.ack_payload, returning_data);
-  connect(out.on_key, from.on_key,
-          [user](auto hook, const std::string& key) { hook(user, key.c_str()); });
   connect(out.on_ping, from.on_ping,
           [user](auto hook, const MemberSnapshot& member, std::chrono::duration<double> rtt,
                  const Data& data) {
@@ -129,6 +127,7 @@ Result<gossip::Memberlist, Error> create_member(const ginnel_memberlist_options&
   if (from.preset) to.preset = from.preset;
   if (from.protocol) to.protocol = from.protocol;
   if (from.label) to.label = from.label;
+  if (from.dir) to.dir = from.dir;
   to.meta = to_data(from.meta);
   for (const ginnel_bytes& key : std::span(from.keys, from.key_count))
     to.keys.push_back(to_data(key));
@@ -251,29 +250,8 @@ int ginnel_memberlist_remove_key(ginnel_memberlist* list, const void* data, size
   return call(list, error, [&] { return list->list.remove_key(to_span(data, size)); });
 }
 
-int ginnel_memberlist_wait_synced(ginnel_memberlist* list, int64_t timeout_ms,
-                                  ginnel_error* error) {
-  return call(list, error, [&] { return list->list.wait_synced(to_timeout(timeout_ms)); });
-}
-
-int ginnel_memberlist_publish(ginnel_memberlist* list, const void* data, size_t size,
-                              ginnel_error* error) {
-  return call(list, error, [&] { return list->list.publish(to_span(data, size)); });
-}
-
-int ginnel_memberlist_put(ginnel_memberlist* list, const char* key, const void* data, size_t size,
-                          char version[GINNEL_VERSION_SIZE], ginnel_error* error) {
-  return call(
-      list && key, error,
-      [&] { return list->list.put(key, to_span(data, size), text_or_empty(version)); },
-      [&](const std::string& written) { copy_text(written, version, GINNEL_VERSION_SIZE); });
-}
-
-int ginnel_memberlist_delete(ginnel_memberlist* list, const char* key,
-                             char version[GINNEL_VERSION_SIZE], ginnel_error* error) {
-  return call(
-      list && key, error, [&] { return list->list.erase(key, text_or_empty(version)); },
-      [&](const std::string& written) { copy_text(written, version, GINNEL_VERSION_SIZE); });
+ginnel_metadata* ginnel_memberlist_metadata(ginnel_memberlist* list) {
+  return list ? &list->metadata : nullptr;
 }
 
 int ginnel_memberlist_shutdown(ginnel_memberlist* list, ginnel_error* error) {
@@ -317,27 +295,6 @@ int ginnel_memberlist_require_encryption(ginnel_memberlist* list, int incoming, 
                                          ginnel_error* error) {
   return call_infallible(list, error,
                          [&] { list->list.require_encryption(incoming != 0, outgoing != 0); });
-}
-
-int ginnel_memberlist_read(ginnel_memberlist* list, ginnel_data_fn callback, void* user,
-                           ginnel_error* error) {
-  return call_infallible(list && callback, error, [&] {
-    if (const auto value = list->list.read()) callback(user, value->data(), value->size());
-  });
-}
-
-int ginnel_memberlist_value(ginnel_memberlist* list, const char* key, ginnel_data_fn callback,
-                            void* user, ginnel_error* error) {
-  return call_infallible(list && key && callback, error, [&] {
-    if (const auto value = list->list.value(key)) callback(user, value->data(), value->size());
-  });
-}
-
-int ginnel_memberlist_keys(ginnel_memberlist* list, const char* prefix, ginnel_text_fn callback,
-                           void* user, ginnel_error* error) {
-  return call_infallible(list && callback, error, [&] {
-    for (const auto& key : list->list.keys(text_or_empty(prefix))) callback(user, key.c_str());
-  });
 }
 
 }  // extern "C"

@@ -1,7 +1,7 @@
 // Passes the values of a watch from the I/O thread to the handler thread. It holds only the latest
 // value of each key, so it never has to drop one. Thread-safe.
 #pragma once
-#include <ginnel/shared_data.h>
+#include <ginnel/metadata.h>
 
 #include "api/listener.h"
 

@@ -13,7 +13,7 @@
 
 namespace ginnel::api {
 
-class DaemonClient final : public api::Backend {
+class DaemonClient final : public api::Backend, private MetadataBackend {
  public:
   // Errors: kNotRunning, kPermission, kTimeout.
   static Result<std::unique_ptr<DaemonClient>, Error> attach(const std::filesystem::path& socket,
@@ -38,13 +38,7 @@ class DaemonClient final : public api::Backend {
   std::map<std::string, std::string> tags() override;
   Result<void, Error> change_tags(const std::map<std::string, std::string>& set,
                                   const std::vector<std::string>& del) override;
-  Result<std::string, Error> put(const api::SharedKey& key, ConstBytes data,
-                                 std::string_view expected_version) override;
-  Result<std::string, Error> erase(const api::SharedKey& key,
-                                   std::string_view expected_version) override;
-  Result<std::optional<SharedValue>, Error> get(const api::SharedKey& key) override;
-  Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
-  Result<void, Error> wait_synced(Nanoseconds timeout) override;
+  MetadataBackend& metadata() override { return *this; }
   std::optional<PathInfo> path(std::string_view peer) override;
   std::vector<Attempt> reason(std::string_view peer) override;
   bool wait_online(Nanoseconds timeout) override;
@@ -56,6 +50,15 @@ class DaemonClient final : public api::Backend {
     if (connection_) connection_->transmit();
   }
   void disconnect(Nanoseconds linger) override;
+
+  Result<void, Error> put(const MetadataKey& key, ConstBytes data) override;
+  Result<void, Error> erase(std::string_view key) override;
+  Result<std::optional<SharedValue>, Error> get(const MetadataKey& key) override;
+  Result<std::vector<std::string>, Error> keys(std::string_view prefix) override;
+  Result<void, Error> wait_synced(Nanoseconds timeout) override;
+  Subscription watch(const MetadataKey& prefix, SharedHandler handler) override {
+    return watch_metadata(prefix, std::move(handler));
+  }
 
   RpcClient rpc_;
   const std::unique_ptr<io::EventLoop> events_;

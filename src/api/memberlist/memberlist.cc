@@ -3,18 +3,10 @@
 
 #include "api/memberlist/memberlist_impl.h"
 #include "api/memberlist/memberlist_options.h"
-#include "proto/swim/metadata/write_error.h"
 #include "runtime/gossip/drop_error.h"
 
 namespace ginnel::gossip {
 namespace {
-
-using swim::metadata::Key;
-using swim::metadata::Keyspace;
-using swim::metadata::Version;
-using swim::metadata::WriteError;
-
-Key shared_key(std::string_view name) { return {Keyspace::kShared, "", std::string(name)}; }
 
 std::vector<MemberSnapshot> list_members(MemberlistImpl& impl, bool include_departed) {
   std::vector<MemberSnapshot> out;
@@ -43,41 +35,6 @@ Result<void, Error> run_send(MemberlistImpl& impl, const std::string& operation,
     if (!sent) out = Fail(drop_error(sent.error(), operation));
   });
   return ran ? out : Result<void, Error>(Fail(shutdown_error(operation)));
-}
-
-using WriteFn = std::function<Result<Version, WriteError>(swim::Agent&, Instant)>;
-
-Result<std::string, Error> run_write(MemberlistImpl& impl, const Key& key, const WriteFn& write) {
-  Result<std::string, Error> out = Fail(shutdown_error("metadata"));
-  (void)impl.wait_synced(swim::metadata::kWriteSyncTimeout);  // the write reports a failure
-  impl.with_agent([&](swim::Agent& agent, Instant now) {
-    if (agent.app() != swim::AppProtocol::kGinnel) {
-      out = Fail(metadata_unsupported_error(agent.app(), "metadata"));
-      return;
-    }
-    const auto result = write(agent, now);
-    if (result)
-      out = result->text();
-    else
-      out = Fail(swim::metadata::to_error(result.error(), key));
-  });
-  return out;
-}
-
-std::optional<Data> read_value(MemberlistImpl& impl, const Key& key) {
-  std::optional<Data> out;
-  impl.with_agent([&](swim::Agent& agent, Instant) {
-    if (auto item = agent.shared().get(key)) out = std::move(item->value);
-  });
-  return out;
-}
-
-// An empty string matches any version.
-Result<std::optional<Version>, Error> parse_expected_version(std::string_view text) {
-  if (text.empty()) return std::optional<Version>();
-  auto version = Version::parse(text);
-  if (version) return version;
-  return Fail(Error{Errc::kUsage, "expected_version: invalid version", ""});
 }
 
 }  // namespace
@@ -182,14 +139,13 @@ Result<Memberlist::Nanoseconds, Error> Memberlist::ping(std::string_view name) {
 // ---- pekonode compatibility ----
 
 Result<void, Error> Memberlist::publish(std::span<const std::byte> data) {
-  const Key key{Keyspace::kPublished, "", ""};
-  const auto result = run_write(
-      *impl_, key, [&](swim::Agent& agent, Instant now) { return agent.put(now, key, data); });
-  return result ? Result<void, Error>() : Result<void, Error>(Fail(result.error()));
+  return metadata().publish(data);
 }
 
 std::optional<Data> Memberlist::read() const {
-  return read_value(*impl_, {Keyspace::kPublished, "", ""});
+  auto value = metadata().read();
+  if (!value || !*value) return std::nullopt;
+  return std::move((*value)->data);
 }
 
 void Memberlist::stop() {
@@ -202,42 +158,6 @@ void Memberlist::start() {
 
 Result<void, Error> Memberlist::set(const std::string& address) { return impl_->add_seed(address); }
 
-// ---- shared keys ----
-
-Result<void, Error> Memberlist::wait_synced(Nanoseconds timeout) {
-  return impl_->wait_synced(timeout);
-}
-
-Result<std::string, Error> Memberlist::put(std::string_view key, std::span<const std::byte> value,
-                                           std::string_view expected_version) {
-  const auto expected = parse_expected_version(expected_version);
-  if (!expected) return Fail(expected.error());
-  const Key full_key = shared_key(key);
-  return run_write(*impl_, full_key, [&](swim::Agent& agent, Instant now) {
-    return agent.put(now, full_key, value, *expected);
-  });
-}
-
-Result<std::string, Error> Memberlist::erase(std::string_view key,
-                                             std::string_view expected_version) {
-  const auto expected = parse_expected_version(expected_version);
-  if (!expected) return Fail(expected.error());
-  const Key full_key = shared_key(key);
-  return run_write(*impl_, full_key, [&](swim::Agent& agent, Instant now) {
-    return agent.erase(now, full_key, *expected);
-  });
-}
-
-std::optional<Data> Memberlist::value(std::string_view key) const {
-  return read_value(*impl_, shared_key(key));
-}
-
-std::vector<std::string> Memberlist::keys(std::string_view prefix) const {
-  std::vector<std::string> out;
-  impl_->with_agent([&](swim::Agent& agent, Instant) {
-    for (const auto& item : agent.shared().list(shared_key(prefix))) out.push_back(item.key.name);
-  });
-  return out;
-}
+Metadata Memberlist::metadata() const { return Metadata(impl_.get()); }
 
 }  // namespace ginnel::gossip

@@ -6,7 +6,6 @@
 #include "io/clock.h"
 #include "io/resolve.h"
 #include "io/signals_blocked.h"
-#include "proto/swim/metadata/write_error.h"
 #include "runtime/gossip/drop_error.h"
 #include "runtime/gossip/member_engine.h"
 
@@ -155,14 +154,7 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
   if (released_) return;
   if (const auto* inner = std::get_if<swim::Event>(&event)) handle(*inner);
   if (std::holds_alternative<swim::LeaveCompleted>(event)) has_left_ = true;
-  if (const auto* change = std::get_if<swim::metadata::Changed>(&event)) {
-    using swim::metadata::Keyspace;
-    const auto item = driver_->agent().shared().get(change->key);
-    const bool published = change->key.space == Keyspace::kPublished;
-    if (published && item && delegate_.on_published) delegate_.on_published(item->value);
-    if (change->key.space == Keyspace::kShared && delegate_.on_key)
-      delegate_.on_key(change->key.name);
-  }
+  if (watchers_.handle(event)) notify_watchers();
   thread_.notify_waiters();
 }
 
@@ -347,17 +339,6 @@ Result<Nanoseconds, Error> MemberlistImpl::ping(std::string_view name) {
   return Fail(Error{Errc::kUnreachable, operation + ": no response", ""});
 }
 
-// Other application protocols have no shared data to wait for.
-Result<void, Error> MemberlistImpl::wait_synced(Nanoseconds timeout) {
-  const auto is_synced = [this] {
-    const swim::Agent& agent = driver_->agent();
-    return agent.app() != swim::AppProtocol::kGinnel || agent.shared().is_synced();
-  };
-  if (on_loop_thread() ? is_synced() : wait_until(is_synced, timeout)) return {};
-  if (!with_agent([](swim::Agent&, Instant) {})) return Fail(shutdown_error("wait_synced"));
-  return Fail(swim::metadata::sync_timeout_error());
-}
-
 Result<void, Error> MemberlistImpl::add_seed(const std::string& address) {
   if (!HostPort::parse(address)) return Fail(invalid_address_error("set", address));
   bool added = true;
@@ -366,6 +347,38 @@ Result<void, Error> MemberlistImpl::add_seed(const std::string& address) {
   }
   if (!added) return Fail(Error{Errc::kTooLarge, "set: too many seed addresses (max 256)", ""});
   return {};
+}
+
+// ---- metadata ----
+
+Result<void, Error> MemberlistImpl::with_store(const AgentWork& work) {
+  Result<void, Error> out;
+  const bool ran = with_agent([&](swim::Agent& agent, Instant now) {
+    if (agent.app() == swim::AppProtocol::kGinnel) return work(agent, now);
+    out = Fail(metadata_unsupported_error(agent.app(), "metadata"));
+  });
+  if (!ran) return Fail(shutdown_error("metadata"));
+  return out;
+}
+
+void MemberlistImpl::wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) {
+  constexpr Nanoseconds kTimeoutMax = 24h * 365 * 100;  // the deadline must not overflow
+  wait_until(condition, std::min(timeout, kTimeoutMax));
+}
+
+Subscription MemberlistImpl::watch(const api::MetadataKey& prefix, SharedHandler handler) {
+  Subscription out;
+  const auto ran = with_store([&](swim::Agent&, Instant) {
+    out = watchers_.add(api::to_store_key(prefix), std::move(handler));
+    // The caller may be a handler, and handlers do not nest.
+    driver_->loop().post_unbounded([this] { notify_watchers(); });
+  });
+  if (!ran) return Subscription(ran.error());
+  return out;
+}
+
+void MemberlistImpl::notify_watchers() {
+  watchers_.deliver(driver_->agent().shared().store(), [this] { return released_ || is_forked(); });
 }
 
 }  // namespace ginnel::gossip

@@ -4,6 +4,8 @@
 #pragma once
 #include <ginnel/memberlist.h>
 
+#include "api/local_metadata.h"
+#include "api/memberlist/metadata_watchers.h"
 #include "io/loop_thread.h"
 #include "runtime/gossip/member_driver.h"
 
@@ -18,10 +20,10 @@ inline Error raw_message_error(const std::string& operation) {
   return {Errc::kWrongApp, operation + ": raw messages are not supported in a serf cluster", ""};
 }
 
-class MemberlistImpl {
+class MemberlistImpl final : public api::LocalMetadata {
  public:
   static Result<std::unique_ptr<MemberlistImpl>, Error> create(MemberlistOptions options);
-  ~MemberlistImpl() { shutdown(); }
+  ~MemberlistImpl() override { shutdown(); }
   MemberlistImpl(const MemberlistImpl&) = delete;
   MemberlistImpl& operator=(const MemberlistImpl&) = delete;
 
@@ -42,7 +44,7 @@ class MemberlistImpl {
   Result<void, Error> send_reliable(std::string_view name, ConstBytes message, Nanoseconds timeout);
   Result<Nanoseconds, Error> ping(std::string_view name);
   Result<void, Error> add_seed(const std::string& address);
-  Result<void, Error> wait_synced(Nanoseconds timeout);
+  Subscription watch(const api::MetadataKey& prefix, SharedHandler handler) override;
 
  private:
   struct PendingJoin {
@@ -60,6 +62,9 @@ class MemberlistImpl {
   void request_approval(const swim::MergeApprovalRequest& request);
   void complete_join(const Endpoint& via, std::optional<Error> failed);
   swim::Swim::Delegate make_swim_delegate() const;
+  Result<void, Error> with_store(const AgentWork& work) override;
+  void wait_for_store(const std::function<bool()>& condition, Nanoseconds timeout) override;
+  void notify_watchers();
 
   Delegate delegate_;
   LogHandler log_;
@@ -70,6 +75,7 @@ class MemberlistImpl {
   std::map<Endpoint, PendingJoin> pending_joins_;
   std::map<swim::StreamId, std::optional<bool>> pending_sends_;  // the result, once known
   std::map<std::string, std::optional<swim::PingDone>> pending_pings_;
+  MetadataWatchers watchers_;
   bool has_left_ = false;
   bool released_ = false;  // suppresses callbacks
 };

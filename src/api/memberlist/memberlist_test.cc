@@ -38,6 +38,10 @@ bool eventually(const std::function<bool()>& condition, std::chrono::seconds lim
   return true;
 }
 
+std::string value(const Memberlist& member, std::string_view key) {
+  return member.metadata().get(key).value().value_or(SharedValue()).text();
+}
+
 MemberlistOptions make_options(std::string name) {
   MemberlistOptions out;
   out.name = std::move(name);
@@ -72,12 +76,11 @@ TEST(Memberlist, JoinsSendsAndSharesData) {
   EXPECT_FALSE(b.read());
   ASSERT_TRUE(a.publish(bytes("blob")));
   EXPECT_TRUE(eventually([&] { return text(b.read()) == "blob"; }));
-  const std::string version = a.put("k", bytes("1"), "0").value();
-  EXPECT_EQ(a.put("k", bytes("2"), "0").error().code, Errc::kConflict);
-  EXPECT_TRUE(eventually([&] { return text(b.value("k")) == "1"; }));
-  ASSERT_TRUE(b.erase("k", version));
-  EXPECT_TRUE(eventually([&] { return !a.value("k"); }));
-  EXPECT_EQ(a.erase("k").error().code, Errc::kUnknownKey);
+  ASSERT_TRUE(a.metadata().put("k", bytes("1")));
+  EXPECT_TRUE(eventually([&] { return value(b, "k") == "1"; }));
+  ASSERT_TRUE(b.metadata().erase("k"));
+  EXPECT_TRUE(eventually([&] { return !a.metadata().get("k").value(); }));
+  EXPECT_EQ(a.metadata().erase("k").error().code, Errc::kUnknownKey);
 
   ASSERT_TRUE(a.update_node(bytes("meta")));
   EXPECT_TRUE(eventually([&] { return text(b.members()[0].meta) == "meta"; }));
@@ -389,8 +392,8 @@ TEST(Memberlist, WorksOverCustomTransport) {
   ASSERT_EQ(b.join({"10.0.0.1:7946"}).value(), 1u);
   EXPECT_TRUE(eventually([&] { return a.members().size() == 2; }));
   const std::string big(300'000, 'v');
-  ASSERT_TRUE(a.put("big", bytes(big)));
-  EXPECT_TRUE(eventually([&] { return text(b.value("big")) == big; }));
+  ASSERT_TRUE(a.metadata().put("big", bytes(big)));
+  EXPECT_TRUE(eventually([&] { return value(b, "big") == big; }));
   EXPECT_FALSE(b.join({"10.0.0.9:7946"}, 5s));
 }
 
@@ -478,14 +481,13 @@ TEST(Memberlist, LogsMembershipChanges) {
   EXPECT_TRUE(eventually([&] { return logged.load(); }));
 }
 
-TEST(Memberlist, WriteWaitsForSeedsData) {
+TEST(Memberlist, WaitsForSeedsMetadata) {
   Memberlist a = Memberlist::create(make_options("a")).value();
-  ASSERT_TRUE(a.put("k", bytes("configured")));
+  ASSERT_TRUE(a.metadata().put("k", bytes("configured")));
   Memberlist b = Memberlist::create(make_options("b")).value();
   ASSERT_TRUE(b.set(a.address()));
-  EXPECT_EQ(b.put("k", bytes("default"), "0").error().code, Errc::kConflict);
-  EXPECT_TRUE(b.wait_synced(20s));
-  EXPECT_EQ(text(b.value("k")), "configured");
+  EXPECT_TRUE(b.metadata().wait_synced(20s));
+  EXPECT_EQ(value(b, "k"), "configured");
 }
 
 }  // namespace

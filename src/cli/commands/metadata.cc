@@ -1,4 +1,4 @@
-// kv and meta: data replicated to all cluster members.
+// metadata: the eventually consistent store.
 #include <iterator>
 
 #include "base/rfc3339.h"
@@ -17,12 +17,10 @@ void add_value(Context& context, const std::string& arg, Json& body) {
   put_data(body, bytes_of(data));
 }
 
-// Adds the owner and expected version flags to the body.
+// Adds the owner flags to the body.
 void add_key_flags(const Arguments& arguments, Json& body) {
   if (arguments.has("--own")) body["own"] = true;
   if (arguments.has("--node")) body["node"] = arguments.get("--node");
-  if (arguments.has("--expected-version"))
-    body["expected_version"] = arguments.get("--expected-version");
 }
 
 // Sends a write and prints the new version.
@@ -43,26 +41,26 @@ Outcome read_value(Context& context, const Arguments& arguments, const char* pat
   return 0;
 }
 
-Outcome run_kv_get(Context& context, const Arguments& arguments) {
+Outcome run_metadata_get(Context& context, const Arguments& arguments) {
   Json body = {{"key", arguments.positional[0]}};
   add_key_flags(arguments, body);
-  return read_value(context, arguments, "/v1/kv/get", body);
+  return read_value(context, arguments, "/v1/metadata/get", body);
 }
 
-Outcome run_kv_put(Context& context, const Arguments& arguments) {
+Outcome run_metadata_put(Context& context, const Arguments& arguments) {
   Json body = {{"key", arguments.positional[0]}};
   add_key_flags(arguments, body);
   add_value(context, arguments.positional[1], body);
-  return write_value(context, arguments, "/v1/kv/put", body);
+  return write_value(context, arguments, "/v1/metadata/put", body);
 }
 
-Outcome run_kv_del(Context& context, const Arguments& arguments) {
+Outcome run_metadata_del(Context& context, const Arguments& arguments) {
   Json body = {{"key", arguments.positional[0]}};
   add_key_flags(arguments, body);
-  return write_value(context, arguments, "/v1/kv/del", body);
+  return write_value(context, arguments, "/v1/metadata/del", body);
 }
 
-std::string render_kv_list(const Json& document) {
+std::string render_metadata_list(const Json& document) {
   Table table({"KEY", "BYTES", "WRITER", "TIME"});
   for (const Json& row : child(document, "keys")) {
     table.add({string_at(row, "key"),
@@ -72,10 +70,10 @@ std::string render_kv_list(const Json& document) {
   return table.text();
 }
 
-Outcome run_kv_ls(Context& context, const Arguments& arguments) {
+Outcome run_metadata_ls(Context& context, const Arguments& arguments) {
   Json body = {{"key", arguments.positional.empty() ? "" : arguments.positional[0]}};
   add_key_flags(arguments, body);
-  return show(context, arguments, {"POST", "/v1/kv/ls", dump(body)}, render_kv_list);
+  return show(context, arguments, {"POST", "/v1/metadata/ls", dump(body)}, render_metadata_list);
 }
 
 // Shows only the size of binary or multiline values.
@@ -103,7 +101,7 @@ Json change_document(const SharedValue& value) {
   return out;
 }
 
-// Runs until `on_line` returns false. Without a key in `body`, watches the metadata value.
+// Runs until `on_line` returns false. Without a key in `body`, watches the published value.
 Outcome watch_attached(Context& context, const Arguments& arguments, const Json& body,
                        const std::function<bool(std::string_view)>& on_line) {
   auto attachment = Attachment::open(context, arguments, Loop::kExternal);
@@ -120,8 +118,8 @@ Outcome watch_attached(Context& context, const Arguments& arguments, const Json&
   if (body.contains("node")) {
     subscription = attachment->watch_member_keys(string_at(body, "node"), prefix, handler);
   } else {
-    subscription =
-        body.contains("key") ? node.kv().watch(prefix, handler) : node.metadata().watch(handler);
+    subscription = body.contains("key") ? node.metadata().watch(prefix, handler)
+                                        : node.metadata().watch_published(handler);
   }
   if (!subscription.status()) return Fail(subscription.status().error());
   while (true) {
@@ -133,7 +131,7 @@ Outcome watch_attached(Context& context, const Arguments& arguments, const Json&
   }
 }
 
-Outcome watch(Context& context, const Arguments& arguments, const char* path, const Json& body) {
+Outcome watch(Context& context, const Arguments& arguments, const Json& body) {
   const auto count = integer_flag(arguments, "--number", {1, 1'000'000'000});
   if (!count) return Fail(count.error());
   auto client = connect(context, arguments);
@@ -149,126 +147,109 @@ Outcome watch(Context& context, const Arguments& arguments, const char* path, co
   // The standalone gossip agent has no Broker.
   if (daemon_kind(*client) == DaemonKind::kNode)
     return watch_attached(context, arguments, body, on_line);
-  const auto done = follow(*client, {"POST", path, dump(body)}, on_line);
+  const auto done = follow(*client, {"POST", "/v1/metadata/watch", dump(body)}, on_line);
   if (!done) return Fail(done.error());
   return 0;
 }
 
-Outcome run_kv_watch(Context& context, const Arguments& arguments) {
+Outcome run_metadata_watch(Context& context, const Arguments& arguments) {
+  if (arguments.has("--published")) {
+    if (arguments.has("--node") || !arguments.positional.empty())
+      return Fail(Error{Errc::kUsage, "--published cannot be combined with PREFIX or --node", ""});
+    return watch(context, arguments, {{"published", true}});
+  }
   Json body = {{"key", arguments.positional.empty() ? "" : arguments.positional[0]},
                {"prefix", true}};
   add_key_flags(arguments, body);
-  return watch(context, arguments, "/v1/kv/watch", body);
+  return watch(context, arguments, body);
 }
 
-Outcome run_meta_publish(Context& context, const Arguments& arguments) {
+Outcome run_metadata_publish(Context& context, const Arguments& arguments) {
   Json body = Json::object();
-  add_key_flags(arguments, body);
   add_value(context, arguments.positional[0], body);
-  return write_value(context, arguments, "/v1/meta/publish", body);
+  return write_value(context, arguments, "/v1/metadata/publish", body);
 }
 
-Outcome run_meta_read(Context& context, const Arguments& arguments) {
-  return read_value(context, arguments, "/v1/meta/read", Json::object());
+Outcome run_metadata_read(Context& context, const Arguments& arguments) {
+  return read_value(context, arguments, "/v1/metadata/read", Json::object());
 }
 
-Outcome run_meta_watch(Context& context, const Arguments& arguments) {
-  return watch(context, arguments, "/v1/meta/watch", Json::object());
-}
-
-const Flag kExpectedVersionFlag = {"--expected-version", "V",
-                                   "write only if this member has version V (0 if absent). Not "
-                                   "atomic across members: the last write wins"};
 const Flag kOwn = {"--own", "", "use a key that only this member can write"};
 const Flag kNode = {"--node", "NAME", "read keys owned by member NAME"};
 const FlagGroup kWatchGroup = {"Watch",
-                               {{"--number", "N", "exit after N lines", "", "", false, 'n'}}};
-
-FlagGroup kv_watch_flags() {
-  FlagGroup out = kWatchGroup;
-  out.flags.push_back(kNode);
-  return out;
-}
+                               {{"--number", "N", "exit after N lines", "", "", false, 'n'},
+                                kNode,
+                                {"--published", "", "watch the published value instead of keys"}}};
 
 }  // namespace
 
 std::vector<Command> metadata_commands() {
   const std::vector<int> read_exits = {1, 3, 4, 5, 130};
   return {
-      {"kv get",
+      {"metadata get",
        "KEY",
-       "Print the value of a shared key",
-       {"ginnel kv get db/leader", "ginnel kv get db/leader --json",
-        "ginnel kv get rack --node web-1"},
+       "Print the value of a metadata key",
+       {"ginnel metadata get release", "ginnel metadata get release --json",
+        "ginnel metadata get rack --node web-1"},
        {{"Key", {kNode}}},
        read_exits,
        1,
        1,
-       run_kv_get},
-      {"kv put",
+       run_metadata_get},
+      {"metadata put",
        "KEY DATA|-",
-       "Set a shared key and print its new version",
-       {"ginnel kv put db/leader web-1", "ginnel kv put config - < app.toml",
-        "ginnel kv put db/leader web-2 --expected-version 1764542718123456789@web-1"},
-       {{"Write", {kExpectedVersionFlag, kOwn}}},
+       "Set a metadata key and print its new version",
+       {"ginnel metadata put release v1.2", "ginnel metadata put config - < app.toml"},
+       {{"Write", {kOwn}}},
        {1, 3, 4, 6, 130},
        2,
        2,
-       run_kv_put},
-      {"kv del",
+       run_metadata_put},
+      {"metadata del",
        "KEY",
-       "Delete a shared key",
-       {"ginnel kv del db/leader", "ginnel kv del rack --own"},
-       {{"Write", {kExpectedVersionFlag, kOwn}}},
+       "Delete a metadata key",
+       {"ginnel metadata del release", "ginnel metadata del rack --own"},
+       {{"Write", {kOwn}}},
        {1, 3, 4, 5, 6, 130},
        1,
        1,
-       run_kv_del},
-      {"kv ls",
+       run_metadata_del},
+      {"metadata ls",
        "[PREFIX]",
-       "List shared keys",
-       {"ginnel kv ls", "ginnel kv ls db/ --json", "ginnel kv ls --node web-1"},
+       "List metadata keys",
+       {"ginnel metadata ls", "ginnel metadata ls db/ --json", "ginnel metadata ls --node web-1"},
        {{"Key", {kNode}}},
        {1, 3, 4, 130},
        0,
        1,
-       run_kv_ls},
-      {"kv watch",
+       run_metadata_ls},
+      {"metadata watch",
        "[PREFIX]",
-       "Print shared keys, then their changes",
-       {"ginnel kv watch db/", "ginnel kv watch --json"},
-       {kv_watch_flags()},
+       "Print metadata keys, then their changes",
+       {"ginnel metadata watch db/", "ginnel metadata watch --json"},
+       {kWatchGroup},
        {1, 3, 4, 130},
        0,
        1,
-       run_kv_watch},
-      {"meta publish",
+       run_metadata_watch},
+      {"metadata publish",
        "DATA|-",
-       "Set the cluster-wide metadata value",
-       {"ginnel meta publish hello", "ginnel meta publish - < state.json"},
-       {{"Write", {kExpectedVersionFlag}}},
+       "Set the published value, which has no key",
+       {"ginnel metadata publish hello", "ginnel metadata publish - < state.json"},
+       {},
        {1, 3, 4, 6, 130},
        1,
        1,
-       run_meta_publish},
-      {"meta read",
+       run_metadata_publish},
+      {"metadata read",
        "",
-       "Print the cluster-wide metadata value",
-       {"ginnel meta read"},
+       "Print the published value, which has no key",
+       {"ginnel metadata read"},
        {},
        read_exits,
        0,
        0,
-       run_meta_read},
-      {"meta watch",
-       "",
-       "Print the cluster-wide metadata value, then its changes",
-       {"ginnel meta watch", "ginnel meta watch -n 1"},
-       {kWatchGroup},
-       {1, 3, 4, 130},
-       0,
-       0,
-       run_meta_watch},
+       run_metadata_read},
   };
 }
 

@@ -57,7 +57,7 @@ void ApiRouter::dispatch(ApiRole role, const local_api::Request& request,
   };
   if (handled_by(routes_) || handled_by(wg_clients_)) return;
   // Only the gossip agent serves these. A node's watches go through its Broker.
-  const bool is_watch = request.target == "/v1/kv/watch" || request.target == "/v1/meta/watch";
+  const bool is_watch = request.target == "/v1/metadata/watch";
   // WaitApi must precede ClusterApi: both handle /v1/wait, for different conditions.
   if (handle_builtin(request, body, responder) || handled_by(acl_) || handled_by(pings_) ||
       handled_by(waits_) || handled_by(master_) || handled_by(map_) || handled_by(locks_) ||

@@ -1,5 +1,5 @@
 // Local API endpoints shared by standalone gossip agents and node daemons: members, tags, event,
-// query, wait, events, kv and meta. Event loop thread only.
+// query, wait, events and metadata. Event loop thread only.
 #pragma once
 #include <map>
 #include <nlohmann/json.hpp>

@@ -52,12 +52,9 @@ class MetadataApi::Body {
         space_(space),
         agent_(agent) {}
 
-  bool is_valid() const {
-    return json_.is_object() && data() && (!has("expected_version") || expected_version());
-  }
+  bool is_valid() const { return json_.is_object() && data(); }
   std::string text(const char* name) const { return string_at(json_, name); }
   bool flag(const char* name) const { return bool_at(json_, name); }
-  bool has(const char* name) const { return json_.contains(name); }
   // `key` and its owner: `node`, or this member if `own` is set.
   Key key() const {
     if (space_ == Keyspace::kPublished) return {Keyspace::kPublished, "", ""};
@@ -70,9 +67,6 @@ class MetadataApi::Body {
     return seconds_at(json_, "timeout", swim::metadata::kWriteSyncTimeout);
   }
   std::optional<ByteVector> data() const { return get_data_or_empty(json_); }
-  std::optional<Version> expected_version() const {
-    return has("expected_version") ? Version::parse(text("expected_version")) : std::nullopt;
-  }
 
  private:
   nlohmann::json json_;
@@ -84,20 +78,19 @@ MetadataApi::MetadataApi(swim::Agent& agent, io::EventLoop& loop)
     : agent_(agent), loop_(loop), alarm_(loop.add_alarm([this] { resume(); })) {}
 
 bool MetadataApi::handle_request(const local_api::Request& request, const Responder& responder) {
-  const bool kv = request.target.starts_with("/v1/kv/");
-  const bool meta = request.target.starts_with("/v1/meta/");
-  if (request.method != "POST" || (!kv && !meta)) return false;
+  constexpr std::string_view kPath = "/v1/metadata/";
+  if (request.method != "POST" || !request.target.starts_with(kPath)) return false;
+  const std::string command = request.target.substr(kPath.size());
   if (agent_.app() != swim::AppProtocol::kGinnel) {
-    responder.fail(metadata_unsupported_error(agent_.app(), kv ? "kv" : "meta"));
+    responder.fail(metadata_unsupported_error(agent_.app(), "metadata"));
     return true;
   }
-  const Body body(request.body, kv ? Keyspace::kShared : Keyspace::kPublished, agent_);
+  const bool is_published = command == "publish" || command == "read";
+  const Body body(request.body, is_published ? Keyspace::kPublished : Keyspace::kShared, agent_);
   if (!body.is_valid()) {
     responder.fail(local_api::malformed_request_error());
     return true;
   }
-  const std::string command =
-      request.target.substr(std::string_view(kv ? "/v1/kv/" : "/v1/meta/").size());
   const bool needs_sync =
       command == "put" || command == "publish" || command == "del" || command == "sync";
   if (needs_sync && !body.flag("own") && !agent_.shared().is_synced() && held_.size() < kHeldMax) {
@@ -135,13 +128,13 @@ void MetadataApi::get(const Body& body, const Responder& responder) const {
 }
 
 void MetadataApi::put(const Body& body, const Responder& responder) {
-  const auto done = agent_.put(io::now(), body.key(), *body.data(), body.expected_version());
+  const auto done = agent_.put(io::now(), body.key(), *body.data());
   if (!done) return responder.fail(to_error(done.error(), body.key()));
   responder.ok(dump(entry_json(body.key(), *done)));
 }
 
 void MetadataApi::del(const Body& body, const Responder& responder) {
-  const auto done = agent_.erase(io::now(), body.key(), body.expected_version());
+  const auto done = agent_.erase(io::now(), body.key());
   if (!done) return responder.fail(to_error(done.error(), body.key()));
   responder.ok(dump(entry_json(body.key(), *done)));
 }
@@ -167,7 +160,8 @@ void MetadataApi::watch(const Body& body, const Responder& responder) {
   }
   responder.begin();
   const auto match = body.flag("prefix") ? Watch::Match::kPrefix : Watch::Match::kExact;
-  watchers_.push_back({responder, Watch(body.key(), match)});
+  const Key key = body.flag("published") ? Key{Keyspace::kPublished, "", ""} : body.key();
+  watchers_.push_back({responder, Watch(key, match)});
   resume();
 }
 

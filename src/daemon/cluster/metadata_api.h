@@ -1,4 +1,4 @@
-// Local API endpoints for `ginnel kv` and `ginnel meta`. Event loop thread only.
+// Local API endpoints for `ginnel metadata`. Event loop thread only.
 #pragma once
 #include <nlohmann/json_fwd.hpp>
 #include <vector>

@@ -113,9 +113,7 @@ bool GossipAuthenticator::allow_write(Instant now, const Id& writer,
                                       const swim::metadata::Key& key) {
   using Space = swim::metadata::Keyspace;
   if (!acl_ || key.space == Space::kMember) return true;
-  const auto kind =
-      key.space == Space::kShared ? acl::Service::Kind::kKv : acl::Service::Kind::kMeta;
-  return acl_->allows(now, writer, {.kind = kind, .resource = key.name});
+  return acl_->allows(now, writer, {.kind = acl::Service::Kind::kMetadata, .resource = key.name});
 }
 
 std::optional<crypto::IdentityPublic> GossipAuthenticator::identity_key(const Id& member) const {

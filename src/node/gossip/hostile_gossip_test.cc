@@ -268,7 +268,7 @@ TEST_F(HostileGossip, RejectsForgedMemberEntry) {
   start_cluster();
   const Key key{Keyspace::kMember, "alice", "tag/env"};
   const Key genuine_key{Keyspace::kMember, "alice", "hers"};
-  ASSERT_TRUE(agent(*alice_).put(wire_.now(), genuine_key, bytes_of("1"), {}));
+  ASSERT_TRUE(agent(*alice_).put(wire_.now(), genuine_key, bytes_of("1")));
   ASSERT_TRUE(wire_.run(20s, [&] { return value(*bob_, genuine_key) == "1"; }));
   alice_->host->down = true;  // or she would overwrite the forgery
   const auto mallory = connect_mallory(*bob_);
@@ -291,16 +291,16 @@ TEST_F(HostileGossip, RejectsForgedMemberEntry) {
 
 TEST_F(HostileGossip, ReceiversEnforceRulesForWrites) {
   start_cluster();
-  const acl::Rules rules{acl::testing::rule("alice", "*", "kv/db/*"),
-                         acl::testing::rule("mallory", "*", "kv/scratch"),
+  const acl::Rules rules{acl::testing::rule("alice", "*", "metadata/db/*"),
+                         acl::testing::rule("mallory", "*", "metadata/scratch"),
                          acl::testing::rule("mallory", "bob hub", "*")};
   ASSERT_TRUE(hub_->node->admin().set_rules(wire_.now(), rules, 0s));
   run_for(3s);
   const Key key{Keyspace::kShared, "", "db/leader"};
   const Key scratch{Keyspace::kShared, "", "scratch"};
   const Key published{Keyspace::kPublished, "", ""};
-  ASSERT_TRUE(agent(*alice_).put(wire_.now(), key, bytes_of("1"), {}));
-  EXPECT_EQ(agent(*bob_).put(wire_.now(), key, bytes_of("2"), {}).error(),
+  ASSERT_TRUE(agent(*alice_).put(wire_.now(), key, bytes_of("1")));
+  EXPECT_EQ(agent(*bob_).put(wire_.now(), key, bytes_of("2")).error(),
             swim::metadata::WriteError::kDenied);
   ASSERT_TRUE(wire_.run(20s, [&] { return value(*bob_, key) == "1" && value(*hub_, key) == "1"; }));
 
@@ -340,8 +340,8 @@ TEST_F(HostileGossip, ReceiversEnforceRulesForWrites) {
 
 TEST_F(HostileGossip, ReaderCannotReplayEntryButRestoresRestartedHub) {
   start_cluster();
-  const acl::Rules rules{acl::testing::rule("hub", "*", "kv/*"),
-                         acl::testing::rule("mallory", "*", "kv/scratch")};
+  const acl::Rules rules{acl::testing::rule("hub", "*", "metadata/*"),
+                         acl::testing::rule("mallory", "*", "metadata/scratch")};
   ASSERT_TRUE(hub_->node->admin().set_rules(wire_.now(), rules, 0s));
   run_for(3s);
   const Key live{Keyspace::kShared, "", "live"};
@@ -395,7 +395,7 @@ TEST_F(HostileGossip, CannotReflectEntriesAtThirdParty) {
   ByteVector value(900'000);
   rng_.fill(value);  // random data prevents compression
   const Key key{Keyspace::kShared, "", "big"};
-  ASSERT_TRUE(agent(*hub_).put(wire_.now(), key, value, {}));
+  ASSERT_TRUE(agent(*hub_).put(wire_.now(), key, value));
   ASSERT_TRUE(wire_.run(60s, [&] { return agent(*alice_).shared().get(key).has_value(); }));
   run_for(10s);
   const auto mallory = connect_mallory(*hub_);
@@ -445,7 +445,7 @@ TEST_F(HostileGossip, CannotExhaustMetadataStore) {
   run_for(5s);
   EXPECT_GT(agent(*bob_).shared().store().size(), swim::metadata::kEntriesMax / 3);
   const Key key{Keyspace::kShared, "", "config"};
-  ASSERT_TRUE(agent(*alice_).put(wire_.now(), key, bytes_of("1"), {}));
+  ASSERT_TRUE(agent(*alice_).put(wire_.now(), key, bytes_of("1")));
   EXPECT_TRUE(wire_.run(60s, [&] { return value(*bob_, key) == "1"; }));
 }
 

@@ -64,15 +64,15 @@ TEST(Policy, ExplanationCitesClosestRuleAndEscapesInput) {
 TEST(SharedStatePolicy, IgnoresLocalRulesAndOtherDestinations) {
   const Principal writer{.name = "alice"};
   const Principal replica{.name = "bob"};
-  const Service key = Service::parse("kv/db/leader").value();
+  const Service key = Service::parse("metadata/db/leader").value();
   const auto denial = [&](const Rule& network) {
     return Policy{{network}, {testing::rule("carol", "bob", "icmp")}}.denied_by(writer, replica,
                                                                                 key);
   };
-  EXPECT_FALSE(denial(testing::rule("alice", "*", "kv/db/*")));
+  EXPECT_FALSE(denial(testing::rule("alice", "*", "metadata/db/*")));
   EXPECT_FALSE(denial(testing::rule("alice", "*", "*")));
   EXPECT_TRUE(denial(testing::rule("alice", "bob", "*")));
-  EXPECT_TRUE(denial(testing::rule("alice", "*", "kv/db lock/db/* channel/*")));
+  EXPECT_TRUE(denial(testing::rule("alice", "*", "metadata/db lock/db/* channel/*")));
 }
 
 }  // namespace

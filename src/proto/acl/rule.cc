@@ -111,7 +111,7 @@ bool PrincipalSelector::matches(const Principal& principal) const {
 std::optional<Service> Service::parse(std::string_view spec) {
   if (spec.size() > kSelectorBytesMax) return std::nullopt;
   if (spec == "*") return Service{};
-  if (spec == "meta") return Service{Kind::kMeta};
+  if (spec == "metadata/") return Service{Kind::kMetadata};  // the published value
   if (spec == "icmp") return ip(kIcmp, 0);
   if (spec == "files") return Service{Kind::kFiles};
   const std::string_view rest = spec.substr(spec.find('/') + 1);
@@ -120,7 +120,7 @@ std::optional<Service> Service::parse(std::string_view spec) {
   if (spec.starts_with("ip/")) return parse_protocol(rest);
   if (spec.starts_with("channel/"))
     return parse_named(Kind::kChannel, rest, wire::kChannelBytesMax);
-  if (spec.starts_with("kv/")) return parse_named(Kind::kKv, rest, kSelectorBytesMax);
+  if (spec.starts_with("metadata/")) return parse_named(Kind::kMetadata, rest, kSelectorBytesMax);
   if (spec.starts_with("lock/")) return parse_named(Kind::kLock, rest, wire::kLockNameBytesMax);
   return std::nullopt;
 }
@@ -151,8 +151,9 @@ std::string Service::text() const {
   if (kind == Kind::kAny) return "*";
   if (kind == Kind::kFiles) return "files";
   if (kind == Kind::kIp) return format_ip_service(*this);
-  if (kind == Kind::kMeta) return "meta";
-  const char* const type = kind == Kind::kKv ? "kv/" : kind == Kind::kLock ? "lock/" : "channel/";
+  const char* const type = kind == Kind::kMetadata ? "metadata/"
+                           : kind == Kind::kLock   ? "lock/"
+                                                   : "channel/";
   return type + resource + (is_prefix ? "*" : "");
 }
 

@@ -175,13 +175,13 @@ Result<void, Drop> Agent::publish_overflow_tags(Instant now, const serf::Tags& t
   }
   for (const metadata::Item& item : metadata_.list(local_key(kTagPrefix))) {
     const bool wanted = overflow.contains(item.key.name.substr(kTagPrefix.size()));
-    if (!wanted) (void)metadata_.erase(now, item.key, std::nullopt);
+    if (!wanted) (void)metadata_.erase(now, item.key);
   }
   for (const auto& [name, value] : overflow) {
     const metadata::Key key = local_key(std::string(kTagPrefix) + name);
     const auto old = metadata_.get(key);
     if (old && as_string_view(old->value) == value) continue;
-    if (!metadata_.put(now, key, bytes_of(value), std::nullopt)) return Fail(Drop::kTooLarge);
+    if (!metadata_.put(now, key, bytes_of(value))) return Fail(Drop::kTooLarge);
   }
   return {};
 }

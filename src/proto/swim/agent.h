@@ -99,12 +99,9 @@ class Agent {
   std::optional<serf::Tags> member_tags(const MemberInfo& member) const;
 
   // Shared metadata (metadata/metadata.h); kGinnel only. Every member emits Changed.
-  Result<metadata::Version, metadata::WriteError> put(
-      Instant now, const metadata::Key& key, ConstBytes value,
-      const std::optional<metadata::Version>& expected_version = std::nullopt);
-  Result<metadata::Version, metadata::WriteError> erase(
-      Instant now, const metadata::Key& key,
-      const std::optional<metadata::Version>& expected_version = std::nullopt);
+  Result<metadata::Version, metadata::WriteError> put(Instant now, const metadata::Key& key,
+                                                      ConstBytes value);
+  Result<metadata::Version, metadata::WriteError> erase(Instant now, const metadata::Key& key);
   const metadata::Metadata& shared() const { return metadata_; }
   // See Metadata::await_sync. join() implies it.
   void await_sync(Instant now, std::optional<Nanoseconds> grace = kStandaloneSyncGrace) {

@@ -5,20 +5,18 @@ namespace ginnel::swim {
 
 // ---- shared metadata ----
 
-Result<metadata::Version, metadata::WriteError> Agent::put(
-    Instant now, const metadata::Key& key, ConstBytes value,
-    const std::optional<metadata::Version>& expected_version) {
+Result<metadata::Version, metadata::WriteError> Agent::put(Instant now, const metadata::Key& key,
+                                                           ConstBytes value) {
   if (auto writable = metadata_.check_writable(now, key); !writable) return Fail(writable.error());
-  auto out = metadata_.put(now, key, value, expected_version);
+  auto out = metadata_.put(now, key, value);
   process_events(now);
   return out;
 }
 
-Result<metadata::Version, metadata::WriteError> Agent::erase(
-    Instant now, const metadata::Key& key,
-    const std::optional<metadata::Version>& expected_version) {
+Result<metadata::Version, metadata::WriteError> Agent::erase(Instant now,
+                                                             const metadata::Key& key) {
   if (auto writable = metadata_.check_writable(now, key); !writable) return Fail(writable.error());
-  auto out = metadata_.erase(now, key, expected_version);
+  auto out = metadata_.erase(now, key);
   process_events(now);
   return out;
 }

@@ -7,7 +7,7 @@ namespace ginnel::config {
 
 // For error messages.
 inline constexpr std::string_view kServiceSyntax =
-    "tcp/PORT, udp/PORT, icmp, ip/NUMBER, channel/NAME, files, kv/KEY, meta or lock/NAME";
+    "tcp/PORT, udp/PORT, icmp, ip/NUMBER, channel/NAME, files, metadata/KEY or lock/NAME";
 
 // Parses the top-level `allow` field, appending to `problems`.
 acl::Rules read_rules(const Field& allow, acl::RuleSource source, std::vector<Problem>& problems);

@@ -39,7 +39,7 @@ TEST(Rules, ReloadWithoutRestart) {
 }
 
 TEST(SharedStateRules, MustBeAddressedToEveryone) {
-  for (const std::string what : {"kv/db/*", "meta", "lock/backup"}) {
+  for (const std::string what : {"metadata/db/*", "metadata/", "lock/backup"}) {
     const std::string head = "[[allow]]\nfrom = ['alice']\nwhat = ['" + what + "']\n";
     EXPECT_EQ(load_rules(head + "to = ['*']").value().at(0).what.at(0).text(), what);
     EXPECT_FALSE(load_rules(head + "to = ['bob']"));

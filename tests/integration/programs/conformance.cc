@@ -335,9 +335,9 @@ TEST_F(Conformance, StreamThatReachesNoHandlerFails) {
 TEST_F(Conformance, WatchesReportTheCurrentStateAndChanges) {
   // Together, these values exceed the window of a watch.
   for (const char* key : {"/1", "/2", "/3"})
-    node->kv().put(self_ + key, std::string(150'000, 'x')).value();
+    node->metadata().put(self_ + key, std::string(150'000, 'x')).value();
   std::atomic<bool> is_online = false, has_master = false, has_tag = false;
-  const auto values = node->kv().watch(self_ + "/", [&](const SharedValue&) { ++counted_; });
+  const auto values = node->metadata().watch(self_ + "/", [&](const SharedValue&) { ++counted_; });
   const auto connection = node->on_connection(
       [&](ConnectionState state) { is_online = state == ConnectionState::kOnline; });
   const auto master = node->on_master([&](const auto& info) { has_master = info.has_value(); });

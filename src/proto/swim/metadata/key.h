@@ -11,8 +11,8 @@
 namespace ginnel::swim::metadata {
 
 enum class Keyspace : std::uint8_t {
-  kShared = 1,     // `kv`: writable by any authorized member
-  kPublished = 2,  // `meta`: a single cluster-wide value with an empty name
+  kShared = 1,     // writable by any authorized member
+  kPublished = 2,  // a single cluster-wide value with an empty name
   kMember = 3,     // writable only by the owner; expires unless renewed
 };
 

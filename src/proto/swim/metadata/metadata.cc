@@ -26,7 +26,7 @@ void Metadata::start(Instant now) {
 void Metadata::inherit(Instant now, Store entries, const std::string& former_name) {
   store_ = std::move(entries);
   for (const Item& item : list({Keyspace::kMember, former_name, ""})) {
-    (void)put(now, {Keyspace::kMember, local_name(), item.key.name}, item.value, std::nullopt);
+    (void)put(now, {Keyspace::kMember, local_name(), item.key.name}, item.value);
   }
 }
 
@@ -84,31 +84,24 @@ Result<void, WriteError> Metadata::check_writable(Instant now, const Key& key) c
   return {};
 }
 
-Result<Version, WriteError> Metadata::put(Instant now, const Key& key, ConstBytes value,
-                                          const std::optional<Version>& expected_version) {
+Result<Version, WriteError> Metadata::put(Instant now, const Key& key, ConstBytes value) {
   if (value.size() > kValueBytesMax) return Fail(WriteError::kTooLarge);
-  return write(now, key, false, value, expected_version);
+  return write(now, key, false, value);
 }
 
-Result<Version, WriteError> Metadata::erase(Instant now, const Key& key,
-                                            const std::optional<Version>& expected_version) {
+Result<Version, WriteError> Metadata::erase(Instant now, const Key& key) {
   if (key.is_valid() && !get(key)) return Fail(WriteError::kUnknownKey);
-  return write(now, key, true, {}, expected_version);
+  return write(now, key, true, {});
 }
 
 Result<Version, WriteError> Metadata::write(Instant now, const Key& key, bool deleted,
-                                            ConstBytes value,
-                                            const std::optional<Version>& expected_version) {
+                                            ConstBytes value) {
   if (key.name.size() > kKeyBytesMax) return Fail(WriteError::kTooLarge);
   const bool not_owner = key.space == Keyspace::kMember && key.owner != local_name();
   if (!key.is_valid() || not_owner) return Fail(WriteError::kMalformed);
   if (authenticator() != nullptr && !authenticator()->allow_local_write(now, key))
     return Fail(WriteError::kDenied);
   const std::string wire = key.wire();
-  const Entry* entry = store_.find(wire);
-  const bool exists = entry != nullptr && !entry->deleted;
-  if (expected_version && *expected_version != (exists ? entry->version : Version{}))
-    return Fail(WriteError::kConflict);
   Change change{wire, store_.clock().tick(now), local_name(), deleted, value};
   change.transient = swim_.config().is_ephemeral && key.space == Keyspace::kMember;
   ByteVector signature;
@@ -239,7 +232,7 @@ void Metadata::reassert_owned(Instant now, const Change& change) {
   const bool deleted = desired == owned_.end();
   const ByteVector value = deleted ? ByteVector() : desired->second;
   store_.clock().witness(change.time);
-  (void)write(now, *Key::from_wire(change.key), deleted, value, std::nullopt);
+  (void)write(now, *Key::from_wire(change.key), deleted, value);
 }
 
 void Metadata::renew_owned(Instant now) {
@@ -250,7 +243,7 @@ void Metadata::renew_owned(Instant now) {
         entry != nullptr && !store_.clock().is_older(now, entry->version.time, kRenewInterval);
     if (!fresh) due.emplace_back(*Key::from_wire(wire), value);
   }
-  for (const auto& [key, value] : due) (void)put(now, key, value, std::nullopt);
+  for (const auto& [key, value] : due) (void)put(now, key, value);
 }
 
 }  // namespace ginnel::swim::metadata

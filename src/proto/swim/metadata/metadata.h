@@ -4,7 +4,7 @@
 //   Metadata metadata(swim, rng);
 //   metadata.start(now);
 //   while (auto event = swim.poll_event()) if (!metadata.handle(now, *event)) deliver(*event);
-//   metadata.put(now, {.name = "db/leader"}, bytes_of("web-1"), {});
+//   metadata.put(now, {.name = "db/leader"}, bytes_of("web-1"));
 //   metadata.get({.name = "db/leader"});
 //
 // Every kSyncInterval it syncs with the next probe target, over streams after step 1:
@@ -49,7 +49,6 @@ enum class WriteError : std::uint8_t {
   kDenied,      // by the Authenticator
   kTooLarge,    // the key or the value
   kFull,        // kEntriesMax or kBytesMax reached
-  kConflict,    // `expected_version` does not match
   kUnknownKey,  // nothing to erase
   kClockSkew,   // the clock moved back so far that peers would reject the version
   kWrongClock,  // the clock disagrees with those of the other members
@@ -77,13 +76,9 @@ class Metadata {
   // Returns true if the event was consumed.
   bool handle(Instant now, const swim::Event& event);
 
-  // Both return the new version. If set, `expected_version` must match the local version, which is
-  // Version{} for an absent or deleted key. This is not a lock: other members may write
-  // concurrently.
-  Result<Version, WriteError> put(Instant now, const Key& key, ConstBytes value,
-                                  const std::optional<Version>& expected_version);
-  Result<Version, WriteError> erase(Instant now, const Key& key,
-                                    const std::optional<Version>& expected_version);
+  // Both return the new version.
+  Result<Version, WriteError> put(Instant now, const Key& key, ConstBytes value);
+  Result<Version, WriteError> erase(Instant now, const Key& key);
   // These skip tombstones.
   std::optional<Item> get(const Key& key) const;
   std::vector<Item> list(const Key& prefix) const;  // sorted
@@ -111,8 +106,7 @@ class Metadata {
   const std::string& local_name() const;
   Authenticator* authenticator() const { return swim_.config().authenticator; }
   bool verify_sender(Instant now, const Endpoint& from, std::string_view name) const;
-  Result<Version, WriteError> write(Instant now, const Key& key, bool deleted, ConstBytes value,
-                                    const std::optional<Version>& expected_version);
+  Result<Version, WriteError> write(Instant now, const Key& key, bool deleted, ConstBytes value);
   void emit_changed(const Change& change);
   void gossip_change(Instant now, const Change& change);
   MergeResult apply_remote(Instant now, const Endpoint& from, Change change);

@@ -120,21 +120,6 @@ TEST(Metadata, FetchesValueTooLargeToGossip) {
   EXPECT_EQ(a[0].put(a.now(), key("big"), bytes_of(big + "v")).error(), WriteError::kTooLarge);
 }
 
-TEST(Metadata, ConditionalWriteChecksLocalVersion) {
-  AgentCluster a;
-  start_cluster(a, 1);
-  const auto first = a[0].put(a.now(), key("k"), bytes_of("1"), Version{});
-  ASSERT_TRUE(first);
-  EXPECT_EQ(a[0].put(a.now(), key("k"), bytes_of("2"), Version{}).error(), WriteError::kConflict);
-  const auto second = a[0].put(a.now(), key("k"), bytes_of("2"), *first);
-  ASSERT_TRUE(second);
-  EXPECT_GT(*second, *first);
-  EXPECT_EQ(a[0].erase(a.now(), key("k"), *first).error(), WriteError::kConflict);
-  ASSERT_TRUE(a[0].erase(a.now(), key("k"), *second));
-  EXPECT_TRUE(a[0].put(a.now(), key("k"), bytes_of("3"), Version{}))
-      << "a deleted key has no version";
-}
-
 TEST(Metadata, RejectsWriteToOtherMembersKey) {
   AgentCluster a;
   start_cluster(a, 2);
@@ -313,7 +298,7 @@ TEST(Metadata, CoexistsWithEventsAndUserMessages) {
   EXPECT_EQ(received, (std::multiset<std::string>{"g raw", "u raw"}));
 }
 
-TEST(Metadata, ConditionalWriteNeverOverwritesUnseenValue) {
+TEST(Metadata, IsSyncedOnlyWithAllEntries) {
   AgentCluster a;
   start_cluster(a, 1);
   // These need several round trips.
@@ -321,11 +306,9 @@ TEST(Metadata, ConditionalWriteNeverOverwritesUnseenValue) {
     put(a, 0, key({name}), std::string(kValueBytesMax, 'v'));
   a.join(a.add(make_config()), 0);
   for (int ms = 0; ms < 2000 && !a[1].shared().is_synced(); ++ms) {
-    ASSERT_EQ(a[1].put(a.now(), key("c"), {}, Version{}).error(), WriteError::kNotSynced);
     a.run(1ms);
   }
   EXPECT_EQ(a[1].shared().store().size(), 12u);
-  EXPECT_EQ(a[1].put(a.now(), key("c"), {}, Version{}).error(), WriteError::kConflict);
   EXPECT_EQ(a.events_of<Resynced>(1).size(), 1u);
 }
 
@@ -349,7 +332,8 @@ TEST(Metadata, WaitingMemberSyncsFromJoiner) {
   put(a, 1, key("k"), "v");
   a.join(1, 0);
   a.run(2s);
-  EXPECT_EQ(a[0].put(a.now(), key("k"), {}, Version{}).error(), WriteError::kConflict);
+  EXPECT_TRUE(a[0].shared().is_synced());
+  EXPECT_EQ(value_at(a, 0, key("k")), "v");
 }
 
 TEST(Metadata, RejectsWritesWhileClockIsAhead) {

@@ -17,7 +17,7 @@ Error to_error(WriteError error, const Key& key) {
       return {Errc::kUsage,
               subject +
                   ": keys must be 1 to 512 bytes, and member keys are writable only by their owner",
-              "ginnel kv put --help"};
+              "ginnel metadata put --help"};
     case WriteError::kDenied:
       return {Errc::kDenied, subject + ": no rule in the network ACL allows this node to write it",
               "ginnel acl show"};
@@ -28,12 +28,9 @@ Error to_error(WriteError error, const Key& key) {
     case WriteError::kFull:
       return {Errc::kTooLarge,
               subject + ": the store (65536 keys, 128 MiB) or this member's quota is full",
-              "ginnel kv ls, then remove unused keys with ginnel kv del"};
-    case WriteError::kConflict:
-      return {Errc::kConflict, subject + ": version mismatch",
-              "ginnel kv get --json shows the current version"};
+              "ginnel metadata ls, then remove unused keys with ginnel metadata del"};
     case WriteError::kUnknownKey:
-      return {Errc::kUnknownKey, subject + ": not found", "ginnel kv ls"};
+      return {Errc::kUnknownKey, subject + ": not found", "ginnel metadata ls"};
     case WriteError::kClockSkew:
       return {Errc::kClock, subject + ": the system clock moved back by more than 5 minutes",
               "correct the clock and restart the member"};

@@ -13,4 +13,9 @@ inline Error sync_timeout_error() {
           "check that it can reach the others: ginnel members"};
 }
 
+inline Result<void, Error> check_synced(const Metadata& metadata, Instant) {
+  if (!metadata.is_synced()) return Fail(sync_timeout_error());
+  return {};
+}
+
 }  // namespace ginnel::swim::metadata

@@ -1,0 +1,120 @@
+"""The eventually consistent metadata store."""
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from . import _native
+from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check, check_in_slices, collect,
+                    copy_data, create_handle, to_bytes)
+from ._message import Subscription
+from ._native import lib
+
+if TYPE_CHECKING:
+    from ._memberlist import Memberlist
+    from ._node import Node
+
+
+class Value(NamedTuple):
+    """A versioned value from `Metadata`.
+
+    - `key`: the key; empty for the published value.
+    - `data`: the value as bytes.
+    - `version`: identifies the write.
+    - `writer`: the name of the node that wrote the value.
+    - `deleted`: true if a watch is reporting the deletion of the key.
+    """
+
+    key: str
+    data: bytes
+    version: str
+    writer: str
+    deleted: bool
+
+    @property
+    def text(self) -> str:
+        """`data` decoded as UTF-8, with invalid bytes replaced."""
+        return self.data.decode("utf-8", "replace")
+
+
+class Metadata:
+    """An eventually consistent store that gossip replicates to every member. See `Node.metadata`.
+
+    Calls use the local replica, so they work without a hub, and reads may be stale. The last writer wins,
+    so a read-modify-write can lose updates even under a lock.
+
+    Writes fail with `Code.CLOCK` if this host's clock is more than five minutes from the other members', and
+    with `Code.LIMIT` if keys or tombstones fill the store or this writer's quota.
+    """
+
+    def __init__(self, owner: Node | Memberlist, handle: Callable[[], int]) -> None:
+        self._owner, self._handle = owner, handle
+
+    def put(self, key: str, data: Data) -> None:
+        """Sets `key` (1 to 512 bytes) to `data` (up to 1 MiB)."""
+        raw = to_bytes(data)
+        check(lib.ginnel_metadata_put, self._handle(), c_string(key), raw, len(raw))
+
+    def delete(self, key: str) -> None:
+        """Deletes `key`. Its tombstone counts as a key against the limits for 48 hours."""
+        check(lib.ginnel_metadata_delete, self._handle(), c_string(key))
+
+    def get(self, key: str) -> Value | None:
+        """Returns the `Value` of `key` in the local replica, or None if it is absent."""
+        return _read(lib.ginnel_metadata_get, self._handle(), c_string(key))
+
+    def keys(self, prefix: str = "") -> list[str]:
+        """Returns a sorted list of the keys that start with `prefix`."""
+        return collect(_native.TextFn, os.fsdecode, lib.ginnel_metadata_keys, self._handle(), c_string(prefix))
+
+    def wait_synced(self, timeout: float | None = None) -> None:
+        """Waits for the first sync, or fails with `Code.TIMEOUT`.
+
+        Until then, reads may miss existing keys. Fails with `Code.CLOCK` if clock skew keeps entries from this member.
+        """
+        check_in_slices(timeout, lib.ginnel_metadata_wait_synced, self._handle())
+
+    def watch(self, prefix: str, handler: Handler[Value]) -> Subscription:
+        """Calls `handler(Value)` for each key that starts with `prefix`, and then for each change.
+
+        Rapid changes may be coalesced, but the latest state of a key is always reported.
+        """
+        return self._watch(lib.ginnel_metadata_watch, handler, c_string(prefix))
+
+    def publish(self, data: Data) -> None:
+        """Sets the one value that has no key."""
+        raw = to_bytes(data)
+        check(lib.ginnel_metadata_publish, self._handle(), raw, len(raw))
+
+    def read(self) -> Value | None:
+        """Returns the published `Value`, or None if there is none."""
+        return _read(lib.ginnel_metadata_read, self._handle())
+
+    def watch_published(self, handler: Handler[Value]) -> Subscription:
+        """Like `watch()`, for the published value."""
+        return self._watch(lib.ginnel_metadata_watch_published, handler)
+
+    def _watch(self, function: CFunction, handler: Handler[Value], *arguments: Any) -> Subscription:
+        callback = _value_callback(handler)
+        return Subscription(self._owner, create_handle(function, self._handle(), *arguments, callback, None), callback)
+
+
+def _value(view: Any) -> Value:
+    value = view[0]
+    return Value(os.fsdecode(value.key), copy_data(value), os.fsdecode(value.version),
+                 os.fsdecode(value.writer), bool(value.deleted))
+
+
+def _value_callback(handler: Handler[Value]) -> Any:
+    return c_callback(_native.ValueFn, handler, _value)
+
+
+def _read(function: CFunction, *arguments: Any) -> Value | None:
+    found: list[Value] = []
+    try:
+        check(function, *arguments, _value_callback(found.append), None)
+    except GinnelError as error:
+        if error.code != Code.UNKNOWN_KEY:
+            raise
+    return found[0] if found else None
